@@ -36,8 +36,8 @@ type member struct {
 
 // An archive is the content of a tar or zip file.
 type archive struct {
-	members map[string]member // by path, which begins with a slash
-	flaw    error             // why the archive is malformed or incomplete; members still has what was found
+	members   map[string]member // by path, which begins with a slash
+	formatErr error             // why the archive is malformed or incomplete; members still has what was found
 }
 
 func (a *archive) add(name string, size int64, open func() io.Reader) error {
@@ -52,7 +52,7 @@ func (a *archive) add(name string, size int64, open func() io.Reader) error {
 	return nil
 }
 
-var errCrowded = fmt.Errorf("the archive has more than %d files, which no backup has: unpack it, and use only the backup", maxMembers)
+var errTooManyMembers = fmt.Errorf("the archive has more than %d files, which no backup has: unpack it, and use only the backup", maxMembers)
 
 // unpack finds the files of a backup under all layers of compression and archives. The result has them by their plain names.
 func (u *unpacker) unpack(from *io.SectionReader) (*archive, error) {
@@ -84,8 +84,8 @@ func (u *unpacker) unpack(from *io.SectionReader) (*archive, error) {
 		if err != nil {
 			return nil, err
 		}
-		if a.flaw == nil {
-			a.flaw = flaw
+		if a.formatErr == nil {
+			a.formatErr = flaw
 		}
 		if found, err := a.enterBackup(); found || err != nil {
 			return a, err
@@ -94,7 +94,7 @@ func (u *unpacker) unpack(from *io.SectionReader) (*archive, error) {
 		if err != nil {
 			return nil, err
 		}
-		from, flaw = seekable(inner.open, inner.size), a.flaw
+		from, flaw = seekable(inner.open, inner.size), a.formatErr
 	}
 	return nil, errors.New("the file is packed too many times over: unpack it, and use the .tar file inside")
 }
@@ -145,8 +145,8 @@ func (a *archive) inner() (member, error) {
 	switch {
 	case len(found) == 1:
 		return found[0], nil
-	case a.flaw != nil:
-		return member{}, a.flaw
+	case a.formatErr != nil:
+		return member{}, a.formatErr
 	case len(found) > 1:
 		return member{}, fmt.Errorf("the archive has %d other archives in it: unpack it, and choose one backup", len(found))
 	}
@@ -164,22 +164,22 @@ func readTar(from *io.SectionReader) (*archive, error) {
 		at, _ := in.Seek(0, io.SeekCurrent)
 		switch {
 		case err == io.EOF && at-end >= 2*block:
-			a.flaw = checkFilling(gaps, io.NewSectionReader(from, at, from.Size()-at))
+			a.formatErr = checkFilling(gaps, io.NewSectionReader(from, at, from.Size()-at))
 			return a, nil
-		case errors.Is(err, errEffort):
+		case errors.Is(err, errBudget):
 			return nil, err
 		case n == 0 && (errors.Is(err, tar.ErrHeader) || at < block):
 			return nil, errNoTar
 		case err == io.EOF, errors.Is(err, io.ErrUnexpectedEOF), err == nil && h.Typeflag == tar.TypeReg && h.Size > from.Size()-at:
-			a.flaw = ErrCutOff
+			a.formatErr = ErrCutOff
 			return a, nil
 		case errors.Is(err, tar.ErrHeader), errors.Is(err, tar.ErrFieldTooLong):
-			a.flaw = fmt.Errorf("the archive is damaged near byte %d", at)
+			a.formatErr = fmt.Errorf("the archive is damaged near byte %d", at)
 			return a, nil
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // nothing is written under these names
 			return nil, err
 		case n == maxMembers:
-			return nil, errCrowded
+			return nil, errTooManyMembers
 		}
 		size := h.Size
 		if h.Typeflag != tar.TypeReg {
@@ -202,21 +202,21 @@ const filler = "\x00\x1a\xff \r\n"
 // checkFilling refuses data between the files of a tar and after its end, such as a second archive that other programs would read.
 func checkFilling(gaps []*io.SectionReader, rest io.Reader) error {
 	for _, gap := range gaps {
-		if _, err := io.Copy(only{"\x00", errors.New("the archive has other data between its files")}, gap); err != nil {
+		if _, err := io.Copy(fillerChecker{"\x00", errors.New("the archive has other data between its files")}, gap); err != nil {
 			return err
 		}
 	}
-	_, err := io.Copy(only{filler, errors.New("the archive has other data after its end")}, rest)
+	_, err := io.Copy(fillerChecker{filler, errors.New("the archive has other data after its end")}, rest)
 	return err
 }
 
-// only is a writer that accepts certain bytes and fails at any other.
-type only struct {
+// fillerChecker is a writer that accepts certain bytes and fails at any other.
+type fillerChecker struct {
 	allowed string
 	err     error
 }
 
-func (o only) Write(b []byte) (int, error) {
+func (o fillerChecker) Write(b []byte) (int, error) {
 	if len(trimRight(b, o.allowed)) > 0 {
 		return 0, o.err
 	}
@@ -231,8 +231,8 @@ func trimRight(b []byte, set string) []byte {
 	return b
 }
 
-// unpadded returns the latest possible end of a zip file, from which its index is found.
-func unpadded(from *io.SectionReader) (int64, error) {
+// unpaddedSize returns the latest possible end of a zip file, from which its index is found.
+func unpaddedSize(from *io.SectionReader) (int64, error) {
 	const record = 22 // the last one, which may end in zeros
 	buf := make([]byte, 1<<20)
 	for end := from.Size(); end > 0; end -= int64(len(buf)) {
@@ -248,19 +248,19 @@ func unpadded(from *io.SectionReader) (int64, error) {
 }
 
 func (u *unpacker) readZip(from *io.SectionReader) (*archive, error) {
-	size, err := unpadded(from)
+	size, err := unpaddedSize(from)
 	if err != nil {
 		return nil, err
 	}
-	index := &rationed{from, maxIndex} // the library keeps all of it in memory
+	index := &limitedReaderAt{from, maxIndex} // the library keeps all of it in memory
 	z, err := zip.NewReader(index, size)
 	switch {
-	case errors.Is(err, errEffort), errors.Is(err, errCrowded):
+	case errors.Is(err, errBudget), errors.Is(err, errTooManyMembers):
 		return nil, err
 	case err != nil && !errors.Is(err, zip.ErrInsecurePath):
 		return nil, errors.New("the zip file is damaged, or was not copied completely: use another copy of the backup")
 	case len(z.File) > maxMembers:
-		return nil, errCrowded
+		return nil, errTooManyMembers
 	}
 	index.left = math.MaxInt64
 	for i := range compressions {
@@ -275,7 +275,7 @@ func (u *unpacker) readZip(from *io.SectionReader) (*archive, error) {
 			continue
 		case f.Flags&1 != 0:
 			return nil, errors.New(`the zip file has a password: unpack it with "7z x FILE". ` + thenPack)
-		case f.UncompressedSize64 > uint64(u.most):
+		case f.UncompressedSize64 > uint64(u.maxSize):
 			return nil, errTooLarge
 		}
 		if err := a.add(f.Name, int64(f.UncompressedSize64), func() io.Reader { return u.openZipped(f) }); err != nil {
@@ -288,23 +288,23 @@ func (u *unpacker) readZip(from *io.SectionReader) (*archive, error) {
 func (u *unpacker) openZipped(f *zip.File) io.Reader {
 	in, err := f.Open()
 	if errors.Is(err, zip.ErrAlgorithm) {
-		return failing{errors.New(`the zip file is compressed with a method that Keyferry does not read: unpack it with "7z x FILE". ` + thenPack)}
+		return errorReader{errors.New(`the zip file is compressed with a method that Keyferry does not read: unpack it with "7z x FILE". ` + thenPack)}
 	} else if err != nil {
-		in = io.NopCloser(failing{err})
+		in = io.NopCloser(errorReader{err})
 	}
-	return &inflating{u, "zip", in}
+	return &budgetReader{u, "zip", in}
 }
 
-// rationed is a ReaderAt with a limit on the total bytes read.
-type rationed struct {
+// limitedReaderAt is a ReaderAt with a limit on the total bytes read.
+type limitedReaderAt struct {
 	from io.ReaderAt
 	left int64
 }
 
-func (r *rationed) ReadAt(b []byte, at int64) (int, error) {
+func (r *limitedReaderAt) ReadAt(b []byte, at int64) (int, error) {
 	if r.left < math.MaxInt64 {
 		if r.left -= int64(len(b)); r.left < 0 {
-			return 0, errCrowded
+			return 0, errTooManyMembers
 		}
 	}
 	return r.from.ReadAt(b, at)

@@ -53,7 +53,7 @@ func compressionOf(head []byte) *compression {
 func gunzip(in io.Reader) io.Reader {
 	z, err := gzip.NewReader(in)
 	if err != nil {
-		return failing{errors.New(err.Error())} // the first header: not the end of the streams
+		return errorReader{errors.New(err.Error())} // the first header: not the end of the streams
 	}
 	return z
 }
@@ -62,35 +62,35 @@ func unzstd(in io.Reader) io.Reader {
 	// Without concurrency there is no goroutine to end. The window is the most that the zstd command accepts by default.
 	z, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(128<<20))
 	if err != nil {
-		return failing{err}
+		return errorReader{err}
 	}
 	return z
 }
 
 func endOfZstd(err error) bool { return errors.Is(err, zstd.ErrMagicMismatch) }
 
-type failing struct{ err error }
+type errorReader struct{ err error }
 
-func (f failing) Read([]byte) (int, error) { return 0, f.err }
+func (f errorReader) Read([]byte) (int, error) { return 0, f.err }
 
 // An unpacker bounds what a compressed file can cost. A backup is encrypted and hardly shrinks, so a file that grows to many times
 // its size is something else.
 type unpacker struct {
-	most   int64 // bytes of one decompressed file
-	effort int64 // bytes that may still be decompressed, since a stream is read several times
+	maxSize int64 // bytes of one decompressed file
+	budget  int64 // bytes that may still be decompressed, since a stream is read several times
 }
 
 func newUnpacker(size int64) *unpacker {
 	most := 4*size + 32<<20
-	return &unpacker{most: most, effort: 24 * most}
+	return &unpacker{maxSize: most, budget: 24 * most}
 }
 
 // release lifts the limit on the effort, for a backup that was verified.
-func (u *unpacker) release() { u.effort = math.MaxInt64 }
+func (u *unpacker) release() { u.budget = math.MaxInt64 }
 
 var (
 	errTooLarge = errors.New("the file grows far more than a backup does when it is decompressed: if it has a backup in it, unpack it and use only that")
-	errEffort   = errors.New("the file takes too much work to decompress: unpack it, and use the .tar file inside")
+	errBudget   = errors.New("the file takes too much work to decompress: unpack it, and use the .tar file inside")
 )
 
 // decompress returns the content of a compressed file, after reading it once to its end.
@@ -104,22 +104,22 @@ func (u *unpacker) decompress(c *compression, from *io.SectionReader) (*io.Secti
 	open := func() io.Reader {
 		// With zeros after it, a file ends in the same way whether it was padded or not: no further stream begins.
 		in := io.MultiReader(io.NewSectionReader(from, 0, from.Size()), bytes.NewReader(make([]byte, 16)))
-		return &inflating{u, c.name, streams{c.reader(in), c.ended}}
+		return &budgetReader{u, c.name, multiStreamReader{c.reader(in), c.ended}}
 	}
-	size, err := io.Copy(io.Discard, io.LimitReader(open(), u.most+1))
-	if err == nil && size > u.most {
+	size, err := io.Copy(io.Discard, io.LimitReader(open(), u.maxSize+1))
+	if err == nil && size > u.maxSize {
 		err = errTooLarge
 	}
 	return seekable(open, size), err
 }
 
-// streams reads concatenated compressed streams, and ends where no further one begins.
-type streams struct {
+// multiStreamReader reads concatenated compressed streams, and ends where no further one begins.
+type multiStreamReader struct {
 	in    io.Reader
 	ended func(error) bool
 }
 
-func (s streams) Read(b []byte) (int, error) {
+func (s multiStreamReader) Read(b []byte) (int, error) {
 	n, err := s.in.Read(b)
 	if err != nil && s.ended(err) {
 		err = io.EOF
@@ -127,22 +127,22 @@ func (s streams) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// inflating counts decompressed bytes against the effort, and explains errors.
-type inflating struct {
+// budgetReader counts decompressed bytes against the effort, and explains errors.
+type budgetReader struct {
 	u      *unpacker
 	format string
 	in     io.Reader
 }
 
-func (r *inflating) Read(b []byte) (int, error) {
+func (r *budgetReader) Read(b []byte) (int, error) {
 	n, err := r.in.Read(b)
-	if r.u.effort < math.MaxInt64 { // only while Read or Peek runs, on one goroutine
-		if r.u.effort -= int64(n); r.u.effort < 0 {
-			return 0, errEffort
+	if r.u.budget < math.MaxInt64 { // only while Read or Peek runs, on one goroutine
+		if r.u.budget -= int64(n); r.u.budget < 0 {
+			return 0, errBudget
 		}
 	}
 	switch {
-	case err == nil, err == io.EOF, errors.Is(err, errEffort):
+	case err == nil, err == io.EOF, errors.Is(err, errBudget):
 		return n, err
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return n, ErrCutOff
@@ -155,10 +155,10 @@ func seekable(open func() io.Reader, size int64) *io.SectionReader {
 	if direct, ok := open().(*io.SectionReader); ok {
 		return direct
 	}
-	return io.NewSectionReader(&rewinding{open: open}, 0, size)
+	return io.NewSectionReader(&rewindingReader{open: open}, 0, size)
 }
 
-type rewinding struct {
+type rewindingReader struct {
 	open func() io.Reader
 
 	mu sync.Mutex
@@ -166,7 +166,7 @@ type rewinding struct {
 	at int64
 }
 
-func (r *rewinding) ReadAt(b []byte, at int64) (n int, err error) {
+func (r *rewindingReader) ReadAt(b []byte, at int64) (n int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.in == nil || at < r.at {

@@ -40,12 +40,12 @@ func Read(from io.ReaderAt, size int64) (*File, error) {
 	}
 	f := &File{members: a.members}
 	switch err := f.verify(); {
-	case err != nil && a.flaw != nil: // which is the cause
-		return nil, fmt.Errorf("%w: use another copy of the backup", a.flaw)
+	case err != nil && a.formatErr != nil: // which is the cause
+		return nil, fmt.Errorf("%w: use another copy of the backup", a.formatErr)
 	case err != nil:
 		return nil, err
-	case a.flaw != nil:
-		return nil, fmt.Errorf("%w, but the signed contents are intact: %s", a.flaw, packAgain)
+	case a.formatErr != nil:
+		return nil, fmt.Errorf("%w, but the signed contents are intact: %s", a.formatErr, packAgain)
 	}
 	u.release()
 	return f, nil
@@ -63,7 +63,7 @@ func (f *File) verify() error {
 	if err != nil {
 		return err
 	}
-	if err := f.authentic(string(signature), manifest); err != nil {
+	if err := f.verifySignature(string(signature), manifest); err != nil {
 		return err
 	}
 	if sums, err := readText(f.members, sumsName, maxManifest); err != nil {
@@ -89,7 +89,7 @@ func Peek(from io.ReaderAt, size int64) (Manifest, error) {
 	}
 	text, err := readText(a.members, manifestName, maxManifest)
 	if err != nil {
-		return Manifest{}, cmp.Or(a.flaw, err)
+		return Manifest{}, cmp.Or(a.formatErr, err)
 	}
 	return decodeManifest(text)
 }
@@ -113,8 +113,8 @@ func damaged(name string) error {
 	return fmt.Errorf("%s in the backup is damaged: it does not have the digest that manifest.json says, so use another copy of the backup", name)
 }
 
-// authentic verifies the signature of the manifest, and its signer.
-func (f *File) authentic(signature string, manifest []byte) error {
+// verifySignature verifies the signature of the manifest, and its signer.
+func (f *File) verifySignature(signature string, manifest []byte) error {
 	m := f.Manifest
 	var err error
 	if f.Owner, err = x509.ParseCertificate(m.Owner); err != nil {
@@ -180,15 +180,15 @@ func (f *File) Raw(p Part) io.Reader {
 	m, ok := f.members[p.Name]
 	switch {
 	case !ok:
-		return failing{missing(p.Name)}
+		return errorReader{missing(p.Name)}
 	case m.size != p.Size:
-		return failing{damaged(p.Name)}
+		return errorReader{damaged(p.Name)}
 	}
-	return &checked{in: m.open(), part: p, digest: sha256.New()}
+	return &digestReader{in: m.open(), part: p, digest: sha256.New()}
 }
 
-// checked compares the digest again while a part is read: the file may have changed since.
-type checked struct {
+// digestReader compares the digest again while a part is read: the file may have changed since.
+type digestReader struct {
 	in     io.Reader
 	part   Part
 	digest interface {
@@ -197,7 +197,7 @@ type checked struct {
 	}
 }
 
-func (c *checked) Read(p []byte) (int, error) {
+func (c *digestReader) Read(p []byte) (int, error) {
 	n, err := c.in.Read(p)
 	c.digest.Write(p[:n])
 	if err == io.EOF && hex.EncodeToString(c.digest.Sum(nil)) != c.part.SHA256 {

@@ -164,16 +164,16 @@ func TestUnpackingIsBounded(t *testing.T) {
 	}
 	must(t, errors.Join(w.Close(), z.Close()))
 	for _, b := range [][]byte{tarred.Bytes(), zipped.Bytes()} {
-		if _, err := read(b); !errors.Is(err, errCrowded) {
+		if _, err := read(b); !errors.Is(err, errTooManyMembers) {
 			t.Errorf("%.2q: %v", b, err)
 		}
 	}
 	b := compressed(string(vector(t)))
-	u := &unpacker{most: 1 << 20, effort: 2 * int64(len(vector(t)))}
+	u := &unpacker{maxSize: 1 << 20, budget: 2 * int64(len(vector(t)))}
 	in := result(u.decompress(compressionOf([]byte(b)), io.NewSectionReader(strings.NewReader(b), 0, int64(len(b)))))(t)
 	last := make([]byte, 1)
 	result(in.ReadAt(last, in.Size()-1))(t)
-	if _, err := in.ReadAt(last, 0); !errors.Is(err, errEffort) {
+	if _, err := in.ReadAt(last, 0); !errors.Is(err, errBudget) {
 		t.Errorf("a third pass: %v", err)
 	}
 }

@@ -131,7 +131,7 @@ func (a Asked) ID() string { return strings.ReplaceAll(a.Number(), " ", "") }
 
 // ParseRequest parses a pasted request.
 func ParseRequest(text []byte) (a Asked, err error) {
-	if a.body, err = body(text, requestType, "a request to a card"); err != nil {
+	if a.body, err = decodeBlock(text, requestType, "a request to a card"); err != nil {
 		return a, err
 	}
 	if err := json.Unmarshal(a.body, &a.Request); err != nil {
@@ -148,9 +148,9 @@ var (
 	notBase64 = regexp.MustCompile(`[^A-Za-z0-9+/=]`)
 )
 
-// body finds a block in a text. Mail programs quote, indent and join its lines, and editors save it as UTF-16. A reply can quote the
+// decodeBlock finds a block in a text. Mail programs quote, indent and join its lines, and editors save it as UTF-16. A reply can quote the
 // request above its answer.
-func body(text []byte, want, what string) ([]byte, error) {
+func decodeBlock(text []byte, want, what string) ([]byte, error) {
 	text = bytes.ReplaceAll(text[:min(len(text), maxText)], []byte{0}, nil)
 	err := fmt.Errorf("this is not %s: copy all of it, from \"-----BEGIN\" to the last line", what)
 	for _, m := range block.FindAllSubmatch(text, -1) {
@@ -175,7 +175,7 @@ func (a Answer) Text() (string, error) {
 
 // ParseAnswer parses a pasted answer. The caller must check that it Answers the request.
 func ParseAnswer(text []byte) (a Answer, err error) {
-	b, err := body(text, answerType, "the answer of a card")
+	b, err := decodeBlock(text, answerType, "the answer of a card")
 	if err != nil {
 		return a, err
 	}

@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// mostAsked bounds the open requests of one person. A new one replaces the oldest.
-const mostAsked = 16
+// maxOpenRequests bounds the open requests of one person. A new one replaces the oldest.
+const maxOpenRequests = 16
 
 // ErrNoRequest means that a request is not open.
 var ErrNoRequest = errors.New("this request to a card has been answered or has expired, or the node was restarted: begin again")
 
 // A Desk holds open requests to register and to give shares. Each accepts one answer.
 type Desk struct {
-	mu    sync.Mutex
-	asked []pending // oldest first
+	mu       sync.Mutex
+	requests []pending // oldest first
 }
 
 type pending struct {
@@ -57,21 +57,21 @@ func (d *Desk) ask(r Request, receiver *ecdh.PrivateKey, now time.Time) (Asked, 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	own := 0
-	for i, p := range slices.Backward(d.asked) {
+	for i, p := range slices.Backward(d.requests) {
 		if p.By == r.By {
 			own++
 		}
-		if now.After(p.Until) || p.By == r.By && own >= mostAsked {
-			d.asked = slices.Delete(d.asked, i, i+1)
+		if now.After(p.Until) || p.By == r.By && own >= maxOpenRequests {
+			d.requests = slices.Delete(d.requests, i, i+1)
 		}
 	}
-	d.asked = append(d.asked, pending{a, test, receiver})
+	d.requests = append(d.requests, pending{a, test, receiver})
 	return a, nil
 }
 
 // find returns the position of an open request of by, or -1. The caller holds mu.
 func (d *Desk) find(by string, now time.Time, is func(Asked) bool) int {
-	return slices.IndexFunc(d.asked, func(p pending) bool { return p.By == by && !now.After(p.Until) && is(p.Asked) })
+	return slices.IndexFunc(d.requests, func(p pending) bool { return p.By == by && !now.After(p.Until) && is(p.Asked) })
 }
 
 // Find returns the open request of by with an ID.
@@ -82,7 +82,7 @@ func (d *Desk) Find(id, by string, now time.Time) (Asked, error) {
 	if i < 0 {
 		return Asked{}, ErrNoRequest
 	}
-	return d.asked[i].Asked, nil
+	return d.requests[i].Asked, nil
 }
 
 // Take accepts a card's answer to a request of by, and closes that request. A refused answer leaves it open. Wipe the result.
@@ -94,11 +94,11 @@ func (d *Desk) Take(text []byte, by string, now time.Time, expected func(Asked) 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	i := d.find(by, now, answer.Answers)
-	if i < 0 || !expected(d.asked[i].Asked) {
+	if i < 0 || !expected(d.requests[i].Asked) {
 		return Taken{}, errors.New("this answer is for another request, or for one that has been answered or has expired: " +
 			"let the card answer the request that is shown now")
 	}
-	p := d.asked[i]
+	p := d.requests[i]
 	if !p.Accepts(answer.Point) {
 		return Taken{}, fmt.Errorf("the request is not for the card %s", Check(answer.Point))
 	}
@@ -107,7 +107,7 @@ func (d *Desk) Take(text []byte, by string, now time.Time, expected func(Asked) 
 	}
 	t, err := p.takeShares(p.receiver, answer)
 	if err == nil {
-		d.asked = slices.Delete(d.asked, i, i+1)
+		d.requests = slices.Delete(d.requests, i, i+1)
 	}
 	return t, err
 }

@@ -55,17 +55,17 @@ func (r *Round) Take(ctx context.Context, text []byte) (*hsm.Opening, error) {
 		return nil, errors.New("this card has already been read: another one is needed")
 	}
 	if err := r.opening.Take(ctx, share, hsm.Given{Ephemeral: a.Ephemeral, Wrapped: a.Wrapped}); err != nil {
-		return nil, gone(err)
+		return nil, explainRestart(err)
 	}
 	r.given[share] = true
 	if r.Missing() > 0 {
 		return nil, nil
 	}
-	return r.opening, gone(r.opening.Open(ctx))
+	return r.opening, explainRestart(r.opening.Open(ctx))
 }
 
-// gone explains the error of an opening that a restart of the module has ended.
-func gone(err error) error {
+// explainRestart explains the error of an opening that a restart of the module has ended.
+func explainRestart(err error) error {
 	if c := hsm.CodeOf(err); c == hsm.Stale || c == hsm.Down {
 		return fmt.Errorf("the HSM was restarted and has forgotten the cards that were read: open the backup again (%w)", err)
 	}

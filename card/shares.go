@@ -102,20 +102,20 @@ func (w Wanted) SealedFor(point []byte) []byte {
 	return nil
 }
 
-// watched records why a card failed, so that this is not mistaken for a damaged share.
-type watched struct {
+// errorRecorder records why a card failed, so that this is not mistaken for a damaged share.
+type errorRecorder struct {
 	ecdh.KeyExchanger
 	err error
 }
 
-func (w *watched) ECDH(with *ecdh.PublicKey) (secret []byte, err error) {
+func (w *errorRecorder) ECDH(with *ecdh.PublicKey) (secret []byte, err error) {
 	secret, w.err = w.KeyExchanger.ECDH(with)
 	return secret, w.err
 }
 
 // giveShares decrypts the shares that the card has, and encrypts them for the request.
 func (a Asked) giveShares(key ecdh.KeyExchanger) ([][]byte, error) {
-	card, given := &watched{KeyExchanger: key}, make([][]byte, len(a.Wanted))
+	card, given := &errorRecorder{KeyExchanger: key}, make([][]byte, len(a.Wanted))
 	for i, w := range a.Wanted {
 		sealed := w.SealedFor(key.PublicKey().Bytes())
 		if sealed == nil {

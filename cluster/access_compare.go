@@ -7,10 +7,10 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// compare returns the access that is wider in after than in before, slot by slot. It derives only the grants that can differ.
-func compare(before, after *State) (changes []access.Change) {
-	was, is := before.grounds(), after.grounds()
-	wasChanged, isChanged := changedGrounds(was, is)
+// compareAccess returns the access that is wider in after than in before, slot by slot. It derives only the grants that can differ.
+func compareAccess(before, after *State) (changes []access.Change) {
+	was, is := before.accessInputs(), after.accessInputs()
+	wasChanged, isChanged := changedAccessInputs(was, is)
 	sameTrust := len(isChanged.trust) == 0
 	wasHolders := wasChanged
 	wasHolders.trust = isChanged.trust
@@ -27,35 +27,35 @@ func compare(before, after *State) (changes []access.Change) {
 		same := reflect.DeepEqual(old, slot)
 		switch {
 		case !same && !reflect.DeepEqual(oldTerms, terms):
-			changes = append(changes, access.Widened(was.holders(oldTerms, nil), is.holders(terms, nil))...)
+			changes = append(changes, access.Widened(was.holderGrants(oldTerms, nil), is.holderGrants(terms, nil))...)
 		case !sameHolders:
-			changes = append(changes, access.Widened(wasChanged.holders(terms, nil), isChanged.holders(terms, nil))...)
+			changes = append(changes, access.Widened(wasChanged.holderGrants(terms, nil), isChanged.holderGrants(terms, nil))...)
 		}
 		switch {
 		case !same:
-			changes = append(changes, access.Widened(was.places(old), is.places(slot))...)
+			changes = append(changes, access.Widened(was.placeGrants(old), is.placeGrants(slot))...)
 		case !sameTrust:
-			changes = append(changes, access.Widened(wasChanged.copies(slot), isChanged.copies(slot))...)
+			changes = append(changes, access.Widened(wasChanged.copyGrants(slot), isChanged.copyGrants(slot))...)
 		}
 	}
 	return changes
 }
 
-// changedGrounds returns both inputs without the accounts, applications, clients and edges that are the same in both.
-func changedGrounds(was, is grounds) (grounds, grounds) {
+// changedAccessInputs returns both inputs without the accounts, applications, clients and edges that are the same in both.
+func changedAccessInputs(was, is accessInputs) (accessInputs, accessInputs) {
 	if sameMap(was.policies, is.policies) { // policies affect every account
-		was.accounts, is.accounts = differing(was.accounts, is.accounts, func(a, b Account) bool {
+		was.accounts, is.accounts = changedEntries(was.accounts, is.accounts, func(a, b Account) bool {
 			return a.Disabled == b.Disabled && slices.EqualFunc(a.Roles, b.Roles, sameGrant) && reflect.DeepEqual(a.APITokens, b.APITokens)
 		})
 	}
-	was.apps, is.apps = differing(was.apps, is.apps, func(a, b App) bool { return reflect.DeepEqual(a, b) })
-	was.clients, is.clients = differing(was.clients, is.clients, func(a, b SigningClient) bool { return reflect.DeepEqual(a, b) })
-	was.trust, is.trust = differing(was.trust, is.trust, func(a, b []Edge) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) })
+	was.apps, is.apps = changedEntries(was.apps, is.apps, func(a, b App) bool { return reflect.DeepEqual(a, b) })
+	was.clients, is.clients = changedEntries(was.clients, is.clients, func(a, b SigningClient) bool { return reflect.DeepEqual(a, b) })
+	was.trust, is.trust = changedEntries(was.trust, is.trust, func(a, b []Edge) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) })
 	return was, is
 }
 
-// differing returns the old and new values of the entries that are new or changed in after.
-func differing[V any](before, after map[string]V, same func(a, b V) bool) (was, is map[string]V) {
+// changedEntries returns the old and new values of the entries that are new or changed in after.
+func changedEntries[V any](before, after map[string]V, same func(a, b V) bool) (was, is map[string]V) {
 	if sameMap(before, after) {
 		return nil, nil
 	}

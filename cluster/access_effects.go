@@ -34,7 +34,7 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 		return acts
 	case *AdmitSeat:
 		slot := s.Slots[c.Slot]
-		return slot.departures(slot.Seats[c.Node])
+		return slot.guardChangeActs(slot.Seats[c.Node])
 	case *ForgetSlot: // its tokens could come back with any guards, and their keys for any purpose
 		return append([]string{slotPartition, seatLevel, seatAdmit}, signActs...)
 	case *SetRotation:
@@ -52,7 +52,7 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 	case *ConfirmDeletions:
 		return []string{keyDestroy, keyRemoveHere}
 	case *RemoveSeat:
-		return s.effectsOfLeaving(c.Slot, c.Node)
+		return s.effectsOfSeatRemoval(c.Slot, c.Node)
 	case *RemoveNode:
 		if c.Stolen { // no further approval: what the removal would take away is already lost
 			return nil
@@ -60,7 +60,7 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 		acts := []string{}
 		for _, label := range sorted(s.Slots) {
 			if _, seated := s.Slots[label].Seats[c.Node]; seated {
-				acts = append(append(acts, seatRemove), s.effectsOfLeaving(label, c.Node)...)
+				acts = append(append(acts, seatRemove), s.effectsOfSeatRemoval(label, c.Node)...)
 			}
 		}
 		return acts
@@ -89,12 +89,12 @@ func (s *State) effectsOnHSM(c *BeginAct, node string) []string {
 	switch c.Act {
 	case slotCreate:
 		if s.Slots[c.Slot].changesMode(node, c.Mode) {
-			return modeChange()
+			return modeChangeActs()
 		}
 	case slotSetMode: // the token gets another code
 		return []string{slotChangeCode}
 	case seatRemove:
-		return s.effectsOfLeaving(c.Slot, node)
+		return s.effectsOfSeatRemoval(c.Slot, node)
 	case backupRestore, escrowRecover:
 		for _, k := range c.Keys.Items() {
 			_, gone := s.Keys[c.Slot][node].Gone[k.Fingerprint]
@@ -128,9 +128,9 @@ func (s *State) restoresElsewhere(c *BeginAct, node string) bool {
 	})
 }
 
-// effectsOfLeaving returns the acts that removing a slot from a node amounts to. Its keys become unavailable there, and a
+// effectsOfSeatRemoval returns the acts that removing a slot from a node amounts to. Its keys become unavailable there, and a
 // code that custodians have shared cannot be rebuilt.
-func (s *State) effectsOfLeaving(slot, node string) (acts []string) {
+func (s *State) effectsOfSeatRemoval(slot, node string) (acts []string) {
 	if len(s.Keys[slot][node].Keys) > 0 {
 		acts = append(acts, keyRemoveHere, keyDestroy)
 	}

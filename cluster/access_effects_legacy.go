@@ -8,8 +8,8 @@ import (
 // Before protocol 4, a list said which commands widen access. It must stay as it is, so that older logs replay to the same audit
 // hashes and older members decide alike. Add nothing here: see access_widening.go.
 
-// listedAccess returns the acts that cmd amounts to by that list.
-func (s *State) listedAccess(cmd Command, node string) (acts []string) {
+// legacyAccessActs returns the acts that cmd amounts to by that list.
+func (s *State) legacyAccessActs(cmd Command, node string) (acts []string) {
 	switch c := cmd.(type) {
 	case *PutSplit:
 		if p, _ := s.Slots[c.Slot].Newest(); c.Split.Generation != p.Generation { // tokens will get a shared code
@@ -27,15 +27,15 @@ func (s *State) listedAccess(cmd Command, node string) (acts []string) {
 	if s.Protocol() < protocolGuards {
 		return acts
 	}
-	return append(acts, s.listedGuards(cmd, node)...)
+	return append(acts, s.legacyGuardActs(cmd, node)...)
 }
 
-// listedGuards is the part of the list that came with protocol 3.
-func (s *State) listedGuards(cmd Command, node string) []string {
+// legacyGuardActs is the part of the list that came with protocol 3.
+func (s *State) legacyGuardActs(cmd Command, node string) []string {
 	switch c := cmd.(type) {
 	case *BeginAct:
 		if c.Act == slotCreate {
-			return s.listedJoining(s.Slots[c.Slot], Seat{Node: node, Mode: c.Mode})
+			return s.legacyJoinActs(s.Slots[c.Slot], Seat{Node: node, Mode: c.Mode})
 		}
 	case *SetRecoveryCode:
 		if !bytes.Equal(c.Public, s.Backup.Code.Public) || len(c.Lock) > 0 {
@@ -45,13 +45,13 @@ func (s *State) listedGuards(cmd Command, node string) []string {
 		return wrapActs
 	case *AdmitSeat:
 		slot := s.Slots[c.Slot]
-		return s.listedJoining(slot, slot.Seats[c.Node])
+		return s.legacyJoinActs(slot, slot.Seats[c.Node])
 	case *SetLevel:
-		if s.opensLevel(c) {
+		if s.levelEnablesCopying(c) {
 			return wrapActs
 		}
 	case *PutSplit:
-		return s.listedSplit(c)
+		return s.legacySplitActs(c)
 	case *PutApp:
 		if s.handsOut(c.App) && !s.onlyNarrows(c.App) {
 			return []string{slotSetMode}
@@ -59,17 +59,17 @@ func (s *State) listedGuards(cmd Command, node string) []string {
 	case *AddSigningClient:
 		return []string{certificateIssue, slotSetMode}
 	case *SetTrust:
-		if c.Trust && s.opensWay(c.Trusted, c.Trusting) {
+		if c.Trust && s.trustEnablesCopying(c.Trusted, c.Trusting) {
 			return wrapActs
 		}
 	}
 	return nil
 }
 
-// listedJoining returns the acts that a new token in a slot amounts to: it receives keys, and another person has its code.
-func (s *State) listedJoining(slot Slot, seat Seat) (acts []string) {
+// legacyJoinActs returns the acts that a new token in a slot amounts to: it receives keys, and another person has its code.
+func (s *State) legacyJoinActs(slot Slot, seat Seat) (acts []string) {
 	others := without(slot.Seats, seat.Node)
-	if s.Protocol() < protocolGuards || len(others) == 0 || slot.shares(seat) {
+	if s.Protocol() < protocolGuards || len(others) == 0 || slot.hasSharedCode(seat) {
 		return nil
 	}
 	acts = []string{slotCreate}
@@ -86,22 +86,22 @@ func (s *State) listedJoining(slot Slot, seat Seat) (acts []string) {
 	return acts
 }
 
-// listedSplit returns the acts that setting custodians amounts to.
-func (s *State) listedSplit(c *PutSplit) (acts []string) {
+// legacySplitActs returns the acts that setting custodians amounts to.
+func (s *State) legacySplitActs(c *PutSplit) (acts []string) {
 	slot := s.Slots[c.Slot]
 	if p, _ := slot.Newest(); c.Split.Generation != p.Generation {
 		acts = append(acts, slotChangeCode)
 	}
 	for _, name := range c.Split.Nodes {
 		if seat := slot.Seats[name]; seat.Waits {
-			acts = append(append(acts, seatAdmit), s.listedJoining(slot, seat)...)
+			acts = append(append(acts, seatAdmit), s.legacyJoinActs(slot, seat)...)
 		}
 	}
 	return acts
 }
 
-// opensWay reports whether keys are copied automatically from one node to another once the receiver trusts the sender.
-func (s *State) opensWay(from, to string) bool {
+// trustEnablesCopying reports whether keys are copied automatically from one node to another once the receiver trusts the sender.
+func (s *State) trustEnablesCopying(from, to string) bool {
 	if s.Trusts(to, from) {
 		return false
 	}
@@ -124,8 +124,8 @@ func (s *State) onlyNarrows(a App) bool {
 	return slices.Equal(a.Slots, old.Slots) && slices.Equal(a.Nodes, old.Nodes) && a.Restart == old.Restart && a.Delivery.filled() == old.Delivery.filled()
 }
 
-// opensLevel reports whether the new level lets keys be copied automatically to a token that did not get them before.
-func (s *State) opensLevel(c *SetLevel) bool {
+// levelEnablesCopying reports whether the new level lets keys be copied automatically to a token that did not get them before.
+func (s *State) levelEnablesCopying(c *SetLevel) bool {
 	slot := s.Slots[c.Slot]
 	seat, seated := slot.Seats[c.Node]
 	if !seated || slot.Sync.Mode != Automatic || !slot.Takes(c.Node) {

@@ -12,8 +12,8 @@ import (
 
 // This file derives from the State who has access to the keys of a slot. Pages show it; authorization compares it (access_widening.go).
 
-// grounds holds everything besides the slot that grants are derived from, so only differences in it have to be compared.
-type grounds struct {
+// accessInputs holds everything besides the slot that grants are derived from, so only differences in it have to be compared.
+type accessInputs struct {
 	accounts map[string]Account
 	policies map[string]Policy
 	apps     map[string]App
@@ -25,18 +25,18 @@ type grounds struct {
 	removed bool // the slot is a removed one: roles and signing clients for its label do not count
 }
 
-func (s *State) grounds() grounds {
-	return grounds{accounts: s.Accounts, policies: s.Policies, apps: s.Apps, clients: s.SigningClients, code: s.Backup.Code, cards: s.Backup.Cards, trust: s.Trust}
+func (s *State) accessInputs() accessInputs {
+	return accessInputs{accounts: s.Accounts, policies: s.Policies, apps: s.Apps, clients: s.SigningClients, code: s.Backup.Code, cards: s.Backup.Cards, trust: s.Trust}
 }
 
 // all returns the grants and limits of a slot. If key is set, signing clients count only if they may use it.
-func (g grounds) all(slot Slot, key *keyFacts) []access.Grant {
-	return slices.Concat(g.holders(slot, key), g.places(slot), slot.formerPlaces())
+func (g accessInputs) all(slot Slot, key *keyFacts) []access.Grant {
+	return slices.Concat(g.holderGrants(slot, key), g.placeGrants(slot), slot.formerPlaces())
 }
 
-// holders returns the people and programs with access to a slot on any node, and its limits.
-func (g grounds) holders(slot Slot, key *keyFacts) []access.Grant {
-	return inSlot(slot.Label, slices.Concat(g.people(slot), g.applications(slot), g.signers(slot, key), g.backups(), slot.limits()))
+// holderGrants returns the people and programs with access to a slot on any node, and its limits.
+func (g accessInputs) holderGrants(slot Slot, key *keyFacts) []access.Grant {
+	return inSlot(slot.Label, slices.Concat(g.accountGrants(slot), g.appGrants(slot), g.signerGrants(slot, key), g.backupGrants(), slot.limits()))
 }
 
 func inSlot(label string, grants []access.Grant) []access.Grant {
@@ -47,17 +47,17 @@ func inSlot(label string, grants []access.Grant) []access.Grant {
 }
 
 // approvals returns how many approvals the policies on acts require.
-func (g grounds) approvals(acts ...string) (most int) {
+func (g accessInputs) approvals(acts ...string) (most int) {
 	for _, act := range acts {
 		most = max(most, g.policies[act].Needs)
 	}
 	return most
 }
 
-// people returns the accounts that work with the keys, and those that can give themselves access. A crypto officer signs with a key by
+// accountGrants returns the accounts that work with the keys, and those that can give themselves access. A crypto officer signs with a key by
 // issuing a certificate. A security officer takes a code, replaces the recovery code, brings in a node, or acts as a crypto officer.
 // The API tokens of an account follow it, including those that have expired.
-func (g grounds) people(slot Slot) (grants []access.Grant) {
+func (g accessInputs) accountGrants(slot Slot) (grants []access.Grant) {
 	signing := g.approvals(certificateIssue)
 	deciding := min(g.approvals(slotSetMode), g.approvals(inviteAdd, trustSet), max(g.approvals(accountPut), signing))
 	for _, name := range sorted(g.accounts) {
@@ -94,15 +94,15 @@ func orAll(names []string) []string {
 	return slices.Sorted(slices.Values(names))
 }
 
-// applications returns the applications that get codes of a slot, including on nodes that have no token yet.
-func (g grounds) applications(slot Slot) (grants []access.Grant) {
+// appGrants returns the applications that get codes of a slot, including on nodes that have no token yet.
+func (g accessInputs) appGrants(slot Slot) (grants []access.Grant) {
 	for _, name := range sorted(g.apps) {
 		a := g.apps[name]
 		if !a.Delivery.Delivers() || !slices.Contains(a.Slots, slot.Label) {
 			continue
 		}
 		d := a.Delivery.filled()
-		grant := access.Grant{Way: access.App, Name: name, Members: orAll(a.Nodes), Terms: terms(d.Kind, d.Owner, d.Group, d.Mode, a.Restart.Kind, a.Restart.Target)}
+		grant := access.Grant{Way: access.App, Name: name, Members: orAll(a.Nodes), Terms: encodeTerms(d.Kind, d.Owner, d.Group, d.Mode, a.Restart.Kind, a.Restart.Target)}
 		grants = append(grants, grant)
 		if grant.Way = access.AppManual; d.Manual {
 			grants = append(grants, grant)
@@ -111,10 +111,10 @@ func (g grounds) applications(slot Slot) (grants []access.Grant) {
 	return grants
 }
 
-func terms(parts ...string) string { return ListOf(parts...).encoded }
+func encodeTerms(parts ...string) string { return ListOf(parts...).encoded }
 
-// signers returns the signing clients of a slot, including expired ones.
-func (g grounds) signers(slot Slot, key *keyFacts) (grants []access.Grant) {
+// signerGrants returns the signing clients of a slot, including expired ones.
+func (g accessInputs) signerGrants(slot Slot, key *keyFacts) (grants []access.Grant) {
 	for _, name := range sorted(g.clients) {
 		c := g.clients[name]
 		if !g.removed && c.Slot == slot.Label && !c.Suspended && (key == nil || key.signsFor(c, slot)) {
@@ -124,8 +124,8 @@ func (g grounds) signers(slot Slot, key *keyFacts) (grants []access.Grant) {
 	return grants
 }
 
-// backups returns who can open the backups that are created from now on.
-func (g grounds) backups() (grants []access.Grant) {
+// backupGrants returns who can open the backups that are created from now on.
+func (g accessInputs) backupGrants() (grants []access.Grant) {
 	if digest := g.code.Digest(); digest != "" {
 		grants = append(grants, access.Grant{Way: access.RecoveryCode, Name: CheckValue(digest), Terms: digest})
 		if len(g.code.Lock) > 0 {
@@ -162,9 +162,9 @@ func (s Slot) limits() (grants []access.Grant) {
 	return grants
 }
 
-// places returns the tokens of a slot, who has their codes, and between which of them keys are copied automatically.
-func (g grounds) places(slot Slot) []access.Grant {
-	return append(slot.tokens(), g.copies(slot)...)
+// placeGrants returns the tokens of a slot, who has their codes, and between which of them keys are copied automatically.
+func (g accessInputs) placeGrants(slot Slot) []access.Grant {
+	return append(slot.tokens(), g.copyGrants(slot)...)
 }
 
 // tokens returns the tokens of a slot, and who has their codes.
@@ -172,10 +172,10 @@ func (s Slot) tokens() (grants []access.Grant) {
 	for _, node := range sorted(s.Seats) {
 		seat := s.Seats[node]
 		token := tokenGrants(FormerToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted, Waited: seat.Waits})
-		if s.shares(seat) {
+		if s.hasSharedCode(seat) {
 			token = token[:1] // the split says who has its code
 		}
-		token[0].Waits = !s.letIn(seat)
+		token[0].Waits = !s.isAdmitted(seat)
 		grants = append(grants, token...)
 	}
 	for _, p := range s.Custody {
@@ -185,18 +185,18 @@ func (s Slot) tokens() (grants []access.Grant) {
 	return inSlot(s.Label, grants)
 }
 
-// letIn reports whether a token is admitted, or will be as soon as it has the custodians' code.
-func (s Slot) letIn(seat Seat) bool {
+// isAdmitted reports whether a token is admitted, or will be as soon as it has the custodians' code.
+func (s Slot) isAdmitted(seat Seat) bool {
 	newest, _ := s.Newest()
 	return !seat.Waits || slices.Contains(newest.Nodes, seat.Node)
 }
 
-// copies returns the nodes to which keys of a slot are copied automatically, each with its senders.
-func (g grounds) copies(slot Slot) (grants []access.Grant) {
+// copyGrants returns the nodes to which keys of a slot are copied automatically, each with its senders.
+func (g accessInputs) copyGrants(slot Slot) (grants []access.Grant) {
 	if slot.Sync.Mode != Automatic {
 		return nil
 	}
-	nodes := slices.DeleteFunc(sorted(slot.Seats), func(node string) bool { return !slot.Sync.Takes(node) || !slot.letIn(slot.Seats[node]) })
+	nodes := slices.DeleteFunc(sorted(slot.Seats), func(node string) bool { return !slot.Sync.Takes(node) || !slot.isAdmitted(slot.Seats[node]) })
 	levels := make([]int, len(nodes))
 	for i, node := range nodes {
 		levels[i] = slot.Seats[node].Level
@@ -254,19 +254,19 @@ func (s *State) SlotAccess(label string, now time.Time) []access.Grant {
 	if !there {
 		return nil
 	}
-	return effective(append(s.located(slot, s.grounds().all(slot, nil)), slot.lostPlaces()...), now)
+	return effectiveGrants(append(s.withTokenLocations(slot, s.accessInputs().all(slot, nil)), slot.lostPlaces()...), now)
 }
 
 // RemovedAccess is SlotAccess for the removed slots with a label.
 func (s *State) RemovedAccess(label string, now time.Time) (grants []access.Grant) {
-	g := s.grounds()
+	g := s.accessInputs()
 	g.removed = true
 	for _, id := range sorted(s.Removed) {
 		if slot := s.Removed[id]; slot.Label == label {
-			grants = slices.Concat(grants, s.located(slot, g.all(slot, nil)), slot.lostPlaces())
+			grants = slices.Concat(grants, s.withTokenLocations(slot, g.all(slot, nil)), slot.lostPlaces())
 		}
 	}
-	return effective(asRemoved(grants), now)
+	return effectiveGrants(asRemoved(grants), now)
 }
 
 func asRemoved(grants []access.Grant) []access.Grant {
@@ -287,8 +287,8 @@ func (s Slot) lostPlaces() (grants []access.Grant) {
 	return grants
 }
 
-// located adds the current location of a slot's removed tokens to its grants.
-func (s *State) located(slot Slot, grants []access.Grant) []access.Grant {
+// withTokenLocations adds the current location of a slot's removed tokens to its grants.
+func (s *State) withTokenLocations(slot Slot, grants []access.Grant) []access.Grant {
 	for _, t := range slot.Former.Tokens {
 		label := s.NowIn(slot, t)
 		for i, g := range grants {
@@ -300,26 +300,26 @@ func (s *State) located(slot Slot, grants []access.Grant) []access.Grant {
 	return grants
 }
 
-// effective drops the grants that give no access at the time now.
-func effective(grants []access.Grant, now time.Time) []access.Grant {
+// effectiveGrants drops the grants that give no access at the time now.
+func effectiveGrants(grants []access.Grant, now time.Time) []access.Grant {
 	return slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Barred || !g.Until.IsZero() && !now.Before(g.Until) })
 }
 
 // KeyAccess returns who can use or obtain a key at some time: in each current or removed slot that has or had it, and through escrow.
 func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Grant) {
 	for _, slot := range s.allSlots() {
-		if s.knows(slot, fingerprint) || s.current(slot) && s.knowsKey(slot.Label, fingerprint) {
+		if s.knows(slot, fingerprint) || s.isCurrent(slot) && s.knowsKey(slot.Label, fingerprint) {
 			grants = append(grants, s.accessIn(slot, fingerprint)...)
 		}
 	}
 	e, kept := s.Escrow.Keys[fingerprint]
 	if len(grants) == 0 { // its slot is forgotten, but backups and escrow may still bring it back
-		g := s.grounds()
+		g := s.accessInputs()
 		g.removed = true
-		grants = asRemoved(inSlot(e.Slot, append(g.people(Slot{}), g.backups()...)))
+		grants = asRemoved(inSlot(e.Slot, append(g.accountGrants(Slot{}), g.backupGrants()...)))
 	}
 	if !kept {
-		return effective(grants, now)
+		return effectiveGrants(grants, now)
 	}
 	grants = append(grants, s.escrowGrant(e.Slot, e.Master))
 	for _, slot := range s.allSlots() { // the code of a token with the master escrow key is enough to unwrap the copy there
@@ -331,14 +331,14 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 			}
 		}
 	}
-	return effective(grants, now)
+	return effectiveGrants(grants, now)
 }
 
 // accessIn returns the grants of a slot as they apply to one key.
 func (s *State) accessIn(slot Slot, fp string) []access.Grant {
-	g, key := s.grounds(), s.keyFacts(slot, fp)
-	g.removed = !s.current(slot)
-	grants := s.located(slot, g.all(slot, &key))
+	g, key := s.accessInputs(), s.keyFacts(slot, fp)
+	g.removed = !s.isCurrent(slot)
+	grants := s.withTokenLocations(slot, g.all(slot, &key))
 	lost := s.lostBy(slot)
 	if _, had := lost[fp]; had || lost == nil { // the backups of older releases do not list the keys
 		grants = append(grants, slot.lostPlaces()...)
@@ -371,7 +371,7 @@ type keyFacts struct {
 
 func (s *State) keyFacts(slot Slot, fp string) keyFacts {
 	names, kind := map[string]bool{fp: true, slot.Former.Keys[fp].Label: true}, cmp.Or(s.useIn(slot, fp), UseOther)
-	if s.current(slot) {
+	if s.isCurrent(slot) {
 		kind = s.KeyKind(slot.Label, fp)
 		for _, inv := range s.Keys[slot.Label] {
 			names[inv.Keys[fp].Label], names[inv.Keys[fp].ID] = true, true

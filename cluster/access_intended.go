@@ -20,12 +20,12 @@ type KeyNames struct {
 // unknownToken is the placeholder for the serial number of a token that is not created yet.
 const unknownToken = "new"
 
-// intended returns the access that the result of an act would add. It may change s, which must be a copy.
-func (c *BeginAct) intended(s *State, m Meta) []access.Change {
+// intendedAccess returns the access that the result of an act would add. It may change s, which must be a copy.
+func (c *BeginAct) intendedAccess(s *State, m Meta) []access.Change {
 	slot, there := s.Slots[c.Slot]
 	switch {
 	case c.Act == slotCreate:
-		slot, seat, err := c.placed(s, m)
+		slot, seat, err := c.plannedSeat(s, m)
 		if err != nil { // see mayPlace
 			return nil
 		}
@@ -34,18 +34,18 @@ func (c *BeginAct) intended(s *State, m Meta) []access.Change {
 	case !there:
 		return nil
 	case c.Act == escrowCreate:
-		return s.unwrapping(slot)
+		return s.escrowAccess(slot)
 	case c.Act == slotSetMode && c.Mode != "":
 		seat, after := slot.Seats[m.Node], slot
 		seat.Mode, seat.Kept = c.Mode, c.Kept
 		after.Seats = with(slot.Seats, m.Node, seat)
-		return access.Widened(s.grounds().places(slot), s.grounds().places(after))
+		return access.Widened(s.accessInputs().placeGrants(slot), s.accessInputs().placeGrants(after))
 	}
-	return append(c.bringing(s, slot, m.Node), c.changingKey(s, slot)...)
+	return append(c.restoredKeyAccess(s, slot, m.Node), c.changedKeyAccess(s, slot)...)
 }
 
-// placed returns the token that an act is to create, and its slot. It changes s, which is a copy.
-func (c *BeginAct) placed(s *State, m Meta) (Slot, Seat, error) {
+// plannedSeat returns the token that an act is to create, and its slot. It changes s, which is a copy.
+func (c *BeginAct) plannedSeat(s *State, m Meta) (Slot, Seat, error) {
 	put := PutSeat{Slot: c.Slot, Seat: Seat{Module: c.Module, Serial: cmp.Or(c.Token, unknownToken), Mode: c.Mode, CodeFacts: CodeFacts{Kept: c.Kept}}}
 	s.Acts = map[string]Act{"": c.running(s, m)}
 	return put.place(s, m)
@@ -56,8 +56,8 @@ func (s *State) mayPlace(c *BeginAct, m Meta) error {
 	if s.Protocol() < protocolAccess {
 		return nil
 	}
-	_, _, err := c.placed(s.trial(), m)
-	return check(err, s.roomToRemember(c.Slot))
+	_, _, err := c.plannedSeat(s.scratchCopy(), m)
+	return check(err, s.checkFormerLimit(c.Slot))
 }
 
 // sharing returns the access that is added if a slot already has or had the token, as with an HSM that several nodes share. Waiting
@@ -86,12 +86,12 @@ func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 			}
 			had, level = append(had, other), max(level, same.Level)
 			if label != slot.Label { // the keys of this slot would appear in that one
-				changes = append(changes, s.arriving(after, other, same, nil)...)
+				changes = append(changes, s.accessBeyondOrigin(after, other, same, nil)...)
 			}
 		}
 	}
 	for _, origin := range had { // its requester has the code already
-		changes = append(changes, slices.DeleteFunc(s.arriving(origin, after, seat, nil), func(c access.Change) bool { return c.Way != access.Unattended })...)
+		changes = append(changes, slices.DeleteFunc(s.accessBeyondOrigin(origin, after, seat, nil), func(c access.Change) bool { return c.Way != access.Unattended })...)
 	}
 	if lowers(level, seat.Level) { // the keys could leave it for lower levels
 		changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(slot.Label, Seat{}, level)), From: slot.Label})
@@ -99,9 +99,9 @@ func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 	return changes
 }
 
-// unwrapping returns the people and applications with codes of a slot. They can open keys in escrow for its master escrow keys.
-func (s *State) unwrapping(slot Slot) (changes []access.Change) {
-	for _, g := range append(slot.tokens(), inSlot(slot.Label, s.grounds().applications(slot))...) {
+// escrowAccess returns the people and applications with codes of a slot. They can open keys in escrow for its master escrow keys.
+func (s *State) escrowAccess(slot Slot) (changes []access.Change) {
+	for _, g := range append(slot.tokens(), inSlot(slot.Label, s.accessInputs().appGrants(slot))...) {
 		if g.ViaEscrow = true; !g.Waits && g.Way != access.Node && g.Way != access.Unattended {
 			changes = append(changes, access.Change{Grant: g})
 		}
@@ -109,8 +109,8 @@ func (s *State) unwrapping(slot Slot) (changes []access.Change) {
 	return changes
 }
 
-// bringing returns the access that is added to keys from a backup or from escrow.
-func (c *BeginAct) bringing(s *State, slot Slot, node string) (changes []access.Change) {
+// restoredKeyAccess returns the access that is added to keys from a backup or from escrow.
+func (c *BeginAct) restoredKeyAccess(s *State, slot Slot, node string) (changes []access.Change) {
 	origins := s.withIDs(c.origins(s))
 	var key *keyFacts
 	if keys := c.Keys.Items(); c.Act == escrowRecover && len(keys) == 1 {
@@ -126,16 +126,16 @@ func (c *BeginAct) bringing(s *State, slot Slot, node string) (changes []access.
 			}
 		}
 	}
-	slot = s.inheriting(slot, origins)
+	slot = s.withInheritedGuards(slot, origins)
 	for _, origin := range origins {
-		origin.Former = origin.Former.anonymous(func(FormerToken) bool { return true }) // its former tokens were not admitted for these keys
-		changes = append(changes, s.arriving(origin, slot, slot.Seats[node], key)...)
+		origin.Former = origin.Former.withoutSerials(func(FormerToken) bool { return true }) // its former tokens were not admitted for these keys
+		changes = append(changes, s.accessBeyondOrigin(origin, slot, slot.Seats[node], key)...)
 	}
 	return changes
 }
 
-// changingKey returns the access that is added to a key that gets other names, another purpose, or a copy in escrow.
-func (c *BeginAct) changingKey(s *State, slot Slot) (changes []access.Change) {
+// changedKeyAccess returns the access that is added to a key that gets other names, another purpose, or a copy in escrow.
+func (c *BeginAct) changedKeyAccess(s *State, slot Slot) (changes []access.Change) {
 	fp := ""
 	if keys := c.Keys.Items(); len(keys) > 0 {
 		fp = keys[0].Fingerprint
@@ -160,13 +160,13 @@ func (c *BeginAct) changingKey(s *State, slot Slot) (changes []access.Change) {
 	default: // the act may affect any purpose
 		after.kinds = KeyKinds()
 	}
-	gained := inSlot(slot.Label, s.grounds().signers(slot, &after))
+	gained := inSlot(slot.Label, s.accessInputs().signerGrants(slot, &after))
 	for _, kind := range after.kinds {
 		if s.ChangesPurpose(slot.Label, fp, kind) {
 			gained = append(gained, purposeLimit(slot.Label, kind))
 		}
 	}
-	for _, change := range access.Widened(s.grounds().signers(slot, &before), gained) {
+	for _, change := range access.Widened(s.accessInputs().signerGrants(slot, &before), gained) {
 		change.Key = fp
 		changes = append(changes, change)
 	}

@@ -16,9 +16,9 @@ type guard struct {
 }
 
 var (
-	travelActs = []string{slotSync, syncRelease, syncBuild}
-	wrapActs   = []string{syncRelease, syncBuild}                    // keys are wrapped for a receiver
-	signActs   = []string{certificateIssue, signingAdd, slotSetMode} // a client signs as if it had the code
+	copyActs = []string{slotSync, syncRelease, syncBuild}
+	wrapActs = []string{syncRelease, syncBuild}                    // keys are wrapped for a receiver
+	signActs = []string{certificateIssue, signingAdd, slotSetMode} // a client signs as if it had the code
 )
 
 var guards = map[access.Way]guard{
@@ -38,8 +38,8 @@ var guards = map[access.Way]guard{
 	access.AppManual:  {[]string{slotSetMode, appPut}, true},
 
 	access.Node:   {[]string{slotCreate}, false},
-	access.Copy:   {travelActs, false},
-	access.Travel: {travelActs, false},
+	access.Copy:   {copyActs, false},
+	access.Travel: {copyActs, false},
 
 	access.Client:  {signActs, false},
 	access.Purpose: {signActs, false},
@@ -73,7 +73,7 @@ func (s *State) accessRules(cmd Command, m Meta) (acts []string, officers []Poli
 	if decides && len(s.Policies) == 0 {
 		return nil, nil
 	}
-	for _, c := range s.widening(cmd, m) {
+	for _, c := range s.addedAccess(cmd, m) {
 		amounts := actsOf(c)
 		for _, act := range amounts {
 			if !slices.Contains(acts, act) {
@@ -91,12 +91,12 @@ func (s *State) accessRules(cmd Command, m Meta) (acts []string, officers []Poli
 	return acts, officers
 }
 
-// widening returns the access that a command would add; none if the command would be refused.
-func (s *State) widening(cmd Command, m Meta) []access.Change {
-	after := s.trial()
+// addedAccess returns the access that a command would add; none if the command would be refused.
+func (s *State) addedAccess(cmd Command, m Meta) []access.Change {
+	after := s.scratchCopy()
 	switch c := cmd.(type) {
 	case *BeginAct:
-		return c.intended(after, m)
+		return c.intendedAccess(after, m)
 	case *AdmitSeat:
 		slot, seat, err := s.seat(c.Slot, c.Node)
 		if err != nil {
@@ -104,9 +104,9 @@ func (s *State) widening(cmd Command, m Meta) []access.Change {
 		}
 		return s.joining(slot, seat)
 	case *ChangeSigningClient:
-		return c.widening(s)
+		return c.addedAccess(s)
 	case *SetEscrowSlot:
-		return s.unwrapping(s.Slots[c.Slot])
+		return s.escrowAccess(s.Slots[c.Slot])
 	case *PutSeat: // it reports the result of an act; the token waits if that was not approved
 		return nil
 	case *RequestApproval, *Approve: // the command in the request is compared instead
@@ -115,11 +115,11 @@ func (s *State) widening(cmd Command, m Meta) []access.Change {
 	if cmd.apply(after, m) != nil {
 		return nil
 	}
-	return compare(s, after)
+	return compareAccess(s, after)
 }
 
-// trial returns a copy of s to which a command can be applied without side effects.
-func (s *State) trial() *State {
+// scratchCopy returns a copy of s to which a command can be applied without side effects.
+func (s *State) scratchCopy() *State {
 	trial := *s
 	trial.Audit, trial.Checkpoints = nil, nil // appending would write to arrays that the real States share
 	return &trial
@@ -127,20 +127,20 @@ func (s *State) trial() *State {
 
 // joining returns the access that admitting a token adds, both to the keys of the slot and to those on the token.
 func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
-	g, after := s.grounds(), slot
+	g, after := s.accessInputs(), slot
 	seat.Waits = false
 	after.Seats = with(slot.Seats, seat.Node, seat)
 	for _, origin := range s.withIDs(seat.From.Items()) {
 		if origin.ID() != slot.ID() {
-			origin.Former = origin.Former.anonymous(func(t FormerToken) bool { return t.Serial != seat.Serial })
-			changes = append(changes, s.arriving(origin, after, seat, nil)...)
+			origin.Former = origin.Former.withoutSerials(func(t FormerToken) bool { return t.Serial != seat.Serial })
+			changes = append(changes, s.accessBeyondOrigin(origin, after, seat, nil)...)
 		}
 	}
 	if slices.Contains(seat.From.Items(), slot.ID()) {
-		changes = append(changes, s.arriving(slot, after, seat, nil)...)
+		changes = append(changes, s.accessBeyondOrigin(slot, after, seat, nil)...)
 	}
 	if before, guarded := s.guardedPlaces(slot); guarded {
-		changes = append(changes, access.Widened(before, g.places(after))...)
+		changes = append(changes, access.Widened(before, g.placeGrants(after))...)
 	}
 	return changes
 }
@@ -148,10 +148,10 @@ func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
 // guardedPlaces returns the tokens with which a new one is compared. The first token of a slot has none, and after a restore a
 // vacancy takes their place.
 func (s *State) guardedPlaces(slot Slot) (places []access.Grant, guarded bool) {
-	places = s.grounds().places(slot)
+	places = s.accessInputs().placeGrants(slot)
 	if slices.ContainsFunc(places, func(g access.Grant) bool { return g.Way == access.Node && !g.Waits }) {
 		if slot.Former.stranded() { // those keys are still guarded, but a serial number does not prove that a token is the same
-			slot.Former = slot.Former.anonymous(func(FormerToken) bool { return true })
+			slot.Former = slot.Former.withoutSerials(func(FormerToken) bool { return true })
 			places = append(places, slices.DeleteFunc(slot.formerPlaces(), func(g access.Grant) bool { return !g.HeldByPeople() })...)
 		}
 		return places, true
@@ -162,6 +162,6 @@ func (s *State) guardedPlaces(slot Slot) (places []access.Grant, guarded bool) {
 			last = t
 		}
 	}
-	slot.Former = slot.Former.anonymous(func(t FormerToken) bool { return t != last })
+	slot.Former = slot.Former.withoutSerials(func(t FormerToken) bool { return t != last })
 	return append(places, slot.formerPlaces()...), last.Node != "" && (s.Backup.After == nil || last.Time.After(s.Backup.After.Time))
 }

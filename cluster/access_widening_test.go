@@ -43,11 +43,11 @@ func TestCompareMissesNothing(t *testing.T) {
 			old, slot := s.Slots[label], next.Slots[label]
 			if old.Label == slot.Label {
 				old.Label, slot.Label = label, label
-				was, is := s.grounds(), next.grounds()
-				want = append(want, access.Widened(append(was.holders(old, nil), was.places(old)...), append(is.holders(slot, nil), is.places(slot)...))...)
+				was, is := s.accessInputs(), next.accessInputs()
+				want = append(want, access.Widened(append(was.holderGrants(old, nil), was.placeGrants(old)...), append(is.holderGrants(slot, nil), is.placeGrants(slot)...))...)
 			}
 		}
-		if got := compare(s, next); !reflect.DeepEqual(got, want) {
+		if got := compareAccess(s, next); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s widens\n%+v, want\n%+v", st.cmd.Kind(), got, want)
 		}
 		s, widened = next, widened+len(want)

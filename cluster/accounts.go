@@ -166,9 +166,9 @@ func (c *PutAccount) apply(s *State, m Meta) error {
 	}
 	a := old
 	if c.New {
-		a = Account{Name: c.Name, Created: m.Time, By: m.Actor.String(), Hash: c.Hash, MustChange: c.Temporary, Given: s.given(m)}
+		a = Account{Name: c.Name, Created: m.Time, By: m.Actor.String(), Hash: c.Hash, MustChange: c.Temporary, Given: s.givenPassword(m)}
 	} else if s.joinsApprovers(c, m.Actor) {
-		a = s.withOwnLogins(a, m)
+		a = s.withoutForeignCertificates(a, m)
 	}
 	a.FullName, a.Roles, a.Disabled, a.Version = c.FullName, c.Roles, c.Disabled, s.Index
 	if isOwn(m, c.Name) && (a.Disabled || !slices.EqualFunc(a.Roles, old.Roles, sameGrant)) {
@@ -228,7 +228,7 @@ func (c *SetPassword) apply(s *State, m Meta) error {
 		return err
 	}
 	a.Hash, a.MustChange, a.TOTP = c.Hash, false, totp
-	if a.Given.open() {
+	if a.Given.inUse() {
 		a.Given.Replaced = m.Time
 	}
 	s.Accounts = with(s.Accounts, a.Name, a)
@@ -261,7 +261,7 @@ func (c *ResetPassword) apply(s *State, m Meta) error {
 	if isOwn(m, c.Name) {
 		return refuse("own-password", c.Name)
 	}
-	a.Hash, a.MustChange, a.TOTP, a.Locks, a.Given = c.Hash, true, TOTP{}, nil, s.given(m)
+	a.Hash, a.MustChange, a.TOTP, a.Locks, a.Given = c.Hash, true, TOTP{}, nil, s.givenPassword(m)
 	before := *s
 	s.Accounts = with(s.Accounts, c.Name, a)
 	s.endAPITokens(m, "the password of the account was reset", c.Name)

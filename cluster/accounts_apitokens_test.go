@@ -329,8 +329,8 @@ func TestAPITokenBounds(t *testing.T) {
 		left  int
 	}{"recently expired": {2 * day, "vera", maxOwnAPITokens}, "place needed": {2 * day, "carl", 1}, "stale": {32 * day, "vera", 0}} {
 		next := play(t, after(s, c.after), create(c.by, "more", 90*day))
-		if left := len(next.Accounts["carl"].APITokens); left != c.left || len(unexplained(s, next)) > 0 {
-			t.Errorf("%s: carl has %d tokens, want %d; unexplained: %v", what, left, c.left, unexplained(s, next))
+		if left := len(next.Accounts["carl"].APITokens); left != c.left || len(unexplainedChanges(s, next)) > 0 {
+			t.Errorf("%s: carl has %d tokens, want %d; unexplained: %v", what, left, c.left, unexplainedChanges(s, next))
 		}
 	}
 	for i := maxOwnAPITokens; i < maxAPITokens; i++ {
@@ -428,7 +428,7 @@ func TestAPITokenInCopy(t *testing.T) {
 		a.APITokens = slices.Clone(a.APITokens)
 		change(&a.APITokens[0])
 		copied.Accounts = with(s.Accounts, "carl", a)
-		if got := unexplained(s, &copied); !slices.Equal(got, []string{"account/carl"}) {
+		if got := unexplainedChanges(s, &copied); !slices.Equal(got, []string{"account/carl"}) {
 			t.Errorf("%s: unexplained are %v", name, got)
 		}
 	}

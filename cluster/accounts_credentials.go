@@ -15,10 +15,10 @@ type Given struct {
 	Replaced time.Time `json:"replaced,omitzero"` // when a user who logged in with it chose another; zero: not yet
 }
 
-func (g Given) open() bool { return g.By != "" && g.Replaced.IsZero() }
+func (g Given) inUse() bool { return g.By != "" && g.Replaced.IsZero() }
 
-// given returns the record of a password that the actor sets for another account.
-func (s *State) given(m Meta) Given {
+// givenPassword returns the record of a password that the actor sets for another account.
+func (s *State) givenPassword(m Meta) Given {
 	if s.Protocol() < protocolGuards {
 		return Given{}
 	}
@@ -27,7 +27,7 @@ func (s *State) given(m Meta) Given {
 
 // knownTo reports whether a person knows the password of the account, because they have chosen it.
 func (a Account) knownTo(who Actor) bool {
-	return who.Kind == ByAccount && a.Given.open() && a.Given.By == who.String()
+	return who.Kind == ByAccount && a.Given.inUse() && a.Given.By == who.String()
 }
 
 // Foreign returns the certificates that other users have added to the account.
@@ -37,8 +37,8 @@ func (a Account) Foreign() []ClientCertificate {
 	})
 }
 
-// approves reports whether some policy requires approval by the role.
-func (s *State) approves(role string) bool {
+// isApproverRole reports whether some policy requires approval by the role.
+func (s *State) isApproverRole(role string) bool {
 	for _, p := range s.Policies {
 		if p.Role == role {
 			return true
@@ -57,17 +57,17 @@ func (s *State) joinsApprovers(c *PutAccount, actor Actor) bool {
 	return false
 }
 
-// cleanLogins removes the certificates that others have added from the accounts with a role, when those become approvers.
-func (s *State) cleanLogins(role string, m Meta) {
+// dropForeignCertificates removes the certificates that others have added from the accounts with a role, when those become approvers.
+func (s *State) dropForeignCertificates(role string, m Meta) {
 	for _, name := range sorted(s.Accounts) {
 		if a := s.Accounts[name]; a.Has(role) && len(a.Foreign()) > 0 {
-			s.Accounts = with(s.Accounts, name, s.withOwnLogins(a, m))
+			s.Accounts = with(s.Accounts, name, s.withoutForeignCertificates(a, m))
 		}
 	}
 }
 
-// withOwnLogins returns the account without the certificates that others have added. Anyone logged in with one is logged out.
-func (s *State) withOwnLogins(a Account, m Meta) Account {
+// withoutForeignCertificates returns the account without the certificates that others have added. Anyone logged in with one is logged out.
+func (s *State) withoutForeignCertificates(a Account, m Meta) Account {
 	foreign := a.Foreign()
 	if len(foreign) == 0 {
 		return a

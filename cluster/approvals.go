@@ -199,7 +199,7 @@ func (s *State) passPolicies(cmd Command, m Meta) error {
 		a = Approval{Asker: m.Actor, Node: m.Node, Slot: slotOf(cmd)}
 	}
 	if n := s.missing(a, rules); n > 0 {
-		e := refuse("needs-approval", counted(n, people(n)), approvers(rules))
+		e := refuse("needs-approval", legacyCount(n, people(n)), approvers(rules))
 		e.Approval = a.ID
 		return e
 	}
@@ -208,14 +208,14 @@ func (s *State) passPolicies(cmd Command, m Meta) error {
 }
 
 // approvers are the roles of those who have to approve under some policies.
-func approvers(rules []Policy) phrase {
+func approvers(rules []Policy) legacyValue {
 	var roles []string
 	for _, p := range rules {
 		if !slices.Contains(roles, p.Role) {
 			roles = append(roles, p.Role)
 		}
 	}
-	return phrase{strings.Join(roles, ", "), strings.Join(roles, " and ")}
+	return legacyValue{strings.Join(roles, ", "), strings.Join(roles, " and ")}
 }
 
 func (s *State) endApproval(a Approval, m Meta, state ApprovalState, result string) {

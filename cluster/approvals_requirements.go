@@ -45,7 +45,7 @@ func (s *State) BarredChanges(a Approval) []access.Change {
 	if cmd == nil {
 		return nil
 	}
-	return slices.DeleteFunc(s.widening(cmd, s.asking(a)), func(c access.Change) bool { return !c.Barred })
+	return slices.DeleteFunc(s.addedAccess(cmd, s.asking(a)), func(c access.Change) bool { return !c.Barred })
 }
 
 // OriginsOf returns the labels of the current origins of a request's keys. Approval.From has those from when it was made.
@@ -60,7 +60,7 @@ func (s *State) OriginsOf(a Approval) []string {
 func (s *State) Inherited(a Approval) Slot {
 	slot := s.Slots[a.Slot]
 	if act, begins := a.Asks().(*BeginAct); begins {
-		return s.inheriting(slot, s.withIDs(act.origins(s)))
+		return s.withInheritedGuards(slot, s.withIDs(act.origins(s)))
 	}
 	return slot
 }

@@ -33,12 +33,12 @@ func (s *State) AccessChanges(a Approval) (changes []access.Change) {
 }
 
 func (s *State) gains(cmd Command, m Meta) []access.Change {
-	return append(s.widening(cmd, m), s.receiving(cmd)...)
+	return append(s.addedAccess(cmd, m), s.receiverAccess(cmd)...)
 }
 
-// receiving returns the grants of the tokens to which a command sends keys of their own slot. That adds no access, since they
+// receiverAccess returns the grants of the tokens to which a command sends keys of their own slot. That adds no access, since they
 // were admitted to get keys, but approvers need to see who has them.
-func (s *State) receiving(cmd Command) (changes []access.Change) {
+func (s *State) receiverAccess(cmd Command) (changes []access.Change) {
 	var nodes []string
 	switch c := cmd.(type) {
 	case *BeginAct:
@@ -48,7 +48,7 @@ func (s *State) receiving(cmd Command) (changes []access.Change) {
 	case *RestoreKeys:
 		nodes = []string{c.Node}
 	}
-	for _, g := range s.grounds().places(s.Slots[slotOf(cmd)]) {
+	for _, g := range s.accessInputs().placeGrants(s.Slots[slotOf(cmd)]) {
 		if g.Token != "" && slices.Contains(nodes, g.Node) {
 			changes = append(changes, access.Change{Grant: g})
 		}
@@ -66,7 +66,7 @@ func (s *State) gainsDigest(cmd Command, m Meta) string {
 	for _, c := range s.gains(cmd, m) {
 		if c.Way != access.Copy && !c.Eased() {
 			sum := sha256.Sum256([]byte(c.Terms))
-			lines = append(lines, terms(append([]string{string(c.Way), c.Name, c.Node, c.Token, c.From,
+			lines = append(lines, encodeTerms(append([]string{string(c.Way), c.Name, c.Node, c.Token, c.From,
 				strconv.Itoa(c.Together), hex.EncodeToString(sum[:])}, c.Members...)...))
 		}
 	}

@@ -70,7 +70,7 @@ func (s *Signature) verify(p Passkey, challenge []byte) (count uint32, err error
 		return 0, refuse("signer-unverified", p.Name)
 	}
 	client := sha256.Sum256(s.Client)
-	if !verifies(p.Key, append(slices.Clip(s.Authenticator), client[:]...), s.Signature) {
+	if !verifySignature(p.Key, append(slices.Clip(s.Authenticator), client[:]...), s.Signature) {
 		return 0, refuse("signature-wrong", p.Name)
 	}
 	return binary.BigEndian.Uint32(s.Authenticator[flagsAt+1:]), nil
@@ -104,7 +104,7 @@ func publicKey(cose []byte) crypto.PublicKey {
 	return nil
 }
 
-func verifies(cose, data, signature []byte) bool {
+func verifySignature(cose, data, signature []byte) bool {
 	digest := sha256.Sum256(data)
 	switch key := publicKey(cose).(type) {
 	case *ecdsa.PublicKey:
@@ -120,7 +120,7 @@ func verifies(cose, data, signature []byte) bool {
 // Signs reports whether a passkey can sign approvals. That needs ES256, EdDSA or RS256, which devices commonly use.
 func (p Passkey) Signs() bool { return publicKey(p.Key) != nil }
 
-func (a Account) signs() bool { return slices.ContainsFunc(a.Passkeys, Passkey.Signs) }
+func (a Account) canSignApprovals() bool { return slices.ContainsFunc(a.Passkeys, Passkey.Signs) }
 
 // checkSignature verifies the signature of an account's vote, and stores the counter of its passkey.
 func (s *State) checkSignature(a Approval, account Account, signature *Signature) error {

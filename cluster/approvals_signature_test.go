@@ -132,7 +132,7 @@ func TestPasskeyOfAnApprover(t *testing.T) {
 	_, err = try(t, s, step{"node3", as("heidi"), &RemoveFactor{Name: "heidi", Factor: FactorPasskey, ID: fmt.Sprintf("%x", "heidi")}})
 	wantCode(t, err, Conflict)
 	s = play(t, s, step{"node1", anna, &AddPasskey{Name: "anna", Passkey: more.passkey()}}) // approves nothing
-	if !s.Accounts["anna"].signs() {
+	if !s.Accounts["anna"].canSignApprovals() {
 		t.Error("anna's passkey cannot sign")
 	}
 }

@@ -26,8 +26,8 @@ func (s *State) Counts(a Approval, v Vote) bool {
 	return false
 }
 
-// silence ends the requests that were made on a node that is no longer a member.
-func (s *State) silence(node string, m Meta) {
+// withdrawNodeRequests ends the requests that were made on a node that is no longer a member.
+func (s *State) withdrawNodeRequests(node string, m Meta) {
 	if s.Protocol() < protocolGuards {
 		return
 	}

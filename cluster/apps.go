@@ -138,7 +138,7 @@ func (c *PutApp) allowed(s *State, m Meta) error {
 		return nil
 	}
 	if err := Authorize(s, m.Actor, m.Node, MayManageCodes, ""); err != nil {
-		return refuse("codes-again", c.App.Name, phrase{asError(err).Reason, asError(err).before()})
+		return refuse("codes-again", c.App.Name, legacyValue{asError(err).Reason, asError(err).legacySentence()})
 	}
 	return nil
 }

@@ -216,14 +216,14 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 	}
 	switch c.Act {
 	case slotCreate:
-		return check(s.mayCreate(c, m), s.mayBring(c, m), s.mayPlace(c, m))
+		return check(s.mayCreate(c, m), s.checkOriginAccess(c, m), s.mayPlace(c, m))
 	case backupRestore:
-		return s.mayBring(c, m)
+		return s.checkOriginAccess(c, m)
 	case escrowRecover:
-		return check(s.mayBring(c, m), s.mayRecover(c, m))
+		return check(s.checkOriginAccess(c, m), s.mayRecover(c, m))
 	case keyRemoveHere:
 		for _, k := range c.Keys.Items() {
-			if err := s.keepsMaster(k.Fingerprint); err != nil {
+			if err := s.checkMasterUnused(k.Fingerprint); err != nil {
 				return err
 			}
 		}
@@ -248,7 +248,7 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 	}
 	s.Acts[c.ID] = act // begin has copied the map
 	if slot, there := s.Slots[c.Slot]; there && c.Act != slotCreate && act.From != (List[string]{}) {
-		s.Slots = with(s.Slots, c.Slot, s.inheriting(slot, s.withIDs(act.From.Items())))
+		s.Slots = with(s.Slots, c.Slot, s.withInheritedGuards(slot, s.withIDs(act.From.Items())))
 	}
 	return nil
 }

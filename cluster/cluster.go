@@ -203,7 +203,7 @@ func (c *Cluster) begin(n Network, bootstrap bool) error {
 			return errorf(Internal, "the cluster cannot be begun: %v", err)
 		}
 	}
-	c.sender.begin(n.Node)
+	c.sender.setNode(n.Node)
 	p := &part{Network: n, patience: max(silentTicks, int32(c.cfg.Silence/listenTick))}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.raft, err = raft.NewRaft(conf, (*fsm)(c), log, termStore{c.store, c.log, p.ctx.Done()}, c.snaps, patient{n.Transport, c})

@@ -255,9 +255,9 @@ func (s *State) next(index uint64, e *entry) (*State, error) {
 			alert = AlertDenied
 		}
 		if act, begins := e.command.(*BeginAct); begins {
-			next.record(e.Meta, s.refused(Entry{Act: act.Act, Object: object, ActID: act.ID, Alert: alert}, refusal))
-		} else if (!kinds[e.Kind].quiet || refusal.Code == Denied) && !s.beaten(refusal) {
-			next.record(e.Meta, s.refused(Entry{Act: e.Kind, Object: object, Alert: alert}, refusal))
+			next.record(e.Meta, s.refusalEntry(Entry{Act: act.Act, Object: object, ActID: act.ID, Alert: alert}, refusal))
+		} else if (!kinds[e.Kind].quiet || refusal.Code == Denied) && !s.lostSendRace(refusal) {
+			next.record(e.Meta, s.refusalEntry(Entry{Act: e.Kind, Object: object, Alert: alert}, refusal))
 		}
 		return &next, refusal
 	}

@@ -350,5 +350,5 @@ func (s *State) Refuses(cmd Command, actor Actor, node string) error {
 	if err := check(cmd.validate(), s.Follows(cmd), s.authorize(cmd, m)); err != nil {
 		return err
 	}
-	return cmd.apply(s.trial(), m)
+	return cmd.apply(s.scratchCopy(), m)
 }

@@ -96,16 +96,16 @@ func (e Escrow) Needing(master string) (labels []string) {
 	return labels
 }
 
-// keepsMaster refuses to destroy a key that keys in escrow need.
-func (s *State) keepsMaster(fingerprint string) error {
+// checkMasterUnused refuses to destroy a key that keys in escrow need.
+func (s *State) checkMasterUnused(fingerprint string) error {
 	if labels := s.Escrow.Needing(fingerprint); len(labels) > 0 {
-		return refuse("escrow-needs-it", len(labels), clip(s.Escrow.Masters[fingerprint].Label), someNames(labels))
+		return refuse("escrow-needs-it", len(labels), clip(s.Escrow.Masters[fingerprint].Label), joinClipped(labels))
 	}
 	return nil
 }
 
-// someNames joins names, and truncates the result to fit on a line.
-func someNames(names []string) string { return clipTo(strings.Join(names, ", "), maxText/2) }
+// joinClipped joins names, and truncates the result to fit on a line.
+func joinClipped(names []string) string { return clipTo(strings.Join(names, ", "), maxText/2) }
 
 // AddMaster records that a master escrow key was created on the actor's node. The first one of a slot is active, and the
 // first slot with one becomes the default.
@@ -213,7 +213,7 @@ func (c *RemoveMaster) apply(s *State, _ Meta) error {
 	if _, there := s.Escrow.Masters[c.Key]; !there {
 		return refuse("no-master", clip(c.Key))
 	}
-	if err := s.keepsMaster(c.Key); err != nil {
+	if err := s.checkMasterUnused(c.Key); err != nil {
 		return err
 	}
 	s.Escrow.Masters = without(s.Escrow.Masters, c.Key)
@@ -304,7 +304,7 @@ func (c *PutEscrowed) apply(s *State, m Meta) error {
 	if _, again := s.Escrow.Keys[c.Key]; !again && len(s.Escrow.Keys) >= maxEscrowed {
 		return refuse("escrow-full", len(s.Escrow.Keys))
 	}
-	if err := check(s.CheckReplaceEscrowed(c.Key), s.guardsEscrowed(e, seat)); err != nil {
+	if err := check(s.CheckReplaceEscrowed(c.Key), s.checkEscrowGuards(e, seat)); err != nil {
 		return err
 	}
 	e.Node, e.Level, e.Time, e.By = m.Node, seat.Level, m.Time, m.Actor.String()
@@ -315,8 +315,8 @@ func (c *PutEscrowed) apply(s *State, m Meta) error {
 	return nil
 }
 
-// guardsEscrowed refuses a key that the tokens with the master escrow key would protect less than its own, or that none could open.
-func (s *State) guardsEscrowed(e Escrowed, seat Seat) error {
+// checkEscrowGuards refuses a key that the tokens with the master escrow key would protect less than its own, or that none could open.
+func (s *State) checkEscrowGuards(e Escrowed, seat Seat) error {
 	master := s.Escrow.Masters[e.Master]
 	slot, err := s.slot(master.Slot)
 	if err != nil {
@@ -347,7 +347,7 @@ func (s *State) CheckEscrow(slot, node string) error {
 	if master == "" {
 		return refuse("no-active-master")
 	}
-	return s.guardsEscrowed(Escrowed{Slot: slot, Master: master}, seat)
+	return s.checkEscrowGuards(Escrowed{Slot: slot, Master: master}, seat)
 }
 
 // DropEscrowed deletes the copy of a key from escrow.
@@ -408,7 +408,7 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	}
 	asked, able := Approval{Asker: m.Actor, Node: m.Node, Slot: c.Slot, From: ListOf(labels(s.withIDs(c.origins(s)))...)}, 0
 	for _, account := range s.Accounts {
-		if s.eligible(account, asked, p.Role) && (!p.Signed || account.signs()) {
+		if s.eligible(account, asked, p.Role) && (!p.Signed || account.canSignApprovals()) {
 			able++
 		}
 	}
@@ -421,8 +421,8 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 // levelOf returns the security level that a token needs to receive a key from escrow.
 func (s *State) levelOf(e Escrowed) int { return max(e.Level, s.Slots[e.Slot].Seats[e.Node].Level) }
 
-// recovered completes the record of a package with a key from escrow. The package must be for the approved token.
-func (s *State) recovered(p *Package, m Meta) error {
+// completeRecoveryPackage completes the record of a package with a key from escrow. The package must be for the approved token.
+func (s *State) completeRecoveryPackage(p *Package, m Meta) error {
 	act := s.Acts[p.Backup.ID]
 	if len(p.Keys) != 1 || act.Act != escrowRecover || act.Recovers != p.Keys[0] || act.Node != m.Node || act.Object != "slot/"+p.Slot {
 		return refuse("recovery-not-approved")

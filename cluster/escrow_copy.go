@@ -80,8 +80,8 @@ func (s *State) EscrowVerdict(e Escrowed) EscrowVerdict {
 	return EscrowUnverified
 }
 
-// refuted reports whether a copy has failed on every node that can open it, and has passed on none.
-func (s *State) refuted(e Escrowed) bool {
+// failedEverywhere reports whether a copy has failed on every node that can open it, and has passed on none.
+func (s *State) failedEverywhere(e Escrowed) bool {
 	for _, c := range e.Checks {
 		if c.Problem == "" {
 			return false
@@ -97,7 +97,7 @@ func (s *State) guardsCopies() bool { return s.CoveredAct(keyDestroy) || s.Cover
 // failure is not certain, the new copy must be for the same master escrow key: a node that lies could have chosen another one.
 func (s *State) CheckReplaceEscrowed(fingerprint string) error {
 	old, kept := s.Escrow.Keys[fingerprint]
-	if !kept || !s.guardsCopies() || s.refuted(old) || s.EscrowVerdict(old) == EscrowFailed && old.Master == s.Escrow.ActiveMaster() {
+	if !kept || !s.guardsCopies() || s.failedEverywhere(old) || s.EscrowVerdict(old) == EscrowFailed && old.Master == s.Escrow.ActiveMaster() {
 		return nil
 	}
 	return refuse("escrow-guarded", clip(old.Label))
@@ -117,8 +117,8 @@ func (c *BeginAct) mayList(s *State) (master, fingerprint string) {
 	return "", ""
 }
 
-// keeping finds the running act that may list a copy. An act that creates a key cannot name it, so it may list any newer key.
-func (s *State) keeping(fingerprint string, e Escrowed, m Meta) (newer Act, found bool) {
+// findEscrowAct finds the running act that may list a copy. An act that creates a key cannot name it, so it may list any newer key.
+func (s *State) findEscrowAct(fingerprint string, e Escrowed, m Meta) (newer Act, found bool) {
 	for _, id := range sorted(s.Acts) {
 		switch act := s.Acts[id]; {
 		case act.Master != e.Master || act.Node != m.Node || act.Actor != m.Actor || act.Object != "slot/"+e.Slot:
@@ -145,9 +145,9 @@ func (s *State) knewKey(fingerprint string, before time.Time) bool {
 	return kept
 }
 
-// listCopy records a copy as unverified. Where a policy guards the previous one, that stays until settleCopy decides.
+// listCopy records a copy as unverified. Where a policy guards the previous one, that stays until resolveReplacement decides.
 func (s *State) listCopy(fingerprint string, e Escrowed, m Meta) error {
-	act, found := s.keeping(fingerprint, e, m)
+	act, found := s.findEscrowAct(fingerprint, e, m)
 	if !found {
 		return refuse("escrow-without-action", clip(e.Label), m.Node)
 	}
@@ -157,7 +157,7 @@ func (s *State) listCopy(fingerprint string, e Escrowed, m Meta) error {
 	if known := s.KeyKind(e.Slot, fingerprint); known == UseCA || known == UseOCSP { // a copy without a certificate does not say what it is for
 		e.Use = stricterUse(e.Use, known)
 	}
-	if old, kept := s.Escrow.Keys[fingerprint]; kept && s.guardsCopies() && !s.refuted(old) {
+	if old, kept := s.Escrow.Keys[fingerprint]; kept && s.guardsCopies() && !s.failedEverywhere(old) {
 		s.Escrow.Replacements = with(s.Escrow.Replacements, fingerprint, e)
 		return nil
 	}
@@ -172,11 +172,11 @@ func (s *State) dropReplacement(fingerprint string) {
 	}
 }
 
-// settleCopy resolves a pending replacement once no key can be lost by that. It changes Escrow.Keys in place.
-func (s *State) settleCopy(fingerprint string, m Meta) {
+// resolveReplacement resolves a pending replacement once no key can be lost by that. It changes Escrow.Keys in place.
+func (s *State) resolveReplacement(fingerprint string, m Meta) {
 	next, waits := s.Escrow.Replacements[fingerprint]
 	old := s.Escrow.Keys[fingerprint]
-	if !waits || !old.Confirmed() && !next.Confirmed() && !s.refuted(old) {
+	if !waits || !old.Confirmed() && !next.Confirmed() && !s.failedEverywhere(old) {
 		return
 	}
 	detail := "the copy of key " + old.Label + " is good after all, and is not replaced"
@@ -239,7 +239,7 @@ func (c *ReportEscrowed) apply(s *State, m Meta) error {
 	s.recordChecks(m, Entry{Result: Done}, passed, labels)
 	s.recordChecks(m, Entry{Result: Failed, Alert: AlertEscrow}, failed, labels)
 	for _, r := range c.Results {
-		s.settleCopy(r.Key, m)
+		s.resolveReplacement(r.Key, m)
 	}
 	return nil
 }
@@ -256,7 +256,7 @@ func (s *State) recordChecks(m Meta, e Entry, results []EscrowResult, labels map
 		for _, r := range results {
 			names = append(names, labels[r.Key])
 		}
-		e.Object, e.Detail = "node/"+m.Node, plural(len(results), "key")+": "+someNames(names)
+		e.Object, e.Detail = "node/"+m.Node, plural(len(results), "key")+": "+joinClipped(names)
 	} else if first.Problem != "" {
 		e.Detail = clipTo(e.Detail+": "+first.Problem, maxText)
 	}

@@ -413,7 +413,7 @@ func try(t testing.TB, s *State, st step) (*State, error) {
 // reasonOf is the code of a refusal, with its values.
 func reasonOf(err error) string {
 	e := asError(err)
-	return strings.TrimSuffix(e.Reason+" "+strings.ReplaceAll(e.Values, valueEnd, " "), " ")
+	return strings.TrimSuffix(e.Reason+" "+strings.ReplaceAll(e.Values, valueSeparator, " "), " ")
 }
 
 // wantCode checks that err is an *Error of this code, and says something.

@@ -83,7 +83,7 @@ func (c *ForceRule) validate() error {
 // agreed refuses what too few people have agreed to.
 func (c *ForceRule) agreed(s *State, m Meta) error {
 	if has, needs, role := s.Agreement(c.Agreed, m.Actor, m.Node); has < needs {
-		return refuse("force-unapproved", counted(needs, people(needs)), role, has)
+		return refuse("force-unapproved", legacyCount(needs, people(needs)), role, has)
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func (c *ForceRule) apply(s *State, m Meta) error {
 		s.record(m, Entry{Act: "node.remove", Object: "node/" + l.Node, Result: Done,
 			Detail: "left behind; " + plural(l.Alone, "key") + " of it on no node that stays"})
 	}
-	if s.Protocol() >= protocolNamesakes { // the others may have used them, or be stolen
+	if s.Protocol() >= protocolReusedNames { // the others may have used them, or be stolen
 		s.dropInvites(Invite.open)
 	}
 	s.endAPITokens(m, "node "+m.Node+" continues alone", sorted(s.Accounts)...) // it may have missed a revocation

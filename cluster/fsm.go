@@ -64,7 +64,7 @@ func (f *fsm) Restore(from io.ReadCloser) error {
 		return err
 	}
 	c.outcomes.skip()
-	c.sender.copied(c.State(), s)
+	c.sender.checkSnapshot(c.State(), s)
 	c.publish(s)
 	return nil
 }

@@ -121,7 +121,7 @@ func (c *AdmitNode) apply(s *State, m Meta) error {
 		if old.Key != n.Key {
 			return refuse("node-exists", n.Name)
 		}
-		if n = n.keeping(old); old.Status == Connected && s.Protocol() >= protocolNamesakes {
+		if n = n.keeping(old); old.Status == Connected && s.Protocol() >= protocolReusedNames {
 			n = old // any member can repeat this, and only the node itself says where it is: see SetNode
 		}
 	} else if n = n.keeping(Node{Status: Initializing, Joined: m.Time}); len(s.Nodes) >= maxNodes {

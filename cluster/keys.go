@@ -148,7 +148,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 		maps.Copy(keys, held.Keys)
 		for _, fp := range c.Remove {
 			_, ordered := s.Destruction(c.Slot, fp)
-			held.stay(fp)
+			held.cancelDeletion(fp)
 			if old, was := keys[fp]; was && !ordered && (old.Identified() || !slices.Contains(c.Identified, fp)) {
 				held.miss(old, m)
 			}
@@ -164,18 +164,18 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 			}
 			h.changed(old, m.Time)
 			if h.Entry.IsZero() {
-				s.stored(c.Slot, &h, old, m.Time)
+				s.recordEntryChange(c.Slot, &h, old, m.Time)
 			} else {
-				s.stamp(c.Slot, &h, old, m.Time)
+				s.versionEntry(c.Slot, &h, old, m.Time)
 			}
 			h = s.shared(c.Slot, h)
 			keys[h.Fingerprint] = h
 			held.arrived(h.Fingerprint)
 			if h.Certs != "" {
-				held.stay(h.Fingerprint)
+				held.cancelDeletion(h.Fingerprint)
 			}
 			if !was {
-				s.appears(c.Slot, h.Fingerprint, m)
+				s.handleNewKey(c.Slot, h.Fingerprint, m)
 			}
 			s.turnsUp(c.Slot, h.Fingerprint, m.Node)
 		}
@@ -183,15 +183,15 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 			return refuse("keys-full", c.Slot, m.Node, len(keys), maxKeys)
 		}
 		held.Keys = keys
-		s.deleted(c, &held, m)
+		s.recordDeletions(c, &held, m)
 	}
 	if c.Complete {
 		held.Reported, held.Loose = m.Time, c.Loose
 	}
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, held))
 	if len(c.Put)+len(c.Remove) > 0 {
-		s.reconsider(c.Slot)
-		s.regain(c.Slot, m.Node)
+		s.pruneAcceptances(c.Slot)
+		s.dropRegainedKeys(c.Slot, m.Node)
 	}
 	return nil
 }

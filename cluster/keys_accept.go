@@ -72,7 +72,7 @@ func (c *AcceptKey) apply(s *State, m Meta) error {
 		return refuse("being-destroyed", clip(c.Key), c.Slot)
 	case !slices.ContainsFunc(holders, called):
 		return refuse("accepted-another", clip(c.Key), c.Slot, clip(c.Label))
-	case !s.stays(c.Slot, c.Key, holders):
+	case !s.noneCanSend(c.Slot, c.Key, holders):
 		return refuse("can-be-copied", clip(c.Key), c.Slot)
 	case len(s.Accepted) >= maxAccepted:
 		return refuse("accepted-full", len(s.Accepted))
@@ -87,8 +87,8 @@ func (s *State) holdersOf(slot, fp string) []string {
 	return slices.DeleteFunc(sorted(s.Keys[slot]), func(node string) bool { _, has := s.Keys[slot][node].Keys[fp]; return !has })
 }
 
-// stays reports whether none of the nodes that hold a key can send it.
-func (s *State) stays(slot, fp string, holders []string) bool {
+// noneCanSend reports whether none of the nodes that hold a key can send it.
+func (s *State) noneCanSend(slot, fp string, holders []string) bool {
 	return !slices.ContainsFunc(holders, func(node string) bool { return s.Keys[slot][node].Keys[fp].Obstacle == "" })
 }
 
@@ -123,8 +123,8 @@ func (s *State) forgetAccepted(name string) {
 	}
 }
 
-// reconsider ends the acceptances in a slot whose key can now be copied, is gone from all nodes, or is on another token.
-func (s *State) reconsider(slot string) {
+// pruneAcceptances ends the acceptances in a slot whose key can now be copied, is gone from all nodes, or is on another token.
+func (s *State) pruneAcceptances(slot string) {
 	if len(s.Accepted) == 0 {
 		return
 	}
@@ -135,7 +135,7 @@ func (s *State) reconsider(slot string) {
 		}
 		holders := s.holdersOf(slot, a.Key)
 		elsewhere := slices.ContainsFunc(holders, func(node string) bool { return !s.sameSerial(slot, node, a.Nodes) })
-		if len(holders) == 0 || elsewhere || !s.stays(slot, a.Key, holders) {
+		if len(holders) == 0 || elsewhere || !s.noneCanSend(slot, a.Key, holders) {
 			s.forgetAccepted(name)
 		}
 	}

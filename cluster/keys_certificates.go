@@ -216,7 +216,7 @@ func (c *KeepCertificate) apply(s *State, m Meta) error {
 	}
 	if r.Node = m.Node; r.By == "" || r.Time.After(m.Time) {
 		r.Time, r.By = m.Time, act.Actor.String()
-		if other, found := s.Certificates.rival(r); found {
+		if other, found := s.Certificates.concurrentRenewal(r); found {
 			return refuse("replaced-elsewhere", other.Node)
 		}
 	}
@@ -224,19 +224,19 @@ func (c *KeepCertificate) apply(s *State, m Meta) error {
 	return nil
 }
 
-// rivalTime limits how long the replacement of a certificate blocks other nodes from replacing it. The new one normally reaches
+// renewalLockTime limits how long the replacement of a certificate blocks other nodes from replacing it. The new one normally reaches
 // them in seconds. The limit keeps a node that fails at that moment from blocking renewals.
-const rivalTime = 2 * time.Minute
+const renewalLockTime = 2 * time.Minute
 
-// rival returns the record of a node that has just replaced the same certificate by another one. If both continued, the key would have
+// concurrentRenewal returns the record of a node that has just replaced the same certificate by another one. If both continued, the key would have
 // two certificates on every node, and Java might choose the wrong one.
-func (list CertificateRecords) rival(r CertificateRecord) (rival CertificateRecord, found bool) {
+func (list CertificateRecords) concurrentRenewal(r CertificateRecord) (rival CertificateRecord, found bool) {
 	if r.As != KeptEarlier {
 		return rival, false
 	}
 	earlier, sum := list.Of(r.Slot, r.Key, KeptEarlier), sha256.Sum256(r.DER[0])
 	for _, o := range earlier {
-		if bytes.Equal(o.DER[0], r.DER[0]) && o.Node != r.Node && o.Next != r.Next && r.Time.Sub(o.Time) < rivalTime {
+		if bytes.Equal(o.DER[0], r.DER[0]) && o.Node != r.Node && o.Next != r.Next && r.Time.Sub(o.Time) < renewalLockTime {
 			putBack := func(later CertificateRecord) bool {
 				return later.Next == hex.EncodeToString(sum[:]) && !later.Time.Before(o.Time)
 			}

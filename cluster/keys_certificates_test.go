@@ -49,7 +49,7 @@ func TestCertificateRecords(t *testing.T) {
 	play(t, s, keeps("node2", KeptEarlier, "a", "b"))                                        // the same import on both
 	play(t, s, keeps("node1", KeptEarlier, "b", "a"), keeps("node2", KeptEarlier, "a", "c")) // after it was put back
 	later := *s
-	later.Index += uint64(rivalTime / time.Second) // see try
+	later.Index += uint64(renewalLockTime / time.Second) // see try
 	play(t, &later, keeps("node2", KeptEarlier, "a", "c"))
 
 	s = play(t, s, keeps("node1", KeptEarlier, "b", "a"), keeps("node1", KeptEarlier, "a", "0"))

@@ -17,9 +17,9 @@ const (
 	minDeletions = 5                 // seconds
 	maxDeletions = 90 * 24 * 60 * 60 // seconds
 
-	// A token counts as damaged if it loses more than lossFew keys within lossTime and more than it has left, or the last of several.
-	lossFew  = 3
-	lossTime = 10 * time.Minute
+	// A token counts as damaged if it loses more than massLossKeys keys within massLossWindow and more than it has left, or the last of several.
+	massLossKeys   = 3
+	massLossWindow = 10 * time.Minute
 
 	// maxFollowed limits the finished orders that are kept for followed deletions, because programs never stop deleting keys.
 	maxFollowed = 200
@@ -33,14 +33,14 @@ func (p SyncPolicy) DeletionWords() string {
 	if p.Deletions == 0 {
 		return "deletions stay on their node"
 	}
-	return "deletions follow after " + delayWords(p.Deletions)
+	return "deletions follow after " + formatDelay(p.Deletions)
 }
 
 // Delay returns how long a deletion waits before other nodes follow it.
 func (p SyncPolicy) Delay() time.Duration { return time.Duration(p.Deletions) * time.Second }
 
-// delayWords formats seconds in the largest unit that fits.
-func delayWords(seconds int) string {
+// formatDelay formats seconds in the largest unit that fits.
+func formatDelay(seconds int) string {
 	for _, u := range []struct {
 		name string
 		size int
@@ -61,7 +61,7 @@ func checkDeletions(p SyncPolicy) error {
 		return errorf(Invalid, "deletions can be followed only where keys are synchronized: with %s, keep the keys", ByHand)
 	case p.Deletions < minDeletions || p.Deletions > maxDeletions:
 		return errorf(Invalid, "deletions follow after %s at the earliest and %s at the latest, not after %d seconds",
-			delayWords(minDeletions), delayWords(maxDeletions), p.Deletions)
+			formatDelay(minDeletions), formatDelay(maxDeletions), p.Deletions)
 	}
 	return nil
 }
@@ -71,14 +71,14 @@ func (s Slot) followsDeletion(node string, h Held) bool {
 	return s.Sync.Deletions > 0 && s.Takes(node) && s.Sync.Moves(h)
 }
 
-// deleted records which keys in a report another program has deleted, and from which it has deleted all certificates.
-func (s *State) deleted(c *ReportKeys, held *Inventory, m Meta) {
+// recordDeletions records which keys in a report another program has deleted, and from which it has deleted all certificates.
+func (s *State) recordDeletions(c *ReportKeys, held *Inventory, m Meta) {
 	slot := s.Slots[c.Slot]
 	due := m.Time.Add(slot.Sync.Delay())
 	var names []string
 	for _, fp := range c.Deleted {
 		if h, has := held.Keys[fp]; has && h.Certs == "" && h.CertsSince.Equal(m.Time) && slot.followsDeletion(m.Node, h) {
-			held.bare(fp, due, s.Protocol())
+			held.markCertsDeleted(fp, due, s.Protocol())
 			names = append(names, "certificates of "+h.Label+" ("+fp+")")
 		}
 		if g, gone := held.Gone[fp]; gone && g.At.Equal(m.Time) && slot.followsDeletion(m.Node, g.Key) {
@@ -94,9 +94,9 @@ func (s *State) deleted(c *ReportKeys, held *Inventory, m Meta) {
 	if more := len(names) - 3; more > 0 {
 		what += fmt.Sprintf(" and %d more", more)
 	}
-	if s.isLoss(c.Slot, m.Node, held, m.Time) {
+	if s.isMassLoss(c.Slot, m.Node, held, m.Time) {
 		for _, fp := range sorted(held.Gone) {
-			if g := held.Gone[fp]; !g.Due.IsZero() && m.Time.Sub(g.At) < lossTime {
+			if g := held.Gone[fp]; !g.Due.IsZero() && m.Time.Sub(g.At) < massLossWindow {
 				g.Loss = true
 				held.Gone = with(held.Gone, fp, g)
 			}
@@ -111,28 +111,28 @@ func (s *State) deleted(c *ReportKeys, held *Inventory, m Meta) {
 			m.Node, due.UTC().Format(time.RFC3339), what), maxText-10)})
 }
 
-// isLoss reports whether a token has lost so many keys that it looks damaged.
-func (s *State) isLoss(slot, node string, held *Inventory, now time.Time) bool {
+// isMassLoss reports whether a token has lost so many keys that it looks damaged.
+func (s *State) isMassLoss(slot, node string, held *Inventory, now time.Time) bool {
 	n := 0
 	for _, g := range held.Gone {
-		if now.Sub(g.At) < lossTime {
+		if now.Sub(g.At) < massLossWindow {
 			n++
 		}
 	}
 	for _, d := range s.Destroyed { // with a short delay, others have followed the first of them already
-		if d.Slot == slot && d.DeletedOn == node && now.Sub(d.DeletedAt) < lossTime {
+		if d.Slot == slot && d.DeletedOn == node && now.Sub(d.DeletedAt) < massLossWindow {
 			n++
 		}
 	}
-	return n > lossFew && n > len(held.Keys) || n > 1 && len(held.Keys) == 0
+	return n > massLossKeys && n > len(held.Keys) || n > 1 && len(held.Keys) == 0
 }
 
-func (i *Inventory) stay(fp string) {
+func (i *Inventory) cancelDeletion(fp string) {
 	if g, gone := i.Gone[fp]; gone && !g.Due.IsZero() {
 		g.Due, g.Loss, g.Postponed = time.Time{}, false, false
 		i.Gone = with(i.Gone, fp, g)
 	}
-	i.endBaring(fp)
+	i.clearPendingCertDeletion(fp)
 	if _, bare := i.Bared[fp]; bare {
 		i.Bared = without(i.Bared, fp)
 	}
@@ -141,21 +141,21 @@ func (i *Inventory) stay(fp string) {
 	}
 }
 
-// reconsiderDeletions cancels the pending deletions that the slot's policy no longer calls for.
-func (s *State) reconsiderDeletions(label string) {
+// pruneDeletions cancels the pending deletions that the slot's policy no longer calls for.
+func (s *State) pruneDeletions(label string) {
 	slot := s.Slots[label]
 	for _, node := range sorted(s.Keys[label]) {
 		inv := s.Keys[label][node]
 		changed := false
 		for _, fp := range sorted(inv.Gone) {
 			if g := inv.Gone[fp]; !g.Due.IsZero() && !slot.followsDeletion(node, g.Key) {
-				inv.stay(fp)
+				inv.cancelDeletion(fp)
 				changed = true
 			}
 		}
 		for _, fp := range sorted(inv.Bared) {
 			if !slot.followsDeletion(node, inv.Keys[fp]) {
-				inv.stay(fp)
+				inv.cancelDeletion(fp)
 				changed = true
 			}
 		}
@@ -165,9 +165,9 @@ func (s *State) reconsiderDeletions(label string) {
 	}
 }
 
-// appears handles a key that is new on a node. If a program has created it again, its pending deletion on other nodes is
+// handleNewKey handles a key that is new on a node. If a program has created it again, its pending deletion on other nodes is
 // canceled. A key from a package cancels nothing, because it was sent before the deletion.
-func (s *State) appears(slot, fp string, m Meta) {
+func (s *State) handleNewKey(slot, fp string, m Meta) {
 	d, ordered := s.Destruction(slot, fp)
 	followed := ordered && d.DeletedOn != ""
 	if s.Slots[slot].Sync.Deletions == 0 && !followed { // fast path: this is called for every key
@@ -191,7 +191,7 @@ func (s *State) appears(slot, fp string, m Meta) {
 	}
 	for _, node := range pending {
 		inv := s.Keys[slot][node]
-		inv.stay(fp)
+		inv.cancelDeletion(fp)
 		s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
 	}
 	s.record(m, Entry{Act: keysKeep, Object: "slot/" + slot, Result: Done,
@@ -231,7 +231,7 @@ func (c *FollowDeletion) apply(s *State, m Meta) error {
 	case c.Missed != "":
 		return c.postpone(s, m)
 	case baring && c.Problem == "":
-		return c.followBare(s, m)
+		return c.followCertDeletion(s, m)
 	case !gone || g.Due.IsZero() || g.Postponed:
 		return refuse("not-followed", clip(c.Key), c.Slot, m.Node)
 	case g.Loss:
@@ -239,20 +239,20 @@ func (c *FollowDeletion) apply(s *State, m Meta) error {
 	case m.Time.Before(g.Due):
 		return refuse("deletion-early", g.Due.UTC().Format(time.RFC3339))
 	}
-	if c.Problem != "" || s.keepsMaster(c.Key) != nil {
-		inv.stay(c.Key)
+	if c.Problem != "" || s.checkMasterUnused(c.Key) != nil {
+		inv.cancelDeletion(c.Key)
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
 		object, detail := c.describe()
 		s.record(m, Entry{Act: c.Kind(), Object: object, Result: Failed, Detail: detail})
 		return nil
 	}
-	return s.follow(c.Slot, c.Key, m.Node, m)
+	return s.followDeletion(c.Slot, c.Key, m.Node, m)
 }
 
-// follow orders the nodes that take part to destroy a key that was deleted on one of them.
-func (s *State) follow(slot, fp, deletedOn string, m Meta) error {
+// followDeletion orders the nodes that take part to destroy a key that was deleted on one of them.
+func (s *State) followDeletion(slot, fp, deletedOn string, m Meta) error {
 	g := s.Keys[slot][deletedOn].Gone[fp]
-	if err := s.keepsMaster(fp); err != nil {
+	if err := s.checkMasterUnused(fp); err != nil {
 		return err
 	}
 	d := Destruction{Slot: slot, Key: g.Key, Time: m.Time, By: m.Actor.String(), DeletedOn: deletedOn, DeletedAt: g.At, Nodes: map[string]Destroyed{}}
@@ -298,7 +298,7 @@ func (c *KeepKeys) describe() (string, string) {
 	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+": "+strings.Join(c.Keys[:min(len(c.Keys), 5)], " "), maxText-10)
 }
 
-func (c *KeepKeys) validate() error { return check(checkLabel(c.Slot), checkPrints(c.Keys)) }
+func (c *KeepKeys) validate() error { return check(checkLabel(c.Slot), checkFingerprints(c.Keys)) }
 
 // allowed refuses nodes: only users decide this.
 func (c *KeepKeys) allowed(_ *State, m Meta) error {
@@ -322,7 +322,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 				continue
 			}
 			kept = true
-			inv.stay(fp)
+			inv.cancelDeletion(fp)
 			if bare { // its certificates are copied back from other nodes
 				h := inv.Keys[fp]
 				h.undelete(m.Time)
@@ -354,7 +354,9 @@ func (c *ConfirmDeletions) describe() (string, string) {
 	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+": "+strings.Join(c.Keys[:min(len(c.Keys), 5)], " "), maxText-10)
 }
 
-func (c *ConfirmDeletions) validate() error { return check(checkLabel(c.Slot), checkPrints(c.Keys)) }
+func (c *ConfirmDeletions) validate() error {
+	return check(checkLabel(c.Slot), checkFingerprints(c.Keys))
+}
 
 // allowed refuses nodes: only users decide this.
 func (c *ConfirmDeletions) allowed(_ *State, m Meta) error {
@@ -374,12 +376,12 @@ func (c *ConfirmDeletions) apply(s *State, m Meta) error {
 			inv := s.Keys[c.Slot][node]
 			if _, bare := inv.Bared[fp]; bare {
 				found = true
-				inv.confirmBare(fp, m.Time)
+				inv.confirmCertsDeleted(fp, m.Time)
 				s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 			}
 			if !inv.Gone[fp].Due.IsZero() {
 				found = true
-				if err := s.follow(c.Slot, fp, node, m); err != nil {
+				if err := s.followDeletion(c.Slot, fp, node, m); err != nil {
 					return err
 				}
 			}

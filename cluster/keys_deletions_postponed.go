@@ -36,21 +36,21 @@ func (i Inventory) Unconfirmed() map[string]time.Time {
 	return due
 }
 
-// bare records that a program has deleted all certificates of a key.
-func (i *Inventory) bare(fp string, due time.Time, protocol int) {
+// markCertsDeleted records that a program has deleted all certificates of a key.
+func (i *Inventory) markCertsDeleted(fp string, due time.Time, protocol int) {
 	if protocol >= protocolPostponed {
 		i.Baring, due = with(i.Baring, fp, Pending{Due: due}), unconfirmed
 	}
 	i.Bared = with(i.Bared, fp, due)
 }
 
-// confirmBare makes the other nodes delete the certificates of a key from now on.
-func (i *Inventory) confirmBare(fp string, now time.Time) {
-	i.endBaring(fp)
+// confirmCertsDeleted makes the other nodes delete the certificates of a key from now on.
+func (i *Inventory) confirmCertsDeleted(fp string, now time.Time) {
+	i.clearPendingCertDeletion(fp)
 	i.Bared = with(i.Bared, fp, now)
 }
 
-func (i *Inventory) endBaring(fp string) {
+func (i *Inventory) clearPendingCertDeletion(fp string) {
 	if _, pending := i.Baring[fp]; pending {
 		i.Baring = without(i.Baring, fp)
 	}
@@ -83,8 +83,8 @@ func (c *FollowDeletion) postpone(s *State, m Meta) error {
 	return nil
 }
 
-// followBare applies the node's confirmation that the certificates of a key are still gone.
-func (c *FollowDeletion) followBare(s *State, m Meta) error {
+// followCertDeletion applies the node's confirmation that the certificates of a key are still gone.
+func (c *FollowDeletion) followCertDeletion(s *State, m Meta) error {
 	inv := s.Keys[c.Slot][m.Node]
 	switch p := inv.Baring[c.Key]; {
 	case p.Postponed:
@@ -92,7 +92,7 @@ func (c *FollowDeletion) followBare(s *State, m Meta) error {
 	case m.Time.Before(p.Due):
 		return refuse("deletion-early", p.Due.UTC().Format(time.RFC3339))
 	}
-	inv.confirmBare(c.Key, m.Time)
+	inv.confirmCertsDeleted(c.Key, m.Time)
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
 	s.record(m, Entry{Act: keyFollow, Object: "slot/" + c.Slot, Result: Done,
 		Detail: clipTo(fmt.Sprintf("the certificates of %s (%s), which another program has deleted on node/%s, are deleted on the other nodes",

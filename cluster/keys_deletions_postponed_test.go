@@ -50,7 +50,7 @@ func TestPostponedDeletion(t *testing.T) {
 // TestBaredBefore: before protocol 4, deleted certificates are recorded as older programs record them.
 func TestBaredBefore(t *testing.T) {
 	var inv Inventory
-	if inv.bare("ksk", epoch, protocolPostponed-1); !inv.Bared["ksk"].Equal(epoch) || inv.Baring != nil {
+	if inv.markCertsDeleted("ksk", epoch, protocolPostponed-1); !inv.Bared["ksk"].Equal(epoch) || inv.Baring != nil {
 		t.Errorf("%+v", inv)
 	}
 }

@@ -24,8 +24,8 @@ func (s *State) Lists(node string, r *ReportKeys) bool {
 	})
 }
 
-// stamp gives the changes in a reported entry their version.
-func (s *State) stamp(slot string, h *Held, old Held, at time.Time) {
+// versionEntry gives the changes in a reported entry their version.
+func (s *State) versionEntry(slot string, h *Held, old Held, at time.Time) {
 	var changed bool
 	if h.Entry, changed = h.Entry.Stamp(reconcile.Version(s.Index)); h.Entry != old.Entry {
 		h.CertsSince = at
@@ -33,7 +33,7 @@ func (s *State) stamp(slot string, h *Held, old Held, at time.Time) {
 	if h.StoredSince = old.StoredSince; changed {
 		h.StoredSince = at
 	}
-	s.inherit(slot, h)
+	s.inheritChangeTime(slot, h)
 }
 
 // undelete forgets that certificates were deleted from a copy, so that they are copied back.

@@ -5,9 +5,9 @@ import "time"
 // In protocol 3, one digest and one time cover the names, the public key object and the certificates of a key, and the last change
 // counts. Protocol 4 gives each its own version (keys_entries.go).
 
-// stored records when a report changed a key's entry. A node that has followed another one reports the time of the original
+// recordEntryChange records when a report changed a key's entry. A node that has followed another one reports the time of the original
 // change. A node that reports the digest for the first time has changed nothing.
-func (s *State) stored(slot string, h *Held, old Held, at time.Time) {
+func (s *State) recordEntryChange(slot string, h *Held, old Held, at time.Time) {
 	switch {
 	case h.Stored == old.Stored && h.StoredSince.IsZero():
 		h.StoredSince = old.StoredSince
@@ -17,12 +17,12 @@ func (s *State) stored(slot string, h *Held, old Held, at time.Time) {
 		h.StoredSince = at
 	}
 	if old.Fingerprint == "" {
-		s.inherit(slot, h)
+		s.inheritChangeTime(slot, h)
 	}
 }
 
-// inherit gives a new copy of a key the time of the change that it arrived with, so that it counts as later than copies without it.
-func (s *State) inherit(slot string, h *Held) {
+// inheritChangeTime gives a new copy of a key the time of the change that it arrived with, so that it counts as later than copies without it.
+func (s *State) inheritChangeTime(slot string, h *Held) {
 	for _, inv := range s.Keys[slot] {
 		if other := inv.Keys[h.Fingerprint]; other.Stored == h.Stored && other.StoredSince.After(h.StoredSince) {
 			h.StoredSince = other.StoredSince

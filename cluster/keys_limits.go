@@ -28,7 +28,7 @@ func (s *State) Report(slot, node string, found iter.Seq[Held], gone []string, l
 			h.StoredSince = old.StoredSince
 		}
 		if old != h {
-			s.fit(&h)
+			s.fitToLimits(&h)
 		}
 		switch {
 		case !listed:
@@ -46,7 +46,7 @@ func (s *State) Report(slot, node string, found iter.Seq[Held], gone []string, l
 		return nil, unlisted
 	}
 	for first := true; first || len(put)+len(gone) > 0; first = false {
-		n, r := batch(put), min(len(gone), maxReport/2)
+		n, r := batchSize(put), min(len(gone), maxReport/2)
 		list = append(list, &ReportKeys{Slot: slot, Put: put[:n], Remove: gone[:r], Loose: loose})
 		put, gone = put[n:], gone[r:]
 	}
@@ -54,8 +54,8 @@ func (s *State) Report(slot, node string, found iter.Seq[Held], gone []string, l
 	return list, unlisted
 }
 
-// batch returns how many of the keys fit into one report.
-func batch(put []Held) int {
+// batchSize returns how many of the keys fit into one report.
+func batchSize(put []Held) int {
 	size := 0
 	for n, h := range put[:min(len(put), maxReport/2)] {
 		b, err := json.Marshal(h)
@@ -69,8 +69,8 @@ func batch(put []Held) int {
 // ObstacleCertificates is the code of a Held.Obstacle: more certificates have the ID of the key than can be listed.
 const ObstacleCertificates = "certificates"
 
-// fit shortens the attributes of a key to the cluster's limits. An excess that users can fix becomes the key's obstacle.
-func (s *State) fit(h *Held) {
+// fitToLimits shortens the attributes of a key to the cluster's limits. An excess that users can fix becomes the key's obstacle.
+func (s *State) fitToLimits(h *Held) {
 	s.Spare(h)
 	if n := h.Certificates; n > maxBeside {
 		h.Certificates = maxBeside
@@ -81,21 +81,21 @@ func (s *State) fit(h *Held) {
 			}
 		}
 	}
-	if h.ID = cut(h.ID, maxKeyID, checkID); s.Protocol() < protocolCutIDs && !hexPattern.MatchString(h.ID) {
+	if h.ID = shortenName(h.ID, maxKeyID, checkID); s.Protocol() < protocolCutIDs && !hexPattern.MatchString(h.ID) {
 		h.ID = ""
 	}
-	h.Label = cut(h.Label, maxKeyLabel, checkBlob)
-	h.Type = cut(cmp.Or(h.Type, "unknown"), maxKeyType, checkLine)
+	h.Label = shortenName(h.Label, maxKeyLabel, checkBlob)
+	h.Type = shortenName(cmp.Or(h.Type, "unknown"), maxKeyType, checkLine)
 	h.Obstacle = clipTo(strings.ToValidUTF8(h.Obstacle, "?"), maxText-len("..."))
 	if checkText("attributes", h.Traits, maxTraits) != nil {
 		h.Traits = "" // as if the node reported none
 	}
 }
 
-// cut returns s if it is valid, and otherwise its beginning with a digest of the whole. Different texts stay different,
+// shortenName returns s if it is valid, and otherwise its beginning with a digest of the whole. Different texts stay different,
 // because a text that looks shortened is shortened too.
-func cut(s string, limit int, valid func(what, s string, limit int) error) string {
-	if valid("", s, limit) == nil && !cutPattern.MatchString(s) {
+func shortenName(s string, limit int, valid func(what, s string, limit int) error) string {
+	if valid("", s, limit) == nil && !shortenedPattern.MatchString(s) {
 		return s
 	}
 	sum := sha256.Sum256([]byte(s))
@@ -115,6 +115,6 @@ func checkID(what, s string, limit int) error {
 }
 
 var (
-	cutPattern = regexp.MustCompile(`… sha256:[0-9a-f]{32}$`)
-	idPattern  = regexp.MustCompile(`^([0-9a-f]{2})*(… sha256:[0-9a-f]{32})?$`)
+	shortenedPattern = regexp.MustCompile(`… sha256:[0-9a-f]{32}$`)
+	idPattern        = regexp.MustCompile(`^([0-9a-f]{2})*(… sha256:[0-9a-f]{32})?$`)
 )

@@ -83,7 +83,7 @@ func TestReportAnything(t *testing.T) {
 // What is cut is told apart from all else.
 func TestCutNames(t *testing.T) {
 	s := &State{Nodes: map[string]Node{"node1": {Protocol: Protocol}}}
-	fit := func(h Held) Held { s.fit(&h); return h }
+	fit := func(h Held) Held { s.fitToLimits(&h); return h }
 	long := strings.Repeat("6b", 300)
 	a, b := fit(Held{ID: long, Label: "ca", Type: "EC P-384", Extractable: true}), fit(Held{ID: long + "6b", Label: "ca", Type: "EC P-384"})
 	if a.ID == b.ID || !strings.HasPrefix(a.ID, "6b6b") || a.Obstacle != "" {

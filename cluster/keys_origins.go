@@ -21,13 +21,13 @@ func (s *State) Origins(label string, prints []string) []string {
 		switch {
 		case slot.Label != label:
 			others = append(others, slot)
-		case s.current(slot):
+		case s.isCurrent(slot):
 			prints = s.unknownTo(prints, slot)
 		default:
 			namesakes = append(namesakes, slot)
 		}
 	}
-	return slices.Sorted(slices.Values(append(s.knowing(namesakes, prints), s.knowing(others, s.unknownTo(prints, namesakes...))...)))
+	return slices.Sorted(slices.Values(append(s.slotsWithKeys(namesakes, prints), s.slotsWithKeys(others, s.unknownTo(prints, namesakes...))...)))
 }
 
 // unknownTo returns the keys that none of the slots knows.
@@ -37,8 +37,8 @@ func (s *State) unknownTo(prints []string, slots ...Slot) []string {
 	})
 }
 
-// knowing returns the IDs of the slots that know some of the keys.
-func (s *State) knowing(slots []Slot, prints []string) (ids []string) {
+// slotsWithKeys returns the IDs of the slots that know some of the keys.
+func (s *State) slotsWithKeys(slots []Slot, prints []string) (ids []string) {
 	for _, slot := range slots {
 		if slices.ContainsFunc(prints, func(fp string) bool { return s.knows(slot, fp) }) {
 			ids = append(ids, slot.ID())
@@ -58,7 +58,7 @@ func (s *State) allSlots() []Slot {
 	return all
 }
 
-func (s *State) current(slot Slot) bool {
+func (s *State) isCurrent(slot Slot) bool {
 	now, there := s.Slots[slot.Label]
 	return there && now.Created.Equal(slot.Created)
 }
@@ -73,7 +73,7 @@ func (s *State) withIDs(ids []string) []Slot {
 
 // knows reports whether a key is or was under the guards of a slot. Keys on a token that waits are not.
 func (s *State) knows(slot Slot, fp string) bool {
-	if _, former := slot.Former.Keys[fp]; former || !s.current(slot) {
+	if _, former := slot.Former.Keys[fp]; former || !s.isCurrent(slot) {
 		return former
 	}
 	for node, inv := range s.Keys[slot.Label] {
@@ -104,8 +104,8 @@ func (c *BeginAct) origins(s *State) []string {
 			home = s.Escrow.Keys[prints[0]].Slot
 		}
 		// The slot that the copy was made in always counts: anyone with a token's code can put an object with a key's fingerprint there.
-		homes := slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return slot.Label != home || slot.Label == c.Slot && s.current(slot) })
-		ids = append(s.Origins(c.Slot, prints), s.knowing(homes, prints)...)
+		homes := slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return slot.Label != home || slot.Label == c.Slot && s.isCurrent(slot) })
+		ids = append(s.Origins(c.Slot, prints), s.slotsWithKeys(homes, prints)...)
 	case slotCreate:
 		ids = c.From.Items()
 		for _, slot := range s.allSlots() { // serial numbers are not unique, so under another label only the keys count
@@ -135,11 +135,11 @@ func labels(slots []Slot) (list []string) {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
-// mayBring refuses an act that takes keys from a slot in which its actor may not work, or whose inherited guards would refuse it.
-func (s *State) mayBring(c *BeginAct, m Meta) error {
+// checkOriginAccess refuses an act that takes keys from a slot in which its actor may not work, or whose inherited guards would refuse it.
+func (s *State) checkOriginAccess(c *BeginAct, m Meta) error {
 	origins := s.withIDs(c.origins(s))
 	for _, origin := range origins {
-		if !s.current(origin) || origin.Label == c.Slot {
+		if !s.isCurrent(origin) || origin.Label == c.Slot {
 			continue
 		}
 		if Authorize(s, m.Actor, m.Node, c.Permission, origin.Label) != nil || origin.Refuses(m.Actor) != nil {
@@ -151,15 +151,15 @@ func (s *State) mayBring(c *BeginAct, m Meta) error {
 		return nil
 	}
 	after := *s
-	after.Slots = with(s.Slots, c.Slot, s.inheriting(slot, origins))
+	after.Slots = with(s.Slots, c.Slot, s.withInheritedGuards(slot, origins))
 	if after.Slots[c.Slot].Refuses(m.Actor) != nil || after.CheckUses(c, m.Actor) != nil {
-		return refuse("origin-guards", someNames(labels(origins)), c.Slot)
+		return refuse("origin-guards", joinClipped(labels(origins)), c.Slot)
 	}
 	return nil
 }
 
-// inheriting returns a slot with the uses and accounts of the first origin that has some, if it has neither those nor keys of its own.
-func (s *State) inheriting(slot Slot, origins []Slot) Slot {
+// withInheritedGuards returns a slot with the uses and accounts of the first origin that has some, if it has neither those nor keys of its own.
+func (s *State) withInheritedGuards(slot Slot, origins []Slot) Slot {
 	at := slices.IndexFunc(origins, func(o Slot) bool { return o.Partition.Version > 0 })
 	if at < 0 || slot.Partition.Version > 0 || len(slot.Former.Keys) > 0 {
 		return slot
@@ -193,9 +193,9 @@ func (s *State) newSlot(label string, origins []Slot, m Meta) Slot {
 	return slot
 }
 
-// welcome applies what is remembered about a token that is new to a slot. created is the act that adds it, if that is still running.
-func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
-	*slot = s.inheriting(*slot, origins)
+// restoreTokenHistory applies what is remembered about a token that is new to a slot. created is the act that adds it, if that is still running.
+func (s *State) restoreTokenHistory(slot *Slot, seat *Seat, origins []Slot, created Act) {
+	*slot = s.withInheritedGuards(*slot, origins)
 	for _, origin := range origins {
 		if t, known := origin.Former.token(seat.Module, seat.Serial); known {
 			seat.Level, seat.Adopted = t.Level, t.Adopted
@@ -203,7 +203,7 @@ func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
 		}
 	}
 	if created.Token != seat.Serial {
-		s.initialized(slot, seat)
+		s.markInitialized(slot, seat)
 	}
 	if created.Reclaims { // it left before the cluster remembered tokens, or was forgotten
 		slot.Former.Tokens = append(slices.Clip(slot.Former.Tokens),
@@ -212,26 +212,26 @@ func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
 	}
 }
 
-// initialized records that a token is new. If its device had a token before, it keeps the level, but must not be mistaken for that one.
-func (s *State) initialized(slot *Slot, seat *Seat) {
+// markInitialized records that a token is new. If its device had a token before, it keeps the level, but must not be mistaken for that one.
+func (s *State) markInitialized(slot *Slot, seat *Seat) {
 	before := func(t FormerToken) bool {
 		return t.Node == seat.Node && t.Module == seat.Module && t.Serial == seat.Serial
 	}
 	if at := slices.IndexFunc(slot.Former.Tokens, before); at >= 0 {
-		seat.Level, slot.Former = slot.Former.Tokens[at].Level, slot.Former.anonymous(before)
+		seat.Level, slot.Former = slot.Former.Tokens[at].Level, slot.Former.withoutSerials(before)
 	}
 	for _, slots := range []*map[string]Slot{&s.Slots, &s.Removed} {
 		for name, other := range *slots {
 			if slices.ContainsFunc(other.Former.Tokens, before) {
-				other.Former = other.Former.anonymous(before)
+				other.Former = other.Former.withoutSerials(before)
 				*slots = with(*slots, name, other)
 			}
 		}
 	}
 }
 
-// anonymous returns f without the serial numbers of the matching tokens. Their grants then cover those of no other token.
-func (f Former) anonymous(which func(FormerToken) bool) Former {
+// withoutSerials returns f without the serial numbers of the matching tokens. Their grants then cover those of no other token.
+func (f Former) withoutSerials(which func(FormerToken) bool) Former {
 	f.Tokens = slices.Clone(f.Tokens)
 	for i, t := range f.Tokens {
 		if which(t) {
@@ -241,11 +241,11 @@ func (f Former) anonymous(which func(FormerToken) bool) Former {
 	return f
 }
 
-// arriving returns the access to keys that is wider in slot than in origin. They arrive on or for seat. key is set for a single key.
-func (s *State) arriving(origin, slot Slot, seat Seat, key *keyFacts) []access.Change {
-	g := s.grounds()
-	g.removed = !s.current(origin) && origin.ID() != slot.ID()
-	changes := access.Widened(g.all(origin, key), s.grounds().all(slot, key))
+// accessBeyondOrigin returns the access to keys that is wider in slot than in origin. They arrive on or for seat. key is set for a single key.
+func (s *State) accessBeyondOrigin(origin, slot Slot, seat Seat, key *keyFacts) []access.Change {
+	g := s.accessInputs()
+	g.removed = !s.isCurrent(origin) && origin.ID() != slot.ID()
+	changes := access.Widened(g.all(origin, key), s.accessInputs().all(slot, key))
 	if _, known := origin.Former.token(seat.Module, seat.Serial); !known && origin.ID() != slot.ID() {
 		if high := origin.highestLevel(); lowers(high, seat.Level) {
 			changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(origin.Label, Seat{}, high))})
@@ -293,7 +293,7 @@ func (s *State) originUse(label, fp string) string {
 // useIn returns the purpose of a key in a current or removed slot, in the form of Held.Use.
 func (s *State) useIn(slot Slot, fp string) string {
 	use := slot.Former.Keys[fp].Use
-	if s.current(slot) {
+	if s.isCurrent(slot) {
 		use = stricterUse(use, s.lostBy(slot)[fp].Use)
 		for _, inv := range s.Keys[slot.Label] {
 			use = stricterUse(stricterUse(use, inv.Keys[fp].Use), inv.Gone[fp].Key.Use)

@@ -32,16 +32,16 @@ type Forged struct {
 
 // A sender creates the IDs of this node's requests, and recognizes them in the log.
 type sender struct {
-	mu     sync.Mutex
-	key    []byte
-	node   string // "" until the node takes part
-	last   uint64 // number of the newest request
-	newest uint64 // highest number in the log
-	seen   map[uint64]bool
-	many   int  // size of seen at which old numbers are dropped
-	own    bool // the log has a request with the key since the node was admitted
-	forged []Forged
-	copies []Forged // see copied
+	mu      sync.Mutex
+	key     []byte
+	node    string // "" until the node takes part
+	last    uint64 // number of the newest request
+	newest  uint64 // highest number in the log
+	seen    map[uint64]bool
+	pruneAt int  // size of seen at which old numbers are dropped
+	own     bool // the log has a request with the key since the node was admitted
+	forged  []Forged
+	copies  []Forged // see copied
 }
 
 const (
@@ -116,9 +116,9 @@ func (s *sender) sent(e *entry) (number uint64, ok bool) {
 	return number, hmac.Equal([]byte(e.Meta.Request), []byte(s.id(number, e.Kind, e.Meta.Actor, e.Data)))
 }
 
-// look checks an entry that is about to be applied to state. Only from protocolSenders on: an older leader
+// checkEntry checks an entry that is about to be applied to state. Only from protocolSenders on: an older leader
 // could encode a command in another way.
-func (s *sender) look(state *State, index uint64, e *entry) {
+func (s *sender) checkEntry(state *State, index uint64, e *entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a, ok := e.command.(*AdmitNode); ok && a.Node.Name == s.node && state.Nodes[s.node].Name == "" {
@@ -145,15 +145,15 @@ func (s *sender) remember(number uint64) {
 		return
 	}
 	s.newest = number
-	if len(s.seen) < s.many {
+	if len(s.seen) < s.pruneAt {
 		return
 	}
 	maps.DeleteFunc(s.seen, func(old uint64, _ bool) bool { return old+senderWindow <= s.newest })
-	s.many = max(1000, 2*len(s.seen))
+	s.pruneAt = max(1000, 2*len(s.seen))
 }
 
-// begin sets the node whose entries are checked from now on. Earlier entries count as checked.
-func (s *sender) begin(node string) {
+// setNode sets the node whose entries are checked from now on. Earlier entries count as checked.
+func (s *sender) setNode(node string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.node = node

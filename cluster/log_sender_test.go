@@ -119,12 +119,12 @@ func TestNewNodeIsNoForger(t *testing.T) {
 	before := play(t, new(State), append(founding(), admission("node4", 44)[:2]...)...)
 	s := &sender{key: make([]byte, senderKeySize), seen: map[uint64]bool{}, node: "node4", own: true}
 	for i, status := range []NodeStatus{Connecting, Connected} {
-		s.look(before, uint64(100+i), &entry{Kind: "node.connect", Meta: Meta{Node: "node4"}, command: &ConnectNode{Status: status}})
+		s.checkEntry(before, uint64(100+i), &entry{Kind: "node.connect", Meta: Meta{Node: "node4"}, command: &ConnectNode{Status: status}})
 	}
 	if len(s.forged) != 0 {
 		t.Errorf("%+v", s.forged)
 	}
-	s.look(before, 102, &entry{Kind: "app.put", Meta: Meta{Node: "node4", Request: "made up"}, command: putApp("x")})
+	s.checkEntry(before, 102, &entry{Kind: "app.put", Meta: Meta{Node: "node4", Request: "made up"}, command: putApp("x")})
 	if len(s.forged) != 1 {
 		t.Errorf("%+v", s.forged)
 	}

@@ -13,9 +13,9 @@ import (
 // A node that was offline gets a snapshot from the leader, without the commands that led to it. A compromised leader could
 // use that to change who has authority on every node. So each node checks that the snapshot's audit log explains such changes.
 
-// copied records the changes in a snapshot that have no entry in its audit log.
-func (s *sender) copied(old, copied *State) {
-	changed := unexplained(old, copied)
+// checkSnapshot records the changes in a snapshot that have no entry in its audit log.
+func (s *sender) checkSnapshot(old, copied *State) {
+	changed := unexplainedChanges(old, copied)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(changed) > 0 && len(s.copies) < maxForged {
@@ -23,8 +23,8 @@ func (s *sender) copied(old, copied *State) {
 	}
 }
 
-// unexplained returns the security-relevant objects that differ between two States without an audit entry in the later one.
-func unexplained(old, now *State) (changed []string) {
+// unexplainedChanges returns the security-relevant objects that differ between two States without an audit entry in the later one.
+func unexplainedChanges(old, now *State) (changed []string) {
 	if old.Cluster.ID == "" { // a node that has just joined
 		return nil
 	}
@@ -52,28 +52,28 @@ func unexplained(old, now *State) (changed []string) {
 			}
 		}
 	}
-	differ("policy", deciding(old.Policies, func(p Policy) any { return p }), deciding(now.Policies, func(p Policy) any { return p }))
-	differ("account", deciding(old.Accounts, power), deciding(now.Accounts, power))
+	differ("policy", mapFields(old.Policies, func(p Policy) any { return p }), mapFields(now.Policies, func(p Policy) any { return p }))
+	differ("account", mapFields(old.Accounts, accountAuthority), mapFields(now.Accounts, accountAuthority))
 	for _, name := range sorted(now.Accounts) {
 		if object := "account/" + name; !told[object] && !slices.Contains(changed, object) && gainsAPIToken(old.Accounts[name], now.Accounts[name]) {
 			changed = append(changed, object)
 		}
 	}
-	differ("node", deciding(old.Nodes, func(n Node) any { return n.Key }), deciding(now.Nodes, func(n Node) any { return n.Key }))
+	differ("node", mapFields(old.Nodes, func(n Node) any { return n.Key }), mapFields(now.Nodes, func(n Node) any { return n.Key }))
 	if owner := "owner/" + CertificateHash(now.Cluster.Owner); !bytes.Equal(old.Cluster.Owner, now.Cluster.Owner) && !told[owner] {
 		changed = append(changed, owner)
 	}
-	for _, c := range compare(old, now) {
-		if object := grantedAs(c); object != "" && !told[object] && !slices.Contains(changed, object) {
+	for _, c := range compareAccess(old, now) {
+		if object := auditObjectOf(c); object != "" && !told[object] && !slices.Contains(changed, object) {
 			changed = append(changed, object)
 		}
 	}
 	return changed
 }
 
-// grantedAs returns the object of the audit entry that comes with a change of access. It is empty for accounts, which are compared
+// auditObjectOf returns the object of the audit entry that comes with a change of access. It is empty for accounts, which are compared
 // as a whole, and for what also changes by a node's report.
-func grantedAs(c access.Change) string {
+func auditObjectOf(c access.Change) string {
 	switch c.Way {
 	case access.App, access.AppManual:
 		return "app/" + c.Name
@@ -91,8 +91,8 @@ func grantedAs(c access.Change) string {
 	return ""
 }
 
-// power returns the fields that decide who may log in to an account, and what it may do.
-func power(a Account) any {
+// accountAuthority returns the fields that decide who may log in to an account, and what it may do.
+func accountAuthority(a Account) any {
 	ways := map[string]bool{}
 	for _, p := range a.Passkeys {
 		ways[string(p.Key)] = true
@@ -112,7 +112,7 @@ func gainsAPIToken(old, now Account) bool {
 	})
 }
 
-func deciding[T any](from map[string]T, part func(T) any) map[string]any {
+func mapFields[T any](from map[string]T, part func(T) any) map[string]any {
 	parts := make(map[string]any, len(from))
 	for name, one := range from {
 		parts[name] = part(one)

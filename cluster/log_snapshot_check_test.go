@@ -15,7 +15,7 @@ func TestCopiesAreExplained(t *testing.T) {
 	}
 	for i, old := range states {
 		for _, now := range states[i:] {
-			if changed := unexplained(old, now); changed != nil {
+			if changed := unexplainedChanges(old, now); changed != nil {
 				t.Fatalf("from index %d to %d the trail does not tell of %v", old.Index, now.Index, changed)
 			}
 		}
@@ -35,17 +35,17 @@ func TestChangesInACopyAreNoticed(t *testing.T) {
 	now.Nodes = with(now.Nodes, "node2", n)
 	now.Cluster.Owner = identityOf("another owner").Raw
 	want := []string{"policy/node.remove", "account/vera", "node/node2", "owner/" + CertificateHash(now.Cluster.Owner)}
-	if got := unexplained(old, &now); !slices.Equal(got, want) {
+	if got := unexplainedChanges(old, &now); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 	rewritten := *old
 	rewritten.Audit = slices.Clone(old.Audit)
 	rewritten.Audit[len(old.Audit)-1].Hash = "another"
-	if got := unexplained(old, &rewritten); len(got) != 1 {
+	if got := unexplainedChanges(old, &rewritten); len(got) != 1 {
 		t.Errorf("a trail that was written anew: %v", got)
 	}
 	var sender sender
-	sender.copied(old, &now)
+	sender.checkSnapshot(old, &now)
 	if len(sender.copies) != 1 || !slices.Equal(sender.copies[0].Changed, want) {
 		t.Errorf("%+v", sender.copies)
 	}
@@ -63,7 +63,7 @@ func TestAccessInACopyIsNoticed(t *testing.T) {
 	} {
 		now := *play(t, old, st)
 		now.Audit = old.Audit
-		if got := unexplained(old, &now); !slices.Equal(got, []string{object}) {
+		if got := unexplainedChanges(old, &now); !slices.Equal(got, []string{object}) {
 			t.Errorf("%v, want %s", got, object)
 		}
 	}

@@ -278,7 +278,7 @@ func (c *RemoveNode) apply(s *State, m Meta) error {
 func (s *State) forgetNode(node string, m Meta) {
 	n, older := s.Nodes[node], s.Protocol() < protocolAccess
 	s.Nodes = without(s.Nodes, node)
-	s.silence(node, m)
+	s.withdrawNodeRequests(node, m)
 	s.removeTrust(node)
 	for _, label := range sorted(s.Slots) {
 		s.removeSeat(label, node, m)
@@ -286,7 +286,7 @@ func (s *State) forgetNode(node string, m Meta) {
 	if older { // the last older node applies its own removal, too, and may hand out a snapshot
 		s.forgetFormer()
 	} else {
-		s.disinherit(n, m)
+		s.revokeNodeConsent(n, m)
 	}
 	for _, name := range sorted(s.Apps) {
 		app := s.Apps[name]

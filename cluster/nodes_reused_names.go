@@ -8,12 +8,12 @@ import (
 // Another machine can get the name of a node that is gone. It inherits the roles that people have given to the name: its place in
 // applications and in the sync policies of slots, which reach it only through a new token. It inherits no consent.
 
-// protocolNamesakes is the first protocol in which invitations, requests and shares end with their node.
-const protocolNamesakes = 4
+// protocolReusedNames is the first protocol in which invitations, requests and shares end with their node.
+const protocolReusedNames = 4
 
-// disinherit revokes the consent that was given for a node that is no longer a member.
-func (s *State) disinherit(n Node, m Meta) {
-	if s.Protocol() < protocolNamesakes {
+// revokeNodeConsent revokes the consent that was given for a node that is no longer a member.
+func (s *State) revokeNodeConsent(n Node, m Meta) {
+	if s.Protocol() < protocolReusedNames {
 		return
 	}
 	s.dropInvites(func(i Invite) bool { return n.Had(i.Used) }) // AdmitNode could be repeated with it

@@ -157,7 +157,7 @@ func (c *RecordPackage) apply(s *State, m Meta) error {
 		return refuse("package-for-itself", p.ID, m.Node)
 	}
 	if p.Backup != nil {
-		if err := s.returns(&p, m); err != nil {
+		if err := s.admitRestoredKeys(&p, m); err != nil {
 			return err
 		}
 	}
@@ -168,7 +168,7 @@ func (c *RecordPackage) apply(s *State, m Meta) error {
 		return refuse("package-late", p.ID)
 	}
 	if p.Auto {
-		if err := s.travels(&p, m); err != nil {
+		if err := s.checkTransfer(&p, m); err != nil {
 			return err
 		}
 	}
@@ -186,7 +186,7 @@ func (s *State) forgetPackage(now time.Time) {
 	arrived := func(id string) bool {
 		p := s.Packages[id]
 		return p.Auto && !slices.ContainsFunc(p.Receivers, func(node string) bool {
-			live, _, _ := p.trip(node, s.Keys[p.Slot][node], now)
+			live, _, _ := p.transferStatus(node, s.Keys[p.Slot][node], now)
 			return live
 		})
 	}

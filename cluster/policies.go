@@ -141,14 +141,14 @@ func (c *SetPolicy) apply(s *State, m Meta) error {
 	case n < c.Needs && c.Signed:
 		return refuse("too-few-passkeys", n, c.Role, c.Needs)
 	case n < c.Needs:
-		return refuse("too-few-approvers", counted(n, plural(n, "account")), c.Role, c.Needs)
+		return refuse("too-few-approvers", legacyCount(n, plural(n, "account")), c.Role, c.Needs)
 	case !able && c.Signed:
 		return refuse("policy-for-ever-signed", c.Needs, c.Role)
 	case !able:
-		return refuse("policy-for-ever", counted(c.Needs, plural(c.Needs, "approval")), c.Role)
+		return refuse("policy-for-ever", legacyCount(c.Needs, plural(c.Needs, "approval")), c.Role)
 	}
-	if !s.approves(c.Role) {
-		s.cleanLogins(c.Role, m)
+	if !s.isApproverRole(c.Role) {
+		s.dropForeignCertificates(c.Role, m)
 	}
 	s.Policies = with(s.Policies, c.Act, p)
 	return nil

@@ -10,7 +10,7 @@ func (s *State) policiesOn(cmd Command, m Meta) []Policy {
 	acts := ownActs(cmd)
 	var officers []Policy
 	if s.Protocol() < protocolAccess {
-		acts = append(acts, s.listedAccess(cmd, m.Node)...)
+		acts = append(acts, s.legacyAccessActs(cmd, m.Node)...)
 	} else {
 		var widened []string
 		widened, officers = s.accessRules(cmd, m)
@@ -93,7 +93,7 @@ func (s *State) makesSigner(cmd Command, p Policy) bool {
 
 // approvers are the accounts that could approve under p now.
 func (s *State) approvers(p Policy) []string {
-	return slices.DeleteFunc(s.holders(p.Role), func(name string) bool { return p.Signed && !s.Accounts[name].signs() })
+	return slices.DeleteFunc(s.holders(p.Role), func(name string) bool { return p.Signed && !s.Accounts[name].canSignApprovals() })
 }
 
 // widens tells whether an account would have a role where it has not had it.
@@ -147,7 +147,7 @@ func (s *State) changeable(p Policy) bool {
 func (s *State) keepsApprovers(before *State, account string) error {
 	for _, act := range sorted(s.Policies) {
 		if p := s.Policies[act]; before.changeable(p) && !s.changeable(p) {
-			return refuse("approver-needed", counted(p.Needs, plural(p.Needs, "approval")), act, p.Role, account)
+			return refuse("approver-needed", legacyCount(p.Needs, plural(p.Needs, "approval")), act, p.Role, account)
 		}
 	}
 	return nil

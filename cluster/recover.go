@@ -67,7 +67,7 @@ func (c *Cluster) apply(l *raft.Log) (refused, broken error) {
 	if err != nil {
 		return nil, err
 	}
-	c.sender.look(s, l.Index, e)
+	c.sender.checkEntry(s, l.Index, e)
 	next, refused := s.next(l.Index, e)
 	c.publish(next)
 	refusal, _ := refused.(*Error)

@@ -18,17 +18,17 @@ type refusal struct {
 
 // refuse returns the Error for a code in refusals.
 func refuse(reason string, values ...any) *Error {
-	e := &Error{Code: refusals[reason].class, Reason: reason, recorded: sentenceBefore(reason, values)}
+	e := &Error{Code: refusals[reason].class, Reason: reason, recorded: formatLegacy(reason, values)}
 	for i, v := range values {
 		text := fmt.Sprint(v)
 		switch v := v.(type) {
-		case phrase:
+		case legacyValue:
 			text = v.value
 		case Actor:
 			text = v.Name
 		}
 		if i > 0 {
-			e.Values += valueEnd
+			e.Values += valueSeparator
 		}
 		e.Values += strings.Map(printable, text)
 	}
@@ -36,8 +36,8 @@ func refuse(reason string, values ...any) *Error {
 	return e
 }
 
-// valueEnd separates the values of a refusal.
-const valueEnd = "\t"
+// valueSeparator separates the values of a refusal.
+const valueSeparator = "\t"
 
 // printable replaces characters that would end a value or a line.
 func printable(r rune) rune {
@@ -47,31 +47,31 @@ func printable(r rune) rune {
 	return r
 }
 
-// A phrase is a value that protocol 2 recorded in English.
-type phrase struct{ value, before string }
+// A legacyValue is a value that protocol 2 recorded in English.
+type legacyValue struct{ value, text string }
 
-func (p phrase) String() string { return p.before }
+func (p legacyValue) String() string { return p.text }
 
-// counted returns a number that protocol 2 recorded with its noun.
-func counted(n int, before string) phrase { return phrase{strconv.Itoa(n), before} }
+// legacyCount returns a number that protocol 2 recorded with its noun.
+func legacyCount(n int, before string) legacyValue { return legacyValue{strconv.Itoa(n), before} }
 
 // Sentence returns the message for the Reason and Values of an Entry, an Approval or an Error. A code from a later
 // version is shown unchanged, with its values.
 func Sentence(reason, values string) string {
 	r, known := refusals[reason]
 	if !known {
-		return strings.TrimSuffix(reason+": "+strings.ReplaceAll(values, valueEnd, ", "), ": ")
+		return strings.TrimSuffix(reason+": "+strings.ReplaceAll(values, valueSeparator, ", "), ": ")
 	}
-	list := strings.Split(values, valueEnd)
-	if reason == approvedInVain && len(list) > 1 {
-		list = []string{list[0], Sentence(list[1], strings.Join(list[2:], valueEnd))}
+	list := strings.Split(values, valueSeparator)
+	if reason == refusedAfterApproval && len(list) > 1 {
+		list = []string{list[0], Sentence(list[1], strings.Join(list[2:], valueSeparator))}
 	}
-	return fill(r.text, list)
+	return fillSentence(r.text, list)
 }
 
 var forms = regexp.MustCompile(`\{([^|}]*)\|([^}]*)\}`)
 
-func fill(text string, values []string) string {
+func fillSentence(text string, values []string) string {
 	if !strings.Contains(text, "%") {
 		return text
 	}
@@ -89,16 +89,16 @@ func fill(text string, values []string) string {
 	return fmt.Sprintf(text, args...)
 }
 
-// before returns the exact sentence that protocol 2 records.
-func (e *Error) before() string {
+// legacySentence returns the exact sentence that protocol 2 records.
+func (e *Error) legacySentence() string {
 	if e.Reason == "" {
 		return e.Message
 	}
 	return e.recorded
 }
 
-func sentenceBefore(reason string, values []any) string {
-	text, other := recordedBefore[reason]
+func formatLegacy(reason string, values []any) string {
+	text, other := legacySentences[reason]
 	if !other {
 		text = refusals[reason].text
 	}
@@ -106,19 +106,19 @@ func sentenceBefore(reason string, values []any) string {
 	for _, v := range values {
 		words = append(words, fmt.Sprint(v))
 	}
-	return fill(text, words)
+	return fillSentence(text, words)
 }
 
-func (s *State) refused(e Entry, why *Error) Entry {
+func (s *State) refusalEntry(e Entry, why *Error) Entry {
 	e.Result = Refused
 	if s.Protocol() < protocolReasons || why.Reason == "" {
-		e.Detail = why.before()
+		e.Detail = why.legacySentence()
 		return e
 	}
 	e.Reason, e.Values = why.Reason, why.Values
 	return e
 }
 
-// approvedInVain is the code for a request that was approved and then refused. Its values are the ID of the request, and the
+// refusedAfterApproval is the code for a request that was approved and then refused. Its values are the ID of the request, and the
 // code and values of the refusal.
-const approvedInVain = "approved-in-vain"
+const refusedAfterApproval = "approved-in-vain"

@@ -79,7 +79,7 @@ func TestRefusalsAreWorded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	used := map[string]bool{approvedInVain: true}
+	used := map[string]bool{refusedAfterApproval: true}
 	for _, name := range files {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
@@ -99,8 +99,8 @@ func TestRefusalsAreWorded(t *testing.T) {
 			}
 			used[code] = true
 			values := slices.Repeat([]string{"x"}, len(call.Args)-1)
-			for _, text := range []string{refusals[code].text, recordedBefore[code]} {
-				if said := fill(text, values); strings.Contains(said, "%!") || strings.Contains(said, "{") {
+			for _, text := range []string{refusals[code].text, legacySentences[code]} {
+				if said := fillSentence(text, values); strings.Contains(said, "%!") || strings.Contains(said, "{") {
 					t.Errorf("%s: %s is said as %q", name, code, said)
 				}
 			}
@@ -112,7 +112,7 @@ func TestRefusalsAreWorded(t *testing.T) {
 			t.Errorf("%s is used and not in the table", code)
 		}
 	}
-	for _, table := range [][]string{slices.Collect(maps.Keys(refusals)), slices.Collect(maps.Keys(recordedBefore))} {
+	for _, table := range [][]string{slices.Collect(maps.Keys(refusals)), slices.Collect(maps.Keys(legacySentences))} {
 		for _, code := range table {
 			if !used[code] {
 				t.Errorf("%s is in a table, and nothing is refused with it", code)

@@ -56,11 +56,11 @@ func (s *State) unchanged(cmd Command) error {
 }
 
 // someone is who changed something, "" where nobody knows that any more.
-func someone(name string) phrase {
+func someone(name string) legacyValue {
 	if name == "" {
-		return phrase{"somebody", ""}
+		return legacyValue{"somebody", ""}
 	}
-	return phrase{name, " by " + name}
+	return legacyValue{name, " by " + name}
 }
 
 // changedBy says who changed an object last, as far as the audit trail tells.

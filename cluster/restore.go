@@ -92,14 +92,14 @@ func (s *State) restored(r Restoring, m Meta) (*State, error) {
 	next.Index++
 	next.endActs(r.From, m)
 	next.endAPITokens(m, "the cluster was restored from a backup", sorted(s.Accounts)...) // they may have been revoked since
-	if err := next.goOn(r, m); err != nil {
+	if err := next.dropOtherNodes(r, m); err != nil {
 		return nil, err
 	}
-	closed := next.closeAccounts(r.Open)
+	closed := next.disableAccounts(r.Open)
 	next.Backup.After = &Restored{Time: m.Time, By: m.Actor.String(), Backup: r.Backup, From: r.From, Made: r.Made, Closed: closed}
 	if next.Protocol() >= protocolRestore { // that of the restored node, however old the backup is
 		next.Backup.After.NewOwner = r.Owner != nil
-		next.remember(s, r.Node.Name)
+		next.recordLostCluster(s, r.Node.Name)
 		next.beginChecklist(s, r.Node.Name, r.Keys)
 	}
 	next.record(m, Entry{Act: actRestored, Object: "backup/" + r.Backup, Result: Done,
@@ -107,8 +107,8 @@ func (s *State) restored(r Restoring, m Meta) (*State, error) {
 	return &next, nil
 }
 
-// goOn drops the other nodes and all that waited for them. The records of destroyed keys and stolen nodes stay.
-func (s *State) goOn(r Restoring, m Meta) error {
+// dropOtherNodes drops the other nodes and all that waited for them. The records of destroyed keys and stolen nodes stay.
+func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 	if err := check(r.Node.validate(), checkToken("generation", r.Generation)); err != nil {
 		return err
 	}
@@ -176,9 +176,9 @@ func (s *State) endActs(from string, m Meta) {
 	s.Acts = nil
 }
 
-// closeAccounts disables all accounts except those in open, whose owners have authenticated, and returns the disabled ones.
+// disableAccounts disables all accounts except those in open, whose owners have authenticated, and returns the disabled ones.
 // A user who was removed after the backup was created must not come back with it.
-func (s *State) closeAccounts(open []string) (closed []string) {
+func (s *State) disableAccounts(open []string) (closed []string) {
 	closed = []string{}
 	s.Accounts = maps.Clone(s.Accounts)
 	for _, name := range sorted(s.Accounts) {

@@ -19,21 +19,21 @@ type Restorers struct {
 
 // Restorers finds who has to take part besides the accounts in open.
 func (s *State) Restorers(open []string) Restorers {
-	able := slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !s.helps(name) || slices.Contains(open, name) })
-	beyond := s.unfinished(slices.Concat(open, able))
+	able := slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !s.canHelpRestore(name) || slices.Contains(open, name) })
+	beyond := s.blockedSteps(slices.Concat(open, able))
 	r := Restorers{Needed: slices.Clone(able)}
 	for _, b := range beyond {
 		r.Beyond = append(r.Beyond, b.String())
 	}
 	for _, name := range slices.Backward(able) {
 		fewer := slices.DeleteFunc(slices.Clone(r.Needed), func(n string) bool { return n == name })
-		if with := slices.Concat(open, fewer); slices.ContainsFunc(with, s.isOfficer) && len(s.unfinished(with)) <= len(beyond) {
+		if with := slices.Concat(open, fewer); slices.ContainsFunc(with, s.isOfficer) && len(s.blockedSteps(with)) <= len(beyond) {
 			r.Needed = fewer
 		}
 	}
 	for _, name := range able {
 		replaces := func(needed string) bool {
-			return slices.ContainsFunc(s.Accounts[needed].Roles, func(g RoleGrant) bool { return s.decides(g.Role) && s.Accounts[name].Has(g.Role) })
+			return slices.ContainsFunc(s.Accounts[needed].Roles, func(g RoleGrant) bool { return s.isDecidingRole(g.Role) && s.Accounts[name].Has(g.Role) })
 		}
 		if !slices.Contains(r.Needed, name) && slices.ContainsFunc(r.Needed, replaces) {
 			r.Instead = append(r.Instead, name)
@@ -44,13 +44,15 @@ func (s *State) Restorers(open []string) Restorers {
 
 func (s *State) isOfficer(name string) bool { return s.Accounts[name].isOfficer() }
 
-// decides reports whether the holders of a role enable accounts or approve.
-func (s *State) decides(role string) bool { return role == SecurityOfficer || s.approves(role) }
+// isDecidingRole reports whether the holders of a role enable accounts or approve.
+func (s *State) isDecidingRole(role string) bool {
+	return role == SecurityOfficer || s.isApproverRole(role)
+}
 
-// helps reports whether an account can take part in a restore, and could be needed there.
-func (s *State) helps(name string) bool {
+// canHelpRestore reports whether an account can take part in a restore, and could be needed there.
+func (s *State) canHelpRestore(name string) bool {
 	a := s.Accounts[name]
-	return !a.Disabled && !a.MustChange && slices.ContainsFunc(a.Roles, func(g RoleGrant) bool { return s.decides(g.Role) })
+	return !a.Disabled && !a.MustChange && slices.ContainsFunc(a.Roles, func(g RoleGrant) bool { return s.isDecidingRole(g.Role) })
 }
 
 // CheckRestorers refuses what Restore would refuse about the people who restore.
@@ -70,8 +72,8 @@ func (s *State) CheckRestorers(open []string) error {
 	if len(r.Needed) == 0 {
 		return nil
 	}
-	stuck := s.unfinished(open)
-	first := stuck[max(0, slices.IndexFunc(stuck, func(b blocked) bool { return !slices.Contains(r.Beyond, b.String()) }))]
+	stuck := s.blockedSteps(open)
+	first := stuck[max(0, slices.IndexFunc(stuck, func(b blockedStep) bool { return !slices.Contains(r.Beyond, b.String()) }))]
 	instead := ""
 	if len(r.Instead) > 0 {
 		instead = " (others with the same role: " + strings.Join(r.Instead, ", ") + ")"
@@ -86,13 +88,13 @@ type restoreStep struct {
 	cmd  Command
 }
 
-// A blocked is a step that the participants cannot take.
-type blocked struct {
+// A blockedStep is a step that the participants cannot take.
+type blockedStep struct {
 	what   string
 	policy Policy // that they cannot satisfy
 }
 
-func (b blocked) String() string {
+func (b blockedStep) String() string {
 	how := ""
 	if b.policy.Signed {
 		how = " with passkeys"
@@ -101,22 +103,22 @@ func (b blocked) String() string {
 		b.what, plural(b.policy.Needs, "approval"), b.policy.Role, how, b.policy.Act)
 }
 
-// rehearsalNode is the placeholder for the name of the restored node.
-const rehearsalNode = "restored"
+// simulatedNode is the placeholder for the name of the restored node.
+const simulatedNode = "restored"
 
-// unfinished returns the steps that stay impossible after a restore by the accounts in open, who enable every account that they can.
-func (s *State) unfinished(open []string) (stuck []blocked) {
+// blockedSteps returns the steps that stay impossible after a restore by the accounts in open, who enable every account that they can.
+func (s *State) blockedSteps(open []string) (stuck []blockedStep) {
 	if len(s.Policies) == 0 {
 		return nil
 	}
 	trial := *s
-	trial.Nodes = map[string]Node{rehearsalNode: {Name: rehearsalNode, Protocol: Protocol, Joined: time.Unix(1, 0)}}
+	trial.Nodes = map[string]Node{simulatedNode: {Name: simulatedNode, Protocol: Protocol, Joined: time.Unix(1, 0)}}
 	trial.Keys, trial.Slots = nil, map[string]Slot{}
 	for label, slot := range s.Slots {
 		slot.Former = Former{} // vacancies decide about the first tokens
 		trial.Slots[label] = slot.vacated(func(string) bool { return true })
 	}
-	closed := trial.closeAccounts(open)
+	closed := trial.disableAccounts(open)
 	enable := func(name string) {
 		a := s.Accounts[name]
 		a.MustChange, a.Given = false, Given{} // its owner can choose a password that nobody else knows
@@ -149,7 +151,7 @@ func (s *State) unfinished(open []string) (stuck []blocked) {
 func (s *State) restoreSteps() []restoreStep {
 	steps := []restoreStep{{"inviting a node", &AddInvite{}}}
 	for _, label := range sorted(s.Slots) {
-		v, _ := s.Slots[label].Vacancy(rehearsalNode)
+		v, _ := s.Slots[label].Vacancy(simulatedNode)
 		steps = append(steps,
 			restoreStep{"creating slot " + label, &BeginAct{Act: slotCreate, Object: "slot/" + label, Slot: label, Permission: MayManageSlots, Mode: v.Mode}},
 			restoreStep{"restoring the keys of slot " + label, &BeginAct{Act: backupRestore, Slot: label, Permission: MaySynchronize}})
@@ -161,7 +163,7 @@ func (s *State) restoreSteps() []restoreStep {
 }
 
 // blocks reports whether a step lacks approvals for every possible requester, even if all who can log in approve.
-func (s *State) blocks(step restoreStep) (blocked, bool) {
+func (s *State) blocks(step restoreStep) (blockedStep, bool) {
 	askers := []Actor{{Kind: ByConsole, Name: "root"}} // has every right, and needs one approval more
 	var votes []Vote
 	for _, name := range sorted(s.Accounts) {
@@ -169,22 +171,22 @@ func (s *State) blocks(step restoreStep) (blocked, bool) {
 		if a.Disabled {
 			continue
 		}
-		v := Vote{Account: name, Since: a.Created, Node: rehearsalNode, Joined: s.Nodes[rehearsalNode].Joined}
-		if a.signs() {
+		v := Vote{Account: name, Since: a.Created, Node: simulatedNode, Joined: s.Nodes[simulatedNode].Joined}
+		if a.canSignApprovals() {
 			v.Signature = new(Signature)
 		}
 		askers, votes = append(askers, Actor{Kind: ByAccount, Name: name}), append(votes, v)
 	}
-	b := blocked{what: step.what}
+	b := blockedStep{what: step.what}
 	for _, asker := range askers {
-		if Authorize(s, asker, rehearsalNode, permission(step.cmd), slotOf(step.cmd)) != nil {
+		if Authorize(s, asker, simulatedNode, permission(step.cmd), slotOf(step.cmd)) != nil {
 			continue
 		}
-		request := Approval{Asker: asker, Node: rehearsalNode, Slot: slotOf(step.cmd), Votes: votes}
-		rules := s.policiesOn(step.cmd, Meta{Node: rehearsalNode, Actor: asker})
+		request := Approval{Asker: asker, Node: simulatedNode, Slot: slotOf(step.cmd), Votes: votes}
+		rules := s.policiesOn(step.cmd, Meta{Node: simulatedNode, Actor: asker})
 		at := slices.IndexFunc(rules, func(p Policy) bool { return s.missing(request, []Policy{p}) > 0 })
 		if at < 0 {
-			return blocked{}, false
+			return blockedStep{}, false
 		}
 		b.policy = rules[at]
 	}

@@ -1,13 +1,13 @@
 package cluster
 
-// returns admits the keys of a package from a backup. A key that was destroyed everywhere is admitted only if a user has
+// admitRestoredKeys admits the keys of a package from a backup. A key that was destroyed everywhere is admitted only if a user has
 // named it. Its destruction order then ends, or every node would destroy the key again.
-func (s *State) returns(p *Package, m Meta) error {
+func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 	if len(p.Receivers) != 1 || p.Receivers[0] != m.Node || p.Auto {
 		return refuse("backup-elsewhere")
 	}
 	if p.Backup.Escrow {
-		if err := s.recovered(p, m); err != nil {
+		if err := s.completeRecoveryPackage(p, m); err != nil {
 			return err
 		}
 	} else if m.Actor.Kind == ByNode {
@@ -30,7 +30,7 @@ func (s *State) returns(p *Package, m Meta) error {
 		inv, changed := s.Keys[p.Slot][node], false
 		for _, fp := range p.Keys {
 			if !inv.Gone[fp].Due.IsZero() {
-				inv.stay(fp)
+				inv.cancelDeletion(fp)
 				changed = true
 			}
 		}

@@ -26,8 +26,8 @@ type LostKey struct {
 	Dismissed bool   `json:"dismissed,omitempty"` // the checklist does not wait for it
 }
 
-// remember records the slots and keys of the lost cluster in s, which is being restored on one node, and suspends its clients.
-func (s *State) remember(lost *State, node string) {
+// recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node, and suspends its clients.
+func (s *State) recordLostCluster(lost *State, node string) {
 	after := s.Backup.After
 	after.Nodes = sorted(lost.Nodes)
 	for _, label := range sorted(lost.Slots) {
@@ -148,8 +148,8 @@ func (s *State) encodeBackup(w *recordWriter) {
 	}
 }
 
-// lost reads the records that encodeBackup writes after the first.
-func (r *reader) lost(raw rawRecord) error {
+// readLost reads the records that encodeBackup writes after the first.
+func (r *reader) readLost(raw rawRecord) error {
 	after := r.state.Backup.After
 	if after == nil {
 		return errorf(Internal, "a lost slot without a restore")

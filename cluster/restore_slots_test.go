@@ -215,7 +215,7 @@ func TestRecoveryCodeBeforeProtocol4(t *testing.T) {
 	n := s.Nodes["node2"]
 	n.Protocol = 3
 	s.Nodes = with(s.Nodes, "node2", n)
-	if acts := s.listedAccess(testRecoveryCode("two", ""), "node1"); !slices.Equal(acts, []string{syncRelease, syncBuild}) {
+	if acts := s.legacyAccessActs(testRecoveryCode("two", ""), "node1"); !slices.Equal(acts, []string{syncRelease, syncBuild}) {
 		t.Errorf("with an older member, a new recovery code amounts to %v", acts)
 	}
 }
@@ -259,7 +259,7 @@ func TestRestorersCanFinish(t *testing.T) {
 func enablesAll(t *testing.T, lost State, open []string) bool {
 	s := &lost
 	s.Audit = slices.Clip(s.Audit)
-	closed := s.closeAccounts(open)
+	closed := s.disableAccounts(open)
 	for before := -1; len(closed) != before; {
 		before = len(closed)
 		closed = slices.DeleteFunc(closed, func(name string) bool {

@@ -72,8 +72,8 @@ func (s Slot) vacancyOf(node string) (Vacancy, bool) {
 	return Vacancy{}, false
 }
 
-// fill ends the vacancy that the token of a node takes, if there is one.
-func (s *Slot) fill(node string) {
+// fillVacancy ends the vacancy that the token of a node takes, if there is one.
+func (s *Slot) fillVacancy(node string) {
 	v, vacant := s.Vacancy(node)
 	if !vacant {
 		return
@@ -82,8 +82,8 @@ func (s *Slot) fill(node string) {
 	s.Vacant = slices.Concat(s.Vacant[:at], s.Vacant[at+1:])
 }
 
-// succeed passes the lost token's custodians to a new token, and its level if root has given the module the same name.
-func (s *State) succeed(slot *Slot, seat *Seat) {
+// inheritVacancy passes the lost token's custodians to a new token, and its level if root has given the module the same name.
+func (s *State) inheritVacancy(slot *Slot, seat *Seat) {
 	v, vacant := slot.Vacancy(seat.Node)
 	if !vacant {
 		return
@@ -92,24 +92,24 @@ func (s *State) succeed(slot *Slot, seat *Seat) {
 		seat.Level = v.Level
 	}
 	p, split := slot.Newest()
-	_, created := s.creation(slot.Label, seat.Node) // else a node could get at the secret without passing any policy
+	_, created := s.creatingAct(slot.Label, seat.Node) // else a node could get at the secret without passing any policy
 	if v.Mode == Shared && seat.Mode == Manual && !seat.Kept && split && created && !slices.Contains(p.Nodes, seat.Node) {
 		p.Nodes = slices.Sorted(slices.Values(append(slices.Clone(p.Nodes), seat.Node)))
 		slot.Custody = append(slices.Clone(slot.Custody[:len(slot.Custody)-1]), p)
 	}
 }
 
-// modeChange returns the acts that a change of mode amounts to.
-func modeChange() []string { return []string{slotSetMode, slotChangeCode} }
+// modeChangeActs returns the acts that a change of mode amounts to.
+func modeChangeActs() []string { return []string{slotSetMode, slotChangeCode} }
 
-// departures returns the acts that a token amounts to because its guards differ from those of the token it replaces.
-func (s Slot) departures(seat Seat) (acts []string) {
+// guardChangeActs returns the acts that a token amounts to because its guards differ from those of the token it replaces.
+func (s Slot) guardChangeActs(seat Seat) (acts []string) {
 	v, vacant := s.Vacancy(seat.Node)
 	if !vacant {
 		return nil
 	}
-	if !s.shares(seat) && (seat.Mode != v.Mode || seat.Mode == Shared || seat.Kept && !v.Kept) {
-		acts = modeChange()
+	if !s.hasSharedCode(seat) && (seat.Mode != v.Mode || seat.Mode == Shared || seat.Kept && !v.Kept) {
+		acts = modeChangeActs()
 	}
 	if lowers(v.Level, seat.Level) || lowers(v.Level, LevelSoftware) && seat.Software {
 		acts = append(acts, seatLevel)

@@ -93,7 +93,7 @@ func (c *AddSigningClient) describe() (string, string) {
 	}
 	return "signing-client/" + c.Client.Name,
 		fmt.Sprintf("signs with %s of slot %s until %s, by %s", keys, c.Client.Slot, c.Client.Until.UTC().Format(time.RFC3339), by) +
-			withRights(c.Client.Rights)
+			describeRights(c.Client.Rights)
 }
 
 func (c *AddSigningClient) validate() error {
@@ -144,7 +144,7 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 		return err
 	}
 	_, taken := s.SigningClients[p.Name]
-	used := s.unclaimed(p.Token+p.Certificate+p.Code.Hash, "")
+	used := s.checkCredentialUnused(p.Token+p.Certificate+p.Code.Hash, "")
 	switch {
 	case taken:
 		return refuse("signing-name", p.Name)

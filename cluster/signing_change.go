@@ -33,16 +33,16 @@ func (c *ChangeSigningClient) describe() (string, string) {
 		keys = fmt.Sprintf("%s (%s)", plural(len(c.Keys), "key"), clipTo(strings.Join(c.Keys, ", "), maxLabel*4))
 	}
 	return "signing-client/" + c.Name, fmt.Sprintf("signs with %s of slot %s for %s until %s, %d requests per minute, with the same credential",
-		keys, c.Slot, strings.Join(c.Uses, ", "), c.Until.UTC().Format(time.RFC3339), c.PerMinute) + withRights(c.Rights)
+		keys, c.Slot, strings.Join(c.Uses, ", "), c.Until.UTC().Format(time.RFC3339), c.PerMinute) + describeRights(c.Rights)
 }
 
-func (c *ChangeSigningClient) of(p SigningClient) SigningClient {
+func (c *ChangeSigningClient) appliedTo(p SigningClient) SigningClient {
 	p.Name, p.Slot, p.Keys, p.Uses, p.Until, p.PerMinute = c.Name, c.Slot, c.Keys, c.Uses, c.Until, c.PerMinute
 	p.Rights = c.Rights
 	return p
 }
 
-func (c *ChangeSigningClient) validate() error { return c.of(SigningClient{}).checkTerms() }
+func (c *ChangeSigningClient) validate() error { return c.appliedTo(SigningClient{}).checkTerms() }
 
 func (c *ChangeSigningClient) versions(s *State) (*uint64, uint64) {
 	return &c.Replaces, s.SigningClients[c.Name].Version
@@ -68,25 +68,25 @@ func (c *ChangeSigningClient) allowed(s *State, m Meta) error {
 	case c.Until.After(p.Until) && p.Certificate != "": // the State does not know when the certificate ends
 		return refuse("signing-extended", c.Name)
 	}
-	return check(s.mayLetSign(c.of(p), m.Actor), s.mayGrant(c.of(p), p))
+	return check(s.mayLetSign(c.appliedTo(p), m.Actor), s.mayGrant(c.appliedTo(p), p))
 }
 
 func (c *ChangeSigningClient) apply(s *State, _ Meta) error {
-	p := c.of(s.SigningClients[c.Name])
+	p := c.appliedTo(s.SigningClients[c.Name])
 	p.Version = s.Index
 	s.SigningClients = with(s.SigningClients, p.Name, p)
 	return nil
 }
 
-// widening returns the access that the change adds. Unless it only removes access, the client counts as new, because grants
+// addedAccess returns the access that the change adds. Unless it only removes access, the client counts as new, because grants
 // do not say which keys a client may use.
-func (c *ChangeSigningClient) widening(s *State) []access.Change {
+func (c *ChangeSigningClient) addedAccess(s *State) []access.Change {
 	p, ok := s.SigningClients[c.Name]
-	if !ok || p.covers(c.of(p)) {
+	if !ok || p.covers(c.appliedTo(p)) {
 		return nil
 	}
 	slot := Slot{Label: c.Slot}
-	return access.Widened(nil, inSlot(c.Slot, grounds{clients: map[string]SigningClient{p.Name: c.of(p)}}.signers(slot, nil)))
+	return access.Widened(nil, inSlot(c.Slot, accessInputs{clients: map[string]SigningClient{p.Name: c.appliedTo(p)}}.signerGrants(slot, nil)))
 }
 
 // covers reports whether a client may do everything that another one may. Keys are compared by name, as labels can pass to other keys.

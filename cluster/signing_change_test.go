@@ -103,7 +103,7 @@ func TestChangeSigningClient(t *testing.T) {
 				t.Errorf("%s: approvers do not see the client", what)
 			}
 			approved := play(t, asked, step{"node1", as("vera"), &Approve{ID: a.ID, Hash: a.Hash}})
-			if got := approved.SigningClients["build"]; got.Version == 0 || !reflect.DeepEqual(got, cmd.of(got)) {
+			if got := approved.SigningClients["build"]; got.Version == 0 || !reflect.DeepEqual(got, cmd.appliedTo(got)) {
 				t.Errorf("%s: after the approval, the client is %+v", what, got)
 			}
 		}

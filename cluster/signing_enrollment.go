@@ -88,11 +88,11 @@ func (s *State) mayRegister(p SigningClient, c MachineCertificate, now time.Time
 	case !now.Before(c.Until) || c.Until.After(now.Add(maxCertificateLife)):
 		return refuse("client-certificate", c.Until.UTC().Format(time.RFC3339))
 	}
-	return s.unclaimed(c.Hash, p.Name)
+	return s.checkCredentialUnused(c.Hash, p.Name)
 }
 
-// unclaimed refuses a credential or a code that another client has.
-func (s *State) unclaimed(hash, client string) error {
+// checkCredentialUnused refuses a credential or a code that another client has.
+func (s *State) checkCredentialUnused(hash, client string) error {
 	for _, name := range sorted(s.SigningClients) {
 		c := s.SigningClients[name]
 		if _, has := c.Machine.With(hash); name != client && (has || hash == c.Token || hash == c.Certificate || hash == c.Code.Hash) {
@@ -207,7 +207,7 @@ func (c *IssueClientCode) allowed(s *State, m Meta) error {
 	case !m.Time.Before(p.Until):
 		return p.expired()
 	}
-	return check(s.unclaimed(c.Code, ""), s.mayLetSign(p, m.Actor)) // reusing its own code would not count as added access
+	return check(s.checkCredentialUnused(c.Code, ""), s.mayLetSign(p, m.Actor)) // reusing its own code would not count as added access
 }
 
 func (c *IssueClientCode) apply(s *State, m Meta) error {

@@ -62,7 +62,7 @@ func (c *OrderCertificate) validate() error {
 }
 
 func (c *OrderCertificate) apply(s *State, m Meta) error {
-	if _, err := s.within(c.Act, c.Slot, m, certificateImport, certificateChange, keyRename); err != nil {
+	if _, err := s.runningAct(c.Act, c.Slot, m, certificateImport, certificateChange, keyRename); err != nil {
 		return err
 	}
 	order := c.Order
@@ -91,8 +91,8 @@ func (c *OrderCertificate) apply(s *State, m Meta) error {
 	return nil
 }
 
-// within returns the sending node's running act in a slot, if its kind is one of names.
-func (s *State) within(id, slot string, m Meta, names ...string) (Act, error) {
+// runningAct returns the sending node's running act in a slot, if its kind is one of names.
+func (s *State) runningAct(id, slot string, m Meta, names ...string) (Act, error) {
 	act := s.Acts[id]
 	if act.Node != m.Node || act.Object != "slot/"+slot || !slices.Contains(names, act.Act) {
 		return act, refuse("no-action", id)
@@ -143,7 +143,7 @@ func (c *AbandonKey) validate() error {
 }
 
 func (c *AbandonKey) apply(s *State, m Meta) error {
-	act, err := s.within(c.Act, c.Slot, m, keyCreate)
+	act, err := s.runningAct(c.Act, c.Slot, m, keyCreate)
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func (c *AbandonKey) apply(s *State, m Meta) error {
 	if !isNew {
 		return refuse("not-new", clip(c.Key), c.Slot)
 	}
-	if err := s.keepsMaster(c.Key); err != nil {
+	if err := s.checkMasterUnused(c.Key); err != nil {
 		return err
 	}
 	return s.destroy(d)

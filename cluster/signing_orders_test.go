@@ -55,14 +55,14 @@ func TestOrders(t *testing.T) {
 		})
 	}
 	t.Run("a node that does not trust the sender", func(t *testing.T) {
-		s := play(t, base.trial(), step{"node1", anna, &SetTrust{Trusting: "node2", Trusted: "node1"}})
+		s := play(t, base.scratchCopy(), step{"node1", anna, &SetTrust{Trusting: "node2", Trusted: "node1"}})
 		_, err := try(t, s, step{"node1", daemon1, testOrder("change", der, "node2")})
 		wantCode(t, err, Conflict)
 	})
 	t.Run("a report of a replaced order", func(t *testing.T) {
 		removal := testOrder("change", der, "node2")
 		removal.Order = CertificateOrder{}
-		s := play(t, base.trial(), step{"node1", daemon1, testOrder("change", der, "node2")}, step{"node1", daemon1, removal})
+		s := play(t, base.scratchCopy(), step{"node1", daemon1, testOrder("change", der, "node2")}, step{"node1", daemon1, removal})
 		last := s.Index
 		s = play(t, s, step{"node2", daemon2, &ReportOrders{"payments", []uint64{last - 1}}})
 		if left := s.Keys["payments"]["node2"].Orders; len(left) != 1 || left[removal.SHA256].DER != nil {
@@ -73,7 +73,7 @@ func TestOrders(t *testing.T) {
 		}
 	})
 	t.Run("an abandoned key that arrives later", func(t *testing.T) {
-		s := play(t, base.trial(), step{"node1", daemon1, &AbandonKey{"create", "payments", "new"}},
+		s := play(t, base.scratchCopy(), step{"node1", daemon1, &AbandonKey{"create", "payments", "new"}},
 			step{"node2", daemon2, &ReportKeys{Slot: "payments", Put: []Held{testHeld("new")}}})
 		if d, _ := s.Destruction("payments", "new"); d.Open() != 2 {
 			t.Errorf("the order is %+v", d)

@@ -68,8 +68,8 @@ func (s Slot) AllowsNew(kinds []string) bool {
 	return slices.ContainsFunc(kinds, func(kind string) bool { return s.Partition.Allows(newKey + kind) })
 }
 
-// withRights returns the text about rights in an audit entry. Entries of clients that only sign stay as earlier releases wrote them.
-func withRights(rights []string) string {
+// describeRights returns the text about rights in an audit entry. Entries of clients that only sign stay as earlier releases wrote them.
+func describeRights(rights []string) string {
 	if len(rights) == 0 {
 		return ""
 	}

@@ -157,7 +157,7 @@ func (c *PutSeat) apply(s *State, m Meta) error {
 	if seat.Waits {
 		s.putSeat(slot, seat)
 	} else {
-		s.takePart(slot, seat)
+		s.putAdmittedSeat(slot, seat)
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 		seat.Level, seat.From, seat.Adopted = old.Level, old.From, old.Adopted
 		return slot, seat, nil
 	}
-	created, _ := s.creation(c.Slot, m.Node)
+	created, _ := s.creatingAct(c.Slot, m.Node)
 	seat.From = ListOf(slices.Compact(slices.Sorted(slices.Values(append(seat.From.Items(), created.From.Items()...))))...)
 	origins := s.withIDs(seat.From.Items())
 	if !there {
@@ -195,14 +195,14 @@ func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 	}
 	if seated { // what the other token held was not removed from this one
 		if s.Protocol() >= protocolAccess {
-			slot = s.retired(slot, m.Node, m)
+			slot = s.withSeatRetired(slot, m.Node, m)
 		}
 		s.dropInventory(c.Slot, m.Node)
 	} else {
-		s.comesBack(c.Slot, m.Node, seat.Serial)
+		s.resumeInventory(c.Slot, m.Node, seat.Serial)
 	}
-	s.succeed(&slot, &seat)
-	s.welcome(&slot, &seat, origins, created)
+	s.inheritVacancy(&slot, &seat)
+	s.restoreTokenHistory(&slot, &seat, origins, created)
 	return slot, seat, nil
 }
 
@@ -343,12 +343,12 @@ func (s *State) removeSeat(label, node string, m Meta) {
 		}
 		return
 	}
-	if slot = s.retired(slot, node, m); len(slot.Seats) == 0 {
-		s.shelve(slot)
+	if slot = s.withSeatRetired(slot, node, m); len(slot.Seats) == 0 {
+		s.recordRemovedSlot(slot)
 		s.Slots, s.Keys = without(s.Slots, label), without(s.Keys, label)
 		s.ungrant(label)
 		s.ungrantAPITokens(label, m)
-		s.reconsider(label)
+		s.pruneAcceptances(label)
 		s.forgetSigning(func(c SigningClient) bool { return c.Slot == label }) // another slot may get its name
 		return
 	}
@@ -368,5 +368,5 @@ func (s *State) dropInventory(label, node string) {
 	} else {
 		s.Keys = without(s.Keys, label)
 	}
-	s.reconsider(label)
+	s.pruneAcceptances(label)
 }

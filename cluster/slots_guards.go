@@ -14,25 +14,25 @@ func Outside(slot, node string) string {
 	return refuse("outside", node, slot).Message
 }
 
-// shares reports whether a token has the code of custodians who were set for it.
-func (s Slot) shares(seat Seat) bool {
+// hasSharedCode reports whether a token has the code of custodians who were set for it.
+func (s Slot) hasSharedCode(seat Seat) bool {
 	p, split := s.Generation(seat.Generation)
 	return seat.Mode == Shared && split && slices.Contains(p.Nodes, seat.Node)
 }
 
-// admitting returns the acts that admitting a token to a slot amounts to.
-func (s *State) admitting(slot Slot, seat Seat) (acts []string) {
+// admissionActs returns the acts that admitting a token to a slot amounts to.
+func (s *State) admissionActs(slot Slot, seat Seat) (acts []string) {
 	if s.Protocol() < protocolAccess {
-		return s.listedJoining(slot, seat)
+		return s.legacyJoinActs(slot, seat)
 	}
 	for _, c := range s.joining(slot, seat) {
 		acts = append(acts, actsOf(c)...)
 	}
-	return append(acts, slot.departures(seat)...)
+	return append(acts, slot.guardChangeActs(seat)...)
 }
 
-// creation returns the latest act by which a node is creating a token in a slot, with the policies that any such act has passed.
-func (s *State) creation(label, node string) (latest Act, begun bool) {
+// creatingAct returns the latest act by which a node is creating a token in a slot, with the policies that any such act has passed.
+func (s *State) creatingAct(label, node string) (latest Act, begun bool) {
 	var passed []string
 	for _, id := range sorted(s.Acts) {
 		if act := s.Acts[id]; act.Act == slotCreate && act.Node == node && act.Object == "slot/"+label {
@@ -54,10 +54,10 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	if slot.awaitsCustodians(seat) || s.wasStolen(slot, seat) {
 		return true
 	}
-	created, _ := s.creation(slot.Label, m.Node)
+	created, _ := s.creatingAct(slot.Label, m.Node)
 	passed := created.Passed.Items()
 	decided := Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil || slices.Contains(passed, seatAdmit)
-	return slices.ContainsFunc(s.admitting(slot, seat), func(act string) bool {
+	return slices.ContainsFunc(s.admissionActs(slot, seat), func(act string) bool {
 		return !slices.Contains(passed, act) && (s.CoveredAct(act) || !decided && slices.Contains(officersActs, act))
 	})
 }
@@ -82,13 +82,13 @@ func (s *State) adopted(label string, seat, old Seat, m Meta) bool {
 // officersActs lists the acts on a token and its keys that only security officers decide.
 var officersActs = []string{slotSetMode, seatLevel, slotPartition, accountPut}
 
-// takePart stores an admitted token. It fills a vacancy, and is no longer a former token.
-func (s *State) takePart(slot Slot, seat Seat) {
-	slot.fill(seat.Node)
+// putAdmittedSeat stores an admitted token. It fills a vacancy, and is no longer a former token.
+func (s *State) putAdmittedSeat(slot Slot, seat Seat) {
+	slot.fillVacancy(seat.Node)
 	slot.Former.Tokens = slot.Former.without(seat.Node, seat.Serial)
 	seat.Waits = false
 	s.putSeat(slot, seat)
-	s.regain(slot.Label, seat.Node)
+	s.dropRegainedKeys(slot.Label, seat.Node)
 }
 
 // AdmitSeat admits a waiting token to its slot.
@@ -121,6 +121,6 @@ func (c *AdmitSeat) apply(s *State, _ Meta) error {
 		return refuse("takes-part", c.Node, c.Slot)
 	}
 	seat.Adopted = false
-	s.takePart(slot, seat)
+	s.putAdmittedSeat(slot, seat)
 	return nil
 }

@@ -45,13 +45,13 @@ func (s *State) CheckLevel(slot, id, source, to string) error {
 // CheckRestore refuses keys from a backup if the level of a node's token is too low. level is that of their token on the node
 // that created the backup. If it was not set then, the current level counts.
 func (s *State) CheckRestore(slot, source string, level int, to string) error {
-	if low, high := s.Slots[slot].Seats[to].Level, s.backedUp(slot, source, level); lowers(high, low) {
+	if low, high := s.Slots[slot].Seats[to].Level, s.backupLevel(slot, source, level); lowers(high, low) {
 		return tooLow(slot, source, high, to, low)
 	}
 	return nil
 }
 
-func (s *State) backedUp(slot, source string, level int) int {
+func (s *State) backupLevel(slot, source string, level int) int {
 	if level == 0 {
 		lost, _ := s.Slots[slot].vacancyOf(source)
 		return max(s.Slots[slot].Seats[source].Level, lost.Level)
@@ -64,7 +64,7 @@ func (s *State) keepsLevel(p *Package, source string) error {
 	seats := s.Slots[p.Slot].Seats
 	p.Level = seats[source].Level
 	if b := p.Backup; b != nil {
-		source, p.Level = b.Node, s.backedUp(p.Slot, b.Node, b.Level)
+		source, p.Level = b.Node, s.backupLevel(p.Slot, b.Node, b.Level)
 	}
 	for _, to := range p.Receivers {
 		if !lowers(p.Level, seats[to].Level) {
@@ -91,10 +91,10 @@ func (c *SetLevel) slot() string { return c.Slot }
 func (c *SetLevel) Kind() string { return seatLevel }
 
 func (c *SetLevel) describe() (string, string) {
-	return "slot/" + c.Slot, "node/" + c.Node + ", token " + c.Serial + ": " + levelWord(c.Level)
+	return "slot/" + c.Slot, "node/" + c.Node + ", token " + c.Serial + ": " + formatLevel(c.Level)
 }
 
-func levelWord(level int) string {
+func formatLevel(level int) string {
 	return [...]string{"none", "level 1", "level 2", "level 3"}[level]
 }
 

@@ -87,15 +87,15 @@ func (s Slot) Refuses(a Actor, uses ...string) error {
 	if len(uses) == 0 || slices.ContainsFunc(uses, s.Partition.Allows) {
 		return nil
 	}
-	what := useWords[uses[0]]
+	what := useNames[uses[0]]
 	if len(uses) > 1 {
 		what = strings.Replace(what, "existing ", "", 1)
 	}
 	return refuse("slot-not-for", s.Label, what)
 }
 
-// useWords has the names of uses in refusals. They are in the audit log, so they must not change.
-var useWords = map[string]string{
+// useNames has the names of uses in refusals. They are in the audit log, so they must not change.
+var useNames = map[string]string{
 	UseNewCA: "new CA keys", UseNewOCSP: "new OCSP responder keys", UseNewOther: "new keys for other purposes",
 	UseCA: "existing CA keys", UseOCSP: "existing OCSP responder keys", UseOther: "existing keys for other purposes", UseEscrow: "key escrow",
 }

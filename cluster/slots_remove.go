@@ -27,20 +27,20 @@ func (c *LeaveSlot) apply(s *State, m Meta) error {
 	}
 	held := s.Keys[c.Slot][m.Node]
 	for _, fp := range sorted(held.Gone) {
-		held.stay(fp)
+		held.cancelDeletion(fp)
 	}
 	s.removeSeat(c.Slot, m.Node, m)
 	if _, remains := s.Slots[c.Slot]; remains && len(held.Gone)+len(held.DataGone)+len(held.Keyless.Gone) > 0 {
 		left := Inventory{Gone: held.Gone, DataGone: held.DataGone, Keyless: Objects{Gone: held.Keyless.Gone}, Left: seat.Serial}
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, left))
 	}
-	s.turnAway(c.Slot, m)
+	s.cancelPendingWork(c.Slot, m)
 	return nil
 }
 
-// turnAway ends the packages and destruction orders that wait for the token of a node that has left a slot. A key that
+// cancelPendingWork ends the packages and destruction orders that wait for the token of a node that has left a slot. A key that
 // appears there later is still destroyed.
-func (s *State) turnAway(slot string, m Meta) {
+func (s *State) cancelPendingWork(slot string, m Meta) {
 	for _, id := range sorted(s.Packages) {
 		p := s.Packages[id]
 		_, received := p.Receipts[m.Node]
@@ -60,8 +60,8 @@ func (s *State) turnAway(slot string, m Meta) {
 	}
 }
 
-// comesBack handles a node that returns to a slot. If its token is the same, keys that were removed from it are not sent again.
-func (s *State) comesBack(slot, node, serial string) {
+// resumeInventory handles a node that returns to a slot. If its token is the same, keys that were removed from it are not sent again.
+func (s *State) resumeInventory(slot, node, serial string) {
 	held, left := s.Keys[slot][node]
 	switch {
 	case !left:

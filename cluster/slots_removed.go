@@ -54,8 +54,8 @@ func (f Former) stranded() bool {
 	return slices.ContainsFunc(f.Tokens, func(t FormerToken) bool { return !t.Listed })
 }
 
-// retired returns the slot with the token of a node moved to Former.
-func (s *State) retired(slot Slot, node string, m Meta) Slot {
+// withSeatRetired returns the slot with the token of a node moved to Former.
+func (s *State) withSeatRetired(slot Slot, node string, m Meta) Slot {
 	seat, held := slot.Seats[node], s.Keys[slot.Label][node]
 	slot.Seats = without(slot.Seats, node)
 	if s.Protocol() < protocolAccess {
@@ -66,12 +66,12 @@ func (s *State) retired(slot Slot, node string, m Meta) Slot {
 			Level: seat.Level, Waited: seat.Waits, Keys: len(held.Keys), Listed: !held.Reported.IsZero(), Time: m.Time})
 	keys := formerKeys(maps.Clone(slot.Former.Keys))
 	for fp, h := range held.Keys {
-		if !s.takesPartWith(slot, fp) {
+		if !s.admittedTokenHas(slot, fp) {
 			keys.add(fp, FormerKey{Label: h.Label, Use: h.Use})
 		}
 	}
 	for fp, g := range held.Gone {
-		if !s.takesPartWith(slot, fp) {
+		if !s.admittedTokenHas(slot, fp) {
 			keys.add(fp, FormerKey{Label: g.Key.Label, Use: g.Key.Use, Deleted: true})
 		}
 	}
@@ -88,8 +88,8 @@ func (f Former) without(node, serial string) []FormerToken {
 	return tokens
 }
 
-// takesPartWith reports whether an admitted token of a slot has a key.
-func (s *State) takesPartWith(slot Slot, fp string) bool {
+// admittedTokenHas reports whether an admitted token of a slot has a key.
+func (s *State) admittedTokenHas(slot Slot, fp string) bool {
 	for node, seat := range slot.Seats {
 		if _, has := s.Keys[slot.Label][node].Keys[fp]; has && !seat.Waits {
 			return true
@@ -111,8 +111,8 @@ func (keys *formerKeys) add(fp string, k FormerKey) {
 	(*keys)[fp] = k
 }
 
-// shelve records a slot that has lost its last token in State.Removed, unless it guarded nothing.
-func (s *State) shelve(slot Slot) {
+// recordRemovedSlot records a slot that has lost its last token in State.Removed, unless it guarded nothing.
+func (s *State) recordRemovedSlot(slot Slot) {
 	if s.Protocol() < protocolAccess {
 		return
 	}
@@ -167,8 +167,8 @@ func (s *State) lostBy(slot Slot) map[string]LostKey {
 	return s.lostSlot(slot.Label).Keys
 }
 
-// regain drops the former keys that a node's token has, if the token is admitted.
-func (s *State) regain(label, node string) {
+// dropRegainedKeys drops the former keys that a node's token has, if the token is admitted.
+func (s *State) dropRegainedKeys(label, node string) {
 	slot := s.Slots[label]
 	if len(slot.Former.Keys) == 0 || slot.Seats[node].Waits {
 		return
@@ -196,8 +196,8 @@ func orNil[V any](m map[string]V) map[string]V {
 	return m
 }
 
-// roomToRemember refuses a token that could not be remembered when it is removed.
-func (s *State) roomToRemember(label string) error {
+// checkFormerLimit refuses a token that could not be remembered when it is removed.
+func (s *State) checkFormerLimit(label string) error {
 	slot, there := s.Slots[label]
 	switch {
 	case !there && len(s.Removed) >= maxRemoved:
@@ -256,8 +256,8 @@ func (w *recordWriter) putSlot(kind, name string, slot Slot) {
 	putAll(w, kind+"-key", keys)
 }
 
-// former reads the records of removed slots and former keys.
-func (r *reader) former(raw rawRecord) error {
+// readFormer reads the records of removed slots and former keys.
+func (r *reader) readFormer(raw rawRecord) error {
 	add := func(slot *Slot) error { return set(&slot.Former.Keys, raw.Key, raw.Value) }
 	switch raw.Type {
 	case "slot-key":

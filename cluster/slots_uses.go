@@ -49,7 +49,7 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 	for _, kind := range kinds {
 		uses := takes(kind)
 		switch {
-		case begins && act.turns(s, kind):
+		case begins && act.changesKind(s, kind):
 			uses = []string{newKey + kind}
 		case begins && act.Brings:
 			uses = []string{kind}
@@ -61,8 +61,8 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 	return nil
 }
 
-// turns reports whether a certificate changes the kind of a key. That counts as creating such a key.
-func (c *BeginAct) turns(s *State, kind string) bool {
+// changesKind reports whether a certificate changes the kind of a key. That counts as creating such a key.
+func (c *BeginAct) changesKind(s *State, kind string) bool {
 	certifies := c.Act == certificateIssue || c.Act == certificateImport || c.Act == certificateRequest
 	keys := c.Keys.Items()
 	return certifies && len(keys) == 1 && s.KeyKind(c.Slot, keys[0].Fingerprint) != kind

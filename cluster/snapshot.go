@@ -283,9 +283,9 @@ func (r *reader) record(n int, line []byte) error {
 	case "backup":
 		return unmarshal(raw.Value, &s.Backup)
 	case "removed", "removed-key", "slot-key":
-		return r.former(raw)
+		return r.readFormer(raw)
 	case "lost-slot", "lost-key":
-		return r.lost(raw)
+		return r.readLost(raw)
 	case "end":
 		r.ended = true
 		return expect(raw.Value, n)

@@ -71,7 +71,7 @@ func (s *State) barred(n Node) error {
 // wasStolen reports whether a token that is new to a slot has the serial number of one that a stolen node had. A token that other nodes
 // still use does not count, and neither does one for which a security officer has set custodians.
 func (s *State) wasStolen(slot Slot, seat Seat) bool {
-	if s.Protocol() < protocolNamesakes || slot.shares(seat) {
+	if s.Protocol() < protocolReusedNames || slot.hasSharedCode(seat) {
 		return false
 	}
 	for node, other := range slot.Seats {
@@ -134,7 +134,7 @@ func (s *State) Exposed(node string) (keys []StolenKey) {
 			}
 		}
 	}
-	if s.Protocol() < protocolNamesakes {
+	if s.Protocol() < protocolReusedNames {
 		return keys
 	}
 	for _, fp := range sorted(s.Escrow.Keys) {

@@ -156,11 +156,11 @@ func (c *SetSync) apply(s *State, m Meta) error {
 		n = len(slot.Seats)
 	}
 	if c.Sync.Ready > n {
-		return refuse("never-ready", counted(n, plural(n, "node")), c.Slot, c.Sync.Ready)
+		return refuse("never-ready", legacyCount(n, plural(n, "node")), c.Slot, c.Sync.Ready)
 	}
 	slot.Sync = c.Sync
 	slot.Sync.Set, slot.Sync.By, slot.Sync.Version = m.Time, m.Actor.String(), s.Index
 	s.Slots = with(s.Slots, c.Slot, slot)
-	s.reconsiderDeletions(c.Slot)
+	s.pruneDeletions(c.Slot)
 	return nil
 }

@@ -27,11 +27,11 @@ func fewNames(nodes []string) string {
 }
 
 func (c *ReleaseKeys) validate() error {
-	return check(checkLabel(c.Slot), checkPrints(c.Keys), checkRange("number of nodes", len(c.Nodes), 1, maxNodes), checkNames("the release", c.Nodes, maxNodes))
+	return check(checkLabel(c.Slot), checkFingerprints(c.Keys), checkRange("number of nodes", len(c.Nodes), 1, maxNodes), checkNames("the release", c.Nodes, maxNodes))
 }
 
-// checkPrints refuses a list of fingerprints that is empty, too long or malformed.
-func checkPrints(keys []string) error {
+// checkFingerprints refuses a list of fingerprints that is empty, too long or malformed.
+func checkFingerprints(keys []string) error {
 	if len(keys) == 0 || len(keys) > maxPackageKeys {
 		return errorf(Invalid, "%s are named; 1 to %d can be at once", plural(len(keys), "key"), maxPackageKeys)
 	}
@@ -110,7 +110,7 @@ func (c *RestoreKeys) describe() (string, string) {
 }
 
 func (c *RestoreKeys) validate() error {
-	return check(checkLabel(c.Slot), checkName("node name", c.Node), checkPrints(c.Keys))
+	return check(checkLabel(c.Slot), checkName("node name", c.Node), checkFingerprints(c.Keys))
 }
 
 // allowed refuses nodes: only users restore removed keys.

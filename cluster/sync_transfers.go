@@ -16,17 +16,17 @@ type Trip struct {
 	Reason  string    // why, if the node reported it
 }
 
-// arriving limits how long after its receipt a node may report the key.
-const arriving = 30 * time.Second
+// reportGrace limits how long after its receipt a node may report the key.
+const reportGrace = 30 * time.Second
 
 // Trips holds the transfers of some keys of a slot by automatically sent packages.
 type Trips struct {
-	packages []*parcel
-	by       map[string][]*parcel // by fingerprint
+	packages []*trackedPackage
+	by       map[string][]*trackedPackage // by fingerprint
 }
 
-// A parcel is a package, with those of its keys that the caller asked for.
-type parcel struct {
+// A trackedPackage is a package, with those of its keys that the caller asked for.
+type trackedPackage struct {
 	read time.Time // it holds no change that was reported later
 	keys []string
 	to   map[string]Trip // by receiver
@@ -36,7 +36,7 @@ type parcel struct {
 
 // Trips finds the packages with the given keys. Its cost is linear in the keys of the slot's recorded packages, not per node.
 func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
-	trips, asked := Trips{by: map[string][]*parcel{}}, make(map[string]bool, len(keys))
+	trips, asked := Trips{by: map[string][]*trackedPackage{}}, make(map[string]bool, len(keys))
 	for _, fp := range keys {
 		asked[fp] = true
 	}
@@ -44,7 +44,7 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 		if len(keys) == 0 || p.Slot != slot || !p.Auto {
 			continue
 		}
-		t := &parcel{read: p.Created, to: map[string]Trip{}, receipts: p.Receipts}
+		t := &trackedPackage{read: p.Created, to: map[string]Trip{}, receipts: p.Receipts}
 		if !p.Listed.IsZero() && p.Listed.Before(p.Created) {
 			t.read = p.Listed
 		}
@@ -58,7 +58,7 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 		}
 		trips.packages = append(trips.packages, t)
 		for _, node := range p.Receivers {
-			if live, ended, reason := p.trip(node, s.Keys[slot][node], now); live {
+			if live, ended, reason := p.transferStatus(node, s.Keys[slot][node], now); live {
 				t.to[node] = Trip{Package: id}
 			} else {
 				t.to[node] = Trip{Tries: 1, Last: ended, Reason: reason}
@@ -126,10 +126,10 @@ func (t Trips) Waiting(lacks func(node, fp string) bool) map[string]int {
 	return count
 }
 
-// trip reports whether a package is in transit to a node, or how its transfer ended.
-func (p *Package) trip(node string, inv Inventory, now time.Time) (live bool, ended time.Time, reason string) {
+// transferStatus reports whether a package is in transit to a node, or how its transfer ended.
+func (p *Package) transferStatus(node string, inv Inventory, now time.Time) (live bool, ended time.Time, reason string) {
 	if r, ok := p.Receipts[node]; ok {
-		if r.Time.After(inv.Reported) && now.Sub(r.Time) < arriving && r.Failed+r.Conflicts == 0 {
+		if r.Time.After(inv.Reported) && now.Sub(r.Time) < reportGrace && r.Failed+r.Conflicts == 0 {
 			return true, time.Time{}, ""
 		}
 		return false, r.Time, r.summary()
@@ -143,9 +143,9 @@ func (p *Package) trip(node string, inv Inventory, now time.Time) (live bool, en
 	return true, time.Time{}, ""
 }
 
-// travels refuses an automatically sent package whose keys are already on the receiver, were removed there, or are in
+// checkTransfer refuses an automatically sent package whose keys are already on the receiver, were removed there, or are in
 // transit. So only one node at a time sends a key to another.
-func (s *State) travels(p *Package, m Meta) error {
+func (s *State) checkTransfer(p *Package, m Meta) error {
 	slot := s.Slots[p.Slot]
 	policy := slot.Sync
 	if !policy.ByItself() {
@@ -187,8 +187,8 @@ func (s *State) travels(p *Package, m Meta) error {
 	return nil
 }
 
-// beaten reports whether a package was refused because another node was faster. Nodes agree on the sender in this way,
+// lostSendRace reports whether a package was refused because another node was faster. Nodes agree on the sender in this way,
 // so the refusal needs no attention.
-func (s *State) beaten(why *Error) bool {
+func (s *State) lostSendRace(why *Error) bool {
 	return s.Protocol() >= protocolReasons && (why.Reason == "key-there" || why.Reason == "key-under-way")
 }

@@ -78,7 +78,7 @@ func (s *State) mayDecide(a Approval, actor Actor) error {
 		}
 		roles = append(roles, p.Role)
 	}
-	return refuse("approver-role", phrase{strings.Join(roles, ", "), strings.Join(roles, " or ")}, actor)
+	return refuse("approver-role", legacyValue{strings.Join(roles, ", "), strings.Join(roles, " or ")}, actor)
 }
 
 // NeedsSignature reports whether an approval counts only when it is signed with a passkey.
@@ -197,12 +197,12 @@ func (c *Approve) after(s *State, m Meta) {
 func (s *State) fail(a Approval, m Meta, why *Error, e Entry) {
 	e.Result = Refused
 	if s.Protocol() < protocolReasons || why.Reason == "" {
-		s.endApproval(a, m, ApprovalFailed, why.before())
-		e.Detail = clipTo("approved as "+a.ID+", and not done: "+why.before(), maxText)
+		s.endApproval(a, m, ApprovalFailed, why.legacySentence())
+		e.Detail = clipTo("approved as "+a.ID+", and not done: "+why.legacySentence(), maxText)
 	} else {
 		a.Reason, a.Values = why.Reason, why.Values
 		s.endApproval(a, m, ApprovalFailed, why.Message)
-		e.Reason, e.Values = approvedInVain, strings.Join([]string{a.ID, why.Reason, why.Values}, valueEnd)
+		e.Reason, e.Values = refusedAfterApproval, strings.Join([]string{a.ID, why.Reason, why.Values}, valueSeparator)
 	}
 	s.record(m, e)
 }

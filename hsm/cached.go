@@ -15,37 +15,37 @@ import (
 // to time. If it sees other objects than the module's own child, that one is restarted. This file decides when; see catchup.go.
 
 const (
-	cachedPause    = 15 * time.Second // between comparisons, for a module that is known to cache
-	unknownPause   = 2 * time.Minute  // for a module that may
-	databasePause  = time.Second      // between checks of the modification time of a database
-	databaseQuiet  = 3 * time.Second  // since its last write: a child that starts locks it, and the writer would fail
-	databaseAnyway = 10 * time.Minute // without a write: tpm2-pkcs11 can also keep tokens elsewhere
-	compareShare   = 20               // the pause is at least this many times the duration of a comparison
-	compareFailing = 30 * time.Minute // the longest pause after failures
+	cachedPause        = 15 * time.Second // between comparisons, for a module that is known to cache
+	unknownPause       = 2 * time.Minute  // for a module that may
+	databasePause      = time.Second      // between checks of the modification time of a database
+	databaseQuiet      = 3 * time.Second  // since its last write: a child that starts locks it, and the writer would fail
+	databaseMaxPause   = 10 * time.Minute // without a write: tpm2-pkcs11 can also keep tokens elsewhere
+	comparePauseFactor = 20               // the pause is at least this many times the duration of a comparison
+	compareMaxPause    = 30 * time.Minute // the longest pause after failures
 )
 
-// cached holds the state of the comparisons with a library's cache.
-type cached struct {
-	wake    chan struct{}
-	source  atomic.Pointer[source] // nil before the first child
-	shown   atomic.Bool            // a restart has revealed objects
-	suspect atomic.Bool            // files suggest that the child overlooks objects, until a comparison succeeds
-	worked  atomic.Int64           // when a call last ended that is not harmless, in Unix nanoseconds
-	behind  atomic.Pointer[string] // why the last comparison or restart failed
-	logins  sync.Mutex             // keeps the second child from trying a code that is being changed, and from a card that is written to
+// cacheState holds the state of the comparisons with a library's cache.
+type cacheState struct {
+	wake        chan struct{}
+	source      atomic.Pointer[objectSource] // nil before the first child
+	shown       atomic.Bool                  // a restart has revealed objects
+	suspect     atomic.Bool                  // files suggest that the child overlooks objects, until a comparison succeeds
+	worked      atomic.Int64                 // when a call last ended that is not harmless, in Unix nanoseconds
+	staleReason atomic.Pointer[string]       // why the last comparison or restart failed
+	logins      sync.Mutex                   // keeps the second child from trying a code that is being changed, and from a card that is written to
 
-	lasting objectSet // differences that a restart did not end; owned by followCache
+	persistentDiff objectSet // differences that a restart did not end; owned by followCache
 }
 
-// A source describes the store from which a child has read its objects.
-type source struct {
+// An objectSource describes the store from which a child has read its objects.
+type objectSource struct {
 	documented caching
 	database   string    // empty if there is none, or it is not known
 	read       time.Time // the last write to it that the child has certainly read
 }
 
 // written returns when the database was last written to; zero if that is not known.
-func (s *source) written() time.Time {
+func (s *objectSource) written() time.Time {
 	info, err := os.Stat(s.database)
 	if err != nil {
 		return time.Time{}
@@ -56,7 +56,7 @@ func (s *source) written() time.Time {
 // learnCache records the source of a new child.
 func (m *Module) learnCache(ctx context.Context, l *lease, info Info) {
 	m.learnProfile(info)
-	s := &source{documented: ProfileOf(info).cache}
+	s := &objectSource{documented: ProfileOf(info).cache}
 	if s.documented != neverCaches {
 		path, _ := call[BytesReply](ctx, l, OpDatabase, Empty{}, keyDeadline) // without it, the clock decides
 		s.database = string(path.Bytes)
@@ -65,7 +65,7 @@ func (m *Module) learnCache(ctx context.Context, l *lease, info Info) {
 		s.read = at
 	}
 	m.cache.source.Store(s)
-	m.cache.behind.Store(nil) // a new child hides nothing
+	m.cache.staleReason.Store(nil) // a new child hides nothing
 }
 
 func (m *Module) caching() caching {
@@ -81,7 +81,7 @@ func (m *Module) caching() caching {
 
 // Unnoticed returns why changes by other programs may not be listed now, and what to do, or "" if they are. It does not block.
 func (m *Module) Unnoticed() string {
-	if why := m.cache.behind.Load(); why != nil {
+	if why := m.cache.staleReason.Load(); why != nil {
 		return *why
 	}
 	if m.caching() == cachesOnCard {
@@ -96,7 +96,7 @@ const restartAdvice = "deactivate the slot and enter its code again, or restart 
 
 // A comparison records what was compared, and when the next one may follow.
 type comparison struct {
-	source  *source
+	source  *objectSource
 	open    []string  // tokens
 	written time.Time // of the database; zero without one, and after a failure
 	ended   time.Time
@@ -105,7 +105,7 @@ type comparison struct {
 }
 
 // due reports whether next should follow c now.
-func (c comparison) due(next comparison, s *source, kind caching, asked bool) bool {
+func (c comparison) due(next comparison, s *objectSource, kind caching, asked bool) bool {
 	since := time.Since(c.ended)
 	switch {
 	case kind == neverCaches, kind == cachesOnCard, len(next.open) == 0:
@@ -117,7 +117,7 @@ func (c comparison) due(next comparison, s *source, kind caching, asked bool) bo
 	case time.Since(next.written).Abs() < databaseQuiet:
 		return false
 	case next.written.Equal(s.read), next.written.Equal(c.written) && slices.Equal(next.open, c.open):
-		return asked || since >= max(c.rest, databaseAnyway)
+		return asked || since >= max(c.rest, databaseMaxPause)
 	}
 	return asked || since >= c.rest
 }
@@ -163,26 +163,26 @@ func (m *Module) followCache(ctx context.Context) {
 		if suspect && err != nil {
 			m.cache.suspect.Store(true)
 		}
-		m.noteBehind(err, differs || m.caching() == caches)
+		m.recordStale(err, differs || m.caching() == caches)
 		next.ended, next.failed = time.Now(), err != nil
 		if s.database == "" {
-			next.rest = compareShare * next.ended.Sub(began)
+			next.rest = comparePauseFactor * next.ended.Sub(began)
 		} else { // writes set the pace, so no difference can cause restarts in a row
-			m.cache.lasting = nil
+			m.cache.persistentDiff = nil
 		}
 		if errors.Is(err, errInUse) {
 			next.written, next.rest = time.Time{}, max(next.rest, databaseQuiet)
 		} else if err != nil {
-			next.written, next.rest = time.Time{}, min(max(next.rest, 2*last.rest, cachedPause), compareFailing)
+			next.written, next.rest = time.Time{}, min(max(next.rest, 2*last.rest, cachedPause), compareMaxPause)
 		}
 		last, asked = next, false
 	}
 }
 
-// noteBehind records a failure for Unnoticed, if the module is known to hide objects. Others may just allow no second process.
-func (m *Module) noteBehind(err error, hides bool) {
+// recordStale records a failure for Unnoticed, if the module is known to hide objects. Others may just allow no second process.
+func (m *Module) recordStale(err error, hides bool) {
 	if err == nil || !hides {
-		m.cache.behind.Store(nil)
+		m.cache.staleReason.Store(nil)
 		return
 	}
 	why := fmt.Sprintf("The module shows changes by other programs only after a restart, which is not possible now: %v. "+
@@ -191,13 +191,13 @@ func (m *Module) noteBehind(err error, hides bool) {
 		why = fmt.Sprintf("The module shows changes by other programs only after a restart, and a slot would not open again: %v. "+
 			"Deactivate that slot, and enter its new code.", err)
 	}
-	if before := m.cache.behind.Swap(&why); before == nil || *before != why {
+	if before := m.cache.staleReason.Swap(&why); before == nil || *before != why {
 		m.cfg.Log.Warn("changes by other programs may not be listed", "error", err)
 	}
 }
 
-// fresh caches the Info that a newly started process sees.
-type fresh struct {
+// freshInfo caches the Info that a newly started process sees.
+type freshInfo struct {
 	mu   sync.Mutex
 	at   time.Time
 	info Info
@@ -214,14 +214,14 @@ func (m *Module) Fresh(ctx context.Context) (Info, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if time.Since(f.at) > Recent {
-		f.info, f.err = m.lookApart(ctx)
+		f.info, f.err = m.infoInNewChild(ctx)
 		f.at = time.Now()
 		signal(m.cache.wake) // new keys may be hidden like new tokens
 	}
 	return f.info, f.err
 }
 
-func (m *Module) lookApart(ctx context.Context) (Info, error) {
+func (m *Module) infoInNewChild(ctx context.Context) (Info, error) {
 	l, end, err := m.apart(ctx)
 	if err != nil {
 		return Info{}, err

@@ -17,8 +17,8 @@ const (
 
 var errInUse = errors.New("it is in use")
 
-// harmless lists the operations that a restart may follow safely: their callers list the objects again and retry.
-var harmless = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpPublic: true,
+// retryableOps lists the operations that a restart may follow safely: their callers list the objects again and retry.
+var retryableOps = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpPublic: true,
 	OpContents: true, OpSign: true, OpDecrypt: true, OpRandom: true, OpAgree: true}
 
 // An objectSet identifies objects by their content, since handles differ between children.
@@ -58,7 +58,7 @@ func (m *Module) openTokens() []string {
 // catchUp restarts the child if it does not show what a new one does. Without login only public objects are compared, and no code
 // is used unless the child lacks some.
 func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differs bool, err error) {
-	current, err := m.contentsApart(ctx, open, login)
+	current, err := m.contentsInNewChild(ctx, open, login)
 	if err != nil {
 		return false, err
 	}
@@ -69,19 +69,19 @@ func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differ
 	if login {
 		maps.Copy(hidden, stale)
 	}
-	m.cache.lasting = m.cache.lasting.common(hidden)
-	if hidden = hidden.without(m.cache.lasting); len(hidden) == 0 {
+	m.cache.persistentDiff = m.cache.persistentDiff.common(hidden)
+	if hidden = hidden.without(m.cache.persistentDiff); len(hidden) == 0 {
 		return false, nil
 	}
 	if !login { // another program may have deleted them in between, and all tokens have to open again
-		if current, err = m.contentsApart(ctx, open, true); err != nil {
+		if current, err = m.contentsInNewChild(ctx, open, true); err != nil {
 			return true, err
 		}
 		if hidden = hidden.common(current); len(hidden) == 0 {
 			return false, nil
 		}
 	}
-	if err := m.restartQuietly(ctx); err != nil {
+	if err := m.restartIfIdle(ctx); err != nil {
 		return true, err
 	}
 	m.cfg.Log.Info("the module was restarted to show what other programs have changed")
@@ -93,12 +93,12 @@ func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differ
 	if !login && len(hidden.without(still)) > 0 { // with a login it is known already, or was only a surplus of files
 		m.cache.shown.Store(true)
 	}
-	maps.Copy(hidden, m.cache.lasting)
-	m.cache.lasting = still.common(hidden)
+	maps.Copy(hidden, m.cache.persistentDiff)
+	m.cache.persistentDiff = still.common(hidden)
 	return false, nil
 }
 
-func (m *Module) contentsApart(ctx context.Context, open []string, login bool) (objectSet, error) {
+func (m *Module) contentsInNewChild(ctx context.Context, open []string, login bool) (objectSet, error) {
 	for _, serial := range open {
 		if err := m.refusal(serial); err != nil && login {
 			return nil, err
@@ -119,7 +119,7 @@ func (m *Module) contentsApart(ctx context.Context, open []string, login bool) (
 	objects := objectSet{}
 	for _, serial := range open {
 		if login {
-			if err := m.loginApart(ctx, second, serial); err != nil {
+			if err := m.loginInNewChild(ctx, second, serial); err != nil {
 				return nil, err
 			}
 		}
@@ -148,9 +148,9 @@ func (m *Module) compare(ctx context.Context, open []string, current objectSet) 
 	return current.without(listed), listed.without(current), nil
 }
 
-// loginApart opens a token in a second child with the code that is held. If another program has changed that, the token stays open
+// loginInNewChild opens a token in a second child with the code that is held. If another program has changed that, the token stays open
 // in the module's own child, and the code is never tried again.
-func (m *Module) loginApart(ctx context.Context, second *lease, serial string) error {
+func (m *Module) loginInNewChild(ctx context.Context, second *lease, serial string) error {
 	m.cache.logins.Lock()
 	defer m.cache.logins.Unlock()
 	own, err := m.enter(ctx) // so that no new child tries the code at the same time
@@ -178,8 +178,8 @@ func (m *Module) refusal(serial string) error {
 	return m.outdated[serial]
 }
 
-// restartQuietly restarts the child unless that would interrupt something or close a token. Calls wait for the new child.
-func (m *Module) restartQuietly(ctx context.Context) error {
+// restartIfIdle restarts the child unless that would interrupt something or close a token. Calls wait for the new child.
+func (m *Module) restartIfIdle(ctx context.Context) error {
 	info, err := m.Info(ctx)
 	if err != nil {
 		return err

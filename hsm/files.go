@@ -16,11 +16,11 @@ import (
 // PKCS#11 does not report changes by other programs. Software modules keep their tokens in files, which the kernel can watch.
 
 // An object is written in several steps, and a listing in between has to be repeated. So changes are collected for filesPause,
-// and then until none has come for filesQuiet, but no longer than filesMost.
+// and then until none has come for filesQuiet, but no longer than filesMaxDelay.
 const (
-	filesPause = 20 * time.Millisecond
-	filesQuiet = 5 * time.Millisecond
-	filesMost  = 100 * time.Millisecond
+	filesPause    = 20 * time.Millisecond
+	filesQuiet    = 5 * time.Millisecond
+	filesMaxDelay = 100 * time.Millisecond
 )
 
 var (
@@ -104,7 +104,7 @@ func (m *Module) reportWrites(ctx context.Context, w *fsnotify.Watcher, dir stri
 		case <-w.Errors: // events were lost, so anything may have changed
 			written[""] = true
 		case <-collected:
-			if wait := filesQuiet - time.Since(last); wait > 0 && time.Since(first) < filesMost {
+			if wait := filesQuiet - time.Since(last); wait > 0 && time.Since(first) < filesMaxDelay {
 				collected = time.After(wait)
 				continue
 			}

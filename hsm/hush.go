@@ -10,17 +10,17 @@ import (
 	"time"
 )
 
-// A hush redacts codes from a module's output: with debugging on, some modules print their arguments.
-type hush struct {
+// A redactor redacts codes from a module's output: with debugging on, some modules print their arguments.
+type redactor struct {
 	mu    sync.Mutex
-	given map[*byte][]byte // the codes of calls that are running or have just ended
+	codes map[*byte][]byte // the codes of calls that are running or have just ended
 }
 
-// hushAfter limits how long after a call its output may still arrive.
-const hushAfter = time.Second
+// redactDelay limits how long after a call its output may still arrive.
+const redactDelay = time.Second
 
-// give records the codes in the arguments of a call until it is done and its output has been read.
-func (h *hush) give(args any, output *lineLog) (done func()) {
+// track records the codes in the arguments of a call until it is done and its output has been read.
+func (h *redactor) track(args any, output *lineLog) (done func()) {
 	var codes [][]byte
 	switch a := args.(type) {
 	case CodeArgs:
@@ -41,31 +41,31 @@ func (h *hush) give(args any, output *lineLog) (done func()) {
 	var own [][]byte
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.given == nil {
-		h.given = map[*byte][]byte{}
+	if h.codes == nil {
+		h.codes = map[*byte][]byte{}
 	}
 	for _, code := range codes {
 		if len(code) > 0 {
 			c := bytes.Clone(code)
 			own = append(own, c)
-			h.given[&c[0]] = c
+			h.codes[&c[0]] = c
 		}
 	}
 	return func() {
-		time.AfterFunc(hushAfter, func() {
+		time.AfterFunc(redactDelay, func() {
 			output.awaitIdle()
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			for _, c := range own {
-				delete(h.given, &c[0])
+				delete(h.codes, &c[0])
 				clear(c)
 			}
 		})
 	}
 }
 
-// hush overwrites in text all codes that this module was given or still holds.
-func (m *Module) hush(text []byte) {
+// redact overwrites in text all codes that this module was given or still holds.
+func (m *Module) redact(text []byte) {
 	m.mu.Lock()
 	for _, code := range m.held {
 		blank(text, code)
@@ -73,12 +73,12 @@ func (m *Module) hush(text []byte) {
 	m.mu.Unlock()
 	m.secret.mu.Lock()
 	defer m.secret.mu.Unlock()
-	for _, code := range m.secret.given {
+	for _, code := range m.secret.codes {
 		blank(text, code)
 	}
 }
 
-const dumped = 16
+const dumpLineBytes = 16
 
 // blank overwrites a code in text with zeros, including its parts on separate lines of a hex dump.
 func blank(text, code []byte) {
@@ -86,7 +86,7 @@ func blank(text, code []byte) {
 		return
 	}
 	blankPart(text, code)
-	for part := range slices.Chunk(code, dumped) {
+	for part := range slices.Chunk(code, dumpLineBytes) {
 		if len(part) > 2 { // shorter parts occur in any text
 			blankPart(text, part)
 		}
@@ -125,8 +125,8 @@ func overwrite(text, seen, code []byte) {
 	}
 }
 
-// mostHex is the maximum length of a code in a module's output.
-const mostHex = 6 * MaxCode
+// maxPrintedCode is the maximum length of a code in a module's output.
+const maxPrintedCode = 6 * MaxCode
 
 // blanked matches a code that was overwritten.
 var blanked = regexp.MustCompile("\x00+")

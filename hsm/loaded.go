@@ -10,8 +10,8 @@ import (
 // A TPM has room for three loaded objects, also through the kernel's resource manager, and needs some of it for the parent of all
 // keys. Its module loads each key that is used, and unloads it only when it ends. So it is restarted before another key is used.
 
-// loaded tracks the key that the child of a module with Quirks.KeepsLoaded has loaded.
-type loaded struct {
+// loadedKey tracks the key that the child of a module with Quirks.KeepsLoaded has loaded.
+type loadedKey struct {
 	mu  sync.Mutex // held during a call that loads a key: a TPM does one thing at a time anyway
 	in  *process
 	key []byte // its public key; nil for one that was created

@@ -174,10 +174,10 @@ func (o *Opening) Close() { o.lease.end(o.session) }
 // Try unwraps keys that were wrapped under the export's package key as session objects, and verifies each. That proves
 // that a blob is intact before anyone relies on it. Nothing is stored on the token.
 func (e *Export) Try(ctx context.Context, challenge []byte, keys []Incoming) ([]Arrived, error) {
-	return try(ctx, e.lease, e.session, challenge, keys)
+	return tryKeys(ctx, e.lease, e.session, challenge, keys)
 }
 
-func try(ctx context.Context, l *lease, session uint64, challenge []byte, keys []Incoming) ([]Arrived, error) {
+func tryKeys(ctx context.Context, l *lease, session uint64, challenge []byte, keys []Incoming) ([]Arrived, error) {
 	if len(keys) > MaxBatch {
 		return nil, &Error{Code: BadInput, Detail: "too many keys in one batch"}
 	}

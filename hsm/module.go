@@ -67,16 +67,16 @@ type Module struct {
 	outdated map[string]error  // by serial: how open tokens refused the code that is held
 	epoch    uint64
 
-	fresh  fresh
-	cache  cached
-	lacks  missing
-	secret hush
+	fresh  freshInfo
+	cache  cacheState
+	lacks  missingFunctions
+	secret redactor
 	doubts chan struct{} // whether all tokens are open that should be
 	wrote  chan struct{} // so others may have been overlooked
 
 	watched atomic.Bool // see files.go
 	profile atomic.Pointer[Profile]
-	loaded  loaded
+	loaded  loadedKey
 }
 
 // Start starts the child and returns at once; calls wait until it is up.
@@ -93,7 +93,7 @@ func Start(cfg Config) *Module {
 	ctx, stop := context.WithCancel(context.Background())
 	m := &Module{cfg: cfg, stop: stop, done: make(chan struct{}), changed: make(chan struct{}), held: map[string][]byte{},
 		shut: map[string]shut{}, known: map[string]string{}, outdated: map[string]error{}, doubts: make(chan struct{}, 1), wrote: make(chan struct{}, 1)}
-	m.cfg.Log, m.cfg.hush = cfg.Log.With("module", cfg.Name), m.hush
+	m.cfg.Log, m.cfg.hush = cfg.Log.With("module", cfg.Name), m.redact
 	m.cache.wake = make(chan struct{}, 1)
 	go func() {
 		defer close(m.done)
@@ -325,7 +325,7 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 	if p := l.m.cfg.Patience; p > 0 {
 		limit = min(limit, p)
 	}
-	defer l.m.secret.give(args, l.p.output)()
+	defer l.m.secret.track(args, l.p.output)()
 	err := l.m.guard(op, func() error {
 		f, err := l.p.conn.roundTrip(ctx, op, args, limit)
 		if errors.Is(err, errDeadline) {
@@ -334,7 +334,7 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 			l.p.kill()
 			return &Error{Code: Timeout, Object: "module " + l.m.cfg.Name, Detail: op}
 		}
-		if !l.free && !harmless[op] {
+		if !l.free && !retryableOps[op] {
 			l.m.cache.worked.Store(time.Now().UnixNano())
 		}
 		if l.p.overlooks && writes[op] {

@@ -95,24 +95,24 @@ func (r ProbeReply) probe() Probe {
 		}
 		p.Tokens = append(p.Tokens, one)
 	}
-	p.judge()
+	p.addFindings()
 	return p
 }
 
 // Try adds the results of a self-test.
 func (p *Probe) Try(tried []Ability) {
 	p.Tried = tried
-	p.judge()
+	p.addFindings()
 }
 
-type numbered struct{ number, name string }
+type namedMechanism struct{ number, name string }
 
 // The mechanisms that copying keys needs besides one for RFC 5649: the first one, and then either the others or RSA-OAEP.
 var (
-	packageKeys = numbered{"0x1080", "CKM_AES_KEY_GEN"}
-	agreement   = []numbered{{"0x1040", "CKM_EC_KEY_PAIR_GEN"}, {"0x1050", "CKM_ECDH1_DERIVE"}, {"0x1105", "CKM_AES_CBC_ENCRYPT_DATA"}}
-	forRSA      = numbered{"0x9", "CKM_RSA_PKCS_OAEP"}
-	oneStep     = numbered{"0x1054", "CKM_RSA_AES_KEY_WRAP"} // in place of them all
+	packageKeys = namedMechanism{"0x1080", "CKM_AES_KEY_GEN"}
+	agreement   = []namedMechanism{{"0x1040", "CKM_EC_KEY_PAIR_GEN"}, {"0x1050", "CKM_ECDH1_DERIVE"}, {"0x1105", "CKM_AES_CBC_ENCRYPT_DATA"}}
+	forRSA      = namedMechanism{"0x9", "CKM_RSA_PKCS_OAEP"}
+	oneStep     = namedMechanism{"0x1054", "CKM_RSA_AES_KEY_WRAP"} // in place of them all
 )
 
 // Wrappings are the mechanism numbers that makers give to RFC 5649, in the order in which they are tried. Some mean another
@@ -124,7 +124,7 @@ var Wrappings = []uint{
 	0x210A,     // CKM_AES_KEY_WRAP_PAD
 }
 
-func (p *Probe) judge() {
+func (p *Probe) addFindings() {
 	maker := p.profile.Maker
 	used := slices.ContainsFunc(p.Tokens, func(t ProbedToken) bool { return !t.Empty })
 	free := slices.ContainsFunc(p.Tokens, func(t ProbedToken) bool { return t.Empty })
@@ -149,16 +149,16 @@ func (p *Probe) judge() {
 	} else {
 		add("Create tokens", Fails, "The module shows no empty slot.", maker.Tokens)
 	}
-	p.need(add, "Change authentication codes", "Only the device's own tools can change them, so a generated code is not possible.", "C_SetPIN")
-	p.need(add, "Rename keys, make them non-extractable", "", "C_SetAttributeValue")
-	p.judgeKeys(add)
-	p.judgeIdentity(add)
-	p.judgeTravel(add, maker)
-	p.judgeCache(add)
+	p.addFunctionFinding(add, "Change authentication codes", "Only the device's own tools can change them, so a generated code is not possible.", "C_SetPIN")
+	p.addFunctionFinding(add, "Rename keys, make them non-extractable", "", "C_SetAttributeValue")
+	p.addKeyFindings(add)
+	p.addIdentityFinding(add)
+	p.addCopyFindings(add, maker)
+	p.addCacheFinding(add)
 }
 
-// judgeKeys adds the findings on creating keys and certificates.
-func (p *Probe) judgeKeys(add func(string, string, ...string)) {
+// addKeyFindings adds the findings on creating keys and certificates.
+func (p *Probe) addKeyFindings(add func(string, string, ...string)) {
 	piv := p.profile.Creation == InPIVSlot
 	const stay = "They can be neither copied nor backed up."
 	switch {
@@ -180,8 +180,8 @@ func (p *Probe) judgeKeys(add func(string, string, ...string)) {
 
 func sentence(s string) string { return strings.ToUpper(s[:1]) + s[1:] + "." }
 
-// judgeCache adds whether keys are noticed that other programs create while the module runs.
-func (p *Probe) judgeCache(add func(string, string, ...string)) {
+// addCacheFinding adds whether keys are noticed that other programs create while the module runs.
+func (p *Probe) addCacheFinding(add func(string, string, ...string)) {
 	const what = "Notice new keys of other programs"
 	switch p.profile.cache {
 	case neverCaches:
@@ -197,8 +197,8 @@ func (p *Probe) judgeCache(add func(string, string, ...string)) {
 	}
 }
 
-// judgeIdentity adds whether a node can keep its own keys here.
-func (p *Probe) judgeIdentity(add func(string, string, ...string)) {
+// addIdentityFinding adds whether a node can keep its own keys here.
+func (p *Probe) addIdentityFinding(add func(string, string, ...string)) {
 	const what, otherwise = "Hold the identity of a node", "Name another module, such as SoftHSM, as admin_module in the configuration."
 	i := slices.IndexFunc(p.Tried, func(a Ability) bool { return a.Name == HoldIdentity })
 	switch {
@@ -213,8 +213,8 @@ func (p *Probe) judgeIdentity(add func(string, string, ...string)) {
 	}
 }
 
-// need adds a finding that depends on whether the module has some functions.
-func (p *Probe) need(add func(string, string, ...string), what, otherwise string, functions ...string) {
+// addFunctionFinding adds a finding that depends on whether the module has some functions.
+func (p *Probe) addFunctionFinding(add func(string, string, ...string), what, otherwise string, functions ...string) {
 	if m := p.lacks(functions...); m != "" {
 		add(what, Fails, m, otherwise)
 		return
@@ -230,7 +230,7 @@ func (p *Probe) lacks(functions ...string) string {
 	return "The module has no " + strings.Join(missing, " and no ") + "."
 }
 
-func (p *Probe) judgeTravel(add func(string, string, ...string), maker Maker) {
+func (p *Probe) addCopyFindings(add func(string, string, ...string), maker Maker) {
 	unlisted := p.unlisted()
 	for _, way := range []struct{ what, function, only, switched string }{
 		{"Copy keys from here to other HSMs", "C_WrapKey", OnlySend, maker.Send},
@@ -266,7 +266,7 @@ func Travels(tested []Ability, way string) (why string) {
 		kind, isKey := strings.CutPrefix(a.Name, "export and import ")
 		switch {
 		case isKey && !strings.HasPrefix(kind, "AES") && (a.OK || a.Only == way):
-			return base(tested, way)
+			return copyObstacle(tested, way)
 		case a.Name == moveKeys:
 			return sentence(a.Note)
 		case a.Name == HoldIdentity, hasScheme && isSchemeTest(a): // copies do not need that
@@ -281,8 +281,8 @@ func isSchemeTest(a Ability) bool {
 	return a.Name == AgreeInside || a.Name == WrapForRSA || a.Name == WrapWhole
 }
 
-// base returns why no keys of any kind can be copied in one direction.
-func base(tested []Ability, way string) string {
+// copyObstacle returns why no keys of any kind can be copied in one direction.
+func copyObstacle(tested []Ability, way string) string {
 	if len(SchemesOf(tested, way)) > 0 {
 		return ""
 	}
@@ -298,7 +298,7 @@ func base(tested []Ability, way string) string {
 // unlisted names the required mechanisms that no token lists. It returns "" if one token lists all that is needed.
 func (p *Probe) unlisted() (why string) {
 	for _, t := range p.Tokens {
-		lists := func(m numbered) bool { return slices.Contains(t.Mechanisms, m.number) }
+		lists := func(m namedMechanism) bool { return slices.Contains(t.Mechanisms, m.number) }
 		if lists(oneStep) {
 			return ""
 		}
@@ -324,8 +324,8 @@ func (p *Probe) unlisted() (why string) {
 	return why
 }
 
-// missing caches which functions a module lacks.
-type missing struct {
+// missingFunctions caches which functions a module lacks.
+type missingFunctions struct {
 	mu    sync.Mutex // held during the query
 	known atomic.Pointer[[]string]
 }

@@ -142,7 +142,7 @@ func (l *lineLog) awaitIdle() {
 }
 
 // mostSaid is how long a line may be before it is cut.
-const mostSaid = 4096 + mostHex
+const mostSaid = 4096 + maxPrintedCode
 
 func (l *lineLog) Write(b []byte) (int, error) {
 	l.steps.Add(1)
@@ -155,7 +155,7 @@ func (l *lineLog) Write(b []byte) (int, error) {
 		}
 		if n == 0 {
 			l.hush(l.rest)
-			n = len(l.rest) - mostHex // what follows may be the beginning of a code
+			n = len(l.rest) - maxPrintedCode // what follows may be the beginning of a code
 			line = l.rest[:n]
 		}
 		l.hush(line)

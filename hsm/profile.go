@@ -18,10 +18,10 @@ type Profile struct {
 	KeysStay bool // no private key can leave or come through PKCS#11
 	Quirks
 
-	cache  caching
-	before *revision
-	advice map[uint]string // Error.Advice by CK_RV
-	words  []string        // in lower case; one of them occurs in the description of its modules or tokens
+	cache    caching
+	before   *revision
+	advice   map[uint]string // Error.Advice by CK_RV
+	keywords []string        // in lower case; one of them occurs in the description of its modules or tokens
 }
 
 // Quirks are the ways in which the maker's own module differs from the standard.
@@ -121,8 +121,8 @@ func (p Profile) OnCard() bool { return p.cache == cachesOnCard }
 func ProfileOf(i Info) Profile {
 	var found Profile
 	for _, p := range profiles {
-		own := p.fits(i.Manufacturer, i.Description)
-		at := slices.IndexFunc(i.Tokens, func(t TokenInfo) bool { return p.fits(t.Manufacturer, t.Model) })
+		own := p.matches(i.Manufacturer, i.Description)
+		at := slices.IndexFunc(i.Tokens, func(t TokenInfo) bool { return p.matches(t.Manufacturer, t.Model) })
 		if !own && at < 0 {
 			continue
 		}
@@ -153,9 +153,9 @@ func (p Profile) advise(err error) error {
 	return err
 }
 
-func (p Profile) fits(texts ...string) bool {
+func (p Profile) matches(texts ...string) bool {
 	text := strings.ToLower(strings.Join(texts, "\n"))
-	return slices.ContainsFunc(p.words, func(word string) bool { return strings.Contains(text, word) })
+	return slices.ContainsFunc(p.keywords, func(word string) bool { return strings.Contains(text, word) })
 }
 
 // olderThan compares versions in the format of Info and TokenInfo. A malformed version is the oldest.

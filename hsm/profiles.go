@@ -16,14 +16,14 @@ const sharedNShield = "CKNFAST_ASSUME_SINGLE_PROCESS=0"
 var profiles = []Profile{
 	{
 		Maker:  Maker{Name: "SoftHSM 2", Measured: true, Software: true, Guide: "softhsm-and-nss"},
-		Source: "tested with versions 2.6 and 2.7", words: []string{"softhsm"},
+		Source: "tested with versions 2.6 and 2.7", keywords: []string{"softhsm"},
 		Complete: true, cache: neverCaches,
 		Quirks: Quirks{KWP: keyWrapPad, Copies: true, NoWhole: true, SoftOAEP: true, NoOAEPLabel: true, Overlooks: true, NoDates: true},
 		before: &revision{"2.7", func(q *Quirks) { q.Fills, q.NoEdwards = true, true }},
 	},
 	{
 		Maker:  Maker{Name: "NSS softoken", Measured: true, Software: true, Guide: "softhsm-and-nss"},
-		Source: "tested with the version in Debian", words: []string{"mozilla"},
+		Source: "tested with the version in Debian", keywords: []string{"mozilla"},
 		Complete: true, cache: neverCaches,
 		Quirks: Quirks{KWP: keyWrapKWP, ECPoint: nssDatabase, NoUsages: true, NoMechanisms: true,
 			NoSeal: true, NoData: true, NoEdwards: true, OneToken: "NSS Certificate DB"},
@@ -31,7 +31,7 @@ var profiles = []Profile{
 	{
 		Maker: Maker{Name: "Thales ProtectServer", Guide: "other-devices",
 			Own: "ProtectToolkit copies whole tokens."},
-		Source: "the manual of ProtectToolkit 5.9", words: []string{"protectserver", "protecttoolkit"},
+		Source: "the manual of ProtectToolkit 5.9", keywords: []string{"protectserver", "protecttoolkit"},
 	},
 	{
 		Maker: Maker{Name: "Thales Luna", Guide: "thales-luna",
@@ -43,19 +43,19 @@ var profiles = []Profile{
 				"Check in the maker's documentation first which of these changes delete the keys in the partition.",
 			Receive: "Partition policies 2 and 6 (unwrapping of private and secret keys) must be on.",
 			Own:     "An HA group copies keys between Luna HSMs."},
-		Source: "the manual of Luna 7, and the samples in ThalesGroup/luna-samples", words: []string{"chrystoki", "luna"},
+		Source: "the manual of Luna 7, and the samples in ThalesGroup/luna-samples", keywords: []string{"chrystoki", "luna"},
 	},
 	{
 		Maker: Maker{Name: "Entrust nShield", Guide: "entrust-nshield",
 			Tokens: "The maker's tools create softcards and card sets. Set CKNFAST_LOADSHARING=1, or softcards are not shown.",
 			Own:    "HSMs of one security world share their key files; rfs-sync distributes them."},
-		Source: "the PKCS#11 reference of Security World 13.6", words: []string{"ncipher", "nshield"},
+		Source: "the PKCS#11 reference of Security World 13.6", keywords: []string{"ncipher", "nshield"},
 	},
 	{
 		Maker: Maker{Name: "Utimaco", Guide: "other-devices",
 			Tokens: "The maker's p11tool2 creates tokens.",
 			Send:   "Check the policies for wrapping in the configuration of the slot."},
-		Source: "the header files of its module", words: []string{"utimaco", "cryptoserver"},
+		Source: "the header files of its module", keywords: []string{"utimaco", "cryptoserver"},
 	},
 	{
 		Maker: Maker{Name: "Securosys Primus", Guide: "securosys-primus",
@@ -64,7 +64,7 @@ var profiles = []Profile{
 			Send:    "The partition must allow session objects, key export and key extraction. The maker advises to keep export and extraction off in secure operation.",
 			Receive: "The partition must allow session objects and key import.",
 			Own:     "All HSMs of a Primus cluster have the partition's keys."},
-		Source: "the PKCS#11 specifications in securosys-com/dev-securosys-docs", words: []string{"securosys", "primus"},
+		Source: "the PKCS#11 specifications in securosys-com/dev-securosys-docs", keywords: []string{"securosys", "primus"},
 	},
 	{
 		Maker: Maker{Name: "AWS CloudHSM or Azure Cloud HSM", Guide: "aws-cloudhsm-and-azure-cloud-hsm",
@@ -73,8 +73,8 @@ var profiles = []Profile{
 			Named:  ByUser,
 			form:   regexp.MustCompile(`^[^:]+:.`),
 			Own:    "The HSMs of a cluster copy keys between them."},
-		Source: "the samples in aws-samples/aws-cloudhsm-pkcs11-examples, and the guides in microsoft/MicrosoftAzureCloudHSM",
-		words:  []string{"cloudhsm", "cloud hsm", "cavium", "marvell", "liquidsecurity"},
+		Source:   "the samples in aws-samples/aws-cloudhsm-pkcs11-examples, and the guides in microsoft/MicrosoftAzureCloudHSM",
+		keywords: []string{"cloudhsm", "cloud hsm", "cavium", "marvell", "liquidsecurity"},
 	},
 	{
 		Maker: Maker{Name: "YubiHSM 2", Guide: "yubihsm-2",
@@ -85,14 +85,14 @@ var profiles = []Profile{
 			Receive: "This needs firmware 2.4 or later.",
 			form:    regexp.MustCompile(`^[0-9A-Fa-f]{4}.`),
 			Own:     "yubihsm-shell copies keys between devices that have the same wrap key."},
-		Source: "the source of its module in Yubico/yubihsm-shell", words: []string{"yubihsm"},
+		Source: "the source of its module in Yubico/yubihsm-shell", keywords: []string{"yubihsm"},
 		Quirks: Quirks{Terse: true},
 	},
 	{
 		Maker: Maker{Name: "YubiKey PIV", Measured: true, Guide: "yubikey",
 			Tokens: "The YubiKey is one token.",
 			Code:   "The PIV PIN, 6 to 8 characters. By default, three wrong ones lock it."},
-		Source: "tested with ykcs11 2.2 and 2.7 on an emulated card", words: []string{"yubikey", "piv library"},
+		Source: "tested with ykcs11 2.2 and 2.7 on an emulated card", keywords: []string{"yubikey", "piv library"},
 		KeysStay: true, cache: cachesOnCard,
 		Quirks: Quirks{Creation: InPIVSlot, NoOwnKeys: true, NoCertificates: true, NoData: true, Placeholder: "YubiKey PIV Slot ",
 			Missing:   []string{"C_CopyObject", "C_SetAttributeValue", "C_WrapKey", "C_UnwrapKey"},
@@ -103,26 +103,26 @@ var profiles = []Profile{
 			Tokens: "sc-hsm-tool initializes the card.",
 			Code:   "6 to 15 characters. Three wrong codes lock the card.",
 			Own:    "sc-hsm-tool copies keys between cards that have the same DKEK."},
-		Source: "the sources of CardContact/sc-hsm-embedded and OpenSC", words: []string{"smartcard-hsm", "cardcontact"},
+		Source: "the sources of CardContact/sc-hsm-embedded and OpenSC", keywords: []string{"smartcard-hsm", "cardcontact"},
 		KeysStay: true, cache: cachesOnCard,
 	},
 	{
 		Maker: Maker{Name: "Nitrokey NetHSM", Guide: "other-devices",
 			Own: "The device copies keys by its own backups and clusters."},
-		Source: "the list of features in Nitrokey/nethsm-pkcs11", words: []string{"nethsm"},
+		Source: "the list of features in Nitrokey/nethsm-pkcs11", keywords: []string{"nethsm"},
 		KeysStay: true,
 	},
 	{
 		Maker: Maker{Name: "Google Cloud KMS", Guide: "google-cloud-kms",
 			Tokens: "Each key ring in the configuration of the module is a token.",
 			Code:   "The module ignores the code, and uses the credentials of the machine."},
-		Source: "the source of libkmsp11 1.9 in GoogleCloudPlatform/kms-integrations", words: []string{"google"},
+		Source: "the source of libkmsp11 1.9 in GoogleCloudPlatform/kms-integrations", keywords: []string{"google"},
 		KeysStay: true, cache: caches,
 		Quirks: Quirks{Creation: InCloudKMS, NoOwnKeys: true, NoCertificates: true, NoData: true, Placeholder: "cloud-kms-pkcs11-"},
 	},
 	{
 		Maker:  Maker{Name: "TPM 2.0", Measured: true, Guide: "tpm"},
-		Source: "tested with tpm2-pkcs11 1.9 on a software TPM", words: []string{"tpm2"},
+		Source: "tested with tpm2-pkcs11 1.9 on a software TPM", keywords: []string{"tpm2"},
 		KeysStay: true, cache: caches,
 		Quirks: Quirks{NoOwnKeys: true, SharedUsages: true, RSADecrypts: true, NoP521: true, KeepsLoaded: true},
 		advice: map[uint]string{
@@ -137,7 +137,7 @@ var profiles = []Profile{
 			Tokens: "pkcsconf creates tokens.",
 			Code:   "4 to 8 characters."},
 		Quirks: Quirks{Copies: true},
-		Source: "tested with the soft token of version 3.27", words: []string{"opencryptoki"},
+		Source: "tested with the soft token of version 3.27", keywords: []string{"opencryptoki"},
 	},
 }
 

@@ -64,5 +64,5 @@ func (e *Export) Bond(ctx context.Context, context []byte) ([]byte, error) {
 
 // Try is Export.Try for the keys of an import by Scheme or SchemeRSA. A token without session objects has each key for a moment.
 func (i *Import) Try(ctx context.Context, challenge []byte, keys []Incoming) ([]Arrived, error) {
-	return try(ctx, i.lease, i.session, challenge, keys)
+	return tryKeys(ctx, i.lease, i.session, challenge, keys)
 }

@@ -81,7 +81,7 @@ func Unlimited(r *x509.CertificateRequest, poc *x509.Certificate, owner crypto.S
 
 func certificate(r *x509.CertificateRequest, hosts []string, poc *x509.Certificate, owner crypto.Signer, now time.Time) ([]byte, error) {
 	t := identityTemplate(r.Subject.CommonName, r.Subject.SerialNumber, now)
-	limit(t, hosts)
+	constrainHosts(t, hosts)
 	t.Subject.Organization = poc.Subject.Organization
 	t.NotAfter = earlier(t.NotAfter, poc.NotAfter)
 	return x509.CreateCertificate(rand.Reader, t, poc, r.PublicKey, owner)

@@ -74,7 +74,7 @@ func ReadRequest(path string) (*x509.CertificateRequest, error) {
 
 // DecodeRequest reads a request, in PEM or DER, and checks it.
 func DecodeRequest(file []byte) (*x509.CertificateRequest, error) {
-	all, err := only(typeRequest, file)
+	all, err := objectsOfType(typeRequest, file)
 	if err != nil {
 		return nil, err
 	}

@@ -106,15 +106,15 @@ func RequestedHosts(r *x509.CertificateRequest) ([]string, error) {
 	return hosts, nil
 }
 
-// limit constrains an identity certificate to these hosts. Without any, it has no constraints.
-func limit(t *x509.Certificate, hosts []string) {
+// constrainHosts constrains an identity certificate to these hosts. Without any, it has no constraints.
+func constrainHosts(t *x509.Certificate, hosts []string) {
 	if len(hosts) == 0 {
 		return
 	}
 	t.PermittedDNSDomainsCritical = true
 	for _, h := range hosts {
 		if ip := net.ParseIP(h); ip != nil {
-			t.PermittedIPRanges = append(t.PermittedIPRanges, alone(ip))
+			t.PermittedIPRanges = append(t.PermittedIPRanges, singleIPNet(ip))
 		} else {
 			t.PermittedDNSDomains = append(t.PermittedDNSDomains, h)
 		}
@@ -128,7 +128,7 @@ func limit(t *x509.Certificate, hosts []string) {
 	}
 }
 
-func alone(ip net.IP) *net.IPNet {
+func singleIPNet(ip net.IP) *net.IPNet {
 	if v4 := ip.To4(); v4 != nil {
 		return &net.IPNet{IP: v4, Mask: net.CIDRMask(32, 32)}
 	}

@@ -22,9 +22,9 @@ var (
 	beginsKey1   = []byte{0x02, 0x01, 0x01}                                           // RFC 5915 and 5958
 )
 
-// sortOut labels an object by its content: programs label requests "NEW CERTIFICATE REQUEST", and "certutil -encode" calls
+// classify labels an object by its content: programs label requests "NEW CERTIFICATE REQUEST", and "certutil -encode" calls
 // everything a certificate. PKCS #7 becomes the certificates in it.
-func sortOut(b *pem.Block) ([]*pem.Block, error) {
+func classify(b *pem.Block) ([]*pem.Block, error) {
 	if strings.HasSuffix(b.Type, typePrivateKey) {
 		return []*pem.Block{b}, nil
 	}
@@ -40,7 +40,7 @@ func sortOut(b *pem.Block) ([]*pem.Block, error) {
 	}
 	switch {
 	case bytes.HasPrefix(content, beginsPKCS7):
-		return inPKCS7(b.Bytes)
+		return parsePKCS7(b.Bytes)
 	case bytes.HasPrefix(content, beginsPKCS12):
 		return nil, ErrPKCS12
 	case bytes.HasPrefix(content, beginsKey0), bytes.HasPrefix(content, beginsKey1):
@@ -77,7 +77,7 @@ func kindOf(b *pem.Block) string {
 	return b.Type
 }
 
-func inPKCS7(der []byte) ([]*pem.Block, error) {
+func parsePKCS7(der []byte) ([]*pem.Block, error) {
 	found, err := certs.InPKCS7(der)
 	if err != nil {
 		return nil, fmt.Errorf("the PKCS #7 file cannot be read: %w", err)

@@ -35,7 +35,7 @@ func Text(b []byte) ([]byte, error) { return files.Text(b) }
 // Certificates parses the certificates in a file: PEM with text around it, DER or PKCS #7. It returns each before its
 // issuer. A file with a private key is refused, so that users do not get used to sending one.
 func Certificates(b []byte) ([]*x509.Certificate, error) {
-	found, err := only(typeCertificate, b)
+	found, err := objectsOfType(typeCertificate, b)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func Certificates(b []byte) ([]*x509.Certificate, error) {
 }
 
 // CertificatesDER is Certificates without reading or ordering them, so it also finds those that crypto/x509 refuses.
-func CertificatesDER(b []byte) ([][]byte, error) { return only(typeCertificate, b) }
+func CertificatesDER(b []byte) ([][]byte, error) { return objectsOfType(typeCertificate, b) }
 
 // PEM converts a file to the plain PEM that crypto/tls reads, keys included. A file in an unknown format is returned unchanged.
 func PEM(b []byte) []byte {
@@ -68,8 +68,8 @@ func PEM(b []byte) []byte {
 	return out.Bytes()
 }
 
-// only returns the objects of one kind in a file. It ignores requests, lists and parameters, and refuses private keys.
-func only(want string, b []byte) ([][]byte, error) {
+// objectsOfType returns the objects of one kind in a file. It ignores requests, lists and parameters, and refuses private keys.
+func objectsOfType(want string, b []byte) ([][]byte, error) {
 	found, err := Objects(b)
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func only(want string, b []byte) ([][]byte, error) {
 	case len(list) > 0:
 		return list, nil
 	case other != "":
-		return nil, fmt.Errorf("this is %s, but %s is needed%s", called(other), needed, remedies[other])
+		return nil, fmt.Errorf("this is %s, but %s is needed%s", kindName(other), needed, remedies[other])
 	}
 	return nil, fmt.Errorf("this is not a %s in PEM, DER or PKCS #7", strings.ToLower(want))
 }
@@ -106,7 +106,7 @@ var remedies = map[string]string{
 	typeCertificate: ": use the file that was created to be signed (.csr)",
 }
 
-func called(kind string) string {
+func kindName(kind string) string {
 	switch kind {
 	case typeRequest, typeCertificate, typePublicKey:
 		return "a " + strings.ToLower(kind)
@@ -127,7 +127,7 @@ var (
 // Objects returns the objects in a file, labeled by their content. With an error, it also returns those that it could read.
 func Objects(b []byte) ([]*pem.Block, error) {
 	if isDER(b) {
-		return inDER(b)
+		return parseDER(b)
 	}
 	decoded, err := Text(b)
 	if err != nil {
@@ -136,14 +136,14 @@ func Objects(b []byte) ([]*pem.Block, error) {
 	text := []byte(pemMarks.Replace(string(decoded)))
 	begun := len(pemBegin.FindAll(text, -1))
 	if begun == 0 {
-		return withoutLabel(text)
+		return parseBase64(text)
 	}
 	text = pemQuoted.ReplaceAll(pemLine.ReplaceAll(text, []byte("\n$1\n")), nil)
 	var list []*pem.Block
 	var errs []error
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		begun--
-		found, err := sortOut(block)
+		found, err := classify(block)
 		list, errs = append(list, found...), append(errs, err)
 	}
 	if begun > 0 {
@@ -152,20 +152,20 @@ func Objects(b []byte) ([]*pem.Block, error) {
 	return list, errors.Join(errs...)
 }
 
-// foreign lists the formats that users mistake for certificates, by their first bytes.
-var foreign = []struct{ begins, says string }{
+// foreignFormats lists the formats that users mistake for certificates, by their first bytes.
+var foreignFormats = []struct{ begins, says string }{
 	{"\xfe\xed\xfe\xed", "this is a Java keystore: export only the certificate, with \"keytool -exportcert\""},
 	{"PK\x03\x04", "this is a ZIP archive: extract the certificate from it"},
 	{"<", "this is a web page or XML, not a certificate: download the file again"},
 }
 
-// withoutLabel parses text that has no "-----BEGIN", which can only be DER in base64.
-func withoutLabel(text []byte) ([]*pem.Block, error) {
+// parseBase64 parses text that has no "-----BEGIN", which can only be DER in base64.
+func parseBase64(text []byte) ([]*pem.Block, error) {
 	text = bytes.TrimSpace(text)
 	if len(text) == 0 {
 		return nil, errEmpty
 	}
-	for _, f := range foreign {
+	for _, f := range foreignFormats {
 		if bytes.HasPrefix(text, []byte(f.begins)) {
 			return nil, errors.New(f.says)
 		}
@@ -174,7 +174,7 @@ func withoutLabel(text []byte) ([]*pem.Block, error) {
 	if err != nil || !isDER(der) {
 		return nil, nil
 	}
-	return inDER(der)
+	return parseDER(der)
 }
 
 // isDER distinguishes binary files from text that begins with "0".
@@ -182,8 +182,8 @@ func isDER(b []byte) bool {
 	return len(b) > 2 && b[0] == 0x30 && (b[1] >= 0x80 || b[2] == asn1.TagInteger)
 }
 
-// inDER parses a binary file of one or more concatenated objects.
-func inDER(b []byte) (list []*pem.Block, err error) {
+// parseDER parses a binary file of one or more concatenated objects.
+func parseDER(b []byte) (list []*pem.Block, err error) {
 	for len(b) > 0 {
 		var one asn1.RawValue
 		rest, err := []byte(nil), error(nil)
@@ -192,7 +192,7 @@ func inDER(b []byte) (list []*pem.Block, err error) {
 		} else if rest, err = asn1.Unmarshal(b, &one); err != nil {
 			return nil, errors.New("the file is damaged or cut off: copy it again, as a binary file")
 		}
-		found, err := sortOut(&pem.Block{Bytes: one.FullBytes})
+		found, err := classify(&pem.Block{Bytes: one.FullBytes})
 		if err != nil {
 			return nil, err
 		}

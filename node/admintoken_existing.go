@@ -70,7 +70,7 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 	if err := token.Login(ctx, code, true); err != nil {
 		return adminCodeError(name, err)
 	}
-	if err := fitForIdentity(ctx, token, name); err != nil {
+	if err := checkAdminToken(ctx, token, name); err != nil {
 		return errors.Join(err, token.Logout(context.WithoutCancel(ctx)))
 	}
 	if rec.Code, err = n.sealer.Seal(sealedCode, code); err != nil {
@@ -109,8 +109,8 @@ func adminCodeError(name string, err error) error {
 	return acts.Refusing(err)
 }
 
-// fitForIdentity refuses a token that cannot hold a node's keys, or holds those of another node.
-func fitForIdentity(ctx context.Context, token *hsm.Token, name string) error {
+// checkAdminToken refuses a token that cannot hold a node's keys, or holds those of another node.
+func checkAdminToken(ctx context.Context, token *hsm.Token, name string) error {
 	for _, id := range []string{identity.IdentityID, identity.SealID} {
 		if _, err := identity.FindKey(ctx, token, id); err == nil {
 			return acts.Refuse("token %q holds the identity of another node already. "+

@@ -40,8 +40,8 @@ func (id *Identity) secrets() (s backups.AdminSecrets, err error) {
 	return s, err
 }
 
-// certified returns the current identity certificate and the owner certificate that issued it, in DER.
-func (id *Identity) certified() (pic, poc []byte, err error) {
+// certificates returns the current identity certificate and the owner certificate that issued it, in DER.
+func (id *Identity) certificates() (pic, poc []byte, err error) {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	for _, owner := range []*x509.Certificate{id.poc, id.next} {

@@ -36,7 +36,7 @@ type Entrance struct {
 
 	making   sync.Mutex   // held while a cluster is founded or joined, so that it happens once at a time
 	reserved net.Listener // for other nodes, until the member takes it over; under making
-	sealed   net.Listener // see showSealed; set once, when the node starts
+	sealed   net.Listener // see startSealedProbe; set once, when the node starts
 
 	backup *restore.Upload // of a lost cluster
 
@@ -288,7 +288,7 @@ func (e *Entrance) Now() Entry {
 // close ends an attempt and waits for its end.
 func (e *Entrance) close() {
 	e.stop()
-	e.endSealed()
+	e.stopSealedProbe()
 	e.tasks.Wait()
 }
 
@@ -347,7 +347,7 @@ func (n *Node) mayEnter() (rec identityRecord, done func(), err error) {
 
 // listener is what was reserved for other nodes, or a new one for a node that was a member before.
 func (e *Entrance) listener(address string) (net.Listener, error) {
-	e.endSealed()
+	e.stopSealedProbe()
 	if ln := e.reserved; ln != nil {
 		e.reserved = nil
 		return ln, nil

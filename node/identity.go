@@ -48,7 +48,7 @@ type identityRecord struct {
 	Leaving     bool           // it begins anew when the daemon starts next
 	Generation  string         // of the cluster, when the node joined
 
-	Restoring *unfinished `json:",omitempty"` // the cluster goes on from a backup, and not all of it is in its place yet
+	Restoring *pendingRestore `json:",omitempty"` // the cluster goes on from a backup, and not all of it is in its place yet
 
 	IdentityKey string // CKA_ID of the identity key; empty: identity.IdentityID
 	NextKey     string // CKA_ID of the key that is to replace it; stored before the key is made
@@ -338,7 +338,7 @@ func (id *Identity) certify(s *cluster.State, request []byte, now time.Time) ([]
 	if err != nil {
 		return nil, err
 	}
-	if !limits(s) {
+	if !canLimitHosts(s) {
 		return identity.Unlimited(r, poc, pok, now)
 	}
 	return identity.Certificate(r, poc, pok, now)

@@ -30,8 +30,8 @@ type certifyAnswer struct {
 	Error    string `json:"error,omitempty"`
 }
 
-// certified returns an identity certificate for a new node, from the node that has the owner key.
-func (rn *renewal) certified(ctx context.Context, q certifyRequest) ([]byte, error) {
+// requestCertificate returns an identity certificate for a new node, from the node that has the owner key.
+func (rn *renewal) requestCertificate(ctx context.Context, q certifyRequest) ([]byte, error) {
 	if rn.m.Identity.HoldsOwner() {
 		return rn.certifyHere(rn.m.Name(), q)
 	}
@@ -66,7 +66,7 @@ func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) 
 		return nil, err
 	}
 	s, name, key := rn.m.State(), r.Subject.CommonName, acts.DigestHex(r.RawSubjectPublicKeyInfo)
-	invite, err := invitation(s, name, q)
+	invite, err := inviteHash(s, name, q)
 	if err != nil {
 		return nil, err
 	}
@@ -99,9 +99,9 @@ func (rn *renewal) awaitInvite(hash string) *cluster.State {
 	})
 }
 
-// invitation returns the hash of the one-time code in a request. While a member runs an older program, which does not forward
+// inviteHash returns the hash of the one-time code in a request. While a member runs an older program, which does not forward
 // the code, the hash is accepted, except for the name of a former node, which could then be impersonated.
-func invitation(s *cluster.State, name string, q certifyRequest) (string, error) {
+func inviteHash(s *cluster.State, name string, q certifyRequest) (string, error) {
 	switch {
 	case q.Code != "":
 		return cluster.HashCode(q.Code)

@@ -86,14 +86,14 @@ func TestCertifyBeforeInvitationArrives(t *testing.T) {
 func TestInvitationOfOlderNodes(t *testing.T) {
 	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protocol: 3}, "node2": {Name: "node2", Protocol: 2}},
 		Signers: map[string]cluster.Signer{"x": {Node: "gone"}}}
-	if got, err := invitation(s, "node3", certifyRequest{Invite: "hash"}); got != "hash" || err != nil {
+	if got, err := inviteHash(s, "node3", certifyRequest{Invite: "hash"}); got != "hash" || err != nil {
 		t.Errorf("a new name: %q, %v", got, err)
 	}
-	if _, err := invitation(s, "gone", certifyRequest{Invite: "hash"}); err == nil || !strings.Contains(err.Error(), "upgrade") {
+	if _, err := inviteHash(s, "gone", certifyRequest{Invite: "hash"}); err == nil || !strings.Contains(err.Error(), "upgrade") {
 		t.Errorf("the name of a node that was removed: %v", err)
 	}
 	s.Nodes["node2"] = cluster.Node{Name: "node2", Protocol: 3}
-	if _, err := invitation(s, "node3", certifyRequest{Invite: "hash"}); err == nil {
+	if _, err := inviteHash(s, "node3", certifyRequest{Invite: "hash"}); err == nil {
 		t.Error("the hash is taken though all nodes pass the code")
 	}
 }

@@ -54,8 +54,8 @@ func (n *Node) leafURI(clusterID string, pic *x509.Certificate) *url.URL {
 	return cluster.NodeURI(clusterID, n.cfg.Name)
 }
 
-// limits reports whether all members accept identity certificates that are limited to hosts.
-func limits(s *cluster.State) bool { return s.Protocol() >= protocolHosts }
+// canLimitHosts reports whether all members accept identity certificates that are limited to hosts.
+func canLimitHosts(s *cluster.State) bool { return s.Protocol() >= protocolHosts }
 
 // checkLimits refuses an externally issued certificate that older members would reject.
 func checkLimits(pic *x509.Certificate, members []cluster.Node) error {

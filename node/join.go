@@ -304,7 +304,7 @@ func (dr *door) admit(ctx context.Context, q joinRequest) (joinAnswer, error) {
 	}
 	pic := q.Identity
 	if pic == nil {
-		pic, err = dr.m.renewal.certified(ctx, certifyRequest{Code: q.Code, Request: q.Request, Ahead: clock.Ahead})
+		pic, err = dr.m.renewal.requestCertificate(ctx, certifyRequest{Code: q.Code, Request: q.Request, Ahead: clock.Ahead})
 	} else {
 		err = dr.vouched(pic, r)
 	}

@@ -116,11 +116,11 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 		return fmt.Errorf("the queue for syslog: %w", err)
 	}
 	m.Trail = audit.NewTrail(m.host, id, m.Syslog)
-	m.Slots = slots.New(m.host, aroundSlots(m))
-	m.Modules = modules.New(m.host, aroundModules(m))
+	m.Slots = slots.New(m.host, slotsDeps(m))
+	m.Modules = modules.New(m.host, modulesDeps(m))
 	m.slots = m.Slots
 	m.Keys = inventory.New(m.host, m.slots, m.Peers.Seen)
-	current := n.current()
+	current := n.currentConfig()
 	m.Readers = cardworker.New(m.cardConfig(current))
 	m.Apps = apps.New(m.host, m.Slots, apps.Config{CodesDir: n.cfg.CodesDir, RestartDir: current.RestartDir, Units: current.Units,
 		Kubernetes: current.Kubernetes, Webhooks: current.Webhooks, Signer: id.Signer, Answers: m.Peers.Answers})
@@ -130,9 +130,9 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Keys.Saw = func(slot string, o hsm.Objects) {
 		m.Issuing.Saw(slot, o)
 		m.Signing.Saw(slot, o)
-		m.objects.Saw(slot, o)
+		m.objects.Observe(slot, o)
 	}
-	m.Sync = keysync.New(m.host, aroundSync(m))
+	m.Sync = keysync.New(m.host, syncDeps(m))
 	m.Escrow = escrow.New(m.host, escrow.Around{Slots: openSlots{m}, Issuing: m.Issuing, Imports: m.Sync, Peers: m.Peers, Identity: id, Life: m.Settings.PackageLife,
 		Admin: id.adminToken})
 	m.Issuing.Escrow = m.Escrow
@@ -144,10 +144,10 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Cards = cards.New(m.host, m.Readers)
 	m.Approvals = approvals.New(m.host, m.Passkeys)
 	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect})
-	m.Backups = backups.New(m.host, aroundBackups(m))
-	m.Restores = restore.New(m.host, aroundRestores(m))
+	m.Backups = backups.New(m.host, backupsDeps(m))
+	m.Restores = restore.New(m.host, restoreDeps(m))
 	m.HSMs = hsms.New(m.host, m.Peers, m.ownHSMs)
-	m.Forward = forward.New(m.host, aroundForward(m))
+	m.Forward = forward.New(m.host, forwardDeps(m))
 	m.serveClients()
 	if rec.Complete {
 		if err := id.complete(); err != nil { // not rec, which is from before the TLS certificate was made
@@ -155,13 +155,13 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 			return err
 		}
 	}
-	n.noteName(rec)
+	n.recordName(rec)
 	m.ready.Store(true)
 	m.run()
 	n.mu.Lock()
 	n.member = m
 	n.mu.Unlock()
-	n.passOn() // of a reload since the parts were created
+	n.applyConfig() // of a reload since the parts were created
 	n.entrance.end()
 	return nil
 }

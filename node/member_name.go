@@ -20,8 +20,8 @@ func checkName(s *store.Store, cfg Config) error {
 	return memberfile.CheckName(cfg.Dir, pic.Subject.CommonName, cfg.Name)
 }
 
-// noteName records the node's name and addresses, which then no longer follow the host name. A full disk must not prevent a start.
-func (n *Node) noteName(rec identityRecord) {
+// recordName records the node's name and addresses, which then no longer follow the host name. A full disk must not prevent a start.
+func (n *Node) recordName(rec identityRecord) {
 	note := memberfile.Note{Name: n.cfg.Name, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL, Module: rec.Module, Token: rec.Serial}
 	if m, err := n.module(rec.Module); err == nil {
 		note.Library = m.Path()

@@ -19,7 +19,7 @@ func (m *Member) ownTokens() (own cardworker.Own) {
 			own.Serials = append(own.Serials, seat.Serial)
 		}
 	}
-	for _, module := range m.node.running() {
+	for _, module := range m.node.runningModules() {
 		if module.Profile().OnCard() {
 			own.OnCards = module.Name()
 		}

@@ -13,7 +13,7 @@ import (
 // newRegistry returns the registry of the modules that administrators have added.
 func newRegistry(n *Node) *modules.Registry {
 	return &modules.Registry{Node: n.cfg.Name, Store: n.store, Log: n.log, Sealer: n.sealer, Installed: n.Libraries,
-		Running: n.running, Start: n.start, Drop: n.drop,
+		Running: n.runningModules, Start: n.startModule, Drop: n.dropModule,
 		Config: func(name, path string, env map[string]string, initArgs string) hsm.Config {
 			return n.moduleConfig(ModuleConfig{Name: name, Path: path, Env: env, InitArgs: initArgs})
 		}}
@@ -34,15 +34,15 @@ func (n *Node) moduleConfig(m ModuleConfig) hsm.Config {
 	}
 }
 
-// running returns the node's modules: the configured ones in their order, then the registered ones.
-func (n *Node) running() []*hsm.Module {
+// runningModules returns the node's modules: the configured ones in their order, then the registered ones.
+func (n *Node) runningModules() []*hsm.Module {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.modules
 }
 
-// start starts a module and adds it to the node.
-func (n *Node) start(c hsm.Config) {
+// startModule starts a module and adds it to the node.
+func (n *Node) startModule(c hsm.Config) {
 	n.mu.Lock()
 	n.healths[c.Name] = modules.Health{Since: time.Now()}
 	n.mu.Unlock()
@@ -52,8 +52,8 @@ func (n *Node) start(c hsm.Config) {
 	n.modules = append(slices.Clip(n.modules), m) // readers of the list keep the old one
 }
 
-// drop stops a registered module and removes it from the node.
-func (n *Node) drop(name string) {
+// dropModule stops a registered module and removes it from the node.
+func (n *Node) dropModule(name string) {
 	n.mu.Lock()
 	i := slices.IndexFunc(n.modules, func(m *hsm.Module) bool { return m.Name() == name })
 	var mod *hsm.Module

@@ -126,7 +126,7 @@ type Node struct {
 	entrance  *Entrance
 	codes     *startCodes
 	unsealing sync.Mutex // one try at a time
-	tries     unsealing
+	tries     unsealAttempts
 
 	reloadable reloadable // locked before mu
 
@@ -185,7 +185,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	if why := sealer.Where().Sealed; why != "" {
 		n.log.Error("this node is sealed: its slots stay closed, and it takes no part in its cluster", "why", why, "next", "keyferry unseal")
-		n.showSealed()
+		n.startSealedProbe()
 		return n, nil
 	}
 	if err := n.resume(ctx); err != nil {
@@ -241,7 +241,7 @@ func (n *Node) Close() {
 	if m != nil {
 		m.close()
 	}
-	for _, mod := range n.running() {
+	for _, mod := range n.runningModules() {
 		mod.Close()
 	}
 	n.store.Close()
@@ -275,7 +275,7 @@ func (n *Node) Unsealed() <-chan struct{} { return n.unsealed }
 
 // module finds a module by name. Without one it is the first.
 func (n *Node) module(name string) (*hsm.Module, error) {
-	list := n.running()
+	list := n.runningModules()
 	if name == "" {
 		return list[0], nil
 	}

@@ -32,11 +32,11 @@ func (n *Node) Reconfigure(cfg Config) {
 	n.reloadable.mu.Lock()
 	n.reloadable.cfg = cfg
 	n.reloadable.mu.Unlock()
-	n.passOn()
+	n.applyConfig()
 }
 
-// passOn gives the current configuration to the parts of a member.
-func (n *Node) passOn() {
+// applyConfig gives the current configuration to the parts of a member.
+func (n *Node) applyConfig() {
 	n.reloadable.mu.Lock()
 	defer n.reloadable.mu.Unlock()
 	if m, err := n.Member(); err == nil {
@@ -47,8 +47,8 @@ func (n *Node) passOn() {
 	}
 }
 
-// current returns the configuration for the settings that Reconfigure changes.
-func (n *Node) current() Config {
+// currentConfig returns the configuration for the settings that Reconfigure changes.
+func (n *Node) currentConfig() Config {
 	n.reloadable.mu.Lock()
 	defer n.reloadable.mu.Unlock()
 	return n.reloadable.cfg

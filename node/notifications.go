@@ -54,13 +54,13 @@ func (n *Node) KeepNotices(l cluster.Notices) error {
 }
 
 // Problems asks another node for its recipients and problems.
-func (p *Peers) Problems(ctx context.Context, node string, q notify.Question) (r notify.Report, err error) {
+func (p *Peers) Problems(ctx context.Context, node string, q notify.Query) (r notify.Report, err error) {
 	err = p.Post(ctx, node, problemsPath, q, &r)
 	return r, err
 }
 
 func (p *Peers) serveProblems(w http.ResponseWriter, r *http.Request) {
-	var q notify.Question
+	var q notify.Query
 	if reporter := p.reporterFor(w, r, &q); reporter != nil {
 		acts.Respond(w, http.StatusOK, reporter.Answer(q))
 	}
@@ -72,7 +72,7 @@ type notifyAnswer struct {
 }
 
 // Notify has another node send messages to one of its recipients.
-func (p *Peers) Notify(ctx context.Context, node string, parcel notify.Parcel) error {
+func (p *Peers) Notify(ctx context.Context, node string, parcel notify.Batch) error {
 	var a notifyAnswer
 	if err := p.Post(ctx, node, notifyPath, parcel, &a); err != nil || a.Delivered {
 		return err
@@ -81,7 +81,7 @@ func (p *Peers) Notify(ctx context.Context, node string, parcel notify.Parcel) e
 }
 
 func (p *Peers) serveNotify(w http.ResponseWriter, r *http.Request) {
-	var parcel notify.Parcel
+	var parcel notify.Batch
 	if reporter := p.reporterFor(w, r, &parcel); reporter != nil {
 		a := notifyAnswer{Delivered: true}
 		if err := reporter.Send(r.Context(), parcel); err != nil {

@@ -91,7 +91,7 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("POST "+custody.SharesPath, func(w http.ResponseWriter, r *http.Request) { p.m.Custody.ServeShares(w, r) })
 	mux.HandleFunc("GET "+forward.Path, func(w http.ResponseWriter, r *http.Request) { p.m.Forward.ServeKey(w, r) })
 	mux.HandleFunc("POST "+forward.Path, func(w http.ResponseWriter, r *http.Request) { p.m.Forward.Serve(w, r) })
-	return p.onceReady(p.caughtUp(mux))
+	return p.onceReady(p.withCatchUp(mux))
 }
 
 // onceReady lets other nodes ask only once all parts of this one are there.

@@ -16,9 +16,9 @@ const indexHeader = "Keyferry-Index"
 // lagLimit limits the wait for that index. A follower usually lags by 100 ms at most.
 const lagLimit = time.Second
 
-// caughtUp delays a request until this node has applied the asking node's index, and so knows of a new signing client, for example.
+// withCatchUp delays a request until this node has applied the asking node's index, and so knows of a new signing client, for example.
 // A node that cannot catch up answers from its own state: the index decides nothing else.
-func (p *Peers) caughtUp(next http.Handler) http.Handler {
+func (p *Peers) withCatchUp(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if index, err := strconv.ParseUint(r.Header.Get(indexHeader), 10, 64); err == nil {
 			acts.AwaitState(r.Context(), p.m.Cluster, lagLimit, func(s *cluster.State) bool { return s.Index >= index })

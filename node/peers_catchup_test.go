@@ -30,7 +30,7 @@ func TestAskedNodeCatchesUp(t *testing.T) {
 
 	r, w := httptest.NewRequest(http.MethodPost, "/", nil), httptest.NewRecorder()
 	r.Header.Set(indexHeader, "1000000")
-	b.Peers.caughtUp(http.NotFoundHandler()).ServeHTTP(w, r)
+	b.Peers.withCatchUp(http.NotFoundHandler()).ServeHTTP(w, r)
 	if w.Code != http.StatusNotFound {
 		t.Errorf("a node that cannot catch up does not pass the request on: status %d", w.Code)
 	}

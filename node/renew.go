@@ -114,7 +114,7 @@ func (rn *renewal) request(key crypto.Signer) (*x509.CertificateRequest, error) 
 	serial := rn.m.Identity.rec.Serial
 	rn.m.Identity.mu.Unlock()
 	var hosts []string
-	if limits(rn.m.State()) {
+	if canLimitHosts(rn.m.State()) {
 		hosts = rn.m.node.hosts()
 	}
 	der, err := identity.NodeRequest(rn.m.Name(), serial, key, hosts)

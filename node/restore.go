@@ -27,7 +27,7 @@ import (
 
 // hasHSM reports whether this machine has the admin token of the node that created a backup.
 func (n *Node) hasHSM(ctx context.Context, old backups.Secrets) (bool, error) {
-	for _, m := range n.running() {
+	for _, m := range n.runningModules() {
 		t, err := findAdmin(ctx, m)
 		if err != nil {
 			return false, err
@@ -44,8 +44,8 @@ func (n *Node) hasHSM(ctx context.Context, old backups.Secrets) (bool, error) {
 	return false, nil
 }
 
-// An unfinished holds the work that remains after a restore is committed.
-type unfinished struct {
+// A pendingRestore holds the work that remains after a restore is committed.
+type pendingRestore struct {
 	Seats []json.RawMessage `json:"seats"` // codes are sealed
 }
 
@@ -67,7 +67,7 @@ func (n *Node) Restore(ctx context.Context, actor cluster.Actor, code []byte, pe
 		}
 		m := c.From.Manifest
 		r := cluster.Restoring{Generation: cluster.NewID(), Backup: m.ID, From: m.Node, Made: m.Created, Open: open, Keys: c.Keys}
-		var left unfinished
+		var left pendingRestore
 		if same {
 			left.Seats, err = n.resumeHSM(ctx, &rec, c)
 		} else {
@@ -76,12 +76,12 @@ func (n *Node) Restore(ctx context.Context, actor cluster.Actor, code []byte, pe
 		if err != nil {
 			return err
 		}
-		return n.goOn(ctx, actor, rec, left, c, r)
+		return n.commitRestore(ctx, actor, rec, left, c, r)
 	})
 }
 
-// goOn commits the restore: once the node's record is saved, the restore can be finished after an interruption.
-func (n *Node) goOn(ctx context.Context, actor cluster.Actor, rec identityRecord, left unfinished, c *restore.Contents, r cluster.Restoring) error {
+// commitRestore commits the restore: once the node's record is saved, the restore can be finished after an interruption.
+func (n *Node) commitRestore(ctx context.Context, actor cluster.Actor, rec identityRecord, left pendingRestore, c *restore.Contents, r cluster.Restoring) error {
 	s := c.State
 	pic, err := x509.ParseCertificate(rec.Identity)
 	if err != nil {
@@ -172,7 +172,7 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 		}
 		return nil, err
 	}
-	if err := hasIdentity(ctx, admin, old.Identity, c.From.Identity); err != nil {
+	if err := checkIdentityKey(ctx, admin, old.Identity, c.From.Identity); err != nil {
 		return nil, err
 	}
 	for _, s := range c.Secrets.Slots {
@@ -185,8 +185,8 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 	return seats, nil
 }
 
-// hasIdentity checks that the admin token still has the node's identity key.
-func hasIdentity(ctx context.Context, admin *hsm.Token, id string, pic *x509.Certificate) error {
+// checkIdentityKey checks that the admin token still has the node's identity key.
+func checkIdentityKey(ctx context.Context, admin *hsm.Token, id string, pic *x509.Certificate) error {
 	key, err := identity.FindKey(ctx, admin, id)
 	if err != nil {
 		return err

@@ -86,7 +86,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	if err := n.Restore(ctx, console, []byte(code), anna); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "add olga") {
 		t.Fatalf("without the approver: %v", err)
 	}
-	if admin, err := findAdmin(ctx, n.running()[0]); err != nil || admin.Serial != "" {
+	if admin, err := findAdmin(ctx, n.runningModules()[0]); err != nil || admin.Serial != "" {
 		t.Errorf("the refused restore has changed the HSM: %+v, %v", admin, err)
 	}
 	must(n.Restore(ctx, console, []byte(code), both))

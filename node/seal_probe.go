@@ -5,9 +5,9 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// showSealed makes a sealed member answer probes at its peer address, so that its cluster is not restored from a backup. The
+// startSealedProbe makes a sealed member answer probes at its peer address, so that its cluster is not restored from a backup. The
 // member stops that before it listens there.
-func (n *Node) showSealed() {
+func (n *Node) startSealedProbe() {
 	rec, err := store.Get[identityRecord](n.store, store.Identity, store.Single)
 	if err != nil || !rec.Complete || rec.Leaving {
 		return
@@ -21,8 +21,8 @@ func (n *Node) showSealed() {
 	n.entrance.tasks.Go(func() { sealedprobe.Answer(ln, rec.Cluster) })
 }
 
-// endSealed closes the probe listener. It is idempotent.
-func (e *Entrance) endSealed() {
+// stopSealedProbe closes the probe listener. It is idempotent.
+func (e *Entrance) stopSealedProbe() {
 	if e.sealed != nil {
 		e.sealed.Close()
 	}

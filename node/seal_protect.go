@@ -80,7 +80,7 @@ func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by cluster.Actor
 		return acts.Refusing(err)
 	}
 	wrong := n.tries.wrong
-	n.tries = unsealing{}
+	n.tries = unsealAttempts{}
 	n.log.Info("the node key is open")
 	if err := n.resume(ctx); err != nil {
 		return err
@@ -109,16 +109,16 @@ func (m *Member) recordUnsealing(by cluster.Actor, wrong int) {
 	}
 }
 
-// mostUnsealWait is the longest delay after wrong passphrases.
-const mostUnsealWait = time.Minute
+// maxUnsealWait is the longest delay after wrong passphrases.
+const maxUnsealWait = time.Minute
 
-// An unsealing counts wrong passphrases.
-type unsealing struct {
+// A unsealAttempts counts wrong passphrases.
+type unsealAttempts struct {
 	wrong int
 	until time.Time
 }
 
 // wait returns the delay before the next attempt: 1 s, 2 s, 4 s and so on.
-func (u *unsealing) wait() time.Duration {
-	return min(time.Duration(math.Exp2(float64(min(u.wrong, 10)-1))*float64(time.Second)), mostUnsealWait)
+func (u *unsealAttempts) wait() time.Duration {
+	return min(time.Duration(math.Exp2(float64(min(u.wrong, 10)-1))*float64(time.Second)), maxUnsealWait)
 }

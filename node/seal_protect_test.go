@@ -181,9 +181,9 @@ func TestKeyMissing(t *testing.T) {
 func TestWrongPassphrases(t *testing.T) {
 	var waits []time.Duration
 	for wrong := 1; wrong <= 20; wrong++ {
-		waits = append(waits, (&unsealing{wrong: wrong}).wait())
+		waits = append(waits, (&unsealAttempts{wrong: wrong}).wait())
 	}
-	if waits[0] != time.Second || waits[1] != 2*time.Second || waits[5] != 32*time.Second || waits[19] != mostUnsealWait {
+	if waits[0] != time.Second || waits[1] != 2*time.Second || waits[5] != 32*time.Second || waits[19] != maxUnsealWait {
 		t.Errorf("waits: %v", waits)
 	}
 }

@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	glanceMost = time.Second     // for listing the keys of a slot that is closed without a backup
-	saveMost   = 5 * time.Minute // for the backup before a slot is closed
+	quickScanTimeout   = time.Second     // for listing the keys of a slot that is closed without a backup
+	finalBackupTimeout = 5 * time.Minute // for the backup before a slot is closed
 )
 
 // Unsaved returns the keys of a slot that need a backup before it is closed here. It lists the token first, because a key may be a
 // moment old, but does not wait long for that.
 func (m *Member) Unsaved(ctx context.Context, slot string) backups.Unsaved {
 	if m.Slots.IsOpen(slot) {
-		brief, cancel := context.WithTimeout(ctx, glanceMost)
+		brief, cancel := context.WithTimeout(ctx, quickScanTimeout)
 		m.host.Go(func() {
 			defer cancel()
 			_ = m.Keys.Look(brief, slot) // on error, the previous list is used
@@ -32,7 +32,7 @@ func (m *Member) Unsaved(ctx context.Context, slot string) backups.Unsaved {
 // leaves the slot open if that fails.
 func (m *Member) Deactivate(ctx context.Context, actor cluster.Actor, slot string, backUp bool) (backups.Unsaved, error) {
 	if backUp && m.Slots.IsOpen(slot) {
-		saving, cancel := context.WithTimeout(ctx, saveMost)
+		saving, cancel := context.WithTimeout(ctx, finalBackupTimeout)
 		defer cancel()
 		err := m.Keys.Look(saving, slot)
 		if err == nil {

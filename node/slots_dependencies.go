@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-func aroundSlots(m *Member) slots.Around {
+func slotsDeps(m *Member) slots.Around {
 	return slots.Around{Module: m.node.module, Sealer: m.node.sealer, Identity: m.Identity, Keys: slotKeys{m},
 		Wrapping: func(ctx context.Context, module, serial string) cluster.Wrapping {
 			w := m.Modules.Wrapping(ctx, module, serial)
@@ -31,15 +31,15 @@ func (k slotKeys) Look(ctx context.Context, slot string) error { return k.m.Keys
 // DropImports ends imports into a slot that were interrupted.
 func (k slotKeys) DropImports(ctx context.Context, slot string) { k.m.Sync.DropImports(ctx, slot) }
 
-func aroundSync(m *Member) keysync.Around {
+func syncDeps(m *Member) keysync.Around {
 	dir := m.node.cfg.Dir
 	return keysync.Around{Dir: dir, Full: func() bool { return full(dir) }, Slots: m.slots, Keys: m.Keys, Peers: m.Peers,
 		Identity: m.Identity, Settings: m.Settings, Apps: m.Apps, MemberKeys: m.Trust.memberKeys, KeyNamed: m.Trust.keyNamed}
 }
 
-func aroundModules(m *Member) modules.Around {
+func modulesDeps(m *Member) modules.Around {
 	n := m.node
-	around := modules.Around{All: n.running, Module: n.module, Health: n.ModuleHealth, Version: n.cfg.Version, Slots: m.Slots, Identity: m.Identity,
+	around := modules.Around{All: n.runningModules, Module: n.module, Health: n.ModuleHealth, Version: n.cfg.Version, Slots: m.Slots, Identity: m.Identity,
 		Registry: n.registry, Changed: func() { m.HSMs.Changed() }, SelfTest: n.cfg.SelfTest}
 	for _, c := range n.cfg.Modules {
 		around.Configured = append(around.Configured, modules.Entry{Name: c.Name, Library: c.Path})
@@ -47,13 +47,13 @@ func aroundModules(m *Member) modules.Around {
 	return around
 }
 
-func aroundBackups(m *Member) backups.Around {
+func backupsDeps(m *Member) backups.Around {
 	cfg, id := m.node.cfg, m.Identity
-	return backups.Around{Dir: cfg.Dir, Version: cfg.Version, Targets: m.node.current().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots, Keys: m.Sync,
-		Signer: id.Signer, Certificates: id.certified, Admin: id.adminToken, AdminSecrets: id.secrets, Reattest: m.Slots.Reattest}
+	return backups.Around{Dir: cfg.Dir, Version: cfg.Version, Targets: m.node.currentConfig().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots, Keys: m.Sync,
+		Signer: id.Signer, Certificates: id.certificates, Admin: id.adminToken, AdminSecrets: id.secrets, Reattest: m.Slots.Reattest}
 }
 
-func aroundRestores(m *Member) restore.Around {
+func restoreDeps(m *Member) restore.Around {
 	return restore.Around{Slots: m.slots, Sync: m.Sync, Peers: m.Peers, Identity: m.Identity, Admin: m.Identity.adminToken, AdminModule: m.Identity.module,
 		PackageLife: m.Settings.PackageLife, MemberKeys: m.Trust.memberKeys, Dir: m.node.cfg.Dir, Modules: m.node.modulesUp, Learn: m.Backups.Learn}
 }

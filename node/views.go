@@ -19,14 +19,14 @@ func (n *Node) PeerAddress() string { return n.cfg.PeerAddress }
 // AdminModule is the name of the module that holds the node's admin token, or is to hold it.
 func (n *Node) AdminModule() string {
 	if n.cfg.AdminModule == "" {
-		return n.running()[0].Name()
+		return n.runningModules()[0].Name()
 	}
 	return n.cfg.AdminModule
 }
 
 // Modules are the names of the node's PKCS#11 modules, in the order of its configuration.
 func (n *Node) Modules() []string {
-	list := n.running()
+	list := n.runningModules()
 	names := make([]string, len(list))
 	for i, m := range list {
 		names[i] = m.Name()
@@ -52,7 +52,7 @@ type RestartTargets struct {
 
 // RestartTargets says by which names applications can be restarted on this node.
 func (n *Node) RestartTargets() RestartTargets {
-	cfg := n.current()
+	cfg := n.currentConfig()
 	t := RestartTargets{Dir: cfg.RestartDir, Units: cfg.Units, Codes: n.cfg.CodesDir}
 	for _, k := range cfg.Kubernetes {
 		t.Kubernetes = append(t.Kubernetes, k.Name)

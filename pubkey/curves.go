@@ -72,7 +72,7 @@ func CurveOf(params []byte) string {
 	}
 	explicit, err := parseParameters(params)
 	for name, c := range curves {
-		if err == nil && explicit.are(c.Params()) {
+		if err == nil && explicit.match(c.Params()) {
 			return name
 		}
 	}
@@ -100,9 +100,9 @@ func parseParameters(der []byte) (p parameters, err error) {
 	return p, err
 }
 
-// are reports whether the parameters match a known curve by field, order and base point. A key with other changes proves
+// match reports whether the parameters match a known curve by field, order and base point. A key with other changes proves
 // nothing, since signatures are verified on the known curve.
-func (p parameters) are(c *elliptic.CurveParams) bool {
+func (p parameters) match(c *elliptic.CurveParams) bool {
 	var prime *big.Int
 	if _, err := asn1.Unmarshal(p.Field.Prime.FullBytes, &prime); err != nil || prime.Cmp(c.P) != 0 || p.Order.Cmp(c.N) != 0 {
 		return false
@@ -111,9 +111,9 @@ func (p parameters) are(c *elliptic.CurveParams) bool {
 	return len(p.Base) > size && bytes.Equal(p.Base[1:1+size], c.Gx.FillBytes(make([]byte, size)))
 }
 
-// bare extracts a point from the OCTET STRING in CKA_EC_POINT (PKCS#11 2.40, 2.3.3). Some modules return the raw point,
+// rawPoint extracts a point from the OCTET STRING in CKA_EC_POINT (PKCS#11 2.40, 2.3.3). Some modules return the raw point,
 // which may begin like an OCTET STRING of another length, so the size decides.
-func bare(point []byte, size int) []byte {
+func rawPoint(point []byte, size int) []byte {
 	var inner []byte
 	if len(point) == size {
 		return point
@@ -132,7 +132,7 @@ func NewEC(params, point []byte) (*Key, error) {
 	}
 	c := curves[name]
 	size := (c.Params().BitSize + 7) / 8
-	point = bare(point, 1+2*size)
+	point = rawPoint(point, 1+2*size)
 	notOn := fmt.Errorf("its point is not on %s", name)
 	if len(point) != 1+2*size || point[0] != 4 {
 		return nil, notOn
@@ -148,7 +148,7 @@ func NewEC(params, point []byte) (*Key, error) {
 // NewEdwards creates an Ed25519 or X25519 key from CKA_EC_PARAMS and CKA_EC_POINT.
 func NewEdwards(params, point []byte) (*Key, error) {
 	if typ := EdwardsOf(params); typ != "" {
-		return newOctets(typ, bare(point, ed25519.PublicKeySize))
+		return newOctets(typ, rawPoint(point, ed25519.PublicKeySize))
 	}
 	return nil, fmt.Errorf("a key on an unknown curve (parameters %.40x)", params)
 }

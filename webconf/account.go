@@ -82,7 +82,7 @@ func passphraseDialog(account string, has, forgotten bool) dialog {
 	case has && forgotten:
 		d.Title, d.Button, d.Danger, d.Hidden = "Replace a forgotten passphrase", "Give up shares and set passphrase", true, []given{{"what", "replace"}}
 		d.Warning = "You get a new custodian key and give up all your shares. A security officer must make you a custodian again."
-		d.Fields = append(d.Fields, typeName(account), ownPassword)
+		d.Fields = append(d.Fields, confirmNameInput(account), ownPassword)
 	case has:
 		d.Title, d.Button = "Change your custodian passphrase", "Change passphrase"
 		d.Fields = append([]input{{Name: "old", Label: "Current custodian passphrase", Type: "password"}}, d.Fields...)

@@ -128,7 +128,7 @@ func (c *call) ownerIssuesURL() bool {
 
 func revokeOwnToken(c *call) error { return revokeToken(c, c.actor.Name, "/account") }
 
-func revokeTheirToken(c *call) error {
+func revokeOtherToken(c *call) error {
 	return revokeToken(c, c.Param("name"), paths.Login(c.Param("name")))
 }
 

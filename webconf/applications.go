@@ -246,7 +246,7 @@ func removeApplicationDialog(a cluster.App) dialog {
 	path := paths.Application(a.Name)
 	d := dialog{Title: "Remove " + a.Name, Nav: "/applications", Crumbs: []crumb{{a.Name, path}}, Back: path,
 		Text:   []string{"Keyferry no longer restarts the application. The program itself, its keys and its slots are not changed."},
-		Fields: []input{typeName(a.Name)}, Action: path + "/remove", Button: "Remove application", Danger: true}
+		Fields: []input{confirmNameInput(a.Name)}, Action: path + "/remove", Button: "Remove application", Danger: true}
 	if a.Delivery.Delivers() {
 		d.Warning = "The program keeps any code that it got, and can use the keys until you replace that code on the page of each slot."
 	}

@@ -19,23 +19,23 @@ import (
 // An approved act on an HSM is run by its requester, once, exactly as requested. The form is therefore kept in memory, so that this
 // takes one click. Forms with codes are not kept: the requester fills them in again.
 
-type keptForm struct {
+type savedForm struct {
 	path   string // that it was sent to
 	fields []given
 }
 
-// keptForms holds the forms of open requests, by request ID.
-type keptForms struct {
+// savedForms holds the forms of open requests, by request ID.
+type savedForms struct {
 	mu    sync.Mutex
-	forms map[string]keptForm
+	forms map[string]savedForm
 }
 
-// keep stores the form of a call that needs approval. It drops the forms of requests that no longer wait in s.
-func (k *keptForms) keep(s *cluster.State, id string, path string, f *form) {
+// save stores the form of a call that needs approval. It drops the forms of requests that no longer wait in s.
+func (k *savedForms) save(s *cluster.State, id string, path string, f *form) {
 	if f == nil || slices.ContainsFunc(slices.Collect(maps.Values(f.secrets)), func(v []string) bool { return strings.Join(v, "") != "" }) {
 		return
 	}
-	form, size := keptForm{path: path}, 0
+	form, size := savedForm{path: path}, 0
 	for _, name := range slices.Sorted(maps.Keys(withoutSelection(f.Values))) {
 		for _, v := range f.Values[name] {
 			form.fields = append(form.fields, given{name, v})
@@ -44,17 +44,17 @@ func (k *keptForms) keep(s *cluster.State, id string, path string, f *form) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	maps.DeleteFunc(k.forms, func(id string, _ keptForm) bool { return s.Approvals[id].State != cluster.ApprovalWaiting })
+	maps.DeleteFunc(k.forms, func(id string, _ savedForm) bool { return s.Approvals[id].State != cluster.ApprovalWaiting })
 	if size > maxForm || len(k.forms) >= maxKept {
 		return
 	}
 	if k.forms == nil {
-		k.forms = map[string]keptForm{}
+		k.forms = map[string]savedForm{}
 	}
 	k.forms[id] = form
 }
 
-func (k *keptForms) get(id string) keptForm {
+func (k *savedForms) get(id string) savedForm {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.forms[id]
@@ -72,8 +72,8 @@ type requestView struct {
 	NoSign string // why it cannot be signed here
 }
 
-func newRequestView(v *situation.Situation, a approvals.View, form keptForm) requestView {
-	r := requestView{ApprovalView: a, Page: v.PageOn(a.Node, whereDone(a)), There: a.Node != v.Node}
+func newRequestView(v *situation.Situation, a approvals.View, form savedForm) requestView {
+	r := requestView{ApprovalView: a, Page: v.PageOn(a.Node, actPagePath(a)), There: a.Node != v.Node}
 	if act, begins := v.State.Approvals[a.ID].Asks().(*cluster.BeginAct); begins && act.Token != "" { // the form for that token
 		r.Page += "&" + url.Values{"module": {act.Module}, "serial": {act.Token}, "mode": {slots.ModeOf(act.Mode, cluster.CodeFacts{Kept: act.Kept})}}.Encode()
 	}
@@ -112,8 +112,8 @@ func repeatPage(c *call) error {
 	return c.show(page{Name: "repeat", Title: PolicyWord(a.Act), Nav: "/approvals", Data: v})
 }
 
-// whereDone returns the page on which the requester runs an approved act.
-func whereDone(a approvals.View) string {
+// actPagePath returns the page on which the requester runs an approved act.
+func actPagePath(a approvals.View) string {
 	kind, name, _ := strings.Cut(a.Object, "/")
 	switch {
 	case a.Act == "sync.build":

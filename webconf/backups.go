@@ -30,11 +30,11 @@ func backupRoutes() []route {
 		{get, paths.Drills, cluster.MayView, drillPage, none},
 		{post, paths.Drills, cluster.MayDrill, startDrill, maxBackup},
 		{get, drillCardsPath + ":id", cluster.MayDrill, drillCardsPage, none},
-		{post, drillCardsPath + ":id", cluster.MayDrill, giveDrillCard, small},
-		{get, paths.Drills + "/:id", cluster.MayView, drilledPage, none},
+		{post, drillCardsPath + ":id", cluster.MayDrill, submitDrillCard, small},
+		{get, paths.Drills + "/:id", cluster.MayView, drillResultPage, none},
 		{get, paths.Drills + "/:id/jws", cluster.MayView, fileOf(api.DownloadDrill), none},
-		{get, "/backups/accounts", cluster.MayView, closedAccountsPage, none},
-		{post, "/backups/accounts", cluster.MayManageAccounts, openAccounts, small},
+		{get, "/backups/accounts", cluster.MayView, disabledAccountsPage, none},
+		{post, "/backups/accounts", cluster.MayManageAccounts, enableAccounts, small},
 	}
 }
 
@@ -175,39 +175,39 @@ func confirmRecoveryCode(c *call) error {
 	return c.done("/backups", "The recovery code is correct. Nodes now create backups. Check value: "+cluster.CheckValue(c.m.State().Backup.Code.Digest()))
 }
 
-type closedView struct {
+type disabledAccountsView struct {
 	After  *cluster.Restored
-	People []closedPerson
+	People []disabledAccount
 }
 
-type closedPerson struct {
+type disabledAccount struct {
 	Name, FullName string
 	Roles          []string
 }
 
-func newClosedView(s *cluster.State) closedView {
-	v := closedView{After: s.Backup.After}
+func newDisabledAccountsView(s *cluster.State) disabledAccountsView {
+	v := disabledAccountsView{After: s.Backup.After}
 	for _, name := range s.StillClosed() {
 		a := s.Accounts[name]
-		v.People = append(v.People, closedPerson{name, a.FullName, words.RolesWords(a.Roles)})
+		v.People = append(v.People, disabledAccount{name, a.FullName, words.RolesWords(a.Roles)})
 	}
 	return v
 }
 
-func closedAccountsPage(c *call) error { return showClosed(c, nil) }
+func disabledAccountsPage(c *call) error { return showDisabledAccounts(c, nil) }
 
-func showClosed(c *call, f *form) error {
+func showDisabledAccounts(c *call, f *form) error {
 	return c.show(page{Name: "closed", Title: "Accounts after the restore", Nav: "/backups", Guide: "after-a-restore", Live: true,
-		Form: f, Data: newClosedView(c.m.State())})
+		Form: f, Data: newDisabledAccountsView(c.m.State())})
 }
 
-// openAccounts enables the selected accounts. Those that were removed since the backup stay disabled.
-func openAccounts(c *call) error {
+// enableAccounts enables the selected accounts. Those that were removed since the backup stay disabled.
+func enableAccounts(c *call) error {
 	f := c.readForm("open")
 	chosen := f.Values["account"]
 	if len(chosen) == 0 {
 		f.fail("account", "Select at least one account.")
-		return showClosed(c, f)
+		return showDisabledAccounts(c, f)
 	}
 	s := c.m.State()
 	for _, name := range chosen {

@@ -19,7 +19,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-const mostDrilled = 500
+const maxDrilledKeys = 500
 
 type drillView struct {
 	List   listing.List[cluster.Drill]
@@ -59,7 +59,7 @@ func drillList(r listing.Request, s *cluster.State) listing.List[cluster.Drill] 
 }
 
 func drillPageOf(v drillView, f *form) page {
-	return page{Name: "drill", Title: "Drills", Nav: paths.Drills, Live: v.Open == nil, Form: f, Data: v}.awaiting(v.Prompt)
+	return page{Name: "drill", Title: "Drills", Nav: paths.Drills, Live: v.Open == nil, Form: f, Data: v}.reloadUntilCard(v.Prompt)
 }
 
 func startDrill(c *call) error {
@@ -68,7 +68,7 @@ func startDrill(c *call) error {
 		return c.redirect(drillCardsPath + url.PathEscape(waits.ID))
 	}
 	if refused == nil {
-		return c.drillBegun(job.ID)
+		return c.redirectToDrill(job.ID)
 	}
 	httpserve.DrainBody(c)
 	v, err := c.drills()
@@ -76,14 +76,14 @@ func startDrill(c *call) error {
 		return err
 	}
 	f := &form{Name: "backup", status: http.StatusUnprocessableEntity}
-	if err := f.blame(v.Choice.blamed(refused), refused); err != nil {
+	if err := f.blame(v.Choice.errorField(refused), refused); err != nil {
 		return err
 	}
 	return c.show(drillPageOf(v, f))
 }
 
-// drillBegun redirects to the result if the job ends soon, and otherwise to its progress.
-func (c *call) drillBegun(id string) error {
+// redirectToDrill redirects to the result if the job ends soon, and otherwise to its progress.
+func (c *call) redirectToDrill(id string) error {
 	if j, err := c.job(id, briefJob); err == nil && j.State == acts.JobDone {
 		return c.redirect(paths.Drill(strings.TrimPrefix(j.Object, "drill/")))
 	}
@@ -102,22 +102,24 @@ func showDrillCards(c *call, f *form) error {
 	return c.show(drillPageOf(drillView{Open: &r, Prompt: c.backupPrompt(r, drillCardsPath+url.PathEscape(r.ID), f)}, f))
 }
 
-// giveDrillCard accepts the answer of a card. The last one starts the drill.
-func giveDrillCard(c *call) error {
-	asked := func() (card.Asked, error) { return askedForKeys(c.m.Restores.WaitingDrill(c.actor, c.Param("id"))) }
+// submitDrillCard accepts the answer of a card. The last one starts the drill.
+func submitDrillCard(c *call) error {
+	asked := func() (card.Asked, error) {
+		return cardRequestOfBackup(c.m.Restores.WaitingDrill(c.actor, c.Param("id")))
+	}
 	return c.withCard(asked, showDrillCards, func(answer []byte) error {
 		r, err := c.m.Restores.GiveDrillCard(c.Request().Context(), c.actor, c.Param("id"), answer)
 		switch {
 		case err != nil:
 			return err
 		case r.Drill != "":
-			return c.drillBegun(r.Drill)
+			return c.redirectToDrill(r.Drill)
 		}
 		return c.done(drillCardsPath+url.PathEscape(r.ID), "The card has been read. "+words.Plural(r.Cards.Missing, "card")+" still needed.")
 	})
 }
 
-type drilledView struct {
+type drillResultView struct {
 	Drill    syncpkg.Drill
 	Sum      cluster.Drill
 	Keys     []syncpkg.DrilledKey // failures first
@@ -126,26 +128,26 @@ type drilledView struct {
 	KeyPath  string // of the key that signed
 }
 
-func drilledPage(c *call) error {
+func drillResultPage(c *call) error {
 	d, jws, err := httpserve.FindDrill(c.Request().Context(), c.m, c.Param("id"))
 	if err != nil {
 		return err
 	}
-	v := newDrilledView(d, jws, c.Param("id"))
+	v := newDrillResultView(d, jws, c.Param("id"))
 	for _, known := range c.m.State().Backup.Drills {
 		if known.ID == c.Param("id") {
 			v.Sum = known
 		}
 	}
-	return c.show(drilledPageOf(v))
+	return c.show(drillResultPageOf(v))
 }
 
-func newDrilledView(d syncpkg.Drill, jws, id string) drilledView {
-	return drilledView{Drill: d, Keys: d.Keys[:min(len(d.Keys), mostDrilled)], FileName: httpserve.DrillFileName(d),
+func newDrillResultView(d syncpkg.Drill, jws, id string) drillResultView {
+	return drillResultView{Drill: d, Keys: d.Keys[:min(len(d.Keys), maxDrilledKeys)], FileName: httpserve.DrillFileName(d),
 		Path: paths.Drill(id), KeyPath: paths.IdentityKey(d.Node, signedBy(jws))}
 }
 
-func drilledPageOf(v drilledView) page {
+func drillResultPageOf(v drillResultView) page {
 	return page{Name: "drilled", Title: "Result of a drill", Nav: paths.Drills, Data: v}
 }
 
@@ -159,7 +161,7 @@ func drillMark(d cluster.Drill) words.Mark {
 	return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
 }
 
-func drilledMark(r syncpkg.DrillResult) words.Mark {
+func drilledKeyMark(r syncpkg.DrillResult) words.Mark {
 	switch r {
 	case syncpkg.Proved:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Verified"}

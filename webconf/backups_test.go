@@ -44,7 +44,7 @@ func backupPages(v *situation.Situation, text string) (list []page) {
 		choice := newNodeChoice(&one, "now", func(string) nodeOffer { return nodeOffer{Selected: true} })
 		list = append(list, backupsPageOf(&one, choice, listing.Request{}, nil), backupsPageOf(&one, choice, listing.Request{}, failed("plan", text)),
 			drillPageOf(drillView{List: drillList(listing.Request{}, s)}, nil),
-			page{Name: "closed", Title: "Accounts", Nav: "/backups", Data: newClosedView(s)})
+			page{Name: "closed", Title: "Accounts", Nav: "/backups", Data: newDisabledAccountsView(s)})
 	}
 	key := restore.Key{Key: coverage.KeyName{Label: text, ID: "01", Type: text, Fingerprint: strings.Repeat("ab", 32)}, Action: keysync.ActionImport}
 	deleted, destroyed, conflict := key, key, key
@@ -69,11 +69,11 @@ func drillPages(v *situation.Situation, text string) []page {
 	for _, r := range []syncpkg.DrillResult{syncpkg.Broken, syncpkg.Missing, syncpkg.Unknown, syncpkg.Proved} {
 		d.Keys = append(d.Keys, syncpkg.DrilledKey{Slot: text, Label: text, Fingerprint: strings.Repeat("ab", 32), Result: r, Error: text})
 	}
-	result := newDrilledView(d, "", "drill-1")
+	result := newDrillResultView(d, "", "drill-1")
 	result.Sum = cluster.Drill{By: "account/" + text, Proved: 2, Failed: 1, Absent: 1}
 	cards := drillView{Open: &restore.Opened{ID: "1", Node: text, Cluster: text, Created: v.Now, Cards: &restore.Cards{Need: 2, Missing: 1, Cards: []restore.Card{{Holder: text, Check: "ab"}, {Check: "cd", Read: true}}}}}
 	cards.Prompt = &cardPrompt{Button: "Read card", Path: drillCardsPath + "1"}
-	return []page{drillPageOf(cards, nil), drillPageOf(cards, failed("card", text)), drillPageOf(drillView{}, nil), drillPageOf(stored, failed("backup", text)), drilledPageOf(result), drilledPageOf(newDrilledView(syncpkg.Drill{Node: "node1"}, "", "drill-2"))}
+	return []page{drillPageOf(cards, nil), drillPageOf(cards, failed("card", text)), drillPageOf(drillView{}, nil), drillPageOf(stored, failed("backup", text)), drillResultPageOf(result), drillResultPageOf(newDrillResultView(syncpkg.Drill{Node: "node1"}, "", "drill-2"))}
 }
 
 // restorePages are those of a new node that goes on with a backup.

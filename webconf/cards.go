@@ -24,12 +24,12 @@ func cardRoutes() []route {
 	return []route{
 		{get, cardsPath, cluster.MayView, cardsPage, none},
 		{post, cardsPath, cluster.MayManageBackups, chooseCards, small},
-		{post, cardsPath + "/request", cluster.MayManageBackups, askCard, small},
+		{post, cardsPath + "/request", cluster.MayManageBackups, requestCard, small},
 		{get, cardsPath + "/requests/:id", cluster.MayManageBackups, backupCardPage, none},
 		{post, cardsPath + "/requests/:id", cluster.MayManageBackups, addCard, small},
 		{post, cardsPath + "/answer", cluster.MayManageBackups, addPastedCard, small},
 		{post, cardsPath + "/remove", cluster.MayManageBackups, removeCard, small},
-		{post, restorePath + "/:id/card", cluster.MaySynchronize, giveCard, small},
+		{post, restorePath + "/:id/card", cluster.MaySynchronize, submitRestoreCard, small},
 
 		{get, "/account/cards", cluster.MayView, accountFormPage("cards"), none},
 		{post, "/account/cards", cluster.MayView, registerOwnCard, small},
@@ -43,11 +43,11 @@ func cardRoutes() []route {
 		{get, "/cards/:card/remove", cluster.MayView, cardDialogPage("remove"), none},
 		{post, "/cards/:card/remove", cluster.MayView, removeCustodianCard, small},
 		{get, "/cards/:card/hand-over", cluster.MayManageCodes, cardDialogPage("hand-over"), none},
-		{post, "/cards/:card/hand-over", cluster.MayManageCodes, askHandOver, small},
+		{post, "/cards/:card/hand-over", cluster.MayManageCodes, requestHandOver, small},
 		{get, "/cards/:card/spare", cluster.MayManageBackups, cardDialogPage("spare"), none},
-		{post, "/cards/:card/spare", cluster.MayManageBackups, askSpare(spareOf), small},
+		{post, "/cards/:card/spare", cluster.MayManageBackups, requestSpare(spareOf), small},
 		{get, "/cards/:card/replace", cluster.MayManageBackups, cardDialogPage("replace"), none},
-		{post, "/cards/:card/replace", cluster.MayManageBackups, askSpare(insteadOf), small},
+		{post, "/cards/:card/replace", cluster.MayManageBackups, requestSpare(insteadOf), small},
 	}
 }
 
@@ -72,8 +72,8 @@ func cardsPageOf(v cardsView, f *form) page {
 	return page{Name: "cards", Title: "Smart cards", Nav: cardsPath, Live: true, Form: f, Data: v}
 }
 
-// askCard starts the registration of a card for backups.
-func askCard(c *call) error {
+// requestCard starts the registration of a card for backups.
+func requestCard(c *call) error {
 	f := c.readForm("register")
 	r, err := c.m.Backups.AskCard(c.actor, f.text("holder"))
 	if err != nil {
@@ -89,14 +89,14 @@ func backupCardPath(r backups.CardRequest) string {
 // Parameters of that page, with the ID of a registered card: the new one is its spare, or takes its place.
 const spareOf, insteadOf = "spare", "lost"
 
-func (c *call) askedBackupCard() (card.Asked, error) {
+func (c *call) backupCardRequest() (card.Asked, error) {
 	return c.m.Backups.CardAsked(c.actor, c.Param("id"))
 }
 
 func backupCardPage(c *call) error { return showBackupCard(c, nil) }
 
 func showBackupCard(c *call, f *form) error {
-	a, err := c.askedBackupCard()
+	a, err := c.backupCardRequest()
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func showBackupCard(c *call, f *form) error {
 
 func addCard(c *call) error {
 	ctx, of := c.Request().Context(), cmp.Or(c.QueryParam(spareOf), c.QueryParam(insteadOf))
-	return c.withCard(c.askedBackupCard, showBackupCard, func(answer []byte) error {
+	return c.withCard(c.backupCardRequest, showBackupCard, func(answer []byte) error {
 		if of == "" {
 			return c.registered(c.m.Backups.AddCard(ctx, c.actor, answer))
 		}
@@ -179,8 +179,8 @@ func removeCard(c *call) error {
 	return c.done(cardsPath, "The card has been removed.")
 }
 
-// askedForKeys returns the request of an opened backup that waits for cards.
-func askedForKeys(r restore.Opened, err error) (card.Asked, error) {
+// cardRequestOfBackup returns the request of an opened backup that waits for cards.
+func cardRequestOfBackup(r restore.Opened, err error) (card.Asked, error) {
 	if err != nil {
 		return card.Asked{}, err
 	}
@@ -192,7 +192,7 @@ func askedForKeys(r restore.Opened, err error) (card.Asked, error) {
 
 // backupPrompt returns the prompt of an opened backup on its page, or nil if it needs no card. Cards that were read are not asked again.
 func (c *call) backupPrompt(r restore.Opened, path string, f *form) *cardPrompt {
-	a, err := askedForKeys(r, nil)
+	a, err := cardRequestOfBackup(r, nil)
 	if err != nil {
 		return nil
 	}
@@ -203,9 +203,9 @@ func (c *call) backupPrompt(r restore.Opened, path string, f *form) *cardPrompt 
 	return c.prompt(cardPrompt{Asked: &a, Button: "Read card", Path: path, read: read}, f)
 }
 
-// giveCard accepts the answer of a card while keys are restored.
-func giveCard(c *call) error {
-	asked := func() (card.Asked, error) { return askedForKeys(c.m.Restores.Opened(c.actor, c.Param("id"))) }
+// submitRestoreCard accepts the answer of a card while keys are restored.
+func submitRestoreCard(c *call) error {
+	asked := func() (card.Asked, error) { return cardRequestOfBackup(c.m.Restores.Opened(c.actor, c.Param("id"))) }
 	return c.withCard(asked, showOpenedBackup, func(answer []byte) error {
 		r, err := c.m.Restores.GiveCard(c.Request().Context(), c.actor, c.Param("id"), answer)
 		if err != nil {

@@ -90,7 +90,7 @@ func handOverDialog(s *cluster.State, k custody.Card) (dialog, error) {
 	return d, nil
 }
 
-func askHandOver(c *call) error {
+func requestHandOver(c *call) error {
 	k, err := c.card()
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func askHandOver(c *call) error {
 		f.fail("", "%s", words.Sentence(httperr.Classify(err).Message))
 		return showCardDialog(c, f)
 	}
-	return c.toCard(a)
+	return c.redirectToCard(a)
 }
 
 func removeCardDialog(s *cluster.State, k custody.Card) (dialog, error) {
@@ -170,8 +170,8 @@ func forBackups(k custody.Card) error {
 	return nil
 }
 
-// askSpare returns the handler that starts to register a spare or a replacement for a backup card.
-func askSpare(as string) func(*call) error {
+// requestSpare returns the handler that starts to register a spare or a replacement for a backup card.
+func requestSpare(as string) func(*call) error {
 	return func(c *call) error {
 		k, err := c.card()
 		if err == nil {
@@ -199,7 +199,7 @@ func showPIN(c *call, f *form) error {
 
 func changeCardPIN(c *call) error {
 	f := c.readCardForm()
-	point := f.inserted()
+	point := f.chosenCard()
 	if f.checkNewPIN(); !f.ok() {
 		return showPIN(c, f)
 	}

@@ -20,8 +20,8 @@ import (
 const (
 	cardForm = "card"
 
-	// cardPatience allows for entry on a PIN pad, twice for a hand-over.
-	cardPatience = 6 * time.Minute
+	// cardTimeout allows for entry on a PIN pad, twice for a hand-over.
+	cardTimeout = 6 * time.Minute
 )
 
 // A cardPrompt is the part of a form in which the user presents a card.
@@ -107,8 +107,8 @@ func (c *call) prompt(p cardPrompt, f *form) *cardPrompt {
 	return &p
 }
 
-// awaiting makes a page reload until its prompt has a card. A response to a form does not reload, so that its errors can be read.
-func (p page) awaiting(prompt *cardPrompt) page {
+// reloadUntilCard makes a page reload until its prompt has a card. A response to a form does not reload, so that its errors can be read.
+func (p page) reloadUntilCard(prompt *cardPrompt) page {
 	if prompt != nil && !prompt.AtDesk && !prompt.Ready() && !p.Failed() {
 		p.Live, p.Refresh = true, pollSeconds
 	}
@@ -116,12 +116,12 @@ func (p page) awaiting(prompt *cardPrompt) page {
 }
 
 func (c *call) readCardForm() *form {
-	c.patience(cardPatience)
+	c.patience(cardTimeout)
 	return c.readForm(cardForm, "answer", "pin", "new", "again")
 }
 
-// inserted returns the public key of the card that was chosen.
-func (f *form) inserted() []byte {
+// chosenCard returns the public key of the card that was chosen.
+func (f *form) chosenCard() []byte {
 	point, err := hex.DecodeString(f.text("inserted"))
 	if err != nil || len(point) == 0 {
 		f.fail("inserted", "Select a card.")
@@ -141,7 +141,7 @@ func (c *call) cardAnswer(f *form, asked func() (card.Asked, error)) ([]byte, er
 		}
 		return f.code("answer"), nil
 	}
-	point := f.inserted()
+	point := f.chosenCard()
 	if !f.ok() {
 		return nil, nil
 	}
@@ -201,5 +201,5 @@ type cardStep struct {
 
 func (s cardStep) page(f *form) page {
 	s.Action = cmp.Or(s.Action, s.Prompt.Path)
-	return page{Name: "cardstep", Title: s.Title, Nav: s.Nav, Guide: s.Guide, Form: f, Data: s}.awaiting(s.Prompt)
+	return page{Name: "cardstep", Title: s.Title, Nav: s.Nav, Guide: s.Guide, Form: f, Data: s}.reloadUntilCard(s.Prompt)
 }

@@ -16,16 +16,16 @@ import (
 
 const cardRequestsPath = "/cards/requests/"
 
-func (c *call) toCard(a card.Asked) error { return c.redirect(cardRequestsPath + a.ID()) }
+func (c *call) redirectToCard(a card.Asked) error { return c.redirect(cardRequestsPath + a.ID()) }
 
-func (c *call) askedCard() (card.Asked, error) {
+func (c *call) cardRequest() (card.Asked, error) {
 	return c.m.Custody.Cards.Request(c.actor, c.Param("id"))
 }
 
 func cardRequestPage(c *call) error { return showCardStep(c, nil) }
 
 func showCardStep(c *call, f *form) error {
-	a, err := c.askedCard()
+	a, err := c.cardRequest()
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func stepOf(a card.Asked) (cardStep, cardPrompt) {
 }
 
 func answerCardRequest(c *call) error {
-	a, err := c.askedCard()
+	a, err := c.cardRequest()
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func answerCardRequest(c *call) error {
 		return handOver(c, a)
 	}
 	ctx := c.Request().Context()
-	return c.withCard(c.askedCard, showCardStep, func(answer []byte) error {
+	return c.withCard(c.cardRequest, showCardStep, func(answer []byte) error {
 		if a.Do == card.Give && a.Spare == nil {
 			job, err := c.m.Custody.Activate(ctx, c.actor, custody.Activation{Answer: answer})
 			if err != nil {
@@ -82,7 +82,7 @@ func answerCardRequest(c *call) error {
 		case err != nil:
 			return err
 		case added.Next != nil:
-			return c.toCard(*added.Next)
+			return c.redirectToCard(*added.Next)
 		}
 		return c.done("/account", "The card "+added.Card+" is registered. Write this check value on it.")
 	})
@@ -95,7 +95,7 @@ func handOver(c *call, a card.Asked) error {
 	if changes {
 		f.checkNewPIN()
 	}
-	return c.answerWith(f, c.askedCard, showCardStep, func(answer []byte) error {
+	return c.answerWith(f, c.cardRequest, showCardStep, func(answer []byte) error {
 		point, err := c.m.Custody.Cards.HandOver(ctx, c.actor, answer)
 		if err != nil {
 			return err
@@ -129,7 +129,7 @@ func registerOwnCard(c *call) error {
 		}
 		return c.again(f, field, err, showAccount)
 	}
-	return c.toCard(a)
+	return c.redirectToCard(a)
 }
 
 func ownCardDialog(k cluster.Custodian) dialog {
@@ -158,5 +158,5 @@ func activateWithCard(c *call) error {
 	if err != nil {
 		return c.again(f, "", err, showActivate)
 	}
-	return c.toCard(a)
+	return c.redirectToCard(a)
 }

@@ -13,7 +13,7 @@ import (
 // noLimit is the form value for issuing.NoLimit.
 const noLimit = "none"
 
-func wantedForm(name string, w issuing.Wanted) *form {
+func contentForm(name string, w issuing.Wanted) *form {
 	names, lines := func(list []string) string { return strings.Join(list, ", ") }, func(list []string) string { return strings.Join(list, "\n") }
 	f := newForm(name, map[string]string{
 		"use": w.Use, "common_name": w.Name, "organization": w.Organization, "organizational_unit": w.Unit,
@@ -32,8 +32,8 @@ func wantedForm(name string, w issuing.Wanted) *form {
 	return f
 }
 
-// wantedOf returns the contents that a form requests. A field that was sent empty is removed; one that was not sent stays.
-func wantedOf(f *form) issuing.Wanted {
+// contentOf returns the contents that a form requests. A field that was sent empty is removed; one that was not sent stays.
+func contentOf(f *form) issuing.Wanted {
 	const refused = -2 // for input that is not a number; package issuing reports the allowed values
 	names := func(field string) []string {
 		return strings.FieldsFunc(f.text(field), func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })

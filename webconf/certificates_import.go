@@ -58,7 +58,7 @@ func importCertificate(c *call) error {
 	return c.done(paths.Certificate(slot, fp), "The certificate was imported."+c.storedWithKey(slot))
 }
 
-func putCertificateBack(c *call) error {
+func revertCertificate(c *call) error {
 	f := c.readForm("put-back")
 	slot, fp := c.theKey()
 	err := c.m.Issuing.PutBack(c.Request().Context(), c.actor, slot, fp, f.text("sha256"), consentOf(f))

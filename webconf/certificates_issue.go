@@ -73,7 +73,7 @@ func openSlots(v *situation.Situation) []string {
 func newCertifyPage(st issuing.Status, cas []issuing.CA, f *form, requested bool) page {
 	v := certifyView{Status: st, Uses: certificateUses(), Requested: requested}
 	v.CAs = slices.DeleteFunc(cas, func(ca issuing.CA) bool { return ca.Fingerprint == st.Fingerprint })
-	v.Certify = proposed(st, v.CAs)
+	v.Certify = defaultCertifyForm(st, v.CAs)
 	switch {
 	case f != nil && slices.Contains([]string{"certify", "import", "sign"}, f.Name):
 		v.Task = f.Name
@@ -110,9 +110,9 @@ func keyTitle(st issuing.Status) string {
 	return cmp.Or(st.Label, "key "+st.Fingerprint[:min(len(st.Fingerprint), 12)])
 }
 
-// proposed returns the form with its defaults, which renew the certificate if there is one.
-func proposed(st issuing.Status, cas []issuing.CA) *form {
-	f := wantedForm("certify", st.Next)
+// defaultCertifyForm returns the form with its defaults, which renew the certificate if there is one.
+func defaultCertifyForm(st issuing.Status, cas []issuing.CA) *form {
+	f := contentForm("certify", st.Next)
 	f.Values.Set("signer", bySelf)
 	if len(st.Chain) > 0 {
 		f.Values.Set("replaces", st.Chain[0].SHA256)
@@ -126,9 +126,9 @@ func proposed(st issuing.Status, cas []issuing.CA) *form {
 	return f
 }
 
-// orderOf returns the certificate request in the form, and records an error there if its signer is unknown.
-func (c *call) orderOf(f *form) issuing.Order {
-	o := issuing.Order{Wanted: wantedOf(f), Replaces: f.text("replaces"), Serial: f.text("serial"),
+// certifyRequestOf returns the certificate request in the form, and records an error there if its signer is unknown.
+func (c *call) certifyRequestOf(f *form) issuing.Order {
+	o := issuing.Order{Wanted: contentOf(f), Replaces: f.text("replaces"), Serial: f.text("serial"),
 		Planned: f.text("planned"), SelfSigned: f.text("signer") == bySelf}
 	for _, ca := range slices.Concat(c.m.Issuing.CAs(openSlots(c.look())...), c.usableCAs()) { // the last one counts; others are refused with a reason
 		if ca.Fingerprint == f.text("signer") {
@@ -141,18 +141,18 @@ func (c *call) orderOf(f *form) issuing.Order {
 	return o
 }
 
-// withOrder handles the form of the page. It creates a CSR itself, and passes a request for a certificate to act.
-func (c *call) withOrder(act func(f *form, slot, fingerprint string, o issuing.Order) error) error {
+// withCertifyRequest handles the form of the page. It creates a CSR itself, and passes a request for a certificate to act.
+func (c *call) withCertifyRequest(act func(f *form, slot, fingerprint string, o issuing.Order) error) error {
 	f := c.readForm("certify")
 	slot, fp := c.theKey()
 	var err error
 	if f.Values.Has("change") {
 		return showCertify(c, f)
 	} else if f.text("signer") == byOthers {
-		if _, err = c.m.Issuing.Request(c.Request().Context(), c.actor, slot, fp, wantedOf(f)); err == nil {
+		if _, err = c.m.Issuing.Request(c.Request().Context(), c.actor, slot, fp, contentOf(f)); err == nil {
 			return c.showCertificate(nil, true)
 		}
-	} else if o := c.orderOf(f); !f.ok() {
+	} else if o := c.certifyRequestOf(f); !f.ok() {
 		return showCertify(c, f)
 	} else if err = act(f, slot, fp, o); err == nil {
 		return nil
@@ -166,7 +166,7 @@ func (c *call) withOrder(act func(f *form, slot, fingerprint string, o issuing.O
 }
 
 func previewCertificate(c *call) error {
-	return c.withOrder(func(f *form, slot, fp string, o issuing.Order) error {
+	return c.withCertifyRequest(func(f *form, slot, fp string, o issuing.Order) error {
 		plan, err := c.m.Issuing.Preview(c.Request().Context(), c.actor, slot, fp, o)
 		if err != nil {
 			return err
@@ -180,7 +180,7 @@ func previewCertificate(c *call) error {
 }
 
 func certifyKey(c *call) error {
-	return c.withOrder(func(_ *form, slot, fp string, o issuing.Order) error {
+	return c.withCertifyRequest(func(_ *form, slot, fp string, o issuing.Order) error {
 		plan, err := c.m.Issuing.Certify(c.Request().Context(), c.actor, slot, fp, o)
 		if err != nil {
 			return err
@@ -195,7 +195,7 @@ func certifyKey(c *call) error {
 
 // downloadRequest creates a request and sends it as a file.
 func downloadRequest(c *call) error {
-	w := wantedOf(c.readForm("certify"))
+	w := contentOf(c.readForm("certify"))
 	slot, fp := c.theKey()
 	der, err := c.m.Issuing.Request(c.Request().Context(), c.actor, slot, fp, w)
 	if err != nil {

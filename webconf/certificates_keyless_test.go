@@ -37,7 +37,7 @@ func TestKeylessPage(t *testing.T) {
 	v := plainSituation(2, 1, 0)
 	p := keylessPage(v, "partner", coverageRows+2)
 	p.may = func(cluster.Permission, string) bool { return true }
-	p.surround(v, p, p.Nav)
+	p.addClusterData(v, p, p.Nav)
 	html, err := views.draw(p)
 	if err != nil {
 		t.Fatal(err)

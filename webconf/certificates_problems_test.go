@@ -47,7 +47,7 @@ func issuingPages(v *situation.Situation, text string) []page {
 		newImportKeyPage(v.State, here, map[string]string{"Slot01": "point"}, newForm("key", nil)), newImportKeyPage(v.State, both, map[string]string{"Slot01": "point", text: text}, failed("key", text)),
 		newCertifyPage(key, cas, nil, false), newCertifyPage(done, nil, nil, true), newCertifyPage(key, nil, refused, false), newCertifyPage(done, cas, brought, false),
 		newCertifyPage(ca, nil, failed("sign", text), false), newSignPage(ca, issuing.Asked{PEM: text, Parts: parts}, failed("sign", text)),
-		newPreviewPage(ca, plan, proposed(ca, cas), "/sign"), newSignedPage(v, ca, issuing.Signed{Chain: text, SHA256: "0b", Plan: plan}),
+		newPreviewPage(ca, plan, defaultCertifyForm(ca, cas), "/sign"), newSignedPage(v, ca, issuing.Signed{Chain: text, SHA256: "0b", Plan: plan}),
 	}...)
 }
 

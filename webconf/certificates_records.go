@@ -19,8 +19,8 @@ func (c *call) pendingRequest() (*issuing.PendingRequest, error) {
 	return c.m.Issuing.Pending(ctx, slot, fp)
 }
 
-// keptFile sends a key's pending request as request.csr, or an earlier or issued certificate as SHA256.pem or SHA256-chain.pem.
-func keptFile(c *call) error {
+// certificateRecordFile sends a key's pending request as request.csr, or an earlier or issued certificate as SHA256.pem or SHA256-chain.pem.
+func certificateRecordFile(c *call) error {
 	notFound := &cluster.Error{Code: cluster.NotFound, Message: "this key has no such certificate or pending request"}
 	if c.Param("file") == "request.csr" {
 		request, err := c.pendingRequest()

@@ -59,7 +59,7 @@ func (c *call) readSignForm() (*form, issuing.Asked, error) {
 }
 
 func signingOf(f *form, asked issuing.Asked) issuing.Signing {
-	w, copies := wantedOf(f), f.text("copy_extensions") != ""
+	w, copies := contentOf(f), f.text("copy_extensions") != ""
 	if copies { // the form does not propose these, so an empty field is no decision
 		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool { return field == "policies" || strings.HasSuffix(field, "_urls") })
 	} else if w.Use == issuing.ForTLS && len(asked.Proposal.Hosts) == 0 { // nor did it propose a host
@@ -74,7 +74,7 @@ func signProposal(asked issuing.Asked) *form {
 	if w.Use == issuing.ForCA || w.Use == issuing.ForTLS && len(w.Hosts) == 0 {
 		w.Use = ""
 	}
-	f := wantedForm("sign", w)
+	f := contentForm("sign", w)
 	f.Values.Set("request", asked.PEM)
 	return f
 }

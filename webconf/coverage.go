@@ -23,7 +23,7 @@ type coverageView struct {
 // A coverageRow is one key. It has a cell for each node in the order of the heads or, where these are too many,
 // for some of those that lack it.
 type coverageRow struct {
-	keyStart
+	keyRowStart
 	Cells []coverageCell
 	More  int // nodes that lack it and have no cell
 }
@@ -40,7 +40,7 @@ func coveragePage(c *call) error { return c.showKeyList(newCoveragePage, "/cover
 
 func newCoveragePage(s *situation.Situation, r keyRequest) page {
 	v, list := coverageView{Wide: len(s.State.Nodes) > mostColumns}, keylist.Select(s, r.filter)
-	v.keyTable = newKeyTable(s, r, list, list.Columns()[:3], func(k keyStart) coverageRow {
+	v.keyTable = newKeyTable(s, r, list, list.Columns()[:3], func(k keyRowStart) coverageRow {
 		for _, nodes := range k.Same {
 			if text := k.TokenWords(nodes); !slices.Contains(v.Same, text) {
 				v.Same = append(v.Same, text)
@@ -67,8 +67,8 @@ func sees(nodes []string) string {
 }
 
 // newCoverageRow has a cell for each node or, if short, for the first nodes that lack the key: a hundred columns are for programs.
-func newCoverageRow(s *situation.Situation, k keyStart, short bool) coverageRow {
-	r := coverageRow{keyStart: k}
+func newCoverageRow(s *situation.Situation, k keyRowStart, short bool) coverageRow {
+	r := coverageRow{keyRowStart: k}
 	for _, n := range s.Names() {
 		switch {
 		case short && k.Nodes[n] == coverage.Present:

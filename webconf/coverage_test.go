@@ -86,7 +86,7 @@ func TestCoverageSizes(t *testing.T) {
 			}
 		}
 		p := matrixOf(v)
-		p.surround(v, p, p.Nav)
+		p.addClusterData(v, p, p.Nav)
 		html, err := views.draw(p)
 		if err != nil {
 			t.Fatal(err)

@@ -71,7 +71,7 @@ func loginPage(c *call) error {
 		return showLogin(c, newForm("login", map[string]string{"next": next, "name": c.actor.Name}), false)
 	}
 	if c.actor.Kind != "" {
-		return c.redirect(c.landing(next))
+		return c.redirect(c.landingPath(next))
 	}
 	_, err := c.Cookie(c.srv.sessions.CookieName())
 	if err == nil && c.Request().Header.Get("Sec-Fetch-Site") != "cross-site" {
@@ -111,7 +111,7 @@ func login(c *call) error {
 	if err := c.startSession(l); err != nil {
 		return err
 	}
-	return c.redirect(c.landing(next))
+	return c.redirect(c.landingPath(next))
 }
 
 func logout(c *call) error {

@@ -42,7 +42,7 @@ func errorPage(c *call, err error) {
 	case c.m != nil && c.m.StillMember() != nil && c.Request().Method == get && c.Request().URL.Path != "/removed":
 		err = c.redirect("/removed")
 	default:
-		err = c.showError(c.settle(c.inRoles(err)))
+		err = c.showError(c.settle(c.nameMissingRole(err)))
 	}
 	if err == nil {
 		return
@@ -57,7 +57,7 @@ func errorPage(c *call, err error) {
 // people whose work waits for others should not be told that something went wrong.
 func (c *call) toApproval(err error) error {
 	e, _ := errors.AsType[*cluster.Error](err)
-	c.srv.kept.keep(c.m.State(), e.Approval, c.Request().URL.EscapedPath(), c.form)
+	c.srv.kept.save(c.m.State(), e.Approval, c.Request().URL.EscapedPath(), c.form)
 	if c.answer != nil {
 		c.answer.Approval = e.Approval
 	}

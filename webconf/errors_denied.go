@@ -6,9 +6,9 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// inRoles names the missing role in a refusal from within a handler, since the slot of a form is known only after it is read. The
+// nameMissingRole names the missing role in a refusal from within a handler, since the slot of a form is known only after it is read. The
 // refusal itself comes from applying the command, which also records it.
-func (c *call) inRoles(err error) error {
+func (c *call) nameMissingRole(err error) error {
 	if e, ok := errors.AsType[*cluster.Error](err); !ok || e.Code != cluster.Denied || c.form == nil {
 		return err
 	}

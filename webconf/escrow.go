@@ -25,10 +25,10 @@ func escrowRoutes() []route {
 		{post, paths.Escrow + "/master-keys", cluster.MayManageEscrow, createMaster, small},
 		{post, paths.Escrow + "/master-keys/activate", cluster.MayManageEscrow, activateMaster, small},
 		{post, paths.Escrow + "/master-keys/remove", cluster.MayManageEscrow, removeMaster, small},
-		{post, "/coverage/:label/:fingerprint/escrow", cluster.MayManageKeys, takeKey, small},
+		{post, "/coverage/:label/:fingerprint/escrow", cluster.MayManageKeys, escrowKey, small},
 		{get, paths.Escrow + "/keys/:fingerprint", cluster.MayView, escrowedPage, none},
 		{post, paths.Escrow + "/keys/:fingerprint/recover", cluster.MayRecover, recoverKey, small},
-		{post, paths.Escrow + "/keys/:fingerprint/remove", cluster.MayManageEscrow, dropKey, small},
+		{post, paths.Escrow + "/keys/:fingerprint/remove", cluster.MayManageEscrow, dropEscrowedKey, small},
 	}
 }
 
@@ -93,8 +93,8 @@ func (v escrowView) DefaultChoices() []choice {
 	return list
 }
 
-// takeKey puts a key of this node into escrow.
-func takeKey(c *call) error {
+// escrowKey puts a key of this node into escrow.
+func escrowKey(c *call) error {
 	f := c.readForm("escrow")
 	slot, fp := c.theKey()
 	if err := c.m.Escrow.Take(c.Request().Context(), c.actor, slot, fp); err != nil {
@@ -228,7 +228,7 @@ func recoverKey(c *call) error {
 	return c.redirect(paths.Job(job.ID))
 }
 
-func dropKey(c *call) error {
+func dropEscrowedKey(c *call) error {
 	fp := c.Param("fingerprint")
 	label := c.m.State().Escrow.Keys[fp].Label
 	return c.typed("drop", label, "Enter %s to confirm.", showEscrowed, func(*form) error {

@@ -80,7 +80,7 @@ func (c *call) chooseNodes(form string, offer func(node string) nodeOffer) nodeC
 	if sent.Get(onFormField) == form {
 		selected, given = sent[onField], true
 	}
-	if run, ok := c.resumed(); ok && run.Form == form && len(run.Results) == 0 {
+	if run, ok := c.resumedRun(); ok && run.Form == form && len(run.Results) == 0 {
 		choice.Error = noneSelected
 	}
 	for i, o := range choice.Nodes {

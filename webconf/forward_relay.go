@@ -34,7 +34,7 @@ func relay(c *call) error {
 	}
 	c.on = node
 	if !r.forwards() {
-		return c.notRelayed(there, acts.Refuse("this form cannot be sent through another node"))
+		return c.showRelayError(there, acts.Refuse("this form cannot be sent through another node"))
 	}
 	httpserve.LimitBody(c, r.body)
 	if r.body != none && r.body < stream {
@@ -46,7 +46,7 @@ func relay(c *call) error {
 	answer, file, err := c.forward(node, there.RequestURI(), req.Body)
 	switch {
 	case err != nil:
-		return c.notRelayed(there, err)
+		return c.showRelayError(there, err)
 	case file != nil:
 		return c.relayFile(file)
 	}
@@ -105,15 +105,15 @@ func (c *call) relayAnswer(a forward.Answer, confine forward.Confinement) error 
 	case a.Page == nil:
 		return c.showError(httperr.Response{Status: a.Status, Message: a.Error})
 	}
-	d, err := c.srv.views.enclose(c.confined(a.Page, confine))
+	d, err := c.srv.views.renderLayout(c.sanitizePage(a.Page, confine))
 	if err != nil {
 		return err
 	}
 	return c.send(a.Status, d)
 }
 
-// confined returns the sanitized form of another node's page.
-func (c *call) confined(from *forward.Page, confine forward.Confinement) filled {
+// sanitizePage returns the sanitized form of another node's page.
+func (c *call) sanitizePage(from *forward.Page, confine forward.Confinement) renderedPage {
 	p := page{Name: from.Name, Title: withoutNode(from.Title, c.on), Nav: from.Nav, Guide: from.Guide, Form: &form{Name: from.Form}}
 	if c.Request().Method == get {
 		p.Live, p.Refresh = from.Live, max(0, from.Refresh)
@@ -128,7 +128,7 @@ func (c *call) confined(from *forward.Page, confine forward.Confinement) filled 
 		p.Form.Errors = append(p.Form.Errors, fieldError(e))
 	}
 	p.frame = c.frame(p)
-	return filled{page: p, Lead: confine.HTML(from.Lead), Actions: confine.HTML(from.Actions), Content: confine.HTML(from.Content)}
+	return renderedPage{page: p, Lead: confine.HTML(from.Lead), Actions: confine.HTML(from.Actions), Content: confine.HTML(from.Content)}
 }
 
 // withoutNode shortens a title such as "Jobs on node2", because the frame adds the node to each page of another node.
@@ -136,8 +136,8 @@ func withoutNode(title, node string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(title, " on "+node), " of "+node)
 }
 
-// notRelayed explains why there is no answer from another node.
-func (c *call) notRelayed(there *url.URL, err error) error {
+// showRelayError explains why there is no answer from another node.
+func (c *call) showRelayError(there *url.URL, err error) error {
 	status := http.StatusServiceUnavailable
 	switch {
 	case errors.Is(err, forward.ErrOffline), errors.Is(err, forward.ErrLost):

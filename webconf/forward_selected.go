@@ -107,8 +107,8 @@ func formAgain(run forward.Run, nodes []string) string {
 	return u.String()
 }
 
-// resumed returns the run that the address of this page names.
-func (c *call) resumed() (forward.Run, bool) {
+// resumedRun returns the run that the address of this page names.
+func (c *call) resumedRun() (forward.Run, bool) {
 	if c.Request().Method != get || c.via != nil {
 		return forward.Run{}, false
 	}
@@ -117,7 +117,7 @@ func (c *call) resumed() (forward.Run, bool) {
 
 // refill fills in the form of a page as it was sent for a run.
 func (c *call) refill(p *page) {
-	run, ok := c.resumed()
+	run, ok := c.resumedRun()
 	if !ok {
 		return
 	}

@@ -32,12 +32,12 @@ func (s *Server) serveForwarded(routes []route) {
 			return r.handle(c)
 		}
 	}
-	s.forwarded = s.router(routes, (*call).fromNode, errorPage)
+	s.forwarded = s.router(routes, (*call).checkForwardedLogin, errorPage)
 	s.node.ServeForwarded(s.forwarded)
 }
 
-// fromNode checks the login for which another node vouches.
-func (c *call) fromNode() error {
+// checkForwardedLogin checks the login for which another node vouches.
+func (c *call) checkForwardedLogin() error {
 	c.via = forward.Received(c.Request())
 	c.answer = &c.via.Answer
 	if c.m == nil {
@@ -68,7 +68,7 @@ func (c *call) collect(status int, p page) error {
 		p.frame = c.frame(p)
 		c.srv.views.cores <- struct{}{}
 		defer func() { <-c.srv.views.cores }()
-		f, err := c.srv.views.fill(p)
+		f, err := c.srv.views.renderBlocks(p)
 		if err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func (c *call) collectError(err error) {
 	if errors.Is(err, errMustChange) {
 		err = httperr.New(http.StatusForbidden, api.Denied, "%w", err)
 	}
-	v := c.settle(c.inRoles(err))
+	v := c.settle(c.nameMissingRole(err))
 	c.answer.Status, c.answer.Error = v.Status, v.Message
 	c.collectCause(err)
 }

@@ -87,7 +87,7 @@ func showKey(c *call, f *form) error {
 }
 
 func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
-	v := keyView{Key: newCoverageRow(s, keyStart{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}, false), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
+	v := keyView{Key: newCoverageRow(s, keyRowStart{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}, false), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
 	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), activeOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
 	v.BackedUp, v.Sealing = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
 	v.Closed = slices.Contains(d.Holders, s.Node) && !slices.Contains(openSlots(s), d.Slot)

@@ -38,15 +38,15 @@ type keyTable[Row any] struct {
 	Picks        bool // some rows can be selected, to accept them
 }
 
-// A keyStart holds the first cells of a row.
-type keyStart struct {
+// A keyRowStart holds the first cells of a row.
+type keyRowStart struct {
 	*coverage.KeyCoverage
 	Copies keylist.Copies
-	Pick   *keyPick // nil if the table has no such column
+	Pick   *keyCheckbox // nil if the table has no such column
 }
 
-// A keyPick is the checkbox of a row.
-type keyPick struct {
+// A keyCheckbox is the checkbox of a row.
+type keyCheckbox struct {
 	Value   string // empty if the row has none
 	Checked bool
 }
@@ -81,7 +81,7 @@ func (c *call) sorted(path string, filter url.Values, order string) (listing.Req
 }
 
 func newKeyTable[Row any](s *situation.Situation, r keyRequest, keys keylist.List,
-	columns []listing.Column[keylist.Key], row func(keyStart) Row) keyTable[Row] {
+	columns []listing.Column[keylist.Key], row func(keyRowStart) Row) keyTable[Row] {
 	shown := listing.New(r.list, keys.Keys, coverageRows, columns...)
 	t := keyTable[Row]{Path: r.path, Sort: r.sort, Filter: r.filter, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(), Summary: s.Summary}
 	for _, c := range situation.KeyChoices {
@@ -92,11 +92,11 @@ func newKeyTable[Row any](s *situation.Situation, r keyRequest, keys keylist.Lis
 		shown.Headings = slices.Insert(shown.Headings, 0, listing.Heading{Title: "Select", Class: "pick"})
 	}
 	t.List = listing.Map(shown, func(k keylist.Key) Row {
-		start := keyStart{KeyCoverage: k.KeyCoverage, Copies: keylist.CopiesOf(s, k.KeyCoverage)}
+		start := keyRowStart{KeyCoverage: k.KeyCoverage, Copies: keylist.CopiesOf(s, k.KeyCoverage)}
 		if value := k.Key.Fingerprint + " " + k.Slot; acceptable(k) {
-			start.Pick = &keyPick{value, r.form.Has("key", value)}
+			start.Pick = &keyCheckbox{value, r.form.Has("key", value)}
 		} else if t.Picks {
-			start.Pick = &keyPick{}
+			start.Pick = &keyCheckbox{}
 		}
 		return row(start)
 	})
@@ -104,7 +104,7 @@ func newKeyTable[Row any](s *situation.Situation, r keyRequest, keys keylist.Lis
 }
 
 type keyRow struct {
-	keyStart
+	keyRowStart
 	Cert     keylist.Certified
 	Reader   string // another node that knows the certificate, if this one does not
 	Expiry   words.Mark
@@ -115,8 +115,8 @@ func allKeysPage(c *call) error { return c.showKeyList(newKeysPage, "/keys", nil
 
 func newKeysPage(s *situation.Situation, r keyRequest) page {
 	list := keylist.Select(s, r.filter)
-	t := newKeyTable(s, r, list, list.Columns(), func(k keyStart) keyRow {
-		row := keyRow{keyStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: catalog.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
+	t := newKeyTable(s, r, list, list.Columns(), func(k keyRowStart) keyRow {
+		row := keyRow{keyRowStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: catalog.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
 		if b := row.Cert.Current(); b != nil {
 			row.Expiry = keylist.ExpiryMark(b, s.Now)
 		} else if row.Cert.Unknown {

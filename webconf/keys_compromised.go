@@ -10,13 +10,13 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// theftsPage lists the compromised keys that are not resolved yet.
-func theftsPage(c *call) error {
+// compromisedKeysPage lists the compromised keys that are not resolved yet.
+func compromisedKeysPage(c *call) error {
 	return c.show(page{Name: "thefts", Title: "Stolen nodes", Nav: "/cluster", Data: c.m.Thefts()})
 }
 
-// settleStolen marks one key, or all keys of a node, as resolved.
-func settleStolen(c *call) error {
+// resolveCompromised marks one key, or all keys of a node, as resolved.
+func resolveCompromised(c *call) error {
 	f := c.readForm("settle")
 	if err := c.m.SettleStolen(c.Request().Context(), c.actor, f.text("record"), f.text("key")); err != nil {
 		return err
@@ -24,14 +24,14 @@ func settleStolen(c *call) error {
 	return c.done("/cluster/stolen", "Marked as resolved.")
 }
 
-func theftsCSV(c *call) error {
+func compromisedKeysCSV(c *call) error {
 	c.Response().Header().Set("Content-Type", "text/csv; charset=utf-8")
 	httpserve.Attach(c, "stolen-keys.csv")
 	c.Response().WriteHeader(http.StatusOK)
-	return writeThefts(csv.NewWriter(c.Response()), c.m.Thefts())
+	return writeCompromisedKeys(csv.NewWriter(c.Response()), c.m.Thefts())
 }
 
-func writeThefts(w *csv.Writer, thefts []coverage.Theft) error {
+func writeCompromisedKeys(w *csv.Writer, thefts []coverage.Theft) error {
 	w.Write([]string{"node", "stolen", "slot", "label", "id", "type", "fingerprint", "also_on", "applications", "dealt_with"})
 	for _, t := range thefts {
 		for _, k := range t.Held {

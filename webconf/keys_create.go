@@ -62,8 +62,8 @@ func newKeyForm(s *cluster.State, k keyForm, offer issuing.Offer, f *form) page 
 	return k.page("newkey", "Create key", f, v)
 }
 
-// newKeyTravels describes how a new key reaches the other nodes. It is empty if there are none.
-func newKeyTravels(s *cluster.State, made issuing.Created) string {
+// newKeySyncNote describes how a new key reaches the other nodes. It is empty if there are none.
+func newKeySyncNote(s *cluster.State, made issuing.Created) string {
 	slot := s.Slots[made.Slot]
 	unable := slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool {
 		return node == made.Node || !coverage.Unable(s, made.Slot, node, made.Type)
@@ -104,7 +104,7 @@ func createKey(c *call) error {
 	} else {
 		awaitCopies(c, slot, made.Fingerprint)
 		c.warnOfEscrow(made.Fingerprint)
-		note = strings.TrimSpace(note + " " + newKeyTravels(c.m.State(), made))
+		note = strings.TrimSpace(note + " " + newKeySyncNote(c.m.State(), made))
 	}
 	if n.Uncertified {
 		return c.done(paths.Key(slot, made.Fingerprint), note)

@@ -37,7 +37,7 @@ func TestNotOffered(t *testing.T) {
 			{page{Name: "slotsync", Data: newSlotSyncView(v, keysync.SlotSync{Slot: "Slot01"}, nil, nil)}, `name="seal" value="yes">`, "does not let keys be changed"},
 		} {
 			c.page.Nav, c.page.may = "/slots", func(cluster.Permission, string) bool { return true }
-			c.page.surround(v, c.page, c.page.Nav)
+			c.page.addClusterData(v, c.page, c.page.Nav)
 			html, err := views.draw(c.page)
 			if err != nil {
 				t.Fatal(err)

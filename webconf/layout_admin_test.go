@@ -30,7 +30,7 @@ func adminPages(v *situation.Situation, text string) []page {
 	return slices.Concat(applicationPages(v, text), peoplePages(v, text), []page{
 		{Name: "cluster", Title: "Nodes", Nav: "/cluster", Data: newClusterView(v, listing.Request{})},
 		invitationPage(invitation, nil), invitationPage(waiting, waitsFor(text)),
-		removing.pageOf(v, coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Alone: 1}}, failed("remove", text)),
+		plainRemoval.pageOf(v, coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Alone: 1}}, failed("remove", text)),
 		{Name: "renew", Title: "Renew", Nav: "/identity", Data: renewView{Holders: []string{text}, Key: "AA:BB"}},
 		{Name: "renew", Title: "Renew", Nav: "/identity", Form: failed("renew", text), Data: renewView{Key: "AA:BB"}},
 		{Name: "policies", Title: "Policies", Nav: "/policies", Data: policies[:0]},

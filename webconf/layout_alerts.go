@@ -11,8 +11,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// attention holds the counts in the header of every page.
-type attention struct {
+// headerCounts holds the counts in the header of every page.
+type headerCounts struct {
 	Alerts    int
 	AlertTone string // of the worst
 	Decisions int    // that wait for the user
@@ -21,14 +21,14 @@ type attention struct {
 	Stale *situation.Problem
 }
 
-func attentionOf(v *situation.Situation, alerts []situation.Alert, actor cluster.Actor) attention {
-	a := attention{Decisions: approvals.WaitFor(v.State, actor, v.Now)}
+func headerCountsOf(v *situation.Situation, alerts []situation.Alert, actor cluster.Actor) headerCounts {
+	a := headerCounts{Decisions: approvals.WaitFor(v.State, actor, v.Now)}
 	for _, w := range overview.Waits(v, actor) {
 		if w.Mine {
 			a.Decisions++
 		}
 	}
-	if a.Alerts = len(counted(alerts)); a.Alerts > 0 {
+	if a.Alerts = len(withoutNotes(alerts)); a.Alerts > 0 {
 		a.AlertTone = alerts[0].Severity
 	}
 	if !v.Current() {
@@ -37,8 +37,8 @@ func attentionOf(v *situation.Situation, alerts []situation.Alert, actor cluster
 	return a
 }
 
-// counted returns the alerts without the notes, which come last.
-func counted(alerts []situation.Alert) []situation.Alert {
+// withoutNotes returns the alerts without the notes, which come last.
+func withoutNotes(alerts []situation.Alert) []situation.Alert {
 	if i := slices.IndexFunc(alerts, situation.Alert.Note); i >= 0 {
 		return alerts[:i]
 	}

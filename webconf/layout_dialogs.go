@@ -40,8 +40,8 @@ func (d dialog) Uploads() bool {
 	return slices.ContainsFunc(d.Fields, func(in input) bool { return in.Type == "file" })
 }
 
-// typeName returns the field in which the user types a name to confirm an irreversible action.
-func typeName(name string) input {
+// confirmNameInput returns the field in which the user types a name to confirm an irreversible action.
+func confirmNameInput(name string) input {
 	return input{Name: "name", Label: "Type " + name + " to confirm", Pattern: regexp.QuoteMeta(name)}
 }
 

@@ -22,7 +22,7 @@ type frame struct {
 	Notes   []string
 	Undone  []string // warnings about what the last action left undone
 
-	attention
+	headerCounts
 
 	zone  *time.Location                        // in which times are shown; nil: UTC
 	may   func(cluster.Permission, string) bool // nil: nothing
@@ -62,16 +62,16 @@ func (c *call) frame(p page) frame {
 	}
 	f.Account, f.Notes, f.Undone, f.may = c.actor.Name, c.flashes(notes), c.flashes(warnings), c.may
 	if c.m.StillMember() == nil && f.may(cluster.MayView, cluster.AnySlot) { // not with a temporary password, or without a role
-		f.surround(c.look(), p, c.counterpart(p))
+		f.addClusterData(c.look(), p, c.counterpart(p))
 	}
 	return f
 }
 
-// surround adds the parts of the frame that require permission to view the cluster.
-func (f *frame) surround(v *situation.Situation, p page, counterpart string) {
+// addClusterData adds the parts of the frame that require permission to view the cluster.
+func (f *frame) addClusterData(v *situation.Situation, p page, counterpart string) {
 	alerts := v.Alerts()
 	f.state, f.Menu = v.State, menu
-	f.attention = attentionOf(v, alerts, cluster.Actor{Kind: cluster.ByAccount, Name: f.Account})
+	f.headerCounts = headerCountsOf(v, alerts, cluster.Actor{Kind: cluster.ByAccount, Name: f.Account})
 	if p.Name == "overview" || p.Name == "alerts" { // they list it
 		f.Stale = nil
 	}

@@ -23,8 +23,8 @@ func (c *call) cookie(name string) string {
 	return cookie.Value
 }
 
-// remember sets a preference, or deletes it if the value is empty.
-func (c *call) remember(name, value string) {
+// setPreferenceCookie sets a preference, or deletes it if the value is empty.
+func (c *call) setPreferenceCookie(name, value string) {
 	cookie := &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: 365 * 24 * 3600, Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode}
 	if value == "" {
 		cookie.MaxAge = -1
@@ -55,13 +55,13 @@ func setPreference(c *call) error {
 	f := c.readForm("theme")
 	switch theme, times := f.text("theme"), f.text("times"); {
 	case theme == "light", theme == "dark":
-		c.remember(themeCookie, theme)
+		c.setPreferenceCookie(themeCookie, theme)
 	case theme == "system":
-		c.remember(themeCookie, "")
+		c.setPreferenceCookie(themeCookie, "")
 	case times == "utc":
-		c.remember(utcCookie, "yes")
+		c.setPreferenceCookie(utcCookie, "yes")
 	case times == "local":
-		c.remember(utcCookie, "")
+		c.setPreferenceCookie(utcCookie, "")
 	default:
 		return echo.NewHTTPError(http.StatusBadRequest, "the theme must be light, dark or system")
 	}

@@ -44,7 +44,7 @@ func TestScriptInABrowser(t *testing.T) {
 		if cookie, err := r.Cookie(zoneCookie); err == nil {
 			zone.Store(cookie.Value)
 		}
-		d, err := views.enclose(filled{page: page{Title: "Keys", Live: true, Refresh: 1, frame: frame{Account: "alice", Menu: menu}}, Content: content.Load().(template.HTML)})
+		d, err := views.renderLayout(renderedPage{page: page{Title: "Keys", Live: true, Refresh: 1, frame: frame{Account: "alice", Menu: menu}}, Content: content.Load().(template.HTML)})
 		if err != nil || down.Load() {
 			http.Error(w, fmt.Sprint(err), http.StatusBadGateway)
 			return

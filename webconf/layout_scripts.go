@@ -29,7 +29,7 @@ func policyOf(scripts []string) string {
 
 // chooseScripts gives a page its own script, and consoleScript unless it takes a secret. That is read from the rendered page, so a new
 // form cannot forget to declare it.
-func (f *filled) chooseScripts() {
+func (f *renderedPage) chooseScripts() {
 	if f.Script != "" {
 		f.Scripts = []string{f.Script}
 	}
@@ -43,7 +43,7 @@ func (f *filled) chooseScripts() {
 }
 
 // takesSecret reports whether the page has a field for a password or a code. User input cannot match, because its quotes are escaped.
-func (f *filled) takesSecret() bool {
+func (f *renderedPage) takesSecret() bool {
 	html := string(f.Lead + f.Actions + f.Content)
 	return strings.Contains(html, `type="password"`) || strings.Contains(html, `name="code"`)
 }

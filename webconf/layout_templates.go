@@ -25,8 +25,8 @@ type views struct {
 // blocks are the templates that each page may define for the layout. In the set they are named page/block.
 var blocks = []string{"head", "lead", "actions", "content"}
 
-// A filled is a page whose blocks are rendered, ready for the layout.
-type filled struct {
+// A renderedPage is a page whose blocks are rendered, ready for the layout.
+type renderedPage struct {
 	page
 	Head, Lead, Actions, Content template.HTML
 	Scripts                      []string
@@ -90,21 +90,21 @@ func (v *views) add(page string, file *template.Template) error {
 	return nil
 }
 
-func (v *views) drawPage(p page) (document, error) {
+func (v *views) renderPage(p page) (document, error) {
 	v.cores <- struct{}{}
 	defer func() { <-v.cores }()
-	f, err := v.fill(p)
+	f, err := v.renderBlocks(p)
 	if err != nil {
 		return document{}, err
 	}
-	return v.enclose(f)
+	return v.renderLayout(f)
 }
 
-func (v *views) fill(p page) (filled, error) {
+func (v *views) renderBlocks(p page) (renderedPage, error) {
 	if err := v.parse(); err != nil {
-		return filled{}, err
+		return renderedPage{}, err
 	}
-	f := filled{page: p}
+	f := renderedPage{page: p}
 	if !slices.Contains(v.pages, p.Name) {
 		return f, fmt.Errorf("there is no template %q", p.Name)
 	}
@@ -122,8 +122,8 @@ func (v *views) fill(p page) (filled, error) {
 	return f, nil
 }
 
-// enclose renders the layout around the blocks.
-func (v *views) enclose(f filled) (document, error) {
+// renderLayout renders the layout around the blocks.
+func (v *views) renderLayout(f renderedPage) (document, error) {
 	if err := v.parse(); err != nil {
 		return document{}, err
 	}

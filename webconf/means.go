@@ -140,7 +140,7 @@ func showRemove(c *call, d doomed, f *form) error {
 		ask.Text = []string{"After this, the password alone is enough to log in."}
 	}
 	if name := d.account.Name; name != c.actor.Name {
-		ask.Nav, ask.Crumbs, ask.Fields = "/people", []crumb{{name, d.base}}, []input{typeName(name)}
+		ask.Nav, ask.Crumbs, ask.Fields = "/people", []crumb{{name, d.base}}, []input{confirmNameInput(name)}
 	}
 	return c.show(ask.page(f))
 }

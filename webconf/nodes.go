@@ -244,7 +244,7 @@ func removeNode(c *call) error {
 		f.fail("", "Type the name of the node to remove, exactly as in the table.")
 		return showCluster(c, f)
 	}
-	if err := removing.act(c, name, f.text("giveup") != ""); err != nil {
+	if err := plainRemoval.act(c, name, f.text("giveup") != ""); err != nil {
 		return c.again(f, "", err, showCluster)
 	}
 	return nil

@@ -14,24 +14,24 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A departure is one way to remove a node permanently. All share a page, which shows what the node holds and asks for its name.
-type departure struct {
+// A nodeRemoval is one way to remove a node permanently. All share a page, which shows what the node holds and asks for its name.
+type nodeRemoval struct {
 	name  string // of its form, and in its path
 	title string
 	ask   string // for the name of the node
 	help  string // as page.Guide
-	guide func(*situation.Situation, *goneView)
+	guide func(*situation.Situation, *nodeRemovalView)
 	act   func(c *call, node string, giveUp bool) error
 }
 
 var (
-	// replacing combines the first two steps: it removes the broken node, and creates an invitation for its name.
-	replacing = &departure{name: "replace", title: "Replace %s", ask: "To remove the node and invite its replacement, type its name: %s.",
+	// replacingRemoval combines the first two steps: it removes the broken node, and creates an invitation for its name.
+	replacingRemoval = &nodeRemoval{name: "replace", title: "Replace %s", ask: "To remove the node and invite its replacement, type its name: %s.",
 		guide: guideReplacing, help: "set-up-a-cluster#replace-a-broken-node",
 		act: func(c *call, node string, giveUp bool) error {
 			return c.showInvited(c.m.Replace(c.Request().Context(), c.actor, node, giveUp, api.ReplacementTime))
 		}}
-	removing = &departure{name: "remove", title: "Remove %s", ask: "To remove the node, type its name: %s.",
+	plainRemoval = &nodeRemoval{name: "remove", title: "Remove %s", ask: "To remove the node, type its name: %s.",
 		guide: guideRemoving, help: "set-up-a-cluster#remove-a-node",
 		act: func(c *call, node string, giveUp bool) error {
 			if err := c.m.Remove(c.Request().Context(), c.actor, node, giveUp); err != nil {
@@ -39,7 +39,7 @@ var (
 			}
 			return c.done("/cluster", fmt.Sprintf("Node %s has been removed. Its HSM and its keys were not changed.", node))
 		}}
-	stealing = &departure{name: "stolen", title: "Declare %s stolen", ask: "To declare the node stolen, type its name: %s.",
+	stolenRemoval = &nodeRemoval{name: "stolen", title: "Declare %s stolen", ask: "To declare the node stolen, type its name: %s.",
 		guide: guideStolen, help: "stolen-node",
 		act: func(c *call, node string, _ bool) error {
 			if err := c.m.DeclareStolen(c.Request().Context(), c.actor, node); err != nil {
@@ -50,12 +50,12 @@ var (
 		}}
 )
 
-func gonePath(departure, node string) string {
+func nodeRemovalPath(departure, node string) string {
 	return "/cluster/" + departure + "/" + url.PathEscape(node)
 }
 
-// goneView is the page of a removal. The kinds of removal differ only in its texts.
-type goneView struct {
+// nodeRemovalView is the page of a removal. The kinds of removal differ only in its texts.
+type nodeRemovalView struct {
 	coverage.Theft
 	Mark  words.Mark // of the node, if it is a member
 	Title string
@@ -85,21 +85,21 @@ type step struct {
 	Manages    bool // the link is for those who manage nodes
 }
 
-func (d *departure) page(c *call) error { return d.show(c, newForm(d.name, nil)) }
+func (d *nodeRemoval) page(c *call) error { return d.show(c, newForm(d.name, nil)) }
 
-func (d *departure) show(c *call, f *form) error {
+func (d *nodeRemoval) show(c *call, f *form) error {
 	t, err := c.m.Theft(c.Param("node"))
 	if err != nil {
 		return err
 	}
-	if !t.Member && d != replacing {
+	if !t.Member && d != replacingRemoval {
 		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", t.Node)}
 	}
 	return c.show(d.pageOf(c.look(), t, f))
 }
 
-func (d *departure) pageOf(s *situation.Situation, t coverage.Theft, f *form) page {
-	v := &goneView{Theft: t, Title: fmt.Sprintf(d.title, t.Node), Form: d.name, Path: gonePath(d.name, t.Node)}
+func (d *nodeRemoval) pageOf(s *situation.Situation, t coverage.Theft, f *form) page {
+	v := &nodeRemovalView{Theft: t, Title: fmt.Sprintf(d.title, t.Node), Form: d.name, Path: nodeRemovalPath(d.name, t.Node)}
 	if n, ok := s.State.Nodes[t.Node]; ok {
 		v.Mark = words.MemberMark(n, s.Seen[t.Node])
 	}
@@ -108,16 +108,16 @@ func (d *departure) pageOf(s *situation.Situation, t coverage.Theft, f *form) pa
 	return page{Name: "gone", Title: v.Title, Nav: "/cluster", Guide: d.help, Form: f, Data: v}
 }
 
-// take removes the node. The user must type its name, because this cannot be undone.
-func (d *departure) take(c *call) error {
+// submit removes the node. The user must type its name, because this cannot be undone.
+func (d *nodeRemoval) submit(c *call) error {
 	name := c.Param("node")
 	return c.typed(d.name, name, d.ask, d.show, func(f *form) error { return d.act(c, name, f.text("giveup") != "") })
 }
 
-func guideRemoving(s *situation.Situation, v *goneView) {
+func guideRemoving(s *situation.Situation, v *nodeRemovalView) {
 	v.About, v.Still = "For a node that is no longer needed.", "Synchronize its keys first."
 	v.Held = slices.DeleteFunc(slices.Clone(v.Held), func(k coverage.TheftKey) bool { return len(k.Others) > 0 })
-	v.Instead = &alternative{"If it has been compromised,", "declare it stolen", gonePath("stolen", v.Node)}
+	v.Instead = &alternative{"If it has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
 	v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
 	v.Happens = []string{"The other nodes refuse its connections, and people who are logged in on it cannot change anything.",
 		"Its vote, its tokens in slots and the trust in it are removed.", "Its HSM and the keys in it are not changed."}
@@ -126,12 +126,12 @@ func guideRemoving(s *situation.Situation, v *goneView) {
 	}
 }
 
-func guideReplacing(s *situation.Situation, v *goneView) {
+func guideReplacing(s *situation.Situation, v *nodeRemovalView) {
 	v.About = "Replace a permanently broken node with a new machine under the same name."
 	v.Still = "If the HSM still works, start the node again and synchronize its keys first."
 	v.Held = slices.DeleteFunc(slices.Clone(v.Held), func(k coverage.TheftKey) bool { return len(k.Others) > 0 })
 	if v.Member {
-		v.Instead = &alternative{"If the node has been compromised,", "declare it stolen", gonePath("stolen", v.Node)}
+		v.Instead = &alternative{"If the node has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
 	}
 	if v.Member && !v.Answers {
 		v.Button = "Remove node and create invitation"
@@ -154,7 +154,7 @@ func isReplacement(s *situation.Situation, name string) bool {
 }
 
 // replacingSteps returns the steps of a replacement with their progress.
-func replacingSteps(s *situation.Situation, v *goneView) []step {
+func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
 	entered, invited := v.Member && v.Answers && isReplacement(s, v.Node), false
 	for _, i := range s.State.Invites {
 		invited = invited || !v.Member && i.Node == v.Node && i.Used == "" && s.Now.Before(i.Expires)
@@ -218,9 +218,9 @@ var storedCodes = map[string]string{
 	cluster.ByPassphrase: "Its stored codes are protected by a passphrase. Anyone who has only the machine cannot open them, unless it was running.",
 }
 
-func guideStolen(s *situation.Situation, v *goneView) {
+func guideStolen(s *situation.Situation, v *nodeRemovalView) {
 	v.About = "For a node that has been compromised: it was stolen, or an attacker controls it."
-	v.Instead = &alternative{"If it is only broken,", "replace it", gonePath("replace", v.Node)}
+	v.Instead = &alternative{"If it is only broken,", "replace it", nodeRemovalPath("replace", v.Node)}
 	if v.Button = v.Title; v.Node == s.Node {
 		v.Button, v.Cannot = "", "You are on "+v.Node+". Log in on another node of the cluster."
 	}

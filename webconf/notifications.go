@@ -21,10 +21,10 @@ type notificationsView struct {
 	Tests []notify.TestResult
 }
 
-const mostNotices = 100
+const maxNotices = 100
 
 func notificationsPageOf(o notify.Overview, tests []notify.TestResult) page {
-	more := max(0, len(o.Notices)-mostNotices)
+	more := max(0, len(o.Notices)-maxNotices)
 	o.Notices = o.Notices[more:]
 	return page{Name: "notifications", Title: "Notifications", Nav: paths.Notifications, Live: true, Data: notificationsView{o, more, tests}}
 }

@@ -49,7 +49,7 @@ func loginCode(c *call) error {
 	if err := c.startSession(l); err != nil {
 		return err
 	}
-	return c.redirect(c.landing(f.Values.Get("next")))
+	return c.redirect(c.landingPath(f.Values.Get("next")))
 }
 
 // loginAgain shows the login page with what went wrong.
@@ -106,7 +106,7 @@ func passkeyLogin(c *call) error {
 	if err := c.startSession(l); err != nil {
 		return err
 	}
-	return c.redirect(c.landing(f.Values.Get("next")))
+	return c.redirect(c.landingPath(f.Values.Get("next")))
 }
 
 // A certificateView is a client certificate that the browser has shown on this connection.
@@ -151,5 +151,5 @@ func certificateLogin(c *call) error {
 	if err := c.startSession(l); err != nil {
 		return err
 	}
-	return c.redirect(c.landing(f.Values.Get("next")))
+	return c.redirect(c.landingPath(f.Values.Get("next")))
 }

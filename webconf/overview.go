@@ -36,7 +36,7 @@ func overviewPage(c *call) error {
 }
 
 func newOverviewView(v *situation.Situation, all []situation.Alert) overviewView {
-	o, alerts := overviewView{Overview: overview.Of(v, all)}, counted(all)
+	o, alerts := overviewView{Overview: overview.Of(v, all)}, withoutNotes(all)
 	o.Alerts, o.AllAlerts = alerts[:min(len(alerts), overviewAlerts)], len(alerts)
 	o.NextSteps = nextSteps(v, o.Overview)
 	o.MoreNodes, o.MoreSlots = max(0, len(o.Nodes)-overviewRows), max(0, len(o.Slots)-overviewRows)

@@ -149,7 +149,7 @@ func TestOverview(t *testing.T) {
 		if want := fmt.Sprintf(form, c.verdict, c.tiles, c.markers, c.alerts); got != want {
 			t.Errorf("%s:\n%s\nwant %s", name, got, want)
 		}
-		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); attentionOf(v, alerts, cluster.Actor{}).Alerts != want {
+		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); headerCountsOf(v, alerts, cluster.Actor{}).Alerts != want {
 			t.Errorf("%s: the header does not count %d alerts", name, want)
 		}
 		for _, s := range o.Slots {

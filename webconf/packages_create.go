@@ -56,7 +56,7 @@ func showNewPackage(c *call, slot, text string, f *form) error {
 	}
 	var p *coverage.Plan
 	if p, v.Problem = c.plan(slot); p != nil {
-		v.take(*p, text)
+		v.setPlan(*p, text)
 		if later, err := c.m.Sync.PlanCertificates(slot, nil); err == nil && len(later.Keys) > 0 {
 			v.Later = &later
 		}
@@ -82,8 +82,8 @@ func (c *call) plan(slot string) (*coverage.Plan, string) {
 	return nil, words.Sentence(c.settle(err).Message)
 }
 
-// take sets the plan, and those of its keys that match text.
-func (v *newPackageForm) take(p coverage.Plan, text string) {
+// setPlan sets the plan, and those of its keys that match text.
+func (v *newPackageForm) setPlan(p coverage.Plan, text string) {
 	v.Plan, v.Text = &p, text
 	for _, k := range p.Keys {
 		if k.Problem != "" {
@@ -108,17 +108,17 @@ func (v newPackageForm) LaterReady() bool {
 	return slices.ContainsFunc(v.Later.Keys, func(k coverage.PlannedKey) bool { return v.Later.Stays(k) == "" })
 }
 
-// makeCertificatePackage starts the job that packages later certificates for all nodes that lack them.
-func makeCertificatePackage(c *call) error {
+// createCertificatePackage starts the job that packages later certificates for all nodes that lack them.
+func createCertificatePackage(c *call) error {
 	f := c.readForm("certificates")
 	job, err := c.m.Sync.BuildCertificates(c.Request().Context(), c.actor, f.Value("slot"), nil)
 	if err == nil {
-		return c.packageBegun(f, job.ID)
+		return c.redirectToPackage(f, job.ID)
 	}
 	return c.again(f, "slot", err, func(c *call, f *form) error { return showNewPackage(c, f.Value("slot"), "", f) })
 }
 
-func makePackage(c *call) error {
+func createPackage(c *call) error {
 	f := c.readForm("make")
 	slot, text := f.Value("slot"), f.text("text")
 	if len(f.Values["to"]) == 0 {
@@ -130,14 +130,14 @@ func makePackage(c *call) error {
 		f.fail("key", "Choose at least one key.")
 	case which != "ticked":
 		var err error
-		if keys, err = c.matching(slot, text); err != nil {
+		if keys, err = c.matchingKeys(slot, text); err != nil {
 			f.fail("key", "%s", words.Sentence(err.Error()))
 		}
 	}
 	if f.ok() {
 		job, err := c.m.Sync.Build(c.Request().Context(), c.actor, slot, f.Values["to"], keys...)
 		if err == nil {
-			return c.packageBegun(f, job.ID)
+			return c.redirectToPackage(f, job.ID)
 		}
 		if err := f.blame("to", err); err != nil {
 			return err
@@ -146,8 +146,8 @@ func makePackage(c *call) error {
 	return showNewPackage(c, slot, text, f)
 }
 
-// packageBegun redirects to the file if the form asks for it and the job ends soon, and otherwise to the job's progress.
-func (c *call) packageBegun(f *form, id string) error {
+// redirectToPackage redirects to the file if the form asks for it and the job ends soon, and otherwise to the job's progress.
+func (c *call) redirectToPackage(f *form, id string) error {
 	if f.text("download") != "" {
 		if j, err := c.job(id, briefJob); err == nil && j.State == acts.JobDone {
 			return c.redirect(paths.Package(j.Result) + "/file")
@@ -156,8 +156,8 @@ func (c *call) packageBegun(f *form, id string) error {
 	return c.redirect(paths.Job(id))
 }
 
-// matching returns the keys that match text and can be copied. An empty result means all keys.
-func (c *call) matching(slot, text string) (keys []string, err error) {
+// matchingKeys returns the keys that match text and can be copied. An empty result means all keys.
+func (c *call) matchingKeys(slot, text string) (keys []string, err error) {
 	if text == "" {
 		return nil, nil
 	}

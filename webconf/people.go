@@ -193,7 +193,7 @@ func showPerson(c *call, p people.Person, f *form) error {
 		d.Title, d.Button, d.Danger = "Disable "+p.Name, "Disable account", true
 		d.Text = []string{"All sessions and API tokens of the account end on all nodes, and its approvals no longer count. The person cannot log in until the account is enabled again."}
 	case "remove":
-		d.Title, d.Button, d.Danger, d.Fields = "Remove "+p.Name, "Remove account", true, []input{typeName(p.Name)}
+		d.Title, d.Button, d.Danger, d.Fields = "Remove "+p.Name, "Remove account", true, []input{confirmNameInput(p.Name)}
 		d.Text = []string{"The account and its roles are deleted. Its actions stay in the audit log, where a later account with this name would look like the same person. To lock somebody out, disable the account instead."}
 	}
 	return c.show(d.page(f))

@@ -32,11 +32,11 @@ func functions(files *static) template.FuncMap {
 		"openingMark": openingMark, "purposeWord": purposeWord, "shareWord": shareWord,
 
 		"runMark":   runMark,
-		"levelWord": levelWord, "protectorWord": protectorWord, "guestWords": guestWords,
+		"levelWord": levelWord, "protectorWord": protectorWord, "guestWords": waitReason,
 		"alertMark": alertMark, "objectName": objectName, "objectNoun": objectNoun, "objectWords": objectWords,
 
 		"policyWord": PolicyWord, "approvalMark": approvalMark, "waitList": newWaitList,
-		"drillMark": drillMark, "backedUpMark": words.BackedUpMark, "backupAdvice": words.BackupAdvice, "backupCause": words.BackupCause, "drilledMark": drilledMark, "sees": sees, "sameToken": func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
+		"drillMark": drillMark, "backedUpMark": words.BackedUpMark, "backupAdvice": words.BackupAdvice, "backupCause": words.BackupCause, "drilledMark": drilledKeyMark, "sees": sees, "sameToken": func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
 		"travel": newTravelChoice,
 	}
 	maps.Copy(all, words.Functions)
@@ -80,7 +80,7 @@ func (c *call) render(status int, p page) error {
 	}
 	p.frame = c.frame(p)
 	p.Live = p.Live && c.Request().Method == get // the answer to a form cannot be fetched again
-	d, err := c.srv.views.drawPage(p)
+	d, err := c.srv.views.renderPage(p)
 	if err != nil {
 		return err
 	}

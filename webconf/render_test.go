@@ -23,7 +23,7 @@ import (
 
 // draw returns the HTML of a page.
 func (v *views) draw(p page) ([]byte, error) {
-	d, err := v.drawPage(p)
+	d, err := v.renderPage(p)
 	return d.html, err
 }
 
@@ -57,7 +57,7 @@ func everyPage(only ...string) []drawnPage {
 		for _, p := range slices.Concat(guidePages(), oneLoginPages(v, text), plainPages(v, text), meansPages(v, text), tokenPages(v, text), slotPages(v, text), packagePages(v, text), jobPages(v, text), identityPages(v, text), keysPages(v, text), settingsPages(v, text), slotSyncPages(v, text), waitingPages(v, text), backupPages(v, text), destinationPages(text), notificationPages(v.Now, text), issuingPages(v, text), escrowPages(v, text), signingPages(v, text), modulePages(v, text)) {
 			p.may = func(cluster.Permission, string) bool { return state != "silent" }
 			p.Account, p.Node, p.Cluster, p.Notes = "alice", v.Node, v.State.Cluster.Name, []string{text}
-			p.surround(v, p, p.Nav)
+			p.addClusterData(v, p, p.Nav)
 			list = append(list, drawnPage{state, p})
 		}
 		for _, p := range slices.Concat(outsidePages(text), startPages(text), restorePages(text)) {
@@ -98,7 +98,7 @@ func plainPages(v *situation.Situation, text string) []page {
 	}
 	for _, l := range []coverage.Losses{{Node: "node2", Member: true, Owner: true, Alone: 1, Keys: 2, Apps: []string{text}, Slots: []coverage.LossesSlot{{Slot: text, Keys: 1, Alone: 1, Shared: true}, {Slot: "b", Others: []string{"node1", text}}}},
 		{Node: "node2", Member: true, Answers: true}, {Node: "node9"}} {
-		list = append(list, replacing.pageOf(v, coverage.Theft{Losses: l}, newForm("replace", nil)))
+		list = append(list, replacingRemoval.pageOf(v, coverage.Theft{Losses: l}, newForm("replace", nil)))
 	}
 	list = append(list, nodePages(v, text)...)
 	list = append(list, stolenPages(v, text)...)
@@ -169,12 +169,12 @@ func approvalPages(v *situation.Situation, text string) []page {
 	}
 	for _, a := range all {
 		for _, f := range []*form{nil, failed("reject", text), failed("approve", text)} {
-			list = append(list, page{Name: "approval", Title: "Approval", Nav: "/approvals", Form: f, Data: newRequestView(v, a, keptForm{})})
+			list = append(list, page{Name: "approval", Title: "Approval", Nav: "/approvals", Form: f, Data: newRequestView(v, a, savedForm{})})
 		}
 		a.Node = "node2"
-		list = append(list, page{Name: "approval", Title: "Approval", Nav: "/approvals", Data: newRequestView(v, a, keptForm{})})
+		list = append(list, page{Name: "approval", Title: "Approval", Nav: "/approvals", Data: newRequestView(v, a, savedForm{})})
 		a.Node = "node1"
-		list = append(list, page{Name: "approval", Title: "Approval", Nav: "/approvals", Data: newRequestView(v, a, keptForm{"/sync/make", []given{{"slot", text}}})})
+		list = append(list, page{Name: "approval", Title: "Approval", Nav: "/approvals", Data: newRequestView(v, a, savedForm{"/sync/make", []given{{"slot", text}}})})
 	}
 	return list
 }

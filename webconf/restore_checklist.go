@@ -19,8 +19,8 @@ func checklistRoutes() []route {
 	}
 }
 
-// landing returns the page after a login: the checklist of an unfinished restore, unless the user asked for a page.
-func (c *call) landing(next string) string {
+// landingPath returns the page after a login: the checklist of an unfinished restore, unless the user asked for a page.
+func (c *call) landingPath(next string) string {
 	if next = localPath(next); next == "/" && c.m.State().Unfinished() {
 		return paths.Checklist
 	}
@@ -45,12 +45,12 @@ type taskRow struct {
 	Path, Action string // of the page where it is done
 }
 
-const mostTasks = 100
+const maxTasks = 100
 
 func newChecklistView(v *situation.Situation, l checklist.List, owner string) checklistView {
 	view := checklistView{List: l, Owner: owner}
 	for _, item := range l.Items {
-		card := itemCard{Item: item, Mark: itemMark(item), More: max(0, len(item.Left)-mostTasks)}
+		card := itemCard{Item: item, Mark: itemMark(item), More: max(0, len(item.Left)-maxTasks)}
 		for _, t := range item.Left[:len(item.Left)-card.More] {
 			row := taskRow{Task: t}
 			if row.Path, row.Action = taskLink(t); t.Node != "" && t.Node != v.Node && row.Path != "" {

@@ -14,8 +14,8 @@ import (
 	"github.com/keyferry/keyferry/node/restore"
 )
 
-// listTime limits how long a page waits for the destinations.
-const listTime = 3 * time.Second
+// listTimeout limits how long a page waits for the destinations.
+const listTimeout = 3 * time.Second
 
 // A backupChoice is the part of a form that names a backup: one that this node can read, or else a file.
 type backupChoice struct {
@@ -27,11 +27,11 @@ type backupChoice struct {
 
 // offerBackups lists the backups that best chooses.
 func (c *call) offerBackups(path string, best func(list []backups.Stored, most int) []backups.Stored) backupChoice {
-	ctx, cancel := context.WithTimeout(c.Request().Context(), listTime)
+	ctx, cancel := context.WithTimeout(c.Request().Context(), listTimeout)
 	defer cancel()
 	list, _ := c.m.Backups.List(ctx) // the list has the errors
 	b := backupChoice{Path: path, Upload: c.QueryParams().Has("file")}
-	for _, s := range best(list, mostStored) {
+	for _, s := range best(list, maxStored) {
 		where := s.Target
 		if s.Cluster != c.m.State().Cluster.Name {
 			where += ", cluster " + s.Cluster
@@ -46,8 +46,8 @@ func (c *call) offerBackups(path string, best func(list []backups.Stored, most i
 // FromFile reports whether the form takes a file.
 func (b backupChoice) FromFile() bool { return b.Upload || len(b.Stored) == 0 }
 
-// blamed returns the field that an error of the form is about.
-func (b backupChoice) blamed(err error) string {
+// errorField returns the field that an error of the form is about.
+func (b backupChoice) errorField(err error) string {
 	if _, wrong := errors.AsType[restore.WrongCode](err); wrong {
 		return "code"
 	}
@@ -57,7 +57,7 @@ func (b backupChoice) blamed(err error) string {
 	return "stored"
 }
 
-const mostStored = 30
+const maxStored = 30
 
 // bestForKeys chooses the backups from which keys can be restored, the most promising first. The newest is not always the best:
 // a restored cluster creates backups before its keys are back.

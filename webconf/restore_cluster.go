@@ -13,7 +13,7 @@ import (
 func restoreRoutes() []route {
 	return []route{
 		{get, "/restore", started, restorePage, none},
-		{post, "/restore/file", started, bringBackup, maxBackup},
+		{post, "/restore/file", started, uploadBackup, maxBackup},
 		{post, "/restore/code", started, unlockBackup, small},
 		{post, "/restore", started, restoreCluster, small},
 	}
@@ -45,8 +45,8 @@ func restorePageOf(v restoreView, f *form) page {
 	return page{Name: "restore", Title: "Restore a lost cluster", Crumbs: startCrumbs(), Form: f, Data: v}
 }
 
-// bringBackup streams the uploaded file to disk, and checks it there.
-func bringBackup(c *call) error {
+// uploadBackup streams the uploaded file to disk, and checks it there.
+func uploadBackup(c *call) error {
 	c.patience(uploadTime)
 	part, err := filePart(c.Request())
 	if err == nil {
@@ -72,7 +72,7 @@ func unlockBackup(c *call) error {
 
 const (
 	spareRestorers = 2  // fields for accounts beyond the required ones
-	mostRestorers  = 50 // four roles can approve, and a policy asks for at most ten people
+	maxRestorers   = 50 // four roles can approve, and a policy asks for at most ten people
 )
 
 // Rows numbers the fields for the required accounts, and More those for others.
@@ -94,7 +94,7 @@ func restoreCluster(c *call) error {
 		return errTooFast
 	}
 	var people []restore.Credentials
-	for _, n := range numbers(1, mostRestorers) {
+	for _, n := range numbers(1, maxRestorers) {
 		if name := f.text(fmt.Sprint("name", n)); name != "" {
 			people = append(people, restore.Credentials{Name: name, Password: f.secret(fmt.Sprint("password", n))})
 		}

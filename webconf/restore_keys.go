@@ -55,7 +55,7 @@ func (c *call) beforeOpening() openedView {
 }
 
 func showRestoreKeys(c *call, v openedView, f *form) error {
-	return c.show(page{Name: "restorekeys", Title: "Restore keys from a backup", Nav: restorePath, Form: f, Data: v}.awaiting(v.Prompt))
+	return c.show(page{Name: "restorekeys", Title: "Restore keys from a backup", Nav: restorePath, Form: f, Data: v}.reloadUntilCard(v.Prompt))
 }
 
 // openBackupKeys reads a backup and the recovery code from a form, and redirects to the contents of the backup.
@@ -67,7 +67,7 @@ func openBackupKeys(c *call) error {
 	httpserve.DrainBody(c)
 	f := &form{Name: "backup", status: http.StatusUnprocessableEntity}
 	v := c.beforeOpening()
-	field := v.Choice.blamed(err)
+	field := v.Choice.errorField(err)
 	if c.QueryParam("form") == restore.Uploaded && c.m.Restores.HasUploaded() { // that form has no other field
 		f.Name, field = restore.Uploaded, "code"
 	}
@@ -108,7 +108,7 @@ func restoreBackupKeys(c *call) error {
 		return c.done("/jobs", "The keys are being restored.")
 	case httperr.Approval(err) != "":
 		return awaitApprovals(c, err)
-	case f.unconfirmed(err):
+	case f.markUnconfirmed(err):
 		return showOpenedBackup(c, f)
 	}
 	if err := f.blame("", err); err != nil {
@@ -128,7 +128,7 @@ func awaitApprovals(c *call, why error) error {
 		for _, k := range s.Keys {
 			if !kept[k.Approval] {
 				kept[k.Approval] = true
-				c.srv.kept.keep(c.m.State(), k.Approval, c.Request().URL.EscapedPath(), c.form)
+				c.srv.kept.save(c.m.State(), k.Approval, c.Request().URL.EscapedPath(), c.form)
 			}
 		}
 	}

@@ -52,7 +52,7 @@ type Server struct {
 	tries    *authn.Throttle
 	pending  *authn.Pending
 	now      situation.Source
-	kept     keptForms
+	kept     savedForms
 	runs     forward.Runs
 	streams  streams
 	running  context.Context // ends with EndStreams
@@ -108,7 +108,7 @@ func (s *Server) Handler() http.Handler {
 		if client, forwarded := s.client(r); forwarded {
 			countFor(r, client)
 		}
-		if forBalancers(r) {
+		if isHealthCheck(r) {
 			health.ServeHTTP(w, r)
 			return
 		}

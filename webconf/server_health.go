@@ -37,29 +37,29 @@ func (s *Server) Health() http.Handler {
 	})
 }
 
-func forBalancers(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, HealthPath) }
+func isHealthCheck(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, HealthPath) }
 
 func live(c *call) error { return c.String(http.StatusOK, "live\n") }
 
 func ready(c *call) error {
-	want, ok := readDemands(c.Request().URL.RawQuery)
+	want, ok := parseReadinessQuery(c.Request().URL.RawQuery)
 	if !ok {
 		return c.String(http.StatusBadRequest, "the only parameters are slot=NAME and majority=true\n")
 	}
-	if why := c.vitals().lack(want); why != "" {
+	if why := c.readiness().notReadyReason(want); why != "" {
 		return c.String(http.StatusServiceUnavailable, fmt.Sprintf("not ready: %s\n", why))
 	}
 	return c.String(http.StatusOK, "ready\n")
 }
 
-// demands holds the conditions that a load balancer requires of a node besides membership.
-type demands struct {
+// readinessQuery holds the conditions that a load balancer requires of a node besides membership.
+type readinessQuery struct {
 	slots    []string
 	majority bool
 }
 
-// readDemands refuses unknown parameters: a mistyped one must not weaken the check unnoticed.
-func readDemands(query string) (d demands, ok bool) {
+// parseReadinessQuery refuses unknown parameters: a mistyped one must not weaken the check unnoticed.
+func parseReadinessQuery(query string) (d readinessQuery, ok bool) {
 	values, err := url.ParseQuery(query)
 	if err != nil {
 		return d, false
@@ -77,8 +77,8 @@ func readDemands(query string) (d demands, ok bool) {
 	return d, true
 }
 
-// vitals holds the facts from which readiness is derived. The zero value is a new node.
-type vitals struct {
+// readiness holds the facts from which readiness is derived. The zero value is a new node.
+type readiness struct {
 	sealed, member, removed, joined, majority bool
 
 	modules map[string]modules.Health
@@ -86,19 +86,19 @@ type vitals struct {
 	overdue []acts.Overdue
 }
 
-func (c *call) vitals() vitals {
+func (c *call) readiness() readiness {
 	m := c.m
 	if m == nil {
-		return vitals{sealed: errors.Is(c.alone, nodekey.ErrSealed)}
+		return readiness{sealed: errors.Is(c.alone, nodekey.ErrSealed)}
 	}
-	return vitals{
+	return readiness{
 		member: true, removed: m.StillMember() != nil, joined: m.State().Nodes[m.Name()].Status == cluster.Connected, majority: m.Cluster.Status().Quorum,
 		modules: m.Node().ModuleHealth(), slots: m.Slots.Here(), overdue: m.Overdue(),
 	}
 }
 
-// lack returns the first reason why the node is not ready, or "".
-func (v vitals) lack(want demands) string {
+// notReadyReason returns the first reason why the node is not ready, or "".
+func (v readiness) notReadyReason(want readinessQuery) string {
 	switch {
 	case v.sealed:
 		return "sealed"
@@ -124,7 +124,7 @@ func (v vitals) lack(want demands) string {
 }
 
 // usable reports whether a slot is open on this node and its HSM responds.
-func (v vitals) usable(label string) bool {
+func (v readiness) usable(label string) bool {
 	open := func(s slots.View) bool {
 		return s.Label == label && s.State == cluster.Active && v.modules[s.Module].Up
 	}

@@ -15,35 +15,35 @@ func TestReadiness(t *testing.T) {
 	const slot, both, majority = "slot=ca", "slot=ca&slot=t%2Fl+s", "majority=true"
 	closed := "slot not open"
 	for name, c := range map[string]struct {
-		change func(*vitals)
+		change func(*readiness)
 		want   map[string]string // by query
 	}{
-		"all is well":        {func(*vitals) {}, map[string]string{"": "", slot: "", both + "&" + majority: "", "slot=absent": closed}},
-		"new":                {func(v *vitals) { *v = vitals{} }, map[string]string{"": "new", slot: "new"}},
-		"sealed":             {func(v *vitals) { *v = vitals{sealed: true} }, map[string]string{"": "sealed"}},
-		"removed":            {func(v *vitals) { v.removed = true }, map[string]string{"": "removed", slot: "removed"}},
-		"joining":            {func(v *vitals) { v.joined = false }, map[string]string{"": "joining"}},
-		"no majority":        {func(v *vitals) { v.majority = false }, map[string]string{"": "", slot: "", majority: "no majority", slot + "&" + majority: "no majority"}},
-		"a closed slot":      {func(v *vitals) { v.slots[1].State = cluster.Down }, map[string]string{"": "", slot: "", both: closed}},
-		"its module is down": {func(v *vitals) { v.modules["a"] = modules.Health{} }, map[string]string{"": "module down", slot: closed}},
-		"another is down":    {func(v *vitals) { v.modules["b"] = modules.Health{} }, map[string]string{"": "module down", slot: "", both: closed}},
-		"the HSM hangs":      {func(v *vitals) { v.overdue = []acts.Overdue{{What: acts.DueKeys, Name: "ca", Cause: acts.CauseHSM}} }, map[string]string{slot: closed}},
-		"keys are not told": {func(v *vitals) {
+		"all is well":        {func(*readiness) {}, map[string]string{"": "", slot: "", both + "&" + majority: "", "slot=absent": closed}},
+		"new":                {func(v *readiness) { *v = readiness{} }, map[string]string{"": "new", slot: "new"}},
+		"sealed":             {func(v *readiness) { *v = readiness{sealed: true} }, map[string]string{"": "sealed"}},
+		"removed":            {func(v *readiness) { v.removed = true }, map[string]string{"": "removed", slot: "removed"}},
+		"joining":            {func(v *readiness) { v.joined = false }, map[string]string{"": "joining"}},
+		"no majority":        {func(v *readiness) { v.majority = false }, map[string]string{"": "", slot: "", majority: "no majority", slot + "&" + majority: "no majority"}},
+		"a closed slot":      {func(v *readiness) { v.slots[1].State = cluster.Down }, map[string]string{"": "", slot: "", both: closed}},
+		"its module is down": {func(v *readiness) { v.modules["a"] = modules.Health{} }, map[string]string{"": "module down", slot: closed}},
+		"another is down":    {func(v *readiness) { v.modules["b"] = modules.Health{} }, map[string]string{"": "module down", slot: "", both: closed}},
+		"the HSM hangs":      {func(v *readiness) { v.overdue = []acts.Overdue{{What: acts.DueKeys, Name: "ca", Cause: acts.CauseHSM}} }, map[string]string{slot: closed}},
+		"keys are not told": {func(v *readiness) {
 			v.overdue = []acts.Overdue{{What: acts.DueKeys, Name: "ca", Cause: acts.CauseMajority}}
 		}, map[string]string{slot: ""}},
 	} {
-		v := vitals{member: true, joined: true, majority: true, modules: map[string]modules.Health{"a": {Up: true}, "b": {Up: true}},
+		v := readiness{member: true, joined: true, majority: true, modules: map[string]modules.Health{"a": {Up: true}, "b": {Up: true}},
 			slots: []slots.View{{Label: "ca", Module: "a", State: cluster.Active}, {Label: "t/l s", Module: "b", State: cluster.Active}}}
 		c.change(&v)
 		for query, want := range c.want {
-			d, ok := readDemands(query)
-			if got := v.lack(d); !ok || got != want {
+			d, ok := parseReadinessQuery(query)
+			if got := v.notReadyReason(d); !ok || got != want {
 				t.Errorf("%s, ?%s: %q, want %q (accepted: %t)", name, query, got, want, ok)
 			}
 		}
 	}
 	for _, query := range []string{"slots=ca", "Slot=ca", "slot=", "slot", "majority", "majority=no", "slot=ca;majority=true", "slot=%zz"} {
-		if d, ok := readDemands(query); ok {
+		if d, ok := parseReadinessQuery(query); ok {
 			t.Errorf("?%s is read as %+v", query, d)
 		}
 	}

@@ -139,15 +139,15 @@ func readClient(f *form) signing.NewClient {
 		f.fail("rights", "Select at least one right.")
 	}
 	if f.text("per_minute") != "" {
-		n.PerMinute = positive(f, "per_minute")
+		n.PerMinute = readPositive(f, "per_minute")
 	}
 	if f.text("days") != "" {
-		n.Days = positive(f, "days")
+		n.Days = readPositive(f, "days")
 	}
 	return n
 }
 
-func positive(f *form, field string) int {
+func readPositive(f *form, field string) int {
 	n, err := strconv.Atoi(f.text(field))
 	if err != nil || n < 1 {
 		f.fail(field, "Enter a number of at least 1.")

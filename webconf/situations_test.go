@@ -331,7 +331,7 @@ func TestProblems(t *testing.T) {
 	locked := plainSituation(1, 0, 0)
 	locked.State.Accounts["bob"] = cluster.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: locked.Now.Add(time.Hour)}}}
 	backUp(locked.State)
-	if a := attentionOf(locked, locked.Alerts(), cluster.Actor{}); a.Alerts != 1 || a.Stale != nil {
+	if a := headerCountsOf(locked, locked.Alerts(), cluster.Actor{}); a.Alerts != 1 || a.Stale != nil {
 		t.Errorf("with a locked account, the header has %+v", a)
 	}
 }

@@ -42,7 +42,7 @@ func (a slotAction) targets(all situation.Tokens) situation.Tokens {
 }
 
 type slotActionView struct {
-	slotFacts
+	slotData
 	Action  string
 	Nodes   nodeChoice
 	Targets situation.Tokens // that can be selected
@@ -60,11 +60,11 @@ type unsavedOn struct {
 
 // newSlotActionView returns the view of a form that acts on this node if here is true, and otherwise on the selected nodes.
 func newSlotActionView(s *situation.Situation, label, action string, here bool, f *form) (slotActionView, error) {
-	facts, err := newSlotFacts(s, label)
+	facts, err := newSlotData(s, label)
 	if err != nil {
 		return slotActionView{}, err
 	}
-	v, offered := slotActionView{slotFacts: facts, Action: action}, facts.Tokens
+	v, offered := slotActionView{slotData: facts, Action: action}, facts.Tokens
 	if here {
 		offered = offered.Where(func(t situation.Token) bool { return t.Node == s.Node })
 	}
@@ -156,7 +156,7 @@ type codeChange struct {
 }
 
 // Change returns the effects of new codes on some tokens.
-func (v slotFacts) Change(tokens situation.Tokens) codeChange {
+func (v slotData) Change(tokens situation.Tokens) codeChange {
 	var c codeChange
 	for _, name := range v.Apps {
 		if on := tokens.Where(func(t situation.Token) bool { return v.s.State.Apps[name].On(t.Node) }); len(on) > 0 {
@@ -185,8 +185,8 @@ func sameAs(t situation.Token, all situation.Tokens) string {
 
 func inMode(t situation.Token) string { return t.AuthMode() + " mode" }
 
-// isCode reports whether a token has refused a code.
-func isCode(err error) bool {
+// isWrongCode reports whether a token has refused a code.
+func isWrongCode(err error) bool {
 	return errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || errors.Is(err, hsm.CodeLength) || errors.Is(err, hsm.CodeForm)
 }
 
@@ -194,7 +194,7 @@ func isCode(err error) bool {
 type slotForm struct {
 	name   string
 	secret []string
-	field  string                   // that errors are about; for "old", see oldOrNew
+	field  string                   // that errors are about; for "old", see codeErrorField
 	show   func(*call, *form) error // nil: its page in slotActions
 }
 
@@ -204,7 +204,7 @@ func (s slotForm) run(c *call, act func(ctx context.Context, label string, f *fo
 	done, err := act(c.Request().Context(), label, f)
 	if err != nil {
 		if s.field == "old" {
-			s.field = oldOrNew(f, err)
+			s.field = codeErrorField(f, err)
 		}
 		if err := f.blame(s.field, err); err != nil {
 			return err
@@ -219,8 +219,8 @@ func (s slotForm) run(c *call, act func(ctx context.Context, label string, f *fo
 	return showSlotAction(s.name)(c, f)
 }
 
-// oldOrNew returns the field for an error: that of the current code if the token has refused it.
-func oldOrNew(f *form, err error) string {
+// codeErrorField returns the field for an error: that of the current code if the token has refused it.
+func codeErrorField(f *form, err error) string {
 	if errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || f.text("mode") != cluster.Manual {
 		return "old"
 	}

@@ -18,8 +18,8 @@ func admitSlot(c *call) error {
 	})
 }
 
-// guestWords explains why a token waits for admission.
-func guestWords(g slots.Guest) string {
+// waitReason explains why a token waits for admission.
+func waitReason(g slots.Guest) string {
 	code := "people enter its code there"
 	if g.Mode == cluster.Generated {
 		code = g.Node + " activates it without people"
@@ -29,7 +29,7 @@ func guestWords(g slots.Guest) string {
 			"Admit it only to use it without them.", words.ByWord(g.By))
 	}
 	if g.Lost.Mode != "" {
-		return fmt.Sprintf("%s created it, and %s; its security level is %s. %s", words.ByWord(g.By), code, levelNumber(g.Level), lostWords(g.Lost))
+		return fmt.Sprintf("%s created it, and %s; its security level is %s. %s", words.ByWord(g.By), code, levelNumber(g.Level), describeLostToken(g.Lost))
 	}
 	if len(g.Guards) == 0 {
 		return fmt.Sprintf("%s created it, and %s.", words.ByWord(g.By), code)
@@ -37,8 +37,8 @@ func guestWords(g slots.Guest) string {
 	return fmt.Sprintf("%s created it, and %s; on %s, people guard the code.", words.ByWord(g.By), code, words.And(g.Guards))
 }
 
-// lostWords describes the guards of the lost token that a new one replaces after a restore.
-func lostWords(v cluster.Vacancy) string {
+// describeLostToken describes the guards of the lost token that a new one replaces after a restore.
+func describeLostToken(v cluster.Vacancy) string {
 	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeOf(v.Mode, cluster.CodeFacts{Kept: v.Kept}))
 	if v.Level > cluster.LevelSoftware {
 		was += fmt.Sprintf(", with security level %d in module %s", v.Level, v.Module)

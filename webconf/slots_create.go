@@ -39,7 +39,7 @@ type slotFormView struct {
 func newSlotPage(c *call) error {
 	f := newForm("slot", map[string]string{"label": c.QueryParam("label"), "module": c.QueryParam("module"),
 		"serial": c.QueryParam("serial"), "mode": c.QueryParam("mode")})
-	if run, ok := c.resumed(); ok { // what the form asks depends on the label
+	if run, ok := c.resumedRun(); ok { // what the form asks depends on the label
 		f.Values.Set("label", run.Values.Get("label"))
 	}
 	if c.m.Slots.KeepsCode(f.text("label"), f.text("serial")) { // no user knows that code
@@ -167,7 +167,7 @@ func (v slotFormView) ModeChoices(f *form) []modeChoice {
 func (v slotFormView) LostNotes() (notes []string) {
 	advice := "Another mode needs a security officer."
 	for _, lost := range v.Lost {
-		notes = append(notes, lostWords(lost))
+		notes = append(notes, describeLostToken(lost))
 		if lost.Level > cluster.LevelSoftware {
 			advice = "Another mode or module needs a security officer."
 		}
@@ -206,7 +206,7 @@ func newSlot(c *call) error {
 		return showNewSlot(c, f)
 	}
 	if err := c.m.Slots.Create(c.Request().Context(), c.actor, n); err != nil {
-		if f.unconfirmed(err) {
+		if f.markUnconfirmed(err) {
 			return showNewSlot(c, f)
 		}
 		return c.again(f, newSlotField(n, err), err, showNewSlot)
@@ -234,8 +234,8 @@ func newSlotNote(c *call, n slots.NewSlot) string {
 	return note
 }
 
-// unconfirmed adds an error to each confirmation checkbox that err requires, and reports whether err is such a refusal.
-func (f *form) unconfirmed(err error) bool {
+// markUnconfirmed adds an error to each confirmation checkbox that err requires, and reports whether err is such a refusal.
+func (f *form) markUnconfirmed(err error) bool {
 	u, ok := errors.AsType[*acts.Unconfirmed](err)
 	if !ok {
 		return false
@@ -249,9 +249,9 @@ func (f *form) unconfirmed(err error) bool {
 // newSlotField returns the field that an error of Create is about, or "" if it is about the module.
 func newSlotField(n slots.NewSlot, err error) string {
 	switch {
-	case n.Serial != "" && (isCode(err) || len(n.Code) == 0):
+	case n.Serial != "" && (isWrongCode(err) || len(n.Code) == 0):
 		return "present"
-	case isCode(err):
+	case isWrongCode(err):
 		return "code"
 	case errors.Is(err, cluster.Invalid), errors.Is(err, cluster.Conflict), n.Label == "":
 		return "label"

@@ -19,17 +19,17 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// slotFacts holds the data that all pages of a slot share.
-type slotFacts struct {
+// slotData holds the data that all pages of a slot share.
+type slotData struct {
 	slotRow
 	Slot cluster.Slot // zero before the cluster knows it
 
 	s *situation.Situation
 }
 
-func newSlotFacts(s *situation.Situation, label string) (slotFacts, error) {
+func newSlotData(s *situation.Situation, label string) (slotData, error) {
 	slot, known := s.State.Slots[label]
-	v := slotFacts{newSlotRow(s, label), slot, s}
+	v := slotData{newSlotRow(s, label), slot, s}
 	if !known && len(v.Tokens) == 0 {
 		return v, httperr.NotFound("there is no slot %q in this cluster", label)
 	}
@@ -43,27 +43,27 @@ func newSlotFacts(s *situation.Situation, label string) (slotFacts, error) {
 }
 
 // Here returns the token of this node, or nil.
-func (v slotFacts) Here() *situation.Token { return v.Tokens.On(v.s.Node) }
+func (v slotData) Here() *situation.Token { return v.Tokens.On(v.s.Node) }
 
 // Path returns the address of the slot's page.
-func (v slotFacts) Path() string { return paths.Slot(v.Label) }
+func (v slotData) Path() string { return paths.Slot(v.Label) }
 
 // TokenPath returns the address of the page of a node's token.
-func (v slotFacts) TokenPath(node string) string { return v.s.PageOn(node, paths.SlotToken(v.Label)) }
+func (v slotData) TokenPath(node string) string { return v.s.PageOn(node, paths.SlotToken(v.Label)) }
 
 // Seat returns the cluster's record of a node's token.
-func (v slotFacts) Seat(node string) cluster.Seat { return v.Slot.Seats[node] }
+func (v slotData) Seat(node string) cluster.Seat { return v.Slot.Seats[node] }
 
 // Protection describes the protection of the codes that a node stores.
-func (v slotFacts) Protection(node string) string {
+func (v slotData) Protection(node string) string {
 	return protectorWord(v.s.State.Nodes[node].Protector)
 }
 
 // AppsOn returns the applications that use the slot on a node.
-func (v slotFacts) AppsOn(node string) []string { return slots.AppsOf(v.s.State, v.Label, node) }
+func (v slotData) AppsOn(node string) []string { return slots.AppsOf(v.s.State, v.Label, node) }
 
 // RotationDue returns when a node next replaces its code automatically, or zero for never.
-func (v slotFacts) RotationDue(t situation.Token) time.Time {
+func (v slotData) RotationDue(t situation.Token) time.Time {
 	if len(t.Same.Items()) > 0 {
 		return time.Time{}
 	}
@@ -71,7 +71,7 @@ func (v slotFacts) RotationDue(t situation.Token) time.Time {
 }
 
 // Custodians returns the newest split of its code, or nil.
-func (v slotFacts) Custodians() *cluster.Split {
+func (v slotData) Custodians() *cluster.Split {
 	if p, ok := v.Slot.Newest(); ok {
 		return &p
 	}
@@ -79,15 +79,15 @@ func (v slotFacts) Custodians() *cluster.Split {
 }
 
 // FixedCode reports whether only the HSM's own tools can change the code on this node.
-func (v slotFacts) FixedCode() bool { return v.Here() != nil && v.Here().Fixed }
+func (v slotData) FixedCode() bool { return v.Here() != nil && v.Here().Fixed }
 
 // Offers reports whether a form of slotActions can act on some node.
-func (v slotFacts) Offers(form string) bool { return len(slotActions[form].targets(v.Tokens)) > 0 }
+func (v slotData) Offers(form string) bool { return len(slotActions[form].targets(v.Tokens)) > 0 }
 
-func (v slotFacts) crumbs() []crumb { return []crumb{{v.Label, v.Path()}} }
+func (v slotData) crumbs() []crumb { return []crumb{{v.Label, v.Path()}} }
 
 type slotView struct {
-	slotFacts
+	slotData
 	Nodes    listing.List[slotNode]
 	SomeKeys []coverage.KeyName
 	Waiting  int           // keys that wait for a person
@@ -129,11 +129,11 @@ func showSlot(c *call, f *form) error {
 }
 
 func newSlotView(s *situation.Situation, label string, r listing.Request) (slotView, error) {
-	facts, err := newSlotFacts(s, label)
+	facts, err := newSlotData(s, label)
 	if err != nil {
 		return slotView{}, err
 	}
-	v := slotView{slotFacts: facts, Waiting: s.WaitingNow(label), Guests: slots.Guests(s.State, label)}
+	v := slotView{slotData: facts, Waiting: s.WaitingNow(label), Guests: slots.Guests(s.State, label)}
 	if v.Slot.Label != "" {
 		v.Access = s.WhoCan().Slot(label)
 	}
@@ -177,7 +177,7 @@ func (v slotView) KeysPath() string {
 
 // A slotTokenView is the token of this node, with what only this node knows of it.
 type slotTokenView struct {
-	slotFacts
+	slotData
 	Token   situation.Token
 	Sealing nodekey.Sealing
 	Test    slotTest
@@ -209,7 +209,7 @@ func (v slotTokenView) Repair() string {
 func slotTokenPage(c *call) error { return showSlotToken(c, nil) }
 
 func showSlotToken(c *call, f *form) error {
-	facts, err := newSlotFacts(c.look(), c.Param("label"))
+	facts, err := newSlotData(c.look(), c.Param("label"))
 	if err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func showSlotToken(c *call, f *form) error {
 	return c.show(slotTokenPageOf(facts, c.m.Node().Sealing(), test, f))
 }
 
-func slotTokenPageOf(facts slotFacts, sealing nodekey.Sealing, test modules.SlotTest, f *form) page {
+func slotTokenPageOf(facts slotData, sealing nodekey.Sealing, test modules.SlotTest, f *form) page {
 	v := slotTokenView{facts, *facts.Here(), sealing, slotTest{test}}
 	return page{Name: "slottoken", Title: "Token of " + v.Label, Nav: "/slots", Crumbs: v.crumbs(), Live: true, Form: f, Data: v}
 }

@@ -21,12 +21,12 @@ var levelWords = map[int]string{
 func levelWord(level int) string { return levelWords[level] }
 
 // LevelNodes returns the nodes whose tokens have a selectable security level.
-func (v slotFacts) LevelNodes() []choice {
+func (v slotData) LevelNodes() []choice {
 	return choices(slices.DeleteFunc(slices.Sorted(maps.Keys(v.Slot.Seats)), func(node string) bool { return v.Seat(node).Software }))
 }
 
 // ThroughSoftware returns the nodes whose backups of the slot pass through software despite its level.
-func (v slotFacts) ThroughSoftware() []string { return coverage.ThroughSoftware(v.Slot) }
+func (v slotData) ThroughSoftware() []string { return coverage.ThroughSoftware(v.Slot) }
 
 // slotsThroughSoftware returns the slots that have such a node.
 func slotsThroughSoftware(s *cluster.State) []string {

@@ -75,7 +75,7 @@ func TestClosedSlots(t *testing.T) {
 		if said, menu := saidOf(v); strings.Join(said, "\n") != strings.Join(c.want, "\n") || menu != c.menu {
 			t.Errorf("%s: %s in the menu, and\n%s\nwant %s, and\n%s", c.name, menu, strings.Join(said, "\n"), c.menu, strings.Join(c.want, "\n"))
 		}
-		if a := attentionOf(v, v.Alerts(), cluster.Actor{}); (a.Alerts == 1) != (len(c.want) > 0 && !strings.HasPrefix(c.want[0], situation.Info)) || a.Alerts > 1 {
+		if a := headerCountsOf(v, v.Alerts(), cluster.Actor{}); (a.Alerts == 1) != (len(c.want) > 0 && !strings.HasPrefix(c.want[0], situation.Info)) || a.Alerts > 1 {
 			t.Errorf("%s: the header counts %d alerts", c.name, a.Alerts)
 		}
 	}

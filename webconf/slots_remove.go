@@ -39,7 +39,7 @@ func removeSlot(c *call) error {
 	f := c.readForm("remove")
 	l, err := c.m.Slots.Remove(c.Request().Context(), c.actor, label, f.text("confirm") != "")
 	switch {
-	case f.unconfirmed(err):
+	case f.markUnconfirmed(err):
 		return showSlotAction("remove")(c, f)
 	case err != nil:
 		return c.again(f, "", err, showSlotAction("remove"))

@@ -65,7 +65,7 @@ func TestOneToken(t *testing.T) {
 			[]string{"node1 and node2 seem to use the same HSM", "By the HSMs themselves"}},
 	} {
 		c.page.may = func(cluster.Permission, string) bool { return true }
-		c.page.surround(v, c.page, c.page.Nav)
+		c.page.addClusterData(v, c.page, c.page.Nav)
 		html, err := views.draw(c.page)
 		if err != nil {
 			t.Fatal(err)

@@ -80,7 +80,7 @@ func slotMain(v *situation.Situation, label string) page {
 }
 
 func slotToken(v *situation.Situation, label string, f *form) page {
-	facts, err := newSlotFacts(v, label)
+	facts, err := newSlotData(v, label)
 	if err != nil {
 		panic(err)
 	}
@@ -163,7 +163,7 @@ func TestSlotStates(t *testing.T) {
 		{mixed, slotFormPage(mixed, "Slot01", "remove", nil), []string{"Continue"}, nil, ""},
 	} {
 		c.page.may = func(cluster.Permission, string) bool { return true }
-		c.page.surround(c.v, c.page, c.page.Nav)
+		c.page.addClusterData(c.v, c.page, c.page.Nav)
 		html, err := views.draw(c.page)
 		if err != nil {
 			t.Fatal(err)

@@ -90,7 +90,7 @@ func accountsOf(p cluster.Partition) string {
 }
 
 // AllowedUses names what the slot may be used for.
-func (v slotFacts) AllowedUses() string {
+func (v slotData) AllowedUses() string {
 	p := v.Slot.Partition
 	if p.Version == 0 {
 		return "All except key escrow"
@@ -114,7 +114,7 @@ func useList(p cluster.Partition) string {
 }
 
 // AllowedAccounts names who may work with its keys.
-func (v slotFacts) AllowedAccounts() string {
+func (v slotData) AllowedAccounts() string {
 	p := v.Slot.Partition
 	switch {
 	case accountsOf(p) == cluster.AllAccounts:

@@ -287,7 +287,7 @@ func (c *call) takeAdmin(f *form) {
 	}
 	if err := c.srv.node.TakeAdmin(c.Request().Context(), token, f.code("admin_code")); err != nil {
 		field := "admin_token"
-		if isCode(err) {
+		if isWrongCode(err) {
 			field = "admin_code"
 		}
 		f.fail(field, "%s", words.Sentence(httperr.Expose(err).Error()))

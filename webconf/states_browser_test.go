@@ -155,7 +155,7 @@ func statesToSee(t *testing.T) (states []drawnState) {
 			continue
 		}
 		p.Live = false
-		d, err := views.drawPage(p.page)
+		d, err := views.renderPage(p.page)
 		if err != nil {
 			t.Fatal(err)
 		}

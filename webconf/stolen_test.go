@@ -25,11 +25,11 @@ func stolenPages(v *situation.Situation, text string) (list []page) {
 	full := coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Keys: 2}, Protector: cluster.ByTPM, Held: keys, Packages: 2, Invites: 1, Open: 1}
 	for _, t := range []coverage.Theft{full, {Losses: coverage.Losses{Node: "node2", Member: true}, Protector: cluster.ByPassphrase}} {
 		for _, f := range []*form{newForm("stolen", nil), failed("stolen", text)} {
-			list = append(list, stealing.pageOf(v, t, f))
+			list = append(list, stolenRemoval.pageOf(v, t, f))
 		}
 	}
 	full.Node = v.Node
-	list = append(list, stealing.pageOf(v, full, newForm("stolen", nil)))
+	list = append(list, stolenRemoval.pageOf(v, full, newForm("stolen", nil)))
 	full.Node = "node2"
 	full.Since, full.By, full.Record = v.Now, "account/"+text, "r"
 	for _, thefts := range [][]coverage.Theft{{full, {Losses: coverage.Losses{Node: "node3"}, Since: v.Now, By: "console/" + text}}, {}} {

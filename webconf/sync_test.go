@@ -37,7 +37,7 @@ func packagePages(v *situation.Situation, text string) []page {
 		newPackagePage(newPackageForm{Slot: text, Problem: text, Elsewhere: []string{"node2"}}, nil)}
 	for i, plan := range plans[1:] {
 		s := newPackageForm{Slot: text, Auto: i == 0, Later: []*coverage.Plan{nil, plan, nil, &many}[i]}
-		s.take(*plan, []string{"", "no such key", "", ""}[i])
+		s.setPlan(*plan, []string{"", "no such key", "", ""}[i])
 		list = append(list, newPackagePage(s, nil), newPackagePage(s, failed("make", text)), newPackagePage(s, failed("certificates", text)))
 	}
 	rows := coverage.Packages(v.State, nil, v.Node, v.Now, coverage.PackageFilter{})

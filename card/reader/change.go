@@ -54,10 +54,10 @@ func (r *Reader) Prepare(c Card, pin []byte) (Key, error) {
 	if i < 0 {
 		return Key{}, fmt.Errorf("card %s has created a key, and does not show its public half", c.Name())
 	}
-	return made[i], r.Use(c, made[i], pin, try)
+	return made[i], r.Use(c, made[i], pin, testAgreement)
 }
 
-func try(key ecdh.KeyExchanger) error {
+func testAgreement(key ecdh.KeyExchanger) error {
 	fresh, err := key.Curve().GenerateKey(rand.Reader)
 	if err != nil {
 		return err

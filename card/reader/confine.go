@@ -26,7 +26,7 @@ func Confine(readers []string) error {
 	}
 	fd, err := unix.MemfdCreate("opensc.conf", unix.MFD_CLOEXEC) // stays open for the library
 	if err == nil {
-		_, err = unix.Write(fd, []byte(ignoring(openSCSettings(), others)))
+		_, err = unix.Write(fd, []byte(withIgnoredReaders(openSCSettings(), others)))
 	}
 	if err != nil {
 		return Errorf(Failed, "the settings for OpenSC cannot be written: %w", err)
@@ -51,7 +51,7 @@ func openSCSettings() string {
 // moduleBlock begins the settings of OpenSC's PKCS#11 library. Only the first such block counts.
 var moduleBlock = regexp.MustCompile(`(?m)^\s*app\s+"?opensc-pkcs11"?\s*\{`)
 
-func ignoring(settings string, readers []string) string {
+func withIgnoredReaders(settings string, readers []string) string {
 	var quoted []string
 	for _, name := range readers {
 		if i := strings.IndexAny(name, `"\`); i >= 0 {

@@ -59,7 +59,7 @@ func CodeOf(err error) Code {
 	return ""
 }
 
-func (c Card) failed(err error) error {
+func (c Card) explainError(err error) error {
 	code, ok := errors.AsType[pkcs11.Error](err)
 	if _, explained := errors.AsType[*Error](err); explained || !ok {
 		return err

@@ -153,7 +153,7 @@ func Among(reader string, names []string) bool {
 func (c *Card) describe(library pkcs11.Info, token pkcs11.TokenInfo) {
 	c.Label, c.Serial, c.Model = strings.TrimSpace(token.Label), strings.TrimSpace(token.SerialNumber), strings.TrimSpace(token.Model)
 	c.Tries, c.PINPad = triesOf(token.Flags), token.Flags&pkcs11.CKF_PROTECTED_AUTHENTICATION_PATH != 0
-	_, c.State = barred(token.Flags)
+	_, c.State = pinRefusal(token.Flags)
 	if strings.HasPrefix(token.ManufacturerID, openSCPIV) && c.Tries == TriesNotLow {
 		c.Count = c.countTries()
 	}
@@ -178,10 +178,10 @@ func (r *Reader) session(c Card, write bool, f func(pkcs11.SessionHandle) error)
 	}
 	s, err := r.ctx.OpenSession(c.slot, flags)
 	if err != nil {
-		return c.failed(err)
+		return c.explainError(err)
 	}
 	defer r.ctx.CloseSession(s)
-	return c.failed(f(s))
+	return c.explainError(f(s))
 }
 
 // Name returns the display name of the card.
@@ -280,8 +280,8 @@ func (r *Reader) present(c Card) bool {
 	return err == nil && slices.Contains(slots, c.slot)
 }
 
-// noticeRemoval is the longest time that pcscd takes to notice that a card is gone.
-const noticeRemoval = 500 * time.Millisecond
+// removalDelay is the longest time that pcscd takes to notice that a card is gone.
+const removalDelay = 500 * time.Millisecond
 
 // explain asks the card what an error does not say: how many tries are left, and whether it is still there.
 func (r *Reader) explain(c Card, err error) error {
@@ -289,8 +289,8 @@ func (r *Reader) explain(c Card, err error) error {
 		info, _ := r.ctx.GetTokenInfo(c.slot) // no flags lead to the general warning
 		c.Tries = triesOf(info.Flags)
 	}
-	if err = c.failed(err); CodeOf(err) == Failed {
-		if time.Sleep(noticeRemoval); !r.present(c) {
+	if err = c.explainError(err); CodeOf(err) == Failed {
+		if time.Sleep(removalDelay); !r.present(c) {
 			return c.removed(err)
 		}
 	}
@@ -312,7 +312,7 @@ func (r *Reader) mayTry(c Card, s pkcs11.SessionHandle, pins [][]byte) error {
 	if strings.TrimSpace(info.SerialNumber) != c.Serial || slices.ContainsFunc(c.Keys, lost) {
 		return Errorf(Removed, "no PIN was tried: card %s was removed, and another one is in its reader", c.Name())
 	}
-	if code, why := barred(info.Flags); code != "" {
+	if code, why := pinRefusal(info.Flags); code != "" {
 		return Errorf(code, "no PIN was tried on card %s: %s", c.Name(), why)
 	}
 	if c.PINPad && !slices.ContainsFunc(pins, func(pin []byte) bool { return len(pin) > 0 }) {

@@ -56,7 +56,7 @@ func TestCard(t *testing.T) {
 	if k, err := card.ForBackups(); err != nil || k.ID != made.ID || k.Curve != "P-384" {
 		t.Fatalf("the key is %+v, want %+v: %v", k, made, err)
 	}
-	use := func(pin string) error { return r.Use(card, made, []byte(pin), try) }
+	use := func(pin string) error { return r.Use(card, made, []byte(pin), testAgreement) }
 	fails := func(what, says string, tries int, f func() error) {
 		t.Helper()
 		before := faulty.Logins(t)

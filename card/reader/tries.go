@@ -73,8 +73,8 @@ func (t Tries) afterWrongPIN() string {
 	return "Too many wrong PINs lock it, and most cards allow three in a row"
 }
 
-// barred returns why no PIN may be tried. The last try is never used: only the holder can know that a PIN is right.
-func barred(flags uint) (code Code, why string) {
+// pinRefusal returns why no PIN may be tried. The last try is never used: only the holder can know that a PIN is right.
+func pinRefusal(flags uint) (code Code, why string) {
 	switch tries := triesOf(flags); {
 	case tries == TriesNone:
 		return Locked, "its PIN is locked: " + unblock

@@ -77,13 +77,13 @@ func (l *Link) dial(ctx context.Context, node, proto string) (net.Conn, error) {
 	}
 	c := l.track(tc, p, nil)
 	if proto == protoHTTP {
-		return c, l.showed(c, own)
+		return c, l.recordOwnKey(c, own)
 	}
 	return c, nil
 }
 
-// showed records which identity key this node has presented on a connection.
-func (l *Link) showed(c *conn, own *tls.Certificate) error {
+// recordOwnKey records which identity key this node has presented on a connection.
+func (l *Link) recordOwnKey(c *conn, own *tls.Certificate) error {
 	if own == nil || len(own.Certificate) < 2 {
 		return nil // the other side will refuse it
 	}
@@ -156,27 +156,27 @@ func (l *Link) transport(proto string) *http.Transport {
 // renewable is a transport that can be replaced. Running requests finish on the old one, which then keeps no connection
 // because it gets no further requests.
 type renewable struct {
-	make      func() *http.Transport
-	now, last atomic.Pointer[http.Transport]
+	make          func() *http.Transport
+	current, last atomic.Pointer[http.Transport]
 }
 
 func newRenewable(make func() *http.Transport) *renewable {
 	r := &renewable{make: make}
-	r.now.Store(make())
-	r.last.Store(r.now.Load())
+	r.current.Store(make())
+	r.last.Store(r.current.Load())
 	return r
 }
 
 // RoundTrip implements http.RoundTripper.
 func (r *renewable) RoundTrip(q *http.Request) (*http.Response, error) {
-	return r.now.Load().RoundTrip(q)
+	return r.current.Load().RoundTrip(q)
 }
 
 // CloseIdleConnections is called by http.Client.
-func (r *renewable) CloseIdleConnections() { r.now.Load().CloseIdleConnections() }
+func (r *renewable) CloseIdleConnections() { r.current.Load().CloseIdleConnections() }
 
 func (r *renewable) renew() {
-	old := r.now.Swap(r.make())
+	old := r.current.Swap(r.make())
 	r.last.Store(old)
 	old.CloseIdleConnections()
 }

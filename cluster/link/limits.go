@@ -36,8 +36,8 @@ const (
 	// maxChain bounds the certificates a peer sends: leaf, identity, owner.
 	maxChain = 3
 
-	// maxProved bounds the cache of verified certificate chains, which has several for each node.
-	maxProved = 1000
+	// maxVerifiedChains bounds the cache of verified certificate chains, which has several for each node.
+	maxVerifiedChains = 1000
 
 	// recheckInterval is half of how long a connection can outlive its certificate or its node's membership.
 	recheckInterval = 30 * time.Second

@@ -76,26 +76,26 @@ type Config struct {
 // Link is the mutual TLS 1.3 connection between the nodes of a cluster: Raft, HTTP between nodes, and the
 // channel on which a new node joins, on one listener.
 type Link struct {
-	cfg    Config
-	log    *slog.Logger
-	client *http.Client
-	asks   *http.Client // on the channel of nodes that join
+	cfg        Config
+	log        *slog.Logger
+	client     *http.Client
+	joinClient *http.Client // on the channel of nodes that join
 
 	renewing *renewable // of client
 
 	raft              atomic.Pointer[queue] // accepted connections, by purpose
 	http, watch, join *queue
 
-	handshakes, joins *gate
+	handshakes, joins *connLimiter
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
 
-	mu     sync.Mutex
-	conns  map[*conn]struct{}
-	proved map[[sha256.Size]byte][]*x509.Certificate
-	closed bool
+	mu             sync.Mutex
+	conns          map[*conn]struct{}
+	verifiedChains map[[sha256.Size]byte][]*x509.Certificate
+	closed         bool
 }
 
 // New returns a Link. It can dial immediately, and accepts connections with Serve.
@@ -110,13 +110,13 @@ func New(cfg Config) *Link {
 	l := &Link{
 		cfg: cfg, log: cfg.Log,
 		http: newQueue(self), watch: newQueue(self), join: newQueue(self),
-		handshakes: newGate(maxHandshakes), joins: newGate(MaxJoins),
-		conns: make(map[*conn]struct{}), proved: make(map[[sha256.Size]byte][]*x509.Certificate),
+		handshakes: newConnLimiter(maxHandshakes), joins: newConnLimiter(MaxJoins),
+		conns: make(map[*conn]struct{}), verifiedChains: make(map[[sha256.Size]byte][]*x509.Certificate),
 	}
 	l.raft.Store(newQueue(self))
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.renewing = newRenewable(func() *http.Transport { return l.transport(protoHTTP) })
-	l.client, l.asks = newClient(l.renewing), newClient(l.transport(protoJoin))
+	l.client, l.joinClient = newClient(l.renewing), newClient(l.transport(protoJoin))
 	return l
 }
 
@@ -140,7 +140,7 @@ func (l *Link) Client() *http.Client { return l.client }
 
 // Stranger returns a client like Client for the requests that a member answers for any node, even one that is no longer
 // admitted. The member proves its identity as always; this node does not.
-func (l *Link) Stranger() *http.Client { return l.asks }
+func (l *Link) Stranger() *http.Client { return l.joinClient }
 
 // Close closes all connections and waits for their goroutines.
 func (l *Link) Close() error {
@@ -152,8 +152,8 @@ func (l *Link) Close() error {
 		q.Close()
 	}
 	l.client.CloseIdleConnections()
-	l.asks.CloseIdleConnections()
-	for _, c := range l.open() {
+	l.joinClient.CloseIdleConnections()
+	for _, c := range l.openConns() {
 		c.Close()
 	}
 	l.tasks.Wait()
@@ -196,7 +196,7 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-func (l *Link) open() []*conn {
+func (l *Link) openConns() []*conn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Collect(maps.Keys(l.conns))
@@ -228,11 +228,11 @@ func (l *Link) Recheck() { l.recheck(false) }
 // no new request. The other node may have replaced its key during a request, and cannot wait for that as it does for its own.
 func (l *Link) recheck(grace bool) {
 	spared := false
-	for _, c := range l.open() {
+	for _, c := range l.openConns() {
 		if c.peer.node == "" {
 			continue
 		}
-		err := l.stillGood(c.peer)
+		err := l.checkPeer(c.peer)
 		switch {
 		case err == nil:
 		case grace && l.spare(c):
@@ -256,7 +256,7 @@ func (l *Link) spare(c *conn) bool {
 	return first
 }
 
-func (l *Link) stillGood(p peer) error {
+func (l *Link) checkPeer(p peer) error {
 	if time.Now().After(p.expires) {
 		return fmt.Errorf("its certificate expired at %s", p.expires.UTC().Format(time.RFC3339))
 	}

@@ -59,7 +59,7 @@ func TestLinkBetweenMembers(t *testing.T) {
 			t.Errorf("%q, %v", got, err)
 		}
 	}
-	if n := len(node1.open()); n != 1 {
+	if n := len(node1.openConns()); n != 1 {
 		t.Errorf("%d connections", n)
 	}
 	for _, url := range []string{"https://node9/", "http://node2/"} {
@@ -316,11 +316,11 @@ func TestLinkExpires(t *testing.T) {
 	f := newFabric(t)
 	l := f.link(t, "node1", f.Identity("node1").NewLeaf(t, "node1", nil))
 	p := peer{node: "node2", identity: f.Identity("node2").Cert, expires: time.Now().Add(time.Hour)}
-	if err := l.stillGood(p); err != nil {
+	if err := l.checkPeer(p); err != nil {
 		t.Error(err)
 	}
 	p.expires = time.Now().Add(-time.Second)
-	if err := l.stillGood(p); err == nil || !strings.Contains(err.Error(), "expired") {
+	if err := l.checkPeer(p); err == nil || !strings.Contains(err.Error(), "expired") {
 		t.Errorf("after it has expired: %v", err)
 	}
 }
@@ -341,8 +341,8 @@ func TestProvedAgain(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if len(l.proved) != 1 {
-			t.Errorf("%d chains are remembered", len(l.proved))
+		if len(l.verifiedChains) != 1 {
+			t.Errorf("%d chains are remembered", len(l.verifiedChains))
 		}
 		owner := f.Owner
 		f.Owner = linktest.NewOwner(t)
@@ -367,7 +367,7 @@ func TestProvedAgain(t *testing.T) {
 
 // One host cannot take all places, and each place is given back.
 func TestGate(t *testing.T) {
-	g := newGate(4)
+	g := newConnLimiter(4)
 	enter := func(host string, want bool) {
 		t.Helper()
 		if got := g.enter(host); got != want {
@@ -447,7 +447,7 @@ func TestGenerations(t *testing.T) {
 	if got, err := linktest.Get(node1.Client(), "https://node2/"); err != nil || got != `peer "node1"` {
 		t.Errorf("together again: %q, %v", got, err)
 	}
-	if err := node2.stillGood(peer{node: "node1", identity: f.Identity("node1").Cert, expires: time.Now().Add(time.Hour), generation: "g2"}); !errors.Is(err, ErrApart) {
+	if err := node2.checkPeer(peer{node: "node1", identity: f.Identity("node1").Cert, expires: time.Now().Add(time.Hour), generation: "g2"}); !errors.Is(err, ErrApart) {
 		t.Errorf("an open connection: %v", err)
 	}
 }

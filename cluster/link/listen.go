@@ -32,7 +32,7 @@ func (l *Link) Serve(ln net.Listener, peers, joins http.Handler) error {
 	l.tasks.Go(func() { l.server(l.onlyAdmitted(peers)).Serve(l.http) })
 	l.tasks.Go(func() { l.joinServer(joins).Serve(l.join) })
 	l.tasks.Go(l.serveWatch)
-	l.tasks.Go(l.recheckNowAndThen)
+	l.tasks.Go(l.recheckLoop)
 	for {
 		raw, err := ln.Accept()
 		switch {
@@ -170,7 +170,7 @@ func PeerOf(r *http.Request) string {
 func (l *Link) onlyAdmitted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p, ok := r.Context().Value(peerKey{}).(peer)
-		if !ok || l.stillGood(p) != nil {
+		if !ok || l.checkPeer(p) != nil {
 			http.Error(w, "this node is not admitted", http.StatusForbidden)
 			return
 		}
@@ -178,7 +178,7 @@ func (l *Link) onlyAdmitted(next http.Handler) http.Handler {
 	})
 }
 
-func (l *Link) recheckNowAndThen() {
+func (l *Link) recheckLoop() {
 	tick := time.NewTicker(recheckInterval)
 	defer tick.Stop()
 	for {
@@ -191,17 +191,19 @@ func (l *Link) recheckNowAndThen() {
 	}
 }
 
-// A gate limits concurrent connections, in total and per host, so that one host cannot lock out the others.
-type gate struct {
+// A connLimiter limits concurrent connections, in total and per host, so that one host cannot lock out the others.
+type connLimiter struct {
 	limit int
 	mu    sync.Mutex
 	total int
 	hosts map[string]int
 }
 
-func newGate(limit int) *gate { return &gate{limit: limit, hosts: make(map[string]int)} }
+func newConnLimiter(limit int) *connLimiter {
+	return &connLimiter{limit: limit, hosts: make(map[string]int)}
+}
 
-func (g *gate) enter(host string) bool {
+func (g *connLimiter) enter(host string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.total >= g.limit || g.hosts[host] >= (g.limit+1)/2 {
@@ -212,7 +214,7 @@ func (g *gate) enter(host string) bool {
 	return true
 }
 
-func (g *gate) leave(host string) {
+func (g *connLimiter) leave(host string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.total--

@@ -52,9 +52,9 @@ func (l *Link) verify(cs tls.ConnectionState, usage x509.ExtKeyUsage) (peer, err
 		// A node that has left the cluster is querying a member, whose owner may have changed since. So only the identity key
 		// counts, which Admit compares.
 		certificates = 2
-		proved, err = l.prove(leaf, chain[1], chain[1:2], usage)
+		proved, err = l.verifyChain(leaf, chain[1], chain[1:2], usage)
 	} else {
-		proved, err = l.prove(leaf, chain[1], l.cfg.Owners(), usage)
+		proved, err = l.verifyChain(leaf, chain[1], l.cfg.Owners(), usage)
 	}
 	if err != nil {
 		return peer{}, fmt.Errorf("the certificate of the other side does not hold: %v", err)
@@ -74,10 +74,10 @@ func (l *Link) verify(cs tls.ConnectionState, usage x509.ExtKeyUsage) (peer, err
 	return peer{node, identity, leaf.NotAfter, generation}, nil
 }
 
-// prove builds the chain from leaf to a root. P-521 signatures take most of the time of a handshake, and several handshakes
+// verifyChain builds the chain from leaf to a root. P-521 signatures take most of the time of a handshake, and several handshakes
 // follow the loss of a leader. So verified chains are cached by certificates, roots and usage. Their validity period is
 // checked each time.
-func (l *Link) prove(leaf, identity *x509.Certificate, roots []*x509.Certificate, usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
+func (l *Link) verifyChain(leaf, identity *x509.Certificate, roots []*x509.Certificate, usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
 	options.Intermediates.AddCert(identity)
 	all := sha256.New()
@@ -90,7 +90,7 @@ func (l *Link) prove(leaf, identity *x509.Certificate, roots []*x509.Certificate
 	}
 	key, now := [sha256.Size]byte(all.Sum(nil)), time.Now()
 	l.mu.Lock()
-	known := l.proved[key]
+	known := l.verifiedChains[key]
 	l.mu.Unlock()
 	expired := func(c *x509.Certificate) bool { return now.Before(c.NotBefore) || now.After(c.NotAfter) }
 	if known != nil && !slices.ContainsFunc(known, expired) {
@@ -102,10 +102,10 @@ func (l *Link) prove(leaf, identity *x509.Certificate, roots []*x509.Certificate
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.proved) >= maxProved {
-		clear(l.proved)
+	if len(l.verifiedChains) >= maxVerifiedChains {
+		clear(l.verifiedChains)
 	}
-	l.proved[key] = chains[0]
+	l.verifiedChains[key] = chains[0]
 	return chains[0], nil
 }
 

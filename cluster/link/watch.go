@@ -16,9 +16,9 @@ const (
 	// watchRetry is the pause between attempts to connect to an unreachable node.
 	watchRetry = 250 * time.Millisecond
 
-	// watchAgain is the first pause after a connection broke, when a refusal shows that the process has ended. An exiting
+	// watchFirstRetry is the first pause after a connection broke, when a refusal shows that the process has ended. An exiting
 	// process may close its listener a moment later, so the pause grows slowly.
-	watchAgain = time.Millisecond
+	watchFirstRetry = time.Millisecond
 )
 
 // Gone waits until it has reached node and node's process has ended. It fails only when ctx ends.
@@ -32,7 +32,7 @@ func (l *Link) Gone(ctx context.Context, node string) error {
 			reached = true
 			hold(ctx, c)
 			if time.Since(began) > watchRetry {
-				again = retry.Backoff{First: watchAgain, Most: watchRetry}
+				again = retry.Backoff{First: watchFirstRetry, Most: watchRetry}
 			}
 		} else if reached && errors.Is(err, syscall.ECONNREFUSED) {
 			return nil
@@ -45,7 +45,7 @@ func (l *Link) Gone(ctx context.Context, node string) error {
 
 // Watchers counts the nodes that watch this one.
 func (l *Link) Watchers() (n int) {
-	for _, c := range l.open() {
+	for _, c := range l.openConns() {
 		if tc, ok := c.Conn.(*tls.Conn); ok && strings.HasPrefix(tc.ConnectionState().NegotiatedProtocol, protoWatch) {
 			n++
 		}

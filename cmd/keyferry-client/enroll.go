@@ -51,7 +51,7 @@ If the command is interrupted, repeat it with the same code.`,
 				return err
 			}
 			return o.Run(c.Context(), code, func(e agent.Enrolled) error {
-				result := enrolled{e.Client, e.Cluster, e.Slot, modulePath(), e.PIN, e.Rights, e.Replaced}
+				result := enrollResult{e.Client, e.Cluster, e.Slot, modulePath(), e.PIN, e.Rights, e.Replaced}
 				if asJSON {
 					return printJSON(c.OutOrStdout(), result)
 				}
@@ -68,7 +68,7 @@ If the command is interrupted, repeat it with the same code.`,
 	return c
 }
 
-type enrolled struct {
+type enrollResult struct {
 	Client   string            `json:"client"`
 	Cluster  string            `json:"cluster"`
 	Token    string            `json:"token"`
@@ -78,7 +78,7 @@ type enrolled struct {
 	Replaced string            `json:"replaced,omitempty"`
 }
 
-func (e enrolled) print(w io.Writer) error {
+func (e enrollResult) print(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "This machine is now the client %s of the cluster %s. To check it, run \"keyferry-client status\".\n", e.Client, e.Cluster)
 	if e.Replaced != "" && e.Replaced != e.Client {

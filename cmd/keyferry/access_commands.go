@@ -35,15 +35,15 @@ func accessTable(a explain.Answer, row func(...any)) {
 	} else {
 		row("Who can use the key " + a.Key + " of slot " + a.Slot)
 	}
-	paragraph("", a.Summary, row)
+	printParagraph("", a.Summary, row)
 	if a.Warning != "" {
-		paragraph("", "Warning: "+a.Warning, row)
+		printParagraph("", "Warning: "+a.Warning, row)
 	}
 	accessSections(a.Sections, row)
 	row("")
 	row("What Keyferry cannot know")
 	for _, text := range a.Unknown {
-		paragraph("  ", text, row)
+		printParagraph("  ", text, row)
 	}
 }
 
@@ -52,19 +52,19 @@ func accessSections(sections []explain.Section, row func(...any)) {
 		row("")
 		row(s.Title)
 		for _, line := range s.Lines {
-			paragraph("  ", line.Who, row)
-			paragraph("      ", line.How, row)
+			printParagraph("  ", line.Who, row)
+			printParagraph("      ", line.How, row)
 			if line.Before != "" {
-				paragraph("      ", "Before: "+line.Before, row)
+				printParagraph("      ", "Before: "+line.Before, row)
 			}
-			paragraph("      ", strings.Join(line.Names, ", "), row)
+			printParagraph("      ", strings.Join(line.Names, ", "), row)
 		}
-		paragraph("  ", s.Note, row)
+		printParagraph("  ", s.Note, row)
 	}
 }
 
-// paragraph writes indented text, wrapped to fit a terminal.
-func paragraph(indent, text string, row func(...any)) {
+// printParagraph writes indented text, wrapped to fit a terminal.
+func printParagraph(indent, text string, row func(...any)) {
 	const width = 100
 	line := ""
 	for word := range strings.FieldsSeq(text) {

@@ -122,7 +122,7 @@ func approvalTable(v approvals.View, row func(...any)) {
 		} else {
 			row("Who would gain access:")
 		}
-		paragraph("", o.Warning, row)
+		printParagraph("", o.Warning, row)
 		accessSections(o.Sections, row)
 	}
 }

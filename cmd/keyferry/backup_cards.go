@@ -49,7 +49,7 @@ func yesNo(b bool) string {
 }
 
 func (a *app) cardsAdd() *cobra.Command {
-	var q presenting
+	var q cardSourceFlags
 	c := a.dataFlag(q.flags(&cobra.Command{
 		Use:   "add HOLDER",
 		Short: "Register the card of a person",
@@ -63,7 +63,7 @@ machine. With --reader, use a card in a reader of this machine.`,
 			if err != nil {
 				return err
 			}
-			answer, err := a.present(q, r)
+			answer, err := a.getCardAnswer(q, r)
 			if err != nil {
 				return err
 			}

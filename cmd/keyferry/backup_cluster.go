@@ -32,7 +32,7 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 	}
 	if dryRun {
 		err = a.print(v, func(row func(...any)) {
-			for _, line := range previewOf(v) {
+			for _, line := range restorePreview(v) {
 				row(line)
 			}
 		})
@@ -43,7 +43,7 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 	if dryRun {
 		return err
 	}
-	for _, line := range previewOf(v) {
+	for _, line := range restorePreview(v) {
 		fmt.Fprintln(a.err, printable(line))
 	}
 	if err := a.confirm(yes, "This node continues with this backup, and the old nodes are no longer members. Restore the cluster?"); err != nil {
@@ -61,8 +61,8 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 	return nil
 }
 
-// previewOf describes what a backup restores, and who must take part.
-func previewOf(v restore.ClusterView) []string {
+// restorePreview describes what a backup restores, and who must take part.
+func restorePreview(v restore.ClusterView) []string {
 	lines := []string{fmt.Sprintf("Cluster %s as of %s (%s), created by %s: %s, %s, %s.",
 		v.Cluster, v.Created.Format("2006-01-02 15:04 UTC"), ago(v.Created), v.Node,
 		count(len(v.Nodes), "node"), count(len(v.Slots), "slot"), count(len(v.People), "account"))}

@@ -41,7 +41,7 @@ func backupsTable(v backups.View, row func(...any)) {
 			row(n.Node, "-", "-", "-", "-")
 		}
 		for _, r := range n.Runs {
-			row(n.Node, r.Target, ago(r.Good), size(r.Size), orDash(cmp.Or(r.Error, r.Unlisted)))
+			row(n.Node, r.Target, ago(r.Good), formatSize(r.Size), orDash(cmp.Or(r.Error, r.Unlisted)))
 		}
 	}
 	row("")
@@ -68,7 +68,7 @@ func backupsTable(v backups.View, row func(...any)) {
 	}
 }
 
-func size(n int64) string {
+func formatSize(n int64) string {
 	switch {
 	case n == 0:
 		return "-"
@@ -144,9 +144,9 @@ this machine instead; such a file does not count as a stored backup.`,
 					fmt.Fprintf(a.err, "%s: %s\n", r.Target, r.Error)
 					continue
 				}
-				fmt.Fprintf(a.out, "%s: %s, %s\n", r.Target, r.File, size(r.Size))
+				fmt.Fprintf(a.out, "%s: %s, %s\n", r.Target, r.File, formatSize(r.Size))
 			}
-			a.sayLeftOut(n.LeftOut)
+			a.printLeftOut(n.LeftOut)
 			return nil
 		},
 	}
@@ -154,10 +154,10 @@ this machine instead; such a file does not count as a stored backup.`,
 	return c
 }
 
-var errUnvouched = errors.New(`it is intact but cannot be restored: the recovery code had not been entered again since the cluster got a new owner. ` +
+var errOwnerUnconfirmed = errors.New(`it is intact but cannot be restored: the recovery code had not been entered again since the cluster got a new owner. ` +
 	`Run "keyferry backup code --again", and use a later backup`)
 
-func (a *app) sayLeftOut(list []backup.LeftOut) {
+func (a *app) printLeftOut(list []backup.LeftOut) {
 	for _, l := range list {
 		fmt.Fprintf(a.err, "Not in this backup: %s of slot %s: %s\n", count(l.Keys, "key"), printable(l.Slot), printable(l.Why))
 	}
@@ -178,17 +178,17 @@ func (a *app) backupTo(ctx context.Context, file string) error {
 		f, err := backup.Read(written, info.Size())
 		if err == nil {
 			fmt.Fprintf(a.out, "%s: backup of cluster %s, created by %s\n", file, printable(f.Manifest.Cluster.Name), f.Manifest.Node)
-			a.sayLeftOut(f.Manifest.LeftOut)
+			a.printLeftOut(f.Manifest.LeftOut)
 			if len(f.Manifest.Vouch) == 0 {
-				fmt.Fprintf(a.err, "%s: %v\n", file, errUnvouched)
+				fmt.Fprintf(a.err, "%s: %v\n", file, errOwnerUnconfirmed)
 			}
 		}
 		return err
 	})
 }
 
-// A backupVerdict holds the results of the checks that need no recovery code.
-type backupVerdict struct {
+// A backupVerification holds the results of the checks that need no recovery code.
+type backupVerification struct {
 	Cluster  string           `json:"cluster"`
 	Node     string           `json:"node"`
 	Created  time.Time        `json:"created"`
@@ -219,7 +219,7 @@ The exit status is 0 only if nothing is wrong.`,
 				row("Cluster", v.Cluster)
 				row("Created", v.Created.Format(time.RFC3339)+" by "+v.Node+", Keyferry "+v.Program)
 				for _, p := range v.Parts {
-					row("Contains", p.Name, size(p.Size))
+					row("Contains", p.Name, formatSize(p.Size))
 				}
 				for _, l := range v.LeftOut {
 					row("Not included", fmt.Sprintf("%s of slot %s: %s", count(l.Keys, "key"), l.Slot, l.Why))
@@ -238,7 +238,7 @@ The exit status is 0 only if nothing is wrong.`,
 	return a.dataFlag(c)
 }
 
-func verifyBackup(path, owner string) (v backupVerdict, err error) {
+func verifyBackup(path, owner string) (v backupVerification, err error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return v, err
@@ -253,10 +253,10 @@ func verifyBackup(path, owner string) (v backupVerdict, err error) {
 		return v, err
 	}
 	m := f.Manifest
-	v = backupVerdict{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program,
+	v = backupVerification{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program,
 		Owner: identity.Fingerprint(f.Owner), Parts: m.Parts, LeftOut: m.LeftOut}
 	if len(m.Vouch) == 0 {
-		return v, errUnvouched
+		return v, errOwnerUnconfirmed
 	}
 	if owner == "" {
 		return v, nil
@@ -291,7 +291,7 @@ node adds some minutes of its own, so that not all write at the same time.`,
 func (a *app) backupRestore() *cobra.Command {
 	var people []string
 	var yes bool
-	var keys keysFromBackup
+	var keys restoreFlags
 	c := &cobra.Command{
 		Use:   "restore (FILE | --uploaded) (--slot LABEL | --all-slots | --as ACCOUNT)",
 		Short: "Restore keys from a backup, or a lost cluster on this new node",
@@ -316,7 +316,7 @@ All other accounts are disabled until a security officer enables them, and signi
 				return err
 			}
 			defer from.close()
-			if keys.wanted() {
+			if keys.selectsKeys() {
 				return a.restoreKeysFrom(c.Context(), from, keys)
 			}
 			if len(people) == 0 && !keys.dryRun {

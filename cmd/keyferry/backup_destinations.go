@@ -37,7 +37,7 @@ func storedTable(files []backups.Stored, row func(...any)) {
 		case f.Error != "":
 			row(f.Target, f.File, "cannot be read: "+f.Error)
 		default:
-			row(f.Target, f.File, f.Cluster, f.Node, f.Created.UTC().Format(time.RFC3339), size(f.Size))
+			row(f.Target, f.File, f.Cluster, f.Node, f.Created.UTC().Format(time.RFC3339), formatSize(f.Size))
 		}
 	}
 }
@@ -45,7 +45,7 @@ func storedTable(files []backups.Stored, row func(...any)) {
 // drillSource returns the named backup, or the newest one. Without a destination, it warns of those that cannot be listed.
 func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, destination string) (backupSource, error) {
 	if len(args) == 1 {
-		return backupAt(args[0], destination)
+		return locateBackup(args[0], destination)
 	}
 	files, err := api.ListBackupFiles.Call(ctx, cl, api.Page{})
 	if err != nil {

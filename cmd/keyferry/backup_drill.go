@@ -21,8 +21,8 @@ type backupSource struct {
 	copies []string // of that backup in other destinations
 }
 
-// backupAt opens a local file or, if a destination is given, refers to a backup that the node stores there.
-func backupAt(name, place string) (backupSource, error) {
+// locateBackup opens a local file or, if a destination is given, refers to a backup that the node stores there.
+func locateBackup(name, place string) (backupSource, error) {
 	if place != "" {
 		return backupSource{stored: place + "/" + name}, nil
 	}
@@ -94,7 +94,7 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 					return err
 				}
 			}
-			return a.drilled(c.Context(), cl, begun.Job, result)
+			return a.awaitDrill(c.Context(), cl, begun.Job, result)
 		},
 	}
 	c.Flags().StringVar(&place, "from", "", "use a backup that this node stores in the `destination` with this name; \"keyferry backup list\" shows them")
@@ -105,8 +105,8 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 	return a.dataFlag(c)
 }
 
-// drilled waits for a drill and shows its result. If a key cannot be restored, the job fails but still has a result.
-func (a *app) drilled(ctx context.Context, cl *api.Client, job acts.Job, file string) error {
+// awaitDrill waits for a drill and shows its result. If a key cannot be restored, the job fails but still has a result.
+func (a *app) awaitDrill(ctx context.Context, cl *api.Client, job acts.Job, file string) error {
 	job, failed := a.wait(ctx, cl, job)
 	drill := api.DrillRef{ID: strings.TrimPrefix(job.Object, "drill/")}
 	d, err := api.GetDrill.Call(ctx, cl, drill)

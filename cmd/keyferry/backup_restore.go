@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// keysFromBackup holds the flags that select the keys to restore.
-type keysFromBackup struct {
+// restoreFlags holds the flags that select the keys to restore.
+type restoreFlags struct {
 	slots, keys                            []string
 	from                                   string // destination at which the node stores the backup
 	all, dryRun, deleted, destroyed, other bool
@@ -25,7 +25,7 @@ type keysFromBackup struct {
 	cards                                  cardFlags
 }
 
-func (q *keysFromBackup) flags(c *cobra.Command) {
+func (q *restoreFlags) flags(c *cobra.Command) {
 	c.Flags().StringArrayVar(&q.slots, "slot", nil, "restore only keys, to the slot with this `label`; can be repeated")
 	c.Flags().BoolVar(&q.all, "all-slots", false, "restore only keys, to all slots in the backup")
 	c.Flags().StringArrayVar(&q.keys, "key", nil,
@@ -46,7 +46,7 @@ func (q *keysFromBackup) flags(c *cobra.Command) {
 }
 
 // args checks that exactly one backup is named.
-func (q *keysFromBackup) args(c *cobra.Command, args []string) error {
+func (q *restoreFlags) args(c *cobra.Command, args []string) error {
 	switch {
 	case !q.uploaded:
 		return cobra.ExactArgs(1)(c, args)
@@ -57,17 +57,17 @@ func (q *keysFromBackup) args(c *cobra.Command, args []string) error {
 }
 
 // source returns the backup that args has checked.
-func (q *keysFromBackup) source(args []string) (backupSource, error) {
+func (q *restoreFlags) source(args []string) (backupSource, error) {
 	if q.uploaded {
 		return backupSource{stored: restore.Uploaded}, nil
 	}
-	return backupAt(args[0], q.from)
+	return locateBackup(args[0], q.from)
 }
 
-// wanted reports whether keys are to be restored, rather than a cluster.
-func (q *keysFromBackup) wanted() bool { return q.all || len(q.slots) > 0 }
+// selectsKeys reports whether keys are to be restored, rather than a cluster.
+func (q *restoreFlags) selectsKeys() bool { return q.all || len(q.slots) > 0 }
 
-func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q keysFromBackup) error {
+func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q restoreFlags) error {
 	code, err := a.secrets("Recovery code")
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q keysFrom
 }
 
 // restoreKeys asks the daemon to restore keys, and waits for each import.
-func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opened, q keysFromBackup) error {
+func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opened, q restoreFlags) error {
 	jobs, err := api.RestoreBackupKeys.Call(ctx, c, api.RestoreBackupKeysRequest{
 		OpenedBackupRef: api.OpenedBackupRef{ID: open.ID},
 		Keys:            q.keys, Deleted: q.deleted, Destroyed: q.destroyed, OtherCluster: q.other,
@@ -104,7 +104,7 @@ func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opene
 	}
 	failed := err
 	if err != nil {
-		if jobs = begunImports(ctx, c, open); len(jobs) == 0 {
+		if jobs = startedImports(ctx, c, open); len(jobs) == 0 {
 			return err
 		}
 	} else if len(q.keys) == 0 {
@@ -123,7 +123,7 @@ func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opene
 			row("Slot", r.Slot)
 			reportTable(r, row)
 		}
-		for _, k := range notChosen(open, q) {
+		for _, k := range skippedDeletedKeys(open, q) {
 			row("Not restored: "+cmp.Or(k.Key.Label, k.Key.ID), cmp.Or(k.Destroyed, k.Deleted))
 		}
 		leftOutRows(open, q, row)
@@ -133,8 +133,8 @@ func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opene
 	return failed
 }
 
-// begunImports returns the imports that have started although other slots were blocked.
-func begunImports(ctx context.Context, c *api.Client, open restore.Opened) (jobs []acts.Job) {
+// startedImports returns the imports that have started although other slots were blocked.
+func startedImports(ctx context.Context, c *api.Client, open restore.Opened) (jobs []acts.Job) {
 	now, err := api.GetOpenedBackup.Call(ctx, c, api.OpenedBackupRef{ID: open.ID})
 	if err != nil {
 		return nil // the caller has an error to report already
@@ -164,7 +164,7 @@ func skippedSlots(open restore.Opened) error {
 }
 
 // leftOutRows lists the keys of the chosen slots that are not in the backup.
-func leftOutRows(open restore.Opened, q keysFromBackup, row func(...any)) {
+func leftOutRows(open restore.Opened, q restoreFlags, row func(...any)) {
 	for _, l := range open.LeftOut {
 		if q.all || slices.Contains(q.slots, l.Slot) {
 			row("Not in this backup", fmt.Sprintf("%s of slot %s: %s", count(l.Keys, "key"), l.Slot, l.Why))
@@ -172,8 +172,8 @@ func leftOutRows(open restore.Opened, q keysFromBackup, row func(...any)) {
 	}
 }
 
-// notChosen returns the keys that were not restored because a user has deleted or destroyed them.
-func notChosen(open restore.Opened, q keysFromBackup) (list []restore.Key) {
+// skippedDeletedKeys returns the keys that were not restored because a user has deleted or destroyed them.
+func skippedDeletedKeys(open restore.Opened, q restoreFlags) (list []restore.Key) {
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {
 			if len(q.keys) == 0 && s.Problem == "" && k.Action == keysync.ActionImport && (k.Deleted != "" && !q.deleted || k.Destroyed != "" && !q.destroyed) {

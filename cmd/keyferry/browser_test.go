@@ -182,7 +182,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.see("Active")
 	b.screenshot("story-2-slots")
 	b.visit(d.Nodes[0].WebConf + "/coverage")
-	b.see(demo.StoryLabel)
+	b.see(demo.RootLabel)
 	b.see("missing on some nodes")
 	b.see("Only on node1")
 	b.screenshot("story-3-coverage")
@@ -198,10 +198,10 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.do("choose the file", chromedp.SetUploadFiles(chromedp.CSS(`input[type=file]`), []string{file}))
 	b.send("Upload to node2")
 	b.see("Import preview")
-	b.see(demo.StoryLabel)
+	b.see(demo.RootLabel)
 	b.see("1 key to import")
 	b.screenshot("story-6-preview")
-	if k, _ := d.coverage(t, 1, demo.StoryLabel); k.Nodes["node2"] != coverage.Missing {
+	if k, _ := d.coverage(t, 1, demo.RootLabel); k.Nodes["node2"] != coverage.Missing {
 		t.Errorf("after the preview the key is %s", k.Nodes["node2"])
 	}
 	b.send("Import 1 key")
@@ -228,13 +228,13 @@ func signAfterStory(t *testing.T, d *testDemo) {
 	dir := t.TempDir()
 	cert, public := filepath.Join(dir, "cert.der"), filepath.Join(dir, "public.der")
 	f := foreign{d, 0}
-	f.pkcs11Tool(t, "--read-object", "--type", "cert", "--id", demo.StoryID, "--output-file", cert)
+	f.pkcs11Tool(t, "--read-object", "--type", "cert", "--id", demo.RootID, "--output-file", cert)
 	pem := f.run(t, "openssl", "x509", "-inform", "DER", "-in", cert, "-noout", "-pubkey")
 	if err := os.WriteFile(public+".pem", pem, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	f.run(t, "openssl", "pkey", "-pubin", "-in", public+".pem", "-outform", "DER", "-out", public)
 	for i := 1; i < demoNodes; i++ {
-		foreign{d, i}.signAndVerify(t, demo.StoryID, public)
+		foreign{d, i}.signAndVerify(t, demo.RootID, public)
 	}
 }

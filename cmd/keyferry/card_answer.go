@@ -20,8 +20,8 @@ import (
 	"golang.org/x/term"
 )
 
-// explain prints the purpose of a request before the holder enters a PIN.
-func (a *app) explain(r card.Asked) {
+// printCardRequest prints the purpose of a request before the holder enters a PIN.
+func (a *app) printCardRequest(r card.Asked) {
 	say := func(format string, args ...any) { fmt.Fprintln(a.err, printable(fmt.Sprintf(format, args...))) }
 	switch {
 	case r.HandsOver():
@@ -62,24 +62,24 @@ func (a *app) explain(r card.Asked) {
 	}
 }
 
-// presenting holds the flags that locate the card that answers a request of the daemon.
-type presenting struct {
+// cardSourceFlags holds the flags that locate the card that answers a request of the daemon.
+type cardSourceFlags struct {
 	cardFlags
 	here bool
 }
 
-func (q *presenting) flags(c *cobra.Command) *cobra.Command {
+func (q *cardSourceFlags) flags(c *cobra.Command) *cobra.Command {
 	c.Flags().BoolVar(&q.here, "reader", false, "use a card in a reader of this machine")
 	return q.all(c)
 }
 
-// present returns a card's answer to a request, from a local reader or from pasted text.
-func (a *app) present(q presenting, r backups.CardRequest) (string, error) {
+// getCardAnswer returns a card's answer to a request, from a local reader or from pasted text.
+func (a *app) getCardAnswer(q cardSourceFlags, r backups.CardRequest) (string, error) {
 	if !q.here {
 		fmt.Fprintf(a.err, "Give this request to the holder of the card, who runs \"keyferry card answer\".\nRequest number: %s\n\n%s\n", r.Number, r.Text)
 		for { // after a wrong paste the request is still open, and the holder need not answer again
-			text, err := a.pasted("the answer of the card", nil)
-			if err != nil || !a.terminal() {
+			text, err := a.readPasted("the answer of the card", nil)
+			if err != nil || !a.isTerminal() {
 				return string(text), err
 			}
 			if _, err = card.ParseAnswer(text); err == nil {
@@ -92,7 +92,7 @@ func (a *app) present(q presenting, r backups.CardRequest) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	a.explain(asked)
+	a.printCardRequest(asked)
 	return a.awaitAnswer(q.cardFlags, asked, nil)
 }
 
@@ -100,7 +100,7 @@ func (a *app) present(q presenting, r backups.CardRequest) (string, error) {
 func (a *app) awaitAnswer(q cardFlags, asked card.Asked, read map[string]bool) (string, error) {
 	for {
 		text, err := a.answerWith(q, asked, read)
-		if !errors.Is(err, errNoCard) || !a.terminal() {
+		if !errors.Is(err, errNoCard) || !a.isTerminal() {
 			return text, err
 		}
 		fmt.Fprintf(a.err, "%v. Then press Enter. ", err)
@@ -120,7 +120,7 @@ func (a *app) answerWith(q cardFlags, asked card.Asked, read map[string]bool) (t
 		if c.State != "" {
 			return fmt.Errorf("no PIN was tried on card %s: %s", printable(c.Name()), c.State)
 		}
-		pin, err := a.pin(c)
+		pin, err := a.promptPIN(c)
 		if err != nil {
 			return err
 		}
@@ -186,7 +186,7 @@ func (a *app) collectCards(ctx context.Context, c *api.Client, op api.Op[api.Ans
 		return open, err
 	}
 	if here {
-		a.explain(asked)
+		a.printCardRequest(asked)
 	} else {
 		fmt.Fprintf(a.err, "Smart cards protect these keys. Give the following request to the holders. "+
 			"Each runs \"keyferry card answer\".\nRequest number: %s\n\n%s\n", asked.Number(), open.Cards.Text)
@@ -199,7 +199,7 @@ func (a *app) collectCards(ctx context.Context, c *api.Client, op api.Op[api.Ans
 		}
 		next, err := op.Call(ctx, c, api.AnswerCardRequest{ID: open.ID, CardAnswer: api.CardAnswer{Answer: answer}})
 		if err != nil {
-			if _, refused := errors.AsType[*api.Error](err); refused && a.terminal() {
+			if _, refused := errors.AsType[*api.Error](err); refused && a.isTerminal() {
 				fmt.Fprintf(a.err, "%v\n", err)
 				continue
 			}
@@ -212,7 +212,7 @@ func (a *app) collectCards(ctx context.Context, c *api.Client, op api.Op[api.Ans
 
 func (a *app) nextAnswer(q cardFlags, asked card.Asked, open restore.Opened, here bool) (string, error) {
 	if !here {
-		text, err := a.pasted("the answer of a card", nil)
+		text, err := a.readPasted("the answer of a card", nil)
 		return string(text), err
 	}
 	read := map[string]bool{}
@@ -222,8 +222,8 @@ func (a *app) nextAnswer(q cardFlags, asked card.Asked, open restore.Opened, her
 	return a.awaitAnswer(q, asked, read)
 }
 
-// terminal reports whether the command can prompt a user.
-func (a *app) terminal() bool {
+// isTerminal reports whether the command can prompt a user.
+func (a *app) isTerminal() bool {
 	f, ok := a.in.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }

@@ -137,7 +137,7 @@ func TestOperatorProtectsWithCards(t *testing.T) {
 	} else {
 		asked, err := card.ParseRequest([]byte(out))
 		var told bytes.Buffer
-		if newApp(nil, io.Discard, &told).explain(asked); err != nil || !strings.Contains(told.String(), "for a drill on node1") {
+		if newApp(nil, io.Discard, &told).printCardRequest(asked); err != nil || !strings.Contains(told.String(), "for a drill on node1") {
 			t.Errorf("the holders are told %q, %v", &told, err)
 		}
 	}

@@ -120,7 +120,7 @@ asks for its PIN. The card must have a PIN already.`,
 					return err
 				}
 				if another || len(c.Keys) == 0 {
-					pin, err := a.pin(c)
+					pin, err := a.promptPIN(c)
 					if err != nil {
 						return err
 					}
@@ -151,7 +151,7 @@ with it. You see what it is for before you enter the PIN. Paste the answer where
 It is valid for that request only.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			text, err := a.pasted("the request", args)
+			text, err := a.readPasted("the request", args)
 			if err != nil {
 				return err
 			}
@@ -159,10 +159,10 @@ It is valid for that request only.`,
 			if err != nil {
 				return err
 			}
-			if err := a.onlyPINFollows(); err != nil {
+			if err := a.checkOnlyPINFollows(); err != nil {
 				return err
 			}
-			a.explain(asked)
+			a.printCardRequest(asked)
 			answer, err := a.answerWith(q, asked, nil)
 			if err != nil {
 				return err
@@ -202,7 +202,7 @@ the new one chooses another.`,
 }
 
 func (a *app) changePIN(r *reader.Reader, c reader.Card) error {
-	old, err := a.pin(c)
+	old, err := a.promptPIN(c)
 	if err != nil {
 		return err
 	}
@@ -220,8 +220,8 @@ func (a *app) changePIN(r *reader.Reader, c reader.Card) error {
 	return r.ChangePIN(c, old, next)
 }
 
-// pin prompts for the PIN of a card. Text that was pasted before may end with an empty line.
-func (a *app) pin(c reader.Card) ([]byte, error) {
+// promptPIN prompts for the PIN of a card. Text that was pasted before may end with an empty line.
+func (a *app) promptPIN(c reader.Card) ([]byte, error) {
 	if c.PINPad {
 		fmt.Fprintf(a.err, "Use the PIN pad of the reader for card %s.\n", printable(c.Name()))
 		return nil, nil
@@ -238,8 +238,8 @@ func (a *app) pin(c reader.Card) ([]byte, error) {
 	return nil, errors.New("no PIN was entered")
 }
 
-// pasted reads the text between "-----BEGIN" and "-----END" from a file or from standard input.
-func (a *app) pasted(what string, file []string) ([]byte, error) {
+// readPasted reads the text between "-----BEGIN" and "-----END" from a file or from standard input.
+func (a *app) readPasted(what string, file []string) ([]byte, error) {
 	if len(file) > 0 {
 		return os.ReadFile(file[0])
 	}
@@ -272,8 +272,8 @@ func discardPasted(terminal *os.File) {
 	_ = unix.IoctlSetInt(int(terminal.Fd()), unix.TCFLSH, unix.TCIFLUSH) // it is a terminal
 }
 
-// onlyPINFollows refuses standard input with more than one line after the request, since a wrong line would use up a try.
-func (a *app) onlyPINFollows() error {
+// checkOnlyPINFollows refuses standard input with more than one line after the request, since a wrong line would use up a try.
+func (a *app) checkOnlyPINFollows() error {
 	r, piped := a.in.(*bufio.Reader)
 	if !piped {
 		return nil

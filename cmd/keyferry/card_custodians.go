@@ -40,7 +40,7 @@ func (a *app) showCustodianCard(k custody.Card, err error) error {
 }
 
 func (a *app) custodianCardAdd() *cobra.Command {
-	var q presenting
+	var q cardSourceFlags
 	c := a.dataFlag(q.flags(&cobra.Command{
 		Use:   "add ACCOUNT",
 		Short: "Register a smart card for an account (also asks for its password)",
@@ -53,7 +53,7 @@ answer a second request, which copies its shares to the spare.`,
 		Args:    cobra.ExactArgs(1),
 		PreRunE: a.requires(api.AddCustodianCard.Operation),
 		RunE: func(c *cobra.Command, args []string) error {
-			who, err := a.proveCustodian(c.Context(), args[0])
+			who, err := a.promptCustodian(c.Context(), args[0])
 			if err != nil {
 				return err
 			}
@@ -65,8 +65,8 @@ answer a second request, which copies its shares to the spare.`,
 	return c
 }
 
-// proveCustodian asks for the password of an account, and for the passphrase that its first card replaces.
-func (a *app) proveCustodian(ctx context.Context, account string) (who api.CustodianPassword, err error) {
+// promptCustodian asks for the password of an account, and for the passphrase that its first card replaces.
+func (a *app) promptCustodian(ctx context.Context, account string) (who api.CustodianPassword, err error) {
 	custodians, err := api.ListCustodians.Call(ctx, a.client(), api.Page{})
 	if err != nil {
 		return who, err
@@ -83,12 +83,12 @@ func (a *app) proveCustodian(ctx context.Context, account string) (who api.Custo
 	return api.CustodianPassword{Account: account, Password: entered[0], Passphrase: entered[1]}, nil
 }
 
-func (a *app) addCustodianCard(ctx context.Context, q presenting, who api.CustodianPassword) (r api.AddCustodianCardResponse, err error) {
+func (a *app) addCustodianCard(ctx context.Context, q cardSourceFlags, who api.CustodianPassword) (r api.AddCustodianCardResponse, err error) {
 	cl := a.client()
 	first, err := api.CreateCustodianCardRequest.Call(ctx, cl, who)
 	for r.Next = &first; err == nil && r.Next != nil; q.card = "" { // --card names the new one
 		var answer string
-		if answer, err = a.present(q, *r.Next); err == nil {
+		if answer, err = a.getCardAnswer(q, *r.Next); err == nil {
 			r, err = api.AddCustodianCard.Call(ctx, cl, api.AddCustodianCardRequest{Account: who.Account, CardAnswer: api.CardAnswer{Answer: answer}})
 		}
 		if err == nil && r.Next != nil {
@@ -121,7 +121,7 @@ need a new code afterwards. If the card is found, registering it again undoes th
 }
 
 func (a *app) custodianCardHandOver() *cobra.Command {
-	var q presenting
+	var q cardSourceFlags
 	var to api.HandOverRequest
 	c := a.dataFlag(q.flags(&cobra.Command{
 		Use:   "hand-over CHECK-VALUE --to ACCOUNT",
@@ -137,7 +137,7 @@ answers a request with its current PIN. Once the hand-over is done, both people 
 			if err != nil {
 				return err
 			}
-			answer, err := a.present(q, r)
+			answer, err := a.getCardAnswer(q, r)
 			if err != nil {
 				return err
 			}
@@ -153,12 +153,12 @@ answers a request with its current PIN. Once the hand-over is done, both people 
 	return c
 }
 
-func (a *app) contributeByCard(ctx context.Context, q presenting, what api.ShareRequest) error {
+func (a *app) contributeByCard(ctx context.Context, q cardSourceFlags, what api.ShareRequest) error {
 	r, err := api.CreateShareRequest.Call(ctx, a.client(), what)
 	if err != nil {
 		return err
 	}
-	answer, err := a.present(q, r)
+	answer, err := a.getCardAnswer(q, r)
 	if err != nil {
 		return err
 	}

@@ -75,8 +75,8 @@ func (r *remoteFlags) client(warnings io.Writer) (*api.Client, error) {
 	return api.NewRemoteClient(remote)
 }
 
-// forgetToken keeps an API token in the environment from reaching child processes, such as those of HSM vendors' libraries.
-func forgetToken() { os.Unsetenv("KEYFERRY_TOKEN") }
+// unsetTokenEnv keeps an API token in the environment from reaching child processes, such as those of HSM vendors' libraries.
+func unsetTokenEnv() { os.Unsetenv("KEYFERRY_TOKEN") }
 
 func (r *remoteFlags) token() (string, error) {
 	file, text := cmp.Or(r.tokenFile, os.Getenv("KEYFERRY_TOKEN_FILE")), os.Getenv("KEYFERRY_TOKEN")

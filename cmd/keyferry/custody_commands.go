@@ -50,7 +50,7 @@ func nodeList(s string) []string {
 func (a *app) slotContribute() *cobra.Command {
 	var as, nodes string
 	var agree []string
-	var q presenting
+	var q cardSourceFlags
 	var desk bool
 	c := a.dataFlag(q.flags(&cobra.Command{
 		Use:   "contribute --as ACCOUNT",

@@ -34,7 +34,7 @@ cluster is ready, the file named by --ready is written, with addresses and passw
 			}
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
-			forgetToken()
+			unsetTokenEnv()
 			return demo.Run(ctx, opts)
 		},
 	}

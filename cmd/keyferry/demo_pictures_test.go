@@ -36,7 +36,7 @@ func TestPictures(t *testing.T) {
 	}{
 		{"overview", "/", "All 5 keys are usable and backed up", 690},
 		{"keys", "/keys", demo.IssuingLabel, 600},
-		{"key", paths.Key(issuing.Slot, issuing.Key.Fingerprint), demo.StoryLabel, 800},
+		{"key", paths.Key(issuing.Slot, issuing.Key.Fingerprint), demo.RootLabel, 800},
 		{"new-slot", "/new-slot", "node1", 800},
 		{"backups", paths.Backups, "backup-server", 720},
 	} {

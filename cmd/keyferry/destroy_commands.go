@@ -24,7 +24,7 @@ Only a backup or escrow can bring the key back, and its backups may be deleted a
 then on. Without --confirm, the command says which of them has the key, and destroys nothing.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			means := destructionWarning(a.keyBefore(c.Context(), keyRef(args)))
+			means := destructionWarning(a.lookupKey(c.Context(), keyRef(args)))
 			if !c.Flags().Changed("confirm") {
 				return fmt.Errorf("nothing was destroyed.%s To destroy the key, repeat its label with --confirm", means)
 			}

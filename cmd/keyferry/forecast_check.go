@@ -24,8 +24,8 @@ type restartCheck struct {
 	Objections []string `json:"objections"`
 }
 
-// restartFacts holds the inputs of the check. They come from routes that all released daemons have.
-type restartFacts struct {
+// restartInputs holds the inputs of the check. They come from routes that all released daemons have.
+type restartInputs struct {
 	program  string // the version that would start
 	status   api.Status
 	forecast coverage.Forecast // of a member only
@@ -39,7 +39,7 @@ func (a *app) checkRestart(ctx context.Context, socket, configPath string) error
 		return err
 	}
 	objections := f.objections()
-	if err := sameConfiguration(configPath, socket, f.status); err != nil {
+	if err := checkSameConfiguration(configPath, socket, f.status); err != nil {
 		objections = append(objections, acts.Line(err.Error()))
 	}
 	if len(objections) == 0 { // last, because each attempt logs in to a token
@@ -60,7 +60,7 @@ func (a *app) checkRestart(ctx context.Context, socket, configPath string) error
 	return err
 }
 
-func readRestartFacts(ctx context.Context, c *api.Client) (f restartFacts, err error) {
+func readRestartFacts(ctx context.Context, c *api.Client) (f restartInputs, err error) {
 	f.program = version()
 	if f.status, err = api.GetStatus.Call(ctx, c, api.None{}); err != nil || !f.status.Member {
 		return f, err
@@ -78,7 +78,7 @@ func readRestartFacts(ctx context.Context, c *api.Client) (f restartFacts, err e
 }
 
 // objections lists what a restart would harm, or is not known to leave intact.
-func (f restartFacts) objections() []string {
+func (f restartInputs) objections() []string {
 	var list []string
 	object := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
 	switch running := f.status.Version; {
@@ -129,8 +129,8 @@ func (f restartFacts) objections() []string {
 	return list
 }
 
-// sameConfiguration returns an error unless this program would start as the same node, with a file that is in effect.
-func sameConfiguration(path, socket string, s api.Status) error {
+// checkSameConfiguration returns an error unless this program would start as the same node, with a file that is in effect.
+func checkSameConfiguration(path, socket string, s api.Status) error {
 	cfg, err := config.Read(path)
 	if err != nil {
 		return err

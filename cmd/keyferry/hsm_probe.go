@@ -52,7 +52,7 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 				return err
 			}
 			if try != "" {
-				tried, err := a.tryToken(c.Context(), m, try)
+				tried, err := a.selfTestToken(c.Context(), m, try)
 				if err != nil {
 					return err
 				}
@@ -67,8 +67,8 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 	return a.dataFlag(c)
 }
 
-// tryToken runs the self-test on an empty token.
-func (a *app) tryToken(ctx context.Context, m *hsm.Module, name string) ([]hsm.Ability, error) {
+// selfTestToken runs the self-test on an empty token.
+func (a *app) selfTestToken(ctx context.Context, m *hsm.Module, name string) ([]hsm.Ability, error) {
 	info, err := m.Info(ctx)
 	if err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (r probeReport) table(row func(...any)) {
 		row("Source", r.Source)
 	}
 	for _, t := range r.Tokens {
-		row("Token", aboutToken(t))
+		row("Token", describeToken(t))
 	}
 	if len(r.Missing) > 0 {
 		row("Missing", strings.Join(r.Missing, ", "))
@@ -136,8 +136,8 @@ func (r probeReport) table(row func(...any)) {
 	}
 }
 
-// aboutToken describes a token, or an empty slot, without its names.
-func aboutToken(t hsm.ProbedToken) string {
+// describeToken describes a token, or an empty slot, without its names.
+func describeToken(t hsm.ProbedToken) string {
 	if t.Empty {
 		return "none yet: an empty slot"
 	}

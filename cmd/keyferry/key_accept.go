@@ -38,7 +38,7 @@ lists such keys that nodes lack, and "keyferry backup coverage" those that backu
 				}
 				args = []string{slot, args[0]}
 			}
-			before := a.keyBefore(c.Context(), keyRef(args))
+			before := a.lookupKey(c.Context(), keyRef(args))
 			var k *coverage.KeyCoverage
 			if withdraw {
 				k, err = api.ReportKeyAgain.Call(c.Context(), a.client(), keyRef(args))

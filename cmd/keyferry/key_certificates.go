@@ -68,7 +68,7 @@ func (a *app) keysCertificateHistory() *cobra.Command {
 			if err != nil || save == "" {
 				return a.show(s, err, func(row func(...any)) { historyRows(s, row) })
 			}
-			text, err := keptText(s, save)
+			text, err := storedPEM(s, save)
 			if err == nil {
 				_, err = io.WriteString(a.out, text)
 			}
@@ -79,7 +79,7 @@ func (a *app) keysCertificateHistory() *cobra.Command {
 	return a.dataFlag(c)
 }
 
-func keptText(s issuing.Status, name string) (string, error) {
+func storedPEM(s issuing.Status, name string) (string, error) {
 	if name != "request" {
 		kept, err := issuing.FindKept(slices.Concat(s.Earlier, s.Issued), name)
 		return kept.ChainPEM, err

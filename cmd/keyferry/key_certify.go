@@ -20,8 +20,8 @@ var fieldsOfFlags = [][2]string{
 	{"crl-url", "crl_urls"}, {"issuer-url", "issuer_urls"}, {"ocsp-url", "ocsp_urls"},
 }
 
-// emptied returns the fields whose flags were given an empty value.
-func emptied(c *cobra.Command) (fields []string) {
+// clearedFields returns the fields whose flags were given an empty value.
+func clearedFields(c *cobra.Command) (fields []string) {
 	for _, pair := range fieldsOfFlags {
 		if f := c.Flags().Lookup(pair[0]); f != nil && f.Changed && slices.Contains([]string{"", "[]", `[""]`}, f.Value.String()) {
 			fields = append(fields, pair[1])
@@ -61,7 +61,7 @@ func termsFlags(c *cobra.Command, use *string, hosts *[]string, t *issuing.Terms
 	f.StringArrayVar(&t.OCSPURLs, "ocsp-url", nil, "`URL` of an OCSP responder; may be repeated")
 }
 
-func wantedFlags(c *cobra.Command, w *issuing.Wanted) {
+func contentFlags(c *cobra.Command, w *issuing.Wanted) {
 	termsFlags(c, &w.Use, &w.Hosts, &w.Terms)
 	c.Flags().StringVar(&w.Name, "name", "", "`name` of the CA, server or publisher (CN)")
 	c.Flags().StringVar(&w.Organization, "organization", "", "`organization` (O)")
@@ -85,7 +85,7 @@ func previewFlags(c *cobra.Command, dryRun *bool, planned *string) {
 
 // withProposal completes the flags. For a first certificate, omitted values come from the daemon's proposal.
 func withProposal(c *cobra.Command, w issuing.Wanted, s issuing.Status) issuing.Wanted {
-	if w.Remove = emptied(c); len(s.Chain) > 0 {
+	if w.Remove = clearedFields(c); len(s.Chain) > 0 {
 		return w
 	}
 	or := func(field, given, proposed string) string {
@@ -144,11 +144,11 @@ empty value, such as --unit "", removes a field.`,
 			if err != nil || a.format == "json" {
 				return a.show(made, err, nil)
 			}
-			defer a.remark(made.Remarks)
+			defer a.printRemarks(made.Remarks)
 			return a.showCertificate(made.Status, nil)
 		},
 	}
-	wantedFlags(c, &o.Wanted)
+	contentFlags(c, &o.Wanted)
 	previewFlags(c, &dryRun, &o.Planned)
 	c.Flags().IntVar(&o.Days, "days", 0, "`days` for which it is valid")
 	c.Flags().StringVar(&o.IssuerKey, "ca", "", "CA `key` that signs it; in a renewal by default the same as before")
@@ -191,7 +191,7 @@ import-certificate". If the key has a certificate, the request has its subject a
 			return err
 		},
 	}
-	wantedFlags(c, &w)
+	contentFlags(c, &w)
 	return c
 }
 
@@ -218,7 +218,7 @@ decides these, and may get a CA certificate: look at a request from someone else
 			if s.Request, err = readCertificateFile(args[2]); err != nil {
 				return err
 			}
-			s.KeyRef, s.Remove = keyRef(args), emptied(c)
+			s.KeyRef, s.Remove = keyRef(args), clearedFields(c)
 			if dryRun {
 				return a.showPlan(api.PreviewCSR.Call(c.Context(), a.client(), s))
 			}
@@ -228,7 +228,7 @@ decides these, and may get a CA certificate: look at a request from someone else
 			}
 			fmt.Fprintf(a.err, "Signed a certificate for %s (use: %s), valid until %s.\n",
 				printable(made.Plan.Subject), made.Plan.Use, made.Plan.Until.Format("2006-01-02"))
-			a.remark(made.Plan.Remarks)
+			a.printRemarks(made.Plan.Remarks)
 			_, err = io.WriteString(a.out, made.Chain)
 			return err
 		},
@@ -257,7 +257,7 @@ func (a *app) showPlan(p issuing.Plan, err error) error {
 	})
 }
 
-func (a *app) remark(r issuing.Remarks) {
+func (a *app) printRemarks(r issuing.Remarks) {
 	for _, text := range r.Warnings {
 		fmt.Fprintln(a.err, "Warning:", printable(text))
 	}

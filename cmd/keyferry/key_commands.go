@@ -48,7 +48,7 @@ also as JSON.`,
 				return errors.New("--certificates can be combined only with --slot and --why: the other flags select keys")
 			}
 			if certificates {
-				list, err := a.keyless(c.Context(), slot)
+				list, err := a.listKeyless(c.Context(), slot)
 				return a.show(list, err, func(row func(...any)) { keylessTable(list, why, row) })
 			}
 			list, err := api.ListKeys.Call(c.Context(), a.client(), api.ListKeysRequest{Slot: slot, Show: show, Node: on, Text: text})
@@ -205,7 +205,7 @@ only with --last-copy; without it, the command says whether a backup or escrow h
 			}
 			var before api.GetKeyResponse
 			if last {
-				before = a.keyBefore(c.Context(), keyRef(args))
+				before = a.lookupKey(c.Context(), keyRef(args))
 			}
 			done, err := api.RemoveKey.Call(c.Context(), a.client(), api.RemoveKeyRequest{KeyRef: keyRef(args), Name: confirm, Last: last})
 			if err != nil {

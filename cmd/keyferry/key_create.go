@@ -50,7 +50,7 @@ from the terminal or from standard input, and is not stored.`,
 			} else if replace {
 				return errors.New("--replace needs --piv-slot: other keys are never overwritten")
 			}
-			made, err := confirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "", func() (issuing.Created, error) {
+			made, err := sendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "", func() (issuing.Created, error) {
 				return api.CreateKey.Call(c.Context(), a.client(), q)
 			})
 			if err == nil && n.Escrow {

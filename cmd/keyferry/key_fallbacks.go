@@ -14,12 +14,12 @@ import (
 // Commands that remove keys report how to restore them. They look that up first, because the cluster forgets a removed key. A failed
 // lookup leaves the answer empty, since the action itself reports the error.
 
-func (a *app) keyBefore(ctx context.Context, key api.KeyRef) api.GetKeyResponse {
+func (a *app) lookupKey(ctx context.Context, key api.KeyRef) api.GetKeyResponse {
 	d, _ := api.GetKey.Call(ctx, a.client(), key)
 	return d
 }
 
-func (a *app) lossesBefore(ctx context.Context, node string) api.NodeLosses {
+func (a *app) lookupLosses(ctx context.Context, node string) api.NodeLosses {
 	l, _ := api.GetNodeLosses.Call(ctx, a.client(), api.NodeRef{Node: node})
 	return l
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 )
 
-// keyless returns the certificates that belong to no key, in one slot or in all.
-func (a *app) keyless(ctx context.Context, slot string) ([]keysync.KeylessCertificate, error) {
+// listKeyless returns the certificates that belong to no key, in one slot or in all.
+func (a *app) listKeyless(ctx context.Context, slot string) ([]keysync.KeylessCertificate, error) {
 	return api.ListKeylessCertificates.Call(ctx, a.client(), api.ListKeylessCertificatesRequest{Slot: slot})
 }
 
 func (a *app) addKeyless(ctx context.Context, slot string, why bool, row func(...any)) {
-	list, err := a.keyless(ctx, slot)
+	list, err := a.listKeyless(ctx, slot)
 	if api.CodeOf(err) == api.NotFound { // the daemon is older than this program
 		return
 	}

@@ -332,7 +332,7 @@ Packages from it and for it, and all open invitations, are withdrawn. All API to
 "keyferry cluster stolen" lists the keys that it had, until you have dealt with them. This cannot be undone.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if l := a.lossesBefore(c.Context(), args[0]); len(l.BackedUp) > 0 {
+			if l := a.lookupLosses(c.Context(), args[0]); len(l.BackedUp) > 0 {
 				fmt.Fprintf(a.err, "Only %s holds %s.\n", l.Node, count(len(l.BackedUp), "key"))
 				printFallbacks(a.err, l.BackedUp)
 			}

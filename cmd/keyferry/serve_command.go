@@ -26,7 +26,7 @@ others.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
-			forgetToken()
+			unsetTokenEnv()
 			return daemon.Run(ctx, daemon.Options{ConfigPath: path, Version: version(), Log: a.err})
 		},
 	}

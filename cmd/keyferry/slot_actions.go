@@ -50,7 +50,7 @@ one at a terminal. Without a terminal it closes the slot and names those keys.
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.SlotRef = slotRef(args)
-			if !c.Flags().Changed("backup") && a.terminal() {
+			if !c.Flags().Changed("backup") && a.isTerminal() {
 				// An error here must not keep the slot open.
 				if u, err := api.GetUnsavedKeys.Call(c.Context(), a.client(), q.SlotRef); err == nil && len(u.Keys) > 0 && !u.NoCode {
 					if q.Backup, err = a.offer(printable(u.String()) + ". Back up first?"); err != nil {
@@ -116,7 +116,7 @@ lists them. If such a token or one of its keys comes back afterwards, its earlie
 and accounts do not come with it. No token and no key is deleted.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			list, err := confirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() ([]slots.Removed, error) {
+			list, err := sendConfirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() ([]slots.Removed, error) {
 				return api.ForgetSlot.Call(c.Context(), a.client(), api.ForgetSlotRequest{SlotRef: slotRef(args), Confirm: yes})
 			})
 			return a.show(list, err, func(row func(...any)) {

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/term"
 )
 
-// presentCode prompts for the current code of a slot's token.
-func (a *app) presentCode(ctx context.Context, prompt, label string) ([]byte, error) {
-	return a.namedCode(prompt, func() (string, error) {
+// promptCurrentCode prompts for the current code of a slot's token.
+func (a *app) promptCurrentCode(ctx context.Context, prompt, label string) ([]byte, error) {
+	return a.promptNamedCode(prompt, func() (string, error) {
 		list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
 		for _, v := range list.Here {
 			if v.Label == label {
@@ -23,9 +23,9 @@ func (a *app) presentCode(ctx context.Context, prompt, label string) ([]byte, er
 	})
 }
 
-// tokenCode prompts for the code of a token that is in no slot yet. An empty module means the first one.
-func (a *app) tokenCode(ctx context.Context, prompt, module string) ([]byte, error) {
-	return a.namedCode(prompt, func() (string, error) {
+// promptTokenCode prompts for the code of a token that is in no slot yet. An empty module means the first one.
+func (a *app) promptTokenCode(ctx context.Context, prompt, module string) ([]byte, error) {
+	return a.promptNamedCode(prompt, func() (string, error) {
 		modules, err := api.ListLocalHSMs.Call(ctx, a.client(), api.None{})
 		for i, m := range modules {
 			if maker := hsm.MakerOf(m.Info); maker != nil && (m.Name == module || module == "" && i == 0) {
@@ -36,9 +36,9 @@ func (a *app) tokenCode(ctx context.Context, prompt, module string) ([]byte, err
 	})
 }
 
-// namedCode prompts for a code that may begin with a name. On a terminal the name is entered first, with echo. A program writes the
+// promptNamedCode prompts for a code that may begin with a name. On a terminal the name is entered first, with echo. A program writes the
 // whole code on one line.
-func (a *app) namedCode(prompt string, named func() (string, error)) ([]byte, error) {
+func (a *app) promptNamedCode(prompt string, named func() (string, error)) ([]byte, error) {
 	begins := ""
 	f, ok := a.in.(*os.File)
 	if ok = ok && term.IsTerminal(int(f.Fd())); ok {

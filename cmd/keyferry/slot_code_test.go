@@ -22,13 +22,13 @@ func TestNamedCode(t *testing.T) {
 		}
 		var out bytes.Buffer
 		a := newApp(terminal, &out, &out)
-		code, err := a.namedCode("Current code", func() (string, error) { return c.named, nil })
+		code, err := a.promptNamedCode("Current code", func() (string, error) { return c.named, nil })
 		if string(code) != c.want || (err != nil) != (c.want == "") || !strings.Contains(out.String(), c.asks) || strings.Contains(out.String(), "secret") {
 			t.Errorf("%+v: %q, %v\n%s", c, code, err, out.String())
 		}
 	}
 	a := newApp(strings.NewReader("crypto_user:secret\n"), new(bytes.Buffer), new(bytes.Buffer))
-	if code, err := a.namedCode("Current code", func() (string, error) { t.Error("a program is asked"); return "", nil }); err != nil || string(code) != "crypto_user:secret" {
+	if code, err := a.promptNamedCode("Current code", func() (string, error) { t.Error("a program is asked"); return "", nil }); err != nil || string(code) != "crypto_user:secret" {
 		t.Errorf("%q, %v", code, err)
 	}
 }

@@ -71,7 +71,7 @@ is sent to them encrypted and tried once on each token where the slot is closed.
 custodians share are opened with "keyferry slots contribute".`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			code, err := a.presentCode(c.Context(), "Authentication code", args[0])
+			code, err := a.promptCurrentCode(c.Context(), "Authentication code", args[0])
 			if err != nil {
 				return err
 			}
@@ -185,7 +185,7 @@ func (a *app) askForMode(ctx context.Context, q *api.SetModeRequest, present boo
 	case kept && mode == cluster.Manual: // people have the code already
 		return nil
 	case mode != cluster.Manual:
-		q.Old, err = a.presentCode(ctx, "Current code", label)
+		q.Old, err = a.promptCurrentCode(ctx, "Current code", label)
 		return err
 	}
 	if err := a.warnSharers(ctx, label); err != nil {

@@ -54,7 +54,7 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 				return err
 			}
 			fields := map[string]*bool{"replace_code": &n.ReplaceCode, "open_alone": &n.OpenAlone, "send_keys": &n.SendKeys}
-			v, err := confirmed(a, fields, "", func() (api.CreateSlotResponse, error) {
+			v, err := sendConfirmed(a, fields, "", func() (api.CreateSlotResponse, error) {
 				return api.CreateSlot.Call(c.Context(), a.client(), n)
 			})
 			err = a.show(v, err, func(row func(...any)) {
@@ -65,7 +65,7 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 			if err != nil || n.Serial == "" {
 				return err
 			}
-			return a.tellTravel(c.Context(), n.Label)
+			return a.printSyncMode(c.Context(), n.Label)
 		},
 	}
 	c.Flags().StringVar(&n.Mode, "mode", "", "who has the code: `generated, manual or kept` (default: as on the other nodes)")
@@ -110,7 +110,7 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 	switch {
 	case back.KeepsCode && n.Mode == cluster.Generated && !n.ReplaceCode: // the node has its code
 	case n.Serial != "":
-		code, err := a.tokenCode(ctx, "Current code of the token", n.Module)
+		code, err := a.promptTokenCode(ctx, "Current code of the token", n.Module)
 		if err != nil {
 			return err
 		}
@@ -133,8 +133,8 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 	return nil
 }
 
-// tellTravel prints how the keys of an adopted token are synchronized, and how to change that.
-func (a *app) tellTravel(ctx context.Context, label string) error {
+// printSyncMode prints how the keys of an adopted token are synchronized, and how to change that.
+func (a *app) printSyncMode(ctx context.Context, label string) error {
 	p, err := api.GetSyncPolicy.Call(ctx, a.client(), api.SlotRef{Slot: label})
 	if err != nil || p.Mode == cluster.Automatic {
 		return err
@@ -143,9 +143,9 @@ func (a *app) tellTravel(ctx context.Context, label string) error {
 	return err
 }
 
-// confirmed sends a request. If it needs confirmation, it prompts the user and sends it again. fields are the confirmation fields of
+// sendConfirmed sends a request. If it needs confirmation, it prompts the user and sends it again. fields are the confirmation fields of
 // the request. flag is the flag that confirms them; if it is empty, each field has its own.
-func confirmed[T any](a *app, fields map[string]*bool, flag string, send func() (T, error)) (T, error) {
+func sendConfirmed[T any](a *app, fields map[string]*bool, flag string, send func() (T, error)) (T, error) {
 	for {
 		v, err := send()
 		refused, ok := errors.AsType[*api.Error](err)
@@ -181,7 +181,7 @@ The command first says what is lost: applications that no longer get their code,
 no other node has, with the backups that restore them.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			l, err := confirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() (slots.Leaving, error) {
+			l, err := sendConfirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() (slots.Leaving, error) {
 				return api.RemoveSlot.Call(c.Context(), a.client(), api.RemoveSlotRequest{SlotRef: slotRef(args), Confirm: yes})
 			})
 			return a.show(l, err, func(row func(...any)) {

@@ -32,12 +32,12 @@ use the token through PKCS#11 are not restricted.
 			q := api.SetSlotUsesRequest{
 				SlotRef:  slotRef(args),
 				Name:     ifChanged(c, "name", name),
-				Uses:     ifChanged(c, "allow", listed(uses)),
+				Uses:     ifChanged(c, "allow", splitList(uses)),
 				Accounts: ifChanged(c, "accounts", accounts),
 				Version:  ifChanged(c, "replaces", replaces),
 			}
 			if q.Accounts != nil && accounts != cluster.AllAccounts && accounts != cluster.NoAccounts {
-				q.Accounts, q.Selected = new(cluster.SelectedAccounts), new(listed(accounts))
+				q.Accounts, q.Selected = new(cluster.SelectedAccounts), new(splitList(accounts))
 			}
 			var p cluster.Partition
 			if q == (api.SetSlotUsesRequest{SlotRef: q.SlotRef}) {
@@ -59,8 +59,8 @@ use the token through PKCS#11 are not restricted.
 	return a.dataFlag(c)
 }
 
-// listed splits a comma-separated list, and drops empty items.
-func listed(s string) []string {
+// splitList splits a comma-separated list, and drops empty items.
+func splitList(s string) []string {
 	list := []string{}
 	for part := range strings.SplitSeq(s, ",") {
 		if part = strings.TrimSpace(part); part != "" && !slices.Contains(list, part) {

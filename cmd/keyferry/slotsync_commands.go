@@ -86,7 +86,7 @@ func (a *app) slotPolicy() *cobra.Command {
 			if err := readDataRules(c, deletions, &q); err != nil {
 				return err
 			}
-			if seal && !dryRun && q.BackupFirst == nil && a.terminal() {
+			if seal && !dryRun && q.BackupFirst == nil && a.isTerminal() {
 				first, err := a.askBackupFirst(c.Context(), args[0])
 				if err != nil {
 					return err

@@ -66,7 +66,7 @@ func (a *app) writeBundle(ctx context.Context, o bundleOptions) error {
 	if err != nil {
 		return fmt.Errorf("%w: name another file with --file", err)
 	}
-	collect(ctx, b, o)
+	collectBundle(ctx, b, o)
 	if err := errors.Join(ctx.Err(), b.Write(f), f.Close()); err != nil {
 		os.Remove(path)
 		return err
@@ -78,19 +78,19 @@ func (a *app) writeBundle(ctx context.Context, o bundleOptions) error {
 	return nil
 }
 
-func collect(ctx context.Context, b *support.Bundle, o bundleOptions) {
+func collectBundle(ctx context.Context, b *support.Bundle, o bundleOptions) {
 	cfg, redacted, err := redactedConfig(o.config, b.Filter)
 	daemon := api.NewSocketClient(o.socket)
 	b.Add("versions.txt", "the program, the system and the libraries of modules",
 		func() (string, error) { return support.Versions(ctx, version(), cfg.Modules), nil })
 	b.Add("configuration.toml", "the configuration file with its defaults, without secrets", func() (string, error) { return redacted, err })
-	b.Add("status.json", "state and problems, as keyferry status shows them", func() (string, error) { return askJSON(ctx, daemon, api.GetStatus.Operation) })
+	b.Add("status.json", "state and problems, as keyferry status shows them", func() (string, error) { return callJSON(ctx, daemon, api.GetStatus.Operation) })
 	b.Add("modules.json", "versions, tokens and self-tests of the running modules",
-		func() (string, error) { return askJSON(ctx, daemon, api.ListLocalHSMs.Operation) })
+		func() (string, error) { return callJSON(ctx, daemon, api.ListLocalHSMs.Operation) })
 	b.Add("unit.txt", "the systemd unit and its drop-ins, without secrets", func() (string, error) { return support.UnitFiles(b.Filter) })
 	b.Add("unit-state.txt", "the state of the unit", func() (string, error) { return support.UnitState(ctx) })
 	b.Add("daemon.log", "the last lines of the log of the running daemon, from its memory", func() (string, error) {
-		log, err := askBriefly(ctx, daemon, api.GetLog)
+		log, err := callWithTimeout(ctx, daemon, api.GetLog)
 		if api.CodeOf(err) == api.NotFound {
 			err = errors.New("the running daemon has an older version, which keeps no log in memory")
 		}
@@ -135,16 +135,16 @@ func redactedConfig(path string, filter *support.Filter) (cfg config.File, redac
 	return cfg, string(shown), err
 }
 
-// askBriefly calls an operation with a short timeout, because the daemon may hang.
-func askBriefly[T any](ctx context.Context, c *api.Client, op api.Op[api.None, T]) (T, error) {
+// callWithTimeout calls an operation with a short timeout, because the daemon may hang.
+func callWithTimeout[T any](ctx context.Context, c *api.Client, op api.Op[api.None, T]) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	return op.Call(ctx, c, api.None{})
 }
 
-// askJSON returns a response with all its fields, including those that only the daemon's version has.
-func askJSON(ctx context.Context, c *api.Client, op *api.Operation) (string, error) {
-	raw, err := askBriefly(ctx, c, api.Op[api.None, json.RawMessage]{Operation: op})
+// callJSON returns a response with all its fields, including those that only the daemon's version has.
+func callJSON(ctx context.Context, c *api.Client, op *api.Operation) (string, error) {
+	raw, err := callWithTimeout(ctx, c, api.Op[api.None, json.RawMessage]{Operation: op})
 	if err != nil {
 		return "", err
 	}

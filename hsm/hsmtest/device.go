@@ -141,7 +141,7 @@ func (d Device) Start(t testing.TB, dir, label string) (hsm.Config, hsm.TokenInf
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg = d.before(t, dir, cfg)
+	cfg = d.wrap(t, dir, cfg)
 	m := hsm.Start(cfg)
 	defer m.Close()
 	info, err := m.Info(t.Context())
@@ -151,8 +151,8 @@ func (d Device) Start(t testing.TB, dir, label string) (hsm.Config, hsm.TokenInf
 	return cfg, info.Tokens[0]
 }
 
-// before wraps a SoftHSM in the device's limits.
-func (d Device) before(t testing.TB, dir string, soft hsm.Config) hsm.Config {
+// wrap wraps a SoftHSM in the device's limits.
+func (d Device) wrap(t testing.TB, dir string, soft hsm.Config) hsm.Config {
 	t.Helper()
 	cfg := soft
 	cfg.Name, cfg.Path = d.Name, filepath.Join(dir, "device.so")

@@ -49,7 +49,7 @@ func NeedNewer(t testing.TB, what string) {
 	}
 }
 
-func newer(t testing.TB, what, pattern string) string {
+func findNewer(t testing.TB, what, pattern string) string {
 	t.Helper()
 	NeedNewer(t, what)
 	root := os.Getenv(devicesVariable)
@@ -63,21 +63,21 @@ func newer(t testing.TB, what, pattern string) string {
 // loader returns the command that runs a program with the newer libraries.
 func loader(t testing.TB) []string {
 	t.Helper()
-	path := newer(t, "a current C library", "usr/lib/*-linux-gnu/ld-linux-*.so.?")
+	path := findNewer(t, "a current C library", "usr/lib/*-linux-gnu/ld-linux-*.so.?")
 	return []string{path, "--library-path", filepath.Dir(path)}
 }
 
-// under returns the environment of a module whose processes must run under a command.
-func under(command []string) map[string]string {
+// loaderEnv returns the environment of a module whose processes must run under a command.
+func loaderEnv(command []string) map[string]string {
 	return map[string]string{underVariable: strings.Join(command, "\n")}
 }
 
 // NewerNSS is [NSS] in a version that has ML-DSA and ML-KEM.
 func NewerNSS(t testing.TB, dir string) hsm.Config {
 	t.Helper()
-	path := newer(t, "an NSS with ML-DSA", "usr/lib/*/libsoftokn3.so")
+	path := findNewer(t, "an NSS with ML-DSA", "usr/lib/*/libsoftokn3.so")
 	cfg := NSS(t, dir)
-	cfg.Path, cfg.Env = path, under(loader(t))
+	cfg.Path, cfg.Env = path, loaderEnv(loader(t))
 	return cfg
 }
 
@@ -85,16 +85,16 @@ func NewerNSS(t testing.TB, dir string) hsm.Config {
 // caller adds the socket of its own pcscd to Env.
 func NewerYKCS11(t testing.TB, dir string) hsm.Config {
 	t.Helper()
-	path := newer(t, "a current ykcs11", "usr/lib/*/libykcs11.so")
-	return hsm.Config{Name: "yubikey", Path: path, Env: under(loader(t)), Lock: filepath.Join(dir, "lock")}
+	path := findNewer(t, "a current ykcs11", "usr/lib/*/libykcs11.so")
+	return hsm.Config{Name: "yubikey", Path: path, Env: loaderEnv(loader(t)), Lock: filepath.Join(dir, "lock")}
 }
 
 // NewerCommand prepares a program of the newer packages: "openssl", which has ML-DSA, or "yubico-piv-tool".
 func NewerCommand(t testing.TB, name string, args ...string) *exec.Cmd {
 	t.Helper()
-	path := newer(t, "a current "+name, "usr/bin/"+name)
+	path := findNewer(t, "a current "+name, "usr/bin/"+name)
 	command := slices.Concat(loader(t), []string{path}, args)
 	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
-	cmd.Env = append(os.Environ(), "OPENSSL_CONF="+newer(t, "the configuration of OpenSSL", "etc/ssl/openssl.cnf"))
+	cmd.Env = append(os.Environ(), "OPENSSL_CONF="+findNewer(t, "the configuration of OpenSSL", "etc/ssl/openssl.cnf"))
 	return cmd
 }

@@ -114,13 +114,13 @@ func (p *program) remove(template []*pkcs11.Attribute) error {
 // A Template holds the attributes of an object that a Foreign creates. Its values are those of pkcs11.NewAttribute.
 type Template map[uint]any
 
-// last are the attributes that come at the end, in this order: SoftHSM takes nothing after the third.
-var last = []uint{pkcs11.CKA_COPYABLE, pkcs11.CKA_DESTROYABLE, pkcs11.CKA_MODIFIABLE}
+// lastAttributes are the attributes that come at the end, in this order: SoftHSM takes nothing after the third.
+var lastAttributes = []uint{pkcs11.CKA_COPYABLE, pkcs11.CKA_DESTROYABLE, pkcs11.CKA_MODIFIABLE}
 
 func (t Template) attributes() []*pkcs11.Attribute {
 	var a []*pkcs11.Attribute
 	for _, kind := range slices.SortedFunc(maps.Keys(t), func(a, b uint) int {
-		return cmp.Or(cmp.Compare(slices.Index(last, a), slices.Index(last, b)), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(slices.Index(lastAttributes, a), slices.Index(lastAttributes, b)), cmp.Compare(a, b))
 	}) {
 		a = append(a, pkcs11.NewAttribute(kind, t[kind]))
 	}

@@ -24,7 +24,7 @@ const OpenCryptokiCode = "01234567"
 // `make test-devices`.
 func OpenCryptoki(t testing.TB, label string) hsm.Config {
 	t.Helper()
-	path := newer(t, "openCryptoki 3.27 or later", "usr/lib/*/opencryptoki/libopencryptoki.so.0")
+	path := findNewer(t, "openCryptoki 3.27 or later", "usr/lib/*/opencryptoki/libopencryptoki.so.0")
 	enter := startSlotDaemon(t)
 	const first, officer, before = "87654321", "76543210", "12345678" // every new token has the first one
 	for _, args := range [][]string{
@@ -39,7 +39,7 @@ func OpenCryptoki(t testing.TB, label string) hsm.Config {
 			t.Fatalf("pkcsconf %s: %v\n%s", args[0], err, out)
 		}
 	}
-	return hsm.Config{Name: "opencryptoki", Path: path, Env: under(enter), Lock: filepath.Join(t.TempDir(), "lock")}
+	return hsm.Config{Name: "opencryptoki", Path: path, Env: loaderEnv(enter), Lock: filepath.Join(t.TempDir(), "lock")}
 }
 
 // startSlotDaemon runs pkcsslotd in namespaces of its own, and returns the command that runs a program there.

@@ -40,5 +40,5 @@ func TPM(t testing.TB, dir string) hsm.Config {
 // MadeBy wraps a module in a library that changes only the names of manufacturer and model.
 func MadeBy(t testing.TB, manufacturer string, behind hsm.Config) hsm.Config {
 	t.Helper()
-	return Device{Name: behind.Name, Limits: "manufacturer " + manufacturer + "\nmodel HSM\n"}.before(t, t.TempDir(), behind)
+	return Device{Name: behind.Name, Limits: "manufacturer " + manufacturer + "\nmodel HSM\n"}.wrap(t, t.TempDir(), behind)
 }

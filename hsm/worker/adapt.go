@@ -31,7 +31,7 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 		if err == nil && !there {
 			err = &hsm.Error{Code: hsm.NoKey}
 		}
-		if err == nil && (!before.certified(k.ID, like[k.Ref].Beside) || label(view[h]) != k.Label) {
+		if err == nil && (!before.hasCertificates(k.ID, like[k.Ref].Beside) || label(view[h]) != k.Label) {
 			err = another()
 		}
 		if err == nil {
@@ -42,8 +42,8 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 	})
 }
 
-// certified reports whether the certificates with an ID are exactly ders.
-func (v tokenView) certified(id []byte, ders [][]byte) bool {
+// hasCertificates reports whether the certificates with an ID are exactly ders.
+func (v tokenView) hasCertificates(id []byte, ders [][]byte) bool {
 	n := 0
 	for _, o := range v {
 		if o.class != pkcs11.CKO_CERTIFICATE || !bytes.Equal(o.values[pkcs11.CKA_ID], id) {

@@ -12,8 +12,8 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// storeBeside creates the certificates and the public key object of a key, unless they exist. It returns the new objects.
-func (w *worker) storeBeside(tr *transfer, k hsm.Incoming) (made []pkcs11.ObjectHandle, err error) {
+// storeCompanions creates the certificates and the public key object of a key, unless they exist. It returns the new objects.
+func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []pkcs11.ObjectHandle, err error) {
 	for _, c := range k.Certificates {
 		if !bytes.Equal(c.ID, k.ID) && tr.beside[besideKey(pkcs11.CKO_CERTIFICATE, nil, c.DER)] { // a CA's certificate, whatever its name is here
 			continue
@@ -48,7 +48,7 @@ func (w *worker) storePublic(tr *transfer, k hsm.Incoming) (made []pkcs11.Object
 		return nil, err
 	}
 	k.Certificates = nil
-	return w.storeBeside(tr, k)
+	return w.storeCompanions(tr, k)
 }
 
 // publicObject returns the template of the public key object of a private key, as it is at the source.

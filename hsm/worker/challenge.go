@@ -14,7 +14,7 @@ import (
 
 // A proof is a private key's response to a challenge. Only its public key matches it.
 type proof struct {
-	signing   signing
+	signing   signMethod
 	message   []byte
 	signature []byte
 	secret    []byte // of an agreement with our own key, where the key may not sign
@@ -22,21 +22,21 @@ type proof struct {
 
 func (p proof) made() bool { return len(p.signature)+len(p.secret) > 0 }
 
-// A signing is a signature mechanism with its hash.
-type signing struct {
+// A signMethod is a signature mechanism with its hash.
+type signMethod struct {
 	mechanism uint
 	hash      crypto.Hash // 0: the message itself is signed
 	hashes    bool        // the module computes the hash
 }
 
-var signings = map[uint][]signing{
+var signMethods = map[uint][]signMethod{
 	pkcs11.CKK_EC: {{pkcs11.CKM_ECDSA, crypto.SHA256, false}, {pkcs11.CKM_ECDSA_SHA256, crypto.SHA256, true},
 		{pkcs11.CKM_ECDSA_SHA384, crypto.SHA384, true}, {pkcs11.CKM_ECDSA_SHA512, crypto.SHA512, true}},
 	keyTypeEdwards: {{mechEdDSA, 0, false}},
 	keyTypeMLDSA:   {{mechMLDSA, 0, false}},
 }
 
-func (s signing) digest(message []byte) []byte {
+func (s signMethod) digest(message []byte) []byte {
 	if s.hash == 0 {
 		return message
 	}
@@ -46,7 +46,7 @@ func (s signing) digest(message []byte) []byte {
 }
 
 // input returns the data to pass to the module.
-func (s signing) input(message []byte) []byte {
+func (s signMethod) input(message []byte) []byte {
 	if s.hashes {
 		return message
 	}
@@ -76,24 +76,24 @@ func partner(kind string) *pubkey.Partner {
 	return partners[kind]
 }
 
-// ways lists the methods of verifying a private key, in the order in which they are tried: a signature, a key agreement,
+// proofMethods lists the methods of verifying a private key, in the order in which they are tried: a signature, a key agreement,
 // and a signature by a copy, which never leaves the token and is destroyed immediately.
-var ways = []way{(*worker).signs, (*worker).agrees, (*worker).copySigns}
+var proofMethods = []proofMethod{(*worker).proveBySignature, (*worker).proveByAgreement, (*worker).proveByCopy}
 
-type way func(w *worker, s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (proof, error)
+type proofMethod func(w *worker, s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (proof, error)
 
-func (w *worker) signs(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (p proof, err error) {
+func (w *worker) proveBySignature(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (p proof, err error) {
 	if !o.bool(pkcs11.CKA_SIGN) {
 		return p, errNotAllowed
 	}
 	err = w.reading(func() (err error) {
-		p, err = w.answer(s, h, o, message)
+		p, err = w.signChallenge(s, h, o, message)
 		return err
 	})
 	return p, err
 }
 
-func (w *worker) agrees(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, _ []byte) (p proof, err error) {
+func (w *worker) proveByAgreement(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, _ []byte) (p proof, err error) {
 	with := partner(o.kind)
 	if with == nil || !o.bool(pkcs11.CKA_DERIVE) || !allows(o, pkcs11.CKM_ECDH1_DERIVE) {
 		return p, errNotAllowed
@@ -106,7 +106,7 @@ func (w *worker) agrees(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object,
 	return p, err
 }
 
-func (w *worker) copySigns(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (p proof, err error) {
+func (w *worker) proveByCopy(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (p proof, err error) {
 	if o.bool(pkcs11.CKA_SIGN) {
 		return p, errNotAllowed
 	}
@@ -116,7 +116,7 @@ func (w *worker) copySigns(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o obje
 			return err
 		}
 		defer w.ctx.DestroyObject(s, c)
-		p, err = w.answer(s, c, o, message)
+		p, err = w.signChallenge(s, c, o, message)
 		return err
 	})
 	return p, err
@@ -129,32 +129,32 @@ func doubtOf(err error) hsm.Doubt {
 		return hsm.Doubt{Code: hsm.DoubtUnable}
 	}
 	detail := failure("", err).(*hsm.Error).Detail
-	if refuses(err) {
+	if isPermanent(err) {
 		return hsm.Doubt{Code: hsm.DoubtUnable, Detail: detail}
 	}
 	return hsm.Doubt{Code: hsm.DoubtFailed, Detail: detail}
 }
 
-// refusals lists the errors of a module that are permanent.
-var refusals = []pkcs11.Error{pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, pkcs11.CKR_FUNCTION_NOT_SUPPORTED,
+// permanentErrors lists the errors of a module that are permanent.
+var permanentErrors = []pkcs11.Error{pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, pkcs11.CKR_FUNCTION_NOT_SUPPORTED,
 	pkcs11.CKR_ACTION_PROHIBITED, pkcs11.CKR_ATTRIBUTE_READ_ONLY, pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, pkcs11.CKR_TEMPLATE_INCONSISTENT,
 	pkcs11.CKR_KEY_TYPE_INCONSISTENT, pkcs11.CKR_KEY_SIZE_RANGE, pkcs11.CKR_MECHANISM_PARAM_INVALID}
 
-func refuses(err error) bool {
+func isPermanent(err error) bool {
 	code, ok := errors.AsType[pkcs11.Error](err)
-	return ok && slices.Contains(refusals, code)
+	return ok && slices.Contains(permanentErrors, code)
 }
 
-// answer signs a message by the first mechanism that key and module allow. The caller holds the lock for reading.
-func (w *worker) answer(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (proof, error) {
+// signChallenge signs a message by the first mechanism that key and module allow. The caller holds the lock for reading.
+func (w *worker) signChallenge(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (proof, error) {
 	kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE)
 	err := errNotAllowed
-	for _, way := range signings[kt] {
+	for _, way := range signMethods[kt] {
 		if !allows(o, way.mechanism) {
 			continue
 		}
 		if err = w.ctx.SignInit(s, mechanism(way.mechanism, nil), h); err != nil {
-			if !refuses(err) {
+			if !isPermanent(err) {
 				break
 			}
 			continue
@@ -174,8 +174,8 @@ func allows(o object, mechanism uint) bool {
 	return len(only) == 0 || slices.Contains(only, uint32(mechanism))
 }
 
-// fits reports whether a public key belongs to the private key that made the proof.
-func (p proof) fits(public *pubkey.Key) bool {
+// matches reports whether a public key belongs to the private key that made the proof.
+func (p proof) matches(public *pubkey.Key) bool {
 	if public.Type == pubkey.EC {
 		return public.VerifyDigest(p.signing.digest(p.message), p.signature)
 	}

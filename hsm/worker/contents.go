@@ -10,9 +10,9 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// compared lists the attributes that distinguish objects, and that every process reads alike. CKA_VALUE is read only from certificates
+// comparedAttributes lists the attributes that distinguish objects, and that every process reads alike. CKA_VALUE is read only from certificates
 // and public data objects.
-var compared = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_MODULUS, pkcs11.CKA_EC_POINT, pkcs11.CKA_VALUE}
+var comparedAttributes = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_MODULUS, pkcs11.CKA_EC_POINT, pkcs11.CKA_VALUE}
 
 // contents returns a SHA-256 digest for each object that this process sees on a token, open or not.
 func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
@@ -39,7 +39,7 @@ func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
 		}
 		sum := sha256.New()
 		fmt.Fprintf(sum, "%d", o.class)
-		for _, attribute := range compared {
+		for _, attribute := range comparedAttributes {
 			fmt.Fprintf(sum, ",%x", o.values[attribute])
 		}
 		reply.Bytes = sum.Sum(reply.Bytes)

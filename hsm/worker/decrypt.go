@@ -19,22 +19,22 @@ func (w *worker) decrypt(a hsm.DecryptArgs) (hsm.BytesReply, error) {
 	}
 	var plain []byte
 	var bad bool // not returned as an error, which would close the session and repeat the call
-	err = w.using(a.Serial, func(s pkcs11.SessionHandle) error {
-		if err := w.hasModulus(s, key, a.Modulus); err != nil {
+	err = w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) error {
+		if err := w.checkModulus(s, key, a.Modulus); err != nil {
 			return err
 		}
 		var begun bool
 		var err error
 		plain, begun, err = w.direct.decrypt(s, how, key, a.Data)
 		switch {
-		case !begun || among(err, lacksParameters):
+		case !begun || isOneOf(err, lacksParameters):
 			return unsupported(err)
-		case among(err, notByCiphertext):
+		case isOneOf(err, notByCiphertext):
 			return err
 		}
 		bad = err != nil
 		// Another program may have replaced the key meanwhile. This also shows that the device still works.
-		return w.hasModulus(s, key, a.Modulus)
+		return w.checkModulus(s, key, a.Modulus)
 	})
 	switch {
 	case err != nil:
@@ -54,7 +54,7 @@ var notByCiphertext = []pkcs11.Error{pkcs11.CKR_DEVICE_ERROR, pkcs11.CKR_DEVICE_
 // lacksParameters lists the errors by which modules report that they lack a mechanism with these parameters.
 var lacksParameters = []pkcs11.Error{pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_MECHANISM_PARAM_INVALID, pkcs11.CKR_FUNCTION_NOT_SUPPORTED}
 
-func among(err error, codes []pkcs11.Error) bool {
+func isOneOf(err error, codes []pkcs11.Error) bool {
 	code, is := err.(pkcs11.Error)
 	return is && slices.Contains(codes, code)
 }
@@ -62,15 +62,15 @@ func among(err error, codes []pkcs11.Error) bool {
 // unsupported names the failure to begin an operation whose parameters are valid. SoftHSM reports a hash that it lacks as
 // CKR_ARGUMENTS_BAD.
 func unsupported(err error) error {
-	if code, is := err.(pkcs11.Error); is && (code == pkcs11.CKR_ARGUMENTS_BAD || among(err, lacksParameters)) {
+	if code, is := err.(pkcs11.Error); is && (code == pkcs11.CKR_ARGUMENTS_BAD || isOneOf(err, lacksParameters)) {
 		return &hsm.Error{Code: hsm.Unsupported, Detail: nameOf(code), RV: uint(code)}
 	}
 	return err
 }
 
-// hasModulus refuses a handle that refers to another key. Unlike a signature, a plain text cannot be verified.
-func (w *worker) hasModulus(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, modulus []byte) error {
-	values, _, err := w.direct.read(s, key, []uint{pkcs11.CKA_MODULUS}, func(uint) int { return mostModulus })
+// checkModulus refuses a handle that refers to another key. Unlike a signature, a plain text cannot be verified.
+func (w *worker) checkModulus(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, modulus []byte) error {
+	values, _, err := w.direct.read(s, key, []uint{pkcs11.CKA_MODULUS}, func(uint) int { return maxModulus })
 	switch has := bytes.TrimLeft(values[pkcs11.CKA_MODULUS], "\x00"); {
 	case err != nil:
 		return err
@@ -80,7 +80,7 @@ func (w *worker) hasModulus(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, mod
 	return nil
 }
 
-const mostModulus = 16384/8 + 1 // some modules put a zero before it
+const maxModulus = 16384/8 + 1 // some modules put a zero before it
 
 // A padding is a mechanism for decryption, in the numbers of PKCS#11.
 type padding struct {

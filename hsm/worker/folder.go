@@ -115,7 +115,7 @@ func (f *folder) scan() error {
 	}
 	defer dir.Close()
 	fd := int(dir.Fd())
-	if !local(fd) {
+	if !isLocalFS(fd) {
 		return unix.EREMOTE
 	}
 	now, before := tick(), f.stamp
@@ -136,8 +136,8 @@ func (f *folder) scan() error {
 	return nil
 }
 
-// local reports whether only this kernel writes to a file system. Others, such as NFS, show old stamps for a while.
-func local(fd int) bool {
+// isLocalFS reports whether only this kernel writes to a file system. Others, such as NFS, show old stamps for a while.
+func isLocalFS(fd int) bool {
 	var fs unix.Statfs_t
 	if unix.Fstatfs(fd, &fs) != nil {
 		return false

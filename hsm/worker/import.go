@@ -178,7 +178,7 @@ func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (hsm.
 	arrived.Proof = proof
 	own := k
 	own.PublicObject = k.PublicObject && !w.profile.Terse
-	beside, err := w.storeBeside(tr, own)
+	beside, err := w.storeCompanions(tr, own)
 	made = append(made, beside...)
 	if err != nil {
 		return undo(err)

@@ -20,8 +20,8 @@ func (w *worker) tokenInfo(slot uint) (pkcs11.TokenInfo, error) {
 	return info, err
 }
 
-// intact reports a token that the module has lost as absent, so that a new worker opens it again.
-func (w *worker) intact(t *openToken) error {
+// checkIntact reports a token that the module has lost as absent, so that a new worker opens it again.
+func (w *worker) checkIntact(t *openToken) error {
 	if !w.profile.Overlooks || !t.misread.Swap(false) {
 		return nil
 	}

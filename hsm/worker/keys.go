@@ -150,7 +150,7 @@ func (w *worker) generateIn(s pkcs11.SessionHandle, spec hsm.KeySpec, token bool
 	}
 	private = append(private, usageOf(pkcs11.CKO_PRIVATE_KEY, spec.Usage)...)
 	public, key, err = w.ctx.GenerateKeyPair(s, mechanism(generator, nil), append(shape, common...), private)
-	if spec.Type == pubkey.Ed25519 && (refuses(err) || err == pkcs11.Error(pkcs11.CKR_CURVE_NOT_SUPPORTED) || err == pkcs11.Error(pkcs11.CKR_DOMAIN_PARAMS_INVALID)) {
+	if spec.Type == pubkey.Ed25519 && (isPermanent(err) || err == pkcs11.Error(pkcs11.CKR_CURVE_NOT_SUPPORTED) || err == pkcs11.Error(pkcs11.CKR_DOMAIN_PARAMS_INVALID)) {
 		return w.ctx.GenerateKeyPair(s, mechanism(generator, nil), append(common, attr(pkcs11.CKA_EC_PARAMS, edwardsOID)), private)
 	}
 	return public, key, err

@@ -44,7 +44,7 @@ func (w *worker) kwp(s pkcs11.SessionHandle) uint {
 	}
 	number, certain := listed[0], true
 	if len(listed) > 1 {
-		number, certain = w.proved(s, listed)
+		number, certain = w.findKWP(s, listed)
 	}
 	if certain {
 		w.wrappings.Store(info.SlotID, number)
@@ -52,22 +52,22 @@ func (w *worker) kwp(s pkcs11.SessionHandle) uint {
 	return number
 }
 
-// proved returns the first mechanism that wraps by RFC 5649, or the first of all if none passes. certain is false if the
+// findKWP returns the first mechanism that wraps by RFC 5649, or the first of all if none passes. certain is false if the
 // token may give another result next time.
-func (w *worker) proved(s pkcs11.SessionHandle, listed []uint) (number uint, certain bool) {
+func (w *worker) findKWP(s pkcs11.SessionHandle, listed []uint) (number uint, certain bool) {
 	certain = true
 	for _, n := range listed {
-		err := w.wrapsRight(s, n)
+		err := w.testKWP(s, n)
 		if err == nil {
 			return n, true
 		}
-		certain = certain && (refuses(err) || hsm.CodeOf(err) == hsm.Unsupported)
+		certain = certain && (isPermanent(err) || hsm.CodeOf(err) == hsm.Unsupported)
 	}
 	return listed[0], certain
 }
 
-// wrapsRight compares the output of a mechanism with the test vector. The caller holds the lock for writing.
-func (w *worker) wrapsRight(s pkcs11.SessionHandle, number uint) error {
+// testKWP compares the output of a mechanism with the test vector. The caller holds the lock for writing.
+func (w *worker) testKWP(s pkcs11.SessionHandle, number uint) error {
 	kek, err := w.knownKey(s, kwpKey, hsm.UseWrap, false)
 	if err != nil {
 		return err

@@ -74,7 +74,7 @@ func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
 		return w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 			c, began := &t.cache, time.Now()
 			err := w.listWithin(t, s, depth, a.Limit)
-			reply.Surplus = err == nil && depth != onlyRound && c.surplus.lasts(began)
+			reply.Surplus = err == nil && depth != onlyRound && c.surplus.confirmed(began)
 			reply.Generation, reply.More, reply.Due = c.reply.Generation, len(c.round.queue) > 0, c.due
 			if due := c.surplus.due; !due.IsZero() && (c.due.IsZero() || due.Before(c.due)) {
 				reply.Due = due
@@ -102,7 +102,7 @@ func (w *worker) listing(serial string, f func(*openToken, pkcs11.SessionHandle)
 	err := w.session(serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		t.listing.Lock()
 		defer t.listing.Unlock()
-		if err := w.intact(t); err != nil {
+		if err := w.checkIntact(t); err != nil {
 			return err
 		}
 		return f(t, s)
@@ -202,7 +202,7 @@ func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) {
 	w.pair(s, c)
 	c.generation = w.generations.Add(1)
 	c.stale = false
-	c.reply = w.assemble(w.real(c.objects))
+	c.reply = w.assemble(w.withoutSynthetic(c.objects))
 	c.reply.Unkept.Certificates = w.profile.NoCertificates
 	if w.profile.Creation == hsm.InCloudKMS {
 		w.readKMSAlgorithms(s, c.reply.Keys)

@@ -69,7 +69,7 @@ func (w *worker) lockNew(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *hsm.Lock
 		}
 	}
 	for _, group := range hsm.Groups(len(a.Holders), a.Need) {
-		box, err := w.fill(s, public, group, o.shares, private)
+		box, err := w.fillBox(s, public, group, o.shares, private)
 		if err != nil {
 			return err
 		}
@@ -101,14 +101,14 @@ func (w *worker) lockShare(s pkcs11.SessionHandle, public []byte, i int, share p
 		return h, err
 	}
 	defer w.ctx.DestroyObject(s, agreed)
-	h.Wrapped, err = w.under(s, agreed, hsm.HolderContext(public, i, h), hsm.UseWrap, func(kek pkcs11.ObjectHandle) ([]byte, error) {
+	h.Wrapped, err = w.withDerivedKey(s, agreed, hsm.HolderContext(public, i, h), hsm.UseWrap, func(kek pkcs11.ObjectHandle) ([]byte, error) {
 		return w.direct.wrapKey(s, w.kwp(s), kek, share, 64)
 	})
 	return h, err
 }
 
-// under runs f with a key that is derived for this one use.
-func (w *worker) under(s pkcs11.SessionHandle, from pkcs11.ObjectHandle, context []byte,
+// withDerivedKey runs f with a key that is derived for this one use.
+func (w *worker) withDerivedKey(s pkcs11.SessionHandle, from pkcs11.ObjectHandle, context []byte,
 	u hsm.Usage, f func(pkcs11.ObjectHandle) ([]byte, error)) ([]byte, error) {
 	key, err := w.subKey(s, from, context, u)
 	if err != nil {
@@ -121,14 +121,14 @@ func (w *worker) under(s pkcs11.SessionHandle, from pkcs11.ObjectHandle, context
 // noIV is safe for a key that encrypts only once.
 var noIV = make([]byte, aes.BlockSize)
 
-// fill wraps the backup key under the last share of a group, and encrypts that under each share before it.
-func (w *worker) fill(s pkcs11.SessionHandle, public []byte, group []int, shares map[int]pkcs11.ObjectHandle, private pkcs11.ObjectHandle) (hsm.Box, error) {
+// fillBox wraps the backup key under the last share of a group, and encrypts that under each share before it.
+func (w *worker) fillBox(s pkcs11.SessionHandle, public []byte, group []int, shares map[int]pkcs11.ObjectHandle, private pkcs11.ObjectHandle) (hsm.Box, error) {
 	last := len(group) - 1
-	blob, err := w.under(s, shares[group[last]], hsm.BoxContext(public, group, last), hsm.UseWrap, func(kek pkcs11.ObjectHandle) ([]byte, error) {
+	blob, err := w.withDerivedKey(s, shares[group[last]], hsm.BoxContext(public, group, last), hsm.UseWrap, func(kek pkcs11.ObjectHandle) ([]byte, error) {
 		return w.direct.wrapKey(s, w.kwp(s), kek, private, 1024)
 	})
 	for layer := last - 1; layer >= 0 && err == nil; layer-- {
-		blob, err = w.under(s, shares[group[layer]], hsm.BoxContext(public, group, layer), hsm.UseEncrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
+		blob, err = w.withDerivedKey(s, shares[group[layer]], hsm.BoxContext(public, group, layer), hsm.UseEncrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
 			if err := w.ctx.EncryptInit(s, mechanism(pkcs11.CKM_AES_CBC_PAD, noIV), key); err != nil {
 				return nil, err
 			}
@@ -145,7 +145,7 @@ func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares
 	}
 	group, last, blob, err := box.Shares, len(box.Shares)-1, box.Blob, error(nil)
 	for layer := range last {
-		if blob, err = w.under(s, shares[group[layer]], hsm.BoxContext(l.Public, group, layer), hsm.UseDecrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
+		if blob, err = w.withDerivedKey(s, shares[group[layer]], hsm.BoxContext(l.Public, group, layer), hsm.UseDecrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
 			if err := w.ctx.DecryptInit(s, mechanism(pkcs11.CKM_AES_CBC_PAD, noIV), key); err != nil {
 				return nil, err
 			}
@@ -171,15 +171,15 @@ func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares
 	if err != nil {
 		return 0, err
 	}
-	if err := w.derives(s, private, l.Public); err != nil {
+	if err := w.verifyByAgreement(s, private, l.Public); err != nil {
 		w.ctx.DestroyObject(s, private)
 		return 0, err
 	}
 	return private, nil
 }
 
-// derives verifies a private key against its public key, by a key agreement with a new key.
-func (w *worker) derives(s pkcs11.SessionHandle, private pkcs11.ObjectHandle, public []byte) error {
+// verifyByAgreement verifies a private key against its public key, by a key agreement with a new key.
+func (w *worker) verifyByAgreement(s pkcs11.SessionHandle, private pkcs11.ObjectHandle, public []byte) error {
 	p, err := ecdh.P521().NewPublicKey(public)
 	if err != nil {
 		return err
@@ -206,7 +206,7 @@ func (w *worker) derives(s pkcs11.SessionHandle, private pkcs11.ObjectHandle, pu
 
 // checkOf is hsm.CheckOf inside the token.
 func (w *worker) checkOf(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
-	return w.under(s, key, hsm.CheckContext(), hsm.UseEncrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
+	return w.withDerivedKey(s, key, hsm.CheckContext(), hsm.UseEncrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
 		if err := w.ctx.EncryptInit(s, mechanism(pkcs11.CKM_AES_ECB, nil), key); err != nil {
 			return nil, err
 		}

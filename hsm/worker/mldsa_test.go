@@ -25,7 +25,7 @@ func TestPairMLDSA(t *testing.T) {
 		for _, one := range a {
 			o.values[one.Type] = one.Value
 		}
-		o.pairing = o.itself()
+		o.pairing = o.ownPairing()
 		return o
 	}
 	publicObject := func(spki []byte) object {

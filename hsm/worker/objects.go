@@ -105,7 +105,7 @@ func (w *worker) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) object {
 	if o, err = w.readAs(s, h, class, types); err != nil {
 		return object{class: class, loose: true, unread: true}
 	}
-	o.loose, o.pairing = unfinished(o) && !w.unlisted(s, h, o), o.itself()
+	o.loose, o.pairing = unfinished(o) && !w.unlisted(s, h, o), o.ownPairing()
 	return o
 }
 

@@ -14,18 +14,18 @@ import (
 // A pairing holds what is known of an object's public key. That of a private key is verified: several keys may have
 // one CKA_ID, and mistaking two keys for one would destroy both.
 type pairing struct {
-	kind   string    // type or curve of a public key, or of a private key that can be verified
-	public []byte    // SubjectPublicKeyInfo; of a private key in doubt the only one that could be its own, or none
-	doubt  hsm.Doubt // of private keys
-	proof  proof     // of one whose public key was not found yet
-	beside bool      // a verified public key was on the token then
+	kind          string    // type or curve of a public key, or of a private key that can be verified
+	public        []byte    // SubjectPublicKeyInfo; of a private key in doubt the only one that could be its own, or none
+	doubt         hsm.Doubt // of private keys
+	proof         proof     // of one whose public key was not found yet
+	publicOnToken bool      // a verified public key was on the token then
 }
 
 // onCurve reports whether the key signs by ECDSA, where the public key can be computed from a signature.
 func (p pairing) onCurve() bool { return pubkey.Params(p.kind) != nil }
 
-// itself returns the pairing that an object's own attributes give.
-func (o object) itself() pairing {
+// ownPairing returns the pairing that an object's own attributes give.
+func (o object) ownPairing() pairing {
 	switch kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE); {
 	case o.class == pkcs11.CKO_CERTIFICATE:
 		if k, err := pubkey.OfCertificate(o.values[pkcs11.CKA_VALUE]); err == nil {
@@ -56,7 +56,7 @@ func (w *worker) pair(s pkcs11.SessionHandle, c *listing) {
 	on := publicKeys(c.objects)
 	var todo []pkcs11.ObjectHandle
 	for h, o := range c.objects {
-		if o.class == pkcs11.CKO_PRIVATE_KEY && !o.loose && (o.public == nil || o.doubt.Code != 0 || o.beside && !on.there[string(o.public)]) {
+		if o.class == pkcs11.CKO_PRIVATE_KEY && !o.loose && (o.public == nil || o.doubt.Code != 0 || o.publicOnToken && !on.present[string(o.public)]) {
 			todo = append(todo, h)
 		}
 	}
@@ -91,7 +91,7 @@ func (w *worker) pair(s pkcs11.SessionHandle, c *listing) {
 
 // presume lists an unverified key under the only public key with its ID, if no other key claims it, as other programs
 // do. So a key does not appear to be another one when its HSM fails briefly.
-func presume(objects map[pkcs11.ObjectHandle]object, todo []pkcs11.ObjectHandle, on *publics) {
+func presume(objects map[pkcs11.ObjectHandle]object, todo []pkcs11.ObjectHandle, on *publicKeyIndex) {
 	if !slices.ContainsFunc(todo, func(h pkcs11.ObjectHandle) bool { return objects[h].doubt.Code != 0 }) {
 		return
 	}
@@ -111,9 +111,9 @@ func presume(objects map[pkcs11.ObjectHandle]object, todo []pkcs11.ObjectHandle,
 }
 
 // identify finds the public key of a private key.
-func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, on *publics) pairing {
+func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, on *publicKeyIndex) pairing {
 	found := func(public []byte) pairing {
-		return pairing{kind: o.kind, public: public, beside: on.there[string(public)]}
+		return pairing{kind: o.kind, public: public, publicOnToken: on.present[string(public)]}
 	}
 	doubt := func(d hsm.Doubt, p proof) pairing { return pairing{kind: o.kind, doubt: d, proof: p} }
 	none := hsm.Doubt{Code: hsm.DoubtPublic}
@@ -134,14 +134,14 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 		}
 		return doubt(none, o.proof)
 	}
-	if public := w.told(s, h, o); public != nil {
+	if public := w.declaredPublic(s, h, o); public != nil {
 		return found(public)
 	}
 	if o.bool(pkcs11.CKA_ALWAYS_AUTHENTICATE) {
 		return doubt(hsm.Doubt{Code: hsm.DoubtAsks}, proof{})
 	}
 	result := doubt(doubtOf(errNotAllowed), proof{})
-	for _, ask := range ways {
+	for _, ask := range proofMethods {
 		p, err := ask(w, s, h, o, challenge())
 		var public []byte
 		if err == nil {
@@ -162,32 +162,32 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 }
 
 // match finds the public key that matches a proof, which ask has created.
-func (w *worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, ask way, on *publics) ([]byte, error) {
+func (w *worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, ask proofMethod, on *publicKeyIndex) ([]byte, error) {
 	switch {
 	case len(p.secret) > 0:
-		return on.agrees(p, o.kind), nil
+		return on.findBySecret(p, o.kind), nil
 	case o.onCurve():
-		return w.signer(s, h, o, p, ask, on)
+		return w.recoverSigner(s, h, o, p, ask, on)
 	}
-	for _, public := range on.near(o) {
-		if k, err := pubkey.Parse(public); err == nil && p.fits(k) {
+	for _, public := range on.candidates(o) {
+		if k, err := pubkey.Parse(public); err == nil && p.matches(k) {
 			return public, nil
 		}
 	}
 	return nil, nil
 }
 
-// signer recovers the public key from an ECDSA signature. It picks the one of the two candidates that is on the token;
+// recoverSigner recovers the public key from an ECDSA signature. It picks the one of the two candidates that is on the token;
 // if neither is, a second signature decides.
-func (w *worker) signer(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, ask way, on *publics) ([]byte, error) {
+func (w *worker) recoverSigner(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, ask proofMethod, on *publicKeyIndex) ([]byte, error) {
 	keys := pubkey.Signers(o.kind, p.signing.digest(p.message), p.signature)
-	known := slices.DeleteFunc(slices.Clone(keys), func(k *pubkey.Key) bool { return !on.there[string(k.DER())] })
+	known := slices.DeleteFunc(slices.Clone(keys), func(k *pubkey.Key) bool { return !on.present[string(k.DER())] })
 	if len(known) == 0 {
 		second, err := ask(w, s, h, o, slices.Concat(challenge(), []byte("once more")))
 		if err != nil {
 			return nil, err
 		}
-		known = slices.DeleteFunc(keys, func(k *pubkey.Key) bool { return !second.fits(k) })
+		known = slices.DeleteFunc(keys, func(k *pubkey.Key) bool { return !second.matches(k) })
 	}
 	if len(known) != 1 {
 		return nil, nil
@@ -195,9 +195,9 @@ func (w *worker) signer(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object,
 	return known[0].DER(), nil
 }
 
-// told returns the public key in the attributes of a private key. PKCS#11 defines none for EC keys, but many HSMs provide
+// declaredPublic returns the public key in the attributes of a private key. PKCS#11 defines none for EC keys, but many HSMs provide
 // one. CKA_PUBLIC_KEY_INFO is not read, because programs may write anything there.
-func (w *worker) told(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) []byte {
+func (w *worker) declaredPublic(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) []byte {
 	var values map[uint][]byte
 	err := w.reading(func() (err error) {
 		values, _, err = w.direct.read(s, h, []uint{pkcs11.CKA_EC_POINT}, room)

@@ -157,9 +157,9 @@ func (w *worker) generateInPIVSlot(s pkcs11.SessionHandle, spec hsm.KeySpec) err
 	return err
 }
 
-// real returns the objects without those that a module generates or keeps for itself: placeholders for certificates, and on a PIV
+// withoutSynthetic returns the objects without those that a module generates or keeps for itself: placeholders for certificates, and on a PIV
 // card the attestation key and the card's own records.
-func (w *worker) real(objects map[pkcs11.ObjectHandle]object) map[pkcs11.ObjectHandle]object {
+func (w *worker) withoutSynthetic(objects map[pkcs11.ObjectHandle]object) map[pkcs11.ObjectHandle]object {
 	if w.profile.Placeholder == "" {
 		return objects
 	}

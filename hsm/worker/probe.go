@@ -37,8 +37,8 @@ func (w *worker) probe(hsm.Empty) (hsm.ProbeReply, error) {
 	return reply, failure("module", err)
 }
 
-// offered lists the kinds of key pairs that users can choose, with their size in the mechanism info; 0 if modules disagree on it.
-var offered = []struct {
+// offeredKeys lists the kinds of key pairs that users can choose, with their size in the mechanism info; 0 if modules disagree on it.
+var offeredKeys = []struct {
 	size uint
 	spec hsm.KeySpec
 }{
@@ -61,7 +61,7 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 			if err != nil {
 				return err
 			}
-			for _, one := range offered {
+			for _, one := range offeredKeys {
 				generator, _, _ := shapeOf(one.spec) // all of them have one
 				i := slices.IndexFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == generator })
 				if i < 0 || !w.deviceCreates(token, one.spec) {
@@ -92,8 +92,8 @@ func (w *worker) deviceCreates(token pkcs11.TokenInfo, spec hsm.KeySpec) bool {
 	return !w.profile.NoP521 || spec.Curve != "P-521"
 }
 
-// lists reports whether the token of a session lists a mechanism.
-func (w *worker) lists(s pkcs11.SessionHandle, mechanism uint) bool {
+// listsMechanism reports whether the token of a session lists a mechanism.
+func (w *worker) listsMechanism(s pkcs11.SessionHandle, mechanism uint) bool {
 	info, err := w.ctx.GetSessionInfo(s)
 	if err != nil {
 		return false

@@ -2,23 +2,23 @@ package worker
 
 import "github.com/miekg/pkcs11"
 
-// wholeEach is the number of rounds in which every object is read in full once. Attributes other than names, such as usages
+// fullReadRounds is the number of rounds in which every object is read in full once. Attributes other than names, such as usages
 // and dates, seldom change, and add a tenth to the cost of a round this way.
-const wholeEach = 64
+const fullReadRounds = 64
 
-// besideEach is the number of rounds in which the names of all public keys, certificates and data objects are compared. Those of a key
+// companionRounds is the number of rounds in which the names of all public keys, certificates and data objects are compared. Those of a key
 // that changed are compared at once, so only a new name of a certificate alone is noticed later.
-const besideEach = 4
+const companionRounds = 4
 
 // fewObjects is the largest token that is read in full after a write. In SoftHSM that takes 40 ms.
 const fewObjects = 256
 
-// A check selects how much of an object is read.
-type check int
+// A readLevel selects how much of an object is read.
+type readLevel int
 
 const (
-	readNothing check = iota
-	readNames         // and all attributes if the names differ
+	readNothing readLevel = iota
+	readNames             // and all attributes if the names differ
 	readWhole
 )
 
@@ -27,7 +27,7 @@ const (
 type round struct {
 	number int
 	queue  []pkcs11.ObjectHandle
-	checks map[pkcs11.ObjectHandle]check // of those in the queue
+	checks map[pkcs11.ObjectHandle]readLevel // of those in the queue
 }
 
 // plan adds the objects that a depth compares, keys first. Those that are already waiting keep their place, so that each
@@ -37,13 +37,13 @@ func (r *round) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandl
 		return
 	}
 	if len(r.queue) == 0 {
-		r.checks = make(map[pkcs11.ObjectHandle]check, len(handles))
+		r.checks = make(map[pkcs11.ObjectHandle]readLevel, len(handles))
 	}
 	r.number++
 	var others []pkcs11.ObjectHandle
 	for i, h := range handles {
 		o, ok := known[h]
-		c := checkAt(r.number+i, o, d)
+		c := readLevelAt(r.number+i, o, d)
 		switch {
 		case !ok || c == readNothing || r.checks[h] != readNothing && d != whole:
 			continue
@@ -58,17 +58,17 @@ func (r *round) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandl
 	r.queue = append(r.queue, others...)
 }
 
-func checkAt(turn int, o object, d depth) check {
+func readLevelAt(turn int, o object, d depth) readLevel {
 	switch {
-	case turn%wholeEach == 0 || d == whole:
+	case turn%fullReadRounds == 0 || d == whole:
 		return readWhole
-	case o.isKey() || d == allNames || turn%besideEach == 0:
+	case o.isKey() || d == allNames || turn%companionRounds == 0:
 		return readNames
 	}
 	return readNothing
 }
 
-func (r *round) next() (pkcs11.ObjectHandle, check) {
+func (r *round) next() (pkcs11.ObjectHandle, readLevel) {
 	h := r.queue[0]
 	c := r.checks[h]
 	r.queue = r.queue[1:]

@@ -51,14 +51,14 @@ func (w *worker) testRSA(s pkcs11.SessionHandle) (only string, err error) {
 			return err
 		}
 		own, sent := w.wrapForRSA(s, transport, known)
-		if received := w.opensKnown(s, private, foreign); received != nil {
+		if received := w.unwrapKnown(s, private, foreign); received != nil {
 			if sent == nil {
 				only = hsm.OnlySend
 			}
 			return received
 		}
 		if sent == nil {
-			sent = w.opensKnown(s, private, own)
+			sent = w.unwrapKnown(s, private, own)
 		}
 		if sent != nil {
 			only = hsm.OnlyReceive
@@ -68,8 +68,8 @@ func (w *worker) testRSA(s pkcs11.SessionHandle) (only string, err error) {
 	return only, err
 }
 
-// opensKnown unwraps a known package key, and with it a known secret.
-func (w *worker) opensKnown(s pkcs11.SessionHandle, transport pkcs11.ObjectHandle, packageKey []byte) error {
+// unwrapKnown unwraps a known package key, and with it a known secret.
+func (w *worker) unwrapKnown(s pkcs11.SessionHandle, transport pkcs11.ObjectHandle, packageKey []byte) error {
 	tr := &transfer{session: s}
 	if err := w.unwrapPackageKey(tr, oaep(), transport, packageKey); err != nil {
 		return err

@@ -37,7 +37,7 @@ func (w *worker) selfTest(a hsm.TokenArgs) (hsm.SelfTestReply, error) {
 			reply.Abilities = hsm.Untried()
 			return nil
 		}
-		note("wrap by RFC 5649", "", w.writing(func() error { return w.wrapsRight(s, w.kwp(s)) }))
+		note("wrap by RFC 5649", "", w.writing(func() error { return w.testKWP(s, w.kwp(s)) }))
 		note(hsm.AgreeInside, "", w.testAgreement(s))
 		only, err := w.testRSA(s)
 		note(hsm.WrapForRSA, only, err)
@@ -51,7 +51,7 @@ func (w *worker) selfTest(a hsm.TokenArgs) (hsm.SelfTestReply, error) {
 			{Type: "EC", Curve: "P-256"}, {Type: "EC", Curve: "P-384"}, {Type: "EC", Curve: "P-521"},
 			{Type: "RSA", Bits: 2048}, {Type: "Ed25519"}, {Type: "AES", Bits: 256},
 		}
-		if w.lists(s, mechMLDSA) {
+		if w.listsMechanism(s, mechMLDSA) {
 			for _, typ := range pubkey.MLDSATypes() {
 				specs = append(specs, hsm.KeySpec{Type: typ})
 			}
@@ -59,7 +59,7 @@ func (w *worker) selfTest(a hsm.TokenArgs) (hsm.SelfTestReply, error) {
 		for _, spec := range specs {
 			only, err := w.testTravel(s, spec)
 			if err != nil && only == "" && spec.Type != "AES" && whole.works {
-				only, err = whole.travel(spec)
+				only, err = whole.testCopy(spec)
 			}
 			note("export and import "+spec.Kind(), only, err)
 		}

@@ -13,7 +13,7 @@ func (w *worker) sign(a hsm.SignArgs) (hsm.BytesReply, error) {
 		return hsm.BytesReply{}, failure("token "+a.Serial, err)
 	}
 	var signature []byte
-	err = w.using(a.Serial, func(s pkcs11.SessionHandle) (err error) {
+	err = w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) (err error) {
 		signature, err = w.signBy(s, key, hsm.Method{Mechanism: a.Mechanism, Hash: a.Hash, Salt: a.Salt}, a.Data)
 		return err
 	})
@@ -34,7 +34,7 @@ func (w *worker) signBy(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, m hsm.M
 		return nil, err
 	}
 	signature, begun, err := w.direct.sign(s, ckm, key, data)
-	if !begun || among(err, lacksParameters) {
+	if !begun || isOneOf(err, lacksParameters) {
 		err = unsupported(err)
 	}
 	return signature, err
@@ -74,7 +74,7 @@ const randomPart = 1024
 func (w *worker) random(a hsm.RandomArgs) (hsm.BytesReply, error) {
 	random := make([]byte, 0, a.Length)
 	for len(random) < a.Length {
-		if err := w.using(a.Serial, func(s pkcs11.SessionHandle) error {
+		if err := w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) error {
 			part, err := w.ctx.GenerateRandom(s, min(a.Length-len(random), randomPart))
 			if err == pkcs11.Error(pkcs11.CKR_RANDOM_NO_RNG) {
 				return &hsm.Error{Code: hsm.Unsupported, Detail: "the token has no generator of random numbers"}

@@ -27,8 +27,8 @@ func (s *surplus) note(files, found int, now time.Time) {
 	s.files, s.found = files, found
 }
 
-// lasts reports, once, that a listing which started at began has confirmed a surplus.
-func (s *surplus) lasts(began time.Time) bool {
+// confirmed reports, once, that a listing which started at began has confirmed a surplus.
+func (s *surplus) confirmed(began time.Time) bool {
 	if s.due.IsZero() || began.Before(s.due) {
 		return false
 	}

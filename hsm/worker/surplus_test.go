@@ -26,7 +26,7 @@ func TestSurplus(t *testing.T) {
 		{"still not", 0, 7, false},
 	} {
 		now = now.Add(settling)
-		if s.note(c.files, c.found, now); s.lasts(now) != c.want {
+		if s.note(c.files, c.found, now); s.confirmed(now) != c.want {
 			t.Errorf("%s: want %v", c.what, c.want)
 		}
 	}

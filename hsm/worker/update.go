@@ -9,14 +9,14 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// part is the number of objects read under one lock, which takes about 10 ms in SoftHSM. Writers wait, and readers behind them.
-const part = 256
+// objectsPerLock is the number of objects read under one lock, which takes about 10 ms in SoftHSM. Writers wait, and readers behind them.
+const objectsPerLock = 256
 
-// hurry divides the time for a round when there is already a change to report.
-const hurry = 10
+// urgentDivisor divides the time for a round when there is already a change to report.
+const urgentDivisor = 10
 
-// mostNamesakes limits how many objects may share a label that still identifies a key. Some programs give one label to all keys.
-const mostNamesakes = 16
+// maxSharedLabel limits how many objects may share a label that still identifies a key. Some programs give one label to all keys.
+const maxSharedLabel = 16
 
 // The attributes that readNames compares.
 var (
@@ -67,7 +67,7 @@ func (u *update) readAll(handles []pkcs11.ObjectHandle) {
 	for h, o := range u.c.objects {
 		o.check = nil
 		if o.doubt.Code == hsm.DoubtFailed {
-			o.pairing = o.itself()
+			o.pairing = o.ownPairing()
 		}
 		u.c.objects[h] = o
 	}
@@ -106,12 +106,12 @@ func (u *update) readRecent(handles []pkcs11.ObjectHandle) {
 func (u *update) continueRound(limit time.Duration) {
 	end := time.Now().Add(limit)
 	if u.changed {
-		end = time.Now().Add(limit / hurry)
+		end = time.Now().Add(limit / urgentDivisor)
 	}
 	r := &u.c.round
 	for more := len(r.queue) > 0; more; {
 		u.w.reading(func() error {
-			for i := 0; i < part && more; i++ {
+			for i := 0; i < objectsPerLock && more; i++ {
 				h, c := r.next()
 				if _, there := u.c.objects[h]; there {
 					u.read(h, c)
@@ -153,7 +153,7 @@ func (u *update) related() (list []pkcs11.ObjectHandle) {
 		}
 	}
 	for _, some := range namesakes {
-		if len(some) <= mostNamesakes {
+		if len(some) <= maxSharedLabel {
 			list = append(list, some...)
 		}
 	}
@@ -162,7 +162,7 @@ func (u *update) related() (list []pkcs11.ObjectHandle) {
 
 // each calls f for each handle, with the lock for reading.
 func (u *update) each(handles []pkcs11.ObjectHandle, f func(pkcs11.ObjectHandle)) {
-	for some := range slices.Chunk(handles, part) {
+	for some := range slices.Chunk(handles, objectsPerLock) {
 		u.w.reading(func() error {
 			for _, h := range some {
 				f(h)
@@ -173,12 +173,12 @@ func (u *update) each(handles []pkcs11.ObjectHandle, f func(pkcs11.ObjectHandle)
 }
 
 // read brings one object up to date. The caller holds the lock.
-func (u *update) read(h pkcs11.ObjectHandle, c check) {
+func (u *update) read(h pkcs11.ObjectHandle, c readLevel) {
 	was, known := u.c.objects[h]
 	if c == readNames && (was.values == nil || !u.w.renamed(u.s, h, was)) {
 		return
 	}
-	o := u.w.again(u.s, h, was, known, u.now)
+	o := u.w.refreshObject(u.s, h, was, known, u.now)
 	if o.absent {
 		u.drop(h)
 		return
@@ -221,10 +221,10 @@ func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object
 	return err != nil || slices.ContainsFunc(types, func(t uint) bool { return !bytes.Equal(values[t], o.values[t]) })
 }
 
-// again reads an object in full. A new or changed object is read once more later. An object that was complete and is now
+// refreshObject reads an object in full. A new or changed object is read once more later. An object that was complete and is now
 // only partly readable is being written, so it keeps its old value until the new state has lasted. If the module fails
 // to read it, the old value stays until a read succeeds.
-func (w *worker) again(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object, known bool, now time.Time) object {
+func (w *worker) refreshObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object, known bool, now time.Time) object {
 	o := w.readAgain(s, h, was)
 	switch {
 	case known && o.loose && !was.loose && (o.unread || was.torn.IsZero() || now.Before(was.torn.Add(settling))):

@@ -5,9 +5,9 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// using runs f, which uses a key and neither searches nor changes objects. It does not wait for listings or for new keys. Its session is
+// withKeptSession runs f, which uses a key and neither searches nor changes objects. It does not wait for listings or for new keys. Its session is
 // kept, because programs ask for thousands of signatures.
-func (w *worker) using(serial string, f func(pkcs11.SessionHandle) error) error {
+func (w *worker) withKeptSession(serial string, f func(pkcs11.SessionHandle) error) error {
 	w.uses.RLock()
 	defer w.uses.RUnlock()
 	t, s, kept := w.keptSession(serial)

@@ -17,14 +17,14 @@ import (
 // is wrapped under that. Some of them have no session objects either. Temporary objects are then stored on the token, under
 // a name that the next login recognizes.
 
-// leftBehind is the time after which such an object counts as left by a killed process: another node may be using the same token.
-const leftBehind = 2 * time.Second
+// orphanAge is the time after which such an object counts as left by a killed process: another node may be using the same token.
+const orphanAge = 2 * time.Second
 
 var temporaryName = attributes{attr(pkcs11.CKA_ID, []byte(hsm.Temporary)), attr(pkcs11.CKA_LABEL, hsm.Temporary)}
 
 // hasWhole reports whether the token of a session lists CKM_RSA_AES_KEY_WRAP.
 func (w *worker) hasWhole(s pkcs11.SessionHandle) bool {
-	return !w.profile.NoWhole && w.lists(s, mechRSAAESWrap)
+	return !w.profile.NoWhole && w.listsMechanism(s, mechRSAAESWrap)
 }
 
 // sweepTemporary removes what a process that was killed has left on a token without session objects.
@@ -40,7 +40,7 @@ func (w *worker) sweepTemporary(s pkcs11.SessionHandle) error {
 	if err != nil || len(first) == 0 {
 		return err
 	}
-	time.Sleep(leftBehind)
+	time.Sleep(orphanAge)
 	second, err := find()
 	for _, h := range second {
 		if slices.Contains(first, h) {
@@ -50,9 +50,9 @@ func (w *worker) sweepTemporary(s pkcs11.SessionHandle) error {
 	return err
 }
 
-// temporary creates a temporary object, in the session if the token can do that. The caller holds the lock for writing, and
+// createTemporary creates a temporary object, in the session if the token can do that. The caller holds the lock for writing, and
 // must always destroy the object: some tokens keep session objects.
-func temporary(create func(token bool) error) error {
+func createTemporary(create func(token bool) error) error {
 	err := create(false)
 	if err != nil && create(true) == nil {
 		return nil
@@ -73,7 +73,7 @@ func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11
 	if w.profile.Terse {
 		numbers = attributes{attr(pkcs11.CKA_VALUE, numbers[0].Value)}
 	}
-	err = temporary(func(token bool) (err error) {
+	err = createTemporary(func(token bool) (err error) {
 		a := attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attr(pkcs11.CKA_KEY_TYPE, kt), attr(pkcs11.CKA_TOKEN, token)}
 		h, err = w.ctx.CreateObject(s, slices.Concat(a, temporaryName, numbers, usage))
 		return err
@@ -156,7 +156,7 @@ func (w *worker) testWhole(s pkcs11.SessionHandle) (t *wholeTest, only string, e
 	if t.private, t.transport, err = t.generate(hsm.KeySpec{Type: "RSA", Bits: 2048, Usage: hsm.UseUnwrap}); err != nil {
 		return t, "", err
 	}
-	only, err = t.travel(hsm.KeySpec{Type: "EC", Curve: "P-256"})
+	only, err = t.testCopy(hsm.KeySpec{Type: "EC", Curve: "P-256"})
 	t.works = err == nil || only != ""
 	return t, only, err
 }
@@ -176,7 +176,7 @@ func (t *wholeTest) generate(spec hsm.KeySpec) (key pkcs11.ObjectHandle, public 
 	spec.ID, spec.Label = []byte(hsm.Temporary), hsm.Temporary
 	err = t.w.adding(func() error {
 		var half pkcs11.ObjectHandle
-		if err := temporary(func(token bool) (err error) {
+		if err := createTemporary(func(token bool) (err error) {
 			half, key, err = t.w.generateIn(t.session, spec, token)
 			return err
 		}); err != nil {
@@ -190,8 +190,8 @@ func (t *wholeTest) generate(spec hsm.KeySpec) (key pkcs11.ObjectHandle, public 
 	return key, public, err
 }
 
-// travel tests whether private keys of a kind can be sent and received.
-func (t *wholeTest) travel(spec hsm.KeySpec) (only string, err error) {
+// testCopy tests whether private keys of a kind can be sent and received.
+func (t *wholeTest) testCopy(spec hsm.KeySpec) (only string, err error) {
 	own := hsm.Incoming{Key: hsm.Key{Class: hsm.PrivateKey, Type: spec.Type, Curve: spec.Curve, Extractable: true}}
 	var sent error
 	own.Head, own.Blob, own.Public, sent = t.wrap(spec)

@@ -43,13 +43,13 @@ func (op Op[Request, Reply]) Call(c *Conn, proof Proof, request Request) (reply 
 // Encode returns a request as it is written to a Conn.
 func (op Op[Request, Reply]) Encode(proof Proof, request Request) ([]byte, error) {
 	b := bytes.NewBuffer(make([]byte, 0, 256)) // enough for most signatures
-	err := encode(b, head{Op: op.Name, Proof: proof}, &request, MaxRequest)
+	err := encodeFrame(b, head{Op: op.Name, Proof: proof}, &request, MaxRequest)
 	return b.Bytes(), err
 }
 
 // Receive waits for a reply. If the read deadline passes, another call continues where this one has stopped.
 func (op Op[Request, Reply]) Receive(c *Conn) (reply Reply, err error) {
-	h, body, err := resume(c.Conn, &c.buffer, MaxReply)
+	h, body, err := resumeFrame(c.Conn, &c.buffer, MaxReply)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return reply, err
 	}
@@ -91,12 +91,12 @@ func (op Op[Request, Reply]) Handle(m *Mux, f func(context.Context, Caller, Requ
 		if err != nil {
 			return err
 		}
-		return encode(out, head{}, &reply, MaxReply)
+		return encodeFrame(out, head{}, &reply, MaxReply)
 	}
 }
 
-// Idle is the time after which a node closes a connection without requests.
-const Idle = 2 * time.Minute
+// IdleTimeout is the time after which a node closes a connection without requests.
+const IdleTimeout = 2 * time.Minute
 
 // Serve answers the requests on a connection until it ends. certificate is the peer's certificate from the handshake.
 func (m *Mux) Serve(ctx context.Context, conn net.Conn, certificate []byte) error {
@@ -104,8 +104,8 @@ func (m *Mux) Serve(ctx context.Context, conn net.Conn, certificate []byte) erro
 	caller := Caller{Certificate: certificate, Address: conn.RemoteAddr().String()}
 	var in, out bytes.Buffer
 	for {
-		conn.SetReadDeadline(time.Now().Add(Idle))
-		h, body, err := read(conn, &in, MaxRequest)
+		conn.SetReadDeadline(time.Now().Add(IdleTimeout))
+		h, body, err := readFrame(conn, &in, MaxRequest)
 		if err != nil {
 			return err
 		}
@@ -116,11 +116,11 @@ func (m *Mux) Serve(ctx context.Context, conn net.Conn, certificate []byte) erro
 			err = Errorf(Unsupported, "this node does not have the operation %.40q: upgrade it", h.Op)
 		}
 		if err != nil {
-			if err := encode(&out, head{Err: asError(err)}, &None{}, MaxReply); err != nil {
+			if err := encodeFrame(&out, head{Err: asError(err)}, &None{}, MaxReply); err != nil {
 				return err
 			}
 		}
-		conn.SetWriteDeadline(time.Now().Add(Idle))
+		conn.SetWriteDeadline(time.Now().Add(IdleTimeout))
 		_, err = conn.Write(out.Bytes())
 		wipe(&in)
 		wipe(&out)
@@ -150,8 +150,8 @@ var (
 	decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid, DupMapKey: cbor.DupMapKeyEnforcedAPF, MaxArrayElements: 1 << 20}.DecMode()
 )
 
-// encode replaces the content of b with a frame.
-func encode[T any](b *bytes.Buffer, h head, body *T, limit int) error {
+// encodeFrame replaces the content of b with a frame.
+func encodeFrame[T any](b *bytes.Buffer, h head, body *T, limit int) error {
 	var length [4]byte
 	b.Reset()
 	b.Write(length[:])
@@ -163,20 +163,20 @@ func encode[T any](b *bytes.Buffer, h head, body *T, limit int) error {
 	}
 	size := b.Len() - len(length)
 	if size > limit {
-		return tooLarge(size, limit)
+		return tooLargeError(size, limit)
 	}
 	binary.BigEndian.PutUint32(b.Bytes(), uint32(size))
 	return nil
 }
 
-// read returns the head and the body of the next frame. The body is valid until b changes.
-func read(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err error) {
+// readFrame returns the head and the body of the next frame. The body is valid until b changes.
+func readFrame(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err error) {
 	b.Reset()
-	return resume(r, b, limit)
+	return resumeFrame(r, b, limit)
 }
 
-// resume is like readFrame, but b may already hold the beginning of the frame.
-func resume(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err error) {
+// resumeFrame is like readFrame, but b may already hold the beginning of the frame.
+func resumeFrame(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err error) {
 	const length = 4
 	if _, err := io.CopyN(b, r, int64(max(length-b.Len(), 0))); err != nil {
 		return h, nil, err
@@ -201,6 +201,6 @@ func wipe(b *bytes.Buffer) {
 	}
 }
 
-func tooLarge(size, limit int) *Error {
+func tooLargeError(size, limit int) *Error {
 	return Errorf(Invalid, "the message has %d bytes, and the limit is %d", size, limit)
 }

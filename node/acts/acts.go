@@ -25,7 +25,7 @@ type Recorder struct {
 	own map[string]*cluster.EndAct // acts of this process whose end the cluster may not know; nil while running
 }
 
-func newActs(h *Host) *Recorder { return &Recorder{h: h, own: map[string]*cluster.EndAct{}} }
+func newRecorder(h *Host) *Recorder { return &Recorder{h: h, own: map[string]*cluster.EndAct{}} }
 
 // An Act is an audited action. The audit log shows its name and object.
 type Act struct {
@@ -80,19 +80,19 @@ func (a Act) Begin(id string) *cluster.BeginAct {
 		begin.Keys = cluster.ListOf(a.Key)
 	}
 	if begin.Detail != a.Detail {
-		begin.Digest, begin.Whole = fmt.Sprintf("%x", sha256.Sum256([]byte(a.Detail))), cleaned(a.Detail, mostWhole)
+		begin.Digest, begin.Whole = fmt.Sprintf("%x", sha256.Sum256([]byte(a.Detail))), sanitize(a.Detail, maxDetail)
 		begin.Unabridged = a.Unabridged
 	}
 	return begin
 }
 
-// mostWhole limits the unabridged detail that approvers can read.
-const mostWhole = 30_000
+// maxDetail limits the unabridged detail that approvers can read.
+const maxDetail = 30_000
 
 // Do runs f between the two records of an act. If the first cannot be written, f does not run.
 func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
-	if act.Unabridged && len(act.Detail) > mostWhole && a.needsApproval(act) {
-		return Refuse("nothing was done: describing this takes %d bytes, and approvers can be shown %d. Use fewer or shorter names", len(act.Detail), mostWhole)
+	if act.Unabridged && len(act.Detail) > maxDetail && a.needsApproval(act) {
+		return Refuse("nothing was done: describing this takes %d bytes, and approvers can be shown %d. Use fewer or shorter names", len(act.Detail), maxDetail)
 	}
 	return a.run(ctx, act.Actor, act.Begin(""), act.Outcome, f)
 }
@@ -155,11 +155,11 @@ func (a *Recorder) ended(id, outcome string, err error) *cluster.EndAct {
 
 // end records how an act ended. A record that cannot be made now waits in the outbox.
 func (a *Recorder) end(id string, actor cluster.Actor, outcome string, err error) {
-	w := waiting{End: a.ended(id, outcome, err), Actor: actor}
+	w := outboxRecord{End: a.ended(id, outcome, err), Actor: actor}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, cluster.NotFound) {
-		a.keep(w)
+		a.enqueue(w)
 	}
 }
 
@@ -198,13 +198,13 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	id := a.begin()
 	begin := &cluster.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: cluster.ListOf(act.Kinds...),
 		Detail: Line("begun at " + began + " without a quorum; " + act.Detail)}
-	if err := a.keep(waiting{Begin: begin, Actor: act.Actor}); err != nil {
+	if err := a.enqueue(outboxRecord{Begin: begin, Actor: act.Actor}); err != nil {
 		err = fmt.Errorf("nothing was done, because it could not be recorded: %w", err)
 		a.ended(id, "", err)
 		return err
 	}
 	err := f()
-	a.keep(waiting{End: a.ended(id, act.Outcome, err), Actor: act.Actor})
+	a.enqueue(outboxRecord{End: a.ended(id, act.Outcome, err), Actor: act.Actor})
 	return err
 }
 
@@ -224,14 +224,14 @@ func (a *Recorder) Note(ctx context.Context, actor cluster.Actor, act, object, r
 		return err
 	}
 	n.Detail = Line("at " + at.Format(time.RFC3339) + " without a quorum; " + detail)
-	return a.keep(waiting{Note: n, Actor: a.h.Self()})
+	return a.enqueue(outboxRecord{Note: n, Actor: a.h.Self()})
 }
 
 // Line sanitizes and truncates s for one line of the audit log.
-func Line(s string) string { return cleaned(s, 480) }
+func Line(s string) string { return sanitize(s, 480) }
 
-// cleaned replaces unprintable characters with spaces, and truncates s after limit bytes.
-func cleaned(s string, limit int) string {
+// sanitize replaces unprintable characters with spaces, and truncates s after limit bytes.
+func sanitize(s string, limit int) string {
 	out := make([]rune, 0, len(s))
 	size := 0
 	for _, r := range s {

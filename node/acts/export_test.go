@@ -11,7 +11,7 @@ func (a *Recorder) Offline(act Act, end *cluster.EndAct) error {
 	a.mu.Lock()
 	a.own[end.ID] = end
 	a.mu.Unlock()
-	if err := a.keep(waiting{Begin: act.Begin(end.ID), Actor: act.Actor}); err != nil {
+	if err := a.enqueue(outboxRecord{Begin: act.Begin(end.ID), Actor: act.Actor}); err != nil {
 		return err
 	}
 	return a.LateEnd(act.Actor, end)
@@ -19,12 +19,12 @@ func (a *Recorder) Offline(act Act, end *cluster.EndAct) error {
 
 // CutOff leaves in the outbox what a node leaves that was killed in the middle of an act.
 func (a *Recorder) CutOff(act Act, id string) error {
-	return a.keep(waiting{Begin: act.Begin(id), Actor: act.Actor})
+	return a.enqueue(outboxRecord{Begin: act.Begin(id), Actor: act.Actor})
 }
 
 // LateEnd leaves the end of an act in the outbox.
 func (a *Recorder) LateEnd(actor cluster.Actor, end *cluster.EndAct) error {
-	return a.keep(waiting{End: end, Actor: actor})
+	return a.enqueue(outboxRecord{End: end, Actor: actor})
 }
 
 func (a *Recorder) FlushOnce(ctx context.Context) error { return a.flushOnce(ctx) }

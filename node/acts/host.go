@@ -33,7 +33,7 @@ type Host struct {
 
 // NewHost completes h.
 func NewHost(h Host) *Host {
-	h.Acts, h.Jobs, h.Overdue = newActs(&h), newJobs(&h), &OverdueList{}
+	h.Acts, h.Jobs, h.Overdue = newRecorder(&h), newJobs(&h), &OverdueList{}
 	return &h
 }
 

@@ -71,8 +71,8 @@ const (
 )
 
 const (
-	mostJobLines = 200 // of one job's log
-	mostJobs     = 200 // that are stored
+	maxJobLines = 200 // of one job's log
+	maxJobs     = 200 // that are stored
 )
 
 func newJobs(h *Host) *Jobs {
@@ -121,7 +121,7 @@ func (j *Jobs) start(job *Job, f func(context.Context, *Progress) error) *Job {
 		if err := j.h.Store.Put(store.Jobs, ended.Began.Format("20060102150405.000000000")+ended.ID, ended); err != nil {
 			j.h.Log.Error("a job cannot be stored", "error", err)
 		}
-		j.forget()
+		j.prune()
 		close(job.done)
 		j.mu.Lock()
 		delete(j.running, job.ID)
@@ -151,7 +151,7 @@ type Progress struct {
 func (p *Progress) Say(format string, args ...any) {
 	p.jobs.mu.Lock()
 	defer p.jobs.mu.Unlock()
-	if len(p.job.Log) < mostJobLines {
+	if len(p.job.Log) < maxJobLines {
 		p.job.Log = append(slices.Clip(p.job.Log), JobLine{time.Now().UTC(), fmt.Sprintf(format, args...)})
 	}
 }
@@ -183,8 +183,8 @@ func (p *Progress) Openings(list []Opening) {
 	p.job.Openings = list
 }
 
-func (j *Jobs) forget() {
-	if err := j.h.Store.Keep(store.Jobs, mostJobs); err != nil {
+func (j *Jobs) prune() {
+	if err := j.h.Store.Keep(store.Jobs, maxJobs); err != nil {
 		j.h.Log.Error("the oldest jobs cannot be forgotten", "error", err)
 	}
 }

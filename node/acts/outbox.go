@@ -12,8 +12,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// A waiting is a record that waits for a quorum. One of Begin, End and Note is set.
-type waiting struct {
+// An outboxRecord is a record that waits for a quorum. One of Begin, End and Note is set.
+type outboxRecord struct {
 	Begin *cluster.BeginAct   `json:",omitempty"`
 	End   *cluster.EndAct     `json:",omitempty"`
 	Note  *cluster.RecordNote `json:",omitempty"`
@@ -22,7 +22,7 @@ type waiting struct {
 
 // command returns a command of the node, never of the actor: a past event must not be refused because the actor's
 // account was removed or a policy was added since.
-func (w waiting) command() cluster.Command {
+func (w outboxRecord) command() cluster.Command {
 	if w.Note != nil {
 		return w.Note
 	}
@@ -33,8 +33,8 @@ func (w waiting) command() cluster.Command {
 // Acts are not limited; they require a login.
 const maxWaitingNotes = 10_000
 
-// keep appends a record to the outbox. Keys are sequence numbers, to preserve the order.
-func (a *Recorder) keep(w waiting) error {
+// enqueue appends a record to the outbox. Keys are sequence numbers, to preserve the order.
+func (a *Recorder) enqueue(w outboxRecord) error {
 	b, err := json.Marshal(w)
 	if err == nil {
 		err = a.h.Store.Update(store.Outbox, func(outbox *bbolt.Bucket) error {
@@ -76,12 +76,12 @@ func (a *Recorder) Flush(ctx context.Context) {
 }
 
 func (a *Recorder) flushOnce(ctx context.Context) error {
-	over := a.over() // before the outbox is read, which has their records
+	over := a.endedIDs() // before the outbox is read, which has their records
 	if err := a.flushOutbox(ctx); err != nil {
 		return err
 	}
 	for id, act := range a.h.State().Acts {
-		end, runs := a.howEnded(id)
+		end, runs := a.endRecord(id)
 		if act.Node != a.h.Name() || runs {
 			continue
 		}
@@ -97,8 +97,8 @@ func (a *Recorder) flushOnce(ctx context.Context) error {
 	return nil
 }
 
-// over returns the IDs of the acts of this process that have ended.
-func (a *Recorder) over() (ids []string) {
+// endedIDs returns the IDs of the acts of this process that have ended.
+func (a *Recorder) endedIDs() (ids []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for id, end := range a.own {
@@ -109,8 +109,8 @@ func (a *Recorder) over() (ids []string) {
 	return ids
 }
 
-// howEnded returns the end record for an act of this node that is open in the audit log, unless it is still running.
-func (a *Recorder) howEnded(id string) (end *cluster.EndAct, runs bool) {
+// endRecord returns the end record for an act of this node that is open in the audit log, unless it is still running.
+func (a *Recorder) endRecord(id string) (end *cluster.EndAct, runs bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	end, known := a.own[id]
@@ -132,7 +132,7 @@ func (a *Recorder) flushOutbox(ctx context.Context) error {
 		return err
 	}
 	for _, key := range keys {
-		w, err := store.Get[waiting](a.h.Store, store.Outbox, key)
+		w, err := store.Get[outboxRecord](a.h.Store, store.Outbox, key)
 		if err != nil {
 			return err
 		}

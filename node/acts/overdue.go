@@ -38,19 +38,19 @@ const (
 	CauseNode     = "node"     // a local problem, such as the disk
 )
 
-type due struct{ what, name string }
+type overdueKey struct{ what, name string }
 
 // An OverdueList tracks the overdue reports of a node. The zero value is ready to use.
 type OverdueList struct {
 	mu   sync.Mutex
-	list map[due]Overdue
+	list map[overdueKey]Overdue
 }
 
 // Tried records the result of an attempt to check and report something. A refusal does not count as overdue.
 func (o *OverdueList) Tried(what, name string, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	key := due{what, name}
+	key := overdueKey{what, name}
 	switch {
 	case errors.Is(err, context.Canceled): // the caller gave up
 		return
@@ -59,7 +59,7 @@ func (o *OverdueList) Tried(what, name string, err error) {
 		return
 	}
 	if o.list == nil {
-		o.list = map[due]Overdue{}
+		o.list = map[overdueKey]Overdue{}
 	}
 	now := Overdue{What: what, Name: name, Since: time.Now().UTC(), Why: Line(err.Error()), Cause: causeOf(what, err)}
 	if was, is := o.list[key]; is {

@@ -16,19 +16,19 @@ const (
 	KeyExists  Reason = "key_exists"  // a key with this label or ID exists
 )
 
-type reasoned struct {
+type reasonError struct {
 	error
 	reason Reason
 }
 
-func (r reasoned) Unwrap() error { return r.error }
+func (r reasonError) Unwrap() error { return r.error }
 
 // Because adds a reason to a refusal.
-func Because(reason Reason, err error) error { return reasoned{err, reason} }
+func Because(reason Reason, err error) error { return reasonError{err, reason} }
 
 // ReasonOf returns the reason of an error, or "".
 func ReasonOf(err error) Reason {
-	r, _ := errors.AsType[reasoned](err)
+	r, _ := errors.AsType[reasonError](err)
 	return r.reason
 }
 

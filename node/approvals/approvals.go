@@ -80,7 +80,7 @@ func (a *Approvals) List(actor cluster.Actor) []View {
 	s, now := a.h.State(), time.Now()
 	list := []View{}
 	for _, id := range slices.Sorted(maps.Keys(s.Approvals)) {
-		list = append(list, explained(s, s.Approvals[id], actor, a.h.Name(), now))
+		list = append(list, detailedView(s, s.Approvals[id], actor, a.h.Name(), now))
 	}
 	slices.SortStableFunc(list, func(x, y View) int { return cmp.Or(y.Created.Compare(x.Created), strings.Compare(x.ID, y.ID)) })
 	return list
@@ -93,26 +93,26 @@ func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
 	if !ok {
 		return View{}, &cluster.Error{Code: cluster.NotFound, Message: "there is no request for approval \"" + acts.Line(id) + "\""}
 	}
-	v := explained(s, approval, actor, a.h.Name(), time.Now())
+	v := detailedView(s, approval, actor, a.h.Name(), time.Now())
 	if act, ok := approval.Asks().(*cluster.BeginAct); ok {
 		v.Detail = cmp.Or(act.Whole, v.Detail)
 	}
-	v.Notes = append(askedNotes(s, approval), beyondAccess(approval)...)
+	v.Notes = append(approverNotes(s, approval), privilegeNotes(approval)...)
 	if v.State == cluster.ApprovalWaiting {
 		v.Notes = append(v.Notes, consequences(s, approval)...)
 	}
 	if len(v.Keys) == 0 {
-		v.Reaches = reachedKeys(s, approval)
+		v.Reaches = affectedKeys(s, approval)
 	}
 	return v, nil
 }
 
-// explained returns the view of a request with its keys and, while it waits, its reasons and consequences. For one that has
+// detailedView returns the view of a request with its keys and, while it waits, its reasons and consequences. For one that has
 // ended they would come from another State than the approvers saw.
-func explained(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
+func detailedView(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
 	v := viewApproval(s, a, actor, node, now)
 	v.Approved = v.Ready()
-	v.Keys, v.From = askedKeys(s, a), a.From.Items()
+	v.Keys, v.From = requestedKeys(s, a), a.From.Items()
 	if v.State == cluster.ApprovalWaiting {
 		v.Requires, v.Access = s.Requirements(a), new(explain.Request(s, a))
 		v.From = slices.Compact(slices.Sorted(slices.Values(append(s.OriginsOf(a), v.From...))))
@@ -124,7 +124,7 @@ func explained(s *cluster.State, a cluster.Approval, actor cluster.Actor, node s
 }
 
 func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
-	v := View{ID: a.ID, Hash: a.Hash, Act: a.Act, Object: a.Object, Detail: a.Detail, Exactly: exactly(a), Node: a.Node, Asker: a.Asker,
+	v := View{ID: a.ID, Hash: a.Hash, Act: a.Act, Object: a.Object, Detail: a.Detail, Exactly: commandJSON(a), Node: a.Node, Asker: a.Asker,
 		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: a.Result, Repeats: a.Repeats(),
 		Owned: s.AskedBy(a, actor, node)}
 	v.Mine = v.Owned && a.Asker.Token == actor.Token
@@ -163,8 +163,8 @@ func WaitFor(s *cluster.State, actor cluster.Actor, now time.Time) int {
 	return n
 }
 
-// exactly returns the command as JSON for approvers, without the hashes of passwords and API tokens.
-func exactly(a cluster.Approval) string {
+// commandJSON returns the command as JSON for approvers, without the hashes of passwords and API tokens.
+func commandJSON(a cluster.Approval) string {
 	if len(a.Data) == 0 {
 		return ""
 	}

@@ -29,8 +29,8 @@ func (k Key) Where() string {
 	return "slot " + k.Slot
 }
 
-// askedKeys returns the keys that a request names, which its hash covers. Labels that it lacks come from the cluster's records.
-func askedKeys(s *cluster.State, a cluster.Approval) []Key {
+// requestedKeys returns the keys that a request names, which its hash covers. Labels that it lacks come from the cluster's records.
+func requestedKeys(s *cluster.State, a cluster.Approval) []Key {
 	var list []Key
 	names := func(slot string, prints ...string) {
 		known := coverage.KeyNames(s.Keys[slot])
@@ -62,8 +62,8 @@ func askedKeys(s *cluster.State, a cluster.Approval) []Key {
 	return list
 }
 
-// reachedKeys returns the keys of the slots that a request affects or, for a node, the keys that only it has.
-func reachedKeys(s *cluster.State, a cluster.Approval) []Key {
+// affectedKeys returns the keys of the slots that a request affects or, for a node, the keys that only it has.
+func affectedKeys(s *cluster.State, a cluster.Approval) []Key {
 	slots := []string{a.Slot}
 	switch c := a.Asks().(type) {
 	case *cluster.PutApp:
@@ -89,8 +89,8 @@ func reachedKeys(s *cluster.State, a cluster.Approval) []Key {
 	return list
 }
 
-// askedNotes returns warnings about who else can log in to the accounts that a request makes approvers.
-func askedNotes(s *cluster.State, a cluster.Approval) []string {
+// approverNotes returns warnings about who else can log in to the accounts that a request makes approvers.
+func approverNotes(s *cluster.State, a cluster.Approval) []string {
 	var notes []string
 	switch c := a.Asks().(type) {
 	case *cluster.PutAccount:

@@ -64,8 +64,8 @@ func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
 	return slices.DeleteFunc(slices.Compact(notes), func(note string) bool { return note == "" })
 }
 
-// beyondAccess returns notes on powers that a request grants and that the list of key users does not show.
-func beyondAccess(a cluster.Approval) []string {
+// privilegeNotes returns notes on powers that a request grants and that the list of key users does not show.
+func privilegeNotes(a cluster.Approval) []string {
 	switch a.Act {
 	case "slot.forget":
 		return []string{"The removed tokens keep their keys, but are no longer listed. " +

@@ -27,7 +27,7 @@ type CodeFile struct {
 
 // delivery holds the result of the last delivery of codes.
 type delivery struct {
-	turn sync.Mutex // one at a time
+	running sync.Mutex // one at a time
 
 	mu       sync.Mutex
 	problems map[string]string // by path; for the directory, why files cannot be removed
@@ -62,14 +62,14 @@ var ErrSlotClosed = errors.New("the slot is not open")
 
 // deliver writes the code files of open slots, and removes all others.
 func (a *Apps) deliver(ctx context.Context) {
-	a.delivery.turn.Lock()
-	defer a.delivery.turn.Unlock()
+	a.delivery.running.Lock()
+	defer a.delivery.running.Unlock()
 	a.delivery.mu.Lock()
 	before := a.delivery.problems
 	a.delivery.mu.Unlock()
 	keep := map[string]bool{}
 	problems := map[string]string{}
-	apps := a.here()
+	apps := a.localApps()
 	for _, name := range slices.Sorted(maps.Keys(apps)) {
 		app := apps[name]
 		if app.Delivery.Kind != cluster.DeliverFile {
@@ -138,9 +138,9 @@ func (a *Apps) fileProblem(app cluster.App) error {
 	return nil
 }
 
-// lines returns the codes of an application's open slots for the standard input of its restart command:
+// stdinCodes returns the codes of an application's open slots for the standard input of its restart command:
 // label, tab, code, newline. The caller clears the result.
-func (a *Apps) lines(app cluster.App) ([]byte, error) {
+func (a *Apps) stdinCodes(app cluster.App) ([]byte, error) {
 	const maxLine = 32 + 1 + hsm.MaxCode + 1
 	b := make([]byte, 0, maxLine*len(app.Slots)) // never reallocated, so that no copy is left behind
 	for _, label := range app.Slots {

@@ -74,8 +74,8 @@ func (a *Apps) Waits(name, node string) string {
 	return AppWaits(a.h.State(), name, node)
 }
 
-// here returns the applications of this node.
-func (a *Apps) here() map[string]cluster.App {
+// localApps returns the applications of this node.
+func (a *Apps) localApps() map[string]cluster.App {
 	apps := maps.Clone(a.h.State().Apps)
 	maps.DeleteFunc(apps, func(_ string, app cluster.App) bool { return !app.On(a.h.Name()) })
 	return apps

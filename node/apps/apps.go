@@ -27,8 +27,8 @@ type Apps struct {
 	wake     chan struct{} // a slot was opened or closed
 	boot     string        // see bootID
 
-	reporting sync.Mutex // keeps reports and turns in order: a report ends the turn before it
-	underWay  string     // the application that is being restarted; guarded by reporting
+	reporting  sync.Mutex // keeps reports and turns in order: a report ends the turn before it
+	inProgress string     // the application that is being restarted; guarded by reporting
 
 	mu         sync.Mutex
 	seen       map[string]bool // by application: whether it was waiting at the last check
@@ -75,7 +75,7 @@ func New(h *acts.Host, slots SlotCodes, cfg Config) *Apps {
 	a := &Apps{h: h, slots: slots, cfg: cfg, runner: newRunner(), codes: codefiles.New(cfg.CodesDir, h.Name(), h.Write), wake: make(chan struct{}, 1),
 		boot: bootID(), seen: map[string]bool{}, unreported: map[string]*cluster.ReportRun{}}
 	r := a.runner
-	r.apps, r.waits, r.run, r.tell, r.self = a.here, a.waits, a.restart, a.report, h.Self()
+	r.apps, r.waits, r.run, r.report, r.self = a.localApps, a.waits, a.restart, a.report, h.Self()
 	r.takeTurn = a.takeTurn
 	r.waiting = func(ctx context.Context, name string) { a.announce(ctx, name, cluster.TurnWait) }
 	return a
@@ -134,7 +134,7 @@ func (a *Apps) Get(name string) (cluster.App, error) {
 // Using names the applications of this node that use a slot and can be restarted.
 func (a *Apps) Using(slot string) []string {
 	names := []string{}
-	for name, app := range a.here() {
+	for name, app := range a.localApps() {
 		if slices.Contains(app.Slots, slot) && app.Restart.Kind != cluster.RestartNone {
 			names = append(names, name)
 		}
@@ -163,7 +163,7 @@ func (a *Apps) RestartJob(actor cluster.Actor, name string) (*acts.Job, error) {
 		return nil, err
 	}
 	return a.h.Jobs.Start("restart", "app/"+name, actor, func(ctx context.Context, pr *acts.Progress) error {
-		pr.Say("%s, on node %s", restartWord(a.h.State().Apps[name].Restart), a.h.Name())
+		pr.Say("%s, on node %s", describeRestart(a.h.State().Apps[name].Restart), a.h.Name())
 		r, err := a.Restart(ctx, actor, name)
 		if err == nil {
 			pr.Say("application %s is up", name)
@@ -194,7 +194,7 @@ func (a *Apps) Again(name string) time.Time { return a.runner.next(name) }
 // RestartUsers restarts the applications of this node that use a slot, after an import into it. One that has to wait for
 // its turn is restarted later, and its result says so.
 func (a *Apps) RestartUsers(ctx context.Context, slot string, pr *acts.Progress) []acts.RestartResult {
-	results := a.runner.now(ctx, imported(slot), a.Using(slot))
+	results := a.runner.runNow(ctx, importReason(slot), a.Using(slot))
 	for i, r := range results {
 		results[i].Again = a.runner.next(r.App)
 		if r.OK {
@@ -206,14 +206,14 @@ func (a *Apps) RestartUsers(ctx context.Context, slot string, pr *acts.Progress)
 	return results
 }
 
-func imported(slot string) string {
+func importReason(slot string) string {
 	return "keys, names or certificates were imported into slot " + slot
 }
 
 // RestartUsersSoon is like RestartUsers, but waits until keys stop arriving.
 func (a *Apps) RestartUsersSoon(slot string, pr *acts.Progress) {
 	names := a.Using(slot)
-	a.runner.askSoon(imported(slot), names...)
+	a.runner.debounce(importReason(slot), names...)
 	for _, name := range names {
 		pr.Say("application %s is restarted when no more keys arrive", name)
 	}
@@ -221,7 +221,7 @@ func (a *Apps) RestartUsersSoon(slot string, pr *acts.Progress) {
 
 // KeysChanged is called after keys, names or certificates of a slot changed on this node. what is the reason: "a key was created".
 func (a *Apps) KeysChanged(slot, what string) {
-	a.runner.askSoon(what+" in slot "+slot, a.Using(slot)...)
+	a.runner.debounce(what+" in slot "+slot, a.Using(slot)...)
 }
 
 // CodeChanged is called after the code of a slot was changed: where codes are delivered, the application
@@ -229,13 +229,13 @@ func (a *Apps) KeysChanged(slot, what string) {
 func (a *Apps) CodeChanged(_ context.Context, slot string) {
 	a.Nudge()
 	var names []string
-	apps := a.here()
+	apps := a.localApps()
 	for _, name := range a.Using(slot) {
 		if apps[name].Delivery.Delivers() && a.slots.Withheld(apps[name], slot) == "" {
 			names = append(names, name)
 		}
 	}
-	a.runner.ask(running, "the code of slot "+slot+" was changed", names...)
+	a.runner.schedule(running, "the code of slot "+slot+" was changed", names...)
 }
 
 // Nudge is called when a slot was opened or closed.
@@ -252,7 +252,7 @@ func (a *Apps) Follow(ctx context.Context) {
 		s, changed := a.h.Cluster.Watch()
 		if s.Cluster.ID != "" { // before, there are no applications yet
 			a.deliver(ctx)
-			a.opened()
+			a.scheduleOpened()
 			a.reportAll(ctx)
 			a.claim(ctx)
 		}
@@ -266,10 +266,10 @@ func (a *Apps) Follow(ctx context.Context) {
 	}
 }
 
-// opened schedules the restart of applications that no longer wait for a slot. Applications that this node knew before
+// scheduleOpened schedules the restart of applications that no longer wait for a slot. Applications that this node knew before
 // it started count as having waited; new ones do not.
-func (a *Apps) opened() {
-	apps, me := a.here(), a.h.Name()
+func (a *Apps) scheduleOpened() {
+	apps, me := a.localApps(), a.h.Name()
 	var booted, reopened, failed, pending []string
 	for name, app := range apps {
 		waiting := a.waits(name) != ""
@@ -304,10 +304,10 @@ func (a *Apps) opened() {
 		}
 	}
 	a.forget(apps)
-	a.runner.ask(down, "its slots are open", booted...)
-	a.runner.ask(maybeDown, "its slots are open", reopened...)
-	a.runner.ask(maybeDown, "its last restart failed before this node was stopped", failed...)
-	a.runner.ask(maybeDown, "its restart was not finished when this node was stopped", pending...)
+	a.runner.schedule(down, "its slots are open", booted...)
+	a.runner.schedule(maybeDown, "its slots are open", reopened...)
+	a.runner.schedule(maybeDown, "its last restart failed before this node was stopped", failed...)
+	a.runner.schedule(maybeDown, "its restart was not finished when this node was stopped", pending...)
 }
 
 // An appRecord marks an application that this node knows.
@@ -340,7 +340,7 @@ func (a *Apps) restart(ctx context.Context, app cluster.App, actor cluster.Actor
 		defer a.setUnderWay("")
 		a.claim(ctx)
 		began := time.Now()
-		run.Did = restartWord(app.Restart)
+		run.Did = describeRestart(app.Restart)
 		err := a.restartBy(ctx, app, run.Reason)
 		run.Took = int(min(time.Since(began), 24*time.Hour).Milliseconds())
 		if run.OK = err == nil; !run.OK {

@@ -40,7 +40,7 @@ func (a *Apps) rollOut(ctx context.Context, target string) error {
 		return fmt.Errorf("Kubernetes did not restart %s: %w", target, err)
 	}
 	for {
-		r, err := w.look(ctx)
+		r, err := w.status(ctx)
 		if err != nil {
 			return fmt.Errorf("Kubernetes does not report the state of the rollout of %s: %w", target, err)
 		}
@@ -83,12 +83,12 @@ func (a *Apps) workload(target string) (*workload, error) {
 // restart changes the annotation that kubectl changes. Its value is new, so the pods are too.
 func (w *workload) restart(ctx context.Context, now time.Time) error {
 	patch := fmt.Sprintf(`{"spec":{"template":{"metadata":{"annotations":{"kubectl.kubernetes.io/restartedAt":%q}}}}}`, now.UTC().Format(time.RFC3339Nano))
-	_, err := w.ask(ctx, http.MethodPatch, "application/strategic-merge-patch+json", patch)
+	_, err := w.request(ctx, http.MethodPatch, "application/strategic-merge-patch+json", patch)
 	return err
 }
 
-func (w *workload) look(ctx context.Context) (*rollout, error) {
-	b, err := w.ask(ctx, http.MethodGet, "", "")
+func (w *workload) status(ctx context.Context) (*rollout, error) {
+	b, err := w.request(ctx, http.MethodGet, "", "")
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (w *workload) look(ctx context.Context) (*rollout, error) {
 	return &r, json.Unmarshal(b, &r)
 }
 
-func (w *workload) ask(ctx context.Context, method, contentType, body string) ([]byte, error) {
+func (w *workload) request(ctx context.Context, method, contentType, body string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, method, w.url, strings.NewReader(body))
 	if err != nil {
 		return nil, err

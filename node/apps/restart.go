@@ -20,12 +20,12 @@ import (
 
 // Timeouts of a restart.
 const (
-	restartLimit = 90 * time.Second
-	rolloutLimit = 5 * time.Minute // pods are started one after the other
+	restartTimeout = 90 * time.Second
+	rolloutTimeout = 5 * time.Minute // pods are started one after the other
 )
 
-// restartWord describes how an application is restarted.
-func restartWord(r cluster.Restart) string {
+// describeRestart describes how an application is restarted.
+func describeRestart(r cluster.Restart) string {
 	switch r.Kind {
 	case cluster.RestartSystemd:
 		return "systemd unit " + r.Target
@@ -35,16 +35,16 @@ func restartWord(r cluster.Restart) string {
 	return r.Kind + " " + r.Target
 }
 
-func limitOf(app cluster.App) time.Duration {
+func timeoutOf(app cluster.App) time.Duration {
 	if app.Restart.Kind == cluster.RestartKubernetes {
-		return rolloutLimit
+		return rolloutTimeout
 	}
-	return restartLimit
+	return restartTimeout
 }
 
 // restartBy delivers the codes of an application's slots and restarts it by its configured method.
 func (a *Apps) restartBy(ctx context.Context, app cluster.App, reason string) error {
-	ctx, cancel := context.WithTimeout(ctx, limitOf(app))
+	ctx, cancel := context.WithTimeout(ctx, timeoutOf(app))
 	defer cancel()
 	if app.Delivery.Kind == cluster.DeliverFile {
 		a.deliver(ctx)
@@ -107,7 +107,7 @@ func (a *Apps) runCommand(ctx context.Context, app cluster.App) error {
 	cmd := exec.CommandContext(ctx, path)
 	var lines []byte
 	if app.Delivery.Kind == cluster.DeliverStdin {
-		if lines, err = a.lines(app); err != nil {
+		if lines, err = a.stdinCodes(app); err != nil {
 			return err
 		}
 		defer clear(lines)
@@ -151,24 +151,24 @@ func runQuietly(cmd *exec.Cmd, lines []byte) error {
 		_, code, _ := bytes.Cut(bytes.TrimSuffix(line, []byte("\n")), []byte("\t"))
 		out.b = bytes.ReplaceAll(out.b, code, make([]byte, len(code))) // keeps the length, so that no part of a code moves into the tail
 	}
-	if last := bytes.TrimSpace(hidden.ReplaceAll(out.b[max(0, len(out.b)-mostPrinted):], []byte("(code)"))); len(last) > 0 {
+	if last := bytes.TrimSpace(redacted.ReplaceAll(out.b[max(0, len(out.b)-maxOutput):], []byte("(code)"))); len(last) > 0 {
 		return fmt.Errorf("%w: %s", err, last)
 	}
 	return err
 }
 
-// hidden matches the zeros that overwrite a code.
-var hidden = regexp.MustCompile("\x00+")
+// redacted matches the zeros that overwrite a code.
+var redacted = regexp.MustCompile("\x00+")
 
-// mostPrinted is the number of trailing output bytes that an error includes.
-const mostPrinted = 300
+// maxOutput is the number of trailing output bytes that an error includes.
+const maxOutput = 300
 
-// tail keeps the last mostPrinted bytes written to it, plus the length of a code, so that none is cut in two.
+// tail keeps the last maxOutput bytes written to it, plus the length of a code, so that none is cut in two.
 type tail struct{ b []byte }
 
 func (t *tail) Write(b []byte) (int, error) {
 	t.b = append(t.b, b...)
-	if over := len(t.b) - mostPrinted - hsm.MaxCode; over > 0 {
+	if over := len(t.b) - maxOutput - hsm.MaxCode; over > 0 {
 		t.b = t.b[over:]
 	}
 	return len(b), nil

@@ -18,8 +18,8 @@ type runner struct {
 	waits func(name string) string      // what one waits for before it can be started
 	// run restarts one application in the name of actor. tried is false where that was not permitted.
 	run func(ctx context.Context, app cluster.App, actor cluster.Actor, run cluster.Run) (tried bool, err error)
-	// tell reports that an application was not restarted.
-	tell func(ctx context.Context, app string, run cluster.Run)
+	// report reports that an application was not restarted.
+	report func(ctx context.Context, app string, run cluster.Run)
 	// takeTurn takes this node's turn among the nodes, or returns why it has to wait. waiting announces such a wait.
 	takeTurn func(ctx context.Context, app string, u urgency, since time.Time) Hold
 	waiting  func(ctx context.Context, app string)
@@ -31,7 +31,7 @@ type runner struct {
 	mu      sync.Mutex
 	plans   map[string]plan // by application
 	failing map[string]bool // its last restart failed, or was skipped
-	asked   uint64
+	lastID  uint64
 }
 
 // A plan is a scheduled restart.
@@ -41,7 +41,7 @@ type plan struct {
 	try     int // from 1
 	due     time.Time
 	blocked bool      // until its dependencies are up
-	since   time.Time // the first call of askSoon for it
+	since   time.Time // the first call of debounce for it
 
 	urgency   urgency
 	hold      Hold      // why it waits for other nodes
@@ -51,17 +51,17 @@ type plan struct {
 // holdPoll is the polling interval of a restart that waits for other nodes, because their health is not part of the state.
 const holdPoll = 500 * time.Millisecond
 
-// pauses are the delays between attempts. A transient failure passes within them; any other needs an operator.
-var pauses = []time.Duration{10 * time.Second, time.Minute, 5 * time.Minute}
+// retryDelays are the delays between attempts. A transient failure passes within them; any other needs an operator.
+var retryDelays = []time.Duration{10 * time.Second, time.Minute, 5 * time.Minute}
 
-var restartTries = 1 + len(pauses)
+var restartTries = 1 + len(retryDelays)
 
 func newRunner() *runner {
 	return &runner{busy: make(chan struct{}, 1), wake: make(chan struct{}, 1), plans: map[string]plan{}, failing: map[string]bool{}}
 }
 
-// ask schedules an immediate restart of applications. It replaces their earlier plans.
-func (r *runner) ask(u urgency, reason string, names ...string) {
+// schedule schedules an immediate restart of applications. It replaces their earlier plans.
+func (r *runner) schedule(u urgency, reason string, names ...string) {
 	if len(names) == 0 {
 		return
 	}
@@ -74,19 +74,19 @@ func (r *runner) ask(u urgency, reason string, names ...string) {
 }
 
 const (
-	keysSettle = 3 * time.Second // the quiet period before a restart for new keys
-	keysMost   = time.Minute     // the longest delay if keys keep arriving
+	keysSettle   = 3 * time.Second // the quiet period before a restart for new keys
+	keysMaxDelay = time.Minute     // the longest delay if keys keep arriving
 )
 
-// askSoon schedules a restart of applications for when the calls stop.
-func (r *runner) askSoon(reason string, names ...string) {
+// debounce schedules a restart of applications for when the calls stop.
+func (r *runner) debounce(reason string, names ...string) {
 	now := time.Now()
 	r.mu.Lock()
 	for _, name := range names {
 		p := plan{reason: reason, try: 1, due: now.Add(keysSettle), since: now}
 		if old, ok := r.plans[name]; ok && !old.since.IsZero() {
 			p.since = old.since
-			if limit := old.since.Add(keysMost); limit.Before(p.due) {
+			if limit := old.since.Add(keysMaxDelay); limit.Before(p.due) {
 				p.due = limit
 			}
 		}
@@ -100,8 +100,8 @@ func (r *runner) askSoon(reason string, names ...string) {
 func (r *runner) put(name string, p plan) plan {
 	old := r.plans[name]
 	p.urgency, p.hold, p.heldSince = max(p.urgency, old.urgency), old.hold, old.heldSince
-	r.asked++
-	p.id = r.asked
+	r.lastID++
+	p.id = r.lastID
 	r.plans[name] = p
 	return p
 }
@@ -130,8 +130,8 @@ func (r *runner) held(name string) Hold {
 	return r.plans[name].hold
 }
 
-// now restarts applications at once, in dependency order, and returns the results.
-func (r *runner) now(ctx context.Context, reason string, names []string) []acts.RestartResult {
+// runNow restarts applications at once, in dependency order, and returns the results.
+func (r *runner) runNow(ctx context.Context, reason string, names []string) []acts.RestartResult {
 	results := []acts.RestartResult{}
 	select {
 	case r.busy <- struct{}{}:
@@ -147,7 +147,7 @@ func (r *runner) now(ctx context.Context, reason string, names []string) []acts.
 		r.mu.Lock()
 		p := r.put(name, plan{reason: reason, try: 1})
 		r.mu.Unlock()
-		results = append(results, r.one(ctx, name, p))
+		results = append(results, r.runPlan(ctx, name, p))
 	}
 	return results
 }
@@ -182,7 +182,7 @@ func (r *runner) force(ctx context.Context, actor cluster.Actor, name, reason st
 // loop carries out plans until ctx ends.
 func (r *runner) loop(ctx context.Context) {
 	for {
-		next := r.carryOut(ctx)
+		next := r.runDue(ctx)
 		var alarm <-chan time.Time
 		if !next.IsZero() {
 			alarm = time.After(time.Until(next))
@@ -196,8 +196,8 @@ func (r *runner) loop(ctx context.Context) {
 	}
 }
 
-// carryOut runs the restarts that are due, and returns when the next one is.
-func (r *runner) carryOut(ctx context.Context) (next time.Time) {
+// runDue runs the restarts that are due, and returns when the next one is.
+func (r *runner) runDue(ctx context.Context) (next time.Time) {
 	select {
 	case r.busy <- struct{}{}:
 		defer func() { <-r.busy }()
@@ -213,7 +213,7 @@ func (r *runner) carryOut(ctx context.Context) (next time.Time) {
 		case r.waits(name) != "":
 			r.drop(name, p) // it is restarted when its slots are opened
 		default:
-			r.one(ctx, name, p)
+			r.runPlan(ctx, name, p)
 		}
 	}
 	r.mu.Lock()
@@ -237,7 +237,7 @@ func (r *runner) due() []string {
 	maps.DeleteFunc(r.failing, func(name string, _ bool) bool { _, ok := apps[name]; return !ok })
 	var names []string
 	for name, p := range r.plans {
-		if p.blocked && r.failedBefore(apps[name]) == "" || !p.blocked && !p.due.After(time.Now()) {
+		if p.blocked && r.failedDependency(apps[name]) == "" || !p.blocked && !p.due.After(time.Now()) {
 			names = append(names, name)
 		}
 	}
@@ -253,8 +253,8 @@ func (r *runner) drop(name string, p plan) {
 	}
 }
 
-// failedBefore returns a dependency of app whose restart failed, or "". The caller holds mu.
-func (r *runner) failedBefore(app cluster.App) string {
+// failedDependency returns a dependency of app whose restart failed, or "". The caller holds mu.
+func (r *runner) failedDependency(app cluster.App) string {
 	i := slices.IndexFunc(app.After, func(name string) bool { return r.failing[name] })
 	if i < 0 {
 		return ""
@@ -262,11 +262,11 @@ func (r *runner) failedBefore(app cluster.App) string {
 	return app.After[i]
 }
 
-// one runs a plan, unless a dependency failed or it has to wait for other nodes.
-func (r *runner) one(ctx context.Context, name string, p plan) acts.RestartResult {
+// runPlan runs a plan, unless a dependency failed or it has to wait for other nodes.
+func (r *runner) runPlan(ctx context.Context, name string, p plan) acts.RestartResult {
 	app := r.apps()[name]
 	r.mu.Lock()
-	before := r.failedBefore(app)
+	before := r.failedDependency(app)
 	if before != "" {
 		r.failing[name] = true
 		p.blocked, p.hold = true, Hold{}
@@ -283,7 +283,7 @@ func (r *runner) one(ctx context.Context, name string, p plan) acts.RestartResul
 		return res
 	}
 	res := acts.RestartResult{App: name, Detail: fmt.Sprintf("application %s, which must be running first, was not restarted", before)}
-	r.tell(ctx, name, cluster.Run{Detail: res.Detail, Reason: p.reason, Tries: restartTries})
+	r.report(ctx, name, cluster.Run{Detail: res.Detail, Reason: p.reason, Tries: restartTries})
 	return res
 }
 
@@ -357,7 +357,7 @@ func (r *runner) attempt(ctx context.Context, name string, actor cluster.Actor, 
 		r.nudge() // others may have waited for it
 	case newest && p.try < restartTries && ctx.Err() == nil:
 		r.failing[name] = true
-		p.due, p.try, p.blocked = time.Now().Add(pauses[p.try-1]), p.try+1, false
+		p.due, p.try, p.blocked = time.Now().Add(retryDelays[p.try-1]), p.try+1, false
 		p.urgency = max(p.urgency, maybeDown)
 		r.plans[name] = p
 		r.nudge()

@@ -58,7 +58,7 @@ func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s 
 			return Hold{}
 		}
 		s.waiting = func(context.Context, string) {}
-		s.tell = func(_ context.Context, app string, run cluster.Run) { s.note("%s: %s", app, run.Detail) }
+		s.report = func(_ context.Context, app string, run cluster.Run) { s.note("%s: %s", app, run.Detail) }
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { s.loop(ctx); close(done) }()
@@ -85,11 +85,11 @@ func (s *stage) wants(t *testing.T, want ...string) {
 func TestRestartsInOrder(t *testing.T) {
 	after := map[string][]string{"a": {"c"}, "b": nil, "c": {"d"}, "d": nil}
 	playRunner(t, after, func(t *testing.T, s *stage) {
-		s.ask(running, "r", "a", "b", "c", "d")
+		s.schedule(running, "r", "a", "b", "c", "d")
 		s.wants(t, "   1 d up (r, 1/4)", "   2 c up (r, 1/4)", "   3 a up (r, 1/4)", "   4 b up (r, 1/4)")
 	})
 	playRunner(t, after, func(t *testing.T, s *stage) {
-		for _, r := range s.now(t.Context(), "r", []string{"a", "d"}) { // c, between them, has no reason to be restarted
+		for _, r := range s.runNow(t.Context(), "r", []string{"a", "d"}) { // c, between them, has no reason to be restarted
 			s.note("%s %t", r.App, r.OK)
 		}
 		s.wants(t, "   1 d up (r, 1/4)", "   2 a up (r, 1/4)", "   2 d true", "   2 a true")
@@ -101,12 +101,12 @@ func TestRestartIsTriedAgain(t *testing.T) {
 	after := map[string][]string{"a": nil}
 	playRunner(t, after, func(t *testing.T, s *stage) {
 		s.fail["a"] = 99
-		s.ask(running, "r", "a")
+		s.schedule(running, "r", "a")
 		s.wants(t, "   1 a fails (r, 1/4)", "  12 a fails (r, 2/4)", "  73 a fails (r, 3/4)", " 374 a fails (r, 4/4)")
 	})
 	playRunner(t, after, func(t *testing.T, s *stage) {
 		s.fail["a"] = 2
-		s.ask(running, "r", "a")
+		s.schedule(running, "r", "a")
 		s.wants(t, "   1 a fails (r, 1/4)", "  12 a fails (r, 2/4)", "  73 a up (r, 3/4)")
 	})
 }
@@ -115,11 +115,11 @@ func TestRestartIsTriedAgain(t *testing.T) {
 func TestNewerRestartReplacesOlder(t *testing.T) {
 	playRunner(t, map[string][]string{"a": nil}, func(t *testing.T, s *stage) {
 		s.fail["a"] = 2
-		s.ask(running, "old", "a")
+		s.schedule(running, "old", "a")
 		time.Sleep(5 * time.Second)
-		s.ask(running, "new", "a")
+		s.schedule(running, "new", "a")
 		time.Sleep(500 * time.Millisecond)
-		s.ask(running, "newest", "a")
+		s.schedule(running, "newest", "a")
 		s.wants(t, "   1 a fails (old, 1/4)", "   6 a fails (new, 1/4)", "   7 a up (newest, 1/4)")
 	})
 }
@@ -129,14 +129,14 @@ func TestDependentsWait(t *testing.T) {
 	after := map[string][]string{"db": nil, "ca": {"db"}, "web": {"ca"}}
 	playRunner(t, after, func(t *testing.T, s *stage) {
 		s.fail["db"] = 1
-		s.ask(running, "r", "db", "ca", "web")
+		s.schedule(running, "r", "db", "ca", "web")
 		s.wants(t, "   1 db fails (r, 1/4)",
 			"   1 ca: application db, which must be running first, was not restarted", "   1 web: application ca, which must be running first, was not restarted",
 			"  12 db up (r, 2/4)", "  13 ca up (r, 1/4)", "  14 web up (r, 1/4)")
 	})
 	playRunner(t, after, func(t *testing.T, s *stage) { // somebody mends it, hours later
 		s.fail["db"] = 4
-		s.ask(running, "r", "db", "ca")
+		s.schedule(running, "r", "db", "ca")
 		s.wants(t, "   1 db fails (r, 1/4)", "   1 ca: application db, which must be running first, was not restarted",
 			"  12 db fails (r, 2/4)", "  73 db fails (r, 3/4)", " 374 db fails (r, 4/4)")
 		s.log = nil
@@ -151,8 +151,8 @@ func TestDependentsWait(t *testing.T) {
 func TestRestartWaits(t *testing.T) {
 	playRunner(t, map[string][]string{"a": nil}, func(t *testing.T, s *stage) {
 		s.wait["a"] = "slot x"
-		s.ask(running, "r", "a")
-		r := s.now(t.Context(), "keys", []string{"a"})
+		s.schedule(running, "r", "a")
+		r := s.runNow(t.Context(), "keys", []string{"a"})
 		if len(r) != 1 || r[0].OK || !strings.Contains(r[0].Detail, "waiting for slot x") {
 			t.Errorf("%+v", r)
 		}
@@ -168,7 +168,7 @@ func TestRestartWaits(t *testing.T) {
 func TestRestartNotPermitted(t *testing.T) {
 	playRunner(t, map[string][]string{"a": nil}, func(t *testing.T, s *stage) {
 		s.fail["a"] = 1
-		s.ask(running, "r", "a")
+		s.schedule(running, "r", "a")
 		time.Sleep(5 * time.Second)
 		if _, err := s.force(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: "nobody"}, "a", "by hand"); err == nil {
 			t.Error("it was permitted")
@@ -187,7 +187,7 @@ func TestRestartWaitsForItsTurn(t *testing.T) {
 		})
 	}
 	play(func(t *testing.T, s *stage) {
-		r := s.now(t.Context(), "r", []string{"ca", "db", "web"})
+		r := s.runNow(t.Context(), "r", []string{"ca", "db", "web"})
 		if r[0].OK || !strings.Contains(r[0].Detail, "restarted later") || !s.next("db").IsZero() || s.held("db") != inLine {
 			t.Errorf("%+v, held by %+v", r, s.held("db"))
 		}
@@ -197,7 +197,7 @@ func TestRestartWaitsForItsTurn(t *testing.T) {
 		}
 	})
 	play(func(t *testing.T, s *stage) { // a person's restart replaces the one that waits
-		s.ask(running, "r", "db")
+		s.schedule(running, "r", "db")
 		time.Sleep(5 * time.Second)
 		if _, err := s.force(t.Context(), nodetest.Console, "db", "by hand"); err != nil {
 			t.Error(err)
@@ -205,14 +205,14 @@ func TestRestartWaitsForItsTurn(t *testing.T) {
 		s.wants(t, "   6 db up (by hand, 1/4)")
 	})
 	play(func(t *testing.T, s *stage) { // what is down does not wait behind what runs
-		s.ask(running, "r", "db")
-		s.ask(down, "open", "ca")
+		s.schedule(running, "r", "db")
+		s.schedule(down, "open", "ca")
 		s.wants(t, "   1 ca up (open, 1/4)", "  61 db up (r, 1/4)")
 	})
 	play(func(t *testing.T, s *stage) { // once it is started, it takes turns again
-		s.ask(down, "open", "db")
+		s.schedule(down, "open", "db")
 		time.Sleep(500 * time.Millisecond)
-		s.askSoon("keys", "db")
+		s.debounce("keys", "db")
 		s.wants(t, "   1 db up (open, 1/4)", "  61 db up (keys, 1/4)")
 	})
 }

@@ -134,8 +134,8 @@ func (r round) staggered(node string, since time.Time) time.Time {
 	return since.Add(time.Duration(1+slices.Index(r.state.Instances(r.app), node)) * stagger)
 }
 
-// way returns the kind of turn that a node without a Hold requests.
-func (r round) way(node string, u urgency) string {
+// turnKind returns the kind of turn that a node without a Hold requests.
+func (r round) turnKind(node string, u urgency) string {
 	switch {
 	case u == running:
 		return cluster.TurnSafe
@@ -150,7 +150,7 @@ func (r round) hasTurns(node string) bool {
 	return r.quorum && r.state.Protocol() >= protocolTurns && len(r.others(node)) > 0
 }
 
-func turnLength(app cluster.App) time.Duration { return limitOf(app) + turnMargin }
+func turnLength(app cluster.App) time.Duration { return timeoutOf(app) + turnMargin }
 
 // takeTurn takes this node's turn to restart an application, or returns why it has to wait.
 func (a *Apps) takeTurn(ctx context.Context, name string, u urgency, since time.Time) Hold {
@@ -164,7 +164,7 @@ func (a *Apps) takeTurn(ctx context.Context, name string, u urgency, since time.
 	}
 	err := errors.New("the last restart is not reported yet")
 	if !a.isUnreported(name) {
-		err = a.askTurn(ctx, r.app, r.way(me, u))
+		err = a.askTurn(ctx, r.app, r.turnKind(me, u))
 	}
 	switch {
 	case errors.Is(err, cluster.Conflict): // another node was faster
@@ -178,14 +178,14 @@ func (a *Apps) takeTurn(ctx context.Context, name string, u urgency, since time.
 func (a *Apps) setUnderWay(name string) {
 	a.reporting.Lock()
 	defer a.reporting.Unlock()
-	a.underWay = name
+	a.inProgress = name
 }
 
 // claim makes other nodes wait for a restart that runs without a turn: a person has started it, or there was no quorum.
 func (a *Apps) claim(ctx context.Context) {
 	a.reporting.Lock()
 	defer a.reporting.Unlock()
-	app, ok := a.h.State().Apps[a.underWay]
+	app, ok := a.h.State().Apps[a.inProgress]
 	if !ok {
 		return
 	}

@@ -116,7 +116,7 @@ func TestUrgencyAfterStart(t *testing.T) {
 		a := New(h, slot, Config{})
 		a.boot = start.boot
 		for _, slot.open = range start.open {
-			a.opened()
+			a.scheduleOpened()
 		}
 		if p, planned := a.runner.plans["ejbca"]; planned != (start.want != none) || planned && p.urgency != start.want {
 			t.Errorf("start %d: planned %t with urgency %d, want %d", i, planned, p.urgency, start.want)

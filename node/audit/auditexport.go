@@ -19,7 +19,7 @@ func (t *Trail) Export(ctx context.Context, actor cluster.Actor, to io.Writer, s
 		return acts.Refusing(err)
 	}
 	act := acts.Act{Actor: actor, Permission: cluster.MayExportAudit, Name: "audit.export", Object: "cluster/" + t.h.State().Cluster.ID,
-		Detail: rangeWords(since, until)}
+		Detail: describeRange(since, until)}
 	return t.h.Acts.DoLocally(ctx, act, func() error {
 		s := t.h.State()
 		err := Write(ctx, to, s, Between(s.Audit, since, until), t.h.Name(), t.keys.NodeCertificate(), pik)
@@ -30,7 +30,7 @@ func (t *Trail) Export(ctx context.Context, actor cluster.Actor, to io.Writer, s
 	})
 }
 
-func rangeWords(since, until time.Time) string {
+func describeRange(since, until time.Time) string {
 	var words []string
 	if !since.IsZero() {
 		words = append(words, "from "+since.UTC().Format(time.RFC3339))

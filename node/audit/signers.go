@@ -16,8 +16,8 @@ import (
 // readSigners groups the identities in the header by the owner that certified them. The header is only the exporter's claim, so
 // only owners that the auditor knows from elsewhere count. owner is the current one; others are the claimed former ones.
 func (v *verifier) readSigners(owner *x509.Certificate, others []*x509.Certificate) {
-	known := append([]*x509.Certificate{owner}, v.before...)
-	v.signers, v.proved, v.closers = signers{}, signers{}, signers{}
+	known := append([]*x509.Certificate{owner}, v.formerOwners...)
+	v.signers, v.proved, v.currentSigners = signers{}, signers{}, signers{}
 	for _, a := range v.header.Signers {
 		one := []Signer{a}
 		all, err := readSigners(one, slices.Concat(known, others))
@@ -36,7 +36,7 @@ func (v *verifier) readSigners(owner *x509.Certificate, others []*x509.Certifica
 				v.unknown = append(v.unknown, by)
 			}
 			if _, err := readSigners(one, known[:1]); err == nil {
-				v.closers.add(key, s)
+				v.currentSigners.add(key, s)
 			}
 		}
 	}
@@ -55,8 +55,8 @@ func (a signer) certifiedAt(at time.Time) bool {
 	return slices.ContainsFunc(a.pics, func(pic *x509.Certificate) bool { return !at.Before(pic.NotBefore) && !at.After(pic.NotAfter) })
 }
 
-// trustNoting is like trust, and stores the ID of the requested key in key.
-func (a signers) trustNoting(clusterID string, key *string) syncpkg.Trust {
+// trustRecording is like trust, and stores the ID of the requested key in key.
+func (a signers) trustRecording(clusterID string, key *string) syncpkg.Trust {
 	trust := a.trust(clusterID)
 	return func(id, node, kid string) (*ecdsa.PublicKey, error) {
 		*key = kid
@@ -64,10 +64,10 @@ func (a signers) trustNoting(clusterID string, key *string) syncpkg.Trust {
 	}
 }
 
-// tallySignatures counts the signatures of each node.
-type tallySignatures map[string]*Signatures
+// signatureCounts counts the signatures of each node.
+type signatureCounts map[string]*Signatures
 
-func (t tallySignatures) add(c syncpkg.AuditCheckpoint) {
+func (t signatureCounts) add(c syncpkg.AuditCheckpoint) {
 	s := t[c.Node]
 	if s == nil {
 		s = &Signatures{Node: c.Node}
@@ -80,7 +80,7 @@ func (t tallySignatures) add(c syncpkg.AuditCheckpoint) {
 }
 
 // list returns the counts, sorted by node.
-func (t tallySignatures) list() []Signatures {
+func (t signatureCounts) list() []Signatures {
 	all := []Signatures{}
 	for _, name := range slices.Sorted(maps.Keys(t)) {
 		all = append(all, *t[name])

@@ -46,9 +46,9 @@ type Syslog struct {
 	cfg   SyslogConfig
 	queue *syslogQueue
 
-	settle  time.Duration // how long a connection must stay up after the sink's TCP has acknowledged an entry
-	patient time.Duration // how long the sink's TCP may acknowledge nothing
-	retry   time.Duration // pause after the first failure; it doubles up to maxRetry
+	settle       time.Duration // how long a connection must stay up after the sink's TCP has acknowledged an entry
+	stallTimeout time.Duration // how long the sink's TCP may acknowledge nothing
+	retry        time.Duration // pause after the first failure; it doubles up to maxRetry
 
 	connected atomic.Bool
 	sent      atomic.Uint64
@@ -60,18 +60,18 @@ type Syslog struct {
 const (
 	// syslogSettle: TCP acknowledges what the sink's kernel has, not what its program has read. A sink
 	// that ends with unread data resets the connection, and that arrives well within this time.
-	syslogSettle  = 3 * time.Second
-	syslogPatient = 30 * time.Second
-	syslogRetry   = time.Second
-	maxRetry      = time.Minute
+	syslogSettle       = 3 * time.Second
+	syslogStallTimeout = 30 * time.Second
+	syslogRetry        = time.Second
+	maxRetry           = time.Minute
 
 	syslogWindow = 500                    // unconfirmed entries at once
-	syslogLook   = 100 * time.Millisecond // between checks for acknowledgments
+	syslogPoll   = 100 * time.Millisecond // between checks for acknowledgments
 	syslogDial   = 10 * time.Second
 )
 
 func NewSyslog(h *acts.Host, cfg SyslogConfig) (*Syslog, error) {
-	y := &Syslog{h: h, cfg: cfg, settle: syslogSettle, patient: syslogPatient, retry: syslogRetry}
+	y := &Syslog{h: h, cfg: cfg, settle: syslogSettle, stallTimeout: syslogStallTimeout, retry: syslogRetry}
 	if cfg.Address == "" {
 		return y, nil
 	}
@@ -240,8 +240,8 @@ func (y *Syslog) stream(ctx context.Context) error {
 			return err
 		}
 		var poll <-chan time.Time
-		if len(flight.on) > 0 {
-			poll = time.After(syslogLook)
+		if len(flight.unconfirmed) > 0 {
+			poll = time.After(syslogPoll)
 		}
 		select {
 		case err := <-broken:
@@ -257,13 +257,13 @@ func (y *Syslog) stream(ctx context.Context) error {
 
 // syslogFlight tracks the unconfirmed entries of one connection.
 type syslogFlight struct {
-	ctx     context.Context
-	y       *Syslog
-	conn    *tls.Conn
-	counted *countedConn
-	last    uint64 // number of the last entry sent
-	on      []sentEntry
-	moved   time.Time // when something was acknowledged last
+	ctx         context.Context
+	y           *Syslog
+	conn        *tls.Conn
+	counted     *countedConn
+	last        uint64 // number of the last entry sent
+	unconfirmed []sentEntry
+	lastAck     time.Time // when something was acknowledged last
 }
 
 type sentEntry struct {
@@ -277,7 +277,7 @@ func (f *syslogFlight) advance(now time.Time) error {
 	if err := f.confirm(now); err != nil {
 		return err
 	}
-	entries, err := f.y.queue.after(f.last, syslogWindow-len(f.on))
+	entries, err := f.y.queue.after(f.last, syslogWindow-len(f.unconfirmed))
 	if err != nil {
 		return err
 	}
@@ -287,25 +287,25 @@ func (f *syslogFlight) advance(now time.Time) error {
 		if err != nil {
 			return fmt.Errorf("entry %d: %w", e.Seq, err)
 		}
-		f.conn.SetWriteDeadline(time.Now().Add(f.y.patient)) // for each entry, not for the batch
-		if err := f.ctx.Err(); err != nil {                  // after the deadline, which the end of ctx changes
+		f.conn.SetWriteDeadline(time.Now().Add(f.y.stallTimeout)) // for each entry, not for the batch
+		if err := f.ctx.Err(); err != nil {                       // after the deadline, which the end of ctx changes
 			return err
 		}
 		if _, err := f.conn.Write(syslogFrame(message)); err != nil {
 			return err
 		}
-		if len(f.on) == 0 {
-			f.moved = now
+		if len(f.unconfirmed) == 0 {
+			f.lastAck = now
 		}
 		f.last = e.Seq
-		f.on = append(f.on, sentEntry{seq: e.Seq, end: f.counted.written.Load()})
+		f.unconfirmed = append(f.unconfirmed, sentEntry{seq: e.Seq, end: f.counted.written.Load()})
 	}
 	return nil
 }
 
 // confirm drops the entries that the sink's TCP acknowledged long enough ago, provided that it has acknowledged all others.
 func (f *syslogFlight) confirm(now time.Time) error {
-	if len(f.on) == 0 {
+	if len(f.unconfirmed) == 0 {
 		return nil
 	}
 	acked, err := f.counted.acknowledged()
@@ -313,29 +313,29 @@ func (f *syslogFlight) confirm(now time.Time) error {
 		return err
 	}
 	done := 0
-	for i := range f.on {
-		e := &f.on[i]
+	for i := range f.unconfirmed {
+		e := &f.unconfirmed[i]
 		if e.acked.IsZero() && e.end <= acked {
-			e.acked, f.moved = now, now
+			e.acked, f.lastAck = now, now
 		}
 		if !e.acked.IsZero() && now.Sub(e.acked) >= f.y.settle {
 			done = i + 1
 		}
 	}
-	if f.on[len(f.on)-1].acked.IsZero() {
-		if now.Sub(f.moved) > f.y.patient {
-			return fmt.Errorf("the sink has taken nothing for %s", f.y.patient)
+	if f.unconfirmed[len(f.unconfirmed)-1].acked.IsZero() {
+		if now.Sub(f.lastAck) > f.y.stallTimeout {
+			return fmt.Errorf("the sink has taken nothing for %s", f.y.stallTimeout)
 		}
 		return nil // the sink may not be reading, so acknowledged entries may only be in its kernel
 	}
 	if done == 0 {
 		return nil
 	}
-	n, err := f.y.queue.drop(f.on[done-1].seq)
+	n, err := f.y.queue.drop(f.unconfirmed[done-1].seq)
 	if err != nil {
 		return err
 	}
-	f.on = f.on[done:]
+	f.unconfirmed = f.unconfirmed[done:]
 	f.y.sent.Add(uint64(n))
 	f.y.mu.Lock()
 	f.y.err = nil

@@ -38,7 +38,7 @@ func newTestSyslog(t testing.TB, s *syslogSink) *Syslog {
 	if err != nil {
 		t.Fatal(err)
 	}
-	y.settle, y.patient, y.retry = 150*time.Millisecond, 10*time.Second, 20*time.Millisecond
+	y.settle, y.stallTimeout, y.retry = 150*time.Millisecond, 10*time.Second, 20*time.Millisecond
 	return y
 }
 
@@ -151,7 +151,7 @@ func TestSyslogSinkNeverReads(t *testing.T) {
 	const last = 900
 	s := newSyslogSink(t)
 	y := newTestSyslog(t, s)
-	y.patient = 300 * time.Millisecond
+	y.stallTimeout = 300 * time.Millisecond
 	fillQueue(t, y, last)
 	told := make(chan struct{})
 	stop := s.serve(func(n int, c net.Conn) {
@@ -196,7 +196,7 @@ func TestSyslogSinkIsGone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	again.settle, again.patient, again.retry = y.settle, y.patient, y.retry
+	again.settle, again.stallTimeout, again.retry = y.settle, y.stallTimeout, y.retry
 	fillQueue(t, again, 600)
 	if n, _ := again.queue.waiting(); n != 400 {
 		t.Errorf("%d entries wait", n)
@@ -243,10 +243,10 @@ func TestSyslogQueue(t *testing.T) {
 			t.Errorf("copy %d: gap from %d to %d, %v", i, from, to, err)
 		}
 	}
-	q.most = q.length + 2
+	q.limit = q.length + 2
 	full := newTestTrail(300)
 	q.copy(full, "node1")
-	if n, _ := q.waiting(); n > q.most || q.cursor >= 300 {
+	if n, _ := q.waiting(); n > q.limit || q.cursor >= 300 {
 		t.Errorf("%d entries wait, cursor %d", n, q.cursor)
 	}
 	gone := newTestTrail(400)

@@ -16,7 +16,7 @@ import (
 // is written in the same transaction, so that a crash neither loses nor duplicates one.
 type syslogQueue struct {
 	store *store.Store
-	most  int // when the queue is full, the cursor stops, and the audit log itself is the queue
+	limit int // when the queue is full, the cursor stops, and the audit log itself is the queue
 
 	mu     sync.Mutex
 	length int
@@ -39,7 +39,7 @@ const (
 type syslogCursor struct{ Seq uint64 }
 
 func openSyslogQueue(s *store.Store) (*syslogQueue, error) {
-	q := &syslogQueue{store: s, most: maxQueued, added: make(chan struct{}, 1)}
+	q := &syslogQueue{store: s, limit: maxQueued, added: make(chan struct{}, 1)}
 	c, err := store.Get[syslogCursor](s, store.SyslogCursor, store.Single)
 	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		return nil, err
@@ -70,9 +70,9 @@ func (q *syslogQueue) copy(s *cluster.State, node string) (from, to uint64, err 
 		}
 	}
 	next := max(q.cursor+1, oldest)
-	for next <= lastEntry(s).Seq && q.length < q.most {
+	for next <= lastEntry(s).Seq && q.length < q.limit {
 		rest := s.Audit[next-oldest:]
-		rest = rest[:min(len(rest), copyBatch, q.most-q.length)]
+		rest = rest[:min(len(rest), copyBatch, q.limit-q.length)]
 		if err := q.copyBatch(rest, node); err != nil {
 			return 0, 0, err
 		}

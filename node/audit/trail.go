@@ -45,8 +45,8 @@ const (
 	// it is first audited, its creation takes one signature, and few follow.
 	signFirst = 5 * time.Second
 
-	// arrival is the time after a start in which the newest entries may still be missing.
-	arrival = 5 * time.Minute
+	// catchUpTime is the time after a start in which the newest entries may still be missing.
+	catchUpTime = 5 * time.Minute
 )
 
 // ownCheckpoint is the last signature of this node.
@@ -79,7 +79,7 @@ func (t *Trail) Watch(ctx context.Context) {
 	for {
 		s, changed := t.h.Cluster.Watch()
 		t.Look(ctx, s)
-		t.tellForged(ctx)
+		t.reportForged(ctx)
 		wait := signEvery
 		if due, ok := t.due(s, time.Now()); ok {
 			if wait = max(time.Until(due), time.Until(retry)); wait <= 0 {
@@ -153,7 +153,7 @@ func (t *Trail) compare(s *cluster.State) error {
 	if err != nil {
 		return fmt.Errorf("this node's last signature under the audit trail cannot be read: %w", err)
 	}
-	if own.Seq > lastEntry(s).Seq && time.Since(t.began) > arrival && t.h.Cluster.Status().Quorum {
+	if own.Seq > lastEntry(s).Seq && time.Since(t.began) > catchUpTime && t.h.Cluster.Status().Quorum {
 		return fmt.Errorf("the audit trail ends before entry %d, which this node signed", own.Seq)
 	}
 	if e, ok := s.EntryAt(own.Seq); ok && e.Hash != own.Hash {
@@ -170,8 +170,8 @@ func lastEntry(s *cluster.State) (e cluster.Entry) {
 	return e
 }
 
-// newest returns the newest signature of a node.
-func newest(s *cluster.State, node string) (c cluster.Checkpoint) {
+// lastCheckpoint returns the newest signature of a node.
+func lastCheckpoint(s *cluster.State, node string) (c cluster.Checkpoint) {
 	for _, other := range s.Checkpoints {
 		if other.Node == node && other.Seq > c.Seq {
 			c = other
@@ -185,7 +185,7 @@ func (t *Trail) due(s *cluster.State, now time.Time) (time.Time, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	last := lastEntry(s).Seq
-	signed := newest(s, t.h.Name()).Seq
+	signed := lastCheckpoint(s, t.h.Name()).Seq
 	if last <= signed {
 		t.waiting = time.Time{}
 		return time.Time{}, false
@@ -239,8 +239,8 @@ func (t *Trail) Sign(ctx context.Context, s *cluster.State) (err error) {
 	return err
 }
 
-// lastSignature limits the signing of new entries when a node stops: a busy disk may need some seconds.
-const lastSignature = 5 * time.Second
+// finalSignTimeout limits the signing of new entries when a node stops: a busy disk may need some seconds.
+const finalSignTimeout = 5 * time.Second
 
 // SignLast signs the new entries when the node stops, if there is a quorum.
 func (t *Trail) SignLast() {
@@ -248,7 +248,7 @@ func (t *Trail) SignLast() {
 	if _, some := t.due(s, time.Now()); !some || !t.keys.Open() || !t.h.Cluster.Status().Quorum {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lastSignature)
+	ctx, cancel := context.WithTimeout(context.Background(), finalSignTimeout)
 	defer cancel()
 	if err := t.Sign(ctx, s); err != nil {
 		t.h.Log.Info("the newest audit entries are not signed by this node yet", "error", err)
@@ -304,18 +304,18 @@ func (t *Trail) Verify(s *cluster.State, c cluster.Checkpoint) error {
 	err = VerifyCheckpoint(s, c, t.keys.OwnersEver(s))
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.verified) > 2*mostVerified {
+	if len(t.verified) > 2*maxVerified {
 		clear(t.verified)
 	}
 	t.verified[c.Statement] = err
 	return err
 }
 
-// mostVerified is roughly the number of signatures that a cluster keeps. A verification takes a millisecond.
-const mostVerified = 2000
+// maxVerified is roughly the number of signatures that a cluster keeps. A verification takes a millisecond.
+const maxVerified = 2000
 
-// tellForged raises an alert for what only a leader can have forged: commands in this node's name, and changes without an audit entry.
-func (t *Trail) tellForged(ctx context.Context) {
+// reportForged raises an alert for what only a leader can have forged: commands in this node's name, and changes without an audit entry.
+func (t *Trail) reportForged(ctx context.Context) {
 	for _, f := range t.h.Cluster.Forged() {
 		detail := fmt.Sprintf("%s of %s at %s was recorded in the name of %s, which did not send it: a node that led the cluster may be compromised",
 			f.Kind, f.Actor, f.Time.UTC().Format(time.RFC3339), t.h.Name())

@@ -46,7 +46,7 @@ func (t *Trail) Status() AuditStatus {
 		st.SignError = err.Error()
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
-		c := newest(s, name)
+		c := lastCheckpoint(s, name)
 		signed := AuditSigned{Node: name, Seq: c.Seq, Time: c.Time}
 		if c.Seq > 0 && c.Seq >= st.First {
 			if err := t.Verify(s, c); err != nil {

@@ -61,7 +61,7 @@ const (
 // Signatures under former owners count only if before has their certificates: the file comes from one node, which could
 // have invented such an owner. Verify returns an error only if reading fails.
 func Verify(r io.Reader, owner *x509.Certificate, before ...*x509.Certificate) (*Verdict, error) {
-	v := &verifier{lines: bufio.NewReaderSize(r, 64<<10), sum: sha256.New(), given: owner, before: before,
+	v := &verifier{lines: bufio.NewReaderSize(r, 64<<10), sum: sha256.New(), given: owner, formerOwners: before,
 		Verdict: Verdict{Findings: []string{}, Notes: []string{}, Signed: []Signatures{}, Said: []Signatures{}}}
 	v.chain.report = v.report
 	for {
@@ -72,7 +72,7 @@ func Verify(r io.Reader, owner *x509.Certificate, before ...*x509.Certificate) (
 		if err != nil {
 			return nil, err
 		}
-		if !v.take(text) {
+		if !v.processLine(text) {
 			break
 		}
 	}
@@ -83,25 +83,25 @@ func Verify(r io.Reader, owner *x509.Certificate, before ...*x509.Certificate) (
 // verifier holds the state of Verify.
 type verifier struct {
 	Verdict
-	lines   *bufio.Reader
-	line    int
-	sum     hash.Hash // of all lines up to the end line
-	given   *x509.Certificate
-	before  []*x509.Certificate // former owners that the auditor gave
-	signers signers             // all that the file names
-	proved  signers             // those certified by an owner that the auditor knows
-	closers signers             // those certified by the current owner
-	unknown []*x509.Certificate // the owners that certified the rest
-	header  *header
-	chain   chainCheck
-	signed  tallySignatures
-	said    tallySignatures
-	count   int    // of signature lines
-	fitting uint64 // newest entry with a signature that fits
-	end     string // JWS of the end line
-	endLine int
-	endSum  string // of the lines before it
-	cut     bool   // the last line has no newline
+	lines          *bufio.Reader
+	line           int
+	sum            hash.Hash // of all lines up to the end line
+	given          *x509.Certificate
+	formerOwners   []*x509.Certificate // former owners that the auditor gave
+	signers        signers             // all that the file names
+	proved         signers             // those certified by an owner that the auditor knows
+	currentSigners signers             // those certified by the current owner
+	unknown        []*x509.Certificate // the owners that certified the rest
+	header         *header
+	chain          chainCheck
+	signed         signatureCounts
+	claimed        signatureCounts
+	count          int    // of signature lines
+	lastSigned     uint64 // newest entry with a signature that fits
+	end            string // JWS of the end line
+	endLine        int
+	endSum         string // of the lines before it
+	cut            bool   // the last line has no newline
 
 	reworded uint64 // the first refusal that this program words differently
 }
@@ -142,8 +142,8 @@ func (v *verifier) readLine() ([]byte, error) {
 	}
 }
 
-// take processes one line, and reports whether verification can continue.
-func (v *verifier) take(text []byte) bool {
+// processLine processes one line, and reports whether verification can continue.
+func (v *verifier) processLine(text []byte) bool {
 	l, err := decodeLine(text)
 	switch {
 	case v.line == 1:
@@ -234,12 +234,12 @@ func (v *verifier) begin(h *header) error {
 		}
 		others = append(others, other)
 	}
-	v.header, v.Cluster, v.Name, v.signed, v.said = h, h.Cluster, h.Name, tallySignatures{}, tallySignatures{}
+	v.header, v.Cluster, v.Name, v.signed, v.claimed = h, h.Cluster, h.Name, signatureCounts{}, signatureCounts{}
 	if v.given != nil {
 		v.Anchored = true
 		switch {
 		case v.given.Equal(owner):
-		case slices.ContainsFunc(v.before, owner.Equal):
+		case slices.ContainsFunc(v.formerOwners, owner.Equal):
 			v.report("the file is from the time of an owner before (SHA-256 %s): to verify it, give that one first", cluster.CertificateHash(owner.Raw))
 		default:
 			v.report("the file names another owner certificate (SHA-256 %s) than the one given: it is of another cluster, or was made up",
@@ -261,7 +261,7 @@ func (v *verifier) checkpoint(jws string) {
 	v.count++
 	under := v.chain.latest()
 	key := ""
-	c, err := syncpkg.VerifyAuditCheckpoint(jws, v.signers.trustNoting(v.header.Cluster, &key))
+	c, err := syncpkg.VerifyAuditCheckpoint(jws, v.signers.trustRecording(v.header.Cluster, &key))
 	if err == nil && !v.hadCertificate(key, c.Time) {
 		err = fmt.Errorf("%s had no valid identity certificate at %s", c.Node, c.Time.Format(time.RFC3339))
 	}
@@ -275,14 +275,14 @@ func (v *verifier) checkpoint(jws string) {
 		v.report("line %d: %s's signature under entry %d stands after entry %d", v.line, c.Node, c.Seq, under.Seq)
 		return
 	case c.Hash != under.Hash:
-		v.report("line %d: %s's signature at %d does not fit: an entry from %d to %d was changed after it was signed", v.line, c.Node, c.Seq, v.fitting+1, c.Seq)
+		v.report("line %d: %s's signature at %d does not fit: an entry from %d to %d was changed after it was signed", v.line, c.Node, c.Seq, v.lastSigned+1, c.Seq)
 		return
 	}
 	if _, proved := v.proved[key]; !proved {
-		v.said.add(c)
+		v.claimed.add(c)
 		return
 	}
-	v.fitting = max(v.fitting, c.Seq)
+	v.lastSigned = max(v.lastSigned, c.Seq)
 	v.signed.add(c)
 }
 
@@ -296,20 +296,20 @@ func (v *verifier) finish() {
 	}
 	v.chain.finish()
 	v.First, v.Last = v.header.First, v.chain.latest().Seq
-	v.Signed, v.Said = v.signed.list(), v.said.list()
+	v.Signed, v.Said = v.signed.list(), v.claimed.list()
 	if v.end == "" || v.cut {
 		v.report("the end is cut off after entry %d: there is no end line", v.Last)
 	} else {
-		v.closing()
+		v.checkEnd()
 	}
-	v.remarks()
+	v.addNotes()
 }
 
-// closing compares the end line with what was before it.
-func (v *verifier) closing() {
+// checkEnd compares the end line with what was before it.
+func (v *verifier) checkEnd() {
 	key := ""
-	e, err := syncpkg.VerifyAuditEnd(v.end, v.closers.trustNoting(v.header.Cluster, &key))
-	if err == nil && !v.closers[key].certifiedAt(e.Time) {
+	e, err := syncpkg.VerifyAuditEnd(v.end, v.currentSigners.trustRecording(v.header.Cluster, &key))
+	if err == nil && !v.currentSigners[key].certifiedAt(e.Time) {
 		err = fmt.Errorf("%s had no valid identity certificate at %s", e.Node, e.Time.Format(time.RFC3339))
 	}
 	if err != nil {
@@ -340,14 +340,14 @@ func (v *verifier) closing() {
 	}
 }
 
-// remarks adds the notes to the verdict.
-func (v *verifier) remarks() {
+// addNotes adds the notes to the verdict.
+func (v *verifier) addNotes() {
 	note := func(format string, args ...any) { v.Notes = append(v.Notes, fmt.Sprintf(format, args...)) }
 	if v.First > 1 {
 		note("the file begins with entry %d; the entries before it are not in it", v.First)
 	}
-	if v.Entries > 0 && v.fitting < v.Last {
-		note("the entries after %d are vouched for by the end line of %s alone", v.fitting, cmp.Or(v.Exporter, "nobody"))
+	if v.Entries > 0 && v.lastSigned < v.Last {
+		note("the entries after %d are vouched for by the end line of %s alone", v.lastSigned, cmp.Or(v.Exporter, "nobody"))
 	}
 	if v.reworded > 0 {
 		note("this program says in other words why something was refused, for the first time in entry %d: "+
@@ -355,7 +355,7 @@ func (v *verifier) remarks() {
 			"the nodes have signed the code and the values, and not the words", v.reworded)
 	}
 	for _, name := range v.signers.nodes() {
-		if v.signed[name] == nil && v.said[name] == nil {
+		if v.signed[name] == nil && v.claimed[name] == nil {
 			note("no signature of %s is in the file", name)
 		}
 	}

@@ -28,15 +28,15 @@ import (
 // Backups creates this node's backups: by schedule, after changes, and on request. It needs no secret and no other node.
 type Backups struct {
 	h       *acts.Host
-	around  Around
+	deps    Around
 	targets atomic.Pointer[[]*target] // replaced under mu, never changed
 
-	making  sync.Mutex    // one backup at a time
-	created time.Time     // of the last one; guarded by making
-	closing chan struct{} // closed when the node stops, so that it does not wait for a hung disk
-	codes   newCodes
-	desk    card.Desk
-	tried   triedKeys
+	making       sync.Mutex    // one backup at a time
+	created      time.Time     // of the last one; guarded by making
+	closing      chan struct{} // closed when the node stops, so that it does not wait for a hung disk
+	codes        pendingCodes
+	cardRequests card.Desk
+	tried        triedKeys
 
 	catalog localCatalog
 	opened  map[string]time.Time // see hurryIfOpened
@@ -76,16 +76,16 @@ type Keys interface {
 }
 
 const (
-	createAct = "backup.create"
-	storeMost = time.Hour        // for one target to store a backup
-	busyMost  = 10 * time.Second // for the previous backup to finish
-	busyLook  = 50 * time.Millisecond
+	createAct    = "backup.create"
+	storeTimeout = time.Hour        // for one target to store a backup
+	busyTimeout  = 10 * time.Second // for the previous backup to finish
+	busyPoll     = 50 * time.Millisecond
 )
 
 var errStopped = errors.New("the node was stopped before the backup was stored")
 
 func New(h *acts.Host, around Around) *Backups {
-	b := &Backups{h: h, around: around, closing: make(chan struct{}), wake: make(chan struct{}, 1)}
+	b := &Backups{h: h, deps: around, closing: make(chan struct{}), wake: make(chan struct{}, 1)}
 	known, err := store.Get[[]cluster.BackupRun](h.Store, store.Backups, store.Single)
 	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		h.Log.Error("it is not known how the last backups went", "error", err)
@@ -119,7 +119,7 @@ func (b *Backups) run(ctx context.Context, actor cluster.Actor, targets []*targe
 		detail += ", after a change"
 	}
 	created := false
-	made, err := b.create(ctx, actor, detail, func(made made) error {
+	made, err := b.create(ctx, actor, detail, func(made newBackup) error {
 		created, made.record.Automatic = true, automatic
 		return b.store(ctx, made, targets, done)
 	})
@@ -129,7 +129,7 @@ func (b *Backups) run(ctx context.Context, actor cluster.Actor, targets []*targe
 	if !created {
 		for _, t := range targets {
 			if !acts.IsRefusal(err) {
-				b.ended(t, catalog.Record{}, err)
+				b.recordResult(t, catalog.Record{}, err)
 			}
 			done(t)
 		}
@@ -139,7 +139,7 @@ func (b *Backups) run(ctx context.Context, actor cluster.Actor, targets []*targe
 }
 
 // store stores a backup at the targets concurrently, so that none waits for one that hangs.
-func (b *Backups) store(ctx context.Context, made made, targets []*target, done func(*target)) error {
+func (b *Backups) store(ctx context.Context, made newBackup, targets []*target, done func(*target)) error {
 	errs := make([]error, len(targets))
 	var all sync.WaitGroup
 	for i, t := range targets {
@@ -154,42 +154,42 @@ func (b *Backups) store(ctx context.Context, made made, targets []*target, done 
 }
 
 // storeAt stores a backup at a target, records it, and deletes the backups there that it has made unnecessary.
-func (b *Backups) storeAt(ctx context.Context, t *target, made made) error {
+func (b *Backups) storeAt(ctx context.Context, t *target, made newBackup) error {
 	r := made.record
 	err := b.checkRoom(t, r.Size)
 	if err == nil {
 		err = t.put(made.file, r.Size, made.Manifest, b.closing)
 	}
 	if err != nil {
-		b.ended(t, r, err)
+		b.recordResult(t, r, err)
 		return err
 	}
 	r.Target, r.Read, r.Local = t.Name, b.h.Now(), true // until the survey has found out
 	if b.record(t, r) && b.survey(ctx, t) {             // nothing is deleted in favor of a backup that is no longer there
-		b.tidy(t)
+		b.prune(t)
 	}
-	b.ended(t, r, nil)
+	b.recordResult(t, r, nil)
 	return nil
 }
 
 // put stores a backup, and gives up on a disk that does not answer. A hung write keeps t.busy, so that no more pile up.
 func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan struct{}) error {
-	for waited := time.Duration(0); !t.busy.TryLock(); waited += busyLook { // an automatic backup may be in progress
-		if waited >= busyMost {
+	for waited := time.Duration(0); !t.busy.TryLock(); waited += busyPoll { // an automatic backup may be in progress
+		if waited >= busyTimeout {
 			return fmt.Errorf("%s still does not answer since the backup before, or is slow: try again, or check the disk or the network", t)
 		}
 		select {
-		case <-time.After(busyLook):
+		case <-time.After(busyPoll):
 		case <-closing:
 			return errStopped
 		}
 	}
-	file, err := anotherHandle(f) // the caller closes its own
+	file, err := reopen(f) // the caller closes its own
 	if err != nil {
 		t.busy.Unlock()
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), storeMost)
+	ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 	defer cancel() // has no effect on a file system
 	done := make(chan error, 1)
 	go func() {
@@ -207,9 +207,9 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 	}
 }
 
-// ended records the result of a backup at a target.
-func (b *Backups) ended(t *target, stored catalog.Record, err error) {
-	b.change(t, func(r *cluster.BackupRun) {
+// recordResult records the result of a backup at a target.
+func (b *Backups) recordResult(t *target, stored catalog.Record, err error) {
+	b.updateRun(t, func(r *cluster.BackupRun) {
 		r.Time, r.Error = b.h.Now().UTC().Truncate(time.Second), ""
 		switch {
 		case err != nil:
@@ -222,8 +222,8 @@ func (b *Backups) ended(t *target, stored catalog.Record, err error) {
 	})
 }
 
-// change changes and stores the run of a target.
-func (b *Backups) change(t *target, change func(*cluster.BackupRun)) {
+// updateRun changes and stores the run of a target.
+func (b *Backups) updateRun(t *target, change func(*cluster.BackupRun)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := t.run
@@ -246,6 +246,6 @@ func (b *Backups) storeRuns() {
 // Download creates a backup for a user to download. It does not count as stored, because its location is unknown. The caller
 // closes the file.
 func (b *Backups) Download(ctx context.Context, actor cluster.Actor) (backup.Manifest, *os.File, error) {
-	made, err := b.create(ctx, actor, "to be downloaded", func(made) error { return nil })
+	made, err := b.create(ctx, actor, "to be downloaded", func(newBackup) error { return nil })
 	return made.Manifest, made.file, err
 }

@@ -17,8 +17,8 @@ import (
 
 // A smart card is registered by an answer that only it can give. A new backup key for registered cards does not need their presence.
 
-// cardWaits is the lifetime of a request to a card.
-const cardWaits = time.Hour
+// cardRequestLife is the lifetime of a request to a card.
+const cardRequestLife = time.Hour
 
 // A CardRequest is a request that a user takes to the machine with the card.
 type CardRequest struct {
@@ -37,13 +37,13 @@ func (b *Backups) AskCard(actor cluster.Actor, holder string) (CardRequest, erro
 	if holder == "" {
 		return CardRequest{}, acts.Refuse("name the person who has the card")
 	}
-	a, err := b.desk.Register(card.Request{Cluster: s.Cluster.Name, Node: b.h.Name(), By: actor.String(), Until: now.Add(cardWaits), Holder: holder}, now)
+	a, err := b.cardRequests.Register(card.Request{Cluster: s.Cluster.Name, Node: b.h.Name(), By: actor.String(), Until: now.Add(cardRequestLife), Holder: holder}, now)
 	return CardRequest{a.Text(), a.Number(), a.Until}, err
 }
 
 // AddCard registers the card that gave this answer, and returns its check value. A card that is known gets another holder.
 func (b *Backups) AddCard(ctx context.Context, actor cluster.Actor, answer []byte) (string, error) {
-	r, point, err := b.desk.Registered(answer, actor.String(), b.h.Now())
+	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
 	if err != nil {
 		return "", acts.Refusing(err)
 	}
@@ -77,7 +77,7 @@ func (b *Backups) Protect(ctx context.Context, actor cluster.Actor, need int, ca
 		return acts.Refuse("%d of %d people cannot open the keys in backups: choose cards of up to %d people, and how many of them are needed. "+
 			"Several cards of one person count as one", need, len(people), hsm.MaxShares)
 	}
-	admin, err := b.around.Admin()
+	admin, err := b.deps.Admin()
 	if err != nil {
 		return err
 	}

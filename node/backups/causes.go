@@ -40,32 +40,32 @@ func notStored(targets []*target, errs []error) error {
 	if stored != nil {
 		text += "stored in " + strings.Join(stored, ", ") + ", but "
 	}
-	return DestinationError{explained{text + strings.Join(failed, "; and it was "), errors.Join(errs...)}}
+	return DestinationError{explainedError{text + strings.Join(failed, "; and it was "), errors.Join(errs...)}}
 }
 
-// An explained error has a message with a remedy, and keeps its cause for errors.Is.
-type explained struct {
+// An explainedError error has a message with a remedy, and keeps its cause for errors.Is.
+type explainedError struct {
 	text  string
 	cause error
 }
 
-func (e explained) Error() string { return e.text }
-func (e explained) Unwrap() error { return e.cause }
+func (e explainedError) Error() string { return e.text }
+func (e explainedError) Unwrap() error { return e.cause }
 
 func explain(cause error, format string, args ...any) error {
-	return explained{fmt.Sprintf(format, args...), cause}
+	return explainedError{fmt.Sprintf(format, args...), cause}
 }
 
-func exists(where string) error {
+func existsError(where string) error {
 	return explain(fs.ErrExist, "%s exists already, and backups replace nothing: create the backup again, which gives it a new name", where)
 }
 
-func absent(name string) error {
+func notFoundError(name string) error {
 	return explain(fs.ErrNotExist, "there is no file %s: \"keyferry backup list\" shows the stored backups", name)
 }
 
-// unreadable explains why the file that a setting names cannot be read.
-func unreadable(setting string, err error) error {
+// unreadableError explains why the file that a setting names cannot be read.
+func unreadableError(setting string, err error) error {
 	return explain(nil, "%v: check %s, and that the user of the daemon may read that file", err, setting)
 }
 
@@ -106,7 +106,7 @@ func is[E error](err error) bool {
 func diskCause(dir string, err error) error {
 	var advice string
 	switch {
-	case err == nil, is[explained](err), is[notReadBack](err), errors.Is(err, context.Canceled):
+	case err == nil, is[explainedError](err), is[readBackError](err), errors.Is(err, context.Canceled):
 		return err
 	case errors.Is(err, fs.ErrPermission):
 		advice = "let the user of the daemon read and write " + dir
@@ -124,7 +124,7 @@ func diskCause(dir string, err error) error {
 
 // cause explains an error of the store. right is the S3 permission that the request needed.
 func (s *objectStore) cause(ctx context.Context, right string, err error) error {
-	if err == nil || is[explained](err) {
+	if err == nil || is[explainedError](err) {
 		return err
 	}
 	r, answered := errors.AsType[minio.ErrorResponse](err)
@@ -154,11 +154,11 @@ func (s *objectStore) cause(ctx context.Context, right string, err error) error 
 	case r.StatusCode >= 500 && r.StatusCode != http.StatusNotImplemented:
 		advice = "try again later, and check the log of the store"
 	}
-	return explain(err, "the S3 store answers %s: %s", answer(r), advice)
+	return explain(err, "the S3 store answers %s: %s", describeS3Error(r), advice)
 }
 
-// answer formats the code of an S3 error with the store's reason, unless that is a whole web page.
-func answer(r minio.ErrorResponse) string {
+// describeS3Error formats the code of an S3 error with the store's reason, unless that is a whole web page.
+func describeS3Error(r minio.ErrorResponse) string {
 	code := acts.Clipped(acts.Line(r.Code))
 	if code == "" {
 		code = http.StatusText(r.StatusCode)

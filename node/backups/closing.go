@@ -61,7 +61,7 @@ func (b *Backups) Save(ctx context.Context, actor cluster.Actor, slot string) er
 		if len(u.Keys) == 0 {
 			return nil
 		}
-		if _, err := b.around.Slots.Token(slot); err != nil {
+		if _, err := b.deps.Slots.Token(slot); err != nil {
 			return err
 		}
 		switch {
@@ -71,28 +71,28 @@ func (b *Backups) Save(ctx context.Context, actor cluster.Actor, slot string) er
 		case ended:
 			return acts.Refuse("%s. %s", b.failures(), u)
 		}
-		if ended = b.ask(asked); ended {
+		if ended = b.requestBackups(asked); ended {
 			continue
 		}
 		select {
-		case <-time.After(lookMost / 2):
+		case <-time.After(minCheckInterval / 2):
 		case <-ctx.Done():
 			return acts.Refuse("the backup is not stored yet. %s", u)
 		}
 	}
 }
 
-// ask makes Watch start one backup at each target, after any that is in progress. It reports whether all have ended.
-func (b *Backups) ask(asked map[*target]bool) (ended bool) {
+// requestBackups makes Watch start one backup at each target, after any that is in progress. It reports whether all have ended.
+func (b *Backups) requestBackups(asked map[*target]bool) (ended bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	ended = true
 	for _, t := range b.active() {
 		if !asked[t] && !t.storing {
-			asked[t], t.asked = true, true
+			asked[t], t.requested = true, true
 			b.wakeUp()
 		}
-		ended = ended && !t.asked && !t.storing
+		ended = ended && !t.requested && !t.storing
 	}
 	return ended
 }

@@ -13,32 +13,32 @@ import (
 // The recovery code is created on a node, shown once, and typed back from paper. Until then it is in this node's memory;
 // afterwards only on paper.
 
-// codeShown is the time that a user has to write the recovery code down.
-const codeShown = 30 * time.Minute
+// confirmTimeout is the time that a user has to write the recovery code down.
+const confirmTimeout = 30 * time.Minute
 
-// newCodes holds the recovery codes that were shown and not yet confirmed, by user.
-type newCodes struct {
+// pendingCodes holds the recovery codes that were shown and not yet confirmed, by user.
+type pendingCodes struct {
 	mu    sync.Mutex
 	shown map[cluster.Actor]shownCode
 }
 
 type shownCode struct {
-	code *backup.Code
-	end  *time.Timer
-	over string // digest of the code that it was created to replace
+	code     *backup.Code
+	end      *time.Timer
+	replaces string // digest of the code that it was created to replace
 }
 
-func (n *newCodes) put(actor cluster.Actor, c *backup.Code, over string) {
+func (n *pendingCodes) put(actor cluster.Actor, c *backup.Code, over string) {
 	n.forget(actor)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.shown == nil {
 		n.shown = map[cluster.Actor]shownCode{}
 	}
-	n.shown[actor] = shownCode{c, time.AfterFunc(codeShown, func() { n.forget(actor) }), over}
+	n.shown[actor] = shownCode{c, time.AfterFunc(confirmTimeout, func() { n.forget(actor) }), over}
 }
 
-func (n *newCodes) forget(actor cluster.Actor) {
+func (n *pendingCodes) forget(actor cluster.Actor) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if s, ok := n.shown[actor]; ok {
@@ -50,11 +50,11 @@ func (n *newCodes) forget(actor cluster.Actor) {
 
 // differs compares a code with the one that was shown: see backup.Code. One that was shown while the cluster had another code
 // than the current one no longer counts.
-func (n *newCodes) differs(actor cluster.Actor, typed *backup.Code, current string) (group int, shown bool) {
+func (n *pendingCodes) differs(actor cluster.Actor, typed *backup.Code, current string) (group int, shown bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s, ok := n.shown[actor]
-	if !ok || s.over != current {
+	if !ok || s.replaces != current {
 		return 0, false
 	}
 	return typed.Differs(s.code), true

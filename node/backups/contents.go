@@ -50,15 +50,15 @@ func (n *Secrets) Clear() {
 	}
 }
 
-// A made is a new backup in an unlinked file.
-type made struct {
+// A newBackup is a new backup in an unlinked file.
+type newBackup struct {
 	backup.Manifest
 	record catalog.Record
 	file   *os.File
 }
 
 // create creates and verifies a backup, and passes it to use, as one audited act. The caller closes the file.
-func (b *Backups) create(ctx context.Context, actor cluster.Actor, detail string, use func(made) error) (m made, err error) {
+func (b *Backups) create(ctx context.Context, actor cluster.Actor, detail string, use func(newBackup) error) (m newBackup, err error) {
 	if b.h.State().Backup.Code.Digest() == "" {
 		return m, acts.Refuse("this cluster has no recovery code yet, and without one nobody could open a backup: " +
 			"create it on the page Backups, or with \"keyferry backup code\"")
@@ -92,19 +92,19 @@ func nameless(dataDir string) (*os.File, error) {
 	return f, os.Remove(f.Name())
 }
 
-// anotherHandle opens a file again, even if it is unlinked.
-func anotherHandle(f *os.File) (*os.File, error) {
+// reopen opens a file again, even if it is unlinked.
+func reopen(f *os.File) (*os.File, error) {
 	return os.Open("/proc/self/fd/" + strconv.Itoa(int(f.Fd())))
 }
 
 // file writes a backup and reads it again.
-func (b *Backups) file(ctx context.Context) (m made, err error) {
-	staged, err := nameless(b.around.Dir)
+func (b *Backups) file(ctx context.Context) (m newBackup, err error) {
+	staged, err := nameless(b.deps.Dir)
 	if err != nil {
 		return m, err
 	}
 	defer staged.Close()
-	f, err := nameless(b.around.Dir)
+	f, err := nameless(b.deps.Dir)
 	if err != nil {
 		return m, err
 	}
@@ -120,7 +120,7 @@ func (b *Backups) file(ctx context.Context) (m made, err error) {
 	}
 	if err != nil {
 		f.Close()
-		return made{}, fmt.Errorf("the backup was not created: %w", err)
+		return newBackup{}, fmt.Errorf("the backup was not created: %w", err)
 	}
 	return m, nil
 }
@@ -135,14 +135,14 @@ func (b *Backups) nextSecond() time.Time {
 }
 
 // write reads the state before the codes and keys, so these are never older than the state says.
-func (b *Backups) write(ctx context.Context, staged, to *os.File) (made, error) {
+func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, error) {
 	created := b.nextSecond()
-	none, s := made{}, b.h.State()
-	pik, err := b.around.Signer()
+	none, s := newBackup{}, b.h.State()
+	pik, err := b.deps.Signer()
 	if err != nil {
 		return none, err
 	}
-	pic, poc, err := b.around.Certificates()
+	pic, poc, err := b.deps.Certificates()
 	if err != nil {
 		return none, err
 	}
@@ -169,7 +169,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (made, error) 
 	}
 	m := backup.Manifest{
 		Cluster: backup.Cluster{ID: s.Cluster.ID, Name: s.Cluster.Name, Generation: s.Cluster.Generation},
-		Node:    b.h.Name(), Created: created, Program: b.around.Version,
+		Node:    b.h.Name(), Created: created, Program: b.deps.Version,
 		Protocol: s.Protocol(), Index: s.Index, Audit: last, Owner: poc, Identity: pic, Level: keys.level, Lock: keys.lock, LeftOut: keys.left,
 	}
 	if s.Backup.Code.Owner == cluster.CertificateHash(poc) { // otherwise the recovery code must be entered again
@@ -178,7 +178,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (made, error) 
 	if m, err = w.Finish(to, m, pik); err != nil {
 		return none, err
 	}
-	return made{m, catalog.NewRecord(m, s, keys.written), to}, nil
+	return newBackup{m, catalog.NewRecord(m, s, keys.written), to}, nil
 }
 
 // writeSecrets writes the part "node". The codes are in memory only meanwhile.
@@ -200,16 +200,16 @@ func (b *Backups) writeSecrets(to io.Writer) error {
 func (b *Backups) secrets() (*Secrets, error) {
 	all := &Secrets{Node: b.h.Name(), Slots: []slots.Secret{}}
 	var err error
-	if all.Admin, err = b.around.AdminSecrets(); err != nil {
+	if all.Admin, err = b.deps.AdminSecrets(); err != nil {
 		return all, err
 	}
-	all.Slots, err = b.around.Slots.Secrets()
+	all.Slots, err = b.deps.Slots.Secrets()
 	return all, err
 }
 
 // Hold keeps a backup on the disk while it is being opened. The caller closes it.
 func (b *Backups) Hold(from io.Reader) (f *os.File, size int64, err error) {
-	return Hold(b.around.Dir, from)
+	return Hold(b.deps.Dir, from)
 }
 
 // Hold copies an uploaded backup to an unlinked file, and fails before the disk is full.
@@ -221,20 +221,20 @@ func Hold(dataDir string, from io.Reader) (f *os.File, size int64, err error) {
 	if f, err = nameless(dataDir); err != nil {
 		return nil, 0, fmt.Errorf("the backup cannot be kept: %w", err)
 	}
-	if size, err = io.Copy(&roomy{f, dir}, from); err != nil {
+	if size, err = io.Copy(&reserveWriter{f, dir}, from); err != nil {
 		f.Close()
 		return nil, 0, err
 	}
 	return f, size, nil
 }
 
-// A roomy is a writer that fails before it fills the disk, which also holds the cluster's log.
-type roomy struct {
+// A reserveWriter is a writer that fails before it fills the disk, which also holds the cluster's log.
+type reserveWriter struct {
 	io.Writer
 	dir string
 }
 
-func (r *roomy) Write(b []byte) (int, error) {
+func (r *reserveWriter) Write(b []byte) (int, error) {
 	if err := keysync.CheckRoom(r.dir, keysync.DiskReserve); err != nil {
 		return 0, err
 	}

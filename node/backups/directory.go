@@ -36,8 +36,8 @@ type File struct {
 
 const (
 	filePrefix = "keyferry-"
-	ending     = ".tar"
-	half       = ".part" // a file that is being written
+	fileSuffix = ".tar"
+	partSuffix = ".part" // a file that is being written
 )
 
 func (d Directory) write(f func() error) error {
@@ -64,20 +64,20 @@ func (d Directory) Put(from io.ReaderAt, size int64, m backup.Manifest) error {
 	if err := d.check(); err != nil {
 		return err
 	}
-	d.removeHalves(m)
+	d.removePartial(m)
 	return d.store(context.Background(), m.FileName(), from, size)
 }
 
 func (d Directory) store(_ context.Context, name string, from io.ReaderAt, size int64) error {
 	path := filepath.Join(d.Path, name)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		return cmp.Or(diskCause(d.Path, err), exists(path))
+		return cmp.Or(diskCause(d.Path, err), existsError(path))
 	}
 	if err := d.write(func() error { return storeFile(path, io.NewSectionReader(from, 0, size)) }); err != nil {
-		os.Remove(path + half)
+		os.Remove(path + partSuffix)
 		return diskCause(d.Path, err)
 	}
-	err := d.proves(path, from, size)
+	err := d.verify(path, from, size)
 	if err != nil {
 		os.Remove(path) // it would look like a good one
 	}
@@ -86,7 +86,7 @@ func (d Directory) store(_ context.Context, name string, from io.ReaderAt, size 
 
 // storeFile writes a file under a temporary name, syncs it, and renames it.
 func storeFile(path string, from io.Reader) error {
-	f, err := os.OpenFile(path+half, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(path+partSuffix, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
@@ -97,18 +97,18 @@ func storeFile(path string, from io.Reader) error {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	return os.Rename(path+half, path)
+	return os.Rename(path+partSuffix, path)
 }
 
-// proves reads back a stored file, and syncs the directory.
-func (d Directory) proves(path string, from io.ReaderAt, size int64) error {
+// verify reads back a stored file, and syncs the directory.
+func (d Directory) verify(path string, from io.ReaderAt, size int64) error {
 	cause := func(err error) error { return diskCause(d.Path, err) }
 	f, err := openUncached(path)
 	if err != nil {
-		return notReadBack{cause(err)}
+		return readBackError{cause(err)}
 	}
 	defer f.Close()
-	if err := readBack(receiving{in: f, moved: func() {}, cause: cause}, from, size); err != nil {
+	if err := readBack(downloadReader{in: f, moved: func() {}, cause: cause}, from, size); err != nil {
 		return err
 	}
 	return cause(syncDir(d.Path))
@@ -126,8 +126,8 @@ func syncDir(path string) error {
 	return nil
 }
 
-// removeHalves removes this node's interrupted uploads.
-func (d Directory) removeHalves(m backup.Manifest) {
+// removePartial removes this node's interrupted uploads.
+func (d Directory) removePartial(m backup.Manifest) {
 	left, _ := d.find(context.Background(), backup.FilePrefix(m.Cluster.Name, m.Node))
 	for _, e := range left {
 		if leftOver(e.name, m) {
@@ -139,7 +139,7 @@ func (d Directory) removeHalves(m backup.Manifest) {
 // leftOver reports whether a file is a cut-off upload of the node that created m, and not of one whose name begins with its name.
 func leftOver(name string, m backup.Manifest) bool {
 	rest, ours := strings.CutPrefix(name, backup.FilePrefix(m.Cluster.Name, m.Node))
-	return ours && strings.HasSuffix(rest, half) && !strings.Contains(rest, "-")
+	return ours && strings.HasSuffix(rest, partSuffix) && !strings.Contains(rest, "-")
 }
 
 // List finds the backups of all nodes and clusters in the directory, the newest first.
@@ -156,7 +156,7 @@ func (d Directory) List(ctx context.Context) ([]File, error) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		if named(e.name) {
+		if isBackupName(e.name) {
 			files = append(files, d.peek(e))
 		}
 	}
@@ -216,21 +216,21 @@ func (d Directory) Open(name string) (io.ReadCloser, error) {
 	}
 	f, err := openUncached(filepath.Join(d.Path, name))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, absent(name)
+		return nil, notFoundError(name)
 	} else if err != nil {
 		return nil, diskCause(d.Path, err)
 	}
 	return f, nil
 }
 
-// named reports whether a file may be a backup, by its name.
-func named(name string) bool {
-	return strings.HasPrefix(name, filePrefix) && strings.HasSuffix(name, ending)
+// isBackupName reports whether a file may be a backup, by its name.
+func isBackupName(name string) bool {
+	return strings.HasPrefix(name, filePrefix) && strings.HasSuffix(name, fileSuffix)
 }
 
 // checkFileName refuses a name that List cannot have returned.
 func checkFileName(name string) error {
-	if !named(name) || strings.ContainsAny(name, "/\\\x00") {
+	if !isBackupName(name) || strings.ContainsAny(name, "/\\\x00") {
 		return fmt.Errorf("%.100q is no name of a backup: \"keyferry backup list\" shows the stored ones", name)
 	}
 	return nil

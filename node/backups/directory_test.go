@@ -65,7 +65,7 @@ func TestPut(t *testing.T) {
 			t.Fatalf("%s: left are %v", name, left)
 		}
 	}
-	if err := os.WriteFile(path+half, []byte("half"), 0o600); err != nil { // by a process that was killed
+	if err := os.WriteFile(path+partSuffix, []byte("half"), 0o600); err != nil { // by a process that was killed
 		t.Fatal(err)
 	}
 	d := Directory{Name: "nas", Path: dir}

@@ -183,7 +183,7 @@ type slotBackup struct {
 }
 
 func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
-	token, err := b.around.Slots.Token(b.slot)
+	token, err := b.deps.Slots.Token(b.slot)
 	if err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 			why = coverage.ObstacleDestroyed
 		}
 		if seen[fp] = true; why != "" {
-			b.leave(why)
+			b.leaveOut(why)
 			continue
 		}
 		chosen = append(chosen, k)
@@ -226,8 +226,8 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 	return nil
 }
 
-// leave counts a key that is not in the backup. The reason can be read without the recovery code, so it names no key.
-func (b *slotBackup) leave(why string) {
+// leaveOut counts a key that is not in the backup. The reason can be read without the recovery code, so it names no key.
+func (b *slotBackup) leaveOut(why string) {
 	why, _, _ = strings.Cut(coverage.ObstacleWords(why), ":")
 	b.left[why]++
 	b.done++
@@ -240,7 +240,7 @@ const Batch = 16
 func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key, shelf *keyforms.Shelf) (keyPart, error) {
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: b.h.State().Cluster.ID, Source: b.h.Name(), Slot: b.slot, Created: b.h.Now().UTC(), Expires: noExpiry}
 	seat := b.h.State().Slots[b.slot].Seats[b.h.Name()]
-	source := rewrap.Source{Token: token, Node: b.h.Name(), Schemes: coverage.Schemes(seat.Sends), Admin: b.around.Admin}
+	source := rewrap.Source{Token: token, Node: b.h.Name(), Schemes: coverage.Schemes(seat.Sends), Admin: b.deps.Admin}
 	exp, err := source.Export(ctx, rewrap.Address{Header: h, Receiver: Receiver, Transport: b.lock.Public})
 	if err != nil {
 		return keyPart{}, err
@@ -262,7 +262,7 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 		return keyPart{}, err
 	}
 	content := rewrap.Join(Receiver, parcels)
-	pik, err := b.around.Signer()
+	pik, err := b.deps.Signer()
 	if err != nil {
 		return keyPart{}, err
 	}
@@ -294,7 +294,7 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 	for i, w := range wrapped {
 		key, err := keyforms.Wrapped(batch[i], w, shelf)
 		if err != nil {
-			b.spoiled(batch[i], err)
+			b.reject(batch[i], err)
 			continue
 		}
 		if b.tried.has(b.slot, key.Fingerprint()) {
@@ -303,7 +303,7 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 		}
 		in, err := keyforms.Incoming(key)
 		if err != nil {
-			b.spoiled(batch[i], err)
+			b.reject(batch[i], err)
 			continue
 		}
 		fresh, try = append(fresh, key), append(try, in)
@@ -319,7 +319,7 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 	}
 	for i, k := range fresh {
 		if res := keysync.Judge(k, challenge, arrived[i]); res.Result != syncpkg.Imported {
-			b.spoiled(hsm.Key{ID: try[i].ID, Label: try[i].Label}, errors.New(res.Error))
+			b.reject(hsm.Key{ID: try[i].ID, Label: try[i].Label}, errors.New(res.Error))
 			continue
 		}
 		b.tried.add(b.slot, k.Fingerprint())
@@ -328,14 +328,14 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 	return good, nil
 }
 
-func (b *slotBackup) spoiled(k hsm.Key, err error) {
+func (b *slotBackup) reject(k hsm.Key, err error) {
 	b.h.Log.Error("a key is not in the backup, because it could not be restored from there", "slot", b.slot, "key", k.Name(), "error", err)
-	b.leave("the HSM could not wrap it, or not open it again")
+	b.leaveOut("the HSM could not wrap it, or not open it again")
 }
 
 // MakeLock creates a backup key that the recovery code opens. The result is not secret.
 func (b *Backups) MakeLock(ctx context.Context, code *backup.Code) ([]byte, error) {
-	admin, err := b.around.Admin()
+	admin, err := b.deps.Admin()
 	if err != nil {
 		return nil, err
 	}

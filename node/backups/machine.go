@@ -17,11 +17,11 @@ import (
 // builtIn is the name of the destination in the data directory, which a node uses while its configuration names no other.
 const builtIn = "local"
 
-func (b *Backups) builtInPath() string { return filepath.Join(b.around.Dir, "backups") }
+func (b *Backups) builtInPath() string { return filepath.Join(b.deps.Dir, "backups") }
 
 // checkRoom keeps backups in the data directory from filling the disk that the log of the cluster is on.
 func (b *Backups) checkRoom(t *target, size int64) error {
-	if d, _ := t.directory(); d.Path == b.builtInPath() && keysync.CheckRoom(b.around.Dir, keysync.DiskReserve+uint64(size)) != nil {
+	if d, _ := t.directory(); d.Path == b.builtInPath() && keysync.CheckRoom(b.deps.Dir, keysync.DiskReserve+uint64(size)) != nil {
 		return fmt.Errorf("the disk of %s is nearly full: free space there, or add a destination on another machine", d.Path)
 	}
 	return nil
@@ -46,8 +46,8 @@ func (t Target) onLoopback() bool {
 	return ip.IsLoopback() || ip.IsUnspecified() || strings.EqualFold(u.Hostname(), "localhost")
 }
 
-// elsewhere reports whether the backups at a target survive the loss of the machine with the data directory. A second disk does not.
-func (t *target) elsewhere(dataDir string) bool {
+// offsite reports whether the backups at a target survive the loss of the machine with the data directory. A second disk does not.
+func (t *target) offsite(dataDir string) bool {
 	d, is := t.directory()
 	if !is {
 		return t.OtherMachine || !t.onLoopback()

@@ -19,7 +19,7 @@ func TestElsewhere(t *testing.T) {
 		if c.Directory != "" {
 			at.Place = inDirectory{Directory{Path: c.Directory}}
 		}
-		if got := at.elsewhere(data); got != want {
+		if got := at.offsite(data); got != want {
 			t.Errorf("%+v is on another machine: %t", c, got)
 		}
 	}

@@ -56,7 +56,7 @@ func (t Target) CheckFiles() error {
 	switch p := place.(type) {
 	case *objectStore:
 		_, err = p.client()
-	case *server:
+	case *sftpServer:
 		_, err = p.signer()
 	}
 	return err
@@ -129,11 +129,11 @@ func backupsAmong(found []entry) []File {
 
 // listedAs describes a backup from its name and size alone.
 func listedAs(name string, size int64) (File, bool) {
-	if !named(name) {
+	if !isBackupName(name) {
 		return File{}, false
 	}
 	f := File{Name: name, Size: size}
-	rest := strings.TrimSuffix(strings.TrimPrefix(name, filePrefix), ending)
+	rest := strings.TrimSuffix(strings.TrimPrefix(name, filePrefix), fileSuffix)
 	if i := strings.LastIndexByte(rest, '-'); i > 0 {
 		if at, err := time.Parse("20060102T150405Z", rest[i+1:]); err == nil {
 			f.Manifest.Created, f.Manifest.Node = at, rest[:i] // with the name of the cluster before it

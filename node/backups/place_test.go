@@ -189,7 +189,7 @@ func serveSFTP(raw net.Conn, config *ssh.ServerConfig, files sftp.Handlers) {
 
 // TestPlaces: on other machines, too, a backup counts once it was read again, and nothing is replaced.
 func TestPlaces(t *testing.T) {
-	defer func(most time.Duration) { stallMost = most }(stallMost)
+	defer func(most time.Duration) { stallTimeout = most }(stallTimeout)
 	b, m := fixture(t)
 	for kind, settings := range map[string]func(*testing.T, *fault, <-chan struct{}) Target{"s3": s3Settings, "sftp": sftpSettings} {
 		t.Run(kind, func(t *testing.T) {
@@ -230,7 +230,7 @@ func TestPlaces(t *testing.T) {
 			}
 			for i, c := range [][2]string{{changes, "not good there"}, {fills, "space|full"}, {hangs, "nothing has moved"}} {
 				if f.Store(c[0]); c[0] == hangs { // only here, so that a busy machine does not count as hanging
-					stallMost = 300 * time.Millisecond
+					stallTimeout = 300 * time.Millisecond
 				}
 				err := put("node" + string(rune('2'+i)))
 				if err == nil || !slices.ContainsFunc(strings.Split(c[1], "|"), func(s string) bool { return strings.Contains(err.Error(), s) }) {
@@ -238,7 +238,7 @@ func TestPlaces(t *testing.T) {
 				}
 			}
 			f.Store("")
-			stallMost = time.Minute
+			stallTimeout = time.Minute
 			if err := put("node9"); err != nil {
 				t.Errorf("after all that: %v", err)
 			}

@@ -14,7 +14,7 @@ func (b *Backups) Relay(w cluster.Wrapping) string {
 	case !coverage.NeedsRelay(w):
 	case b.noRelay.Load():
 		return coverage.RelayRefused
-	case rewrap.InSoftware(b.around.Admin):
+	case rewrap.InSoftware(b.deps.Admin):
 		return coverage.RelaySoftware
 	}
 	return ""
@@ -24,7 +24,7 @@ func (b *Backups) Relay(w cluster.Wrapping) string {
 func (b *Backups) relayed(seat cluster.Seat, err error) {
 	refused := errors.Is(err, rewrap.ErrNoRelay)
 	if coverage.NeedsRelay(seat.Wrapping) && (refused || err == nil) && b.noRelay.Swap(refused) != refused {
-		b.around.Reattest(seat.Module)
+		b.deps.Reattest(seat.Module)
 	}
 }
 
@@ -36,5 +36,5 @@ func (b *Backups) disclosure() string {
 			level = max(level, seat.Level)
 		}
 	}
-	return rewrap.Disclosure(b.around.Admin, level)
+	return rewrap.Disclosure(b.deps.Admin, level)
 }

@@ -13,7 +13,7 @@ import (
 // TestRefusedRelay: seats tell of a refusal until the admin token has passed keys on.
 func TestRefusedRelay(t *testing.T) {
 	closed, told := errors.New("closed"), 0
-	b := &Backups{around: Around{Admin: func() (*hsm.Token, error) { return nil, closed }, Reattest: func(string) { told++ }}}
+	b := &Backups{deps: Around{Admin: func() (*hsm.Token, error) { return nil, closed }, Reattest: func(string) { told++ }}}
 	byRSA, byECDH := cluster.Seat{Wrapping: cluster.Wrapping{Sends: hsm.SchemeRSA}}, cluster.Seat{}
 	for i, c := range []struct {
 		seat cluster.Seat

@@ -44,7 +44,7 @@ func (b *Backups) report(ctx context.Context) {
 	if _, member := s.Nodes[b.h.Name()]; !member || s.Protocol() < protocolRuns || !b.h.Cluster.Status().Quorum {
 		return
 	}
-	for _, cmd := range b.news(s) {
+	for _, cmd := range b.pendingReports(s) {
 		if _, err := b.h.Cluster.Apply(ctx, cmd, b.h.Self()); err != nil {
 			b.h.Log.Warn("the cluster does not know yet how the backup went", "error", err)
 			return
@@ -52,8 +52,8 @@ func (b *Backups) report(ctx context.Context) {
 	}
 }
 
-// news returns the reports that differ from s. The runs come last, so a backup that they name is already counted.
-func (b *Backups) news(s *cluster.State) (reports []cluster.Command) {
+// pendingReports returns the reports that differ from s. The runs come last, so a backup that they name is already counted.
+func (b *Backups) pendingReports(s *cluster.State) (reports []cluster.Command) {
 	me, runs := b.h.Name(), b.Runs()
 	if s.Protocol() >= catalog.Protocol {
 		verified, slots := b.verified(), slices.Collect(maps.Keys(s.Slots))

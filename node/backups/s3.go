@@ -69,7 +69,7 @@ func (s *objectStore) client() (*minio.Client, error) {
 	if s.ca != "" {
 		pem, err := os.ReadFile(s.ca)
 		if err != nil {
-			return nil, unreadable("ca_file", err)
+			return nil, unreadableError("ca_file", err)
 		}
 		t.TLSClientConfig.RootCAs = x509.NewCertPool()
 		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
@@ -108,11 +108,11 @@ func (s *objectStore) store(ctx context.Context, name string, from io.ReaderAt, 
 	if err != nil {
 		return err
 	}
-	sendCtx, moved, end := patient(ctx)
+	sendCtx, moved, end := withStallTimeout(ctx)
 	defer end()
-	err = s.upload(sendCtx, c, name, sending{io.NewSectionReader(from, 0, size), moved}, true)
+	err = s.upload(sendCtx, c, name, uploadReader{io.NewSectionReader(from, 0, size), moved}, true)
 	if refusesCondition(err) {
-		err = s.upload(sendCtx, c, name, sending{io.NewSectionReader(from, 0, size), moved}, false)
+		err = s.upload(sendCtx, c, name, uploadReader{io.NewSectionReader(from, 0, size), moved}, false)
 	}
 	// If an answer was lost, the client has sent the file twice, and the store refuses the second. What is there is compared below.
 	if err != nil && minio.ToErrorResponse(err).StatusCode != http.StatusPreconditionFailed {
@@ -120,22 +120,22 @@ func (s *objectStore) store(ctx context.Context, name string, from io.ReaderAt, 
 	}
 	in, err := s.open(ctx, name)
 	if err != nil {
-		return notReadBack{err}
+		return readBackError{err}
 	}
 	defer in.Close()
 	return readBack(in, from, size)
 }
 
-// onePart is the largest upload in one request, which a store keeps atomically.
-const onePart = 5 << 30
+// maxSinglePart is the largest upload in one request, which a store keeps atomically.
+const maxSinglePart = 5 << 30
 
 // upload creates an object. It always checks first that the name is free, since some stores ignore the condition.
-func (s *objectStore) upload(ctx context.Context, c *minio.Client, name string, from sending, conditional bool) error {
-	if err := s.vacant(ctx, c, name); err != nil {
+func (s *objectStore) upload(ctx context.Context, c *minio.Client, name string, from uploadReader, conditional bool) error {
+	if err := s.checkVacant(ctx, c, name); err != nil {
 		return err
 	}
 	// Buckets with Object Lock refuse an upload without a checksum.
-	o := minio.PutObjectOptions{ContentType: "application/x-tar", DisableMultipart: from.Size() < onePart, SendContentMd5: true}
+	o := minio.PutObjectOptions{ContentType: "application/x-tar", DisableMultipart: from.Size() < maxSinglePart, SendContentMd5: true}
 	if conditional {
 		o.SetMatchETagExcept("*")
 	}
@@ -151,12 +151,12 @@ func refusesCondition(err error) bool {
 		r.StatusCode == http.StatusBadRequest && (strings.Contains(reason, "if-none-match") || strings.Contains(reason, "condition"))
 }
 
-// vacant returns nil only if the store says that no object has this name.
-func (s *objectStore) vacant(ctx context.Context, c *minio.Client, name string) error {
+// checkVacant returns nil only if the store says that no object has this name.
+func (s *objectStore) checkVacant(ctx context.Context, c *minio.Client, name string) error {
 	_, err := c.StatObject(ctx, s.bucket, s.key(name), minio.StatObjectOptions{})
 	switch status := minio.ToErrorResponse(err).StatusCode; {
 	case err == nil:
-		return exists(s.key(name))
+		return existsError(s.key(name))
 	case status == http.StatusNotFound:
 		return nil
 	case status == 0:
@@ -165,7 +165,7 @@ func (s *objectStore) vacant(ctx context.Context, c *minio.Client, name string) 
 	// The answer to HEAD has no reason in it, and is 403 for a missing object if the key may list only its prefix.
 	found, err := s.find(ctx, name)
 	if slices.ContainsFunc(found, func(e entry) bool { return e.name == name }) {
-		return exists(s.key(name))
+		return existsError(s.key(name))
 	}
 	return err
 }
@@ -180,7 +180,7 @@ func (s *objectStore) find(ctx context.Context, prefix string) ([]entry, error) 
 	if err != nil {
 		return nil, err
 	}
-	ctx, moved, end := patient(ctx)
+	ctx, moved, end := withStallTimeout(ctx)
 	defer end()
 	var found []entry
 	for o := range c.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.key(prefix)}) {
@@ -210,17 +210,17 @@ func (s *objectStore) open(ctx context.Context, name string) (io.ReadCloser, err
 	if err != nil {
 		return nil, err
 	}
-	ctx, moved, end := patient(ctx)
+	ctx, moved, end := withStallTimeout(ctx)
 	cause := func(err error) error { return s.cause(ctx, mayGet, err) }
 	body, _, _, err := minio.Core{Client: c}.GetObject(ctx, s.bucket, s.key(name), minio.GetObjectOptions{})
 	if err != nil {
 		defer end()
 		if minio.ToErrorResponse(err).Code == "NoSuchKey" {
-			return nil, absent(name)
+			return nil, notFoundError(name)
 		}
 		return nil, cause(err)
 	}
-	return receiving{body, moved, cause, func() { body.Close(); end() }}, nil
+	return downloadReader{body, moved, cause, func() { body.Close(); end() }}, nil
 }
 
 // discard removes the version itself: in a bucket with versions, removing the name would only hide it.

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	lookEvery  = surveyNear             // the longest interval between checks of the schedule
-	lookMost   = 250 * time.Millisecond // the shortest, while the state keeps changing
-	retryAfter = time.Hour              // after a backup that failed
+	maxCheckInterval = surveyDirectory        // the longest interval between checks of the schedule
+	minCheckInterval = 250 * time.Millisecond // the shortest, while the state keeps changing
+	retryAfter       = time.Hour              // after a backup that failed
 )
 
 // Watch creates backups by schedule and after changes, verifies that they are still stored, and reports them. It waits for no
@@ -26,7 +26,7 @@ func (b *Backups) Watch(ctx context.Context) {
 	defer tasks.Wait()
 	for {
 		s, changed := b.h.Cluster.Watch()
-		looked, next := time.Now(), lookEvery
+		looked, next := time.Now(), maxCheckInterval
 		if b.h.Member() == nil {
 			if b.catalog.noteDrills(s) {
 				b.tried.forget() // the next backup opens each key again
@@ -41,7 +41,7 @@ func (b *Backups) Watch(ctx context.Context) {
 		case <-ctx.Done():
 		}
 		select {
-		case <-time.After(time.Until(looked.Add(lookMost))):
+		case <-time.After(time.Until(looked.Add(minCheckInterval))):
 		case <-ctx.Done():
 			return
 		}
@@ -54,7 +54,7 @@ func (b *Backups) startBackup(ctx context.Context, s *cluster.State, tasks *sync
 	defer b.mu.Unlock()
 	b.hurryIfOpened(s)
 	var due []*target
-	now, automatic, next := time.Now(), true, lookEvery
+	now, automatic, next := time.Now(), true, maxCheckInterval
 	for _, t := range b.active() {
 		if t.storing {
 			continue
@@ -65,14 +65,14 @@ func (b *Backups) startBackup(ctx context.Context, s *cluster.State, tasks *sync
 		}
 		at := t.pace.Next(b.catalog.get().At(t.Name).Lacks(s, b.h.Name()), now, maxWait)
 		scheduled := b.scheduled(s, t.run, b.h.Now())
-		if !scheduled && !t.asked && (at.IsZero() || at.After(now)) {
+		if !scheduled && !t.requested && (at.IsZero() || at.After(now)) {
 			if !at.IsZero() {
 				next = min(next, at.Sub(now))
 			}
 			continue
 		}
 		t.pace.Began(now)
-		due, t.storing, t.asked, automatic = append(due, t), true, false, automatic && !scheduled
+		due, t.storing, t.requested, automatic = append(due, t), true, false, automatic && !scheduled
 	}
 	if len(due) > 0 {
 		tasks.Go(func() {

@@ -20,8 +20,8 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// A server is a directory on an SFTP server.
-type server struct {
+// A sftpServer is a directory on an SFTP server.
+type sftpServer struct {
 	url     *url.URL
 	dir     string // absolute, or relative to the home directory
 	key     string // file
@@ -33,7 +33,7 @@ type server struct {
 // errSFTPAddress does not quote the address, which may have a secret in it.
 var errSFTPAddress = errors.New("sftp must be an address such as sftp://backup@nas.example.com/keyferry, without a password")
 
-func newServer(s Target) (*server, error) {
+func newServer(s Target) (*sftpServer, error) {
 	u, err := url.Parse(s.SFTP)
 	if err != nil {
 		return nil, errSFTPAddress
@@ -53,15 +53,15 @@ func newServer(s Target) (*server, error) {
 	if rest, home := strings.CutPrefix(dir+"/", "/~/"); home {
 		dir = path.Join(".", rest)
 	}
-	return &server{url: u, dir: dir, key: s.KeyFile, hostKey: host}, nil
+	return &sftpServer{url: u, dir: dir, key: s.KeyFile, hostKey: host}, nil
 }
 
-func (s *server) String() string { return s.url.String() }
+func (s *sftpServer) String() string { return s.url.String() }
 
 // A connection is an SFTP session. It ends with its context, even while a call waits for an answer.
 type connection struct {
 	*sftp.Client
-	to    *server
+	to    *sftpServer
 	moved func()
 	cause func(error) error // explains a lost connection
 	end   func()
@@ -72,7 +72,7 @@ func (c connection) Close() error {
 	return nil
 }
 
-func (s *server) signer() (ssh.Signer, error) {
+func (s *sftpServer) signer() (ssh.Signer, error) {
 	text, err := secretFile("key_file", s.key)
 	if err != nil {
 		return nil, err
@@ -87,13 +87,13 @@ func (s *server) signer() (ssh.Signer, error) {
 	return key, nil
 }
 
-func (s *server) connect(ctx context.Context) (_ connection, err error) {
+func (s *sftpServer) connect(ctx context.Context) (_ connection, err error) {
 	key, err := s.signer()
 	if err != nil {
 		return connection{}, err
 	}
 	address := net.JoinHostPort(s.url.Hostname(), cmp.Or(s.url.Port(), "22"))
-	ctx, moved, end := patient(ctx)
+	ctx, moved, end := withStallTimeout(ctx)
 	c := connection{to: s, moved: moved, end: end, cause: func(err error) error { return networkCause(ctx, address, err) }}
 	defer func() {
 		if err != nil {
@@ -108,8 +108,8 @@ func (s *server) connect(ctx context.Context) (_ connection, err error) {
 	raw.SetDeadline(time.Now().Add(time.Minute)) // for the handshake
 	user := s.url.User.Username()
 	conn, channels, requests, err := ssh.NewClientConn(raw, address, &ssh.ClientConfig{User: user, Auth: []ssh.AuthMethod{ssh.PublicKeys(key)},
-		HostKeyCallback: s.known, HostKeyAlgorithms: algorithms(s.hostKey)})
-	other, _ := errors.AsType[explained](err)
+		HostKeyCallback: s.checkHostKey, HostKeyAlgorithms: algorithms(s.hostKey)})
+	other, _ := errors.AsType[explainedError](err)
 	unshared, _ := errors.AsType[*ssh.AlgorithmNegotiationError](err)
 	switch {
 	case other.text != "":
@@ -132,8 +132,8 @@ func (s *server) connect(ctx context.Context) (_ connection, err error) {
 	return c, raw.SetDeadline(time.Time{})
 }
 
-// known refuses every host key but the configured one.
-func (s *server) known(_ string, _ net.Addr, key ssh.PublicKey) error {
+// checkHostKey refuses every host key but the configured one.
+func (s *sftpServer) checkHostKey(_ string, _ net.Addr, key ssh.PublicKey) error {
 	if string(key.Marshal()) != string(s.hostKey.Marshal()) {
 		return explain(nil, "the server has another host key (%s) than the configuration (%s): find out why before you change host_key",
 			ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(s.hostKey))
@@ -174,7 +174,7 @@ func (c connection) failed(verb string, err error) error {
 	return explain(err, "the server cannot %s files in %s (%v): check the log of the server", verb, dir, err)
 }
 
-func (s *server) reach(ctx context.Context) error {
+func (s *sftpServer) reach(ctx context.Context) error {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return err
@@ -182,12 +182,12 @@ func (s *server) reach(ctx context.Context) error {
 	return c.Close()
 }
 
-func (s *server) List(ctx context.Context) ([]File, error) {
+func (s *sftpServer) List(ctx context.Context) ([]File, error) {
 	found, err := s.find(ctx, filePrefix)
 	return backupsAmong(found), err
 }
 
-func (s *server) find(ctx context.Context, prefix string) ([]entry, error) {
+func (s *sftpServer) find(ctx context.Context, prefix string) ([]entry, error) {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return nil, err
@@ -212,7 +212,7 @@ func (c connection) entries(prefix string) ([]entry, error) {
 	return found, nil
 }
 
-func (s *server) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+func (s *sftpServer) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err := checkFileName(name); err != nil {
 		return nil, err
 	}
@@ -229,18 +229,18 @@ func (s *server) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	return in, nil
 }
 
-func (c connection) open(name string) (receiving, error) {
+func (c connection) open(name string) (downloadReader, error) {
 	f, err := c.Open(c.path(name))
 	if errors.Is(err, fs.ErrNotExist) {
-		return receiving{}, absent(name)
+		return downloadReader{}, notFoundError(name)
 	} else if err != nil {
-		return receiving{}, c.failed("read", err)
+		return downloadReader{}, c.failed("read", err)
 	}
 	// The library pipelines the requests of a large read, which saves a round trip for each block.
-	return receiving{bufio.NewReaderSize(f, 1<<20), c.moved, func(err error) error { return c.failed("read", err) }, func() { f.Close() }}, nil
+	return downloadReader{bufio.NewReaderSize(f, 1<<20), c.moved, func(err error) error { return c.failed("read", err) }, func() { f.Close() }}, nil
 }
 
-func (s *server) discard(ctx context.Context, name string) (gone bool) {
+func (s *sftpServer) discard(ctx context.Context, name string) (gone bool) {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return false

@@ -29,7 +29,7 @@ func finished(found []entry) []entry {
 	return slices.DeleteFunc(found, func(e entry) bool { return there[e.name+started] && !there[e.name+complete] })
 }
 
-func (s *server) Put(ctx context.Context, from io.ReaderAt, size int64, m backup.Manifest) error {
+func (s *sftpServer) Put(ctx context.Context, from io.ReaderAt, size int64, m backup.Manifest) error {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func (s *server) Put(ctx context.Context, from io.ReaderAt, size int64, m backup
 	return c.store(m.FileName(), from, size)
 }
 
-func (s *server) store(ctx context.Context, name string, from io.ReaderAt, size int64) error {
+func (s *sftpServer) store(ctx context.Context, name string, from io.ReaderAt, size int64) error {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return err
@@ -59,11 +59,11 @@ func (c connection) store(name string, from io.ReaderAt, size int64) error {
 	case err != nil:
 		return err
 	case taken && !c.unfinished(name):
-		return exists(c.path(name))
+		return existsError(c.path(name))
 	case taken || c.to.noRename.Load():
 		return c.storeInPlace(name, from, size, taken)
 	}
-	part := name + "." + strings.ToLower(rand.Text()[:8]) + half // random, so that leftovers of an earlier attempt do not collide
+	part := name + "." + strings.ToLower(rand.Text()[:8]) + partSuffix // random, so that leftovers of an earlier attempt do not collide
 	if err := c.upload(part, os.O_EXCL, from, size); err != nil {
 		c.Remove(c.path(part)) // if that is not allowed, the name says what it is
 		return err
@@ -133,7 +133,7 @@ func (c connection) upload(name string, mode int, from io.ReaderAt, size int64) 
 	if err != nil {
 		return c.failed("create", err)
 	}
-	_, err = to.ReadFrom(sending{io.NewSectionReader(from, 0, size), c.moved})
+	_, err = to.ReadFrom(uploadReader{io.NewSectionReader(from, 0, size), c.moved})
 	if _, syncs := c.HasExtension("fsync@openssh.com"); err == nil && syncs {
 		if err = to.Sync(); errors.Is(err, fs.ErrPermission) { // a server may offer what this user may not do
 			err = nil
@@ -147,7 +147,7 @@ func (c connection) upload(name string, mode int, from io.ReaderAt, size int64) 
 	}
 	in, err := c.open(name)
 	if err != nil {
-		return notReadBack{err}
+		return readBackError{err}
 	}
 	defer in.Close()
 	return readBack(in, from, size)

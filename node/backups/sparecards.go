@@ -13,7 +13,7 @@ import (
 
 // CardAsked returns the open request of AskCard with an ID.
 func (b *Backups) CardAsked(actor cluster.Actor, id string) (card.Asked, error) {
-	a, err := b.desk.Find(id, actor.String(), b.h.Now())
+	a, err := b.cardRequests.Find(id, actor.String(), b.h.Now())
 	if err != nil {
 		return a, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: err.Error()})
 	}
@@ -23,7 +23,7 @@ func (b *Backups) CardAsked(actor cluster.Actor, id string) (card.Asked, error) 
 // AddSpare registers the card that gave an answer to AskCard for the holder of another card, and returns its check value. If that one
 // opens the keys in backups, there is a new backup key, which the spare opens too. If it is lost, the spare takes its place.
 func (b *Backups) AddSpare(ctx context.Context, actor cluster.Actor, answer []byte, of cluster.BackupCard, lost bool) (string, error) {
-	r, point, err := b.desk.Registered(answer, actor.String(), b.h.Now())
+	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
 	if err != nil {
 		return "", acts.Refusing(err)
 	}

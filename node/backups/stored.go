@@ -27,12 +27,12 @@ type Stored struct {
 	NoKeys bool `json:"no_keys,omitempty"` // its manifest was read, and lists no keys
 }
 
-const listMost = 20 * time.Second
+const listTimeout = 20 * time.Second
 
 // List finds the backups at this node's destinations, including those of other nodes. It does not verify them. A destination
 // that fails does not hide the others: it has an entry with an Error and no File, and the error names all such destinations.
 func (b *Backups) List(ctx context.Context) ([]Stored, error) {
-	ctx, cancel := context.WithTimeout(ctx, listMost)
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	targets := b.all()
 	found := make([][]Stored, len(targets))
@@ -110,8 +110,8 @@ func within(ctx context.Context, p Place, f func() error) error {
 	}
 }
 
-// named returns the destination with a name.
-func (b *Backups) named(name string) (*target, error) {
+// targetNamed returns the destination with a name.
+func (b *Backups) targetNamed(name string) (*target, error) {
 	var names []string
 	for _, t := range b.all() {
 		if t.Name == name {
@@ -127,7 +127,7 @@ func (b *Backups) named(name string) (*target, error) {
 // closes the copy, which is on this node's disk.
 func (b *Backups) Fetch(ctx context.Context, stored string) (*os.File, int64, error) {
 	place, name, _ := strings.Cut(stored, "/")
-	t, err := b.named(place)
+	t, err := b.targetNamed(place)
 	if err != nil {
 		return nil, 0, err
 	}

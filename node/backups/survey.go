@@ -18,33 +18,33 @@ import (
 
 // A backup counts only while it exists. A survey compares a destination with the catalog.
 const (
-	surveyNear = 30 * time.Second // between two surveys of a directory, or of a destination that did not answer
-	surveyFar  = 15 * time.Minute // of a server
-	readAgain  = 24 * time.Hour   // between full verifications of a backup that counts
-	readBroken = time.Hour        // between those of a damaged one
-	mostFar    = 50               // how many of the newest files on a server are read if they have no record
+	surveyDirectory = 30 * time.Second // between two surveys of a directory, or of a destination that did not answer
+	surveyServer    = 15 * time.Minute // of a server
+	verifyInterval  = 24 * time.Hour   // between full verifications of a backup that counts
+	damagedInterval = time.Hour        // between those of a damaged one
+	maxAdopted      = 50               // how many of the newest files on a server are read if they have no record
 )
 
 // startSurveys starts the surveys that are due, and returns when to check again.
 func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) (next time.Duration) {
-	next = lookEvery
+	next = maxCheckInterval
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, t := range b.all() {
-		every := surveyFar
+		every := surveyServer
 		if _, near := t.directory(); near || t.run.Unlisted != "" {
-			every = surveyNear
+			every = surveyDirectory
 		}
-		if t.looking {
+		if t.surveyRunning {
 			continue
 		}
 		if left := every - time.Since(t.surveyed); left > 0 {
 			next = min(next, left)
 			continue
 		}
-		t.looking = true
+		t.surveyRunning = true
 		tasks.Go(func() {
-			defer b.finish(&t.looking)
+			defer b.finish(&t.surveyRunning)
 			b.survey(ctx, t)
 		})
 	}
@@ -59,7 +59,7 @@ func (b *Backups) survey(ctx context.Context, t *target) bool {
 	if ctx.Err() != nil {
 		return false
 	}
-	b.change(t, func(r *cluster.BackupRun) {
+	b.updateRun(t, func(r *cluster.BackupRun) {
 		t.surveyed = time.Now()
 		if err != nil {
 			r.Unlisted = acts.Line(err.Error())
@@ -75,12 +75,12 @@ func (b *Backups) survey(ctx context.Context, t *target) bool {
 
 func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error) {
 	s, records := b.h.State(), b.catalog.get().At(t.Name) // first, so that each file was stored before the listing
-	l, err := t.look(ctx, b.around.Dir)
+	l, err := t.scan(ctx, b.deps.Dir)
 	if err != nil {
 		return false, err
 	}
 	files, local := l.files, l.local
-	counting := records.Counting(s)
+	counting := records.FilesInUse(s)
 	for _, r := range records {
 		next := r
 		next.Local = local
@@ -112,17 +112,17 @@ type listing struct {
 	err      error
 }
 
-// look lists a target. A network disk may never answer, and then occupies a thread, so only one listing waits for it.
-func (t *target) look(ctx context.Context, dataDir string) (listing, error) {
+// scan lists a target. A network disk may never answer, and then occupies a thread, so only one listing waits for it.
+func (t *target) scan(ctx context.Context, dataDir string) (listing, error) {
 	silent := fmt.Errorf("%s does not answer: check the disk or the network", t)
 	if !t.listing.CompareAndSwap(false, true) {
 		return listing{}, silent
 	}
-	ctx, cancel := context.WithTimeout(ctx, listMost)
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	done := make(chan listing, 1)
 	go func() {
-		l := listing{modified: map[string]time.Time{}, local: !t.elsewhere(dataDir)}
+		l := listing{modified: map[string]time.Time{}, local: !t.offsite(dataDir)}
 		l.files, l.err = t.List(ctx)
 		if d, near := t.directory(); near {
 			for _, f := range l.files {
@@ -145,12 +145,12 @@ func (t *target) look(ctx context.Context, dataDir string) (listing, error) {
 // readDue reports whether it is time to verify a file again.
 func (b *Backups) readDue(r catalog.Record, counts bool) bool {
 	age := b.h.Now().Sub(r.Read).Abs()
-	return r.Absent && age > readBroken || counts && age > readAgain
+	return r.Absent && age > damagedInterval || counts && age > verifyInterval
 }
 
 // read verifies a stored file as a whole. It returns nil for one that is not an intact backup.
 func (b *Backups) read(ctx context.Context, t *target, name string) (*backup.File, error) {
-	ctx, cancel := context.WithTimeout(ctx, storeMost)
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	copied, size, err := b.Fetch(ctx, t.Name+"/"+name)
 	if err != nil {
@@ -175,7 +175,7 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 		if len(catalog.Of(s).With(catalog.Missing, catalog.Local, catalog.Unknown)) == 0 {
 			return nil
 		}
-		files = files[:min(len(files), mostFar)]
+		files = files[:min(len(files), maxAdopted)]
 	}
 	for _, file := range files {
 		if t.skipped[file.Name] || b.catalog.has(t.Name, file.Name) {

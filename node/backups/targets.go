@@ -23,13 +23,13 @@ type target struct {
 	listing   atomic.Bool     // see target.scan
 	skipped   map[string]bool // files that surveys do not read again
 
-	run      cluster.BackupRun // guarded by Backups.mu, as is the rest
-	pace     catalog.Pace
-	storing  bool      // Watch waits for a backup there
-	looking  bool      // or for a survey
-	asked    bool      // see Save
-	unseen   bool      // the records under its name may be of another place, until a survey has ended
-	surveyed time.Time // when the last survey ended
+	run           cluster.BackupRun // guarded by Backups.mu, as is the rest
+	pace          catalog.Pace
+	storing       bool      // Watch waits for a backup there
+	surveyRunning bool      // or for a survey
+	requested     bool      // see Save
+	unseen        bool      // the records under its name may be of another place, until a survey has ended
+	surveyed      time.Time // when the last survey ended
 }
 
 // all returns the current targets. The caller must not change the list.
@@ -53,7 +53,7 @@ func (b *Backups) newTargets(settings []Target) (list []*target) {
 	list = b.withBuiltIn(list)
 	for _, t := range list {
 		_, directory := t.directory()
-		t.run, t.pace.Quiet, t.skipped = cluster.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}, b.around.Quiet, map[string]bool{}
+		t.run, t.pace.Quiet, t.skipped = cluster.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}, b.deps.Quiet, map[string]bool{}
 	}
 	return list
 }
@@ -87,7 +87,7 @@ func (b *Backups) SetTargets(settings []Target) {
 			list[i] = before[j]
 		default: // such as other credentials, which may be the remedy for a failure
 			t.run, t.unseen = before[j].run, before[j].unseen
-			t.asked = t.run.Error != ""
+			t.requested = t.run.Error != ""
 		}
 	}
 	if !slices.Equal(list, before) {

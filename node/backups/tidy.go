@@ -11,8 +11,8 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 )
 
-// tidy forgets the backups at a target that are no longer needed, and deletes them if it is a directory.
-func (b *Backups) tidy(t *target) {
+// prune forgets the backups at a target that are no longer needed, and deletes them if it is a directory.
+func (b *Backups) prune(t *target) {
 	t.surveying.Lock()
 	defer t.surveying.Unlock()
 	for _, r := range b.catalog.get().At(t.Name).Spare(b.h.State()) {

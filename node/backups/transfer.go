@@ -9,44 +9,44 @@ import (
 	"time"
 )
 
-// stallMost limits the time in which a transfer makes no progress. Tests shorten it.
-var stallMost = 5 * time.Minute
+// stallTimeout limits the time in which a transfer makes no progress. Tests shorten it.
+var stallTimeout = 5 * time.Minute
 
-// patient returns a context that is canceled if moved is not called for stallMost.
-func patient(ctx context.Context) (_ context.Context, moved, end func()) {
+// withStallTimeout returns a context that is canceled if moved is not called for stallTimeout.
+func withStallTimeout(ctx context.Context) (_ context.Context, moved, end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	timeout := stallMost
+	timeout := stallTimeout
 	t := time.AfterFunc(timeout, func() {
 		cancel(fmt.Errorf("nothing has moved for %s: check the network and the server", timeout))
 	})
 	return ctx, func() { t.Reset(timeout) }, func() { t.Stop(); cancel(nil) }
 }
 
-// A sending reads a file for an upload, and reports progress.
-type sending struct {
+// A uploadReader reads a file for an upload, and reports progress.
+type uploadReader struct {
 	*io.SectionReader
 	moved func()
 }
 
-func (s sending) Read(b []byte) (int, error) {
+func (s uploadReader) Read(b []byte) (int, error) {
 	s.moved()
 	return s.SectionReader.Read(b)
 }
 
-func (s sending) ReadAt(b []byte, at int64) (int, error) {
+func (s uploadReader) ReadAt(b []byte, at int64) (int, error) {
 	s.moved()
 	return s.SectionReader.ReadAt(b, at)
 }
 
-// A receiving reads a download, reports progress, and explains errors.
-type receiving struct {
+// A downloadReader reads a download, reports progress, and explains errors.
+type downloadReader struct {
 	in    io.Reader
 	moved func()
 	cause func(error) error
 	end   func()
 }
 
-func (r receiving) Read(b []byte) (int, error) {
+func (r downloadReader) Read(b []byte) (int, error) {
 	n, err := r.in.Read(b)
 	r.moved()
 	if err != nil && err != io.EOF {
@@ -55,18 +55,18 @@ func (r receiving) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (r receiving) Close() error {
+func (r downloadReader) Close() error {
 	r.end()
 	return nil
 }
 
-// notReadBack is the error for a file that was written, and could not be read back unchanged.
-type notReadBack struct{ why error }
+// readBackError is the error for a file that was written, and could not be read back unchanged.
+type readBackError struct{ why error }
 
-func (e notReadBack) Error() string {
+func (e readBackError) Error() string {
 	return "the file was written and is not good there: " + e.why.Error()
 }
-func (e notReadBack) Unwrap() error { return e.why }
+func (e readBackError) Unwrap() error { return e.why }
 
 // readBack compares a stored file with the original, byte by byte.
 func readBack(stored io.Reader, original io.ReaderAt, size int64) error {
@@ -81,13 +81,13 @@ func readBack(stored io.Reader, original io.ReaderAt, size int64) error {
 		at += int64(n)
 		switch {
 		case !bytes.Equal(got[:n], expected):
-			return notReadBack{errors.New("it was changed: " + advice)}
+			return readBackError{errors.New("it was changed: " + advice)}
 		case err == io.EOF && at == size:
 			return nil
 		case err == io.EOF:
-			return notReadBack{fmt.Errorf("it has %d bytes instead of %d: %s", at, size, advice)}
+			return readBackError{fmt.Errorf("it has %d bytes instead of %d: %s", at, size, advice)}
 		case err != nil:
-			return notReadBack{err}
+			return readBackError{err}
 		}
 	}
 }

@@ -41,13 +41,13 @@ type testable interface {
 	discard(ctx context.Context, name string) (gone bool)
 }
 
-var _ = []testable{Directory{}, new(objectStore), new(server)}
+var _ = []testable{Directory{}, new(objectStore), new(sftpServer)}
 
 const (
-	testAct    = "backup.test"
-	testPrefix = filePrefix + "test-" // so that a policy for the names of backups covers the test file
-	testText   = "Keyferry wrote this file to test a destination for backups. It is not a backup, and can be deleted.\n"
-	trialMost  = 40 * time.Second // longer than connecting may take, which has the better message
+	testAct      = "backup.test"
+	testPrefix   = filePrefix + "test-" // so that a policy for the names of backups covers the test file
+	testText     = "Keyferry wrote this file to test a destination for backups. It is not a backup, and can be deleted.\n"
+	trialTimeout = 40 * time.Second // longer than connecting may take, which has the better message
 )
 
 // Test tries the destination with this name, or each one if name is empty. Failures are in the results; an error means that
@@ -55,7 +55,7 @@ const (
 func (b *Backups) Test(ctx context.Context, actor cluster.Actor, name string) ([]Trial, error) {
 	targets := b.all()
 	if name != "" {
-		t, err := b.named(name)
+		t, err := b.targetNamed(name)
 		if err != nil {
 			return nil, err
 		}
@@ -68,12 +68,12 @@ func (b *Backups) Test(ctx context.Context, actor cluster.Actor, name string) ([
 	var trials []Trial
 	act := acts.Act{Actor: actor, Permission: cluster.MayMakeBackups, Name: testAct, Object: "node/" + b.h.Name(), Detail: strings.Join(names, ", ")}
 	err := b.h.Acts.DoLocally(ctx, act, func() error {
-		ctx, cancel := context.WithTimeout(ctx, trialMost)
+		ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 		defer cancel()
 		trials = make([]Trial, len(targets))
 		var all sync.WaitGroup
 		for i, t := range targets {
-			all.Go(func() { trials[i] = try(ctx, t.Name, t.Place, b.h.Name()) })
+			all.Go(func() { trials[i] = testDestination(ctx, t.Name, t.Place, b.h.Name()) })
 		}
 		all.Wait()
 		return Failed(trials) // for the audit log
@@ -98,9 +98,9 @@ func Failed(trials []Trial) error {
 	return fmt.Errorf("the test of %s failed", strings.Join(names, ", "))
 }
 
-// try connects, writes a small file, lists it, reads it back and removes it. The file has a new name each time, since nothing is
+// testDestination connects, writes a small file, lists it, reads it back and removes it. The file has a new name each time, since nothing is
 // replaced, and one that no listing takes for a backup, since many destinations forbid deleting it.
-func try(ctx context.Context, name string, place Place, node string) Trial {
+func testDestination(ctx context.Context, name string, place Place, node string) Trial {
 	t := Trial{Target: name, Address: place.String(), Steps: []TrialStep{{Name: "connect"}, {Name: "write"}, {Name: "list"}, {Name: "read back"}}}
 	connect, write, list, read := &t.Steps[0], &t.Steps[1], &t.Steps[2], &t.Steps[3]
 	d, ok := place.(testable)
@@ -113,7 +113,7 @@ func try(ctx context.Context, name string, place Place, node string) Trial {
 	}
 	file := testPrefix + node + "-" + strings.ToLower(rand.Text()[:8]) + ".txt"
 	err := within(ctx, place, func() error { return d.store(ctx, file, strings.NewReader(testText), int64(len(testText))) })
-	unread, written := errors.AsType[notReadBack](err)
+	unread, written := errors.AsType[readBackError](err)
 	if written {
 		write.end(nil)
 		read.end(unread.why)

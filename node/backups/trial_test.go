@@ -18,7 +18,7 @@ import (
 // passes wants a test of a destination to pass, and returns the file that it has left.
 func passes(t *testing.T, p Place) (left string) {
 	t.Helper()
-	trial := try(t.Context(), "nas", p, "node1")
+	trial := testDestination(t.Context(), "nas", p, "node1")
 	if !trial.Good {
 		t.Errorf("the test fails: %+v", trial.Steps)
 	}
@@ -28,7 +28,7 @@ func passes(t *testing.T, p Place) (left string) {
 // failsAt wants a test to fail first at this step, with all of these words.
 func failsAt(t *testing.T, p Place, step string, says ...string) {
 	t.Helper()
-	trial := try(t.Context(), "nas", p, "node1")
+	trial := testDestination(t.Context(), "nas", p, "node1")
 	for _, s := range trial.Steps {
 		if s.Passed {
 			continue
@@ -90,7 +90,7 @@ func TestTrialOfDirectory(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	hung := make(chan struct{})
 	defer close(hung)
-	trial := try(ctx, "nas", faulty(func(string, func() error) error { cancel(); <-hung; return fs.ErrClosed }), "node1")
+	trial := testDestination(ctx, "nas", faulty(func(string, func() error) error { cancel(); <-hung; return fs.ErrClosed }), "node1")
 	if trial.Good || !strings.Contains(trial.Steps[1].Error, "does not answer") {
 		t.Errorf("a disk that hangs: %+v", trial)
 	}
@@ -101,7 +101,7 @@ func TestLeftOver(t *testing.T) {
 	m := backup.Manifest{Cluster: backup.Cluster{Name: "pki"}, Node: "ca", Created: time.Now()}
 	other := m
 	other.Node = "ca-2"
-	for name, want := range map[string]bool{m.FileName() + half: true, m.FileName() + ".abcd2345" + half: true, m.FileName(): false, other.FileName() + half: false} {
+	for name, want := range map[string]bool{m.FileName() + partSuffix: true, m.FileName() + ".abcd2345" + partSuffix: true, m.FileName(): false, other.FileName() + partSuffix: false} {
 		if leftOver(name, m) != want {
 			t.Errorf("%s: want %t", name, want)
 		}

@@ -99,7 +99,7 @@ func walk(path string, create bool) (int, error) {
 	at := "/"
 	for _, part := range strings.Split(strings.Trim(filepath.Clean(path), "/"), "/") {
 		at = filepath.Join(at, part)
-		next, err := step(fd, part, create)
+		next, err := openSubdir(fd, part, create)
 		unix.Close(fd)
 		switch {
 		case errors.Is(err, unix.ELOOP), errors.Is(err, unix.ENOTDIR):
@@ -108,7 +108,7 @@ func walk(path string, create bool) (int, error) {
 			return -1, fmt.Errorf("%s: %w", at, err)
 		}
 		fd = next
-		if err := private(fd, at, at == filepath.Clean(path)); err != nil {
+		if err := checkPrivate(fd, at, at == filepath.Clean(path)); err != nil {
 			unix.Close(fd)
 			return -1, err
 		}
@@ -116,8 +116,8 @@ func walk(path string, create bool) (int, error) {
 	return fd, nil
 }
 
-// step opens a subdirectory of fd, and optionally creates it.
-func step(fd int, name string, create bool) (int, error) {
+// openSubdir opens a subdirectory of fd, and optionally creates it.
+func openSubdir(fd int, name string, create bool) (int, error) {
 	next, err := unix.Openat(fd, name, unix.O_DIRECTORY|noLink, 0)
 	if !create || !errors.Is(err, unix.ENOENT) {
 		return next, err
@@ -131,8 +131,8 @@ func step(fd int, name string, create bool) (int, error) {
 	return next, unix.Fchmod(next, 0o711) // whatever the umask: applications must get through, and see nothing else
 }
 
-// private refuses a directory in which other users can replace files. A sticky directory like /tmp is accepted as a parent.
-func private(fd int, path string, last bool) error {
+// checkPrivate refuses a directory in which other users can replace files. A sticky directory like /tmp is accepted as a parent.
+func checkPrivate(fd int, path string, last bool) error {
 	var st unix.Stat_t
 	if err := unix.Fstat(fd, &st); err != nil {
 		return err
@@ -195,7 +195,7 @@ func (c *Files) inspect(fd int) (marked bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name == halfWritten }) // left by an interrupted run
+	names = slices.DeleteFunc(names, func(name string) bool { return name == tempName }) // left by an interrupted run
 	if len(names) > 0 {
 		return false, fmt.Errorf("%s contains files that Keyferry did not create: set codes_dir to a directory for Keyferry only", c.Dir)
 	}
@@ -229,21 +229,21 @@ func (c *Files) Put(app, slot string, code []byte, d cluster.Delivery, write fun
 		return err
 	}
 	defer unix.Close(fd)
-	dir, err := step(fd, app, true)
+	dir, err := openSubdir(fd, app, true)
 	if err != nil {
 		return fmt.Errorf("%s: %w", filepath.Join(c.Dir, app), err)
 	}
 	defer unix.Close(dir)
-	if err := private(dir, filepath.Join(c.Dir, app), true); err != nil {
+	if err := checkPrivate(dir, filepath.Join(c.Dir, app), true); err != nil {
 		return err
 	}
 	path, readers := c.Path(app, slot), access{uid, gid, fs.FileMode(mode)}
-	if c.isAt(dir, path, code, readers) {
+	if c.upToDate(dir, path, code, readers) {
 		return nil
 	}
 	// Each write is audited, and a failed one is repeated every few seconds. So try with an empty file first.
-	f, err := createAt(dir, halfWritten, nil, readers)
-	unix.Unlinkat(dir, halfWritten, 0)
+	f, err := createAt(dir, tempName, nil, readers)
+	unix.Unlinkat(dir, tempName, 0)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
@@ -295,7 +295,7 @@ func (c *Files) Sweep(keep func(app, file string) bool) (removed []string, err e
 		if app == ownerMark {
 			continue
 		}
-		dir, derr := step(fd, app, false)
+		dir, derr := openSubdir(fd, app, false)
 		if derr != nil {
 			err = errors.Join(err, unix.Unlinkat(fd, app, 0)) // not a directory, so no application uses it
 			continue
@@ -321,21 +321,21 @@ func (c *Files) Sweep(keep func(app, file string) bool) (removed []string, err e
 	return removed, err
 }
 
-// halfWritten is the temporary name of a file that is being written.
-const halfWritten = ".new"
+// tempName is the temporary name of a file that is being written.
+const tempName = ".new"
 
 // putAt writes a file atomically, and returns it open. It stays private until it has its owner and mode.
 func (c *Files) putAt(dir int, name string, content []byte, readers access) (f *os.File, err error) {
 	err = c.write("pin-source written", func() (err error) {
-		f, err = createAt(dir, halfWritten, content, readers)
+		f, err = createAt(dir, tempName, content, readers)
 		return err
 	})
 	if err == nil {
-		err = c.write("pin-source placed", func() error { return unix.Renameat(dir, halfWritten, dir, name) })
+		err = c.write("pin-source placed", func() error { return unix.Renameat(dir, tempName, dir, name) })
 	}
 	if err != nil {
 		f.Close() // may be nil
-		unix.Unlinkat(dir, halfWritten, 0)
+		unix.Unlinkat(dir, tempName, 0)
 		return nil, err
 	}
 	return f, nil
@@ -358,8 +358,8 @@ func createAt(dir int, name string, content []byte, readers access) (*os.File, e
 	return f, nil
 }
 
-// isAt reports whether the file at path, which is in dir, has exactly this content and these readers.
-func (c *Files) isAt(dir int, path string, content []byte, readers access) bool {
+// upToDate reports whether the file at path, which is in dir, has exactly this content and these readers.
+func (c *Files) upToDate(dir int, path string, content []byte, readers access) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var f *os.File

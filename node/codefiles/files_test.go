@@ -68,13 +68,13 @@ func TestCodeFile(t *testing.T) {
 // A run that ended while it wrote the first file, the mark, leaves half of it.
 func TestCodeFileCutOff(t *testing.T) {
 	c := New(filepath.Join(hsmtest.InMemory(t), "codes"), "node1", unhindered)
-	if err := errors.Join(os.Mkdir(c.Dir, 0o711), os.WriteFile(filepath.Join(c.Dir, halfWritten), []byte("no"), 0o600)); err != nil {
+	if err := errors.Join(os.Mkdir(c.Dir, 0o711), os.WriteFile(filepath.Join(c.Dir, tempName), []byte("no"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	if !written(t, c, "nginx", "web", "secret", toOwner) {
 		t.Error("the code was not written")
 	}
-	if _, err := os.Stat(filepath.Join(c.Dir, halfWritten)); err == nil {
+	if _, err := os.Stat(filepath.Join(c.Dir, tempName)); err == nil {
 		t.Error("the half is there still")
 	}
 }

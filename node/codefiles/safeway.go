@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mostLinks limits the symbolic links in a path, as the kernel does.
-const mostLinks = 40
+// maxLinks limits the symbolic links in a path, as the kernel does.
+const maxLinks = 40
 
 // SafeWay refuses a directory if users other than root and the daemon's can replace files in it or in one of its parents.
 func SafeWay(dir string) error {
@@ -39,7 +39,7 @@ func SafeWay(dir string) error {
 		if !ok || st.Uid != 0 && int(st.Uid) != os.Getuid() {
 			return fmt.Errorf("the symbolic link %s does not belong to root or the user that runs Keyferry", next)
 		}
-		if links++; links > mostLinks {
+		if links++; links > maxLinks {
 			return fmt.Errorf("%s contains too many symbolic links", dir)
 		}
 		target, err := os.Readlink(next)
@@ -64,5 +64,5 @@ func safeStep(path string, last bool) error {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	defer unix.Close(fd)
-	return private(fd, path, last)
+	return checkPrivate(fd, path, last)
 }

@@ -16,24 +16,24 @@ import (
 // Most keys are identical on all nodes that hold them, and most have the same holders. The results for those nodes and the
 // unavailable ones are then the same for all of these keys, so a Cache computes them once, and the keys share their maps.
 
-// A stocked holds the results that depend only on the copies of a key.
-type stocked struct {
+// A keyRow holds the results that depend only on the copies of a key.
+type keyRow struct {
 	KeyCoverage                        // as add leaves it, with its obstacle and without Holders
 	holders      unique.Handle[string] // their names, with a zero byte between them
 	unidentified bool                  // on one of them
 }
 
-func newStock() *keycache.Table[stocked] {
-	return &keycache.Table[stocked]{
-		Add: func(s *stocked, node string, h cluster.Held) {
+func newKeyTable() *keycache.Table[keyRow] {
+	return &keycache.Table[keyRow]{
+		Add: func(s *keyRow, node string, h cluster.Held) {
 			if len(s.Holders) == 0 || s.obstacle != "" { // as obstacleOf
 				s.obstacle = h.Obstacle
 			}
 			s.unidentified = s.unidentified || !h.Identified()
 			s.add(node, h)
 		},
-		Finish:  func(s *stocked) { s.holders, s.Holders = unique.Make(strings.Join(s.Holders, "\x00")), nil },
-		Compare: func(a, b *stocked) int { return compareNames(&a.Key, &b.Key) },
+		Finish:  func(s *keyRow) { s.holders, s.Holders = unique.Make(strings.Join(s.Holders, "\x00")), nil },
+		Compare: func(a, b *keyRow) int { return compareNames(&a.Key, &b.Key) },
 	}
 }
 
@@ -47,9 +47,9 @@ func compareNames(a, b *KeyName) int {
 // compare is slotCoverage for a Cache.
 func (s *cachedSlot) compare(answers map[string]acts.Seen, now time.Time) {
 	c := compareSlot(s.from.state, s.from.slot, answers, nil, now)
-	rows, deleted, hidden := s.stock.Rows(c.held), deletedKeys(c.held), c.hidden()
+	rows, deleted, hidden := s.table.Rows(c.held), deletedKeys(c.held), c.hidden()
 	if s.census != nil {
-		s.census.take(c.slot, c.held) // or it would keep old inventories in memory
+		s.census.update(c.slot, c.held) // or it would keep old inventories in memory
 	}
 	s.list, s.made, s.until = make([]KeyCoverage, len(rows)), now, time.Time{}
 	patterns, renamed := map[unique.Handle[string]]*pattern{}, false
@@ -85,10 +85,10 @@ func (s *cachedSlot) compare(answers map[string]acts.Seen, now time.Time) {
 func (s *cachedSlot) prepare(c *comparison) {
 	if s.census == nil {
 		s.census = NewCensus()
-		s.census.take(c.slot, c.held)
+		s.census.update(c.slot, c.held)
 	}
 	c.names = s.census.names()
-	c.travel(s.census)
+	c.findWays(s.census)
 	s.until = c.now.Add(CacheAge)
 	for _, inv := range c.held {
 		for _, due := range inv.Bared { // from then on, the certificates on the other nodes are outdated
@@ -171,7 +171,7 @@ func (p *pattern) fill(c *comparison, k *KeyCoverage) {
 	for i := range p.cells {
 		cell := &p.cells[i]
 		if cell.available {
-			presence, why := c.judge(k, cell.node, nil)
+			presence, why := c.presenceAndWay(k, cell.node, nil)
 			newNodes, newReasons = newNodes || presence != cell.presence, newReasons || why != cell.why
 			cell.presence, cell.why = presence, why
 		}

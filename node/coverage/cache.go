@@ -18,14 +18,14 @@ const CacheAge = 10 * time.Second
 // A Cache gives the results of Of and Summarize for one state after another. It compares only the slots whose inputs have changed,
 // and reads only the keys that have. The zero Cache is ready to use. It is not safe for concurrent use, but its results are.
 type Cache struct {
-	slots   map[string]*cachedSlot
-	list    []KeyCoverage
-	summary Summary
-	turn    uint64
+	slots    map[string]*cachedSlot
+	list     []KeyCoverage
+	summary  Summary
+	revision uint64
 }
 
 type cachedSlot struct {
-	stock  *keycache.Table[stocked]
+	table  *keycache.Table[keyRow]
 	census *Census // nil until a key was not alike on all nodes
 
 	from    inputs
@@ -65,7 +65,7 @@ func (c *Cache) Of(s *cluster.State, seen func(string) acts.Seen, now time.Time)
 	}
 	packages := packagesBySlot(s)
 	if c.slots == nil {
-		c.slots, c.turn = map[string]*cachedSlot{}, uint64(now.UnixMilli())
+		c.slots, c.revision = map[string]*cachedSlot{}, uint64(now.UnixMilli())
 	}
 	before := len(c.slots)
 	maps.DeleteFunc(c.slots, func(label string, _ *cachedSlot) bool { _, exists := s.Slots[label]; return !exists })
@@ -74,7 +74,7 @@ func (c *Cache) Of(s *cluster.State, seen func(string) acts.Seen, now time.Time)
 	for label, slot := range s.Slots {
 		cached := c.slots[label]
 		if cached == nil {
-			cached = &cachedSlot{stock: newStock()}
+			cached = &cachedSlot{table: newKeyTable()}
 			c.slots[label] = cached
 		}
 		from := inputs{s, slot, s.Keys[label], packages[label], offline}
@@ -90,9 +90,9 @@ func (c *Cache) Of(s *cluster.State, seen func(string) acts.Seen, now time.Time)
 		c.join()
 	}
 	if differs {
-		c.turn++
+		c.revision++
 	}
-	return c.list, c.summary, c.turn
+	return c.list, c.summary, c.revision
 }
 
 func packagesBySlot(s *cluster.State) map[string]map[string]cluster.Package {

@@ -13,13 +13,13 @@ import (
 type Census struct {
 	counted map[string]map[string]cluster.Held // by node: the keys that it was counted with
 	nodes   []string                           // that have a token in the slot, in order
-	keys    map[string]holding                 // by fingerprint
-	called  map[name][]string                  // see names; nil if it must be rebuilt
+	keys    map[string]keyHolders              // by fingerprint
+	byName  map[name][]string                  // see names; nil if it must be rebuilt
 	same    KnownTokens
 }
 
-// A holding lists the holders of one key.
-type holding struct {
+// A keyHolders lists the holders of one key.
+type keyHolders struct {
 	nodes  []string // in order
 	names  []name   // that it has on some of them
 	differ bool     // not all have the same names and certificates stored with it
@@ -31,11 +31,11 @@ type name struct{ what, is string }
 func namesOf(h cluster.Held) [2]name { return [2]name{{"ID", h.ID}, {"label", h.Label}} }
 
 func NewCensus() *Census {
-	return &Census{counted: map[string]map[string]cluster.Held{}, keys: map[string]holding{}}
+	return &Census{counted: map[string]map[string]cluster.Held{}, keys: map[string]keyHolders{}}
 }
 
-// take updates the census from the inventories of the nodes with a token in a slot.
-func (c *Census) take(slot cluster.Slot, held map[string]cluster.Inventory) {
+// update updates the census from the inventories of the nodes with a token in a slot.
+func (c *Census) update(slot cluster.Slot, held map[string]cluster.Inventory) {
 	changed := map[string]struct{}{}
 	for _, node := range c.nodes {
 		if _, seated := slot.Seats[node]; !seated {
@@ -49,13 +49,13 @@ func (c *Census) take(slot cluster.Slot, held map[string]cluster.Inventory) {
 	if len(changed) == 0 {
 		return
 	}
-	c.called = nil
-	fresh := make(map[string]*counting, len(changed))
+	c.byName = nil
+	fresh := make(map[string]*holdersBuilder, len(changed))
 	for _, node := range c.nodes {
 		for fp, h := range keycache.Among(c.counted[node], changed) {
 			n := fresh[fp]
 			if n == nil {
-				n = &counting{first: likenessOf(h)}
+				n = &holdersBuilder{first: profileOf(h)}
 				fresh[fp] = n
 			}
 			n.add(node, h)
@@ -71,7 +71,7 @@ func (c *Census) take(slot cluster.Slot, held map[string]cluster.Inventory) {
 			n.nodes = c.nodes
 		}
 		n.nodes = slices.Clip(n.nodes)
-		c.keys[fp] = n.holding
+		c.keys[fp] = n.keyHolders
 	}
 }
 
@@ -96,13 +96,13 @@ func (c *Census) count(node string, now map[string]cluster.Held, changed map[str
 	}
 }
 
-// A counting builds a holding.
-type counting struct {
-	holding
-	first likeness
+// A holdersBuilder builds a holding.
+type holdersBuilder struct {
+	keyHolders
+	first copyProfile
 }
 
-func (c *counting) add(node string, h cluster.Held) {
+func (c *holdersBuilder) add(node string, h cluster.Held) {
 	c.nodes, c.differ = append(c.nodes, node), c.differ || h.Certs != c.first.certs || h.Stored != c.first.stored
 	if len(c.names) > 0 && h.ID == c.first.id && h.Label == c.first.label {
 		return
@@ -140,13 +140,13 @@ func holdAll(holders, nodes []string) bool {
 
 // names lists the fingerprints of the keys that have a name on some node.
 func (c *Census) names() map[name][]string {
-	if c.called == nil {
-		c.called = make(map[name][]string, 2*len(c.keys))
+	if c.byName == nil {
+		c.byName = make(map[name][]string, 2*len(c.keys))
 		for fp, h := range c.keys {
 			for _, n := range h.names {
-				c.called[n] = append(c.called[n], fp)
+				c.byName[n] = append(c.byName[n], fp)
 			}
 		}
 	}
-	return c.called
+	return c.byName
 }

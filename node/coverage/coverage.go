@@ -56,29 +56,31 @@ type KeyCoverage struct {
 	Stays    bool                `json:"stays,omitempty"`    // it cannot be copied to other nodes, and that cannot be changed
 	Accepted *cluster.Acceptance `json:"accepted,omitempty"` // set if a user has accepted that it stays where it is: other nodes are then no gap
 
-	Since   time.Time `json:"since"`                         // when the first node reported it
-	Holders []string  `json:"holders"`                       // the nodes that have the key
-	Alone   bool      `json:"alone,omitempty"`               // it is on only one token, which several nodes may see
-	Device  bool      `json:"copied_by_device,omitempty"`    // the HSMs copy the keys of the slot themselves
-	Hidden  bool      `json:"copies_unknown,omitempty"`      // the HSMs copy keys and all nodes see one token, so only the device knows how many copies there are
-	Certs   int       `json:"certificates"`                  // the highest number of certificates that it has on a node
-	Differ  bool      `json:"certificates_differ,omitempty"` // its certificates are not the same on all nodes that have it
-	first   likeness  // of the first holder's copy
-	unlike  bool      // the copies differ in names or objects, or need a full comparison
+	Since   time.Time   `json:"since"`                         // when the first node reported it
+	Holders []string    `json:"holders"`                       // the nodes that have the key
+	Alone   bool        `json:"alone,omitempty"`               // it is on only one token, which several nodes may see
+	Device  bool        `json:"copied_by_device,omitempty"`    // the HSMs copy the keys of the slot themselves
+	Hidden  bool        `json:"copies_unknown,omitempty"`      // the HSMs copy keys and all nodes see one token, so only the device knows how many copies there are
+	Certs   int         `json:"certificates"`                  // the highest number of certificates that it has on a node
+	Differ  bool        `json:"certificates_differ,omitempty"` // its certificates are not the same on all nodes that have it
+	first   copyProfile // of the first holder's copy
+	unlike  bool        // the copies differ in names or objects, or need a full comparison
 
 	obstacle   string
 	unhindered bool
 	presences  presenceSet // of Nodes, if a Cache has made the key
 }
 
-// A likeness is equal for copies with the same names and objects.
-type likeness struct {
+// A copyProfile is equal for copies with the same names and objects.
+type copyProfile struct {
 	id, label, stored string
 	certs             cluster.Certs
 	extra             int
 }
 
-func likenessOf(h cluster.Held) likeness { return likeness{h.ID, h.Label, h.Stored, h.Certs, h.Extra} }
+func profileOf(h cluster.Held) copyProfile {
+	return copyProfile{h.ID, h.Label, h.Stored, h.Certs, h.Extra}
+}
 
 // WhyStays says why the key cannot be copied, and what to do.
 func (k KeyCoverage) WhyStays() string { return ObstacleWords(k.obstacle) }
@@ -138,7 +140,7 @@ type comparison struct {
 	held    map[string]cluster.Inventory
 	names   map[name][]string // fingerprints of the keys that have it on some node
 	answers map[string]acts.Seen
-	found   map[question]string // cached results of otherKey
+	found   map[conflictQuery]string // cached results of otherKey
 
 	same   Tokens
 	groups [][]string // of same
@@ -151,12 +153,12 @@ type comparison struct {
 func compareSlot(s *cluster.State, slot cluster.Slot, answers map[string]acts.Seen, names map[name][]string, now time.Time) comparison {
 	same := SameTokens(slot)
 	return comparison{state: s, slot: slot, held: s.Keys[slot.Label], names: names, answers: answers,
-		found: map[question]string{}, same: same, groups: same.Groups(),
+		found: map[conflictQuery]string{}, same: same, groups: same.Groups(),
 		reports: entries.In(s, slot, now), now: now}
 }
 
-// A question is the key for a cached result of comparison.otherKey.
-type question struct {
+// A conflictQuery is the key for a cached result of comparison.otherKey.
+type conflictQuery struct {
 	name
 	node, holders string
 }
@@ -175,9 +177,9 @@ func slotCoverage(s *cluster.State, slot cluster.Slot, answers map[string]acts.S
 		}
 	}
 	c := NewCensus()
-	c.take(slot, held)
+	c.update(slot, held)
 	compare := compareSlot(s, slot, answers, c.names(), now)
-	compare.travel(c)
+	compare.findWays(c)
 	list := make([]KeyCoverage, 0, len(keys))
 	for _, c := range keys {
 		compare.fill(c)
@@ -200,14 +202,14 @@ func OneKey(s *cluster.State, slot cluster.Slot, fp string, seen func(string) ac
 	}
 	compare := compareSlot(s, slot, answers, namedLike(held, c.Key), now)
 	if len(c.Holders) < len(slot.Seats) || c.unlike {
-		compare.travel(NewCensus())
+		compare.findWays(NewCensus())
 	}
 	compare.fill(&c)
 	return c
 }
 
-// travel computes the ways of missing keys, if the slot copies them automatically.
-func (c *comparison) travel(in *Census) {
+// findWays computes the ways of missing keys, if the slot copies them automatically.
+func (c *comparison) findWays(in *Census) {
 	if !c.slot.Sync.ByItself() {
 		return
 	}
@@ -229,10 +231,10 @@ func (k *KeyCoverage) add(node string, h cluster.Held) {
 		k.Key.Type = h.Type
 	}
 	if len(k.Holders) == 0 {
-		k.first, k.unhindered = likenessOf(h), true
+		k.first, k.unhindered = profileOf(h), true
 	}
 	k.unhindered = k.unhindered && h.Obstacle == ""
-	k.Differ, k.unlike = k.Differ || k.first.certs != h.Certs, k.unlike || k.first != likenessOf(h) || mayBeAside(h)
+	k.Differ, k.unlike = k.Differ || k.first.certs != h.Certs, k.unlike || k.first != profileOf(h) || mayBeAside(h)
 	k.Holders = append(k.Holders, node)
 	k.Certs = max(k.Certs, h.Certificates)
 }
@@ -247,7 +249,7 @@ func (c *comparison) fill(k *KeyCoverage) {
 	k.Nodes = make(map[string]Presence, len(c.state.Nodes))
 	faulty := c.compareCopies(k)
 	for node := range c.state.Nodes {
-		p, why := c.judge(k, node, faulty)
+		p, why := c.presenceAndWay(k, node, faulty)
 		k.Nodes[node] = p
 		if p == Present {
 			continue
@@ -265,14 +267,14 @@ func (c *comparison) fill(k *KeyCoverage) {
 // describe adds what follows from the slot and from the key's obstacle.
 func (c *comparison) describe(k *KeyCoverage) {
 	k.Device, k.Same = c.slot.Sync.Mode == cluster.ByDevice, c.groups
-	k.Stays = !k.Device && lasts(k.obstacle)
+	k.Stays = !k.Device && isPermanent(k.obstacle)
 	if a, accepted := c.state.Acceptance(c.slot.Label, k.Key.Fingerprint); accepted {
 		k.Accepted = new(a)
 	}
 }
 
-// judge returns the presence of a key on a node with its reason, and notes its way there.
-func (c *comparison) judge(k *KeyCoverage, node string, faulty map[string]faults) (Presence, string) {
+// presenceAndWay returns the presence of a key on a node with its reason, and notes its way there.
+func (c *comparison) presenceAndWay(k *KeyCoverage, node string, faulty map[string]faults) (Presence, string) {
 	p, why := c.presence(k, node)
 	if f, found := faulty[node]; found && p == Present {
 		p, why = c.incomplete(k, node, f)
@@ -288,15 +290,15 @@ func (c *comparison) judge(k *KeyCoverage, node string, faulty map[string]faults
 	return p, why
 }
 
-// repeatedly is the number of failed packages from which a key is reported as a problem.
-const repeatedly = 2
+// failureThreshold is the number of failed packages from which a key is reported as a problem.
+const failureThreshold = 2
 
 // note records the state of copying the key to a node.
 func (k *KeyCoverage) note(w Way) {
 	if k.Ways == nil {
 		k.Ways = map[string]WayState{}
 	}
-	if k.Ways[w.Node] = w.State; w.Tries < repeatedly || w.State != WayDue && w.State != WayGoing {
+	if k.Ways[w.Node] = w.State; w.Tries < failureThreshold || w.State != WayDue && w.State != WayGoing {
 		return
 	}
 	if k.Failures == nil {

@@ -79,12 +79,12 @@ func verifierNeeded(s *cluster.State, e cluster.Escrowed) string {
 	}
 	nodes = slices.DeleteFunc(nodes, func(node string) bool {
 		opens := s.Slots[master.Slot].Seats[node].Opens
-		return opens != Untested && !slices.Contains(told(opens), scheme)
+		return opens != Untested && !slices.Contains(splitSchemes(opens), scheme)
 	})
 	nodes = slices.DeleteFunc(nodes, func(node string) bool {
 		return s.Slots[master.Slot].Seats[node].Opens != Untested && !CanVerify(s, e, node)
 	})
-	needs := schemeWords[scheme]
+	needs := schemeNames[scheme]
 	if pubkey.IsMLDSA(e.Type) {
 		needs += " and has passed the self-test for " + e.Type
 	}

@@ -29,7 +29,7 @@ func (d Deletion) String() string {
 	if d.Certs {
 		what, follow, stay = "its certificates were deleted", "loses them", "they stay"
 	}
-	text := fmt.Sprintf("%s on %s at %s", what, d.Node, instant(d.At))
+	text := fmt.Sprintf("%s on %s at %s", what, d.Node, formatTime(d.At))
 	switch {
 	case d.Loss:
 		return text + ", with most keys of that token: it stays on the other nodes until somebody confirms the deletion"
@@ -39,12 +39,12 @@ func (d Deletion) String() string {
 	case len(d.On) == 0:
 		return text
 	case d.Certs:
-		return fmt.Sprintf("%s; the key %s on %s at %s, unless somebody keeps them", text, follow, ListOf(d.On), instant(d.Due))
+		return fmt.Sprintf("%s; the key %s on %s at %s, unless somebody keeps them", text, follow, ListOf(d.On), formatTime(d.Due))
 	}
-	return fmt.Sprintf("%s; it %s on %s at %s, unless somebody keeps it", text, follow, ListOf(d.On), instant(d.Due))
+	return fmt.Sprintf("%s; it %s on %s at %s, unless somebody keeps it", text, follow, ListOf(d.On), formatTime(d.Due))
 }
 
-func instant(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
 // DeletionOf returns the pending deletion of a key, or nil. Of several, the earliest counts, and that of a key before certificates.
 func DeletionOf(s *cluster.State, label, fp string) *Deletion {
@@ -85,7 +85,7 @@ func DeletionOf(s *cluster.State, label, fp string) *Deletion {
 // orderedBy says who has ordered that a key is destroyed.
 func orderedBy(d cluster.Destruction) string {
 	if d.DeletedOn == "" {
-		return fmt.Sprintf("%s ordered at %s that it is destroyed everywhere", d.By, instant(d.Time))
+		return fmt.Sprintf("%s ordered at %s that it is destroyed everywhere", d.By, formatTime(d.Time))
 	}
-	return fmt.Sprintf("another program deleted it on %s at %s, and the other nodes followed at %s", d.DeletedOn, instant(d.DeletedAt), instant(d.Time))
+	return fmt.Sprintf("another program deleted it on %s at %s, and the other nodes followed at %s", d.DeletedOn, formatTime(d.DeletedAt), formatTime(d.Time))
 }

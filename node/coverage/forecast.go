@@ -99,7 +99,7 @@ func staysClosed(s *cluster.State, slot cluster.Slot, seat cluster.Seat, seen ac
 	case seat.Mode == cluster.Manual && !seat.Kept:
 		return fmt.Sprintf("somebody who knows its code has to enter it on %s", seat.Node)
 	case seat.Mode == cluster.Shared:
-		return sharedCloses(s, slot, seat)
+		return sharedCodeReason(s, slot, seat)
 	case seat.CodeRefused:
 		return "its token refuses the stored code, because another program has changed it or the token is locked. Repair that before the restart"
 	case seen.Answers && slices.Contains(seen.Health.Modules, seat.Module):
@@ -110,18 +110,18 @@ func staysClosed(s *cluster.State, slot cluster.Slot, seat cluster.Seat, seen ac
 	return ""
 }
 
-// sharedCloses names the custodians who must open a slot with a shared code.
-func sharedCloses(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string {
+// sharedCodeReason names the custodians who must open a slot with a shared code.
+func sharedCodeReason(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string {
 	p, _ := slot.Generation(seat.Generation)
-	who := opening(s, slot.Label, p)
+	who := neededCustodians(s, slot.Label, p)
 	if next, changing := slot.Generation(seat.Next); changing {
-		who += ". A change of its code is not finished, so the new code is needed as well. For that, " + opening(s, slot.Label, next)
+		who += ". A change of its code is not finished, so the new code is needed as well. For that, " + neededCustodians(s, slot.Label, next)
 	}
 	return who
 }
 
-// opening names the custodians who are needed for one split.
-func opening(s *cluster.State, label string, p cluster.Split) string {
+// neededCustodians names the custodians who are needed for one split.
+func neededCustodians(s *cluster.State, label string, p cluster.Split) string {
 	threshold, holders := p.Threshold, p.Holders()
 	if threshold == 0 {
 		return "its custodians have to open it together"

@@ -71,7 +71,7 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 	}
 	for _, d := range c.reports.Differences(node, mine.Fingerprint) {
 		if d.Kind == reconcile.Deleted && slices.Contains(mine.Astray.List(), d.Digest) {
-			f.words = append(f.words, objectWords(d)+" does not have the ID of the key")
+			f.words = append(f.words, describeObject(d)+" does not have the ID of the key")
 			f.remedy = "Give it that ID there, or import it again with keyferry keys import-certificate"
 			continue
 		}
@@ -79,10 +79,10 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 			if k.Deleted == nil {
 				k.Deleted = map[string][]string{}
 			}
-			k.Deleted[node] = append(k.Deleted[node], objectWords(d))
+			k.Deleted[node] = append(k.Deleted[node], describeObject(d))
 			continue
 		}
-		f.words = append(f.words, differenceWords(d, mine))
+		f.words = append(f.words, describeDifference(d, mine))
 		f.names = f.names || d.Part == reconcile.PartID || d.Part == reconcile.PartLabel
 		f.follows = f.follows || d.Follows()
 		if d.Kind == reconcile.Disputed {
@@ -120,7 +120,7 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 // mayBeAside reports, without decoding its entry, whether a copy may have a certificate that has lost its label to a later one.
 func mayBeAside(h cluster.Held) bool { return strings.Contains(h.Entry.String(), reconcile.Aside) }
 
-func objectWords(d reconcile.Difference) string {
+func describeObject(d reconcile.Difference) string {
 	switch d.Part {
 	case reconcile.PartPublic:
 		return "the public key object"
@@ -130,20 +130,20 @@ func objectWords(d reconcile.Difference) string {
 	return fmt.Sprintf("the certificate %.8s", d.Digest)
 }
 
-func differenceWords(d reconcile.Difference, mine cluster.Held) string {
+func describeDifference(d reconcile.Difference, mine cluster.Held) string {
 	switch {
 	case d.Part == reconcile.PartID:
 		return "it has another ID there (" + cmp.Or(mine.ID, "none") + ")"
 	case d.Part == reconcile.PartLabel:
 		return fmt.Sprintf("it has another label there (%q)", mine.Label)
 	case d.Kind == reconcile.Lacking:
-		return objectWords(d) + " is missing"
+		return describeObject(d) + " is missing"
 	case d.Kind == reconcile.Obsolete:
-		return objectWords(d) + " is outdated"
+		return describeObject(d) + " is outdated"
 	case d.Part == reconcile.PartPublic:
-		return objectWords(d) + " has another label, ID or subject"
+		return describeObject(d) + " has another label, ID or subject"
 	}
-	return objectWords(d) + " has another label"
+	return describeObject(d) + " has another label"
 }
 
 // incomplete returns the presence of a copy with faults, with the reason and the remedy.

@@ -117,7 +117,7 @@ func FindKey(s *cluster.State, slot, name string) (string, error) {
 			}
 		}
 	}
-	fp, err := theOne(slot, found)
+	fp, err := onlyKey(slot, found)
 	if err == nil && fp == "" {
 		err = refuse(cluster.NotFound, "no node holds a key with the label, ID or fingerprint %q in slot %q", name, slot)
 	}

@@ -35,51 +35,51 @@ const ProtocolObstacles = 3
 
 // An obstacleText describes an obstacle to users, with the remedy if there is one.
 type obstacleText struct {
-	text   string
-	before string // the sentence of protocol 2
-	lasts  bool   // it is permanent; others end with an upgrade, or with a change on the token
+	text      string
+	legacy    string // the sentence of protocol 2
+	permanent bool   // it is permanent; others end with an upgrade, or with a change on the token
 }
 
 var obstacles = map[string]obstacleText{
-	ObstacleExtractable: {lasts: true,
+	ObstacleExtractable: {permanent: true,
 		text: "not extractable: it was created so that it can never leave this token. " +
 			"Only keys with CKA_EXTRACTABLE=true can be copied, and some devices, such as a TPM, create none",
-		before: "not extractable: it was made so that it can never leave this token. Make such keys with CKA_EXTRACTABLE=true to have them on all nodes"},
+		legacy: "not extractable: it was made so that it can never leave this token. Make such keys with CKA_EXTRACTABLE=true to have them on all nodes"},
 	ObstaclePublic: {
 		text: "its public key is not on the token, so no other node could recognize or test it: " +
 			"add its public key or its certificate to the token, with the same ID",
-		before: "its public key is not on the token, so it could not be recognized or proved elsewhere. " +
+		legacy: "its public key is not on the token, so it could not be recognized or proved elsewhere. " +
 			"Put its public key or its certificate beside it, with the same ID"},
-	ObstacleCheck: {lasts: true,
+	ObstacleCheck: {permanent: true,
 		text:   "this HSM can make no MAC with it, so no other node could recognize or test it",
-		before: "it allows no MAC, so it could not be recognized or proved elsewhere"},
-	ObstacleFilled: {lasts: true,
+		legacy: "it allows no MAC, so it could not be recognized or proved elsewhere"},
+	ObstacleFilled: {permanent: true,
 		text: "this HSM adds zero bytes when it wraps this key, and a copy with more than 64 bytes would make other MACs: " +
 			"create a key whose length is a multiple of 8 bytes",
-		before: "this HSM adds zero bytes to it when it is wrapped, and with a secret of more than 64 bytes it would make other MACs elsewhere. " +
+		legacy: "this HSM adds zero bytes to it when it is wrapped, and with a secret of more than 64 bytes it would make other MACs elsewhere. " +
 			"Make one whose length is a multiple of 8 bytes"},
-	ObstacleTemplate: {lasts: true,
+	ObstacleTemplate: {permanent: true,
 		text: "a template limits what it may wrap, unwrap or derive (CKA_UNWRAP_TEMPLATE or a similar attribute): " +
 			"a copy would not have it, and would give out what this key guards",
-		before: "what it may wrap, unwrap or derive has to fit a template (CKA_UNWRAP_TEMPLATE or one of its siblings), " +
+		legacy: "what it may wrap, unwrap or derive has to fit a template (CKA_UNWRAP_TEMPLATE or one of its siblings), " +
 			"which a copy would not have: it would give out elsewhere what it guards here"},
-	ObstacleCurve: {lasts: true, text: "Keyferry does not know its elliptic curve", before: "it is on a curve that Keyferry does not know"},
+	ObstacleCurve: {permanent: true, text: "Keyferry does not know its elliptic curve", legacy: "it is on a curve that Keyferry does not know"},
 	ObstacleUpgrade: {
 		text:   "older programs cannot import such a key: it is copied as soon as all nodes are upgraded",
-		before: "older programs cannot import such a key: it travels as soon as all nodes are upgraded"},
-	ObstacleTrusted: {lasts: true,
+		legacy: "older programs cannot import such a key: it travels as soon as all nodes are upgraded"},
+	ObstacleTrusted: {permanent: true,
 		text:   "only keys that the security officer of the HSM has marked as trusted may wrap it (CKA_WRAP_WITH_TRUSTED)",
-		before: "it may be wrapped only by keys that the device's officer has marked as trusted (CKA_WRAP_WITH_TRUSTED)"},
-	ObstacleAlways: {lasts: true,
+		legacy: "it may be wrapped only by keys that the device's officer has marked as trusted (CKA_WRAP_WITH_TRUSTED)"},
+	ObstacleAlways: {permanent: true,
 		text:   "it asks for its code each time it is used (CKA_ALWAYS_AUTHENTICATE), so no other node could test it",
-		before: "it asks for its code at each use (CKA_ALWAYS_AUTHENTICATE), so it could not be proved elsewhere"},
-	ObstacleDestroyed: {text: "somebody has ordered this key to be destroyed on all nodes", before: "it is destroyed everywhere, by order"},
-	ObstacleType: {lasts: true,
+		legacy: "it asks for its code at each use (CKA_ALWAYS_AUTHENTICATE), so it could not be proved elsewhere"},
+	ObstacleDestroyed: {text: "somebody has ordered this key to be destroyed on all nodes", legacy: "it is destroyed everywhere, by order"},
+	ObstacleType: {permanent: true,
 		text:   "its HSM cannot wrap keys of this type: use an EC or RSA key, or a module that wraps Ed25519 keys, such as SoftHSM 2.7",
-		before: "keys of this kind cannot travel"},
-	ObstacleFormat:       {lasts: true, text: "keys of this type cannot be copied: %s", before: "keys of this kind cannot travel: %s"},
-	ObstacleDoubt:        {text: "it is not certain which key this is: %s", before: "it is not certain which key this is: %s"},
-	ObstacleWithheld:     {text: "its HSM does not release it: %s", before: "its HSM does not give it out: %s"},
+		legacy: "keys of this kind cannot travel"},
+	ObstacleFormat:       {permanent: true, text: "keys of this type cannot be copied: %s", legacy: "keys of this kind cannot travel: %s"},
+	ObstacleDoubt:        {text: "it is not certain which key this is: %s", legacy: "it is not certain which key this is: %s"},
+	ObstacleWithheld:     {text: "its HSM does not release it: %s", legacy: "its HSM does not give it out: %s"},
 	obstacleCertificates: {text: "%s certificates have its ID, which is too many: remove those that nobody needs"},
 }
 
@@ -93,8 +93,8 @@ func readObstacle(s string) (code, value string) {
 		return code, value
 	}
 	for code, o := range obstacles {
-		start, _, valued := strings.Cut(o.before, "%s")
-		if o.before != "" && s == o.before {
+		start, _, valued := strings.Cut(o.legacy, "%s")
+		if o.legacy != "" && s == o.legacy {
 			return code, ""
 		}
 		if valued && strings.HasPrefix(s, start) {
@@ -110,8 +110,8 @@ func ObstacleCode(s string) string {
 	return code
 }
 
-// lasts reports whether an obstacle is permanent.
-func lasts(obstacle string) bool { return obstacles[ObstacleCode(obstacle)].lasts }
+// isPermanent reports whether an obstacle is permanent.
+func isPermanent(obstacle string) bool { return obstacles[ObstacleCode(obstacle)].permanent }
 
 // ObstacleWords describes an obstacle to users.
 func ObstacleWords(s string) string {
@@ -120,7 +120,7 @@ func ObstacleWords(s string) string {
 	case "":
 		return s
 	case ObstacleWithheld:
-		value = inOwnWords(value)
+		value = explainReturnCode(value)
 	}
 	return withValue(obstacles[code].text, code, value)
 }
@@ -128,10 +128,10 @@ func ObstacleWords(s string) string {
 // ObstacleBefore returns the sentence of protocol 2 for an obstacle.
 func ObstacleBefore(s string) string {
 	code, value := readObstacle(s)
-	if obstacles[code].before == "" {
+	if obstacles[code].legacy == "" {
 		return s
 	}
-	return withValue(obstacles[code].before, code, value)
+	return withValue(obstacles[code].legacy, code, value)
 }
 
 var doubtPattern = regexp.MustCompile(`^(\d{1,3})(?: (.*))?$`)
@@ -153,7 +153,7 @@ func InWords(h cluster.Held) cluster.Held {
 
 var returnCode = regexp.MustCompile(`CKR_[A-Z0-9_]+`)
 
-var withheldWords = map[string]string{
+var returnCodeTexts = map[string]string{
 	"CKR_KEY_NOT_WRAPPABLE":              "its settings do not let this key leave",
 	"CKR_KEY_UNEXTRACTABLE":              "its settings do not let this key leave",
 	"CKR_KEY_FUNCTION_NOT_PERMITTED":     "its settings do not let this key leave",
@@ -174,10 +174,10 @@ var withheldWords = map[string]string{
 	"CKR_USER_NOT_LOGGED_IN":             "its token was closed; this is tried again",
 }
 
-// inOwnWords explains the PKCS#11 code with which an HSM refused to release a key. An unknown error is returned unchanged.
-func inOwnWords(err string) string {
+// explainReturnCode explains the PKCS#11 code with which an HSM refused to release a key. An unknown error is returned unchanged.
+func explainReturnCode(err string) string {
 	code := returnCode.FindString(err)
-	if words, known := withheldWords[code]; known {
+	if words, known := returnCodeTexts[code]; known {
 		return words + " (" + code + ")"
 	}
 	return err

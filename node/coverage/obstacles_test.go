@@ -27,7 +27,7 @@ func TestObstacles(t *testing.T) {
 		if got := ObstacleBefore(code); got != before {
 			t.Errorf("programs before are told %q, and should be %q", got, before)
 		}
-		if ObstacleWords(code) != ObstacleWords(before) || lasts(code) != lasts(before) {
+		if ObstacleWords(code) != ObstacleWords(before) || isPermanent(code) != isPermanent(before) {
 			t.Errorf("%q is %q, and %q is %q", code, ObstacleWords(code), before, ObstacleWords(before))
 		}
 	}

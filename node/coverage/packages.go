@@ -87,7 +87,7 @@ func (f PackageFilter) Check() error {
 	return acts.Refuse("%q is not a state of a package: use one of %v", f.State, PackageStates())
 }
 
-func (f PackageFilter) wants(v PackageView) bool {
+func (f PackageFilter) matches(v PackageView) bool {
 	return (f.Slot == "" || f.Slot == v.Slot) && (f.State == "" || f.State == v.State)
 }
 
@@ -109,7 +109,7 @@ func Packages(s *cluster.State, kept []Staged, me string, now time.Time, f Packa
 	})
 	views := []PackageView{}
 	for _, id := range ids { // of 2,000 packages for 100 nodes, a page shows ten
-		if v := ViewPackage(s, s.Packages[id], known[id].file, me, now); f.wants(v) {
+		if v := ViewPackage(s, s.Packages[id], known[id].file, me, now); f.matches(v) {
 			views = append(views, v)
 		}
 		if len(views) == f.Most && f.Most > 0 {
@@ -133,7 +133,7 @@ func ViewPackage(s *cluster.State, p cluster.Package, kept *Staged, me string, n
 	for _, name := range p.Receivers {
 		v.On = append(v.On, onReceiver(s, p, name, v.Expires, now))
 	}
-	v.State, v.Detail = v.standing(now)
+	v.State, v.Detail = v.overallState(now)
 	return v
 }
 
@@ -162,8 +162,8 @@ func onReceiver(s *cluster.State, p cluster.Package, name string, expires, now t
 	return o
 }
 
-// standing returns the worst state of a package on its receivers, because that one needs attention, and a summary of all.
-func (v PackageView) standing(now time.Time) (PackageState, string) {
+// overallState returns the worst state of a package on its receivers, because that one needs attention, and a summary of all.
+func (v PackageView) overallState(now time.Time) (PackageState, string) {
 	on := map[PackageState][]string{}
 	for _, o := range v.On {
 		on[o.State] = append(on[o.State], o.Node)
@@ -177,22 +177,22 @@ func (v PackageView) standing(now time.Time) (PackageState, string) {
 	case len(v.On) == 0:
 		return PackageWaiting, "the cluster has no record of it"
 	case len(on[PackageFailed]) > 0:
-		return PackageFailed, v.words(on)
+		return PackageFailed, v.summary(on)
 	case len(on[PackageRefused]) > 0:
-		return PackageRefused, v.words(on)
+		return PackageRefused, v.summary(on)
 	case waits && v.Mine && !v.Here:
-		return PackageGone, v.words(on) + "; the file is no longer here: create another package"
+		return PackageGone, v.summary(on) + "; the file is no longer here: create another package"
 	case waits:
-		return PackageWaiting, v.words(on)
+		return PackageWaiting, v.summary(on)
 	case len(on[PackageExpired]) > 0:
-		return PackageExpired, v.words(on)
+		return PackageExpired, v.summary(on)
 	case len(on[PackageImported]) > 0:
-		return PackageImported, v.words(on)
+		return PackageImported, v.summary(on)
 	}
-	return PackageWithdrawn, v.words(on)
+	return PackageWithdrawn, v.summary(on)
 }
 
-func (v PackageView) words(on map[PackageState][]string) string {
+func (v PackageView) summary(on map[PackageState][]string) string {
 	var parts []string
 	say := func(state PackageState, format string) {
 		if nodes := on[state]; len(nodes) > 0 {

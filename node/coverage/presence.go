@@ -107,7 +107,7 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 // one may only have scanned first. If the difference lasts, the tokens are distinct, and one has a copy of the transport key.
 func (c *comparison) unlisted(k *KeyCoverage, node, other string) (Presence, string) {
 	since := Latest(c.held[other].Keys[k.Key.Fingerprint].Since, c.slot.Seats[node].Since) // it cannot scan before it is open
-	if c.now.Sub(since) < unlistedMost {
+	if c.now.Sub(since) < unlistedGrace {
 		return Unknown, fmt.Sprintf("%s sees the same token as %s, which has the key, and has not listed it yet", node, other)
 	}
 	return Missing, fmt.Sprintf("%s has the key and %s does not show it, although both seem to see the same token. If the device copies keys itself, check it. "+
@@ -115,29 +115,29 @@ func (c *comparison) unlisted(k *KeyCoverage, node, other string) (Presence, str
 		other, node, identity.TransportID)
 }
 
-// unlistedMost limits how long the lists of nodes with the same token may differ. It exceeds the longest interval between
+// unlistedGrace limits how long the lists of nodes with the same token may differ. It exceeds the longest interval between
 // scans, and the delay of most devices that copy keys themselves.
-const unlistedMost = 10 * time.Minute
+const unlistedGrace = 10 * time.Minute
 
 // conflict finds a key on a node that has the ID or the label of a key which is not there. Two keys that some
 // node holds side by side are no conflict, because that is taken as intended.
 func (c *comparison) conflict(k *KeyCoverage, node string) (fingerprint, what string) {
 	for _, n := range []name{{"ID", k.Key.ID}, {"label", k.Key.Label}} {
-		if other := c.another(n, k, node); other != "" && !mayBeOne(c.held[node].Keys[other], c.held[k.Holders[0]].Keys[k.Key.Fingerprint]) {
+		if other := c.otherKey(n, k, node); other != "" && !mayBeOne(c.held[node].Keys[other], c.held[k.Holders[0]].Keys[k.Key.Fingerprint]) {
 			return other, n.what
 		}
 	}
 	return "", ""
 }
 
-// another returns the first key with a name on a node that no holder of k has. The result is cached by name and
+// otherKey returns the first key with a name on a node that no holder of k has. The result is cached by name and
 // holders, because thousands of keys may have one label.
-func (c *comparison) another(n name, k *KeyCoverage, node string) (first string) {
+func (c *comparison) otherKey(n name, k *KeyCoverage, node string) (first string) {
 	list := c.names[n]
 	if len(list) == 0 || len(list) == 1 && list[0] == k.Key.Fingerprint {
 		return ""
 	}
-	asked := question{n, node, strings.Join(k.Holders, "\x00")}
+	asked := conflictQuery{n, node, strings.Join(k.Holders, "\x00")}
 	if known, ok := c.found[asked]; ok {
 		return known
 	}

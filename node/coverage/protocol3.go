@@ -61,7 +61,7 @@ func (w *wayfinder) behindInProtocol3(fp string, lacking map[cluster.Pair]time.T
 			}
 		}
 		for _, o := range versions {
-			if h.Behind(o) && !w.beside(node, fp, o) {
+			if h.Behind(o) && !w.sharedTokenHas(node, fp, o) {
 				pair := cluster.Pair{Key: fp, Node: node}
 				lacking[pair] = Latest(lacking[pair], o.Touched())
 			}
@@ -93,8 +93,8 @@ func (w *wayfinder) offered(node, fp string) cluster.Held {
 	return w.removals[fp].Offered(w.held[node].Keys[fp])
 }
 
-// beside reports whether another node with the same token has the key with the certificates of o.
-func (w *wayfinder) beside(node, fp string, o cluster.Held) bool {
+// sharedTokenHas reports whether another node with the same token has the key with the certificates of o.
+func (w *wayfinder) sharedTokenHas(node, fp string, o cluster.Held) bool {
 	return slices.ContainsFunc(w.same[node], func(other string) bool {
 		h, has := w.held[other].Keys[fp]
 		return has && other != node && !h.Behind(o)

@@ -163,11 +163,11 @@ func named(held map[string]cluster.Inventory, w Wanted) (string, error) {
 			}
 		}
 	}
-	return theOne(w.Slot, found)
+	return onlyKey(w.Slot, found)
 }
 
-// theOne returns the fingerprint of the only key in found, or "" if there is none.
-func theOne(slot string, found map[string]cluster.Held) (string, error) {
+// onlyKey returns the fingerprint of the only key in found, or "" if there is none.
+func onlyKey(slot string, found map[string]cluster.Held) (string, error) {
 	fps := slices.Sorted(maps.Keys(found))
 	switch len(fps) {
 	case 0:

@@ -30,7 +30,7 @@ func TellSchemes(can []string) string {
 	return strings.Join(can, " ")
 }
 
-func told(schemes string) []string {
+func splitSchemes(schemes string) []string {
 	if schemes == "" {
 		return []string{hsm.Scheme}
 	}
@@ -39,7 +39,7 @@ func told(schemes string) []string {
 
 // Scheme returns the scheme for keys from one node of a slot to another, or "" if there is none.
 func Scheme(slot cluster.Slot, from, to string) string {
-	sends, opens := told(slot.Seats[from].Sends), told(slot.Seats[to].Opens)
+	sends, opens := splitSchemes(slot.Seats[from].Sends), splitSchemes(slot.Seats[to].Opens)
 	if slot.Seats[to].ReceiverRSA == "" { // it is just being created
 		opens = slices.DeleteFunc(opens, byRSA)
 	}
@@ -61,9 +61,9 @@ func mixedSchemes(slot cluster.Slot) bool {
 
 // NeedsRSA reports whether some node of a slot can send keys to another by RSA only.
 func NeedsRSA(slot cluster.Slot, to string) bool {
-	opens := told(slot.Seats[to].Opens)
+	opens := splitSchemes(slot.Seats[to].Opens)
 	for node, seat := range slot.Seats {
-		if node != to && byRSA(hsm.CommonScheme(told(seat.Sends), opens)) {
+		if node != to && byRSA(hsm.CommonScheme(splitSchemes(seat.Sends), opens)) {
 			return true
 		}
 	}
@@ -78,7 +78,7 @@ func Schemes(ofSeat string) []string {
 	case noScheme:
 		return []string{}
 	}
-	return told(ofSeat)
+	return splitSchemes(ofSeat)
 }
 
 // ForBackups reports whether the token of a seat can wrap keys for backups and escrow. One that is not tested yet may try.
@@ -90,11 +90,11 @@ const ProtocolRelay = 4
 // BacksUp reports whether a node can put the keys of a slot into its backups. Older programs need ECDH for that.
 func BacksUp(s *cluster.State, slot, node string) bool {
 	seat := s.Slots[slot].Seats[node]
-	return ForBackups(seat) && (s.Nodes[node].Protocol >= ProtocolRelay || seat.Sends == Untested || slices.Contains(told(seat.Sends), hsm.Scheme))
+	return ForBackups(seat) && (s.Nodes[node].Protocol >= ProtocolRelay || seat.Sends == Untested || slices.Contains(splitSchemes(seat.Sends), hsm.Scheme))
 }
 
-// schemeWords are the display names of the schemes.
-var schemeWords = map[string]string{hsm.Scheme: "ECDH", hsm.SchemeRSA: "RSA-OAEP with SHA-256", hsm.SchemeWhole: "CKM_RSA_AES_KEY_WRAP"}
+// schemeNames are the display names of the schemes.
+var schemeNames = map[string]string{hsm.Scheme: "ECDH", hsm.SchemeRSA: "RSA-OAEP with SHA-256", hsm.SchemeWhole: "CKM_RSA_AES_KEY_WRAP"}
 
 // NoScheme returns why keys cannot be sent from one node of a slot to another, with the remedy, or "" if they can.
 func NoScheme(slot cluster.Slot, from, to string) string {
@@ -111,19 +111,19 @@ func NoScheme(slot cluster.Slot, from, to string) string {
 		return fmt.Sprintf("the HSM of %s does not wrap keys for others", from)
 	case opens == noScheme:
 		return fmt.Sprintf("the HSM of %s does not unwrap keys of others", to)
-	case hsm.CommonScheme(told(sends), told(opens)) != "":
+	case hsm.CommonScheme(splitSchemes(sends), splitSchemes(opens)) != "":
 		return fmt.Sprintf("%s is creating the key to receive them with", to)
 	}
 	return fmt.Sprintf("the HSM of %s wraps keys by %s only, and that of %s unwraps them by %s only. "+
 		"Allow the same mechanism on both, or add a node whose HSM can use both ways: keys then go through it",
-		from, schemeWords[told(sends)[0]], to, schemeWords[told(opens)[0]])
+		from, schemeNames[splitSchemes(sends)[0]], to, schemeNames[splitSchemes(opens)[0]])
 }
 
 // Settling reports whether it will be known within seconds how keys get from one node of a slot to another: an HSM is being
 // tested, or creates the key to receive them with.
 func Settling(slot cluster.Slot, from, to string) bool {
 	sends, opens := slot.Seats[from].Sends, slot.Seats[to].Opens
-	return Scheme(slot, from, to) == "" && (sends == Untested || opens == Untested || hsm.CommonScheme(told(sends), told(opens)) != "")
+	return Scheme(slot, from, to) == "" && (sends == Untested || opens == Untested || hsm.CommonScheme(splitSchemes(sends), splitSchemes(opens)) != "")
 }
 
 // A Gap says that keys cannot get from some nodes of a slot to others, also not through a third one.
@@ -156,7 +156,7 @@ func Gaps(slot cluster.Slot) (gaps []Gap) {
 			}
 		}
 		for _, to := range groups {
-			different := hsm.CommonScheme(told(slot.Seats[from[0]].Sends), hsm.Schemes()) != "" && hsm.CommonScheme(hsm.Schemes(), told(slot.Seats[to[0]].Opens)) != ""
+			different := hsm.CommonScheme(splitSchemes(slot.Seats[from[0]].Sends), hsm.Schemes()) != "" && hsm.CommonScheme(hsm.Schemes(), splitSchemes(slot.Seats[to[0]].Opens)) != ""
 			if different && !slices.ContainsFunc(reached, func(g []string) bool { return g[0] == to[0] }) {
 				gaps = append(gaps, Gap{from, to, NoScheme(slot, from[0], to[0])})
 			}

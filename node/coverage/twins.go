@@ -39,18 +39,18 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 	}
 	add("b", strings.ReplaceAll(Day(k.Start), "-", ""), u.Dates)
 	add("e", strings.ReplaceAll(Day(k.End), "-", ""), u.Dates)
-	add("s", brief(k.Subject), false)
+	add("s", shortDigest(k.Subject), false)
 	if k.Rules != 0 {
 		add("r", strconv.FormatUint(uint64(k.Rules), 16), false)
 	}
 	if k.PublicObject {
-		add("n", brief(publicNames(k)), false)
+		add("n", shortDigest(publicNames(k)), false)
 	}
 	var mechanisms []byte
 	for _, m := range k.Mechanisms {
 		mechanisms = binary.BigEndian.AppendUint32(mechanisms, m)
 	}
-	add("m", brief(mechanisms), false)
+	add("m", shortDigest(mechanisms), false)
 	add(cluster.DoubtTrait, strconv.Itoa(int(k.Doubt.Code)), false)
 	return strings.Join(parts, " ")
 }
@@ -64,8 +64,8 @@ func publicNames(k hsm.Key) []byte {
 	return fmt.Appendf(nil, "%x %s", p.ID, p.Label)
 }
 
-// brief returns a short digest for detecting differences, or "" for empty input.
-func brief(b []byte) string {
+// shortDigest returns a short digest for detecting differences, or "" for empty input.
+func shortDigest(b []byte) string {
 	if len(b) == 0 {
 		return ""
 	}

@@ -65,7 +65,7 @@ func Ways(s *cluster.State, label string, policy cluster.SyncPolicy, now time.Ti
 // Ways is like the function Ways. Once the census is built, its cost is linear in the keys of the slot plus the ways.
 func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy, now time.Time) []Way {
 	slot := s.Slots[label]
-	c.take(slot, s.Keys[label])
+	c.update(slot, s.Keys[label])
 	nodes := slices.DeleteFunc(slices.Clone(c.nodes), func(node string) bool {
 		_, member := s.Nodes[node]
 		return !member || !policy.Takes(node) || slot.Seats[node].Waits
@@ -75,8 +75,8 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 		return nil
 	}
 	w := wayfinder{s: s, slot: slot, held: s.Keys[label], policy: policy, keys: c.keys, same: c.same.Of(slot),
-		mixed: mixedSchemes(slot), able: map[string][]string{}, trustful: map[string]bool{}, removals: map[string]Removals{}, now: now}
-	w.compare = comparison{state: s, slot: slot, held: w.held, names: c.names(), found: map[question]string{}}
+		mixed: mixedSchemes(slot), able: map[string][]string{}, trusting: map[string]bool{}, removals: map[string]Removals{}, now: now}
+	w.compare = comparison{state: s, slot: slot, held: w.held, names: c.names(), found: map[conflictQuery]string{}}
 	slot.Sync = policy
 	w.reports = entries.In(s, slot, now)
 	w.certs = w.behind(prints)
@@ -98,14 +98,14 @@ type wayfinder struct {
 	trips   cluster.Trips
 	reports *entries.Slot
 	compare comparison
-	keys    map[string]holding // by fingerprint
+	keys    map[string]keyHolders // by fingerprint
 	same    Tokens
 	mixed   bool                       // see mixedSchemes
 	certs   map[cluster.Pair]time.Time // see behind
 	waiting map[string]int             // by node: packages that are on their way there
-	able    map[string][]string        // by fingerprint: see ableTo
+	able    map[string][]string        // by fingerprint: see ableSenders
 
-	trustful map[string]bool     // by node: see trustsAll
+	trusting map[string]bool     // by node: see trustsAll
 	removals map[string]Removals // by fingerprint: see offered
 	now      time.Time
 }
@@ -174,7 +174,7 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 	if d, ordered := w.s.Destruction(w.slot.Label, fp); ordered {
 		return say(WayBlocked, "%s", orderedBy(d))
 	}
-	if d := w.followed(fp, node); d != nil {
+	if d := w.pendingDeletion(fp, node); d != nil {
 		return say(WayDeleted, "%s", d)
 	}
 	switch gone, removed := w.same.removed(w.held, node, fp); {
@@ -215,7 +215,7 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 		return say(WayBlocked, "%s has another key with the same %s (fingerprint %s). Keys are never overwritten: rename or remove one of them",
 			node, what, acts.Short(other))
 	}
-	if state, why := w.hurdle(fp, node, h); state != "" {
+	if state, why := w.blocker(fp, node, h); state != "" {
 		return say(state, "%s", why)
 	}
 	way.State, way.Reason = WayDue, trip.Reason
@@ -227,8 +227,8 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 	return way
 }
 
-// hurdle returns why a key that others could send is not due: its receiver is not ready, or a user has to act.
-func (w *wayfinder) hurdle(fp, node string, h cluster.Held) (WayState, string) {
+// blocker returns why a key that others could send is not due: its receiver is not ready, or a user has to act.
+func (w *wayfinder) blocker(fp, node string, h cluster.Held) (WayState, string) {
 	inv, seat := w.held[node], w.slot.Seats[node]
 	_, has := inv.Keys[fp]
 	switch _, released := inv.Released[fp]; {
@@ -261,8 +261,8 @@ func (w *wayfinder) hurdle(fp, node string, h cluster.Held) (WayState, string) {
 	return "", ""
 }
 
-// followed returns the deletion of a key from a node's token, if others are about to follow it.
-func (w *wayfinder) followed(fp, node string) *Deletion {
+// pendingDeletion returns the deletion of a key from a node's token, if others are about to follow it.
+func (w *wayfinder) pendingDeletion(fp, node string) *Deletion {
 	pending := func(node string) bool { return !w.held[node].Gone[fp].Due.IsZero() }
 	if !pending(node) && !slices.ContainsFunc(w.same[node], pending) {
 		return nil
@@ -273,7 +273,7 @@ func (w *wayfinder) followed(fp, node string) *Deletion {
 // senders returns the nodes that could send a key to another: those that hold it, that the receiver trusts, and that no
 // rule excludes. The one that had it first comes first.
 func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, why string) {
-	if able := w.ableTo(fp); mine.Fingerprint == "" && len(able) > 0 && w.trustsAll(to) && !w.mixed {
+	if able := w.ableSenders(fp); mine.Fingerprint == "" && len(able) > 0 && w.trustsAll(to) && !w.mixed {
 		return able, ""
 	}
 	holders := w.keys[fp].nodes
@@ -307,7 +307,7 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 	}
 	switch {
 	case len(list) > 0:
-		w.bySince(fp, list)
+		w.sortBySince(fp, list)
 		return list, ""
 	case len(closed) > 0:
 		return nil, fmt.Sprintf("the slot is closed on %s, which has the key: activate it there", strings.Join(closed, " and on "))
@@ -325,8 +325,8 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 	return nil, fmt.Sprintf("%s does not trust %s: add the trust under \"Cluster\", \"Trust\"", to, strings.Join(holders, " or "))
 }
 
-// ableTo returns the nodes that could send a key to a receiver that trusts them all, the earliest holder first. It is cached.
-func (w *wayfinder) ableTo(fp string) []string {
+// ableSenders returns the nodes that could send a key to a receiver that trusts them all, the earliest holder first. It is cached.
+func (w *wayfinder) ableSenders(fp string) []string {
 	list, known := w.able[fp]
 	if !known {
 		for _, node := range w.keys[fp].nodes {
@@ -334,7 +334,7 @@ func (w *wayfinder) ableTo(fp string) []string {
 				list = append(list, node)
 			}
 		}
-		w.bySince(fp, list)
+		w.sortBySince(fp, list)
 		w.able[fp] = list
 	}
 	return list
@@ -342,18 +342,18 @@ func (w *wayfinder) ableTo(fp string) []string {
 
 // trustsAll reports whether a node takes the keys of all others that have a token in the slot.
 func (w *wayfinder) trustsAll(to string) bool {
-	all, known := w.trustful[to]
+	all, known := w.trusting[to]
 	if !known {
 		all = true
 		for from := range w.slot.Seats {
 			all = all && (from == to || w.s.Trusts(to, from) && !w.slot.Lowers(from, to))
 		}
-		w.trustful[to] = all
+		w.trusting[to] = all
 	}
 	return all
 }
 
-func (w *wayfinder) bySince(fp string, nodes []string) {
+func (w *wayfinder) sortBySince(fp string, nodes []string) {
 	type holder struct {
 		node  string
 		since time.Time

@@ -16,13 +16,13 @@ const registerLife = time.Hour
 
 // Cards registers the smart cards of custodians, and hands cards over. Each step is a request that a card answers.
 type Cards struct {
-	c    *Custody
-	desk card.Desk
+	c        *Custody
+	requests card.Desk
 }
 
 // Request returns the open request of an actor with an ID.
 func (k *Cards) Request(actor cluster.Actor, id string) (card.Asked, error) {
-	a, err := k.desk.Find(id, actor.String(), k.c.h.Now())
+	a, err := k.requests.Find(id, actor.String(), k.c.h.Now())
 	if err != nil {
 		return a, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: err.Error()})
 	}
@@ -34,9 +34,9 @@ func (k *Cards) request(actor cluster.Actor, custodian string, life time.Duratio
 	return card.Request{Cluster: h.State().Cluster.Name, Node: h.Name(), By: actor.String(), Until: h.Now().UTC().Add(life), Custodian: custodian}
 }
 
-// give creates a request for shares, and records its number in the audit log.
-func (k *Cards) give(ctx context.Context, actor cluster.Actor, r card.Request, p cluster.Permission, object, purpose string) (card.Asked, error) {
-	a, err := k.desk.Give(r, k.c.h.Now())
+// requestShares creates a request for shares, and records its number in the audit log.
+func (k *Cards) requestShares(ctx context.Context, actor cluster.Actor, r card.Request, p cluster.Permission, object, purpose string) (card.Asked, error) {
+	a, err := k.requests.Give(r, k.c.h.Now())
 	if err != nil {
 		return a, err
 	}
@@ -48,10 +48,10 @@ func (k *Cards) give(ctx context.Context, actor cluster.Actor, r card.Request, p
 	return a, nil
 }
 
-// take verifies the answer to a request about an account's cards, and records a refusal. The caller wipes the result.
-func (k *Cards) take(ctx context.Context, actor cluster.Actor, account string, answer []byte, expected func(card.Asked) bool) (card.Taken, error) {
+// takeAnswer verifies the answer to a request about an account's cards, and records a refusal. The caller wipes the result.
+func (k *Cards) takeAnswer(ctx context.Context, actor cluster.Actor, account string, answer []byte, expected func(card.Asked) bool) (card.Taken, error) {
 	h := k.c.h
-	t, err := k.desk.Take(answer, actor.String(), h.Now(), func(a card.Asked) bool { return a.Custodian == account && expected(a) })
+	t, err := k.requests.Take(answer, actor.String(), h.Now(), func(a card.Asked) bool { return a.Custodian == account && expected(a) })
 	if err == nil && t.Do == card.Give && h.State().CardCustodian(t.Point) != account {
 		err = fmt.Errorf("the card %s is no longer registered for %s", card.Check(t.Point), account)
 	}
@@ -71,7 +71,7 @@ func (k *Cards) take(ctx context.Context, actor cluster.Actor, account string, a
 // passphrase in new splits, so it needs that passphrase, which is wiped.
 func (k *Cards) Register(ctx context.Context, actor cluster.Actor, passphrase []byte) (card.Asked, error) {
 	defer clear(passphrase)
-	if err := k.c.person(actor); err != nil {
+	if err := k.c.checkPerson(actor); err != nil {
 		return card.Asked{}, err
 	}
 	s := k.c.h.State()
@@ -90,7 +90,7 @@ func (k *Cards) Register(ctx context.Context, actor cluster.Actor, passphrase []
 	}
 	r := k.request(actor, actor.Name, registerLife)
 	r.Holder = actor.Name
-	return k.desk.Register(r, k.c.h.Now())
+	return k.requests.Register(r, k.c.h.Now())
 }
 
 // NeedsPassphrase reports whether Register asks a custodian for the passphrase.
@@ -104,10 +104,10 @@ type Added struct {
 
 // Add takes the answer to Register, or to Added.Next.
 func (k *Cards) Add(ctx context.Context, actor cluster.Actor, answer []byte) (Added, error) {
-	if err := k.c.person(actor); err != nil {
+	if err := k.c.checkPerson(actor); err != nil {
 		return Added{}, err
 	}
-	t, err := k.take(ctx, actor, actor.Name, answer, func(a card.Asked) bool { return a.Do == card.Register && !a.HandsOver() || a.Spare != nil })
+	t, err := k.takeAnswer(ctx, actor, actor.Name, answer, func(a card.Asked) bool { return a.Do == card.Register && !a.HandsOver() || a.Spare != nil })
 	if err != nil {
 		return Added{}, err
 	}
@@ -141,9 +141,9 @@ func (k *Cards) askForSpare(ctx context.Context, s *cluster.State, actor cluster
 	for _, share := range s.Shares(func(share cluster.Share) bool {
 		return share.Account == actor.Name && len(s.CardsOf(share)) > 0 && !share.On(spare)
 	}) {
-		r.Wanted = append(r.Wanted, k.c.want(s, share))
+		r.Wanted = append(r.Wanted, k.c.shareRequest(s, share))
 	}
-	return k.give(ctx, actor, r, cluster.MayKeepAccount, "account/"+actor.Name, "for the spare card "+card.Check(spare))
+	return k.requestShares(ctx, actor, r, cluster.MayKeepAccount, "account/"+actor.Name, "for the spare card "+card.Check(spare))
 }
 
 // copies verifies the shares that a card has given, and encrypts them for its spare.
@@ -214,7 +214,7 @@ func (k *Cards) AskHandOver(actor cluster.Actor, o HandOver) (card.Asked, error)
 	}
 	r := k.request(actor, o.Account, registerLife)
 	r.Holder, r.Cards = o.Holder, [][]byte{o.Point}
-	return k.desk.Register(r, k.c.h.Now())
+	return k.requests.Register(r, k.c.h.Now())
 }
 
 // NeedsApproval reports whether the hand-over in a request will wait for others.
@@ -226,7 +226,7 @@ func (k *Cards) NeedsApproval(actor cluster.Actor, a card.Asked) bool {
 
 // HandOver takes the answer to AskHandOver, and returns the public key of the card.
 func (k *Cards) HandOver(ctx context.Context, actor cluster.Actor, answer []byte) ([]byte, error) {
-	t, err := k.desk.Take(answer, actor.String(), k.c.h.Now(), card.Asked.HandsOver)
+	t, err := k.requests.Take(answer, actor.String(), k.c.h.Now(), card.Asked.HandsOver)
 	if err != nil {
 		return nil, acts.Refusing(err)
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// askPatience limits how long AskCard waits for the needs of other nodes.
-const askPatience = 10 * time.Second
+// needsTimeout limits how long AskCard waits for the needs of other nodes.
+const needsTimeout = 10 * time.Second
 
 // AskCard asks a custodian's cards for the shares that nodes wait for. Activate takes the answer. The audit log gets the number of the
 // request first, so that a custodian who gets it from another person can check that it is from a node.
@@ -33,7 +33,7 @@ func (c *Custody) AskCard(ctx context.Context, actor cluster.Actor, a Activation
 	}
 	r := c.Cards.request(actor, custodian.Name, shareLife)
 	r.Nodes = a.Nodes
-	if r.Wanted, err = c.wanted(s, custodian.Name, c.allNeeds(ctx, s, a.Nodes), a.Requests); err != nil {
+	if r.Wanted, err = c.neededShares(s, custodian.Name, c.allNeeds(ctx, s, a.Nodes), a.Requests); err != nil {
 		return card.Asked{}, err
 	}
 	var slots []string
@@ -46,7 +46,7 @@ func (c *Custody) AskCard(ctx context.Context, actor cluster.Actor, a Activation
 		slots = append(slots, w.Slot)
 	}
 	slices.Sort(slots)
-	return c.Cards.give(ctx, actor, r, cluster.MayActivate, "slot/"+slots[0], "for "+strings.Join(slices.Compact(slots), ", "))
+	return c.Cards.requestShares(ctx, actor, r, cluster.MayActivate, "slot/"+slots[0], "for "+strings.Join(slices.Compact(slots), ", "))
 }
 
 type nodeNeed struct {
@@ -58,7 +58,7 @@ type nodeNeed struct {
 func (c *Custody) allNeeds(ctx context.Context, s *cluster.State, only []string) []nodeNeed {
 	nodes := slices.Sorted(maps.Keys(s.Nodes))
 	found := make([][]nodeNeed, len(nodes))
-	ctx, cancel := context.WithTimeout(ctx, askPatience)
+	ctx, cancel := context.WithTimeout(ctx, needsTimeout)
 	defer cancel()
 	var work sync.WaitGroup
 	for i, node := range nodes {
@@ -75,11 +75,11 @@ func (c *Custody) allNeeds(ctx context.Context, s *cluster.State, only []string)
 	return slices.Concat(found...)
 }
 
-// wanted lists the account's shares on cards that some node needs, each once.
-func (c *Custody) wanted(s *cluster.State, account string, needs []nodeNeed, requests []string) (list []card.Wanted, none error) {
+// neededShares lists the account's shares on cards that some node needs, each once.
+func (c *Custody) neededShares(s *cluster.State, account string, needs []nodeNeed, requests []string) (list []card.Wanted, none error) {
 	none = acts.Refuse("no slot is waiting for a smart card of %s on the nodes that are online", account)
 	for _, n := range needs {
-		if askedFor(n.ShareNeed) && !slices.Contains(requests, n.Request) {
+		if needsConsent(n.ShareNeed) && !slices.Contains(requests, n.Request) {
 			none = acts.Refuse("only a change is waiting, which needs your consent: select \"I agree\" under Activation, or name it with --agree")
 		}
 		for _, p := range splitsFor(s, n.node, n.ShareNeed, requests) {
@@ -91,7 +91,7 @@ func (c *Custody) wanted(s *cluster.State, account string, needs []nodeNeed, req
 				none = acts.Refusing(err)
 				continue
 			}
-			w := c.want(s, cluster.SlotShare{Slot: n.Slot, Split: p, Share: share})
+			w := c.shareRequest(s, cluster.SlotShare{Slot: n.Slot, Split: p, Share: share})
 			i := slices.IndexFunc(list, func(other card.Wanted) bool { return other.Place == w.Place })
 			if i < 0 {
 				i, list = len(list), append(list, w)
@@ -107,8 +107,8 @@ func (c *Custody) wanted(s *cluster.State, account string, needs []nodeNeed, req
 	return list, nil
 }
 
-// want returns the request for a share, from the cards that are registered.
-func (c *Custody) want(s *cluster.State, share cluster.SlotShare) card.Wanted {
+// shareRequest returns the request for a share, from the cards that are registered.
+func (c *Custody) shareRequest(s *cluster.State, share cluster.SlotShare) card.Wanted {
 	w := card.Wanted{Place: c.nameOf(share.Slot, share.Split).place(share.Index)}
 	for _, copied := range s.CardsOf(share.Share) {
 		w.Copies = append(w.Copies, card.Copy(copied))
@@ -133,13 +133,13 @@ func purposeOf(s *cluster.State, n nodeNeed) card.Purpose {
 	return p
 }
 
-// read verifies a card's answer to AskCard. Like a passphrase, it authenticates the custodian.
-func (c *Custody) read(ctx context.Context, actor cluster.Actor, a *Activation) (means, cluster.Actor, error) {
+// readCardAnswer verifies a card's answer to AskCard. Like a passphrase, it authenticates the custodian.
+func (c *Custody) readCardAnswer(ctx context.Context, actor cluster.Actor, a *Activation) (credential, cluster.Actor, error) {
 	custodian, err := c.acting(actor, a.As)
 	if err != nil {
 		return nil, actor, err
 	}
-	t, err := c.Cards.take(ctx, actor, custodian.Name, a.Answer, func(r card.Asked) bool { return r.Do == card.Give && r.Spare == nil })
+	t, err := c.Cards.takeAnswer(ctx, actor, custodian.Name, a.Answer, func(r card.Asked) bool { return r.Do == card.Give && r.Spare == nil })
 	if err != nil {
 		return nil, actor, err
 	}
@@ -149,5 +149,5 @@ func (c *Custody) read(ctx context.Context, actor cluster.Actor, a *Activation) 
 			a.Requests = append(a.Requests, purpose.Request)
 		}
 	}
-	return answered{t}, custodian, nil
+	return cardAnswer{t}, custodian, nil
 }

@@ -41,7 +41,7 @@ func (c *Custody) Publish(ctx context.Context, actor cluster.Actor, n NewCustody
 		n.Nodes = slices.Collect(maps.Keys(slot.Seats))
 	}
 	slices.Sort(n.Nodes)
-	if err := c.sizes(slot, n.Nodes); err != nil {
+	if err := c.checkTokens(slot, n.Nodes); err != nil {
 		return err
 	}
 	for same, i := coverage.SameTokens(slot), 0; i < len(n.Nodes); i++ {
@@ -58,14 +58,14 @@ func (c *Custody) Publish(ctx context.Context, actor cluster.Actor, n NewCustody
 	return c.publish(ctx, actor, n, newest, newest.Generation+1, secret)
 }
 
-// sizes refuses tokens that cannot use a shared code, before anything is published.
-func (c *Custody) sizes(slot cluster.Slot, nodes []string) error {
+// checkTokens refuses tokens that cannot use a shared code, before anything is published.
+func (c *Custody) checkTokens(slot cluster.Slot, nodes []string) error {
 	for _, name := range nodes {
 		seat, ok := slot.Seats[name]
 		if !ok {
 			return acts.Refuse("node %q has no token in slot %q", name, slot.Label)
 		}
-		if v, err := c.around.Slots.One(slot.Label); err == nil && name == c.h.Name() && v.Fixed {
+		if v, err := c.deps.Slots.One(slot.Label); err == nil && name == c.h.Name() && v.Fixed {
 			return acts.Refuse("slot %q cannot have custodians on node %s: only the HSM's own tools can change the code of its token", slot.Label, name)
 		}
 		if _, err := tokens.CodeSize(seat.MinCode, seat.MaxCode); err != nil {
@@ -163,7 +163,7 @@ func (r *request) detail(node string) string {
 	return "the slot gets a code on node " + node + " that " + r.actor.Name + " has chosen"
 }
 
-const mostRequests = 100
+const maxRequests = 100
 
 // requests are the changes that wait for custodians.
 type requests struct {
@@ -174,8 +174,8 @@ type requests struct {
 
 func newRequests(h *acts.Host) requests { return requests{h: h, pending: map[string]*request{}} }
 
-// ask stores a request, as an audited act.
-func (c *requests) ask(ctx context.Context, r *request, what string) (string, error) {
+// submit stores a request, as an audited act.
+func (c *requests) submit(ctx context.Context, r *request, what string) (string, error) {
 	r.id, r.until = cluster.NewID(), time.Now().Add(requestLife)
 	act := acts.Act{Actor: r.actor, Permission: cluster.MayManageCodes, Name: "custody.request", Object: "slot/" + r.slot, Detail: what}
 	err := c.h.Acts.Do(ctx, act, func() error {
@@ -184,7 +184,7 @@ func (c *requests) ask(ctx context.Context, r *request, what string) (string, er
 		c.forget(func(old *request) bool {
 			return old.purpose == r.purpose && old.slot == r.slot || time.Now().After(old.until)
 		})
-		if len(c.pending) >= mostRequests {
+		if len(c.pending) >= maxRequests {
 			return acts.Refuse("%d changes are already waiting for custodians: wait until some are done", len(c.pending))
 		}
 		c.pending[r.id] = r
@@ -206,8 +206,8 @@ func (r *requests) forget(unwanted func(*request) bool) {
 	}
 }
 
-// forgetLate drops expired requests, and wipes their codes.
-func (c *requests) forgetLate(now time.Time) {
+// dropExpired drops expired requests, and wipes their codes.
+func (c *requests) dropExpired(now time.Time) {
 	c.reqMu.Lock()
 	defer c.reqMu.Unlock()
 	c.forget(func(r *request) bool { return now.After(r.until) })
@@ -220,7 +220,7 @@ func (c *Custody) Tend(ctx context.Context) {
 	for {
 		select {
 		case now := <-tick.C:
-			c.forgetLate(now)
+			c.dropExpired(now)
 		case <-ctx.Done():
 			return
 		}
@@ -242,23 +242,23 @@ func (c *Custody) Replace(ctx context.Context, actor cluster.Actor, n NewCustody
 		return "", err
 	}
 	r := &request{purpose: acts.ForReplacing, slot: n.Slot, split: p.ID, actor: actor, custody: n}
-	return c.ask(ctx, r, r.detail(c.h.Name()))
+	return c.submit(ctx, r, r.detail(c.h.Name()))
 }
 
 // Leave asks the custodians of a shared slot to let this node's token have its own code again, generated or chosen by the user.
 func (c *Custody) Leave(ctx context.Context, actor cluster.Actor, label, mode string, code []byte) (string, error) {
-	generation, err := c.around.Slots.MayLeaveShared(label, mode, code)
+	generation, err := c.deps.Slots.MayLeaveShared(label, mode, code)
 	if err != nil {
 		clear(code)
 		return "", err
 	}
 	p, _ := c.h.State().Slots[label].Generation(generation)
 	r := &request{purpose: acts.ForLeaving, slot: label, split: p.ID, actor: actor, mode: mode, code: code}
-	return c.ask(ctx, r, "to "+mode+", node "+c.h.Name())
+	return c.submit(ctx, r, "to "+mode+", node "+c.h.Name())
 }
 
-// asks returns the needs of the requests that wait for custodians.
-func (c *requests) asks(s *cluster.State) []acts.ShareNeed {
+// pendingNeeds returns the needs of the requests that wait for custodians.
+func (c *requests) pendingNeeds(s *cluster.State) []acts.ShareNeed {
 	c.reqMu.Lock()
 	defer c.reqMu.Unlock()
 	var list []acts.ShareNeed
@@ -307,9 +307,9 @@ func (c *Custody) carryOut(ctx context.Context, actor cluster.Actor, n acts.Shar
 	}
 	switch n.Purpose {
 	case acts.ForOpening:
-		return acts.Opened, "", c.around.Slots.OpenShared(ctx, actor, n.Slot, n.Threshold, codes, entered)
+		return acts.Opened, "", c.deps.Slots.OpenShared(ctx, actor, n.Slot, n.Threshold, codes, entered)
 	case acts.ForSwitching:
-		return acts.Changed, "the token has the code of the new custodians now", c.around.Slots.SwitchShared(ctx, actor, n.Slot, splitOf(slot, n.Splits[0]), codes)
+		return acts.Changed, "the token has the code of the new custodians now", c.deps.Slots.SwitchShared(ctx, actor, n.Slot, splitOf(slot, n.Splits[0]), codes)
 	case acts.ForReplacing:
 		return c.replace(ctx, n, secrets[n.Splits[0]])
 	case acts.ForLeaving:
@@ -333,7 +333,7 @@ func (c *Custody) leave(ctx context.Context, n acts.ShareNeed, secret []byte) (r
 	}
 	defer clear(r.code)
 	now := c.codeOf(n.Slot, splitOf(c.h.State().Slots[n.Slot], r.split), secret)
-	err = c.around.Slots.LeaveShared(ctx, r.actor, n.Slot, n.Threshold, now, r.mode, r.code)
+	err = c.deps.Slots.LeaveShared(ctx, r.actor, n.Slot, n.Threshold, now, r.mode, r.code)
 	return acts.Changed, r.detail(c.h.Name()), err
 }
 

@@ -14,9 +14,9 @@ import (
 // shareLife is the lifetime of collected shares, counted from the first one.
 const shareLife = 15 * time.Minute
 
-// askedFor reports whether a need requires each custodian's explicit consent. Opening is implied by taking part, and the
+// needsConsent reports whether a need requires each custodian's explicit consent. Opening is implied by taking part, and the
 // newest split was published by a security officer.
-func askedFor(n acts.ShareNeed) bool {
+func needsConsent(n acts.ShareNeed) bool {
 	return n.Purpose == acts.ForReplacing || n.Purpose == acts.ForLeaving
 }
 
@@ -24,31 +24,31 @@ func keyOf(n acts.ShareNeed) needKey { return needKey{n.Slot, n.Purpose, n.Reque
 
 type needKey struct{ slot, purpose, request string }
 
-// collecting keeps shares in memory until there are enough, or they expire.
-type collecting struct {
+// shareCollector keeps shares in memory until there are enough, or they expire.
+type shareCollector struct {
 	mu      sync.Mutex
-	piles   map[needKey]*pile
+	sets    map[needKey]*shareSet
 	expired func(needKey)
 }
 
-// A pile holds the shares for one need.
-type pile struct {
+// A shareSet holds the shares for one need.
+type shareSet struct {
 	shares map[string]map[string][]byte // split -> account -> share
 	until  time.Time
 	timer  *time.Timer
 }
 
-func newCollecting() collecting { return collecting{piles: map[needKey]*pile{}} }
+func newShareCollector() shareCollector { return shareCollector{sets: map[needKey]*shareSet{}} }
 
 // put adds a share, and reports whether the same holder had already given it.
-func (c *collecting) put(k needKey, split, account string, share []byte) (again bool) {
+func (c *shareCollector) put(k needKey, split, account string, share []byte) (again bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.piles[k]
+	p := c.sets[k]
 	if p == nil {
-		p = &pile{shares: map[string]map[string][]byte{}, until: time.Now().Add(shareLife)}
+		p = &shareSet{shares: map[string]map[string][]byte{}, until: time.Now().Add(shareLife)}
 		p.timer = time.AfterFunc(shareLife, func() { c.expire(k, p) })
-		c.piles[k] = p
+		c.sets[k] = p
 	}
 	if p.shares[split] == nil {
 		p.shares[split] = map[string][]byte{}
@@ -60,11 +60,11 @@ func (c *collecting) put(k needKey, split, account string, share []byte) (again 
 	return false
 }
 
-func (c *collecting) expire(k needKey, p *pile) {
+func (c *shareCollector) expire(k needKey, p *shareSet) {
 	c.mu.Lock()
-	mine := c.piles[k] == p
+	mine := c.sets[k] == p
 	if mine { // otherwise the caller of take may be using the shares
-		delete(c.piles, k)
+		delete(c.sets, k)
 		p.wipe()
 	}
 	c.mu.Unlock()
@@ -74,7 +74,7 @@ func (c *collecting) expire(k needKey, p *pile) {
 }
 
 // wipe clears the shares. The caller holds the lock.
-func (p *pile) wipe() {
+func (p *shareSet) wipe() {
 	for _, shares := range p.shares {
 		for _, share := range shares {
 			clear(share)
@@ -84,10 +84,10 @@ func (p *pile) wipe() {
 }
 
 // have counts the holders of a split who have given their share and are still entitled to.
-func (c *collecting) have(k needKey, split string, may func(account string) bool) (n int, until time.Time) {
+func (c *shareCollector) have(k needKey, split string, may func(account string) bool) (n int, until time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.piles[k]
+	p := c.sets[k]
 	if p == nil {
 		return 0, time.Time{}
 	}
@@ -100,27 +100,27 @@ func (c *collecting) have(k needKey, split string, may func(account string) bool
 }
 
 // take removes and returns the shares for a need if enough reports true. The caller wipes them.
-func (c *collecting) take(k needKey, enough func(shares map[string]map[string][]byte) bool) (map[string]map[string][]byte, bool) {
+func (c *shareCollector) take(k needKey, enough func(shares map[string]map[string][]byte) bool) (map[string]map[string][]byte, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.piles[k]
+	p := c.sets[k]
 	if p == nil || !enough(p.shares) {
 		return nil, false
 	}
 	p.timer.Stop()
-	delete(c.piles, k)
+	delete(c.sets, k)
 	return p.shares, true
 }
 
 // drop wipes the shares for the needs that keep rejects.
-func (c *collecting) drop(keep func(needKey) bool) {
+func (c *shareCollector) drop(keep func(needKey) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for k, p := range c.piles {
+	for k, p := range c.sets {
 		if !keep(k) {
 			p.timer.Stop()
 			p.wipe()
-			delete(c.piles, k)
+			delete(c.sets, k)
 		}
 	}
 }
@@ -128,7 +128,7 @@ func (c *collecting) drop(keep func(needKey) bool) {
 // Needs returns the shares that this node waits for, by slot.
 func (c *Custody) Needs() []acts.ShareNeed {
 	s := c.h.State()
-	list := append(c.around.Slots.AwaitShares(), c.asks(s)...)
+	list := append(c.deps.Slots.AwaitShares(), c.pendingNeeds(s)...)
 	for i := range list {
 		n := &list[i]
 		if n.Purpose == acts.ForSwitching { // shares for one new code must not serve another

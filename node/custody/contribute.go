@@ -17,11 +17,11 @@ import (
 )
 
 // contribute hands the custodian's shares to every node that needs them, and wipes the key.
-func (c *Custody) contribute(ctx context.Context, actor cluster.Actor, keys means, nodes, requests []string, r *openings) {
+func (c *Custody) contribute(ctx context.Context, actor cluster.Actor, keys credential, nodes, requests []string, r *openings) {
 	defer keys.wipe()
 	s := c.h.State()
 	var work sync.WaitGroup
-	turn := make(chan struct{}, openAtOnce)
+	turn := make(chan struct{}, maxConcurrent)
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		if len(nodes) > 0 && !slices.Contains(nodes, name) {
 			continue
@@ -29,7 +29,7 @@ func (c *Custody) contribute(ctx context.Context, actor cluster.Actor, keys mean
 		work.Go(func() {
 			turn <- struct{}{}
 			defer func() { <-turn }()
-			ctx, cancel := context.WithTimeout(ctx, openPatience)
+			ctx, cancel := context.WithTimeout(ctx, openTimeout)
 			defer cancel()
 			c.contributeTo(ctx, s, name, actor, keys, requests, r)
 		})
@@ -37,7 +37,7 @@ func (c *Custody) contribute(ctx context.Context, actor cluster.Actor, keys mean
 	work.Wait()
 }
 
-func (c *Custody) contributeTo(ctx context.Context, s *cluster.State, node string, actor cluster.Actor, keys means, requests []string, r *openings) {
+func (c *Custody) contributeTo(ctx context.Context, s *cluster.State, node string, actor cluster.Actor, keys credential, requests []string, r *openings) {
 	needs, err := c.needsOf(ctx, node)
 	if err != nil {
 		if list := c.unreached(s, node, actor.Name); len(list) > 0 {
@@ -54,7 +54,7 @@ func (c *Custody) contributeTo(ctx context.Context, s *cluster.State, node strin
 	}()
 	var list []acts.Opening
 	if len(given) > 0 {
-		list, err = c.give(ctx, node, actor, given)
+		list, err = c.sendShares(ctx, node, actor, given)
 	}
 	if err != nil && !acts.IsRefusal(err) {
 		err = fmt.Errorf("the node did not report a result, so check the slot there: %w", err)
@@ -105,7 +105,7 @@ func (c *Custody) needsOf(ctx context.Context, node string) ([]acts.ShareNeed, e
 		return c.Needs(), nil
 	}
 	var needs []acts.ShareNeed
-	err := c.around.Peers.Get(ctx, node, SharesPath, func(r io.Reader) error { return json.NewDecoder(r).Decode(&needs) })
+	err := c.deps.Peers.Get(ctx, node, SharesPath, func(r io.Reader) error { return json.NewDecoder(r).Decode(&needs) })
 	return needs, err
 }
 
@@ -122,7 +122,7 @@ type givenShare struct {
 // token, or for a split that does not include it: its own claims about its token prove nothing.
 func splitsFor(s *cluster.State, node string, n acts.ShareNeed, requests []string) (list []cluster.Split) {
 	slot := s.Slots[n.Slot]
-	if _, ok := slot.Seats[node]; !ok || askedFor(n) && !slices.Contains(requests, n.Request) {
+	if _, ok := slot.Seats[node]; !ok || needsConsent(n) && !slices.Contains(requests, n.Request) {
 		return nil
 	}
 	for _, id := range n.Splits {
@@ -134,7 +134,7 @@ func splitsFor(s *cluster.State, node string, n acts.ShareNeed, requests []strin
 }
 
 // shares decrypts the account's shares for a node's needs.
-func (c *Custody) shares(s *cluster.State, node string, needs []acts.ShareNeed, account string, keys means,
+func (c *Custody) shares(s *cluster.State, node string, needs []acts.ShareNeed, account string, keys credential,
 	requests []string) (given []givenShare, problems []acts.Opening) {
 	for _, n := range needs {
 		splits := splitsFor(s, node, n, requests)
@@ -146,7 +146,7 @@ func (c *Custody) shares(s *cluster.State, node string, needs []acts.ShareNeed, 
 				continue
 			}
 			plain, err := c.share(s, n, p, account, keys)
-			if _, waits := errors.AsType[otherMeans](err); waits {
+			if _, waits := errors.AsType[credentialError](err); waits {
 				problems = append(problems, acts.Opening{Slot: n.Slot, Node: node, Result: acts.Waits, Detail: err.Error()})
 			} else if err != nil {
 				problems = append(problems, acts.Opening{Slot: n.Slot, Node: node, Result: acts.NotOpened, Detail: acts.Line(err.Error())})
@@ -159,14 +159,14 @@ func (c *Custody) shares(s *cluster.State, node string, needs []acts.ShareNeed, 
 }
 
 // share opens and verifies the account's share of a split.
-func (c *Custody) share(s *cluster.State, n acts.ShareNeed, p cluster.Split, account string, keys means) ([]byte, error) {
+func (c *Custody) share(s *cluster.State, n acts.ShareNeed, p cluster.Split, account string, keys credential) ([]byte, error) {
 	if err := s.Holds(n.Slot, account, p); err != nil {
 		return nil, err
 	}
 	name := c.nameOf(n.Slot, p)
 	share, _ := p.Share(account)
 	plain, err := keys.open(name, n, share)
-	if _, other := errors.AsType[otherMeans](err); other {
+	if _, other := errors.AsType[credentialError](err); other {
 		return nil, err
 	}
 	if err != nil || name.verifyShare(p, account, plain) != nil {
@@ -176,8 +176,8 @@ func (c *Custody) share(s *cluster.State, n acts.ShareNeed, p cluster.Split, acc
 	return plain, nil
 }
 
-// give sends shares to a node and returns the results.
-func (c *Custody) give(ctx context.Context, node string, actor cluster.Actor, given []givenShare) ([]acts.Opening, error) {
+// sendShares sends shares to a node and returns the results.
+func (c *Custody) sendShares(ctx context.Context, node string, actor cluster.Actor, given []givenShare) ([]acts.Opening, error) {
 	if node == c.h.Name() {
 		return c.accept(ctx, actor, given), nil
 	}
@@ -187,7 +187,7 @@ func (c *Custody) give(ctx context.Context, node string, actor cluster.Actor, gi
 	}
 	defer clear(b)
 	var a peerAnswer
-	if err := c.handovers.hand(ctx, SharesPath, handover{Kind: handShares, To: node, Actor: actor}, b, &a); err != nil {
+	if err := c.handovers.send(ctx, SharesPath, handover{Kind: handShares, To: node, Actor: actor}, b, &a); err != nil {
 		return nil, err
 	}
 	for i := range a.Openings { // text from another node is shown to users
@@ -197,16 +197,16 @@ func (c *Custody) give(ctx context.Context, node string, actor cluster.Actor, gi
 	return a.Openings, a.err()
 }
 
-// mostShares limits the shares of one handover: opening and switching, of two generations, in each of 1,000 slots.
-const mostShares = 4000
+// maxShares limits the shares of one handover: opening and switching, of two generations, in each of 1,000 slots.
+const maxShares = 4000
 
 func readShares(secret []byte) ([]givenShare, error) {
 	var given []givenShare
 	if err := json.Unmarshal(secret, &given); err != nil {
 		return nil, acts.Refuse("the shares cannot be read")
 	}
-	if len(given) > mostShares {
-		return nil, acts.Refuse("%d shares at once; at most %d are taken", len(given), mostShares)
+	if len(given) > maxShares {
+		return nil, acts.Refuse("%d shares at once; at most %d are taken", len(given), maxShares)
 	}
 	for _, g := range given {
 		if len(g.Share) != shareSize {
@@ -240,7 +240,7 @@ func (c *Custody) accept(ctx context.Context, actor cluster.Actor, given []given
 			touched = append(touched, k)
 		}
 	}
-	slices.SortFunc(touched, func(a, b needKey) int { return turnOf(a) - turnOf(b) })
+	slices.SortFunc(touched, func(a, b needKey) int { return priorityOf(a) - priorityOf(b) })
 	for _, k := range touched {
 		if !bad[k] {
 			o := c.advance(ctx, actor, needs[k], entered)
@@ -253,8 +253,8 @@ func (c *Custody) accept(ctx context.Context, actor cluster.Actor, given []given
 	return list
 }
 
-// turnOf orders needs, so that a slot is opened before anything is changed.
-func turnOf(k needKey) int {
+// priorityOf orders needs, so that a slot is opened before anything is changed.
+func priorityOf(k needKey) int {
 	return slices.Index([]string{acts.ForOpening, acts.ForReplacing, acts.ForSwitching, acts.ForLeaving}, k.purpose)
 }
 
@@ -284,12 +284,12 @@ func (c *Custody) acceptOne(ctx context.Context, actor cluster.Actor, n acts.Sha
 		return true, nil
 	}
 	have, _ := c.have(k, g.Split, func(a string) bool { return s.Holds(g.Slot, a, p) == nil })
-	detail := fmt.Sprintf("to %s on node %s: %d of %d", purposeWord(g.Purpose), c.h.Name(), have, p.Threshold)
+	detail := fmt.Sprintf("to %s on node %s: %d of %d", describePurpose(g.Purpose), c.h.Name(), have, p.Threshold)
 	c.h.Acts.Note(ctx, actor, cluster.NoteShareEntered, "slot/"+g.Slot, cluster.Done, detail)
 	return false, nil
 }
 
-func purposeWord(purpose string) string {
+func describePurpose(purpose string) string {
 	switch purpose {
 	case acts.ForOpening:
 		return "open it"
@@ -336,7 +336,7 @@ func (c *Custody) advance(ctx context.Context, actor cluster.Actor, n acts.Share
 		if len(counts) == 2 && counts[0] != counts[1] { // else a passphrase, given before a card, would seem not to count
 			came = counts[1] + " current and " + counts[0] + " new custodians"
 		}
-		o.Detail = fmt.Sprintf("%s have taken part to %s; the others have until %s", came, purposeWord(n.Purpose), c.until(keyOf(n)))
+		o.Detail = fmt.Sprintf("%s have taken part to %s; the others have until %s", came, describePurpose(n.Purpose), c.until(keyOf(n)))
 		return o
 	}
 	secrets, err := c.rebuild(s, n, shares)
@@ -357,7 +357,7 @@ func (c *Custody) advance(ctx context.Context, actor cluster.Actor, n acts.Share
 func (c *Custody) until(k needKey) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if p := c.piles[k]; p != nil {
+	if p := c.sets[k]; p != nil {
 		return p.until.UTC().Format("15:04 UTC")
 	}
 	return "now"
@@ -365,7 +365,7 @@ func (c *Custody) until(k needKey) string {
 
 // rebuild combines the shares of those who may still give theirs, and wipes them all.
 func (c *Custody) rebuild(s *cluster.State, n acts.ShareNeed, shares map[string]map[string][]byte) (map[string][]byte, error) {
-	defer (&pile{shares: shares}).wipe()
+	defer (&shareSet{shares: shares}).wipe()
 	secrets := map[string][]byte{}
 	for _, id := range n.Splits {
 		p := splitOf(s.Slots[n.Slot], id)

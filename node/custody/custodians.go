@@ -18,13 +18,13 @@ type keyring struct {
 	people People
 }
 
-var errCustodian = errors.New("the custodian passphrase is wrong")
+var errWrongPassphrase = errors.New("the custodian passphrase is wrong")
 
 // SetUp creates a custodian key for the acting account, sealed under a passphrase. With replace it discards an existing
 // key, and so the shares that it opens.
 func (c *keyring) SetUp(ctx context.Context, actor cluster.Actor, passphrase []byte, replace bool) error {
 	defer clear(passphrase)
-	if err := c.person(actor); err != nil {
+	if err := c.checkPerson(actor); err != nil {
 		return err
 	}
 	if err := nodekey.CheckPassphrase(passphrase); err != nil {
@@ -72,8 +72,8 @@ func (c *keyring) Change(ctx context.Context, actor cluster.Actor, account strin
 	return err
 }
 
-// person refuses actors that are not accounts: a custodian is one person.
-func (c *keyring) person(actor cluster.Actor) error {
+// checkPerson refuses actors that are not accounts: a custodian is one person.
+func (c *keyring) checkPerson(actor cluster.Actor) error {
 	if actor.Kind != cluster.ByAccount {
 		return acts.Refuse("a custodian needs an account: log in, or name the account with --as")
 	}
@@ -96,11 +96,11 @@ func (c *keyring) unlock(ctx context.Context, account string, passphrase []byte)
 		return "", nil, acts.Refuse("%s has no custodian passphrase yet: set one under \"Your account\"", account)
 	}
 	if len(passphrase) == 0 || len(passphrase) > nodekey.MaxPassphrase {
-		return "", nil, acts.Refusing(errCustodian)
+		return "", nil, acts.Refusing(errWrongPassphrase)
 	}
 	err = c.people.Guess(ctx, custodianTries+account, func() (wrong bool, err error) {
 		seed, err = c.openKey(ctx, account, custodian, passphrase)
-		return errors.Is(err, errCustodian), err
+		return errors.Is(err, errWrongPassphrase), err
 	})
 	return custodian.Key, seed, err
 }
@@ -114,12 +114,12 @@ func (c *keyring) sealKey(ctx context.Context, account, id string, seed, passphr
 	return c.people.SealUnder(ctx, passphrase, seed, c.keyName(account, id))
 }
 
-// openKey reverses sealKey. It returns errCustodian for a wrong passphrase.
+// openKey reverses sealKey. It returns errWrongPassphrase for a wrong passphrase.
 func (c *keyring) openKey(ctx context.Context, account string, custodian cluster.Custodian, passphrase []byte) ([]byte, error) {
 	seed, err := c.people.OpenSealed(ctx, custodian.Sealed, passphrase, c.keyName(account, custodian.Key))
 	switch {
 	case errors.Is(err, people.ErrSealedUnder):
-		return nil, errCustodian
+		return nil, errWrongPassphrase
 	case err != nil:
 		return nil, fmt.Errorf("the custodian key of %s: %w", account, err)
 	}
@@ -147,22 +147,22 @@ func (c *keyring) acting(actor cluster.Actor, as string) (cluster.Actor, error) 
 		}
 		actor = cluster.Actor{Kind: cluster.ByAccount, Name: as}
 	}
-	return actor, c.person(actor)
+	return actor, c.checkPerson(actor)
 }
 
 // open decrypts the custodian key of the actor, or of the account that a user at a node's console claims, and returns that
 // custodian as the actor for what follows. A wrong passphrase is recorded for the account, in the name of the original actor.
-func (c *keyring) open(ctx context.Context, actor cluster.Actor, as string, passphrase []byte) (*opened, cluster.Actor, error) {
+func (c *keyring) open(ctx context.Context, actor cluster.Actor, as string, passphrase []byte) (*custodianKey, cluster.Actor, error) {
 	custodian, err := c.acting(actor, as)
 	if err != nil {
 		return nil, actor, err
 	}
 	id, seed, err := c.unlock(ctx, custodian.Name, passphrase)
-	if errors.Is(err, errCustodian) {
+	if errors.Is(err, errWrongPassphrase) {
 		c.h.Acts.Note(ctx, actor, cluster.NoteShareRefused, "account/"+custodian.Name, cluster.Refused, "wrong custodian passphrase")
 	}
 	if err != nil {
 		return nil, actor, err
 	}
-	return &opened{id, seed}, custodian, nil
+	return &custodianKey{id, seed}, custodian, nil
 }

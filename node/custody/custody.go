@@ -19,10 +19,10 @@ type Custody struct {
 	Cards *Cards
 
 	h         *acts.Host
-	around    Around
+	deps      Around
 	handovers *handovers
 	keyring
-	collecting
+	shareCollector
 	requests
 }
 
@@ -64,14 +64,14 @@ type People interface {
 }
 
 func New(h *acts.Host, around Around) *Custody {
-	c := &Custody{h: h, around: around, handovers: &handovers{h: h, peers: around.Peers, sealing: around.Sealing, sealingOf: around.SealingOf},
-		keyring: keyring{h, around.People}, collecting: newCollecting(), requests: newRequests(h)}
+	c := &Custody{h: h, deps: around, handovers: &handovers{h: h, peers: around.Peers, sealing: around.Sealing, sealingOf: around.SealingOf},
+		keyring: keyring{h, around.People}, shareCollector: newShareCollector(), requests: newRequests(h)}
 	c.Cards = &Cards{c: c}
 	c.expired = func(k needKey) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
 		h.Acts.Note(ctx, h.Self(), cluster.NoteShareExpired, "slot/"+k.slot, cluster.Failed,
-			fmt.Sprintf("too few custodians took part within %s to %s on node %s", shareLife, purposeWord(k.purpose), h.Name()))
+			fmt.Sprintf("too few custodians took part within %s to %s on node %s", shareLife, describePurpose(k.purpose), h.Name()))
 	}
 	return c
 }

@@ -88,7 +88,7 @@ func (w *world) come(name string) []acts.Opening {
 func (w *world) kept() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.piles)
+	return len(w.sets)
 }
 
 // Shares are kept until enough have come, and no longer.
@@ -175,11 +175,11 @@ func TestLateCodes(t *testing.T) {
 	t.Parallel()
 	c, chosen := newRequests(nil), []byte("correct horse")
 	c.pending["late"] = &request{code: chosen, until: time.Now().Add(requestLife)}
-	c.forgetLate(time.Now())
+	c.dropExpired(time.Now())
 	if string(chosen) != "correct horse" {
 		t.Error("the code is wiped before its time is over")
 	}
-	c.forgetLate(time.Now().Add(2 * time.Hour))
+	c.dropExpired(time.Now().Add(2 * time.Hour))
 	if string(chosen) == "correct horse" || len(c.pending) != 0 {
 		t.Errorf("after two hours there is still the code %q", chosen)
 	}

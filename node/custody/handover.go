@@ -32,7 +32,7 @@ const (
 	handShares = "shares"
 
 	// handoverLife is the lifetime of a handover: an activation ends within that or is given up.
-	handoverLife = replay.Life
+	handoverLife = replay.Lifetime
 	// maxHandover bounds one: shares of two splits for each of 1,000 slots.
 	maxHandover = 1 << 20
 )
@@ -44,8 +44,8 @@ func (h handover) info() ([]byte, error) {
 	return append([]byte("keyferry handover v1\n"), b...), err
 }
 
-// hand sends a secret to another node on behalf of a user, and decodes the response into answer.
-func (t *handovers) hand(ctx context.Context, path string, h handover, secret []byte, answer any) error {
+// send sends a secret to another node on behalf of a user, and decodes the response into answer.
+func (t *handovers) send(ctx context.Context, path string, h handover, secret []byte, answer any) error {
 	h, err := t.seal(h, secret)
 	if err != nil {
 		return err

@@ -10,47 +10,47 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A means opens a custodian's shares, with a passphrase or the answer of a card.
-type means interface {
+// A credential opens a custodian's shares, with a passphrase or the answer of a card.
+type credential interface {
 	// open returns a share for a need. The caller verifies and clears it.
 	open(n splitName, need acts.ShareNeed, share cluster.Share) ([]byte, error)
 	wipe()
 }
 
-// An otherMeans names the credential that a share needs instead of the presented one. That is not a failure: while a slot
+// A credentialError names the credential that a share needs instead of the presented one. That is not a failure: while a slot
 // changes from passphrases to cards, its custodians need both.
-type otherMeans string
+type credentialError string
 
-func (e otherMeans) Error() string { return string(e) }
+func (e credentialError) Error() string { return string(e) }
 
 const (
-	needsCard       otherMeans = "this needs your smart card"
-	needsPassphrase otherMeans = "this needs your custodian passphrase"
-	needsOtherCard  otherMeans = "this needs another of your smart cards"
-	needsNewRequest otherMeans = "the request to your card did not include this: use your card again"
+	needsCard       credentialError = "this needs your smart card"
+	needsPassphrase credentialError = "this needs your custodian passphrase"
+	needsOtherCard  credentialError = "this needs another of your smart cards"
+	needsNewRequest credentialError = "the request to your card did not include this: use your card again"
 )
 
 var errDamaged = errors.New("your share cannot be opened: it was damaged or changed")
 
-// An opened is a custodian's decrypted key, kept only while shares are handed out.
-type opened struct {
+// A custodianKey is a custodian's decrypted key, kept only while shares are handed out.
+type custodianKey struct {
 	key  string
 	seed []byte
 }
 
-func (o *opened) open(n splitName, _ acts.ShareNeed, share cluster.Share) ([]byte, error) {
+func (o *custodianKey) open(n splitName, _ acts.ShareNeed, share cluster.Share) ([]byte, error) {
 	if len(share.Cards) > 0 {
 		return nil, needsCard
 	}
 	return n.openShare(share.Account, share, o.seed)
 }
 
-func (o *opened) wipe() { clear(o.seed) }
+func (o *custodianKey) wipe() { clear(o.seed) }
 
-// An answered holds the shares that a card has given. Each serves only the purposes that its holder was shown.
-type answered struct{ card.Taken }
+// A cardAnswer holds the shares that a card has given. Each serves only the purposes that its holder was shown.
+type cardAnswer struct{ card.Taken }
 
-func (a answered) open(n splitName, need acts.ShareNeed, share cluster.Share) ([]byte, error) {
+func (a cardAnswer) open(n splitName, need acts.ShareNeed, share cluster.Share) ([]byte, error) {
 	switch {
 	case len(share.Cards) == 0:
 		return nil, needsPassphrase
@@ -66,4 +66,4 @@ func (a answered) open(n splitName, need acts.ShareNeed, share cluster.Share) ([
 	return nil, needsNewRequest
 }
 
-func (a answered) wipe() { a.Wipe() }
+func (a cardAnswer) wipe() { a.Wipe() }

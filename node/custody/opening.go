@@ -31,11 +31,11 @@ type CodeFor struct {
 	Code []byte
 }
 
-// openAtOnce bounds the nodes and tokens that are asked at the same time.
-const openAtOnce = 8
+// maxConcurrent bounds the nodes and tokens that are asked at the same time.
+const maxConcurrent = 8
 
-// openPatience bounds one node's answer: an HSM may take seconds for a login.
-const openPatience = 90 * time.Second
+// openTimeout bounds one node's answer: an HSM may take seconds for a login.
+const openTimeout = 90 * time.Second
 
 // Activate opens slots on all nodes, in parallel, as a job with a result for each slot and node. A code is
 // tried once on each token that it is for. Codes and passphrase are wiped.
@@ -51,14 +51,14 @@ func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activatio
 		wipe()
 		return nil, err
 	}
-	var keys means
+	var keys credential
 	switch { // a wrong one is reported before anything begins
 	case len(a.Passphrase) > 0 && len(a.Answer) > 0:
 		err = acts.Refuse("use either a passphrase or a smart card at a time")
 	case len(a.Passphrase) > 0:
 		keys, actor, err = c.open(ctx, actor, a.As, a.Passphrase)
 	case len(a.Answer) > 0:
-		keys, actor, err = c.read(ctx, actor, &a)
+		keys, actor, err = c.readCardAnswer(ctx, actor, &a)
 	}
 	clear(a.Passphrase)
 	if err != nil {
@@ -69,12 +69,12 @@ func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activatio
 		return nil, acts.Refuse("enter a code, or your custodian passphrase")
 	}
 	entered := tokens.JustNow()
-	return c.h.Jobs.Start("activate", "cluster/"+acts.Line(c.around.ClusterName()), actor, func(ctx context.Context, pr *acts.Progress) error {
+	return c.h.Jobs.Start("activate", "cluster/"+acts.Line(c.deps.ClusterName()), actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer wipe()
 		r := &openings{pr: pr, total: len(targets)}
-		r.tell()
+		r.publish()
 		var work sync.WaitGroup
-		turn := make(chan struct{}, openAtOnce)
+		turn := make(chan struct{}, maxConcurrent)
 		for _, t := range targets {
 			work.Go(func() {
 				turn <- struct{}{}
@@ -133,7 +133,7 @@ func (c *Custody) targets(a Activation) ([]CodeFor, error) {
 // closed reports whether a slot on a node waits for its code. For this node it uses local state.
 func (c *Custody) closed(s *cluster.State, label, node string) bool {
 	if node == c.h.Name() {
-		v, err := c.around.Slots.One(label)
+		v, err := c.deps.Slots.One(label)
 		return err == nil && v.Mode == cluster.Manual && v.State == cluster.Down
 	}
 	seat := s.Slots[label].Seats[node]
@@ -142,20 +142,20 @@ func (c *Custody) closed(s *cluster.State, label, node string) bool {
 
 // openOne gives one token its code, here or on the other node.
 func (c *Custody) openOne(ctx context.Context, actor cluster.Actor, t CodeFor, entered time.Time) acts.Opening {
-	ctx, cancel := context.WithTimeout(ctx, openPatience)
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	o := acts.Opening{Slot: t.Slot, Node: t.Node}
 	var err error
 	switch {
 	case t.Node == c.h.Name():
-		err = c.around.Slots.ActivateSince(ctx, actor, t.Slot, bytes.Clone(t.Code), entered)
-	case !c.around.Peers.AnswersNow(ctx, t.Node):
+		err = c.deps.Slots.ActivateSince(ctx, actor, t.Slot, bytes.Clone(t.Code), entered)
+	case !c.deps.Peers.AnswersNow(ctx, t.Node):
 		o.Result, o.Detail = acts.Unreachable, "it is offline; nothing was sent to it"
 		return o
 	default:
 		var a peerAnswer
 		h := handover{Kind: handCode, To: t.Node, Slot: t.Slot, Actor: actor, Age: min(time.Since(entered), handoverLife)}
-		if err = c.handovers.hand(ctx, ActivatePath, h, t.Code, &a); err == nil {
+		if err = c.handovers.send(ctx, ActivatePath, h, t.Code, &a); err == nil {
 			err = a.err()
 		}
 	}
@@ -180,17 +180,17 @@ func (r *openings) expect(n int) {
 	r.mu.Lock()
 	r.total += n
 	r.mu.Unlock()
-	r.tell()
+	r.publish()
 }
 
 func (r *openings) add(list ...acts.Opening) {
 	r.mu.Lock()
 	r.list = append(r.list, list...)
 	r.mu.Unlock()
-	r.tell()
+	r.publish()
 }
 
-func (r *openings) tell() {
+func (r *openings) publish() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	list := slices.Clone(r.list)

@@ -20,9 +20,9 @@ func (c *Custody) ServeActivate(w http.ResponseWriter, r *http.Request) {
 	h, code, err := c.handovers.read(cluster.PeerOf(r), handCode, r.Body)
 	if err == nil {
 		// The login continues if the other node disconnects, so that the token's answer is not lost.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openPatience)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openTimeout)
 		defer cancel()
-		err = c.around.Slots.ActivateSince(ctx, h.Actor, h.Slot, code, time.Now().Add(-h.Age))
+		err = c.deps.Slots.ActivateSince(ctx, h.Actor, h.Slot, code, time.Now().Add(-h.Age))
 	}
 	acts.Respond(w, http.StatusOK, answerOf(err))
 }
@@ -49,7 +49,7 @@ func (c *Custody) ServeShares(w http.ResponseWriter, r *http.Request) {
 		acts.Respond(w, http.StatusOK, answerOf(err))
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openPatience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openTimeout)
 	defer cancel()
 	acts.Respond(w, http.StatusOK, peerAnswer{Openings: c.accept(ctx, h.Actor, given)})
 	for _, g := range given {

@@ -90,8 +90,8 @@ type holder struct {
 	cards   []cluster.CustodianCard
 }
 
-// deal encrypts a share for its holder.
-func (n splitName) deal(h holder, index int, value []byte) (cluster.Share, error) {
+// sealShare encrypts a share for its holder.
+func (n splitName) sealShare(h holder, index int, value []byte) (cluster.Share, error) {
 	share := cluster.Share{Account: h.account, Index: index}
 	for _, c := range h.cards {
 		copied, err := n.place(index).Seal(c.Point, value)
@@ -133,7 +133,7 @@ func (n splitName) makeSplit(secret []byte, threshold int, holders []holder, nod
 			return p, err
 		}
 		plain[h.account] = value
-		share, err := n.deal(h, i+1, value)
+		share, err := n.sealShare(h, i+1, value)
 		if err != nil {
 			return p, err
 		}

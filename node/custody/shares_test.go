@@ -201,14 +201,14 @@ func TestNodeCodes(t *testing.T) {
 func TestSharesExpire(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		var expired []needKey
-		c := newCollecting()
+		c := newShareCollector()
 		c.expired = func(k needKey) { expired = append(expired, k) }
 		k := needKey{slot: "payments", purpose: acts.ForOpening}
 		share := []byte{1, 2, 3}
 		if c.put(k, "s1", "anna", share) || !c.put(k, "s1", "anna", share) {
 			t.Error("the same holder twice")
 		}
-		kept := c.piles[k].shares["s1"]["anna"]
+		kept := c.sets[k].shares["s1"]["anna"]
 		any := func(string) bool { return true }
 		time.Sleep(shareLife - time.Second)
 		c.put(k, "s1", "berta", share) // does not lengthen the time
@@ -257,9 +257,9 @@ func FuzzShares(f *testing.F) {
 
 // The timer can fire while take stops it.
 func TestExpiryLeavesTakenShares(t *testing.T) {
-	c, k := newCollecting(), needKey{}
+	c, k := newShareCollector(), needKey{}
 	c.put(k, "split", "anna", []byte("share"))
-	p := c.piles[k]
+	p := c.sets[k]
 	shares, _ := c.take(k, func(map[string]map[string][]byte) bool { return true })
 	if c.expire(k, p); string(shares["split"]["anna"]) != "share" {
 		t.Errorf("the shares were wiped while in use: %q", shares)

@@ -68,15 +68,15 @@ func (l *List) missing() (list []syncpkg.DrilledKey) {
 		for fp, h := range keys {
 			if !l.seen[slot][fp] {
 				list = append(list, syncpkg.DrilledKey{Slot: slot, Fingerprint: fp, ID: h.ID, Label: acts.Line(h.Label),
-					Result: syncpkg.Missing, Error: acts.Line(l.why(slot, h))})
+					Result: syncpkg.Missing, Error: acts.Line(l.missingReason(slot, h))})
 			}
 		}
 	}
 	return list
 }
 
-// why returns the reason that a key is not in the backup. The manifest counts such keys, and names none.
-func (l *List) why(slot string, h cluster.Held) string {
+// missingReason returns the reason that a key is not in the backup. The manifest counts such keys, and names none.
+func (l *List) missingReason(slot string, h cluster.Held) string {
 	if h.Obstacle != "" {
 		return coverage.ObstacleWords(h.Obstacle)
 	}

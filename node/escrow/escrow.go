@@ -22,8 +22,8 @@ import (
 
 // Escrow stores, verifies and recovers keys on one node.
 type Escrow struct {
-	h      *acts.Host
-	around Around
+	h    *acts.Host
+	deps Around
 
 	mu sync.Mutex // one key is recovered at a time
 }
@@ -60,7 +60,7 @@ type Identity interface {
 	Sealing() (hpke.PrivateKey, error)
 }
 
-func New(h *acts.Host, around Around) *Escrow { return &Escrow{h: h, around: around} }
+func New(h *acts.Host, around Around) *Escrow { return &Escrow{h: h, deps: around} }
 
 // A View lists the master escrow keys and the keys in escrow.
 type View struct {

@@ -62,7 +62,7 @@ func (e *Escrow) Prepare(slot string, act *acts.Act) error {
 	master := s.Escrow.Masters[act.Escrow]
 	act.Detail += fmt.Sprintf(", into escrow for the master escrow key %q (fingerprint %s) of slot %q", master.Label, acts.Short(act.Escrow), master.Slot)
 	if seat := s.Slots[slot].Seats[e.h.Name()]; !slices.Contains(coverage.Schemes(seat.Sends), rewrap.SchemeOf(master.Transport())) {
-		act.Detail += rewrap.Disclosure(e.around.Admin, seat.Level)
+		act.Detail += rewrap.Disclosure(e.deps.Admin, seat.Level)
 	}
 	_, err := e.opener(s, act.Escrow)
 	return err
@@ -87,7 +87,7 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 	if err != nil {
 		return err
 	}
-	if !serves(kind, w.Key) { // the key has just got its certificate
+	if !fitsPurpose(kind, w.Key) { // the key has just got its certificate
 		kind = purposeOf(w.Key)
 	}
 	put := &cluster.PutEscrowed{Key: keyforms.Fingerprint(key),
@@ -113,7 +113,7 @@ func (e *Escrow) wrap(ctx context.Context, slot string, token *hsm.Token, key hs
 	if err != nil {
 		return w, err
 	}
-	source := rewrap.Source{Token: token, Node: w.Source, Schemes: coverage.Schemes(s.Slots[slot].Seats[w.Source].Sends), Admin: e.around.Admin}
+	source := rewrap.Source{Token: token, Node: w.Source, Schemes: coverage.Schemes(s.Slots[slot].Seats[w.Source].Sends), Admin: e.deps.Admin}
 	exp, err := source.Export(ctx, w.address(s.Cluster.ID, master))
 	if err != nil {
 		return w, withoutRelay(slot, err)
@@ -162,7 +162,7 @@ func (e *Escrow) Take(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	if kind == cluster.UseEscrow {
 		return acts.Refuse("a master escrow key cannot be in escrow: make sure that it is on several nodes and in your backups")
 	}
-	token, err := e.around.Slots.Token(slot)
+	token, err := e.deps.Slots.Token(slot)
 	if err != nil {
 		return err
 	}

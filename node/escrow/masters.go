@@ -41,9 +41,9 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor cluster.Actor, n NewMas
 	act := acts.Act{Actor: actor, Permission: cluster.MayManageEscrow, Name: "escrow.create",
 		Detail:  fmt.Sprintf("master escrow key %q on node/%s", n.Label, e.h.Name()),
 		Outcome: fmt.Sprintf("ID %x", spec.ID)} // random, so an approval cannot cover it
-	return e.around.Issuing.Generate(ctx, n.Slot, act, spec, func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
+	return e.deps.Issuing.Generate(ctx, n.Slot, act, spec, func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
 		add := &cluster.AddMaster{Key: keyforms.Fingerprint(key), Slot: n.Slot, Label: n.Label, Active: n.Active}
-		h := holding{token: token, key: key, public: key.Public}
+		h := masterKey{token: token, key: key, public: key.Public}
 		if key.Type == pubkey.RSA {
 			add.RSA = key.Public
 		} else {
@@ -53,7 +53,7 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor cluster.Actor, n NewMas
 			}
 			add.Public, h.public = point, point
 		}
-		if err := h.sample(ctx); err != nil {
+		if err := h.selfTest(ctx); err != nil {
 			return acts.Refuse("the HSM of slot %q cannot use such a key, because it does not derive keys or unwrap with them (%v): "+
 				"choose a slot on another HSM", n.Slot, err)
 		}
@@ -115,8 +115,8 @@ func hasFingerprint(transport []byte, fingerprint string) bool {
 	return syncpkg.Key{Public: der}.Fingerprint() == fingerprint
 }
 
-// sample checks that the master escrow key opens a new package key that is wrapped for it.
-func (h holding) sample(ctx context.Context) error {
+// selfTest checks that the master escrow key opens a new package key that is wrapped for it.
+func (h masterKey) selfTest(ctx context.Context) error {
 	exp, err := h.token.ExportBy(ctx, rewrap.SchemeOf(h.public))
 	if err != nil {
 		return err

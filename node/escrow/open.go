@@ -23,8 +23,8 @@ import (
 // Path is the route for requests to a node that has the master escrow key.
 const Path = "/node/v1/escrow"
 
-// A question asks a node with the master escrow key to test a copy, or to rewrap one for recovery.
-type question struct {
+// A peerRequest asks a node with the master escrow key to test a copy, or to rewrap one for recovery.
+type peerRequest struct {
 	Master string   `json:"master"`        // fingerprint
 	Try    *wrapped `json:"try,omitempty"` // a key that is not in escrow yet
 
@@ -33,8 +33,8 @@ type question struct {
 	Transport []byte `json:"transport,omitempty"` // key of the token that it is for, or of its relay, in the scheme of the master escrow key
 }
 
-// An answer holds the package key for that token, or an error.
-type answer struct {
+// A peerResponse holds the package key for that token, or an error.
+type peerResponse struct {
 	Ephemeral  []byte `json:"ephemeral,omitempty"`
 	PackageKey []byte `json:"package_key,omitempty"`
 	Error      string `json:"error,omitempty"`
@@ -48,7 +48,7 @@ func (e *Escrow) openers(s *cluster.State, master string) (open []string) {
 		case s.Slots[slot].Seats[node].State != cluster.Active:
 		case node == e.h.Name():
 			open = slices.Insert(open, 0, node)
-		case e.around.Peers.Answers(node):
+		case e.deps.Peers.Answers(node):
 			open = append(open, node)
 		}
 	}
@@ -60,10 +60,10 @@ func (e *Escrow) opener(s *cluster.State, master string) (string, error) {
 	if open := e.openers(s, master); len(open) > 0 {
 		return open[0], nil
 	}
-	return "", outOfReach(s, master)
+	return "", unavailableError(s, master)
 }
 
-func outOfReach(s *cluster.State, master string) error {
+func unavailableError(s *cluster.State, master string) error {
 	m := s.Escrow.Masters[master]
 	nodes := Holders(s, m.Slot, master)
 	if len(nodes) == 0 {
@@ -72,23 +72,23 @@ func outOfReach(s *cluster.State, master string) error {
 	return acts.Refuse("the master escrow key %q cannot be used now: slot %q must be open on %s", m.Label, m.Slot, strings.Join(nodes, " or "))
 }
 
-// ask sends a request to the nodes with the master escrow key until one succeeds: their HSMs may differ.
-func (e *Escrow) ask(ctx context.Context, q question) (a answer, err error) {
+// send sends a request to the nodes with the master escrow key until one succeeds: their HSMs may differ.
+func (e *Escrow) send(ctx context.Context, q peerRequest) (a peerResponse, err error) {
 	s := e.h.State()
-	err = outOfReach(s, q.Master)
+	err = unavailableError(s, q.Master)
 	for _, node := range e.openers(s, q.Master) {
-		if a, err = e.askNode(ctx, node, q); err == nil {
+		if a, err = e.sendTo(ctx, node, q); err == nil {
 			break
 		}
 	}
 	return a, err
 }
 
-func (e *Escrow) askNode(ctx context.Context, node string, q question) (a answer, err error) {
+func (e *Escrow) sendTo(ctx context.Context, node string, q peerRequest) (a peerResponse, err error) {
 	if node == e.h.Name() {
-		return e.answer(ctx, node, q)
+		return e.handle(ctx, node, q)
 	}
-	if err := e.around.Peers.Post(ctx, node, Path, q, &a); err != nil {
+	if err := e.deps.Peers.Post(ctx, node, Path, q, &a); err != nil {
 		return a, err
 	}
 	if a.Error != "" {
@@ -99,44 +99,44 @@ func (e *Escrow) askNode(ctx context.Context, node string, q question) (a answer
 
 // try tests a copy in an HSM that has the master escrow key.
 func (e *Escrow) try(ctx context.Context, master string, w wrapped) error {
-	_, err := e.ask(ctx, question{Master: master, Try: &w})
+	_, err := e.send(ctx, peerRequest{Master: master, Try: &w})
 	return err
 }
 
 // Serve answers other nodes.
 func (e *Escrow) Serve(w http.ResponseWriter, r *http.Request) {
-	var q question
+	var q peerRequest
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, acts.MaxQuestion))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&q); err != nil {
-		acts.Respond(w, http.StatusBadRequest, answer{Error: "the request cannot be read"})
+		acts.Respond(w, http.StatusBadRequest, peerResponse{Error: "the request cannot be read"})
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), time.Minute)
 	defer cancel()
-	a, err := e.answer(ctx, cluster.PeerOf(r), q)
+	a, err := e.handle(ctx, cluster.PeerOf(r), q)
 	if err != nil {
-		a = answer{Error: err.Error()}
+		a = peerResponse{Error: err.Error()}
 	}
 	acts.Respond(w, http.StatusOK, a)
 }
 
-// answer opens a key in this node's HSM. A key in escrow is rewrapped only for the node whose recovery was approved.
-func (e *Escrow) answer(ctx context.Context, to string, q question) (a answer, err error) {
+// handle opens a key in this node's HSM. A key in escrow is rewrapped only for the node whose recovery was approved.
+func (e *Escrow) handle(ctx context.Context, to string, q peerRequest) (a peerResponse, err error) {
 	if q.Try != nil {
-		h, err := e.holding(ctx, e.h.State(), q.Master)
+		h, err := e.findMasterKey(ctx, e.h.State(), q.Master)
 		if err != nil {
 			return a, err
 		}
 		return a, h.test(ctx, *q.Try)
 	}
-	s, act := e.begun(ctx, q.Act)
+	s, act := e.awaitAct(ctx, q.Act)
 	kept, there := s.Escrow.Keys[act.Recovers]
 	slot, ofSlot := strings.CutPrefix(act.Object, "slot/")
 	if !there || act.Node != to || !ofSlot {
 		return a, errors.New("nobody has approved that this node recovers a key")
 	}
-	h, err := e.holding(ctx, s, kept.Master)
+	h, err := e.findMasterKey(ctx, s, kept.Master)
 	if err != nil {
 		return a, err
 	}
@@ -156,11 +156,11 @@ func (e *Escrow) answer(ctx context.Context, to string, q question) (a answer, e
 	defer exp.Close()
 	header := syncpkg.Header{ID: q.Package, Cluster: s.Cluster.ID, Source: to, Slot: slot}
 	p, err := rewrap.Address{Header: header, Receiver: to, Transport: q.Transport}.Wrap(ctx, exp)
-	return answer{Ephemeral: p.Ephemeral, PackageKey: p.PackageKey}, err
+	return peerResponse{Ephemeral: p.Ephemeral, PackageKey: p.PackageKey}, err
 }
 
-// begun waits briefly for an act that another node has just begun.
-func (e *Escrow) begun(ctx context.Context, id string) (*cluster.State, cluster.Act) {
+// awaitAct waits briefly for an act that another node has just begun.
+func (e *Escrow) awaitAct(ctx context.Context, id string) (*cluster.State, cluster.Act) {
 	s := acts.AwaitState(ctx, e.h.Cluster, 3*time.Second, func(s *cluster.State) bool {
 		_, there := s.Acts[id]
 		return there
@@ -168,37 +168,37 @@ func (e *Escrow) begun(ctx context.Context, id string) (*cluster.State, cluster.
 	return s, s.Acts[id]
 }
 
-// A holding is a master escrow key on this node's token.
-type holding struct {
+// A masterKey is a master escrow key on this node's token.
+type masterKey struct {
 	token   *hsm.Token
 	key     hsm.Key
 	public  []byte
 	cluster string // its id
 }
 
-func (e *Escrow) holding(ctx context.Context, s *cluster.State, master string) (holding, error) {
+func (e *Escrow) findMasterKey(ctx context.Context, s *cluster.State, master string) (masterKey, error) {
 	m, there := s.Escrow.Masters[master]
 	if !there {
-		return holding{}, errors.New("there is no such master escrow key")
+		return masterKey{}, errors.New("there is no such master escrow key")
 	}
-	token, err := e.around.Slots.Token(m.Slot)
+	token, err := e.deps.Slots.Token(m.Slot)
 	if err != nil {
-		return holding{}, err
+		return masterKey{}, err
 	}
 	objects, err := token.Objects(ctx, 0, false)
 	if err != nil {
-		return holding{}, err
+		return masterKey{}, err
 	}
 	for _, k := range objects.Keys {
 		if keyforms.Fingerprint(k) == master {
-			return holding{token, k, m.Transport(), s.Cluster.ID}, nil
+			return masterKey{token, k, m.Transport(), s.Cluster.ID}, nil
 		}
 	}
-	return holding{}, acts.Refuse("the master escrow key %q is not on the token of %s any more", m.Label, e.h.Name())
+	return masterKey{}, acts.Refuse("the master escrow key %q is not on the token of %s any more", m.Label, e.h.Name())
 }
 
 // open opens the package key of a key in escrow.
-func (h holding) open(ctx context.Context, w wrapped) (*hsm.Export, error) {
+func (h masterKey) open(ctx context.Context, w wrapped) (*hsm.Export, error) {
 	at := w.address(h.cluster, h.public)
 	exp, err := h.token.Rewrap(ctx, at.Envelope(rewrap.Parcel{Ephemeral: w.Ephemeral, PackageKey: w.PackageKey}, h.key.Ref))
 	if err != nil {
@@ -219,7 +219,7 @@ func (h holding) open(ctx context.Context, w wrapped) (*hsm.Export, error) {
 var errUntested = errors.New("the HSM with the master escrow key cannot test this key")
 
 // test unwraps a key as a session object, and tests it with a challenge that no other node chooses.
-func (h holding) test(ctx context.Context, w wrapped) error {
+func (h masterKey) test(ctx context.Context, w wrapped) error {
 	in, err := keyforms.Incoming(w.Key)
 	if err != nil {
 		return err

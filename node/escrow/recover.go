@@ -40,13 +40,13 @@ func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err := e.fits(ctx, r.Slot, w.Key); err != nil {
+	if err := e.checkTarget(ctx, r.Slot, w.Key); err != nil {
 		return nil, err
 	}
 	if _, err := e.opener(s, kept.Master); err != nil {
 		return nil, err
 	}
-	inlet, err := e.inlet(ctx, r.Slot, kept)
+	inlet, err := e.transportKey(ctx, r.Slot, kept)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (
 		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s",
 			kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin("")
 	if e.schemeOf(kept) != rewrap.SchemeOf(inlet) {
-		begin.Detail += rewrap.Disclosure(e.around.Admin, max(kept.Level, s.Slots[r.Slot].Seats[e.h.Name()].Level))
+		begin.Detail += rewrap.Disclosure(e.deps.Admin, max(kept.Level, s.Slots[r.Slot].Seats[e.h.Name()].Level))
 	}
 	begin.Keys, begin.Nodes = cluster.ListOf(cluster.ActKey{Fingerprint: fp, Label: kept.Label}), cluster.ListOf(e.h.Name())
 	var digest string
@@ -65,7 +65,7 @@ func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (
 	if err != nil {
 		return nil, err
 	}
-	job, err := e.around.Imports.Import(ctx, e.h.Self(), digest)
+	job, err := e.deps.Imports.Import(ctx, e.h.Self(), digest)
 	if err != nil {
 		return nil, fmt.Errorf("the key is in a package on this node, which is imported as soon as possible: %w", err)
 	}
@@ -83,9 +83,9 @@ func find(s *cluster.State, name string) (fp string, kept cluster.Escrowed, err 
 	return fp, s.Escrow.Keys[fp], nil
 }
 
-// fits refuses a slot into which the key cannot be imported, before approval is requested.
-func (e *Escrow) fits(ctx context.Context, slot string, k syncpkg.Key) error {
-	objects, err := e.around.Imports.Here(ctx, slot)
+// checkTarget refuses a slot into which the key cannot be imported, before approval is requested.
+func (e *Escrow) checkTarget(ctx context.Context, slot string, k syncpkg.Key) error {
+	objects, err := e.deps.Imports.Here(ctx, slot)
 	if err != nil {
 		return err
 	}
@@ -101,9 +101,9 @@ func (e *Escrow) fits(ctx context.Context, slot string, k syncpkg.Key) error {
 	return nil
 }
 
-// inlet returns the transport key by which the token of a slot takes a key from escrow.
-func (e *Escrow) inlet(ctx context.Context, slot string, kept cluster.Escrowed) ([]byte, error) {
-	token, err := e.around.Slots.Token(slot)
+// transportKey returns the transport key by which the token of a slot takes a key from escrow.
+func (e *Escrow) transportKey(ctx context.Context, slot string, kept cluster.Escrowed) ([]byte, error) {
+	token, err := e.deps.Slots.Token(slot)
 	if err != nil {
 		return nil, err
 	}
@@ -124,14 +124,14 @@ func (e *Escrow) schemeOf(kept cluster.Escrowed) string {
 // scheme.
 func (e *Escrow) fetch(ctx context.Context, act string, kept cluster.Escrowed, to rewrap.Address) (rewrap.Parcel, error) {
 	ask := func(to rewrap.Address) (rewrap.Parcel, error) {
-		a, err := e.ask(ctx, question{Master: kept.Master, Act: act, Package: to.Header.ID, Transport: to.Transport})
+		a, err := e.send(ctx, peerRequest{Master: kept.Master, Act: act, Package: to.Header.ID, Transport: to.Transport})
 		return rewrap.Parcel{Ephemeral: a.Ephemeral, PackageKey: a.PackageKey}, err
 	}
 	scheme := e.schemeOf(kept)
 	if scheme == rewrap.SchemeOf(to.Transport) {
 		return ask(to)
 	}
-	relay, err := rewrap.Relay(ctx, e.around.Admin, scheme)
+	relay, err := rewrap.Relay(ctx, e.deps.Admin, scheme)
 	if err != nil {
 		return rewrap.Parcel{}, withoutRelay(to.Header.Slot, err)
 	}
@@ -152,18 +152,18 @@ func (e *Escrow) fetch(ctx context.Context, act string, kept cluster.Escrowed, t
 func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, kept cluster.Escrowed, w wrapped) (digest string, err error) {
 	me := e.h.Name()
 	now := e.h.Now().UTC()
-	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: e.h.State().Cluster.ID, Source: me, Slot: slot, Created: now, Expires: now.Add(e.around.Life())}
-	e.around.Slots.Intend(w.Key.Fingerprint(), keyforms.StrictestKind(e.h.State(), w.Key.Fingerprint(), kept.Use))
+	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: e.h.State().Cluster.ID, Source: me, Slot: slot, Created: now, Expires: now.Add(e.deps.Life())}
+	e.deps.Slots.Intend(w.Key.Fingerprint(), keyforms.StrictestKind(e.h.State(), w.Key.Fingerprint(), kept.Use))
 	p, err := e.fetch(ctx, act, kept, rewrap.Address{Header: h, Receiver: me, Transport: transport})
 	if err != nil {
 		return "", err
 	}
 	e.h.Fault("escrow: handed on")
-	sealing, err := e.around.Identity.Sealing()
+	sealing, err := e.deps.Identity.Sealing()
 	if err != nil {
 		return "", err
 	}
-	pik, err := e.around.Identity.Signer()
+	pik, err := e.deps.Identity.Signer()
 	if err != nil {
 		return "", err
 	}
@@ -172,7 +172,7 @@ func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, k
 	if err != nil {
 		return "", fmt.Errorf("sealing the package: %w", err)
 	}
-	staged, err := e.around.Imports.KeepFile(file, false)
+	staged, err := e.deps.Imports.KeepFile(file, false)
 	if err != nil {
 		return "", err
 	}
@@ -181,7 +181,7 @@ func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, k
 		SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires,
 		Backup: &cluster.FromBackup{ID: act, Node: kept.Node, Made: kept.Time, Escrow: true}}}, e.h.Self())
 	if err != nil {
-		return "", errors.Join(fmt.Errorf("recording the package: %w", err), e.around.Imports.Discard(staged))
+		return "", errors.Join(fmt.Errorf("recording the package: %w", err), e.deps.Imports.Discard(staged))
 	}
 	e.h.Fault("escrow: recorded")
 	return staged.SHA256, nil
@@ -195,18 +195,18 @@ func (e *Escrow) Follow(ctx context.Context) {
 		s, changed := e.h.Cluster.Watch()
 		for id, p := range s.Packages {
 			_, answered := p.Receipts[e.h.Name()]
-			if p.Backup == nil || !p.Backup.Escrow || answered || time.Since(failed[id]) < followAgain ||
+			if p.Backup == nil || !p.Backup.Escrow || answered || time.Since(failed[id]) < followRetry ||
 				!slices.Contains(p.Receivers, e.h.Name()) || !e.h.Now().Before(p.Expires) {
 				continue
 			}
 			if _, running := e.h.Jobs.On("slot/" + p.Slot); running {
 				continue
 			}
-			if _, err := e.around.Slots.Token(p.Slot); err != nil {
+			if _, err := e.deps.Slots.Token(p.Slot); err != nil {
 				continue
 			}
 			e.mu.Lock() // a recovery that is under way imports its key
-			job, err := e.around.Imports.Import(ctx, e.h.Self(), p.SHA256)
+			job, err := e.deps.Imports.Import(ctx, e.h.Self(), p.SHA256)
 			e.mu.Unlock()
 			if err == nil {
 				_, err = e.h.Jobs.Wait(ctx, job)
@@ -230,5 +230,5 @@ func (e *Escrow) Follow(ctx context.Context) {
 
 const (
 	followPause = 5 * time.Second // how long an import has to begin before Follow checks for it
-	followAgain = time.Minute     // how long it waits after one that failed: each is in the audit log
+	followRetry = time.Minute     // how long it waits after one that failed: each is in the audit log
 )

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	verifyPause = 50 * time.Millisecond // between two checks of a state that keeps changing
-	verifyRetry = 5 * time.Second       // after a round without a result; it doubles up to verifyMost
-	verifyMost  = time.Minute
-	verifyAgain = time.Hour       // after a failure, which may have been that of the HSM
-	verdictWait = 5 * time.Second // how long an act waits for the verdict on its copy
+	verifyPause    = 50 * time.Millisecond // between two checks of a state that keeps changing
+	verifyRetry    = 5 * time.Second       // after a round without a result; it doubles up to verifyMaxRetry
+	verifyMaxRetry = time.Minute
+	verifyAgain    = time.Hour       // after a failure, which may have been that of the HSM
+	verdictWait    = 5 * time.Second // how long an act waits for the verdict on its copy
 )
 
-// A listed copy is one that the cluster has recorded for a key.
-type listed struct {
+// A listedCopy copy is one that the cluster has recorded for a key.
+type listedCopy struct {
 	fingerprint string
 	cluster.Escrowed
 }
@@ -33,7 +33,7 @@ type listed struct {
 // Verify checks the copies that this node can open and that no other node has verified, and reports the results.
 func (e *Escrow) Verify(ctx context.Context) {
 	tried := map[string]time.Time{} // by digest: when a copy did not pass
-	backoff := retry.Backoff{First: verifyRetry, Most: verifyMost}
+	backoff := retry.Backoff{First: verifyRetry, Most: verifyMaxRetry}
 	for {
 		s, changed := e.h.Cluster.Watch()
 		pause := verifyPause
@@ -62,11 +62,11 @@ func (e *Escrow) Verify(ctx context.Context) {
 }
 
 // due returns as many copies as one report takes. The order is random, so that nodes share a long list.
-func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listed) {
+func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listedCopy) {
 	me, open := e.h.Name(), map[string]bool{}
 	for fp, m := range s.Escrow.Masters {
 		if s.Slots[m.Slot].Seats[me].State == cluster.Active && slices.Contains(s.EscrowVerifiers(fp), me) {
-			if _, err := e.around.Slots.Token(m.Slot); err == nil { // after a restart, the state may be out of date
+			if _, err := e.deps.Slots.Token(m.Slot); err == nil { // after a restart, the state may be out of date
 				open[fp] = true
 			}
 		}
@@ -85,7 +85,7 @@ func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listed
 			if !open[c.Master] || !coverage.CanVerify(s, c, me) || c.Confirmed() || checked && said.Problem == "" || !tried[c.Digest()].IsZero() {
 				continue
 			}
-			if due = append(due, listed{fp, c}); len(due) == cluster.MaxEscrowResults {
+			if due = append(due, listedCopy{fp, c}); len(due) == cluster.MaxEscrowResults {
 				return due
 			}
 		}
@@ -94,9 +94,9 @@ func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listed
 }
 
 // report checks some copies, and reports new results to the cluster. The error is about those that this node cannot decide now.
-func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listed, tried map[string]time.Time) (undecided error) {
+func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listedCopy, tried map[string]time.Time) (undecided error) {
 	var results []cluster.EscrowResult
-	held, broken := map[string]holding{}, map[string]bool{} // by master escrow key
+	held, broken := map[string]masterKey{}, map[string]bool{} // by master escrow key
 	for _, c := range due {
 		if broken[c.Master] {
 			continue
@@ -105,7 +105,7 @@ func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listed, tri
 		var err error
 		h, found := held[c.Master]
 		if !found {
-			h, err = e.holding(ctx, s, c.Master)
+			h, err = e.findMasterKey(ctx, s, c.Master)
 		}
 		if err == nil {
 			held[c.Master] = h
@@ -139,13 +139,13 @@ func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listed, tri
 
 // judge returns what is wrong with a copy, if anything. Modules report a bad copy and their own trouble alike, so a copy has failed only
 // if it fails twice, and the HSM opens a new sample both in between and afterwards. Otherwise the error says why nothing is known.
-func (h holding) judge(ctx context.Context, c listed) (problem string, err error) {
+func (h masterKey) judge(ctx context.Context, c listedCopy) (problem string, err error) {
 	for range 2 {
 		wrong := h.verify(ctx, c.fingerprint, c.Escrowed)
 		if wrong == nil || errors.Is(wrong, errUntested) {
 			return "", wrong
 		}
-		if err := h.sample(ctx); err != nil {
+		if err := h.selfTest(ctx); err != nil {
 			return "", err
 		}
 		problem = acts.Line(wrong.Error())
@@ -154,21 +154,21 @@ func (h holding) judge(ctx context.Context, c listed) (problem string, err error
 }
 
 // verify checks all that is listed about a recorded copy.
-func (h holding) verify(ctx context.Context, fingerprint string, c cluster.Escrowed) error {
+func (h masterKey) verify(ctx context.Context, fingerprint string, c cluster.Escrowed) error {
 	w, err := h.prove(ctx, fingerprint, c)
 	switch {
 	case err != nil:
 		return err
-	case !called(c.Label, w.Key):
+	case !matchesName(c.Label, w.Key):
 		return fmt.Errorf("the key in it has another label: %q", acts.Clipped(keyforms.Label(w.Key)))
-	case !serves(c.Use, w.Key):
+	case !fitsPurpose(c.Use, w.Key):
 		return fmt.Errorf("it is listed for the purpose %q, but its certificate is for %q", c.Use, purposeOf(w.Key))
 	}
 	return nil
 }
 
 // prove checks that a recorded copy is the key with a fingerprint, and has the listed origin.
-func (h holding) prove(ctx context.Context, fingerprint string, c cluster.Escrowed) (wrapped, error) {
+func (h masterKey) prove(ctx context.Context, fingerprint string, c cluster.Escrowed) (wrapped, error) {
 	w, err := read(c)
 	switch {
 	case err != nil:
@@ -184,8 +184,8 @@ func (h holding) prove(ctx context.Context, fingerprint string, c cluster.Escrow
 	return w, err
 }
 
-// called reports whether a key can be listed under a name; see label.
-func called(name string, k syncpkg.Key) bool {
+// matchesName reports whether a key can be listed under a name; see label.
+func matchesName(name string, k syncpkg.Key) bool {
 	if k.Label != "" {
 		return name == k.Label
 	}
@@ -201,8 +201,8 @@ func purposeOf(k syncpkg.Key) string {
 	return keyforms.KindOf(in.Key, in.Certificates)
 }
 
-// serves reports whether a purpose fits a key. It may be stricter than the certificates say: the key may have another one on another node.
-func serves(use string, k syncpkg.Key) bool {
+// fitsPurpose reports whether a purpose fits a key. It may be stricter than the certificates say: the key may have another one on another node.
+func fitsPurpose(use string, k syncpkg.Key) bool {
 	purpose := purposeOf(k)
 	return purpose == "" || use == purpose || use == cluster.UseCA
 }

@@ -18,12 +18,12 @@ import (
 const Path = "/node/v1/hsms"
 
 const (
-	askEvery  = time.Minute     // the maximum age of a node's report
-	askSoon   = 2 * time.Second // between checks for nodes that are due
-	askLimit  = 8 * time.Second // for one node, which may have to ask a slow device
-	ownAge    = 30 * time.Second
-	ownAgeNow = time.Second
-	mostAsked = 8 // at once
+	refreshInterval = time.Minute     // the maximum age of a node's report
+	pollInterval    = 2 * time.Second // between checks for nodes that are due
+	requestTimeout  = 8 * time.Second // for one node, which may have to ask a slow device
+	ownAge          = 30 * time.Second
+	ownAgeNow       = time.Second
+	maxRequests     = 8 // at once
 )
 
 // Others are the other nodes.
@@ -38,25 +38,25 @@ type HSMs struct {
 	own    func(ctx context.Context, now bool) []HSM
 	others Others
 
-	looking sync.Mutex // guards mine and mineAt
-	mine    Report
-	mineAt  uint64 // index of the state when mine was created
+	ownMu  sync.Mutex // guards mine and mineAt
+	mine   Report
+	mineAt uint64 // index of the state when mine was created
 
-	mu     sync.Mutex
-	told   map[string]Report    // by node
-	stored map[string]Report    // by node
-	asked  map[string]time.Time // by node
+	mu      sync.Mutex
+	reports map[string]Report    // by node
+	stored  map[string]Report    // by node
+	asked   map[string]time.Time // by node
 }
 
 // New loads the stored reports. own lists the HSMs of this node; with now it also looks for tokens that its modules do not show yet.
 func New(h *acts.Host, others Others, own func(ctx context.Context, now bool) []HSM) *HSMs {
-	o := &HSMs{h: h, own: own, others: others, told: map[string]Report{}, stored: map[string]Report{}, asked: map[string]time.Time{}}
+	o := &HSMs{h: h, own: own, others: others, reports: map[string]Report{}, stored: map[string]Report{}, asked: map[string]time.Time{}}
 	reports, err := store.All[Report](h.Store, store.HSMs)
 	if err != nil {
 		h.Log.Error("what other nodes told about their HSMs cannot be read", "error", err)
 	}
 	for _, r := range reports {
-		o.told[r.Node] = r
+		o.reports[r.Node] = r
 	}
 	return o
 }
@@ -64,32 +64,32 @@ func New(h *acts.Host, others Others, own func(ctx context.Context, now bool) []
 // List returns the overview of all HSMs. With now, all nodes query their modules first.
 func (o *HSMs) List(ctx context.Context, now bool) Overview {
 	if now {
-		o.ask(ctx, func(string) bool { return true }, Path+"?now")
+		o.fetch(ctx, func(string) bool { return true }, Path+"?now")
 	}
-	mine := o.look(ctx, now)
+	mine := o.ownReport(ctx, now)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.told[o.h.Node] = mine
-	return list(o.h.State(), o.told, func(node string) bool { return o.others.Seen(node).Answers })
+	o.reports[o.h.Node] = mine
+	return list(o.h.State(), o.reports, func(node string) bool { return o.others.Seen(node).Answers })
 }
 
 // Of asks one node about its HSMs. If it does not answer, the report is its last one, or empty, and current is false.
 func (o *HSMs) Of(ctx context.Context, node string) (r Report, current bool) {
 	if node == o.h.Node {
-		return o.look(ctx, false), true
+		return o.ownReport(ctx, false), true
 	}
 	asked := time.Now()
-	o.ask(ctx, func(other string) bool { return other == node }, Path)
+	o.fetch(ctx, func(other string) bool { return other == node }, Path)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	r = o.told[node]
+	r = o.reports[node]
 	return r, !r.Time.Before(asked)
 }
 
-// look returns this node's report. It is cached, because many nodes may ask at once.
-func (o *HSMs) look(ctx context.Context, now bool) Report {
-	o.looking.Lock()
-	defer o.looking.Unlock()
+// ownReport returns this node's report. It is cached, because many nodes may ask at once.
+func (o *HSMs) ownReport(ctx context.Context, now bool) Report {
+	o.ownMu.Lock()
+	defer o.ownMu.Unlock()
 	age := ownAge
 	if now {
 		age = ownAgeNow
@@ -103,25 +103,25 @@ func (o *HSMs) look(ctx context.Context, now bool) Report {
 
 // Changed invalidates this node's cached report.
 func (o *HSMs) Changed() {
-	o.looking.Lock()
-	defer o.looking.Unlock()
+	o.ownMu.Lock()
+	defer o.ownMu.Unlock()
 	o.mine.Time = time.Time{}
 }
 
 // Serve sends this node's report to another node.
 func (o *HSMs) Serve(w http.ResponseWriter, r *http.Request) {
-	acts.Respond(w, http.StatusOK, o.look(r.Context(), r.URL.Query().Has("now")))
+	acts.Respond(w, http.StatusOK, o.ownReport(r.Context(), r.URL.Query().Has("now")))
 }
 
 // Watch keeps the reports of other nodes up to date.
 func (o *HSMs) Watch(ctx context.Context) {
-	tick := time.NewTicker(askSoon)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	before := o.h.State().Slots
 	for {
 		slots := o.h.State().Slots
-		o.ask(ctx, func(node string) bool {
-			return time.Since(o.asked[node]) > askEvery || seatChanged(before, slots, node)
+		o.fetch(ctx, func(node string) bool {
+			return time.Since(o.asked[node]) > refreshInterval || seatChanged(before, slots, node)
 		}, Path)
 		before = slots
 		o.forget()
@@ -143,13 +143,13 @@ func seatChanged(before, now map[string]cluster.Slot, node string) bool {
 	return false
 }
 
-// ask asks the nodes that are online and due.
-func (o *HSMs) ask(ctx context.Context, due func(node string) bool, path string) {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+// fetch asks the nodes that are online and due.
+func (o *HSMs) fetch(ctx context.Context, due func(node string) bool, path string) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	defer all.Wait()
-	places := make(chan struct{}, mostAsked)
+	places := make(chan struct{}, maxRequests)
 	for node := range o.h.State().Nodes {
 		if node == o.h.Node || !o.others.Seen(node).Answers {
 			continue
@@ -172,7 +172,7 @@ func (o *HSMs) ask(ctx context.Context, due func(node string) bool, path string)
 				o.h.Log.Debug("a node does not tell about its HSMs", "node", node, "error", err)
 				return
 			}
-			o.keep(node, r)
+			o.save(node, r)
 		})
 	}
 }
@@ -183,12 +183,12 @@ const maxReport = 1 << 20
 // storeEvery is the interval at which an unchanged report is stored again, to update its time.
 const storeEvery = time.Hour
 
-// keep stores a node's report, with the local time of receipt, because clocks differ.
-func (o *HSMs) keep(node string, r Report) {
+// save stores a node's report, with the local time of receipt, because clocks differ.
+func (o *HSMs) save(node string, r Report) {
 	r.Node, r.Time = node, time.Now().UTC()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.told[node] = r
+	o.reports[node] = r
 	if old := o.stored[node]; reflect.DeepEqual(old.HSMs, r.HSMs) && r.Time.Sub(old.Time) < storeEvery {
 		return
 	}
@@ -203,9 +203,9 @@ func (o *HSMs) forget() {
 	nodes := o.h.State().Nodes
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for node := range o.told {
+	for node := range o.reports {
 		if _, member := nodes[node]; !member && len(nodes) > 0 {
-			delete(o.told, node)
+			delete(o.reports, node)
 			delete(o.stored, node)
 			if err := o.h.Store.Drop(store.HSMs, node); err != nil {
 				o.h.Log.Warn("what a removed node told about its HSMs cannot be dropped", "node", node, "error", err)

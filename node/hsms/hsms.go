@@ -118,7 +118,7 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 		online, told := answers(node), reports[node].Time
 		hsms := slices.Clone(reports[node].HSMs)
 		for i := range hsms {
-			hsms[i].Tokens = slices.DeleteFunc(slices.Clone(hsms[i].Tokens), func(t Token) bool { return t.Slot != "" && !seated(s, node, hsms[i].Module, t) })
+			hsms[i].Tokens = slices.DeleteFunc(slices.Clone(hsms[i].Tokens), func(t Token) bool { return t.Slot != "" && !inSlot(s, node, hsms[i].Module, t) })
 		}
 		for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 			seat, has := s.Slots[label].Seats[node]
@@ -139,7 +139,7 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 			t := &h.Tokens[j]
 			t.Slot, t.Connected = label, t.Connected && h.Up && online
 			t.Open = t.Connected && seat.State == cluster.Active
-			t.Next = ofSeat(seat, *t, h.Up && online)
+			t.Next = nextStep(seat, *t, h.Up && online)
 			if t.Task != nil && t.Next == nil && !asked[*t.Task] {
 				asked[*t.Task] = true
 				t.Next = next(map[bool]string{true: Renew, false: Certify}[t.Task.Renew])
@@ -177,14 +177,14 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 	return o
 }
 
-// seated reports whether a token is still the one of its slot.
-func seated(s *cluster.State, node, module string, t Token) bool {
+// inSlot reports whether a token is still the one of its slot.
+func inSlot(s *cluster.State, node, module string, t Token) bool {
 	seat, has := s.Slots[t.Slot].Seats[node]
 	return has && seat.Module == module && seat.Serial == t.Serial
 }
 
-// ofSeat returns the next step for a slot on a node, or nil if there is none or its HSM is down.
-func ofSeat(seat cluster.Seat, t Token, up bool) *Next {
+// nextStep returns the next step for a slot on a node, or nil if there is none or its HSM is down.
+func nextStep(seat cluster.Seat, t Token, up bool) *Next {
 	switch {
 	case !up:
 		return nil

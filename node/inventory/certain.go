@@ -17,9 +17,9 @@ import (
 
 // A token may leave in doubt which key an object is (hsm.Doubt). Irreversible actions wait until that is certain.
 
-// orderable refuses an order to destroy a key that no node has identified. An order is permanent, and would also destroy
+// checkDestroyable refuses an order to destroy a key that no node has identified. An order is permanent, and would also destroy
 // each later key with the same names.
-func orderable(s *cluster.State, slot, fp string) error {
+func checkDestroyable(s *cluster.State, slot, fp string) error {
 	var doubt error
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
 		h, has := s.Keys[slot][node].Keys[fp]
@@ -34,8 +34,8 @@ func orderable(s *cluster.State, slot, fp string) error {
 	return doubt
 }
 
-// changeable refuses to change a key whose identity is in doubt. On its own token, names are enough to identify it.
-func changeable(h cluster.Held, node string) error {
+// checkChangeable refuses to change a key whose identity is in doubt. On its own token, names are enough to identify it.
+func checkChangeable(h cluster.Held, node string) error {
 	if d, _ := coverage.DoubtOf(h); d.Code != 0 && d.Code != hsm.DoubtNames {
 		return acts.Refuse("nothing was changed, because %s is not certain which key this is: %s", node, d)
 	}

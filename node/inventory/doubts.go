@@ -14,8 +14,8 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// doubts holds the state of keys across scans: changes that are not reported at once, and keys that the token refused to wrap.
-type doubts struct {
+// scanHistory holds the state of keys across scans: changes that are not reported at once, and keys that the token refused to wrap.
+type scanHistory struct {
 	mu     sync.Mutex
 	unseen map[heldKey]time.Time  // known keys, and since when scans have missed them
 	bare   map[heldKey]time.Time  // new private keys without a public key, since when they are there
@@ -43,12 +43,12 @@ const (
 	stuckFor = 10 * time.Minute
 )
 
-func newDoubts() doubts {
-	return doubts{unseen: map[heldKey]time.Time{}, bare: map[heldKey]time.Time{}, stuck: map[heldKey]obstructed{}}
+func newScanHistory() scanHistory {
+	return scanHistory{unseen: map[heldKey]time.Time{}, bare: map[heldKey]time.Time{}, stuck: map[heldKey]obstructed{}}
 }
 
 // removed returns the missing keys that now count as gone, and when to scan again for the others.
-func (d *doubts) removed(slot string, missing []string, shown func(fp string) bool, now time.Time) (gone []string, again time.Time) {
+func (d *scanHistory) removed(slot string, missing []string, shown func(fp string) bool, now time.Time) (gone []string, again time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for k := range d.unseen {
@@ -73,7 +73,7 @@ func (d *doubts) removed(slot string, missing []string, shown func(fp string) bo
 }
 
 // early returns the new keys that are not reported yet, because their public keys may still come, and when to scan again.
-func (d *doubts) early(slot string, held, known map[string]cluster.Held, now time.Time) (early map[string]bool, again time.Time) {
+func (d *scanHistory) early(slot string, held, known map[string]cluster.Held, now time.Time) (early map[string]bool, again time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	early = map[string]bool{}
@@ -101,7 +101,7 @@ func (d *doubts) early(slot string, held, known map[string]cluster.Held, now tim
 
 // obstruct remembers that the token refused to wrap a key. It ignores a module that ended meanwhile, and an object that is
 // gone: another program may be changing it, and the next scan will show that.
-func (d *doubts) obstruct(slot, fp string, why error, now time.Time) {
+func (d *scanHistory) obstruct(slot, fp string, why error, now time.Time) {
 	if tokens.Interrupted(why) || errors.Is(why, hsm.NoKey) {
 		return
 	}
@@ -111,14 +111,14 @@ func (d *doubts) obstruct(slot, fp string, why error, now time.Time) {
 }
 
 // released forgets the keys that a slot's token refused to wrap, because its policy may have changed.
-func (d *doubts) released(slot string) {
+func (d *scanHistory) released(slot string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.stuck, func(k heldKey, _ obstructed) bool { return k.slot == slot })
 }
 
 // held returns h with its remembered obstacle.
-func (d *doubts) held(slot string, h cluster.Held, now time.Time) cluster.Held {
+func (d *scanHistory) held(slot string, h cluster.Held, now time.Time) cluster.Held {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	k := heldKey{slot, h.Fingerprint}

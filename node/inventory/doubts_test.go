@@ -13,7 +13,7 @@ import (
 
 // A key counts as removed once it was not seen for a while, and not when one look missed it.
 func TestGoneOnlyAfterAWhile(t *testing.T) {
-	d, now := newDoubts(), time.Now()
+	d, now := newScanHistory(), time.Now()
 	missed := func(fp string) bool { return fp != "a" && fp != "b" }
 	look := func(at time.Duration, missing ...string) ([]string, time.Time) {
 		return d.removed("demo", missing, missed, now.Add(at))
@@ -38,7 +38,7 @@ func TestGoneOnlyAfterAWhile(t *testing.T) {
 
 // A private key is told to the cluster once its public key is there, or has not come for a while.
 func TestPublicKeyComesLater(t *testing.T) {
-	d, now := newDoubts(), time.Now()
+	d, now := newScanHistory(), time.Now()
 	bare := map[string]cluster.Held{"a": {Obstacle: coverage.ObstaclePublic}, "b": {}, "c": {Obstacle: coverage.ObstacleExtractable}, "told": {Obstacle: coverage.ObstaclePublic}}
 	known := map[string]cluster.Held{"told": {}}
 	if early, again := d.early("demo", bare, known, now); len(early) != 1 || !early["a"] || !again.Equal(now.Add(bareFor)) {
@@ -55,7 +55,7 @@ func TestPublicKeyComesLater(t *testing.T) {
 
 // What a token does not give out is said for a while, and then tried again.
 func TestObstructedForAWhile(t *testing.T) {
-	d, now := newDoubts(), time.Now()
+	d, now := newScanHistory(), time.Now()
 	h := cluster.Held{Fingerprint: "a"}
 	d.obstruct("demo", "a", &hsm.Error{Code: hsm.Stale}, now) // the module was started anew between a listing and the export
 	if got := d.held("demo", h, now).Obstacle; got != "" {

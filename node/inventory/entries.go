@@ -22,7 +22,7 @@ type change struct {
 }
 
 // loadChanges reads the changes of a slot that were not reported before the node stopped. The caller holds s.scanMu.
-func (k *Keys) loadChanges(label string, s *scan) (err error) {
+func (k *Keys) loadChanges(label string, s *slotScan) (err error) {
 	if s.changes != nil {
 		return nil
 	}
@@ -33,7 +33,7 @@ func (k *Keys) loadChanges(label string, s *scan) (err error) {
 }
 
 // storeChanges replaces the changes of a slot. The caller holds s.scanMu.
-func (k *Keys) storeChanges(label string, s *scan, changes map[string]change) (err error) {
+func (k *Keys) storeChanges(label string, s *slotScan, changes map[string]change) (err error) {
 	if len(changes) == 0 {
 		err = k.h.Store.Drop(store.Changes, label)
 	} else {
@@ -46,7 +46,7 @@ func (k *Keys) storeChanges(label string, s *scan, changes map[string]change) (e
 }
 
 // forgetChanges deletes the changes whose result the cluster knows. The caller holds s.scanMu.
-func (k *Keys) forgetChanges(label string, s *scan) error {
+func (k *Keys) forgetChanges(label string, s *slotScan) error {
 	state := k.h.State()
 	if err := k.follower.prune(state, k.h.Name()); err != nil || len(s.changes) == 0 {
 		return err
@@ -63,7 +63,7 @@ func (k *Keys) forgetChanges(label string, s *scan) error {
 }
 
 // versioned returns a key that was seen on the token, with the versions of its parts. The caller holds s.scanMu.
-func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label string, s *scan, h cluster.Held) cluster.Held {
+func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label string, s *slotScan, h cluster.Held) cluster.Held {
 	me, fp := k.h.Name(), h.Fingerprint
 	known, listed := state.Keys[label][me].Keys[fp]
 	c, changing := s.changes[fp]
@@ -102,12 +102,12 @@ func lastReport(state *cluster.State, label, me string, known cluster.Held) clus
 }
 
 // stores reports whether a certificate is on the token, under any ID.
-func (s *scan) stores(digest string) bool {
+func (s *slotScan) stores(digest string) bool {
 	return slices.ContainsFunc(s.certificates, func(c hsm.Certificate) bool { return entries.Digest(c.DER) == digest })
 }
 
 // following reports whether this node, and no program, has removed the certificates of a key. The caller holds s.scanMu.
-func (k *Keys) following(label string, s *scan, h cluster.Held) bool {
+func (k *Keys) following(label string, s *slotScan, h cluster.Held) bool {
 	if c, changing := s.changes[h.Fingerprint]; changing {
 		return !c.To.Certified()
 	}
@@ -121,7 +121,7 @@ type Edit struct {
 
 	keys   *Keys
 	label  string
-	scan   *scan
+	scan   *slotScan
 	prints []string
 }
 
@@ -144,7 +144,7 @@ func (k *Keys) Edit(ctx context.Context, label string, fingerprints []string) (*
 // End lets scans of the slot resume.
 func (e *Edit) End() {
 	e.keys.begin(e.scan, time.Time{})
-	e.scan.looking.Unlock()
+	e.scan.scanMu.Unlock()
 	signal(e.scan.wake) // the next scan publishes the rest
 }
 

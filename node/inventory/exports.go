@@ -19,7 +19,7 @@ type Listing struct {
 // does not know of: a certificate that was sent but never reported could not be recognized as replaced later.
 func (k *Keys) ForExport(ctx context.Context, label string, fingerprints []string) (Listing, error) {
 	s := k.lockScan(label)
-	defer s.looking.Unlock()
+	defer s.scanMu.Unlock()
 	k.begin(s, time.Now())
 	defer k.begin(s, time.Time{})
 	token, objects, err := k.reread(ctx, label, s, fingerprints)
@@ -34,7 +34,7 @@ func (k *Keys) ForExport(ctx context.Context, label string, fingerprints []strin
 }
 
 // reread reads all attributes of some keys again, and brings the scan up to date. The caller holds s.scanMu.
-func (k *Keys) reread(ctx context.Context, label string, s *scan, fingerprints []string) (*hsm.Token, hsm.Objects, error) {
+func (k *Keys) reread(ctx context.Context, label string, s *slotScan, fingerprints []string) (*hsm.Token, hsm.Objects, error) {
 	token, err := k.tokenOf(label, s)
 	if err != nil {
 		return nil, hsm.Objects{}, err
@@ -49,13 +49,13 @@ func (k *Keys) reread(ctx context.Context, label string, s *scan, fingerprints [
 
 // Pause suspends the scans of a slot until resume is called. Otherwise a scan that began before this node changed a key
 // could end after it, and report the earlier state as a new change.
-func (k *Keys) Pause(label string) (resume func()) { return k.lockScan(label).looking.Unlock }
+func (k *Keys) Pause(label string) (resume func()) { return k.lockScan(label).scanMu.Unlock }
 
 // lockScan returns the scan of a slot with its scanMu held.
-func (k *Keys) lockScan(label string) *scan {
+func (k *Keys) lockScan(label string) *slotScan {
 	k.mu.Lock()
-	s := k.scan(label)
+	s := k.scanOf(label)
 	k.mu.Unlock()
-	s.looking.Lock()
+	s.scanMu.Lock()
 	return s
 }

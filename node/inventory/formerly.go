@@ -12,11 +12,11 @@ import (
 // Programs before cluster.ProtocolMLDSA list ML-DSA keys by their names, so an upgrade changes the fingerprint of such a key. That
 // must not look as if the key had been deleted.
 
-// formerly maps the fingerprints of keys to their former ones; see keyforms.Formerly.
-type formerly map[string]string
+// formerFingerprints maps the fingerprints of keys to their former ones; see keyforms.Formerly.
+type formerFingerprints map[string]string
 
 // keep leaves keys under the fingerprints that the cluster knows, as long as some node would take the change for a deletion.
-func (f formerly) keep(held, known map[string]cluster.Held, protocol int) {
+func (f formerFingerprints) keep(held, known map[string]cluster.Held, protocol int) {
 	if protocol >= cluster.ProtocolMLDSA {
 		return
 	}
@@ -29,8 +29,8 @@ func (f formerly) keep(held, known map[string]cluster.Held, protocol int) {
 	}
 }
 
-// tell marks the removed keys in reports that are still there under a new fingerprint.
-func (f formerly) tell(reports []*cluster.ReportKeys, protocol int) {
+// markIdentified marks the removed keys in reports that are still there under a new fingerprint.
+func (f formerFingerprints) markIdentified(reports []*cluster.ReportKeys, protocol int) {
 	if protocol < cluster.ProtocolMLDSA {
 		return
 	}

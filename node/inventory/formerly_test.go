@@ -28,7 +28,7 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 		after.Keys = append(after.Keys, k)
 	}
 	after.Keys = after.Keys[:2]
-	known, former := keyforms.Held(before, 3), formerly(keyforms.Formerly(after))
+	known, former := keyforms.Held(before, 3), formerFingerprints(keyforms.Formerly(after))
 
 	held := keyforms.Held(after, 3)
 	former.keep(held, known, 3)
@@ -53,7 +53,7 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 	held = keyforms.Held(after, cluster.Protocol)
 	former.keep(held, known, cluster.Protocol)
 	reports, _ := h.State().Report("ca", h.Name(), maps.Values(held), slices.Collect(maps.Keys(known)), 0)
-	former.tell(reports, cluster.Protocol)
+	former.markIdentified(reports, cluster.Protocol)
 	apply(h.Self(), reports[0])
 	inv := h.State().Keys["ca"][h.Name()]
 	if _, deleted := inv.Gone[keyforms.Nameprint(before.Keys[2])]; !deleted || len(inv.Gone) != 1 || len(inv.Keys) != 2 {

@@ -33,13 +33,13 @@ type Keys struct {
 	Changed func(slot, what string) // called when a user has renamed a key here
 
 	mu    sync.Mutex
-	scans map[string]*scan // by slot label
+	scans map[string]*slotScan // by slot label
 
 	intended map[string]string // the purposes of keys that were just created, by fingerprint
 
 	waiters atomic.Int32 // of Ready
 
-	doubts   doubts
+	history  scanHistory
 	follower *Follower
 	marks    *marks
 }
@@ -53,11 +53,11 @@ type Slots interface {
 	MayRename(ctx context.Context, slot string) error
 }
 
-// A scan holds the last known content of a token, and the state of scanning it.
-type scan struct {
+// A slotScan holds the last known content of a token, and the state of scanning it.
+type slotScan struct {
 	wake    chan struct{}
 	written chan struct{} // signals a write to the module's files
-	looking sync.Mutex    // serializes scans, so that an older result is never reported after a newer one
+	scanMu  sync.Mutex    // serializes scans, so that an older result is never reported after a newer one
 
 	serial     string
 	protocol   int // of the cluster then
@@ -65,7 +65,7 @@ type scan struct {
 	epoch      uint64 // of the module's child
 	held       map[string]cluster.Held
 	newer      map[string]bool // keys that programs of an earlier protocol cannot import
-	formerly   formerly
+	formerly   formerFingerprints
 	undecided  map[string]bool // keys whose certificates do not say what they are for
 	loose      int
 	settled    bool // the cluster knows all of it
@@ -93,15 +93,15 @@ func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
 	if err != nil {
 		h.Log.Error("what is remembered of keys that follow other nodes cannot be read", "error", err)
 	}
-	return &Keys{Changed: func(string, string) {}, h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*scan{},
-		intended: map[string]string{}, doubts: newDoubts(), follower: follower, marks: newMarks(h)}
+	return &Keys{Changed: func(string, string) {}, h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*slotScan{},
+		intended: map[string]string{}, history: newScanHistory(), follower: follower, marks: newMarks(h)}
 }
 
-// scan finds the scan of a slot. The caller holds mu.
-func (k *Keys) scan(label string) *scan {
+// scanOf finds the scan of a slot. The caller holds mu.
+func (k *Keys) scanOf(label string) *slotScan {
 	s := k.scans[label]
 	if s == nil {
-		s = &scan{wake: make(chan struct{}, 1), written: make(chan struct{}, 1)}
+		s = &slotScan{wake: make(chan struct{}, 1), written: make(chan struct{}, 1)}
 		k.scans[label] = s
 	}
 	return s
@@ -110,31 +110,31 @@ func (k *Keys) scan(label string) *scan {
 // Look scans a slot now, and returns once the cluster has the result.
 func (k *Keys) Look(ctx context.Context, label string) error {
 	k.mu.Lock()
-	s := k.scan(label)
+	s := k.scanOf(label)
 	k.mu.Unlock()
-	_, err := k.look(ctx, label, s, hsm.LookAll, 0)
+	_, err := k.scanSlot(ctx, label, s, hsm.LookAll, 0)
 	return err
 }
 
-// look scans a slot and reports to the cluster. depth and limit are those of hsm.Token.LookWithin.
-func (k *Keys) look(ctx context.Context, label string, s *scan, depth hsm.Depth, limit time.Duration) (outcome, error) {
-	s.looking.Lock()
-	defer s.looking.Unlock()
+// scanSlot scans a slot and reports to the cluster. depth and limit are those of hsm.Token.LookWithin.
+func (k *Keys) scanSlot(ctx context.Context, label string, s *slotScan, depth hsm.Depth, limit time.Duration) (outcome, error) {
+	s.scanMu.Lock()
+	defer s.scanMu.Unlock()
 	k.begin(s, time.Now())
 	defer k.begin(s, time.Time{})
-	o, err := k.lookNow(ctx, label, s, depth, limit)
+	o, err := k.scanLocked(ctx, label, s, depth, limit)
 	k.h.Overdue.Tried(acts.DueKeys, label, err)
 	return o, err
 }
 
-func (k *Keys) begin(s *scan, at time.Time) {
+func (k *Keys) begin(s *slotScan, at time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s.begun = at
 }
 
 // tokenOf returns the token of a slot, and discards a scan that is no longer valid for it.
-func (k *Keys) tokenOf(label string, s *scan) (*hsm.Token, error) {
+func (k *Keys) tokenOf(label string, s *slotScan) (*hsm.Token, error) {
 	token, err := k.slots.Token(label)
 	if err != nil {
 		return nil, err
@@ -146,8 +146,8 @@ func (k *Keys) tokenOf(label string, s *scan) (*hsm.Token, error) {
 	return token, nil
 }
 
-// lookNow scans a slot and reports to the cluster. The caller holds s.scanMu.
-func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Depth, limit time.Duration) (outcome, error) {
+// scanLocked scans a slot and reports to the cluster. The caller holds s.scanMu.
+func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth hsm.Depth, limit time.Duration) (outcome, error) {
 	token, err := k.tokenOf(label, s)
 	if err != nil {
 		return outcome{}, err
@@ -159,7 +159,7 @@ func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Dep
 	if err != nil {
 		return outcome{}, err
 	}
-	o := outcome{cost: lookCost(objects.Effort), changed: !objects.Unchanged, more: objects.More}
+	o := outcome{cost: scanCost(objects.Effort), changed: !objects.Unchanged, more: objects.More}
 	if o.changed {
 		k.remember(label, s, objects)
 	}
@@ -176,7 +176,7 @@ func sameRecord(a, b cluster.CertificateRecord) bool {
 }
 
 // remember stores a new listing in the scan.
-func (k *Keys) remember(label string, s *scan, objects hsm.Objects) {
+func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	if s.kept = nil; objects.Unkept.Certificates {
 		state := k.h.State()
 		s.kept, objects = state.CurrentCertificates(label), keyforms.WithKept(objects, state, label)
@@ -188,7 +188,7 @@ func (k *Keys) remember(label string, s *scan, objects hsm.Objects) {
 	transport, err := tokens.TransportKeysIn(objects)
 	if len(objects.Keys) > 0 && objects.Keys[0].Ref.Epoch != s.epoch {
 		s.epoch = objects.Keys[0].Ref.Epoch
-		k.doubts.released(label)
+		k.history.released(label)
 	}
 	s.lost = err == nil && len(transport) == 0 && (s.receives || s.lost)
 	s.receives = len(transport) > 0
@@ -201,7 +201,7 @@ func (k *Keys) remember(label string, s *scan, objects hsm.Objects) {
 }
 
 // publish reports a scan to the cluster and to the slot, and returns the latest time for the next scan.
-func (k *Keys) publish(ctx context.Context, label string, s *scan, token *hsm.Token) (time.Time, error) {
+func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hsm.Token) (time.Time, error) {
 	again, err := k.report(ctx, label, s, token)
 	if err == nil {
 		err = k.reportData(ctx, label, s)
@@ -223,22 +223,22 @@ func (k *Keys) publish(ctx context.Context, label string, s *scan, token *hsm.To
 }
 
 // report sends the cluster the differences from its record of this node, and returns the latest time for the next scan.
-func (k *Keys) report(ctx context.Context, label string, s *scan, token *hsm.Token) (again time.Time, err error) {
+func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time, err error) {
 	state, now := k.h.State(), time.Now()
 	if _, ok := state.Slots[label].Seats[k.h.Name()]; !ok {
-		return now.Add(lookFailed), nil // the seat is not known yet
+		return now.Add(scanRetry), nil // the seat is not known yet
 	}
 	if err := k.loadChanges(label, s); err != nil {
 		return again, err
 	}
 	known, reported := state.Keys[label][k.h.Name()].Keys, entries.In(state, state.Slots[label], k.h.Now())
-	early, later := k.doubts.early(label, s.held, known, now)
+	early, later := k.history.early(label, s.held, known, now)
 	found := func(yield func(cluster.Held) bool) {
 		for fp, h := range s.held {
 			if s.newer[fp] && h.Obstacle == "" {
 				h.Obstacle = coverage.ObstacleUpgrade
 			}
-			h = k.meant(state, label, k.versioned(state, reported, label, s, k.doubts.held(label, h, now)), s.undecided[fp])
+			h = k.withPurpose(state, label, k.versioned(state, reported, label, s, k.history.held(label, h, now)), s.undecided[fp])
 			if state.Protocol() < coverage.ProtocolObstacles {
 				h.Obstacle = coverage.ObstacleBefore(h.Obstacle)
 			}
@@ -253,10 +253,10 @@ func (k *Keys) report(ctx context.Context, label string, s *scan, token *hsm.Tok
 			remove = append(remove, fp)
 		}
 	}
-	remove, again = k.doubts.removed(label, remove, func(fp string) bool { _, ok := s.held[fp]; return ok }, now)
+	remove, again = k.history.removed(label, remove, func(fp string) bool { _, ok := s.held[fp]; return ok }, now)
 	reports, unlisted := state.Report(label, k.h.Name(), found, remove, s.loose)
-	s.formerly.tell(reports, state.Protocol())
-	if err := k.marks.tellDeleted(ctx, state, label, token, reports, func(h cluster.Held) bool { return k.following(label, s, h) }); err != nil {
+	s.formerly.markIdentified(reports, state.Protocol())
+	if err := k.marks.markDeleted(ctx, state, label, token, reports, func(h cluster.Held) bool { return k.following(label, s, h) }); err != nil {
 		return again, err
 	}
 	for _, r := range reports {
@@ -273,16 +273,16 @@ func (k *Keys) report(ctx context.Context, label string, s *scan, token *hsm.Tok
 	return retry.Soonest(again, later), k.forgetChanges(label, s)
 }
 
-// lookHangs is longer than a scan of 5,000 objects takes on a busy machine. A longer one is reported as overdue, although
+// scanOverdue is longer than a scan of 5,000 objects takes on a busy machine. A longer one is reported as overdue, although
 // the module may not count as hung yet.
-const lookHangs = 30 * time.Second
+const scanOverdue = 30 * time.Second
 
 // Hanging returns the slots whose scan has been running for too long.
 func (k *Keys) Hanging() (list []acts.Overdue) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for label, s := range k.scans {
-		if !s.begun.IsZero() && time.Since(s.begun) > lookHangs {
+		if !s.begun.IsZero() && time.Since(s.begun) > scanOverdue {
 			list = append(list, acts.Overdue{What: acts.DueKeys, Name: label, Since: s.begun.UTC(), Why: "its HSM does not answer", Cause: acts.CauseHSM})
 		}
 	}
@@ -303,7 +303,7 @@ func (k *Keys) Unlisted() map[string]int {
 }
 
 // reportData reports changes to this node's data objects, if the slot copies them.
-func (k *Keys) reportData(ctx context.Context, label string, s *scan) error {
+func (k *Keys) reportData(ctx context.Context, label string, s *slotScan) error {
 	state, me := k.h.State(), k.h.Name()
 	slot := state.Slots[label]
 	if _, seated := slot.Seats[me]; !seated || !slot.Sync.Data || !slot.Takes(me) {
@@ -324,8 +324,8 @@ func (k *Keys) Intend(fingerprint, kind string) {
 	k.intended[fingerprint] = kind
 }
 
-// meant adds a key's purpose from the cluster or from Intend, if it has no certificate or an undecided one.
-func (k *Keys) meant(s *cluster.State, label string, h cluster.Held, undecided bool) cluster.Held {
+// withPurpose adds a key's purpose from the cluster or from Intend, if it has no certificate or an undecided one.
+func (k *Keys) withPurpose(s *cluster.State, label string, h cluster.Held, undecided bool) cluster.Held {
 	if h.Class != cluster.PrivateKey {
 		return h
 	}
@@ -360,7 +360,7 @@ func heldIn(held map[string]cluster.Inventory, fingerprint string) bool {
 }
 
 // Obstruct remembers that a token refused to wrap a key, so that other nodes send it.
-func (k *Keys) Obstruct(slot, fp string, why error) { k.doubts.obstruct(slot, fp, why, time.Now()) }
+func (k *Keys) Obstruct(slot, fp string, why error) { k.history.obstruct(slot, fp, why, time.Now()) }
 
 // Follower returns the record of the keys that were changed to match other nodes.
 func (k *Keys) Follower() *Follower { return k.follower }

@@ -48,7 +48,7 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		return err
 	}
 	s := k.h.State()
-	h, err := k.here(s, slot, fingerprint)
+	h, err := k.localKey(s, slot, fingerprint)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	if n.Label == h.Label && n.ID == h.ID {
 		return acts.Refuse("the key has these names already")
 	}
-	if err := free(s.Keys[slot], h, n); err != nil {
+	if err := checkNamesFree(s.Keys[slot], h, n); err != nil {
 		return err
 	}
 	if err := k.slots.MayRename(ctx, slot); err != nil {
@@ -85,7 +85,7 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 // confirmation: the key's label here, or its ID if it has none. The last copy in the cluster is removed only if last is set.
 func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, fingerprint, name string, last bool) error {
 	s := k.h.State()
-	h, err := k.here(s, slot, fingerprint)
+	h, err := k.localKey(s, slot, fingerprint)
 	if err != nil {
 		return err
 	}
@@ -157,8 +157,8 @@ func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerp
 	return nil
 }
 
-// here returns this node's record of a key, or why the key cannot be changed here.
-func (k *Keys) here(s *cluster.State, slot, fingerprint string) (cluster.Held, error) {
+// localKey returns this node's record of a key, or why the key cannot be changed here.
+func (k *Keys) localKey(s *cluster.State, slot, fingerprint string) (cluster.Held, error) {
 	if _, err := coverage.HeldIn(s, slot, fingerprint); err != nil {
 		return cluster.Held{}, err
 	}
@@ -166,15 +166,15 @@ func (k *Keys) here(s *cluster.State, slot, fingerprint string) (cluster.Held, e
 	if !ok {
 		return h, acts.Refuse("%s does not have the key: do this on a node that has it", k.h.Name())
 	}
-	if err := changeable(h, k.h.Name()); err != nil {
+	if err := checkChangeable(h, k.h.Name()); err != nil {
 		return h, err
 	}
 	_, err := k.slots.Token(slot)
 	return h, err
 }
 
-// free refuses names that would conflict with another key of the slot, on any node.
-func free(held map[string]cluster.Inventory, h cluster.Held, n NewNames) error {
+// checkNamesFree refuses names that would conflict with another key of the slot, on any node.
+func checkNamesFree(held map[string]cluster.Inventory, h cluster.Held, n NewNames) error {
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		for fp, other := range held[node].Keys {
 			switch {
@@ -216,7 +216,7 @@ func (n NewNames) check() ([]byte, error) {
 
 // Destroy orders every node to destroy a key. It is named by its fingerprint, and by its label as the author saw it.
 func (k *Keys) Destroy(ctx context.Context, actor cluster.Actor, slot, fingerprint, label, reason string) error {
-	if err := orderable(k.h.State(), slot, fingerprint); err != nil {
+	if err := checkDestroyable(k.h.State(), slot, fingerprint); err != nil {
 		return err
 	}
 	_, err := k.h.Cluster.Apply(ctx, &cluster.DestroyKey{Slot: slot, Key: fingerprint, Label: label, Reason: strings.TrimSpace(reason)}, actor)

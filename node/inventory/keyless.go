@@ -29,7 +29,7 @@ type keyless struct {
 }
 
 // reportKeyless reports changes to certificates without a key, and returns when to scan again.
-func (k *Keys) reportKeyless(ctx context.Context, label string, s *scan) (again time.Time, err error) {
+func (k *Keys) reportKeyless(ctx context.Context, label string, s *slotScan) (again time.Time, err error) {
 	state, me := k.h.State(), k.h.Name()
 	slot := state.Slots[label]
 	if _, seated := slot.Seats[me]; !seated || !slot.Takes(me) || s.protocol < protocolKeyless {

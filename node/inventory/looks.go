@@ -20,8 +20,8 @@ func signal(c chan struct{}) {
 	}
 }
 
-// terms holds the settings that affect a report. When they change, the slot is scanned again, even if its token is the same.
-type terms struct {
+// reportSettings holds the settings that affect a report. When they change, the slot is scanned again, even if its token is the same.
+type reportSettings struct {
 	protocol int
 	policy   uint64 // version of the slot's synchronization policy
 }
@@ -30,20 +30,20 @@ type terms struct {
 func (k *Keys) Watch(ctx context.Context) {
 	var followers sync.WaitGroup
 	defer followers.Wait()
-	known := map[string]terms{}
+	known := map[string]reportSettings{}
 	for nudged := false; ; {
 		state := k.h.State()
 		for _, label := range k.slots.Active() {
 			k.mu.Lock()
-			s := k.scan(label)
+			s := k.scanOf(label)
 			begin := !s.followed
 			s.followed = true
 			k.mu.Unlock()
 			before := known[label]
-			known[label] = terms{state.Protocol(), state.Slots[label].Sync.Version}
+			known[label] = reportSettings{state.Protocol(), state.Slots[label].Sync.Version}
 			switch {
 			case begin:
-				followers.Go(func() { k.follow(ctx, label, s) })
+				followers.Go(func() { k.scanLoop(ctx, label, s) })
 			case nudged, known[label] != before:
 				signal(s.wake)
 			}
@@ -51,7 +51,7 @@ func (k *Keys) Watch(ctx context.Context) {
 		select {
 		case <-k.wake:
 			nudged = true
-		case <-time.After(lookFailed):
+		case <-time.After(scanRetry):
 			nudged = false
 		case <-ctx.Done():
 			return
@@ -67,18 +67,18 @@ func (k *Keys) Written(module, serial string) {
 		}
 		if token, err := k.slots.Token(label); err == nil && (serial == "" || serial == token.Serial) {
 			k.mu.Lock()
-			signal(k.scan(label).written)
+			signal(k.scanOf(label).written)
 			k.mu.Unlock()
 		}
 	}
 }
 
-// follow scans a slot repeatedly while it is open.
-func (k *Keys) follow(ctx context.Context, label string, s *scan) {
+// scanLoop scans a slot repeatedly while it is open.
+func (k *Keys) scanLoop(ctx context.Context, label string, s *slotScan) {
 	var p pace
 	logged := ""
 	for depth := hsm.LookNames; ctx.Err() == nil && slices.Contains(k.slots.Active(), label); depth = k.await(ctx, s, &p) {
-		o, err := k.look(ctx, label, s, depth, lookLimit)
+		o, err := k.scanSlot(ctx, label, s, depth, scanTimeLimit)
 		if err == nil {
 			logged = ""
 			p.watched, o.overtaken = k.watched(label), len(s.written) > 0
@@ -104,7 +104,7 @@ func (k *Keys) watched(label string) bool {
 }
 
 // exchangeCosts stores what a round costs in one slot, and returns what it costs in the other open ones.
-func (k *Keys) exchangeCosts(s *scan, cost time.Duration) (others []time.Duration) {
+func (k *Keys) exchangeCosts(s *slotScan, cost time.Duration) (others []time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s.cost = cost
@@ -117,7 +117,7 @@ func (k *Keys) exchangeCosts(s *scan, cost time.Duration) (others []time.Duratio
 }
 
 // await waits for the next scan of a slot, and returns its depth.
-func (k *Keys) await(ctx context.Context, s *scan, p *pace) hsm.Depth {
+func (k *Keys) await(ctx context.Context, s *slotScan, p *pace) hsm.Depth {
 	at, depth := p.next(time.Now(), len(k.slots.Active()))
 	due, rested := time.After(time.Until(at)), time.After(time.Until(p.rested))
 	var written chan struct{} // nil until rested

@@ -39,8 +39,8 @@ func (m mark) on(token *hsm.Token, own hsm.Key) bool {
 	return m.Serial == token.Serial && own.Label != "" && (own.Label == m.Text || own.Label == m.Next)
 }
 
-// covering returns the digests that a mark stores for a key: one of the key, and one of the key with its certificates.
-func covering(h cluster.Held) []string {
+// markDigests returns the digests that a mark stores for a key: one of the key, and one of the key with its certificates.
+func markDigests(h cluster.Held) []string {
 	brief := func(s string) string {
 		sum := sha256.Sum256([]byte(s))
 		return hex.EncodeToString(sum[:8])
@@ -56,9 +56,9 @@ func covering(h cluster.Held) []string {
 type marks struct {
 	h *acts.Host
 
-	mu     sync.Mutex
-	known  map[string]*markedSlot
-	taking map[string]int // by slot: running removals by a user, which are not deletions by a program
+	mu       sync.Mutex
+	known    map[string]*markedSlot
+	removals map[string]int // by slot: running removals by a user, which are not deletions by a program
 }
 
 // A markedSlot is a mark in memory. It is guarded by slotScan.scanMu.
@@ -70,7 +70,7 @@ type markedSlot struct {
 }
 
 func newMarks(h *acts.Host) *marks {
-	return &marks{h: h, known: map[string]*markedSlot{}, taking: map[string]int{}}
+	return &marks{h: h, known: map[string]*markedSlot{}, removals: map[string]int{}}
 }
 
 // markPause is the shortest time between two marks on a token.
@@ -105,7 +105,7 @@ func (k *markedSlot) saw(known map[string]cluster.Held) bool {
 }
 
 func (k *markedSlot) covers(h cluster.Held) bool {
-	for _, c := range covering(h) {
+	for _, c := range markDigests(h) {
 		if !k.covered[c] {
 			return false
 		}
@@ -117,7 +117,7 @@ func (k *markedSlot) covers(h cluster.Held) bool {
 // even if the node stops in between.
 func (k *Keys) removing(slot string) (done func(), err error) {
 	s := k.lockScan(slot) // waits for a mark that is being written
-	defer s.looking.Unlock()
+	defer s.scanMu.Unlock()
 	m := k.marks
 	if err := m.h.Store.Drop(store.Marks, slot); err != nil {
 		return nil, err
@@ -125,19 +125,19 @@ func (k *Keys) removing(slot string) (done func(), err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.known, slot)
-	m.taking[slot]++
+	m.removals[slot]++
 	return func() {
 		m.mu.Lock()
-		m.taking[slot]--
+		m.removals[slot]--
 		m.mu.Unlock()
 		k.Nudge() // for the next mark
 	}, nil
 }
 
-func (m *marks) taken(slot string) bool {
+func (m *marks) removing(slot string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.taking[slot] > 0
+	return m.removals[slot] > 0
 }
 
 // ownKey returns the key on a slot's token whose label has the mark.
@@ -166,7 +166,7 @@ func (m *marks) follows(s *cluster.State, label string) bool {
 // caller holds slotScan.scanMu.
 func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (again time.Time, err error) {
 	s := m.h.State()
-	if m.taken(label) {
+	if m.removing(label) {
 		return again, nil
 	}
 	k, err := m.of(label)
@@ -182,7 +182,7 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (
 	}
 	covered, there := k.Serial == token.Serial, make(map[string]bool, len(k.Keys))
 	for _, h := range known {
-		for _, c := range covering(h) {
+		for _, c := range markDigests(h) {
 			there[c] = true
 			covered = covered && k.covered[c]
 		}
@@ -254,7 +254,7 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 	if k.on(token, own) { // the new mark also covers the keys of the old one
 		next.Text = own.Label
 		for _, h := range known {
-			for _, c := range covering(h) {
+			for _, c := range markDigests(h) {
 				if k.covered[c] {
 					next.Keys = append(next.Keys, c)
 				}
@@ -281,7 +281,7 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 		if _, there := was[fp]; !there {
 			continue // it may have come after the mark
 		}
-		for _, c := range covering(h) {
+		for _, c := range markDigests(h) {
 			if !k.covered[c] {
 				next.Keys = append(next.Keys, c)
 			}
@@ -305,7 +305,7 @@ func random(n int) []byte {
 // reports whether this node has removed the certificates itself. The caller holds slotScan.scanMu.
 func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, prints []string,
 	ours func(cluster.Held) bool) ([]string, error) {
-	if len(prints) == 0 || !m.follows(s, label) || m.taken(label) {
+	if len(prints) == 0 || !m.follows(s, label) || m.removing(label) {
 		return nil, nil
 	}
 	k, err := m.of(label)
@@ -326,7 +326,7 @@ func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, tok
 		now, there := held[fp]
 		was := known[fp]
 		switch {
-		case !coverage.Certain(was) || !k.covered[covering(was)[0]]:
+		case !coverage.Certain(was) || !k.covered[markDigests(was)[0]]:
 		case there && (!k.covers(was) || now.Certs != "" || ours(now) || moved(was, now)):
 		case !there && MayBe(known, fp, was, time.Now(), objects) != "":
 		default:
@@ -341,8 +341,8 @@ func moved(was, now cluster.Held) bool {
 	return slices.ContainsFunc(now.Astray.List(), func(digest string) bool { return slices.Contains(was.Certs.List(), digest) })
 }
 
-// tellDeleted marks the keys in reports that another program has deleted, or whose certificates it has deleted.
-func (m *marks) tellDeleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, reports []*cluster.ReportKeys,
+// markDeleted marks the keys in reports that another program has deleted, or whose certificates it has deleted.
+func (m *marks) markDeleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, reports []*cluster.ReportKeys,
 	ours func(cluster.Held) bool) error {
 	known := s.Keys[label][m.h.Name()].Keys
 	var prints []string

@@ -11,38 +11,38 @@ import (
 // The pacing of scans. A new key should be known within a second, and an idle node should use less than 2 % of one core.
 // A search finds added and removed objects. A round compares the names of the known objects, in as many scans as it takes.
 const (
-	// lookFloor is the shortest pause between periodic scans.
-	lookFloor = 250 * time.Millisecond
-	// lookSoon is the longest pause after which a new key is still known within a second.
-	lookSoon = 750 * time.Millisecond
-	// lookMost limits the pause between rounds, so that no slot is forgotten.
-	lookMost = 10 * time.Minute
-	// lookLimit limits how long one scan compares names. A new key waits that long at most for a round.
-	lookLimit = 100 * time.Millisecond
-	// lookShare is the share of a core for the rounds of all slots while nothing changes.
-	lookShare = 1.0 / 160
-	// lookFound is the share for searches between rounds, in modules without files.
-	lookFound = 1.0 / 160
-	// lookChanged is the share for the rounds of a slot during lookBusy after a change, when more are likely.
-	lookChanged = 1.0 / 20
-	lookBusy    = 10 * time.Second
-	// lookWritten is the share for scans while writes continue, after lookBurst scans in a row were overtaken by writes.
-	lookWritten = 1.0 / 4
-	lookBurst   = 3
-	// lookWatched multiplies the pause between idle rounds if files are watched. They cover writes that the kernel does not
+	// minScanPause is the shortest pause between periodic scans.
+	minScanPause = 250 * time.Millisecond
+	// maxSearchPause is the longest pause after which a new key is still known within a second.
+	maxSearchPause = 750 * time.Millisecond
+	// maxScanPause limits the pause between rounds, so that no slot is forgotten.
+	maxScanPause = 10 * time.Minute
+	// scanTimeLimit limits how long one scan compares names. A new key waits that long at most for a round.
+	scanTimeLimit = 100 * time.Millisecond
+	// idleShare is the share of a core for the rounds of all slots while nothing changes.
+	idleShare = 1.0 / 160
+	// searchShare is the share for searches between rounds, in modules without files.
+	searchShare = 1.0 / 160
+	// busyShare is the share for the rounds of a slot during busyPeriod after a change, when more are likely.
+	busyShare  = 1.0 / 20
+	busyPeriod = 10 * time.Second
+	// writeShare is the share for scans while writes continue, after writeBurst scans in a row were overtaken by writes.
+	writeShare = 1.0 / 4
+	writeBurst = 3
+	// watchedFactor multiplies the pause between idle rounds if files are watched. They cover writes that the kernel does not
 	// report, and usages and dates on large tokens.
-	lookWatched = 8
-	// lookDevice divides the time spent waiting for a module: a network HSM costs this machine nothing, but has other work.
-	lookDevice = 10
-	// lookBeside is the cost of a scan besides the module's work: messages between daemon and worker, and the comparison with
+	watchedFactor = 8
+	// deviceDivisor divides the time spent waiting for a module: a network HSM costs this machine nothing, but has other work.
+	deviceDivisor = 10
+	// scanOverhead is the cost of a scan besides the module's work: messages between daemon and worker, and the comparison with
 	// the cluster's state.
-	lookBeside = time.Millisecond
-	// lookFailed is the pause after a failed scan, and between checks for slots that were opened.
-	lookFailed = time.Second
+	scanOverhead = time.Millisecond
+	// scanRetry is the pause after a failed scan, and between checks for slots that were opened.
+	scanRetry = time.Second
 )
 
-// lookCost converts the effort of a scan into its cost for pacing.
-func lookCost(e hsm.Effort) time.Duration { return max(e.CPU, e.Time/lookDevice) + lookBeside }
+// scanCost converts the effort of a scan into its cost for pacing.
+func scanCost(e hsm.Effort) time.Duration { return max(e.CPU, e.Time/deviceDivisor) + scanOverhead }
 
 // period returns how often work of some cost can be done with a part of a core.
 func period(cost time.Duration, part float64) time.Duration {
@@ -87,7 +87,7 @@ func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.D
 	}
 	if o.changed || depth == hsm.LookAll { // a write may not be finished yet
 		p.changed = now
-		p.due = retry.Soonest(p.due, now.Add(bounded(period(p.round, lookChanged))))
+		p.due = retry.Soonest(p.due, now.Add(bounded(period(p.round, busyShare))))
 	}
 	switch {
 	case inRound && o.more:
@@ -95,7 +95,7 @@ func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.D
 	case inRound:
 		p.endRound(now, p.spent+o.cost, others)
 	case !o.changed:
-		p.search = usual(p.search, o.cost)
+		p.search = movingAverage(p.search, o.cost)
 	}
 }
 
@@ -104,20 +104,20 @@ func (p *pace) endSearch(now time.Time, o outcome) {
 	if p.overtaken++; !o.overtaken {
 		p.overtaken = 0
 	}
-	if p.overtaken >= lookBurst {
-		p.rested = now.Add(min(period(o.cost, lookWritten), lookSoon))
+	if p.overtaken >= writeBurst {
+		p.rested = now.Add(min(period(o.cost, writeShare), maxSearchPause))
 	}
 }
 
 func (p *pace) endRound(now time.Time, cost time.Duration, others []time.Duration) {
-	if now.Before(p.changed.Add(lookBusy)) {
-		p.due = now.Add(bounded(period(cost, lookChanged)))
+	if now.Before(p.changed.Add(busyPeriod)) {
+		p.due = now.Add(bounded(period(cost, busyShare)))
 		return
 	}
-	p.round = usual(p.round, cost)
+	p.round = movingAverage(p.round, cost)
 	pause := pauseFor(p.round, append(others, p.round))
 	if p.watched {
-		pause *= lookWatched
+		pause *= watchedFactor
 	}
 	p.due = now.Add(pause)
 }
@@ -125,15 +125,15 @@ func (p *pace) endRound(now time.Time, cost time.Duration, others []time.Duratio
 // fail notes a failed scan.
 func (p *pace) fail(now time.Time) {
 	p.last, p.searched = outcome{}, now
-	p.due, p.rested = now.Add(lookFailed), now.Add(lookFailed)
+	p.due, p.rested = now.Add(scanRetry), now.Add(scanRetry)
 }
 
 // next returns when the next scan is due if nothing is written, and its depth. slots is the number of open ones.
 func (p *pace) next(now time.Time, slots int) (time.Time, hsm.Depth) {
 	search := p.last.again
 	if !p.watched {
-		alone := period(p.search, lookFound)
-		search = retry.Soonest(search, p.searched.Add(max(lookFloor, alone, min(alone*time.Duration(slots), lookSoon))))
+		alone := period(p.search, searchShare)
+		search = retry.Soonest(search, p.searched.Add(max(minScanPause, alone, min(alone*time.Duration(slots), maxSearchPause))))
 	}
 	switch {
 	case p.last.more && (search.IsZero() || now.Before(search)):
@@ -144,26 +144,26 @@ func (p *pace) next(now time.Time, slots int) (time.Time, hsm.Depth) {
 	return p.due, hsm.LookNames
 }
 
-// usual returns a moving average, because other work on the machine may disturb one scan.
-func usual(before, cost time.Duration) time.Duration {
+// movingAverage returns a moving average, because other work on the machine may disturb one scan.
+func movingAverage(before, cost time.Duration) time.Duration {
 	if before == 0 {
 		return cost
 	}
 	return (3*before + cost) / 4
 }
 
-func bounded(pause time.Duration) time.Duration { return min(max(lookFloor, pause), lookMost) }
+func bounded(pause time.Duration) time.Duration { return min(max(minScanPause, pause), maxScanPause) }
 
-// pauseFor returns the pause between the rounds of one slot. Each slot gets an equal part of lookShare, and cheap slots
+// pauseFor returns the pause between the rounds of one slot. Each slot gets an equal part of idleShare, and cheap slots
 // leave their unused part to the others.
 func pauseFor(cost time.Duration, all []time.Duration) time.Duration {
-	left := lookShare
+	left := idleShare
 	for i, c := range slices.Sorted(slices.Values(all)) {
-		part, need := left/float64(len(all)-i), float64(c)/float64(lookFloor)
+		part, need := left/float64(len(all)-i), float64(c)/float64(minScanPause)
 		if need > part {
 			return bounded(period(cost, part))
 		}
 		left -= need
 	}
-	return lookFloor
+	return minScanPause
 }

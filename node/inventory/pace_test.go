@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// TestPauseFor: all looks together take lookShare of a core and no more, however many slots there are.
+// TestPauseFor: all looks together take idleShare of a core and no more, however many slots there are.
 func TestPauseFor(t *testing.T) {
 	ms := func(n float64) time.Duration { return time.Duration(n * float64(time.Millisecond)) }
 	many := func(n int, cost time.Duration) []time.Duration {
@@ -21,20 +21,20 @@ func TestPauseFor(t *testing.T) {
 		all  []time.Duration
 		want []time.Duration // for the first and the last
 	}{
-		"an empty slot":            {many(1, ms(0.4)), []time.Duration{lookFloor}},
+		"an empty slot":            {many(1, ms(0.4)), []time.Duration{minScanPause}},
 		"a small one":              {many(1, ms(8)), []time.Duration{ms(1280)}},
 		"a large one":              {many(1, ms(230)), []time.Duration{ms(36800)}},
 		"two alike":                {many(2, ms(8)), []time.Duration{ms(2560)}},
-		"small ones leave room":    {[]time.Duration{ms(0.5), ms(0.5), ms(6)}, []time.Duration{lookFloor, ms(2667)}},
+		"small ones leave room":    {[]time.Duration{ms(0.5), ms(0.5), ms(6)}, []time.Duration{minScanPause, ms(2667)}},
 		"a large one has its part": {[]time.Duration{ms(4), ms(200)}, []time.Duration{ms(1280), ms(64000)}},
-		"far too much":             {many(300, time.Minute), []time.Duration{lookMost}},
+		"far too much":             {many(300, time.Minute), []time.Duration{maxScanPause}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			share := 0.0
 			for _, cost := range c.all {
 				share += float64(cost) / float64(pauseFor(cost, c.all))
 			}
-			if share > lookShare*1.001 && c.want[0] != lookMost {
+			if share > idleShare*1.001 && c.want[0] != maxScanPause {
 				t.Errorf("looks take %.2f %% of a core", 100*share)
 			}
 			got := []time.Duration{pauseFor(c.all[0], c.all), pauseFor(c.all[len(c.all)-1], c.all)}
@@ -50,10 +50,10 @@ func TestPauseFor(t *testing.T) {
 // TestLookCost: a module that computes elsewhere is spared too.
 func TestLookCost(t *testing.T) {
 	busy, far := hsm.Effort{Time: 5 * time.Millisecond, CPU: 4 * time.Millisecond}, hsm.Effort{Time: 400 * time.Millisecond, CPU: time.Millisecond}
-	if got := lookCost(busy); got != 4*time.Millisecond+lookBeside {
+	if got := scanCost(busy); got != 4*time.Millisecond+scanOverhead {
 		t.Errorf("SoftHSM: %v", got)
 	}
-	if got := lookCost(far); got != 40*time.Millisecond+lookBeside {
+	if got := scanCost(far); got != 40*time.Millisecond+scanOverhead {
 		t.Errorf("a network HSM: %v", got)
 	}
 }
@@ -73,7 +73,7 @@ func TestPaceWhileIdle(t *testing.T) {
 			}
 			if left > 0 {
 				left--
-				o.cost, o.more = lookLimit, left > 0
+				o.cost, o.more = scanTimeLimit, left > 0
 			}
 			now, spent = now.Add(o.cost), spent+o.cost
 			p.record(now, depth, o, nil)
@@ -85,17 +85,17 @@ func TestPaceWhileIdle(t *testing.T) {
 			}
 			now, longest = now.Add(pause), max(longest, now.Add(pause).Sub(p.searched))
 		}
-		most := lookShare
+		most := idleShare
 		if !watched {
-			most += lookFound
+			most += searchShare
 		}
-		if share := spent.Seconds() / now.Sub(start).Seconds(); share > most || rounds < 400/lookWatched || !watched && longest > lookSoon {
+		if share := spent.Seconds() / now.Sub(start).Seconds(); share > most || rounds < 400/watchedFactor || !watched && longest > maxSearchPause {
 			t.Errorf("watched %v: %.2f %% of a core, %d rounds, pauses up to %v", watched, 100*share, rounds, longest)
 		}
 	}
 }
 
-// A few writes are each followed by a look at once. Only writes that continue have to wait, and never longer than lookSoon.
+// A few writes are each followed by a look at once. Only writes that continue have to wait, and never longer than maxSearchPause.
 func TestPaceWhileWritten(t *testing.T) {
 	var p pace
 	now, o := time.Unix(1e9, 0), outcome{cost: 500 * time.Millisecond, changed: true, more: true, overtaken: true}
@@ -103,12 +103,12 @@ func TestPaceWhileWritten(t *testing.T) {
 		now = now.Add(o.cost)
 		p.record(now, hsm.LookAll, o, nil)
 		rest := max(0, p.rested.Sub(now))
-		if i < 2 && rest > 0 || i > 2 && rest < o.cost || rest > lookSoon {
+		if i < 2 && rest > 0 || i > 2 && rest < o.cost || rest > maxSearchPause {
 			t.Fatalf("a pause of %v after look %d", rest, i)
 		}
 		now = now.Add(rest)
 	}
-	if p.record(now, hsm.LookMore, outcome{cost: lookLimit}, nil); p.due.Sub(now) > 15*time.Second {
+	if p.record(now, hsm.LookMore, outcome{cost: scanTimeLimit}, nil); p.due.Sub(now) > 15*time.Second {
 		t.Errorf("after the writes, the next round is in %v", p.due.Sub(now))
 	}
 }
@@ -118,9 +118,9 @@ func TestPaceKeepsDoubts(t *testing.T) {
 	for _, more := range []bool{true, false} {
 		p := pace{watched: true}
 		now := time.Unix(1e9, 0)
-		p.record(now, hsm.LookAll, outcome{cost: lookLimit, changed: true, more: true, again: now.Add(goneAfter)}, nil)
-		now = now.Add(lookLimit)
-		p.record(now, hsm.LookMore, outcome{cost: lookLimit, more: more}, nil)
+		p.record(now, hsm.LookAll, outcome{cost: scanTimeLimit, changed: true, more: true, again: now.Add(goneAfter)}, nil)
+		now = now.Add(scanTimeLimit)
+		p.record(now, hsm.LookMore, outcome{cost: scanTimeLimit, more: more}, nil)
 		if at, depth := p.next(now, 1); at.After(now) || depth != hsm.LookFound {
 			t.Errorf("more %v: the next look is in %v with depth %d", more, at.Sub(now), depth)
 		}

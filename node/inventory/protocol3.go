@@ -138,9 +138,9 @@ func (f *Follower) prune(s *cluster.State, node string) error {
 }
 
 // earlier returns what is known of a key that was listed before protocol 4, and is now seen as h.
-func (f *Follower) earlier(held map[string]cluster.Inventory, slot string, known, h cluster.Held) reconcile.Earlier {
+func (f *Follower) earlier(held map[string]cluster.Inventory, slot string, known, h cluster.Held) reconcile.Legacy {
 	changed := known.Stored != "" && f.Told(slot, h).Stored != known.Stored
-	was := reconcile.Earlier{
+	was := reconcile.Legacy{
 		Latest:   !known.StoredSince.IsZero() && (changed || h.Stored == known.Stored), // else the token has not kept what it followed
 		Oldest:   true,
 		NewID:    changed && h.ID != known.ID,

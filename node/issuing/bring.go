@@ -82,7 +82,7 @@ func (b BroughtKey) key() (hsm.Key, error) {
 		Usage: hsm.UseSign, Sensitive: true, Extractable: true,
 		PublicObject: true, PublicUsage: hsm.UseVerify, PublicStored: hsm.Stored{ID: id, Label: b.Label}}
 	if b.Decrypt {
-		key.Usage |= decrypts(public.Type)
+		key.Usage |= decryptUsage(public.Type)
 	}
 	if b.Decrypt && public.Type == pubkey.RSA {
 		key.PublicUsage |= hsm.UseEncrypt | hsm.UseWrap
@@ -122,7 +122,7 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 	if err != nil {
 		return Created{}, err
 	}
-	what, err := i.kind(slot, b.Kind, func(kind string) string { return kind })
+	what, err := i.resolvePurpose(slot, b.Kind, func(kind string) string { return kind })
 	if err != nil {
 		return Created{}, err
 	}
@@ -146,7 +146,7 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 			return Created{}, acts.Refuse("this key is already in slot %q, with the label %q", slot, hsm.Shown(k.Label))
 		}
 	}
-	if err := i.free(ctx, token, slot, hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label, Usage: key.Usage}); err != nil {
+	if err := i.checkNamesFree(ctx, token, slot, hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label, Usage: key.Usage}); err != nil {
 		return Created{}, err
 	}
 	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what},
@@ -161,18 +161,18 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 		i.slots.Intend(made.Fingerprint, what)
 		err := b.unwrap(ctx, token, transport, key)
 		if err == nil && b.Kind != "" {
-			i.settle(ctx, slot, made.Fingerprint)
+			i.recordPurpose(ctx, slot, made.Fingerprint)
 		}
 		if err == nil && b.Escrow {
-			err = i.keepBrought(ctx, act, slot, token, b.Public, what)
+			err = i.escrowImported(ctx, act, slot, token, b.Public, what)
 		}
 		return err
 	})
 	return made, err
 }
 
-// decrypts returns the usage that a key of this type needs to decrypt.
-func decrypts(kind string) hsm.Usage {
+// decryptUsage returns the usage that a key of this type needs to decrypt.
+func decryptUsage(kind string) hsm.Usage {
 	if kind == pubkey.RSA {
 		return hsm.UseDecrypt | hsm.UseUnwrap
 	}

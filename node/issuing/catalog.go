@@ -46,9 +46,9 @@ func (c Catalog) Find(digest string) *Brief { return c[digest[:min(len(digest), 
 
 // Catalog returns the certificates of a slot. Callers must not change them.
 func (i *Issuing) Catalog(slot string) Catalog {
-	i.watch.Lock()
-	defer i.watch.Unlock()
-	return i.saw[slot].catalog
+	i.cacheMu.Lock()
+	defer i.cacheMu.Unlock()
+	return i.bySlot[slot].catalog
 }
 
 // Key returns the fingerprint of the key that the certificate is for; empty if that cannot be read.

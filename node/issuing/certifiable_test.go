@@ -16,7 +16,7 @@ func TestWhyNoCertificate(t *testing.T) {
 		"certificates for ML-KEM keys":       {Class: hsm.PrivateKey, Type: "0x49"},
 		"certificates for X25519 keys":       {Class: hsm.PrivateKey, Type: pubkey.EC, Curve: "06092b06010401da470f01"},
 	} {
-		if err := certifiable(k); err == nil || !strings.Contains(err.Error(), says) {
+		if err := checkCertifiable(k); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("want %q, got %v", says, err)
 		}
 	}

@@ -72,23 +72,23 @@ func (i *Issuing) Certify(ctx context.Context, actor cluster.Actor, slot, finger
 	})
 }
 
-// about returns the start of the detail of an act on the key.
-func (h held) about() string {
-	return fmt.Sprintf("for key %s, fingerprint %s", h.key.Name(), acts.Short(h.named().Fingerprint))
+// auditDetail returns the start of the detail of an act on the key.
+func (h tokenKey) auditDetail() string {
+	return fmt.Sprintf("for key %s, fingerprint %s", h.key.Name(), acts.Short(h.actKey().Fingerprint))
 }
 
-func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fingerprint string, o Order) (held, *draft, error) {
+func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fingerprint string, o Order) (tokenKey, *draft, error) {
 	h, err := i.find(ctx, slot, fingerprint)
 	if err != nil {
 		return h, nil, err
 	}
-	if err := h.mayStore(); err != nil {
+	if err := h.checkCanStore(); err != nil {
 		return h, nil, err
 	}
 	if o.SelfSigned && o.IssuerKey != "" {
 		return h, nil, fieldError{"signer", invalid("a certificate is either self-signed or signed by a CA key: choose one")}
 	}
-	d := &draft{by: h, self: o.SelfSigned || o.IssuerKey == fingerprint || o.IssuerKey == "" && (len(h.chain) == 0 || h.chain[0].SelfSigned())}
+	d := &draft{signingKey: h, self: o.SelfSigned || o.IssuerKey == fingerprint || o.IssuerKey == "" && (len(h.chain) == 0 || h.chain[0].SelfSigned())}
 	pathLength := 0
 	if d.self {
 		pathLength = NoLimit
@@ -104,9 +104,9 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 		return h, nil, err
 	}
 	if !d.self && o.IssuerKey == "" {
-		d.by, err = i.earlierIssuer(ctx, actor, h)
+		d.signingKey, err = i.earlierIssuer(ctx, actor, h)
 	} else if !d.self {
-		d.by, err = i.caKey(ctx, actor, o.IssuerSlot, o.IssuerKey)
+		d.signingKey, err = i.caKey(ctx, actor, o.IssuerSlot, o.IssuerKey)
 	}
 	if err != nil {
 		return h, nil, err
@@ -117,7 +117,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 	if !d.cert.Extensions.Has(certs.SubjectKeyID) && (d.old == nil || d.cert.IsCA() && !d.old.IsCA()) {
 		d.cert.Extensions = d.cert.Extensions.With(certs.NewKeyID(certs.KeyIDOf(d.cert.PublicKey)))
 	}
-	if err := d.chooseSerial(o.Serial, h.all()); err != nil {
+	if err := d.chooseSerial(o.Serial, h.allCertificates()); err != nil {
 		return h, nil, err
 	}
 	if err := d.complete(o.Wanted, i.h.Now()); err != nil {
@@ -126,15 +126,15 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 	if d.old != nil {
 		d.explainRenewal()
 	}
-	d.record = acts.Act{Name: "certificate.issue", Detail: h.about(), Kinds: []string{h.kindWith(d.cert)}, Key: h.named()}
+	d.record = acts.Act{Name: "certificate.issue", Detail: h.auditDetail(), Kinds: []string{h.kindWith(d.cert)}, Key: h.actKey()}
 	if !d.self {
-		d.record.Signer = d.by.slot
+		d.record.Signer = d.signingKey.slot
 	}
 	return h, d, nil
 }
 
 // checkReplaces refuses to replace a certificate that the author of an order has not seen.
-func (i *Issuing) checkReplaces(h held, seen string) error {
+func (i *Issuing) checkReplaces(h tokenKey, seen string) error {
 	changed := func(format string, args ...any) error {
 		return acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was done: " + fmt.Sprintf(format, args...)})
 	}
@@ -144,7 +144,7 @@ func (i *Issuing) checkReplaces(h held, seen string) error {
 		}
 		return nil
 	}
-	if node := i.certifiedOn(h.slot, h.named().Fingerprint); node != "" {
+	if node := i.certifiedOn(h.slot, h.actKey().Fingerprint); node != "" {
 		return changed("the key already has a certificate on %s. If it does not arrive here in a moment, import it", node)
 	}
 	return nil
@@ -162,9 +162,9 @@ func (i *Issuing) certifiedOn(slot, fingerprint string) string {
 }
 
 // caKey finds a key with which the actor may certify others.
-func (i *Issuing) caKey(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (held, error) {
+func (i *Issuing) caKey(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (tokenKey, error) {
 	if err := cluster.Authorize(i.h.State(), actor, i.h.Name(), cluster.MayManageKeys, slot); err != nil {
-		return held{}, err
+		return tokenKey{}, err
 	}
 	by, err := i.find(ctx, slot, fingerprint)
 	if err == nil && (len(by.chain) == 0 || !by.chain[0].IsCA()) {
@@ -195,14 +195,14 @@ func (i *Issuing) Request(ctx context.Context, actor cluster.Actor, slot, finger
 		return nil, acts.Refuse("the key %s cannot sign a request: %v", h.key.Name(), err)
 	}
 	var request []byte
-	act := acts.Act{Actor: actor, Name: "certificate.request", Detail: detail(h.about(), partsOf(c)), Unabridged: true,
-		Kinds: []string{h.kindWith(c)}, Key: h.named()}
+	act := acts.Act{Actor: actor, Name: "certificate.request", Detail: detail(h.auditDetail(), partsOf(c)), Unabridged: true,
+		Kinds: []string{h.kindWith(c)}, Key: h.actKey()}
 	err = i.do(ctx, slot, act, func(ctx context.Context) error {
 		if request, err = c.Request(signer); err != nil {
 			return err
 		}
 		if old == nil && h.key.PublicObject {
-			i.expect(ctx, slot, h.token, h.key, c.Subject)
+			i.markAwaitingCertificate(ctx, slot, h.token, h.key, c.Subject)
 		}
 		return i.keepRequest(ctx, h, request)
 	})

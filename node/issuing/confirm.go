@@ -28,7 +28,7 @@ func (u *Unconfirmed) Error() string {
 	return "nothing was changed, because this needs confirmation: " + strings.Join(u.Consequences, "; ")
 }
 
-func (i *Issuing) unconfirmed(h held, chain []*certs.Certificate, consequences []string) error {
+func (i *Issuing) unconfirmed(h tokenKey, chain []*certs.Certificate, consequences []string) error {
 	u := &Unconfirmed{After: i.describeNow(chain[0]), Was: h.purpose(), Becomes: h.purposeOf(chain[0]), Consequences: consequences}
 	for _, c := range chain {
 		u.ChainPEM += c.PEM()
@@ -39,11 +39,11 @@ func (i *Issuing) unconfirmed(h held, chain []*certs.Certificate, consequences [
 	return acts.Refusing(u)
 }
 
-var keysFor = map[string]string{cluster.UseCA: "a CA key", cluster.UseOCSP: "an OCSP responder key",
+var purposeNames = map[string]string{cluster.UseCA: "a CA key", cluster.UseOCSP: "an OCSP responder key",
 	cluster.UseOther: "a key for other purposes", cluster.UseEscrow: "a master escrow key"}
 
 // purposeOf returns the purpose that the cluster assigns to the key once it has c.
-func (h held) purposeOf(c *certs.Certificate) string {
+func (h tokenKey) purposeOf(c *certs.Certificate) string {
 	if c.OldRoot() {
 		return h.purpose()
 	}
@@ -51,9 +51,9 @@ func (h held) purposeOf(c *certs.Certificate) string {
 }
 
 // purpose returns what the key is for: by its certificate, unless the cluster knows of a stricter purpose.
-func (h held) purpose() string {
+func (h tokenKey) purpose() string {
 	known := h.node.h.State().KeyKind(h.slot, keyforms.Fingerprint(h.key))
-	if own := keyforms.KindOf(h.key, h.beside()); own != "" && (known == cluster.UseOther || known == cluster.UseOCSP) {
+	if own := keyforms.KindOf(h.key, h.certificatesWithID()); own != "" && (known == cluster.UseOther || known == cluster.UseOCSP) {
 		return own
 	}
 	return known
@@ -78,7 +78,7 @@ func (i *Issuing) checkPurpose(slot string, act acts.Act) error {
 }
 
 // consequences returns what the user has to confirm before c replaces the key's certificate.
-func (i *Issuing) consequences(ctx context.Context, h held, c *certs.Certificate, earlier bool) (list []string, err error) {
+func (i *Issuing) consequences(ctx context.Context, h tokenKey, c *certs.Certificate, earlier bool) (list []string, err error) {
 	fingerprint, now := keyforms.Fingerprint(h.key), i.h.Now()
 	if h.purpose() != i.h.State().KeyKind(h.slot, fingerprint) { // the cluster decides about approvals, so it has to know the current certificate
 		if err := i.slots.Look(ctx, h.slot); err != nil {
@@ -86,7 +86,7 @@ func (i *Issuing) consequences(ctx context.Context, h held, c *certs.Certificate
 		}
 	}
 	if was, becomes := h.purpose(), h.purposeOf(c); was != becomes && (len(h.chain) > 0 || i.changesPurpose(h.slot, fingerprint, becomes)) {
-		list = append(list, fmt.Sprintf("the key is %s and becomes %s, which changes the signing clients that may use it", keysFor[was], keysFor[becomes]))
+		list = append(list, fmt.Sprintf("the key is %s and becomes %s, which changes the signing clients that may use it", purposeNames[was], purposeNames[becomes]))
 	}
 	if len(h.chain) == 0 {
 		if node := i.certifiedOn(h.slot, fingerprint); node != "" && c.Expired(now) {
@@ -108,7 +108,7 @@ func (i *Issuing) consequences(ctx context.Context, h held, c *certs.Certificate
 		list = append(list, fmt.Sprintf("this certificate may not be self-signed as it claims: %v", err))
 	}
 	if old.IsCA() {
-		list = append(list, breaks(old, c)...)
+		list = append(list, incompatibilities(old, c)...)
 		issued, err := i.issuedBy(h)
 		if serialNamed(old, issued) && (old.Serial.Cmp(c.Serial) != 0 || !old.Issuer.Equal(c.Issuer)) {
 			list = append(list, fmt.Sprintf("certificates that the key has issued appear to name the serial number of the current certificate, %x, "+
@@ -131,8 +131,8 @@ func uncheckedRoot(c *certs.Certificate) error {
 }
 
 // issuedBy returns the certificates on the token and in the records that name the key's certificate as their issuer.
-func (i *Issuing) issuedBy(h held) ([]*certs.Certificate, error) {
-	list := h.all()
+func (i *Issuing) issuedBy(h tokenKey) ([]*certs.Certificate, error) {
+	list := h.allCertificates()
 	records, _, err := i.records(h.slot, keyforms.Fingerprint(h.key), cluster.KeptIssued)
 	for _, r := range records {
 		if c, err := certs.Parse(r.DER[0]); err == nil {
@@ -145,8 +145,8 @@ func (i *Issuing) issuedBy(h held) ([]*certs.Certificate, error) {
 	}), err
 }
 
-// breaks returns the reasons why certificates that were issued under old may not verify under c, apart from the serial number.
-func breaks(old, c *certs.Certificate) (list []string) {
+// incompatibilities returns the reasons why certificates that were issued under old may not verify under c, apart from the serial number.
+func incompatibilities(old, c *certs.Certificate) (list []string) {
 	add := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
 	if usage, limited := c.Extensions.KeyUsage(); !c.IsCA() || limited && usage&certs.CertSign == 0 {
 		return []string{"the key may no longer sign certificates, so those that it has issued do not verify under the new certificate"}

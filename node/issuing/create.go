@@ -71,7 +71,7 @@ func (i *Issuing) CreateWith(ctx context.Context, actor cluster.Actor, slot stri
 	if err != nil {
 		return made, err
 	}
-	what, err := i.kind(slot, n.Kind, cluster.NewKeyUse)
+	what, err := i.resolvePurpose(slot, n.Kind, cluster.NewKeyUse)
 	if err != nil {
 		return made, err
 	}
@@ -88,10 +88,10 @@ func (i *Issuing) CreateWith(ctx context.Context, actor cluster.Actor, slot stri
 	then := func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
 		i.slots.Intend(keyforms.Fingerprint(key), what)
 		if n.Kind != "" {
-			i.settle(ctx, slot, keyforms.Fingerprint(key))
+			i.recordPurpose(ctx, slot, keyforms.Fingerprint(key))
 		}
 		if !n.Uncertified {
-			i.expect(ctx, slot, token, key, certs.Name{}.With(certs.CommonName, clipped(spec.Label, maxCommonName)))
+			i.markAwaitingCertificate(ctx, slot, token, key, certs.Name{}.With(certs.CommonName, clipped(spec.Label, maxCommonName)))
 		}
 		if n.Escrow {
 			return i.Escrow.Keep(ctx, act, slot, token, key, what)
@@ -142,7 +142,7 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if err := i.free(ctx, token, slot, spec); err != nil {
+	if err := i.checkNamesFree(ctx, token, slot, spec); err != nil {
 		return Created{}, err
 	}
 	var key hsm.Key
@@ -200,8 +200,8 @@ func newID(text string) ([]byte, error) {
 	return id, nil
 }
 
-// free refuses names that another key of the slot has, on this token or on another node.
-func (i *Issuing) free(ctx context.Context, token *hsm.Token, slot string, spec hsm.KeySpec) error {
+// checkNamesFree refuses names that another key of the slot has, on this token or on another node.
+func (i *Issuing) checkNamesFree(ctx context.Context, token *hsm.Token, slot string, spec hsm.KeySpec) error {
 	taken := func(node, label string, id string) error {
 		switch {
 		case label == spec.Label:
@@ -231,11 +231,11 @@ func (i *Issuing) free(ctx context.Context, token *hsm.Token, slot string, spec 
 	return nil
 }
 
-// expect marks a key as awaiting a certificate by setting the subject of its public key object, which is copied to other nodes. If
+// markAwaitingCertificate marks a key as awaiting a certificate by setting the subject of its public key object, which is copied to other nodes. If
 // the module refuses, only the reminder is lost.
-func (i *Issuing) expect(ctx context.Context, slot string, token *hsm.Token, key hsm.Key, subject certs.Name) {
+func (i *Issuing) markAwaitingCertificate(ctx context.Context, slot string, token *hsm.Token, key hsm.Key, subject certs.Name) {
 	if token.Profile().NoCertificates {
-		i.expectKept(ctx, held{node: i, slot: slot, key: key})
+		i.recordAwaitingCertificate(ctx, tokenKey{node: i, slot: slot, key: key})
 		return
 	}
 	like := key
@@ -266,14 +266,14 @@ func clipped(s string, most int) string {
 	return s
 }
 
-// waits reports whether a key awaits its first certificate.
-func waits(o hsm.Objects, k hsm.Key) bool {
+// awaitsCertificate reports whether a key awaits its first certificate.
+func awaitsCertificate(o hsm.Objects, k hsm.Key) bool {
 	return k.Class == hsm.PrivateKey && k.PublicObject && len(k.PublicStored.Subject) > 0 && !identity.IsOwn(k.ID) &&
 		!slices.ContainsFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, k.ID) })
 }
 
-// keepBrought puts a key that was just imported into escrow.
-func (i *Issuing) keepBrought(ctx context.Context, act acts.Act, slot string, token *hsm.Token, public []byte, kind string) error {
+// escrowImported puts a key that was just imported into escrow.
+func (i *Issuing) escrowImported(ctx context.Context, act acts.Act, slot string, token *hsm.Token, public []byte, kind string) error {
 	o, err := token.Objects(ctx, 0, true)
 	if err != nil {
 		return err

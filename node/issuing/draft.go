@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-const clockSlack = 5 * time.Minute // certificates are backdated by this, since clocks differ
+const backdate = 5 * time.Minute // certificates are backdated by this, since clocks differ
 
 // noEnd is the end of a certificate that does not expire (RFC 5280, section 4.1.2.5).
 var noEnd = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
@@ -24,9 +24,9 @@ type draft struct {
 	cert *certs.Certificate
 	old  *certs.Certificate // that it renews, or nil
 
-	by     held // the key that signs
-	self   bool // the certificate is self-signed
-	signer crypto.Signer
+	signingKey tokenKey // the key that signs
+	self       bool     // the certificate is self-signed
+	signer     crypto.Signer
 
 	days       int
 	capped     bool // it ends with its issuer, before those days are over
@@ -50,7 +50,7 @@ func blank(subject certs.Name, publicKey []byte) *certs.Certificate {
 }
 
 // contents returns what the next certificate or request of a key says about it: the current certificate with the changes in w.
-func (h held) contents(w Wanted, pathLength int) (c, old *certs.Certificate, err error) {
+func (h tokenKey) contents(w Wanted, pathLength int) (c, old *certs.Certificate, err error) {
 	c, was := blank(nil, h.key.Public), ""
 	if len(h.chain) > 0 {
 		old = h.chain[0]
@@ -70,10 +70,10 @@ func (h held) contents(w Wanted, pathLength int) (c, old *certs.Certificate, err
 	return c, old, nil
 }
 
-func (h held) proposedName() string { return clipped(hsm.Shown(h.key.Label), maxCommonName) }
+func (h tokenKey) proposedName() string { return clipped(hsm.Shown(h.key.Label), maxCommonName) }
 
 // next proposes what a certificate contains: the same as the one before, or the subject that was written to the token.
-func (h held) next() Wanted {
+func (h tokenKey) next() Wanted {
 	if len(h.chain) > 0 {
 		return wantedBy(h.chain[0])
 	}
@@ -90,7 +90,7 @@ func (d *draft) issuer() *certs.Certificate {
 	if d.self {
 		return d.cert
 	}
-	return d.by.chain[0]
+	return d.signingKey.chain[0]
 }
 
 // sameIssuer reports whether the draft renews a certificate that the same key signed under the same name.
@@ -104,14 +104,14 @@ func (d *draft) sameIssuer() bool {
 // complete adds what the issuer decides, and checks the result against the issuer's limits.
 func (d *draft) complete(w Wanted, now time.Time) (err error) {
 	c := d.cert
-	if d.signer, err = keyforms.CertificateSigner(d.by.token, d.by.key); err != nil {
+	if d.signer, err = keyforms.CertificateSigner(d.signingKey.token, d.signingKey.key); err != nil {
 		return err
 	}
 	if d.days, err = w.lifetime(useOf(c), d.old); err != nil {
 		return err
 	}
 	now = now.UTC().Truncate(time.Second)
-	c.NotBefore, c.NotAfter = now.Add(-clockSlack), slices.MinFunc([]time.Time{now.AddDate(0, 0, d.days), noEnd}, time.Time.Compare)
+	c.NotBefore, c.NotAfter = now.Add(-backdate), slices.MinFunc([]time.Time{now.AddDate(0, 0, d.days), noEnd}, time.Time.Compare)
 	if !d.keptSerial {
 		c.Serial = identity.SerialNumber()
 	}
@@ -124,8 +124,8 @@ func (d *draft) complete(w Wanted, now time.Time) (err error) {
 	} else {
 		c.Issuer = d.issuer().Subject
 	}
-	if c.Algorithm, err = d.by.algorithm(d.issuer().PublicKey, like); err != nil {
-		return acts.Refuse("the key %s cannot sign certificates: %v", d.by.key.Name(), err)
+	if c.Algorithm, err = d.signingKey.algorithm(d.issuer().PublicKey, like); err != nil {
+		return acts.Refuse("the key %s cannot sign certificates: %v", d.signingKey.key.Name(), err)
 	}
 	d.nameAuthority()
 	if d.self {
@@ -135,7 +135,7 @@ func (d *draft) complete(w Wanted, now time.Time) (err error) {
 }
 
 // algorithm returns the signature algorithm of the key, which is like an earlier one if possible.
-func (h held) algorithm(publicKey, earlier []byte) ([]byte, error) {
+func (h tokenKey) algorithm(publicKey, earlier []byte) ([]byte, error) {
 	if only := h.key.Algorithm; only.Fixed {
 		return certs.ChooseAllowed(publicKey, earlier, only.Allows)
 	}
@@ -174,5 +174,5 @@ func (d *draft) sign() ([]*certs.Certificate, error) {
 	case d.self:
 		return []*certs.Certificate{c}, nil
 	}
-	return append([]*certs.Certificate{c}, d.by.chain...), nil
+	return append([]*certs.Certificate{c}, d.signingKey.chain...), nil
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// A held value is a key on this node's token, with the token's objects and the key's certificate chain.
-type held struct {
+// A tokenKey value is a key on this node's token, with the token's objects and the key's certificate chain.
+type tokenKey struct {
 	node    *Issuing
 	slot    string
 	token   *hsm.Token
@@ -33,28 +33,28 @@ type held struct {
 }
 
 // find looks a key up on this node's token, by its fingerprint.
-func (i *Issuing) find(ctx context.Context, slot, fingerprint string) (held, error) {
+func (i *Issuing) find(ctx context.Context, slot, fingerprint string) (tokenKey, error) {
 	token, err := i.slots.Token(slot)
 	if err != nil {
-		return held{}, err
+		return tokenKey{}, err
 	}
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {
-		return held{}, err
+		return tokenKey{}, err
 	}
 	at := slices.IndexFunc(o.Keys, func(k hsm.Key) bool { return keyforms.Fingerprint(k) == fingerprint && !identity.IsOwn(k.ID) })
 	if at < 0 {
-		return held{}, acts.Refuse("%s does not have the key in slot %q: do this on a node that has it", i.h.Name(), slot)
+		return tokenKey{}, acts.Refuse("%s does not have the key in slot %q: do this on a node that has it", i.h.Name(), slot)
 	}
-	h := held{node: i, slot: slot, token: token, objects: o, key: o.Keys[at]}
-	if err := certifiable(h.key); err != nil {
-		return held{}, err
+	h := tokenKey{node: i, slot: slot, token: token, objects: o, key: o.Keys[at]}
+	if err := checkCertifiable(h.key); err != nil {
+		return tokenKey{}, err
 	}
 	if o.Unkept.Certificates {
 		h.onToken, h.objects = keyforms.OwnCertificate(o, h.key), keyforms.WithKept(o, i.h.State(), slot)
 		h.key = h.objects.Keys[at]
 	}
-	if own := h.own(); own != nil {
+	if own := h.ownCertificate(); own != nil {
 		chain := h.chainOf(own, nil)
 		h.chain, h.broken = chain.Certificates, chain.Reason
 		if !chain.Complete {
@@ -64,8 +64,8 @@ func (i *Issuing) find(ctx context.Context, slot, fingerprint string) (held, err
 	return h, nil
 }
 
-// certifiable refuses a key whose public key is not known, and says why.
-func certifiable(k hsm.Key) error {
+// checkCertifiable refuses a key whose public key is not known, and says why.
+func checkCertifiable(k hsm.Key) error {
 	switch {
 	case k.Class != hsm.PrivateKey:
 		return acts.Refuse("this key cannot have a certificate: it is a secret key")
@@ -79,13 +79,13 @@ func certifiable(k hsm.Key) error {
 	return acts.Refuse("this key cannot have a certificate: its public key is not on the token. Add it there, with the same ID")
 }
 
-// named returns the key's identity for an act.
-func (h held) named() cluster.ActKey {
+// actKey returns the key's identity for an act.
+func (h tokenKey) actKey() cluster.ActKey {
 	return cluster.ActKey{Fingerprint: keyforms.Fingerprint(h.key), Label: keyforms.Packaged(h.key).Label}
 }
 
-// all returns the certificates on the token that can be read.
-func (h held) all() (list []*certs.Certificate) {
+// allCertificates returns the certificates on the token that can be read.
+func (h tokenKey) allCertificates() (list []*certs.Certificate) {
 	for _, c := range h.objects.Certificates {
 		if x, err := certs.Parse(c.DER); err == nil {
 			list = append(list, x)
@@ -94,9 +94,9 @@ func (h held) all() (list []*certs.Certificate) {
 	return list
 }
 
-// own returns the certificate of the key; of several, the one that is valid for the longest time.
-func (h held) own() (own *certs.Certificate) {
-	for _, c := range h.beside() {
+// ownCertificate returns the certificate of the key; of several, the one that is valid for the longest time.
+func (h tokenKey) ownCertificate() (own *certs.Certificate) {
+	for _, c := range h.certificatesWithID() {
 		if x, err := certs.Parse(c.DER); err == nil && h.isFor(c.DER) && (own == nil || x.NotAfter.After(own.NotAfter)) {
 			own = x
 		}
@@ -104,19 +104,19 @@ func (h held) own() (own *certs.Certificate) {
 	return own
 }
 
-// beside returns the certificates with the ID of the key.
-func (h held) beside() []hsm.Certificate {
+// certificatesWithID returns the certificates with the ID of the key.
+func (h tokenKey) certificatesWithID() []hsm.Certificate {
 	return slices.DeleteFunc(slices.Clone(h.objects.Certificates), func(c hsm.Certificate) bool { return !bytes.Equal(c.ID, h.key.ID) })
 }
 
-func (h held) isFor(der []byte) bool {
+func (h tokenKey) isFor(der []byte) bool {
 	public, err := pubkey.OfCertificate(der)
 	return err == nil && bytes.Equal(public.DER(), h.key.Public)
 }
 
 // chainOf finds the issuers above c on the token and among others. Where a CA's key is on the token, its current certificate
 // comes before copies of earlier ones.
-func (h held) chainOf(c *certs.Certificate, others []*certs.Certificate) certs.Chain {
+func (h tokenKey) chainOf(c *certs.Certificate, others []*certs.Certificate) certs.Chain {
 	keys := map[string][]hsm.Key{}
 	for _, k := range h.objects.Keys {
 		keys[string(k.ID)] = append(keys[string(k.ID)], k)
@@ -126,21 +126,21 @@ func (h held) chainOf(c *certs.Certificate, others []*certs.Certificate) certs.C
 	for _, stored := range h.objects.Certificates {
 		switch x, err := certs.Parse(stored.DER); {
 		case err != nil:
-		case x.IsCA() && slices.ContainsFunc(keys[string(stored.ID)], func(k hsm.Key) bool { return held{key: k}.isFor(x.Raw) }):
+		case x.IsCA() && slices.ContainsFunc(keys[string(stored.ID)], func(k hsm.Key) bool { return tokenKey{key: k}.isFor(x.Raw) }):
 			current = append(current, x)
 		default:
 			others = append(others, x)
 		}
 	}
-	return certs.ChainOf(c, current, others, h.node.h.Now().Add(clockSlack))
+	return certs.ChainOf(c, current, others, h.node.h.Now().Add(backdate))
 }
 
 // store puts a certificate and its issuers on the token, in place of the certificate that the key has. That one is recorded first.
 // If the token cannot store them, the cluster keeps them. It must be called within an act.
-func (h held) store(ctx context.Context, chain []*certs.Certificate) error {
+func (h tokenKey) store(ctx context.Context, chain []*certs.Certificate) error {
 	own := hsm.Certificate{ID: h.key.ID, Label: h.alias(), DER: chain[0].Raw}
 	a := hsm.Adaptation{Key: h.key, Like: hsm.Incoming{Key: h.key}}
-	for _, c := range h.beside() {
+	for _, c := range h.certificatesWithID() {
 		a.Beside = append(a.Beside, c.DER)
 		if h.isFor(c.DER) && !bytes.Equal(c.DER, own.DER) {
 			a.Replaced = append(a.Replaced, c.DER)
@@ -168,14 +168,14 @@ func (h held) store(ctx context.Context, chain []*certs.Certificate) error {
 		return fmt.Errorf("the certificate was not stored on the token: %w", err)
 	}
 	if !h.has(chain[0]) {
-		h.node.stored(ctx, h)
+		h.node.afterStore(ctx, h)
 	}
 	return nil
 }
 
 // issuerID returns the ID with which an issuer is stored: its key identifier, unless it would then become the certificate of
 // another key on the token, with none of the checks of an import for that key.
-func (h held) issuerID(c *certs.Certificate) []byte {
+func (h tokenKey) issuerID(c *certs.Certificate) []byte {
 	id := c.Extensions.KeyID()
 	taken := slices.ContainsFunc(h.objects.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, id) })
 	there := slices.ContainsFunc(h.objects.Certificates, func(o hsm.Certificate) bool { return bytes.Equal(o.ID, id) && bytes.Equal(o.DER, c.Raw) })
@@ -187,9 +187,9 @@ func (h held) issuerID(c *certs.Certificate) []byte {
 }
 
 // alias returns the label for the key's certificate. Java names the key by it, so it is that of the certificate before.
-func (h held) alias() string {
+func (h tokenKey) alias() string {
 	alias := h.key.Label
-	for _, c := range h.beside() {
+	for _, c := range h.certificatesWithID() {
 		if h.isFor(c.DER) {
 			if alias = c.Label; !entries.IsAside(alias) {
 				break
@@ -200,12 +200,12 @@ func (h held) alias() string {
 }
 
 // has reports whether c is the key's current certificate.
-func (h held) has(c *certs.Certificate) bool {
+func (h tokenKey) has(c *certs.Certificate) bool {
 	return len(h.chain) > 0 && bytes.Equal(h.chain[0].Raw, c.Raw)
 }
 
 // current returns the SHA-256 of the key's certificate, or "".
-func (h held) current() string {
+func (h tokenKey) current() string {
 	if len(h.chain) == 0 {
 		return ""
 	}

@@ -85,7 +85,7 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 	if err != nil {
 		return err
 	}
-	if err := h.mayStore(); err != nil {
+	if err := h.checkCanStore(); err != nil {
 		return err
 	}
 	if seen := strings.ToLower(consent.Replaces); seen != "" && seen != h.current() && (seen != NoCertificate || len(h.chain) > 0) {
@@ -104,12 +104,12 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 	if len(consequences) > 0 && !consent.Confirm {
 		return i.unconfirmed(h, chain, consequences)
 	}
-	what, about := "a certificate from a file was stored", h.about()
+	what, about := "a certificate from a file was stored", h.auditDetail()
 	if earlier {
 		what, about = "an earlier certificate was put back", "an earlier certificate is put back "+about
 	}
 	if i.changesPurpose(slot, fingerprint, h.purposeOf(own)) {
-		about += ", which becomes " + keysFor[h.purposeOf(own)]
+		about += ", which becomes " + purposeNames[h.purposeOf(own)]
 	}
 	// Approvals are bound to the detail, which therefore names the exact certificate.
 	parts := slices.Insert(partsOf(own), 2, Part{Name: "SHA-256", Values: []string{own.SHA256()}},
@@ -118,14 +118,14 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 	for _, c := range chain[1:] {
 		parts = append(parts, Part{Name: "With issuer", Values: []string{c.Subject.String(), "SHA-256 " + c.SHA256()}})
 	}
-	act := acts.Act{Actor: actor, Name: "certificate.import", Detail: detail(about, parts), Unabridged: true, Kinds: []string{h.purposeOf(own)}, Key: h.named()}
+	act := acts.Act{Actor: actor, Name: "certificate.import", Detail: detail(about, parts), Unabridged: true, Kinds: []string{h.purposeOf(own)}, Key: h.actKey()}
 	return i.change(ctx, slot, what, act, func(ctx context.Context) error { return h.store(ctx, chain) })
 }
 
 // choose returns the key's chain with the imported certificates, which may be issuers only.
-func (h held) choose(brought []*certs.Certificate, earlier bool) ([]*certs.Certificate, error) {
+func (h tokenKey) choose(brought []*certs.Certificate, earlier bool) ([]*certs.Certificate, error) {
 	now := h.node.h.Now()
-	early := func(c *certs.Certificate) bool { return c.NotBefore.After(now.Add(clockSlack)) }
+	early := func(c *certs.Certificate) bool { return c.NotBefore.After(now.Add(backdate)) }
 	var own *certs.Certificate
 	for _, c := range brought {
 		if h.isFor(c.Raw) && (own == nil || !earlier && !early(c) && (early(own) || c.NotAfter.After(own.NotAfter))) {
@@ -154,7 +154,7 @@ func (h held) choose(brought []*certs.Certificate, earlier bool) ([]*certs.Certi
 		return nil, err
 	}
 	if issuersOnly && !slices.ContainsFunc(chain.Certificates, func(c *certs.Certificate) bool { return among(brought)(c) && !among(h.chain)(c) }) {
-		return nil, h.unused(brought[slices.IndexFunc(brought, h.isAbove)])
+		return nil, h.explainUnusedIssuer(brought[slices.IndexFunc(brought, h.isAbove)])
 	}
 	return chain.Certificates, nil
 }
@@ -165,24 +165,24 @@ func among(list []*certs.Certificate) func(*certs.Certificate) bool {
 	}
 }
 
-// below returns the place in the key's chain of the certificate that names c as its issuer, or -1.
-func (h held) below(c *certs.Certificate) int {
+// indexIssuedBy returns the place in the key's chain of the certificate that names c as its issuer, or -1.
+func (h tokenKey) indexIssuedBy(c *certs.Certificate) int {
 	return slices.IndexFunc(h.chain, func(o *certs.Certificate) bool { return o.Issuer.Equal(c.Subject) })
 }
 
-func (h held) isAbove(c *certs.Certificate) bool { return h.below(c) >= 0 }
+func (h tokenKey) isAbove(c *certs.Certificate) bool { return h.indexIssuedBy(c) >= 0 }
 
-// unused says why the certificate of an issuer does not become part of the key's chain.
-func (h held) unused(issuer *certs.Certificate) error {
+// explainUnusedIssuer says why the certificate of an issuer does not become part of the key's chain.
+func (h tokenKey) explainUnusedIssuer(issuer *certs.Certificate) error {
 	if among(h.chain)(issuer) {
 		return acts.Refuse("nothing was changed: this certificate is for another key, the issuer %s, and is already in the chain of the key %s",
 			issuer.Subject, h.key.Name())
 	}
-	at := h.below(issuer)
+	at := h.indexIssuedBy(issuer)
 	if err := h.chain[at].CheckIssuer(issuer); err != nil {
 		return brokenLink(h.chain[at], err)
 	}
-	if issuer.NotBefore.After(h.node.h.Now().Add(clockSlack)) {
+	if issuer.NotBefore.After(h.node.h.Now().Add(backdate)) {
 		return acts.Refuse("the certificate of the issuer %s is valid only from %s: import it then",
 			issuer.Subject, issuer.NotBefore.UTC().Format("2006-01-02 15:04 UTC"))
 	}

@@ -24,9 +24,9 @@ type Issuing struct {
 
 	mu sync.Mutex // serializes creation and certification, so that two users cannot take one name
 
-	watch sync.Mutex
-	seed  maphash.Seed
-	saw   map[string]watched // by slot
+	cacheMu sync.Mutex
+	seed    maphash.Seed
+	bySlot  map[string]slotCertificates // by slot
 }
 
 // Slots gives access to the slots of the node.
@@ -43,7 +43,7 @@ type Escrow interface {
 }
 
 func New(h *acts.Host, slots Slots) *Issuing {
-	return &Issuing{Changed: func(string, string) {}, h: h, slots: slots, seed: maphash.MakeSeed(), saw: map[string]watched{}}
+	return &Issuing{Changed: func(string, string) {}, h: h, slots: slots, seed: maphash.MakeSeed(), bySlot: map[string]slotCertificates{}}
 }
 
 // invalid returns a refusal of invalid input.

@@ -60,8 +60,8 @@ func TestCreate(t *testing.T) {
 		} else if keyforms.Fingerprint(k) != made.Fingerprint || len(k.ID) != 8 {
 			t.Errorf("created %+v, and the token has %s with ID %x", made, keyforms.Fingerprint(k), k.ID)
 		}
-		if k.Usage != want || !k.Extractable || !k.Sensitive || !k.PublicObject || k.PublicStored.Label != k.Label || waits(o, k) != waiting {
-			t.Errorf("key %q: usage %s, extractable %v, sensitive %v, public key %v labelled %q, waits %v", k.Label, k.Usage, k.Extractable, k.Sensitive, k.PublicObject, k.PublicStored.Label, waits(o, k))
+		if k.Usage != want || !k.Extractable || !k.Sensitive || !k.PublicObject || k.PublicStored.Label != k.Label || awaitsCertificate(o, k) != waiting {
+			t.Errorf("key %q: usage %s, extractable %v, sensitive %v, public key %v labelled %q, waits %v", k.Label, k.Usage, k.Extractable, k.Sensitive, k.PublicObject, k.PublicStored.Label, awaitsCertificate(o, k))
 		}
 	}
 

@@ -12,7 +12,7 @@ import (
 // checkLimits checks a draft against the CAs above it. It refuses a certificate that programs would reject, and warns if a part of
 // it has no effect.
 func (d *draft) checkLimits(w Wanted, now time.Time) error {
-	ca, name := d.issuer(), d.by.key.Name()
+	ca, name := d.issuer(), d.signingKey.key.Name()
 	switch usage, limited := ca.Extensions.KeyUsage(); {
 	case now.After(ca.NotAfter):
 		return acts.Refuse("the certificate of the CA key %s expired on %s: renew it first", name, day(ca.NotAfter))
@@ -23,11 +23,11 @@ func (d *draft) checkLimits(w Wanted, now time.Time) error {
 		d.cert.NotAfter = ca.NotAfter
 		d.note("The certificate is valid for less than %s, because that of its issuer ends on %s.", acts.Plural(d.days, "day"), day(ca.NotAfter))
 	}
-	if d.by.missing != "" {
-		d.warn("The certificate of %s is not on the token, so its limits were not checked.", d.by.missing)
+	if d.signingKey.missing != "" {
+		d.warn("The certificate of %s is not on the token, so its limits were not checked.", d.signingKey.missing)
 	}
 	between := 0 // CAs between the draft and ca that count towards a path length
-	for _, ca := range d.by.chain {
+	for _, ca := range d.signingKey.chain {
 		if ca.NotAfter.Before(d.cert.NotAfter) {
 			d.warn("The certificate of %s ends earlier, on %s. Without its renewal, programs reject this certificate from then on.", ca.Subject, day(ca.NotAfter))
 		}
@@ -53,10 +53,10 @@ func (d *draft) checkPathLength(w Wanted, ca *certs.Certificate, between int) er
 	case limit == NoLimit:
 	case left < 0 && d.cert.IsCA():
 		return acts.Refuse("the CA key %s may not certify other CAs, because the certificate of %s has the path length %d: "+
-			"choose another CA key, or renew that certificate with a longer path length", d.by.key.Name(), ca.Subject, limit)
+			"choose another CA key, or renew that certificate with a longer path length", d.signingKey.key.Name(), ca.Subject, limit)
 	case left < 0:
 		return acts.Refuse("the CA key %s is too far below %s, whose certificate has the path length %d: programs would reject what it signs",
-			d.by.key.Name(), ca.Subject, limit)
+			d.signingKey.key.Name(), ca.Subject, limit)
 	case !d.cert.IsCA() || own != NoLimit && own <= left:
 	case w.PathLength != nil && (d.old == nil || d.old.Extensions.PathLength() != own):
 		return fieldError{"path_length", invalid("the path length can be at most %d, because the certificate of %s has the path length %d", left, ca.Subject, limit)}
@@ -95,8 +95,8 @@ func (d *draft) checkConstraints(ca *certs.Certificate) error {
 	return nil
 }
 
-// exceeded says why programs reject a chain because of the limits of a CA in it, or returns "".
-func exceeded(chain []*certs.Certificate) string {
+// chainLimitProblem says why programs reject a chain because of the limits of a CA in it, or returns "".
+func chainLimitProblem(chain []*certs.Certificate) string {
 	for at, ca := range chain {
 		between := 0
 		for below, c := range chain[:at] {

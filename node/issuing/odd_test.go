@@ -72,7 +72,7 @@ func TestOddRoots(t *testing.T) {
 		if _, err := m.certify(t, m.key, Order{IssuerKey: root}); err != nil {
 			t.Fatal(err)
 		}
-		if h, err := m.find(t.Context(), "CA", m.key); err != nil || len(h.chain) != 2 || keyforms.KindOf(h.key, h.beside()) != cluster.UseCA {
+		if h, err := m.find(t.Context(), "CA", m.key); err != nil || len(h.chain) != 2 || keyforms.KindOf(h.key, h.certificatesWithID()) != cluster.UseCA {
 			t.Errorf("%s: it is no CA below the new root: %v", name, err)
 		}
 	}

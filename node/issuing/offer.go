@@ -112,7 +112,7 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		}
 	}
 	if n.Decrypt {
-		s.Usage |= decrypts(s.Type)
+		s.Usage |= decryptUsage(s.Type)
 	}
 	var u acts.Unconfirmed
 	u.Unless(d.NotExtractable || !t.Stays, "not_extractable",

@@ -126,7 +126,7 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 		create := func() error {
 			return i.change(ctx, slot, "a key was created", act, func(ctx context.Context) error {
 				if key, err = token.GenerateInPIVSlot(ctx, place, s, managementKey); errors.Is(err, hsm.MaybeWritten) {
-					return i.interrupted(ctx, slot, err)
+					return i.explainInterruptedWrite(ctx, slot, err)
 				} else if err != nil {
 					return fmt.Errorf("the YubiKey did not create the key: %w", err)
 				}
@@ -136,21 +136,21 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 		if place.Free() {
 			return create()
 		}
-		if err := i.rehearse(ctx, token, slot, act, place, managementKey); err != nil {
+		if err := i.checkCreation(ctx, token, slot, act, place, managementKey); err != nil {
 			return err
 		}
 		remove := acts.Act{Actor: act.Actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
 			Detail: fmt.Sprintf("what is in PIV slot %s on node/%s, for a new key: %s", place.Name, i.h.Name(), describePIVSlot(place).Holds)}
 		if place.Key != nil {
-			remove.Key = held{key: *place.Key}.named()
+			remove.Key = tokenKey{key: *place.Key}.actKey()
 		}
 		return i.h.Acts.Do(ctx, remove, create)
 	})
 	return key, err
 }
 
-// rehearse checks that a creation will be allowed, before the enclosing removal uses up its approvals.
-func (i *Issuing) rehearse(ctx context.Context, token *hsm.Token, slot string, create acts.Act, place hsm.PIVSlot, managementKey []byte) error {
+// checkCreation checks that a creation will be allowed, before the enclosing removal uses up its approvals.
+func (i *Issuing) checkCreation(ctx context.Context, token *hsm.Token, slot string, create acts.Act, place hsm.PIVSlot, managementKey []byte) error {
 	create.Permission, create.Object = cluster.MayManageKeys, "slot/"+slot
 	if err := i.h.State().CheckUses(create.Begin(""), create.Actor); err != nil {
 		return err
@@ -160,8 +160,8 @@ func (i *Issuing) rehearse(ctx context.Context, token *hsm.Token, slot string, c
 	return i.h.Acts.Do(ctx, try, func() error { return token.TryManagementKey(ctx, place, managementKey) })
 }
 
-// interrupted lists a card again after a write with an unknown result, and returns an error with advice.
-func (i *Issuing) interrupted(ctx context.Context, slot string, cause error) error {
+// explainInterruptedWrite lists a card again after a write with an unknown result, and returns an error with advice.
+func (i *Issuing) explainInterruptedWrite(ctx context.Context, slot string, cause error) error {
 	if err := i.slots.Look(ctx, slot); err != nil { // it is listed again when it is back
 		i.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
 	}
@@ -178,7 +178,7 @@ func (i *Issuing) WriteCertificate(ctx context.Context, actor cluster.Actor, slo
 		return err
 	case len(h.chain) == 0:
 		return acts.Refuse("the key has no certificate: create or import one first")
-	case !h.onlyKept():
+	case !h.notOnToken():
 		return acts.Refuse("the certificate is on the token already")
 	case h.token.Profile().Creation != hsm.InPIVSlot:
 		return acts.Refuse("the device of slot %q cannot store certificates: download the certificate, and give it to the application as a file", slot)
@@ -201,13 +201,13 @@ func (i *Issuing) WriteCertificate(ctx context.Context, actor cluster.Actor, slo
 			"Save it with \"ykman piv certificates export %[1]s FILE\", and remove it with \"ykman piv certificates delete %[1]s\"", there.Name)
 	}
 	own := h.chain[0]
-	act := acts.Act{Actor: actor, Name: "certificate.import", Kinds: []string{h.purposeOf(own)}, Key: h.named(),
-		Detail: fmt.Sprintf("the current certificate, SHA-256 %s, is written to PIV slot %s %s", own.SHA256(), slots[at].Name, h.about())}
+	act := acts.Act{Actor: actor, Name: "certificate.import", Kinds: []string{h.purposeOf(own)}, Key: h.actKey(),
+		Detail: fmt.Sprintf("the current certificate, SHA-256 %s, is written to PIV slot %s %s", own.SHA256(), slots[at].Name, h.auditDetail())}
 	return withManagementKey(managementKey, func(key []byte) error {
 		return i.change(ctx, slot, "a certificate was stored", act, func(ctx context.Context) error {
 			err := h.token.StoreInPIVSlot(ctx, slots[at], own.Raw, key)
 			if errors.Is(err, hsm.MaybeWritten) {
-				return i.interrupted(ctx, slot, err)
+				return i.explainInterruptedWrite(ctx, slot, err)
 			}
 			return err
 		})

@@ -78,8 +78,8 @@ func NotNames(parts []Part) []Part {
 	return parts
 }
 
-// compared marks what differs from an old certificate, and adds what only that has.
-func compared(parts, old []Part) []Part {
+// markChanges marks what differs from an old certificate, and adds what only that has.
+func markChanges(parts, old []Part) []Part {
 	for i, p := range parts {
 		var before Part
 		if at := slices.IndexFunc(old, func(o Part) bool { return o.Name == p.Name }); at >= 0 {
@@ -96,8 +96,8 @@ func compared(parts, old []Part) []Part {
 	return parts
 }
 
-// described returns the parts of a certificate with those that its issuer adds.
-func described(c *certs.Certificate, self bool, validity, serial string) []Part {
+// partsWithIssuer returns the parts of a certificate with those that its issuer adds.
+func partsWithIssuer(c *certs.Certificate, self bool, validity, serial string) []Part {
 	issuer := c.Issuer.String()
 	if self {
 		issuer = "itself (self-signed)"
@@ -114,23 +114,23 @@ func (d *draft) plan() Plan {
 	c := d.cert
 	validity, serial := acts.Plural(d.days, "day")+" from signing", "new and random"
 	if d.capped || c.NotAfter.Equal(noEnd) {
-		validity = "until " + minute(c.NotAfter)
+		validity = "until " + formatMinute(c.NotAfter)
 	}
 	if d.keptSerial {
 		serial = c.Serial.Text(16)
 	}
-	parts := described(c, d.self, validity, serial)
+	parts := partsWithIssuer(c, d.self, validity, serial)
 	if d.old != nil {
-		parts = compared(parts, described(d.old, d.old.SelfSigned(), "until "+minute(d.old.NotAfter), d.old.Serial.Text(16)))
+		parts = markChanges(parts, partsWithIssuer(d.old, d.old.SelfSigned(), "until "+formatMinute(d.old.NotAfter), d.old.Serial.Text(16)))
 	}
-	key := keyforms.Fingerprint(d.by.key)
-	signer := fmt.Sprintf("key %q in slot %q", hsm.Shown(cmp.Or(d.by.key.Label, d.by.key.Alias)), d.by.slot)
+	key := keyforms.Fingerprint(d.signingKey.key)
+	signer := fmt.Sprintf("key %q in slot %q", hsm.Shown(cmp.Or(d.signingKey.key.Label, d.signingKey.key.Alias)), d.signingKey.slot)
 	parts = append(parts, Part{Name: "Signed with", Values: []string{signer, "fingerprint " + key}})
-	digest := sha256.Sum256(fmt.Appendf(nil, "%x %q %q %q %q", c.Content(), validity, serial, d.by.slot, key))
+	digest := sha256.Sum256(fmt.Appendf(nil, "%x %q %q %q %q", c.Content(), validity, serial, d.signingKey.slot, key))
 	return Plan{fmt.Sprintf("%x", digest), useOf(c), c.Subject.String(), c.NotAfter, d.old != nil, parts, Remarks{d.notes, d.warnings}}
 }
 
-func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // act returns the act that signs the draft. planned is the digest of the plan that its author saw, or "".
 func (d *draft) act(actor cluster.Actor, planned string) (acts.Act, error) {
@@ -139,7 +139,7 @@ func (d *draft) act(actor cluster.Actor, planned string) (acts.Act, error) {
 		return acts.Act{}, acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was signed: the certificate would differ from its preview, " +
 			"because the input or the issuer's certificate has changed. Preview it again"})
 	}
-	parts, about := p.Parts, d.record.Detail+", signed with key "+acts.Short(keyforms.Fingerprint(d.by.key))
+	parts, about := p.Parts, d.record.Detail+", signed with key "+acts.Short(keyforms.Fingerprint(d.signingKey.key))
 	for _, w := range p.Warnings {
 		parts = append(parts, Part{Name: "Warning", Values: []string{w}})
 	}

@@ -86,9 +86,9 @@ func Field(err error) string {
 
 // The purpose of a key decides whether a slot accepts it. Users state it when they create the key; later its certificate does.
 
-// kind validates the stated purpose of a key. The default is the first of CA, OCSP responder and other that the slot allows, since
+// resolvePurpose validates the stated purpose of a key. The default is the first of CA, OCSP responder and other that the slot allows, since
 // most manually created keys are CA keys. use maps a purpose to the use of the slot that it requires.
-func (i *Issuing) kind(slot, said string, use func(kind string) string) (string, error) {
+func (i *Issuing) resolvePurpose(slot, said string, use func(kind string) string) (string, error) {
 	kinds := cluster.KeyKinds()
 	if said == "" {
 		p := i.h.State().Slots[slot].Partition
@@ -116,4 +116,4 @@ func KindFor(c *certs.Certificate, chosen string) string {
 }
 
 // kindWith returns what a key is for with a certificate that is not signed yet.
-func (h held) kindWith(c *certs.Certificate) string { return KindFor(c, h.purpose()) }
+func (h tokenKey) kindWith(c *certs.Certificate) string { return KindFor(c, h.purpose()) }

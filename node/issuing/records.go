@@ -71,7 +71,7 @@ func (i *Issuing) keep(ctx context.Context, r cluster.CertificateRecord) error {
 	return nil
 }
 
-func (h held) record(as string, der ...[]byte) cluster.CertificateRecord {
+func (h tokenKey) record(as string, der ...[]byte) cluster.CertificateRecord {
 	return cluster.CertificateRecord{Slot: h.slot, Key: keyforms.Fingerprint(h.key), As: as, DER: der}
 }
 
@@ -88,7 +88,7 @@ func withIssuers(der []byte, issuers []*certs.Certificate) [][]byte {
 }
 
 // keepEarlier records a certificate of the key that is about to be replaced by next.
-func (i *Issuing) keepEarlier(ctx context.Context, h held, der []byte, next *certs.Certificate) error {
+func (i *Issuing) keepEarlier(ctx context.Context, h tokenKey, der []byte, next *certs.Certificate) error {
 	var issuers []*certs.Certificate
 	if c, err := certs.Parse(der); err == nil {
 		issuers = h.chainOf(c, nil).Certificates[1:]
@@ -98,8 +98,8 @@ func (i *Issuing) keepEarlier(ctx context.Context, h held, der []byte, next *cer
 	return i.keep(ctx, r)
 }
 
-// mayStore refuses a certificate that neither the token nor the cluster can keep.
-func (h held) mayStore() error {
+// checkCanStore refuses a certificate that neither the token nor the cluster can keep.
+func (h tokenKey) checkCanStore() error {
 	if h.objects.Unkept.Certificates && h.node.h.State().Protocol() < cluster.ProtocolRecords {
 		return acts.Refuse("the device of slot %q cannot store certificates, and the cluster keeps them only once all nodes are upgraded", h.slot)
 	}
@@ -108,7 +108,7 @@ func (h held) mayStore() error {
 
 // keepCurrent records the certificate of a key whose token cannot store it, with its issuers. If one on the token has displaced the
 // record before, that becomes an earlier certificate.
-func (h held) keepCurrent(ctx context.Context, chain []*certs.Certificate) error {
+func (h tokenKey) keepCurrent(ctx context.Context, chain []*certs.Certificate) error {
 	before := h.node.h.State().CurrentCertificates(h.slot)[keyforms.Fingerprint(h.key)].DER
 	if len(before) > 0 && !bytes.Equal(before[0], chain[0].Raw) && keyforms.SHA256(before[0]) != h.current() {
 		displaced := h.record(cluster.KeptEarlier, before...)
@@ -122,8 +122,8 @@ func (h held) keepCurrent(ctx context.Context, chain []*certs.Certificate) error
 	return h.node.keep(ctx, r)
 }
 
-// expectKept records that a key on such a token awaits a certificate. A failure only loses the reminder.
-func (i *Issuing) expectKept(ctx context.Context, h held) {
+// recordAwaitingCertificate records that a key on such a token awaits a certificate. A failure only loses the reminder.
+func (i *Issuing) recordAwaitingCertificate(ctx context.Context, h tokenKey) {
 	if i.h.State().Protocol() < cluster.ProtocolRecords {
 		return
 	}
@@ -132,18 +132,18 @@ func (i *Issuing) expectKept(ctx context.Context, h held) {
 	}
 }
 
-// onlyKept reports whether the key has a certificate that applications do not find on its token.
-func (h held) onlyKept() bool {
+// notOnToken reports whether the key has a certificate that applications do not find on its token.
+func (h tokenKey) notOnToken() bool {
 	return h.objects.Unkept.Certificates && len(h.chain) > 0 && !bytes.Equal(h.chain[0].Raw, h.onToken)
 }
 
 // keepIssued records a certificate that a CA key has signed for a request.
-func (i *Issuing) keepIssued(ctx context.Context, by held, c *certs.Certificate) error {
+func (i *Issuing) keepIssued(ctx context.Context, by tokenKey, c *certs.Certificate) error {
 	return i.keep(ctx, by.record(cluster.KeptIssued, withIssuers(c.Raw, by.chain)...))
 }
 
 // keepRequest records the request of a key in place of the one before. A key that has asked for a CA certificate is a CA key.
-func (i *Issuing) keepRequest(ctx context.Context, h held, der []byte) error {
+func (i *Issuing) keepRequest(ctx context.Context, h tokenKey, der []byte) error {
 	request, err := certs.ParseRequest(der)
 	if err != nil {
 		return err
@@ -151,13 +151,13 @@ func (i *Issuing) keepRequest(ctx context.Context, h held, der []byte) error {
 	r := h.record(cluster.KeptRequest, der)
 	r.Follows = h.current()
 	if asCertificate(request).IsCA() && i.h.State().KeyKind(r.Slot, r.Key) == cluster.UseCA {
-		i.settle(ctx, r.Slot, r.Key)
+		i.recordPurpose(ctx, r.Slot, r.Key)
 	}
 	return i.keep(ctx, r)
 }
 
-// settle records that the purpose of a key was chosen, and is not just the default. A failure is only logged.
-func (i *Issuing) settle(ctx context.Context, slot, fingerprint string) {
+// recordPurpose records that the purpose of a key was chosen, and is not just the default. A failure is only logged.
+func (i *Issuing) recordPurpose(ctx context.Context, slot, fingerprint string) {
 	if len(i.h.State().Certificates.Of(slot, fingerprint, cluster.KeptPurpose)) > 0 {
 		return
 	}
@@ -166,10 +166,10 @@ func (i *Issuing) settle(ctx context.Context, slot, fingerprint string) {
 	}
 }
 
-// stored updates the records of a key that has just received a new certificate.
-func (i *Issuing) stored(ctx context.Context, h held) {
+// afterStore updates the records of a key that has just received a new certificate.
+func (i *Issuing) afterStore(ctx context.Context, h tokenKey) {
 	answered := h.record(cluster.KeptRequest)
-	i.settle(ctx, answered.Slot, answered.Key)
+	i.recordPurpose(ctx, answered.Slot, answered.Key)
 	requests, _, err := i.records(answered.Slot, answered.Key, cluster.KeptRequest)
 	if len(requests) > 0 {
 		err = i.keep(ctx, answered)
@@ -191,7 +191,7 @@ func (i *Issuing) records(slot, fingerprint, as string) (list cluster.Certificat
 }
 
 // kept returns the key's earlier or issued certificates, the latest first.
-func (i *Issuing) kept(h held, as string) (list []Kept, err error) {
+func (i *Issuing) kept(h tokenKey, as string) (list []Kept, err error) {
 	records, local, err := i.records(h.slot, keyforms.Fingerprint(h.key), as)
 	for n, r := range slices.Backward(records) {
 		c, err := certs.Parse(r.DER[0])
@@ -229,11 +229,13 @@ func (i *Issuing) Pending(ctx context.Context, slot, fingerprint string) (*Pendi
 	if request == nil {
 		return nil, err
 	}
-	if h, err := i.find(ctx, slot, fingerprint); err == nil && h.answers(follows) {
+	if h, err := i.find(ctx, slot, fingerprint); err == nil && h.hasNewCertificate(follows) {
 		return nil, nil
 	}
 	return request, nil
 }
 
-// answers reports whether the key's certificate is no longer the one with the SHA-256 follows. Other programs store certificates too.
-func (h held) answers(follows string) bool { return len(h.chain) > 0 && h.current() != follows }
+// hasNewCertificate reports whether the key's certificate is no longer the one with the SHA-256 follows. Other programs store certificates too.
+func (h tokenKey) hasNewCertificate(follows string) bool {
+	return len(h.chain) > 0 && h.current() != follows
+}

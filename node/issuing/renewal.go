@@ -44,7 +44,7 @@ func fingerprintIn(c *certs.Certificate) string {
 }
 
 // earlierIssuer finds the CA key that signed the current certificate of h, in the open slots of this node.
-func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h held) (held, error) {
+func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h tokenKey) (tokenKey, error) {
 	const otherwise = `To have that CA sign elsewhere, create a request with "keyferry keys request"`
 	old, state := h.chain[0], i.h.State()
 	var denied error
@@ -55,9 +55,9 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h held
 		}
 		objects, err := token.Objects(ctx, 0, false)
 		if err != nil {
-			return held{}, err
+			return tokenKey{}, err
 		}
-		for _, c := range (held{objects: keyforms.WithKept(objects, state, slot)}).all() {
+		for _, c := range (tokenKey{objects: keyforms.WithKept(objects, state, slot)}).allCertificates() {
 			key := fingerprintIn(c)
 			isKey := func(k hsm.Key) bool { return k.Class == hsm.PrivateKey && keyforms.Fingerprint(k) == key }
 			if !c.IsCA() || !issuedBy(old, c) || !slices.ContainsFunc(objects.Keys, isKey) {
@@ -68,9 +68,9 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h held
 			case errors.Is(err, cluster.Denied):
 				denied = err
 			case err != nil:
-				return held{}, err
+				return tokenKey{}, err
 			case !issuedBy(old, by.chain[0]):
-				return held{}, acts.Refuse("nothing was done: the issuer of the certificate, %s, is now named %s. "+
+				return tokenKey{}, acts.Refuse("nothing was done: the issuer of the certificate, %s, is now named %s. "+
 					"To renew it under the new name, choose the CA key %s", old.Issuer, by.chain[0].Subject, by.key.Name())
 			default:
 				return by, nil
@@ -78,22 +78,22 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h held
 		}
 	}
 	if denied != nil {
-		return held{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key you may not use (%v). %s", old.Issuer, denied, otherwise)
+		return tokenKey{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key you may not use (%v). %s", old.Issuer, denied, otherwise)
 	}
 	if len(h.chain) > 1 {
 		for _, slot := range slices.Sorted(maps.Keys(state.Keys)) {
 			nodes := holders(state, slot, fingerprintIn(h.chain[1]))
 			if _, err := i.slots.Token(slot); err != nil && slices.Contains(nodes, i.h.Name()) {
-				return held{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in the closed slot %q. "+
+				return tokenKey{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in the closed slot %q. "+
 					"Activate that slot, then renew it. %s", old.Issuer, slot, otherwise)
 			}
 			if len(nodes) > 0 {
-				return held{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in slot %q on %s. "+
+				return tokenKey{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in slot %q on %s. "+
 					"Renew it on a node where both slots are active. %s", old.Issuer, slot, strings.Join(nodes, ", "), otherwise)
 			}
 		}
 	}
-	return held{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in no active slot of %s. %s", old.Issuer, i.h.Name(), otherwise)
+	return tokenKey{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in no active slot of %s. %s", old.Issuer, i.h.Name(), otherwise)
 }
 
 // holders returns the nodes that have a key in a slot.
@@ -145,7 +145,7 @@ func (d *draft) chooseSerial(choice string, known []*certs.Certificate) error {
 func (d *draft) explainRenewal() {
 	c, old := d.cert, d.old
 	if old.IsCA() {
-		for _, reason := range breaks(old, c) {
+		for _, reason := range incompatibilities(old, c) {
 			d.warn("%s.", strings.ToUpper(reason[:1])+reason[1:])
 		}
 	} else if c.IsCA() {

@@ -98,7 +98,7 @@ func (i *Issuing) SignRequest(ctx context.Context, actor cluster.Actor, slot, fi
 		if chain, err = d.sign(); err != nil {
 			return err
 		}
-		return i.keepIssued(ctx, d.by, chain[0])
+		return i.keepIssued(ctx, d.signingKey, chain[0])
 	})
 	if err != nil {
 		return Signed{}, err
@@ -119,7 +119,7 @@ func (i *Issuing) draftSigning(ctx context.Context, actor cluster.Actor, slot, f
 	d := &draft{cert: blank(r.Subject, r.PublicKey)}
 	was := ""
 	if s.Copy {
-		if d.cert.Extensions, err = copied(r, w.Use); err != nil {
+		if d.cert.Extensions, err = copyExtensions(r, w.Use); err != nil {
 			return nil, err
 		}
 		was = w.Use
@@ -133,7 +133,7 @@ func (i *Issuing) draftSigning(ctx context.Context, actor cluster.Actor, slot, f
 	if err := d.nameRequest(r); err != nil {
 		return nil, err
 	}
-	if d.by, err = i.caKey(ctx, actor, slot, fingerprint); err != nil {
+	if d.signingKey, err = i.caKey(ctx, actor, slot, fingerprint); err != nil {
 		return nil, err
 	}
 	if fingerprintIn(d.cert) == fingerprint {
@@ -143,12 +143,12 @@ func (i *Issuing) draftSigning(ctx context.Context, actor cluster.Actor, slot, f
 		return nil, err
 	}
 	d.explainRequest(r)
-	d.record = acts.Act{Name: "certificate.issue", Detail: "for a request", Kinds: []string{cluster.UseCA}, Key: d.by.named()}
+	d.record = acts.Act{Name: "certificate.issue", Detail: "for a request", Kinds: []string{cluster.UseCA}, Key: d.signingKey.actKey()}
 	return d, nil
 }
 
-// copied returns the extensions of a request, if they fit the use that the operator has chosen.
-func copied(r *certs.Request, use string) (certs.Extensions, error) {
+// copyExtensions returns the extensions of a request, if they fit the use that the operator has chosen.
+func copyExtensions(r *certs.Request, use string) (certs.Extensions, error) {
 	asked := asCertificate(r)
 	refuse := func(why string) (certs.Extensions, error) {
 		return nil, fieldError{"copy_extensions", invalid("the extensions of the request cannot be copied, because %s: sign it without copying them", why)}

@@ -72,7 +72,7 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 		return Status{}, err
 	}
 	s := Status{Slot: slot, Node: i.h.Name(), Label: hsm.Shown(h.key.Label), Type: h.key.Kind(), Fingerprint: fingerprint,
-		Waits: waits(h.objects, h.key), Missing: h.missing, Chain: []Certificate{}, Next: h.next()}
+		Waits: awaitsCertificate(h.objects, h.key), Missing: h.missing, Chain: []Certificate{}, Next: h.next()}
 	if known, listed := i.h.State().Keys[slot][i.h.Name()].Keys[fingerprint]; listed && s.Waits { // default to the key's stated purpose
 		s.Next.Use = map[string]string{cluster.UseCA: ForCA, cluster.UseOCSP: ForOCSP, "": ForTLS}[known.Use]
 	}
@@ -80,9 +80,9 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 		s.Chain = append(s.Chain, i.describeNow(c))
 	}
 	if len(h.chain) > 0 {
-		s.Parts, s.SerialNamed = partsOf(h.chain[0]), h.chain[0].IsCA() && serialNamed(h.chain[0], h.all())
+		s.Parts, s.SerialNamed = partsOf(h.chain[0]), h.chain[0].IsCA() && serialNamed(h.chain[0], h.allCertificates())
 	}
-	s.NotOnToken = h.onlyKept()
+	s.NotOnToken = h.notOnToken()
 	s.Writable = s.NotOnToken && h.token.Profile().Creation == hsm.InPIVSlot
 	if len(h.chain) > 1 {
 		s.IssuerKey = fingerprintIn(h.chain[1])
@@ -91,7 +91,7 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 	return s, i.addRecords(&s, h)
 }
 
-func (i *Issuing) addRecords(s *Status, h held) (err error) {
+func (i *Issuing) addRecords(s *Status, h tokenKey) (err error) {
 	if s.Earlier, err = i.kept(h, cluster.KeptEarlier); err != nil {
 		return err
 	}
@@ -99,14 +99,14 @@ func (i *Issuing) addRecords(s *Status, h held) (err error) {
 		return err
 	}
 	request, follows, err := i.pending(s.Slot, s.Fingerprint)
-	if !h.answers(follows) {
+	if !h.hasNewCertificate(follows) {
 		s.Request = request
 	}
 	return err
 }
 
 // problem says what is wrong with the key's chain, besides a missing issuer and the end of its own certificate.
-func (h held) problem() string {
+func (h tokenKey) problem() string {
 	if len(h.chain) == 0 {
 		return ""
 	}
@@ -116,7 +116,7 @@ func (h held) problem() string {
 			return fmt.Sprintf("the certificate of the issuer %s expired on %s: renew it, or import its new one", c.Subject, day(c.NotAfter))
 		}
 	}
-	if problem := exceeded(h.chain); problem != "" {
+	if problem := chainLimitProblem(h.chain); problem != "" {
 		return problem
 	}
 	switch unchecked := uncheckedRoot(last); {

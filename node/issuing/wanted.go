@@ -50,10 +50,10 @@ const (
 
 // A namePart is a field of Wanted in the subject.
 type namePart struct {
-	field, words string
-	kind         certs.OID
-	most         int // characters (RFC 5280, appendix A.1)
-	text         *string
+	field, displayName string
+	kind               certs.OID
+	maxLen             int // characters (RFC 5280, appendix A.1)
+	text               *string
 }
 
 func (w *Wanted) nameParts() []namePart {
@@ -207,12 +207,12 @@ func (w Wanted) editSubject(c *certs.Certificate, before Wanted) error {
 			return fieldError{p.field, invalid("%s is both set and removed: leave out one of them", p.field)}
 		case text == old || text == "" && !removed:
 			continue
-		case p.kind == certs.Country && text != "" && (n != p.most || strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != ""):
+		case p.kind == certs.Country && text != "" && (n != p.maxLen || strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != ""):
 			return fieldError{p.field, invalid("enter the country as two letters, such as DE or US")}
-		case n > p.most:
-			return fieldError{p.field, invalid("the %s has %d characters; certificates allow %d", p.words, n, p.most)}
+		case n > p.maxLen:
+			return fieldError{p.field, invalid("the %s has %d characters; certificates allow %d", p.displayName, n, p.maxLen)}
 		case !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }):
-			return fieldError{p.field, invalid("the %s has characters that cannot be printed", p.words)}
+			return fieldError{p.field, invalid("the %s has characters that cannot be printed", p.displayName)}
 		}
 		c.Subject = c.Subject.With(p.kind, text)
 	}

@@ -21,12 +21,12 @@ type Task struct {
 // A certificate becomes a task this long before it expires, but only in the last third of its life. A CA certifies nothing beyond
 // its own expiry, so it is renewed early. One that expired long ago belongs to a key that is kept but not used.
 const (
-	renewCA    = 180 * 24 * time.Hour
-	renewOther = 30 * 24 * time.Hour
-	forgotten  = 30 * 24 * time.Hour
+	renewCA        = 180 * 24 * time.Hour
+	renewOther     = 30 * 24 * time.Hour
+	expiredTaskAge = 30 * 24 * time.Hour
 )
 
-type watched struct {
+type slotCertificates struct {
 	known   map[uint64]*Brief // by a hash of the certificate, so that a change in a slot with thousands of keys costs no parsing
 	catalog Catalog
 	tasks   []task
@@ -41,9 +41,9 @@ type task struct {
 
 // Saw updates the catalog and the tasks of a slot from a listing of its token.
 func (i *Issuing) Saw(slot string, o hsm.Objects) {
-	i.watch.Lock()
-	defer i.watch.Unlock()
-	before, now := i.saw[slot].known, watched{known: map[uint64]*Brief{}, catalog: Catalog{}}
+	i.cacheMu.Lock()
+	defer i.cacheMu.Unlock()
+	before, now := i.bySlot[slot].known, slotCertificates{known: map[uint64]*Brief{}, catalog: Catalog{}}
 	byID, briefs := map[string][]hsm.Certificate{}, map[string][]*Brief{}
 	for _, c := range o.Certificates {
 		print := maphash.Bytes(i.seed, c.DER)
@@ -58,7 +58,7 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 		}
 	}
 	for _, k := range o.Keys {
-		awaits := waits(hsm.Objects{Certificates: byID[string(k.ID)]}, k)
+		awaits := awaitsCertificate(hsm.Objects{Certificates: byID[string(k.ID)]}, k)
 		if !awaits && len(briefs[string(k.ID)]) == 0 {
 			continue
 		}
@@ -72,18 +72,18 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 			now.tasks = append(now.tasks, one)
 		}
 	}
-	i.saw[slot] = now
+	i.bySlot[slot] = now
 }
 
 // Tasks returns the due tasks of some slots by expiry, followed by the keys that await their first certificate.
 func (i *Issuing) Tasks(slots ...string) []Task {
 	now := i.h.Now()
-	i.watch.Lock()
-	defer i.watch.Unlock()
+	i.cacheMu.Lock()
+	defer i.cacheMu.Unlock()
 	list := []Task{}
 	for _, slot := range slots {
-		for _, t := range i.saw[slot].tasks {
-			if t.Ends.IsZero() || now.After(t.from) && now.Before(t.Ends.Add(forgotten)) {
+		for _, t := range i.bySlot[slot].tasks {
+			if t.Ends.IsZero() || now.After(t.from) && now.Before(t.Ends.Add(expiredTaskAge)) {
 				list = append(list, t.Task)
 			}
 		}
@@ -99,9 +99,9 @@ func (i *Issuing) Tasks(slots ...string) []Task {
 
 // Label returns the CKA_LABEL that this node last read of a key that has or awaits a certificate. It is empty for other keys.
 func (i *Issuing) Label(slot, fingerprint string) string {
-	i.watch.Lock()
-	defer i.watch.Unlock()
-	for _, t := range i.saw[slot].tasks {
+	i.cacheMu.Lock()
+	defer i.cacheMu.Unlock()
+	for _, t := range i.bySlot[slot].tasks {
 		if t.Fingerprint == fingerprint {
 			return t.label
 		}
@@ -120,11 +120,11 @@ type CA struct {
 // CAs returns the keys in some slots that can certify others.
 func (i *Issuing) CAs(slots ...string) []CA {
 	now := i.h.Now()
-	i.watch.Lock()
-	defer i.watch.Unlock()
+	i.cacheMu.Lock()
+	defer i.cacheMu.Unlock()
 	list := []CA{}
 	for _, slot := range slots {
-		for _, t := range i.saw[slot].tasks {
+		for _, t := range i.bySlot[slot].tasks {
 			if t.ca && now.Before(t.Ends) {
 				list = append(list, CA{slot, t.Label, t.Fingerprint, t.Ends})
 			}

@@ -12,16 +12,16 @@ import (
 // A Memo caches the conversion of a token's last listing, so that one new key among thousands is cheap. The zero value is ready to use.
 type Memo struct {
 	certificates map[string]*parsed // by DER
-	keys         map[hsm.Ref]*described
+	keys         map[hsm.Ref]*memoEntry
 }
 
-type described struct {
-	from sources
+type memoEntry struct {
+	from heldInputs
 	held cluster.Held
 }
 
-// sources holds all inputs of heldOf.
-type sources struct {
+// heldInputs holds all inputs of heldOf.
+type heldInputs struct {
 	key      hsm.Key
 	beside   []hsm.Certificate
 	unkept   hsm.Unkept
@@ -31,18 +31,18 @@ type sources struct {
 // Held returns the same as the function Held.
 func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
 	shelf := newShelf(o, protocol, m.certificates)
-	before, astray := m.keys, shelf.astray(o)
-	m.certificates, m.keys = shelf.parsed, make(map[hsm.Ref]*described, len(o.Keys))
+	before, astray := m.keys, shelf.misfiled(o)
+	m.certificates, m.keys = shelf.parsed, make(map[hsm.Ref]*memoEntry, len(o.Keys))
 	held := make(map[string]cluster.Held, len(o.Keys))
 	for _, key := range o.Keys {
 		if identity.IsOwn(key.ID) {
 			continue
 		}
 		key = Known(key, protocol)
-		from := sources{key, shelf.Of(key), o.Unkept, protocol}
+		from := heldInputs{key, shelf.Of(key), o.Unkept, protocol}
 		d := before[key.Ref]
 		if d == nil || !reflect.DeepEqual(&d.from, &from) {
-			d = &described{from, heldOf(key, from.beside, o.Unkept, protocol)}
+			d = &memoEntry{from, heldOf(key, from.beside, o.Unkept, protocol)}
 		}
 		m.keys[key.Ref] = d
 		h := d.held

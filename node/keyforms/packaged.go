@@ -141,8 +141,8 @@ func Incoming(k syncpkg.Key) (hsm.Incoming, error) {
 	in.ID, in.Label, errs[0] = Names(k.ID, k.Label, k.Exact)
 	in.Usage, errs[1] = hsm.ParseUsage(k.Usage)
 	in.Rules, errs[2] = hsm.ParseRules(k.Rules)
-	in.Start, errs[3] = date(k.StartDate)
-	in.End, errs[4] = date(k.EndDate)
+	in.Start, errs[3] = parseDate(k.StartDate)
+	in.End, errs[4] = parseDate(k.EndDate)
 	if p := k.PublicObject; p != nil {
 		errs[5] = incomingPublic(&in.Key, p)
 	}
@@ -172,15 +172,15 @@ func incomingPublic(k *hsm.Key, p *syncpkg.PublicObject) error {
 		s.ID, s.Label, errs[0] = Names("", "", p.Exact)
 	}
 	s.Rules, errs[1] = hsm.ParseRules(p.Rules)
-	s.Start, errs[2] = date(p.StartDate)
-	s.End, errs[3] = date(p.EndDate)
+	s.Start, errs[2] = parseDate(p.StartDate)
+	s.End, errs[3] = parseDate(p.EndDate)
 	k.PublicObject, k.PublicStored = true, s
 	k.PublicUsage, errs[4] = hsm.ParseUsage(p.Usage)
 	return errors.Join(errs[:]...)
 }
 
-// date parses an optional date.
-func date(s string) (time.Time, error) {
+// parseDate parses an optional date.
+func parseDate(s string) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
 	}

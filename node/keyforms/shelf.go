@@ -100,8 +100,8 @@ func (s *Shelf) Of(k hsm.Key) []hsm.Certificate {
 	return list
 }
 
-// astray returns, by public key, the certificates of the token's keys that are stored under an ID which no key has.
-func (s *Shelf) astray(o hsm.Objects) map[string][]hsm.Certificate {
+// misfiled returns, by public key, the certificates of the token's keys that are stored under an ID which no key has.
+func (s *Shelf) misfiled(o hsm.Objects) map[string][]hsm.Certificate {
 	if s.protocol < reconcile.Protocol || len(o.Certificates) == 0 {
 		return nil
 	}

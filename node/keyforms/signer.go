@@ -14,7 +14,7 @@ const signInstead = "use another key, or a program that uses the token directly"
 
 // Signer returns a key for programs to sign with. It refuses keys that cannot sign, and those whose signatures it could not verify.
 func Signer(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
-	if err := maySign(key); err != nil {
+	if err := checkCanSign(key); err != nil {
 		return nil, err
 	}
 	if pubkey.IsMLDSA(key.Type) {
@@ -35,13 +35,13 @@ func CertificateSigner(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
 	if key.Type != pubkey.EC || pubkey.Params(key.Curve) == nil {
 		return Signer(token, key)
 	}
-	if err := maySign(key); err != nil {
+	if err := checkCanSign(key); err != nil {
 		return nil, err
 	}
 	return token.Signer(key)
 }
 
-func maySign(key hsm.Key) error {
+func checkCanSign(key hsm.Key) error {
 	switch {
 	case key.AlwaysAuth:
 		return acts.Refuse("the key %s asks for its code before each signature: %s", key.Name(), signInstead)

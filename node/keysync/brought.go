@@ -20,12 +20,12 @@ import (
 
 // IsReceipt reports whether r starts like a receipt rather than a package. It consumes no input.
 func IsReceipt(r *bufio.Reader) bool {
-	first, _ := r.Peek(len(jwsBegins))
-	return string(first) == jwsBegins
+	first, _ := r.Peek(len(jwsPrefix))
+	return string(first) == jwsPrefix
 }
 
-// jwsBegins starts every JWS of Keyferry: the base64url of a brace and a quotation mark (RFC 7515, section 3).
-const jwsBegins = "eyJ"
+// jwsPrefix starts every JWS of Keyferry: the base64url of a brace and a quotation mark (RFC 7515, section 3).
+const jwsPrefix = "eyJ"
 
 // CheckReceipt verifies a receipt against this node's state: its signer, and that it is for a package of this cluster.
 func (y *Receipts) CheckReceipt(r io.Reader) (syncpkg.Receipt, error) {
@@ -40,10 +40,10 @@ func (y *Receipts) checkReceipt(r io.Reader) (syncpkg.Receipt, string, error) {
 	}
 	receipt, err := syncpkg.VerifyReceipt(jws, y.around.MemberKeys(y.h.Now()))
 	if err != nil {
-		return receipt, "", receiptError(notReceipt(jws, err))
+		return receipt, "", receiptError(explainNotReceipt(jws, err))
 	}
 	p, known := y.h.State().Packages[receipt.Package]
-	if err := judgeBrought(p, known, receipt); err != nil {
+	if err := checkUploadedReceipt(p, known, receipt); err != nil {
 		return receipt, "", receiptError(err)
 	}
 	return receipt, jws, nil
@@ -59,11 +59,11 @@ func (y *Receipts) BringReceipt(ctx context.Context, actor cluster.Actor, r io.R
 	if !p.Awaits(receipt.Node) || p.Receipts[receipt.Node].Statement == jws {
 		return receipt, nil
 	}
-	c := &cluster.BringReceipt{Package: p.ID, Slot: p.Slot, Receipt: counted(receipt)}
-	if replicated(jws, p) {
+	c := &cluster.BringReceipt{Package: p.ID, Slot: p.Slot, Receipt: summarizeReceipt(receipt)}
+	if fitsReplicated(jws, p) {
 		c.Receipt.Statement = jws
-	} else if err := y.h.Store.Put(store.Receipts, broughtKey(p.ID, receipt.Node),
-		keptReceipt{Package: p.ID, JWS: jws, Receipt: c.Receipt, Sent: true}); err != nil {
+	} else if err := y.h.Store.Put(store.Receipts, uploadedReceiptKey(p.ID, receipt.Node),
+		storedReceipt{Package: p.ID, JWS: jws, Receipt: c.Receipt, Sent: true}); err != nil {
 		return receipt, err
 	}
 	y.h.State().Spare(&c.Receipt)
@@ -71,30 +71,30 @@ func (y *Receipts) BringReceipt(ctx context.Context, actor cluster.Actor, r io.R
 	return receipt, err
 }
 
-// broughtKey returns the store key for another node's receipt that is too long to replicate.
-func broughtKey(id, node string) string { return id + "/" + node }
+// uploadedReceiptKey returns the store key for another node's receipt that is too long to replicate.
+func uploadedReceiptKey(id, node string) string { return id + "/" + node }
 
 func receiptError(err error) error {
 	return acts.Refusing(fmt.Errorf("the receipt is refused: %w", err))
 }
 
-// notReceipt refines err with the type of the file, if its first bytes identify it.
-func notReceipt(file string, err error) error {
-	if !errors.Is(err, syncpkg.ErrMalformed) || strings.HasPrefix(file, jwsBegins) {
+// explainNotReceipt refines err with the type of the file, if its first bytes identify it.
+func explainNotReceipt(file string, err error) error {
+	if !errors.Is(err, syncpkg.ErrMalformed) || strings.HasPrefix(file, jwsPrefix) {
 		return err
 	}
 	if strings.HasPrefix(file, "keyferry-sync-package/") {
 		return &syncpkg.Error{Kind: syncpkg.ErrMalformed, Err: errors.New("the file is a package, not a receipt")}
 	}
-	return asWhat([]byte(file[:min(len(file), mostMistaken)]), err)
+	return explainWrongFile([]byte(file[:min(len(file), sniffLen)]), err)
 }
 
-// judgeBrought checks that a verified receipt is for a known package and comes from one of its receivers.
-func judgeBrought(p cluster.Package, known bool, r syncpkg.Receipt) error {
+// checkUploadedReceipt checks that a verified receipt is for a known package and comes from one of its receivers.
+func checkUploadedReceipt(p cluster.Package, known bool, r syncpkg.Receipt) error {
 	if !known {
 		return fmt.Errorf("the cluster does not know package %s: it is from another cluster, or too old", r.Package)
 	}
-	if err := about(p, r); err != nil {
+	if err := checkReceiptMatches(p, r); err != nil {
 		return err
 	}
 	if !slices.Contains(p.Receivers, r.Node) {
@@ -103,8 +103,8 @@ func judgeBrought(p cluster.Package, known bool, r syncpkg.Receipt) error {
 	return nil
 }
 
-// about checks that r is a receipt for p, and not for another package with the same ID.
-func about(p cluster.Package, r syncpkg.Receipt) error {
+// checkReceiptMatches checks that r is a receipt for p, and not for another package with the same ID.
+func checkReceiptMatches(p cluster.Package, r syncpkg.Receipt) error {
 	switch {
 	case r.Package != p.ID:
 		return fmt.Errorf("it is about package %s, and not about %s", r.Package, p.ID)
@@ -128,8 +128,8 @@ func about(p cluster.Package, r syncpkg.Receipt) error {
 	return nil
 }
 
-// counted reduces a receipt to the replicated form: counts by result, and the first error.
-func counted(r syncpkg.Receipt) cluster.Receipt {
+// summarizeReceipt reduces a receipt to the replicated form: counts by result, and the first error.
+func summarizeReceipt(r syncpkg.Receipt) cluster.Receipt {
 	c := cluster.Receipt{Node: r.Node}
 	for _, k := range r.Keys {
 		switch k.Result {
@@ -150,6 +150,6 @@ func counted(r syncpkg.Receipt) cluster.Receipt {
 // Untold reports whether this node has signed a receipt for a package that the cluster has not recorded yet.
 func (y *Receipts) Untold(id string) bool {
 	_, told := y.h.State().Packages[id].Receipts[y.h.Name()]
-	_, err := store.Get[keptReceipt](y.h.Store, store.Receipts, id)
+	_, err := store.Get[storedReceipt](y.h.Store, store.Receipts, id)
 	return !told && err == nil
 }

@@ -25,14 +25,14 @@ import (
 type Builder struct {
 	h      *acts.Host
 	around Around
-	trust  *trustees
+	trust  *trustChecker
 	files  *Files
 }
 
 // Build creates, stores and records a package with the keys that the named nodes lack, or by default all nodes that can receive one.
 // keys, if given, limits it to these fingerprints, IDs or labels.
 func (y *Builder) Build(ctx context.Context, actor cluster.Actor, slot string, to []string, keys ...string) (*acts.Job, error) {
-	y.settle(ctx, slot, to)
+	y.awaitSelfTests(ctx, slot, to)
 	return y.buildPlan(ctx, actor, y.Plan, slot, to, keys)
 }
 
@@ -59,11 +59,11 @@ func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(
 		return nil, err
 	}
 	if !p.Certificates {
-		if err := cmp.Or(y.sameScheme(slot, receivers), sameTypes(y.h.State(), slot, y.h.Name(), receivers, prints)); err != nil {
+		if err := cmp.Or(y.checkSameScheme(slot, receivers), checkSameTypes(y.h.State(), slot, y.h.Name(), receivers, prints)); err != nil {
 			return nil, err
 		}
 	}
-	detail := p.Things(len(prints)) + " for " + names(receivers)
+	detail := p.Things(len(prints)) + " for " + receiverNames(receivers)
 	if y.h.State().CoveredAct(buildAct) { // an approval is of exactly these keys for exactly these receivers
 		detail += ", digest " + digestOfPlan(receivers, prints)
 	}
@@ -78,7 +78,7 @@ func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(
 	}
 	return y.h.Jobs.Start("build", "slot/"+slot, actor, func(ctx context.Context, pr *acts.Progress) error {
 		return y.h.Acts.DoAs(ctx, actor, build, func() error {
-			return y.build(ctx, actor, order{slot: slot, receivers: receivers, keys: prints, certs: p.Certificates}, pr)
+			return y.build(ctx, actor, buildRequest{slot: slot, receivers: receivers, keys: prints, certs: p.Certificates}, pr)
 		})
 	}), nil
 }
@@ -98,7 +98,9 @@ func digestOfPlan(receivers []coverage.Receiver, keys []string) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-func names(receivers []coverage.Receiver) string { return strings.Join(nodesOf(receivers), ", ") }
+func receiverNames(receivers []coverage.Receiver) string {
+	return strings.Join(nodesOf(receivers), ", ")
+}
 
 func nodesOf(receivers []coverage.Receiver) []string {
 	var list []string
@@ -108,8 +110,8 @@ func nodesOf(receivers []coverage.Receiver) []string {
 	return list
 }
 
-// An order specifies the content and the receivers of a package.
-type order struct {
+// A buildRequest specifies the content and the receivers of a package.
+type buildRequest struct {
 	slot      string
 	receivers []coverage.Receiver
 	keys      []string // fingerprints
@@ -118,7 +120,7 @@ type order struct {
 }
 
 // build exports the keys, then seals, signs, stores and records the package.
-func (y *Builder) build(ctx context.Context, actor cluster.Actor, o order, pr *acts.Progress) error {
+func (y *Builder) build(ctx context.Context, actor cluster.Actor, o buildRequest, pr *acts.Progress) error {
 	now, slot, receivers := y.h.Now().UTC(), o.slot, o.receivers
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: y.h.State().Cluster.ID, Source: y.h.Name(), Slot: slot,
 		Created: now, Expires: now.Add(y.around.Settings.PackageLife())}
@@ -197,7 +199,7 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 		return content, acts.Refuse("the keys are no longer in slot %q", h.Slot)
 	}
 	shelf := keyforms.NewShelf(objects, y.h.State().Protocol())
-	chosen = chosen[:fitting(shelf, chosen, pr)]
+	chosen = chosen[:countFitting(shelf, chosen, pr)]
 	ephemeral, err := y.BindReceivers(ctx, token, h, receivers, &content)
 	if err != nil {
 		return content, err
@@ -237,8 +239,8 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 	return content, nil
 }
 
-// fitting returns how many of the keys fit in a package, and logs any remainder to pr.
-func fitting(shelf *keyforms.Shelf, keys []hsm.Key, pr *acts.Progress) int {
+// countFitting returns how many of the keys fit in a package, and logs any remainder to pr.
+func countFitting(shelf *keyforms.Shelf, keys []hsm.Key, pr *acts.Progress) int {
 	n := shelf.Fitting(keys)
 	if n < len(keys) {
 		pr.Say("the package is full: create another one for the remaining %s", acts.Plural(len(keys)-n, "key"))
@@ -250,7 +252,7 @@ func fitting(shelf *keyforms.Shelf, keys []hsm.Key, pr *acts.Progress) int {
 // because each receiver's context contains it.
 func (y *Builder) BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg.Header, receivers []coverage.Receiver,
 	content *syncpkg.Content) (*hsm.Export, error) {
-	scheme := cmp.Or(receivers[0].Keys.Scheme, hsm.Scheme) // all have the same: see sameScheme
+	scheme := cmp.Or(receivers[0].Keys.Scheme, hsm.Scheme) // all have the same: see checkSameScheme
 	if scheme == hsm.SchemeRSA {
 		scheme = cmp.Or(coverage.Scheme(y.h.State().Slots[h.Slot], h.Source, receivers[0].Node), scheme)
 	}
@@ -291,8 +293,8 @@ func chosenKeys(o hsm.Objects, wanted []string, fit func(hsm.Key) bool) []hsm.Ke
 	return chosen
 }
 
-// sameScheme returns an error if the receivers need separate packages.
-func (y *Builder) sameScheme(label string, receivers []coverage.Receiver) error {
+// checkSameScheme returns an error if the receivers need separate packages.
+func (y *Builder) checkSameScheme(label string, receivers []coverage.Receiver) error {
 	var each []string
 	nodes := nodesOf(receivers)
 	groups := byScheme(y.h.State().Slots[label], y.h.Name(), nodes, false)
@@ -340,7 +342,7 @@ func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts
 		chosen[i] = found[fp]
 	}
 	var keys []syncpkg.Key
-	for _, k := range chosen[:fitting(shelf, chosen, pr)] {
+	for _, k := range chosen[:countFitting(shelf, chosen, pr)] {
 		p := keyforms.Packaged(keyforms.Known(k, protocol))
 		p.Certificates = shelf.Packaged(k)
 		if p.Class != "" && (protocol >= keyforms.ProtocolStored || len(p.Certificates) > 0) {

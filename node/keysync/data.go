@@ -28,35 +28,35 @@ type DataObject struct {
 }
 
 // Called returns the display name of the data object.
-func (d DataObject) Called() string { return called(d.Application, d.Label, d.ObjectID) }
+func (d DataObject) Called() string { return displayName(d.Application, d.Label, d.ObjectID) }
 
-func called(application, label, id string) string {
+func displayName(application, label, id string) string {
 	if application != "" && label != "" {
 		return application + ": " + label
 	}
 	return cmp.Or(label, application, id)
 }
 
-// A datum is a data object across all participating nodes.
-type datum struct {
-	name   string
-	first  cluster.Datum
-	values map[string][]string // by digest: the nodes that hold it
-	stuck  string              // why it cannot leave a node
-	same   coverage.Tokens
-	keys   func() slotKeys // only of a certificate: see keyless.go
+// A slotObject is a data object across all participating nodes.
+type slotObject struct {
+	name     string
+	first    cluster.Datum
+	values   map[string][]string // by digest: the nodes that hold it
+	obstacle string              // why it cannot leave a node
+	same     coverage.Tokens
+	keys     func() slotKeys // only of a certificate: see keyless.go
 }
 
 // slotData collects the objects of one kind in a slot, omitting those that the node without already has. It is a pure function of
 // the replicated state; its cost is linear in objects times nodes.
-func slotData(s *cluster.State, slot cluster.Slot, kind objectKind, without string) []*datum {
+func slotData(s *cluster.State, slot cluster.Slot, kind objectKind, without string) []*slotObject {
 	var keys func() slotKeys
 	if kind.certificates {
 		keys = sync.OnceValue(func() slotKeys { return keysOf(s.Keys[slot.Label]) })
 	} else if !slot.Sync.Data { // the nodes' reports are outdated
 		return nil
 	}
-	all, has, same := map[string]*datum{}, s.Keys[slot.Label][without].Objects(kind.certificates).Held, coverage.SameTokens(slot)
+	all, has, same := map[string]*slotObject{}, s.Keys[slot.Label][without].Objects(kind.certificates).Held, coverage.SameTokens(slot)
 	for _, node := range coverage.TakesPart(slot) {
 		for name, d := range s.Keys[slot.Label][node].Objects(kind.certificates).Held {
 			if _, skip := has[name]; skip {
@@ -64,37 +64,37 @@ func slotData(s *cluster.State, slot cluster.Slot, kind objectKind, without stri
 			}
 			o := all[name]
 			if o == nil {
-				o = &datum{name: name, first: d, values: map[string][]string{}, same: same, keys: keys}
+				o = &slotObject{name: name, first: d, values: map[string][]string{}, same: same, keys: keys}
 				all[name] = o
 			}
-			if o.stuck = cmp.Or(o.stuck, d.Obstacle); d.Obstacle == "" {
+			if o.obstacle = cmp.Or(o.obstacle, d.Obstacle); d.Obstacle == "" {
 				o.values[d.Digest] = append(o.values[d.Digest], node)
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(all), func(a, b *datum) int {
+	return slices.SortedFunc(maps.Values(all), func(a, b *slotObject) int {
 		return cmp.Or(cmp.Compare(a.first.Application, b.first.Application), cmp.Compare(a.first.Label, b.first.Label), cmp.Compare(a.name, b.name))
 	})
 }
 
-// A dataPlace is the state of a data object on one node.
-type dataPlace struct {
+// An objectStatus is the state of a data object on one node.
+type objectStatus struct {
 	presence coverage.Presence
 	reason   string
 	digest   string   // of the value to copy
 	from     []string // nodes that can send it; empty if it cannot be copied now
 }
 
-// on returns whether a node has the object, or how it gets it.
-func (o *datum) on(s *cluster.State, slot cluster.Slot, node string) dataPlace {
+// statusOn returns whether a node has the object, or how it gets it.
+func (o *slotObject) statusOn(s *cluster.State, slot cluster.Slot, node string) objectStatus {
 	if o.keys != nil {
-		return o.certificateOn(s, slot, node, o.place(s, slot, node, true))
+		return o.certificateStatus(s, slot, node, o.commonStatus(s, slot, node, true))
 	}
-	return o.place(s, slot, node, false)
+	return o.commonStatus(s, slot, node, false)
 }
 
-// place applies the rules common to all objects. A value is never overwritten: users decide which one is right.
-func (o *datum) place(s *cluster.State, slot cluster.Slot, node string, certificate bool) dataPlace {
+// commonStatus applies the rules common to all objects. A value is never overwritten: users decide which one is right.
+func (o *slotObject) commonStatus(s *cluster.State, slot cluster.Slot, node string, certificate bool) objectStatus {
 	inv, seat := s.Keys[slot.Label][node].Objects(certificate), slot.Seats[node]
 	mine, has := inv.Held[o.name]
 	gone, removed := inv.Gone[o.name]
@@ -108,7 +108,7 @@ func (o *datum) place(s *cluster.State, slot cluster.Slot, node string, certific
 		}
 	}
 	var others []string // nodes with a different value
-	come := dataPlace{presence: coverage.Missing}
+	come := objectStatus{presence: coverage.Missing}
 	values := 0
 	for _, value := range slices.Sorted(maps.Keys(o.values)) {
 		with := o.same.Without(node, o.values[value])
@@ -126,31 +126,31 @@ func (o *datum) place(s *cluster.State, slot cluster.Slot, node string, certific
 	slices.Sort(others)
 	switch {
 	case seat.State != cluster.Active:
-		return dataPlace{presence: coverage.SlotDown, reason: fmt.Sprintf("the slot is closed on %s: %s", node, cmp.Or(seat.Reason, string(seat.State)))}
+		return objectStatus{presence: coverage.SlotDown, reason: fmt.Sprintf("the slot is closed on %s: %s", node, cmp.Or(seat.Reason, string(seat.State)))}
 	case has && mine.Obstacle != "":
-		return dataPlace{presence: coverage.Present, reason: "it cannot be copied to other nodes: " + mine.Obstacle}
+		return objectStatus{presence: coverage.Present, reason: "it cannot be copied to other nodes: " + mine.Obstacle}
 	case has && len(others) > 0:
-		return dataPlace{presence: coverage.Differs, reason: holders(others) +
+		return objectStatus{presence: coverage.Differs, reason: holdersPhrase(others) +
 			" another value. Nothing is overwritten: delete the wrong one with the program that created it. The right one is then copied"}
 	case has:
-		return dataPlace{presence: coverage.Present}
+		return objectStatus{presence: coverage.Present}
 	case values > 1:
-		return dataPlace{presence: coverage.Missing, reason: fmt.Sprintf("%s different values: delete the wrong one there first", holders(others))}
+		return objectStatus{presence: coverage.Missing, reason: fmt.Sprintf("%s different values: delete the wrong one there first", holdersPhrase(others))}
 	case values == 0 && removed:
-		return dataPlace{presence: coverage.Removed, reason: fmt.Sprintf("removed on %s at %s; it is copied there again when a program writes it again",
+		return objectStatus{presence: coverage.Removed, reason: fmt.Sprintf("removed on %s at %s; it is copied there again when a program writes it again",
 			node, gone.At.UTC().Format("2006-01-02 15:04:05 UTC"))}
 	case values == 0:
-		return dataPlace{presence: coverage.Missing, reason: o.stuck}
+		return objectStatus{presence: coverage.Missing, reason: o.obstacle}
 	case inv.Problem != "":
-		return dataPlace{presence: coverage.Missing, reason: inv.Problem}
+		return objectStatus{presence: coverage.Missing, reason: inv.Problem}
 	case len(come.from) == 0:
-		return dataPlace{presence: coverage.Missing, reason: fmt.Sprintf("%s does not trust %s, or the slot is closed there", node, strings.Join(others, " or "))}
+		return objectStatus{presence: coverage.Missing, reason: fmt.Sprintf("%s does not trust %s, or the slot is closed there", node, strings.Join(others, " or "))}
 	}
 	come.reason = fmt.Sprintf("it is copied to %s automatically, from %s", node, come.from[0])
 	return come
 }
 
-func holders(nodes []string) string {
+func holdersPhrase(nodes []string) string {
 	switch {
 	case len(nodes) == 1:
 		return nodes[0] + " has"
@@ -168,7 +168,7 @@ func dataObjects(s *cluster.State, slot cluster.Slot) []DataObject {
 		d := DataObject{Application: o.first.Application, Label: o.first.Label, ObjectID: o.first.ObjectID, Size: o.first.Size,
 			Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}}
 		for _, node := range nodes {
-			p := o.on(s, slot, node)
+			p := o.statusOn(s, slot, node)
 			if d.Nodes[node] = p.presence; p.reason != "" {
 				d.Reasons[node] = p.reason
 			}

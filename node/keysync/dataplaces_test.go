@@ -81,7 +81,7 @@ func TestDataPlaces(t *testing.T) {
 		}
 		for _, node := range coverage.TakesPart(slot) {
 			for _, o := range slotData(s, slot, dataKind, node) {
-				if p := o.on(s, slot, node); len(p.from) > 0 {
+				if p := o.statusOn(s, slot, node); len(p.from) > 0 {
 					from = append(from, fmt.Sprintf("%s: %s of %s", node, map[string]string{x.Digest: "x", y.Digest: "y"}[p.digest], p.from[0]))
 				}
 			}
@@ -111,7 +111,7 @@ func TestFittingData(t *testing.T) {
 	cut.Size = 5
 	sent := []hsm.Data{fact("a", "1"), fact("a", "1"), fact("b", "another value"), fact("long", long), fact("", "nameless"), cut, fact("not wanted", "1"), fact("c", "3")}
 	for room, want := range map[int]string{9: "a c", 1: "a", 0: ""} {
-		if taken, list := dataKind.fitting(sent, wanted, room); strings.Join(list, " ") != want || len(taken) != len(list) {
+		if taken, list := dataKind.selectWanted(sent, wanted, room); strings.Join(list, " ") != want || len(taken) != len(list) {
 			t.Errorf("with room for %d: %v", room, list)
 		}
 	}

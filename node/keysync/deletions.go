@@ -28,8 +28,8 @@ const confirmLimit = 10 * time.Second
 // absentAfter is the grace period after a delay ends, before other nodes report that the confirming node is offline.
 const absentAfter = 2 * time.Second
 
-// followDue starts to confirm or postpone the deletions whose delay has ended, and returns when to check again.
-func (y *engine) followDue(ctx context.Context, s *cluster.State) (again time.Time) {
+// startDueDeletions starts to confirm or postpone the deletions whose delay has ended, and returns when to check again.
+func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again time.Time) {
 	me, now := y.h.Name(), y.h.Now()
 	for label, slot := range s.Slots {
 		if slot.Sync.Deletions == 0 {
@@ -45,10 +45,10 @@ func (y *engine) followDue(ctx context.Context, s *cluster.State) (again time.Ti
 			}
 			due, since := inv.Unconfirmed(), now
 			if node == me {
-				since = y.attendance.attend(label, due, now)
+				since = y.uptime.record(label, due, now)
 			}
 			if node == me && !y.around.Slots.IsOpen(label) {
-				y.attendance.interrupt(label)
+				y.uptime.interrupt(label)
 				since = now
 			}
 			for fp, at := range due {
@@ -65,16 +65,16 @@ func (y *engine) followDue(ctx context.Context, s *cluster.State) (again time.Ti
 			}
 		}
 		if len(confirm) > 0 {
-			again = retry.Soonest(again, y.travel.begin(y.h.Go, "follow/"+label, func() error {
-				err := y.follow(ctx, label, confirm)
+			again = retry.Soonest(again, y.tasks.begin(y.h.Go, "follow/"+label, func() error {
+				err := y.confirmDeletions(ctx, label, confirm)
 				if err != nil && !errors.Is(err, cluster.Conflict) { // a conflict only means that this node's clock is ahead
-					y.attendance.interrupt(label)
+					y.uptime.interrupt(label)
 				}
 				return err
 			}))
 		}
 		if len(missed) > 0 {
-			again = retry.Soonest(again, y.travel.begin(y.h.Go, "postpone/"+label, func() error { return y.postpone(ctx, label, missed) }))
+			again = retry.Soonest(again, y.tasks.begin(y.h.Go, "postpone/"+label, func() error { return y.postpone(ctx, label, missed) }))
 		}
 	}
 	return again
@@ -104,8 +104,8 @@ func (y *engine) postpone(ctx context.Context, label string, missed []cluster.Pa
 	return errors.Join(errs...)
 }
 
-// follow makes the other nodes delete the keys and certificates that were deleted on this node and are still gone.
-func (y *engine) follow(ctx context.Context, label string, prints []string) error {
+// confirmDeletions makes the other nodes delete the keys and certificates that were deleted on this node and are still gone.
+func (y *engine) confirmDeletions(ctx context.Context, label string, prints []string) error {
 	if err := y.around.Keys.Look(ctx, label); err != nil { // reports those that have reappeared
 		return err
 	}
@@ -223,43 +223,43 @@ func DelayText(seconds int) string {
 	return fmt.Sprintf("%ds", seconds)
 }
 
-// attendance records, for each slot, since when this node has been able to confirm deletions without a break: it was running, the
+// uptime records, for each slot, since when this node has been able to confirm deletions without a break: it was running, the
 // slot was open, and the cluster had a quorum. It is not stored, because a restart is a break.
-type attendance struct {
+type uptime struct {
 	mu    sync.Mutex
-	slots map[string]stretch
+	slots map[string]uptimeSpan
 }
 
-type stretch struct{ since, last time.Time }
+type uptimeSpan struct{ since, last time.Time }
 
-// overslept is the longest that the engine may run late after a delay ends. Beyond that, the process counts as suspended.
-const overslept = 5 * time.Second
+// maxWakeDelay is the longest that the engine may run late after a delay ends. Beyond that, the process counts as suspended.
+const maxWakeDelay = 5 * time.Second
 
-// attend records that the node can confirm deletions in a slot now, and returns since when. due holds the ends of their delays.
-func (a *attendance) attend(slot string, due map[string]time.Time, now time.Time) (since time.Time) {
+// record records that the node can confirm deletions in a slot now, and returns since when. due holds the ends of their delays.
+func (a *uptime) record(slot string, due map[string]time.Time, now time.Time) (since time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s, unbroken := a.slots[slot]
 	for _, at := range due {
-		unbroken = unbroken && (!at.After(s.last) || now.Sub(at) <= overslept)
+		unbroken = unbroken && (!at.After(s.last) || now.Sub(at) <= maxWakeDelay)
 	}
 	if s.last = now; !unbroken {
 		s.since = now
 	}
 	if a.slots == nil {
-		a.slots = map[string]stretch{}
+		a.slots = map[string]uptimeSpan{}
 	}
 	a.slots[slot] = s
 	return s.since
 }
 
-func (a *attendance) interrupt(slot string) {
+func (a *uptime) interrupt(slot string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.slots, slot)
 }
 
-func (a *attendance) interruptAll() {
+func (a *uptime) interruptAll() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	clear(a.slots)

@@ -61,7 +61,7 @@ func (r *importRun) follow(ctx context.Context) error {
 		switch now, _ := edit.Entry(u.fp); {
 		case !slices.Contains(done, u.fp):
 		case u.goal.Follow(now, u.offered).Same(now):
-			r.pr.Say("key %s already exists; %s", u.Key.Name(), u.words())
+			r.pr.Say("key %s already exists; %s", u.Key.Name(), u.describe())
 		default:
 			r.fail(u.fp, errors.New("the HSM accepted the change, but does not show it: it may not keep such a label, ID or certificate"))
 		}
@@ -69,8 +69,8 @@ func (r *importRun) follow(ctx context.Context) error {
 	return nil
 }
 
-// words describes the update for the job log.
-func (u update) words() string {
+// describe describes the update for the job log.
+func (u update) describe() string {
 	added := slices.DeleteFunc(slices.Clone(u.Like.Certificates), func(c hsm.Certificate) bool {
 		return slices.ContainsFunc(u.Beside, func(der []byte) bool { return bytes.Equal(der, c.DER) })
 	})
@@ -110,7 +110,7 @@ func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []updat
 		}
 		key := keyforms.Known(have[fp], reconcile.Protocol)
 		u.Adaptation = entries.Adaptation(hsm.Incoming{Key: key, Certificates: shelf.Of(key)}, in, mine, u.to)
-		u.Beside = besideID(edit.Objects, key.ID)
+		u.Beside = certificatesWithID(edit.Objects, key.ID)
 		if other, what := reports.Conflict(r.pkg.Head.Header.Source, r.y.h.Name(), fp); other != "" {
 			r.fail(fp, fmt.Errorf("another key here has its new %s (fingerprint %s): rename or remove one of them", what, acts.Short(other)))
 			continue
@@ -163,7 +163,7 @@ func (r *importRun) fail(fp string, err error) {
 	r.pr.Say("key %q exists, but its names and certificates could not be changed to those of %s: %v", keyforms.Label(k), r.pkg.Head.Header.Source, err)
 }
 
-func besideID(o hsm.Objects, id []byte) [][]byte {
+func certificatesWithID(o hsm.Objects, id []byte) [][]byte {
 	var list [][]byte
 	for _, c := range o.Certificates {
 		if bytes.Equal(c.ID, id) {

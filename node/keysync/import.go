@@ -24,21 +24,21 @@ import (
 type Importer struct {
 	h        *acts.Host
 	around   Around
-	trust    *trustees
+	trust    *trustChecker
 	files    *Files
 	receipts *Receipts
-	importing
+	importLocks
 }
 
-// importing allows one import at a time in each slot.
-type importing struct {
+// importLocks allows one import at a time in each slot.
+type importLocks struct {
 	mu    sync.Mutex
-	busy  map[string]bool  // by slot
-	retry map[string]pause // by package ID: backoff of interrupted imports
+	busy  map[string]bool         // by slot
+	retry map[string]backoffState // by package ID: backoff of interrupted imports
 }
 
 // Acquire locks a slot for an import until release is called. It reports false if the slot is busy.
-func (i *importing) Acquire(slot string) (release func(), ok bool) {
+func (i *importLocks) Acquire(slot string) (release func(), ok bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.busy[slot] {
@@ -60,7 +60,7 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 	}
 	pkg, err := y.open(s)
 	if err != nil {
-		y.files.tellRefusedKept(ctx, actor, "to be imported", s, err)
+		y.files.auditRefusedStored(ctx, actor, "to be imported", s, err)
 		return nil, err
 	}
 	slot := s.Header.Slot
@@ -93,21 +93,21 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 
 // An importRun holds the state of one import.
 type importRun struct {
-	y       *Importer
-	pkg     *syncpkg.Package
-	slot    string
-	token   *hsm.Token
-	journal *journal.Journal
-	pr      *acts.Progress
-	judged  judged
-	reports *entries.Slot                // when the import began
-	begun   map[string]bool              // fingerprints that an interrupted run had begun
-	results map[string]syncpkg.KeyResult // by fingerprint
-	changed bool                         // keys that were there have new names or certificates
+	y         *Importer
+	pkg       *syncpkg.Package
+	slot      string
+	token     *hsm.Token
+	journal   *journal.Journal
+	pr        *acts.Progress
+	lastCheck trustCheck
+	reports   *entries.Slot                // when the import began
+	begun     map[string]bool              // fingerprints that an interrupted run had begun
+	results   map[string]syncpkg.KeyResult // by fingerprint
+	changed   bool                         // keys that were there have new names or certificates
 }
 
-// attempts limits the tries of an import during which the module restarts.
-const attempts = 3
+// maxAttempts limits the tries of an import during which the module restarts.
+const maxAttempts = 3
 
 // run imports, signs the receipt, and restarts applications.
 func (y *Importer) run(ctx context.Context, s coverage.Staged, actor cluster.Actor, pr *acts.Progress) error {
@@ -131,8 +131,8 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor cluster.Act
 	}
 	y.h.Fault("import: journal open")
 	for try := 1; ; try++ {
-		err = r.keys(ctx)
-		if err == nil || try == attempts || !tokens.Interrupted(err) {
+		err = r.importKeys(ctx)
+		if err == nil || try == maxAttempts || !tokens.Interrupted(err) {
 			break
 		}
 		pr.Say("the module was restarted during the import (%v); continuing", err)
@@ -167,7 +167,7 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor cluster.Act
 		report.Restarts = y.around.Apps.RestartUsers(ctx, slot, pr)
 	}
 	pr.Report(*report)
-	return incomplete(report)
+	return incompleteError(report)
 }
 
 // giveUp removes incomplete objects and closes the journal after a permanent error. After an interruption the journal stays open,
@@ -181,15 +181,15 @@ func (r *importRun) giveUp(ctx context.Context, err error) error {
 		return err
 	}
 	if len(keys) > 0 {
-		if _, err := r.token.Sweep(ctx, journal.Unproved(keys), settle); err != nil {
+		if _, err := r.token.Sweep(ctx, journal.Unproved(keys), sweepDelay); err != nil {
 			return err
 		}
 	}
 	return r.journal.Close()
 }
 
-// incomplete returns an error if some keys were not imported.
-func incomplete(r *acts.ImportReport) error {
+// incompleteError returns an error if some keys were not imported.
+func incompleteError(r *acts.ImportReport) error {
 	if r.Conflicts+r.Failed == 0 {
 		return nil
 	}
@@ -197,8 +197,8 @@ func incomplete(r *acts.ImportReport) error {
 		acts.Plural(r.Conflicts+r.Failed, "key"), acts.Plural(r.Conflicts, "conflict"), r.Failed, r.Imported, r.There)
 }
 
-// keys cleans up after an interrupted run, decides the action for each key, and imports in batches.
-func (r *importRun) keys(ctx context.Context) error {
+// importKeys cleans up after an interrupted run, decides the action for each key, and imports in batches.
+func (r *importRun) importKeys(ctx context.Context) error {
 	if err := r.sweep(ctx); err != nil {
 		return err
 	}
@@ -232,7 +232,7 @@ func (r *importRun) keys(ctx context.Context) error {
 			if follows || r.pkg.Content.Scheme == syncpkg.SchemeAttributes {
 				continue
 			}
-			if err := r.certify(ctx, k, objects); err != nil {
+			if err := r.addCertificates(ctx, k, objects); err != nil {
 				return err
 			}
 		case action == ActionRefuse:
@@ -257,7 +257,7 @@ func (r *importRun) keys(ctx context.Context) error {
 	if len(todo) == 0 {
 		return nil
 	}
-	return r.batches(ctx, objects, todo)
+	return r.importBatches(ctx, objects, todo)
 }
 
 // sweep removes the incomplete keys of an interrupted run and records which keys it had begun.
@@ -269,15 +269,15 @@ func (r *importRun) sweep(ctx context.Context) error {
 	for _, k := range keys {
 		r.begun[k.Fingerprint] = true
 	}
-	n, err := r.token.Sweep(ctx, journal.Unproved(keys), settle)
+	n, err := r.token.Sweep(ctx, journal.Unproved(keys), sweepDelay)
 	if n > 0 {
 		r.pr.Say("removed %s that the interruption left incomplete", acts.Plural(n, "object"))
 	}
 	return err
 }
 
-// settle is the time that an incomplete object must stay unchanged to count as abandoned: another program may be writing it.
-const settle = 2 * time.Second
+// sweepDelay is the time that an incomplete object must stay unchanged to count as abandoned: another program may be writing it.
+const sweepDelay = 2 * time.Second
 
 // open unwraps, inside the token, the package key for the key at index. It tries each transport key of the token.
 func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*hsm.Import, error) {

@@ -14,8 +14,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// batches imports the keys with the given indexes: journal, then act, then prove.
-func (r *importRun) batches(ctx context.Context, objects hsm.Objects, todo []int) error {
+// importBatches imports the keys with the given indexes: journal, then act, then prove.
+func (r *importRun) importBatches(ctx context.Context, objects hsm.Objects, todo []int) error {
 	together := max(len(todo), 1) // keys that one hsm.Import opens
 	if r.pkg.Content.Scheme == syncpkg.SchemeECDHPerKey {
 		together = 1
@@ -23,15 +23,15 @@ func (r *importRun) batches(ctx context.Context, objects hsm.Objects, todo []int
 	left := len(todo)
 	for some := range slices.Chunk(todo, together) {
 		left -= len(some)
-		if err := r.opened(ctx, objects, some, left); err != nil {
+		if err := r.importGroup(ctx, objects, some, left); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// opened imports keys that one hsm.Import opens. after is the number of keys that follow them.
-func (r *importRun) opened(ctx context.Context, objects hsm.Objects, some []int, after int) error {
+// importGroup imports keys that one hsm.Import opens. after is the number of keys that follow them.
+func (r *importRun) importGroup(ctx context.Context, objects hsm.Objects, some []int, after int) error {
 	imp, err := r.open(ctx, objects, some[0])
 	if err != nil {
 		return err
@@ -39,7 +39,7 @@ func (r *importRun) opened(ctx context.Context, objects hsm.Objects, some []int,
 	defer imp.Close()
 	total, left := len(r.pkg.Content.Keys), len(some)+after
 	for batch := range slices.Chunk(some, hsm.MaxBatch) {
-		if err := r.batch(ctx, imp, batch); err != nil {
+		if err := r.importBatch(ctx, imp, batch); err != nil {
 			return err
 		}
 		left -= len(batch)
@@ -48,7 +48,7 @@ func (r *importRun) opened(ctx context.Context, objects hsm.Objects, some []int,
 	return nil
 }
 
-func (r *importRun) batch(ctx context.Context, imp *hsm.Import, batch []int) error {
+func (r *importRun) importBatch(ctx context.Context, imp *hsm.Import, batch []int) error {
 	fault := r.y.h.Fault
 	marks := map[int]journal.Key{}
 	var send []hsm.Incoming
@@ -88,7 +88,7 @@ func (r *importRun) unwrap(ctx context.Context, imp *hsm.Import, which []int, se
 		if err := r.stillTrusted(); err != nil {
 			return err
 		}
-		if err := r.y.trust.mayEnter(r.pkg.Head.Header); err != nil {
+		if err := r.y.trust.checkImportAllowed(r.pkg.Head.Header); err != nil {
 			return err
 		}
 		arrived, err := imp.Unwrap(ctx, challenge, send[n:n+1])

@@ -47,8 +47,8 @@ func (y *Importer) missingBeside(reports *entries.Slot, slot string, k syncpkg.K
 	return missing
 }
 
-// certify adds missing certificates to an existing key. Failing to add one does not stop the import of other keys.
-func (r *importRun) certify(ctx context.Context, k syncpkg.Key, objects hsm.Objects) error {
+// addCertificates adds missing certificates to an existing key. Failing to add one does not stop the import of other keys.
+func (r *importRun) addCertificates(ctx context.Context, k syncpkg.Key, objects hsm.Objects) error {
 	missing := r.y.missingCertificates(r.reports, r.slot, k, objects)
 	if len(missing) == 0 {
 		return nil

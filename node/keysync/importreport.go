@@ -58,7 +58,7 @@ func (r *importRun) compare(ctx context.Context) string {
 		if len(lost) > 0 && !fresh && sleep(ctx, coverage.ReadAgain) {
 			continue
 		}
-		return strings.Join(slices.Concat(lost.words("did not preserve", len(promised)), never.words("cannot keep", len(promised))), "; ")
+		return strings.Join(slices.Concat(lost.describe("did not preserve", len(promised)), never.describe("cannot keep", len(promised))), "; ")
 	}
 	return ""
 }
@@ -72,8 +72,8 @@ func (t tally) add(names []string) {
 	}
 }
 
-// words returns at most one phrase, such as "did not preserve: start date (2 keys), subject (1 key)".
-func (t tally) words(what string, keys int) []string {
+// describe returns at most one phrase, such as "did not preserve: start date (2 keys), subject (1 key)".
+func (t tally) describe(what string, keys int) []string {
 	if len(t) == 0 {
 		return nil
 	}

@@ -24,11 +24,11 @@ import (
 const CertificatesPath = "/node/v1/certificates/"
 
 var keylessKind = objectKind{
-	certificates: true, noun: "certificate", path: CertificatesPath, largest: keyforms.MaxKeyless,
-	atOnce: 2, // so that the digest of each fits in the audit entry
-	act:    acts.Act{Permission: cluster.MaySynchronize, Name: "certs.take"},
-	copied: func(p cluster.SyncPolicy) bool { return p.Certificates },
-	name:   func(d hsm.Data) string { return keyforms.Digest(d.Value) },
+	certificates: true, noun: "certificate", path: CertificatesPath, maxSize: keyforms.MaxKeyless,
+	batchSize: 2, // so that the digest of each fits in the audit entry
+	act:       acts.Act{Permission: cluster.MaySynchronize, Name: "certs.take"},
+	copied:    func(p cluster.SyncPolicy) bool { return p.Certificates },
+	name:      func(d hsm.Data) string { return keyforms.Digest(d.Value) },
 	valid: func(d hsm.Data) bool {
 		return !identity.IsOwn(d.ObjectID) && keyforms.HeldCertificate(asCertificate(d)).Obstacle == ""
 	},
@@ -91,30 +91,30 @@ func keysOf(held map[string]cluster.Inventory) slotKeys {
 }
 
 // withKey reports whether the certificate belongs to a key on node.
-func (o *datum) withKey(node string) bool {
+func (o *slotObject) withKey(node string) bool {
 	return o.keys().certs[[2]string{node, o.name[:cluster.CertDigest]}]
 }
 
-// certificateOn refines place, the result of the common rules, with the rules for certificates.
-func (o *datum) certificateOn(s *cluster.State, slot cluster.Slot, node string, place dataPlace) dataPlace {
+// certificateStatus refines place, the result of the common rules, with the rules for certificates.
+func (o *slotObject) certificateStatus(s *cluster.State, slot cluster.Slot, node string, place objectStatus) objectStatus {
 	held := s.Keys[slot.Label]
-	missing := func(format string, args ...any) dataPlace {
-		return dataPlace{presence: coverage.Missing, reason: fmt.Sprintf(format, args...)}
+	missing := func(format string, args ...any) objectStatus {
+		return objectStatus{presence: coverage.Missing, reason: fmt.Sprintf(format, args...)}
 	}
 	switch {
 	case place.presence == coverage.SlotDown:
 		return place
 	case place.presence == coverage.Present || o.withKey(node):
-		return dataPlace{presence: coverage.Present}
+		return objectStatus{presence: coverage.Present}
 	case held[node].Reported.IsZero():
-		return dataPlace{presence: coverage.Unknown, reason: node + " has not listed its token yet"}
+		return objectStatus{presence: coverage.Unknown, reason: node + " has not listed its token yet"}
 	}
 	if gone, removed := held[node].Keyless.Gone[o.name]; removed {
-		return dataPlace{presence: coverage.Removed, reason: fmt.Sprintf("it was deleted on %s at %s and is not copied back",
+		return objectStatus{presence: coverage.Removed, reason: fmt.Sprintf("it was deleted on %s at %s and is not copied back",
 			node, gone.At.UTC().Format("2006-01-02 15:04:05 UTC"))}
 	}
-	if o.stuck != "" {
-		return missing("%s", o.stuck)
+	if o.obstacle != "" {
+		return missing("%s", o.obstacle)
 	}
 	for _, other := range slices.Sorted(maps.Keys(held)) {
 		if _, removed := held[other].Keyless.Gone[o.name]; removed && !o.withKey(other) {
@@ -125,15 +125,15 @@ func (o *datum) certificateOn(s *cluster.State, slot cluster.Slot, node string, 
 		return missing("the policy of the slot does not copy certificates without a key: change the policy, or add the certificate on %s", node)
 	}
 	for _, source := range place.from {
-		if why := o.clash(held, node, source); why != "" {
-			return dataPlace{presence: coverage.Differs, reason: why}
+		if why := o.nameConflict(held, node, source); why != "" {
+			return objectStatus{presence: coverage.Differs, reason: why}
 		}
 	}
 	return place
 }
 
-// clash returns why the certificate cannot be stored on node under its names on source, or "" if it can.
-func (o *datum) clash(held map[string]cluster.Inventory, node, source string) string {
+// nameConflict returns why the certificate cannot be stored on node under its names on source, or "" if it can.
+func (o *slotObject) nameConflict(held map[string]cluster.Inventory, node, source string) string {
 	d := held[source].Keyless.Held[o.name]
 	switch {
 	case d.ObjectID != "" && o.keys().ids[d.ObjectID]:
@@ -182,9 +182,9 @@ func KeylessCertificates(s *cluster.State, label string, seen func(node string) 
 			c := KeylessCertificate{Slot: name, Label: o.first.Label, ID: o.first.ObjectID, Subject: o.first.Subject, SHA256: o.name,
 				Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}}
 			for _, node := range nodes {
-				p := dataPlace{presence: coverage.Unknown, reason: node + " is offline"}
+				p := objectStatus{presence: coverage.Unknown, reason: node + " is offline"}
 				if seen(node).Answers {
-					p = o.on(s, slot, node)
+					p = o.statusOn(s, slot, node)
 				}
 				if c.Nodes[node] = p.presence; p.reason != "" {
 					c.Reasons[node] = p.reason

@@ -51,7 +51,7 @@ func TestKeylessPlaces(t *testing.T) {
 		var to []string
 		for _, node := range []string{"node2", "node3"} {
 			for _, o := range slotData(s, s.Slots["CA"], keylessKind, node) {
-				if o.name == name && len(o.on(s, s.Slots["CA"], node).from) > 0 {
+				if o.name == name && len(o.statusOn(s, s.Slots["CA"], node).from) > 0 {
 					to = append(to, node)
 				}
 			}

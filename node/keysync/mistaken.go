@@ -8,8 +8,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// mistaken lists, by prefix, the types of file that users upload instead of a package.
-var mistaken = []struct{ begin, what string }{
+// wrongFileTypes lists, by prefix, the types of file that users upload instead of a package.
+var wrongFileTypes = []struct{ begin, what string }{
 	{"keyferry-sync-package/1\r", "a package whose line ends were changed by a mail program or an editor: transfer it without conversion"},
 	{"eyJ", "a signed statement, such as a receipt"},
 	{"-----BEGIN CERTIFICATE REQUEST", "a request for a certificate"},
@@ -30,17 +30,17 @@ var mistaken = []struct{ begin, what string }{
 	{"{", "a text in JSON, such as an exported audit trail"},
 }
 
-// mostMistaken is the number of leading bytes that identify the type of a file.
-const mostMistaken = 64
+// sniffLen is the number of leading bytes that identify the type of a file.
+const sniffLen = 64
 
-// asWhat refines a package verification error with the type of the file, if its first bytes identify it. It reveals nothing of the
+// explainWrongFile refines a package verification error with the type of the file, if its first bytes identify it. It reveals nothing of the
 // content. Other errors are returned unchanged.
-func asWhat(first []byte, err error) error {
+func explainWrongFile(first []byte, err error) error {
 	if _, verdict := errors.AsType[syncpkg.Kind](err); !verdict {
 		return err
 	}
 	first = bytes.ToLower(bytes.TrimPrefix(first, []byte("\xef\xbb\xbf")))
-	for _, m := range mistaken {
+	for _, m := range wrongFileTypes {
 		if bytes.HasPrefix(first, bytes.ToLower([]byte(m.begin))) {
 			return &syncpkg.Error{Kind: syncpkg.ErrMalformed, Err: fmt.Errorf("the file is %s", m.what)}
 		}

@@ -30,7 +30,7 @@ func TestMistakenFiles(t *testing.T) {
 		{"Dear administrator, SECRET", malformed, "it is not a package"},
 		{"PK\x03\x04SECRET", broken, "connection reset"},
 	} {
-		err := asWhat([]byte(c.file), c.err)
+		err := explainWrongFile([]byte(c.file), c.err)
 		if !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "SECRET") || errors.Is(c.err, syncpkg.ErrMalformed) != errors.Is(err, syncpkg.ErrMalformed) {
 			t.Errorf("%q: %v", c.file, err)
 		}

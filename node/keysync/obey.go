@@ -20,8 +20,8 @@ import (
 
 // Each node carries out cluster-wide decisions on its own token: it destroys keys, and seals those that every node has.
 
-// obeyDue starts the destruction and sealing that are due on this node, and returns when to check again.
-func (y *engine) obeyDue(ctx context.Context, s *cluster.State) (again time.Time) {
+// startDestroyAndSeal starts the destruction and sealing that are due on this node, and returns when to check again.
+func (y *engine) startDestroyAndSeal(ctx context.Context, s *cluster.State) (again time.Time) {
 	me := y.h.Name()
 	doomed := map[string][]string{} // by slot
 	for _, d := range s.Destroyed {
@@ -30,7 +30,7 @@ func (y *engine) obeyDue(ctx context.Context, s *cluster.State) (again time.Time
 		}
 	}
 	begin := func(what string, f func() error) {
-		again = retry.Soonest(again, y.travel.begin(y.h.Go, what, f))
+		again = retry.Soonest(again, y.tasks.begin(y.h.Go, what, f))
 	}
 	for label, prints := range doomed {
 		begin("destroy/"+label, func() error { return y.destroyHere(ctx, label, prints) })
@@ -49,7 +49,7 @@ func (y *engine) obeyDue(ctx context.Context, s *cluster.State) (again time.Time
 func (y *engine) destroyHere(ctx context.Context, label string, prints []string) error {
 	slices.Sort(prints)
 	destroy := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
-		Detail: "by order: " + listed(prints)}
+		Detail: "by order: " + formatKeyList(prints)}
 	results, err := y.around.Keys.Change(ctx, label, destroy, prints, inventory.DestroyCertain)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 // sealHere makes keys on this node's token not extractable.
 func (y *engine) sealHere(ctx context.Context, label string, prints []string) error {
 	seal := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
-		Detail: "by the policy of the slot: " + listed(prints)}
+		Detail: "by the policy of the slot: " + formatKeyList(prints)}
 	results, err := y.around.Keys.Change(ctx, label, seal, prints, (*hsm.Token).Seal)
 	if err != nil {
 		return err
@@ -129,8 +129,8 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 	return errors.Join(errs...)
 }
 
-// listed formats the number of keys and their first few fingerprints.
-func listed(prints []string) string {
+// formatKeyList formats the number of keys and their first few fingerprints.
+func formatKeyList(prints []string) string {
 	var names []string
 	for _, fp := range prints[:min(len(prints), 5)] {
 		names = append(names, acts.Short(fp))

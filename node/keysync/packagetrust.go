@@ -10,16 +10,16 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// trustees decides which nodes this node accepts packages from and sends packages to.
-type trustees struct {
-	h       *acts.Host
-	around  Around
-	vouched vouched
+// trustChecker decides which nodes this node accepts packages from and sends packages to.
+type trustChecker struct {
+	h      *acts.Host
+	around Around
+	cache  receiverKeyCache
 }
 
-// recorded refuses a package signed with a replaced identity key, unless the cluster has recorded this exact file. A holder of the
+// checkReplacedKey refuses a package signed with a replaced identity key, unless the cluster has recorded this exact file. A holder of the
 // old key cannot have created that record.
-func (y *trustees) recorded(head *syncpkg.Head, sha256 string) error {
+func (y *trustChecker) checkReplacedKey(head *syncpkg.Head, sha256 string) error {
 	s, h := y.h.State(), head.Header
 	_, past, err := y.around.KeyNamed(s.Nodes[h.Source], head.KeyID, y.h.Now())
 	if p := s.Packages[h.ID]; err != nil || !past || p.Source == h.Source && p.SHA256 == sha256 {
@@ -30,20 +30,20 @@ func (y *trustees) recorded(head *syncpkg.Head, sha256 string) error {
 		h.ID, h.Source, h.Source)})
 }
 
-// trustIn returns a syncpkg.Trust that accepts this node and the members that it trusts.
-func (y *trustees) trustIn(now time.Time) syncpkg.Trust {
+// trustAt returns a syncpkg.Trust that accepts this node and the members that it trusts.
+func (y *trustChecker) trustAt(now time.Time) syncpkg.Trust {
 	members := y.around.MemberKeys(now)
 	return func(clusterID, source, kid string) (*ecdsa.PublicKey, error) {
 		key, err := members(clusterID, source, kid)
 		if err != nil || source == y.h.Name() {
 			return key, err
 		}
-		return key, y.trusts(source)
+		return key, y.checkTrusts(source)
 	}
 }
 
-// trusts returns an error with a remedy unless this node trusts source.
-func (y *trustees) trusts(source string) error {
+// checkTrusts returns an error with a remedy unless this node trusts source.
+func (y *trustChecker) checkTrusts(source string) error {
 	const remedy = "if it should, a security officer has to add the trust under \"Cluster\", \"Trust\". Then create another package"
 	e, known := y.h.State().Edge(y.h.Name(), source)
 	switch {
@@ -55,9 +55,9 @@ func (y *trustees) trusts(source string) error {
 	return fmt.Errorf("node %s does not trust node %s; %s", y.h.Name(), source, remedy)
 }
 
-// madeUnder refuses a package that predates the current trust in its source, so that restoring trust revives no package. It uses the
+// checkCreatedAfterTrust refuses a package that predates the current trust in its source, so that restoring trust revives no package. It uses the
 // creation time that the cluster recorded, by the same clock as the edge, or else the time in the header.
-func (y *trustees) madeUnder(h syncpkg.Header) error {
+func (y *trustChecker) checkCreatedAfterTrust(h syncpkg.Header) error {
 	if h.Source == y.h.Name() {
 		return nil
 	}
@@ -76,16 +76,16 @@ func (y *trustees) madeUnder(h syncpkg.Header) error {
 }
 
 // check verifies during an import that the source and its signing key are trusted now, and were when the package was created.
-func (y *trustees) check(head *syncpkg.Head) error {
+func (y *trustChecker) check(head *syncpkg.Head) error {
 	h := head.Header
-	if _, err := y.trustIn(y.h.Now())(h.Cluster, h.Source, head.KeyID); err != nil {
+	if _, err := y.trustAt(y.h.Now())(h.Cluster, h.Source, head.KeyID); err != nil {
 		return packageError(&syncpkg.Error{Kind: syncpkg.ErrUntrusted, Err: fmt.Errorf("package %s is from %s, which is not trusted here: %w", h.ID, h.Source, err)})
 	}
-	return y.madeUnder(h)
+	return y.checkCreatedAfterTrust(h)
 }
 
-// mayEnter refuses a package whose source now has a higher security level than the token here, or whose slot the HSMs replicate.
-func (y *trustees) mayEnter(h syncpkg.Header) error {
+// checkImportAllowed refuses a package whose source now has a higher security level than the token here, or whose slot the HSMs replicate.
+func (y *trustChecker) checkImportAllowed(h syncpkg.Header) error {
 	if y.h.State().Slots[h.Slot].Sync.Mode == cluster.ByDevice && h.Source != y.h.Name() { // a package from this node restores a backup
 		return acts.Refuse("the HSMs copy the keys of slot %q themselves, so no package is needed", h.Slot)
 	}
@@ -95,37 +95,37 @@ func (y *trustees) mayEnter(h syncpkg.Header) error {
 	return nil
 }
 
-// judged records when a package last passed its check, and with which inputs.
-type judged struct {
-	at time.Time
-	by grounds
+// trustCheck records when a package last passed its check, and with which inputs.
+type trustCheck struct {
+	at     time.Time
+	inputs trustInputs
 }
 
-// grounds holds the parts of the replicated state that decide whether a package is accepted.
-type grounds struct {
+// trustInputs holds the parts of the replicated state that decide whether a package is accepted.
+type trustInputs struct {
 	member        bool
 	key, identity string // of the source, and its certificate in DER
 	edge          cluster.Edge
 	made          time.Time // as the cluster has recorded it
 }
 
-func (y *trustees) grounds(h syncpkg.Header) grounds {
+func (y *trustChecker) inputs(h syncpkg.Header) trustInputs {
 	s := y.h.State()
 	n, member := s.Nodes[h.Source]
 	e, _ := s.Edge(y.h.Name(), h.Source)
-	return grounds{member, n.Key, string(n.Identity), e, s.Packages[h.ID].Created}
+	return trustInputs{member, n.Key, string(n.Identity), e, s.Packages[h.ID].Created}
 }
 
 // stillTrusted runs check before each key of an import, but only once a second while the inputs are unchanged: its two P-521
 // signatures take as long as importing a key.
 func (r *importRun) stillTrusted() error {
-	by, now := r.y.trust.grounds(r.pkg.Head.Header), r.y.h.Now()
-	if by == r.judged.by && now.Sub(r.judged.at).Abs() < time.Second {
+	by, now := r.y.trust.inputs(r.pkg.Head.Header), r.y.h.Now()
+	if by == r.lastCheck.inputs && now.Sub(r.lastCheck.at).Abs() < time.Second {
 		return nil
 	}
 	if err := r.y.trust.check(r.pkg.Head); err != nil {
 		return err
 	}
-	r.judged = judged{now, by}
+	r.lastCheck = trustCheck{now, by}
 	return nil
 }

@@ -91,7 +91,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 		}
 		problem := coverage.ObstacleWords(h.Obstacle)
 		if problem == "" && !p.Certificates {
-			names, problem = able(s, slot, names, h.Type)
+			names, problem = capableReceivers(s, slot, names, h.Type)
 		}
 		key := coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
 		p.Keys = append(p.Keys, coverage.PlannedKey{Key: key, For: names, Problem: problem})
@@ -102,8 +102,8 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 	return p, nil
 }
 
-// able returns the nodes that can receive keys of a type. If none can, it returns all nodes and the reasons.
-func able(s *cluster.State, slot string, nodes []string, typ string) (list []string, why string) {
+// capableReceivers returns the nodes that can receive keys of a type. If none can, it returns all nodes and the reasons.
+func capableReceivers(s *cluster.State, slot string, nodes []string, typ string) (list []string, why string) {
 	var reasons []string
 	for _, node := range nodes {
 		if why := coverage.CannotReceive(s, slot, node, typ); why != "" {
@@ -164,8 +164,8 @@ func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []
 	return receivers, keys, nil
 }
 
-// sameTypes returns an error if a receiver cannot accept a key that is meant for another: each imports all keys that it lacks.
-func sameTypes(s *cluster.State, slot, from string, receivers []coverage.Receiver, keys []string) error {
+// checkSameTypes returns an error if a receiver cannot accept a key that is meant for another: each imports all keys that it lacks.
+func checkSameTypes(s *cluster.State, slot, from string, receivers []coverage.Receiver, keys []string) error {
 	for _, fp := range keys {
 		var can, cannot []string
 		var why string
@@ -195,13 +195,13 @@ func PackageSize(typ string) int {
 	return MaxPackaged
 }
 
-// settleTime bounds the wait for self-tests of HSMs. They take seconds, and a user who just created a slot should not have to retry.
-const settleTime = 20 * time.Second
+// selfTestTimeout bounds the wait for self-tests of HSMs. They take seconds, and a user who just created a slot should not have to retry.
+const selfTestTimeout = 20 * time.Second
 
-// settle waits until the wrapping scheme is known for the named nodes, or for all reachable ones. The plan refuses nodes whose
-// scheme is still unknown after settleTime.
-func (y *Builder) settle(ctx context.Context, slot string, to []string) {
-	acts.AwaitState(ctx, y.h.Cluster, settleTime, func(s *cluster.State) bool {
+// awaitSelfTests waits until the wrapping scheme is known for the named nodes, or for all reachable ones. The plan refuses nodes whose
+// scheme is still unknown after selfTestTimeout.
+func (y *Builder) awaitSelfTests(ctx context.Context, slot string, to []string) {
+	acts.AwaitState(ctx, y.h.Cluster, selfTestTimeout, func(s *cluster.State) bool {
 		names := to
 		if len(names) == 0 {
 			names = slices.Collect(maps.Keys(s.Slots[slot].Seats))

@@ -18,8 +18,8 @@ func TestChooseReceivers(t *testing.T) {
 		{Key: coverage.KeyName{Fingerprint: "sealed"}, For: []string{"node3"}, Problem: "it is not extractable"},
 	}}
 	receivers, keys, err := choose(p, false)
-	if err != nil || names(receivers) != "node2" || !slices.Equal(keys, []string{"pq"}) {
-		t.Errorf("%q for %s: %v", keys, names(receivers), err)
+	if err != nil || receiverNames(receivers) != "node2" || !slices.Equal(keys, []string{"pq"}) {
+		t.Errorf("%q for %s: %v", keys, receiverNames(receivers), err)
 	}
 }
 
@@ -36,7 +36,7 @@ func TestSameTypes(t *testing.T) {
 		{"node3", "ec pq", "one package for node2, and one for node3"},
 		{"node4", "ec pq", ""}, // it has the key
 	} {
-		err := sameTypes(s, "ca", "node1", []coverage.Receiver{{Node: "node2"}, {Node: c.other}}, strings.Fields(c.keys))
+		err := checkSameTypes(s, "ca", "node1", []coverage.Receiver{{Node: "node2"}, {Node: c.other}}, strings.Fields(c.keys))
 		if (err == nil) != (c.says == "") || !strings.Contains(fmt.Sprint(err), c.says) {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -63,17 +63,17 @@ func (y *Importer) open(s coverage.Staged) (*syncpkg.Package, error) {
 		return nil, fmt.Errorf("the file of the package no longer exists: %w", err)
 	}
 	defer f.Close()
-	p, err := syncpkg.Open(f, syncpkg.Opener{Receiver: y.h.Name(), Now: y.h.Now(), Trust: y.trust.trustIn(y.h.Now()), Private: sealing})
+	p, err := syncpkg.Open(f, syncpkg.Opener{Receiver: y.h.Name(), Now: y.h.Now(), Trust: y.trust.trustAt(y.h.Now()), Private: sealing})
 	if err != nil {
 		return nil, packageError(err)
 	}
 	if p.Head.Header.Source == y.h.Name() && !y.fromBackup(p.Head.Header.ID, s.SHA256) {
 		return nil, acts.Refuse("this node created the package")
 	}
-	if err := y.trust.madeUnder(p.Head.Header); err != nil {
+	if err := y.trust.checkCreatedAfterTrust(p.Head.Header); err != nil {
 		return nil, err
 	}
-	return p, y.trust.recorded(p.Head, s.SHA256)
+	return p, y.trust.checkReplacedKey(p.Head, s.SHA256)
 }
 
 // Preview opens a package and compares it with what is on the token, without changing anything.
@@ -84,7 +84,7 @@ func (y *Importer) Preview(ctx context.Context, actor cluster.Actor, digest stri
 	}
 	p, err := y.open(s)
 	if err != nil {
-		y.files.tellRefusedKept(ctx, actor, "looked at", s, err)
+		y.files.auditRefusedStored(ctx, actor, "looked at", s, err)
 		return Preview{}, err
 	}
 	v := Preview{Staged: s, Keys: []PreviewKey{}, Apps: y.around.Apps.Using(s.Header.Slot), Clock: y.clockNote(s.Header.Source)}

@@ -111,7 +111,7 @@ func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) 
 
 func (a adapter) follow(have hsm.Key, in hsm.Incoming, like cluster.Held) *adaptation {
 	replaced := a.replaced(keyforms.Fingerprint(have), in.Certificates)
-	return &adaptation{hsm.Adaptation{Key: have, Beside: besideID(a.objects, have.ID), Like: in, Replaced: replaced}, like}
+	return &adaptation{hsm.Adaptation{Key: have, Beside: certificatesWithID(a.objects, have.ID), Like: in, Replaced: replaced}, like}
 }
 
 // merge keeps the names and takes over new certificates. The result counts as a change unless it would undo a later one on
@@ -126,7 +126,7 @@ func (a adapter) merge(have hsm.Key, brought, missing []hsm.Certificate) *adapta
 		return nil
 	}
 	in := hsm.Incoming{Key: hsm.Key{ID: have.ID, Label: have.Label}, Certificates: missing}
-	change := &adaptation{hsm.Adaptation{Key: have, Beside: besideID(a.objects, have.ID), Like: in}, mine}
+	change := &adaptation{hsm.Adaptation{Key: have, Beside: certificatesWithID(a.objects, have.ID), Like: in}, mine}
 	renewed := slices.ContainsFunc(missing, func(c hsm.Certificate) bool {
 		_, removed := removals[entries.Digest(c.DER)] // it must not return to where it was removed
 		return !removed && bytes.Equal(c.ID, have.ID)

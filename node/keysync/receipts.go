@@ -18,14 +18,14 @@ import (
 
 // Receipts signs, stores and fetches the receipts for packages.
 type Receipts struct {
-	h      *acts.Host
-	around Around
-	trust  *trustees
-	told   atomic.Bool // all local receipts are recorded in the cluster; false until checked
+	h           *acts.Host
+	around      Around
+	trust       *trustChecker
+	allRecorded atomic.Bool // all local receipts are recorded in the cluster; false until checked
 }
 
-// A keptReceipt is a receipt in this node's store.
-type keptReceipt struct {
+// A storedReceipt is a receipt in this node's store.
+type storedReceipt struct {
 	Package string
 	JWS     string
 	Receipt cluster.Receipt
@@ -35,12 +35,12 @@ type keptReceipt struct {
 // maxReplicated bounds the receipts that are replicated in full. Others fetch longer ones from the node that stores them.
 const maxReplicated = 60 << 10
 
-// maxTogether bounds all receipts of one package: the cluster keeps 2,000 packages, each with up to a hundred receivers.
-const maxTogether = 256 << 10
+// maxReplicatedPerPackage bounds all receipts of one package: the cluster keeps 2,000 packages, each with up to a hundred receivers.
+const maxReplicatedPerPackage = 256 << 10
 
-// replicated reports whether a receipt is small enough to replicate in full.
-func replicated(jws string, p cluster.Package) bool {
-	return len(jws) <= min(maxReplicated, maxTogether/max(len(p.Receivers), 1))
+// fitsReplicated reports whether a receipt is small enough to replicate in full.
+func fitsReplicated(jws string, p cluster.Package) bool {
+	return len(jws) <= min(maxReplicated, maxReplicatedPerPackage/max(len(p.Receivers), 1))
 }
 
 // sendReceipt signs and stores a receipt, then records it in the cluster. If recording fails, flushReceipts retries it.
@@ -55,19 +55,19 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 	if err != nil {
 		return err
 	}
-	kept := keptReceipt{Package: h.ID, JWS: jws, Receipt: counted(receipt)}
+	kept := storedReceipt{Package: h.ID, JWS: jws, Receipt: summarizeReceipt(receipt)}
 	kept.Receipt.Unkept = rep.Unkept
-	if replicated(jws, y.h.State().Packages[h.ID]) {
+	if fitsReplicated(jws, y.h.State().Packages[h.ID]) {
 		kept.Receipt.Statement = jws
 	}
-	if old, err := store.Get[keptReceipt](y.h.Store, store.Receipts, h.ID); err == nil && rep.Imported == 0 && old.Receipt.Imported > 0 {
+	if old, err := store.Get[storedReceipt](y.h.Store, store.Receipts, h.ID); err == nil && rep.Imported == 0 && old.Receipt.Imported > 0 {
 		rep.Receipt = old.Sent // keep the proofs of the first import
 		return nil
 	}
 	if err := y.h.Store.Put(store.Receipts, h.ID, kept); err != nil {
 		return err
 	}
-	if err := y.tellReceipt(ctx, kept); err != nil {
+	if err := y.recordReceipt(ctx, kept); err != nil {
 		y.h.Log.Warn("the cluster does not know a receipt yet", "package", h.ID, "error", err)
 		return nil
 	}
@@ -75,18 +75,18 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 	return nil
 }
 
-func (y *Receipts) tellReceipt(ctx context.Context, k keptReceipt) error {
+func (y *Receipts) recordReceipt(ctx context.Context, k storedReceipt) error {
 	told := k.Receipt
 	y.h.State().Spare(&told)
 	_, err := y.h.Cluster.Apply(ctx, &cluster.RecordReceipt{Package: k.Package, Receipt: told}, y.h.Self())
 	if err != nil && !errors.Is(err, cluster.NotFound) { // not found: the record of the package was forgotten
-		y.told.Store(false)
+		y.allRecorded.Store(false)
 		return err
 	}
 	k.Sent = true
 	err = y.h.Store.Put(store.Receipts, k.Package, k)
 	if err != nil {
-		y.told.Store(false)
+		y.allRecorded.Store(false)
 	}
 	return err
 }
@@ -94,17 +94,17 @@ func (y *Receipts) tellReceipt(ctx context.Context, k keptReceipt) error {
 // flushReceipts records the receipts that the cluster does not have yet. It reads all stored receipts, so it returns early if none
 // is pending.
 func (y *Receipts) flushReceipts(ctx context.Context) error {
-	if y.told.Swap(true) {
+	if y.allRecorded.Swap(true) {
 		return nil
 	}
-	kept, err := store.All[keptReceipt](y.h.Store, store.Receipts)
+	kept, err := store.All[storedReceipt](y.h.Store, store.Receipts)
 	for _, k := range kept {
 		if err == nil && !k.Sent {
-			err = y.tellReceipt(ctx, k)
+			err = y.recordReceipt(ctx, k)
 		}
 	}
 	if err != nil {
-		y.told.Store(false)
+		y.allRecorded.Store(false)
 	}
 	return err
 }
@@ -115,7 +115,7 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 	p := y.recordOf(id)
 	r, ok := p.Receipts[node]
 	if !ok && node == y.h.Name() {
-		own, err := store.Get[keptReceipt](y.h.Store, store.Receipts, cmp.Or(p.ID, id))
+		own, err := store.Get[storedReceipt](y.h.Store, store.Receipts, cmp.Or(p.ID, id))
 		r, ok = cluster.Receipt{Node: node, Statement: own.JWS}, err == nil
 	}
 	if !ok {
@@ -134,7 +134,7 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 		err = fmt.Errorf("the receipt is of node %s, and not of %s", receipt.Node, node)
 	}
 	if err == nil && p.ID != "" {
-		err = about(p, receipt)
+		err = checkReceiptMatches(p, receipt)
 	}
 	return receipt, jws, err
 }
@@ -157,10 +157,10 @@ func (y *Receipts) recordOf(id string) cluster.Package {
 func (y *Receipts) fetchReceipt(ctx context.Context, id, node, at string) (string, error) {
 	key, path := id, ReceiptPath+id
 	if at != node {
-		key, path = broughtKey(id, node), path+"?of="+node
+		key, path = uploadedReceiptKey(id, node), path+"?of="+node
 	}
 	if at == y.h.Name() {
-		k, err := store.Get[keptReceipt](y.h.Store, store.Receipts, key)
+		k, err := store.Get[storedReceipt](y.h.Store, store.Receipts, key)
 		return k.JWS, err
 	}
 	var jws []byte
@@ -177,9 +177,9 @@ const ReceiptPath = "/node/v1/receipt/"
 func (y *Receipts) ServeReceipt(w http.ResponseWriter, r *http.Request) {
 	key := r.PathValue("id")
 	if of := r.URL.Query().Get("of"); of != "" { // an uploaded receipt of another node
-		key = broughtKey(key, of)
+		key = uploadedReceiptKey(key, of)
 	}
-	kept, err := store.Get[keptReceipt](y.h.Store, store.Receipts, key)
+	kept, err := store.Get[storedReceipt](y.h.Store, store.Receipts, key)
 	if err != nil {
 		http.Error(w, "no such receipt", http.StatusNotFound)
 		return

@@ -29,12 +29,12 @@ const (
 	// fetchLimit bounds one attempt to fetch a file. The next attempt resumes the download.
 	fetchLimit = 2 * time.Minute
 
-	// patience bounds the wait for an unreachable source when another node could send the keys.
-	patience = 10 * time.Second
+	// sourceTimeout bounds the wait for an unreachable source when another node could send the keys.
+	sourceTimeout = 10 * time.Second
 
-	// takesAtOnce bounds the slots that import concurrently. Each import is an act, and the cluster allows 1,000 in progress; with 200
+	// maxConcurrentImports bounds the slots that import concurrently. Each import is an act, and the cluster allows 1,000 in progress; with 200
 	// nodes this leaves room for users.
-	takesAtOnce = 4
+	maxConcurrentImports = 4
 )
 
 // receiveDue starts to import the packages for this node, oldest first in each slot, and returns when to check again.
@@ -49,31 +49,31 @@ func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.T
 		if !p.Auto || done || refused || !now.Before(p.Expires) || !slices.Contains(p.Receivers, me) {
 			continue
 		}
-		expected[fileOf(p)] = true
+		expected[backoffKey(p)] = true
 		slot := s.Slots[p.Slot]
 		if !slot.Sync.ByItself() || !slot.Takes(me) || !y.around.Slots.IsOpen(p.Slot) {
 			continue
 		}
-		switch until := y.travel.pause(fileOf(p)).until; {
+		switch until := y.tasks.pause(backoffKey(p)).until; {
 		case time.Now().Before(until):
 			later(until)
 		case journal.IsOpen(y.h.Store, p.ID): // an import is running, or will resume automatically
 			later(time.Now().Add(resumePause))
 		case y.othersTurn(s, p):
-			later(time.Now().Add(takeOver))
+			later(time.Now().Add(takeoverDelay))
 		default:
 			waiting[p.Slot] = append(waiting[p.Slot], p)
 		}
 	}
 	y.forgetParts(expected)
 	for label, list := range waiting {
-		if y.travel.running("receive/") >= takesAtOnce {
+		if y.tasks.running("receive/") >= maxConcurrentImports {
 			break // the engine wakes up when one ends
 		}
 		slices.SortFunc(list, func(a, b cluster.Package) int {
 			return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID))
 		})
-		later(y.travel.begin(y.h.Go, "receive/"+label, func() error { return y.receiveAll(ctx, list) }))
+		later(y.tasks.begin(y.h.Go, "receive/"+label, func() error { return y.receiveAll(ctx, list) }))
 	}
 	return again
 }
@@ -90,18 +90,18 @@ func (y *engine) othersTurn(s *cluster.State, p cluster.Package) bool {
 	})
 }
 
-// fileOf returns the backoff key for the file of a package.
-func fileOf(p cluster.Package) string { return filePrefix + p.SHA256 }
+// backoffKey returns the backoff key for the file of a package.
+func backoffKey(p cluster.Package) string { return filePrefix + p.SHA256 }
 
 const filePrefix = "package/"
 
 // forgetParts removes partial downloads that are no longer expected.
 func (y *engine) forgetParts(expected map[string]bool) {
-	y.travel.mu.Lock()
-	defer y.travel.mu.Unlock()
-	for what := range y.travel.paused {
+	y.tasks.mu.Lock()
+	defer y.tasks.mu.Unlock()
+	for what := range y.tasks.paused {
 		if digest, is := strings.CutPrefix(what, filePrefix); is && !expected[what] {
-			delete(y.travel.paused, what)
+			delete(y.tasks.paused, what)
 			os.Remove(y.files.part(digest))
 		}
 	}
@@ -113,24 +113,24 @@ func (y *Files) part(digest string) string {
 
 // AnswersAgain retries all downloads immediately, because a node is reachable again.
 func (y *engine) AnswersAgain() {
-	y.travel.mu.Lock()
-	for what, p := range y.travel.paused {
+	y.tasks.mu.Lock()
+	for what, p := range y.tasks.paused {
 		if strings.HasPrefix(what, filePrefix) {
-			y.travel.paused[what] = pause{length: p.length}
+			y.tasks.paused[what] = backoffState{length: p.length}
 		}
 	}
-	y.travel.mu.Unlock()
-	y.travel.nudge()
+	y.tasks.mu.Unlock()
+	y.tasks.nudge()
 }
 
 // receiveAll imports packages. One that fails is retried later and does not block the others.
 func (y *engine) receiveAll(ctx context.Context, list []cluster.Package) error {
 	for _, p := range list {
-		err := y.take(ctx, p)
+		err := y.receive(ctx, p)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		y.travel.ended(fileOf(p), err, fetchMost)
+		y.tasks.ended(backoffKey(p), err, maxFetchBackoff)
 		if err != nil {
 			y.h.Log.Warn("a package that is for this node was not taken", "package", p.ID, "slot", p.Slot, "error", err)
 		}
@@ -138,8 +138,8 @@ func (y *engine) receiveAll(ctx context.Context, list []cluster.Package) error {
 	return nil
 }
 
-// unwanted returns an error if the policy or a later decision no longer allows a package.
-func unwanted(s *cluster.State, p cluster.Package, me string) error {
+// checkStillWanted returns an error if the policy or a later decision no longer allows a package.
+func checkStillWanted(s *cluster.State, p cluster.Package, me string) error {
 	slot := s.Slots[p.Slot]
 	policy, inv := slot.Sync, s.Keys[p.Slot][me]
 	if !policy.ByItself() {
@@ -163,15 +163,15 @@ func unwanted(s *cluster.State, p cluster.Package, me string) error {
 	return nil
 }
 
-// take fetches and imports a package. It reports a permanent failure to the cluster, so that another package is created.
-func (y *engine) take(ctx context.Context, p cluster.Package) error {
-	if kept, err := store.Get[keptReceipt](y.h.Store, store.Receipts, p.ID); err == nil { // imported, but not recorded yet
-		return y.receipts.tellReceipt(ctx, kept)
+// receive fetches and imports a package. It reports a permanent failure to the cluster, so that another package is created.
+func (y *engine) receive(ctx context.Context, p cluster.Package) error {
+	if kept, err := store.Get[storedReceipt](y.h.Store, store.Receipts, p.ID); err == nil { // imported, but not recorded yet
+		return y.receipts.recordReceipt(ctx, kept)
 	}
-	if err := unwanted(y.h.State(), p, y.h.Name()); err != nil {
-		return y.notTaken(ctx, p, err)
+	if err := checkStillWanted(y.h.State(), p, y.h.Name()); err != nil {
+		return y.retryOrRefuse(ctx, p, err)
 	}
-	err := y.porter.bring(ctx, p)
+	err := y.transferer.bring(ctx, p)
 	if errors.Is(err, errBusy) {
 		return err
 	}
@@ -181,7 +181,7 @@ func (y *engine) take(ctx context.Context, p cluster.Package) error {
 	if err == nil {
 		return errors.New("the keys are here, but the cluster does not have the receipt yet")
 	}
-	return y.notTaken(ctx, p, err)
+	return y.retryOrRefuse(ctx, p, err)
 }
 
 // bring fetches the file of a package, unless it is here, and imports it.
@@ -204,15 +204,15 @@ func (y *engine) bring(ctx context.Context, p cluster.Package) error {
 	return err
 }
 
-// notTaken decides whether a package is retried after err, or refused so that another is created.
-func (y *engine) notTaken(ctx context.Context, p cluster.Package, err error) error {
+// retryOrRefuse decides whether a package is retried after err, or refused so that another is created.
+func (y *engine) retryOrRefuse(ctx context.Context, p cluster.Package, err error) error {
 	if ctx.Err() != nil || journal.IsOpen(y.h.Store, p.ID) {
 		return err
 	}
 	final := acts.IsRefusal(err)
-	unreached := errors.Is(err, errUnreached)
-	lost := y.travel.pause(fileOf(p)).length >= patience // grows with consecutive failures
-	if !final && !(lost && (!unreached || y.others(p))) {
+	unreached := errors.Is(err, errUnreachable)
+	lost := y.tasks.pause(backoffKey(p)).length >= sourceTimeout // grows with consecutive failures
+	if !final && !(lost && (!unreached || y.hasOtherSender(p))) {
 		return err
 	}
 	os.Remove(y.files.part(p.SHA256))
@@ -221,9 +221,9 @@ func (y *engine) notTaken(ctx context.Context, p cluster.Package, err error) err
 	return told
 }
 
-// others reports whether a node other than the source could send a key of p. For keys that are already here, p carries certificates,
+// hasOtherSender reports whether a node other than the source could send a key of p. For keys that are already here, p carries certificates,
 // which any holder can send.
-func (y *engine) others(p cluster.Package) bool {
+func (y *engine) hasOtherSender(p cluster.Package) bool {
 	s, me := y.h.State(), y.h.Name()
 	for node, inv := range s.Keys[p.Slot] {
 		slot := s.Slots[p.Slot]
@@ -242,8 +242,8 @@ func (y *engine) others(p cluster.Package) bool {
 }
 
 var (
-	errUnreached = errors.New("no node that answers has the file")
-	errBusy      = errors.New("another import into the slot is running")
+	errUnreachable = errors.New("no node that answers has the file")
+	errBusy        = errors.New("another import into the slot is running")
 )
 
 // fetch downloads a package from its source, or else from another receiver, and checks it like an upload.
@@ -252,9 +252,9 @@ func (y *engine) fetch(ctx context.Context, p cluster.Package) (coverage.Staged,
 		return coverage.Staged{}, acts.Refuse("the package is said to have %d bytes, which no package has", p.Size)
 	}
 	part := y.files.part(p.SHA256)
-	nodes := y.keepers(p)
+	nodes := y.fileHolders(p)
 	if len(nodes) == 0 {
-		return coverage.Staged{}, errUnreached
+		return coverage.Staged{}, errUnreachable
 	}
 	var errs []error
 	for _, node := range nodes {
@@ -279,8 +279,8 @@ func (y *engine) fetch(ctx context.Context, p cluster.Package) (coverage.Staged,
 	return coverage.Staged{}, errors.Join(errs...)
 }
 
-// keepers returns the reachable nodes that may have the file of a package, the source first.
-func (y *engine) keepers(p cluster.Package) (nodes []string) {
+// fileHolders returns the reachable nodes that may have the file of a package, the source first.
+func (y *engine) fileHolders(p cluster.Package) (nodes []string) {
 	if y.around.Peers.Seen(p.Source).Answers {
 		nodes = append(nodes, p.Source)
 	}
@@ -317,7 +317,7 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 	}
 	resp, err := y.around.Peers.Client().Do(req)
 	if err != nil {
-		return fmt.Errorf("%w: node %s: %w", errUnreached, node, err)
+		return fmt.Errorf("%w: node %s: %w", errUnreachable, node, err)
 	}
 	defer resp.Body.Close()
 	switch resp.StatusCode {
@@ -325,7 +325,7 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 	case http.StatusOK:
 		have = 0
 	case http.StatusServiceUnavailable:
-		return fmt.Errorf("%w: node %s is starting", errUnreached, node)
+		return fmt.Errorf("%w: node %s is starting", errUnreachable, node)
 	default:
 		return fmt.Errorf("node %s answers %s to the question for package %s", node, resp.Status, p.ID)
 	}
@@ -347,9 +347,9 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 		return err
 	}
 	if n > 0 { // any progress resets the backoff
-		y.travel.forgive(fileOf(p))
+		y.tasks.resetBackoff(backoffKey(p))
 	}
-	return fmt.Errorf("%w: node %s: %w", errUnreached, node, err)
+	return fmt.Errorf("%w: node %s: %w", errUnreachable, node, err)
 }
 
 // ServePackage serves the file of a package to one of its receivers.

@@ -21,65 +21,65 @@ import (
 // limit so that uploads cannot fill the log.
 
 const (
-	refusedOnce = 24 * time.Hour // one entry for the same package, reason and user
-	refusedSpan = time.Hour      // one user gets at most mostRefused entries in this time
-	mostRefused = 20
+	refusedOnce       = 24 * time.Hour // one entry for the same package, reason and user
+	refusedSpan       = time.Hour      // one user gets at most maxRefusalEntries entries in this time
+	maxRefusalEntries = 20
 )
 
-// refused identifies a refusal by user, package and reason.
-type refused struct {
-	actor cluster.Actor
-	what  string // digest
-	kind  syncpkg.Kind
+// refusalKey identifies a refusal by user, package and reason.
+type refusalKey struct {
+	actor  cluster.Actor
+	digest string // digest
+	kind   syncpkg.Kind
 }
 
-// refusals limits the audit entries for refused packages. It is not stored.
-type refusals struct {
-	mu    sync.Mutex
-	told  map[refused]time.Time
-	spans map[cluster.Actor]refusedIn
+// refusalLimiter limits the audit entries for refused packages. It is not stored.
+type refusalLimiter struct {
+	mu      sync.Mutex
+	audited map[refusalKey]time.Time
+	spans   map[cluster.Actor]refusalWindow
 }
 
-// refusedIn counts one user's refusals within refusedSpan.
-type refusedIn struct {
-	began          time.Time
-	told, unlisted int
+// refusalWindow counts one user's refusals within refusedSpan.
+type refusalWindow struct {
+	began             time.Time
+	audited, unlisted int
 }
 
-// listing says whether and how a refusal is audited.
-type listing struct {
+// auditDecision says whether and how a refusal is audited.
+type auditDecision struct {
 	entry  bool
 	last   bool // the user's last entry in this window
 	before int  // the user's refusals without an entry in the previous window
 }
 
-// meet counts a refusal and applies the rate limit. An entry for each of 10,000 files would push all others out of the log.
-func (r *refusals) meet(p refused, now time.Time) listing {
+// add counts a refusal and applies the rate limit. An entry for each of 10,000 files would push all others out of the log.
+func (r *refusalLimiter) add(p refusalKey, now time.Time) auditDecision {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.told, func(_ refused, at time.Time) bool { return now.Sub(at) >= refusedOnce })
-	if _, known := r.told[p]; known {
-		return listing{}
+	maps.DeleteFunc(r.audited, func(_ refusalKey, at time.Time) bool { return now.Sub(at) >= refusedOnce })
+	if _, known := r.audited[p]; known {
+		return auditDecision{}
 	}
-	var l listing
+	var l auditDecision
 	s, begun := r.spans[p.actor]
 	if !begun || now.Sub(s.began) >= refusedSpan {
-		l.before, s = s.unlisted, refusedIn{began: now}
+		l.before, s = s.unlisted, refusalWindow{began: now}
 	}
-	if s.told == mostRefused {
+	if s.audited == maxRefusalEntries {
 		s.unlisted++
 	} else {
-		s.told++
-		l.entry, l.last = true, s.told == mostRefused
-		r.told[p] = now
+		s.audited++
+		l.entry, l.last = true, s.audited == maxRefusalEntries
+		r.audited[p] = now
 	}
 	r.spans[p.actor] = s
 	return l
 }
 
-// tellRefused audits a refused package, if err is a verification error. For a file without a head it logs neither content nor
+// auditRefusal audits a refused package, if err is a verification error. For a file without a head it logs neither content nor
 // digest: the file may be anything, including a code that was uploaded by mistake.
-func (y *Files) tellRefused(ctx context.Context, actor cluster.Actor, how string, head *syncpkg.Head, digest string, err error) {
+func (y *Files) auditRefusal(ctx context.Context, actor cluster.Actor, how string, head *syncpkg.Head, digest string, err error) {
 	kind, verdict := errors.AsType[syncpkg.Kind](err)
 	if !verdict {
 		return
@@ -89,7 +89,7 @@ func (y *Files) tellRefused(ctx context.Context, actor cluster.Actor, how string
 		digest = head.Digest()
 		object, detail = "package/"+head.Header.ID, fmt.Sprintf("%s, SHA-256 of the header %s: %v", how, digest, err)
 	}
-	l := y.refusals.meet(refused{actor, digest, kind}, time.Now())
+	l := y.refusals.add(refusalKey{actor, digest, kind}, time.Now())
 	if !l.entry {
 		return
 	}
@@ -104,17 +104,17 @@ func (y *Files) tellRefused(ctx context.Context, actor cluster.Actor, how string
 	y.h.Acts.Note(ctx, actor, cluster.NotePackageRefused, object, cluster.Refused, detail)
 }
 
-// tellRefusedFile is tellRefused for an upload.
-func (y *Files) tellRefusedFile(ctx context.Context, actor cluster.Actor, f *os.File, digest string, err error) {
+// auditRefusedUpload is auditRefusal for an upload.
+func (y *Files) auditRefusedUpload(ctx context.Context, actor cluster.Actor, f *os.File, digest string, err error) {
 	var head *syncpkg.Head
 	if _, seek := f.Seek(0, io.SeekStart); seek == nil {
 		head, _ = syncpkg.ReadHead(bufio.NewReader(f))
 	}
-	y.tellRefused(ctx, actor, "brought", head, digest, err)
+	y.auditRefusal(ctx, actor, "brought", head, digest, err)
 }
 
-// tellRefusedKept is tellRefused for a stored package, unless this node has already imported it.
-func (y *Files) tellRefusedKept(ctx context.Context, actor cluster.Actor, how string, s coverage.Staged, err error) {
+// auditRefusedStored is auditRefusal for a stored package, unless this node has already imported it.
+func (y *Files) auditRefusedStored(ctx context.Context, actor cluster.Actor, how string, s coverage.Staged, err error) {
 	if _, imported := y.h.State().Packages[s.Header.ID].Receipts[y.h.Name()]; imported {
 		return
 	}
@@ -124,6 +124,6 @@ func (y *Files) tellRefusedKept(ctx context.Context, actor cluster.Actor, how st
 	}
 	defer f.Close()
 	if head, unread := syncpkg.ReadHead(bufio.NewReader(f)); unread == nil {
-		y.tellRefused(ctx, actor, how, head, s.SHA256, err)
+		y.auditRefusal(ctx, actor, how, head, s.SHA256, err)
 	}
 }

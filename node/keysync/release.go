@@ -206,7 +206,7 @@ func (c Choice) chosen(list []WaitingKey, what string) ([]WaitingKey, error) {
 	}
 	wanted, problems := map[string]bool{}, []string{}
 	for _, name := range c.Keys {
-		fp, err := meant(list, name, what)
+		fp, err := resolveKey(list, name, what)
 		if err != nil {
 			problems = append(problems, err.Error())
 		}
@@ -233,8 +233,8 @@ func (c Choice) chosen(list []WaitingKey, what string) ([]WaitingKey, error) {
 	return chosen, nil
 }
 
-// meant resolves a fingerprint, ID or label to one waiting key.
-func meant(list []WaitingKey, name, what string) (fingerprint string, err error) {
+// resolveKey resolves a fingerprint, ID or label to one waiting key.
+func resolveKey(list []WaitingKey, name, what string) (fingerprint string, err error) {
 	var found []string
 	for _, k := range list {
 		if k.Key.Fingerprint == name {

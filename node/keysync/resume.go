@@ -38,29 +38,29 @@ func (y *Importer) Resume(ctx context.Context) {
 
 const resumePause = 2 * time.Second
 
-// A pause is the backoff state of a failed operation.
-type pause struct {
+// A backoffState is the backoff state of a failed operation.
+type backoffState struct {
 	length time.Duration
 	until  time.Time
 }
 
 const (
 	firstPause = 5 * time.Second
-	mostPause  = 10 * time.Minute
+	maxPause   = 10 * time.Minute
 )
 
-func (i *importing) due(id string) bool {
+func (i *importLocks) due(id string) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return time.Now().After(i.retry[id].until)
 }
 
 // postpone doubles the delay before the next attempt.
-func (i *importing) postpone(id string) {
+func (i *importLocks) postpone(id string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	p := i.retry[id]
-	p.length = min(max(2*p.length, firstPause), mostPause)
+	p.length = min(max(2*p.length, firstPause), maxPause)
 	p.until = time.Now().Add(p.length)
 	i.retry[id] = p
 }
@@ -110,7 +110,7 @@ func (y *Importer) abandon(ctx context.Context, id string, h journal.Head, keys 
 	if err != nil {
 		return err
 	}
-	n, err := token.Sweep(ctx, journal.Unproved(keys), settle)
+	n, err := token.Sweep(ctx, journal.Unproved(keys), sweepDelay)
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (y *Importer) DropImports(ctx context.Context, label string) {
 			continue
 		}
 		if token, closed := y.around.Slots.Token(label); closed == nil {
-			_, swept := token.Sweep(ctx, journal.Unproved(keys), settle)
+			_, swept := token.Sweep(ctx, journal.Unproved(keys), sweepDelay)
 			err = errors.Join(err, swept)
 		}
 		err = errors.Join(err, journal.Of(y.h.Store, id).Close())

@@ -20,73 +20,73 @@ import (
 // An engine copies keys automatically: it sends what other nodes lack when it is this node's turn, and imports the packages for this
 // node (receiver.go). All its progress is in the replicated state or the journal, so a crash loses nothing.
 type engine struct {
-	h        *acts.Host
-	around   Around
-	trust    *trustees
-	files    *Files
-	builder  *Builder
-	receipts *Receipts
-	imports  *Importer
-	travel   travel
-	porter   porter
+	h          *acts.Host
+	around     Around
+	trust      *trustChecker
+	files      *Files
+	builder    *Builder
+	receipts   *Receipts
+	imports    *Importer
+	tasks      scheduler
+	transferer transferer
 
-	attendance attendance
+	uptime uptime
 }
 
-// A porter moves keys between tokens and package files. The engine implements it; simulations with more nodes than HSMs replace it.
-type porter interface {
-	build(ctx context.Context, actor cluster.Actor, o order, pr *acts.Progress) error
+// A transferer moves keys between tokens and package files. The engine implements it; simulations with more nodes than HSMs replace it.
+type transferer interface {
+	build(ctx context.Context, actor cluster.Actor, o buildRequest, pr *acts.Progress) error
 	bring(ctx context.Context, p cluster.Package) error
 }
 
-func (y *engine) build(ctx context.Context, actor cluster.Actor, o order, pr *acts.Progress) error {
+func (y *engine) build(ctx context.Context, actor cluster.Actor, o buildRequest, pr *acts.Progress) error {
 	return y.builder.build(ctx, actor, o, pr)
 }
 
 // Idle reports whether nothing is being sent and no nudge is pending.
-func (y *engine) Idle() bool { return y.travel.idle() }
+func (y *engine) Idle() bool { return y.tasks.idle() }
 
 // HasFailed sets the backoff of a package as if fetching it had been failing for long.
 func (y *engine) HasFailed(p cluster.Package, long time.Duration) {
-	y.travel.mu.Lock()
-	defer y.travel.mu.Unlock()
-	y.travel.paused[fileOf(p)] = pause{length: long}
+	y.tasks.mu.Lock()
+	defer y.tasks.mu.Unlock()
+	y.tasks.paused[backoffKey(p)] = backoffState{length: long}
 }
 
 // Nudge makes the engine check for work now.
-func (y *engine) Nudge() { y.travel.nudge() }
+func (y *engine) Nudge() { y.tasks.nudge() }
 
 const (
 	// sendPause and sendShare bound the cost of checking for work: the state may change many times a second.
 	sendPause = 20 * time.Millisecond
 	sendShare = 20          // a check of 5 ms is followed by a pause of 100 ms
 	sendSaved = time.Second // idle time counts toward later pauses up to this, so one key does not wait at each step
-	idleMost  = time.Minute
+	maxIdle   = time.Minute
 	fullPause = 2 * time.Second // between checks of a full disk
 
-	// takeOver is the time that a possible sender of a key waits for each reachable sender that ranks before it.
-	takeOver = 10 * time.Second
+	// takeoverDelay is the time that a possible sender of a key waits for each reachable sender that ranks before it.
+	takeoverDelay = 10 * time.Second
 
-	// maxTravelling bounds the keys of an automatic package, so that an interrupted receiver repeats little and others see progress.
-	maxTravelling = 500
+	// maxAutoKeys bounds the keys of an automatic package, so that an interrupted receiver repeats little and others see progress.
+	maxAutoKeys = 500
 )
 
-// travel tracks the engine's running tasks and their backoff.
-type travel struct {
+// scheduler tracks the engine's running tasks and their backoff.
+type scheduler struct {
 	mu      sync.Mutex
 	wake    chan struct{}
 	busy    map[string]bool                       // by "send/" or "receive/" and slot: one round at a time
-	paused  map[string]pause                      // backoff by the same keys, and by "package/" and SHA-256
+	paused  map[string]backoffState               // backoff by the same keys, and by "package/" and SHA-256
 	noticed map[string]map[cluster.Pair]time.Time // by slot: when this node first saw that a key is due
 	census  map[string]*coverage.Census           // by slot
 }
 
-func newTravel() travel {
-	return travel{wake: make(chan struct{}, 1), busy: map[string]bool{}, paused: map[string]pause{},
+func newScheduler() scheduler {
+	return scheduler{wake: make(chan struct{}, 1), busy: map[string]bool{}, paused: map[string]backoffState{},
 		noticed: map[string]map[cluster.Pair]time.Time{}, census: map[string]*coverage.Census{}}
 }
 
-func (t *travel) nudge() {
+func (t *scheduler) nudge() {
 	select {
 	case t.wake <- struct{}{}:
 	default:
@@ -94,7 +94,7 @@ func (t *travel) nudge() {
 }
 
 // begin starts f as the task what, unless that is running or backing off. It then returns when the backoff ends.
-func (t *travel) begin(run func(task func()), what string, f func() error) (again time.Time) {
+func (t *scheduler) begin(run func(task func()), what string, f func() error) (again time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p := t.paused[what]; t.busy[what] || time.Now().Before(p.until) {
@@ -103,7 +103,7 @@ func (t *travel) begin(run func(task func()), what string, f func() error) (agai
 	t.busy[what] = true
 	run(func() {
 		err := f()
-		t.ended(what, err, sendMost)
+		t.ended(what, err, maxSendBackoff)
 		t.mu.Lock()
 		delete(t.busy, what)
 		t.mu.Unlock()
@@ -112,10 +112,10 @@ func (t *travel) begin(run func(task func()), what string, f func() error) (agai
 	return time.Time{}
 }
 
-func (t *travel) idle() bool { return len(t.wake) == 0 && t.running("send/") == 0 }
+func (t *scheduler) idle() bool { return len(t.wake) == 0 && t.running("send/") == 0 }
 
 // running counts the running tasks whose name starts with kind.
-func (t *travel) running(kind string) (n int) {
+func (t *scheduler) running(kind string) (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for what := range t.busy {
@@ -127,7 +127,7 @@ func (t *travel) running(kind string) (n int) {
 }
 
 // ended resets the backoff of a task after success, and doubles it after an error.
-func (t *travel) ended(what string, err error, most time.Duration) {
+func (t *scheduler) ended(what string, err error, most time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err == nil {
@@ -135,19 +135,19 @@ func (t *travel) ended(what string, err error, most time.Duration) {
 		return
 	}
 	p := t.paused[what]
-	p.length = min(max(2*p.length, travelPause), most)
+	p.length = min(max(2*p.length, minBackoff), most)
 	p.until = time.Now().Add(p.length)
 	t.paused[what] = p
 }
 
-func (t *travel) pause(what string) pause {
+func (t *scheduler) pause(what string) backoffState {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.paused[what]
 }
 
-// forgive resets the backoff of the given tasks.
-func (t *travel) forgive(what ...string) {
+// resetBackoff resets the backoff of the given tasks.
+func (t *scheduler) resetBackoff(what ...string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, w := range what {
@@ -155,21 +155,21 @@ func (t *travel) forgive(what ...string) {
 	}
 }
 
-// forgiveAll allows every task to retry immediately, but keeps the lengths of their backoffs.
-func (t *travel) forgiveAll() {
+// retryAll allows every task to retry immediately, but keeps the lengths of their backoffs.
+func (t *scheduler) retryAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for what, p := range t.paused {
-		t.paused[what] = pause{length: p.length}
+		t.paused[what] = backoffState{length: p.length}
 	}
 }
 
 // Bounds of the backoff. Each attempt to send, destroy or seal is audited, and a token that always refuses must not fill the log.
 // Attempts to fetch a file are not audited.
 const (
-	travelPause = time.Second
-	fetchMost   = time.Minute
-	sendMost    = 30 * time.Minute
+	minBackoff      = time.Second
+	maxFetchBackoff = time.Minute
+	maxSendBackoff  = 30 * time.Minute
 )
 
 // Travel runs the engine until ctx is done: it watches the state and starts the work that is due.
@@ -179,21 +179,21 @@ func (y *engine) Travel(ctx context.Context) {
 	for {
 		s, changed := y.h.Cluster.Watch()
 		began := time.Now()
-		next := began.Add(idleMost)
+		next := began.Add(maxIdle)
 		if isFull := y.around.Full(); isFull {
 			wasFull, next = true, began.Add(fullPause)
 		} else if wasFull { // retry what failed for lack of space
 			wasFull = false
-			y.travel.forgiveAll()
+			y.tasks.retryAll()
 		}
 		if y.h.Cluster.Status().Quorum {
-			for _, at := range []time.Time{y.receiveDue(ctx, s), y.sendDue(ctx, s), y.obeyDue(ctx, s), y.followDue(ctx, s), y.dataDue(ctx, s)} {
+			for _, at := range []time.Time{y.receiveDue(ctx, s), y.sendDue(ctx, s), y.startDestroyAndSeal(ctx, s), y.startDueDeletions(ctx, s), y.dataDue(ctx, s)} {
 				if !at.IsZero() && at.Before(next) {
 					next = at
 				}
 			}
 		} else {
-			y.attendance.interruptAll()
+			y.uptime.interruptAll()
 			next = began.Add(time.Second)
 		}
 		rested = time.Now().Add(max(rested.Sub(began), -sendSaved) + sendShare*time.Since(began))
@@ -202,7 +202,7 @@ func (y *engine) Travel(ctx context.Context) {
 		}
 		select {
 		case <-changed:
-		case <-y.travel.wake:
+		case <-y.tasks.wake:
 		case <-time.After(time.Until(next)):
 		case <-ctx.Done():
 			return
@@ -223,23 +223,23 @@ func sleep(ctx context.Context, d time.Duration) bool {
 // sendDue starts a round in each slot in which it is this node's turn, and returns when to check again.
 func (y *engine) sendDue(ctx context.Context, s *cluster.State) (again time.Time) {
 	later := func(at time.Time) { again = retry.Soonest(again, at) }
-	maps.DeleteFunc(y.travel.census, func(label string, _ *coverage.Census) bool {
+	maps.DeleteFunc(y.tasks.census, func(label string, _ *coverage.Census) bool {
 		slot := s.Slots[label]
 		return !slot.Sync.ByItself() || !y.around.Slots.IsOpen(label)
 	})
 	for label, slot := range s.Slots {
 		if !y.around.Slots.IsOpen(label) {
-			y.travel.forgive("send/"+label, "destroy/"+label, "seal/"+label, "follow/"+label) // retry as soon as it reopens
+			y.tasks.resetBackoff("send/"+label, "destroy/"+label, "seal/"+label, "follow/"+label) // retry as soon as it reopens
 			continue
 		}
 		if !slot.Sync.ByItself() {
 			continue
 		}
-		due, at := y.turns(s, label)
+		due, at := y.dueParcels(s, label)
 		later(at)
-		y.addressable(s, label, due)
+		y.dropUnaddressable(s, label, due)
 		if len(due) > 0 {
-			later(y.travel.begin(y.h.Go, "send/"+label, func() error { return y.sendRound(ctx, label, due) }))
+			later(y.tasks.begin(y.h.Go, "send/"+label, func() error { return y.sendRound(ctx, label, due) }))
 		}
 	}
 	return again
@@ -251,9 +251,9 @@ type parcel struct {
 	certs bool
 }
 
-// addressable removes from due the nodes that cannot receive a package now, so that they do not block others. That includes nodes
+// dropUnaddressable removes from due the nodes that cannot receive a package now, so that they do not block others. That includes nodes
 // that would refuse it for clock skew, which every console reports. They are checked again on each change, and each minute.
-func (y *engine) addressable(s *cluster.State, label string, due map[parcel][]string) {
+func (y *engine) dropUnaddressable(s *cluster.State, label string, due map[parcel][]string) {
 	problems := map[parcel]string{} // by node
 	for what, nodes := range due {
 		due[what] = slices.DeleteFunc(nodes, func(name string) bool {
@@ -273,17 +273,17 @@ func (y *engine) addressable(s *cluster.State, label string, due map[parcel][]st
 	}
 }
 
-// turns returns the keys of a slot that this node must send now, with their receivers, and when the next key is due.
-func (y *engine) turns(s *cluster.State, label string) (due map[parcel][]string, again time.Time) {
+// dueParcels returns the keys of a slot that this node must send now, with their receivers, and when the next key is due.
+func (y *engine) dueParcels(s *cluster.State, label string) (due map[parcel][]string, again time.Time) {
 	me, now := y.h.Name(), y.h.Now()
-	was, seen := y.travel.noticed[label], map[cluster.Pair]time.Time{}
+	was, seen := y.tasks.noticed[label], map[cluster.Pair]time.Time{}
 	due = map[parcel][]string{}
-	if y.travel.census[label] == nil {
-		y.travel.census[label] = coverage.NewCensus()
+	if y.tasks.census[label] == nil {
+		y.tasks.census[label] = coverage.NewCensus()
 	}
-	for _, w := range y.travel.census[label].Ways(s, label, s.Slots[label].Sync, now) {
+	for _, w := range y.tasks.census[label].Ways(s, label, s.Slots[label].Sync, now) {
 		if _, answered := s.Packages[w.Package].Receipts[w.Node]; answered { // if no report follows, it is due again without a change of state
-			again = retry.Soonest(again, now.Add(travelPause))
+			again = retry.Soonest(again, now.Add(minBackoff))
 		}
 		rank := slices.Index(w.Senders, me)
 		if w.State != coverage.WayDue || rank < 0 {
@@ -301,7 +301,7 @@ func (y *engine) turns(s *cluster.State, label string) (due map[parcel][]string,
 		}
 		for _, before := range w.Senders[:rank] {
 			if y.around.Peers.Seen(before).Answers {
-				first = first.Add(takeOver)
+				first = first.Add(takeoverDelay)
 			}
 		}
 		if rank > 0 && first.After(at) && first.After(now) {
@@ -314,7 +314,7 @@ func (y *engine) turns(s *cluster.State, label string) (due map[parcel][]string,
 		what := parcel{w.Key, w.Certs}
 		due[what] = append(due[what], w.Node)
 	}
-	y.travel.noticed[label] = seen
+	y.tasks.noticed[label] = seen
 	return due, again
 }
 
@@ -336,11 +336,11 @@ func (y *engine) sendRound(ctx context.Context, label string, due map[parcel][]s
 		keys := groups[to]
 		slices.Sort(keys)
 		for nodes := range slices.Chunk(strings.Split(to.to, "\x00"), syncpkg.MaxReceivers) {
-			for chunk := range slices.Chunk(keys, maxTravelling) {
+			for chunk := range slices.Chunk(keys, maxAutoKeys) {
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}
-				errs = append(errs, y.send(ctx, nodes, order{slot: label, keys: chunk, certs: to.certs, auto: true}))
+				errs = append(errs, y.send(ctx, nodes, buildRequest{slot: label, keys: chunk, certs: to.certs, auto: true}))
 			}
 		}
 	}
@@ -348,7 +348,7 @@ func (y *engine) sendRound(ctx context.Context, label string, due map[parcel][]s
 }
 
 // send creates one package, in a job that the node owns.
-func (y *engine) send(ctx context.Context, to []string, o order) error {
+func (y *engine) send(ctx context.Context, to []string, o buildRequest) error {
 	s := y.h.State()
 	for _, name := range to {
 		r := coverage.Receiver{Node: name, Lacks: len(o.keys)}
@@ -363,9 +363,9 @@ func (y *engine) send(ctx context.Context, to []string, o order) error {
 	}
 	job := y.h.Jobs.Start("build", "slot/"+o.slot, y.h.Self(), func(ctx context.Context, pr *acts.Progress) error {
 		build := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot,
-			Detail: what + " for " + names(o.receivers) + ", by the policy of the slot"}
+			Detail: what + " for " + receiverNames(o.receivers) + ", by the policy of the slot"}
 		return y.h.Acts.Do(ctx, build, func() error {
-			err := y.porter.build(ctx, y.h.Self(), o, pr)
+			err := y.transferer.build(ctx, y.h.Self(), o, pr)
 			if errors.Is(err, cluster.Conflict) {
 				pr.Say("not needed: %v", err)
 				return nil

@@ -19,12 +19,12 @@ func TestSenderWakesAfterReceipt(t *testing.T) {
 		Keys:     map[string]map[string]cluster.Inventory{"demo": {"node1": {Keys: map[string]cluster.Held{"key": {Fingerprint: "key"}}}}},
 		Packages: map[string]cluster.Package{"package": p},
 	}
-	y := &engine{h: nodetest.Host(t), travel: newTravel()}
-	if _, again := y.turns(s, "demo"); !again.IsZero() {
+	y := &engine{h: nodetest.Host(t), tasks: newScheduler()}
+	if _, again := y.dueParcels(s, "demo"); !again.IsZero() {
 		t.Errorf("before the receipt, the sender looks again at %v", again)
 	}
 	p.Receipts["node2"] = cluster.Receipt{Time: time.Now()}
-	if _, again := y.turns(s, "demo"); again.IsZero() || time.Until(again) > travelPause {
+	if _, again := y.dueParcels(s, "demo"); again.IsZero() || time.Until(again) > minBackoff {
 		t.Errorf("after the receipt, the sender looks again at %v", again)
 	}
 }

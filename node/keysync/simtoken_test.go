@@ -103,7 +103,7 @@ type simPorter struct {
 }
 
 // build keeps a package of what the token holds, and records it.
-func (p *simPorter) build(ctx context.Context, actor cluster.Actor, o order, pr *acts.Progress) error {
+func (p *simPorter) build(ctx context.Context, actor cluster.Actor, o buildRequest, pr *acts.Progress) error {
 	t := p.n.token
 	time.Sleep(time.Duration(len(o.keys)) * simWrap)
 	if t.ends("build: exported") {
@@ -138,7 +138,7 @@ func (p *simPorter) bring(ctx context.Context, record cluster.Package) error {
 	m := p.run
 	file := p.fetch(record)
 	if file == nil {
-		return errUnreached
+		return errUnreachable
 	}
 	imports := acts.Act{Actor: m.h.Self(), Permission: cluster.MaySynchronize, Name: "sync.import", Object: "slot/" + record.Slot, Detail: "package " + record.ID}
 	return m.h.Acts.Do(ctx, imports, func() error { return p.unpack(ctx, record, file) })
@@ -170,19 +170,19 @@ func (p *simPorter) unpack(ctx context.Context, record cluster.Package, file []c
 			return context.Canceled
 		}
 	}
-	kept := keptReceipt{Package: record.ID, JWS: strings.Repeat("x", 700+500*len(file)), Receipt: receipt} // as long as a real one
-	if replicated(kept.JWS, record) {
+	kept := storedReceipt{Package: record.ID, JWS: strings.Repeat("x", 700+500*len(file)), Receipt: receipt} // as long as a real one
+	if fitsReplicated(kept.JWS, record) {
 		kept.Receipt.Statement = kept.JWS
 	}
 	if err := m.store.Put(store.Receipts, record.ID, kept); err != nil {
 		return err
 	}
 	t.change(func(t *simToken) { t.files[record.SHA256] = file })
-	return errors.Join(p.run.sync.tellReceipt(ctx, kept), t.report(ctx, record.Slot))
+	return errors.Join(p.run.sync.recordReceipt(ctx, kept), t.report(ctx, record.Slot))
 }
 
 func (p *simPorter) fetch(record cluster.Package) []cluster.Held {
-	for _, name := range p.run.sync.keepers(record) {
+	for _, name := range p.run.sync.fileHolders(record) {
 		for _, other := range p.n.w.nodes {
 			if other.name != name || other.member() == nil || other.cut.Load() != nil || p.n.cut.Load() != nil {
 				continue

@@ -307,7 +307,7 @@ func (n *simNode) start() {
 	run.h = acts.NewHost(acts.Host{Node: n.name, Cluster: &simReplica{Cluster: n.w.voters[slices.Index(n.w.nodes, n)%len(n.w.voters)], n: n, run: run}, Store: s, Log: slog.New(slog.DiscardHandler),
 		Now: time.Now, Fault: func(string) {}, Write: func(_ string, write func() error) error { return write() }, Removed: func() time.Time { return time.Time{} }, Member: func() error { return nil }, Go: run.tasks.Go})
 	run.sync = New(run.h, Around{Dir: n.dir, Full: func() bool { return false }, Slots: simSlots{}, Peers: run.peers, Identity: simOwner{n.w.poc}, MemberKeys: n.memberKeys})
-	run.sync.porter = &simPorter{run, n}
+	run.sync.transferer = &simPorter{run, n}
 	n.mu.Lock()
 	n.run = run
 	n.mu.Unlock()

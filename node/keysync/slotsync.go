@@ -59,7 +59,7 @@ func countWays(list []coverage.Way) map[coverage.WayState]int {
 
 // SetPolicy changes the synchronization policy of a slot. replaces is the version that the actor saw, or nil for any.
 func (y *Decisions) SetPolicy(ctx context.Context, actor cluster.Actor, label string, p cluster.SyncPolicy, replaces *uint64) error {
-	p, err := y.settable(label, p)
+	p, err := y.normalizePolicy(label, p)
 	if err != nil {
 		return err
 	}
@@ -67,8 +67,8 @@ func (y *Decisions) SetPolicy(ctx context.Context, actor cluster.Actor, label st
 	return err
 }
 
-// settable normalizes and validates a policy. The cluster validates it again when it applies the command.
-func (y *Decisions) settable(label string, p cluster.SyncPolicy) (cluster.SyncPolicy, error) {
+// normalizePolicy normalizes and validates a policy. The cluster validates it again when it applies the command.
+func (y *Decisions) normalizePolicy(label string, p cluster.SyncPolicy) (cluster.SyncPolicy, error) {
 	s := y.h.State()
 	slot, ok := s.Slots[label]
 	if !ok {
@@ -93,12 +93,12 @@ func (y *Decisions) settable(label string, p cluster.SyncPolicy) (cluster.SyncPo
 	}
 	if n := len(slot.Seats); len(p.Nodes) == 0 && p.Ready > n {
 		return p, acts.Refuse("a key could never be ready: it must be on %s, but only %s a token in slot %q: create the slot on more nodes first",
-			acts.Plural(p.Ready, "node"), haveWord(n), label)
+			acts.Plural(p.Ready, "node"), nodesHavePhrase(n), label)
 	}
 	return p, nil
 }
 
-func haveWord(nodes int) string {
+func nodesHavePhrase(nodes int) string {
 	if nodes == 1 {
 		return "one node has"
 	}
@@ -121,7 +121,7 @@ type Foresight struct {
 	Now     map[coverage.WayState]int `json:"now"`     // the number of missing keys by state, counted once for each node that lacks them
 	Then    map[coverage.WayState]int `json:"then"`    // the same under the new policy
 	Sealed  int                       `json:"sealed"`  // the number of keys that would become not extractable immediately
-	Ways    []ForeseenWay             `json:"ways"`    // up to 200 missing keys, starting with those whose state would change; see maxForeseen
+	Ways    []ForeseenWay             `json:"ways"`    // up to 200 missing keys, starting with those whose state would change; see maxPreviewRows
 	More    int                       `json:"more"`    // how many more are not listed
 
 	SealedUnsaved int `json:"sealed_without_backup,omitempty"` // of Sealed: no stored backup restores them as they are
@@ -142,20 +142,20 @@ type ForeseenWay struct {
 // WayOutside is the state of a missing key whose receiver or holders do not participate.
 const WayOutside coverage.WayState = "does not take part"
 
-// maxForeseen bounds the rows of a Foresight to a number that users can review.
-const maxForeseen = 200
+// maxPreviewRows bounds the rows of a Foresight to a number that users can review.
+const maxPreviewRows = 200
 
 // Foresee previews the effect of a policy on the keys of a slot.
 func (y *Decisions) Foresee(label string, p cluster.SyncPolicy) (Foresight, error) {
-	p, err := y.settable(label, p)
+	p, err := y.normalizePolicy(label, p)
 	if err != nil {
 		return Foresight{}, err
 	}
-	return foresee(y.h.State(), label, p, y.h.Now()), nil
+	return previewPolicy(y.h.State(), label, p, y.h.Now()), nil
 }
 
-// foresee is a pure function of the replicated state. Its cost is linear in keys times nodes.
-func foresee(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time) Foresight {
+// previewPolicy is a pure function of the replicated state. Its cost is linear in keys times nodes.
+func previewPolicy(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time) Foresight {
 	slot := s.Slots[label]
 	f := Foresight{Slot: label, Policy: p, Version: slot.Sync.Version, Ways: []ForeseenWay{}}
 	before, after := allWays(s, label, slot.Sync, now), allWays(s, label, p, now)
@@ -177,8 +177,8 @@ func foresee(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time
 		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Key.Label, b.Key.Label),
 			cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint), cmp.Compare(a.Node, b.Node))
 	})
-	if n := len(f.Ways); n > maxForeseen {
-		f.Ways, f.More = f.Ways[:maxForeseen:maxForeseen], n-maxForeseen
+	if n := len(f.Ways); n > maxPreviewRows {
+		f.Ways, f.More = f.Ways[:maxPreviewRows:maxPreviewRows], n-maxPreviewRows
 	}
 	return f
 }

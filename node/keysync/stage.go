@@ -28,9 +28,9 @@ import (
 type Files struct {
 	h        *acts.Host
 	around   Around
-	trust    *trustees
+	trust    *trustChecker
 	staging  chan struct{} // limits concurrent uploads
-	refusals refusals
+	refusals refusalLimiter
 }
 
 const maxPackageFile = syncpkg.MaxHead + syncpkg.MaxBody
@@ -38,9 +38,9 @@ const maxPackageFile = syncpkg.MaxHead + syncpkg.MaxBody
 // Limits on stored package files; the oldest are removed first. Users' files are counted separately, so that automatic packages do
 // not evict them. So are automatic packages that a receiver has not answered.
 const (
-	mostStaged    = 100
-	mostTravelled = 20
-	mostWaiting   = 1000
+	maxUserFiles    = 100
+	maxAutoFiles    = 20
+	maxAwaitedFiles = 1000
 )
 
 // packageSuffix marks complete files.
@@ -93,18 +93,18 @@ func (y *Files) stage(ctx context.Context, actor cluster.Actor, r io.Reader, wan
 	sum := sha256.New()
 	limited := &io.LimitedReader{R: r, N: maxPackageFile + 1}
 	in := bufio.NewReader(limited)
-	first, _ := in.Peek(mostMistaken)
+	first, _ := in.Peek(sniffLen)
 	first = bytes.Clone(first)
-	head, err := syncpkg.Check(io.TeeReader(in, io.MultiWriter(tmp, sum)), y.h.Now(), y.trust.trustIn(y.h.Now()))
+	head, err := syncpkg.Check(io.TeeReader(in, io.MultiWriter(tmp, sum)), y.h.Now(), y.trust.trustAt(y.h.Now()))
 	if limited.N == 0 {
 		err = &syncpkg.Error{Kind: syncpkg.ErrTooLarge, Err: fmt.Errorf("the file is larger than %d MiB, so it is not a package", maxPackageFile>>20)}
 	}
 	if err == nil {
-		err = y.trust.madeUnder(head.Header)
+		err = y.trust.checkCreatedAfterTrust(head.Header)
 	}
 	if err != nil {
-		err = packageError(asWhat(first, err))
-		y.tellRefusedFile(ctx, actor, tmp, hex.EncodeToString(sum.Sum(nil)), err)
+		err = packageError(explainWrongFile(first, err))
+		y.auditRefusedUpload(ctx, actor, tmp, hex.EncodeToString(sum.Sum(nil)), err)
 		return coverage.Staged{}, err
 	}
 	digest := hex.EncodeToString(sum.Sum(nil))
@@ -112,7 +112,7 @@ func (y *Files) stage(ctx context.Context, actor cluster.Actor, r io.Reader, wan
 		err := fmt.Errorf("the file of package %s is not the one that node %s has recorded", head.Header.ID, head.Header.Source)
 		return coverage.Staged{}, packageError(&syncpkg.Error{Kind: syncpkg.ErrDigest, Err: err})
 	}
-	if err := y.trust.recorded(head, digest); err != nil {
+	if err := y.trust.checkReplacedKey(head, digest); err != nil {
 		return coverage.Staged{}, err
 	}
 	info, err := tmp.Stat()
@@ -208,12 +208,12 @@ func (y *Files) forgetOld() error {
 	}
 	byHand, travelled, waiting := 0, 0, 0
 	for _, s := range list {
-		count, most := &byHand, mostStaged
+		count, most := &byHand, maxUserFiles
 		switch {
 		case s.Auto && y.awaited(s.Header.ID):
-			count, most = &waiting, mostWaiting
+			count, most = &waiting, maxAwaitedFiles
 		case s.Auto:
-			count, most = &travelled, mostTravelled
+			count, most = &travelled, maxAutoFiles
 		}
 		if *count++; *count <= most || journal.IsOpen(y.h.Store, s.Header.ID) {
 			continue
@@ -279,11 +279,11 @@ type Inspection struct {
 // Inspect describes a package file, whether or not it verifies. It returns an error only if the file is not a package.
 func (y *Files) Inspect(r io.ReadSeeker) (Inspection, error) {
 	in := bufio.NewReader(r)
-	first, _ := in.Peek(mostMistaken)
+	first, _ := in.Peek(sniffLen)
 	first = bytes.Clone(first)
 	head, err := syncpkg.ReadHead(in)
 	if err != nil {
-		return Inspection{}, packageError(asWhat(first, err))
+		return Inspection{}, packageError(explainWrongFile(first, err))
 	}
 	i := Inspection{Header: head.Header, KeyID: head.KeyID, Digest: head.Digest(), ForMe: slices.Contains(head.Header.Receivers, y.h.Name())}
 	if _, err := r.Seek(int64(len(head.Raw)), io.SeekStart); err != nil {
@@ -293,8 +293,8 @@ func (y *Files) Inspect(r io.ReadSeeker) (Inspection, error) {
 	if _, err := r.Seek(0, io.SeekStart); err != nil {
 		return i, err
 	}
-	if _, err = syncpkg.Check(r, y.h.Now(), y.trust.trustIn(y.h.Now())); err == nil {
-		err = y.trust.madeUnder(head.Header)
+	if _, err = syncpkg.Check(r, y.h.Now(), y.trust.trustAt(y.h.Now())); err == nil {
+		err = y.trust.checkCreatedAfterTrust(head.Header)
 	}
 	if i.Verified = err == nil; !i.Verified {
 		i.Problem = err.Error()

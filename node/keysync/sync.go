@@ -80,14 +80,14 @@ type Apps interface {
 }
 
 func New(h *acts.Host, around Around) *Sync {
-	trust := &trustees{h: h, around: around, vouched: vouched{seen: map[[3]string]voucher{}}}
+	trust := &trustChecker{h: h, around: around, cache: receiverKeyCache{seen: map[[3]string]verifiedKeys{}}}
 	files := &Files{h: h, around: around, trust: trust, staging: make(chan struct{}, maxStaging),
-		refusals: refusals{told: map[refused]time.Time{}, spans: map[cluster.Actor]refusedIn{}}}
+		refusals: refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[cluster.Actor]refusalWindow{}}}
 	builder := &Builder{h: h, around: around, trust: trust, files: files}
 	receipts := &Receipts{h: h, around: around, trust: trust}
 	imports := &Importer{h: h, around: around, trust: trust, files: files, receipts: receipts,
-		importing: importing{busy: map[string]bool{}, retry: map[string]pause{}}}
-	e := &engine{h: h, around: around, trust: trust, files: files, builder: builder, receipts: receipts, imports: imports, travel: newTravel()}
-	e.porter = e
+		importLocks: importLocks{busy: map[string]bool{}, retry: map[string]backoffState{}}}
+	e := &engine{h: h, around: around, trust: trust, files: files, builder: builder, receipts: receipts, imports: imports, tasks: newScheduler()}
+	e.transferer = e
 	return &Sync{files, builder, imports, receipts, &Decisions{h: h, around: around}, e}
 }

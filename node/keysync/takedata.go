@@ -30,8 +30,8 @@ type objectKind struct {
 	certificates bool
 	noun, path   string
 	act          acts.Act // audits the copying
-	largest      int      // bytes of a value
-	atOnce       int      // objects in one act
+	maxSize      int      // bytes of a value
+	batchSize    int      // objects in one act
 
 	copied func(cluster.SyncPolicy) bool
 	name   func(hsm.Data) string // in the replicated state
@@ -42,7 +42,7 @@ type objectKind struct {
 }
 
 var dataKind = objectKind{
-	noun: "data object", path: DataPath, largest: hsm.MaxData, atOnce: cluster.MaxData,
+	noun: "data object", path: DataPath, maxSize: hsm.MaxData, batchSize: cluster.MaxData,
 	act:    acts.Act{Permission: cluster.MaySynchronize, Name: "data.take"},
 	copied: func(p cluster.SyncPolicy) bool { return p.Data },
 	name:   keyforms.DataName,
@@ -52,9 +52,9 @@ var dataKind = objectKind{
 	store:  (*hsm.Token).StoreData,
 }
 
-// longestAnswer bounds the size of a response: each object has names of 255 bytes and a value, in base64.
-func (k objectKind) longestAnswer() int64 {
-	return int64(cluster.MaxData * 2 * (k.largest + 3*hsm.MaxLabel))
+// maxResponseSize bounds the size of a response: each object has names of 255 bytes and a value, in base64.
+func (k objectKind) maxResponseSize() int64 {
+	return int64(cluster.MaxData * 2 * (k.maxSize + 3*hsm.MaxLabel))
 }
 
 // dataDue starts to copy the data objects and certificates that this node lacks, and returns when to check again.
@@ -63,15 +63,15 @@ func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time
 		for _, kind := range []objectKind{dataKind, keylessKind} {
 			what := "data/" + kind.noun + "/" + label
 			if !y.around.Slots.IsOpen(label) {
-				y.travel.forgive(what)
+				y.tasks.resetBackoff(what)
 				continue
 			}
-			sources := slices.Sorted(maps.Keys(y.wantedData(s, label, kind)))
-			if len(sources) > 0 && y.travel.running("data/") < takesAtOnce { // the engine wakes up when one ends
-				again = retry.Soonest(again, y.travel.begin(y.h.Go, what, func() error {
+			sources := slices.Sorted(maps.Keys(y.missingData(s, label, kind)))
+			if len(sources) > 0 && y.tasks.running("data/") < maxConcurrentImports { // the engine wakes up when one ends
+				again = retry.Soonest(again, y.tasks.begin(y.h.Go, what, func() error {
 					var errs []error
 					for _, source := range sources {
-						errs = append(errs, y.takeData(ctx, label, source, kind))
+						errs = append(errs, y.copyData(ctx, label, source, kind))
 					}
 					return errors.Join(errs...)
 				}))
@@ -81,18 +81,18 @@ func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time
 	return again
 }
 
-// wantedData returns the digests of the objects that this node lacks and can fetch now, by source node and object name.
-func (y *engine) wantedData(s *cluster.State, label string, kind objectKind) map[string]map[string]string {
+// missingData returns the digests of the objects that this node lacks and can fetch now, by source node and object name.
+func (y *engine) missingData(s *cluster.State, label string, kind objectKind) map[string]map[string]string {
 	slot, me := s.Slots[label], y.h.Name()
 	if !kind.copied(slot.Sync) || !slot.Takes(me) || s.Keys[label][me].Reported.IsZero() {
 		return nil
 	}
 	wanted := map[string]map[string]string{}
 	for _, o := range slotData(s, slot, kind, me) {
-		place := o.on(s, slot, me)
+		place := o.statusOn(s, slot, me)
 		i := slices.IndexFunc(place.from, func(node string) bool { return y.around.Peers.Seen(node).Answers })
 		if i < 0 || slices.ContainsFunc(o.same[me], func(other string) bool { // only one node writes to a shared token
-			return other < me && slot.Takes(other) && y.around.Peers.Seen(other).Answers && len(o.on(s, slot, other).from) > 0
+			return other < me && slot.Takes(other) && y.around.Peers.Seen(other).Answers && len(o.statusOn(s, slot, other).from) > 0
 		}) {
 			continue
 		}
@@ -105,30 +105,30 @@ func (y *engine) wantedData(s *cluster.State, label string, kind objectKind) map
 	return wanted
 }
 
-// takeData gets data objects from another node and puts them on the token.
-func (y *engine) takeData(ctx context.Context, label, source string, kind objectKind) error {
+// copyData gets data objects from another node and puts them on the token.
+func (y *engine) copyData(ctx context.Context, label, source string, kind objectKind) error {
 	token, err := y.around.Slots.Token(label)
 	if err != nil {
 		return err
 	}
-	sent, err := y.askForData(ctx, label, source, kind)
+	sent, err := y.fetchData(ctx, label, source, kind)
 	if err != nil {
 		return err
 	}
 	s := y.h.State()
-	wanted := y.wantedData(s, label, kind)[source] // the policy may have changed during the fetch
+	wanted := y.missingData(s, label, kind)[source] // the policy may have changed during the fetch
 	room := cluster.MaxData - len(s.Keys[label][y.h.Name()].Objects(kind.certificates).Held)
 	if len(wanted) == 0 {
 		return nil
 	}
 	theirs := s.Keys[label][source].Objects(kind.certificates).Held
-	taken, list := kind.fitting(slices.DeleteFunc(sent, func(d hsm.Data) bool { return !kind.listed(d, theirs) }), wanted, room)
+	taken, list := kind.selectWanted(slices.DeleteFunc(sent, func(d hsm.Data) bool { return !kind.listed(d, theirs) }), wanted, room)
 	if len(taken) == 0 {
 		return fmt.Errorf("node %s does not send the %ss that it is said to hold", source, kind.noun)
 	}
 	first := kind.name(taken[0])
 	for len(taken) > 0 {
-		n, take := min(len(taken), kind.atOnce), kind.act
+		n, take := min(len(taken), kind.batchSize), kind.act
 		take.Actor, take.Object = y.h.Self(), "slot/"+label
 		take.Detail = fmt.Sprintf("%s from %s: %s", acts.Plural(n, kind.noun), source, strings.Join(list[:n], ", "))
 		if err := y.h.Acts.Do(ctx, take, func() error { return kind.store(token, ctx, taken[:n]) }); err != nil {
@@ -139,14 +139,14 @@ func (y *engine) takeData(ctx context.Context, label, source string, kind object
 	if err := y.around.Keys.Look(ctx, label); err != nil {
 		return err
 	}
-	if _, still := y.wantedData(y.h.State(), label, kind)[source][first]; still { // an error makes the next try wait
+	if _, still := y.missingData(y.h.State(), label, kind)[source][first]; still { // an error makes the next try wait
 		return fmt.Errorf("the token does not show a %s that was just stored", kind.noun)
 	}
 	return nil
 }
 
-// fitting returns the received objects that are wanted and have the expected digest, with their display names.
-func (k objectKind) fitting(sent []hsm.Data, wanted map[string]string, room int) (taken []hsm.Data, list []string) {
+// selectWanted returns the received objects that are wanted and have the expected digest, with their display names.
+func (k objectKind) selectWanted(sent []hsm.Data, wanted map[string]string, room int) (taken []hsm.Data, list []string) {
 	seen := map[string]bool{}
 	for _, d := range sent {
 		name := k.name(d)
@@ -155,7 +155,7 @@ func (k objectKind) fitting(sent []hsm.Data, wanted map[string]string, room int)
 			continue
 		}
 		seen[name] = true
-		shown := called(keyforms.Shown(string(d.Application)), keyforms.Shown(string(d.Label)), keyforms.Shown(fmt.Sprintf("%x", d.ObjectID)))
+		shown := displayName(keyforms.Shown(string(d.Application)), keyforms.Shown(string(d.Label)), keyforms.Shown(fmt.Sprintf("%x", d.ObjectID)))
 		taken, list = append(taken, d), append(list, shown)
 		if k.certificates { // the audit trail must show which trust anchor came
 			list[len(list)-1] += " (SHA-256 " + name + ")"
@@ -164,12 +164,12 @@ func (k objectKind) fitting(sent []hsm.Data, wanted map[string]string, room int)
 	return taken, list
 }
 
-// askForData gets all objects of one kind that a node holds in a slot.
-func (y *engine) askForData(ctx context.Context, label, source string, kind objectKind) (sent []hsm.Data, err error) {
+// fetchData gets all objects of one kind that a node holds in a slot.
+func (y *engine) fetchData(ctx context.Context, label, source string, kind objectKind) (sent []hsm.Data, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchLimit)
 	defer cancel()
 	err = y.around.Peers.Get(ctx, source, kind.path+url.PathEscape(label), func(r io.Reader) error {
-		answer := json.NewDecoder(io.LimitReader(r, kind.longestAnswer()))
+		answer := json.NewDecoder(io.LimitReader(r, kind.maxResponseSize()))
 		for range cluster.MaxData { // one by one, so that a short text cannot become a long list
 			var d hsm.Data
 			if err := answer.Decode(&d); errors.Is(err, io.EOF) {

@@ -17,7 +17,7 @@ func TestTallyWords(t *testing.T) {
 			all.add([]string{a.Name})
 		}
 	}
-	text := strings.Join(all.words("did not preserve", 5000), "")
+	text := strings.Join(all.describe("did not preserve", 5000), "")
 	if len(text) > cluster.MaxUnkept {
 		t.Errorf("%d bytes: %s", len(text), text)
 	}

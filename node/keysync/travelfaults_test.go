@@ -167,7 +167,7 @@ func TestTurns(t *testing.T) {
 	holds(s, "node3", 0)
 	at := func(d time.Duration) (int, time.Duration) {
 		now = syncNow.Add(d)
-		due, again := y.turns(s, "CA")
+		due, again := y.dueParcels(s, "CA")
 		if again.IsZero() {
 			return len(due), 0
 		}
@@ -175,16 +175,16 @@ func TestTurns(t *testing.T) {
 	}
 	answers := func(last time.Time) { peers.seen["node1"] = acts.Seen{Last: last} }
 	answers(time.Now().Add(time.Hour))
-	if n, again := at(0); n != 0 || again != takeOver {
+	if n, again := at(0); n != 0 || again != takeoverDelay {
 		t.Errorf("while the first answers: %d keys, again after %v", n, again)
 	}
-	if n, _ := at(takeOver - 1); n != 0 {
+	if n, _ := at(takeoverDelay - 1); n != 0 {
 		t.Error("the second was too early")
 	}
-	if n, _ := at(takeOver); n != 1 {
+	if n, _ := at(takeoverDelay); n != 1 {
 		t.Error("the second does not take over from one that answers and does nothing")
 	}
-	y.travel.noticed = map[string]map[cluster.Pair]time.Time{}
+	y.tasks.noticed = map[string]map[cluster.Pair]time.Time{}
 	answers(time.Time{})
 	if n, _ := at(0); n != 1 {
 		t.Error("the second waits for one that does not answer")
@@ -192,7 +192,7 @@ func TestTurns(t *testing.T) {
 	answers(time.Now().Add(time.Hour))
 	sentPackage(s, "1", turnedDown("damaged", 0))
 	sentPackage(s, "2", turnedDown("damaged", 0)) // so it is the turn of node1 again
-	if n, again := at(time.Second); n != 0 || again != coverage.RetryPause(2)+takeOver {
+	if n, again := at(time.Second); n != 0 || again != coverage.RetryPause(2)+takeoverDelay {
 		t.Errorf("after two packages: %d keys, again after %v", n, again)
 	}
 	sentPackage(s, "3", turnedDown("damaged", 0))
@@ -236,7 +236,7 @@ func TestUnwanted(t *testing.T) {
 		s := syncState(c.policy, 1)
 		sentPackage(s, "1")
 		c.f(s)
-		err := unwanted(s, s.Packages["1"], "node2")
+		err := checkStillWanted(s, s.Packages["1"], "node2")
 		if c.says == "" && err != nil || c.says != "" && (!acts.IsRefusal(err) || !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("%s: %v", c.what, err)
 		}
@@ -248,34 +248,34 @@ func TestPausesByPackage(t *testing.T) {
 	y := New(acts.NewHost(acts.Host{Node: "node2"}), Around{Dir: t.TempDir()})
 	one, two := cluster.Package{SHA256: "aa"}, cluster.Package{SHA256: "bb"}
 	failed := errors.New("it failed")
-	for want := travelPause; want < fetchMost; want *= 2 {
-		y.travel.ended(fileOf(one), failed, fetchMost)
-		if got := y.travel.pause(fileOf(one)).length; got != want {
+	for want := minBackoff; want < maxFetchBackoff; want *= 2 {
+		y.tasks.ended(backoffKey(one), failed, maxFetchBackoff)
+		if got := y.tasks.pause(backoffKey(one)).length; got != want {
 			t.Fatalf("a pause of %v, not of %v", got, want)
 		}
 	}
-	y.travel.ended(fileOf(one), failed, fetchMost)
-	if got := y.travel.pause(fileOf(one)); got.length != fetchMost || !got.until.After(time.Now()) {
+	y.tasks.ended(backoffKey(one), failed, maxFetchBackoff)
+	if got := y.tasks.pause(backoffKey(one)); got.length != maxFetchBackoff || !got.until.After(time.Now()) {
 		t.Errorf("the longest pause: %+v", got)
 	}
-	if got := y.travel.pause(fileOf(two)); got != (pause{}) {
+	if got := y.tasks.pause(backoffKey(two)); got != (backoffState{}) {
 		t.Errorf("another package waits: %+v", got)
 	}
 	y.AnswersAgain()
-	if got := y.travel.pause(fileOf(one)); got.length != fetchMost || got.until.After(time.Now()) {
+	if got := y.tasks.pause(backoffKey(one)); got.length != maxFetchBackoff || got.until.After(time.Now()) {
 		t.Errorf("after a node answers again: %+v", got)
 	}
 
 	if err := os.MkdirAll(filepath.Dir(y.part("aa")), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	y.travel.ended(fileOf(two), failed, fetchMost)
+	y.tasks.ended(backoffKey(two), failed, maxFetchBackoff)
 	for _, digest := range []string{"aa", "bb"} {
 		if err := os.WriteFile(y.part(digest), []byte("half"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	y.forgetParts(map[string]bool{fileOf(two): true})
+	y.forgetParts(map[string]bool{backoffKey(two): true})
 	if _, err := os.Stat(y.part("aa")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("half of a file that nobody expects is kept: %v", err)
 	}

@@ -31,7 +31,7 @@ type FileVerdict struct {
 // Good reports whether there are no findings.
 func (v *FileVerdict) Good() bool { return len(v.Findings) == 0 }
 
-func (v *FileVerdict) find(err error) {
+func (v *FileVerdict) addFinding(err error) {
 	if err != nil {
 		v.Findings = append(v.Findings, err.Error())
 	}
@@ -49,12 +49,12 @@ func VerifyFile(r io.Reader, owner, pic *x509.Certificate, now time.Time) (*File
 	if v.KeyID, err = syncpkg.Thumbprint(key); err != nil {
 		return nil, fmt.Errorf("the identity certificate: %w", err)
 	}
-	trust := func(_, node, kid string) (*ecdsa.PublicKey, error) { return key, v.signer(pic, node, kid) }
+	trust := func(_, node, kid string) (*ecdsa.PublicKey, error) { return key, v.checkSigner(pic, node, kid) }
 	in := bufio.NewReader(r)
 	if IsReceipt(in) {
-		err = v.receipt(in, trust)
+		err = v.verifyReceipt(in, trust)
 	} else {
-		err = v.pack(in, now, trust)
+		err = v.verifyPackage(in, now, trust)
 	}
 	if err != nil {
 		return nil, err
@@ -63,14 +63,14 @@ func VerifyFile(r io.Reader, owner, pic *x509.Certificate, now time.Time) (*File
 	if v.Receipt != nil { // a receipt does not expire: the certificates had to be valid when it was signed
 		at = v.Receipt.Time
 	}
-	v.find(identity.CheckOwner(owner, at))
+	v.addFinding(identity.CheckOwner(owner, at))
 	_, err = identity.CheckIdentity(pic, owner, at)
-	v.find(err)
+	v.addFinding(err)
 	return v, nil
 }
 
-// signer checks that the certificate matches the node and key that a signature names.
-func (v *FileVerdict) signer(pic *x509.Certificate, node, kid string) error {
+// checkSigner checks that the certificate matches the node and key that a signature names.
+func (v *FileVerdict) checkSigner(pic *x509.Certificate, node, kid string) error {
 	v.Node = node
 	switch {
 	case pic.Subject.CommonName != node:
@@ -81,7 +81,7 @@ func (v *FileVerdict) signer(pic *x509.Certificate, node, kid string) error {
 	return nil
 }
 
-func (v *FileVerdict) receipt(r io.Reader, trust syncpkg.Trust) error {
+func (v *FileVerdict) verifyReceipt(r io.Reader, trust syncpkg.Trust) error {
 	v.Kind = "receipt"
 	v.Unjudged = []string{"whether the node is a member now", "whether the cluster knows the package, and this very file of it",
 		"the proofs of the keys: those take their public keys"}
@@ -90,21 +90,21 @@ func (v *FileVerdict) receipt(r io.Reader, trust syncpkg.Trust) error {
 		return err
 	}
 	receipt, err := syncpkg.VerifyReceipt(jws, trust)
-	v.find(err)
+	v.addFinding(err)
 	if err == nil {
 		v.Receipt = &receipt
 	}
 	return nil
 }
 
-// pack verifies a package, reading it to the end.
-func (v *FileVerdict) pack(in *bufio.Reader, now time.Time, trust syncpkg.Trust) error {
+// verifyPackage verifies a package, reading it to the end.
+func (v *FileVerdict) verifyPackage(in *bufio.Reader, now time.Time, trust syncpkg.Trust) error {
 	v.Unjudged = []string{"whether the node is a member now, and which nodes trust it", "whether the receivers can open it, and what is in it"}
-	first, _ := in.Peek(mostMistaken)
+	first, _ := in.Peek(sniffLen)
 	first = bytes.Clone(first)
 	head, err := syncpkg.ReadHead(in)
 	if err != nil {
-		return asWhat(first, err)
+		return explainWrongFile(first, err)
 	}
 	h := head.Header
 	v.Header = &h
@@ -112,13 +112,13 @@ func (v *FileVerdict) pack(in *bufio.Reader, now time.Time, trust syncpkg.Trust)
 	if err == nil {
 		err = head.Verify(key)
 	}
-	v.find(err)
-	v.find(head.CheckBody(in))
+	v.addFinding(err)
+	v.addFinding(head.CheckBody(in))
 	switch clock := now.UTC().Format(time.RFC3339); {
 	case !now.Before(h.Expires):
-		v.find(fmt.Errorf("it expired at %s (the clock of this machine says %s)", h.Expires.UTC().Format(time.RFC3339), clock))
+		v.addFinding(fmt.Errorf("it expired at %s (the clock of this machine says %s)", h.Expires.UTC().Format(time.RFC3339), clock))
 	case now.Add(syncpkg.MaxSkew).Before(h.Created):
-		v.find(fmt.Errorf("it is from the future: created at %s (the clock of this machine says %s)", h.Created.UTC().Format(time.RFC3339), clock))
+		v.addFinding(fmt.Errorf("it is from the future: created at %s (the clock of this machine says %s)", h.Created.UTC().Format(time.RFC3339), clock))
 	}
 	return nil
 }

@@ -14,15 +14,15 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// vouched caches verified statements of receiver keys. Verifying one takes four P-521 signatures, and the engine checks a hundred
+// receiverKeyCache caches verified statements of receiver keys. Verifying one takes four P-521 signatures, and the engine checks a hundred
 // nodes on each change of state.
-type vouched struct {
+type receiverKeyCache struct {
 	mu   sync.Mutex
-	seen map[[3]string]voucher // by slot, node and scheme
+	seen map[[3]string]verifiedKeys // by slot, node and scheme
 }
 
-// A voucher is a verified statement. It is valid while its inputs are unchanged and none of them has expired.
-type voucher struct {
+// A verifiedKeys is a verified statement. It is valid while its inputs are unchanged and none of them has expired.
+type verifiedKeys struct {
 	statement   string
 	identity    []byte // certificate of the node that signed
 	owners      []*x509.Certificate
@@ -30,11 +30,11 @@ type voucher struct {
 	keys        syncpkg.ReceiverKeys
 }
 
-const voucherMost = time.Hour
+const maxCacheAge = time.Hour
 
-// ends returns the earliest expiry among the inputs.
-func (v *voucher) ends() time.Time {
-	ends := []time.Time{v.from.Add(voucherMost), v.keys.NotAfter}
+// expiry returns the earliest expiry among the inputs.
+func (v *verifiedKeys) expiry() time.Time {
+	ends := []time.Time{v.from.Add(maxCacheAge), v.keys.NotAfter}
 	for _, c := range v.owners {
 		ends = append(ends, c.NotAfter)
 	}
@@ -45,15 +45,15 @@ func (v *voucher) ends() time.Time {
 }
 
 // receiverKeys verifies and returns a member's receiver keys for a slot, for hsm.Scheme or hsm.SchemeRSA.
-func (y *trustees) receiverKeys(s *cluster.State, slot, name, scheme string) (syncpkg.ReceiverKeys, error) {
+func (y *trustChecker) receiverKeys(s *cluster.State, slot, name, scheme string) (syncpkg.ReceiverKeys, error) {
 	now, place, statement := y.h.Now(), [3]string{slot, name, scheme}, s.Slots[slot].Seats[name].Receiver
 	if scheme == hsm.SchemeRSA {
 		statement = s.Slots[slot].Seats[name].ReceiverRSA
 	}
-	v := voucher{statement: statement, identity: s.Nodes[name].Identity, owners: y.around.Identity.Owners(), from: now}
-	y.vouched.mu.Lock()
-	old, known := y.vouched.seen[place]
-	y.vouched.mu.Unlock()
+	v := verifiedKeys{statement: statement, identity: s.Nodes[name].Identity, owners: y.around.Identity.Owners(), from: now}
+	y.cache.mu.Lock()
+	old, known := y.cache.seen[place]
+	y.cache.mu.Unlock()
 	if known && !now.Before(old.from) && now.Before(old.until) &&
 		old.statement == v.statement && bytes.Equal(old.identity, v.identity) && slices.Equal(old.owners, v.owners) {
 		return old.keys, nil
@@ -62,15 +62,15 @@ func (y *trustees) receiverKeys(s *cluster.State, slot, name, scheme string) (sy
 	if v.keys, err = syncpkg.VerifyReceiverKeys(v.statement, y.around.MemberKeys(now), now); err != nil {
 		return v.keys, err
 	}
-	v.until = v.ends()
-	y.vouched.mu.Lock()
-	defer y.vouched.mu.Unlock()
-	y.vouched.seen[place] = v
+	v.until = v.expiry()
+	y.cache.mu.Lock()
+	defer y.cache.mu.Unlock()
+	y.cache.seen[place] = v
 	return v.keys, nil
 }
 
 // receiver returns a node's receiver keys for a slot, or why it cannot receive packages. Any HSM can receive certificates.
-func (y *trustees) receiver(s *cluster.State, slot, name string, certs bool) (syncpkg.ReceiverKeys, string) {
+func (y *trustChecker) receiver(s *cluster.State, slot, name string, certs bool) (syncpkg.ReceiverKeys, string) {
 	seat, ok := s.Slots[slot].Seats[name]
 	switch {
 	case !ok:

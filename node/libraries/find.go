@@ -13,8 +13,8 @@ import (
 	"syscall"
 )
 
-// places lists where packages and vendors install their libraries.
-var places = []string{
+// searchPatterns lists where packages and vendors install their libraries.
+var searchPatterns = []string{
 	"/usr/lib/pkcs11/*.so", "/usr/lib/*/pkcs11/*.so", "/usr/lib64/pkcs11/*.so", "/usr/local/lib/pkcs11/*.so",
 	"/usr/lib/softhsm/*.so", "/usr/lib/*/softhsm/*.so", "/usr/lib/*/opencryptoki/libopencryptoki.so",
 	"/usr/safenet/lunaclient/lib/libCryptoki2_64.so",
@@ -24,11 +24,11 @@ var places = []string{
 	"/usr/local/primus/lib/libprimusP11.so",
 }
 
-// kits lists the module files of p11-kit.
-var kits = []string{"/usr/share/p11-kit/modules/*.module", "/etc/pkcs11/modules/*.module"}
+// p11KitPatterns lists the module files of p11-kit.
+var p11KitPatterns = []string{"/usr/share/p11-kit/modules/*.module", "/etc/pkcs11/modules/*.module"}
 
-// relatives lists the directories for relative paths in those files.
-var relatives = []string{"/usr/lib/*/pkcs11", "/usr/lib/pkcs11", "/usr/lib64/pkcs11"}
+// p11KitDirs lists the directories for relative paths in those files.
+var p11KitDirs = []string{"/usr/lib/*/pkcs11", "/usr/lib/pkcs11", "/usr/lib64/pkcs11"}
 
 // noHSM lists name fragments of libraries that are proxies, or have no keys.
 var noHSM = []string{"p11-kit", "pkcs11-spy", "gnome-keyring", "onepin-", "keyferry-pkcs11"}
@@ -40,7 +40,7 @@ func Find(listed []Listed, owner int) []Library {
 		list = append(list, l.library())
 	}
 	found := map[string]string{} // real path -> path
-	for _, path := range slices.Concat(all(places), kitModules()) {
+	for _, path := range slices.Concat(globAll(searchPatterns), p11KitModules()) {
 		name := filepath.Base(path)
 		if slices.ContainsFunc(noHSM, func(part string) bool { return strings.Contains(name, part) }) {
 			continue
@@ -55,7 +55,7 @@ func Find(listed []Listed, owner int) []Library {
 	}
 	for _, path := range slices.Sorted(maps.Values(found)) {
 		lib := Library{}
-		for part, k := range known {
+		for part, k := range knownLibraries {
 			if strings.Contains(filepath.Base(path), part) {
 				lib = k
 			}
@@ -64,14 +64,14 @@ func Find(listed []Listed, owner int) []Library {
 		list = append(list, lib)
 	}
 	for i := range list {
-		if err := trusted(list[i].Path, uint32(owner)); err != nil {
+		if err := checkOwnership(list[i].Path, uint32(owner)); err != nil {
 			list[i].Problem = err.Error()
 		}
 	}
 	return list
 }
 
-func all(patterns []string) (paths []string) {
+func globAll(patterns []string) (paths []string) {
 	for _, p := range patterns {
 		found, _ := filepath.Glob(p) // the patterns are well-formed
 		paths = append(paths, found...)
@@ -79,9 +79,9 @@ func all(patterns []string) (paths []string) {
 	return paths
 }
 
-// kitModules returns the libraries that p11-kit's files name.
-func kitModules() (paths []string) {
-	for _, file := range all(kits) {
+// p11KitModules returns the libraries that p11-kit's files name.
+func p11KitModules() (paths []string) {
+	for _, file := range globAll(p11KitPatterns) {
 		f, err := os.Open(file)
 		if err != nil {
 			continue
@@ -93,8 +93,8 @@ func kitModules() (paths []string) {
 			case filepath.IsAbs(path):
 				paths = append(paths, filepath.Clean(path))
 			default:
-				for _, dir := range relatives {
-					paths = append(paths, all([]string{filepath.Join(dir, path)})...)
+				for _, dir := range p11KitDirs {
+					paths = append(paths, globAll([]string{filepath.Join(dir, path)})...)
 				}
 			}
 		}
@@ -103,11 +103,11 @@ func kitModules() (paths []string) {
 	return paths
 }
 
-const mostLinks = 40
+const maxLinks = 40
 
-// trusted returns an error if anyone but root could change a library: its file, or a directory or link on its path. owner is a user
+// checkOwnership returns an error if anyone but root could change a library: its file, or a directory or link on its path. owner is a user
 // ID that tests trust like root.
-func trusted(path string, owner uint32) error {
+func checkOwnership(path string, owner uint32) error {
 	at, rest, links := "/", strings.Split(filepath.Clean(path), "/"), 0
 	if !filepath.IsAbs(path) {
 		return fmt.Errorf("%s is not an absolute path", path)
@@ -128,7 +128,7 @@ func trusted(path string, owner uint32) error {
 			return fmt.Errorf("%s does not belong to root, so others could replace the library", next)
 		case mode.Type() == fs.ModeSymlink:
 			target, err := os.Readlink(next)
-			if links++; err != nil || links > mostLinks {
+			if links++; err != nil || links > maxLinks {
 				return fmt.Errorf("%s has links that lead nowhere", path)
 			}
 			if filepath.IsAbs(target) {

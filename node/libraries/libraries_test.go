@@ -29,7 +29,7 @@ func TestTrusted(t *testing.T) {
 	}
 	check := func(path, want string) {
 		t.Helper()
-		if err := trusted(path, me); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if err := checkOwnership(path, me); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
@@ -81,7 +81,7 @@ func TestFind(t *testing.T) {
 
 // TestSettings: what people enter gets to the library, and cannot become more than a value.
 func TestSettings(t *testing.T) {
-	net := known["nethsm_pkcs11"]
+	net := knownLibraries["nethsm_pkcs11"]
 	for name, bad := range map[string]map[string]string{
 		"missing": {"url": "https://hsm"}, "another": {"url": "https://hsm", "user": "op", "LD_PRELOAD": "/tmp/x.so"}, "no URL": {"url": "file:///etc", "user": "op"},
 		"with a password": {"url": "https://a:b@hsm", "user": "op"}, "two lines": {"url": "https://hsm", "user": "op\nlog_file: /etc/x"}, "long": {"url": "https://hsm", "user": strings.Repeat("x", 1001)},
@@ -100,7 +100,7 @@ func TestSettings(t *testing.T) {
 	if len(secrets) != 0 || !strings.Contains(text, `"username":"o\"p"`) || !strings.Contains(text, `"url":"https://hsm/api/v1"`) {
 		t.Errorf("%v, %s", secrets, text)
 	}
-	_, files = known["yubihsm_pkcs11"].Run(map[string]string{"url": "http://127.0.0.1:12345"})
+	_, files = knownLibraries["yubihsm_pkcs11"].Run(map[string]string{"url": "http://127.0.0.1:12345"})
 	if !slices.Equal(files["YUBIHSM_PKCS11_CONF"], []byte("connector = http://127.0.0.1:12345\n")) {
 		t.Errorf("%s", files)
 	}

@@ -54,8 +54,8 @@ func (l Listed) library() Library {
 	return lib
 }
 
-// known are libraries that need more than their path, by a part of the file's name.
-var known = map[string]Library{
+// knownLibraries are libraries that need more than their path, by a part of the file's name.
+var knownLibraries = map[string]Library{
 	"libcknfast": {Env: map[string]string{"CKNFAST_LOADSHARING": "1"}}, // or softcards are not shown
 	"yubihsm_pkcs11": {
 		Asks: []Setting{{Name: "url", Label: "URL of the yubihsm-connector", web: true}},

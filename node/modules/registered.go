@@ -55,8 +55,8 @@ type NewEntry struct {
 	Settings map[string]string `json:"settings,omitempty"` // values for the settings that the library lists, by name
 }
 
-// mostRegistered bounds the registered modules: each is a process.
-const mostRegistered = 20
+// maxRegistered bounds the registered modules: each is a process.
+const maxRegistered = 20
 
 // A Registry starts the registered modules. It works before the node belongs to a cluster.
 type Registry struct {
@@ -231,8 +231,8 @@ func (m *Modules) Register(ctx context.Context, actor cluster.Actor, q NewEntry)
 	return m.entry(r.Name)
 }
 
-// tryTime bounds the wait for a library's first answer.
-const tryTime = 30 * time.Second
+// startTimeout bounds the wait for a library's first answer.
+const startTimeout = 30 * time.Second
 
 // tryModule starts a module once, in a process of its own, to see whether it works.
 func (m *Modules) tryModule(ctx context.Context, r registration) error {
@@ -241,10 +241,10 @@ func (m *Modules) tryModule(ctx context.Context, r registration) error {
 		return err
 	}
 	var first error // the cause; later errors only follow from it
-	c.Patience, c.Written = tryTime, nil
+	c.Patience, c.Written = startTimeout, nil
 	c.Changed = func(e hsm.Event) { first = cmp.Or(first, e.Err) }
 	mod := hsm.Start(c)
-	ctx, cancel := context.WithTimeout(ctx, tryTime+5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout+5*time.Second)
 	defer cancel()
 	_, err = mod.Info(ctx)
 	mod.Close() // nothing changes after that
@@ -252,7 +252,7 @@ func (m *Modules) tryModule(ctx context.Context, r registration) error {
 		return nil
 	}
 	if err = cmp.Or(first, err); hsm.CodeOf(err) == hsm.Timeout {
-		err = fmt.Errorf("it did not answer within %d seconds", int(tryTime.Seconds()))
+		err = fmt.Errorf("it did not answer within %d seconds", int(startTimeout.Seconds()))
 	}
 	return acts.Refuse("the library does not work as a PKCS#11 module, so it was not started: %w", err)
 }
@@ -280,8 +280,8 @@ func (m *Modules) checkRegistration(r registration) error {
 	if slices.ContainsFunc(entries, func(e Entry) bool { return e.Name == r.Name }) {
 		return acts.Refusing(&cluster.Error{Code: cluster.Conflict, Message: fmt.Sprintf("there is a module %q on node %s: choose another name", r.Name, m.h.Name())})
 	}
-	if len(entries)-len(m.around.Configured) >= mostRegistered {
-		return acts.Refuse("%d modules are registered on node %s, which is the most: remove one first", mostRegistered, m.h.Name())
+	if len(entries)-len(m.around.Configured) >= maxRegistered {
+		return acts.Refuse("%d modules are registered on node %s, which is the most: remove one first", maxRegistered, m.h.Name())
 	}
 	if m.around.Slots.KeepsCodesOf(r.Name) { // another service could be sent these codes
 		return acts.Refuse("node %s still has codes of tokens of an earlier module %q: choose another name", m.h.Name(), r.Name)
@@ -372,7 +372,7 @@ func (m *Modules) Change(ctx context.Context, actor cluster.Actor, name string, 
 		switch {
 		case r.Disabled && !was:
 			m.around.Registry.Drop(name)
-			m.closed(name, ErrDisabled)
+			m.markSlotsDown(name, ErrDisabled)
 		case !r.Disabled && !m.around.Registry.Runs(name):
 			return m.enableModule(r)
 		}
@@ -384,8 +384,8 @@ func (m *Modules) Change(ctx context.Context, actor cluster.Actor, name string, 
 	return m.entry(name)
 }
 
-// closed marks the slots of a stopped module as down, with the reason.
-func (m *Modules) closed(module string, why error) {
+// markSlotsDown marks the slots of a stopped module as down, with the reason.
+func (m *Modules) markSlotsDown(module string, why error) {
 	for _, s := range m.around.Slots.Here() {
 		if s.Module == module { // its login is gone
 			m.around.Slots.ModuleChanged(module, hsm.Event{Serial: s.Serial, Err: why})

@@ -15,8 +15,8 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A selfTested is the stored result of a self-test: one per module, and one per token if administrators can configure tokens.
-type selfTested struct {
+// A testResult is the stored result of a self-test: one per module, and one per token if administrators can configure tokens.
+type testResult struct {
 	Version   string
 	Abilities []hsm.Ability
 	Time      time.Time
@@ -24,12 +24,12 @@ type selfTested struct {
 }
 
 // limited reports whether private keys can be copied in one direction only, or not at all.
-func (t selfTested) limited() bool {
+func (t testResult) limited() bool {
 	return hsm.Travels(t.Abilities, hsm.OnlySend) != "" || hsm.Travels(t.Abilities, hsm.OnlyReceive) != ""
 }
 
-// testAgain is the validity of a result that an administrator's policy may change.
-const testAgain = 24 * time.Hour
+// retestInterval is the validity of a result that an administrator's policy may change.
+const retestInterval = 24 * time.Hour
 
 // Test tests each module once per library version, on an open token. On HSMs with policies it tests each token daily, and a limited
 // one also after each start of the module and opening of the slot.
@@ -43,7 +43,7 @@ func (m *Modules) Test(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		rec, uniform := m.toTest(info)
+		rec, uniform := m.newResult(info)
 		for _, t := range info.Tokens {
 			if !t.LoggedIn {
 				continue
@@ -58,30 +58,30 @@ func (m *Modules) Test(ctx context.Context) {
 					opened = coverage.Latest(opened, s.Since)
 				}
 			}
-			m.testToken(ctx, mod, t.Serial, rec, opened, tokenTest(mod.Name(), t.Serial), mod.Name())
+			m.testToken(ctx, mod, t.Serial, rec, opened, tokenResultKey(mod.Name(), t.Serial), mod.Name())
 		}
 	}
 }
 
-// toTest returns an empty result for a module, and whether all its tokens behave alike.
-func (m *Modules) toTest(info hsm.Info) (rec selfTested, uniform bool) {
+// newResult returns an empty result for a module, and whether all its tokens behave alike.
+func (m *Modules) newResult(info hsm.Info) (rec testResult, uniform bool) {
 	rec.Version = fmt.Sprintf("%s %s %s", info.Manufacturer, info.Version, m.around.Version)
 	profile := hsm.ProfileOf(info)
 	rec.Maker = profile.Name
 	return rec, profile.Complete
 }
 
-// tokenTest returns the store key for the result of a token.
-func tokenTest(module, serial string) string { return module + "/" + serial }
+// tokenResultKey returns the store key for the result of a token.
+func tokenResultKey(module, serial string) string { return module + "/" + serial }
 
 // due reports whether a token needs another test. opened is zero if its abilities cannot change.
-func (t selfTested) due(opened time.Time) bool {
-	return !opened.IsZero() && (time.Since(t.Time) > testAgain || t.limited() && opened.After(t.Time))
+func (t testResult) due(opened time.Time) bool {
+	return !opened.IsZero() && (time.Since(t.Time) > retestInterval || t.limited() && opened.After(t.Time))
 }
 
 // testToken tests a token unless that was done, and stores the result under each name.
-func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string, rec selfTested, opened time.Time, names ...string) {
-	old, err := store.Get[selfTested](m.h.Store, store.Modules, names[0])
+func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string, rec testResult, opened time.Time, names ...string) {
+	old, err := store.Get[testResult](m.h.Store, store.Modules, names[0])
 	if err == nil && old.Version == rec.Version && !old.due(opened) || err != nil && !errors.Is(err, store.ErrAbsent) {
 		return
 	}
@@ -106,7 +106,7 @@ func (m *Modules) selfTest(ctx context.Context, mod *hsm.Module, serial string) 
 }
 
 // storeTest keeps the result of a self-test under each name.
-func (m *Modules) storeTest(module string, rec selfTested, names ...string) {
+func (m *Modules) storeTest(module string, rec testResult, names ...string) {
 	for _, a := range rec.Abilities {
 		m.h.Log.Info("self-test", "module", module, "test", a.Name, "ok", a.OK, "note", a.Why())
 	}
@@ -139,15 +139,15 @@ func (m *Modules) KeyLimits() []KeyLimit {
 }
 
 // testOf returns the result for a token, or else for its module.
-func (m *Modules) testOf(module, serial string) (selfTested, error) {
-	t, err := store.Get[selfTested](m.h.Store, store.Modules, tokenTest(module, serial))
+func (m *Modules) testOf(module, serial string) (testResult, error) {
+	t, err := store.Get[testResult](m.h.Store, store.Modules, tokenResultKey(module, serial))
 	if err != nil {
-		t, err = store.Get[selfTested](m.h.Store, store.Modules, module)
+		t, err = store.Get[testResult](m.h.Store, store.Modules, module)
 	}
 	return t, err
 }
 
-func (t selfTested) keyLimits(s slots.View) (limits []KeyLimit) {
+func (t testResult) keyLimits(s slots.View) (limits []KeyLimit) {
 	maker := hsm.ProfileNamed(t.Maker)
 	for _, way := range []struct{ way, remedy string }{{hsm.OnlySend, maker.Send}, {hsm.OnlyReceive, maker.Receive}} {
 		if why := hsm.Travels(t.Abilities, way.way); why != "" {
@@ -203,14 +203,14 @@ func (m *Modules) TestSlot(ctx context.Context, actor cluster.Actor, label strin
 		if err != nil {
 			return err
 		}
-		rec, uniform := m.toTest(info)
+		rec, uniform := m.newResult(info)
 		if rec.Abilities, err = mod.Token(here.Serial).SelfTest(ctx); err != nil {
 			return err
 		}
 		rec.Time = time.Now().UTC()
 		names := []string{mod.Name()}
 		if !uniform {
-			names = append(names, tokenTest(mod.Name(), here.Serial))
+			names = append(names, tokenResultKey(mod.Name(), here.Serial))
 		}
 		m.storeTest(mod.Name(), rec, names...)
 		m.around.Slots.Reattest(mod.Name())

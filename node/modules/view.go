@@ -58,7 +58,7 @@ func (m *Modules) List(ctx context.Context, now bool) []View {
 		info, err := mod.Info(ctx)
 		tokens := info.Tokens
 		if err == nil && now {
-			tokens = append(tokens[:len(tokens):len(tokens)], newcomers(ctx, mod, tokens)...)
+			tokens = append(tokens[:len(tokens):len(tokens)], newTokens(ctx, mod, tokens)...)
 		}
 		cancel()
 		switch {
@@ -72,7 +72,7 @@ func (m *Modules) List(ctx context.Context, now bool) []View {
 		default:
 			v.Problem = err.Error()
 		}
-		if t, err := store.Get[selfTested](m.h.Store, store.Modules, mod.Name()); err == nil {
+		if t, err := store.Get[testResult](m.h.Store, store.Modules, mod.Name()); err == nil {
 			v.Abilities, v.Tested = t.Abilities, t.Time
 		}
 		views = append(views, v)
@@ -80,8 +80,8 @@ func (m *Modules) List(ctx context.Context, now bool) []View {
 	return views
 }
 
-// newcomers returns the tokens that other programs have created since a module started. It restarts when a slot adopts one.
-func newcomers(ctx context.Context, mod *hsm.Module, known []hsm.TokenInfo) []hsm.TokenInfo {
+// newTokens returns the tokens that other programs have created since a module started. It restarts when a slot adopts one.
+func newTokens(ctx context.Context, mod *hsm.Module, known []hsm.TokenInfo) []hsm.TokenInfo {
 	now, err := mod.Fresh(ctx)
 	if err != nil {
 		return nil // still show the known tokens

@@ -22,15 +22,15 @@ func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w cluste
 		w.Sends = coverage.TellSchemes(hsm.SchemesOf(tested.Abilities, hsm.OnlySend))
 		w.Opens = coverage.TellSchemes(hsm.SchemesOf(tested.Abilities, hsm.OnlyReceive))
 		w.MLDSA = coverage.TellMLDSA(tested.Abilities)
-	case err != nil && !m.measured(ctx, module):
+	case err != nil && !m.knownWithoutTest(ctx, module):
 		w.Sends, w.Opens = coverage.Untested, coverage.Untested
 		m.Wake()
 	}
 	return w
 }
 
-// measured reports whether it is known without a test what the tokens of a module do.
-func (m *Modules) measured(ctx context.Context, module string) bool {
+// knownWithoutTest reports whether it is known without a test what the tokens of a module do.
+func (m *Modules) knownWithoutTest(ctx context.Context, module string) bool {
 	mod, err := m.around.Module(module)
 	if err != nil {
 		return true
@@ -50,8 +50,8 @@ func (m *Modules) Wake() {
 	}
 }
 
-// equipAgain is the retry delay after a device failed to create an RSA transport key.
-const equipAgain = 10 * time.Minute
+// rsaRetryDelay is the retry delay after a device failed to create an RSA transport key.
+const rsaRetryDelay = 10 * time.Minute
 
 // Equip creates RSA transport keys on the tokens that some node can reach in no other way. It runs as its own loop, because a device
 // may take minutes.
@@ -61,7 +61,7 @@ func (m *Modules) Equip(ctx context.Context) {
 		s, changed := m.h.Cluster.Watch()
 		for _, here := range m.around.Slots.Here() {
 			slot := s.Slots[here.Label]
-			if time.Since(failed[here.Label]) < equipAgain || s.Protocol() < protocolWrapping || here.State != cluster.Active ||
+			if time.Since(failed[here.Label]) < rsaRetryDelay || s.Protocol() < protocolWrapping || here.State != cluster.Active ||
 				slot.Seats[m.h.Name()].ReceiverRSA != "" || !coverage.NeedsRSA(slot, m.h.Name()) {
 				continue
 			}

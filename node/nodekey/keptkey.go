@@ -16,35 +16,35 @@ import (
 	"golang.org/x/crypto/argon2"
 )
 
-// keptFormat is the first field of node.key.sealed.
-const keptFormat = "keyferry-node-key-1"
+// sealedFormat is the first field of node.key.sealed.
+const sealedFormat = "keyferry-node-key-1"
 
-// A keptKey is the content of node.key.sealed: the node key, encrypted under a passphrase or a TPM.
-type keptKey struct {
-	Format    string      `json:"format"`
-	Protector string      `json:"protector"` // cluster.ByPassphrase or cluster.ByTPM
-	Argon2    *argonTerms `json:"argon2id,omitempty"`
-	Sealed    []byte      `json:"sealed,omitempty"` // AES-256-GCM under the key that argon2id derives from the passphrase
-	TPM       *tpmBlob    `json:"tpm,omitempty"`
+// A sealedKey is the content of node.key.sealed: the node key, encrypted under a passphrase or a TPM.
+type sealedKey struct {
+	Format    string       `json:"format"`
+	Protector string       `json:"protector"` // cluster.ByPassphrase or cluster.ByTPM
+	Argon2    *argonParams `json:"argon2id,omitempty"`
+	Sealed    []byte       `json:"sealed,omitempty"` // AES-256-GCM under the key that argon2id derives from the passphrase
+	TPM       *tpmBlob     `json:"tpm,omitempty"`
 }
 
-// argonTerms are the parameters of argon2id (RFC 9106).
-type argonTerms struct {
+// argonParams are the parameters of argon2id (RFC 9106).
+type argonParams struct {
 	Salt    []byte `json:"salt"`
 	Passes  uint32 `json:"passes"`
 	Memory  uint32 `json:"memory"` // KiB
 	Threads uint8  `json:"threads"`
 }
 
-// keyTerms is the choice of RFC 9106, section 4, if 2 GiB are too much: 64 MiB, three passes, four lanes. Tests lower it.
-var keyTerms = argonTerms{Passes: 3, Memory: 64 << 10, Threads: 4}
+// defaultArgon is the choice of RFC 9106, section 4, if 2 GiB are too much: 64 MiB, three passes, four lanes. Tests lower it.
+var defaultArgon = argonParams{Passes: 3, Memory: 64 << 10, Threads: 4}
 
 const (
 	keySalt = 16
 
 	minPassphrase = 12      // characters
 	MaxPassphrase = 1 << 10 // bytes
-	maxKept       = 16 << 10
+	maxSealedSize = 16 << 10
 )
 
 // ErrPassphrase reports that a passphrase does not open the node key.
@@ -74,16 +74,16 @@ func readPassphrase(path string) ([]byte, error) {
 	return bytes.TrimSuffix(bytes.TrimSuffix(b, []byte("\n")), []byte("\r")), nil
 }
 
-// readKept reads node.key.sealed.
-func readKept(path string) (keptKey, error) {
-	var k keptKey
+// readSealed reads node.key.sealed.
+func readSealed(path string) (sealedKey, error) {
+	var k sealedKey
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return k, err
 	}
-	d := json.NewDecoder(bytes.NewReader(b[:min(len(b), maxKept)]))
+	d := json.NewDecoder(bytes.NewReader(b[:min(len(b), maxSealedSize)]))
 	d.DisallowUnknownFields()
-	if err := d.Decode(&k); err != nil || k.Format != keptFormat {
+	if err := d.Decode(&k); err != nil || k.Format != sealedFormat {
 		return k, fmt.Errorf("%s cannot be read: it is damaged, or was written by another version. Restore it from a backup", path)
 	}
 	switch a := k.Argon2; {
@@ -96,15 +96,15 @@ func readKept(path string) (keptKey, error) {
 	return k, nil
 }
 
-// keep encrypts the node key under the protector by.
-func keep(cfg SealConfig, by string, key, passphrase []byte) (keptKey, error) {
-	k := keptKey{Format: keptFormat, Protector: by}
+// sealKey encrypts the node key under the protector by.
+func sealKey(cfg SealConfig, by string, key, passphrase []byte) (sealedKey, error) {
+	k := sealedKey{Format: sealedFormat, Protector: by}
 	if by == cluster.ByTPM {
 		blob, err := tpmSeal(cfg.TPM, key)
 		k.TPM = &blob
 		return k, err
 	}
-	terms := keyTerms
+	terms := defaultArgon
 	terms.Salt = make([]byte, keySalt)
 	rand.Read(terms.Salt)
 	k.Argon2 = &terms
@@ -112,12 +112,12 @@ func keep(cfg SealConfig, by string, key, passphrase []byte) (keptKey, error) {
 	if err != nil {
 		return k, err
 	}
-	k.Sealed = aead.Seal(nil, nil, key, []byte(keptFormat))
+	k.Sealed = aead.Seal(nil, nil, key, []byte(sealedFormat))
 	return k, nil
 }
 
 // open decrypts the node key.
-func (k keptKey) open(cfg SealConfig, passphrase []byte) ([]byte, error) {
+func (k sealedKey) open(cfg SealConfig, passphrase []byte) ([]byte, error) {
 	if k.Protector == cluster.ByTPM {
 		return tpmOpen(cfg.TPM, *k.TPM)
 	}
@@ -128,14 +128,14 @@ func (k keptKey) open(cfg SealConfig, passphrase []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := aead.Open(nil, nil, k.Sealed, []byte(keptFormat))
+	key, err := aead.Open(nil, nil, k.Sealed, []byte(sealedFormat))
 	if err != nil {
 		return nil, ErrPassphrase
 	}
 	return key, nil
 }
 
-func (a *argonTerms) cipher(passphrase []byte) (cipher.AEAD, error) {
+func (a *argonParams) cipher(passphrase []byte) (cipher.AEAD, error) {
 	key := argon2.IDKey(passphrase, a.Salt, a.Passes, a.Memory, a.Threads, 32)
 	defer clear(key)
 	block, err := aes.NewCipher(key)

@@ -18,9 +18,9 @@ const passphrase0 = "a passphrase of some length"
 // cheapTerms makes argon2id cheap, for tests that are not about its cost.
 func cheapTerms(t testing.TB) {
 	t.Helper()
-	dear := keyTerms
-	keyTerms = argonTerms{Passes: 1, Memory: 64, Threads: 1}
-	t.Cleanup(func() { keyTerms = dear })
+	dear := defaultArgon
+	defaultArgon = argonParams{Passes: 1, Memory: 64, Threads: 1}
+	t.Cleanup(func() { defaultArgon = dear })
 }
 
 // TestPassphraseFile reads the passphrase where a system provides it.
@@ -149,7 +149,7 @@ func TestDamagedKeys(t *testing.T) {
 		"empty": "", "cut off": string(good[:len(good)/2]), "not JSON": "node key", "another format": strings.Replace(string(good), "key-1", "key-9", 1),
 		"another field": strings.Replace(string(good), `"format"`, `"x":1,"format"`, 1), "protected by nothing": strings.Replace(string(good), `"passphrase"`, `"none"`, 1),
 		"much memory": strings.Replace(string(good), `"memory":64`, `"memory":4294967295`, 1), "no passes": strings.Replace(string(good), `"passes":1`, `"passes":0`, 1),
-		"a TPM without its part": strings.Replace(string(good), `"passphrase"`, `"tpm"`, 1), "long": strings.Repeat(" ", maxKept) + string(good),
+		"a TPM without its part": strings.Replace(string(good), `"passphrase"`, `"tpm"`, 1), "long": strings.Repeat(" ", maxSealedSize) + string(good),
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -44,10 +44,10 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 			return err
 		}
 		fault("protect: written")
-		k.by, k.asked = by, false
+		k.by, k.interactive = by, false
 		return removeFile(k.path(sealedFile), k.dir)
 	}
-	kept, err := keep(k.cfg, by, k.key, passphrase)
+	kept, err := sealKey(k.cfg, by, k.key, passphrase)
 	if err != nil {
 		return acts.Refusing(err)
 	}
@@ -60,7 +60,7 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 		return err
 	}
 	fault("protect: written")
-	if err := k.prove(next, passphrase); err != nil {
+	if err := k.verifySealed(next, passphrase); err != nil {
 		os.Remove(next)
 		return fmt.Errorf("nothing was changed, because the node key could not be opened again: %w", err)
 	}
@@ -78,14 +78,14 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	if err := store.SyncDir(k.dir); err != nil {
 		return err
 	}
-	k.by, k.asked = by, by == cluster.ByPassphrase && k.cfg.PassphraseFile == ""
+	k.by, k.interactive = by, by == cluster.ByPassphrase && k.cfg.PassphraseFile == ""
 	fault("protect: switched")
 	return store.WipeFile(k.path(wipedFile))
 }
 
-// prove reads a sealed key back from disk and checks that it opens.
-func (k *Key) prove(path string, passphrase []byte) error {
-	kept, err := readKept(path)
+// verifySealed reads a sealed key back from disk and checks that it opens.
+func (k *Key) verifySealed(path string, passphrase []byte) error {
+	kept, err := readSealed(path)
 	if err != nil {
 		return err
 	}
@@ -111,15 +111,15 @@ func removeFile(path, dir string) error {
 const MinPassphrase = minPassphrase
 
 func (k *Key) Unseal(passphrase []byte) error {
-	kept, err := readKept(k.path(sealedFile))
+	kept, err := readSealed(k.path(sealedFile))
 	if err != nil {
 		return err
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err := k.openKept(kept, passphrase); err != nil {
+	if err := k.openSealed(kept, passphrase); err != nil {
 		return err
 	}
-	k.asked = kept.Protector == cluster.ByPassphrase
+	k.interactive = kept.Protector == cluster.ByPassphrase
 	return nil
 }

@@ -40,12 +40,12 @@ type Key struct {
 	dir string
 	cfg SealConfig
 
-	mu    sync.Mutex
-	key   []byte // nil while the node is sealed
-	aead  cipher.AEAD
-	by    string // protector
-	asked bool   // the passphrase has to be entered by a user
-	why   error  // why the node is sealed
+	mu           sync.Mutex
+	key          []byte // nil while the node is sealed
+	aead         cipher.AEAD
+	by           string // protector
+	interactive  bool   // the passphrase has to be entered by a user
+	sealedReason error  // why the node is sealed
 }
 
 // Files in the data directory. node.key is the plain key, and takes precedence over node.key.sealed. node.key.old is a node.key that
@@ -69,7 +69,7 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("node key: %w", err)
 	}
-	kept, err := readKept(k.path(sealedFile))
+	kept, err := readSealed(k.path(sealedFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		key = make([]byte, 32)
 		rand.Read(key)
@@ -81,8 +81,8 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	k.by, k.asked = kept.Protector, true
-	k.why = k.openAlone(kept)
+	k.by, k.interactive = kept.Protector, true
+	k.sealedReason = k.openUnattended(kept)
 	return k, nil
 }
 
@@ -107,7 +107,7 @@ func (k *Key) sweep() error {
 	if err != nil {
 		return err
 	}
-	if _, err := readKept(k.path(sealedFile)); err == nil {
+	if _, err := readSealed(k.path(sealedFile)); err == nil {
 		left = append(left, k.path(wipedFile))
 	}
 	for _, path := range left {
@@ -118,10 +118,10 @@ func (k *Key) sweep() error {
 	return nil
 }
 
-// openAlone opens the node key with what the machine has: its TPM, or a file with the passphrase.
-func (k *Key) openAlone(kept keptKey) error {
+// openUnattended opens the node key with what the machine has: its TPM, or a file with the passphrase.
+func (k *Key) openUnattended(kept sealedKey) error {
 	if kept.Protector == cluster.ByTPM {
-		return k.openKept(kept, nil)
+		return k.openSealed(kept, nil)
 	}
 	if k.cfg.PassphraseFile == "" {
 		return errors.New("somebody has to enter the passphrase of the node key")
@@ -131,14 +131,14 @@ func (k *Key) openAlone(kept keptKey) error {
 		return err
 	}
 	defer clear(passphrase)
-	if err := k.openKept(kept, passphrase); err != nil {
+	if err := k.openSealed(kept, passphrase); err != nil {
 		return fmt.Errorf("%s: %w", k.cfg.PassphraseFile, err)
 	}
-	k.asked = false
+	k.interactive = false
 	return nil
 }
 
-func (k *Key) openKept(kept keptKey, passphrase []byte) error {
+func (k *Key) openSealed(kept sealedKey, passphrase []byte) error {
 	key, err := kept.open(k.cfg, passphrase)
 	if err != nil {
 		return err
@@ -146,7 +146,7 @@ func (k *Key) openKept(kept keptKey, passphrase []byte) error {
 	if err := k.use(key, kept.Protector); err != nil {
 		return err
 	}
-	k.why = nil
+	k.sealedReason = nil
 	return nil
 }
 
@@ -211,7 +211,7 @@ func (k *Key) Where() Sealing {
 	case k.by == cluster.ByTPM:
 		s.Where = "a node key that the TPM of this machine protects"
 		s.Risk = "Anyone who has only the disk or a copy of it cannot open the slots. Anyone who has the whole machine, or is root on it, may be able to."
-	case k.by == cluster.ByPassphrase && !k.asked:
+	case k.by == cluster.ByPassphrase && !k.interactive:
 		s.Protector = cluster.ByCredential
 		s.Where = "a node key that is protected by the passphrase in the file " + k.cfg.PassphraseFile
 		s.Risk = "It is as safe as that file: anyone who has both, or is root on the machine, may be able to open the slots."
@@ -224,8 +224,8 @@ func (k *Key) Where() Sealing {
 		s.Risk = "Anyone who gets hold of this machine or its disk may be able to open the slots, because the key is stored with the codes. " +
 			"A passphrase or a TPM can protect it better."
 	}
-	if k.why != nil {
-		s.Sealed = k.why.Error()
+	if k.sealedReason != nil {
+		s.Sealed = k.sealedReason.Error()
 	}
 	return s
 }

@@ -19,8 +19,8 @@ type tpmBlob struct {
 	Private []byte `json:"private"` // TPM2B_PRIVATE
 }
 
-// tpmLimit bounds one exchange with a TPM: slow chips need seconds to create the storage key.
-const tpmLimit = time.Minute
+// tpmTimeout bounds one exchange with a TPM: slow chips need seconds to create the storage key.
+const tpmTimeout = time.Minute
 
 // tpmSeal seals a key to the TPM at path.
 func tpmSeal(path string, key []byte) (tpmBlob, error) {
@@ -86,9 +86,9 @@ func withTPM[T any](path string, f func(transport.TPM, tpm2.AuthHandle, sessionM
 	select {
 	case r := <-done:
 		return r.v, r.err
-	case <-time.After(tpmLimit):
+	case <-time.After(tpmTimeout):
 		var none T
-		return none, fmt.Errorf("the TPM at %s did not answer within %v", path, tpmLimit)
+		return none, fmt.Errorf("the TPM at %s did not answer within %v", path, tpmTimeout)
 	}
 }
 

@@ -41,7 +41,7 @@ func Host(t testing.TB) *acts.Host {
 	c, err := cluster.Open(cluster.Config{Dir: t.TempDir(), Log: log})
 	must(err)
 	_, transport := raft.NewInmemTransport("node1")
-	must(c.Start(cluster.Network{Node: "node1", Transport: transport, Forward: alone{}}, true))
+	must(c.Start(cluster.Network{Node: "node1", Transport: transport, Forward: noForwarder{}}, true))
 	var tasks sync.WaitGroup
 	h := acts.NewHost(acts.Host{Node: "node1", Cluster: c, Store: s, Log: log, Now: time.Now, Fault: func(string) {},
 		Write: func(_ string, write func() error) error { return write() }, Removed: func() time.Time { return time.Time{} },
@@ -89,10 +89,10 @@ func certificate(t testing.TB) *x509.Certificate {
 	return cert
 }
 
-// alone is a forwarder that reaches no other node.
-type alone struct{}
+// noForwarder is a forwarder that reaches no other node.
+type noForwarder struct{}
 
-func (alone) Forward(context.Context, string, cluster.Request) (cluster.Answer, error) {
+func (noForwarder) Forward(context.Context, string, cluster.Request) (cluster.Answer, error) {
 	return cluster.Answer{}, errors.New("there is no other node")
 }
 

@@ -23,9 +23,9 @@ type Accounts struct {
 	h      *acts.Host
 	around Around
 
-	hashing chan struct{} // bounds the memory that logins take
-	crowd   *crowd
-	turns   turns // serializes the attempts on each account
+	hashing  chan struct{} // bounds the memory that logins take
+	queue    *loginQueue
+	attempts nameLocks // serializes the attempts on each account
 
 	mu    sync.Mutex
 	fails map[string]failures // by account
@@ -42,7 +42,7 @@ type hashCost struct {
 // 64 MiB and three passes take about 0.15 s of one core.
 var (
 	passwordCost = hashCost{passes: 3, memory: 64 << 10, threads: 1}
-	leastCost    = hashCost{passes: 1, memory: 8, threads: 1}
+	minCost      = hashCost{passes: 1, memory: 8, threads: 1}
 )
 
 const (
@@ -69,10 +69,10 @@ type Others interface {
 }
 
 func New(h *acts.Host, around Around) *Accounts {
-	a := &Accounts{h: h, around: around, hashing: make(chan struct{}, hashAtOnce()), crowd: newCrowd(),
+	a := &Accounts{h: h, around: around, hashing: make(chan struct{}, maxConcurrentHashes()), queue: newLoginQueue(),
 		fails: map[string]failures{}, used: map[string]uint64{}, cost: passwordCost}
 	if around.WeakHashes {
-		a.cost = leastCost
+		a.cost = minCost
 	}
 	return a
 }
@@ -147,8 +147,8 @@ func CheckPassword(password string) error {
 	return nil
 }
 
-// unknown returns a hash that costs as much as a real one and matches no password.
-func (c hashCost) unknown() string { return c.encode(make([]byte, hashSalt), make([]byte, hashSize)) }
+// dummyHash returns a hash that costs as much as a real one and matches no password.
+func (c hashCost) dummyHash() string { return c.encode(make([]byte, hashSalt), make([]byte, hashSize)) }
 
 func (c hashCost) encode(salt, sum []byte) string {
 	b64 := base64.RawStdEncoding
@@ -157,7 +157,7 @@ func (c hashCost) encode(salt, sum []byte) string {
 
 // readCost validates the parameters of a stored hash against this node's limits.
 func readCost(memory, passes, threads int) (hashCost, error) {
-	if memory < int(leastCost.memory) || memory > 4*int(passwordCost.memory) || passes < 1 || passes > 16 || threads < 1 || threads > 8 {
+	if memory < int(minCost.memory) || memory > 4*int(passwordCost.memory) || passes < 1 || passes > 16 || threads < 1 || threads > 8 {
 		return hashCost{}, errors.New("unknown parameters of argon2id")
 	}
 	return hashCost{uint32(passes), uint32(memory), uint8(threads)}, nil
@@ -201,7 +201,7 @@ func (a *Accounts) argon2(ctx context.Context, password string, salt []byte, cos
 	}
 	sum := argon2.IDKey([]byte(password), salt, cost.passes, cost.memory, cost.threads, size)
 	<-a.hashing
-	if len(a.hashing) == 0 && cost != leastCost { // 8 KiB are not worth a collection of the whole heap
+	if len(a.hashing) == 0 && cost != minCost { // 8 KiB are not worth a collection of the whole heap
 		debug.FreeOSMemory()
 	}
 	return sum, nil
@@ -223,7 +223,7 @@ func Knows(ctx context.Context, a cluster.Account, password string) (bool, error
 	check := New(nil, Around{})
 	hash := a.Hash
 	if hash == "" {
-		hash = check.cost.unknown()
+		hash = check.cost.dummyHash()
 	}
 	right, err := check.verify(ctx, hash, password)
 	return right && a.Hash != "", err

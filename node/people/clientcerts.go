@@ -36,7 +36,7 @@ func ReadCertificate(b []byte) (*x509.Certificate, error) {
 	return cert, nil
 }
 
-func usableForLogin(cert *x509.Certificate, now time.Time) error {
+func checkUsableForLogin(cert *x509.Certificate, now time.Time) error {
 	switch {
 	case now.Before(cert.NotBefore):
 		return acts.Refuse("the certificate is not valid before %s", cert.NotBefore.UTC().Format("2006-01-02 15:04 UTC"))
@@ -56,7 +56,7 @@ func usableForLogin(cert *x509.Certificate, now time.Time) error {
 // AddCertificate registers a certificate for the actor's account or, with the right to manage accounts, for another. name is for
 // display, and defaults to the subject.
 func (a *Accounts) AddCertificate(ctx context.Context, actor cluster.Actor, account, name string, cert *x509.Certificate) error {
-	if err := usableForLogin(cert, time.Now()); err != nil {
+	if err := checkUsableForLogin(cert, time.Now()); err != nil {
 		return err
 	}
 	subject := acts.Line(cert.Subject.String())
@@ -97,12 +97,12 @@ func (a *Accounts) LoginByCertificate(ctx context.Context, cert *x509.Certificat
 	if !ok || account.Disabled {
 		return nil, acts.Refuse("this certificate is not registered for an account that can log in")
 	}
-	if err := usableForLogin(cert, time.Now()); err != nil {
+	if err := checkUsableForLogin(cert, time.Now()); err != nil {
 		a.h.Acts.Note(ctx, a.h.Self(), cluster.NoteLoginRefused, "account/"+account.Name, cluster.Refused, err.Error()+", from "+from)
 		return nil, err
 	}
 	l := newLogin(account, "certificate", from)
-	return l, a.opened(ctx, l)
+	return l, a.recordLogin(ctx, l)
 }
 
 // CertificateIssuers returns the issuer names (DER) of all certificates that may log in, so that browsers offer only those. If it is

@@ -13,12 +13,12 @@ import (
 // TestCrowd: strangers wait in a line that has an end, and people who were here before do not wait behind them.
 func TestCrowd(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		c := newCrowd()
+		c := newLoginQueue()
 		c.remember("192.0.2.1, Firefox")
 		ctx, cancel := context.WithCancel(t.Context())
-		entered := make(chan func(), maxStrangers)
-		gone := make(chan error, maxStrangers)
-		for i := range maxStrangers {
+		entered := make(chan func(), maxQueuedLogins)
+		gone := make(chan error, maxQueuedLogins)
+		for i := range maxQueuedLogins {
 			go func() {
 				leave, err := c.enter(ctx, fmt.Sprint("stranger ", i))
 				if err != nil {
@@ -29,7 +29,7 @@ func TestCrowd(t *testing.T) {
 			}()
 		}
 		synctest.Wait()
-		if len(entered) != hashAtOnce() {
+		if len(entered) != maxConcurrentHashes() {
 			t.Errorf("%d strangers at once", len(entered))
 		}
 		if _, err := c.enter(ctx, "one too many"); !errors.Is(err, ErrCrowd) {
@@ -42,22 +42,22 @@ func TestCrowd(t *testing.T) {
 		}
 		(<-entered)()
 		synctest.Wait()
-		if len(entered) != hashAtOnce() {
+		if len(entered) != maxConcurrentHashes() {
 			t.Error("nobody comes next")
 		}
 		cancel()
-		for range hashAtOnce() {
+		for range maxConcurrentHashes() {
 			(<-entered)()
 		}
 		synctest.Wait()
 		if len(c.waiting)+len(c.next) != 0 {
 			t.Errorf("%d and %d places are not given back", len(c.waiting), len(c.next))
 		}
-		for i := range maxPlaces + 10 {
+		for i := range maxKnownAddresses + 10 {
 			c.remember(fmt.Sprint("place ", i))
 		}
-		if len(c.places) != maxPlaces {
-			t.Errorf("%d places are remembered", len(c.places))
+		if len(c.addresses) != maxKnownAddresses {
+			t.Errorf("%d places are remembered", len(c.addresses))
 		}
 	})
 }

@@ -18,15 +18,15 @@ const (
 	lockAfter = 10
 	lockTime  = time.Hour
 
-	mostFailures = 10_000 // bounds the tracked names, whether or not they are accounts
+	maxTrackedNames = 10_000 // bounds the tracked names, whether or not they are accounts
 )
 
 // failures counts consecutive wrong passwords.
 type failures struct {
-	count int
-	until time.Time // no password is checked before
-	told  bool      // the cluster knows of the lock
-	hash  string    // the account's password hash at the time
+	count      int
+	until      time.Time // no password is checked before
+	replicated bool      // the cluster knows of the lock
+	hash       string    // the account's password hash at the time
 }
 
 // mayTry reports whether name may try a password now, or until when it must wait. It treats unknown accounts like existing ones.
@@ -36,7 +36,7 @@ func (a *Accounts) mayTry(name string) (until time.Time, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	f := a.fails[name]
-	if f.told && !listed || f.hash != hash { // the lock was lifted, or the password has changed
+	if f.replicated && !listed || f.hash != hash { // the lock was lifted, or the password has changed
 		delete(a.fails, name)
 		f = failures{}
 	}
@@ -57,17 +57,17 @@ func (a *Accounts) lock(name string) (cluster.Lock, bool) {
 	return cluster.Lock{}, false
 }
 
-// forgive resets the count after a successful attempt.
-func (a *Accounts) forgive(name string) {
+// resetFailures resets the count after a successful attempt.
+func (a *Accounts) resetFailures(name string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.fails, name)
 }
 
-// failed counts a wrong password. For an existing account it audits only the first failure and each lock, since an entry for each
+// recordFailure counts a wrong password. For an existing account it audits only the first failure and each lock, since an entry for each
 // attempt would flood the log. It does so in the background, so that timing does not reveal which accounts exist. Unknown names are
 // never recorded, because users type passwords into the wrong field.
-func (a *Accounts) failed(name, from string) {
+func (a *Accounts) recordFailure(name, from string) {
 	account, known := a.h.State().Accounts[name]
 	f := a.count(name, account.Hash)
 	if !known {
@@ -81,7 +81,7 @@ func (a *Accounts) failed(name, from string) {
 			a.h.Acts.Note(ctx, a.h.Self(), cluster.NoteLoginRefused, "account/"+name, cluster.Refused, "wrong password or one-time password from "+from)
 		})
 	case f.count >= lockAfter:
-		a.h.Go(func() { a.tellLock(name, f, from) })
+		a.h.Go(func() { a.reportLock(name, f, from) })
 	}
 }
 
@@ -92,28 +92,28 @@ func (a *Accounts) count(name, hash string) failures {
 	now := time.Now()
 	f := a.fails[name]
 	f.count++
-	f.told, f.hash = false, hash
+	f.replicated, f.hash = false, hash
 	switch over := f.count - freeTries; {
 	case f.count >= lockAfter:
 		f.until = now.Add(lockTime)
 	case over >= 0:
 		f.until = now.Add(firstWait << over)
 	}
-	if len(a.fails) >= mostFailures {
+	if len(a.fails) >= maxTrackedNames {
 		for n, old := range a.fails {
 			if old.until.Before(now) && n != name {
 				delete(a.fails, n)
 			}
 		}
 	}
-	if len(a.fails) < mostFailures || f.count > 1 {
+	if len(a.fails) < maxTrackedNames || f.count > 1 {
 		a.fails[name] = f
 	}
 	return f
 }
 
-// tellLock replicates a lock. Without a quorum, it leaves a note that reaches the audit log later.
-func (a *Accounts) tellLock(name string, f failures, from string) {
+// reportLock replicates a lock. Without a quorum, it leaves a note that reaches the audit log later.
+func (a *Accounts) reportLock(name string, f failures, from string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	a.h.Log.Warn("an account is locked after wrong passwords", "tries", f.count, "from", from)
@@ -125,7 +125,7 @@ func (a *Accounts) tellLock(name string, f failures, from string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now := a.fails[name]; now.count == f.count {
-		now.told = true
+		now.replicated = true
 		a.fails[name] = now
 	}
 }
@@ -136,35 +136,35 @@ func (a *Accounts) Unlock(ctx context.Context, actor cluster.Actor, name string)
 	return err
 }
 
-// turns serializes the attempts on one name. Each is counted before the next is checked, so concurrency gains an attacker nothing.
-type turns struct {
+// nameLocks serializes the attempts on one name. Each is counted before the next is checked, so concurrency gains an attacker nothing.
+type nameLocks struct {
 	mu    sync.Mutex
-	lines map[string]*waiters
+	lines map[string]*nameLock
 }
 
-// waiters is the lock of one name.
-type waiters struct {
+// nameLock is the lock of one name.
+type nameLock struct {
 	turn chan struct{} // holds a value while the lock is taken
-	in   int           // holders and waiters
+	refs int           // holders and waiters
 }
 
 // take waits for the lock of name. The caller must call leave after counting its attempt.
-func (t *turns) take(ctx context.Context, name string) (leave func(), err error) {
+func (t *nameLocks) take(ctx context.Context, name string) (leave func(), err error) {
 	t.mu.Lock()
 	l := t.lines[name]
 	if l == nil {
 		if t.lines == nil {
-			t.lines = map[string]*waiters{}
+			t.lines = map[string]*nameLock{}
 		}
-		l = &waiters{turn: make(chan struct{}, 1)}
+		l = &nameLock{turn: make(chan struct{}, 1)}
 		t.lines[name] = l
 	}
-	l.in++
+	l.refs++
 	t.mu.Unlock()
 	out := func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if l.in--; l.in == 0 {
+		if l.refs--; l.refs == 0 {
 			delete(t.lines, name)
 		}
 	}

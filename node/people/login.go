@@ -60,19 +60,19 @@ func (w *WaitError) Error() string {
 
 // Login checks a password. from is the client's address, for the audit log. The result may still need a one-time password.
 func (a *Accounts) Login(ctx context.Context, name, password, from string) (*Login, error) {
-	leave, err := a.crowd.enter(ctx, from)
+	leave, err := a.queue.enter(ctx, from)
 	if err != nil {
 		return nil, err
 	}
-	account, err := a.prove(ctx, name, password, from)
+	account, err := a.checkPassword(ctx, name, password, from)
 	leave()
 	if err != nil {
 		return nil, err
 	}
 	l := newLogin(account, "password", from)
 	if len(account.TOTP.Sealed) == 0 {
-		a.forgive(name)
-		return l, a.opened(ctx, l)
+		a.resetFailures(name)
+		return l, a.recordLogin(ctx, l)
 	}
 	// Failures stay counted: knowing the password must not give free attempts at the code.
 	if l.secret, err = a.unseal(ctx, account, password); err != nil {
@@ -82,13 +82,13 @@ func (a *Accounts) Login(ctx context.Context, name, password, from string) (*Log
 	return l, nil
 }
 
-// prove checks a password, and counts a wrong one. A disabled account is treated as unknown.
-func (a *Accounts) prove(ctx context.Context, name, password, from string) (cluster.Account, error) {
+// checkPassword checks a password, and counts a wrong one. A disabled account is treated as unknown.
+func (a *Accounts) checkPassword(ctx context.Context, name, password, from string) (cluster.Account, error) {
 	none := cluster.Account{}
 	if len(name) > 64 || len(password) > maxPassword {
 		return none, ErrLogin
 	}
-	leave, err := a.turns.take(ctx, name)
+	leave, err := a.attempts.take(ctx, name)
 	if err != nil {
 		return none, err
 	}
@@ -100,14 +100,14 @@ func (a *Accounts) prove(ctx context.Context, name, password, from string) (clus
 	known = known && !account.Disabled
 	encoded := account.Hash
 	if !known { // takes as long as a wrong password
-		encoded = a.cost.unknown()
+		encoded = a.cost.dummyHash()
 	}
 	right, err := a.verify(ctx, encoded, password)
 	if err != nil {
 		return none, err
 	}
 	if !right || !known {
-		a.failed(name, from)
+		a.recordFailure(name, from)
 		return none, ErrLogin
 	}
 	return account, nil
@@ -121,7 +121,7 @@ func (a *Accounts) Code(ctx context.Context, l *Login, code string) error {
 		clear(l.secret)
 		return ErrTooLate
 	}
-	leave, err := a.turns.take(ctx, l.Account)
+	leave, err := a.attempts.take(ctx, l.Account)
 	if err != nil {
 		return err
 	}
@@ -135,22 +135,22 @@ func (a *Accounts) Code(ctx context.Context, l *Login, code string) error {
 	}
 	step, right := findStep(l.secret, code, time.Now())
 	if !right {
-		a.failed(l.Account, l.from)
+		a.recordFailure(l.Account, l.from)
 		return ErrCode
 	}
 	if err := a.useStep(ctx, l.Account, step); err != nil {
-		a.failed(l.Account, l.from)
+		a.recordFailure(l.Account, l.from)
 		return err
 	}
 	clear(l.secret)
 	l.secret, l.Method = nil, "password and one-time password"
-	a.forgive(l.Account)
-	return a.opened(ctx, l)
+	a.resetFailures(l.Account)
+	return a.recordLogin(ctx, l)
 }
 
-// opened records a complete login.
-func (a *Accounts) opened(ctx context.Context, l *Login) error {
-	a.crowd.remember(l.from)
+// recordLogin records a complete login.
+func (a *Accounts) recordLogin(ctx context.Context, l *Login) error {
+	a.queue.remember(l.from)
 	return a.h.Acts.Note(ctx, l.Actor(), cluster.NoteLogin, "account/"+l.Account, cluster.Done, "by "+l.Method+" from "+l.from)
 }
 
@@ -169,12 +169,12 @@ func (a *Accounts) confirm(ctx context.Context, actor cluster.Actor, password st
 	if err := actor.InPerson(); err != nil {
 		return cluster.Account{}, err
 	}
-	account, err := a.prove(ctx, actor.Name, password, "a session")
+	account, err := a.checkPassword(ctx, actor.Name, password, "a session")
 	if errors.Is(err, ErrLogin) {
 		return account, acts.Refuse("the current password is wrong")
 	}
 	if err == nil {
-		a.forgive(actor.Name)
+		a.resetFailures(actor.Name)
 	}
 	return account, err
 }
@@ -184,9 +184,9 @@ func (a *Accounts) Prove(ctx context.Context, name, password, from string) error
 	if len(a.h.State().Accounts[name].TOTP.Sealed) > 0 {
 		return acts.Refuse("the account %q also needs a one-time password: use WebConf", name)
 	}
-	_, err := a.prove(ctx, name, password, from)
+	_, err := a.checkPassword(ctx, name, password, from)
 	if err == nil {
-		a.forgive(name)
+		a.resetFailures(name)
 	}
 	return err
 }

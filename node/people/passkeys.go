@@ -23,8 +23,8 @@ type Passkeys struct {
 	h        *acts.Host
 	accounts *Accounts
 
-	web *webauthn.WebAuthn
-	why error // why passkeys are unavailable
+	web         *webauthn.WebAuthn
+	unavailable error // why passkeys are unavailable
 }
 
 // CheckPasskeyDomain checks that a console URL can use passkeys for a domain. Browsers allow only names in it, and no IP addresses.
@@ -47,14 +47,14 @@ func CheckPasskeyDomain(domain, consoleURL string) error {
 func NewPasskeys(h *acts.Host, accounts *Accounts, domain, console string) *Passkeys {
 	p := &Passkeys{h: h, accounts: accounts}
 	if domain == "" {
-		p.why = acts.Refuse("passkeys are not set up: set passkey_domain in the configuration of this node")
+		p.unavailable = acts.Refuse("passkeys are not set up: set passkey_domain in the configuration of this node")
 		if u, err := url.Parse(console); err == nil && net.ParseIP(u.Hostname()) != nil {
-			p.why = acts.Refuse("passkeys need a name: open this console by its host name, not by an IP address")
+			p.unavailable = acts.Refuse("passkeys need a name: open this console by its host name, not by an IP address")
 		}
 		return p
 	}
 	if err := CheckPasskeyDomain(domain, console); err != nil {
-		p.why = acts.Refusing(err)
+		p.unavailable = acts.Refusing(err)
 		return p
 	}
 	timeout := webauthn.TimeoutConfig{Enforce: true, Timeout: LoginTime, TimeoutUVD: LoginTime}
@@ -67,13 +67,13 @@ func NewPasskeys(h *acts.Host, accounts *Accounts, domain, console string) *Pass
 		Timeouts: webauthn.TimeoutsConfig{Login: timeout, Registration: timeout},
 	})
 	if err != nil {
-		p.why = acts.Refuse("passkeys are not possible with this configuration: %v", err)
+		p.unavailable = acts.Refuse("passkeys are not possible with this configuration: %v", err)
 	}
 	return p
 }
 
 // Offered returns nil if this console supports passkeys, or else the reason.
-func (p *Passkeys) Offered() error { return p.why }
+func (p *Passkeys) Offered() error { return p.unavailable }
 
 // Domain returns the relying party ID.
 func (p *Passkeys) Domain() string { return p.web.Config.RPID }
@@ -88,22 +88,22 @@ type Ceremony struct {
 	name    string // registration: the name of the passkey
 }
 
-// person adapts an account to webauthn.User.
-type person struct {
+// webauthnUser adapts an account to webauthn.User.
+type webauthnUser struct {
 	account cluster.Account
 	cluster string
 }
 
 // WebAuthnID returns the user handle, which is the same on all nodes and does not reveal the account name.
-func (p person) WebAuthnID() []byte {
+func (p webauthnUser) WebAuthnID() []byte {
 	sum := sha256.Sum256([]byte("keyferry passkey\x00" + p.cluster + "\x00" + p.account.Name))
 	return sum[:]
 }
 
-func (p person) WebAuthnName() string        { return p.account.Name }
-func (p person) WebAuthnDisplayName() string { return p.account.Name }
+func (p webauthnUser) WebAuthnName() string        { return p.account.Name }
+func (p webauthnUser) WebAuthnDisplayName() string { return p.account.Name }
 
-func (p person) WebAuthnCredentials() []webauthn.Credential {
+func (p webauthnUser) WebAuthnCredentials() []webauthn.Credential {
 	list := make([]webauthn.Credential, len(p.account.Passkeys))
 	for i, k := range p.account.Passkeys {
 		list[i] = webauthn.Credential{ID: k.ID, PublicKey: k.Key, Flags: webauthn.CredentialFlags{UserPresent: true, UserVerified: true, BackupEligible: k.Synced},
@@ -112,15 +112,15 @@ func (p person) WebAuthnCredentials() []webauthn.Credential {
 	return list
 }
 
-func (p *Passkeys) person(name string) person {
+func (p *Passkeys) person(name string) webauthnUser {
 	s := p.h.State()
-	return person{s.Accounts[name], s.Cluster.ID}
+	return webauthnUser{s.Accounts[name], s.Cluster.ID}
 }
 
 // BeginLogin creates a challenge for any passkey.
 func (p *Passkeys) BeginLogin() (*Ceremony, error) {
-	if p.why != nil {
-		return nil, p.why
+	if p.unavailable != nil {
+		return nil, p.unavailable
 	}
 	options, session, err := p.web.BeginDiscoverableLogin(webauthn.WithUserVerification(protocol.VerificationRequired))
 	if err != nil {
@@ -135,8 +135,8 @@ var errPasskey = acts.Refuse("this passkey does not belong to an account here. I
 
 // FinishLogin verifies the authenticator's answer to a challenge.
 func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, from string) (*Login, error) {
-	if p.why != nil {
-		return nil, p.why
+	if p.unavailable != nil {
+		return nil, p.unavailable
 	}
 	if c == nil || c.account != "" {
 		return nil, ErrTooLate
@@ -163,7 +163,7 @@ func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, 
 		return nil, errPasskey
 	}
 	l := newLogin(account, "passkey", from)
-	return l, p.accounts.opened(ctx, l)
+	return l, p.accounts.recordLogin(ctx, l)
 }
 
 // useCount replicates the signature counter, and refuses one that has decreased.
@@ -196,8 +196,8 @@ func detailOf(err error) string {
 
 // BeginRegister creates a challenge for a new passkey of the actor. It requires the password, because a passkey outlives the session.
 func (p *Passkeys) BeginRegister(ctx context.Context, actor cluster.Actor, password, name string) (*Ceremony, error) {
-	if p.why != nil {
-		return nil, p.why
+	if p.unavailable != nil {
+		return nil, p.unavailable
 	}
 	if err := cluster.CheckFactorName(name); err != nil {
 		return nil, acts.Refusing(err)
@@ -217,8 +217,8 @@ func (p *Passkeys) BeginRegister(ctx context.Context, actor cluster.Actor, passw
 
 // FinishRegister adds the new passkey to the actor's account.
 func (p *Passkeys) FinishRegister(ctx context.Context, actor cluster.Actor, c *Ceremony, answer []byte) error {
-	if p.why != nil {
-		return p.why
+	if p.unavailable != nil {
+		return p.unavailable
 	}
 	if c == nil || c.account != actor.Name || time.Now().After(c.session.Expires) {
 		return acts.Refuse("adding the passkey took too long, or was started in another window: start again")

@@ -18,7 +18,7 @@ var ErrSealedUnder = errors.New("it is sealed under another passphrase")
 
 // Guess runs one attempt at the secret called name. Attempts are serialized and throttled like passwords; success resets the count.
 func (a *Accounts) Guess(ctx context.Context, name string, try func() (wrong bool, err error)) error {
-	leave, err := a.turns.take(ctx, name)
+	leave, err := a.attempts.take(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (a *Accounts) Guess(ctx context.Context, name string, try func() (wrong boo
 		return acts.Refusing(err)
 	}
 	if err == nil {
-		a.forgive(name)
+		a.resetFailures(name)
 	}
 	return err
 }

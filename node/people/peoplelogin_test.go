@@ -61,7 +61,7 @@ func TestWaits(t *testing.T) {
 		if !slices.Equal(waits, want) {
 			t.Errorf("the waits are %v, want %v", waits, want)
 		}
-		a.forgive("x")
+		a.resetFailures("x")
 		if f := a.count("x", ""); f.count != 1 {
 			t.Errorf("after a right password %d wrong ones are counted", f.count)
 		}
@@ -75,10 +75,10 @@ func TestManyNames(t *testing.T) {
 		for range lockAfter {
 			a.count("watched", "")
 		}
-		for i := range 2 * mostFailures {
+		for i := range 2 * maxTrackedNames {
 			a.count(strings.Repeat("n", i%300)+string(rune('a'+i%26))+time.Duration(i).String(), "")
 		}
-		if len(a.fails) > mostFailures {
+		if len(a.fails) > maxTrackedNames {
 			t.Errorf("%d names are remembered", len(a.fails))
 		}
 		if a.fails["watched"].count != lockAfter {
@@ -109,7 +109,7 @@ func TestLockout(t *testing.T) {
 	nodetest.Eventually(t, "the lock is in the state, and its node knows", func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		return len(m.State().Accounts[aliceName].Locks) == 1 && a.fails[aliceName].told
+		return len(m.State().Accounts[aliceName].Locks) == 1 && a.fails[aliceName].replicated
 	})
 	audit := m.State().Audit
 	locked := slices.IndexFunc(audit, func(e cluster.Entry) bool { return e.Act == cluster.NoteLocked })
@@ -128,7 +128,7 @@ func TestLockout(t *testing.T) {
 		t.Error("a restart has lifted the lock")
 	}
 	a.mu.Lock()
-	a.fails[aliceName] = failures{count: lockAfter, until: time.Now().Add(lockTime), told: true, hash: m.State().Accounts[aliceName].Hash}
+	a.fails[aliceName] = failures{count: lockAfter, until: time.Now().Add(lockTime), replicated: true, hash: m.State().Accounts[aliceName].Hash}
 	a.mu.Unlock()
 	if err := a.Unlock(t.Context(), nodetest.Console, aliceName); err != nil {
 		t.Fatal(err)
@@ -153,7 +153,7 @@ func TestNewPasswordIsNotLocked(t *testing.T) {
 			}
 		}
 		a.mu.Lock()
-		a.fails[aliceName] = failures{count: lockAfter, until: until, told: told, hash: m.State().Accounts[aliceName].Hash}
+		a.fails[aliceName] = failures{count: lockAfter, until: until, replicated: told, hash: m.State().Accounts[aliceName].Hash}
 		a.mu.Unlock()
 		if _, ok := a.mayTry(aliceName); ok {
 			t.Fatal("the account is not locked")

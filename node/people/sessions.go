@@ -35,18 +35,18 @@ type SessionKeeper interface {
 
 const (
 	SessionsPath = "/node/v1/sessions"
-	// sessionsTime bounds the wait for other nodes to list their sessions.
-	sessionsTime = 3 * time.Second
+	// sessionsTimeout bounds the wait for other nodes to list their sessions.
+	sessionsTimeout = 3 * time.Second
 )
 
-// A sessionsQuestion asks a peer to list an account's sessions or, if End is set, to end one. The sending node vouches for the user,
+// A sessionsRequest asks a peer to list an account's sessions or, if End is set, to end one. The sending node vouches for the user,
 // as it does for all actions on it.
-type sessionsQuestion struct {
+type sessionsRequest struct {
 	Account string `json:"account"`
 	End     string `json:"end,omitempty"`
 }
 
-type sessionsAnswer struct {
+type sessionsResponse struct {
 	Sessions []Session `json:"sessions"`
 	Ended    bool      `json:"ended,omitempty"`
 	Error    string    `json:"error,omitempty"`
@@ -54,27 +54,27 @@ type sessionsAnswer struct {
 
 // ServeSessions answers another node.
 func (a *Accounts) ServeSessions(w http.ResponseWriter, r *http.Request) {
-	var q sessionsQuestion
+	var q sessionsRequest
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, acts.MaxQuestion))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&q); err != nil {
-		acts.Respond(w, http.StatusBadRequest, sessionsAnswer{Error: "the request cannot be read"})
+		acts.Respond(w, http.StatusBadRequest, sessionsResponse{Error: "the request cannot be read"})
 		return
 	}
 	acts.Respond(w, http.StatusOK, sessionsHere(a.around.Sessions(), q))
 }
 
-func sessionsHere(k SessionKeeper, q sessionsQuestion) sessionsAnswer {
+func sessionsHere(k SessionKeeper, q sessionsRequest) sessionsResponse {
 	switch {
 	case k == nil:
-		return sessionsAnswer{}
+		return sessionsResponse{}
 	case q.End != "":
-		return sessionsAnswer{Ended: k.EndSession(q.Account, q.End)}
+		return sessionsResponse{Ended: k.EndSession(q.Account, q.End)}
 	}
-	return sessionsAnswer{Sessions: k.Sessions(q.Account)}
+	return sessionsResponse{Sessions: k.Sessions(q.Account)}
 }
 
-func (a *Accounts) ask(ctx context.Context, node string, q sessionsQuestion) (answer sessionsAnswer, err error) {
+func (a *Accounts) ask(ctx context.Context, node string, q sessionsRequest) (answer sessionsResponse, err error) {
 	if node == a.h.Name() {
 		return sessionsHere(a.around.Sessions(), q), nil
 	}
@@ -84,7 +84,7 @@ func (a *Accounts) ask(ctx context.Context, node string, q sessionsQuestion) (an
 
 // Sessions lists the sessions of an account on all nodes, the newest first, and the nodes that did not answer.
 func (a *Accounts) Sessions(ctx context.Context, account string) (list []Session, silent []string) {
-	ctx, cancel := context.WithTimeout(ctx, sessionsTime)
+	ctx, cancel := context.WithTimeout(ctx, sessionsTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var asked sync.WaitGroup
@@ -96,7 +96,7 @@ func (a *Accounts) Sessions(ctx context.Context, account string) (list []Session
 			continue
 		}
 		asked.Go(func() {
-			answer, err := a.ask(ctx, node, sessionsQuestion{Account: account})
+			answer, err := a.ask(ctx, node, sessionsRequest{Account: account})
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil || answer.Error != "" {
@@ -130,7 +130,7 @@ func (a *Accounts) EndSession(ctx context.Context, actor cluster.Actor, account,
 	}
 	end := acts.Act{Actor: actor, Permission: permission, Name: "session.end", Object: "account/" + account, Detail: "on node " + node}
 	return a.h.Acts.DoLocally(ctx, end, func() error {
-		answer, err := a.ask(ctx, node, sessionsQuestion{Account: account, End: id})
+		answer, err := a.ask(ctx, node, sessionsRequest{Account: account, End: id})
 		switch {
 		case err != nil:
 			return err

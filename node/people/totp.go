@@ -152,7 +152,7 @@ func (a *Accounts) BeginTOTP(ctx context.Context, actor cluster.Actor, password 
 		return nil, fmt.Errorf("one-time passwords: %w", err)
 	}
 	e.URI, e.Secret = key.URL(), grouped(key.Secret())
-	e.Matrix, err = matrix(e.URI)
+	e.Matrix, err = qrMatrix(e.URI)
 	return e, err
 }
 
@@ -178,8 +178,8 @@ func (a *Accounts) RemoveFactor(ctx context.Context, actor cluster.Actor, accoun
 	return err
 }
 
-// matrix encodes a text as a QR code.
-func matrix(text string) ([][]bool, error) {
+// qrMatrix encodes a text as a QR code.
+func qrMatrix(text string) ([][]bool, error) {
 	code, err := qr.Encode(text, qr.M, qr.Auto)
 	if err != nil {
 		return nil, fmt.Errorf("QR code: %w", err)

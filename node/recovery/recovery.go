@@ -83,8 +83,8 @@ type LostKey struct {
 	Key   cluster.Held `json:"key"`
 }
 
-// lose adds a key that is on a node, and on none that stays.
-func (v *Remains) lose(node string, k cluster.StolenKey, listed map[string]int) {
+// addLostKey adds a key that is on a node, and on none that stays.
+func (v *Remains) addLostKey(node string, k cluster.StolenKey, listed map[string]int) {
 	i, ok := listed[k.Name()]
 	if !ok {
 		i = len(v.Lost)
@@ -131,7 +131,7 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 			n.Keys += len(held[name].Keys)
 		}
 		for _, k := range lost[name] {
-			v.lose(name, k, listed)
+			v.addLostKey(name, k, listed)
 		}
 		if n.Voter && n.Answers {
 			up++
@@ -150,12 +150,12 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 	case up > len(status.Voters)/2:
 		v.Obstacle = "a majority of the nodes is online. They choose a leader within seconds, if they can reach each other"
 	}
-	v.count(s)
+	v.countPending(s)
 	return v
 }
 
-// count adds the acts, approvals and packages that were in progress.
-func (v *Remains) count(s *cluster.State) {
+// countPending adds the acts, approvals and packages that were in progress.
+func (v *Remains) countPending(s *cluster.State) {
 	now := time.Now()
 	if n := len(s.Audit); n > 0 {
 		v.Changed = s.Audit[n-1].Time
@@ -221,8 +221,8 @@ func (r *Recovery) Agree(actor cluster.Actor) error {
 // ErrSentence reports that the confirmation sentence was not typed exactly.
 var ErrSentence = acts.Refuse("nothing was done: type the sentence exactly as shown, in capitals")
 
-// refuses returns an error unless the node can be forced with this sentence.
-func (v Remains) refuses(sentence string, behind bool) error {
+// checkForce returns an error unless the node can be forced with this sentence.
+func (v Remains) checkForce(sentence string, behind bool) error {
 	switch {
 	case v.Obstacle != "":
 		return acts.Refuse("nothing was done: %s", v.Obstacle)
@@ -246,7 +246,7 @@ func (r *Recovery) Force(actor cluster.Actor, sentence string, behind bool) (clu
 	}
 	v, err := r.Remains(actor)
 	if err == nil {
-		err = v.refuses(sentence, behind)
+		err = v.checkForce(sentence, behind)
 	}
 	if err != nil {
 		return none, err

@@ -46,14 +46,14 @@ func TestRemains(t *testing.T) {
 		"an earlier term, more entries": {false, map[string]acts.Seen{"node2": at(2, 900, true)}, sentence, false, ""},
 	} {
 		v := remains(s, cluster.Status{Quorum: c.quorum, Voters: voters}, "node1", cluster.Reach{Term: 3, Index: 100}, c.seen)
-		if err := v.refuses(c.sentence, c.behind); (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+		if err := v.checkForce(c.sentence, c.behind); (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if len(v.Lost) != 2 || len(v.Lost[0].Nodes) != 2 || v.Nodes[1].Alone != 1 || v.Nodes[2].Alone != 2 || v.Nodes[1].Keys != 2 {
 			t.Errorf("%s: keys %+v", name, v.Lost)
 		}
 		v.Needs = 1
-		if v.refuses(sentence, true) == nil {
+		if v.checkForce(sentence, true) == nil {
 			t.Errorf("%s: without the agreement of others", name)
 		}
 	}

@@ -54,7 +54,7 @@ type cardRound struct {
 	round    *card.Round
 	lock     hsm.Lock
 	names    []string
-	levels   map[string]int // see backedUp
+	levels   map[string]int // see backupKeys
 	packages []*syncpkg.Package
 	end      *time.Timer
 
@@ -64,7 +64,7 @@ type cardRound struct {
 
 // askCards starts to open the backup key with smart cards. It audits the request's number before anyone sees it, so that card
 // holders can verify that the request comes from a node.
-func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backedUp, code *backup.Code, until time.Time,
+func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backupKeys, code *backup.Code, until time.Time,
 	packages []*syncpkg.Package, drill bool) (*cardRound, error) {
 	admin, err := rs.around.Admin()
 	if err != nil {
@@ -159,7 +159,7 @@ func (rs *Restores) GiveCard(ctx context.Context, actor cluster.Actor, id string
 		return Opened{}, err
 	}
 	if err := rs.takeCard(ctx, open.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
-		parts, err := rs.forSlots(ctx, opening, r.lock, r.packages)
+		parts, err := rs.rewrapPackages(ctx, opening, r.lock, r.packages)
 		if err != nil {
 			return err
 		}

@@ -30,8 +30,8 @@ import (
 // A drill proves that the keys of a backup can be restored, without restoring any: each is unwrapped as a session object, signs, and
 // is discarded. It uses the admin token, so it needs no slot, except for keys that should stay in the HSM of their slot.
 
-// mostDrills bounds the signed results that a node stores.
-const mostDrills = 10
+// maxStoredDrills bounds the signed results that a node stores.
+const maxStoredDrills = 10
 
 // Drill opens a backup with the recovery code, which it clears, and verifies each key, or only those of slots. The job's object
 // names the result, for Drilled. If smart cards protect the keys, it returns an Opened for GiveDrillCard instead.
@@ -57,11 +57,11 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 	if err != nil {
 		return nil, nil, acts.Refusing(err)
 	}
-	inSlot, err := rs.places(b, sync.OnceValues(func() (*cluster.State, error) { return backupState(b.file, code) }))
+	inSlot, err := rs.planDrillTokens(b, sync.OnceValues(func() (*cluster.State, error) { return backupState(b.file, code) }))
 	if err != nil {
 		return nil, nil, err
 	}
-	recorded, err := rs.recorded(b, code, slots)
+	recorded, err := rs.recordedKeys(b, code, slots)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -84,7 +84,7 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 	}
 	started = true
 	var opening *hsm.Opening
-	return rs.begin(d, func(ctx context.Context) (_ *hsm.Opening, err error) {
+	return rs.startDrill(d, func(ctx context.Context) (_ *hsm.Opening, err error) {
 		opening, err = rs.openBackupKey(ctx, b.lock, code)
 		return opening, err
 	}, func() {
@@ -100,14 +100,14 @@ type preparedDrill struct {
 	id       string
 	actor    cluster.Actor
 	act      acts.Act
-	backup   backedUp
+	backup   backupKeys
 	inSlot   map[string]bool // slots whose keys are opened in their own token
 	recorded drills.Recorded
 	total    int
 }
 
-// begin starts a drill. open opens the backup key, and done closes it.
-func (rs *Restores) begin(d preparedDrill, open func(context.Context) (*hsm.Opening, error), done func()) *acts.Job {
+// startDrill starts a drill. open opens the backup key, and done closes it.
+func (rs *Restores) startDrill(d preparedDrill, open func(context.Context) (*hsm.Opening, error), done func()) *acts.Job {
 	return rs.h.Jobs.Start("drill", "drill/"+d.id, d.actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer done()
 		return rs.h.Acts.Do(ctx, d.act, func() error {
@@ -124,10 +124,10 @@ func (rs *Restores) begin(d preparedDrill, open func(context.Context) (*hsm.Open
 	})
 }
 
-// places returns the slots whose keys are opened in their own token. It refuses keys that this node would protect less than their
+// planDrillTokens returns the slots whose keys are opened in their own token. It refuses keys that this node would protect less than their
 // original token did, even briefly, and key types that no HSM here is known to support: their failure would discredit a good backup.
 // then returns the state in the backup.
-func (rs *Restores) places(b backedUp, then func() (*cluster.State, error)) (inSlot map[string]bool, err error) {
+func (rs *Restores) planDrillTokens(b backupKeys, then func() (*cluster.State, error)) (inSlot map[string]bool, err error) {
 	module, from := rs.around.AdminModule(), b.file.Manifest.Node
 	s, me := rs.h.State(), rs.h.Name()
 	inSlot = map[string]bool{}
@@ -138,7 +138,7 @@ func (rs *Restores) places(b backedUp, then func() (*cluster.State, error)) (inS
 		seat, here := s.Slots[slot].Seats[me]
 		types := b.types(slot)
 		var lacks string // what is wrong with the admin token for these keys
-		if i := slices.IndexFunc(types, func(typ string) bool { return !rs.adminTakes(s, typ) }); i >= 0 {
+		if i := slices.IndexFunc(types, func(typ string) bool { return !rs.adminSupports(s, typ) }); i >= 0 {
 			if !here || seat.Module == module || slices.ContainsFunc(types, func(typ string) bool { return coverage.CannotReceive(s, slot, me, typ) != "" }) {
 				return nil, acts.Refuse("slot %q has %s keys, and no HSM that could test them on %s is known to have that type. %s", slot, types[i], me, drillElsewhere)
 			}
@@ -154,7 +154,7 @@ func (rs *Restores) places(b backedUp, then func() (*cluster.State, error)) (inS
 		if err != nil {
 			return nil, err
 		}
-		why := rs.unfit(slot, s, before)
+		why := rs.drillObstacle(slot, s, before)
 		if inSlot[slot] = why == ""; lacks != "" && why != "" {
 			return nil, acts.Refuse("the keys of slot %q would be opened by the module %s, which %s, because %s. "+
 				"Or run the drill on another node, or name other slots", slot, module, lacks, why)
@@ -166,7 +166,7 @@ func (rs *Restores) places(b backedUp, then func() (*cluster.State, error)) (inS
 const drillElsewhere = "Run the drill on a node that has these keys, or name other slots"
 
 // types returns the types of the keys that the backup has of a slot.
-func (b backedUp) types(slot string) (list []string) {
+func (b backupKeys) types(slot string) (list []string) {
 	for _, p := range b.packages {
 		for _, k := range p.Content.Keys {
 			if p.Head.Header.Slot == slot && !slices.Contains(list, k.Type) {
@@ -177,9 +177,9 @@ func (b backedUp) types(slot string) (list []string) {
 	return list
 }
 
-// adminTakes reports whether the admin token can be expected to open keys of a type. For ML-DSA, a slot on its module must have passed
+// adminSupports reports whether the admin token can be expected to open keys of a type. For ML-DSA, a slot on its module must have passed
 // the self-test.
-func (rs *Restores) adminTakes(s *cluster.State, typ string) bool {
+func (rs *Restores) adminSupports(s *cluster.State, typ string) bool {
 	if typ == pubkey.Ed25519 {
 		admin, err := rs.around.Admin()
 		return err != nil || !admin.Profile().NoEdwards // a closed one is reported when it is needed
@@ -193,9 +193,9 @@ func (rs *Restores) adminTakes(s *cluster.State, typ string) bool {
 	return !pubkey.IsMLDSA(typ)
 }
 
-// unfit returns why a slot's token cannot open keys in a drill, or "". A drill needs no approval, so it gives keys only to a token
+// drillObstacle returns why a slot's token cannot open keys in a drill, or "". A drill needs no approval, so it gives keys only to a token
 // that was in the slot when the backup was created.
-func (rs *Restores) unfit(slot string, now, then *cluster.State) string {
+func (rs *Restores) drillObstacle(slot string, now, then *cluster.State) string {
 	seat := now.Slots[slot].Seats[rs.h.Name()]
 	was, had := then.Slots[slot].Seats[rs.h.Name()]
 	if !had || now.Cluster.ID != then.Cluster.ID || was.Module != seat.Module || was.Serial != seat.Serial || was.Waits || seat.Waits {
@@ -211,8 +211,8 @@ func (rs *Restores) unfit(slot string, now, then *cluster.State) string {
 	return ""
 }
 
-// recorded opens the other parts of the backup, which a restore needs as well, and finds the keys that its node had.
-func (rs *Restores) recorded(b backedUp, code *backup.Code, slots []string) (drills.Recorded, error) {
+// recordedKeys opens the other parts of the backup, which a restore needs as well, and finds the keys that its node had.
+func (rs *Restores) recordedKeys(b backupKeys, code *backup.Code, slots []string) (drills.Recorded, error) {
 	text := code.Text()
 	defer clear(text)
 	c, err := unlock(b.file, text)
@@ -237,7 +237,7 @@ func (rs *Restores) recorded(b backedUp, code *backup.Code, slots []string) (dri
 // A drillRun holds the state of one drill.
 type drillRun struct {
 	rs     *Restores
-	backup backedUp
+	backup backupKeys
 	inSlot map[string]bool
 	list   *drills.List
 	pr     *acts.Progress
@@ -256,21 +256,21 @@ func (r *drillRun) keys(ctx context.Context, opening *hsm.Opening) error {
 	return nil
 }
 
-// A trier unwraps keys under one package key, and returns their proofs.
-type trier interface {
+// A keyTester unwraps keys under one package key, and returns their proofs.
+type keyTester interface {
 	Try(ctx context.Context, challenge []byte, keys []hsm.Incoming) ([]hsm.Arrived, error)
 	Close()
 }
 
 func (r *drillRun) slot(ctx context.Context, opening *hsm.Opening, p *syncpkg.Package) error {
 	slot, at := p.Head.Header.Slot, addressOf(p, r.backup.lock)
-	open := func(p rewrap.Parcel) (trier, error) { return opening.HandOn(ctx, at.Envelope(p, hsm.Ref{})) }
+	open := func(p rewrap.Parcel) (keyTester, error) { return opening.HandOn(ctx, at.Envelope(p, hsm.Ref{})) }
 	if r.inSlot[slot] {
 		inlet, err := r.rs.inlet(ctx, slot)
 		if err != nil {
 			return err
 		}
-		open = func(p rewrap.Parcel) (trier, error) { return inlet.Open(ctx, opening, at, p) }
+		open = func(p rewrap.Parcel) (keyTester, error) { return inlet.Open(ctx, opening, at, p) }
 	}
 	for _, p := range rewrap.Split(p.Content, backups.Receiver) {
 		t, err := open(p)
@@ -285,7 +285,7 @@ func (r *drillRun) slot(ctx context.Context, opening *hsm.Opening, p *syncpkg.Pa
 	return nil
 }
 
-func (r *drillRun) batches(ctx context.Context, t trier, slot string, keys []syncpkg.Key) error {
+func (r *drillRun) batches(ctx context.Context, t keyTester, slot string, keys []syncpkg.Key) error {
 	for batch := range slices.Chunk(keys, backups.Batch) {
 		if err := r.batch(ctx, t, slot, batch); err != nil {
 			return err
@@ -297,7 +297,7 @@ func (r *drillRun) batches(ctx context.Context, t trier, slot string, keys []syn
 }
 
 // batch has some keys sign a challenge, and verifies the signatures.
-func (r *drillRun) batch(ctx context.Context, t trier, slot string, keys []syncpkg.Key) error {
+func (r *drillRun) batch(ctx context.Context, t keyTester, slot string, keys []syncpkg.Key) error {
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
 	var able []syncpkg.Key
@@ -344,7 +344,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 	if err := h.Store.Put(store.Drills, id, jws); err != nil {
 		return fmt.Errorf("the result of the drill cannot be stored: %w", err)
 	}
-	if err := h.Store.Keep(store.Drills, mostDrills); err != nil {
+	if err := h.Store.Keep(store.Drills, maxStoredDrills); err != nil {
 		h.Log.Warn("old results of drills cannot be removed", "error", err)
 	}
 	told := drills.Summary(id, actor, result)

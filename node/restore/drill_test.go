@@ -21,7 +21,7 @@ func TestGuardsEnough(t *testing.T) {
 	t.Parallel()
 	rs := New(nodetest.Host(t), Around{AdminModule: func() string { return "softhsm" }})
 	for level, says := range map[int]string{1: "", 3: "security level"} { // of the token that the keys were on
-		_, err := rs.places(backedUp{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, levels: map[string]int{"demo": level}}, nil)
+		_, err := rs.planDrillTokens(backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, levels: map[string]int{"demo": level}}, nil)
 		if (err == nil) != (says == "") || !strings.Contains(fmt.Sprint(err), says) {
 			t.Errorf("keys of level %d in SoftHSM: %v", level, err)
 		}
@@ -46,7 +46,7 @@ func TestDrillInAnotherToken(t *testing.T) {
 		"it waited":       {state("a", seat), state("a", waiting)},
 		"it waits":        {state("a", waiting), state("a", seat)},
 	} {
-		if why := New(h, Around{}).unfit("pki", c.now, c.then); !strings.Contains(why, "use a later backup") {
+		if why := New(h, Around{}).drillObstacle("pki", c.now, c.then); !strings.Contains(why, "use a later backup") {
 			t.Errorf("%s: %q", name, why)
 		}
 	}
@@ -75,8 +75,8 @@ func TestDrillOfMLDSA(t *testing.T) {
 		{"nss", "pki", "ML-DSA-87", drillElsewhere},
 	} {
 		p := &syncpkg.Package{Head: &syncpkg.Head{Header: syncpkg.Header{Slot: c.slot}}, Content: syncpkg.Content{Keys: []syncpkg.Key{{Type: c.typ}}}}
-		b := backedUp{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, packages: []*syncpkg.Package{p}, levels: map[string]int{c.slot: 0}}
-		_, err := New(h, Around{AdminModule: func() string { return c.admin }}).places(b, func() (*cluster.State, error) { return new(cluster.State), nil })
+		b := backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, packages: []*syncpkg.Package{p}, levels: map[string]int{c.slot: 0}}
+		_, err := New(h, Around{AdminModule: func() string { return c.admin }}).planDrillTokens(b, func() (*cluster.State, error) { return new(cluster.State), nil })
 		if (err == nil) != (c.says == "") || !strings.Contains(fmt.Sprint(err), c.says) {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -58,7 +58,7 @@ func (l *cardDrills) find(id string, actor cluster.Actor) (cardDrill, error) {
 // askDrillCards asks the cards to open the backup key.
 func (rs *Restores) askDrillCards(ctx context.Context, p preparedDrill, code *backup.Code) (*Opened, error) {
 	m, now := p.backup.file.Manifest, rs.h.Now().UTC()
-	d := cardDrill{preparedDrill: p, view: Opened{ID: p.id, Until: now.Add(restoreWaits),
+	d := cardDrill{preparedDrill: p, view: Opened{ID: p.id, Until: now.Add(openBackupLife),
 		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Slots: []Slot{}}}
 	var err error
 	if d.cards, err = rs.askCards(ctx, p.actor, p.backup, code, d.view.Until, []*syncpkg.Package{}, true); err != nil {
@@ -86,7 +86,7 @@ func (rs *Restores) GiveDrillCard(ctx context.Context, actor cluster.Actor, id s
 	}
 	v := d.view
 	if err := rs.takeCard(ctx, d.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
-		v.Drill = rs.begin(d.preparedDrill, func(context.Context) (*hsm.Opening, error) { return opening, nil }, r.round.Close).ID
+		v.Drill = rs.startDrill(d.preparedDrill, func(context.Context) (*hsm.Opening, error) { return opening, nil }, r.round.Close).ID
 		r.round = nil // the job closes it
 		return nil
 	}); err != nil {

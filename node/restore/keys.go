@@ -68,8 +68,8 @@ func (k Key) Chosen() bool {
 	return k.Action == keysync.ActionImport && k.Deleted == "" && k.Destroyed == ""
 }
 
-// A pending is an opened backup that waits for the user's choice.
-type pending struct {
+// An openBackup is an opened backup that waits for the user's choice.
+type openBackup struct {
 	view  Opened
 	actor cluster.Actor
 	parts []part
@@ -86,28 +86,28 @@ type part struct {
 }
 
 const (
-	restoreWaits = time.Hour // others may have to approve it
-	mostRestores = 3         // each has the packages of a node in memory
+	openBackupLife = time.Hour // others may have to approve it
+	maxOpenBackups = 3         // each has the packages of a node in memory
 )
 
 type waitingRestores struct {
 	mu   sync.Mutex
-	list []pending // the oldest first
+	list []openBackup // the oldest first
 }
 
-func (r *waitingRestores) add(one pending, now time.Time) {
-	r.remove(func(o pending) bool { return now.After(o.view.Until) || o.actor == one.actor })
+func (r *waitingRestores) add(one openBackup, now time.Time) {
+	r.remove(func(o openBackup) bool { return now.After(o.view.Until) || o.actor == one.actor })
 	r.mu.Lock()
 	r.list = append(r.list, one)
 	var oldest string
-	if len(r.list) > mostRestores {
+	if len(r.list) > maxOpenBackups {
 		oldest = r.list[0].view.ID
 	}
 	r.mu.Unlock()
 	r.drop(oldest)
 }
 
-func (r *waitingRestores) find(id string, actor cluster.Actor, now time.Time) (pending, error) {
+func (r *waitingRestores) find(id string, actor cluster.Actor, now time.Time) (openBackup, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, one := range r.list {
@@ -115,17 +115,17 @@ func (r *waitingRestores) find(id string, actor cluster.Actor, now time.Time) (p
 			return one, nil
 		}
 	}
-	return pending{}, acts.Refuse("this backup is not open any more: open it again with the recovery code")
+	return openBackup{}, acts.Refuse("this backup is not open any more: open it again with the recovery code")
 }
 
 func (r *waitingRestores) drop(id string) {
-	r.remove(func(o pending) bool { return o.view.ID == id })
+	r.remove(func(o openBackup) bool { return o.view.ID == id })
 }
 
 // remove forgets restores, and the cards that were read for them.
-func (r *waitingRestores) remove(which func(pending) bool) {
+func (r *waitingRestores) remove(which func(openBackup) bool) {
 	r.mu.Lock()
-	var stay, gone []pending
+	var stay, gone []openBackup
 	for _, one := range r.list {
 		if which(one) {
 			gone = append(gone, one)
@@ -197,7 +197,7 @@ func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) 
 type slotKey struct{ slot, fingerprint string }
 
 // choose resolves a choice to keys. blocked has an error for each slot that cannot accept its named keys now.
-func (r pending) choose(q Choice) (wanted map[slotKey]Key, blocked heldUp, err error) {
+func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors, err error) {
 	wanted = map[slotKey]Key{}
 	names, used := q.Keys, map[string]bool{}
 	for _, s := range r.view.Slots {

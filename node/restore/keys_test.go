@@ -26,7 +26,7 @@ func TestRefusedKeyIsNotChosen(t *testing.T) {
 		{[]Key{pq, ec}, "pq", 0, true},
 		{[]Key{pq}, "", 0, true},
 	} {
-		wanted, blocked, err := pending{view: Opened{Slots: []Slot{{Slot: "ca", Keys: c.has}}}}.choose(Choice{Keys: strings.Fields(c.named)})
+		wanted, blocked, err := openBackup{view: Opened{Slots: []Slot{{Slot: "ca", Keys: c.has}}}}.choose(Choice{Keys: strings.Fields(c.named)})
 		if len(wanted) != c.wanted || strings.Contains(fmt.Sprint(blocked, err), pq.Why) != c.told {
 			t.Errorf("%q of %d keys: %v, %v, %v", c.named, len(c.has), wanted, blocked, err)
 		}

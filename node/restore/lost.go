@@ -16,18 +16,18 @@ import (
 
 // obstacle returns why a cluster cannot be restored on this node, regardless of who restores it.
 func (u *Upload) obstacle(ctx context.Context, s *cluster.State) error {
-	if err := lives(ctx, s, u.around.PeerAddress); err != nil {
+	if err := checkClusterLost(ctx, s, u.around.PeerAddress); err != nil {
 		return err
 	}
-	return passkeysWork(s, u.around.PasskeyDomain)
+	return checkPasskeyDomain(s, u.around.PasskeyDomain)
 }
 
-// answerTime bounds the probe of a node.
-const answerTime = 5 * time.Second
+// probeTimeout bounds the probe of a node.
+const probeTimeout = 5 * time.Second
 
-// lives refuses to restore a cluster while one of its nodes answers, sealed or not: there would be two clusters.
-func lives(ctx context.Context, s *cluster.State, here string) error {
-	asking, cancel := context.WithTimeout(ctx, answerTime)
+// checkClusterLost refuses to restore a cluster while one of its nodes answers, sealed or not: there would be two clusters.
+func checkClusterLost(ctx context.Context, s *cluster.State, here string) error {
+	asking, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var open, sealed []string
@@ -65,9 +65,9 @@ func lives(ctx context.Context, s *cluster.State, here string) error {
 	return ctx.Err() // if it is done, the probes mean nothing
 }
 
-// passkeysWork refuses to restore a cluster whose approvals need passkeys, unless this node's passkey domain contains the console of
+// checkPasskeyDomain refuses to restore a cluster whose approvals need passkeys, unless this node's passkey domain contains the console of
 // a lost node.
-func passkeysWork(s *cluster.State, domain string) error {
+func checkPasskeyDomain(s *cluster.State, domain string) error {
 	for _, act := range slices.Sorted(maps.Keys(s.Policies)) {
 		if !s.Policies[act].Signed {
 			continue

@@ -8,12 +8,12 @@ import (
 
 func TestPasskeysMustWork(t *testing.T) {
 	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {WebURL: "https://node1.hsm.example.org"}}, Policies: map[string]cluster.Policy{"key.destroy": {}}}
-	if err := passkeysWork(s, ""); err != nil {
+	if err := checkPasskeyDomain(s, ""); err != nil {
 		t.Errorf("without signed approvals: %v", err)
 	}
 	s.Policies["account.put"] = cluster.Policy{Signed: true}
 	for domain, works := range map[string]bool{"": false, "example.com": false, "hsm.example.org": true} {
-		if err := passkeysWork(s, domain); works != (err == nil) {
+		if err := checkPasskeyDomain(s, domain); works != (err == nil) {
 			t.Errorf("with the domain %q: %v", domain, err)
 		}
 	}

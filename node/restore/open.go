@@ -44,7 +44,7 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 	}
 	m := b.file.Manifest
 	now := rs.h.Now().UTC()
-	r := pending{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: cluster.NewID(), Until: now.Add(restoreWaits),
+	r := openBackup{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: cluster.NewID(), Until: now.Add(openBackupLife),
 		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
 		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}, LeftOut: m.LeftOut}}
 	var ready []*syncpkg.Package
@@ -61,7 +61,7 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 			slot.Problem = err.Error()
 		}
 		if slot.Problem == "" { // fail before any card is fetched
-			if err := rs.reaches(ctx, slot.Slot); err != nil {
+			if err := rs.checkRewrap(ctx, slot.Slot); err != nil {
 				slot.Problem = err.Error()
 			}
 		}
@@ -78,7 +78,7 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 			return err
 		}
 		if len(ready) > 0 {
-			r.parts, err = rs.handOn(ctx, b.lock, code, ready)
+			r.parts, err = rs.rewrapWithCode(ctx, b.lock, code, ready)
 		}
 		for i, p := range r.parts {
 			r.parts[i].level = b.levels[p.header.Slot]
@@ -92,7 +92,7 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 }
 
 // recordOpening runs f as an act on each slot whose keys it opens, so that the audit log also records previews.
-func (rs *Restores) recordOpening(ctx context.Context, actor cluster.Actor, b backedUp, packages []*syncpkg.Package, f func() error) error {
+func (rs *Restores) recordOpening(ctx context.Context, actor cluster.Actor, b backupKeys, packages []*syncpkg.Package, f func() error) error {
 	if len(packages) == 0 {
 		return f()
 	}
@@ -105,7 +105,7 @@ func (rs *Restores) recordOpening(ctx context.Context, actor cluster.Actor, b ba
 }
 
 // disclosure is rewrap.Disclosure for packages of a backup. Their slots may have been given a level since.
-func (rs *Restores) disclosure(b backedUp, packages ...*syncpkg.Package) string {
+func (rs *Restores) disclosure(b backupKeys, packages ...*syncpkg.Package) string {
 	s, level := rs.h.State(), 0
 	for _, p := range packages {
 		slot := p.Head.Header.Slot
@@ -145,8 +145,8 @@ func (rs *Restores) mayRestore(actor cluster.Actor, slots []string) error {
 // backupSchemes are those of packages for the backup key.
 var backupSchemes = []string{syncpkg.SchemeECDHP521, syncpkg.SchemeECDHPerKey}
 
-// backedUp holds the verified and decrypted packages of a backup. Each key is still wrapped for the backup key.
-type backedUp struct {
+// backupKeys holds the verified and decrypted packages of a backup. Each key is still wrapped for the backup key.
+type backupKeys struct {
 	file     *backup.File
 	lock     hsm.Lock
 	packages []*syncpkg.Package
@@ -154,16 +154,16 @@ type backedUp struct {
 }
 
 // readKeys verifies a backup, its origin, and each package with keys.
-func readKeys(from io.ReaderAt, size int64, code *backup.Code, slots []string) (backedUp, error) {
+func readKeys(from io.ReaderAt, size int64, code *backup.Code, slots []string) (backupKeys, error) {
 	file, err := backup.Read(from, size)
 	if err != nil {
-		return backedUp{}, err
+		return backupKeys{}, err
 	}
 	return keysOf(file, code, slots)
 }
 
 // keysOf is readKeys for a file that was read.
-func keysOf(file *backup.File, code *backup.Code, slots []string) (b backedUp, err error) {
+func keysOf(file *backup.File, code *backup.Code, slots []string) (b backupKeys, err error) {
 	b.file = file
 	if err := b.file.Believe(code); err != nil {
 		return b, err
@@ -279,20 +279,20 @@ func (rs *Restores) openBackupKey(ctx context.Context, lock hsm.Lock, code *back
 	return opening, nil
 }
 
-// handOn opens the backup key and rewraps the package keys for the slots of this node.
-func (rs *Restores) handOn(ctx context.Context, lock hsm.Lock, code *backup.Code, packages []*syncpkg.Package) ([]part, error) {
+// rewrapWithCode opens the backup key and rewraps the package keys for the slots of this node.
+func (rs *Restores) rewrapWithCode(ctx context.Context, lock hsm.Lock, code *backup.Code, packages []*syncpkg.Package) ([]part, error) {
 	opening, err := rs.openBackupKey(ctx, lock, code)
 	if err != nil {
 		return nil, err
 	}
 	defer opening.Close()
-	return rs.forSlots(ctx, opening, lock, packages)
+	return rs.rewrapPackages(ctx, opening, lock, packages)
 }
 
-// forSlots rewraps the package keys with an open backup key.
-func (rs *Restores) forSlots(ctx context.Context, opening *hsm.Opening, lock hsm.Lock, packages []*syncpkg.Package) (parts []part, err error) {
+// rewrapPackages rewraps the package keys with an open backup key.
+func (rs *Restores) rewrapPackages(ctx context.Context, opening *hsm.Opening, lock hsm.Lock, packages []*syncpkg.Package) (parts []part, err error) {
 	for _, p := range packages {
-		part, err := rs.forSlot(ctx, opening, lock, p)
+		part, err := rs.rewrapPackage(ctx, opening, lock, p)
 		if err != nil {
 			return nil, fmt.Errorf("the keys of slot %q: %w", p.Head.Header.Slot, err)
 		}
@@ -301,8 +301,8 @@ func (rs *Restores) forSlots(ctx context.Context, opening *hsm.Opening, lock hsm
 	return parts, nil
 }
 
-// forSlot readdresses a package from the backup key to this node. The keys in it stay wrapped as they are.
-func (rs *Restores) forSlot(ctx context.Context, opening *hsm.Opening, lock hsm.Lock, p *syncpkg.Package) (part, error) {
+// rewrapPackage readdresses a package from the backup key to this node. The keys in it stay wrapped as they are.
+func (rs *Restores) rewrapPackage(ctx context.Context, opening *hsm.Opening, lock hsm.Lock, p *syncpkg.Package) (part, error) {
 	h, me := p.Head.Header, rs.h.Name()
 	inlet, err := rs.inlet(ctx, h.Slot)
 	if err != nil {
@@ -311,20 +311,20 @@ func (rs *Restores) forSlot(ctx context.Context, opening *hsm.Opening, lock hsm.
 	next := syncpkg.Header{ID: syncpkg.NewID(), Cluster: rs.h.State().Cluster.ID, Source: me, Slot: h.Slot}
 	to := rewrap.Address{Header: next, Receiver: me, Transport: inlet.Public}
 	parcels, err := rewrap.HandOn(ctx, opening, addressOf(p, lock), to, rewrap.Split(p.Content, backups.Receiver)...)
-	return part{header: next, parcels: parcels}, withoutRelay(err)
+	return part{header: next, parcels: parcels}, explainNoRelay(err)
 }
 
-// reaches returns an error if keys cannot be rewrapped from the backup key to the token of a slot.
-func (rs *Restores) reaches(ctx context.Context, slot string) error {
+// checkRewrap returns an error if keys cannot be rewrapped from the backup key to the token of a slot.
+func (rs *Restores) checkRewrap(ctx context.Context, slot string) error {
 	inlet, err := rs.inlet(ctx, slot)
 	if err != nil {
 		return err
 	}
-	return withoutRelay(rewrap.Reaches(ctx, rs.around.Admin, inlet.Public))
+	return explainNoRelay(rewrap.CheckRelay(ctx, rs.around.Admin, inlet.Public))
 }
 
-// withoutRelay adds advice to rewrap.ErrNoRelay.
-func withoutRelay(err error) error {
+// explainNoRelay adds advice to rewrap.ErrNoRelay.
+func explainNoRelay(err error) error {
 	if errors.Is(err, rewrap.ErrNoRelay) {
 		return acts.Refuse("%w. Allow that mechanism on the admin token, or use another node", err)
 	}

@@ -69,7 +69,7 @@ func (p *progress) show(slots []Slot) []Slot {
 
 // importParts starts an import for each part with wanted keys, and returns these and the imports of earlier attempts. A part that
 // cannot be imported now does not stop the others.
-func (rs *Restores) importParts(ctx context.Context, open pending, wanted map[slotKey]Key) (jobs []*acts.Job, held heldUp) {
+func (rs *Restores) importParts(ctx context.Context, open openBackup, wanted map[slotKey]Key) (jobs []*acts.Job, held slotErrors) {
 	open.progress.turn.Lock()
 	defer open.progress.turn.Unlock()
 	last := map[string]*acts.Job{} // by slot
@@ -94,7 +94,7 @@ func (rs *Restores) importParts(ctx context.Context, open pending, wanted map[sl
 }
 
 // advance takes one part as far as it can go now.
-func (rs *Restores) advance(ctx context.Context, open pending, part part, wanted map[slotKey]Key) (s step, err error) {
+func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wanted map[slotKey]Key) (s step, err error) {
 	var keys []string
 	for _, p := range part.parcels {
 		for _, k := range p.Keys {
@@ -125,8 +125,8 @@ func (rs *Restores) advance(ctx context.Context, open pending, part part, wanted
 	return s, nil
 }
 
-// heldUp has an error for each slot with chosen keys that were not restored.
-type heldUp []error
+// slotErrors has an error for each slot with chosen keys that were not restored.
+type slotErrors []error
 
 func notRestored(slot string, why error) error {
 	if errors.Is(why, cluster.NeedsApproval) {
@@ -135,7 +135,7 @@ func notRestored(slot string, why error) error {
 	return fmt.Errorf("keys of slot %q were not restored: %w", slot, why)
 }
 
-func (h heldUp) Error() string {
+func (h slotErrors) Error() string {
 	var lines []string
 	for _, err := range h {
 		lines = append(lines, err.Error())
@@ -143,4 +143,4 @@ func (h heldUp) Error() string {
 	return strings.Join(slices.Compact(lines), "; ")
 }
 
-func (h heldUp) Unwrap() []error { return h }
+func (h slotErrors) Unwrap() []error { return h }

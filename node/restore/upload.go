@@ -103,7 +103,7 @@ func (u *Upload) Take(r io.Reader) (ClusterView, error) {
 		return ClusterView{}, acts.Refusing(err)
 	}
 	u.file = f
-	return u.clearView(), nil
+	return u.publicView(), nil
 }
 
 func (u *Upload) forget() {
@@ -122,8 +122,8 @@ func (u *Upload) forgetCode() {
 	u.code = nil
 }
 
-// restoreTime bounds how long Unlock keeps the recovery code.
-const restoreTime = 15 * time.Minute
+// unlockTimeout bounds how long Unlock keeps the recovery code.
+const unlockTimeout = 15 * time.Minute
 
 // Unlock is Preview for a browser: the next step, Begin, does not need the recovery code again.
 func (u *Upload) Unlock(ctx context.Context, code []byte) error {
@@ -141,7 +141,7 @@ func (u *Upload) Unlock(ctx context.Context, code []byte) error {
 	defer u.mu.Unlock()
 	u.forgetCode()
 	u.code, u.view = kept, v
-	u.end = time.AfterFunc(restoreTime, func() {
+	u.end = time.AfterFunc(unlockTimeout, func() {
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		u.forgetCode()
@@ -171,7 +171,7 @@ func (u *Upload) Begin(ctx context.Context, who []Credentials, begin func(code [
 	if err != nil {
 		return err
 	}
-	if _, err = provePeople(ctx, c.State, who); err == nil {
+	if _, err = checkRestorers(ctx, c.State, who); err == nil {
 		err = begin(code)
 	}
 	if err != nil {
@@ -196,7 +196,7 @@ func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, de
 	if err != nil {
 		return err
 	}
-	open, err := provePeople(ctx, c.State, who)
+	open, err := checkRestorers(ctx, c.State, who)
 	if err != nil {
 		return err
 	}
@@ -210,8 +210,8 @@ func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, de
 	return decide(c, open)
 }
 
-// clearView returns the unencrypted facts of the backup.
-func (u *Upload) clearView() ClusterView {
+// publicView returns the unencrypted facts of the backup.
+func (u *Upload) publicView() ClusterView {
 	m := u.from.Manifest
 	return ClusterView{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program, Owner: identity.Fingerprint(u.from.Owner)}
 }
@@ -223,7 +223,7 @@ func (u *Upload) Current() (ClusterView, bool) {
 	if u.from == nil {
 		return ClusterView{}, false
 	}
-	return u.clearView(), true
+	return u.publicView(), true
 }
 
 // Contents holds the parts of a backup that the recovery code has verified.
@@ -318,7 +318,7 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 	if err != nil {
 		return ClusterView{}, err
 	}
-	v := u.clearView()
+	v := u.publicView()
 	v.Nodes, v.Slots = slices.Sorted(maps.Keys(c.State.Nodes)), slices.Sorted(maps.Keys(c.State.Slots))
 	for _, label := range v.Slots {
 		known := map[string]bool{}
@@ -353,8 +353,8 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 	return v, nil
 }
 
-// provePeople checks the restorers' passwords against the backup, and that they can finish the restore.
-func provePeople(ctx context.Context, s *cluster.State, restorers []Credentials) ([]string, error) {
+// checkRestorers checks the restorers' passwords against the backup, and that they can finish the restore.
+func checkRestorers(ctx context.Context, s *cluster.State, restorers []Credentials) ([]string, error) {
 	open := []string{}
 	for _, p := range restorers {
 		a, known := s.Accounts[p.Name]

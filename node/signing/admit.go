@@ -40,11 +40,11 @@ func (s *Signing) admit(c Credential) (cluster.SigningClient, error) {
 	if hash == "" {
 		return cluster.SigningClient{}, fail(401, "no_credential", "send an access token (Authorization: Bearer …), or use a client certificate that is registered")
 	}
-	k := s.roster.of(s.h.State(), now).https[hash]
+	k := s.registry.of(s.h.State(), now).https[hash]
 	if k == nil {
 		return cluster.SigningClient{}, fail(401, "unknown_client", "no signing client has this token or certificate: it is wrong, or was revoked")
 	}
-	err := s.active(k, now)
+	err := s.checkActive(k, now)
 	if err == nil && c.Token == "" {
 		err = k.validAt(c.Certificate, now, s.h.Name())
 	}
@@ -54,13 +54,13 @@ func (s *Signing) admit(c Credential) (cluster.SigningClient, error) {
 	return k.SigningClient, err
 }
 
-// active refuses a client that has expired or is suspended.
-func (s *Signing) active(k *known, now time.Time) error {
+// checkActive refuses a client that has expired or is suspended.
+func (s *Signing) checkActive(k *clientEntry, now time.Time) error {
 	switch {
 	case !now.Before(k.Until) && k.PKCS11:
-		return fail(401, "expired", "the client %s expired on %s (it is %s on %s): a crypto officer can extend it", k.Name, minute(k.Until), minute(now), s.h.Name())
+		return fail(401, "expired", "the client %s expired on %s (it is %s on %s): a crypto officer can extend it", k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
 	case !now.Before(k.Until):
-		return fail(401, "expired", "the signing client %s expired on %s (it is %s on %s): register a new one", k.Name, minute(k.Until), minute(now), s.h.Name())
+		return fail(401, "expired", "the signing client %s expired on %s (it is %s on %s): register a new one", k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
 	case k.Suspended:
 		return fail(403, "suspended", "the signing client %s is suspended, because the cluster was restored from a backup: a crypto officer can resume it", k.Name)
 	}
@@ -68,7 +68,7 @@ func (s *Signing) active(k *known, now time.Time) error {
 }
 
 // validAt refuses the certificate of an HTTPS client outside its validity.
-func (k *known) validAt(der []byte, now time.Time, node string) (err error) {
+func (k *clientEntry) validAt(der []byte, now time.Time, node string) (err error) {
 	cert := k.certificate.Load()
 	if cert == nil {
 		if cert, err = x509.ParseCertificate(der); err != nil {
@@ -78,13 +78,13 @@ func (k *known) validAt(der []byte, now time.Time, node string) (err error) {
 	}
 	if now.Before(cert.NotBefore) || !now.Before(cert.NotAfter) {
 		return fail(401, "expired", "the client certificate is valid from %s to %s, and it is %s on %s",
-			minute(cert.NotBefore), minute(cert.NotAfter), minute(now), node)
+			formatMinute(cert.NotBefore), formatMinute(cert.NotAfter), formatMinute(now), node)
 	}
 	return nil
 }
 
 // use counts a request to use or change a key.
-func (k *known) use(now time.Time) error {
+func (k *clientEntry) use(now time.Time) error {
 	err := k.take(k.uses, now)
 	if err == nil {
 		k.contact.add(cluster.Contact{Seen: now, Used: now})
@@ -93,12 +93,12 @@ func (k *known) use(now time.Time) error {
 }
 
 // query counts any other request.
-func (k *known) query(now time.Time) error {
+func (k *clientEntry) query(now time.Time) error {
 	k.contact.add(cluster.Contact{Seen: now})
 	return k.take(k.queries, now)
 }
 
-func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // Handle registers the operations of the client protocol that this package implements.
 func (s *Signing) Handle(m *p11client.Mux) {
@@ -109,29 +109,29 @@ func (s *Signing) Handle(m *p11client.Mux) {
 	s.handleUse(m)
 }
 
-// caller authenticates a PKCS#11 client by its certificate. The result is never nil.
-func (s *Signing) caller(c p11client.Caller, now time.Time) (*known, error) {
+// authenticate authenticates a PKCS#11 client by its certificate. The result is never nil.
+func (s *Signing) authenticate(c p11client.Caller, now time.Time) (*clientEntry, error) {
 	if err := s.h.Member(); err != nil {
-		return new(known), fail(503, "not_member", "%s", err)
+		return new(clientEntry), fail(503, "not_member", "%s", err)
 	}
 	hash := cluster.CertificateHash(c.Certificate)
-	k := s.roster.of(s.h.State(), now).pkcs11[hash]
+	k := s.registry.of(s.h.State(), now).pkcs11[hash]
 	if k == nil {
-		return new(known), fail(401, "unknown_client", "no PKCS#11 client has this certificate: the client was revoked, or another machine has enrolled for it")
+		return new(clientEntry), fail(401, "unknown_client", "no PKCS#11 client has this certificate: the client was revoked, or another machine has enrolled for it")
 	}
-	if err := s.active(k, now); err != nil {
+	if err := s.checkActive(k, now); err != nil {
 		return k, err
 	}
 	if cert, _ := k.Machine.With(hash); !now.Before(cert.Until) {
 		return k, fail(401, "expired", "the certificate of the client %s expired on %s (it is %s on %s): enroll again with a new code",
-			k.Name, minute(cert.Until), minute(now), s.h.Name())
+			k.Name, formatMinute(cert.Until), formatMinute(now), s.h.Name())
 	}
 	return k, nil
 }
 
-// loggedIn authenticates a PKCS#11 client by its certificate and its PIN. Wrong PINs do not count against the client's limits.
-func (s *Signing) loggedIn(c p11client.Caller, now time.Time) (*known, error) {
-	k, err := s.caller(c, now)
+// authenticateWithPIN authenticates a PKCS#11 client by its certificate and its PIN. Wrong PINs do not count against the client's limits.
+func (s *Signing) authenticateWithPIN(c p11client.Caller, now time.Time) (*clientEntry, error) {
+	k, err := s.authenticate(c, now)
 	if err != nil || k.hasPIN(c.Proof) {
 		return k, err
 	}
@@ -140,13 +140,13 @@ func (s *Signing) loggedIn(c p11client.Caller, now time.Time) (*known, error) {
 	return k, fail(401, string(p11client.WrongPIN), "this is not the PIN of the client %s", k.Name)
 }
 
-func (k *known) hasPIN(p p11client.Proof) bool {
+func (k *clientEntry) hasPIN(p p11client.Proof) bool {
 	return subtle.ConstantTimeCompare([]byte(p.Hash()), []byte(k.Machine.PIN)) == 1
 }
 
 func (s *Signing) login(_ context.Context, c p11client.Caller, _ p11client.None) (p11client.None, error) {
 	now := s.h.Now()
-	k, err := s.loggedIn(c, now)
+	k, err := s.authenticateWithPIN(c, now)
 	if err == nil {
 		err = k.query(now)
 	}
@@ -156,7 +156,7 @@ func (s *Signing) login(_ context.Context, c p11client.Caller, _ p11client.None)
 // Identify authenticates a PKCS#11 client for operations that need no PIN. They do not count against its requests per minute.
 func (s *Signing) Identify(c p11client.Caller) (cluster.SigningClient, error) {
 	now := s.h.Now()
-	k, err := s.caller(c, now)
+	k, err := s.authenticate(c, now)
 	if err == nil {
 		err = k.query(now)
 	}
@@ -166,9 +166,9 @@ func (s *Signing) Identify(c p11client.Caller) (cluster.SigningClient, error) {
 // Admit returns the PKCS#11 client of a request, if the caller has its PIN and the client has a right.
 func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (cluster.SigningClient, error) {
 	now := s.h.Now()
-	k, err := s.loggedIn(c, now)
+	k, err := s.authenticateWithPIN(c, now)
 	if err == nil {
-		err = needs(k.SigningClient, string(right))
+		err = requireRight(k.SigningClient, string(right))
 	}
 	if err == nil {
 		err = k.use(now)
@@ -176,8 +176,8 @@ func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (cluster.Sign
 	return k.SigningClient, s.refusal(k.Name, err)
 }
 
-// needs refuses a client that lacks a right.
-func needs(c cluster.SigningClient, right string) error {
+// requireRight refuses a client that lacks a right.
+func requireRight(c cluster.SigningClient, right string) error {
 	if c.May(right) {
 		return nil
 	}

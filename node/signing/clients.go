@@ -49,14 +49,14 @@ type Added struct {
 
 // Add registers a program. If that needs approval, the error says so, and the returned credential works once it is approved.
 func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Added, error) {
-	until, err := s.end(cmp.Or(n.Days, defaultDays))
+	until, err := s.expiryAfter(cmp.Or(n.Days, defaultDays))
 	if err == nil {
 		err = s.checkKeys(n.Slot, n.Keys)
 	}
 	if err != nil {
 		return Added{}, err
 	}
-	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: inOrder(n.Rights),
+	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
 		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute)}
 	if len(c.Uses) == 0 && n.UsesOfKeys {
 		c.Uses = s.purposes(c.Slot, c.Keys)
@@ -81,10 +81,10 @@ func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Ad
 		return Added{}, err
 	}
 	_, err = s.h.Cluster.Apply(ctx, &cluster.AddSigningClient{Client: c}, actor)
-	if added.SigningClient = shown(c); c.PKCS11 { // the cluster decides when the code expires
+	if added.SigningClient = redact(c); c.PKCS11 { // the cluster decides when the code expires
 		added.SigningClient = s.current(added.SigningClient, err)
 	}
-	return added, aboutClient(err)
+	return added, attributeError(err)
 }
 
 // current returns a client as it is after a command, or c if that was not carried out.
@@ -102,7 +102,7 @@ func (s *Signing) certify(c *cluster.SigningClient, file []byte) error {
 		return err
 	}
 	if !s.h.Now().Before(cert.NotAfter) {
-		return acts.Refuse("the certificate expired on %s", minute(cert.NotAfter))
+		return acts.Refuse("the certificate expired on %s", formatMinute(cert.NotAfter))
 	}
 	c.Certificate, c.Issuer = cluster.CertificateHash(cert.Raw), cert.RawIssuer
 	if c.Until.After(cert.NotAfter) {
@@ -111,8 +111,8 @@ func (s *Signing) certify(c *cluster.SigningClient, file []byte) error {
 	return nil
 }
 
-// inOrder normalizes rights for the cluster. The right to sign alone becomes nil, which nodes of earlier releases accept.
-func inOrder(rights []string) []string {
+// normalizeRights normalizes rights for the cluster. The right to sign alone becomes nil, which nodes of earlier releases accept.
+func normalizeRights(rights []string) []string {
 	rights = slices.Clone(rights)
 	if slices.Contains(rights, cluster.RightSingleCopies) {
 		rights = append(rights, cluster.RightCreate)
@@ -125,10 +125,10 @@ func inOrder(rights []string) []string {
 	return rights
 }
 
-// end returns the expiry of a client that is valid for days from now.
-func (s *Signing) end(days int) (time.Time, error) {
-	if days < 1 || days > mostDays {
-		return time.Time{}, cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("a signing client is valid for 1 to %d days", mostDays)})
+// expiryAfter returns the expiry of a client that is valid for days from now.
+func (s *Signing) expiryAfter(days int) (time.Time, error) {
+	if days < 1 || days > maxDays {
+		return time.Time{}, cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("a signing client is valid for 1 to %d days", maxDays)})
 	}
 	return s.h.Now().UTC().Truncate(time.Second).AddDate(0, 0, days), nil
 }
@@ -188,10 +188,10 @@ func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, 
 		if len(change.Rights) == 0 {
 			return cluster.About("rights", &cluster.Error{Code: cluster.Invalid, Message: "choose at least one right, or revoke the client"})
 		}
-		c.Rights = inOrder(change.Rights)
+		c.Rights = normalizeRights(change.Rights)
 	}
 	if change.Days != 0 {
-		if c.Until, err = s.end(change.Days); err != nil {
+		if c.Until, err = s.expiryAfter(change.Days); err != nil {
 			return err
 		}
 	}
@@ -201,11 +201,11 @@ func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, 
 		return err
 	}
 	_, err = s.h.Cluster.Apply(ctx, c, actor)
-	return aboutClient(err)
+	return attributeError(err)
 }
 
-// aboutClient attributes a refusal of the cluster to a field of the client.
-func aboutClient(err error) error {
+// attributeError attributes a refusal of the cluster to a field of the client.
+func attributeError(err error) error {
 	if e, ok := errors.AsType[*cluster.Error](err); ok {
 		switch e.Reason {
 		case "signing-name":
@@ -221,11 +221,11 @@ func aboutClient(err error) error {
 	return err
 }
 
-// mostDays is within the years that the cluster allows.
-const mostDays = 5 * 365
+// maxDays is within the years that the cluster allows.
+const maxDays = 5 * 365
 
-// shown removes the fields that only the node needs.
-func shown(c cluster.SigningClient) cluster.SigningClient {
+// redact removes the fields that only the node needs.
+func redact(c cluster.SigningClient) cluster.SigningClient {
 	c.Token, c.Issuer, c.Code.Hash, c.Machine.PIN = "", nil, "", ""
 	return c
 }
@@ -254,7 +254,7 @@ func (s *Signing) Client(name string) (cluster.SigningClient, error) {
 	if !ok {
 		return c, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no signing client %q: it may have been revoked already", acts.Clipped(name))}
 	}
-	return shown(c), nil
+	return redact(c), nil
 }
 
 // Clients lists the programs, by name.
@@ -262,7 +262,7 @@ func (s *Signing) Clients() []cluster.SigningClient {
 	clients := s.h.State().SigningClients
 	all := make([]cluster.SigningClient, 0, len(clients))
 	for _, name := range slices.Sorted(maps.Keys(clients)) {
-		all = append(all, shown(clients[name]))
+		all = append(all, redact(clients[name]))
 	}
 	return all
 }

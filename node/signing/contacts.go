@@ -16,14 +16,14 @@ const (
 	wrongEvery   = 15 * time.Minute // each report of wrong PINs is an audit entry
 	contactEvery = 10 * time.Minute // while it only sends queries
 
-	// recently is the maximum age of a running agent's last reported contact.
-	recently = 2 * contactEvery
+	// recentContact is the maximum age of a running agent's last reported contact.
+	recentContact = 2 * contactEvery
 )
 
 // A contact holds a client's activity that this node has not reported yet.
 type contact struct {
-	mu   sync.Mutex
-	news cluster.Contact
+	mu      sync.Mutex
+	pending cluster.Contact
 
 	seen, used, wrong time.Time // when each was reported last
 }
@@ -31,7 +31,7 @@ type contact struct {
 func (c *contact) add(news cluster.Contact) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.news = c.news.Add(news)
+	c.pending = c.pending.Add(news)
 }
 
 // due removes and returns the activity to report now. With all, it ignores the intervals.
@@ -41,28 +41,28 @@ func (c *contact) due(now time.Time, all bool) (report cluster.Contact, due bool
 	after := func(event, reported time.Time, every time.Duration) bool {
 		return !event.IsZero() && (all || now.Sub(reported) >= every)
 	}
-	wrong := after(c.news.LastWrongPIN, c.wrong, wrongEvery)
-	if !wrong && !after(c.news.Used, c.used, useEvery) && !after(c.news.Seen, c.seen, contactEvery) {
+	wrong := after(c.pending.LastWrongPIN, c.wrong, wrongEvery)
+	if !wrong && !after(c.pending.Used, c.used, useEvery) && !after(c.pending.Seen, c.seen, contactEvery) {
 		return report, false
 	}
-	report, c.news, c.seen = c.news, cluster.Contact{}, now
+	report, c.pending, c.seen = c.pending, cluster.Contact{}, now
 	if !report.Used.IsZero() {
 		c.used = now
 	}
 	if wrong {
 		c.wrong = now
 	} else {
-		c.news.WrongPINs, c.news.LastWrongPIN = report.WrongPINs, report.LastWrongPIN
+		c.pending.WrongPINs, c.pending.LastWrongPIN = report.WrongPINs, report.LastWrongPIN
 		report.WrongPINs, report.LastWrongPIN = 0, time.Time{}
 	}
 	return report, true
 }
 
-// back restores a report that could not be sent.
-func (c *contact) back(report cluster.Contact) {
+// requeue restores a report that could not be sent.
+func (c *contact) requeue(report cluster.Contact) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.news, c.seen, c.used = c.news.Add(report), time.Time{}, time.Time{}
+	c.pending, c.seen, c.used = c.pending.Add(report), time.Time{}, time.Time{}
 	if report.WrongPINs > 0 {
 		c.wrong = time.Time{}
 	}
@@ -77,7 +77,7 @@ func (s *Signing) reportContacts(ctx context.Context, all bool) {
 	if state.Follows(&report) != nil {
 		return
 	}
-	clients := s.roster.of(state, now).byName
+	clients := s.registry.of(state, now).byName
 	for name, k := range clients {
 		if c, due := k.contact.due(now, all); due {
 			c.Seen, c.Used, c.LastWrongPIN = stamp(c.Seen), stamp(c.Used), stamp(c.LastWrongPIN)
@@ -90,7 +90,7 @@ func (s *Signing) reportContacts(ctx context.Context, all bool) {
 	if _, err := s.h.Cluster.Apply(ctx, &report, s.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
 		s.h.Log.Debug("contacts with signing clients were not reported yet", "error", err)
 		for _, r := range report.Clients {
-			clients[r.Client].contact.back(r.Contact)
+			clients[r.Client].contact.requeue(r.Contact)
 		}
 	}
 }

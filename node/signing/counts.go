@@ -17,17 +17,17 @@ import (
 
 const (
 	reportEvery = time.Hour
-	reportLook  = 5 * time.Second // so that the first use of a new client shows soon
+	reportTick  = 5 * time.Second // so that the first use of a new client shows soon
 )
 
 type counts struct {
 	mu      sync.Mutex
-	clients map[counted]*tally
+	clients map[tallyKey]*tally
 	refusal map[Refused]int
 }
 
-// counted identifies a tally.
-type counted struct {
+// tallyKey identifies a tally.
+type tallyKey struct {
 	client    string
 	decrypted bool // and not signed
 }
@@ -43,13 +43,13 @@ type tally struct {
 // Refused identifies a counter of refusals. Client is empty if the caller is unknown.
 type Refused struct{ Client, Code string }
 
-func (c *counts) used(what counted, key cluster.Held, now time.Time) {
+func (c *counts) used(what tallyKey, key cluster.Held, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := c.clients[what]
 	if t == nil {
 		if c.clients == nil {
-			c.clients = map[counted]*tally{}
+			c.clients = map[tallyKey]*tally{}
 		}
 		t = new(tally)
 		c.clients[what] = t
@@ -112,11 +112,11 @@ func summary(keys map[string]cluster.SignedKey) []cluster.SignedKey {
 	return append(list[:cluster.MaxSignedKeys-1], rest)
 }
 
-// back restores a report that could not be sent.
-func (c *counts) back(r *cluster.ReportSigned) {
+// requeue restores a report that could not be sent.
+func (c *counts) requeue(r *cluster.ReportSigned) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := c.clients[counted{r.Client, r.Decrypted}]
+	t := c.clients[tallyKey{r.Client, r.Decrypted}]
 	if t.keys == nil {
 		t.keys = map[string]cluster.SignedKey{}
 	}
@@ -129,7 +129,7 @@ func (c *counts) back(r *cluster.ReportSigned) {
 
 // Report periodically reports use and contacts to the cluster, until ctx is done.
 func (s *Signing) Report(ctx context.Context) {
-	tick := time.NewTicker(reportLook)
+	tick := time.NewTicker(reportTick)
 	defer tick.Stop()
 	for {
 		select {
@@ -153,7 +153,7 @@ func (s *Signing) report(ctx context.Context, all bool) {
 	for _, r := range s.counts.due(s.h.Now(), all) {
 		if _, err := s.h.Cluster.Apply(ctx, r, s.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
 			s.h.Log.Debug("signatures were not reported yet", "client", r.Client, "error", err)
-			s.counts.back(r)
+			s.counts.requeue(r)
 		}
 	}
 }

@@ -46,9 +46,9 @@ func (s *Signing) NewCode(ctx context.Context, actor cluster.Actor, name string)
 }
 
 // withCode finds the client with an enrollment code, which may have expired.
-func (s *Signing) withCode(secret []byte, now time.Time) *known {
+func (s *Signing) withCode(secret []byte, now time.Time) *clientEntry {
 	hash := []byte(tokenHash(string(secret)))
-	for _, k := range s.roster.of(s.h.State(), now).byName {
+	for _, k := range s.registry.of(s.h.State(), now).byName {
 		if subtle.ConstantTimeCompare(hash, []byte(k.Code.Hash)) == 1 {
 			return k
 		}
@@ -74,10 +74,10 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 		return nil // the reply was lost
 	}
 	if err := codeProblem(k, now); err != nil {
-		s.roster.strange.wrong(now)
+		s.registry.wrongCodes.wrong(now)
 		return err
 	}
-	if err := s.active(k, now); err != nil {
+	if err := s.checkActive(k, now); err != nil {
 		return err
 	}
 	if len(c.Proof) < minProof {
@@ -89,29 +89,29 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 	}
 	host, _, _ := net.SplitHostPort(c.Address)
 	return s.register(ctx, &cluster.EnrollClient{Name: k.Name, Code: k.Code.Hash, PIN: c.Proof.Hash(), Certificate: cert,
-		Machine: plain(r.Machine, cluster.MaxMachineName), Address: plain(host, 64)})
+		Machine: sanitize(r.Machine, cluster.MaxMachineName), Address: sanitize(host, 64)})
 }
 
 // minProof is the length of a p11client.Proof.
 const minProof = 32
 
-// plain sanitizes a text from another machine for the audit log.
-func plain(text string, most int) string {
+// sanitize sanitizes a text from another machine for the audit log.
+func sanitize(text string, most int) string {
 	return cmp.Or(strings.TrimSpace(acts.Clip(acts.Line(text), most-len("..."))), "unknown")
 }
 
 // codeProblem says why the code of a client does not work. The client is nil if nobody has the code.
-func codeProblem(k *known, now time.Time) error {
+func codeProblem(k *clientEntry, now time.Time) error {
 	const again = "a crypto officer can create a new code on the client's page in the console"
 	switch {
 	case k == nil:
 		return fail(401, "unknown_client", "no client has this enrollment code: it still waits for approval, a newer code has replaced it, or the client was revoked")
 	case k.Code.Used:
-		return fail(401, "expired", "this enrollment code was used on %s by the machine %s: %s", minute(k.Machine.Enrolled), k.Machine.Name, again)
+		return fail(401, "expired", "this enrollment code was used on %s by the machine %s: %s", formatMinute(k.Machine.Enrolled), k.Machine.Name, again)
 	case k.Code.Until.IsZero():
 		return fail(401, "expired", "this enrollment code ended when the cluster was restored from a backup: %s", again)
 	case !k.Code.Works(now):
-		return fail(401, "expired", "this enrollment code expired on %s: %s", minute(k.Code.Until), again)
+		return fail(401, "expired", "this enrollment code expired on %s: %s", formatMinute(k.Code.Until), again)
 	}
 	return nil
 }
@@ -122,7 +122,7 @@ func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (no
 	if err != nil {
 		return none, invalid("the certificate cannot be read")
 	}
-	hash, clients := cluster.CertificateHash(der), s.roster.of(s.h.State(), now)
+	hash, clients := cluster.CertificateHash(der), s.registry.of(s.h.State(), now)
 	switch other := cmp.Or(clients.pkcs11[hash], clients.https[hash]); {
 	case other != nil && other.Name != client:
 		return none, invalid("another signing client has this certificate: use a new key")
@@ -132,7 +132,7 @@ func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (no
 		return none, invalid("the certificate is valid for more than %d days", p11client.CertificateLife/(24*time.Hour))
 	case now.Before(cert.NotBefore) || !now.Before(cert.NotAfter):
 		return none, invalid("the certificate is valid from %s to %s, and it is %s on %s: check the clocks of both machines",
-			minute(cert.NotBefore), minute(cert.NotAfter), minute(now), s.h.Name())
+			formatMinute(cert.NotBefore), formatMinute(cert.NotAfter), formatMinute(now), s.h.Name())
 	}
 	return cluster.MachineCertificate{Hash: hash, Until: cert.NotAfter.UTC()}, nil
 }
@@ -162,7 +162,7 @@ func (s *Signing) renew(ctx context.Context, c p11client.Caller, r p11client.Ren
 func (s *Signing) renewTo(ctx context.Context, client cluster.SigningClient, from, to []byte) error {
 	now := s.h.Now()
 	if next := client.Machine.NextRenewal(); now.Before(next) {
-		e := fail(429, "throttled", "the client %s has renewed its certificate too often: it can do so again on %s", client.Name, minute(next))
+		e := fail(429, "throttled", "the client %s has renewed its certificate too often: it can do so again on %s", client.Name, formatMinute(next))
 		e.Retry = next.Sub(now)
 		return e
 	}

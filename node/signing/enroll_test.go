@@ -218,7 +218,7 @@ func TestPKCS11Clients(t *testing.T) {
 
 	t.Run("the certificate is for nothing else", func(t *testing.T) {
 		c := client(t, "apart", 0)
-		if _, err := d.Public(t.Context(), Credential{Certificate: c.Caller().Certificate}, "p256"); err == nil || said(err).Code != "unknown_client" {
+		if _, err := d.Public(t.Context(), Credential{Certificate: c.Caller().Certificate}, "p256"); err == nil || clientError(err).Code != "unknown_client" {
 			t.Errorf("on the HTTPS API: %v", err)
 		}
 		if issuers := d.Issuers(); len(issuers) > 0 {

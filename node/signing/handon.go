@@ -21,7 +21,7 @@ import (
 // Path is the route for forwarded requests.
 const Path = "/node/v1/sign"
 
-type question struct {
+type peerRequest struct {
 	Credential Credential `json:"credential"`
 	Request    Request    `json:"request"`
 	Public     bool       `json:"public,omitempty"` // only the public key is wanted
@@ -29,29 +29,29 @@ type question struct {
 	Decrypt *DecryptRequest `json:"decrypt,omitempty"` // instead of Request
 }
 
-func (q question) right() string {
+func (q peerRequest) right() string {
 	if q.Decrypt != nil {
 		return cluster.RightDecrypt
 	}
 	return cluster.RightSign
 }
 
-type answer struct {
+type peerResponse struct {
 	Signature Signature `json:"signature,omitzero"`
 	Public    PublicKey `json:"public,omitzero"`
 	Plaintext Plaintext `json:"plaintext,omitzero"`
 	Error     *Error    `json:"error,omitempty"`
 }
 
-func (a answer) err() error {
+func (a peerResponse) err() error {
 	if a.Error == nil {
 		return nil // not a nil *Error
 	}
 	return a.Error
 }
 
-// said converts an error for the client.
-func said(err error) *Error {
+// clientError converts an error for the client.
+func clientError(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
@@ -60,31 +60,31 @@ func said(err error) *Error {
 
 // Serve answers other nodes.
 func (s *Signing) Serve(w http.ResponseWriter, r *http.Request) {
-	var q question
+	var q peerRequest
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4*maxMessage))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&q); err != nil {
-		acts.Respond(w, http.StatusBadRequest, answer{Error: invalid("the request cannot be read")})
+		acts.Respond(w, http.StatusBadRequest, peerResponse{Error: invalid("the request cannot be read")})
 		return
 	}
-	acts.Respond(w, http.StatusOK, s.answer(r.Context(), q, false))
+	acts.Respond(w, http.StatusOK, s.handle(r.Context(), q, false))
 }
 
-// notHere means that this node cannot use a key now, and another one may.
-type notHere struct{ error }
+// tryElsewhereError means that this node cannot use a key now, and another one may.
+type tryElsewhereError struct{ error }
 
-func (n notHere) Unwrap() error { return n.error }
+func (n tryElsewhereError) Unwrap() error { return n.error }
 
-// answer converts the error for a peer. 501 means that the HSM refuses the mechanism, which another HSM may support.
-func (n notHere) answer() *Error {
+// peerError converts the error for a peer. 501 means that the HSM refuses the mechanism, which another HSM may support.
+func (n tryElsewhereError) peerError() *Error {
 	if errors.Is(n, hsm.Unsupported) {
 		return fail(http.StatusNotImplemented, "invalid", "%s", n)
 	}
 	return fail(http.StatusServiceUnavailable, "slot_closed", "%s", n)
 }
 
-// handOn forwards a request to the nodes that have the key in an open slot, until one answers.
-func (s *Signing) handOn(ctx context.Context, slot, key string, q question, why *Error) (answer, error) {
+// forward forwards a request to the nodes that have the key in an open slot, until one answers.
+func (s *Signing) forward(ctx context.Context, slot, key string, q peerRequest, why *Error) (peerResponse, error) {
 	problems := map[string]string{s.h.Name(): why.Message}
 	var refusal error // a permanent error, which the client does not retry
 	note := func(node string, e *Error) {
@@ -94,7 +94,7 @@ func (s *Signing) handOn(ctx context.Context, slot, key string, q question, why 
 	}
 	note(s.h.Name(), why)
 	for _, node := range s.holders(slot, key) {
-		var a answer
+		var a peerResponse
 		err := s.peers.Post(ctx, node, Path, q, &a)
 		if err == nil && (a.Error == nil || a.Error.Status < 500) {
 			return a, a.err()
@@ -106,9 +106,9 @@ func (s *Signing) handOn(ctx context.Context, slot, key string, q question, why 
 		problems[node] = err.Error()
 	}
 	if refusal != nil {
-		return answer{}, refusal
+		return peerResponse{}, refusal
 	}
-	return answer{}, s.unusable(slot, key, problems)
+	return peerResponse{}, s.unusable(slot, key, problems)
 }
 
 // holders returns the other reachable nodes that have a key in an open slot, in random order to spread the load.

@@ -12,15 +12,15 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// These functions use this node's token, for the HTTPS API and for PKCS#11 clients. The error is notHere where another node may succeed.
+// These functions use this node's token, for the HTTPS API and for PKCS#11 clients. The error is tryElsewhereError where another node may succeed.
 
 func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t target, r p11client.Sign) (signature []byte, err error) {
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
-		k, err := firstThat(objects, func(k *key) error { return k.signs(r) })
+		k, err := firstThat(objects, func(k *key) error { return k.checkSign(r) })
 		if err != nil {
 			return err
 		}
-		if r.Scheme == p11client.RSAPKCS1 && len(r.Data) > k.mostChosen() && s.hidesPlaintexts(c, token, objects) {
+		if r.Scheme == p11client.RSAPKCS1 && len(r.Data) > k.maxChosenData() && s.hidesPlaintexts(c, token, objects) {
 			return fail(403, "right_denied", "the signing client %s may sign only digests with the key %s, because it may not decrypt with it", c.Name, k.Name())
 		}
 		signature, err = s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) {
@@ -34,13 +34,13 @@ func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t targe
 	if err != nil {
 		return nil, err
 	}
-	s.counts.used(counted{client: c.Name}, t.Held, s.h.Now())
+	s.counts.used(tallyKey{client: c.Name}, t.Held, s.h.Now())
 	return signature, nil
 }
 
 func (s *Signing) decryptHere(ctx context.Context, c cluster.SigningClient, t target, r p11client.Decrypt) (plain []byte, err error) {
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
-		k, err := firstThat(objects, func(k *key) error { return k.decrypts(r) })
+		k, err := firstThat(objects, func(k *key) error { return k.checkDecrypt(r) })
 		if err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func (s *Signing) decryptHere(ctx context.Context, c cluster.SigningClient, t ta
 	if err != nil {
 		return nil, err
 	}
-	s.counts.used(counted{c.Name, true}, t.Held, s.h.Now())
+	s.counts.used(tallyKey{c.Name, true}, t.Held, s.h.Now())
 	return plain, nil
 }
 
@@ -81,7 +81,7 @@ func (s *Signing) hidesPlaintexts(c cluster.SigningClient, token *hsm.Token, obj
 
 func (s *Signing) publicHere(ctx context.Context, c cluster.SigningClient, held cluster.Held) (p PublicKey, err error) {
 	err = s.use(ctx, c, target{Held: held}, func(token *hsm.Token, objects []*key) error {
-		k, err := firstThat(objects, func(k *key) error { return k.usable(hsm.UseSign) })
+		k, err := firstThat(objects, func(k *key) error { return k.checkUsable(hsm.UseSign) })
 		if err != nil {
 			return err
 		}
@@ -113,36 +113,36 @@ func firstThat(objects []*key, check func(*key) error) (*key, error) {
 
 var errMissing = &hsm.Error{Code: hsm.NoKey, Detail: "its token does not have the key"}
 
-// closed is the reason why a slot has no token that can be used.
-type closed struct{ error }
+// slotClosedError is the reason why a slot has no token that can be used.
+type slotClosedError struct{ error }
 
 // use calls f with the objects of a key on this node's token. It lists them again once if they are stale, as after a module restart.
 func (s *Signing) use(ctx context.Context, c cluster.SigningClient, t target, f func(*hsm.Token, []*key) error) error {
 	token, err := s.slots.Token(c.Slot)
 	if err != nil {
-		return notHere{closed{err}}
+		return tryElsewhereError{slotClosedError{err}}
 	}
 	if t.temporary != nil {
 		return s.failure(c, t, f(token, []*key{newKey(t.temporary)}))
 	}
 	if _, has := s.h.State().Keys[c.Slot][s.h.Name()].Keys[t.Fingerprint]; !has {
-		return notHere{errMissing}
+		return tryElsewhereError{errMissing}
 	}
-	shelf := s.shelf(c.Slot)
-	var known *stock
+	shelf := s.cacheFor(c.Slot)
+	var known *tokenListing
 	for range 2 {
-		if known, err = shelf.stocked(ctx, token, known); err != nil {
+		if known, err = shelf.get(ctx, token, known); err != nil {
 			break
 		}
 		err = f(token, known.keys()[t.Fingerprint])
-		if !errors.Is(err, hsm.Stale) && !errors.Is(err, hsm.NoKey) && !errors.Is(err, errWrong) {
+		if !errors.Is(err, hsm.Stale) && !errors.Is(err, hsm.NoKey) && !errors.Is(err, errBadSignature) {
 			break
 		}
 	}
 	return s.failure(c, t, err)
 }
 
-// failure returns a refusal as it is, and any other error as notHere.
+// failure returns a refusal as it is, and any other error as tryElsewhereError.
 func (s *Signing) failure(c cluster.SigningClient, t target, err error) error {
 	if _, refusal := errors.AsType[*Error](err); err == nil || refusal {
 		return err
@@ -150,18 +150,18 @@ func (s *Signing) failure(c cluster.SigningClient, t target, err error) error {
 	if !errors.Is(err, hsm.Unsupported) { // programs probe what an HSM supports
 		s.h.Log.Warn("a key could not be used for a program", "client", c.Name, "slot", c.Slot, "key", t.Fingerprint, "error", err)
 	}
-	return notHere{err}
+	return tryElsewhereError{err}
 }
 
 // inTurn runs f when the client may make one more call to the token's module. The turn lasts until the module has answered, even if
 // the client is gone.
 func (s *Signing) inTurn(ctx context.Context, c cluster.SigningClient, token *hsm.Token, f func(context.Context) ([]byte, error)) ([]byte, error) {
 	module := token.Module().Name()
-	if !s.turns.take(ctx, module, c.Name) {
+	if !s.scheduler.acquire(ctx, module, c.Name) {
 		e := fail(503, "busy", "%s has too many requests for its HSM: try again in a moment, or ask another node", s.h.Name())
 		e.Retry = time.Second
 		return nil, e
 	}
-	defer s.turns.give(module, c.Name)
+	defer s.scheduler.release(module, c.Name)
 	return f(context.WithoutCancel(ctx))
 }

@@ -34,22 +34,22 @@ var paddingHashes = map[string]crypto.Hash{"sha1": crypto.SHA1, "sha224": crypto
 var paddingHashList = slices.Collect(maps.Values(paddingHashes))
 
 const (
-	leastRSABits = 1024 // that crypto/rsa verifies
+	minRSABits   = 1024 // that crypto/rsa verifies
 	pkcs1Padding = 11   // bytes, at least
 
-	// mostDigestInfo is the size of a DigestInfo for SHA-512. A client that can have much longer data signed can compute any private RSA
+	// maxDigestInfo is the size of a DigestInfo for SHA-512. A client that can have much longer data signed can compute any private RSA
 	// operation from a few signatures, and so decrypt.
-	mostDigestInfo = 83
+	maxDigestInfo = 83
 )
 
-// mostChosen returns how many bytes a client may have signed without the right to decrypt. In a small key, a DigestInfo can fill half
+// maxChosenData returns how many bytes a client may have signed without the right to decrypt. In a small key, a DigestInfo can fill half
 // of the block, which is too much.
-func (k *key) mostChosen() int { return min(mostDigestInfo, k.rsa.Size()*2/5) }
+func (k *key) maxChosenData() int { return min(maxDigestInfo, k.rsa.Size()*2/5) }
 
 func unusable(format string, args ...any) *Error { return fail(403, "key_unusable", format, args...) }
 
-// usable refuses a key that cannot sign, or cannot decrypt.
-func (k *key) usable(use hsm.Usage) error {
+// checkUsable refuses a key that cannot sign, or cannot decrypt.
+func (k *key) checkUsable(use hsm.Usage) error {
 	const instead = "use another key, or a program that uses the token directly"
 	switch {
 	case k.AlwaysAuth:
@@ -72,8 +72,8 @@ func (k *key) usable(use hsm.Usage) error {
 		return unusable("the key %s (%s) has no public key that Keyferry can read, so it cannot check the results: %s", k.Name(), k.Kind(), instead)
 	case k.public.LargeExponent():
 		return unusable("Keyferry does not use RSA keys whose public exponent has more than 31 bits: %s", instead)
-	case k.rsa != nil && k.public.Bits < leastRSABits:
-		return unusable("Keyferry does not use RSA keys of fewer than %d bits: %s", leastRSABits, instead)
+	case k.rsa != nil && k.public.Bits < minRSABits:
+		return unusable("Keyferry does not use RSA keys of fewer than %d bits: %s", minRSABits, instead)
 	}
 	return nil
 }
@@ -91,16 +91,16 @@ func (k *key) hasScheme(s p11client.Scheme) bool {
 	return s == p11client.MLDSA && pubkey.IsMLDSA(k.public.Type)
 }
 
-func (k *key) allows(s p11client.Scheme) error {
+func (k *key) checkMechanism(s p11client.Scheme) error {
 	if !k.Allows(hsm.Mechanism(s)) { // schemes and mechanisms have the same names
 		return unusable("the key %s may not be used with %s, which is not among its CKA_ALLOWED_MECHANISMS: use another mechanism or key", k.Name(), s)
 	}
 	return nil
 }
 
-// signs refuses a request for a signature that does not fit the key.
-func (k *key) signs(r p11client.Sign) error {
-	if err := k.usable(hsm.UseSign); err != nil {
+// checkSign refuses a request for a signature that does not fit the key.
+func (k *key) checkSign(r p11client.Sign) error {
+	if err := k.checkUsable(hsm.UseSign); err != nil {
 		return err
 	}
 	if !k.hasScheme(r.Scheme) {
@@ -121,17 +121,17 @@ func (k *key) signs(r p11client.Sign) error {
 		return invalid("RSA-PSS takes SHA-1, SHA-224, SHA-256, SHA-384 or SHA-512")
 	case len(r.Data) != r.Hash.Size():
 		return invalid("the digest has %d bytes, and a %s digest has %d", len(r.Data), r.Hash, r.Hash.Size())
-	case r.Salt < 0 || r.Salt > k.mostSalt(r.Hash):
-		return invalid("the salt has %d bytes: with this key and %s it can have 0 to %d", r.Salt, r.Hash, k.mostSalt(r.Hash))
+	case r.Salt < 0 || r.Salt > k.maxSalt(r.Hash):
+		return invalid("the salt has %d bytes: with this key and %s it can have 0 to %d", r.Salt, r.Hash, k.maxSalt(r.Hash))
 	}
 	if !k.fitsAlgorithm(r) { // the module would refuse with an error that looks like a failure
 		return invalid("this key signs only with %s, which was chosen when it was created", k.Algorithm.Of(k.Type))
 	}
-	return k.allows(r.Scheme)
+	return k.checkMechanism(r.Scheme)
 }
 
-// mostSalt returns the longest salt that RFC 8017, section 9.1.1, allows.
-func (k *key) mostSalt(hash crypto.Hash) int { return (k.public.Bits+6)/8 - hash.Size() - 2 }
+// maxSalt returns the longest salt that RFC 8017, section 9.1.1, allows.
+func (k *key) maxSalt(hash crypto.Hash) int { return (k.public.Bits+6)/8 - hash.Size() - 2 }
 
 // fitsAlgorithm reports whether a request fits the only algorithm of a key, if it is limited to one.
 func (k *key) fitsAlgorithm(r p11client.Sign) bool {
@@ -163,7 +163,7 @@ func (k *key) input(r p11client.Sign) []byte {
 // curveSize is the size of a coordinate in bytes, and with all known curves also that of their order.
 func (k *key) curveSize() int { return len(k.public.Point()) / 2 }
 
-var errWrong = errors.New("the HSM returned a signature that is not valid")
+var errBadSignature = errors.New("the HSM returned a signature that is not valid")
 
 // verified returns a signature only if it is valid. A program must never get one from another key, which may have replaced a key
 // that was just deleted, nor a faulty one, which can reveal an RSA key.
@@ -186,7 +186,7 @@ func (k *key) verified(r p11client.Sign, signature []byte) ([]byte, error) {
 		valid = k.public.Verify(r.Data, signature)
 	}
 	if !valid {
-		return nil, errWrong
+		return nil, errBadSignature
 	}
 	return signature, nil
 }
@@ -194,12 +194,12 @@ func (k *key) verified(r p11client.Sign, signature []byte) ([]byte, error) {
 // errCiphertext is the only answer to a ciphertext that does not decrypt: more would help to break the padding.
 var errCiphertext = fail(400, "bad_ciphertext", "the ciphertext cannot be decrypted with this key and mechanism")
 
-// decrypts refuses a request for a decryption that does not fit the key.
-func (k *key) decrypts(r p11client.Decrypt) error {
+// checkDecrypt refuses a request for a decryption that does not fit the key.
+func (k *key) checkDecrypt(r p11client.Decrypt) error {
 	if k.Type != pubkey.RSA {
 		return invalid("only RSA keys decrypt, and this key has the type %s", k.Kind())
 	}
-	if err := k.usable(hsm.UseDecrypt); err != nil {
+	if err := k.checkUsable(hsm.UseDecrypt); err != nil {
 		return err
 	}
 	switch {
@@ -214,7 +214,7 @@ func (k *key) decrypts(r p11client.Decrypt) error {
 	case len(r.Label) > hsm.MaxOAEPLabel:
 		return invalid("the label has %d bytes, and the limit is %d", len(r.Label), hsm.MaxOAEPLabel)
 	}
-	if err := k.allows(r.Scheme); err != nil {
+	if err := k.checkMechanism(r.Scheme); err != nil {
 		return err
 	}
 	if len(r.Data) != k.rsa.Size() || new(big.Int).SetBytes(r.Data).Cmp(k.rsa.N) >= 0 {

@@ -16,39 +16,41 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// names indexes the private keys of slots by label, ID and fingerprint. It uses only the replicated state, so all nodes agree.
-type names struct {
+// keyIndex indexes the private keys of slots by label, ID and fingerprint. It uses only the replicated state, so all nodes agree.
+type keyIndex struct {
 	mu    sync.Mutex
-	slots map[string]named
+	slots map[string]slotIndex
 }
 
-type named struct {
+type slotIndex struct {
 	from map[string]cluster.Inventory // states share unchanged maps, so the same map means the same keys
 	keys map[string][]cluster.Held
 }
 
-const mostSlots = 1000 // bounds the caches; more than can exist
+const maxCachedSlots = 1000 // bounds the caches; more than can exist
 
-func (n *names) find(s *cluster.State, slot, name string) []cluster.Held { return n.of(s, slot)[name] }
+func (n *keyIndex) find(s *cluster.State, slot, name string) []cluster.Held {
+	return n.of(s, slot)[name]
+}
 
 // of returns the keys of a slot by each of their names. The map is shared.
-func (n *names) of(s *cluster.State, slot string) map[string][]cluster.Held {
+func (n *keyIndex) of(s *cluster.State, slot string) map[string][]cluster.Held {
 	from := s.Keys[slot]
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	have := n.slots[slot]
 	if have.keys == nil || reflect.ValueOf(from).Pointer() != reflect.ValueOf(have.from).Pointer() {
-		have = named{from, map[string][]cluster.Held{}}
+		have = slotIndex{from, map[string][]cluster.Held{}}
 		have.fill()
-		if n.slots == nil || len(n.slots) >= mostSlots {
-			n.slots = map[string]named{}
+		if n.slots == nil || len(n.slots) >= maxCachedSlots {
+			n.slots = map[string]slotIndex{}
 		}
 		n.slots[slot] = have
 	}
 	return have.keys
 }
 
-func (n named) fill() {
+func (n slotIndex) fill() {
 	seen := map[string]bool{}
 	for _, node := range slices.Sorted(maps.Keys(n.from)) {
 		for fp, h := range n.from[node].Keys {
@@ -74,8 +76,8 @@ func namesOf(h cluster.Held) []string {
 	return all
 }
 
-// chosen resolves the key that a client names, and checks that the client may use it.
-func (s *Signing) chosen(c cluster.SigningClient, slot, name string) (cluster.Held, error) {
+// resolveKey resolves the key that a client names, and checks that the client may use it.
+func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (cluster.Held, error) {
 	if slot != "" && slot != c.Slot {
 		return cluster.Held{}, fail(403, "slot_denied", "the signing client %s may use keys of slot %q, not of slot %q", c.Name, c.Slot, acts.Clipped(slot))
 	}
@@ -177,7 +179,7 @@ func (s *Signing) Keys(slot string) (list []Key) {
 // keys and the client can use none.
 func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 	for _, name := range c.Keys {
-		if _, err := s.chosen(c, "", name); err != nil {
+		if _, err := s.resolveKey(c, "", name); err != nil {
 			list = append(list, err.Error())
 		}
 	}
@@ -186,7 +188,7 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 		return list
 	}
 	for name := range all {
-		if _, err := s.chosen(c, "", name); err == nil {
+		if _, err := s.resolveKey(c, "", name); err == nil {
 			return nil
 		}
 	}

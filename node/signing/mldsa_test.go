@@ -22,11 +22,11 @@ func TestMLDSAOrders(t *testing.T) {
 	}
 	k := newKey(&hsm.Key{Type: pubkey.MLDSA44, Public: public.DER(), Usage: hsm.UseSign})
 	message := make([]byte, maxMessage)
-	o, err := Request{Mechanism: MLDSA, Message: base(message)}.order()
-	if err != nil || k.signs(o) != nil {
-		t.Fatal(err, k.signs(o))
+	o, err := Request{Mechanism: MLDSA, Message: base(message)}.toProtocol()
+	if err != nil || k.checkSign(o) != nil {
+		t.Fatal(err, k.checkSign(o))
 	}
-	for by, want := range map[*mldsa44.PrivateKey]error{private: nil, other: errWrong} {
+	for by, want := range map[*mldsa44.PrivateKey]error{private: nil, other: errBadSignature} {
 		signature, err := by.Sign(nil, k.input(o), crypto.Hash(0))
 		if err != nil {
 			t.Fatal(err)
@@ -40,9 +40,9 @@ func TestMLDSAOrders(t *testing.T) {
 		"1 to 32768":                         {Mechanism: MLDSA, Message: base(append(message, 0))},
 		"use ml-dsa":                         {Mechanism: Ed25519, Message: "eA=="},
 	} {
-		o, err := q.order()
+		o, err := q.toProtocol()
 		if err == nil {
-			err = k.signs(o)
+			err = k.checkSign(o)
 		}
 		if err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("want %q, got %v", says, err)

@@ -49,7 +49,7 @@ const maxMessage = p11client.MaxMessage
 
 func invalid(format string, args ...any) *Error { return fail(400, "invalid", format, args...) }
 
-func (r Request) order() (p11client.Sign, error) {
+func (r Request) toProtocol() (p11client.Sign, error) {
 	var o p11client.Sign
 	if !slices.Contains(mechanisms, r.Mechanism) {
 		return o, invalid("the mechanism %q is not known: use one of %s", acts.Clipped(r.Mechanism), strings.Join(mechanisms, ", "))
@@ -115,7 +115,7 @@ type DecryptRequest struct {
 	Label      string `json:"label,omitempty"`    // the label of "rsa-oaep" in base64, up to 1 KiB before encoding; none by default
 }
 
-func (r DecryptRequest) order() (o p11client.Decrypt, err error) {
+func (r DecryptRequest) toProtocol() (o p11client.Decrypt, err error) {
 	if o.Data, err = base64.StdEncoding.DecodeString(r.Ciphertext); err != nil {
 		return o, invalid("the ciphertext is not base64")
 	}

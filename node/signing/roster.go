@@ -11,11 +11,11 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// A roster finds clients by their credentials, and holds this node's state of each. Every request uses it.
-type roster struct {
-	mu      sync.Mutex // for building the index
-	index   atomic.Pointer[index]
-	strange guesses // wrong enrollment codes
+// A clientRegistry finds clients by their credentials, and holds this node's state of each. Every request uses it.
+type clientRegistry struct {
+	mu         sync.Mutex // for building the index
+	index      atomic.Pointer[index]
+	wrongCodes guessLimiter // wrong enrollment codes
 
 	answered sync.Map // by slot: when its HSM last answered a probe
 }
@@ -24,35 +24,35 @@ type roster struct {
 type index struct {
 	from   map[string]cluster.SigningClient
 	at     uint64
-	byName map[string]*known
-	https  map[string]*known // by the hash of the token or certificate
-	pkcs11 map[string]*known // by the hash of each certificate
+	byName map[string]*clientEntry
+	https  map[string]*clientEntry // by the hash of the token or certificate
+	pkcs11 map[string]*clientEntry // by the hash of each certificate
 }
 
-type known struct {
+type clientEntry struct {
 	cluster.SigningClient
-	*visitor
+	*clientState
 }
 
-// A visitor holds this node's limiters and contacts for a client. It is reset when the client gets another machine.
-type visitor struct {
+// A clientState holds this node's limiters and contacts for a client. It is reset when the client gets another machine.
+type clientState struct {
 	uses    *rate.Limiter // of keys
 	queries *rate.Limiter // everything else, which agents send without being asked
-	pins    guesses
+	pins    guessLimiter
 	contact contact
 
 	certificate atomic.Pointer[x509.Certificate] // of an HTTPS client, once it was parsed
 }
 
-// leastQueries is the lowest limit for queries, per minute. Each search of a program is one.
-const leastQueries = 60_000
+// minQueryLimit is the lowest limit for queries, per minute. Each search of a program is one.
+const minQueryLimit = 60_000
 
 func (i *index) fits(s *cluster.State) bool {
 	return i != nil && reflect.ValueOf(i.from).Pointer() == reflect.ValueOf(s.SigningClients).Pointer()
 }
 
 // of returns the index of a state, or of a later one.
-func (r *roster) of(s *cluster.State, now time.Time) *index {
+func (r *clientRegistry) of(s *cluster.State, now time.Time) *index {
 	if i := r.index.Load(); i.fits(s) {
 		return i
 	}
@@ -62,9 +62,9 @@ func (r *roster) of(s *cluster.State, now time.Time) *index {
 	if old.fits(s) {
 		return old
 	}
-	next := &index{from: s.SigningClients, at: s.Index, byName: map[string]*known{}, https: map[string]*known{}, pkcs11: map[string]*known{}}
+	next := &index{from: s.SigningClients, at: s.Index, byName: map[string]*clientEntry{}, https: map[string]*clientEntry{}, pkcs11: map[string]*clientEntry{}}
 	for name, c := range s.SigningClients {
-		k := &known{c, old.visitor(c, now)}
+		k := &clientEntry{c, old.stateFor(c, now)}
 		next.byName[name] = k
 		if !c.PKCS11 {
 			next.https[c.Token+c.Certificate] = k
@@ -81,17 +81,17 @@ func (r *roster) of(s *cluster.State, now time.Time) *index {
 	return next
 }
 
-// visitor returns the existing state of a client with its limits updated, or a new one.
-func (i *index) visitor(c cluster.SigningClient, now time.Time) *visitor {
-	queries := max(c.PerMinute, leastQueries)
+// stateFor returns the existing state of a client with its limits updated, or a new one.
+func (i *index) stateFor(c cluster.SigningClient, now time.Time) *clientState {
+	queries := max(c.PerMinute, minQueryLimit)
 	if i != nil {
 		if k := i.byName[c.Name]; k != nil && k.Since().Equal(c.Since()) {
 			setLimit(k.uses, c.PerMinute, now)
 			setLimit(k.queries, queries, now)
-			return k.visitor
+			return k.clientState
 		}
 	}
-	return &visitor{uses: rate.NewLimiter(perMinute(c.PerMinute), c.PerMinute), queries: rate.NewLimiter(perMinute(queries), queries)}
+	return &clientState{uses: rate.NewLimiter(perMinute(c.PerMinute), c.PerMinute), queries: rate.NewLimiter(perMinute(queries), queries)}
 }
 
 func perMinute(n int) rate.Limit { return rate.Limit(float64(n) / 60) }
@@ -104,7 +104,7 @@ func setLimit(l *rate.Limiter, n int, now time.Time) {
 }
 
 // take counts a request against l, or returns an error with the time to wait.
-func (k *known) take(l *rate.Limiter, now time.Time) error {
+func (k *clientEntry) take(l *rate.Limiter, now time.Time) error {
 	r := l.ReserveN(now, 1)
 	wait := r.DelayFrom(now)
 	if wait == 0 {
@@ -116,9 +116,9 @@ func (k *known) take(l *rate.Limiter, now time.Time) error {
 	return e
 }
 
-// guesses slows down wrong secrets. The right one is never refused or delayed: all programs on a machine share the client, and one with
+// guessLimiter slows down wrong secrets. The right one is never refused or delayed: all programs on a machine share the client, and one with
 // an outdated PIN must not stop the others.
-type guesses struct {
+type guessLimiter struct {
 	once sync.Once
 	free *rate.Limiter
 }
@@ -129,7 +129,7 @@ const (
 )
 
 // wrong delays the answer to a wrong secret once the free guesses are used up.
-func (g *guesses) wrong(now time.Time) {
+func (g *guessLimiter) wrong(now time.Time) {
 	g.once.Do(func() { g.free = rate.NewLimiter(perMinute(freeGuesses), freeGuesses) })
 	if !g.free.AllowN(now, 1) {
 		time.Sleep(guessDelay)

@@ -10,42 +10,42 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// shelves caches the keys on this node's tokens: listing 5,000 keys is too slow for each signature, and blocks during key creation.
-type shelves struct {
+// keyCaches caches the keys on this node's tokens: listing 5,000 keys is too slow for each signature, and blocks during key creation.
+type keyCaches struct {
 	mu    sync.Mutex
-	slots map[string]*shelf
+	slots map[string]*keyCache
 }
 
-type shelf struct {
-	stock   atomic.Pointer[stock] // nil: the token has to be listed
-	listing sync.Mutex            // held while it is
+type keyCache struct {
+	current atomic.Pointer[tokenListing] // nil: the token has to be listed
+	listing sync.Mutex                   // held while it is
 }
 
-// A stock is one listing of a token. If it is outdated, or the slot has another token now, a request fails and lists again.
-type stock struct {
+// A tokenListing is one listing of a token. If it is outdated, or the slot has another token now, a request fails and lists again.
+type tokenListing struct {
 	keys func() map[string][]*key // by fingerprint: a token can have several objects of one key
 }
 
-func (s *Signing) shelf(slot string) *shelf {
-	s.shelves.mu.Lock()
-	defer s.shelves.mu.Unlock()
-	f := s.shelves.slots[slot]
+func (s *Signing) cacheFor(slot string) *keyCache {
+	s.caches.mu.Lock()
+	defer s.caches.mu.Unlock()
+	f := s.caches.slots[slot]
 	if f == nil {
-		if s.shelves.slots == nil || len(s.shelves.slots) >= mostSlots {
-			s.shelves.slots = map[string]*shelf{}
+		if s.caches.slots == nil || len(s.caches.slots) >= maxCachedSlots {
+			s.caches.slots = map[string]*keyCache{}
 		}
-		f = new(shelf)
-		s.shelves.slots[slot] = f
+		f = new(keyCache)
+		s.caches.slots[slot] = f
 	}
 	return f
 }
 
 // Saw updates the cached keys of a slot. Call it whenever the token has changed.
-func (s *Signing) Saw(slot string, o hsm.Objects) { s.shelf(slot).stock.Store(newStock(o.Keys)) }
+func (s *Signing) Saw(slot string, o hsm.Objects) { s.cacheFor(slot).current.Store(newListing(o.Keys)) }
 
-// newStock defers the indexing to the first request, because most slots get none.
-func newStock(listed []hsm.Key) *stock {
-	return &stock{sync.OnceValue(func() map[string][]*key {
+// newListing defers the indexing to the first request, because most slots get none.
+func newListing(listed []hsm.Key) *tokenListing {
+	return &tokenListing{sync.OnceValue(func() map[string][]*key {
 		keys := make(map[string][]*key, len(listed))
 		var own []string
 		for i, k := range listed {
@@ -65,21 +65,21 @@ func newStock(listed []hsm.Key) *stock {
 	})}
 }
 
-// stocked returns the cached listing. It lists the token again if there is none, or if the caller passes it as known to be outdated.
-func (f *shelf) stocked(ctx context.Context, token *hsm.Token, known *stock) (*stock, error) {
-	if has := f.stock.Load(); has != nil && has != known {
+// get returns the cached listing. It lists the token again if there is none, or if the caller passes it as known to be outdated.
+func (f *keyCache) get(ctx context.Context, token *hsm.Token, known *tokenListing) (*tokenListing, error) {
+	if has := f.current.Load(); has != nil && has != known {
 		return has, nil
 	}
 	f.listing.Lock()
 	defer f.listing.Unlock()
-	if has := f.stock.Load(); has != nil && has != known {
+	if has := f.current.Load(); has != nil && has != known {
 		return has, nil
 	}
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return nil, err
 	}
-	has := newStock(o.Keys)
-	f.stock.Store(has)
+	has := newListing(o.Keys)
+	f.current.Store(has)
 	return has, nil
 }

@@ -23,11 +23,11 @@ type Signing struct {
 	certs Certificates
 	peers Peers
 
-	turns   turns
-	roster  roster
-	counts  counts
-	names   names
-	shelves shelves
+	scheduler scheduler
+	registry  clientRegistry
+	counts    counts
+	names     keyIndex
+	caches    keyCaches
 }
 
 // Slots are the slots of this node.
@@ -50,8 +50,8 @@ func New(h *acts.Host, slots Slots, certs Certificates, peers Peers) *Signing {
 	return &Signing{h: h, slots: slots, certs: certs, peers: peers}
 }
 
-// patience bounds a request's wait for its turn and for other nodes: most programs give up after 30 s.
-const patience = 20 * time.Second
+// requestTimeout bounds a request's wait for its turn and for other nodes: most programs give up after 30 s.
+const requestTimeout = 20 * time.Second
 
 // An Error tells a program why it gets no signature.
 type Error struct {
@@ -77,7 +77,7 @@ type Signature struct {
 
 // Sign signs what a program asks for, on this node or on another one that has the key in an open slot.
 func (s *Signing) Sign(ctx context.Context, c Credential, r Request) (Signature, error) {
-	a := s.answer(ctx, question{Credential: c, Request: r}, true)
+	a := s.handle(ctx, peerRequest{Credential: c, Request: r}, true)
 	return a.Signature, a.err()
 }
 
@@ -90,7 +90,7 @@ type Plaintext struct {
 
 // Decrypt decrypts for a program, on this node or on another one that has the key in an open slot.
 func (s *Signing) Decrypt(ctx context.Context, c Credential, r DecryptRequest) (Plaintext, error) {
-	a := s.answer(ctx, question{Credential: c, Decrypt: &r}, true)
+	a := s.handle(ctx, peerRequest{Credential: c, Decrypt: &r}, true)
 	return a.Plaintext, a.err()
 }
 
@@ -107,20 +107,20 @@ type PublicKey struct {
 
 // Public returns the public key and the certificates of a key.
 func (s *Signing) Public(ctx context.Context, c Credential, name string) (PublicKey, error) {
-	a := s.answer(ctx, question{Credential: c, Request: Request{Key: name}, Public: true}, true)
+	a := s.handle(ctx, peerRequest{Credential: c, Request: Request{Key: name}, Public: true}, true)
 	return a.Public, a.err()
 }
 
-// answer handles a request. Only the first node forwards it to others.
-func (s *Signing) answer(ctx context.Context, q question, first bool) (a answer) {
+// handle handles a request. Only the first node forwards it to others.
+func (s *Signing) handle(ctx context.Context, q peerRequest, first bool) (a peerResponse) {
 	client, err := s.admit(q.Credential)
 	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, patience)
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		a, err = s.serve(ctx, client, q, first)
 	}
 	if err != nil {
-		a.Error = said(err)
+		a.Error = clientError(err)
 		if first {
 			s.counts.refused(client.Name, a.Error.Code)
 		}
@@ -128,8 +128,8 @@ func (s *Signing) answer(ctx context.Context, q question, first bool) (a answer)
 	return a
 }
 
-func (s *Signing) serve(ctx context.Context, client cluster.SigningClient, q question, first bool) (a answer, err error) {
-	if err := needs(client, q.right()); err != nil {
+func (s *Signing) serve(ctx context.Context, client cluster.SigningClient, q peerRequest, first bool) (a peerResponse, err error) {
+	if err := requireRight(client, q.right()); err != nil {
 		return a, err
 	}
 	var key cluster.Held
@@ -137,28 +137,28 @@ func (s *Signing) serve(ctx context.Context, client cluster.SigningClient, q que
 	case q.Decrypt != nil:
 		key, a.Plaintext, err = s.decryptRequest(ctx, client, *q.Decrypt)
 	case q.Public:
-		if key, err = s.chosen(client, "", q.Request.Key); err == nil {
+		if key, err = s.resolveKey(client, "", q.Request.Key); err == nil {
 			a.Public, err = s.publicHere(ctx, client, key)
 		}
 	default:
 		key, a.Signature, err = s.signRequest(ctx, client, q.Request)
 	}
-	if why, elsewhere := err.(notHere); elsewhere {
-		reason := why.answer()
+	if why, elsewhere := err.(tryElsewhereError); elsewhere {
+		reason := why.peerError()
 		if !first {
 			return a, reason // the node that asked lists the reasons of all
 		}
-		return s.handOn(ctx, client.Slot, key.Fingerprint, q, reason)
+		return s.forward(ctx, client.Slot, key.Fingerprint, q, reason)
 	}
 	return a, err
 }
 
 func (s *Signing) signRequest(ctx context.Context, c cluster.SigningClient, r Request) (key cluster.Held, made Signature, err error) {
-	o, err := r.order()
+	o, err := r.toProtocol()
 	if err != nil {
 		return key, made, err
 	}
-	if key, err = s.chosen(c, r.Slot, r.Key); err != nil {
+	if key, err = s.resolveKey(c, r.Slot, r.Key); err != nil {
 		return key, made, err
 	}
 	signature, err := s.signHere(ctx, c, target{Held: key}, o)
@@ -172,11 +172,11 @@ func (s *Signing) signRequest(ctx context.Context, c cluster.SigningClient, r Re
 }
 
 func (s *Signing) decryptRequest(ctx context.Context, c cluster.SigningClient, r DecryptRequest) (key cluster.Held, made Plaintext, err error) {
-	o, err := r.order()
+	o, err := r.toProtocol()
 	if err != nil {
 		return key, made, err
 	}
-	if key, err = s.chosen(c, r.Slot, r.Key); err != nil {
+	if key, err = s.resolveKey(c, r.Slot, r.Key); err != nil {
 		return key, made, err
 	}
 	plain, err := s.decryptHere(ctx, c, target{Held: key}, o)

@@ -473,7 +473,7 @@ func TestHandOn(t *testing.T) {
 	if there, _ := node2.Counts(); there["build"] != 1 {
 		t.Errorf("node2 counts %v", there)
 	}
-	if a := node2.answer(t.Context(), question{Credential: Credential{Token: "kfs_x"}, Request: good}, false); a.Error == nil || a.Error.Status != 401 {
+	if a := node2.handle(t.Context(), peerRequest{Credential: Credential{Token: "kfs_x"}, Request: good}, false); a.Error == nil || a.Error.Status != 401 {
 		t.Errorf("node2 believes node1: %+v", a)
 	}
 	open.closed = true

@@ -53,7 +53,7 @@ func StandingOf(s *cluster.State, c cluster.SigningClient, now time.Time) Standi
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := NodeContact{Node: name, Contact: c.Contacts[name]}
 		_, n.HasSlot = s.Slots[c.Slot].Seats[name]
-		if n.Recent = now.Sub(n.Seen) < recently; n.Recent {
+		if n.Recent = now.Sub(n.Seen) < recentContact; n.Recent {
 			reached++
 		} else if n.HasSlot {
 			missed++

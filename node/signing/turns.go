@@ -9,17 +9,17 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// mostAtOnce bounds the concurrent calls to one module for clients. More would queue in the module, where they cannot be canceled.
-const mostAtOnce = hsm.SignSessions
+// maxConcurrentCalls bounds the concurrent calls to one module for clients. More would queue in the module, where they cannot be canceled.
+const maxConcurrentCalls = hsm.SignSessions
 
-// turns schedules requests fairly on each module. The zero value is ready to use.
-type turns struct {
+// scheduler schedules requests fairly on each module. The zero value is ready to use.
+type scheduler struct {
 	mu      sync.Mutex
-	modules map[string]*line // by name
+	modules map[string]*moduleQueue // by name
 }
 
-// A line holds the running and waiting requests of one module.
-type line struct {
+// A moduleQueue holds the running and waiting requests of one module.
+type moduleQueue struct {
 	running map[string]int // turns by client
 	total   int
 	waiting []*waiter // the clients that wait, starting with the one that was served longest ago
@@ -31,18 +31,18 @@ type waiter struct {
 	requests []chan struct{}
 }
 
-// take waits for a turn, and reports whether it got one. A turn must be given back.
-func (t *turns) take(ctx context.Context, module, client string) bool {
+// acquire waits for a turn, and reports whether it got one. A turn must be given back.
+func (t *scheduler) acquire(ctx context.Context, module, client string) bool {
 	t.mu.Lock()
 	l := t.modules[module]
 	if l == nil {
 		if t.modules == nil {
-			t.modules = map[string]*line{}
+			t.modules = map[string]*moduleQueue{}
 		}
-		l = &line{running: map[string]int{}}
+		l = &moduleQueue{running: map[string]int{}}
 		t.modules[module] = l
 	}
-	if l.total < mostAtOnce {
+	if l.total < maxConcurrentCalls {
 		l.start(client)
 		t.mu.Unlock()
 		return true
@@ -50,7 +50,7 @@ func (t *turns) take(ctx context.Context, module, client string) bool {
 	ready := l.join(client)
 	t.mu.Unlock()
 
-	late := time.NewTimer(patience)
+	late := time.NewTimer(requestTimeout)
 	defer late.Stop()
 	select {
 	case <-ready:
@@ -66,22 +66,22 @@ func (t *turns) take(ctx context.Context, module, client string) bool {
 	return false
 }
 
-func (t *turns) give(module, client string) {
+func (t *scheduler) release(module, client string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.modules[module].end(client)
 }
 
-func (l *line) start(client string) {
+func (l *moduleQueue) start(client string) {
 	l.total++
 	l.running[client]++
 }
 
-func (l *line) find(client string) int {
+func (l *moduleQueue) find(client string) int {
 	return slices.IndexFunc(l.waiting, func(w *waiter) bool { return w.client == client })
 }
 
-func (l *line) join(client string) chan struct{} {
+func (l *moduleQueue) join(client string) chan struct{} {
 	at := l.find(client)
 	if at < 0 {
 		at, l.waiting = len(l.waiting), append(l.waiting, &waiter{client: client})
@@ -92,7 +92,7 @@ func (l *line) join(client string) chan struct{} {
 }
 
 // leave removes a request, and reports whether it was still waiting.
-func (l *line) leave(client string, ready chan struct{}) bool {
+func (l *moduleQueue) leave(client string, ready chan struct{}) bool {
 	at := l.find(client)
 	if at < 0 {
 		return false
@@ -109,7 +109,7 @@ func (l *line) leave(client string, ready chan struct{}) bool {
 }
 
 // end passes a turn to the waiting client that has the fewest. So clients share the module's time, however slow their keys are.
-func (l *line) end(client string) {
+func (l *moduleQueue) end(client string) {
 	l.total--
 	if l.running[client]--; l.running[client] == 0 {
 		delete(l.running, client)

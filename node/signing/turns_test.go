@@ -13,7 +13,7 @@ import (
 // TestTurnsAreFair has one client with 100 threads and slow keys, one with 8 threads, and one with a single thread.
 func TestTurnsAreFair(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		var all turns
+		var all scheduler
 		var work sync.WaitGroup
 		var running atomic.Int32
 		var mu sync.Mutex
@@ -24,18 +24,18 @@ func TestTurnsAreFair(t *testing.T) {
 		program := func(module, client string, threads int, takes time.Duration) {
 			for range threads {
 				work.Go(func() {
-					for began := time.Now(); ctx.Err() == nil && all.take(ctx, module, client); began = time.Now() {
+					for began := time.Now(); ctx.Err() == nil && all.acquire(ctx, module, client); began = time.Now() {
 						mu.Lock()
 						used[client], longest[client] = used[client]+takes, max(longest[client], time.Since(began))
 						mu.Unlock()
-						if module == "shared" && running.Add(1) > mostAtOnce {
+						if module == "shared" && running.Add(1) > maxConcurrentCalls {
 							t.Error("too many calls at once")
 						}
 						time.Sleep(takes)
 						if module == "shared" {
 							running.Add(-1)
 						}
-						all.give(module, client)
+						all.release(module, client)
 					}
 				})
 			}
@@ -43,9 +43,9 @@ func TestTurnsAreFair(t *testing.T) {
 		program("shared", "many", 100, slow)
 		program("shared", "some", 8, fast)
 		program("shared", "one", 1, fast)
-		program("another", "apart", mostAtOnce, fast)
+		program("another", "apart", maxConcurrentCalls, fast)
 		work.Wait()
-		if many, some := used["many"], used["some"]; many > 2*some || some > 2*many || many+some+used["one"] < mostAtOnce*lasts {
+		if many, some := used["many"], used["some"]; many > 2*some || some > 2*many || many+some+used["one"] < maxConcurrentCalls*lasts {
 			t.Errorf("the module's time: %v", used)
 		}
 		if longest["one"] > slow || longest["apart"] > 0 {
@@ -59,15 +59,15 @@ func TestTurnsAreFair(t *testing.T) {
 
 func TestTurnsEndWaiting(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		var all turns
-		for range mostAtOnce {
-			all.take(t.Context(), "frozen", "first")
+		var all scheduler
+		for range maxConcurrentCalls {
+			all.acquire(t.Context(), "frozen", "first")
 		}
-		if began := time.Now(); all.take(t.Context(), "frozen", "second") || time.Since(began) != patience {
+		if began := time.Now(); all.acquire(t.Context(), "frozen", "second") || time.Since(began) != requestTimeout {
 			t.Errorf("waited for %v", time.Since(began))
 		}
-		all.give("frozen", "first")
-		if began := time.Now(); !all.take(t.Context(), "frozen", "third") || time.Since(began) != 0 {
+		all.release("frozen", "first")
+		if began := time.Now(); !all.acquire(t.Context(), "frozen", "third") || time.Since(began) != 0 {
 			t.Error("the turn went to a request that no longer waits")
 		}
 	})

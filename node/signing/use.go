@@ -58,7 +58,7 @@ func (s *Signing) randomForAgent(ctx context.Context, caller p11client.Caller, r
 	}
 	token, err := s.slots.Token(c.Slot)
 	if err != nil {
-		return s.refuse(c, closed{err})
+		return s.refuse(c, slotClosedError{err})
 	}
 	random, err := s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) { return token.Random(ctx, r.Length) })
 	if err != nil {
@@ -69,7 +69,7 @@ func (s *Signing) randomForAgent(ctx context.Context, caller p11client.Caller, r
 
 // refuse counts a request that has failed, and returns the error as the agent gets it.
 func (s *Signing) refuse(c cluster.SigningClient, err error) (p11client.Data, error) {
-	_, isClosed := errors.AsType[closed](err)
+	_, isClosed := errors.AsType[slotClosedError](err)
 	switch {
 	case isClosed || errors.Is(err, hsm.NotLoggedIn) || errors.Is(err, hsm.NoToken):
 		err = p11client.Errorf(p11client.SlotClosed, "%s", err)

@@ -197,7 +197,7 @@ func TestAgents(t *testing.T) {
 		refusedWith(t, p11client.WrongPIN, "")(stranger.sign(good))
 		refusedWith(t, p11client.WrongPIN, "")(stranger.decrypt(oaep))
 
-		long := p11client.Sign{Key: ref["mail"], Scheme: p11client.RSAPKCS1, Data: data(mostDigestInfo + 1)}
+		long := p11client.Sign{Key: ref["mail"], Scheme: p11client.RSAPKCS1, Data: data(maxDigestInfo + 1)}
 		refusedWith(t, p11client.RightDenied, "only digests")(signs.sign(long))
 		if _, err := both.sign(long); err != nil {
 			t.Errorf("a client that may decrypt: %v", err)
@@ -347,14 +347,14 @@ func TestKeyAttributes(t *testing.T) {
 		{hsm.Key{Algorithm: hsm.Algorithm{Fixed: true, PSS: true, Hash: crypto.SHA256}}, unsalted, "only with RSA-PSS"},
 	} {
 		c.key.Type, c.key.Public, c.key.Usage = pubkey.RSA, public.DER(), hsm.UseSign
-		if err := newKey(&c.key).signs(c.r); (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+		if err := newKey(&c.key).checkSign(c.r); (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("want %q, got %v", c.says, err)
 		}
 	}
 	own := hsm.Key{Class: hsm.PrivateKey, Type: pubkey.RSA, Public: public.DER(), ID: []byte(identity.TransportID)}
 	renamed := own
 	renamed.ID = []byte("a copy")
-	if len(newStock([]hsm.Key{renamed}).keys()) != 1 || len(newStock([]hsm.Key{renamed, own}).keys()) != 0 {
+	if len(newListing([]hsm.Key{renamed}).keys()) != 1 || len(newListing([]hsm.Key{renamed, own}).keys()) != 0 {
 		t.Error("a copy of a transport key can be used, or another key cannot")
 	}
 }
@@ -376,7 +376,7 @@ func TestDestroyedKeyDoesNotSign(t *testing.T) {
 func TestChosenDataOfSmallKeys(t *testing.T) {
 	for bits, hash := range map[uint]crypto.Hash{1024: crypto.SHA256, 2048: crypto.SHA512} {
 		k := key{rsa: &rsa.PublicKey{N: new(big.Int).Lsh(big.NewInt(1), bits-1)}}
-		if got, want := k.mostChosen(), len(hsm.DigestInfo(hash, make([]byte, hash.Size()))); got != want {
+		if got, want := k.maxChosenData(), len(hsm.DigestInfo(hash, make([]byte, hash.Size()))); got != want {
 			t.Errorf("RSA-%d signs %d chosen bytes, not %d", bits, got, want)
 		}
 	}

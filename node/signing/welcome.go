@@ -31,19 +31,19 @@ func (s *Signing) welcome(ctx context.Context, c cluster.SigningClient) p11clien
 	for _, right := range c.Granted() {
 		w.Rights = append(w.Rights, p11client.Right(right))
 	}
-	if err := s.usable(ctx, c.Slot); err != nil {
+	if err := s.checkSlot(ctx, c.Slot); err != nil {
 		w.Problem = err.Error()
 	}
 	return w
 }
 
-// usable returns why this node cannot use a slot now, or nil. An open slot counts only if its HSM has answered recently.
-func (s *Signing) usable(ctx context.Context, slot string) error {
+// checkSlot returns why this node cannot use a slot now, or nil. An open slot counts only if its HSM has answered recently.
+func (s *Signing) checkSlot(ctx context.Context, slot string) error {
 	token, err := s.slots.Token(slot)
 	if err != nil {
 		return err
 	}
-	answered := &s.roster.answered
+	answered := &s.registry.answered
 	if at, ok := answered.Load(slot); ok && time.Since(at.(time.Time)) < probeEvery {
 		return nil
 	}

@@ -49,15 +49,15 @@ func (s *opener) ActivateSince(ctx context.Context, actor cluster.Actor, label s
 		if err := s.login(ctx, t, code, actor.String(), entered); err != nil {
 			return err
 		}
-		return s.settleTyped(t, code)
+		return s.confirmEnteredCode(t, code)
 	})
 }
 
-// settleTyped records that the token accepted an entered code, which resolves any change that a restart interrupted. If custodians
+// confirmEnteredCode records that the token accepted an entered code, which resolves any change that a restart interrupted. If custodians
 // are to take over, it keeps the code in memory for an hour.
-func (s *opener) settleTyped(t *seat, code []byte) error {
+func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 	rec := s.recordOf(t)
-	if rec.keeps() {
+	if rec.isKept() {
 		return s.keepCode(t, code)
 	}
 	if rec.Mode == cluster.Shared || rec.Mode == cluster.Manual && rec.Next > 0 {
@@ -87,7 +87,7 @@ func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label stri
 	if rec.Mode == cluster.Generated {
 		return acts.Refuse("slot %q has a generated code, so the node would open it again at once: switch it to manual mode first", label)
 	}
-	if rec.keeps() {
+	if rec.isKept() {
 		return acts.Refuse("the node keeps the code of slot %q, so it would open it again at once; switch it to manual mode first", label)
 	}
 	mod, err := s.around.Module(rec.Module)
@@ -123,7 +123,7 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 		s.set(t, cluster.Down, reason, false, "")
 		return err
 	}
-	heard := s.heard(rec.Slot)
+	heard := s.lastPeerCodeChange(rec.Slot)
 	if err := s.update(t, func() {
 		now := time.Now().UTC().Round(0)
 		t.rec.Opened, t.rec.OpenedBy, t.rec.ClosedBy, t.rec.Tried, t.rec.Changing = now, by, "", now, false
@@ -134,9 +134,9 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 	}
 	keys, err := tokens.TransportKeys(ctx, token)
 	if err == nil {
-		err = s.receiver(ctx, t, token, keys)
+		err = s.ensureReceiverKeys(ctx, t, token, keys)
 	}
-	reason := s.receiving(rec.Slot, err)
+	reason := s.receiveProblem(rec.Slot, err)
 	s.set(t, cluster.Active, reason, true, by)
 	return nil
 }
@@ -206,14 +206,14 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 	s.around.Changed()
 }
 
-// reportAtOnce bounds concurrent reports to the cluster.
-const reportAtOnce = 8
+// maxConcurrentReports bounds concurrent reports to the cluster.
+const maxConcurrentReports = 8
 
 // Follow opens generated slots, finishes interrupted code changes, and reports the state of each slot, until ctx is done.
 func (s *Slots) Follow(ctx context.Context) {
 	for {
-		s.finishMaking(ctx)
-		s.tellLeft(ctx)
+		s.finishCreations(ctx)
+		s.reportRemovals(ctx)
 		s.mu.Lock()
 		seats := make([]*seat, 0, len(s.seats))
 		for _, t := range s.seats {
@@ -221,7 +221,7 @@ func (s *Slots) Follow(ctx context.Context) {
 		}
 		s.mu.Unlock()
 		var work sync.WaitGroup
-		turn := make(chan struct{}, reportAtOnce) // concurrent reports are committed together
+		turn := make(chan struct{}, maxConcurrentReports) // concurrent reports are committed together
 		for _, t := range seats {
 			if !t.changing.TryLock() {
 				continue // the holder reports at the end, or nudges this loop
@@ -253,14 +253,14 @@ func (s *Slots) Follow(ctx context.Context) {
 	}
 }
 
-// finishMaking looks for the tokens that were being created when the node stopped or the device failed. Their codes are known: a
+// finishCreations looks for the tokens that were being created when the node stopped or the device failed. Their codes are known: a
 // generated one was stored first, and users have a manual one.
-func (s *Slots) finishMaking(ctx context.Context) {
+func (s *Slots) finishCreations(ctx context.Context) {
 	s.mu.Lock()
 	unfinished := slices.Clone(s.unfinished)
 	s.mu.Unlock()
 	for _, rec := range unfinished {
-		done, err := s.findMade(ctx, &rec)
+		done, err := s.findCreatedToken(ctx, &rec)
 		if err != nil {
 			s.h.Log.Error("a token that was being made cannot be looked for", "slot", rec.Slot, "error", err)
 		}
@@ -272,7 +272,7 @@ func (s *Slots) finishMaking(ctx context.Context) {
 	}
 }
 
-func (s *Slots) findMade(ctx context.Context, rec *seatRecord) (done bool, err error) {
+func (s *Slots) findCreatedToken(ctx context.Context, rec *seatRecord) (done bool, err error) {
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {
 		return false, err
@@ -284,7 +284,7 @@ func (s *Slots) findMade(ctx context.Context, rec *seatRecord) (done bool, err e
 	for _, t := range info.Tokens {
 		if t.Initialized && t.CodeSet && !t.Twin && t.Label == rec.Slot {
 			rec.Serial, rec.Label = t.Serial, t.Label
-			s.know(*rec)
+			s.registerToken(*rec)
 			s.mu.Lock()
 			s.seats[rec.Slot] = &seat{rec: *rec, state: cluster.Down, reason: waitingReason(*rec), since: time.Now()}
 			s.mu.Unlock()
@@ -305,13 +305,13 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 	rec, state, reason := t.rec, t.state, t.reason
 	s.mu.Unlock()
 	known, ok := s.h.State().Slots[rec.Slot].Seats[s.h.Name()]
-	facts, wrapping := s.facts(rec), s.told(rec)
+	facts, wrapping := s.facts(rec), s.wrapping(rec)
 	software := s.software(rec.Module) && s.h.State().Protocol() >= protocolLevels
 	noDestroy := s.noDestroy(rec.Module)
 	var err error
 	switch {
 	case !rec.Told || !ok:
-		err = s.tell(ctx, t)
+		err = s.putSeat(ctx, t)
 	case known.State != state || known.Reason != reason || known.Next != rec.Next || rec.Receiver != "" && known.Receiver != rec.Receiver,
 		known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy:
 		report := &cluster.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next,

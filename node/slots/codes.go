@@ -53,7 +53,7 @@ type seatRecord struct {
 }
 
 func (r *seatRecord) facts() cluster.CodeFacts {
-	return cluster.CodeFacts{CodeSince: r.CodeSince, CodeRefused: r.Refused, Opened: r.Opened, OpenedBy: r.OpenedBy, ClosedBy: r.ClosedBy, Kept: r.keeps()}
+	return cluster.CodeFacts{CodeSince: r.CodeSince, CodeRefused: r.Refused, Opened: r.Opened, OpenedBy: r.OpenedBy, ClosedBy: r.ClosedBy, Kept: r.isKept()}
 }
 
 // facts returns the code facts of rec that all nodes can read.
@@ -79,8 +79,8 @@ func (r *seatRecord) share(generation int) {
 	r.Generation, r.Told = generation, false
 }
 
-// know registers the token with its module, to distinguish it from others with the same serial number.
-func (s *table) know(r seatRecord) {
+// registerToken registers the token with its module, to distinguish it from others with the same serial number.
+func (s *table) registerToken(r seatRecord) {
 	if mod, err := s.around.Module(r.Module); err == nil {
 		mod.Know(r.Serial, cmp.Or(r.Label, r.Slot))
 	}
@@ -104,19 +104,19 @@ func (s *recordStore) save(r seatRecord) error {
 	_, left := s.left[r.token()]
 	s.mu.Unlock()
 	if left {
-		return s.absent(r.Slot)
+		return s.noSlotError(r.Slot)
 	}
 	return s.h.Store.Put(store.Seats, r.Slot, r)
 }
 
-// worded replaces the message of an error and keeps it available to errors.Is.
-type worded struct {
+// explainedError replaces the message of an error and keeps it available to errors.Is.
+type explainedError struct {
 	text string
 	err  error
 }
 
-func (w worded) Error() string { return w.text }
-func (w worded) Unwrap() error { return w.err }
+func (w explainedError) Error() string { return w.text }
+func (w explainedError) Unwrap() error { return w.err }
 
 // codeError explains to users why a token refused a code.
 func codeError(slot string, err error) error {
@@ -138,13 +138,13 @@ func codeError(slot string, err error) error {
 	default:
 		return fmt.Errorf("slot %q: %w", slot, err)
 	}
-	return acts.Refusing(worded{text, err})
+	return acts.Refusing(explainedError{text, err})
 }
 
 // Know registers this node's tokens with a module that has just started, to distinguish them from others with the same serial number.
 func (s *table) Know(module string) {
 	for _, r := range s.recordsOf(module) {
-		s.know(r)
+		s.registerToken(r)
 	}
 }
 

@@ -102,7 +102,7 @@ func TestSchedule(t *testing.T) {
 	if !bytes.Equal(code, m.stored("auto")) {
 		t.Error("what did not work was tried again at once")
 	}
-	m.tendOnce(t.Context(), month.Add(restAfter))
+	m.tendOnce(t.Context(), month.Add(rotationRetryDelay))
 	if bytes.Equal(code, m.stored("auto")) {
 		t.Error("the code was not changed")
 	}

@@ -30,11 +30,11 @@ func clusterMode(mode string) (_ string, kept bool) {
 	return mode, false
 }
 
-// keeps reports whether the seat is in kept mode.
-func (r *seatRecord) keeps() bool { return r.Mode == cluster.Manual && r.Code != nil }
+// isKept reports whether the seat is in kept mode.
+func (r *seatRecord) isKept() bool { return r.Mode == cluster.Manual && r.Code != nil }
 
-// opensAlone reports whether the node opens the slot after a restart.
-func (r *seatRecord) opensAlone() bool { return r.Mode == cluster.Generated || r.keeps() }
+// opensAutomatically reports whether the node opens the slot after a restart.
+func (r *seatRecord) opensAutomatically() bool { return r.Mode == cluster.Generated || r.isKept() }
 
 // setKept switches to kept mode. The token checks the code once.
 func (s *changer) setKept(ctx context.Context, actor cluster.Actor, t *seat, code []byte) error {
@@ -55,7 +55,7 @@ func (s *changer) setKept(ctx context.Context, actor cluster.Actor, t *seat, cod
 		open := t.open
 		s.mu.Unlock()
 		if _, same := token.Holds(code); open && same {
-			return s.keepAndTell(ctx, t, code)
+			return s.keepAndReport(ctx, t, code)
 		}
 		if open { // another program has changed the code since
 			if err := token.TryCode(ctx, code); err != nil {
@@ -68,11 +68,11 @@ func (s *changer) setKept(ctx context.Context, actor cluster.Actor, t *seat, cod
 		if err := s.login(ctx, t, code, actor.String(), tokens.JustNow()); err != nil {
 			return err
 		}
-		return s.keepAndTell(ctx, t, code)
+		return s.keepAndReport(ctx, t, code)
 	})
 }
 
-func (s *changer) keepAndTell(ctx context.Context, t *seat, code []byte) error {
+func (s *changer) keepAndReport(ctx context.Context, t *seat, code []byte) error {
 	err := s.keepCode(t, code)
 	if err == nil {
 		s.report(ctx, t) // now, because the user is waiting for the result
@@ -103,8 +103,8 @@ func (s *opener) setStored(t *seat, sealed []byte) error {
 	})
 }
 
-// mayChangeCode returns an error if the module cannot change codes.
-func mayChangeCode(ctx context.Context, mod *hsm.Module) error {
+// checkCanChangeCode returns an error if the module cannot change codes.
+func checkCanChangeCode(ctx context.Context, mod *hsm.Module) error {
 	lacks, err := mod.Lacks(ctx, "C_SetPIN")
 	if err != nil || !lacks {
 		return err
@@ -115,7 +115,7 @@ func mayChangeCode(ctx context.Context, mod *hsm.Module) error {
 
 // FixedCodes reports whether only the HSM's own tools can change the codes of a module's tokens.
 func (s *changer) FixedCodes(ctx context.Context, module string) bool {
-	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
 	mod, err := s.around.Module(module)
 	if err != nil {
@@ -127,7 +127,7 @@ func (s *changer) FixedCodes(ctx context.Context, module string) bool {
 
 // CodeForm describes the format of the codes of a module's tokens, if it is special.
 func (s *changer) CodeForm(ctx context.Context, module string) string {
-	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
 	mod, err := s.around.Module(module)
 	if err != nil {
@@ -192,13 +192,13 @@ func (s *changer) MayRename(ctx context.Context, slot string) error {
 		"Rename the other key, on a node that has it", slot, s.h.Name(), mod.Name())
 }
 
-// changesCode is mayChangeCode for a slot.
-func (s *changer) changesCode(rec seatRecord) error {
+// checkSlotCanChangeCode is checkCanChangeCode for a slot.
+func (s *changer) checkSlotCanChangeCode(rec seatRecord) error {
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	return mayChangeCode(ctx, mod)
+	return checkCanChangeCode(ctx, mod)
 }

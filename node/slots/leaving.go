@@ -46,7 +46,7 @@ func (s *Slots) Leaving(label string) (Leaving, error) {
 		return Leaving{}, err
 	}
 	l := leavingOf(s.h.State(), s.h.Name(), rec)
-	l.Delete = s.deletion(rec)
+	l.Delete = s.deleteCommand(rec)
 	return l, nil
 }
 
@@ -57,7 +57,7 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 		seat := state.Slots[label].Seats[name]
 		if rec, err := s.record(label); err == nil && name == s.h.Name() {
 			l := leavingOf(state, name, rec, nodes[:i]...)
-			l.Delete = s.deletion(rec)
+			l.Delete = s.deleteCommand(rec)
 			list = append(list, l)
 			continue
 		}
@@ -116,8 +116,8 @@ func AppsOf(s *cluster.State, label, node string) []string {
 	return names
 }
 
-// deletion returns the command that deletes a token, if one is known. Keyferry cannot delete it without the SO PIN.
-func (s *Slots) deletion(rec seatRecord) string {
+// deleteCommand returns the command that deletes a token, if one is known. Keyferry cannot delete it without the SO PIN.
+func (s *Slots) deleteCommand(rec seatRecord) string {
 	if mod, err := s.around.Module(rec.Module); err == nil && strings.Contains(mod.Path(), "softhsm") {
 		return "softhsm2-util --delete-token --serial " + rec.Serial
 	}
@@ -200,7 +200,7 @@ func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, c
 		return Leaving{}, acts.Refuse("a job is running on slot %q (%s, started by %s): remove the slot when it has finished", label, j.Work(), j.Actor)
 	}
 	if s.IsOpen(label) { // include keys that were just created
-		brief, cancel := context.WithTimeout(ctx, closeTime)
+		brief, cancel := context.WithTimeout(ctx, tokenTimeout)
 		if err := s.around.Keys.Look(brief, label); err != nil {
 			s.h.Log.Warn("the keys of a slot cannot be listed", "slot", label, "error", err)
 		}
@@ -224,8 +224,8 @@ func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, c
 	return l, s.h.Acts.DoAs(ctx, actor, remove, func() error { return s.leave(ctx, t, rec) })
 }
 
-// closeTime bounds calls to a token that may be gone.
-const closeTime = 10 * time.Second
+// tokenTimeout bounds calls to a token that may be gone.
+const tokenTimeout = 10 * time.Second
 
 // leave removes a seat. Once storeLeft returns, the removal survives a crash, and is reported until the cluster records it. The
 // caller holds t.changing.
@@ -245,14 +245,14 @@ func (s *Slots) leave(ctx context.Context, t *seat, rec seatRecord) error {
 	s.closeLeft(ctx, rec)
 	t.reporting.Lock() // wait for a report in progress
 	t.reporting.Unlock()
-	s.tellLeft(ctx)
+	s.reportRemovals(ctx)
 	s.around.Changed()
 	return nil
 }
 
 // closeLeft closes a token that may be gone. Even if that fails, the module does not open it after a restart.
 func (s *Slots) closeLeft(ctx context.Context, rec seatRecord) {
-	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
 	mod, err := s.around.Module(rec.Module)
 	if err == nil {

@@ -20,20 +20,20 @@ import (
 // When a slot is removed from this node, the node keeps any code that only it knows, so that the keys on the token are not lost.
 // Creating the slot again takes the token back.
 
-// keyLeft names the bucket of removed tokens (token -> seatRecord) inside store.Seats. It is not a valid label.
-var keyLeft = []byte("\x00left")
+// removedBucket names the bucket of removed tokens (token -> seatRecord) inside store.Seats. It is not a valid label.
+var removedBucket = []byte("\x00left")
 
 func (r *seatRecord) token() string { return r.Module + "/" + r.Serial }
 
 // usable reports whether only this node has the code of the token, and the token has not refused it.
 func (r *seatRecord) usable() bool {
-	return !r.Refused && !r.keeps() && (r.Code != nil || r.Pending != nil)
+	return !r.Refused && !r.isKept() && (r.Code != nil || r.Pending != nil)
 }
 
 func readLeft(s *store.Store) (map[string]seatRecord, error) {
 	left := map[string]seatRecord{}
 	return left, s.View(func(tx *bbolt.Tx) error {
-		records := tx.Bucket(store.Seats).Bucket(keyLeft)
+		records := tx.Bucket(store.Seats).Bucket(removedBucket)
 		if records == nil {
 			return nil
 		}
@@ -49,7 +49,7 @@ func readLeft(s *store.Store) (map[string]seatRecord, error) {
 // writeLeft changes the records of seats and of removed tokens in one durable transaction.
 func writeLeft(s *store.Store, change func(seats, left *bbolt.Bucket) error) error {
 	return s.Update(store.Seats, func(seats *bbolt.Bucket) error {
-		left, err := seats.CreateBucketIfNotExists(keyLeft)
+		left, err := seats.CreateBucketIfNotExists(removedBucket)
 		if err != nil {
 			return err
 		}
@@ -127,8 +127,8 @@ func (s *recordStore) leftBy(module, serial string) (label string, kept bool) {
 	return r.Slot, r.usable()
 }
 
-// untold returns the removed tokens that the cluster has not recorded yet.
-func (s *recordStore) untold() (list []seatRecord) {
+// unreportedRemovals returns the removed tokens that the cluster has not recorded yet.
+func (s *recordStore) unreportedRemovals() (list []seatRecord) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range s.left {
@@ -139,11 +139,11 @@ func (s *recordStore) untold() (list []seatRecord) {
 	return list
 }
 
-// tellLeft reports the slots that this node has left and the cluster has not recorded yet.
-func (s *reporter) tellLeft(ctx context.Context) {
-	s.telling.Lock() // else a duplicate could arrive after the slot was created again
-	defer s.telling.Unlock()
-	for _, r := range s.untold() {
+// reportRemovals reports the slots that this node has left and the cluster has not recorded yet.
+func (s *reporter) reportRemovals(ctx context.Context) {
+	s.reportingRemovals.Lock() // else a duplicate could arrive after the slot was created again
+	defer s.reportingRemovals.Unlock()
+	for _, r := range s.unreportedRemovals() {
 		if s.h.Member() != nil {
 			return
 		}
@@ -230,7 +230,7 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	}
 	defer clear(code)
 	rec.Label, rec.Mode, rec.Code, rec.CodeSince = kept.Label, cluster.Generated, sealed, kept.CodeSince
-	if err := s.admit(ctx, token, &rec, n); err != nil {
+	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err
 	}
 	if err := s.begin(ctx, mod, rec, code); err != nil || n.Mode == cluster.Generated {
@@ -263,7 +263,7 @@ func (s *Slots) openKept(ctx context.Context, token *hsm.Token, kept seatRecord)
 	}
 	text := fmt.Sprintf("the token %q (serial %s) still exists, but refuses the code that node %s has kept: another program has changed it. "+
 		"Use the token with its serial number and its current code", kept.Slot, kept.Serial, s.h.Name())
-	refused := acts.Refusing(worded{text, err})
+	refused := acts.Refusing(explainedError{text, err})
 	return nil, nil, errors.Join(refused, s.forgetLeft(kept))
 }
 

@@ -20,7 +20,7 @@ func (s *changer) ChangeCode(ctx context.Context, actor cluster.Actor, label str
 	}
 	defer unlock()
 	rec := s.recordOf(t)
-	if rec.keeps() {
+	if rec.isKept() {
 		return acts.Refuse("node %s keeps the code of slot %q and does not change it: "+
 			"change it with the HSM's own tool and enter the new one here (mode %q), or switch the slot to manual mode first", s.h.Name(), label, Kept)
 	}
@@ -33,7 +33,7 @@ func (s *changer) ChangeCode(ctx context.Context, actor cluster.Actor, label str
 	if len(old) == 0 {
 		return acts.Refuse("enter the current code of slot %q", label)
 	}
-	if err := s.changesCode(rec); err != nil {
+	if err := s.checkSlotCanChangeCode(rec); err != nil {
 		return err
 	}
 	act := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "slot.change-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
@@ -92,7 +92,7 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 	switch {
 	case mode == Kept:
 		return s.setKept(ctx, actor, t, old)
-	case mode == cluster.Manual && rec.keeps() && len(code) == 0: // users already know the code
+	case mode == cluster.Manual && rec.isKept() && len(code) == 0: // users already know the code
 		return s.switchMode(ctx, actor, label, mode, "", func() error {
 			err := s.setStored(t, nil)
 			if err == nil {
@@ -105,7 +105,7 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 		return acts.Refuse("slot %q is shared: its custodians have to agree to another mode. "+
 			"If another program has changed the code of the token, enter its current code", label)
 	}
-	if rec.Mode == mode && !rec.keeps() && !(mode == cluster.Generated && rec.Refused) {
+	if rec.Mode == mode && !rec.isKept() && !(mode == cluster.Generated && rec.Refused) {
 		return acts.Refusing(SameModeError{Slot: label, Mode: mode, Settled: rec.Pending == nil})
 	}
 	if mode == cluster.Manual {
@@ -117,11 +117,11 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 		return acts.Refuse("enter the current code of slot %q", label)
 	}
 	if mode == cluster.Generated {
-		if err := s.mayGenerate(rec.Slot); err != nil {
+		if err := s.checkCanGenerate(rec.Slot); err != nil {
 			return err
 		}
 	}
-	if err := s.changesCode(rec); err != nil {
+	if err := s.checkSlotCanChangeCode(rec); err != nil {
 		return err
 	}
 	return s.switchMode(ctx, actor, label, mode, "", func() error {
@@ -145,7 +145,7 @@ func (s *changer) switchMode(ctx context.Context, actor cluster.Actor, label, mo
 // toGenerated stores a new code as pending, sets it on the token, and then makes it current. The caller holds t.changing.
 func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 	rec := s.recordOf(t)
-	if err := s.mayGenerate(rec.Slot); err != nil {
+	if err := s.checkCanGenerate(rec.Slot); err != nil {
 		return err
 	}
 	if rec.Pending != nil { // the token may have that one, and nobody else knows it
@@ -183,7 +183,7 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 		s.Nudge() // report the age of the new code
 		return nil
 	}
-	return s.tell(ctx, t)
+	return s.putSeat(ctx, t)
 }
 
 // toManual sets a code that a user chose, and forgets the stored one.
@@ -223,7 +223,7 @@ func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error
 	}
 	s.h.Fault("code: stored")
 	s.around.CodeChanged(ctx, rec.Slot)
-	return s.tell(ctx, t)
+	return s.putSeat(ctx, t)
 }
 
 // setCode changes the token's code. It ignores the cancellation of ctx, because the outcome must be known.

@@ -86,7 +86,7 @@ func (s *Slots) Create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 	if err := checkMode(n); err != nil {
 		return err
 	}
-	if err := s.isFree(n.Label); err != nil {
+	if err := s.checkLabelFree(n.Label); err != nil {
 		return err
 	}
 	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n)))
@@ -105,28 +105,28 @@ func (s *Slots) Create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 		return err
 	}
 	if back { // nobody else knows its code
-		if err := cmp.Or(s.checkTakeBack(actor, kept, n), s.unused(mod.Name(), kept.Serial)); err != nil {
+		if err := cmp.Or(s.checkTakeBack(actor, kept, n), s.checkUnused(mod.Name(), kept.Serial)); err != nil {
 			return err
 		}
 		n.Serial, rec.Serial, rec.MinCode, rec.MaxCode = "", kept.Serial, kept.MinCode, kept.MaxCode
-	} else if err := s.limits(ctx, mod, &rec, n); err != nil {
+	} else if err := s.resolveToken(ctx, mod, &rec, n); err != nil {
 		return err
 	}
 	if err := s.checkGuards(ctx, mod, rec, n, back); err != nil {
 		return err
 	}
-	create := creation(rec, back)
+	create := createAct(rec, back)
 	switch {
 	case back:
-		return s.take(ctx, create, rec, n, func(rec seatRecord) error { return s.takeBack(ctx, mod, kept, rec, n) })
+		return s.runAdoption(ctx, create, rec, n, func(rec seatRecord) error { return s.takeBack(ctx, mod, kept, rec, n) })
 	case n.Serial != "":
-		return s.take(ctx, create, rec, n, func(rec seatRecord) error { return s.adopt(ctx, mod, rec, n) })
+		return s.runAdoption(ctx, create, rec, n, func(rec seatRecord) error { return s.adopt(ctx, mod, rec, n) })
 	}
 	return s.h.Acts.DoAs(ctx, actor, create, func() error { return s.initialize(ctx, mod, rec, n.Code) })
 }
 
-// creation returns the act that creates a seat. back says that only the node knows the code of its token.
-func creation(rec seatRecord, back bool) *cluster.BeginAct {
+// createAct returns the act that creates a seat. back says that only the node knows the code of its token.
+func createAct(rec seatRecord, back bool) *cluster.BeginAct {
 	detail := "mode " + rec.Mode + ", module " + rec.Module
 	if rec.Serial != "" {
 		detail += ", token " + rec.Serial
@@ -152,7 +152,7 @@ func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord
 	if n.Serial == "" || n.Mode != cluster.Generated {
 		return nil
 	}
-	if err := mayChangeCode(ctx, mod); err != nil {
+	if err := checkCanChangeCode(ctx, mod); err != nil {
 		return err
 	}
 	_, err := tokens.CodeSize(rec.MinCode, rec.MaxCode)
@@ -165,8 +165,8 @@ func wasKept(s *cluster.State, rec seatRecord) bool {
 	return slot.Label == rec.Slot && token.Kept
 }
 
-// isFree returns an error if this node has, or may have, a slot with the label.
-func (s *Slots) isFree(label string) error {
+// checkLabelFree returns an error if this node has, or may have, a slot with the label.
+func (s *Slots) checkLabelFree(label string) error {
 	s.mu.Lock()
 	_, taken := s.seats[label]
 	looking := slices.ContainsFunc(s.unfinished, func(r seatRecord) bool { return r.Slot == label })
@@ -239,7 +239,7 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	}
 	switch mode {
 	case cluster.Generated:
-		if err := s.mayAdopt(ctx, token, rec.Slot); err != nil {
+		if err := s.checkCanAdopt(ctx, token, rec.Slot); err != nil {
 			return errors.Join(err, token.Logout(ctx))
 		}
 	case Kept:
@@ -248,7 +248,7 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 			return errors.Join(err, token.Logout(ctx))
 		}
 	}
-	if err := s.admit(ctx, token, &rec, n); err != nil {
+	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err
 	}
 	if err := s.begin(ctx, mod, rec, n.Code); err != nil || mode != cluster.Generated {
@@ -262,14 +262,14 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	return s.toGenerated(ctx, t, n.Code)
 }
 
-// admit inspects the keys of an existing token before the cluster learns of it, so that none is copied without consent. It closes a
+// inspectKeys inspects the keys of an existing token before the cluster learns of it, so that none is copied without consent. It closes a
 // token that it refuses.
-func (s *Slots) admit(ctx context.Context, token *hsm.Token, rec *seatRecord, n NewSlot) error {
+func (s *Slots) inspectKeys(ctx context.Context, token *hsm.Token, rec *seatRecord, n NewSlot) error {
 	objects, err := token.Objects(ctx, 0, true)
 	var prints []string
 	if err == nil {
-		prints = s.see(*rec, keyforms.Held(objects, s.h.State().Protocol()))
-		err = cmp.Or(s.checkTravel(*rec, n, prints, true), s.checkOrigins(*rec, prints))
+		prints = s.cacheKeys(*rec, keyforms.Held(objects, s.h.State().Protocol()))
+		err = cmp.Or(s.checkImmediateCopy(*rec, n, prints, true), s.checkOrigins(*rec, prints))
 	}
 	if err != nil {
 		return errors.Join(err, token.Logout(context.WithoutCancel(ctx)))
@@ -286,7 +286,7 @@ func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 	if err != nil {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
 	objects, err := mod.Token(serial).Public(ctx)
 	if err != nil {
@@ -296,9 +296,9 @@ func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 	return len(objects.Keys)
 }
 
-// checkTravel requires a confirmation if the keys of a token would be copied immediately. seen says whether prints lists its keys;
+// checkImmediateCopy requires a confirmation if the keys of a token would be copied immediately. seen says whether prints lists its keys;
 // otherwise it may have any.
-func (s *Slots) checkTravel(rec seatRecord, n NewSlot, prints []string, seen bool) error {
+func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, seen bool) error {
 	state := s.h.State()
 	to := GoAtOnce(state, rec.Slot, s.h.Name(), rec.Serial)
 	held, going := state.Keys[rec.Slot], 0

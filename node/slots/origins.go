@@ -16,37 +16,37 @@ import (
 
 var errOrigins = acts.Refuse("the token has keys of other slots, so the action has to begin again and name them")
 
-// mostAttempts bounds the retries of that act. The second attempt names what the login showed. More are needed if a slot reports one
+// maxAttempts bounds the retries of that act. The second attempt names what the login showed. More are needed if a slot reports one
 // of these keys while the act runs.
-const mostAttempts = 5
+const maxAttempts = 5
 
-// take runs the act that puts an existing token into a slot. f gets the record of the seat, with the origins that were authorized.
-func (s *Slots) take(ctx context.Context, create *cluster.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
+// runAdoption runs the act that puts an existing token into a slot. f gets the record of the seat, with the origins that were authorized.
+func (s *Slots) runAdoption(ctx context.Context, create *cluster.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
 	var prints []string
 	requested := s.requested(rec)
 	if requested { // the act must be the one that was approved, and must not use up the approval for a missing confirmation
 		var seen bool
-		prints, seen = s.seenOn(rec)
-		if err := s.checkTravel(rec, n, prints, seen); err != nil {
+		prints, seen = s.cachedKeys(rec)
+		if err := s.checkImmediateCopy(rec, n, prints, seen); err != nil {
 			return err
 		}
 	}
-	for attempt := range mostAttempts {
+	for attempt := range maxAttempts {
 		rec.From = origins(s.h.State(), rec, prints)
 		create.From = cluster.ListOf(rec.From...)
 		if err = s.h.Acts.DoAs(ctx, rec.By, create, func() error { return f(rec) }); !errors.Is(err, errOrigins) {
 			if attempt > 0 {
-				return s.begunAgain(err, requested)
+				return s.explainRetry(err, requested)
 			}
 			break
 		}
-		prints, _ = s.seenOn(rec)
+		prints, _ = s.cachedKeys(rec)
 	}
 	return err
 }
 
-// begunAgain explains, in a request for approval, that the login made it necessary. second says that there was an earlier request.
-func (s *Slots) begunAgain(err error, second bool) error {
+// explainRetry explains, in a request for approval, that the login made it necessary. second says that there was an earlier request.
+func (s *Slots) explainRetry(err error, second bool) error {
 	e, ok := errors.AsType[*cluster.Error](err)
 	if !ok || e.Code != cluster.NeedsApproval {
 		return err
@@ -77,7 +77,7 @@ func (s *Slots) requested(rec seatRecord) bool {
 // origins returns the IDs of the slots that the token of a seat and some keys on it come from, in order.
 func origins(s *cluster.State, rec seatRecord, prints []string) []string {
 	ids := s.Origins(rec.Slot, prints)
-	for _, slot := range remembering(s) {
+	for _, slot := range slotsWithHistory(s) {
 		if _, left := formerToken(slot, rec.Module, rec.Serial); left && slot.Label == rec.Slot {
 			ids = append(ids, slot.ID())
 		}
@@ -93,19 +93,19 @@ func (s *Slots) checkOrigins(rec seatRecord, prints []string) error {
 	return nil
 }
 
-// see caches the fingerprints of a token's keys, and returns them.
-func (s *table) see(rec seatRecord, keys map[string]cluster.Held) []string {
+// cacheKeys caches the fingerprints of a token's keys, and returns them.
+func (s *table) cacheKeys(rec seatRecord, keys map[string]cluster.Held) []string {
 	prints := slices.Collect(maps.Keys(keys))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.seen[rec.token()] = prints
+	s.keyCache[rec.token()] = prints
 	return prints
 }
 
-// seenOn returns the fingerprints that a token had at the last attempt to adopt it.
-func (s *table) seenOn(rec seatRecord) (prints []string, seen bool) {
+// cachedKeys returns the fingerprints that a token had at the last attempt to adopt it.
+func (s *table) cachedKeys(rec seatRecord) (prints []string, seen bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	prints, seen = s.seen[rec.token()]
+	prints, seen = s.keyCache[rec.token()]
 	return prints, seen
 }

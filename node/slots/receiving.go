@@ -19,20 +19,20 @@ import (
 // receiverLife is the validity of a statement of receiver keys. It is renewed halfway.
 const receiverLife = 365 * 24 * time.Hour
 
-// stated caches a verified statement of receiver keys, because verifying it takes longer than listing the token.
-type stated struct {
+// receiverStatement caches a verified statement of receiver keys, because verifying it takes longer than listing the token.
+type receiverStatement struct {
 	text string
 	syncpkg.ReceiverKeys
 }
 
-// holds reports whether the statement is for these keys and needs no renewal.
-func (k *stated) holds(transport, seal []byte, now time.Time) bool {
+// isCurrent reports whether the statement is for these keys and needs no renewal.
+func (k *receiverStatement) isCurrent(transport, seal []byte, now time.Time) bool {
 	return bytes.Equal(k.Transport, transport) && bytes.Equal(k.Seal.Public, seal) &&
 		!k.Created.After(now.Add(syncpkg.MaxSkew)) && now.Before(k.NotAfter.Add(-receiverLife/2))
 }
 
-// receiver ensures that the token has a transport key, and that each of keys has a valid statement signed by the identity key.
-func (s *opener) receiver(ctx context.Context, t *seat, token *hsm.Token, keys []tokens.TransportKey) error {
+// ensureReceiverKeys ensures that the token has a transport key, and that each of keys has a valid statement signed by the identity key.
+func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Token, keys []tokens.TransportKey) error {
 	public := tokens.Transport(keys, hsm.Scheme)
 	if public == nil && !token.Profile().NoOwnKeys {
 		var err error
@@ -54,7 +54,7 @@ func (s *opener) receiver(ctx context.Context, t *seat, token *hsm.Token, keys [
 	t.attested = now
 	s.mu.Unlock()
 	// statement returns text while it holds, and otherwise signs a new one.
-	statement := func(cache *stated, text, scheme string, public []byte) (string, error) {
+	statement := func(cache *receiverStatement, text, scheme string, public []byte) (string, error) {
 		if public == nil {
 			return "", nil
 		}
@@ -71,7 +71,7 @@ func (s *opener) receiver(ctx context.Context, t *seat, token *hsm.Token, keys [
 				s.mu.Unlock()
 			}
 		}
-		if err == nil && old.holds(public, sealing.PublicKey().Bytes(), now) {
+		if err == nil && old.isCurrent(public, sealing.PublicKey().Bytes(), now) {
 			return text, nil
 		}
 		return syncpkg.SignReceiverKeys(syncpkg.ReceiverKeys{
@@ -108,7 +108,7 @@ func (s *opener) Restate(ctx context.Context) {
 	s.mu.Lock()
 	seats := slices.Collect(maps.Values(s.seats))
 	for _, t := range seats {
-		t.attested, t.stated, t.statedRSA = time.Time{}, stated{}, stated{}
+		t.attested, t.stated, t.statedRSA = time.Time{}, receiverStatement{}, receiverStatement{}
 	}
 	s.mu.Unlock()
 	for _, t := range seats {
@@ -145,12 +145,12 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 	mod, err := s.around.Module(rec.Module)
 	var keys []tokens.TransportKey
 	if err == nil {
-		keys, err = s.openAnew(ctx, t, mod)
+		keys, err = s.reopenIfEmptied(ctx, t, mod)
 	}
 	if err == nil {
-		err = s.receiver(ctx, t, mod.Token(rec.Serial), keys)
+		err = s.ensureReceiverKeys(ctx, t, mod.Token(rec.Serial), keys)
 	}
-	reason := s.receiving(rec.Slot, err)
+	reason := s.receiveProblem(rec.Slot, err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if t.state == cluster.Active {
@@ -161,10 +161,10 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 const initializedReason = "another program has initialized the token again, so its keys are gone. " +
 	"Enter its new authentication code: the keys can then be copied from other nodes, or restored from a backup"
 
-// openAnew returns the transport keys of a token, and reopens it if they are gone. Another program may have initialized it: modules
+// reopenIfEmptied returns the transport keys of a token, and reopens it if they are gone. Another program may have initialized it: modules
 // do not notify sessions that are logged in, and objects that those create cannot be read later. The caller must use the returned
 // keys, because a second listing could find the token initialized since, and create a key there. It holds t.changing.
-func (s *opener) openAnew(ctx context.Context, t *seat, mod *hsm.Module) ([]tokens.TransportKey, error) {
+func (s *opener) reopenIfEmptied(ctx context.Context, t *seat, mod *hsm.Module) ([]tokens.TransportKey, error) {
 	rec := s.recordOf(t)
 	token := mod.Token(rec.Serial)
 	if keys, err := tokens.TransportKeys(ctx, token); err != nil || len(keys) > 0 || rec.Receiver == "" || token.Profile().NoOwnKeys {
@@ -183,8 +183,8 @@ func (s *opener) openAnew(ctx context.Context, t *seat, mod *hsm.Module) ([]toke
 	return nil, s.update(t, func() { t.emptied, t.rec.Receiver = false, "" })
 }
 
-// receiving logs err and returns it as the reason why an open slot cannot receive packages, or "" if err is nil.
-func (s *opener) receiving(slot string, err error) (reason string) {
+// receiveProblem logs err and returns it as the reason why an open slot cannot receive packages, or "" if err is nil.
+func (s *opener) receiveProblem(slot string, err error) (reason string) {
 	if err == nil {
 		return ""
 	}
@@ -203,8 +203,8 @@ func (s *opener) LostReceiver(label string) {
 	s.Nudge()
 }
 
-// told returns the wrapping capabilities of rec that all nodes can read.
-func (s *reporter) told(rec seatRecord) cluster.Wrapping {
+// wrapping returns the wrapping capabilities of rec that all nodes can read.
+func (s *reporter) wrapping(rec seatRecord) cluster.Wrapping {
 	w := rec.Wrapping
 	s.h.State().Spare(&w)
 	return w

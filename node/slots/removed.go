@@ -34,8 +34,8 @@ type RemovedToken struct {
 	NowIn     string `json:"now_in,omitempty"`     // the slot that has it now
 }
 
-// remembering returns the slots that remember tokens or keys, by label and age.
-func remembering(s *cluster.State) []cluster.Slot {
+// slotsWithHistory returns the slots that remember tokens or keys, by label and age.
+func slotsWithHistory(s *cluster.State) []cluster.Slot {
 	list := slices.Collect(maps.Values(s.Removed))
 	for _, slot := range s.Slots {
 		if !slot.Former.IsZero() {
@@ -61,7 +61,7 @@ func formerToken(slot cluster.Slot, module, serial string) (cluster.FormerToken,
 // Removed lists the removed tokens and slots with a label, or all if it is empty.
 func (s *Slots) Removed(label string) []Removed {
 	state, list := s.h.State(), []Removed{}
-	for _, slot := range remembering(state) {
+	for _, slot := range slotsWithHistory(state) {
 		if label != "" && slot.Label != label {
 			continue
 		}
@@ -148,7 +148,7 @@ func (s *Slots) Return(ctx context.Context, n NewSlot) Return {
 	if err != nil {
 		return Return{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
 	kept, back, _ := s.keptToken(ctx, mod, n) // Create reports a module that fails
 	if back {
@@ -164,7 +164,7 @@ func (s *Slots) Return(ctx context.Context, n NewSlot) Return {
 
 // unopenable explains why nobody has the code of a token, as text that follows "the". It returns "" if the code may be known.
 func (s *Slots) unopenable(n NewSlot) string {
-	return unopenable(s.h.State(), s.h.Name(), n, s.deletion(seatRecord{Module: n.Module, Serial: n.Serial}))
+	return unopenable(s.h.State(), s.h.Name(), n, s.deleteCommand(seatRecord{Module: n.Module, Serial: n.Serial}))
 }
 
 func unopenable(s *cluster.State, me string, n NewSlot, deletion string) string {
@@ -213,7 +213,7 @@ func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 
 // lastSlotOf finds the last slot that a token left. Serial numbers are not unique, so the label or the node must match too.
 func lastSlotOf(s *cluster.State, me string, n NewSlot) (last cluster.Slot, token cluster.FormerToken, known bool) {
-	for _, slot := range remembering(s) {
+	for _, slot := range slotsWithHistory(s) {
 		t, left := formerToken(slot, n.Module, n.Serial)
 		if left && (slot.Label == n.Label || t.Node == me) && !t.Time.Before(token.Time) {
 			last, token, known = slot, t, true
@@ -225,7 +225,7 @@ func lastSlotOf(s *cluster.State, me string, n NewSlot) (last cluster.Slot, toke
 // removedNote says that a new token does not continue the removed slot with its label, if there is one.
 func removedNote(s *cluster.State, n NewSlot) string {
 	_, there := s.Slots[n.Label]
-	if there || !slices.ContainsFunc(remembering(s), func(slot cluster.Slot) bool { return slot.Label == n.Label }) {
+	if there || !slices.ContainsFunc(slotsWithHistory(s), func(slot cluster.Slot) bool { return slot.Label == n.Label }) {
 		return ""
 	}
 	return fmt.Sprintf("An earlier slot %s was removed. Its guards apply again only if its keys come back: "+

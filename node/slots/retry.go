@@ -19,7 +19,7 @@ func (s *changer) RetryCode(ctx context.Context, actor cluster.Actor, label stri
 		return err
 	}
 	rec := s.recordOf(t)
-	if !rec.Refused || !rec.opensAlone() {
+	if !rec.Refused || !rec.opensAutomatically() {
 		unlock()
 		return s.TryCode(ctx, actor, label)
 	}
@@ -41,7 +41,7 @@ func (s *changer) retry(ctx context.Context, t *seat, actor cluster.Actor) (err 
 			continue
 		}
 		if err = s.reopen(ctx, t, sealed, actor); err == nil {
-			s.settle(t, sealed)
+			s.confirmCode(t, sealed)
 			err = s.update(t, func() { t.rec.Refused = false })
 			s.report(ctx, t) // now, because the user is waiting for the result
 			return err
@@ -51,7 +51,7 @@ func (s *changer) retry(ctx context.Context, t *seat, actor cluster.Actor) (err 
 		}
 	}
 	if errors.Is(err, hsm.WrongCode) {
-		return acts.Refusing(worded{fmt.Sprintf("the token of slot %q still refuses the stored code; it was tried once", rec.Slot), err})
+		return acts.Refusing(explainedError{fmt.Sprintf("the token of slot %q still refuses the stored code; it was tried once", rec.Slot), err})
 	}
 	return err
 }

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	tryEvery    = 24 * time.Hour // how often stored codes are tried
-	restAfter   = time.Hour      // after a scheduled change has failed
-	tendEvery   = time.Minute    // how often the node checks what is due
-	mostJitter  = 24 * time.Hour
-	jitterParts = 10 // the jitter is at most the rotation interval divided by this
+	tryEvery           = 24 * time.Hour // how often stored codes are tried
+	rotationRetryDelay = time.Hour      // after a scheduled change has failed
+	tendEvery          = time.Minute    // how often the node checks what is due
+	maxJitter          = 24 * time.Hour
+	jitterParts        = 10 // the jitter is at most the rotation interval divided by this
 )
 
 // Rotate replaces the generated code of a slot, and notifies the applications that get it from the node. Open sessions of other
@@ -29,15 +29,15 @@ func (s *changer) Rotate(ctx context.Context, actor cluster.Actor, label string)
 		return err
 	}
 	defer unlock()
-	if err := s.mayRotate(t); err != nil {
+	if err := s.checkCanRotate(t); err != nil {
 		return err
 	}
 	act := acts.Act{Actor: actor, Permission: cluster.MayTendCodes, Name: "slot.rotate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error { return s.rotate(ctx, t) })
 }
 
-// mayRotate refuses a change that would fail, or disturb work on the slot.
-func (s *changer) mayRotate(t *seat) error {
+// checkCanRotate refuses a change that would fail, or disturb work on the slot.
+func (s *changer) checkCanRotate(t *seat) error {
 	s.mu.Lock()
 	rec, state := t.rec, t.state
 	s.mu.Unlock()
@@ -49,7 +49,7 @@ func (s *changer) mayRotate(t *seat) error {
 	case state != cluster.Active:
 		return acts.Refuse("slot %q is not open on node %s, so its code cannot be changed now", rec.Slot, s.h.Name())
 	}
-	if err := s.mayGenerate(rec.Slot); err != nil {
+	if err := s.checkCanGenerate(rec.Slot); err != nil {
 		return err
 	}
 	if j, busy := s.h.Jobs.On("slot/" + rec.Slot); busy {
@@ -82,7 +82,7 @@ func (s *changer) TryCode(ctx context.Context, actor cluster.Actor, label string
 	defer unlock()
 	rec := s.recordOf(t)
 	switch {
-	case !rec.opensAlone():
+	case !rec.opensAutomatically():
 		return acts.Refuse("people have the code of slot %q, so there is no stored code to test", label)
 	case rec.Refused:
 		return acts.Refuse("slot %q: %s", label, refusedReason)
@@ -108,7 +108,7 @@ func (s *changer) tryStored(ctx context.Context, t *seat) error {
 	}
 	if tokens.Refused(err) {
 		s.refuseStored(t, err)
-		return acts.Refusing(worded{fmt.Sprintf("slot %q: %s", rec.Slot, refusedReason), err})
+		return acts.Refusing(explainedError{fmt.Sprintf("slot %q: %s", rec.Slot, refusedReason), err})
 	}
 	return fmt.Errorf("the stored code of slot %q could not be tested: %w", rec.Slot, err)
 }
@@ -131,7 +131,7 @@ func (s *changer) Tend(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
-			s.forgetLate(time.Now())
+			s.wipeExpiredCodes(time.Now())
 			s.tendOnce(ctx, time.Now())
 		case <-ctx.Done():
 			return
@@ -162,19 +162,19 @@ func (s *changer) tendOnce(ctx context.Context, now time.Time) {
 	}
 }
 
-// rotateBySchedule rotates a code as the node itself. A failure is retried after restAfter.
+// rotateBySchedule rotates a code as the node itself. A failure is retried after rotationRetryDelay.
 func (s *changer) rotateBySchedule(ctx context.Context, label string, now time.Time) {
 	s.mu.Lock()
 	t := s.seats[label]
-	resting := t == nil || now.Before(t.resting)
+	resting := t == nil || now.Before(t.rotateAfter)
 	s.mu.Unlock()
 	if resting {
 		return
 	}
 	if err := s.Rotate(ctx, s.h.Self(), label); err != nil {
-		s.h.Log.Error("a code was not changed by its schedule", "slot", label, "again in", restAfter, "error", err)
+		s.h.Log.Error("a code was not changed by its schedule", "slot", label, "again in", rotationRetryDelay, "error", err)
 		s.mu.Lock()
-		t.resting = now.Add(restAfter)
+		t.rotateAfter = now.Add(rotationRetryDelay)
 		s.mu.Unlock()
 	}
 }
@@ -189,7 +189,7 @@ func RotationDue(slot cluster.Slot, seat cluster.Seat) time.Time {
 	}
 	h := fnv.New64a()
 	h.Write([]byte(strings.Join([]string{seat.Node, slot.Label}, "\x00")))
-	jitter := min(every/jitterParts, mostJitter)
+	jitter := min(every/jitterParts, maxJitter)
 	part := time.Duration(h.Sum64()%uint64(jitter/time.Second+1)) * time.Second
 	due, soonest := seat.CodeSince.Add(every-part), slot.RotateSince.Add(part)
 	if due.Before(soonest) {

@@ -18,8 +18,8 @@ import (
 // A token that several nodes see has one code, so users keep it and enter a new one on each node. A code that one node generates
 // would lock the others out, and their tries of the old one could lock the token for all.
 
-// sameHere lists the other nodes that see the token of this node in a slot. The caller holds mu.
-func (s *table) sameHere(slot cluster.Slot) []string {
+// sameTokenNodesLocked lists the other nodes that see the token of this node in a slot. The caller holds mu.
+func (s *table) sameTokenNodesLocked(slot cluster.Slot) []string {
 	if s.same == nil {
 		s.same = map[string]coverage.KnownTokens{}
 	}
@@ -29,11 +29,11 @@ func (s *table) sameHere(slot cluster.Slot) []string {
 	return same.Others(s.h.Name())
 }
 
-// sharers is sameHere for callers that do not hold mu.
-func (s *table) sharers(slot cluster.Slot) []string {
+// sameTokenNodes is sameTokenNodesLocked for callers that do not hold mu.
+func (s *table) sameTokenNodes(slot cluster.Slot) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.sameHere(slot)
+	return s.sameTokenNodesLocked(slot)
 }
 
 // OwnCode refuses a code that only node would have, if others see the same token.
@@ -46,13 +46,13 @@ func OwnCode(slot, node string, others []string) error {
 		coverage.SeeWord(others, "sees", "see"), node, slot, node, coverage.ListOf(others))
 }
 
-// mayGenerate refuses a generated code for a slot whose token other nodes see.
-func (s *changer) mayGenerate(label string) error {
-	return OwnCode(label, s.h.Name(), s.sharers(s.h.State().Slots[label]))
+// checkCanGenerate refuses a generated code for a slot whose token other nodes see.
+func (s *changer) checkCanGenerate(label string) error {
+	return OwnCode(label, s.h.Name(), s.sameTokenNodes(s.h.State().Slots[label]))
 }
 
-// mayAdopt is mayGenerate for an open token that is being adopted.
-func (s *Slots) mayAdopt(ctx context.Context, token *hsm.Token, label string) error {
+// checkCanAdopt is checkCanGenerate for an open token that is being adopted.
+func (s *Slots) checkCanAdopt(ctx context.Context, token *hsm.Token, label string) error {
 	keys, err := tokens.TransportKeys(ctx, token)
 	if err != nil || len(keys) == 0 {
 		return err
@@ -76,10 +76,10 @@ func changedOn(slot cluster.Slot, others []string, rec seatRecord) (node string,
 	return node, at
 }
 
-// heard returns the time of the last recorded code change by another node that sees the same token.
-func (s *opener) heard(label string) (at time.Time) {
+// lastPeerCodeChange returns the time of the last recorded code change by another node that sees the same token.
+func (s *opener) lastPeerCodeChange(label string) (at time.Time) {
 	slot := s.h.State().Slots[label]
-	for _, other := range s.sharers(slot) {
+	for _, other := range s.sameTokenNodes(slot) {
 		at = coverage.Latest(at, slot.Seats[other].CodeSince)
 	}
 	return at
@@ -90,7 +90,7 @@ func (s *opener) heard(label string) (at time.Time) {
 func (s *opener) followChange(ctx context.Context, t *seat) {
 	rec := s.recordOf(t)
 	slot := s.h.State().Slots[rec.Slot]
-	node, at := changedOn(slot, s.sharers(slot), rec)
+	node, at := changedOn(slot, s.sameTokenNodes(slot), rec)
 	if node == "" {
 		return
 	}

@@ -46,7 +46,7 @@ func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label stri
 			err = s.login(ctx, t, code, actor.String(), entered)
 			clear(code)
 			if err == nil {
-				return s.settleShared(t, c.Generation)
+				return s.confirmSharedCode(t, c.Generation)
 			}
 			if !errors.Is(err, hsm.WrongCode) || i == len(codes)-1 {
 				return err
@@ -56,8 +56,8 @@ func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label stri
 	})
 }
 
-// settleShared records which shared code was right.
-func (s *sharer) settleShared(t *seat, generation int) error {
+// confirmSharedCode records which shared code was right.
+func (s *sharer) confirmSharedCode(t *seat, generation int) error {
 	s.mu.Lock()
 	clean := t.rec.Mode == cluster.Shared && t.rec.Generation == generation && t.rec.Next == 0 && !t.rec.Leaving
 	s.mu.Unlock()
@@ -136,14 +136,14 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, co
 		return err
 	}
 	s.h.Fault("shared: set on the token")
-	if err := s.settleShared(t, p.Generation); err != nil {
+	if err := s.confirmSharedCode(t, p.Generation); err != nil {
 		return err
 	}
 	s.h.Fault("code: stored")
 	if err := s.useCode(ctx, t, code); err != nil {
 		return err
 	}
-	return s.tell(ctx, t)
+	return s.putSeat(ctx, t)
 }
 
 // LeaveShared switches a shared token to a generated or manual code. now is the current code, which custodians have rebuilt.
@@ -239,8 +239,8 @@ func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
 	return list
 }
 
-// forgetLate wipes the prepared codes that have expired.
-func (s *table) forgetLate(now time.Time) {
+// wipeExpiredCodes wipes the prepared codes that have expired.
+func (s *table) wipeExpiredCodes(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.seats {
@@ -294,22 +294,24 @@ func (s *sharer) Prepare(ctx context.Context, actor cluster.Actor, label string,
 // prepare keeps a code for custodians. The caller holds table.mu.
 func (t *seat) prepare(code []byte, now time.Time) {
 	t.forgetPrepared()
-	t.present, t.presentUntil = append([]byte(nil), code...), now.Add(preparedLife)
+	t.preparedCode, t.preparedUntil = append([]byte(nil), code...), now.Add(preparedLife)
 }
 
-func (t *seat) prepared(now time.Time) bool { return t.present != nil && now.Before(t.presentUntil) }
+func (t *seat) prepared(now time.Time) bool {
+	return t.preparedCode != nil && now.Before(t.preparedUntil)
+}
 
 func (t *seat) takePrepared(now time.Time) []byte {
 	if !t.prepared(now) {
 		t.forgetPrepared()
 		return nil
 	}
-	code := t.present
-	t.present = nil
+	code := t.preparedCode
+	t.preparedCode = nil
 	return code
 }
 
 func (t *seat) forgetPrepared() {
-	clear(t.present)
-	t.present = nil
+	clear(t.preparedCode)
+	t.preparedCode = nil
 }

@@ -10,13 +10,13 @@ func TestLatePrepared(t *testing.T) {
 	late, code := &seat{}, "correct horse"
 	s := &table{seats: map[string]*seat{"late": late}}
 	late.prepare([]byte(code), time.Now())
-	kept := late.present
-	s.forgetLate(time.Now())
+	kept := late.preparedCode
+	s.wipeExpiredCodes(time.Now())
 	if string(kept) != code {
 		t.Error("the code is wiped before its time is over")
 	}
-	s.forgetLate(time.Now().Add(2 * time.Hour))
-	if string(kept) == code || late.present != nil {
+	s.wipeExpiredCodes(time.Now().Add(2 * time.Hour))
+	if string(kept) == code || late.preparedCode != nil {
 		t.Errorf("after two hours there is still the code %q", kept)
 	}
 }

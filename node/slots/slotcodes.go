@@ -32,7 +32,7 @@ func (s *table) Comes(label string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.seats[label]
-	return t != nil && t.rec.opensAlone() && !t.open && !t.rec.Refused && !t.rec.Leaving
+	return t != nil && t.rec.opensAutomatically() && !t.open && !t.rec.Refused && !t.rec.Leaving
 }
 
 // Code returns the code of an open slot from its module. The caller clears it.
@@ -41,7 +41,7 @@ func (s *table) Code(label string) ([]byte, error) {
 	t := s.seats[label]
 	s.mu.Unlock()
 	if t == nil {
-		return nil, s.absent(label)
+		return nil, s.noSlotError(label)
 	}
 	t.changing.Lock() // wait for a change of code or mode
 	defer t.changing.Unlock()

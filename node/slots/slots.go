@@ -46,13 +46,13 @@ type (
 		seats      map[string]*seat                // by slot label
 		unfinished []seatRecord                    // it is unknown whether their tokens were created
 		same       map[string]coverage.KnownTokens // by slot label
-		seen       map[string][]string             // by token that is in no slot: see seenOn
+		keyCache   map[string][]string             // by token that is in no slot: see cachedKeys
 	}
 
 	// A reporter sends that state to the cluster.
 	reporter struct {
 		table
-		telling sync.Mutex // see tellLeft
+		reportingRemovals sync.Mutex // see reportRemovals
 	}
 
 	// An opener opens and closes tokens.
@@ -71,29 +71,29 @@ type seat struct {
 	reporting sync.Mutex // one report to the cluster at a time
 
 	// Guarded by table.mu.
-	rec       seatRecord
-	state     cluster.SeatState
-	reason    string
-	open      bool // logged in; the module keeps the token open across its restarts
-	stale     bool // while a code is pending: the token has refused the one before it
-	emptied   bool // another program seems to have initialized the token: see openAnew
-	since     time.Time
-	by        string    // who opened it
-	changes   int       // of the code, since the node started
-	stated    stated    // the statement of its receiver keys, as it was last verified
-	statedRSA stated    // the same for RSA
-	attested  time.Time // when that statement was last checked, by Config.Now
-	resting   time.Time // earliest retry of a failed scheduled change
+	rec         seatRecord
+	state       cluster.SeatState
+	reason      string
+	open        bool // logged in; the module keeps the token open across its restarts
+	stale       bool // while a code is pending: the token has refused the one before it
+	emptied     bool // another program seems to have initialized the token: see reopenIfEmptied
+	since       time.Time
+	by          string            // who opened it
+	changes     int               // of the code, since the node started
+	stated      receiverStatement // the statement of its receiver keys, as it was last verified
+	statedRSA   receiverStatement // the same for RSA
+	attested    time.Time         // when that statement was last checked, by Config.Now
+	rotateAfter time.Time         // earliest retry of a failed scheduled change
 
-	present      []byte    // the code of a manual slot, kept for its custodians to replace it
-	presentUntil time.Time // when that code is wiped
+	preparedCode  []byte    // the code of a manual slot, kept for its custodians to replace it
+	preparedUntil time.Time // when that code is wiped
 }
 
 // New reads which slots the node has. They open once Follow runs.
 func New(h *acts.Host, around Around) *Slots {
 	s := &Slots{}
 	s.h, s.sealer, s.around, s.wake, s.seats = h, around.Sealer, around, make(chan struct{}, 1), map[string]*seat{}
-	s.seen = map[string][]string{}
+	s.keyCache = map[string][]string{}
 	records, err := store.All[seatRecord](h.Store, store.Seats)
 	if err != nil {
 		h.Log.Error("the slots of this node cannot be read", "error", err)
@@ -102,7 +102,7 @@ func New(h *acts.Host, around Around) *Slots {
 		h.Log.Error("the tokens of removed slots cannot be read", "error", err)
 	}
 	for _, r := range s.left {
-		s.know(r)
+		s.registerToken(r)
 	}
 	for _, r := range readdress(records) {
 		if err := s.save(r); err != nil {
@@ -114,7 +114,7 @@ func New(h *acts.Host, around Around) *Slots {
 			s.unfinished = append(s.unfinished, r)
 			continue
 		}
-		s.know(r)
+		s.registerToken(r)
 		s.seats[r.Slot] = &seat{rec: r, state: cluster.Down, reason: waitingReason(r), since: time.Now()}
 	}
 	return s
@@ -128,7 +128,7 @@ func waitingReason(r seatRecord) string {
 		return changedReason(r.ChangedOn)
 	case r.Changing:
 		return "waits for its code. The node stopped while it was being changed: try the new code first, then the old one"
-	case r.Mode == cluster.Manual && !r.keeps():
+	case r.Mode == cluster.Manual && !r.isKept():
 		return "waits for somebody to enter its code"
 	case r.Refused:
 		return refusedReason
@@ -191,7 +191,7 @@ func (s *table) Here() []View {
 			Since: since, By: by, Keys: len(inv.Keys), Loose: inv.Loose, Listed: inv.Reported, Min: t.rec.MinCode, Max: t.rec.MaxCode,
 			Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module),
 			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, CodeFacts: t.rec.facts(),
-			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameHere(state.Slots[label])...),
+			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
 		})
 	}
 	return list
@@ -204,10 +204,10 @@ func (s *table) One(label string) (View, error) {
 			return v, nil
 		}
 	}
-	return View{}, s.absent(label)
+	return View{}, s.noSlotError(label)
 }
 
-func (s *recordStore) absent(label string) error { return s.h.NoSlot(label) }
+func (s *recordStore) noSlotError(label string) error { return s.h.NoSlot(label) }
 
 // lock locks the seat of a slot against other changes, and returns it with the function that unlocks it.
 func (s *table) lock(label string) (*seat, func(), error) {
@@ -215,16 +215,16 @@ func (s *table) lock(label string) (*seat, func(), error) {
 	t := s.seats[label]
 	s.mu.Unlock()
 	if t == nil {
-		return nil, nil, s.absent(label)
+		return nil, nil, s.noSlotError(label)
 	}
-	for deadline := time.Now().Add(lockPatience); !t.changing.TryLock(); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(lockTimeout); !t.changing.TryLock(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			return nil, nil, acts.Refuse("somebody else is changing slot %q: try again in a moment", label)
 		}
 	}
 	if !s.has(t) {
 		t.changing.Unlock()
-		return nil, nil, s.absent(label)
+		return nil, nil, s.noSlotError(label)
 	}
 	return t, func() { t.changing.Unlock(); s.Nudge() }, nil // changes are reported after unlocking
 }
@@ -265,8 +265,8 @@ func (s *table) lockCode(label string) (*seat, func(), error) {
 	return t, unlock, nil
 }
 
-// lockPatience bounds the wait for another change of a slot. A login takes less.
-const lockPatience = 2 * time.Second
+// lockTimeout bounds the wait for another change of a slot. A login takes less.
+const lockTimeout = 2 * time.Second
 
 func (s *table) record(label string) (seatRecord, error) {
 	s.mu.Lock()
@@ -274,7 +274,7 @@ func (s *table) record(label string) (seatRecord, error) {
 	if t := s.seats[label]; t != nil {
 		return t.rec, nil
 	}
-	return seatRecord{}, s.absent(label)
+	return seatRecord{}, s.noSlotError(label)
 }
 
 // Module returns the module of a slot's token.
@@ -297,7 +297,7 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 	}
 	s.mu.Unlock()
 	if t == nil {
-		return nil, s.absent(label)
+		return nil, s.noSlotError(label)
 	}
 	if state == cluster.Down && s.Comes(label) {
 		return nil, acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s, which opens it automatically: try again in a moment", label, s.h.Name()))
@@ -312,8 +312,8 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 	return mod.Token(rec.Serial), nil
 }
 
-// limits finds the token for a new seat, stores its code lengths in rec, and checks the given code.
-func (s *Slots) limits(ctx context.Context, mod *hsm.Module, rec *seatRecord, n NewSlot) error {
+// resolveToken finds the token for a new seat, stores its code lengths in rec, and checks the given code.
+func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatRecord, n NewSlot) error {
 	info, err := mod.Info(ctx)
 	if err != nil {
 		return err
@@ -328,11 +328,11 @@ func (s *Slots) limits(ctx context.Context, mod *hsm.Module, rec *seatRecord, n 
 		}
 	}
 	if n.Serial != "" {
-		t, err := s.existing(ctx, mod, rec.By, n)
+		t, err := s.findExistingToken(ctx, mod, rec.By, n)
 		if err != nil {
 			return err
 		}
-		if err := s.unused(mod.Name(), t.Serial); err != nil {
+		if err := s.checkUnused(mod.Name(), t.Serial); err != nil {
 			return err
 		}
 		rec.Serial, rec.Label, rec.MinCode, rec.MaxCode = t.Serial, t.Label, t.MinCode, t.MaxCode
@@ -355,7 +355,7 @@ func (s *Slots) limits(ctx context.Context, mod *hsm.Module, rec *seatRecord, n 
 		return acts.Refusing(fmt.Errorf("module %s: %w", mod.Name(), err))
 	}
 	if mod.Profile().OneToken != "" { // it keeps its label, so its address is known
-		if err := s.unused(mod.Name(), hsm.Address(t.Number, t.Label)); err != nil {
+		if err := s.checkUnused(mod.Name(), hsm.Address(t.Number, t.Label)); err != nil {
 			return err
 		}
 	}
@@ -411,7 +411,7 @@ func (s *Slots) begin(ctx context.Context, mod *hsm.Module, rec seatRecord, code
 	t := &seat{rec: rec, state: cluster.Down, reason: waitingReason(rec), since: time.Now()}
 	s.mu.Lock()
 	s.seats[rec.Slot] = t
-	delete(s.seen, rec.token())
+	delete(s.keyCache, rec.token())
 	s.mu.Unlock()
 	s.h.Fault("slot: stored")
 	t.changing.Lock()
@@ -419,15 +419,15 @@ func (s *Slots) begin(ctx context.Context, mod *hsm.Module, rec seatRecord, code
 	if err := s.login(ctx, t, code, rec.By.String(), time.Time{}); err != nil {
 		return err
 	}
-	if err := s.tell(ctx, t); err != nil {
+	if err := s.putSeat(ctx, t); err != nil {
 		return err
 	}
 	s.keepForCustodians(t, code)
 	return nil
 }
 
-// tell records the seat in the cluster as its creator, or as the node if the creator has lost the right: the token exists anyway.
-func (s *reporter) tell(ctx context.Context, t *seat) error {
+// putSeat records the seat in the cluster as its creator, or as the node if the creator has lost the right: the token exists anyway.
+func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	s.mu.Lock()
 	rec, state, reason := t.rec, t.state, t.reason
 	s.mu.Unlock()
@@ -438,7 +438,7 @@ func (s *reporter) tell(ctx context.Context, t *seat) error {
 		From:   cluster.ListOf(rec.From...),
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
-		CodeFacts: s.facts(rec), Wrapping: s.told(rec), Software: s.software(rec.Module), NoDestroy: s.noDestroy(rec.Module),
+		CodeFacts: s.facts(rec), Wrapping: s.wrapping(rec), Software: s.software(rec.Module), NoDestroy: s.noDestroy(rec.Module),
 	}}
 	s.h.State().Spare(&put.Seat)
 	_, err := s.h.Cluster.Apply(ctx, put, rec.By)

@@ -25,7 +25,7 @@ func (t *seat) refuse(err error) bool {
 	case t.rec.Pending != nil || t.rec.Leaving || t.rec.Next > 0:
 		t.stale = true
 		return false
-	case !t.rec.opensAlone() || t.rec.Refused:
+	case !t.rec.opensAutomatically() || t.rec.Refused:
 		return false
 	}
 	t.rec.Refused = true
@@ -61,7 +61,7 @@ func (s *opener) openStored(ctx context.Context, t *seat) {
 	case rec.Refused || rec.Code == nil && rec.Pending == nil:
 		return
 	case open:
-		s.settleOpen(ctx, t)
+		s.resolveOpenChange(ctx, t)
 		return
 	case s.h.Member() != nil:
 		return
@@ -77,7 +77,7 @@ func (s *opener) openStored(ctx context.Context, t *seat) {
 		}
 		switch {
 		case err == nil:
-			s.settle(t, sealed)
+			s.confirmCode(t, sealed)
 			return
 		case errors.Is(err, hsm.CodeLocked): // there is no way to find out which was right
 			if err := s.update(t, func() { t.rec.Refused = true }); err != nil {
@@ -93,12 +93,12 @@ func (s *opener) openStored(ctx context.Context, t *seat) {
 			return // the module may come back: try again later
 		}
 	}
-	s.unsettled(t)
+	s.recordNoCodeWorks(t)
 }
 
-// settleOpen resolves an unanswered code change on a token that is still open. The module has reopened it since, so the code that
+// resolveOpenChange resolves an unanswered code change on a token that is still open. The module has reopened it since, so the code that
 // the module holds is right.
-func (s *opener) settleOpen(ctx context.Context, t *seat) {
+func (s *opener) resolveOpenChange(ctx context.Context, t *seat) {
 	rec := s.recordOf(t)
 	if rec.Pending == nil && !rec.Leaving && rec.Next == 0 {
 		return
@@ -122,7 +122,7 @@ func (s *opener) settleOpen(ctx context.Context, t *seat) {
 		_, same := mod.Token(rec.Serial).Holds(code)
 		clear(code)
 		if same {
-			s.settle(t, sealed)
+			s.confirmCode(t, sealed)
 			return
 		}
 	}
@@ -133,8 +133,8 @@ func (s *opener) settleOpen(ctx context.Context, t *seat) {
 	}
 }
 
-// settle records which of two codes turned out to be right.
-func (s *opener) settle(t *seat, right []byte) {
+// confirmCode records which of two codes turned out to be right.
+func (s *opener) confirmCode(t *seat, right []byte) {
 	s.mu.Lock()
 	clean := t.rec.Pending == nil && !t.rec.Leaving && t.rec.Next == 0
 	changed := t.rec.Pending != nil && bytes.Equal(right, t.rec.Pending)
@@ -144,7 +144,7 @@ func (s *opener) settle(t *seat, right []byte) {
 	}
 	if err := s.update(t, func() {
 		since, mode := t.rec.CodeSince, cluster.Generated
-		if t.rec.keeps() && !changed {
+		if t.rec.isKept() && !changed {
 			mode = cluster.Manual
 		}
 		t.rec.set(mode, right)
@@ -158,8 +158,8 @@ func (s *opener) settle(t *seat, right []byte) {
 	s.Nudge()
 }
 
-// unsettled records that no stored code is right.
-func (s *opener) unsettled(t *seat) {
+// recordNoCodeWorks records that no stored code is right.
+func (s *opener) recordNoCodeWorks(t *seat) {
 	err := s.update(t, func() {
 		switch {
 		case t.rec.Mode == cluster.Shared: // the node stopped before a generated code was set
@@ -167,7 +167,7 @@ func (s *opener) unsettled(t *seat) {
 		case t.rec.Next > 0 && t.rec.Mode == cluster.Generated: // the token has taken the shared code
 			t.rec.share(t.rec.Next)
 			t.state, t.reason = cluster.Down, waitingReason(t.rec)
-		case t.rec.keeps() && !t.rec.Leaving && t.rec.Pending == nil:
+		case t.rec.isKept() && !t.rec.Leaving && t.rec.Pending == nil:
 			t.rec.Refused = true
 			t.state, t.reason = cluster.Down, refusedReason
 		case t.rec.Leaving || t.rec.Mode == cluster.Manual:

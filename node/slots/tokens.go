@@ -11,10 +11,10 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// existing finds the existing token for a slot. Its label need not be the slot's, since some HSMs give all tokens one label; among
+// findExistingToken finds the existing token for a slot. Its label need not be the slot's, since some HSMs give all tokens one label; among
 // tokens with one serial number, the label decides. The module is restarted once before a token counts as missing, because it shows
 // tokens of other programs only then.
-func (s *Slots) existing(ctx context.Context, mod *hsm.Module, actor cluster.Actor, n NewSlot) (hsm.TokenInfo, error) {
+func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, actor cluster.Actor, n NewSlot) (hsm.TokenInfo, error) {
 	for restarted := false; ; restarted = true {
 		info, err := mod.Info(ctx)
 		if err != nil {
@@ -45,8 +45,8 @@ func (s *Slots) existing(ctx context.Context, mod *hsm.Module, actor cluster.Act
 	}
 }
 
-// unused refuses a token that this node already uses, or that the cluster could not distinguish from one.
-func (s *Slots) unused(module, serial string) error {
+// checkUnused refuses a token that this node already uses, or that the cluster could not distinguish from one.
+func (s *Slots) checkUnused(module, serial string) error {
 	if s.around.Identity.IsOn(module, serial) {
 		return acts.Refuse("token %s holds the identity of node %s, so applications must not use it: choose another token", serial, s.h.Name())
 	}

@@ -29,8 +29,8 @@ func (a Answer) OnRemovedTokens() bool {
 	return slices.ContainsFunc(a.Grants, func(g access.Grant) bool { return g.Removed && g.Node != "" && g.NowIn == "" && !g.ViaEscrow })
 }
 
-// A Moment is the state from which a node answers.
-type Moment struct {
+// A Snapshot is the state from which a node answers.
+type Snapshot struct {
 	State   *cluster.State
 	Now     time.Time
 	Offline []string // nodes that do not answer
@@ -57,7 +57,7 @@ func otherSlot(g access.Grant) heading {
 }
 
 // Slot answers for all keys of a slot, or of the removed slots with its label if there is no current one.
-func (m Moment) Slot(label string) Answer {
+func (m Snapshot) Slot(label string) Answer {
 	grants, intro := m.State.SlotAccess(label, m.Now), ""
 	if _, current := m.State.Slots[label]; !current {
 		grants, intro = m.State.RemovedAccess(label, m.Now), "This slot was removed, but its tokens may still have the keys. "
@@ -67,14 +67,14 @@ func (m Moment) Slot(label string) Answer {
 	if has(grants, access.Client) {
 		notes[programs] = "A signing client may be limited to some of the keys."
 	}
-	a := m.answer(label, wording{keys: "the keys"}, grants, notes)
+	a := m.answer(label, keyTraits{keys: "the keys"}, grants, notes)
 	a.Summary = intro + "Anyone who can log in to a token can also take a copy of its extractable keys. " +
 		"A key may be in other slots, too: the answer for that key includes them."
 	return a
 }
 
 // escrowOf returns the grants for the escrowed keys of a slot. One key represents all that share its master escrow key.
-func (m Moment) escrowOf(label string) (grants []access.Grant) {
+func (m Snapshot) escrowOf(label string) (grants []access.Grant) {
 	byMaster := map[string]string{}
 	for fp, e := range m.State.Escrow.Keys {
 		if (e.Slot == label || m.holds(label, fp)) && fp > byMaster[e.Master] {
@@ -91,7 +91,7 @@ func (m Moment) escrowOf(label string) (grants []access.Grant) {
 	return grants
 }
 
-func (m Moment) holds(label, fp string) bool {
+func (m Snapshot) holds(label, fp string) bool {
 	for _, inv := range m.State.Keys[label] {
 		if _, has := inv.Keys[fp]; has {
 			return true
@@ -101,7 +101,7 @@ func (m Moment) holds(label, fp string) bool {
 }
 
 // Key answers for one key. The slot with the label comes first; others that have or had the key follow.
-func (m Moment) Key(label, fp string) Answer {
+func (m Snapshot) Key(label, fp string) Answer {
 	copies := copiesOf(m.State, fp)
 	grants := m.State.KeyAccess(fp, m.Now)
 	_, master := m.State.Escrow.Masters[fp]
@@ -109,7 +109,7 @@ func (m Moment) Key(label, fp string) Answer {
 		grants = slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Way == access.Client })
 	}
 	notes := map[heading]string{lacking: "These tokens did not have the key when their nodes last looked."}
-	if copies.stays() {
+	if copies.nonExtractable() {
 		notes[lacking] += " It could come only from an earlier copy, or through the HSM's own tools."
 		notes[backups] = "New backups do not contain the key. Earlier ones do if it was extractable then."
 	}
@@ -117,7 +117,7 @@ func (m Moment) Key(label, fp string) Answer {
 	if escrowed {
 		notes[backups] = "Backups contain the copy in escrow, and also the master escrow key that opens it, if that is extractable."
 	}
-	a := m.answer(label, wording{keys: "the key", secret: copies.secret || master, stays: copies.stays() && !escrowed}, grants, notes)
+	a := m.answer(label, keyTraits{keys: "the key", secret: copies.secret || master, nonExtractable: copies.nonExtractable() && !escrowed}, grants, notes)
 	a.Key, a.Summary = fp, copies.summary()
 	if master {
 		a.Summary += " This is a master escrow key: anyone who can use it on a token can also open the keys in escrow that are wrapped for it."
@@ -125,8 +125,8 @@ func (m Moment) Key(label, fp string) Answer {
 	return a
 }
 
-func (m Moment) answer(label string, w wording, grants []access.Grant, notes map[heading]string) Answer {
-	var s sheet
+func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes map[heading]string) Answer {
+	var s sectionBuilder
 	shown := distinct(grants, func(g access.Grant) access.Grant { return g })
 	type holder struct {
 		phrase
@@ -135,13 +135,13 @@ func (m Moment) answer(label string, w wording, grants []access.Grant, notes map
 	own := map[holder]bool{} // accounts and programs, which other slots need not repeat
 	for _, g := range shown {
 		if h, _ := headingOf(g, label); h == people || h == programs {
-			p, _ := w.say(g)
+			p, _ := w.describe(g)
 			own[holder{p, g.Name}] = true
 		}
 	}
 	for _, g := range shown {
 		h, ok := headingOf(g, label)
-		p, names := w.say(g)
+		p, names := w.describe(g)
 		if !ok || h == otherSlot(g) && own[holder{p, g.Name}] {
 			continue
 		}
@@ -155,20 +155,20 @@ func (m Moment) answer(label string, w wording, grants []access.Grant, notes map
 		case g.Way == access.Code && m.State.Slots[g.Slot].Seats[g.Node].Adopted:
 			p.who, p.how = "The people who brought the token on %s", "May still have its SO PIN or an open session, although the node has replaced the code."
 		case g.Node != "":
-			p.how += m.condition(g)
+			p.how += m.tokenNote(g)
 		case g.Way == access.Custodians:
 			p.how += " " + m.sharedOn(g) + m.strayCards(g)
 		}
 		s.add(h, p, names...)
 	}
 	s.add(codes, phrase{who: "Programs and people who had a code earlier",
-		how: "Keep it until it is replaced, even if the application or account was removed." + m.replaced(grants)})
+		how: "Keep it until it is replaced, even if the application or account was removed." + m.replacementNote(grants)})
 	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. " +
 		"By taking the node over, root can also act and approve as any account, unless approvals are signed with passkeys."})
 	notes[removed] = "Keyferry no longer sees these tokens. They stay in the list until a security officer tells it to forget them."
 	notes[lost] = "They may still have their keys. Each is listed until a new token takes its place."
-	return Answer{Slot: label, Warning: notEnforced(m.State), Enforced: m.State.ComparesAccess(),
-		Sections: s.written(notes), Unknown: m.unknown(grants), Grants: append([]access.Grant{}, grants...)}
+	return Answer{Slot: label, Warning: enforcementWarning(m.State), Enforced: m.State.ComparesAccess(),
+		Sections: s.build(notes), Unknown: m.unknown(grants), Grants: append([]access.Grant{}, grants...)}
 }
 
 // headingOf returns the section for a grant in an answer about the slot with a label; false if it would add nothing there.
@@ -204,8 +204,8 @@ func headingOf(g access.Grant, label string) (heading, bool) {
 	return programs, true
 }
 
-// condition returns an additional sentence about the token of a grant, unless it is open and reachable.
-func (m Moment) condition(g access.Grant) string {
+// tokenNote returns an additional sentence about the token of a grant, unless it is open and reachable.
+func (m Snapshot) tokenNote(g access.Grant) string {
 	switch {
 	case g.Lacks && g.ViaEscrow:
 		return " The master escrow key has to be copied there first."
@@ -219,8 +219,8 @@ func (m Moment) condition(g access.Grant) string {
 	return ""
 }
 
-// replaced returns an additional sentence on when the codes of the current tokens in grants were last replaced.
-func (m Moment) replaced(grants []access.Grant) string {
+// replacementNote returns an additional sentence on when the codes of the current tokens in grants were last replaced.
+func (m Snapshot) replacementNote(grants []access.Grant) string {
 	tokens := slices.DeleteFunc(slices.Clone(grants), func(g access.Grant) bool { return g.Way != access.Node || g.Removed || g.Lacks })
 	if len(tokens) == 0 {
 		return ""
@@ -238,7 +238,7 @@ func (m Moment) replaced(grants []access.Grant) string {
 }
 
 // sharedOn says which tokens have the code that the custodians of a grant share.
-func (m Moment) sharedOn(g access.Grant) string {
+func (m Snapshot) sharedOn(g access.Grant) string {
 	var on []string
 	for node, seat := range m.State.Slots[g.Slot].Seats {
 		if strconv.Itoa(seat.Generation) == g.Name || strconv.Itoa(seat.Next) == g.Name {
@@ -253,7 +253,7 @@ func (m Moment) sharedOn(g access.Grant) string {
 }
 
 // strayCards names the cards that have a share of a code, although they are no longer its custodians'.
-func (m Moment) strayCards(g access.Grant) string {
+func (m Snapshot) strayCards(g access.Grant) string {
 	generation, _ := strconv.Atoi(g.Name)
 	p, _ := m.State.Slots[g.Slot].Generation(generation)
 	stray := m.State.StrayCards(p)

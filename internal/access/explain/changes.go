@@ -32,7 +32,7 @@ func Request(s *cluster.State, a cluster.Approval) Outlook {
 	var gains []gain
 	slots := map[gain][]string{}
 	for _, c := range distinct(slices.Concat(changes, s.BarredChanges(a)), func(c access.Change) access.Grant { return c.Grant }) {
-		p, names := sayChange(c)
+		p, names := describeChange(c)
 		g := gain{phrase: p, names: strings.Join(names, "\n"), from: c.From}
 		if c.Key != "" {
 			g.key = label(c)
@@ -42,7 +42,7 @@ func Request(s *cluster.State, a cluster.Approval) Outlook {
 		}
 		slots[g] = append(slots[g], c.Slot)
 	}
-	var sh sheet
+	var sh sectionBuilder
 	for _, g := range gains {
 		title := whichKeys(s, slots[g], g.key, g.from)
 		if g.key == "" && g.from == "" && sendsKeys(a) { // the tokens keep their guards, and get more keys
@@ -50,8 +50,8 @@ func Request(s *cluster.State, a cluster.Approval) Outlook {
 		}
 		sh.add(heading{title: title}, g.phrase, strings.Split(g.names, "\n")...)
 	}
-	forgetting(&sh, s, a)
-	o := Outlook{Warning: notEnforced(s), Sections: sh.written(nil), Changes: append([]access.Change{}, changes...)}
+	addForgottenGuards(&sh, s, a)
+	o := Outlook{Warning: enforcementWarning(s), Sections: sh.build(nil), Changes: append([]access.Change{}, changes...)}
 	o.Summary = o.summary()
 	return o
 }
@@ -78,9 +78,9 @@ func (o Outlook) summary() string {
 	return fmt.Sprintf("%s, and %d more", o.Sections[0].Lines[0].Who, lines-1)
 }
 
-// sayChange returns the phrase for a change, with what it replaces.
-func sayChange(c access.Change) (phrase, []string) {
-	w := wording{keys: "the keys"}
+// describeChange returns the phrase for a change, with what it replaces.
+func describeChange(c access.Change) (phrase, []string) {
+	w := keyTraits{keys: "the keys"}
 	if c.Key != "" {
 		w.keys = "the key"
 	}
@@ -88,14 +88,14 @@ func sayChange(c access.Change) (phrase, []string) {
 		c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(node string) bool { return slices.Contains(c.Was.Members, node) })
 		c.Was = nil
 	}
-	p, names := w.say(c.Grant)
+	p, names := w.describe(c.Grant)
 	if c.Way == access.Use { // the others stay allowed
 		p.who, p.how = "Additional uses: %s", "Keyferry has refused these uses of "+w.keys+" so far."
 	}
 	if c.Was == nil || c.Was.Barred || c.Was.Removed && !c.Removed {
 		return p, names
 	}
-	was, wasNames := w.say(*c.Was)
+	was, wasNames := w.describe(*c.Was)
 	switch who := strings.Replace(was.who, "%s", some(wasNames, was.noun), 1); {
 	case was.who != p.who || !slices.Equal(wasNames, names):
 		p.before = who + "."

@@ -189,7 +189,7 @@ func TestKey(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := world(3)
 			c.change(s)
-			a := Moment{s, now, c.offline}.Key("ca", root)
+			a := Snapshot{s, now, c.offline}.Key("ca", root)
 			says(t, a.text(), c.want...)
 			if a.Enforced != (c.name != "older node") {
 				t.Errorf("enforced: %t", a.Enforced)
@@ -202,9 +202,9 @@ func TestSlot(t *testing.T) {
 	s := world(2)
 	addClients(s)
 	addEscrow(s)
-	says(t, Moment{State: s, Now: now}.Slot("ca").text(), "Can use the keys at any time", "ci (until 2031-01-01) and tls-only", "limited to some of the keys", "Escrow | Root on node2", "!suspended")
-	says(t, Moment{State: s, Now: now}.Slot("vault").text(), "!Escrow |")
-	if got := Absent(s, "ca", "root"); len(got) != 1 || got[0] != root || len(Absent(s, "vault", "root"))+len(Absent(s, "ca", root[:7])) > 0 {
+	says(t, Snapshot{State: s, Now: now}.Slot("ca").text(), "Can use the keys at any time", "ci (until 2031-01-01) and tls-only", "limited to some of the keys", "Escrow | Root on node2", "!suspended")
+	says(t, Snapshot{State: s, Now: now}.Slot("vault").text(), "!Escrow |")
+	if got := FindAbsent(s, "ca", "root"); len(got) != 1 || got[0] != root || len(FindAbsent(s, "vault", "root"))+len(FindAbsent(s, "ca", root[:7])) > 0 {
 		t.Errorf("keys in escrow with the label root: %q", got)
 	}
 }
@@ -215,7 +215,7 @@ func TestPlannedSize(t *testing.T) {
 	for i := range 199 {
 		addAccount(s, fmt.Sprint("officer", i), cluster.CryptoOfficer)
 	}
-	a, small := Moment{State: s, Now: now}.Key("ca", root), Moment{State: world(2), Now: now}.Key("ca", root)
+	a, small := Snapshot{State: s, Now: now}.Key("ca", root), Snapshot{State: world(2), Now: now}.Key("ca", root)
 	says(t, a.text(), "As crypto officer: 200 accounts", "Root on 100 nodes")
 	if strings.Count(a.text(), "\n") != strings.Count(small.text(), "\n") || len(a.Sections[0].Lines[0].Names) != 200 || len(a.Sections[2].Lines[0].Names) != 100 {
 		t.Errorf("%+v", a.Sections)
@@ -230,7 +230,7 @@ func TestEveryWay(t *testing.T) {
 		t.Fatalf("%d ways: %v", len(ways), err)
 	}
 	for _, way := range ways {
-		if p, _ := (wording{keys: "the key"}).say(access.Grant{Way: access.Way(way[1])}); strings.HasPrefix(p.how, "Has access as") {
+		if p, _ := (keyTraits{keys: "the key"}).describe(access.Grant{Way: access.Way(way[1])}); strings.HasPrefix(p.how, "Has access as") {
 			t.Errorf("%s has no sentence", way[1])
 		}
 	}
@@ -292,7 +292,7 @@ func TestRemovedSlot(t *testing.T) {
 	s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Partition: cluster.Partition{Version: 1, Uses: []string{cluster.UseNewCA}, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}},
 		Former: cluster.Former{Keys: map[string]cluster.FormerKey{root: {Label: "root", Use: cluster.UseCA}},
 			Tokens: []cluster.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: cluster.Manual}, {Node: "node9", Serial: "09", Mode: cluster.Manual, Level: 3}}}}}
-	m := Moment{State: s, Now: now}
+	m := Snapshot{State: s, Now: now}
 	says(t, m.Slot("old").text(), "This slot was removed", "The token on node1 (ca-node1) | Is now in slot ca", "knows the code on node9 (token 09) |")
 	says(t, m.Key("old", root).text(), "Is now in slot ca")
 	says(t, m.Key("ca", root).text(), "node9 (token 09)", "!ca-node1")
@@ -354,7 +354,7 @@ func TestAPITokens(t *testing.T) {
 			token("elsewhere", 1, cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"tls"}})}
 	})
 	answer := func() string {
-		b, err := json.Marshal(Moment{State: s, Now: now}.Key("ca", root))
+		b, err := json.Marshal(Snapshot{State: s, Now: now}.Key("ca", root))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -12,18 +12,18 @@ import (
 
 // This file describes effects on the guards of keys that a comparison of grants does not show.
 
-// forgetting adds the guards that are lost if a slot is forgotten. No one gains access at once, but a token that returns later is
+// addForgottenGuards adds the guards that are lost if a slot is forgotten. No one gains access at once, but a token that returns later is
 // compared with nothing.
-func forgetting(sh *sheet, s *cluster.State, a cluster.Approval) {
+func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a cluster.Approval) {
 	c, forgets := a.Asks().(*cluster.ForgetSlot)
 	if !forgets {
 		return
 	}
 	h := heading{title: "Keys that come back from slot " + c.Slot}
 	sh.add(h, phrase{who: "Any crypto officer who brings them back", how: "Can put the removed tokens or their keys into a slot without the following guards."})
-	for _, slot := range remembered(s, c.Slot) {
+	for _, slot := range slotsWithLabel(s, c.Slot) {
 		if slot.Partition.Version > 0 && slot.ID() != s.Slots[c.Slot].ID() {
-			sh.add(h, phrase{who: "Given up: the uses and accounts of the removed slot", how: partition(slot.Partition)})
+			sh.add(h, phrase{who: "Given up: the uses and accounts of the removed slot", how: describePartition(slot.Partition)})
 		}
 		for _, t := range slot.Former.Tokens {
 			how := "It was in " + t.Mode + " mode"
@@ -44,8 +44,8 @@ func forgetting(sh *sheet, s *cluster.State, a cluster.Approval) {
 	}
 }
 
-// remembered returns the removed slots with a label, and then the current one, which may be empty.
-func remembered(s *cluster.State, label string) (list []cluster.Slot) {
+// slotsWithLabel returns the removed slots with a label, and then the current one, which may be empty.
+func slotsWithLabel(s *cluster.State, label string) (list []cluster.Slot) {
 	for _, id := range slices.Sorted(maps.Keys(s.Removed)) {
 		if s.Removed[id].Label == label {
 			list = append(list, s.Removed[id])
@@ -54,7 +54,7 @@ func remembered(s *cluster.State, label string) (list []cluster.Slot) {
 	return append(list, s.Slots[label])
 }
 
-func partition(p cluster.Partition) string {
+func describePartition(p cluster.Partition) string {
 	var uses []string
 	for _, use := range p.Uses {
 		uses = append(uses, cmp.Or(useWords[use], use))
@@ -71,7 +71,7 @@ func TakesOver(before, after cluster.Slot) string {
 	if before.Partition.Version > 0 || after.Partition.Version == 0 {
 		return ""
 	}
-	text := "Slot " + after.Label + " takes over the uses and accounts of the slot that the keys come from. " + partition(after.Partition)
+	text := "Slot " + after.Label + " takes over the uses and accounts of the slot that the keys come from. " + describePartition(after.Partition)
 	if a := after.Partition.Accounts; a == cluster.SelectedAccounts || a == cluster.NoAccounts {
 		text += " Other crypto officers can no longer work in it, unless a security officer changes that."
 	}

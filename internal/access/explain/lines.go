@@ -26,8 +26,8 @@ type Line struct {
 	Names  []string `json:"names,omitempty"`  // set if Who only counts them
 }
 
-// mostNames limits the names in a sentence. Beyond it, they are counted.
-const mostNames = 6
+// maxNames limits the names in a sentence. Beyond it, they are counted.
+const maxNames = 6
 
 // A phrase is a line without its names. Grants with equal phrases share a line.
 type phrase struct {
@@ -37,8 +37,8 @@ type phrase struct {
 	before string
 }
 
-// A sheet collects names by section and phrase, in the order in which those first appear.
-type sheet struct {
+// A sectionBuilder collects names by section and phrase, in the order in which those first appear.
+type sectionBuilder struct {
 	sections []*section
 }
 
@@ -54,7 +54,7 @@ type heading struct {
 	title string
 }
 
-func (s *sheet) add(h heading, p phrase, names ...string) {
+func (s *sectionBuilder) add(h heading, p phrase, names ...string) {
 	i := slices.IndexFunc(s.sections, func(sec *section) bool { return sec.heading == h })
 	if i < 0 {
 		i, s.sections = len(s.sections), append(s.sections, &section{heading: h, names: map[phrase][]string{}})
@@ -72,8 +72,8 @@ func (s *sheet) add(h heading, p phrase, names ...string) {
 	sec.names[p] = have
 }
 
-// written returns the sections in order, each with its note.
-func (s *sheet) written(notes map[heading]string) []Section {
+// build returns the sections in order, each with its note.
+func (s *sectionBuilder) build(notes map[heading]string) []Section {
 	slices.SortStableFunc(s.sections, func(a, b *section) int { return cmp.Compare(a.rank, b.rank) })
 	list := make([]Section, len(s.sections))
 	for i, sec := range s.sections {
@@ -81,7 +81,7 @@ func (s *sheet) written(notes map[heading]string) []Section {
 		for _, p := range sec.phrases {
 			names := sec.names[p]
 			line := Line{Who: strings.Replace(p.who, "%s", some(names, p.noun), 1), How: p.how, Before: p.before}
-			if p.noun != "" && len(names) > mostNames {
+			if p.noun != "" && len(names) > maxNames {
 				line.Names = names
 			}
 			list[i].Lines = append(list[i].Lines, line)
@@ -92,7 +92,7 @@ func (s *sheet) written(notes map[heading]string) []Section {
 
 // some lists a few names, and counts more. Without a noun it lists all.
 func some(names []string, noun string) string {
-	if noun != "" && len(names) > mostNames {
+	if noun != "" && len(names) > maxNames {
 		return text.Plural(len(names), noun)
 	}
 	return text.And(names)

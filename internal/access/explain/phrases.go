@@ -12,36 +12,36 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
-// wording holds the properties of a key that affect the sentence for a grant.
-type wording struct {
-	keys   string // "the key" or "the keys"
-	secret bool   // it is a secret key, which signs no certificates
-	stays  bool   // no token exports it, so new backups lack it
+// keyTraits holds the properties of a key that affect the sentence for a grant.
+type keyTraits struct {
+	keys           string // "the key" or "the keys"
+	secret         bool   // it is a secret key, which signs no certificates
+	nonExtractable bool   // no token exports it, so new backups lack it
 }
 
-// say returns the phrase for a grant, and the names that it adds to the line.
-func (w wording) say(g access.Grant) (phrase, []string) {
+// describe returns the phrase for a grant, and the names that it adds to the line.
+func (w keyTraits) describe(g access.Grant) (phrase, []string) {
 	use := "use " + w.keys
 	if g.ViaEscrow {
 		use = "open the copy in escrow"
 	}
 	if g.Removed && g.Node != "" {
-		return removedToken(g, use)
+		return describeRemovedToken(g, use)
 	}
-	p, names := w.granted(g, use)
+	p, names := w.describeGrant(g, use)
 	if g.Waits {
 		p.how += " The token is not admitted yet, so it has only the keys that it came with."
 	}
 	return p, names
 }
 
-func (w wording) granted(g access.Grant, use string) (phrase, []string) {
+func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) {
 	name, node := []string{g.Name}, []string{g.Node}
 	restore := "Can restore " + w.keys + " from a backup"
 	if w.keys == "the keys" {
 		restore = "Can restore the keys that can leave their HSM from a backup"
 	}
-	if w.stays {
+	if w.nonExtractable {
 		restore = "Only if a backup was created while the key was extractable: can restore it from that backup"
 	}
 	switch g.Way {
@@ -71,7 +71,7 @@ func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 		if g.Token != "" {
 			return phrase{who: "The custodians of the code on %s", noun: "node", how: "Can " + use + " together. Keyferry does not know who they are."}, node
 		}
-		return phrase{who: together(g), noun: "custodian", how: "Can rebuild the shared code" + rebuilding(g) + ", and " + use + " with it."}, g.Members
+		return phrase{who: describeQuorum(g), noun: "custodian", how: "Can rebuild the shared code" + describeRebuild(g) + ", and " + use + " with it."}, g.Members
 	case access.Copy:
 		return phrase{who: "Synchronization to %s", noun: "node",
 			how: "Keys that can leave their HSM are copied there automatically from " + nodes(g.Members) + "."}, node
@@ -95,9 +95,9 @@ func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 			how: restore + " on any HSM, together with the recovery code. " +
 				"Backups from before these cards were chosen still open as they did then, possibly with the recovery code alone."}, g.Members
 	case access.Escrow:
-		return escrow(g)
+		return describeEscrow(g)
 	}
-	return limit(g)
+	return describeLimit(g)
 }
 
 func clientRights(rights []string) string {
@@ -116,19 +116,19 @@ var rightWords = map[string]string{
 }
 
 // apiToken describes an API token like an account with its role.
-func (w wording) apiToken(g access.Grant) (phrase, []string) {
+func (w keyTraits) apiToken(g access.Grant) (phrase, []string) {
 	names := []string{fmt.Sprintf("%s (of %s, until %s)", g.Name, text.And(g.Members), g.Until.UTC().Format(time.DateOnly))}
 	if g.Way == access.APIOfficer {
 		return phrase{who: "With an API token, as security officer: %s", noun: "token",
 			how: "Can give access by changing roles, codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, names
 	}
 	g.Way = access.Role
-	p, _ := w.granted(g, "")
+	p, _ := w.describeGrant(g, "")
 	p.who, p.noun = "With an API token, a"+strings.TrimPrefix(p.who, "A"), "token"
 	return p, names
 }
 
-func rebuilding(g access.Grant) (how string) {
+func describeRebuild(g access.Grant) (how string) {
 	if g.Together > 1 {
 		how = " together"
 	}
@@ -138,8 +138,8 @@ func rebuilding(g access.Grant) (how string) {
 	return how
 }
 
-// together describes who must act together, with %s for the members.
-func together(g access.Grant) string {
+// describeQuorum describes who must act together, with %s for the members.
+func describeQuorum(g access.Grant) string {
 	if len(g.Members) == 1 && g.Way == access.Custodians {
 		return "%s"
 	}
@@ -149,7 +149,7 @@ func together(g access.Grant) string {
 	return fmt.Sprintf("Any %d of %%s", g.Together)
 }
 
-func escrow(g access.Grant) (phrase, []string) {
+func describeEscrow(g access.Grant) (phrase, []string) {
 	kept := fmt.Sprintf("The copy in escrow is wrapped for the master escrow key %q.", g.Name)
 	switch {
 	case g.Approvals == 0:
@@ -161,8 +161,8 @@ func escrow(g access.Grant) (phrase, []string) {
 	return phrase{who: fmt.Sprintf("An officer, approved by %d of %%s", g.Approvals), noun: "account", how: "Can recover the copy into a slot. " + kept}, g.Members
 }
 
-// removedToken describes the state in which a token left its slot, since Keyferry no longer sees it.
-func removedToken(g access.Grant, use string) (phrase, []string) {
+// describeRemovedToken describes the state in which a token left its slot, since Keyferry no longer sees it.
+func describeRemovedToken(g access.Grant, use string) (phrase, []string) {
 	if g.NowIn != "" {
 		return phrase{who: "The token on %s", noun: "node", how: "Is now in slot " + g.NowIn + ", whose guards apply to it."}, []string{g.Node + " (" + g.Token + ")"}
 	}
@@ -195,8 +195,8 @@ var (
 	purposeWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder", cluster.UseOther: "other purposes"}
 )
 
-// limit describes a limit on all access. A way without a sentence is shown by its name, never omitted.
-func limit(g access.Grant) (phrase, []string) {
+// describeLimit describes a limit on all access. A way without a sentence is shown by its name, never omitted.
+func describeLimit(g access.Grant) (phrase, []string) {
 	switch g.Way {
 	case access.Accounts:
 		if slices.Contains(g.Members, access.All) {

@@ -11,7 +11,7 @@ import (
 )
 
 // unknown returns what Keyferry cannot know about keys with these grants.
-func (m Moment) unknown(grants []access.Grant) []string {
+func (m Snapshot) unknown(grants []access.Grant) []string {
 	var list []string
 	if has(grants, access.Code) {
 		list = append(list, "Who was told a code that people enter.")
@@ -44,8 +44,8 @@ func has(grants []access.Grant, way access.Way) bool {
 	return slices.ContainsFunc(grants, func(g access.Grant) bool { return g.Way == way })
 }
 
-// notEnforced returns a warning while a member is too old to compare access.
-func notEnforced(s *cluster.State) string {
+// enforcementWarning returns a warning while a member is too old to compare access.
+func enforcementWarning(s *cluster.State) string {
 	if s.ComparesAccess() {
 		return ""
 	}
@@ -84,15 +84,15 @@ func copiesOf(s *cluster.State, fp string) (c copies) {
 	return c
 }
 
-// stays reports whether tokens have the key, and none can export it.
-func (c copies) stays() bool { return len(c.holders) > 0 && len(c.extractable) == 0 }
+// nonExtractable reports whether tokens have the key, and none can export it.
+func (c copies) nonExtractable() bool { return len(c.holders) > 0 && len(c.extractable) == 0 }
 
 // summary says whether those who can use the key can obtain it, too.
 func (c copies) summary() string {
 	switch {
 	case len(c.holders) == 0:
 		return "No token of a current slot is known to have this key."
-	case c.stays():
+	case c.nonExtractable():
 		return "The key is not extractable, so its tokens let people use it, but not copy it. Copies from before it was sealed or imported are not affected."
 	case len(c.readable) > 0:
 		return "The key is not marked sensitive on " + some(c.readable, "node") + ", so anyone who can log in to the token there can read it in plaintext."
@@ -100,16 +100,16 @@ func (c copies) summary() string {
 	return "The key is extractable on " + some(c.extractable, "node") + ", so anyone who can log in to the token there can also take a copy."
 }
 
-// Absent returns the fingerprints of the keys that a slot with the label had, and that are in escrow or remembered of removed
+// FindAbsent returns the fingerprints of the keys that a slot with the label had, and that are in escrow or remembered of removed
 // or lost tokens. name is the label of a key, or at least 8 characters of its fingerprint.
-func Absent(s *cluster.State, slot, name string) []string {
+func FindAbsent(s *cluster.State, slot, name string) []string {
 	found := map[string]bool{}
 	match := func(fp, label string) {
 		if label == name || len(name) >= 8 && strings.HasPrefix(fp, strings.ToLower(name)) {
 			found[fp] = true
 		}
 	}
-	for _, had := range remembered(s, slot) {
+	for _, had := range slotsWithLabel(s, slot) {
 		for fp, k := range had.Former.Keys {
 			match(fp, k.Label)
 		}

@@ -62,7 +62,7 @@ func decodeJSON(c *call, body []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
-		return wrongField(err)
+		return explainDecodeError(err)
 	}
 	if err := checkMediaType(c, api.JSON); err != nil {
 		return err
@@ -80,9 +80,9 @@ func isBinary(code []byte) bool {
 	return !utf8.Valid(code) || bytes.ContainsFunc(code, unicode.IsControl)
 }
 
-func wrongField(err error) error {
+func explainDecodeError(err error) error {
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return wrongType(wrong)
+		return explainTypeError(wrong)
 	}
 	if _, ok := errors.AsType[base64.CorruptInputError](err); ok {
 		return httperr.Invalid("a field of the JSON body is not in base64: codes and other binary values must be")
@@ -93,7 +93,7 @@ func wrongField(err error) error {
 	return httperr.Invalid("the JSON body has an unknown field, or a malformed value: compare it with the API reference")
 }
 
-func wrongType(e *json.UnmarshalTypeError) error {
+func explainTypeError(e *json.UnmarshalTypeError) error {
 	// The path also names embedded structs, which begin with a capital letter and are not in the JSON.
 	path := slices.DeleteFunc(strings.Split(e.Field, "."), func(name string) bool { return name == "" || unicode.IsUpper(rune(name[0])) })
 	if len(path) == 0 {

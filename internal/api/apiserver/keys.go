@@ -58,7 +58,7 @@ func getKeyAccess(c *call, q api.KeyRef) (explain.Answer, error) {
 	s := c.situation()
 	fp, err := c.findKey(q)
 	if errors.Is(err, cluster.NotFound) {
-		switch absent := explain.Absent(s.State, q.Slot, q.Key); {
+		switch absent := explain.FindAbsent(s.State, q.Slot, q.Key); {
 		case len(absent) == 1:
 			fp, err = absent[0], nil
 		case len(absent) > 1:

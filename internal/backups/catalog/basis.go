@@ -52,19 +52,19 @@ func Possible(s *cluster.State) bool {
 func Guards(s *cluster.State) string {
 	d := newDigest()
 	d.line("owner %s %x, settings %d", s.Cluster.ID, s.Cluster.Owner, s.Settings.Version)
-	for name, n := range inOrder(s.Nodes) {
+	for name, n := range sortedEntries(s.Nodes) {
 		d.line("node %q %q", name, n.PeerAddress) // a restore asks them whether they still run
 	}
-	for label, slot := range inOrder(s.Slots) {
+	for label, slot := range sortedEntries(s.Slots) {
 		d.line("slot %q %d %d %d", label, slot.Partition.Version, slot.Sync.Version, slot.RotateEvery)
 		for _, split := range slot.Custody {
 			d.line("split %q", split.ID)
 		}
-		for node, seat := range inOrder(slot.Seats) {
+		for node, seat := range sortedEntries(slot.Seats) {
 			d.line("seat %q %q %t %d %t", node, seat.Mode, seat.Kept, seat.Level, seat.Waits)
 		}
 	}
-	for name, a := range inOrder(s.Accounts) {
+	for name, a := range sortedEntries(s.Accounts) {
 		d.line("account %q %d %q %t %x", name, a.Version, a.Hash, a.Disabled, a.TOTP.Sealed)
 		for _, p := range a.Passkeys {
 			d.line("passkey %q", p.ID)
@@ -73,19 +73,19 @@ func Guards(s *cluster.State) string {
 			d.line("certificate %q", c.Fingerprint)
 		}
 	}
-	for name, c := range inOrder(s.Custodians) {
+	for name, c := range sortedEntries(s.Custodians) {
 		d.line("custodian %q %q", name, c.Sealed)
 		for _, card := range c.Cards {
 			d.line("card %x %d", card.Point, card.Added.UnixNano()) // it gets its shares when it is added
 		}
 	}
-	for act, p := range inOrder(s.Policies) {
+	for act, p := range sortedEntries(s.Policies) {
 		d.line("policy %q %d", act, p.Version)
 	}
-	for name, a := range inOrder(s.Apps) {
+	for name, a := range sortedEntries(s.Apps) {
 		d.line("application %q %d", name, a.Version)
 	}
-	for name, c := range inOrder(s.SigningClients) {
+	for name, c := range sortedEntries(s.SigningClients) {
 		d.line("client %q %q %q", name, c.Token, c.Certificate) // a restore suspends it in any case
 		if c.Version > 0 {
 			d.line("version %d", c.Version)
@@ -95,7 +95,7 @@ func Guards(s *cluster.State) string {
 		}
 	}
 	d.line("escrow %q", slices.Sorted(maps.Keys(s.Escrow.Masters)))
-	for fp, e := range inOrder(s.Escrow.Keys) {
+	for fp, e := range sortedEntries(s.Escrow.Keys) {
 		d.line("copy %q %q", fp, e.SHA256) // an earlier one may have failed
 	}
 	d.line("lost %q %q", slices.Sorted(maps.Keys(s.Destroyed)), slices.Sorted(maps.Keys(s.Stolen)))
@@ -107,7 +107,7 @@ func Guards(s *cluster.State) string {
 func Codes(s *cluster.State, node string) string {
 	d := newDigest()
 	d.line("admin %q %q", s.Nodes[node].Serial, s.Nodes[node].Key)
-	for label, slot := range inOrder(s.Slots) {
+	for label, slot := range sortedEntries(s.Slots) {
 		if seat, has := slot.Seats[node]; has {
 			d.line("token %q %q %q %t %d %d", label, seat.Serial, seat.Mode, seat.Kept, seat.Generation, seat.CodeSince.UnixNano())
 		}
@@ -123,7 +123,7 @@ func (d digest) line(format string, args ...any) { fmt.Fprintf(d, format+"\n", a
 
 func (d digest) String() string { return hex.EncodeToString(d.Sum(nil)) }
 
-func inOrder[V any](m map[string]V) iter.Seq2[string, V] {
+func sortedEntries[V any](m map[string]V) iter.Seq2[string, V] {
 	return func(yield func(string, V) bool) {
 		for _, k := range slices.Sorted(maps.Keys(m)) {
 			if !yield(k, m[k]) {

@@ -14,7 +14,7 @@ import (
 // A Cache evaluates the keys of successive states, and reads only the copies that have changed. The zero Cache is ready to use. It is
 // not safe for concurrent use, but its results are.
 type Cache struct {
-	tables map[string]*keycache.Table[subject] // by slot
+	tables map[string]*keycache.Table[keySummary] // by slot
 	state  *cluster.State
 	keys   []Key
 }
@@ -25,12 +25,12 @@ func (c *Cache) OfKeys(s *cluster.State) []Key {
 	if c.state = s; old != nil && sameInputs(s, old) {
 		return c.keys
 	}
-	tables, keys := map[string]*keycache.Table[subject]{}, slices.Grow([]Key(nil), len(c.keys)+len(c.keys)/100)
+	tables, keys := map[string]*keycache.Table[keySummary]{}, slices.Grow([]Key(nil), len(c.keys)+len(c.keys)/100)
 	for _, slot := range slices.Sorted(maps.Keys(s.Keys)) {
 		if tables[slot] = c.tables[slot]; tables[slot] == nil {
 			tables[slot] = newTable()
 		}
-		keys = newJudge(s, slot).appendKeys(keys, tables[slot].Rows(s.Keys[slot]))
+		keys = newEvaluator(s, slot).appendKeys(keys, tables[slot].Rows(s.Keys[slot]))
 	}
 	c.tables, c.keys = tables, slices.Clip(keys)
 	return c.keys
@@ -43,31 +43,31 @@ func sameInputs(a, b *cluster.State) bool {
 		Opens(a) == Opens(b) && Possible(a) == Possible(b) && a.Backup.Code.Set.Equal(b.Backup.Code.Set) && a.Backup.Cards.Set.Equal(b.Backup.Cards.Set)
 }
 
-// A subject summarizes the copies of one key.
-type subject struct {
+// A keySummary summarizes the copies of one key.
+type keySummary struct {
 	fingerprint string
 	mark        keyID
-	label, id   string    // of the copy that was changed last
-	latest      form      // of that copy
-	forms       []form    // of all copies, until finish
-	current     []edition // of the copies that are like the latest
+	label, id   string       // of the copy that was changed last
+	latest      storedForm   // of that copy
+	forms       []storedForm // of all copies, until finish
+	current     []edition    // of the copies that are like the latest
 }
 
-// A form holds the stored attributes of a key on one or more nodes.
-type form struct {
+// A storedForm holds the stored attributes of a key on one or more nodes.
+type storedForm struct {
 	stored, use string
 	certs       cluster.Certs
 	since       time.Time
 }
 
-func newTable() *keycache.Table[subject] {
-	return &keycache.Table[subject]{Add: (*subject).add, Finish: (*subject).finish, Compare: func(a, b *subject) int {
+func newTable() *keycache.Table[keySummary] {
+	return &keycache.Table[keySummary]{Add: (*keySummary).add, Finish: (*keySummary).finish, Compare: func(a, b *keySummary) int {
 		return cmp.Or(strings.Compare(a.label, b.label), strings.Compare(a.fingerprint, b.fingerprint))
 	}}
 }
 
-func (s *subject) add(_ string, h cluster.Held) {
-	f := form{h.Stored, h.Use, h.Certs, h.StoredSince}
+func (s *keySummary) add(_ string, h cluster.Held) {
+	f := storedForm{h.Stored, h.Use, h.Certs, h.StoredSince}
 	if len(s.forms) == 0 || f.since.After(s.latest.since) {
 		s.fingerprint, s.label, s.id, s.latest = h.Fingerprint, h.Label, h.ID, f
 	}
@@ -76,7 +76,7 @@ func (s *subject) add(_ string, h cluster.Held) {
 	}
 }
 
-func (s *subject) finish() {
+func (s *keySummary) finish() {
 	for _, f := range s.forms {
 		if f.stored != s.latest.stored && !f.since.Equal(s.latest.since) {
 			continue

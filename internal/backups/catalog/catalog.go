@@ -155,8 +155,8 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 	return files
 }
 
-// Counting returns the names of the files that the coverage depends on.
-func (c Catalog) Counting(s *cluster.State) map[string]bool {
+// FilesInUse returns the names of the files that the coverage depends on.
+func (c Catalog) FilesInUse(s *cluster.State) map[string]bool {
 	names := map[string]bool{c.Newest(s).File: true}
 	for slot := range s.Slots {
 		for _, f := range c.Report(s, slot) {
@@ -188,11 +188,11 @@ func (c Catalog) Lacks(s *cluster.State, node string) string {
 		lacks = true
 	}
 	usable := c.Where(func(r Record) bool { return r.usable(opens) })
-	for label, slot := range inOrder(s.Slots) {
+	for label, slot := range sortedEntries(s.Slots) {
 		if seat := slot.Seats[node]; seat.State != cluster.Active || !coverage.BacksUp(s, label, node) {
 			continue
 		}
-		for fp, h := range inOrder(s.Keys[label][node].Keys) {
+		for fp, h := range sortedEntries(s.Keys[label][node].Keys) {
 			if _, destroyed := s.Destruction(label, fp); h.Obstacle == "" && !destroyed && usable.edition(label, fp) != editionOf(h) {
 				d.line("%q %s %x", label, fp, editionOf(h))
 				lacks = true
@@ -229,7 +229,7 @@ func (c Catalog) Unsaved(s *cluster.State, node, slot string, remote bool) []Key
 	own := c.Where(func(r Record) bool { return r.usable(opens) && !(remote && r.Local) })
 	return slices.DeleteFunc(OfSlot(s, slot), func(k Key) bool {
 		h, has := s.Keys[slot][node].Keys[k.Fingerprint]
-		return !has || h.Obstacle != "" || k.enough(remote) || own.edition(slot, k.Fingerprint) == editionOf(h)
+		return !has || h.Obstacle != "" || k.sufficient(remote) || own.edition(slot, k.Fingerprint) == editionOf(h)
 	})
 }
 
@@ -240,8 +240,8 @@ func Sealable(s *cluster.State, slot string, fingerprints []string) []string {
 		remote = remote || s.Slots[slot].Takes(node) && coverage.BacksUp(s, slot, node) &&
 			slices.ContainsFunc(s.Backup.Runs[node], func(r cluster.BackupRun) bool { return !r.Local && r.Target != "" })
 	}
-	j := newJudge(s, slot)
-	return slices.DeleteFunc(slices.Clone(fingerprints), func(fp string) bool { return !j.key(fp).enough(remote) })
+	j := newEvaluator(s, slot)
+	return slices.DeleteFunc(slices.Clone(fingerprints), func(fp string) bool { return !j.key(fp).sufficient(remote) })
 }
 
-func (k Key) enough(remote bool) bool { return k.Status == Good || k.Status == Local && !remote }
+func (k Key) sufficient(remote bool) bool { return k.Status == Good || k.Status == Local && !remote }

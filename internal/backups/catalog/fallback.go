@@ -25,9 +25,9 @@ func FallbackOf(s *cluster.State, slot, fingerprint string) Fallback {
 
 // Fallbacks returns the fallbacks of some keys of a slot. leaving is a node that is being removed, or empty.
 func Fallbacks(s *cluster.State, slot string, fingerprints []string, leaving string) (list []Fallback) {
-	all := newJudge(s, slot)
+	all := newEvaluator(s, slot)
 	rest := all
-	rest.files = slices.DeleteFunc(slices.Clone(all.files), func(f reported) bool { return f.Local && f.node == leaving })
+	rest.files = slices.DeleteFunc(slices.Clone(all.files), func(f reportedBackup) bool { return f.Local && f.node == leaving })
 	for _, fp := range fingerprints {
 		f := Fallback{Key: rest.key(fp), Escrow: recoverable(s, fp, leaving)}
 		if e, kept := s.Escrow.Keys[fp]; kept {
@@ -44,10 +44,10 @@ func Fallbacks(s *cluster.State, slot string, fingerprints []string, leaving str
 
 // OnlyOn returns the fallbacks of the keys that are lost with a node.
 func OnlyOn(s *cluster.State, node string) (list []Fallback) {
-	for label, slot := range inOrder(s.Slots) {
+	for label, slot := range sortedEntries(s.Slots) {
 		var alone []string
 		same := coverage.SameTokens(slot)
-		for fp, h := range inOrder(s.Keys[label][node].Keys) {
+		for fp, h := range sortedEntries(s.Keys[label][node].Keys) {
 			if _, destroyed := s.Destruction(label, fp); !destroyed && len(same.Sharers(s.Keys[label], node, h)) == 0 {
 				alone = append(alone, fp)
 			}
@@ -147,7 +147,7 @@ func Named(keys []Key) string {
 // backups, since nodes report only those of current keys.
 func Remaining(s *cluster.State, slot cluster.Slot) (sentences []string) {
 	var escrowed []Key
-	for fp, k := range inOrder(slot.Former.Keys) {
+	for fp, k := range sortedEntries(slot.Former.Keys) {
 		if e, kept := s.Escrow.Keys[fp]; kept {
 			escrowed = append(escrowed, Key{Label: cmp.Or(k.Label, e.Label, fmt.Sprintf("%.16s", fp))})
 		}

@@ -38,8 +38,8 @@ func editionOf(h cluster.Held) edition {
 	return e
 }
 
-// A mark identifies a key and its edition in a backup.
-type mark struct {
+// A keyMark identifies a key and its edition in a backup.
+type keyMark struct {
 	id      keyID
 	edition edition
 }
@@ -49,11 +49,11 @@ type Keys []byte
 
 // KeysOf lists keys that were written to a backup. listed is the node's inventory in the state that the backup contains.
 func KeysOf(fingerprints []string, listed map[string]cluster.Held) Keys {
-	marks := make([]mark, len(fingerprints))
+	marks := make([]keyMark, len(fingerprints))
 	for i, fp := range fingerprints {
-		marks[i] = mark{idOf(fp), editionOf(listed[fp])}
+		marks[i] = keyMark{idOf(fp), editionOf(listed[fp])}
 	}
-	slices.SortFunc(marks, func(a, b mark) int { return bytes.Compare(a.id[:], b.id[:]) })
+	slices.SortFunc(marks, func(a, b keyMark) int { return bytes.Compare(a.id[:], b.id[:]) })
 	var keys Keys
 	for _, m := range slices.Compact(marks) {
 		keys = keys.add(m)
@@ -61,18 +61,18 @@ func KeysOf(fingerprints []string, listed map[string]cluster.Held) Keys {
 	return keys
 }
 
-func (k Keys) add(m mark) Keys { return append(append(k, m.id[:]...), m.edition[:]...) }
+func (k Keys) add(m keyMark) Keys { return append(append(k, m.id[:]...), m.edition[:]...) }
 
 // Len counts the keys.
 func (k Keys) Len() int { return len(k) / cluster.KeyMarkSize }
 
-func (k Keys) at(i int) mark {
+func (k Keys) at(i int) keyMark {
 	b := k[i*cluster.KeyMarkSize:]
-	return mark{keyID(b), edition(b[len(keyID{}):])}
+	return keyMark{keyID(b), edition(b[len(keyID{}):])}
 }
 
-func (k Keys) all() iter.Seq[mark] {
-	return func(yield func(mark) bool) {
+func (k Keys) all() iter.Seq[keyMark] {
+	return func(yield func(keyMark) bool) {
 		for i := range k.Len() {
 			if !yield(k.at(i)) {
 				return

@@ -8,12 +8,12 @@ import (
 
 // Limits of automatic backups.
 const (
-	quiet      = 5 * time.Second // the default of Pace.Quiet
-	patience   = 12              // continuous changes delay a backup by at most this many times Quiet
-	hurried    = 50              // Hurry divides Quiet by this
-	mostHourly = 20              // after this many backups in an hour,
-	slowed     = 5 * time.Minute // they are this far apart
-	firstRetry = time.Minute     // after a backup that has not helped; doubles each time
+	defaultQuiet      = 5 * time.Second // the default of Pace.Quiet
+	maxDelayFactor    = 12              // continuous changes delay a backup by at most this many times Quiet
+	hurryDivisor      = 50              // Hurry divides Quiet by this
+	maxPerHour        = 20              // after this many backups in an hour,
+	throttledInterval = 5 * time.Minute // they are this far apart
+	firstRetry        = time.Minute     // after a backup that has not helped; doubles each time
 )
 
 // A Pace schedules the backups that follow changes, at one destination. Its times must come from a monotonic clock.
@@ -43,13 +43,13 @@ func (p *Pace) Next(lacks string, now time.Time, most time.Duration) time.Time {
 	if p.retry > 0 {
 		return p.last().Add(min(p.retry, most))
 	}
-	wait := cmp.Or(p.Quiet, quiet)
+	wait := cmp.Or(p.Quiet, defaultQuiet)
 	if p.hurry {
-		wait /= hurried
+		wait /= hurryDivisor
 	}
-	due := p.first.Add(min(p.changed.Sub(p.first)+wait, patience*wait))
-	if len(p.began) >= mostHourly && due.Before(p.last().Add(slowed)) {
-		return p.last().Add(slowed)
+	due := p.first.Add(min(p.changed.Sub(p.first)+wait, maxDelayFactor*wait))
+	if len(p.began) >= maxPerHour && due.Before(p.last().Add(throttledInterval)) {
+		return p.last().Add(throttledInterval)
 	}
 	return due
 }

@@ -8,17 +8,17 @@ import (
 
 // How many backups of a node are kept at a destination, besides those that a key needs.
 const (
-	keepNewest    = 14 // scheduled and manual ones
-	keepDays      = 14 // the last of those on so many days, and the last of each month
-	keepAutomatic = 3
-	keepUseless   = 1   // that can no longer be opened
-	keepAbsent    = 100 // records of files that are not there: a disk may be mounted again
+	keepNewest     = 14 // scheduled and manual ones
+	keepDays       = 14 // the last of those on so many days, and the last of each month
+	keepAutomatic  = 3
+	keepUnopenable = 1   // that can no longer be opened
+	keepAbsent     = 100 // records of files that are not there: a disk may be mounted again
 )
 
 // Spare returns the records of one destination that are no longer needed. Each kind of backup displaces only its own kind.
 func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 	needed := c.needed(s)
-	var regular calendar
+	var regular retention
 	var automatic, useless, absent int
 	for i, r := range c {
 		var keep bool
@@ -28,7 +28,7 @@ func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 			keep = absent <= keepAbsent
 		case r.Opens == "":
 			useless++
-			keep = useless <= keepUseless
+			keep = useless <= keepUnopenable
 		case r.Automatic:
 			automatic++
 			keep = automatic <= keepAutomatic || r.Partial
@@ -79,13 +79,13 @@ func (c Catalog) needed(s *cluster.State) []bool {
 	return needed
 }
 
-// A calendar receives backups, the newest first, and keeps the newest ones and one for each day and month.
-type calendar struct {
+// A retention receives backups, the newest first, and keeps the newest ones and one for each day and month.
+type retention struct {
 	seen         int
 	days, months []string
 }
 
-func (c *calendar) keeps(r Record) bool {
+func (c *retention) keeps(r Record) bool {
 	day, month := r.Created.UTC().Format("2006-01-02"), r.Created.UTC().Format("2006-01")
 	c.seen++
 	keep := c.seen <= keepNewest

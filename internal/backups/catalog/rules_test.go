@@ -47,7 +47,7 @@ func TestDisplacesOnlyItsKind(t *testing.T) {
 		w.store(n, n.places[0], false)
 	}
 	regular := n.catalog.Where(func(r Record) bool { return !r.Automatic && r.Opens != "" })
-	if len(regular) != keepNewest || len(n.catalog) != keepNewest+keepAutomatic+keepUseless {
+	if len(regular) != keepNewest || len(n.catalog) != keepNewest+keepAutomatic+keepUnopenable {
 		t.Errorf("%d backups are kept, %d of them of the schedule", len(n.catalog), len(regular))
 	}
 }
@@ -200,7 +200,7 @@ func TestPace(t *testing.T) {
 	if got := play(600, changesUntil(20)); fmt.Sprint(got) != "[25]" {
 		t.Errorf("a burst is backed up at %v", got)
 	}
-	if got := play(3600, changesUntil(3600)); len(got) > mostHourly+8 || got[0] != 60 || got[len(got)-1] < 3300 {
+	if got := play(3600, changesUntil(3600)); len(got) > maxPerHour+8 || got[0] != 60 || got[len(got)-1] < 3300 {
 		t.Errorf("changes that do not end are backed up at %v", got)
 	}
 	if got := play(11_000, func(int, int) string { return "the same" }); fmt.Sprint(got) != "[5 65 185 425 905 1865 3785 7385 10985]" {

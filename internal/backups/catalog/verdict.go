@@ -133,7 +133,7 @@ func Of(s *cluster.State) Coverage { return With(s, OfKeys(s)) }
 func With(s *cluster.State, keys []Key) Coverage {
 	c := Coverage{Known: s.Protocol() >= Protocol, Guards: Missing, Codes: []string{}, Keys: keys}
 	opens, guards := Opens(s), Guards(s)
-	for node := range inOrder(s.Nodes) {
+	for node := range sortedEntries(s.Nodes) {
 		codes, stored := Codes(s, node), false
 		for _, r := range s.Backup.Runs[node] {
 			c.Remote = c.Remote || !r.Local && r.Target != ""
@@ -157,64 +157,64 @@ func OfKeys(s *cluster.State) []Key { return new(Cache).OfKeys(s) }
 
 // OfSlot returns the status of the keys of a slot.
 func OfSlot(s *cluster.State, slot string) []Key {
-	return newJudge(s, slot).appendKeys(nil, newTable().Rows(s.Keys[slot]))
+	return newEvaluator(s, slot).appendKeys(nil, newTable().Rows(s.Keys[slot]))
 }
 
 // OfKey returns the status of one key.
 func OfKey(s *cluster.State, slot, fingerprint string) Key {
-	return newJudge(s, slot).key(fingerprint)
+	return newEvaluator(s, slot).key(fingerprint)
 }
 
-// A judge computes the status of the keys of one slot.
-type judge struct {
+// An evaluator computes the status of the keys of one slot.
+type evaluator struct {
 	s        *cluster.State
 	slot     string
 	known    bool
 	possible bool
 	holders  []string
-	files    []reported // that open with the current secrets, the newest first
+	files    []reportedBackup // that open with the current secrets, the newest first
 }
 
-type reported struct {
+type reportedBackup struct {
 	node string
 	cluster.StoredBackup
 }
 
-func newJudge(s *cluster.State, slot string) judge {
-	j := judge{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
+func newEvaluator(s *cluster.State, slot string) evaluator {
+	j := evaluator{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
 	opens := Opens(s)
-	for node := range inOrder(s.Nodes) {
+	for node := range sortedEntries(s.Nodes) {
 		for _, f := range s.BackedUp(node, slot) {
 			if f.Opens == opens {
-				j.files = append(j.files, reported{node, f})
+				j.files = append(j.files, reportedBackup{node, f})
 			}
 		}
 	}
-	slices.SortStableFunc(j.files, func(a, b reported) int { return cmp.Compare(b.Index, a.Index) })
+	slices.SortStableFunc(j.files, func(a, b reportedBackup) int { return cmp.Compare(b.Index, a.Index) })
 	return j
 }
 
-func (j judge) appendKeys(keys []Key, subjects []*subject) []Key {
+func (j evaluator) appendKeys(keys []Key, subjects []*keySummary) []Key {
 	for _, s := range subjects {
 		if _, destroyed := j.s.Destruction(j.slot, s.fingerprint); !destroyed {
-			keys = append(keys, j.verdict(s))
+			keys = append(keys, j.evaluate(s))
 		}
 	}
 	return keys
 }
 
-func (j judge) key(fp string) Key {
-	s := subject{fingerprint: fp}
+func (j evaluator) key(fp string) Key {
+	s := keySummary{fingerprint: fp}
 	for _, node := range j.holders {
 		if h, has := j.s.Keys[j.slot][node].Keys[fp]; has {
 			s.add(node, h)
 		}
 	}
 	s.finish()
-	return j.verdict(&s)
+	return j.evaluate(&s)
 }
 
-func (j judge) verdict(s *subject) Key {
+func (j evaluator) evaluate(s *keySummary) Key {
 	fp := s.fingerprint
 	k := Key{Slot: j.slot, Fingerprint: fp, Label: s.label, ID: s.id, Status: Missing}
 	for i := range j.files {
@@ -243,15 +243,15 @@ func (j judge) verdict(s *subject) Key {
 }
 
 // cause returns the cause that is easiest to remove, of those on the nodes that hold a key.
-func (j judge) cause(fp string) (Cause, time.Time) {
+func (j evaluator) cause(fp string) (Cause, time.Time) {
 	cause := Stays
 	for _, node := range j.holders {
 		h, has := j.s.Keys[j.slot][node].Keys[fp]
 		switch seat := j.s.Slots[j.slot].Seats[node]; {
 		case !has || h.Obstacle != "":
-		case j.hindrance(node) != "":
+		case j.slotCause(node) != "":
 			if cause == Stays {
-				cause = j.hindrance(node)
+				cause = j.slotCause(node)
 			}
 		case !j.possible:
 			return NoCode, time.Time{}
@@ -264,8 +264,8 @@ func (j judge) cause(fp string) (Cause, time.Time) {
 	return cause, time.Time{}
 }
 
-// hindrance returns the cause, if any, that keeps all keys of the slot out of a node's backups.
-func (j judge) hindrance(node string) Cause {
+// slotCause returns the cause, if any, that keeps all keys of the slot out of a node's backups.
+func (j evaluator) slotCause(node string) Cause {
 	switch seat := j.s.Slots[j.slot].Seats[node]; {
 	case !coverage.BacksUp(j.s, j.slot, node):
 		return NoWrap

@@ -191,7 +191,7 @@ func (w *world) survey(n *machine, p *place) {
 
 // react has the nodes create the backups that they lack.
 func (w *world) react() {
-	for _, n := range inOrder(w.nodes) {
+	for _, n := range sortedEntries(w.nodes) {
 		for _, p := range n.places {
 			if w.survey(n, p); n.catalog.At(p.name).Lacks(w.s, n.name) != "" {
 				w.store(n, p, true)

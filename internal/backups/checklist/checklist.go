@@ -76,18 +76,18 @@ const (
 type rule struct {
 	name, title string
 	done        string // the summary when nothing is left
-	left        func(facts) (tasks []Task, summary string)
+	left        func(inputs) (tasks []Task, summary string)
 }
 
 var rules = []rule{
-	{cluster.ItemModules, "Modules", "No slot waits for a PKCS#11 module.", facts.modules},
-	{cluster.ItemSlots, "Slots", "Every slot has a token.", facts.slots},
-	{cluster.ItemKeys, "Keys", "No key of the lost cluster is missing.", facts.keys},
-	{cluster.ItemAccounts, "Accounts", "No account is disabled because of the restore.", facts.accounts},
-	{cluster.ItemClients, "Signing clients", "No signing client is suspended.", facts.clients},
-	{cluster.ItemNodes, "Other nodes", "The cluster has as many nodes as before.", facts.nodes},
-	{cluster.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", facts.owner},
-	{cluster.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", facts.backup},
+	{cluster.ItemModules, "Modules", "No slot waits for a PKCS#11 module.", inputs.modules},
+	{cluster.ItemSlots, "Slots", "Every slot has a token.", inputs.slots},
+	{cluster.ItemKeys, "Keys", "No key of the lost cluster is missing.", inputs.keys},
+	{cluster.ItemAccounts, "Accounts", "No account is disabled because of the restore.", inputs.accounts},
+	{cluster.ItemClients, "Signing clients", "No signing client is suspended.", inputs.clients},
+	{cluster.ItemNodes, "Other nodes", "The cluster has as many nodes as before.", inputs.nodes},
+	{cluster.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", inputs.owner},
+	{cluster.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", inputs.backup},
 }
 
 // Exists reports whether a cluster has a checklist, finished or not.
@@ -95,7 +95,7 @@ func Exists(s *cluster.State) bool { return s.Backup.After != nil && len(s.Backu
 
 // Of returns the checklist of a cluster for which Exists is true. running names the PKCS#11 modules that respond on this node.
 func Of(s *cluster.State, running []string) List {
-	f := facts{s: s, after: s.Backup.After, running: running}
+	f := inputs{s: s, after: s.Backup.After, running: running}
 	l := List{Restored: f.after.Time, By: f.after.By, Backup: f.after.Backup, From: f.after.From, Made: f.after.Made, Finished: f.after.Finished}
 	for _, r := range rules {
 		item := Item{Name: r.name, Title: r.title, State: Done, Summary: r.done, Left: []Task{}, Dismissals: f.dismissals(r.name)}
@@ -132,18 +132,18 @@ func (i Item) Needs(n Need) bool {
 	return slices.ContainsFunc(i.Left, func(t Task) bool { return t.Need == n })
 }
 
-// facts holds the inputs from which the items are derived.
-type facts struct {
+// inputs holds the inputs from which the items are derived.
+type inputs struct {
 	s       *cluster.State
 	after   *cluster.Restored
 	running []string
 }
 
-func (f facts) dismissals(item string) []cluster.Dismissal {
+func (f inputs) dismissals(item string) []cluster.Dismissal {
 	return slices.DeleteFunc(slices.Clone(f.after.Dismissed), func(d cluster.Dismissal) bool { return d.Item != item })
 }
 
 // dismissed reports whether an item is dismissed as a whole, which keys never are.
-func (f facts) dismissed(item string) bool {
+func (f inputs) dismissed(item string) bool {
 	return item != cluster.ItemKeys && len(f.dismissals(item)) > 0
 }

@@ -22,8 +22,8 @@ type Key struct {
 	Name string `json:"name,omitempty"` // label or fingerprint
 }
 
-// keysAtOnce limits the keys that one command names.
-const keysAtOnce = 2000
+// maxKeysPerCommand limits the keys that one command names.
+const maxKeysPerCommand = 2000
 
 // Commands returns the commands that dismiss an open item. They name each key by its fingerprint.
 func (l List) Commands(d Dismissal) (commands []*cluster.DismissItem, err error) {
@@ -46,7 +46,7 @@ func (l List) Commands(d Dismissal) (commands []*cluster.DismissItem, err error)
 	}
 	bySlot := map[string][]string{}
 	for _, k := range d.Keys {
-		tasks, err := k.among(item.Left)
+		tasks, err := k.selectFrom(item.Left)
 		if err != nil {
 			return nil, err
 		}
@@ -56,15 +56,15 @@ func (l List) Commands(d Dismissal) (commands []*cluster.DismissItem, err error)
 	}
 	for _, slot := range slices.Sorted(maps.Keys(bySlot)) {
 		slices.Sort(bySlot[slot])
-		for keys := range slices.Chunk(slices.Compact(bySlot[slot]), keysAtOnce) {
+		for keys := range slices.Chunk(slices.Compact(bySlot[slot]), maxKeysPerCommand) {
 			commands = append(commands, &cluster.DismissItem{Item: item.Name, Slot: slot, Keys: keys, Reason: d.Reason})
 		}
 	}
 	return commands, nil
 }
 
-// among returns the keys that k selects. A name must match exactly one key.
-func (k Key) among(left []Task) (found []Task, err error) {
+// selectFrom returns the keys that k selects. A name must match exactly one key.
+func (k Key) selectFrom(left []Task) (found []Task, err error) {
 	for _, t := range left {
 		if k != (Key{}) && (k.Slot == "" || k.Slot == t.Slot) && (k.Name == "" || k.Name == t.Name || k.Name == t.Fingerprint) {
 			found = append(found, t)

@@ -14,7 +14,7 @@ import (
 )
 
 // lostSlots returns the slots of the lost cluster that have not been removed since, by label.
-func (f facts) lostSlots() (list []cluster.LostSlot) {
+func (f inputs) lostSlots() (list []cluster.LostSlot) {
 	for _, label := range slices.Sorted(maps.Keys(f.after.Slots)) {
 		if _, exists := f.s.Slots[label]; exists {
 			list = append(list, f.after.Slots[label])
@@ -24,7 +24,7 @@ func (f facts) lostSlots() (list []cluster.LostSlot) {
 }
 
 // listed reports whether a node has opened its token in a slot since the restore, and has read it.
-func (f facts) listed(slot string) bool {
+func (f inputs) listed(slot string) bool {
 	for _, inv := range f.s.Keys[slot] {
 		if !inv.Reported.IsZero() {
 			return true
@@ -33,7 +33,7 @@ func (f facts) listed(slot string) bool {
 	return false
 }
 
-func (f facts) modules() (tasks []Task, summary string) {
+func (f inputs) modules() (tasks []Task, summary string) {
 	if f.dismissed(cluster.ItemSlots) {
 		return nil, ""
 	}
@@ -50,7 +50,7 @@ func (f facts) modules() (tasks []Task, summary string) {
 	return tasks, summarize(tasks, "PKCS#11 module", "not running on this node")
 }
 
-func (f facts) slots() (tasks []Task, summary string) {
+func (f inputs) slots() (tasks []Task, summary string) {
 	for _, lost := range f.lostSlots() {
 		seats := slices.Collect(maps.Values(f.s.Slots[lost.Label].Seats))
 		t := Task{Name: lost.Label, Slot: lost.Label}
@@ -74,12 +74,12 @@ func (f facts) slots() (tasks []Task, summary string) {
 	return tasks, summarize(tasks, "slot", "not ready")
 }
 
-func (f facts) keys() (tasks []Task, summary string) {
+func (f inputs) keys() (tasks []Task, summary string) {
 	for label, lost := range f.after.Slots {
 		for fp, k := range lost.Keys {
 			if !k.Dismissed && !f.s.KeyRestored(label, fp) {
 				t := Task{Name: cmp.Or(k.Label, acts.Short(fp)), Slot: label, Fingerprint: fp}
-				t.Need, t.Text = f.wayBack(label, fp, k)
+				t.Need, t.Text = f.restoreMethod(label, fp, k)
 				tasks = append(tasks, t)
 			}
 		}
@@ -92,7 +92,7 @@ func (f facts) keys() (tasks []Task, summary string) {
 	return tasks, summarize(tasks, "key", "not restored")
 }
 
-func (f facts) wayBack(slot, fp string, k cluster.LostKey) (Need, string) {
+func (f inputs) restoreMethod(slot, fp string, k cluster.LostKey) (Need, string) {
 	for _, inv := range f.s.Keys[slot] {
 		if _, had := inv.Keys[fp]; had {
 			return OpenSlot, "It was on the token when the backup was created. Activate the slot, so that the node can check that."
@@ -109,14 +109,14 @@ func (f facts) wayBack(slot, fp string, k cluster.LostKey) (Need, string) {
 	return OtherBackup, "It is not in the uploaded backup: its slot was closed, or only another node had it. Open an older backup, or one of another node."
 }
 
-func (f facts) accounts() (tasks []Task, summary string) {
+func (f inputs) accounts() (tasks []Task, summary string) {
 	for _, name := range f.s.StillClosed() {
 		tasks = append(tasks, Task{Name: name, Need: Enable, Text: "Enable it, or remove it if the person has left."})
 	}
 	return tasks, summarize(tasks, "account", "disabled since the cluster was restored")
 }
 
-func (f facts) clients() (tasks []Task, summary string) {
+func (f inputs) clients() (tasks []Task, summary string) {
 	for _, name := range f.s.SuspendedClients() {
 		c, text := f.s.SigningClients[name], "Resume it, or revoke it if it was revoked after the backup."
 		if c.PKCS11 {
@@ -128,7 +128,7 @@ func (f facts) clients() (tasks []Task, summary string) {
 }
 
 // nodes counts members, because new machines may have other names. A slot is to have as many tokens as before.
-func (f facts) nodes() (tasks []Task, summary string) {
+func (f inputs) nodes() (tasks []Task, summary string) {
 	members := slices.DeleteFunc(slices.Sorted(maps.Keys(f.s.Nodes)), func(name string) bool { return f.s.Nodes[name].Status != cluster.Connected })
 	if n := len(f.after.Nodes) - len(members); n > 0 {
 		summary = fmt.Sprintf("The cluster has %d of its %s.", len(members), acts.Plural(len(f.after.Nodes), "node"))
@@ -152,7 +152,7 @@ func (f facts) nodes() (tasks []Task, summary string) {
 }
 
 // owner stays open until a person dismisses it: no node can see who has the certificate.
-func (f facts) owner() (tasks []Task, summary string) {
+func (f inputs) owner() (tasks []Task, summary string) {
 	if !f.after.NewOwner {
 		return nil, ""
 	}
@@ -182,7 +182,7 @@ func summarize(tasks []Task, noun, state string) string {
 func some(names []string) string { return text.Some(names, 5) }
 
 // backup waits until the keys are restored: coverage counts only the cluster's keys, so it is complete while all are missing.
-func (f facts) backup() (tasks []Task, summary string) {
+func (f inputs) backup() (tasks []Task, summary string) {
 	slots, _ := f.slots()
 	if keys, _ := f.keys(); len(keys) > 0 || len(slots) > 0 && !f.dismissed(cluster.ItemSlots) {
 		return []Task{{Name: "Slots and keys", Need: Wait, Text: "Finish these items first. A backup has only the keys that are on the tokens."}},

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	linger     = 2 * time.Second // for a worker to exit once its pipe is closed
-	maxReplies = 4 << 20         // bytes
+	exitTimeout = 2 * time.Second // for a worker to exit once its pipe is closed
+	maxReplies  = 4 << 20         // bytes
 )
 
 // A process is the daemon's handle on a running worker.
@@ -29,28 +29,28 @@ type process struct {
 	broken  bool // it has died or hangs
 }
 
-// ask runs a task that needs no PIN.
-func (cfg Config) ask(t task) (reply, error) {
-	p, err := cfg.start(order{Do: t})
+// query runs a task that needs no PIN.
+func (cfg Config) query(t task) (reply, error) {
+	p, err := cfg.start(workerRequest{Do: t})
 	if err != nil {
 		return reply{}, err
 	}
-	defer p.end()
+	defer p.stop()
 	return p.receive()
 }
 
 // Connected lists the names of the readers that the library shows. It is for checks outside the daemon.
 func Connected(cfg Config) ([]string, error) {
-	found, err := cfg.complete().ask(doReaders)
+	found, err := cfg.withDefaults().query(doReaders)
 	return found.Readers, err
 }
 
-func (cfg Config) operate(o order, pin, next []byte) (string, error) {
+func (cfg Config) operate(o workerRequest, pin, next []byte) (string, error) {
 	p, err := cfg.start(o)
 	if err != nil {
 		return "", err
 	}
-	defer p.end()
+	defer p.stop()
 	found, err := p.receive()
 	if err != nil {
 		return "", err
@@ -61,7 +61,7 @@ func (cfg Config) operate(o order, pin, next []byte) (string, error) {
 	}
 	p.pipe.SetDeadline(time.Now().Add(timeout))
 	if err := cmp.Or(writePIN(p.pipe, pin), writePIN(p.pipe, next)); err != nil {
-		return "", p.lost(err)
+		return "", p.abort(err)
 	}
 	result, err := p.receive()
 	if p.broken && o.Do == doChange {
@@ -70,7 +70,7 @@ func (cfg Config) operate(o order, pin, next []byte) (string, error) {
 	return result.Answer, err
 }
 
-func (cfg Config) start(o order) (*process, error) {
+func (cfg Config) start(o workerRequest) (*process, error) {
 	if cfg.Module == "" {
 		return nil, reader.Errorf(reader.NoModule, "this node has no card reader: add a [cards] section to its configuration")
 	}
@@ -88,8 +88,8 @@ func (cfg Config) start(o order) (*process, error) {
 	}
 	p.pipe.SetDeadline(time.Now().Add(cfg.Timeout))
 	if err := json.NewEncoder(p.pipe).Encode(o); err != nil {
-		defer p.end()
-		return nil, p.lost(err)
+		defer p.stop()
+		return nil, p.abort(err)
 	}
 	return p, nil
 }
@@ -124,7 +124,7 @@ func (cfg Config) spawn() (*process, error) {
 
 func (p *process) receive() (r reply, err error) {
 	if err := p.replies.Decode(&r); err != nil {
-		return reply{}, p.lost(err)
+		return reply{}, p.abort(err)
 	}
 	if r.Error != nil {
 		return reply{}, r.Error
@@ -132,8 +132,8 @@ func (p *process) receive() (r reply, err error) {
 	return r, nil
 }
 
-// lost stops a worker whose pipe has failed, and returns a descriptive error.
-func (p *process) lost(err error) error {
+// abort stops a worker whose pipe has failed, and returns a descriptive error.
+func (p *process) abort(err error) error {
 	p.broken = true
 	p.cmd.Process.Kill()
 	if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -142,8 +142,8 @@ func (p *process) lost(err error) error {
 	return reader.Errorf(reader.Failed, "the PKCS#11 library %s ended unexpectedly: insert the card again, and try again", p.cfg.Module)
 }
 
-// end waits briefly for the worker to exit: even a killed one can be stuck in a driver.
-func (p *process) end() {
+// stop waits briefly for the worker to exit: even a killed one can be stuck in a driver.
+func (p *process) stop() {
 	p.pipe.Close()
 	gone := make(chan struct{})
 	go func() {
@@ -154,7 +154,7 @@ func (p *process) end() {
 	}()
 	select {
 	case <-gone:
-	case <-time.After(linger):
+	case <-time.After(exitTimeout):
 		p.cmd.Process.Kill()
 	}
 }

@@ -24,7 +24,7 @@ const (
 	doChange  task = "change"
 )
 
-type order struct {
+type workerRequest struct {
 	Do      task
 	Module  string
 	Readers []string

@@ -35,7 +35,7 @@ type Own struct {
 const (
 	defaultTimeout = 20 * time.Second
 	padTimeouts    = 6           // a user at a PIN pad gets this many timeouts
-	lookLife       = time.Second // how long callers share the result of a scan
+	scanTTL        = time.Second // how long callers share the result of a scan
 	maxOperations  = 4           // that run or wait
 )
 
@@ -46,11 +46,11 @@ type Readers struct {
 
 	mu   sync.Mutex
 	cfg  Config
-	look *look // the last one, which may still run
+	scan *scan // the last one, which may still run
 }
 
-// A look is one listing of the cards.
-type look struct {
+// A scan is one listing of the cards.
+type scan struct {
 	done  chan struct{}
 	cards []reader.Card
 	err   error
@@ -64,7 +64,7 @@ func New(cfg Config) *Readers {
 	return r
 }
 
-func (cfg Config) complete() Config {
+func (cfg Config) withDefaults() Config {
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
 	if len(cfg.Command) == 0 {
@@ -77,7 +77,7 @@ func (cfg Config) complete() Config {
 func (r *Readers) Configure(cfg Config) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.cfg, r.look = cfg.complete(), nil
+	r.cfg, r.scan = cfg.withDefaults(), nil
 }
 
 func (r *Readers) config() Config {
@@ -92,9 +92,9 @@ func (r *Readers) Enabled() bool { return r.config().Module != "" }
 // Cards lists the cards in the readers, also unreadable ones. The list may be a second old. During an operation, it is the one from
 // before, or the error is reader.Busy.
 func (r *Readers) Cards(ctx context.Context) ([]reader.Card, error) {
-	l := r.currentLook()
+	l := r.currentScan()
 	if l == nil {
-		return nil, busy()
+		return nil, busyError()
 	}
 	select {
 	case <-l.done:
@@ -104,24 +104,24 @@ func (r *Readers) Cards(ctx context.Context) ([]reader.Card, error) {
 	}
 }
 
-// currentLook starts a scan if the last one is old and the readers are free.
-func (r *Readers) currentLook() *look {
+// currentScan starts a scan if the last one is old and the readers are free.
+func (r *Readers) currentScan() *scan {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if l := r.look; l != nil && (l.until.IsZero() || time.Now().Before(l.until) || len(r.operations) > 0) {
+	if l := r.scan; l != nil && (l.until.IsZero() || time.Now().Before(l.until) || len(r.operations) > 0) {
 		return l
 	}
 	if len(r.operations) > 0 {
 		return nil
 	}
-	l, cfg := &look{done: make(chan struct{})}, r.cfg
-	r.look = l
+	l, cfg := &scan{done: make(chan struct{})}, r.cfg
+	r.scan = l
 	go func() {
 		r.turn <- struct{}{}
-		found, err := cfg.ask(doList)
+		found, err := cfg.query(doList)
 		l.cards, l.err = found.Cards, err
 		r.mu.Lock()
-		l.until = time.Now().Add(lookLife)
+		l.until = time.Now().Add(scanTTL)
 		r.mu.Unlock()
 		<-r.turn
 		close(l.done)
@@ -132,18 +132,18 @@ func (r *Readers) currentLook() *look {
 // Answer answers a request with the card that has this public key, and returns the text of the answer. It clears pin, which is empty
 // for a PIN pad.
 func (r *Readers) Answer(ctx context.Context, point, pin []byte, request card.Asked) (string, error) {
-	return r.operate(ctx, order{Do: doAnswer, Point: point, Request: request.Text()}, pin, nil)
+	return r.operate(ctx, workerRequest{Do: doAnswer, Point: point, Request: request.Text()}, pin, nil)
 }
 
 // ChangePIN gives the card with this public key another PIN. It clears both PINs, which are empty for a PIN pad. After an error the
 // card has its old PIN, unless the code is reader.Uncertain.
 func (r *Readers) ChangePIN(ctx context.Context, point, old, next []byte) error {
-	_, err := r.operate(ctx, order{Do: doChange, Point: point}, old, next)
+	_, err := r.operate(ctx, workerRequest{Do: doChange, Point: point}, old, next)
 	return err
 }
 
 // operate waits for its turn. From then on ctx is ignored, because the caller must learn what the card did.
-func (r *Readers) operate(ctx context.Context, o order, pin, next []byte) (string, error) {
+func (r *Readers) operate(ctx context.Context, o workerRequest, pin, next []byte) (string, error) {
 	defer clear(pin)
 	defer clear(next)
 	if max(len(pin), len(next)) > maxPIN {
@@ -156,25 +156,25 @@ func (r *Readers) operate(ctx context.Context, o order, pin, next []byte) (strin
 	case r.operations <- struct{}{}:
 		defer func() { <-r.operations }()
 	default:
-		return "", busy()
+		return "", busyError()
 	}
 	cfg := r.config()
 	select {
 	case r.turn <- struct{}{}:
-	case <-time.After(cfg.Timeout + 2*linger): // outlasts a scan that hangs
-		return "", busy()
+	case <-time.After(cfg.Timeout + 2*exitTimeout): // outlasts a scan that hangs
+		return "", busyError()
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
 	defer func() {
 		r.mu.Lock()
-		r.look = nil // its retry counters are outdated
+		r.scan = nil // its retry counters are outdated
 		r.mu.Unlock()
 		<-r.turn
 	}()
 	return cfg.operate(o, pin, next)
 }
 
-func busy() error {
+func busyError() error {
 	return reader.Errorf(reader.Busy, "the card readers of this node are in use: try again in a moment")
 }

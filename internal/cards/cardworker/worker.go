@@ -34,14 +34,14 @@ func Main() error {
 	}
 	defer f.Close()
 	unix.CloseOnExec(pipeFD)
-	go leaveWithDaemon()
+	go exitWithDaemon()
 	in := bufio.NewReader(pipe)
 	line, err := in.ReadBytes('\n')
 	if err != nil {
 		return err
 	}
 	w := worker{in: in, out: json.NewEncoder(pipe)}
-	if err := json.Unmarshal(line, &w.order); err != nil {
+	if err := json.Unmarshal(line, &w.workerRequest); err != nil {
 		return err
 	}
 	if err := reader.Confine(w.Readers); err != nil {
@@ -54,19 +54,19 @@ func Main() error {
 	return w.send(w.work())
 }
 
-// leaveWithDaemon ends a worker that hangs after its daemon was killed.
-func leaveWithDaemon() {
+// exitWithDaemon ends a worker that hangs after its daemon was killed.
+func exitWithDaemon() {
 	for {
 		if _, err := unix.Poll([]unix.PollFd{{Fd: pipeFD, Events: unix.POLLRDHUP}}, -1); err != unix.EINTR {
 			break
 		}
 	}
-	time.Sleep(linger)
+	time.Sleep(exitTimeout)
 	os.Exit(1)
 }
 
 type worker struct {
-	order
+	workerRequest
 	in      io.Reader
 	out     *json.Encoder
 	library *reader.Reader

@@ -164,7 +164,7 @@ func Certificates(s *situation.Situation, slot, text, show string) (list []Certi
 // Keyless lists the certificates without a key that match a query.
 func Keyless(s *situation.Situation, slot string, q Query) (list []Certificate) {
 	for _, c := range keysync.KeylessCertificates(s.State, slot, func(node string) acts.Seen { return s.Seen[node] }) {
-		if b := s.Catalogs[c.Slot].Find(c.SHA256); q.In(c.Label+" "+c.Subject) || q.begins(c.SHA256) || b != nil && q.certifies(b) {
+		if b := s.Catalogs[c.Slot].Find(c.SHA256); q.In(c.Label+" "+c.Subject) || q.isPrefixOf(c.SHA256) || b != nil && q.matchesCertificate(b) {
 			list = append(list, Certificate{Brief: b, Slot: c.Slot, Keyless: &c})
 		}
 	}

@@ -83,10 +83,10 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 		c.Mark.Icon = "info"
 	}
 	for _, state := range states {
-		c.Lacks = append(c.Lacks, state+": "+few(nodes[state]))
+		c.Lacks = append(c.Lacks, state+": "+listNodes(nodes[state]))
 	}
 	if len(without) > 0 {
-		c.Lacks = append(c.Lacks, "No slot: "+few(without))
+		c.Lacks = append(c.Lacks, "No slot: "+listNodes(without))
 	}
 	c.Notes = notes(k)
 	return c
@@ -111,4 +111,4 @@ func notes(k *coverage.KeyCoverage) (list []string) {
 	return list
 }
 
-func few(nodes []string) string { return text.ListOrCount(nodes, 3, "node") }
+func listNodes(nodes []string) string { return text.ListOrCount(nodes, 3, "node") }

@@ -28,7 +28,7 @@ type Event struct {
 // History returns the last events of a key, the newest first, as far as the cluster still has their records.
 func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 	list := slices.Concat(copyEvents(s, k), packageEvents(s, k))
-	for _, e := range auditlog.Last(s, limit, about(k)) {
+	for _, e := range auditlog.Last(s, limit, entryMatcher(k)) {
 		event := Event{Time: e.Time, What: words.ActWord(e.Act) + " on " + e.Node, Path: paths.AuditEntry(e.Seq), By: e.Actor.String()}
 		if subject, _ := issuing.PartsIn(e.Act, e.Detail); e.Act == "certificate.issue" && !strings.Contains(subject, "fingerprint "+acts.Short(k.Key.Fingerprint)) {
 			event.What = "Certificate of another key signed on " + e.Node
@@ -42,9 +42,9 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 	return list[:min(len(list), limit)]
 }
 
-// about selects the audit entries that name a key. Its creation cannot have the fingerprint, so that is found by label and ID, or
+// entryMatcher selects the audit entries that name a key. Its creation cannot have the fingerprint, so that is found by label and ID, or
 // by label and time where the entry has no ID.
-func about(k *coverage.KeyCoverage) func(cluster.Entry) bool {
+func entryMatcher(k *coverage.KeyCoverage) func(cluster.Entry) bool {
 	slot, short, label := "slot/"+k.Slot, acts.Short(k.Key.Fingerprint), fmt.Sprintf(" key %q, ", k.Key.Label)
 	return func(e cluster.Entry) bool {
 		switch {
@@ -86,7 +86,7 @@ func packageEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
 				from = "escrow"
 			}
 		}
-		list = append(list, Event{Time: p.Created, What: fmt.Sprintf("Package created from %s for %s", from, few(p.Receivers)),
+		list = append(list, Event{Time: p.Created, What: fmt.Sprintf("Package created from %s for %s", from, listNodes(p.Receivers)),
 			Path: paths.Package(p.SHA256), By: p.By})
 		for _, node := range p.Receivers {
 			if r, ok := p.Receipts[node]; ok {

@@ -54,7 +54,7 @@ func Select(s *situation.Situation, f situation.KeyFilter) List {
 	l, q := New(s), ParseQuery(f.Text)
 	for i := range s.Coverage {
 		k := &s.Coverage[i]
-		if f.Selects(k) && (q.names(k.Slot, &k.Key) || slices.ContainsFunc(l.Certified(k).Own, q.certifies)) {
+		if f.Selects(k) && (q.matchesKey(k.Slot, &k.Key) || slices.ContainsFunc(l.Certified(k).Own, q.matchesCertificate)) {
 			l.Keys = append(l.Keys, Key{k, len(l.Keys)})
 		}
 	}

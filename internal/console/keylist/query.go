@@ -47,24 +47,24 @@ func (q Query) In(name string) bool {
 	return !slices.ContainsFunc(q.words, func(word string) bool { return !strings.Contains(name, word) })
 }
 
-func (q Query) begins(digest string) bool {
+func (q Query) isPrefixOf(digest string) bool {
 	return len(q.hex) >= minDigits && strings.HasPrefix(digest, q.hex)
 }
 
-// names reports whether the query matches the label, ID or fingerprint of a key. The token of a URI is not compared, because its
+// matchesKey reports whether the query matches the label, ID or fingerprint of a key. The token of a URI is not compared, because its
 // label need not be that of the slot.
-func (q Query) names(slot string, k *coverage.KeyName) bool {
+func (q Query) matchesKey(slot string, k *coverage.KeyName) bool {
 	u := q.uri
 	switch {
 	case u == nil:
-		return q.In(k.Label) || q.hex != "" && q.hex == k.ID || q.begins(k.ID) || q.begins(k.Fingerprint)
+		return q.In(k.Label) || q.hex != "" && q.hex == k.ID || q.isPrefixOf(k.ID) || q.isPrefixOf(k.Fingerprint)
 	case u.ID == "" && u.Object == "":
 		return u.Token == slot
 	}
 	return (u.ID == "" || hex.EncodeToString([]byte(u.ID)) == k.ID) && (u.Object == "" || u.Object == k.Label)
 }
 
-// certifies reports whether the query matches the subject, serial number or fingerprint of a certificate.
-func (q Query) certifies(b *issuing.Brief) bool {
-	return q.In(b.Subject) || q.hex != "" && strings.TrimLeft(q.hex, "0") == b.Serial || q.begins(b.SHA256)
+// matchesCertificate reports whether the query matches the subject, serial number or fingerprint of a certificate.
+func (q Query) matchesCertificate(b *issuing.Brief) bool {
+	return q.In(b.Subject) || q.hex != "" && strings.TrimLeft(q.hex, "0") == b.Serial || q.isPrefixOf(b.SHA256)
 }

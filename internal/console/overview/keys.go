@@ -13,7 +13,7 @@ type seatState int
 
 const (
 	unavailable seatState = iota // closed, broken, or on a node that is offline
-	resting                      // deactivated on purpose
+	deactivated                  // deactivated on purpose
 	active
 )
 
@@ -22,7 +22,7 @@ func stateOf(t situation.Token) seatState {
 	case t.Active():
 		return active
 	case t.Online && t.State == cluster.Down && t.ClosedBy != "":
-		return resting
+		return deactivated
 	}
 	return unavailable
 }
@@ -53,9 +53,9 @@ type tally struct {
 	accepted    int // seen on the others, but missing on some where people have accepted that
 	verified    int // seen on each node that should have it
 
-	unusable int // on no node, although its slot was not deactivated
-	resting  int // only in deactivated slots
-	partly   int // usable on some of the nodes where it should be
+	unusable    int // on no node, although its slot was not deactivated
+	deactivated int // only in deactivated slots
+	partly      int // usable on some of the nodes where it should be
 
 	fewest int // copies of the key that has the fewest
 	atRisk int // with one copy, where there could be more
@@ -64,22 +64,22 @@ type tally struct {
 	backups map[catalog.Status]int
 }
 
-// A share is the number of keys or slots in one state.
-type share struct {
+// A stateCount is the number of keys or slots in one state.
+type stateCount struct {
 	count int
 	state string
 }
 
 // faults returns the states that the verdict names, if keys are in them.
-func (t *tally) faults() []share {
-	return occupied(share{t.missing, "missing"}, share{t.incomplete, "incomplete"}, share{t.unconfirmed, "not confirmed"})
+func (t *tally) faults() []stateCount {
+	return nonEmpty(stateCount{t.missing, "missing"}, stateCount{t.incomplete, "incomplete"}, stateCount{t.unconfirmed, "not confirmed"})
 }
 
-func occupied(shares ...share) []share {
-	return slices.DeleteFunc(shares, func(s share) bool { return s.count == 0 })
+func nonEmpty(shares ...stateCount) []stateCount {
+	return slices.DeleteFunc(shares, func(s stateCount) bool { return s.count == 0 })
 }
 
-func (t *tally) judged() (n int) {
+func (t *tally) backupTotal() (n int) {
 	for _, count := range t.backups {
 		n += count
 	}
@@ -96,9 +96,9 @@ func (s *survey) countKeys() {
 		}
 	}
 	for _, k := range s.Coverage {
-		r := reach{usable: true}
+		r := keyStates{usable: true}
 		if !allActive[k.Slot] || !k.Complete() {
-			r = s.reachOf(k)
+			r = s.statesOf(k)
 		}
 		s.keys.add(k, r)
 		if t := s.bySlot[k.Slot]; t != nil {
@@ -113,17 +113,17 @@ func (s *survey) countKeys() {
 	}
 }
 
-// reach records the states that a key has on at least one node of its slot.
-type reach struct{ usable, resting, missing, incomplete, accepted, unknown bool }
+// keyStates records the states that a key has on at least one node of its slot.
+type keyStates struct{ usable, deactivated, missing, incomplete, accepted, unknown bool }
 
-func (s *survey) reachOf(k coverage.KeyCoverage) (r reach) {
+func (s *survey) statesOf(k coverage.KeyCoverage) (r keyStates) {
 	for name, seat := range s.seats[k.Slot] {
 		switch p := k.Nodes[name]; {
 		case p == coverage.LeftOut:
 		case p.Gap():
 			r.missing, r.accepted = k.Accepted == nil && !k.Leaves(), k.Accepted != nil
-		case seat == resting && slices.Contains(k.Holders, name):
-			r.resting = true
+		case seat == deactivated && slices.Contains(k.Holders, name):
+			r.deactivated = true
 		case seat == active && p == coverage.Present:
 			r.usable = true
 		case seat == active && p == coverage.Incomplete:
@@ -135,15 +135,15 @@ func (s *survey) reachOf(k coverage.KeyCoverage) (r reach) {
 	return r
 }
 
-func (t *tally) add(k coverage.KeyCoverage, r reach) {
+func (t *tally) add(k coverage.KeyCoverage, r keyStates) {
 	switch {
 	case r.missing:
 		t.missing++
 	case r.incomplete:
 		t.incomplete++
-	case r.unknown || !r.usable && !r.resting:
+	case r.unknown || !r.usable && !r.deactivated:
 		t.unconfirmed++
-	case r.resting:
+	case r.deactivated:
 		t.unchecked++
 	case r.accepted:
 		t.accepted++
@@ -151,8 +151,8 @@ func (t *tally) add(k coverage.KeyCoverage, r reach) {
 		t.verified++
 	}
 	switch {
-	case !r.usable && r.resting:
-		t.resting++
+	case !r.usable && r.deactivated:
+		t.deactivated++
 	case !r.usable:
 		t.unusable++
 	case r.missing || r.incomplete || r.unknown:

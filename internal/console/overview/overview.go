@@ -21,10 +21,10 @@ const (
 	ok   = words.OK
 )
 
-func badness(tone string) int { return slices.Index([]string{ok, mute, warn, bad}, tone) }
+func severity(tone string) int { return slices.Index([]string{ok, mute, warn, bad}, tone) }
 
 func worse(a, b string) string {
-	if badness(b) > badness(a) {
+	if severity(b) > severity(a) {
 		return b
 	}
 	return a
@@ -65,7 +65,7 @@ type Slot struct {
 	Active           Cell
 	Copies, BackedUp Cell
 
-	activeOn, resting, seats int
+	activeOn, deactivated, seats int
 }
 
 // A Cell is a figure in a table, with what its tone means.
@@ -128,7 +128,7 @@ func (s *survey) nodeRows(alerts []situation.Alert) (list []Node) {
 		n.Active, n.Slots = s.Seats(name)
 		list = append(list, n)
 	}
-	slices.SortStableFunc(list, func(a, b Node) int { return badness(b.Mark.Tone) - badness(a.Mark.Tone) })
+	slices.SortStableFunc(list, func(a, b Node) int { return severity(b.Mark.Tone) - severity(a.Mark.Tone) })
 	return list
 }
 
@@ -143,8 +143,8 @@ func (s *survey) slotRows() (list []Slot) {
 			switch state {
 			case active:
 				row.activeOn++
-			case resting:
-				row.resting++
+			case deactivated:
+				row.deactivated++
 			}
 		}
 		row.Active, row.Copies, row.BackedUp = s.activeCell(row), s.copiesCell(t), s.backupCell(t)
@@ -152,9 +152,9 @@ func (s *survey) slotRows() (list []Slot) {
 	}
 	trouble := func(s Slot) int {
 		if s.Mixed() {
-			return max(badness(s.tone()), badness(mute))
+			return max(severity(s.tone()), severity(mute))
 		}
-		return badness(s.tone())
+		return severity(s.tone())
 	}
 	slices.SortStableFunc(list, func(a, b Slot) int { return cmp.Compare(trouble(b), trouble(a)) })
 	return list
@@ -169,9 +169,9 @@ func (s *survey) activeCell(row Slot) Cell {
 		return Cell{neutral(figure), "active on the nodes that have it"}
 	case row.activeOn == row.seats:
 		return s.cell(mark(ok, figure), "active on all nodes")
-	case row.activeOn+row.resting == row.seats:
+	case row.activeOn+row.deactivated == row.seats:
 		return Cell{neutral(figure), "deactivated on purpose"}
-	case row.activeOn == 0 && row.resting == 0:
+	case row.activeOn == 0 && row.deactivated == 0:
 		return Cell{mark(bad, figure), "not active on any node"}
 	}
 	return Cell{mark(warn, figure), "closed or not known on some nodes"}
@@ -199,7 +199,7 @@ func (s *survey) copiesCell(t *tally) Cell {
 }
 
 func (s *survey) backupCell(t *tally) Cell {
-	n, all := t.backups, t.judged()
+	n, all := t.backups, t.backupTotal()
 	figure := fmt.Sprintf("%d of %d", n[catalog.Good]+n[catalog.Local], all)
 	switch {
 	case all == 0:

@@ -43,8 +43,8 @@ func (s *survey) keyVerdict() words.Mark {
 		all = "Both keys are"
 	}
 	usable := all + " usable"
-	if t.resting > 0 {
-		usable = keysAre(t.all-t.resting) + " usable"
+	if t.deactivated > 0 {
+		usable = keysAre(t.all-t.deactivated) + " usable"
 	}
 	use, backups := mark(ok, usable+"."), s.backupVerdict()
 	switch {
@@ -52,10 +52,10 @@ func (s *survey) keyVerdict() words.Mark {
 		use = mark(bad, "No key is usable now.")
 	case t.unusable > 0:
 		use = mark(bad, fmt.Sprintf("%d of %d keys %s not usable on any node.", t.unusable, t.all, words.Are(t.unusable)))
-	case t.resting == t.all:
+	case t.deactivated == t.all:
 		use = mark(ok, all+" in deactivated slots.")
-	case t.resting > 0:
-		use = mark(ok, fmt.Sprintf("%s, and %d %s in a deactivated slot.", usable, t.resting, words.Are(t.resting)))
+	case t.deactivated > 0:
+		use = mark(ok, fmt.Sprintf("%s, and %d %s in a deactivated slot.", usable, t.deactivated, words.Are(t.deactivated)))
 	case t.partly == 0 && backups.Word == "":
 		return mark(ok, all+" usable and backed up.")
 	}
@@ -155,7 +155,7 @@ func (s *survey) slotTile(slots []Slot) Tile {
 			mixed++
 		}
 	}
-	notes := occupied(share{count[mute], "deactivated on purpose"}, share{partial, "not created on every node"}, share{mixed, "with different modes"})
+	notes := nonEmpty(stateCount{count[mute], "deactivated on purpose"}, stateCount{partial, "not created on every node"}, stateCount{mixed, "with different modes"})
 	switch {
 	case len(slots) == 0:
 		t.Unit, t.Mark = "", neutral("No slots yet")
@@ -164,14 +164,14 @@ func (s *survey) slotTile(slots []Slot) Tile {
 	case count[warn] > 0:
 		t.Mark = mark(warn, fmt.Sprintf("%d not on all their nodes", count[warn]))
 	case len(notes) > 0:
-		t.Mark = neutral(figures(notes))
+		t.Mark = neutral(formatCounts(notes))
 	default:
 		t.Mark = mark(ok, "On all nodes")
 	}
 	return t
 }
 
-func figures(shares []share) string {
+func formatCounts(shares []stateCount) string {
 	var list []string
 	for _, s := range shares {
 		list = append(list, fmt.Sprintf("%d %s", s.count, s.state))
@@ -182,7 +182,7 @@ func figures(shares []share) string {
 func (s *survey) keyTile() Tile {
 	k := s.keys
 	t := Tile{Title: "Key coverage", Path: "/coverage", Count: k.verified, Of: k.all, Unit: "complete"}
-	rest := figures(append(k.faults(), occupied(share{k.unchecked, "in deactivated slots"}, share{k.accepted, "accepted with gaps"})...))
+	rest := formatCounts(append(k.faults(), nonEmpty(stateCount{k.unchecked, "in deactivated slots"}, stateCount{k.accepted, "accepted with gaps"})...))
 	switch {
 	case k.all == 0:
 		t.Unit, t.Mark = "", neutral("No keys")
@@ -204,7 +204,7 @@ func (s *survey) keyTile() Tile {
 
 func (s *survey) backupTile() Tile {
 	n := s.keys.backups
-	t := Tile{Title: "Backup coverage", Path: paths.Backups, Count: n[catalog.Good] + n[catalog.Local], Of: s.keys.judged(),
+	t := Tile{Title: "Backup coverage", Path: paths.Backups, Count: n[catalog.Good] + n[catalog.Local], Of: s.keys.backupTotal(),
 		Unit: "backed up", Mark: s.backups.Verdict()}
 	if t.Of == 0 || !s.backups.Coverage.Known {
 		t.Unit = ""

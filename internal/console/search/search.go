@@ -23,8 +23,8 @@ const (
 	// MaxText is enough for a PKCS#11 URI as p11tool prints it.
 	MaxText = 1000
 
-	// mostHits limits the hits of each kind.
-	mostHits = 5
+	// maxHits limits the hits of each kind.
+	maxHits = 5
 )
 
 // A Hit is one search result.
@@ -76,10 +76,10 @@ func Find(s *situation.Situation, q keylist.Query, pages []Page) ([]Group, error
 
 // group shortens hits if there is a list with all of them.
 func group(title, all string, hits []Hit) Group {
-	if all == "" || len(hits) <= mostHits {
+	if all == "" || len(hits) <= maxHits {
 		return Group{Title: title, Hits: hits}
 	}
-	return Group{title, hits[:mostHits], all}
+	return Group{title, hits[:maxHits], all}
 }
 
 func named[T any](q keylist.Query, things map[string]T, describe func(string, T) Hit) (hits []Hit) {
@@ -105,7 +105,7 @@ func keyHits(s *situation.Situation, q keylist.Query) (hits []Hit) {
 	list := keylist.Select(s, situation.KeyFilter{Text: q.Text})
 	for _, exact := range []bool{true, false} {
 		for _, k := range list.Keys {
-			if len(hits) > mostHits || strings.EqualFold(k.Key.Label, q.Text) != exact {
+			if len(hits) > maxHits || strings.EqualFold(k.Key.Label, q.Text) != exact {
 				continue
 			}
 			note := k.Key.Type + " in slot " + k.Slot
@@ -134,7 +134,7 @@ func guideHits(q keylist.Query) (hits []Hit) {
 
 func auditHits(s *cluster.State, q keylist.Query) (hits []Hit) {
 	f := auditlog.Filter{Text: q.Text}.In(s)
-	for _, e := range auditlog.Last(s, mostHits+1, func(e cluster.Entry) bool { return f.Matches(e, "") }) {
+	for _, e := range auditlog.Last(s, maxHits+1, func(e cluster.Entry) bool { return f.Matches(e, "") }) {
 		note := fmt.Sprintf("By %s on %s", words.ByWord(e.Actor.String()), e.Node)
 		if e.Result != cluster.Done {
 			note += ": " + e.Result

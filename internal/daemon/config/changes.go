@@ -14,11 +14,11 @@ type Changes struct {
 // Reloaded returns the configuration of a daemon that runs with c and reloads next. Settings with the tag reload:"true" come from next.
 func (c File) Reloaded(next File) (File, Changes) {
 	var changes Changes
-	changes.take(reflect.ValueOf(&c).Elem(), reflect.ValueOf(next), "")
+	changes.compare(reflect.ValueOf(&c).Elem(), reflect.ValueOf(next), "")
 	return c, changes
 }
 
-func (c *Changes) take(current, next reflect.Value, prefix string) {
+func (c *Changes) compare(current, next reflect.Value, prefix string) {
 	for field, value := range current.Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("toml"), ",")
 		if !field.IsExported() || name == "-" {
@@ -30,7 +30,7 @@ func (c *Changes) take(current, next reflect.Value, prefix string) {
 			value.Set(other)
 			c.Applied = append(c.Applied, prefix+name)
 		case value.Kind() == reflect.Struct:
-			c.take(value, other, prefix+name+".")
+			c.compare(value, other, prefix+name+".")
 		default:
 			c.Restart = append(c.Restart, prefix+name)
 		}

@@ -100,7 +100,7 @@ func readText(path string) ([]byte, error) {
 func decode(path string, text []byte) (File, error) {
 	c := File{RestartDir: defaultRestarts} // set here, so that "" in the file means none
 	if err := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields().Decode(&c); err != nil {
-		return c, mistakes(path, text, err)
+		return c, explainDecodeError(path, text, err)
 	}
 	return c, nil
 }
@@ -150,7 +150,7 @@ func (c *File) check() error {
 		}
 		seen[m.Name] = true
 	}
-	if err := cmp.Or(c.checkOutward(), checkBackups(c.Backups), checkLibraries(c.Libraries), c.Cards.check()); err != nil {
+	if err := cmp.Or(c.checkRestartServers(), checkBackups(c.Backups), checkLibraries(c.Libraries), c.Cards.check()); err != nil {
 		return err
 	}
 	if _, err := c.Recipients(); err != nil {

@@ -11,9 +11,9 @@ import (
 	toml "github.com/pelletier/go-toml/v2"
 )
 
-// mistakes returns an error that says where and why the file at path cannot be decoded. It gives line numbers instead of
+// explainDecodeError returns an error that says where and why the file at path cannot be decoded. It gives line numbers instead of
 // lines: the message goes to the journal, and a line can hold the URL of a webhook or a module's password.
-func mistakes(path string, text []byte, err error) error {
+func explainDecodeError(path string, text []byte, err error) error {
 	if strict, ok := errors.AsType[*toml.StrictMissingError](err); ok {
 		var list strings.Builder
 		for _, e := range strict.Errors {
@@ -35,7 +35,7 @@ func mistakes(path string, text []byte, err error) error {
 		where += " (" + strings.Join(key, ".") + ")"
 	}
 	why, _, _ := strings.Cut(strings.TrimPrefix(at.Error(), "toml: "), ": strconv.") // the rest quotes the value
-	hint := advice(text, why)
+	hint := decodeHint(text, why)
 	if strings.Contains(why, "struct field") { // this text names Go types
 		why = "the value has the wrong type"
 	}
@@ -52,8 +52,8 @@ func topLevel(name string) bool {
 	return false
 }
 
-// advice returns a hint for invisible characters and the most common errors of the decoder, or "".
-func advice(text []byte, why string) string {
+// decodeHint returns a hint for invisible characters and the most common errors of the decoder, or "".
+func decodeHint(text []byte, why string) string {
 	switch {
 	case !utf8.Valid(text):
 		return "\nThe file is not in UTF-8. Save it in that encoding."

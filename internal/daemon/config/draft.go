@@ -21,9 +21,9 @@ import (
 type Draft struct {
 	File File // the decoded text, without defaults
 
-	path      string
-	was, text string
-	machine   machine
+	path           string
+	original, text string
+	machine        machine
 }
 
 // NewDraft starts editing the file at path, which may be missing or incomplete.
@@ -32,7 +32,7 @@ func NewDraft(path string) (*Draft, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	d := &Draft{path: path, was: string(text), text: string(text), machine: thisMachine()}
+	d := &Draft{path: path, original: string(text), text: string(text), machine: thisMachine()}
 	d.File, err = decode(path, text)
 	return d, err
 }
@@ -96,7 +96,7 @@ func (d *Draft) RemoveModules() {
 
 // Finish adds the defaults that come from the host name to the text, and returns the configuration as the daemon will read it.
 func (d *Draft) Finish() (File, error) {
-	c, err := d.verified()
+	c, err := d.verify()
 	if err != nil {
 		return c, err
 	}
@@ -106,12 +106,12 @@ func (d *Draft) Finish() (File, error) {
 	d.set("", "name", &d.File.Name, c.Name)
 	d.set("peer", "address", &d.File.Peer.Address, c.Peer.Address)
 	d.set("webconf", "url", &d.File.WebConf.URL, c.WebConf.URL)
-	_, err = d.verified()
+	_, err = d.verify()
 	return c, err
 }
 
-// verified decodes the text, and checks that the edits changed the intended settings and nothing else.
-func (d *Draft) verified() (File, error) {
+// verify decodes the text, and checks that the edits changed the intended settings and nothing else.
+func (d *Draft) verify() (File, error) {
 	c, err := decode(d.path, []byte(d.text))
 	if err != nil || !reflect.DeepEqual(c, d.File) {
 		return c, fmt.Errorf("%s cannot be changed automatically, perhaps because it has sections in braces: "+
@@ -121,7 +121,7 @@ func (d *Draft) verified() (File, error) {
 }
 
 // Changed reports whether the text differs from the file.
-func (d *Draft) Changed() bool { return d.text != d.was }
+func (d *Draft) Changed() bool { return d.text != d.original }
 
 // Text returns the new content of the file.
 func (d *Draft) Text() []byte { return []byte(d.text) }

@@ -42,7 +42,7 @@ func redacted(setting string, v reflect.Value) reflect.Value {
 	}
 	switch v.Kind() {
 	case reflect.String:
-		out.SetString(shown(setting, v.String()))
+		out.SetString(redactValue(setting, v.String()))
 	case reflect.Bool, reflect.Int, reflect.Int64:
 		out.Set(v)
 	case reflect.Pointer:
@@ -66,7 +66,7 @@ func redacted(setting string, v reflect.Value) reflect.Value {
 	return out
 }
 
-func shown(setting, value string) string {
+func redactValue(setting, value string) string {
 	isPath := strings.HasSuffix(setting, "_file") || strings.HasSuffix(setting, "_dir") || slices.Contains(paths, setting)
 	if slices.Contains(public, setting) || isPath && filepath.IsAbs(value) {
 		return value

@@ -23,8 +23,8 @@ type Webhook struct {
 	CAFile string `toml:"ca_file,omitempty" comment:"file with the issuer of the server's certificate; default: the issuers that the system trusts"`
 }
 
-// checkOutward checks the servers that the daemon calls to restart applications.
-func (c *File) checkOutward() error {
+// checkRestartServers checks the servers that the daemon calls to restart applications.
+func (c *File) checkRestartServers() error {
 	seen := map[string]bool{}
 	named := func(kind, name, address string, files ...string) error {
 		if err := cluster.CheckNodeName(name); err != nil {

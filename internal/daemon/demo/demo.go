@@ -55,7 +55,7 @@ func Run(ctx context.Context, opts Options) error {
 		}
 	}
 	steps := []func(context.Context) error{c.JoinNodes, c.OpenSlots, c.createAdmin, c.createHolders, c.AwaitSlots,
-		c.runStory, c.startClient, c.createExamples}
+		c.createRootCA, c.startClient, c.createExamples}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			if ctx.Err() != nil {

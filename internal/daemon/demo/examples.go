@@ -32,8 +32,8 @@ type exampleKey struct {
 }
 
 var exampleKeys = []exampleKey{
-	{ManualSlot, StoryLabel, "ec-p384", cluster.UseCA, issuing.ForCA, "", 3650}, // only if pkcs11-tool has not created it
-	{ManualSlot, IssuingLabel, "ec-p384", cluster.UseCA, issuing.ForCA, StoryLabel, 1825},
+	{ManualSlot, RootLabel, "ec-p384", cluster.UseCA, issuing.ForCA, "", 3650}, // only if pkcs11-tool has not created it
+	{ManualSlot, IssuingLabel, "ec-p384", cluster.UseCA, issuing.ForCA, RootLabel, 1825},
 	{ManualSlot, "Demo OCSP Responder", "ec-p256", cluster.UseOCSP, issuing.ForOCSP, IssuingLabel, 365},
 	{GeneratedSlot, "www.example.com", "rsa-2048", cluster.UseOther, issuing.ForTLS, IssuingLabel, 200},
 	{GeneratedSlot, SigningLabel, "ec-p256", cluster.UseOther, issuing.ForCode, IssuingLabel, 730},

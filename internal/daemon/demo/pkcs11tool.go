@@ -25,7 +25,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// pkcs11Tool runs OpenSC's pkcs11-tool on a node's token. As a crypto.Signer it signs with the key StoryID.
+// pkcs11Tool runs OpenSC's pkcs11-tool on a node's token. As a crypto.Signer it signs with the key RootID.
 type pkcs11Tool struct {
 	ctx    context.Context
 	path   string
@@ -58,7 +58,7 @@ func (p *pkcs11Tool) run(in []byte, args ...string) (string, error) {
 
 // createKey creates a P-384 key pair.
 func (p *pkcs11Tool) createKey() error {
-	_, err := p.run(nil, "--label", StoryLabel, "--id", StoryID, "--keypairgen", "--key-type", "EC:secp384r1", "--usage-sign", "--extractable")
+	_, err := p.run(nil, "--label", RootLabel, "--id", RootID, "--keypairgen", "--key-type", "EC:secp384r1", "--usage-sign", "--extractable")
 	return err
 }
 
@@ -69,18 +69,18 @@ func (p *pkcs11Tool) createCertificate() error {
 	if err != nil {
 		return err
 	}
-	if p.public, err = ParseListedKey(list, StoryLabel, elliptic.P384()); err != nil {
+	if p.public, err = ParseListedKey(list, RootLabel, elliptic.P384()); err != nil {
 		return err
 	}
 	now := time.Now()
-	t := &x509.Certificate{SerialNumber: big.NewInt(now.UnixNano()), Subject: pkix.Name{CommonName: StoryLabel, Organization: []string{"Demo"}},
+	t := &x509.Certificate{SerialNumber: big.NewInt(now.UnixNano()), Subject: pkix.Name{CommonName: RootLabel, Organization: []string{"Demo"}},
 		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(10, 0, 0), IsCA: true, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
 	der, err := x509.CreateCertificate(rand.Reader, t, t, p.public, p)
 	if err != nil {
 		return err
 	}
-	_, err = p.run(der, "--label", StoryLabel, "--id", StoryID, "--write-object", p.input(), "--type", "cert")
+	_, err = p.run(der, "--label", RootLabel, "--id", RootID, "--write-object", p.input(), "--type", "cert")
 	return err
 }
 
@@ -108,7 +108,7 @@ func (p *pkcs11Tool) Public() crypto.PublicKey { return p.public }
 // Sign implements crypto.Signer with the token's key.
 func (p *pkcs11Tool) Sign(_ io.Reader, digest []byte, _ crypto.SignerOpts) ([]byte, error) {
 	out := filepath.Join(p.dir, "signature")
-	if _, err := p.run(digest, "--id", StoryID, "--sign", "--mechanism", "ECDSA", "--input-file", p.input(),
+	if _, err := p.run(digest, "--id", RootID, "--sign", "--mechanism", "ECDSA", "--input-file", p.input(),
 		"--output-file", out, "--signature-format", "rs"); err != nil {
 		return nil, err
 	}
@@ -124,12 +124,12 @@ func (p *pkcs11Tool) Sign(_ io.Reader, digest []byte, _ crypto.SignerOpts) ([]by
 
 // The label and the hexadecimal ID of the key that Options.Story creates.
 const (
-	StoryLabel = "Demo Root CA"
-	StoryID    = "ca01"
+	RootLabel = "Demo Root CA"
+	RootID    = "ca01"
 )
 
-// runStory creates a CA key on node1 with a program that is unaware of Keyferry.
-func (c *Cluster) runStory(ctx context.Context) error {
+// createRootCA creates a CA key on node1 with a program that is unaware of Keyferry.
+func (c *Cluster) createRootCA(ctx context.Context) error {
 	if !c.opts.Story || c.saved.Finished || c.closed[seat{ManualSlot, c.Nodes[0].Name}] {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (c *Cluster) runStory(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label == StoryLabel }) {
+	if slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label == RootLabel }) {
 		return nil
 	}
 	dir, err := os.MkdirTemp("", "keyferry-demo-")
@@ -160,6 +160,6 @@ func (c *Cluster) runStory(ctx context.Context) error {
 	}
 	return first.Await(ctx, "the new key is listed with its certificate", func() (bool, error) {
 		list, err := first.api.coverage(ctx)
-		return err == nil && slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label == StoryLabel && k.Certs > 0 }), nil
+		return err == nil && slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label == RootLabel && k.Certs > 0 }), nil
 	})
 }

@@ -33,7 +33,7 @@ as an authority, or compare the fingerprint in the browser with the one that "ke
 		c.printHealth(ctx)
 		c.printSuggestions()
 	default:
-		c.printStory()
+		c.printRootCA()
 		fmt.Fprintf(c.opts.Out, "\nCreate a key on node1, in the slot %q with the code %s:\n\n%s\n", ManualSlot, c.saved.PIN, c.keyCommand())
 	}
 	c.printClient()
@@ -48,8 +48,8 @@ Press Ctrl-C to stop the demo. Run the same command to continue.
 `, n[0].Config.Socket, os.Args[0])
 }
 
-// printStory describes a demo that has at most the key StoryLabel.
-func (c *Cluster) printStory() {
+// printRootCA describes a demo that has at most the key RootLabel.
+func (c *Cluster) printRootCA() {
 	switch {
 	case !c.opts.Story:
 	case c.opts.Sync == cluster.Automatic:
@@ -58,7 +58,7 @@ func (c *Cluster) printStory() {
 		fmt.Fprintf(c.opts.Out, `
 Another program has created the key %q on node1. "Keys" shows that node2 and node3 lack it.
 Copy it to them under "Keys", "Synchronization".
-`, StoryLabel)
+`, RootLabel)
 	}
 }
 

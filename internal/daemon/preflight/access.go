@@ -35,7 +35,7 @@ func missing(path string) bool {
 func (c *checker) readable(path string) error {
 	// systemd provides credentials only to the running service.
 	if strings.HasPrefix(path, "/run/credentials/") && access(path, read) != nil {
-		return &remedied{Unchecked, path + " is a systemd credential, which only the running service can read", "after the start, see \"keyferry status\""}
+		return &remedyError{Unchecked, path + " is a systemd credential, which only the running service can read", "after the start, see \"keyferry status\""}
 	}
 	if err := c.usable(path, read); err != nil {
 		return err
@@ -73,7 +73,7 @@ func (c *checker) creatableDir(path string) error {
 		return nil
 	}
 	return failure(fmt.Sprintf("%s does not exist, and user %s cannot create it", path, c.Account.User),
-		fmt.Sprintf("install -d -o %s -g %s %s", c.Account.User, c.group(), quoted(path)))
+		fmt.Sprintf("install -d -o %s -g %s %s", c.Account.User, c.group(), shellQuote(path)))
 }
 
 // sandbox returns an error if the unit keeps the daemon from a path. The checks themselves run outside the unit.
@@ -117,7 +117,7 @@ func (c *checker) denied(path string, mode uint32) error {
 		verb = "write to"
 	}
 	text := fmt.Sprintf("user %s cannot %s %s", c.Account.User, verb, path)
-	at, info := obstacle(path)
+	at, info := lastVisible(path)
 	if info == nil {
 		return failure(text, "check the permissions of the directories above it")
 	}
@@ -132,23 +132,23 @@ func (c *checker) denied(path string, mode uint32) error {
 	case gid != 0 && uint32(info.Mode().Perm()>>3)&mode == mode:
 		return failure(text, fmt.Sprintf("adduser %s %s, then restart the daemon if it runs", user, systemd.GroupName(gid)))
 	case mode == unix.X_OK:
-		return failure(text, fmt.Sprintf("setfacl -m u:%s:x %s (from the package acl), or use another place", user, quoted(at)))
+		return failure(text, fmt.Sprintf("setfacl -m u:%s:x %s (from the package acl), or use another place", user, shellQuote(at)))
 	case info.Mode()&fs.ModeDevice != 0:
 		return failure(text, fmt.Sprintf("give the device a group with a udev rule, and add %s to that group", user))
 	case at == c.Path || mode == read && info.Mode()&0o111 != 0: // the daemon must not be able to change these
-		return failure(text, fmt.Sprintf("chgrp %s %s && chmod g+r %[2]s", c.group(), quoted(at)))
+		return failure(text, fmt.Sprintf("chgrp %s %s && chmod g+r %[2]s", c.group(), shellQuote(at)))
 	case at == config.DefaultDataDir:
-		return failure(text, c.takeOver(at))
+		return failure(text, c.chownCommand(at))
 	case info.IsDir(): // it may be /run or /var/backups
-		return failure(text, fmt.Sprintf("use a directory that is for Keyferry only; if this one is: chown %s %s && chmod u+rwx %[2]s", user, quoted(at)))
+		return failure(text, fmt.Sprintf("use a directory that is for Keyferry only; if this one is: chown %s %s && chmod u+rwx %[2]s", user, shellQuote(at)))
 	case mode == read:
-		return failure(text, fmt.Sprintf("chown %s %s && chmod u+r %[2]s", user, quoted(at)))
+		return failure(text, fmt.Sprintf("chown %s %s && chmod u+r %[2]s", user, shellQuote(at)))
 	}
-	return failure(text, fmt.Sprintf("chown %s %s && chmod u+rw %[2]s", user, quoted(at)))
+	return failure(text, fmt.Sprintf("chown %s %s && chmod u+rw %[2]s", user, shellQuote(at)))
 }
 
-// obstacle returns the last visible component of path. It follows links, since those of certbot lead into an inaccessible directory.
-func obstacle(path string) (string, fs.FileInfo) {
+// lastVisible returns the last visible component of path. It follows links, since those of certbot lead into an inaccessible directory.
+func lastVisible(path string) (string, fs.FileInfo) {
 	for range 255 { // links can form a loop
 		info, err := os.Lstat(path)
 		if err != nil {
@@ -167,8 +167,8 @@ func obstacle(path string) (string, fs.FileInfo) {
 	return path, nil
 }
 
-// firstClosed returns the first path in a tree that the daemon cannot change, such as a file that root has left there, or "".
-func firstClosed(root string) (closed string) {
+// firstInaccessible returns the first path in a tree that the daemon cannot change, such as a file that root has left there, or "".
+func firstInaccessible(root string) (closed string) {
 	filepath.WalkDir(resolved(root), func(path string, d fs.DirEntry, err error) error {
 		mode := uint32(change)
 		switch {
@@ -188,9 +188,9 @@ func firstClosed(root string) (closed string) {
 	return closed
 }
 
-// takeOver returns the command that makes the daemon own a tree. It resolves links, so that root sees which tree that is.
-func (c *checker) takeOver(root string) string {
-	return fmt.Sprintf("chown -R %s %s && chmod -R u+rwX %[2]s", c.Account.User, quoted(resolved(root)))
+// chownCommand returns the command that makes the daemon own a tree. It resolves links, so that root sees which tree that is.
+func (c *checker) chownCommand(root string) string {
+	return fmt.Sprintf("chown -R %s %s && chmod -R u+rwX %[2]s", c.Account.User, shellQuote(resolved(root)))
 }
 
 // resolved returns path without links, or as it is if they cannot be followed.
@@ -205,8 +205,8 @@ func (c *checker) group() string { return systemd.GroupName(c.Account.GID) }
 
 var plainPath = regexp.MustCompile(`^[\w./+:@-]+$`)
 
-// quoted quotes a path for a shell, if necessary.
-func quoted(path string) string {
+// shellQuote quotes a path for a shell, if necessary.
+func shellQuote(path string) string {
 	if plainPath.MatchString(path) {
 		return path
 	}

@@ -24,13 +24,13 @@ func (c *checker) dataDir() {
 		c.ok(subject, "%s will be created at the start", dir)
 		return
 	}
-	if closed := firstClosed(dir); closed != "" {
-		c.add(subject, Failed, fmt.Sprintf("user %s cannot read and write %s", c.Account.User, closed), c.takeOver(dir))
+	if closed := firstInaccessible(dir); closed != "" {
+		c.add(subject, Failed, fmt.Sprintf("user %s cannot read and write %s", c.Account.User, closed), c.chownCommand(dir))
 	} else {
 		c.ok(subject, "%s and its files are writable", dir)
 	}
 	if info.Mode()&0o022 != 0 {
-		c.add(subject, Warning, "other users can replace the files in "+dir, "chmod 700 "+quoted(dir))
+		c.add(subject, Warning, "other users can replace the files in "+dir, "chmod 700 "+shellQuote(dir))
 	}
 }
 
@@ -92,7 +92,7 @@ func (c *checker) restarts() {
 		return
 	}
 	if missing(dir) {
-		c.add(subject, Warning, dir+" does not exist, so no command can restart an application", "mkdir -p "+quoted(dir)+", or set restart_dir = \"\"")
+		c.add(subject, Warning, dir+" does not exist, so no command can restart an application", "mkdir -p "+shellQuote(dir)+", or set restart_dir = \"\"")
 		return
 	}
 	if !c.passes(subject, c.usable(dir, unix.X_OK)) || !c.passes(subject, codefiles.SafeWay(dir)) {
@@ -100,7 +100,7 @@ func (c *checker) restarts() {
 	}
 	files, err := os.ReadDir(dir)
 	if err != nil {
-		c.add(subject, Unchecked, "the commands in "+dir+" cannot be listed", "chmod 755 "+quoted(dir))
+		c.add(subject, Unchecked, "the commands in "+dir+" cannot be listed", "chmod 755 "+shellQuote(dir))
 		return
 	}
 	commands := 0
@@ -113,7 +113,7 @@ func (c *checker) restarts() {
 		if err := apps.CheckCommand(path); err != nil {
 			c.add(subject, Warning, err.Error(), "make it a regular file of root with mode 755, or remove it")
 		} else if access(path, unix.R_OK|unix.X_OK) != nil {
-			c.add(subject, Warning, fmt.Sprintf("user %s cannot run %s", c.Account.User, path), "chmod 755 "+quoted(path))
+			c.add(subject, Warning, fmt.Sprintf("user %s cannot run %s", c.Account.User, path), "chmod 755 "+shellQuote(path))
 		} else {
 			commands++
 		}

@@ -14,11 +14,11 @@ import (
 )
 
 func checkSwap(a systemd.Account) Finding {
-	return judgeSwap(os.DirFS("/"), a.Unit != nil && a.Unit.LocksMemory)
+	return evaluateSwap(os.DirFS("/"), a.Unit != nil && a.Unit.LocksMemory)
 }
 
-// judgeSwap reads /proc and /sys in root. locked is true if the daemon is known to lock its memory.
-func judgeSwap(root fs.FS, locked bool) Finding {
+// evaluateSwap reads /proc and /sys in root. locked is true if the daemon is known to lock its memory.
+func evaluateSwap(root fs.FS, locked bool) Finding {
 	table, err := fs.ReadFile(root, "proc/swaps")
 	if err != nil {
 		return Finding{"swap", Unchecked, "/proc/swaps cannot be read", "see \"swapon --show\" on the host"}
@@ -61,13 +61,13 @@ func checkClock(dataDir string) Finding {
 	}
 	var state unix.Timex // without modes, adjtimex only reads
 	_, err := unix.Adjtimex(&state)
-	return judgeClock(time.Now(), written, time.Duration(state.Maxerror)*time.Microsecond, err)
+	return evaluateClock(time.Now(), written, time.Duration(state.Maxerror)*time.Microsecond, err)
 }
 
 // unsynchronized is the maximum error that the kernel reports while no time service corrects the clock.
 const unsynchronized = 16 * time.Second
 
-func judgeClock(now, written time.Time, maxError time.Duration, err error) Finding {
+func evaluateClock(now, written time.Time, maxError time.Duration, err error) Finding {
 	const remedy = "run a time service such as systemd-timesyncd or chrony, with the same source on all nodes"
 	switch {
 	case written.Sub(now) > syncpkg.MaxSkew:

@@ -33,12 +33,12 @@ func TestSwap(t *testing.T) {
 			"sys/block/zram0/backing_dev": {Data: []byte("none\n")}, "sys/block/zram1/backing_dev": {Data: []byte("/dev/sda3\n")},
 			"sys/block/dm-0/dm/uuid": {Data: []byte("CRYPT-PLAIN-swap\n")}, "sys/block/dm-1/dm/uuid": {Data: []byte("LVM-abc\n")}}
 		for _, locked := range []bool{false, true} {
-			if f := judgeSwap(root, locked); f.Result != want || (f.Remedy == "") != (want == OK) {
+			if f := evaluateSwap(root, locked); f.Result != want || (f.Remedy == "") != (want == OK) {
 				t.Errorf("%q: %+v, want %s", table, f, want)
 			}
 		}
 	}
-	if f := judgeSwap(fstest.MapFS{}, true); f.Result != Unchecked {
+	if f := evaluateSwap(fstest.MapFS{}, true); f.Result != Unchecked {
 		t.Errorf("without /proc/swaps: %+v", f)
 	}
 }
@@ -49,11 +49,11 @@ func TestClock(t *testing.T) {
 		got  Finding
 		want Result
 	}{
-		{judgeClock(now, time.Time{}, time.Millisecond, nil), OK},
-		{judgeClock(now, now.Add(time.Second), time.Millisecond, nil), OK},
-		{judgeClock(now, now.Add(time.Hour), time.Millisecond, nil), Warning},
-		{judgeClock(now, now, 16*time.Second, nil), Warning},
-		{judgeClock(now, now, 0, unix.EPERM), Unchecked},
+		{evaluateClock(now, time.Time{}, time.Millisecond, nil), OK},
+		{evaluateClock(now, now.Add(time.Second), time.Millisecond, nil), OK},
+		{evaluateClock(now, now.Add(time.Hour), time.Millisecond, nil), Warning},
+		{evaluateClock(now, now, 16*time.Second, nil), Warning},
+		{evaluateClock(now, now, 0, unix.EPERM), Unchecked},
 	} {
 		if c.got.Result != c.want {
 			t.Errorf("%d: %+v, want %s", i, c.got, c.want)

@@ -116,7 +116,7 @@ func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
 	good = c.passes(subject, err) && good
 	for _, token := range tokens {
 		path := filepath.Join(dir, token.Name())
-		closed := firstClosed(path)
+		closed := firstInaccessible(path)
 		if closed == "" {
 			continue
 		}
@@ -131,7 +131,7 @@ func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
 			result, good = Failed, false
 		}
 		c.add(subject, result, fmt.Sprintf("user %s cannot read and write %s, so the module hides that token or its keys", c.Account.User, closed),
-			"if the token is for Keyferry: "+c.takeOver(path))
+			"if the token is for Keyferry: "+c.chownCommand(path))
 	}
 	return good
 }

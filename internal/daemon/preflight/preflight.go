@@ -80,7 +80,7 @@ func (c *checker) ok(subject, format string, args ...any) {
 
 // passes reports whether err is nil, and otherwise adds it as a failure.
 func (c *checker) passes(subject string, err error) bool {
-	if r, ok := errors.AsType[*remedied](err); ok {
+	if r, ok := errors.AsType[*remedyError](err); ok {
 		c.add(subject, r.result, r.text, r.remedy)
 	} else if err != nil {
 		c.add(subject, Failed, err.Error(), "")
@@ -88,15 +88,15 @@ func (c *checker) passes(subject string, err error) bool {
 	return err == nil
 }
 
-// A remedied is an error with separate cause and remedy.
-type remedied struct {
+// A remedyError is an error with separate cause and remedy.
+type remedyError struct {
 	result       Result
 	text, remedy string
 }
 
-func (r *remedied) Error() string { return r.text + ": " + r.remedy }
+func (r *remedyError) Error() string { return r.text + ": " + r.remedy }
 
-func failure(text, remedy string) error { return &remedied{Failed, text, remedy} }
+func failure(text, remedy string) error { return &remedyError{Failed, text, remedy} }
 
 func run(ctx context.Context, q request) []Finding {
 	c := &checker{request: q, onCards: slices.Clone(q.Daemon.Cards)}
@@ -139,7 +139,7 @@ func (c *checker) configuration() bool {
 		c.ok(subject, "%s is valid, for node %s", c.Path, c.cfg.Name)
 	}
 	if info, err := os.Stat(c.Path); err == nil && info.Mode()&0o002 != 0 {
-		c.add(subject, Warning, "all users can change "+c.Path+", and so load their own code into the daemon's workers", "chmod o-w "+quoted(c.Path))
+		c.add(subject, Warning, "all users can change "+c.Path+", and so load their own code into the daemon's workers", "chmod o-w "+shellQuote(c.Path))
 	}
 	if u := c.Account.Unit; u != nil && u.Outdated {
 		c.add("systemd", Warning, "the files of "+systemd.UnitName+" have changed, and this check used the old ones", "systemctl daemon-reload")

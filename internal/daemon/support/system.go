@@ -17,12 +17,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// runLimit limits a program's run time, because a bundle is needed most when something hangs.
-const runLimit = time.Minute
+// runTimeout limits a program's run time, because a bundle is needed most when something hangs.
+const runTimeout = time.Minute
 
 // Run returns the standard output of a program, even if it fails.
 func Run(ctx context.Context, program string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, runLimit, fmt.Errorf("it has not finished in %s", runLimit))
+	ctx, cancel := context.WithTimeoutCause(ctx, runTimeout, fmt.Errorf("it has not finished in %s", runTimeout))
 	defer cancel()
 	var out, errs bytes.Buffer
 	cmd := exec.CommandContext(ctx, program, args...)

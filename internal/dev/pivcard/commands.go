@@ -62,7 +62,7 @@ func (c *Card) transmit(command []byte) ([]byte, Action) {
 		return response(nil, ok), 0
 	}
 	a.data, c.received = append(c.received, a.data...), nil
-	action := c.note(a)
+	action := c.countCommand(a)
 	if action == PullBefore || action == Hang {
 		return nil, action
 	}

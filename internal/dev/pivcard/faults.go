@@ -46,8 +46,8 @@ func (c *Card) Failed() bool { return locked(c, func() bool { return c.fault == 
 // Seen counts the commands of a kind that have reached the card.
 func (c *Card) Seen(kind Command) int { return locked(c, func() int { return c.seen[kind] }) }
 
-// note counts a command, and returns the action that is due.
-func (c *Card) note(a apdu) Action {
+// countCommand counts a command, and returns the action that is due.
+func (c *Card) countCommand(a apdu) Action {
 	kind := a.kind()
 	c.seen[Any]++
 	if kind != Any {

@@ -26,7 +26,7 @@ const (
 	pcscdDir  = "/run/pcscd"
 	vpcd      = "/usr/lib/pcsc/drivers/serial/libifdvpcd.so"
 	firstPort = 35963 // in the namespace; the second reader has the next
-	patience  = time.Minute
+	timeout   = time.Minute
 )
 
 // ReaderName returns pcscd's name for reader 0 or 1.
@@ -131,7 +131,7 @@ func serves(socket string) bool {
 		return false
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(timeout))
 	conn.CloseWrite()
 	_, err = io.Copy(io.Discard, conn)
 	return err == nil
@@ -235,7 +235,7 @@ func (r *Readers) await(t testing.TB, what string, done func() bool) {
 			return false
 		}
 	}
-	if await.Within(patience, func() bool { return ended() || done() }) && !ended() {
+	if await.Within(timeout, func() bool { return ended() || done() }) && !ended() {
 		return
 	}
 	if r.log.count(notIsolated) > 0 {

@@ -81,7 +81,7 @@ func (c *Certificate) Sign(signer crypto.Signer, issuerKey []byte) (*Certificate
 
 // sign signs a certificate or request, and verifies the signature: a faulty one could reveal an RSA key.
 func sign(content, algorithm []byte, signer crypto.Signer, publicKey []byte) ([]byte, error) {
-	for _, s := range signings {
+	for _, s := range signingMethods {
 		if !bytes.Equal(s.algorithm, algorithm) {
 			continue
 		}
@@ -103,8 +103,8 @@ func sign(content, algorithm []byte, signer crypto.Signer, publicKey []byte) ([]
 	return nil, fmt.Errorf("signing with %s is not supported", AlgorithmName(algorithm))
 }
 
-// A signing holds a signature algorithm with the key type and options that it needs.
-type signing struct {
+// A signingMethod holds a signature algorithm with the key type and options that it needs.
+type signingMethod struct {
 	keyType   string
 	algorithm []byte
 	opts      crypto.SignerOpts
@@ -113,7 +113,7 @@ type signing struct {
 var (
 	derNull = encode(asn1.NULL)
 
-	signings = []signing{
+	signingMethods = []signingMethod{
 		{pubkey.RSA, algorithmID("1.2.840.113549.1.1.11", derNull), crypto.SHA256},
 		{pubkey.RSA, algorithmID("1.2.840.113549.1.1.12", derNull), crypto.SHA384},
 		{pubkey.RSA, algorithmID("1.2.840.113549.1.1.13", derNull), crypto.SHA512},
@@ -133,11 +133,11 @@ func algorithmID(id OID, parameters ...[]byte) []byte {
 }
 
 // pssSigning returns RSA-PSS with a salt as long as the digest, which all programs accept.
-func pssSigning(hash crypto.Hash) signing {
+func pssSigning(hash crypto.Hash) signingMethod {
 	h := algorithmID(hashIDs[hash], derNull)
 	parameters := encode(asn1.SEQUENCE, encode(tagged(0), h), encode(tagged(1), algorithmID(mgf1, h)),
 		encode(tagged(2), encodeInteger(big.NewInt(int64(hash.Size())))))
-	return signing{pubkey.RSA, algorithmID(keyPSS, parameters), &rsa.PSSOptions{Hash: hash, SaltLength: rsa.PSSSaltLengthEqualsHash}}
+	return signingMethod{pubkey.RSA, algorithmID(keyPSS, parameters), &rsa.PSSOptions{Hash: hash, SaltLength: rsa.PSSSaltLengthEqualsHash}}
 }
 
 // ChooseAlgorithm returns the algorithm with which a key signs: like an earlier one if that is still secure, and otherwise
@@ -164,7 +164,7 @@ func ChooseAlgorithm(publicKey, earlier []byte) ([]byte, error) {
 		return pssSigning(hash).algorithm, nil
 	}
 	var usual []byte
-	for _, s := range signings {
+	for _, s := range signingMethods {
 		switch {
 		case s.keyType != key.Type:
 		case firstOID(s.algorithm) == firstOID(earlier):
@@ -213,7 +213,7 @@ func ChooseAllowed(publicKey, earlier []byte, allows func(crypto.SignerOpts) boo
 		return nil, err
 	}
 	var other []byte
-	for _, s := range signings {
+	for _, s := range signingMethods {
 		switch {
 		case s.keyType != key.Type || !allows(s.opts):
 		case string(s.algorithm) == string(usual):

@@ -51,7 +51,7 @@ func (c *Certificate) Describe() (fields []Field) {
 	for _, e := range c.Extensions {
 		values := c.values(e)
 		if len(values) == 0 {
-			values = []string{readable(e.Value)}
+			values = []string{formatDER(e.Value)}
 		}
 		fields = append(fields, Field{ExtensionName(e.ID), values, e.Critical})
 	}
@@ -109,7 +109,7 @@ func itemValue(id OID, item []byte) string {
 	case id == AlternativeNames || id == IssuerNames:
 		return generalName(item).String()
 	case id == Policies && firstOID(item) != "":
-		return strings.TrimSpace(string(firstOID(item)) + " " + readable(rest))
+		return strings.TrimSpace(string(firstOID(item)) + " " + formatDER(rest))
 	case id == CRLDistribution && CRLs.text(item) != "":
 		return CRLs.text(item)
 	case id == AuthorityAccess && IssuerURLs.text(item) != "":
@@ -117,7 +117,7 @@ func itemValue(id OID, item []byte) string {
 	case id == AuthorityAccess && OCSPURLs.text(item) != "":
 		return "OCSP " + OCSPURLs.text(item)
 	}
-	return readable(item)
+	return formatDER(item)
 }
 
 func (c *Certificate) authorityValues(a Authority) (values []string) {
@@ -149,9 +149,9 @@ func DescribeKey(publicKey []byte) []string {
 	return []string{kind, fmt.Sprintf("SHA-256 %x", sha256.Sum256(publicKey))}
 }
 
-// readable shows DER of unknown meaning: its texts, identifiers and numbers, and the rest in hexadecimal. Long values are
+// formatDER shows DER of unknown meaning: its texts, identifiers and numbers, and the rest in hexadecimal. Long values are
 // cut, and identified by their hash.
-func readable(der []byte) string {
+func formatDER(der []byte) string {
 	const longest = 300
 	text := dump(der, 0)
 	if len(text) > longest {

@@ -59,9 +59,9 @@ func (n generalName) String() string {
 	case n.form() == directoryForm:
 		return "directory:" + Name(in).String()
 	case n.form() == otherForm && readOID(&in, &id) && id == userPrincipalName:
-		return "UPN:" + readable(contents(in))
+		return "UPN:" + formatDER(contents(in))
 	}
-	return "other:" + readable(n)
+	return "other:" + formatDER(n)
 }
 
 // formOf splits user input into the form of a name and its value. Without a prefix, the form is inferred from the value.

@@ -66,12 +66,12 @@ func Verify(algorithm, publicKey, signed, signature []byte) error {
 	case s.family == familyDSA && kind == keyDSA:
 		err = s.verifyDSA(key, parameters, sum(s.hash, signed), signature)
 	case s.family == familyEd25519 && kind == keyEd25519:
-		err = verdict(len(key) == ed25519.PublicKeySize && ed25519.Verify([]byte(key), signed, signature))
+		err = verifyResult(len(key) == ed25519.PublicKeySize && ed25519.Verify([]byte(key), signed, signature))
 	case s.family == familyEd448 && kind == keyEd448:
-		err = verdict(ed448.Verify([]byte(key), signed, signature, ""))
+		err = verifyResult(ed448.Verify([]byte(key), signed, signature, ""))
 	case pubkey.MLDSAOf(string(kind)) == s.family:
 		public, invalid := pubkey.NewMLDSA(s.family, key)
-		err = verdict(invalid == nil && public.Verify(signed, signature))
+		err = verifyResult(invalid == nil && public.Verify(signed, signature))
 	}
 	if err == nil && s.hash == crypto.MD5 {
 		return &AlgorithmError{Name: s.String(), Refused: true}
@@ -101,19 +101,19 @@ func (c *Certificate) SelfSigned() bool {
 	return err == nil
 }
 
-func verdict(right bool) error {
+func verifyResult(right bool) error {
 	if !right {
 		return ErrBadSignature
 	}
 	return nil
 }
 
-// sized returns the result of verifying a signature, and also checks the size of the key's modulus.
-func (s scheme) sized(right bool, modulus *big.Int) error {
+// checkModulus returns the result of verifying a signature, and also checks the size of the key's modulus.
+func (s scheme) checkModulus(right bool, modulus *big.Int) error {
 	if right && modulus.BitLen() < minModulusBits {
 		return &AlgorithmError{Name: fmt.Sprintf("%s and a key of %d bits", s, modulus.BitLen()), Refused: true}
 	}
-	return verdict(right)
+	return verifyResult(right)
 }
 
 func sum(with crypto.Hash, parts ...[]byte) []byte {
@@ -124,8 +124,8 @@ func sum(with crypto.Hash, parts ...[]byte) []byte {
 	return h.Sum(nil)
 }
 
-// positives reads exactly n INTEGERs above zero. Like OpenSSL, it treats a missing leading zero as an encoding error, not as a sign.
-func positives(in cryptobyte.String, n int) (list []*big.Int, ok bool) {
+// readPositives reads exactly n INTEGERs above zero. Like OpenSSL, it treats a missing leading zero as an encoding error, not as a sign.
+func readPositives(in cryptobyte.String, n int) (list []*big.Int, ok bool) {
 	for range n {
 		var b cryptobyte.String
 		if !in.ReadASN1(&b, asn1.INTEGER) {
@@ -138,7 +138,7 @@ func positives(in cryptobyte.String, n int) (list []*big.Int, ok bool) {
 
 // verifyRSA follows RFC 8017. crypto/rsa refuses exponents above 31 bits, a mask with another hash, and an empty salt.
 func (s scheme) verifyRSA(key, digest, signature []byte) error {
-	numbers, ok := positives(contents(key), 2)
+	numbers, ok := readPositives(contents(key), 2)
 	if !ok {
 		return ErrBadSignature
 	}
@@ -152,11 +152,11 @@ func (s scheme) verifyRSA(key, digest, signature []byte) error {
 	}
 	m.Exp(m, e, n)
 	if s.family == familyPSS {
-		return s.sized(s.matchesPSS(m, n.BitLen()-1, digest), n)
+		return s.checkModulus(s.matchesPSS(m, n.BitLen()-1, digest), n)
 	}
 	info := encode(asn1.SEQUENCE, encode(asn1.SEQUENCE, hashIDs[s.hash].der(), encode(asn1.NULL)), encode(asn1.OCTET_STRING, digest))
 	padding := size - len(info) - 3
-	return s.sized(padding >= 8 &&
+	return s.checkModulus(padding >= 8 &&
 		bytes.Equal(m.FillBytes(make([]byte, size)), slices.Concat([]byte{0, 1}, bytes.Repeat([]byte{0xff}, padding), []byte{0}, info)), n)
 }
 
@@ -189,24 +189,24 @@ func (s scheme) verifyECDSA(publicKey []byte, parameters cryptobyte.String, dige
 		return &AlgorithmError{Name: s.String() + " on the curve " + cmp.Or(uncheckedNames[id], string(id))}
 	}
 	key, err := pubkey.OfInfo(publicKey)
-	pair, ok := positives(contents(signature), 2)
+	pair, ok := readPositives(contents(signature), 2)
 	if err != nil || !ok {
 		return ErrBadSignature
 	}
 	half := (max(pair[0].BitLen(), pair[1].BitLen()) + 7) / 8
-	return verdict(key.VerifyDigest(digest, append(pair[0].FillBytes(make([]byte, half)), pair[1].FillBytes(make([]byte, half))...)))
+	return verifyResult(key.VerifyDigest(digest, append(pair[0].FillBytes(make([]byte, half)), pair[1].FillBytes(make([]byte, half))...)))
 }
 
 func (s scheme) verifyDSA(key, parameters, digest, signature []byte) error {
-	group, ok := positives(contents(parameters), 3)
+	group, ok := readPositives(contents(parameters), 3)
 	if !ok || group[0].BitLen() > maxModulusBits || group[1].BitLen() > maxSubgroupBits {
 		return &AlgorithmError{Name: s.String() + " and a key with inherited or unusual parameters"}
 	}
-	y, isKey := positives(key, 1)
-	pair, ok := positives(contents(signature), 2)
+	y, isKey := readPositives(key, 1)
+	pair, ok := readPositives(contents(signature), 2)
 	if !isKey || !ok {
 		return ErrBadSignature
 	}
 	public := dsa.PublicKey{Parameters: dsa.Parameters{P: group[0], Q: group[1], G: group[2]}, Y: y[0]}
-	return s.sized(dsa.Verify(&public, digest[:min(len(digest), public.Q.BitLen()/8)], pair[0], pair[1]), public.P)
+	return s.checkModulus(dsa.Verify(&public, digest[:min(len(digest), public.Q.BitLen()/8)], pair[0], pair[1]), public.P)
 }

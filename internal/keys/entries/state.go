@@ -18,16 +18,16 @@ type Slot struct {
 	now      time.Time
 	decoded  map[reconcile.Encoded]reconcile.Entry
 	shared   map[string]reconcile.Goal // by fingerprint
-	compared map[pairing][]reconcile.Difference
-	helps    map[pairing]bool
+	compared map[comparisonKey][]reconcile.Difference
+	helps    map[comparisonKey]bool
 	removed  map[string]map[string]bool        // by node: see Removed
 	trusted  map[string]bool                   // by node: see Counts
 	names    map[string]map[[2]string][]string // by node: see Conflict
 	trusts   map[string]bool                   // by node: whether it trusts all that participate
 }
 
-// A pairing is a cache key for a comparison whose result is the same for all nodes with these entries.
-type pairing struct {
+// A comparisonKey is a cache key for a comparison whose result is the same for all nodes with these entries.
+type comparisonKey struct {
 	fp            string
 	mine, offered reconcile.Encoded
 	barred        string
@@ -37,7 +37,7 @@ type pairing struct {
 func In(s *cluster.State, slot cluster.Slot, now time.Time) *Slot {
 	return &Slot{state: s, slot: slot, held: s.Keys[slot.Label], now: now,
 		decoded: map[reconcile.Encoded]reconcile.Entry{}, shared: map[string]reconcile.Goal{}, trusts: map[string]bool{},
-		compared: map[pairing][]reconcile.Difference{}, helps: map[pairing]bool{}, removed: map[string]map[string]bool{}}
+		compared: map[comparisonKey][]reconcile.Difference{}, helps: map[comparisonKey]bool{}, removed: map[string]map[string]bool{}}
 }
 
 // Copy returns the copy of a key on a node, and whether the node has reported an entry for it. The caller must not change it.
@@ -57,8 +57,8 @@ func (s *Slot) Copy(node, fp string) (reconcile.Copy, bool) {
 
 // Differences compares the copy on a node with the goal of all nodes that count, even if this one does not trust them.
 func (s *Slot) Differences(node, fp string) []reconcile.Difference {
-	barred := s.barred(node, fp, s.all(fp))
-	asked := pairing{fp: fp, mine: s.held[node].Keys[fp].Entry, barred: strings.Join(barred, " ")}
+	barred := s.excludedIssuers(node, fp, s.all(fp))
+	asked := comparisonKey{fp: fp, mine: s.held[node].Keys[fp].Entry, barred: strings.Join(barred, " ")}
 	list, known := s.compared[asked]
 	if mine, listed := s.Copy(node, fp); listed && !known && s.all(fp).ID.Digest != "" { // else none of them has the key
 		list = s.all(fp).Without(barred).Compare(mine.Entry)
@@ -111,12 +111,12 @@ func (s *Slot) Goal(node, fp string, more ...reconcile.Copy) reconcile.Goal {
 		followed := s.copies(fp, func(other string) bool { return other == node || s.slot.Takes(other) && s.state.Trusts(node, other) })
 		g = reconcile.Merge(append(followed, more...)...)
 	}
-	return g.Without(s.barred(node, fp, g))
+	return g.Without(s.excludedIssuers(node, fp, g))
 }
 
-// barred returns the issuers of a goal that a node does not take, because they belong to another of its keys: one from which they
+// excludedIssuers returns the issuers of a goal that a node does not take, because they belong to another of its keys: one from which they
 // were removed, or one with the same ID.
-func (s *Slot) barred(node, fp string, g reconcile.Goal) (digests []string) {
+func (s *Slot) excludedIssuers(node, fp string, g reconcile.Goal) (digests []string) {
 	mine, _ := s.Copy(node, fp)
 	for _, i := range g.Issuers {
 		if !mine.HasIssuer(i.Digest) && (s.Removed(node, i.Digest) || i.Beside && s.owned(node, s.held[node].Keys[fp].ID, i.Digest)) {
@@ -155,7 +155,7 @@ func (s *Slot) owned(node, id, digest string) bool {
 
 // Helps reports whether a package from one node would change the copy on another.
 func (s *Slot) Helps(from, to, fp string) bool {
-	asked := pairing{fp, s.held[to].Keys[fp].Entry, s.held[from].Keys[fp].Entry, strings.Join(s.barred(to, fp, s.all(fp)), " ")}
+	asked := comparisonKey{fp, s.held[to].Keys[fp].Entry, s.held[from].Keys[fp].Entry, strings.Join(s.excludedIssuers(to, fp, s.all(fp)), " ")}
 	if asked.mine.IsZero() || asked.offered.IsZero() || from == to {
 		return false
 	}

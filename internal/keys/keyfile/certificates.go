@@ -23,7 +23,7 @@ func isCertificate(v value) bool {
 func (f *file) addCertificate(v value) error {
 	switch {
 	case !isCertificate(v):
-		return damaged("a certificate")
+		return damagedError("a certificate")
 	case slices.ContainsFunc(f.certs, func(der []byte) bool { return bytes.Equal(der, v.raw) }):
 		return nil
 	case len(f.certs) == maxCertificates:
@@ -35,7 +35,7 @@ func (f *file) addCertificate(v value) error {
 
 // addPKCS7 takes the certificates of a SignedData.
 func (f *file) addPKCS7(signed items) error {
-	f.instead = "a PKCS #7 file"
+	f.actualType = "a PKCS #7 file"
 	if list := signed.at(3); list.tag == tag0 {
 		for _, c := range list.items() {
 			if err := f.addCertificate(c); err != nil {

@@ -68,7 +68,7 @@ func digestOf(oid string) (digest, error) {
 	if at := slices.IndexFunc(digests, func(d digest) bool { return oid == d.oid || oid == d.hmac }); at >= 0 {
 		return digests[at], nil
 	}
-	return digest{}, unknown("hash", oid)
+	return digest{}, unknownError("hash", oid)
 }
 
 // cost returns the work of hashing a number of times for each block of a key.
@@ -111,13 +111,13 @@ const (
 	oidScrypt = "1.3.6.1.4.1.11591.4.11"
 )
 
-var errParameters = damaged("the description of the encryption")
+var errParameters = damagedError("the description of the encryption")
 
 // parseKDF reads the key derivation of PBES2 or PBMAC1 (RFC 8018, RFC 7914). size is 0 if it names no size of the key.
 func parseKDF(algorithm value) (k kdf, size int, err error) {
 	oid, params := algorithm.algorithm()
 	if oid != oidPBKDF2 && oid != oidScrypt {
-		return k, 0, unknown("key derivation", oid)
+		return k, 0, unknownError("key derivation", oid)
 	}
 	l := params.items()
 	salt, n := l.at(0).octets(), l.at(1).count()

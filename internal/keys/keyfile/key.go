@@ -19,7 +19,7 @@ const (
 	maxRSABits = 16384
 )
 
-var errKey = damaged("the private key")
+var errKey = damagedError("the private key")
 
 func otherType(name string) error {
 	return fmt.Errorf("the key is of the type %s, but only RSA, EC, Ed25519 and ML-DSA keys can be imported: create a new key", name)

@@ -59,10 +59,10 @@ type file struct {
 	passwords keyring
 	work      budget
 
-	keys    []entry
-	certs   [][]byte
-	curve   []byte // of an EC PARAMETERS block
-	instead string // the type of the file, reported if it has no key
+	keys       []entry
+	certs      [][]byte
+	curve      []byte // of an EC PARAMETERS block
+	actualType string // the type of the file, reported if it has no key
 }
 
 // An entry is a key that was found. It is decrypted and parsed only if it is chosen.
@@ -183,13 +183,13 @@ func (f *file) noKey() error {
 	case len(f.certs) > 0:
 		return errors.New("there is no private key in this file, only certificates: export it again with the key. " +
 			"For a key that is already in the slot, use \"keyferry keys import-certificate\"")
-	case f.instead != "":
-		return fmt.Errorf("there is no private key in this file: it is %s. Use the file with the private key", f.instead)
+	case f.actualType != "":
+		return fmt.Errorf("there is no private key in this file: it is %s. Use the file with the private key", f.actualType)
 	}
 	return errors.New("there is no private key in this file: it is not PKCS #12, PKCS #8, PEM, OpenSSH or JWK")
 }
 
-// damaged returns the error for a malformed part of a file.
-func damaged(part string) error {
+// damagedError returns the error for a malformed part of a file.
+func damagedError(part string) error {
 	return fmt.Errorf("%s is damaged or cut off: copy or export the file again", part)
 }

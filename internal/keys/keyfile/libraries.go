@@ -81,7 +81,7 @@ func (f *file) checkSSH(content []byte) error {
 func (f *file) scanJWK(text []byte) error {
 	var set struct{ Keys []json.RawMessage }
 	if json.Unmarshal(text, &set) != nil {
-		return damaged("the JSON")
+		return damagedError("the JSON")
 	}
 	if set.Keys == nil {
 		set.Keys = append(set.Keys, text)
@@ -89,7 +89,7 @@ func (f *file) scanJWK(text []byte) error {
 	for _, raw := range set.Keys {
 		var head struct{ Kid, N, D, P, Q string }
 		if json.Unmarshal(raw, &head) != nil || head.D == "" {
-			f.instead = "JSON without a private JWK"
+			f.actualType = "JSON without a private JWK"
 			continue
 		}
 		err := f.add(entry{head.Kid, raw, func() (*Key, error) {

@@ -32,28 +32,28 @@ func newPassword(typed []byte) password {
 	composed := norm.NFC.String(text)
 	p := password{octets: [][]byte{bytes.Clone(typed)}}
 	for _, s := range []string{text, composed, norm.NFD.String(text)} {
-		p.octets = with(p.octets, []byte(s))
-		p.bmp = with(p.bmp, bmpString(utf16.Encode([]rune(s))))
+		p.octets = appendUnique(p.octets, []byte(s))
+		p.bmp = appendUnique(p.bmp, bmpString(utf16.Encode([]rune(s))))
 	}
 	if western, err := charmap.Windows1252.NewEncoder().String(composed); err == nil {
-		p.octets = with(p.octets, []byte(western))
+		p.octets = appendUnique(p.octets, []byte(western))
 	}
 	for _, b := range p.octets { // OpenSSL before 1.1.0 took each byte for a character
 		units := make([]uint16, len(b))
 		for i, c := range b {
 			units[i] = uint16(c)
 		}
-		p.bmp = with(p.bmp, bmpString(units))
+		p.bmp = appendUnique(p.bmp, bmpString(units))
 	}
 	var low []byte // Bouncy Castle keeps the low byte of each character
 	for _, unit := range utf16.Encode([]rune(composed)) {
 		low = append(low, byte(unit))
 	}
-	p.octets = with(with(p.octets, low), p.bmp[0]) // older NSS used the form of PKCS #12 for PKCS #5, too
+	p.octets = appendUnique(appendUnique(p.octets, low), p.bmp[0]) // older NSS used the form of PKCS #12 for PKCS #5, too
 	return p
 }
 
-func with(list [][]byte, b []byte) [][]byte {
+func appendUnique(list [][]byte, b []byte) [][]byte {
 	if slices.ContainsFunc(list, func(o []byte) bool { return bytes.Equal(o, b) }) {
 		return list
 	}

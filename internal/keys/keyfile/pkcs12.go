@@ -26,15 +26,15 @@ const (
 )
 
 var (
-	errPKCS12    = damaged("the PKCS #12 file")
+	errPKCS12    = damagedError("the PKCS #12 file")
 	errPublicKey = errors.New("the PKCS #12 file is signed or encrypted with another key, which is not supported: export it again with a password")
 )
 
 // A pfx is a PKCS #12 file while it is read.
 type pfx struct {
 	*file
-	safes    []sealed // encrypted lists of bags
-	shrouded []value  // encrypted keys
+	safes    []encrypted // encrypted lists of bags
+	shrouded []value     // encrypted keys
 }
 
 // scanPKCS12 reads the unencrypted parts first, to avoid needless password prompts.
@@ -49,7 +49,7 @@ func (f *file) scanPKCS12(l items) error {
 		return errPKCS12
 	}
 	p := pfx{file: f}
-	f.instead = "a PKCS #12 file without one"
+	f.actualType = "a PKCS #12 file without one"
 	for _, part := range parts {
 		if err := p.part(part.items()); err != nil {
 			return f.convertPKCS12(err)
@@ -85,7 +85,7 @@ func (p *pfx) part(l items) error {
 		if !info.begin(tagOID, tagSequence, tag0) {
 			return errPKCS12
 		}
-		safe, err := newSealed(info[1], info[2].octets())
+		safe, err := newEncrypted(info[1], info[2].octets())
 		p.safes = append(p.safes, safe)
 		return err
 	case oidEnvelopedData:
@@ -159,7 +159,7 @@ func (p *pfx) verify(mac items, content []byte) error {
 	}
 	encrypted := slices.Clone(p.safes)
 	for _, v := range p.shrouded {
-		if s, err := sealedPKCS8(v); err == nil {
+		if s, err := encryptedPKCS8(v); err == nil {
 			encrypted = append(encrypted, s)
 		}
 	}

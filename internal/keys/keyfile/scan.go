@@ -49,7 +49,7 @@ func (f *file) scanBinary(data []byte) error {
 	for isBinary(data) {
 		var v value
 		if v, data = next(data); v.items() == nil {
-			return damaged("the file")
+			return damagedError("the file")
 		}
 		if _, err := f.object(v, ""); err != nil {
 			return err
@@ -71,14 +71,14 @@ func (f *file) object(v value, name string) (known bool, err error) {
 	case isPlainKey(l):
 		return true, f.add(entry{name, v.raw, func() (*Key, error) { return f.plainKey(v) }})
 	case l.begin(tagSequence, tagSequence, tagBits) && !isCertificate(v):
-		f.instead = "a revocation list"
+		f.actualType = "a revocation list"
 		if l[0].items().begin(tagInteger, tagSequence, tagSequence) && l[0].items().at(3).tag&^tag0 == 0 {
-			f.instead = "a certificate request"
+			f.actualType = "a certificate request"
 		}
 	case l.begin(tagSequence, tagSequence, tagBits):
 		return true, f.addCertificate(v)
 	case l.begin(tagSequence, tagBits), len(l) == 2 && l.begin(tagInteger, tagInteger):
-		f.instead = "a public key"
+		f.actualType = "a public key"
 	case l.at(0).oid() == oidSignedData:
 		return true, f.addPKCS7(l.tagged(tag0).items())
 	default:
@@ -125,7 +125,7 @@ func (f *file) block(label, body, name string) error {
 		}
 	}
 	der, ok := fromBase64(pemHeader.ReplaceAllString(body, ""))
-	broken := damaged(fmt.Sprintf("the block %q", label))
+	broken := damagedError(fmt.Sprintf("the block %q", label))
 	switch {
 	case !ok:
 		return broken
@@ -148,7 +148,7 @@ func (f *file) block(label, body, name string) error {
 	case isBinary(der) && parse(der).items() == nil, strings.HasSuffix(label, "CERTIFICATE"), standardKey.MatchString(label):
 		return broken
 	}
-	f.instead = fmt.Sprintf("a PEM file with %q, which is not supported", label)
+	f.actualType = fmt.Sprintf("a PEM file with %q, which is not supported", label)
 	return nil
 }
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// sealed is password-encrypted data.
-type sealed struct {
+// encrypted is password-encrypted data.
+type encrypted struct {
 	kdf   kdf
 	suite suite
 	iv    []byte // nil: it is derived, and follows the key
@@ -44,21 +44,21 @@ var (
 		"DES-EDE3-CBC": des3, "DES-EDE-CBC": des2Key, "DES-CBC": des1}
 )
 
-// newSealed reads a scheme of PKCS #5 or PKCS #12.
-func newSealed(algorithm value, data []byte) (sealed, error) {
+// newEncrypted reads a scheme of PKCS #5 or PKCS #12.
+func newEncrypted(algorithm value, data []byte) (encrypted, error) {
 	oid, params := algorithm.algorithm()
 	l := params.items()
 	if oid == oidPBES2 {
 		return newPBES2(l, data)
 	}
-	s := sealed{data: data}
+	s := encrypted{data: data}
 	salt, iterations := l.at(0).octets(), l.at(1).count()
 	if old, ok := pbes1Suites[oid]; ok {
 		s.suite, s.kdf = old.suite, chainedKDF(old.digest, salt, iterations)
 	} else if s.suite, ok = pkcs12Suites[oid]; ok {
 		s.kdf = keyAndIV(pkcs12KDF(digestSHA1, salt, iterations, forKey), pkcs12KDF(digestSHA1, salt, iterations, forIV), s.suite)
 	} else {
-		return s, unknown("cipher", oid)
+		return s, unknownError("cipher", oid)
 	}
 	if !l.begin(tagOctets, tagInteger) || iterations == 0 {
 		return s, errParameters
@@ -78,12 +78,12 @@ func keyAndIV(key, iv kdf, s suite) kdf {
 	}}
 }
 
-func newPBES2(l items, data []byte) (sealed, error) {
+func newPBES2(l items, data []byte) (encrypted, error) {
 	derive, size, err := parseKDF(l.at(0))
 	if err != nil {
-		return sealed{}, err
+		return encrypted{}, err
 	}
-	s := sealed{kdf: derive, data: data}
+	s := encrypted{kdf: derive, data: data}
 	oid, iv := l.at(1).algorithm()
 	params := iv.items()
 	if fixed, ok := pbes2Suites[oid]; ok {
@@ -105,7 +105,7 @@ func newPBES2(l items, data []byte) (sealed, error) {
 		}
 		s.suite, iv = rc2CBC(cmp.Or(size, (bits+7)/8), bits), params[len(params)-1]
 	} else {
-		return s, unknown("cipher", oid)
+		return s, unknownError("cipher", oid)
 	}
 	if s.iv = iv.octets(); len(s.iv) != s.suite.iv {
 		return s, errParameters
@@ -114,16 +114,16 @@ func newPBES2(l items, data []byte) (sealed, error) {
 }
 
 // check refuses data that no password could decrypt.
-func (s sealed) check() error {
+func (s encrypted) check() error {
 	const gcmNonce = 12
 	if block := s.suite.iv; len(s.data) == 0 || block != 0 && block != gcmNonce && len(s.data)%block != 0 {
-		return damaged("the encrypted data")
+		return damagedError("the encrypted data")
 	}
 	return nil
 }
 
 // open decrypts without parsing the content. The password fits if the result is one complete SEQUENCE.
-func (s sealed) open(p password, work *budget) (v value, ok bool, err error) {
+func (s encrypted) open(p password, work *budget) (v value, ok bool, err error) {
 	size := s.suite.key
 	if s.iv == nil {
 		size += s.suite.iv
@@ -163,7 +163,7 @@ func beginsLikeKey(b []byte) bool {
 }
 
 // decrypt opens a part of the file, and asks for its password if necessary.
-func (f *file) decrypt(part string, s sealed) (v value, err error) {
+func (f *file) decrypt(part string, s encrypted) (v value, err error) {
 	err = f.passwords.unlock(part, func(p password) (ok bool, err error) {
 		v, ok, err = s.open(p, &f.work)
 		return ok, err
@@ -172,7 +172,7 @@ func (f *file) decrypt(part string, s sealed) (v value, err error) {
 }
 
 // opens reports whether a known password decrypts s.
-func (f *file) opens(s sealed) bool {
+func (f *file) opens(s encrypted) bool {
 	ok, err := f.passwords.try(func(p password) (bool, error) {
 		_, ok, err := s.open(p, &f.work)
 		return ok, err
@@ -180,18 +180,18 @@ func (f *file) opens(s sealed) bool {
 	return ok || errors.Is(err, errKey)
 }
 
-// sealedPKCS8 reads an EncryptedPrivateKeyInfo (RFC 5958).
-func sealedPKCS8(v value) (sealed, error) {
+// encryptedPKCS8 reads an EncryptedPrivateKeyInfo (RFC 5958).
+func encryptedPKCS8(v value) (encrypted, error) {
 	l := v.items()
 	if !l.begin(tagSequence, tagOctets) {
-		return sealed{}, errKey
+		return encrypted{}, errKey
 	}
-	return newSealed(l[0], l[1].octets())
+	return newEncrypted(l[0], l[1].octets())
 }
 
 // openPKCS8 decrypts and parses a key. convert adds the command for the kind of file that it is in.
 func (f *file) openPKCS8(v value, convert func(error) error) (*Key, error) {
-	s, err := sealedPKCS8(v)
+	s, err := encryptedPKCS8(v)
 	if err != nil {
 		return nil, convert(err)
 	}
@@ -208,14 +208,14 @@ func (f *file) openDEK(name, hexIV string, data []byte) (*Key, error) {
 	if err != nil || len(iv) != suite.iv {
 		return nil, errParameters
 	}
-	s := sealed{chainedKDF(digestMD5, iv[:8], 1), suite, iv, data}
+	s := encrypted{chainedKDF(digestMD5, iv[:8], 1), suite, iv, data}
 	if err := s.check(); err != nil {
 		return nil, err
 	}
 	return f.openKey(s, f.convertKey)
 }
 
-func (f *file) openKey(s sealed, convert func(error) error) (*Key, error) {
+func (f *file) openKey(s encrypted, convert func(error) error) (*Key, error) {
 	v, err := f.decrypt("the key", s)
 	if err != nil {
 		return nil, convert(err)

@@ -15,7 +15,7 @@ type unsupported string
 
 func (u unsupported) Error() string { return string(u) }
 
-func unknown(what, oid string) error {
+func unknownError(what, oid string) error {
 	if oid == "" {
 		return errParameters
 	}
@@ -130,7 +130,7 @@ func (f *file) foreignText(text string) error {
 	case strings.Contains(text, "-----BEGIN PGP "):
 		return errOpenPGP
 	case strings.HasPrefix(text, "ssh-"), strings.HasPrefix(text, "ecdsa-sha2-"), strings.HasPrefix(text, "---- BEGIN SSH2 PUBLIC"):
-		f.instead = "an SSH public key"
+		f.actualType = "an SSH public key"
 	}
 	return nil
 }

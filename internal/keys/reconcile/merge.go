@@ -177,7 +177,7 @@ func known(seen, latest Name) Name {
 	return Name{seen.Digest, min(latest.Version, superseded)}
 }
 
-// lingers reports whether some copy still has an object.
-func (g Goal) lingers(digest string) bool {
+// anyCopyHas reports whether some copy still has an object.
+func (g Goal) anyCopyHas(digest string) bool {
 	return slices.ContainsFunc(g.copies, func(c Copy) bool { return c.Object(digest).Held() })
 }

@@ -138,7 +138,7 @@ func (g Goal) remember(e *Entry) {
 		return
 	}
 	need := func(o Object) Version {
-		if g.lingers(o.Digest) {
+		if g.anyCopyHas(o.Digest) {
 			return Pending + 1
 		}
 		return o.Removed

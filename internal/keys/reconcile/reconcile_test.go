@@ -156,24 +156,24 @@ func TestMissedDeletion(t *testing.T) {
 }
 
 func TestUpgrade(t *testing.T) {
-	upgrade := func(s *slot, node int, text string, was Earlier) {
+	upgrade := func(s *slot, node int, text string, was Legacy) {
 		s.index++
 		s.copies[node].Entry = s.goal().Upgrade(seen(text), was).Stamp(s.index)
 	}
 	t.Run("a change that was not followed yet", func(t *testing.T) {
 		s := newSlot("i old a=old")
-		upgrade(s, 1, "i new b=new", Earlier{Latest: true, Listed: []string{"b"}, Removed: []string{"a"}})
+		upgrade(s, 1, "i new b=new", Legacy{Latest: true, Listed: []string{"b"}, Removed: []string{"a"}})
 		s.settle(t, "i new b=new")
 	})
 	t.Run("a renewal in a closed slot", func(t *testing.T) {
 		s := newSlot("i old a=old")
 		s.report(0, "i new a=new")
-		upgrade(s, 2, "i old b=old", Earlier{Listed: []string{"a"}})
+		upgrade(s, 2, "i old b=old", Legacy{Listed: []string{"a"}})
 		s.settle(t, "i new b=new")
 	})
 	t.Run("a public key object that was copied without its label", func(t *testing.T) {
 		s := newSlot("i k public=k")
-		upgrade(s, 1, "i k public=own", Earlier{Oldest: true})
+		upgrade(s, 1, "i k public=own", Legacy{Oldest: true})
 		s.settle(t, "i k public=own")
 	})
 }

@@ -2,8 +2,8 @@ package reconcile
 
 import "slices"
 
-// Earlier holds the data that protocol 3 records for a copy.
-type Earlier struct {
+// Legacy holds the data that protocol 3 records for a copy.
+type Legacy struct {
 	Latest bool // it was changed after its first report, and no other copy was changed later
 	Oldest bool // the other copies were made from it
 
@@ -14,7 +14,7 @@ type Earlier struct {
 
 // Upgrade returns the first entry of a copy that was listed under protocol 3. A change that other nodes had not followed by then
 // still counts.
-func (g Goal) Upgrade(seen Entry, was Earlier) Entry {
+func (g Goal) Upgrade(seen Entry, was Legacy) Entry {
 	version := func(changed bool) Version {
 		switch {
 		case changed:

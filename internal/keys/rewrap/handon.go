@@ -24,7 +24,7 @@ func Relay(ctx context.Context, admin func() (*hsm.Token, error), scheme string)
 		return nil, err
 	}
 	r, err := token.Relay(ctx, scheme)
-	return r, explain(scheme, err)
+	return r, wrapRelayError(scheme, err)
 }
 
 // HandOn wraps the package keys of parcels for another address. The keys stay wrapped as they are.
@@ -33,31 +33,31 @@ func HandOn(ctx context.Context, by Opener, from, to Address, parcels ...Parcel)
 	for i, p := range parcels {
 		exp, err := by.HandOn(ctx, from.Envelope(p, hsm.Ref{}))
 		if err != nil {
-			return nil, explain(SchemeOf(from.Transport), err)
+			return nil, wrapRelayError(SchemeOf(from.Transport), err)
 		}
 		handed[i], err = to.Wrap(ctx, exp)
 		exp.Close()
 		if err != nil {
-			return nil, explain(SchemeOf(to.Transport), err)
+			return nil, wrapRelayError(SchemeOf(to.Transport), err)
 		}
 		handed[i].Keys = p.Keys
 	}
 	return handed, nil
 }
 
-// Reaches returns ErrNoRelay if the admin token refuses to rewrap package keys from the backup key to a transport key. It tries that
+// CheckRelay returns ErrNoRelay if the admin token refuses to rewrap package keys from the backup key to a transport key. It tries that
 // with a package key that protects nothing. Other faults are left to the real attempt.
-func Reaches(ctx context.Context, admin func() (*hsm.Token, error), transport []byte) error {
+func CheckRelay(ctx context.Context, admin func() (*hsm.Token, error), transport []byte) error {
 	if SchemeOf(transport) == hsm.Scheme {
 		return nil
 	}
-	if err := trial(ctx, admin, transport); errors.Is(err, ErrNoRelay) {
+	if err := tryRelay(ctx, admin, transport); errors.Is(err, ErrNoRelay) {
 		return err
 	}
 	return nil
 }
 
-func trial(ctx context.Context, admin func() (*hsm.Token, error), transport []byte) error {
+func tryRelay(ctx context.Context, admin func() (*hsm.Token, error), transport []byte) error {
 	token, err := admin()
 	if err != nil {
 		return err
@@ -86,8 +86,8 @@ const (
 	parameterInvalid = 0x71 // CKR_MECHANISM_PARAM_INVALID
 )
 
-// explain adds ErrNoRelay to the error of an admin token that refuses RSA, as opposed to one that has failed.
-func explain(scheme string, err error) error {
+// wrapRelayError adds ErrNoRelay to the error of an admin token that refuses RSA, as opposed to one that has failed.
+func wrapRelayError(scheme string, err error) error {
 	e, ok := errors.AsType[*hsm.Error](err)
 	if ok && scheme == hsm.SchemeRSA && (e.Code == hsm.Unsupported || e.Code == hsm.BadWrapped || e.RV == argumentsBad || e.RV == parameterInvalid) {
 		return fmt.Errorf("%w (%w)", ErrNoRelay, err)

@@ -32,7 +32,7 @@ func InletOf(ctx context.Context, token *hsm.Token, node string, schemes []strin
 	if scheme[0] == hsm.Scheme {
 		in.Public, err = tokens.EnsureTransport(ctx, token, node)
 	}
-	if scheme[0] != hsm.Scheme || schemes == nil && err == nil && !agrees(ctx, token, in.Public) {
+	if scheme[0] != hsm.Scheme || schemes == nil && err == nil && !supportsECDH(ctx, token, in.Public) {
 		in.Public, err = tokens.EnsureRSA(ctx, token, node)
 	}
 	if err != nil {
@@ -50,8 +50,8 @@ func InletOf(ctx context.Context, token *hsm.Token, node string, schemes []strin
 	return in, nil
 }
 
-// agrees reports whether a token can use ECDH. That is not known while its self-test is running.
-func agrees(ctx context.Context, token *hsm.Token, point []byte) bool {
+// supportsECDH reports whether a token can use ECDH. That is not known while its self-test is running.
+func supportsECDH(ctx context.Context, token *hsm.Token, point []byte) bool {
 	exp, err := token.Export(ctx)
 	if err != nil {
 		return false

@@ -72,11 +72,11 @@ func TestAdminWithoutOAEP(t *testing.T) {
 		t.Errorf("passed on: %v", err)
 	}
 	inlet := exp.relay.Public // any RSA key
-	if err := Reaches(t.Context(), source.Admin, inlet); !errors.Is(err, ErrNoRelay) {
+	if err := CheckRelay(t.Context(), source.Admin, inlet); !errors.Is(err, ErrNoRelay) {
 		t.Errorf("before a restore: %v", err)
 	}
 	able := startToken(t, "calls 210B 210A\noaep\n")
-	if err := trial(t.Context(), func() (*hsm.Token, error) { return able, nil }, inlet); err != nil {
+	if err := tryRelay(t.Context(), func() (*hsm.Token, error) { return able, nil }, inlet); err != nil {
 		t.Errorf("an admin token with RSA-OAEP: %v", err)
 	}
 	source.Schemes = []string{}

@@ -28,8 +28,8 @@ const (
 )
 
 const (
-	lookEvery = time.Second                       // between checks for a new enrollment
-	drainFor  = failover.Patience + 5*time.Second // for calls in flight
+	reloadInterval = time.Second                           // between checks for a new enrollment
+	drainTimeout   = failover.RetryTimeout + 5*time.Second // for calls in flight
 )
 
 // A Handler answers one connection of the module until it ends.
@@ -49,14 +49,14 @@ type Config struct {
 
 type agent struct {
 	Config
-	open    census
+	conns   connCounter
 	work    sync.WaitGroup
 	refused sync.Map // when the refusal of each user was last logged
 
 	mu      sync.Mutex
 	service *service
 	file    fs.FileInfo // of the enrollment, when it was last read
-	damaged error       // the error of that read
+	loadErr error       // the error of that read
 }
 
 // A service serves programs with one enrollment, or without any.
@@ -77,15 +77,15 @@ func Run(ctx context.Context, config Config) error {
 		return err
 	}
 	a := &agent{Config: config}
-	a.look()
+	a.reload()
 	var accepting sync.WaitGroup
 	accepting.Go(func() { a.accept(listeners[0], a.serveModule) })
 	accepting.Go(func() { a.accept(listeners[1], a.serveStatus) })
 	notify(a.Log, "READY=1")
 	for ctx.Err() == nil {
 		select {
-		case <-time.After(lookEvery):
-			a.look()
+		case <-time.After(reloadInterval):
+			a.reload()
 		case <-ctx.Done():
 		}
 	}
@@ -100,17 +100,17 @@ func Run(ctx context.Context, config Config) error {
 	return nil
 }
 
-func (a *agent) look() {
+func (a *agent) reload() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.lookLocked()
+	a.reloadLocked()
 }
 
-// lookLocked starts a new service if the enrollment was created, replaced or removed. The caller holds a.mu.
-func (a *agent) lookLocked() {
+// reloadLocked starts a new service if the enrollment was created, replaced or removed. The caller holds a.mu.
+func (a *agent) reloadLocked() {
 	dir := store(a.Dir)
 	file, err := os.Stat(dir.path(enrollmentFile))
-	if err == nil && a.damaged == nil && a.file != nil && os.SameFile(file, a.file) && file.ModTime().Equal(a.file.ModTime()) {
+	if err == nil && a.loadErr == nil && a.file != nil && os.SameFile(file, a.file) && file.ModTime().Equal(a.file.ModTime()) {
 		return
 	}
 	a.file = file
@@ -121,10 +121,10 @@ func (a *agent) lookLocked() {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	if err != nil && a.damaged == nil {
+	if err != nil && a.loadErr == nil {
 		a.Log.Error("the enrollment cannot be used", "error", err)
 	}
-	a.damaged = err
+	a.loadErr = err
 	if a.service != nil {
 		if err != nil || bytes.Equal(a.service.secret, e.Secret) {
 			return // the enrollment in memory still works
@@ -144,14 +144,14 @@ func (a *agent) start(e enrollment) *service {
 	if e.Secret != nil {
 		status = fmt.Sprintf(`Client %s of the cluster %s. For problems, run "keyferry-client status".`, e.Client, e.Cluster)
 		a.Log.Info("the agent is serving", "socket", a.Socket, "client", e.Client, "cluster", e.Cluster, "token", e.Slot)
-		a.work.Go(func() { s.keepRenewing(s.open) })
+		a.work.Go(func() { s.renewLoop(s.open) })
 	} else {
 		a.Log.Info("the agent is waiting for an enrollment", "socket", a.Socket, "dir", a.Dir)
 	}
 	notify(a.Log, "STATUS="+status)
 	a.work.Go(func() {
 		<-s.open.Done()
-		defer time.AfterFunc(drainFor, end).Stop()
+		defer time.AfterFunc(drainTimeout, end).Stop()
 		s.calls.Wait()
 		end()
 		s.slot.Close()
@@ -176,19 +176,19 @@ func (a *agent) accept(ln net.Listener, serve func(context.Context, *service, *n
 			conn.Close()
 			continue
 		}
-		if !a.open.enter(who.user) {
+		if !a.conns.acquire(who.user) {
 			a.refuse(who, "too many connections are open")
 			conn.Close()
 			continue
 		}
 		a.mu.Lock()
-		a.lookLocked() // a program may start right after the enrollment
+		a.reloadLocked() // a program may start right after the enrollment
 		s := a.service
 		s.calls.Add(1)
 		a.mu.Unlock()
 		go func() {
 			defer s.calls.Done()
-			defer a.open.leave(who.user)
+			defer a.conns.release(who.user)
 			defer conn.Close()
 			// Requests that were already sent are still answered. The module's next write fails, so it reconnects.
 			defer context.AfterFunc(s.open, func() { conn.CloseRead() })()

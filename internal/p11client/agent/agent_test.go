@@ -119,7 +119,7 @@ func TestJudge(t *testing.T) {
 	} {
 		var r Report
 		c.a.Name, c.b.Name = "a", "b"
-		r.judge(e, []failover.NodeState{c.a, c.b}, time.Now().Add(c.later))
+		r.checkNodes(e, []failover.NodeState{c.a, c.b}, time.Now().Add(c.later))
 		if codes(r.Problems) != c.problems || codes(r.Warnings) != c.warnings {
 			t.Errorf("%v and %v, want %q and %q", r.Problems, r.Warnings, c.problems, c.warnings)
 		}
@@ -148,13 +148,13 @@ func TestCallers(t *testing.T) {
 		t.Errorf("this process is %+v, and has the groups %v", peer, groups)
 	}
 
-	var open census
-	for open.enter(1) {
+	var open connCounter
+	for open.acquire(1) {
 	}
-	if !open.enter(2) || open.byUser[1] != maxPerUser {
+	if !open.acquire(2) || open.byUser[1] != maxPerUser {
 		t.Errorf("one user has %d connections", open.byUser[1])
 	}
-	if open.leave(1); !open.enter(1) {
+	if open.release(1); !open.acquire(1) {
 		t.Error("a closed connection still counts")
 	}
 }

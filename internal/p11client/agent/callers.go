@@ -25,7 +25,7 @@ type Allowed struct{ Users, Groups []uint32 }
 
 // ParseAllowed reads the names or numbers of users and groups.
 func ParseAllowed(users, groups []string) (a Allowed, err error) {
-	a.Users, err = numbers("user", users, func(name string) (string, error) {
+	a.Users, err = lookupIDs("user", users, func(name string) (string, error) {
 		u, err := user.Lookup(name)
 		if err != nil {
 			return "", err
@@ -35,7 +35,7 @@ func ParseAllowed(users, groups []string) (a Allowed, err error) {
 	if err != nil {
 		return a, err
 	}
-	a.Groups, err = numbers("group", groups, func(name string) (string, error) {
+	a.Groups, err = lookupIDs("group", groups, func(name string) (string, error) {
 		g, err := user.LookupGroup(name)
 		if err != nil {
 			return "", err
@@ -45,7 +45,7 @@ func ParseAllowed(users, groups []string) (a Allowed, err error) {
 	return a, err
 }
 
-func numbers(what string, names []string, lookup func(string) (string, error)) (ids []uint32, err error) {
+func lookupIDs(what string, names []string, lookup func(string) (string, error)) (ids []uint32, err error) {
 	for _, name := range names {
 		text, err := lookup(name)
 		if err != nil {
@@ -102,15 +102,15 @@ func peerGroups(fd uintptr) []uint32 {
 	}
 }
 
-// A census counts open connections.
-type census struct {
+// A connCounter counts open connections.
+type connCounter struct {
 	mu     sync.Mutex
 	all    int
 	byUser map[uint32]int
 }
 
-// enter reports whether a user may open another connection, and counts it if so.
-func (c *census) enter(user uint32) bool {
+// acquire reports whether a user may open another connection, and counts it if so.
+func (c *connCounter) acquire(user uint32) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.all >= maxConnections || c.byUser[user] >= maxPerUser {
@@ -124,7 +124,7 @@ func (c *census) enter(user uint32) bool {
 	return true
 }
 
-func (c *census) leave(user uint32) {
+func (c *connCounter) release(user uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.all--

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	// indexHolds limits how long a lower index is ignored after a node confirmed the known one. Later, a lower index means that
+	// staleIndexWindow limits how long a lower index is ignored after a node confirmed the known one. Later, a lower index means that
 	// the cluster was restored and counts from the start, because a node in contact with a majority is not behind for that long.
-	indexHolds = time.Minute
+	staleIndexWindow = time.Minute
 
-	renewEvery = time.Hour // between checks of the certificate's age
-	renewRetry = time.Minute
+	renewInterval = time.Hour // between checks of the certificate's age
+	renewRetry    = time.Minute
 )
 
 // A client uses one enrollment and keeps it up to date.
@@ -32,77 +32,79 @@ type client struct {
 	mu        sync.Mutex
 	state     enrollment
 	confirmed time.Time // when a node last reported state.Index or higher
-	unsaved   error     // the error from storing state
-	unrenewed error     // the error of the last renewal
+	saveErr   error     // the error from storing state
+	renewErr  error     // the error of the last renewal
 }
 
 func newClient(config Config, e enrollment) *client {
 	c := &client{dir: store(config.Dir), log: config.Log, addresses: config.Addresses, state: e, confirmed: time.Now()}
 	c.mu.Lock() // the callback may run immediately
 	defer c.mu.Unlock()
-	c.slot = failover.New(failover.Config{Secret: e.Secret, Log: c.log, Heard: c.heard, Dial: config.dial}, c.known())
+	c.slot = failover.New(failover.Config{Secret: e.Secret, Log: c.log, Heard: c.handleWelcome, Dial: config.dial}, c.failoverClient())
 	return c
 }
 
-// known returns the client for package failover. The caller holds c.mu.
-func (c *client) known() failover.Client {
+// failoverClient returns the client for package failover. The caller holds c.mu.
+func (c *client) failoverClient() failover.Client {
 	addresses := map[string]string{}
 	maps.Copy(addresses, c.state.Addresses)
 	maps.Copy(addresses, c.addresses)
 	return failover.Client{Welcome: c.state.welcome(), Certificate: c.state.Certificate.tls(), Previous: c.state.Previous.tls(), Addresses: addresses}
 }
 
-// heard updates the nodes and rights from a node's reply, if that node's state can be trusted to be the latest.
-func (c *client) heard(w p11client.Welcome) {
+// handleWelcome updates the nodes and rights from a node's reply, if that node's state can be trusted to be the latest.
+func (c *client) handleWelcome(w p11client.Welcome) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !w.Current || len(w.Nodes) == 0 || w.Index < c.state.Index && time.Since(c.confirmed) < indexHolds {
+	if !w.Current || len(w.Nodes) == 0 || w.Index < c.state.Index && time.Since(c.confirmed) < staleIndexWindow {
 		return
 	}
 	old := c.state.welcome()
 	c.confirmed = time.Now()
-	c.state.learn(w)
-	if !same(old, w) {
+	c.state.applyWelcome(w)
+	if !sameWelcome(old, w) {
 		var names []string
 		for _, n := range w.Nodes {
 			names = append(names, n.Name+"="+n.Address)
 		}
 		c.log.Info("the client or its cluster has changed", "nodes", names, "rights", w.Rights)
-		c.slot.Update(c.known())
-	} else if c.unsaved == nil && w.Index >= old.Index {
+		c.slot.Update(c.failoverClient())
+	} else if c.saveErr == nil && w.Index >= old.Index {
 		return
 	}
 	err := c.dir.update(c.state)
-	if err != nil && c.unsaved == nil {
+	if err != nil && c.saveErr == nil {
 		c.log.Error("what has changed cannot be stored", "error", err)
 	}
-	c.unsaved = err
+	c.saveErr = err
 }
 
-func same(a, b p11client.Welcome) bool {
+func sameWelcome(a, b p11client.Welcome) bool {
 	return a.Client == b.Client && a.Cluster == b.Cluster && a.Slot == b.Slot && a.Until.Equal(b.Until) && slices.Equal(a.Rights, b.Rights) &&
 		slices.EqualFunc(a.Nodes, b.Nodes, func(a, b p11client.Node) bool {
 			return a.Name == b.Name && a.Address == b.Address && a.HasSlot == b.HasSlot && slices.Equal(a.Keys, b.Keys)
 		})
 }
 
-// due reports whether a third of a certificate's lifetime has passed. The machine may be switched off for the remainder.
-func due(c *x509.Certificate) bool { return time.Since(c.NotBefore) >= c.NotAfter.Sub(c.NotBefore)/3 }
+// renewalDue reports whether a third of a certificate's lifetime has passed. The machine may be switched off for the remainder.
+func renewalDue(c *x509.Certificate) bool {
+	return time.Since(c.NotBefore) >= c.NotAfter.Sub(c.NotBefore)/3
+}
 
-func (c *client) keepRenewing(ctx context.Context) {
+func (c *client) renewLoop(ctx context.Context) {
 	for {
-		wait := renewEvery
+		wait := renewInterval
 		err := c.renewIfNeeded(ctx)
 		if ctx.Err() != nil {
 			return
 		}
 		c.mu.Lock()
 		if err != nil {
-			if wait = renewRetry; c.unrenewed == nil {
+			if wait = renewRetry; c.renewErr == nil {
 				c.log.Warn("the certificate cannot be renewed yet", "expires", c.state.Certificate.Leaf.NotAfter, "error", err)
 			}
 		}
-		c.unrenewed = err
+		c.renewErr = err
 		c.mu.Unlock()
 		select {
 		case <-time.After(wait):
@@ -116,12 +118,12 @@ func (c *client) renewIfNeeded(ctx context.Context) error {
 	c.mu.Lock()
 	e := c.state
 	c.mu.Unlock()
-	if e.Next == nil && !due(e.Certificate.Leaf) && (e.Previous == nil || !c.forgotten(ctx)) {
+	if e.Next == nil && !renewalDue(e.Certificate.Leaf) && (e.Previous == nil || !c.knownOnlyByPrevious(ctx)) {
 		return nil
 	}
 	// The next key is stored before it is sent to a node, and the current one stays valid, so a crash at any point does no harm.
 	next := e.Next
-	if next == nil || due(next.Leaf) {
+	if next == nil || renewalDue(next.Leaf) {
 		var err error
 		if next, err = newCredential(); err != nil {
 			return err
@@ -141,8 +143,8 @@ func (c *client) renewIfNeeded(ctx context.Context) error {
 	return nil
 }
 
-// forgotten reports whether the cluster knows only the previous certificate, as after a restore.
-func (c *client) forgotten(ctx context.Context) bool {
+// knownOnlyByPrevious reports whether the cluster knows only the previous certificate, as after a restore.
+func (c *client) knownOnlyByPrevious(ctx context.Context) bool {
 	current := slices.DeleteFunc(c.slot.Probe(ctx), func(n failover.NodeState) bool { return !n.Welcome.Current })
 	return len(current) > 0 && !slices.ContainsFunc(current, func(n failover.NodeState) bool { return !n.Previous })
 }
@@ -156,7 +158,7 @@ func (c *client) change(f func(*enrollment)) error {
 	if err := c.dir.update(e); err != nil {
 		return err
 	}
-	c.state, c.unsaved = e, nil
-	c.slot.Update(c.known())
+	c.state, c.saveErr = e, nil
+	c.slot.Update(c.failoverClient())
 	return nil
 }

@@ -34,7 +34,7 @@ func briefly(t *testing.T, config Config, d time.Duration) {
 	defer c.slot.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
-	c.keepRenewing(ctx)
+	c.renewLoop(ctx)
 	_, err := c.slot.Objects(t.Context())
 	must(t, err)
 }
@@ -93,7 +93,7 @@ func TestLearnsOfNodes(t *testing.T) {
 			{"later", 101, true, 15 * time.Second, true},
 			{"without a majority", 200, false, 15 * time.Second, false},
 			{"behind", 99, true, 15 * time.Second, false},
-			{"restored", 3, true, indexHolds, true},
+			{"restored", 3, true, staleIndexWindow, true},
 		} {
 			f.set(func() {
 				f.welcome.Index, f.welcome.Current = step.index, step.current

@@ -21,22 +21,22 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client/failover"
 )
 
-// expiresSoon is the remaining lifetime of a client below which the status warns.
-const expiresSoon = 30 * 24 * time.Hour
+// expiryWarning is the remaining lifetime of a client below which the status warns.
+const expiryWarning = 30 * 24 * time.Hour
 
-const whichKeys = "A client sees only the keys and purposes (ca, ocsp, other) that a crypto officer has given it."
+const keyVisibilityHint = "A client sees only the keys and purposes (ca, ocsp, other) that a crypto officer has given it."
 
 // diagnose fills a report. It stops at the first step that fails, since later ones would only repeat that.
 func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	r.Failures = c.slot.Failures()
 	nodes := c.slot.Probe(ctx)
 	for _, n := range nodes {
-		c.heard(n.Welcome)
+		c.handleWelcome(n.Welcome)
 	}
 	c.mu.Lock()
-	e, unsaved, unrenewed := c.state, c.unsaved, c.unrenewed
+	e, unsaved, unrenewed := c.state, c.saveErr, c.renewErr
 	c.mu.Unlock()
-	r.judge(e, nodes, time.Now())
+	r.checkNodes(e, nodes, time.Now())
 	if unrenewed != nil {
 		r.warn("not_renewed", "The certificate cannot be renewed, and expires on %s: %v.", e.Certificate.Leaf.NotAfter.Format(time.DateOnly), unrenewed)
 	}
@@ -57,7 +57,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 		return
 	}
 	keys := namedKeys(objects.All)
-	r.judgeKeys(e.welcome(), keys)
+	r.checkKeys(e.welcome(), keys)
 	if check.PIN == nil {
 		return
 	}
@@ -74,7 +74,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 		return o.Label == check.Sign || len(check.Sign) >= shortFingerprint && strings.HasPrefix(o.Ref, check.Sign)
 	})
 	if i < 0 {
-		r.problem("no_such_key", "This client has no private key %q. %s", check.Sign, whichKeys)
+		r.problem("no_such_key", "This client has no private key %q. %s", check.Sign, keyVisibilityHint)
 	} else if err := testSignature(ctx, c.slot, proof, keys[i]); err != nil {
 		r.problem("no_signature", "The test signature with %q has failed: %v.", check.Sign, err)
 	} else {
@@ -102,15 +102,15 @@ func namedKeys(all []p11client.Object) (keys []p11client.Object) {
 	return keys
 }
 
-// judge adds the client, its nodes and their problems to the report.
-func (r *Report) judge(e enrollment, nodes []failover.NodeState, now time.Time) {
+// checkNodes adds the client, its nodes and their problems to the report.
+func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.Time) {
 	leaf := e.Certificate.Leaf
 	r.Client, r.Cluster, r.Token, r.Rights, r.Expires, r.CertificateExpires = e.Client, e.Cluster, e.Slot, e.Rights, e.Until, leaf.NotAfter
 	var ready, welcoming, current int
 	var refusal, clock error
 	var troubled []NodeReport
 	for _, n := range nodes {
-		report := describe(n, slices.ContainsFunc(e.Nodes, func(m p11client.Node) bool { return m.Name == n.Name && m.HasSlot }))
+		report := describeNode(n, slices.ContainsFunc(e.Nodes, func(m p11client.Node) bool { return m.Name == n.Name && m.HasSlot }))
 		r.Nodes = append(r.Nodes, report)
 		switch report.State {
 		case NodeReady:
@@ -175,12 +175,12 @@ func (r *Report) judge(e enrollment, nodes []failover.NodeState, now time.Time) 
 	if welcoming > 0 && current == 0 {
 		r.warn("no_majority", "No node that answers is in contact with a majority. Keys can be used, but not created or changed.")
 	}
-	if !e.Until.IsZero() && e.Until.Sub(now) < expiresSoon {
+	if !e.Until.IsZero() && e.Until.Sub(now) < expiryWarning {
 		r.warn("expires_soon", "This client expires on %s.", e.Until.Format(time.DateOnly))
 	}
 }
 
-func describe(n failover.NodeState, hasSlot bool) NodeReport {
+func describeNode(n failover.NodeState, hasSlot bool) NodeReport {
 	r := NodeReport{Name: n.Name, Address: n.Address, State: NodeReady}
 	answer, answered := errors.AsType[*p11client.Error](n.Err)
 	switch {
@@ -198,7 +198,7 @@ func describe(n failover.NodeState, hasSlot bool) NodeReport {
 	return r
 }
 
-func (r *Report) judgeKeys(w p11client.Welcome, keys []p11client.Object) {
+func (r *Report) checkKeys(w p11client.Welcome, keys []p11client.Object) {
 	usable := false
 	for _, k := range keys {
 		r.Keys = append(r.Keys, cmp.Or(k.Label, k.Ref))
@@ -212,7 +212,7 @@ func (r *Report) judgeKeys(w p11client.Welcome, keys []p11client.Object) {
 	case w.May(p11client.RightCreate) || w.May(p11client.RightSingleCopies):
 		r.warn("no_key", "This client has no key that it can use yet. It may create one.")
 	default:
-		r.problem("no_key", "This client has no key of the slot %s that it can use. %s", w.Slot, whichKeys)
+		r.problem("no_key", "This client has no key of the slot %s that it can use. %s", w.Slot, keyVisibilityHint)
 	}
 }
 

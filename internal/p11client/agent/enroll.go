@@ -43,8 +43,8 @@ type Enrolled struct {
 	Replaced string // the name of the client that this machine was enrolled as before
 }
 
-// pending holds the credentials needed to repeat an enrollment after a crash or a lost reply.
-type pending struct {
+// pendingEnrollment holds the credentials needed to repeat an enrollment after a crash or a lost reply.
+type pendingEnrollment struct {
 	Code        string      `json:"code_sha256"`
 	Secret      []byte      `json:"secret"`
 	Certificate *credential `json:"certificate"`
@@ -114,11 +114,11 @@ func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show
 	}
 	node := code.Node()
 	node.Address = cmp.Or(o.Address, node.Address)
-	if result.Welcome, err = o.ask(ctx, node, code, p, p11client.NewProof(p.Secret, []byte(cmp.Or(o.PIN, p.PIN)))); err != nil {
+	if result.Welcome, err = o.send(ctx, node, code, p, p11client.NewProof(p.Secret, []byte(cmp.Or(o.PIN, p.PIN)))); err != nil {
 		return err
 	}
 	e := enrollment{Secret: p.Secret, Certificate: p.Certificate, Addresses: map[string]string{result.Node: node.Address}}
-	e.learn(result.Welcome)
+	e.applyWelcome(result.Welcome)
 	if err := save(dir, enrollmentFile, e); err != nil {
 		return fmt.Errorf("%w; repeat the command with the same code", err)
 	}
@@ -132,11 +132,11 @@ func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show
 }
 
 // prepare returns the credentials of an earlier attempt with the code, or new ones.
-func (o Enrollment) prepare(code p11client.EnrollmentCode) (pending, error) {
+func (o Enrollment) prepare(code p11client.EnrollmentCode) (pendingEnrollment, error) {
 	sum := sha256.Sum256(code.Secret[:])
-	p, err := load[pending](store(o.Dir), pendingFile)
+	p, err := load[pendingEnrollment](store(o.Dir), pendingFile)
 	if err != nil || p.Code != hex.EncodeToString(sum[:]) || p.Certificate == nil {
-		p = pending{Code: hex.EncodeToString(sum[:]), Secret: make([]byte, 32)}
+		p = pendingEnrollment{Code: hex.EncodeToString(sum[:]), Secret: make([]byte, 32)}
 		rand.Read(p.Secret)
 		if p.Certificate, err = newCredential(); err != nil {
 			return p, err
@@ -148,7 +148,7 @@ func (o Enrollment) prepare(code p11client.EnrollmentCode) (pending, error) {
 	return p, nil
 }
 
-func (o Enrollment) ask(ctx context.Context, node p11client.Node, code p11client.EnrollmentCode, p pending,
+func (o Enrollment) send(ctx context.Context, node p11client.Node, code p11client.EnrollmentCode, p pendingEnrollment,
 	proof p11client.Proof) (w p11client.Welcome, err error) {
 	ctx, cancel := context.WithTimeout(ctx, enrollTimeout)
 	defer cancel()
@@ -162,7 +162,7 @@ func (o Enrollment) ask(ctx context.Context, node p11client.Node, code p11client
 	case errors.Is(err, p11client.ErrClock), errors.Is(err, p11client.ErrNoProtocol):
 		return w, fmt.Errorf("%s cannot be used: %w", node.Address, err)
 	case err != nil:
-		return w, fmt.Errorf("%s cannot be reached: %w; if the node has another address from here, add --node HOST:PORT", node.Address, failover.Plain(err))
+		return w, fmt.Errorf("%s cannot be reached: %w; if the node has another address from here, add --node HOST:PORT", node.Address, failover.NetworkCause(err))
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.SetDeadline(time.Now()) })()
@@ -170,7 +170,7 @@ func (o Enrollment) ask(ctx context.Context, node p11client.Node, code p11client
 	w, err = p11client.OpEnroll.Call(c, proof, p11client.Enroll{Secret: code.Secret[:], Machine: machine})
 	switch code := p11client.CodeOf(err); {
 	case code.Local() || code == p11client.Incomplete:
-		return w, fmt.Errorf("%s has not confirmed the enrollment: %w; repeat the command as it is, with the same code", node.Address, failover.Plain(err))
+		return w, fmt.Errorf("%s has not confirmed the enrollment: %w; repeat the command as it is, with the same code", node.Address, failover.NetworkCause(err))
 	case err == nil && len(w.Nodes) == 0:
 		return w, fmt.Errorf("%s has named no nodes", node.Address)
 	}

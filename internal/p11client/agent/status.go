@@ -80,12 +80,12 @@ func (r *Report) notEnrolled() {
 
 const (
 	greetingTimeout = 5 * time.Second
-	statusTimeout   = 4 * failover.Patience // nodes, keys, PIN and signature
+	statusTimeout   = 4 * failover.RetryTimeout // nodes, keys, PIN and signature
 )
 
 // Status asks the agent at socket. If that fails, the report says why; dir then only shows whether the machine is enrolled.
 func Status(ctx context.Context, dir, socket string, check Check) Report {
-	r, err := askAgent(ctx, socket, check)
+	r, err := queryAgent(ctx, socket, check)
 	if err == nil {
 		return r
 	}
@@ -98,14 +98,14 @@ func Status(ctx context.Context, dir, socket string, check Check) Report {
 		r.problem("not_allowed", "This user may not open %s. Check the permissions of that socket and of its directories.", socket)
 	case socket == DefaultSocket:
 		r.problem("no_agent", `The agent is not running (%s: %v). Run "sudo systemctl restart keyferry-client", and see "journalctl -u keyferry-client".`,
-			socket, failover.Plain(err))
+			socket, failover.NetworkCause(err))
 	default:
-		r.problem("no_agent", `The agent is not running (%s: %v). Start "keyferry-client agent" with that socket.`, socket, failover.Plain(err))
+		r.problem("no_agent", `The agent is not running (%s: %v). Start "keyferry-client agent" with that socket.`, socket, failover.NetworkCause(err))
 	}
 	return r
 }
 
-func askAgent(ctx context.Context, socket string, check Check) (r Report, err error) {
+func queryAgent(ctx context.Context, socket string, check Check) (r Report, err error) {
 	module, err := unixsock.Dial(ctx, socket) // the socket that programs use
 	if err != nil {
 		return r, err
@@ -137,7 +137,7 @@ func (a *agent) serveStatus(ctx context.Context, s *service, conn *net.UnixConn,
 	}
 	defer clear(check.PIN)
 	a.mu.Lock()
-	damaged := a.damaged
+	damaged := a.loadErr
 	a.mu.Unlock()
 	r := newReport()
 	switch {

@@ -45,7 +45,7 @@ func (e enrollment) welcome() p11client.Welcome {
 	return p11client.Welcome{Client: e.Client, Cluster: e.Cluster, Slot: e.Slot, Rights: e.Rights, Until: e.Until, Nodes: e.Nodes, Index: e.Index}
 }
 
-func (e *enrollment) learn(w p11client.Welcome) {
+func (e *enrollment) applyWelcome(w p11client.Welcome) {
 	e.Client, e.Cluster, e.Slot, e.Rights, e.Until, e.Nodes, e.Index = w.Client, w.Cluster, w.Slot, w.Rights, w.Until, w.Nodes, w.Index
 }
 

@@ -10,12 +10,12 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// mayChange refuses a change of the token that PKCS#11 forbids. The node decides about the client's rights.
-func (c *call) mayChange() error {
+// requireWritable refuses a change of the token that PKCS#11 forbids. The node decides about the client's rights.
+func (c *call) requireWritable() error {
 	if !c.writable {
 		return refusal(pkcs11.CKR_SESSION_READ_ONLY, "the program has opened its session read-only")
 	}
-	return c.loggedIn()
+	return c.requireLogin()
 }
 
 // created replies with the handle of the token object of the given class among objects.
@@ -36,7 +36,7 @@ func ofClass(objects []p11client.Object, class p11client.Class) (p11client.Objec
 
 // createdInSession makes the module store a session object, and replies with its handle.
 func (c *call) createdInSession(o p11client.Object, handle uint64) {
-	keep(c, handle, &o)
+	storeRecord(c, handle, &o)
 	c.result(ulongs(handle))
 }
 
@@ -105,9 +105,9 @@ func (c *call) generate() error {
 		return err
 	}
 	if g.Temporary {
-		err = c.loggedIn()
+		err = c.requireLogin()
 	} else {
-		err = c.mayChange()
+		err = c.requireWritable()
 	}
 	if err != nil {
 		return err
@@ -188,7 +188,7 @@ func (c *call) create() error {
 		c.createdInSession(o, fresh)
 		return nil
 	}
-	if err := c.mayChange(); err != nil {
+	if err := c.requireWritable(); err != nil {
 		return err
 	}
 	return c.store(o)
@@ -212,7 +212,7 @@ func (o *object) named(t template) p11client.Object {
 func (c *call) rename() error {
 	handle, t := c.arguments.next().number, c.arguments.template()
 	if handle&tokenBit != 0 {
-		if err := c.mayChange(); err != nil {
+		if err := c.requireWritable(); err != nil {
 			return err
 		}
 		// The request sets both the label and the ID, and must not restore a value that another program has changed.
@@ -231,7 +231,7 @@ func (c *call) rename() error {
 	}
 	named := o.named(t)
 	if !o.onToken() {
-		keep(c, handle, &named)
+		storeRecord(c, handle, &named)
 	} else if named.Label != o.Label || !bytes.Equal(named.ID, o.ID) {
 		_, err = c.slot.Rename(c.ctx, c.proof, p11client.Rename{Class: o.Class, Ref: o.Ref, Label: named.Label, ID: named.ID})
 	}
@@ -248,7 +248,7 @@ func (c *call) copy() error {
 	if o.onToken() || !t.flag(pkcs11.CKA_TOKEN, false) || o.Class == p11client.PrivateKey && !o.Temporary {
 		return refusal(pkcs11.CKR_ACTION_PROHIBITED, "clients can copy only a session object, once, to make it permanent")
 	}
-	if err := c.mayChange(); err != nil {
+	if err := c.requireWritable(); err != nil {
 		return err
 	}
 	named := o.named(t)
@@ -261,7 +261,7 @@ func (c *call) copy() error {
 	}
 	original := o.Object
 	original.Temporary = false // it still works, and destroying it leaves the key alone
-	keep(c, handle, &original)
+	storeRecord(c, handle, &original)
 	return c.created(objects, p11client.PrivateKey)
 }
 
@@ -271,13 +271,13 @@ func (c *call) destroy() error {
 	// Destroying a private key also removes its public key and certificates. Programs then destroy those too, and expect success.
 	if class := classOf(handle); handle&tokenBit != 0 && (class == p11client.PublicKey || class == p11client.Certificate) &&
 		err != nil && c.returnValue(err) == pkcs11.CKR_OBJECT_HANDLE_INVALID {
-		return c.mayChange()
+		return c.requireWritable()
 	}
 	if err != nil {
 		return err
 	}
 	if o.onToken() {
-		if err := c.mayChange(); err != nil {
+		if err := c.requireWritable(); err != nil {
 			return err
 		}
 		return c.slot.Destroy(c.ctx, c.proof, p11client.Destroy{Class: o.Class, Ref: o.Ref})
@@ -285,7 +285,7 @@ func (c *call) destroy() error {
 	if err := c.discard(o); err != nil {
 		return err
 	}
-	c.forget(o.handle)
+	c.removeRecord(o.handle)
 	return nil
 }
 

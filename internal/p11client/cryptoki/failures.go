@@ -29,12 +29,12 @@ func refusal(rv uint64, format string, args ...any) error {
 func (c *call) fail(err error) {
 	c.rv = c.returnValue(err)
 	if p11client.CodeOf(err) == p11client.WrongPIN && len(c.proof) > 0 {
-		c.forget(recordLogin) // the client has enrolled again, and the program must be able to log in
+		c.removeRecord(recordLogin) // the client has enrolled again, and the program must be able to log in
 	}
 	if err.Error() == "" {
 		return
 	}
-	if c.recent.first(c.function+err.Error(), c.logging.Allow) {
+	if c.recent.shouldLog(c.function+err.Error(), c.logging.Allow) {
 		c.log.Warn("a PKCS#11 call failed", "function", c.function, "result", nameOf(c.rv), "reason", err.Error())
 	}
 }
@@ -78,8 +78,8 @@ type recentFailures struct {
 	logged map[string]time.Time
 }
 
-// first reports whether to log a failure: it was not logged in the last minute, and allow returns true.
-func (r *recentFailures) first(text string, allow func() bool) bool {
+// shouldLog reports whether to log a failure: it was not logged in the last minute, and allow returns true.
+func (r *recentFailures) shouldLog(text string, allow func() bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if time.Since(r.logged[text]) < time.Minute || !allow() {

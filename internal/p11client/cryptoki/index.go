@@ -129,7 +129,7 @@ func (c *call) object(handle, invalid uint64) (*object, error) {
 		return nil, refusal(invalid, "the object does not exist, or the client may no longer see it")
 	}
 	if o.Class == p11client.PrivateKey {
-		if err := c.loggedIn(); err != nil {
+		if err := c.requireLogin(); err != nil {
 			return nil, err
 		}
 	}
@@ -140,7 +140,7 @@ func (c *call) find() error {
 	t := c.arguments.template()
 	private := len(c.proof) > 0
 	if private {
-		if err := c.loggedIn(); err != nil {
+		if err := c.requireLogin(); err != nil {
 			return err
 		}
 	}

@@ -21,14 +21,14 @@ type algorithm struct {
 	hash    crypto.Hash // applied to the input by the agent
 }
 
-// A hashing is a hash function with the mechanisms that use it.
-type hashing struct {
+// A hashFamily is a hash function with the mechanisms that use it.
+type hashFamily struct {
 	hash                           crypto.Hash
 	digest, mgf, pkcs1, pss, ecdsa uint64
 	oid                            []int
 }
 
-var hashings = []hashing{
+var hashFamilies = []hashFamily{
 	{crypto.SHA1, pkcs11.CKM_SHA_1, pkcs11.CKG_MGF1_SHA1, pkcs11.CKM_SHA1_RSA_PKCS, pkcs11.CKM_SHA1_RSA_PKCS_PSS, pkcs11.CKM_ECDSA_SHA1,
 		[]int{1, 3, 14, 3, 2, 26}},
 	{crypto.SHA224, pkcs11.CKM_SHA224, pkcs11.CKG_MGF1_SHA224, pkcs11.CKM_SHA224_RSA_PKCS, pkcs11.CKM_SHA224_RSA_PKCS_PSS, pkcs11.CKM_ECDSA_SHA224, nistHash(4)},
@@ -39,12 +39,12 @@ var hashings = []hashing{
 
 func nistHash(n int) []int { return []int{2, 16, 840, 1, 101, 3, 4, 2, n} }
 
-// findHashing returns the zero value if none matches.
-func findHashing(match func(hashing) bool) hashing {
-	if i := slices.IndexFunc(hashings, match); i >= 0 {
-		return hashings[i]
+// findHashFamily returns the zero value if none matches.
+func findHashFamily(match func(hashFamily) bool) hashFamily {
+	if i := slices.IndexFunc(hashFamilies, match); i >= 0 {
+		return hashFamilies[i]
 	}
-	return hashing{}
+	return hashFamily{}
 }
 
 // algorithms holds all mechanisms of the token. It does not depend on the nodes: a node whose HSM lacks a mechanism returns an
@@ -68,7 +68,7 @@ var algorithms = func() map[uint64]algorithm {
 		ckmMLDSAGen:                      {creates, ckkMLDSA, "", 0},
 		ckmMLDSA:                         {signs, ckkMLDSA, p11client.MLDSA, 0},
 	}
-	for _, h := range hashings {
+	for _, h := range hashFamilies {
 		all[h.digest] = algorithm{pkcs11.CKF_DIGEST, unavailable, "", h.hash}
 		all[h.pkcs1] = algorithm{signs, pkcs11.CKK_RSA, p11client.RSAPKCS1, h.hash}
 		all[h.pss] = algorithm{signs, pkcs11.CKK_RSA, p11client.RSAPSS, h.hash}
@@ -118,8 +118,8 @@ func hashes(words []uint64) (hash, mgf crypto.Hash, err error) {
 	if words == nil {
 		return 0, 0, refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "the parameter of the mechanism is missing, or has the wrong size")
 	}
-	hash = findHashing(func(h hashing) bool { return h.digest == words[0] }).hash
-	mgf = findHashing(func(h hashing) bool { return h.mgf == words[1] }).hash
+	hash = findHashFamily(func(h hashFamily) bool { return h.digest == words[0] }).hash
+	mgf = findHashFamily(func(h hashFamily) bool { return h.mgf == words[1] }).hash
 	if hash == 0 || mgf == 0 {
 		err = refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "hash %#x with mask function %#x is not offered: use SHA-1 or SHA-2", words[0], words[1])
 	}

@@ -271,7 +271,7 @@ func testSignatures(p program) {
 		p.want(pkcs11.CKR_SIGNATURE_LEN_RANGE, p.Verify(p.session, data, whole[1:]))
 	}
 	public := r.key.(*rsa.PublicKey)
-	for _, h := range hashings {
+	for _, h := range hashFamilies {
 		sum := digest(h.hash, message)
 		pss := pkcs11.NewPSSParams(uint(h.digest), uint(h.mgf), 17)
 		byPSS := func(s []byte) bool {

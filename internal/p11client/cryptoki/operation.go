@@ -75,7 +75,7 @@ func (c *call) start(k kind) error {
 	if err := op.readParameter(m, a); err != nil {
 		return err
 	}
-	keep(c, recordOperation, op)
+	storeRecord(c, recordOperation, op)
 	c.reusable = true // the node checks the key and the login when they are used
 	return nil
 }
@@ -159,7 +159,7 @@ func (op *operation) add(data []byte, last bool) error {
 		op.Input, err = asn1.Marshal(struct { // DigestInfo (RFC 8017, section 9.2)
 			Algorithm pkix.AlgorithmIdentifier
 			Digest    []byte
-		}{pkix.AlgorithmIdentifier{Algorithm: findHashing(func(h hashing) bool { return h.hash == a.hash }).oid, Parameters: asn1.NullRawValue}, op.Input})
+		}{pkix.AlgorithmIdentifier{Algorithm: findHashFamily(func(h hashFamily) bool { return h.hash == a.hash }).oid, Parameters: asn1.NullRawValue}, op.Input})
 	}
 	return err
 }
@@ -173,7 +173,7 @@ func (c *call) update(k kind) error {
 		return err
 	}
 	if query := c.arguments.next().number != 0; !query {
-		keep(c, recordOperation, op)
+		storeRecord(c, recordOperation, op)
 	}
 	c.result(nil) // RSA has no output before the end
 	return nil
@@ -202,7 +202,7 @@ func (c *call) final(k kind) error {
 func (c *call) finish(op *operation) error {
 	input, second := c.arguments.next(), c.arguments.next()
 	if op.Kind == verifying {
-		c.forget(recordOperation)
+		c.removeRecord(recordOperation)
 		if err := op.add(input.data, true); err != nil {
 			return err
 		}
@@ -224,7 +224,7 @@ func (c *call) finish(op *operation) error {
 		c.results = []field{{number: uint64(len(result))}}
 		return nil
 	}
-	c.forget(recordOperation)
+	c.removeRecord(recordOperation)
 	c.result(result)
 	return nil
 }
@@ -234,7 +234,7 @@ const pkcs1Padding = 11
 
 func (c *call) compute(op *operation) ([]byte, error) {
 	if op.Kind.private() && len(c.proof) == 0 {
-		return nil, c.loggedIn()
+		return nil, c.requireLogin()
 	}
 	scheme := algorithms[op.Mechanism].scheme
 	switch op.Kind {
@@ -261,7 +261,7 @@ func (op *operation) checkSigned() error {
 	case p11client.RSAPKCS1:
 		fits = len(op.Input) <= op.Size-pkcs1Padding
 	case p11client.RSAPSS:
-		fits = known(op.Hash) && len(op.Input) == op.Hash.Size()
+		fits = isOfferedHash(op.Hash) && len(op.Input) == op.Hash.Size()
 	case p11client.ECDSA:
 		fits = len(op.Input) > 0
 	}
@@ -271,7 +271,7 @@ func (op *operation) checkSigned() error {
 	return nil
 }
 
-// known reports whether the token offers a hash function that was read from a record.
-func known(with crypto.Hash) bool {
-	return slices.ContainsFunc(hashings, func(h hashing) bool { return h.hash == with })
+// isOfferedHash reports whether the token offers a hash function that was read from a record.
+func isOfferedHash(with crypto.Hash) bool {
+	return slices.ContainsFunc(hashFamilies, func(h hashFamily) bool { return h.hash == with })
 }

@@ -66,7 +66,7 @@ func (op *operation) encrypt() (ciphertext []byte, err error) {
 	case op.Mechanism == pkcs11.CKM_RSA_PKCS:
 		//lint:ignore SA1019 the program has chosen this padding
 		ciphertext, err = rsa.EncryptPKCS1v15(rand.Reader, rsaKey(k), op.Input)
-	case known(op.Hash) && known(op.MGF):
+	case isOfferedHash(op.Hash) && isOfferedHash(op.MGF):
 		ciphertext, err = rsa.EncryptOAEPWithOptions(rand.Reader, rsaKey(k), op.Input, &rsa.OAEPOptions{Hash: op.Hash, MGFHash: op.MGF, Label: op.Label})
 	default:
 		return nil, errMalformed

@@ -63,8 +63,8 @@ func (c *call) login() error {
 	return err
 }
 
-// loggedIn returns an error unless the program has logged in with the PIN.
-func (c *call) loggedIn() error {
+// requireLogin returns an error unless the program has logged in with the PIN.
+func (c *call) requireLogin() error {
 	if len(c.proof) == 0 {
 		return refusal(pkcs11.CKR_USER_NOT_LOGGED_IN, "the program has not logged in with the client's PIN")
 	}
@@ -90,7 +90,7 @@ func (c *call) release() (failed error) {
 			if err := c.discard(o); err != nil {
 				failed = err
 			}
-			c.forget(o.handle)
+			c.removeRecord(o.handle)
 		}
 	}
 	return failed

@@ -28,12 +28,12 @@ import (
 
 // The module waits a little longer than these limits: see pkcs11/socket.c.
 const (
-	callLimit   = 25 * time.Second
-	changeLimit = 5 * time.Minute
+	callTimeout   = 25 * time.Second
+	changeTimeout = 5 * time.Minute
 )
 
-// writeLimit limits the time for a program to read a reply that does not fit the socket's buffer.
-const writeLimit = 10 * time.Second
+// writeTimeout limits the time for a program to read a reply that does not fit the socket's buffer.
+const writeTimeout = 10 * time.Second
 
 // A Token answers the calls of all programs on a machine.
 type Token struct {
@@ -67,9 +67,9 @@ func (t *Token) Serve(ctx context.Context, conn net.Conn) error {
 			case <-ctx.Done():
 				return ctx.Err()
 			}
-			defer time.AfterFunc(callLimit, func() { conn.Close() }).Stop()
+			defer time.AfterFunc(callTimeout, func() { conn.Close() }).Stop()
 		}
-		defer func() { in, out = wiped(in), wiped(out) }()
+		defer func() { in, out = wipe(in), wipe(out) }()
 		in = slices.Grow(in, size)[:size]
 		if _, err := io.ReadFull(r, in); err != nil {
 			return err
@@ -79,7 +79,7 @@ func (t *Token) Serve(ctx context.Context, conn net.Conn) error {
 			return ctx.Err() // the module asks the next agent
 		}
 		out = answer.appendTo(out)
-		conn.SetWriteDeadline(time.Now().Add(writeLimit))
+		conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 		_, err := conn.Write(out)
 		return err
 	}
@@ -89,7 +89,7 @@ func (t *Token) Serve(ctx context.Context, conn net.Conn) error {
 			err = exchange(size)
 		}
 		if err != nil {
-			return unexpected(ctx, err)
+			return ignoreDisconnect(ctx, err)
 		}
 	}
 }
@@ -105,15 +105,15 @@ func Refuse(conn net.Conn) {
 	}
 }
 
-func unexpected(ctx context.Context, err error) error {
+func ignoreDisconnect(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, io.EOF) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) {
 		return nil
 	}
 	return err
 }
 
-// wiped clears a buffer, which may hold a PIN or plain text. It returns the buffer for reuse, or nil if it is large.
-func wiped(b []byte) []byte {
+// wipe clears a buffer, which may hold a PIN or plain text. It returns the buffer for reuse, or nil if it is large.
+func wipe(b []byte) []byte {
 	clear(b)
 	if cap(b) > 64<<10 {
 		return nil
@@ -167,12 +167,12 @@ func (c *call) run(ctx context.Context) error {
 	if !c.arguments.has(f.arguments) {
 		return errMalformed
 	}
-	limit := callLimit
+	limit := callTimeout
 	if f.change {
 		if len(c.arguments.rest) > maxTemplate {
 			return refusal(pkcs11.CKR_DEVICE_MEMORY, "the attributes have more than %d bytes", maxTemplate)
 		}
-		limit = changeLimit
+		limit = changeTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -185,11 +185,11 @@ func (c *call) result(data []byte) { c.results = append(c.results, field{uint64(
 // Labels need not be UTF-8. The options are constants, so there is no error.
 var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 
-// keep makes the module store a record.
-func keep[T operation | p11client.Object](c *call, number uint64, record *T) {
+// storeRecord makes the module store a record.
+func storeRecord[T operation | p11client.Object](c *call, number uint64, record *T) {
 	data, _ := cbor.Marshal(record) // these types always encode
 	c.records = append(c.records, field{number, data})
 }
 
-// forget makes the module remove a record.
-func (c *call) forget(number uint64) { c.records = append(c.records, field{number: number}) }
+// removeRecord makes the module remove a record.
+func (c *call) removeRecord(number uint64) { c.records = append(c.records, field{number: number}) }

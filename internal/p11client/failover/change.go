@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	maxChanges    = 16               // in flight
-	changeTimeout = 10 * time.Minute // on a node that keeps answering: a small HSM needs minutes for an RSA key
-	newFor        = 10 * time.Minute // how long a key counts as new
-	temporaryFor  = 24 * time.Hour   // after that, its node is found by asking all
+	maxChanges      = 16               // in flight
+	changeTimeout   = 10 * time.Minute // on a node that keeps answering: a small HSM needs minutes for an RSA key
+	newKeyTTL       = 10 * time.Minute // how long a key counts as new
+	temporaryKeyTTL = 24 * time.Hour   // after that, its node is found by asking all
 )
 
-// A home records the node that created a key.
-type home struct {
+// A keyOrigin records the node that created a key.
+type keyOrigin struct {
 	node      *node
 	public    []byte
 	temporary bool
@@ -32,7 +32,7 @@ type home struct {
 func (s *Slot) nodesFor(key string) []*node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if h := s.homes[key]; h.temporary && h.node.life.Err() == nil {
+	if h := s.origins[key]; h.temporary && h.node.life.Err() == nil {
 		return []*node{h.node}
 	}
 	return s.holders
@@ -88,7 +88,7 @@ func (s *Slot) Destroy(ctx context.Context, p p11client.Proof, r p11client.Destr
 // temporary key expires when its node stops, or when it is unused.
 func (s *Slot) discard(ctx context.Context, p p11client.Proof, r p11client.Destroy) error {
 	s.mu.Lock()
-	h, known := s.homes[r.Ref]
+	h, known := s.origins[r.Ref]
 	s.mu.Unlock()
 	if known {
 		if _, down := h.node.downFor(); down {
@@ -110,7 +110,7 @@ func (s *Slot) newKeyOf(o p11client.Object) string {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for key, h := range s.homes {
+	for key, h := range s.origins {
 		if !h.temporary && bytes.Equal(h.public, public) {
 			return key
 		}
@@ -121,7 +121,7 @@ func (s *Slot) newKeyOf(o p11client.Object) string {
 // change sends a change of the object ref to one node. It tries another node only while it is certain that nothing has changed.
 func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Changed], ref string, p p11client.Proof,
 	request Q) (changed p11client.Changed, err error) {
-	defer func() { s.note(ctx, op.Name, err) }()
+	defer func() { s.recordFailure(ctx, op.Name, err) }()
 	frame, err := op.Encode(p, request)
 	if err != nil {
 		return changed, err
@@ -133,11 +133,11 @@ func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Ch
 	case <-ctx.Done():
 		return changed, ctx.Err()
 	}
-	t, k := newTries(s.nodesFor(ref)), kind{op: op.Name}
+	t, k := newTries(s.nodesFor(ref)), requestKind{op: op.Name}
 	if len(t.nodes) == 0 {
 		return changed, errNotEnrolled
 	}
-	for start := time.Now(); time.Since(start) < Patience && ctx.Err() == nil && s.life.Err() == nil; {
+	for start := time.Now(); time.Since(start) < RetryTimeout && ctx.Err() == nil && s.life.Err() == nil; {
 		n := s.writerFor(ref, t)
 		if n == nil {
 			time.Sleep(firstPause)
@@ -150,7 +150,7 @@ func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Ch
 		}
 		if _, err = n.hello(ctx, limit); err == nil {
 			if changed, err = deliver(ctx, op, n, frame); err == nil {
-				s.changed(n, changed)
+				s.recordChange(n, changed)
 				return changed, nil
 			}
 		}
@@ -158,7 +158,7 @@ func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Ch
 			return p11client.Changed{}, err
 		}
 	}
-	return p11client.Changed{}, t.giveUp()
+	return p11client.Changed{}, t.finalError()
 }
 
 // writerFor returns the node to try next for a change, or nil if all are backing off. Changes stay on one node if possible,
@@ -167,14 +167,14 @@ func (s *Slot) writerFor(ref string, t *tries) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	for _, n := range slices.Concat([]*node{s.homes[ref].node, s.writer}, t.nodes) {
+	for _, n := range slices.Concat([]*node{s.origins[ref].node, s.writer}, t.nodes) {
 		if slices.Contains(t.nodes, n) && t.of[n].err == nil && n.down.IsZero() && n.problem == "" {
 			return n
 		}
 	}
 	var next *node
 	for _, n := range t.nodes {
-		if again := t.of[n].again; !now.Before(again) && (next == nil || again.Before(t.of[next].again)) {
+		if again := t.of[n].retryAt; !now.Before(again) && (next == nil || again.Before(t.of[next].retryAt)) {
 			next = n
 		}
 	}
@@ -188,7 +188,7 @@ func deliver[Q any](ctx context.Context, op p11client.Op[Q, p11client.Changed], 
 	go func() {
 		defer cancel()
 		for retry.Sleep(ctx, maxPause) == nil && n.life.Err() == nil {
-			if d, down := n.downFor(); down && d >= Patience {
+			if d, down := n.downFor(); down && d >= RetryTimeout {
 				return
 			}
 		}
@@ -205,28 +205,28 @@ func deliver[Q any](ctx context.Context, op p11client.Op[Q, p11client.Changed], 
 			lost = time.Now()
 		}
 		// No reply to a retry can prove that the first request did nothing: a node that has restarted has forgotten it.
-		if refused(err) || code == p11client.NoKey || time.Since(lost) >= Patience || backoff.Wait(ctx) != nil {
+		if refused(err) || code == p11client.NoKey || time.Since(lost) >= RetryTimeout || backoff.Wait(ctx) != nil {
 			return changed, p11client.Errorf(p11client.Incomplete,
 				"the node %s has got the change, and has not confirmed it (%v): look at the slot before you repeat it", n.name, err)
 		}
 	}
 }
 
-// changed records a change that a node has confirmed.
-func (s *Slot) changed(n *node, c p11client.Changed) {
+// recordChange records a change that a node has confirmed.
+func (s *Slot) recordChange(n *node, c p11client.Changed) {
 	s.view.stored(c)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(s.homes, func(_ string, h home) bool { return now.After(h.until) })
+	maps.DeleteFunc(s.origins, func(_ string, h keyOrigin) bool { return now.After(h.until) })
 	s.writer = n
 	for _, o := range c.Objects {
-		h := home{n, o.Value, o.Temporary, now.Add(newFor)}
+		h := keyOrigin{n, o.Value, o.Temporary, now.Add(newKeyTTL)}
 		if o.Temporary {
-			h.until = now.Add(temporaryFor)
+			h.until = now.Add(temporaryKeyTTL)
 		}
 		if o.Class == p11client.PrivateKey { // its public key has the same Ref
-			s.homes[o.Ref] = h
+			s.origins[o.Ref] = h
 		}
 	}
 }

@@ -71,7 +71,7 @@ func TestChanges(t *testing.T) {
 			start := time.Now()
 			_, err := r.generate(false)
 			r.wantCode(err, p11client.Incomplete)
-			if r.total("generate") != r.a.count("generate") || time.Since(start) > 2*Patience {
+			if r.total("generate") != r.a.count("generate") || time.Since(start) > 2*RetryTimeout {
 				r.Errorf("after %v, other nodes have %d requests", time.Since(start), r.b.count("generate")+r.c.count("generate"))
 			}
 		})

@@ -10,20 +10,20 @@ const (
 	minSilence     = 50 * time.Millisecond
 	unknownSilence = 250 * time.Millisecond // before anything was measured
 
-	// stuckAfter is the wait after which a second node is asked although the first answers other requests. That costs credit,
+	// hedgeDelay is the wait after which a second node is asked although the first answers other requests. That costs credit,
 	// which each answer earns, so an overloaded cluster gets at most 5% more requests.
-	stuckAfter = 500 * time.Millisecond
-	duplicate  = 20
-	maxCredit  = 10 * duplicate
+	hedgeDelay = 500 * time.Millisecond
+	hedgeCost  = 20
+	maxCredit  = 10 * hedgeCost
 
 	maxKinds = 4096 // measured for each node
 )
 
-// A kind is a set of requests that take about the same time.
-type kind struct{ op, key string }
+// A requestKind is a set of requests that take about the same time.
+type requestKind struct{ op, key string }
 
-// A measure holds the statistics of one kind of request on one node.
-type measure struct {
+// A latencyStats holds the statistics of one kind of request on one node.
+type latencyStats struct {
 	latency time.Duration // without waiting for other requests; zero if unknown
 	at      time.Time
 	avoid   time.Time // other nodes are preferred until this time
@@ -31,22 +31,22 @@ type measure struct {
 
 // The functions in this file require slot.mu to be held.
 
-func (n *node) measure(k kind) *measure {
-	m := n.measures[k]
+func (n *node) statsFor(k requestKind) *latencyStats {
+	m := n.stats[k]
 	if m == nil {
-		if len(n.measures) >= maxKinds {
-			clear(n.measures)
+		if len(n.stats) >= maxKinds {
+			clear(n.stats)
 		}
-		m = new(measure)
-		n.measures[k] = m
+		m = new(latencyStats)
+		n.stats[k] = m
 	}
 	return m
 }
 
 // fastest returns the lowest latency among nodes, or zero if none is known.
-func fastest(nodes []*node, k kind) (least time.Duration) {
+func fastest(nodes []*node, k requestKind) (least time.Duration) {
 	for _, n := range nodes {
-		if l := n.measure(k).latency; l > 0 && (least == 0 || l < least) {
+		if l := n.statsFor(k).latency; l > 0 && (least == 0 || l < least) {
 			least = l
 		}
 	}
@@ -54,16 +54,16 @@ func fastest(nodes []*node, k kind) (least time.Duration) {
 }
 
 // silence returns how long the node may answer nothing before it counts as silent. least is the result of fastest.
-func (n *node) silence(k kind, least time.Duration) time.Duration {
-	own := n.measure(k).latency
+func (n *node) silence(k requestKind, least time.Duration) time.Duration {
+	own := n.statsFor(k).latency
 	if own == 0 {
 		return max(unknownSilence, 3*least)
 	}
-	return max(minSilence, min(3*own, max(stuckAfter, 3*least)))
+	return max(minSilence, min(3*own, max(hedgeDelay, 3*least)))
 }
 
-func (n *node) silent(k kind, least time.Duration, now time.Time) bool {
-	return !n.down.IsZero() || n.waiting > 0 && now.Sub(n.quiet) >= n.silence(k, least)
+func (n *node) silent(k requestKind, least time.Duration, now time.Time) bool {
+	return !n.down.IsZero() || n.waiting > 0 && now.Sub(n.silentSince) >= n.silence(k, least)
 }
 
 // A rank orders nodes for a request. Lower is better.
@@ -77,8 +77,8 @@ func (a rank) less(b rank) bool {
 	return cmp.Or(cmp.Compare(a.trouble, b.trouble), cmp.Compare(a.load, b.load), cmp.Compare(a.latency, b.latency)) < 0
 }
 
-func (n *node) rank(k kind, least time.Duration, now time.Time) (r rank) {
-	m := n.measure(k)
+func (n *node) rank(k requestKind, least time.Duration, now time.Time) (r rank) {
+	m := n.statsFor(k)
 	switch {
 	case !n.down.IsZero():
 		r.trouble = 3
@@ -97,7 +97,7 @@ func (n *node) rank(k kind, least time.Duration, now time.Time) (r rank) {
 }
 
 // choose returns the node that is likely to answer first, or nil if none is eligible.
-func choose(nodes []*node, k kind, least time.Duration, now time.Time, eligible func(*node) bool) (chosen *node) {
+func choose(nodes []*node, k requestKind, least time.Duration, now time.Time, eligible func(*node) bool) (chosen *node) {
 	var best rank
 	for _, n := range nodes {
 		if eligible != nil && !eligible(n) {
@@ -113,20 +113,20 @@ func choose(nodes []*node, k kind, least time.Duration, now time.Time, eligible 
 // begin counts a request, and returns its place in the queue, from 1.
 func (n *node) begin(now time.Time) (place int) {
 	if n.waiting++; n.waiting == 1 {
-		n.quiet = now
+		n.silentSince = now
 	}
 	return n.waiting
 }
 
 // succeeded records the answer to a request that begin has counted.
-func (n *node) succeeded(k kind, sent, now time.Time, alone bool) {
+func (n *node) succeeded(k requestKind, sent, now time.Time, alone bool) {
 	n.waiting--
-	n.quiet = now
+	n.silentSince = now
 	n.slot.credit = min(n.slot.credit+1, maxCredit)
-	m, took := n.measure(k), max(now.Sub(sent), 1)
+	m, took := n.statsFor(k), max(now.Sub(sent), 1)
 	switch {
 	case m.latency == 0:
-		m.latency = min(took, stuckAfter) // it may have been frozen
+		m.latency = min(took, hedgeDelay) // it may have been frozen
 	case took < m.latency:
 		m.latency = (m.latency + took) / 2
 	case alone: // otherwise the time may have been spent in a queue

@@ -12,9 +12,9 @@ import (
 
 // An exchange is one request to one node.
 type exchange struct {
-	node  *node
-	frame []byte
-	over  <-chan struct{} // closed when the answer is no longer needed; may be nil
+	node     *node
+	frame    []byte
+	canceled <-chan struct{} // closed when the answer is no longer needed; may be nil
 
 	conn        *conn // the connection on which the frame was sent
 	err         error // the error of that connection so far
@@ -23,7 +23,7 @@ type exchange struct {
 	lost        bool // a connection has failed after the frame was sent, so the node may have acted
 }
 
-var errOver = errors.New("the request is no longer needed")
+var errNotNeeded = errors.New("the request is no longer needed")
 
 // answered reports whether a result comes from a node, and not from the network.
 func answered(err error) bool {
@@ -38,7 +38,7 @@ func (x *exchange) send(c *conn, now time.Time) {
 	x.conn, x.certificate, x.sent = c, c.certificate, now
 	c.SetWriteDeadline(now.Add(sendTimeout))
 	if _, err := c.Write(x.frame); err != nil {
-		x.err = Plain(err) // hides a timeout, because only reading can resume after one
+		x.err = NetworkCause(err) // hides a timeout, because only reading can resume after one
 	}
 }
 
@@ -58,11 +58,11 @@ func (x *exchange) connect(ctx context.Context, pooled bool) (err error) {
 		}
 	}
 	select {
-	case <-x.over:
+	case <-x.canceled:
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		n.put(c, time.Now())
-		return errOver
+		return errNotNeeded
 	default:
 		x.send(c, time.Now())
 		return nil
@@ -77,8 +77,8 @@ func complete[Q, R any](ctx context.Context, op p11client.Op[Q, R], x *exchange)
 	for pooled := true; ; {
 		if x.conn == nil {
 			if err := x.connect(ctx, pooled); err != nil {
-				if err != errOver && ctx.Err() != context.Canceled {
-					n.reached(err)
+				if err != errNotNeeded && ctx.Err() != context.Canceled {
+					n.recordReachability(err)
 				}
 				return reply, err
 			}
@@ -91,17 +91,17 @@ func complete[Q, R any](ctx context.Context, op p11client.Op[Q, R], x *exchange)
 		if !answered(err) {
 			go c.Close()
 			x.lost = true
-			if ctx.Err() == nil && !c.rested.IsZero() && pooled {
+			if ctx.Err() == nil && !c.idleSince.IsZero() && pooled {
 				n.prune(0) // the others are as old
 				pooled = false
 				continue
 			}
-			if err = Plain(err); ctx.Err() != context.Canceled {
-				n.reached(err)
+			if err = NetworkCause(err); ctx.Err() != context.Canceled {
+				n.recordReachability(err)
 			}
 			return reply, err
 		}
-		n.reached(nil)
+		n.recordReachability(nil)
 		client, code := s.client.Load(), p11client.CodeOf(err)
 		s.mu.Lock()
 		n.put(c, time.Now())

@@ -262,7 +262,7 @@ func (r *rig) rate(callers, each int) float64 {
 	for range callers {
 		wg.Go(func() {
 			for range each {
-				r.sign(Patience)
+				r.sign(RetryTimeout)
 			}
 		})
 	}

@@ -18,38 +18,38 @@ const (
 	maxRequests = 64 // in flight to one node; also limits its connections
 	dialTimeout = 3 * time.Second
 	sendTimeout = 2 * time.Second
-	maxIdle     = p11client.Idle / 2
+	maxIdle     = p11client.IdleTimeout / 2
 )
 
 // A node is one member of the cluster, with the connections to it.
 type node struct {
-	slot  *Slot
-	name  string
-	life  context.Context
-	end   context.CancelFunc
-	turns chan struct{} // a semaphore for the requests in flight
-	wake  chan struct{} // for watch
+	slot     *Slot
+	name     string
+	life     context.Context
+	end      context.CancelFunc
+	inFlight chan struct{} // a semaphore for the requests in flight
+	wake     chan struct{} // for watch
 
 	// Guarded by slot.mu.
-	routes   []p11client.Node // the ways to reach it
-	address  string           // the address that worked last
-	idle     []*conn          // the most recently used one last
-	unknown  *tls.Certificate // a certificate of the client that the node does not know
-	down     time.Time        // when it became unreachable; zero if it is reachable
-	problem  string           // why it cannot use the slot, as it last reported
-	waiting  int              // requests without an answer
-	quiet    time.Time        // when it last answered, or when the wait began
-	measures map[kind]*measure
+	routes      []p11client.Node // the ways to reach it
+	address     string           // the address that worked last
+	idle        []*conn          // the most recently used one last
+	unknown     *tls.Certificate // a certificate of the client that the node does not know
+	down        time.Time        // when it became unreachable; zero if it is reachable
+	problem     string           // why it cannot use the slot, as it last reported
+	waiting     int              // requests without an answer
+	silentSince time.Time        // when it last answered, or when the wait began
+	stats       map[requestKind]*latencyStats
 }
 
 type conn struct {
 	*p11client.Conn
 	certificate *tls.Certificate
-	rested      time.Time // when it was put into the pool; zero for a new one
+	idleSince   time.Time // when it was put into the pool; zero for a new one
 }
 
 func (s *Slot) newNode(name string, routes []p11client.Node) *node {
-	n := &node{slot: s, name: name, routes: routes, turns: make(chan struct{}, maxRequests), wake: make(chan struct{}, 1), measures: map[kind]*measure{}}
+	n := &node{slot: s, name: name, routes: routes, inFlight: make(chan struct{}, maxRequests), wake: make(chan struct{}, 1), stats: map[requestKind]*latencyStats{}}
 	n.life, n.end = context.WithCancel(s.life)
 	go n.watch()
 	return n
@@ -90,7 +90,7 @@ func (n *node) put(c *conn, now time.Time) {
 		go c.Close()
 		return
 	}
-	c.rested = now
+	c.idleSince = now
 	n.idle = append(n.idle, c)
 }
 
@@ -99,7 +99,7 @@ func (n *node) prune(age time.Duration) int {
 	n.slot.mu.Lock()
 	defer n.slot.mu.Unlock()
 	n.idle = slices.DeleteFunc(n.idle, func(c *conn) bool {
-		if time.Since(c.rested) < age && c.certificate == n.certificate() {
+		if time.Since(c.idleSince) < age && c.certificate == n.certificate() {
 			return false
 		}
 		go c.Close() // TLS writes an alert, which can block
@@ -131,7 +131,7 @@ func (n *node) dial(ctx context.Context, certificate *tls.Certificate) (*conn, e
 			n.slot.mu.Unlock()
 			return &conn{Conn: c, certificate: certificate}, nil
 		}
-		if err = fmt.Errorf("%s: %w", route.Address, Plain(err)); failure != nil {
+		if err = fmt.Errorf("%s: %w", route.Address, NetworkCause(err)); failure != nil {
 			err = fmt.Errorf("%w, and %w", failure, err)
 		}
 		failure = err
@@ -144,8 +144,8 @@ var (
 	errClosed   = errors.New("it has closed the connection")
 )
 
-// Plain returns the cause of a network error, without addresses and names of system calls.
-func Plain(err error) error {
+// NetworkCause returns the cause of a network error, without addresses and names of system calls.
+func NetworkCause(err error) error {
 	if e, ok := errors.AsType[*net.DNSError](err); ok {
 		return fmt.Errorf("its name cannot be resolved (%s)", e.Err)
 	}
@@ -161,8 +161,8 @@ func Plain(err error) error {
 	return err
 }
 
-// reached records whether the node can be reached.
-func (n *node) reached(err error) {
+// recordReachability records whether the node can be reached.
+func (n *node) recordReachability(err error) {
 	n.slot.mu.Lock()
 	wasDown := !n.down.IsZero()
 	if err == nil {

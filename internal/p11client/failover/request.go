@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	firstPause = 25 * time.Millisecond // before retrying a node that has failed
-	maxPause   = 500 * time.Millisecond
-	avoidFor   = time.Second // after a node failed a kind of request
+	firstPause    = 25 * time.Millisecond // before retrying a node that has failed
+	maxPause      = 500 * time.Millisecond
+	avoidDuration = time.Second // after a node failed a kind of request
 )
 
-// A question is a request that may be sent to any number of nodes.
-type question[Q, R any] struct {
+// A query is a request that may be sent to any number of nodes.
+type query[Q, R any] struct {
 	slot   *Slot
 	op     p11client.Op[Q, R]
 	key    string
@@ -24,9 +24,9 @@ type question[Q, R any] struct {
 	once   bool             // give up as soon as each node has failed
 }
 
-func (q question[Q, R]) kind() kind { return kind{q.op.Name, q.key} }
+func (q query[Q, R]) kind() requestKind { return requestKind{q.op.Name, q.key} }
 
-func (q question[Q, R]) frameFor(n *node) []byte {
+func (q query[Q, R]) frameFor(n *node) []byte {
 	if frame, ok := q.frames[n]; ok {
 		return frame
 	}
@@ -36,13 +36,13 @@ func (q question[Q, R]) frameFor(n *node) []byte {
 // An attempt is an exchange that counts toward the load of its node.
 type attempt struct {
 	exchange
-	place   int // see begin
-	hasTurn bool
+	queuePosition int // see begin
+	acquired      bool
 }
 
-// ask returns the first answer and the exchange that produced it. As long as the best node answers in time, everything runs in
+// send returns the first answer and the exchange that produced it. As long as the best node answers in time, everything runs in
 // the caller's goroutine.
-func (q question[Q, R]) ask(ctx context.Context) (reply R, by exchange, err error) {
+func (q query[Q, R]) send(ctx context.Context) (reply R, by exchange, err error) {
 	if len(q.nodes) == 0 {
 		return reply, by, errNotEnrolled
 	}
@@ -53,12 +53,12 @@ func (q question[Q, R]) ask(ctx context.Context) (reply R, by exchange, err erro
 	s.mu.Lock()
 	least := fastest(q.nodes, k)
 	n := choose(q.nodes, k, least, start, nil)
-	a := attempt{exchange: exchange{node: n, frame: q.frameFor(n)}, place: n.begin(start)}
-	wait := min(n.silence(k, least), stuckAfter)
+	a := attempt{exchange: exchange{node: n, frame: q.frameFor(n)}, queuePosition: n.begin(start)}
+	wait := min(n.silence(k, least), hedgeDelay)
 	var c *conn
 	select {
-	case n.turns <- struct{}{}:
-		a.hasTurn, c = true, n.take()
+	case n.inFlight <- struct{}{}:
+		a.acquired, c = true, n.take()
 	default:
 	}
 	s.mu.Unlock()
@@ -72,9 +72,9 @@ func (q question[Q, R]) ask(ctx context.Context) (reply R, by exchange, err erro
 			now := time.Now()
 			s.mu.Lock()
 			n.put(c, now)
-			n.succeeded(k, start, now, a.place == 1)
+			n.succeeded(k, start, now, a.queuePosition == 1)
 			s.mu.Unlock()
-			<-n.turns
+			<-n.inFlight
 			return reply, a.exchange, nil
 		}
 	}
@@ -90,47 +90,47 @@ type result[R any] struct {
 }
 
 // finish completes an attempt. It outlives the request, so that a node's load includes requests that others have answered.
-func (q question[Q, R]) finish(a attempt, results chan<- result[R]) {
+func (q query[Q, R]) finish(a attempt, results chan<- result[R]) {
 	n := a.node
-	ctx, cancel := context.WithTimeout(n.life, Patience)
+	ctx, cancel := context.WithTimeout(n.life, RetryTimeout)
 	defer cancel()
-	r := result[R]{err: errOver}
-	if !a.hasTurn {
+	r := result[R]{err: errNotNeeded}
+	if !a.acquired {
 		select {
-		case n.turns <- struct{}{}:
-			a.hasTurn = true
-		case <-a.over:
+		case n.inFlight <- struct{}{}:
+			a.acquired = true
+		case <-a.canceled:
 		}
 	}
-	if a.hasTurn {
+	if a.acquired {
 		r.reply, r.err = complete(ctx, q.op, &a.exchange)
-		<-n.turns
+		<-n.inFlight
 	}
 	r.by = a.exchange
 
 	now := time.Now()
 	q.slot.mu.Lock()
 	if r.err == nil {
-		n.succeeded(q.kind(), a.sent, now, a.place == 1)
+		n.succeeded(q.kind(), a.sent, now, a.queuePosition == 1)
 	} else if n.waiting--; refused(r.err) {
-		n.quiet = now
+		n.silentSince = now
 	} else if answered(r.err) && p11client.CodeOf(r.err) != p11client.Busy {
-		n.measure(q.kind()).avoid = now.Add(max(avoidFor, retryAfter(r.err)))
+		n.statsFor(q.kind()).avoid = now.Add(max(avoidDuration, retryAfter(r.err)))
 	}
 	q.slot.mu.Unlock()
 	results <- r
 }
 
 // race continues a request whose first attempt has failed, is late, or has no connection yet.
-func (q question[Q, R]) race(ctx context.Context, first attempt, start time.Time) (none R, by exchange, err error) {
+func (q query[Q, R]) race(ctx context.Context, first attempt, start time.Time) (none R, by exchange, err error) {
 	s, k := q.slot, q.kind()
 	over := make(chan struct{})
 	defer close(over)
 	results := make(chan result[R], len(q.nodes)) // each node has at most one attempt
 	t := newTries(q.nodes)
 	launch := func(a attempt) {
-		a.over = over
-		t.of[a.node].running, t.of[a.node].place = true, a.place
+		a.canceled = over
+		t.of[a.node].running, t.of[a.node].queuePosition = true, a.queuePosition
 		go q.finish(a, results)
 	}
 	launch(first)
@@ -148,23 +148,23 @@ func (q question[Q, R]) race(ctx context.Context, first attempt, start time.Time
 			}
 		case <-timer.C:
 		case <-ctx.Done():
-			return none, by, t.giveUp()
+			return none, by, t.finalError()
 		case <-s.life.Done():
 			return none, by, p11client.Errorf(p11client.Unavailable, "the agent is stopping")
 		}
 
 		now := time.Now()
 		s.mu.Lock()
-		if now.Sub(start) >= Patience || q.once && t.allFailed() {
+		if now.Sub(start) >= RetryTimeout || q.once && t.allFailed() {
 			s.mu.Unlock()
-			return none, by, t.giveUp()
+			return none, by, t.finalError()
 		}
 		least := fastest(q.nodes, k)
 		if n := t.next(s, k, least, now, now.Sub(launched)); n != nil {
-			launch(attempt{exchange: exchange{node: n, frame: q.frameFor(n)}, place: n.begin(now)})
+			launch(attempt{exchange: exchange{node: n, frame: q.frameFor(n)}, queuePosition: n.begin(now)})
 			launched = now
 		}
-		timer.Reset(min(t.pause(k, least, now), Patience-now.Sub(start)))
+		timer.Reset(min(t.pause(k, least, now), RetryTimeout-now.Sub(start)))
 		s.mu.Unlock()
 	}
 }

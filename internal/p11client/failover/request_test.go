@@ -48,7 +48,7 @@ func TestLoadIsSpread(t *testing.T) {
 			r.Errorf("%d signatures for 1000 requests", got)
 		}
 		r.each(func(f *fake) {
-			if f.count("dial") > maxRequests+warm {
+			if f.count("dial") > maxRequests+warmConns {
 				r.Errorf("%s got %d connections", f.name, f.count("dial"))
 			}
 		})
@@ -85,7 +85,7 @@ func TestFailOver(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		r.a.thaw()
-		time.Sleep(helloTimeout + helloTrouble)
+		time.Sleep(helloTimeout + maxHelloBackoff)
 		if r.rate(3, 1); r.a.count("sign") < 5 {
 			r.Error("the node is not used again")
 		}
@@ -114,9 +114,9 @@ func TestFailOver(t *testing.T) {
 		}
 	})
 	inRig(t, "connections are replaced before nodes close them", func(r *rig) {
-		time.Sleep(10*p11client.Idle + time.Second)
+		time.Sleep(10*p11client.IdleTimeout + time.Second)
 		dials := r.total("dial")
-		if r.rate(3*warm, 1); r.total("dial") != dials {
+		if r.rate(3*warmConns, 1); r.total("dial") != dials {
 			r.Error("a request needed a handshake")
 		}
 	})
@@ -132,7 +132,7 @@ func TestFailOver(t *testing.T) {
 		_, took, err := r.trySign("k")
 		r.wantCode(err, p11client.Unavailable)
 		for _, want := range []string{"a: connection refused", "b: it does not answer", "c says slot_closed"} {
-			if !strings.Contains(err.Error(), want) || took != Patience {
+			if !strings.Contains(err.Error(), want) || took != RetryTimeout {
 				r.Errorf("after %v, %q is missing in %q", took, want, err)
 			}
 		}
@@ -283,12 +283,12 @@ func TestRandomFaults(t *testing.T) {
 		}
 		stop()
 		wg.Wait()
-		time.Sleep(Patience)
+		time.Sleep(RetryTimeout)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for _, n := range r.nodes {
-			if n.waiting != 0 || len(n.turns) != 0 || !n.down.IsZero() {
-				r.Errorf("%s has %d requests and %d turns, and is down since %v", n.name, n.waiting, len(n.turns), n.down)
+			if n.waiting != 0 || len(n.inFlight) != 0 || !n.down.IsZero() {
+				r.Errorf("%s has %d requests and %d turns, and is down since %v", n.name, n.waiting, len(n.inFlight), n.down)
 			}
 		}
 	})

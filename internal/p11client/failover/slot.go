@@ -17,8 +17,8 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// Patience limits how long a request is retried.
-const Patience = 20 * time.Second
+// RetryTimeout limits how long a request is retried.
+const RetryTimeout = 20 * time.Second
 
 // A Client holds an agent's credentials and its description of the cluster.
 type Client struct {
@@ -54,7 +54,7 @@ type Slot struct {
 	mu       sync.Mutex // also guards the state of the nodes
 	nodes    []*node    // replaced, never changed
 	holders  []*node    // those that have the slot, or all if none has
-	homes    map[string]home
+	origins  map[string]keyOrigin
 	writer   *node // the node that made the last change
 	credit   int   // for asking a second node although the first is not silent
 	failures []Failure
@@ -67,8 +67,8 @@ func New(config Config, client Client) *Slot {
 	if config.Dial == nil {
 		config.Dial = p11client.Dial
 	}
-	s := &Slot{config: config, homes: map[string]home{}, credit: maxCredit, changing: make(chan struct{}, maxChanges)}
-	s.view.turn = make(chan struct{}, 1)
+	s := &Slot{config: config, origins: map[string]keyOrigin{}, credit: maxCredit, changing: make(chan struct{}, maxChanges)}
+	s.view.refreshing = make(chan struct{}, 1)
 	s.life, s.end = context.WithCancel(context.Background())
 	s.Update(client)
 	return s
@@ -140,9 +140,9 @@ func (s *Slot) Random(ctx context.Context, length int) ([]byte, error) {
 func call[Q, R any](ctx context.Context, s *Slot, op p11client.Op[Q, R], key string, p p11client.Proof, request Q) (reply R, err error) {
 	frame, err := op.Encode(p, request)
 	if err == nil {
-		reply, _, err = question[Q, R]{slot: s, op: op, key: key, frame: frame, nodes: s.nodesFor(key)}.ask(ctx)
+		reply, _, err = query[Q, R]{slot: s, op: op, key: key, frame: frame, nodes: s.nodesFor(key)}.send(ctx)
 	}
-	return reply, s.note(ctx, op.Name, err)
+	return reply, s.recordFailure(ctx, op.Name, err)
 }
 
 // Renew registers the next certificate. It returns the certificate that authenticated the request, which stays valid.
@@ -152,7 +152,7 @@ func (s *Slot) Renew(ctx context.Context, next *tls.Certificate) (*tls.Certifica
 		return nil, err
 	}
 	all, _ := s.members()
-	_, by, err := question[p11client.Renew, p11client.Welcome]{slot: s, op: p11client.OpRenew, frame: frame, nodes: all}.ask(ctx)
+	_, by, err := query[p11client.Renew, p11client.Welcome]{slot: s, op: p11client.OpRenew, frame: frame, nodes: all}.send(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -170,14 +170,14 @@ type pinCheck struct {
 
 // Login implements p11client.Slot.
 func (s *Slot) Login(ctx context.Context, pin []byte) (p11client.Proof, error) {
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	ctx, cancel := context.WithTimeout(ctx, RetryTimeout)
 	defer cancel()
 	g, _ := s.pin.gates.LoadOrStore(userOf(ctx), make(chan struct{}, 1))
 	gate := g.(chan struct{})
 	select {
 	case gate <- struct{}{}:
 	case <-ctx.Done():
-		return nil, s.note(ctx, p11client.OpLogin.Name, p11client.Errorf(p11client.Throttled, "too many attempts of this user to log in are waiting"))
+		return nil, s.recordFailure(ctx, p11client.OpLogin.Name, p11client.Errorf(p11client.Throttled, "too many attempts of this user to log in are waiting"))
 	}
 	proof := p11client.NewProof(s.config.Secret, pin)
 	err := s.Check(ctx, proof)
@@ -198,16 +198,16 @@ func (s *Slot) Check(ctx context.Context, p p11client.Proof) error {
 		if hmac.Equal(*accepted, p) {
 			return nil
 		}
-		return s.note(ctx, p11client.OpLogin.Name, p11client.Errorf(p11client.WrongPIN, "this is not the PIN of the client %s", s.Welcome().Client))
+		return s.recordFailure(ctx, p11client.OpLogin.Name, p11client.Errorf(p11client.WrongPIN, "this is not the PIN of the client %s", s.Welcome().Client))
 	}
 	frame, err := p11client.OpLogin.Encode(p, p11client.None{})
 	if err == nil {
 		all, _ := s.members()
-		_, _, err = question[p11client.None, p11client.None]{slot: s, op: p11client.OpLogin, frame: frame, nodes: all}.ask(ctx)
+		_, _, err = query[p11client.None, p11client.None]{slot: s, op: p11client.OpLogin, frame: frame, nodes: all}.send(ctx)
 	}
 	if err == nil {
 		accepted := slices.Clone(p)
 		s.pin.accepted.Store(&accepted)
 	}
-	return s.note(ctx, p11client.OpLogin.Name, err)
+	return s.recordFailure(ctx, p11client.OpLogin.Name, err)
 }

@@ -26,7 +26,7 @@ func (s *Slot) Probe(ctx context.Context) []NodeState {
 	for i, n := range all {
 		wg.Go(func() {
 			start := time.Now()
-			w, err := n.hello(ctx, Patience)
+			w, err := n.hello(ctx, RetryTimeout)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			states[i] = NodeState{Name: n.name, Address: n.routes[0].Address, Welcome: w, Err: err, Took: time.Since(start),
@@ -59,8 +59,8 @@ func (s *Slot) Failures() []Failure {
 	return slices.Clone(s.failures)
 }
 
-// note records the final error of a request, if it has one, and returns it. Repetitions are counted, and logged once a minute.
-func (s *Slot) note(ctx context.Context, op string, err error) error {
+// recordFailure records the final error of a request, if it has one, and returns it. Repetitions are counted, and logged once a minute.
+func (s *Slot) recordFailure(ctx context.Context, op string, err error) error {
 	if err == nil || ctx.Err() == context.Canceled {
 		return err
 	}

@@ -19,11 +19,11 @@ type tries struct {
 }
 
 type try struct {
-	running bool
-	place   int
-	err     error
-	pause   time.Duration
-	again   time.Time
+	running       bool
+	queuePosition int
+	err           error
+	pause         time.Duration
+	retryAt       time.Time
 }
 
 func newTries(nodes []*node) *tries {
@@ -42,22 +42,22 @@ func retryAfter(err error) time.Duration {
 }
 
 // failed records a node's failure. It returns an error if that ends the request.
-func (t *tries) failed(ctx context.Context, s *Slot, k kind, n *node, err error) error {
+func (t *tries) failed(ctx context.Context, s *Slot, k requestKind, n *node, err error) error {
 	try := t.of[n]
 	try.running, try.err = false, err
 	try.pause = min(max(2*try.pause, firstPause), maxPause)
-	try.again = time.Now().Add(max(try.pause, retryAfter(err)))
+	try.retryAt = time.Now().Add(max(try.pause, retryAfter(err)))
 	if refused(err) {
 		if t.overruled != nil || !dependsOnState(p11client.CodeOf(err)) {
 			return err
 		}
-		if t.nodes = ahead(ctx, n, t.nodes); len(t.nodes) == 0 {
+		if t.nodes = nodesAhead(ctx, n, t.nodes); len(t.nodes) == 0 {
 			return err
 		}
 		t.overruled = err
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		n.measure(k).avoid = time.Now().Add(avoidFor)
+		n.statsFor(k).avoid = time.Now().Add(avoidDuration)
 		return nil
 	}
 	for _, n := range t.nodes {
@@ -65,7 +65,7 @@ func (t *tries) failed(ctx context.Context, s *Slot, k kind, n *node, err error)
 			return nil
 		}
 	}
-	return t.giveUp()
+	return t.finalError()
 }
 
 // allFailed reports whether each node has failed or is down. The caller holds slot.mu.
@@ -74,34 +74,34 @@ func (t *tries) allFailed() bool {
 }
 
 // next returns the node to ask now, if any. waited is the time since the last one was asked. The caller holds slot.mu.
-func (t *tries) next(s *Slot, k kind, least time.Duration, now time.Time, waited time.Duration) *node {
-	running, hope, stuck := false, false, max(stuckAfter, 3*least)
+func (t *tries) next(s *Slot, k requestKind, least time.Duration, now time.Time, waited time.Duration) *node {
+	running, hope, stuck := false, false, max(hedgeDelay, 3*least)
 	for _, n := range t.nodes {
 		if t.of[n].running {
 			running, hope = true, hope || !n.silent(k, least, now)
-			stuck = max(stuck, 2*least*time.Duration(t.of[n].place)) // a queue explains a wait
+			stuck = max(stuck, 2*least*time.Duration(t.of[n].queuePosition)) // a queue explains a wait
 		}
 	}
 	n := choose(t.nodes, k, least, now, func(n *node) bool {
-		return !t.of[n].running && !now.Before(t.of[n].again) && (!running || n.down.IsZero())
+		return !t.of[n].running && !now.Before(t.of[n].retryAt) && (!running || n.down.IsZero())
 	})
 	switch {
 	case n == nil || !running || !hope && !n.silent(k, least, now):
 		return n
-	case waited >= stuck && s.credit >= duplicate:
-		s.credit -= duplicate
+	case waited >= stuck && s.credit >= hedgeCost:
+		s.credit -= hedgeCost
 		return n
 	}
 	return nil
 }
 
 // pause returns the time until next may have another result. The caller holds slot.mu.
-func (t *tries) pause(k kind, least time.Duration, now time.Time) time.Duration {
+func (t *tries) pause(k requestKind, least time.Duration, now time.Time) time.Duration {
 	pause := minSilence
 	for _, n := range t.nodes {
-		at := t.of[n].again
+		at := t.of[n].retryAt
 		if t.of[n].running {
-			at = n.quiet.Add(n.silence(k, least))
+			at = n.silentSince.Add(n.silence(k, least))
 		}
 		if at.After(now) {
 			pause = min(pause, at.Sub(now))
@@ -110,8 +110,8 @@ func (t *tries) pause(k kind, least time.Duration, now time.Time) time.Duration 
 	return pause
 }
 
-// giveUp returns an error with each node's reason. It has their code if they agree.
-func (t *tries) giveUp() error {
+// finalError returns an error with each node's reason. It has their code if they agree.
+func (t *tries) finalError() error {
 	var reasons []string
 	var codes []p11client.Code
 	for _, n := range t.nodes {

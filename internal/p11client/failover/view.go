@@ -14,21 +14,21 @@ import (
 )
 
 const (
-	// floorFor limits how long listings must have the highest index seen, because a restored cluster counts from the start.
-	floorFor = time.Minute
-	// ownFor limits how long a change by this agent overrides incomplete listings.
-	ownFor = 24 * time.Hour
+	// floorTTL limits how long listings must have the highest index seen, because a restored cluster counts from the start.
+	floorTTL = time.Minute
+	// ownChangeTTL limits how long a change by this agent overrides incomplete listings.
+	ownChangeTTL = 24 * time.Hour
 )
 
 // A view holds the permanent objects of the slot, built from the listings of nodes and the changes of this agent.
 type view struct {
 	objects atomic.Pointer[p11client.Objects] // sorted by identity; nil before the first listing
 
-	turn     chan struct{} // full during a refresh; guards the following three
-	finished uint64
-	err      error
-	last     map[*node]p11client.Listing
-	started  atomic.Uint64
+	refreshing chan struct{} // full during a refresh; guards the following three
+	finished   uint64
+	err        error
+	last       map[*node]p11client.Listing
+	started    atomic.Uint64
 
 	mu      sync.Mutex
 	own     map[identity]ownChange
@@ -62,13 +62,13 @@ type mark struct{ changes, floor uint64 }
 func (v *view) mark() mark {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if time.Since(v.floorAt) > floorFor {
+	if time.Since(v.floorAt) > floorTTL {
 		v.floor = 0
 	}
 	return mark{v.changes, v.floor}
 }
 
-func (v *view) raise(index uint64) {
+func (v *view) raiseFloor(index uint64) {
 	if index >= v.floor {
 		v.floor, v.floorAt = index, time.Now()
 	}
@@ -81,7 +81,7 @@ func (v *view) replace(l p11client.Listing, since mark) bool {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.raise(l.Index)
+	v.raiseFloor(l.Index)
 	if len(v.source) > 0 && slices.EqualFunc(v.source, l.Objects, equal) {
 		return true
 	}
@@ -166,12 +166,12 @@ func (v *view) record(changes map[identity]*p11client.Object, index uint64) {
 	if v.own == nil {
 		v.own = map[identity]ownChange{}
 	}
-	maps.DeleteFunc(v.own, func(_ identity, c ownChange) bool { return time.Since(c.at) > ownFor })
+	maps.DeleteFunc(v.own, func(_ identity, c ownChange) bool { return time.Since(c.at) > ownChangeTTL })
 	v.changes++
 	for id, o := range changes {
 		v.own[id] = ownChange{o, v.changes, time.Now()}
 	}
-	v.raise(index)
+	v.raiseFloor(index)
 	if v.objects.Load() != nil {
 		v.publish(v.current())
 	}
@@ -210,8 +210,8 @@ func (v *view) publish(all map[identity]p11client.Object) {
 	}
 }
 
-// searchPatience limits how long a search waits for nodes before it uses the last view.
-const searchPatience = 5 * time.Second
+// searchTimeout limits how long a search waits for nodes before it uses the last view.
+const searchTimeout = 5 * time.Second
 
 // Known implements p11client.Slot.
 func (s *Slot) Known() *p11client.Objects { return s.view.objects.Load() }
@@ -221,8 +221,8 @@ func (s *Slot) Objects(ctx context.Context) (*p11client.Objects, error) {
 	v := &s.view
 	arrived := v.started.Load()
 	select {
-	case v.turn <- struct{}{}:
-		defer func() { <-v.turn }()
+	case v.refreshing <- struct{}{}:
+		defer func() { <-v.refreshing }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -235,7 +235,7 @@ func (s *Slot) Objects(ctx context.Context) (*p11client.Objects, error) {
 		v.finished = number
 	}
 	if v.err != nil && (refused(v.err) || s.Known() == nil) {
-		return nil, s.note(ctx, p11client.OpList.Name, v.err)
+		return nil, s.recordFailure(ctx, p11client.OpList.Name, v.err)
 	}
 	return s.Known(), nil
 }
@@ -244,7 +244,7 @@ func (s *Slot) Objects(ctx context.Context) (*p11client.Objects, error) {
 func (s *Slot) refresh(ctx context.Context) error {
 	v := &s.view
 	_, holders := s.members()
-	q := question[p11client.List, p11client.Listing]{slot: s, op: p11client.OpList, nodes: holders, frames: map[*node][]byte{}, once: s.Known() != nil}
+	q := query[p11client.List, p11client.Listing]{slot: s, op: p11client.OpList, nodes: holders, frames: map[*node][]byte{}, once: s.Known() != nil}
 	last := map[*node]p11client.Listing{}
 	for _, n := range holders {
 		frame, err := p11client.OpList.Encode(nil, p11client.List{Known: v.last[n].Version})
@@ -256,7 +256,7 @@ func (s *Slot) refresh(ctx context.Context) error {
 	v.last = last
 	if q.once {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, searchPatience)
+		ctx, cancel = context.WithTimeout(ctx, searchTimeout)
 		defer cancel()
 	}
 
@@ -269,7 +269,7 @@ func (s *Slot) refresh(ctx context.Context) error {
 		last[n], partial = l, append(partial, l)
 		return v.replace(l, since)
 	}
-	first, by, err := q.ask(ctx)
+	first, by, err := q.send(ctx)
 	if err != nil || accept(by.node, first) {
 		return err
 	}
@@ -282,7 +282,7 @@ func (s *Slot) refresh(ctx context.Context) error {
 		q := q
 		q.nodes, q.once = []*node{n}, true
 		go func() {
-			l, by, err := q.ask(ctx)
+			l, by, err := q.send(ctx)
 			results <- result[p11client.Listing]{l, by, err}
 		}()
 	}
@@ -296,7 +296,7 @@ func (s *Slot) refresh(ctx context.Context) error {
 }
 
 // responsive returns the nodes that are not silent, except one.
-func (s *Slot) responsive(k kind, nodes []*node, except *node) (found []*node) {
+func (s *Slot) responsive(k requestKind, nodes []*node, except *node) (found []*node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	least, now := fastest(nodes, k), time.Now()

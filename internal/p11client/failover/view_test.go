@@ -59,7 +59,7 @@ func TestListings(t *testing.T) {
 		all(r, 20, true, key("1", "first"))
 		r.wantLabels("first")
 		all(r, 20, false, one, two)
-		time.Sleep(2 * floorFor)
+		time.Sleep(2 * floorTTL)
 		r.wantLabels("first")
 		all(r, 21, true, one, two) // somebody else has
 		r.wantLabels("one two")
@@ -89,7 +89,7 @@ func TestListings(t *testing.T) {
 		r.wantLabels("one two")
 		all(r, 5, true, one)
 		r.wantLabels("one two")
-		time.Sleep(floorFor + time.Second)
+		time.Sleep(floorTTL + time.Second)
 		r.wantLabels("one")
 	})
 	inRig(t, "searches share only a request that starts after them", func(r *rig) {
@@ -111,7 +111,7 @@ func TestListings(t *testing.T) {
 		r.a.stop()
 		r.b.fail("list", p11client.SlotClosed)
 		r.c.freeze()
-		time.Sleep(helloEvery + 2*helloTimeout)
+		time.Sleep(helloInterval + 2*helloTimeout)
 		start := time.Now()
 		if r.wantLabels("one"); time.Since(start) > 0 {
 			r.Errorf("that took %v", time.Since(start))

@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	helloEvery   = 10 * time.Second
-	helloFirst   = 100 * time.Millisecond // after a failure; doubles up to helloTrouble
-	helloTrouble = 2 * time.Second
-	helloTimeout = 3 * time.Second
-	quickTimeout = 500 * time.Millisecond // where a request waits for the result
-	warm         = 2                      // connections that are kept ready
+	helloInterval   = 10 * time.Second
+	minHelloBackoff = 100 * time.Millisecond // after a failure; doubles up to maxHelloBackoff
+	maxHelloBackoff = 2 * time.Second
+	helloTimeout    = 3 * time.Second
+	quickTimeout    = 500 * time.Millisecond // where a request waits for the result
+	warmConns       = 2                      // connections that are kept ready
 )
 
 // A request without fields cannot be too large.
@@ -48,20 +48,20 @@ func (n *node) hello(ctx context.Context, limit time.Duration) (p11client.Welcom
 // watch detects when the node fails or recovers, and keeps connections ready, so that failover needs no handshake.
 func (n *node) watch() {
 	defer n.prune(0)
-	backoff := retry.Backoff{First: helloFirst, Most: helloTrouble}
+	backoff := retry.Backoff{First: minHelloBackoff, Most: maxHelloBackoff}
 	for {
 		n.slot.mu.Lock()
 		n.unknown = nil // it may have caught up
 		n.slot.mu.Unlock()
 		n.prune(maxIdle)
-		w, err := n.hello(n.life, Patience)
+		w, err := n.hello(n.life, RetryTimeout)
 		if err == nil {
 			if heard := n.slot.config.Heard; heard != nil {
 				heard(w)
 			}
 			n.warmUp()
 		}
-		wait := helloEvery
+		wait := helloInterval
 		switch {
 		case err == nil && w.Problem == "":
 			backoff.Reset()
@@ -78,7 +78,7 @@ func (n *node) watch() {
 }
 
 func (n *node) warmUp() {
-	for range warm - n.prune(maxIdle) {
+	for range warmConns - n.prune(maxIdle) {
 		n.slot.mu.Lock()
 		certificate := n.certificate()
 		n.slot.mu.Unlock()
@@ -98,9 +98,9 @@ func dependsOnState(c p11client.Code) bool {
 		p11client.RightDenied, p11client.KeyDenied, p11client.UseDenied}, c)
 }
 
-// ahead returns the nodes that are in contact with a majority and have a newer state than refuser. The refuser is asked last,
+// nodesAhead returns the nodes that are in contact with a majority and have a newer state than refuser. The refuser is asked last,
 // so that a cluster that is merely busy does not make it appear to be behind.
-func ahead(ctx context.Context, refuser *node, nodes []*node) []*node {
+func nodesAhead(ctx context.Context, refuser *node, nodes []*node) []*node {
 	welcomes := make([]p11client.Welcome, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {

@@ -19,7 +19,7 @@ import (
 )
 
 func (o *Objects) store(ctx context.Context, caller p11client.Caller, r p11client.Store) (p11client.Changed, error) {
-	client, err := o.around.Clients.Admit(caller, p11client.RightCertificates)
+	client, err := o.deps.Clients.Admit(caller, p11client.RightCertificates)
 	n := names{r.Object.Label, r.Object.ID}
 	if err = cmp.Or(err, n.check()); err != nil {
 		return p11client.Changed{}, err
@@ -149,8 +149,8 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	if store {
 		order = cluster.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label)}
 	}
-	after := newStock(ordered(c.objects, map[string]cluster.CertificateOrder{cert.ref: order}))
-	effects, err := c.judge(after)
+	after := newObjectIndex(withOrders(c.objects, map[string]cluster.CertificateOrder{cert.ref: order}))
+	effects, err := c.checkEffects(after)
 	if err != nil {
 		return plan{}, err
 	}
@@ -165,7 +165,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	if own != nil {
 		order.Key, was = own.fingerprint, own.held()
 	}
-	if err := c.free(n, was); store && err != nil { // programs would mistake it for another key's certificate
+	if err := c.checkNamesFree(n, was); store && err != nil { // programs would mistake it for another key's certificate
 		return plan{}, err
 	}
 	list := actList{act}
@@ -174,7 +174,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 			return plan{}, err
 		}
 	} else if i := slices.IndexFunc(effects, func(e effect) bool { return e.purpose != e.was }); i >= 0 {
-		list = append(list, certifying(effects[i].key, effects[i].purpose, act.Detail))
+		list = append(list, certificateImportAct(effects[i].key, effects[i].purpose, act.Detail))
 	}
 	return plan{list, n.claims(cert.ref, order.Key), func(ctx context.Context, act string) ([]p11client.Object, error) {
 		if err := c.order(ctx, act, cert.ref, order); err != nil || !store {
@@ -190,16 +190,16 @@ func (c *change) certified(k *key, cert *certificate, act acts.Act) (actList, er
 	e := effect{key: k, was: c.state.KeyKind(c.client.Slot, k.fingerprint)}
 	if !bytes.Equal(cert.ID, k.ID) {
 		with := *k
-		with.beside = append(slices.Clip(k.beside), hsm.Certificate{ID: k.ID, DER: cert.DER})
+		with.storedCerts = append(slices.Clip(k.storedCerts), hsm.Certificate{ID: k.ID, DER: cert.DER})
 		e.key = &with
 	}
 	e.purpose = purposeOf(e.key, e.was)
-	imports := certifying(k, e.purpose, fmt.Sprintf("%s, for %s", act.Detail, k))
+	imports := certificateImportAct(k, e.purpose, fmt.Sprintf("%s, for %s", act.Detail, k))
 	switch {
 	case act.Name == "certificate.change":
-		return actList{imports}, c.judgePurpose(e)
+		return actList{imports}, c.checkPurpose(e)
 	case e.purpose != e.was:
-		return actList{act, imports}, c.judgePurpose(e)
+		return actList{act, imports}, c.checkPurpose(e)
 	}
 	return actList{act}, nil
 }
@@ -209,12 +209,12 @@ func (c *change) order(ctx context.Context, act, ref string, order cluster.Certi
 	nodes := c.participants(func(node string) bool { return c.follows(node, c.node) })
 	index, err := c.o.h.Cluster.Apply(ctx, &cluster.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order}, c.o.h.Self())
 	if err != nil {
-		return unordered(err)
+		return refusalUnlessApplied(err)
 	}
 	counts := func(v *view, node string) bool {
 		return slices.Contains(nodes, node) && (order.Key == "" || v.holds(node, order.Key))
 	}
-	need := min(c.wanted(), c.tokens(c.participants(func(node string) bool { return counts(c.view, node) && c.absent(node) == "" })))
+	need := min(c.requiredCopies(), c.tokens(c.participants(func(node string) bool { return counts(c.view, node) && c.unavailableReason(node) == "" })))
 	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *view, node string) bool {
 		return counts(v, node) && v.inventories()[node].Orders[ref].Index != index
 	})
@@ -226,8 +226,8 @@ func (c *change) order(ctx context.Context, act, ref string, order cluster.Certi
 	return nil
 }
 
-// unordered marks the error of a command as a refusal, unless the command may have been applied.
-func unordered(err error) error {
+// refusalUnlessApplied marks the error of a command as a refusal, unless the command may have been applied.
+func refusalUnlessApplied(err error) error {
 	if errors.Is(err, cluster.Uncertain) || errors.Is(err, cluster.Behind) {
 		return err
 	}

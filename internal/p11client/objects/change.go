@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	majorityLimit = time.Second     // for the leader's answer before a change
-	claimLimit    = 2 * time.Second // for another act on the same key or name
-	busyFor       = 50 * time.Millisecond
+	majorityTimeout = time.Second     // for the leader's answer before a change
+	claimTimeout    = 2 * time.Second // for another act on the same key or name
+	busyRetryAfter  = 50 * time.Millisecond
 )
 
 // A change is a client's request on a node that has caught up and listed its token.
@@ -48,19 +48,19 @@ func unchanged(objects ...p11client.Object) plan {
 func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p11client.RequestID,
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	return o.requests.once(client.Name, id, func() (p11client.Changed, error) {
-		if !o.catchUp(ctx, majorityLimit) {
+		if !o.catchUp(ctx, majorityTimeout) {
 			return p11client.Changed{}, p11client.Errorf(p11client.Unavailable,
 				"nothing was changed, because %s is not in contact with a majority of the nodes", o.h.Name())
 		}
 		c, err := o.begin(ctx, client)
 		if err != nil {
-			return p11client.Changed{}, untouched(err)
+			return p11client.Changed{}, toClientError(err)
 		}
 		p, err := planner(c)
 		if err != nil {
-			return p11client.Changed{}, untouched(err)
+			return p11client.Changed{}, toClientError(err)
 		}
-		acts.AwaitState(ctx, o.h.Cluster, claimLimit, func(s *cluster.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
+		acts.AwaitState(ctx, o.h.Cluster, claimTimeout, func(s *cluster.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
 		var objects []p11client.Object
 		ran := false
 		err = o.record(ctx, client, p.acts, p.claims, func(act string) error {
@@ -79,7 +79,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 		case err == nil:
 			return p11client.Changed{Objects: objects, Index: o.h.State().Index}, nil
 		case !ran || acts.IsRefusal(err):
-			return p11client.Changed{}, untouched(err)
+			return p11client.Changed{}, toClientError(err)
 		}
 		return p11client.Changed{}, p11client.Errorf(p11client.Incomplete, "%s", err)
 	})
@@ -91,7 +91,7 @@ func (c *change) confirm(ctx context.Context, p plan, act string, planner func(*
 		return p, busy("%s is behind the other nodes", c.node)
 	}
 	next, err := c.o.begin(ctx, c.client)
-	if err != nil || next.stock == c.stock && c.valid(next.state, next.client) && shared(next.state.SigningClients, c.state.SigningClients) {
+	if err != nil || next.objectIndex == c.objectIndex && c.valid(next.state, next.client) && sameMap(next.state.SigningClients, c.state.SigningClients) {
 		return p, err
 	}
 	now, err := planner(next)
@@ -130,17 +130,17 @@ func (o *Objects) begin(ctx context.Context, client cluster.SigningClient) (*cha
 	if err != nil {
 		return nil, err
 	}
-	index := last.stock
+	index := last.index
 	if objects.Unchanged {
 		objects = last.objects
 	} else {
 		objects = keyforms.WithKept(objects, state, client.Slot)
-		index = func() *stock { return newStock(objects) }
+		index = func() *objectIndex { return newObjectIndex(objects) }
 	}
 	if orders := state.Keys[client.Slot][o.h.Name()].Orders; len(orders) > 0 {
-		index = func() *stock { return newStock(ordered(objects, orders)) }
+		index = func() *objectIndex { return newObjectIndex(withOrders(objects, orders)) }
 	}
-	return &change{o.view(state, latest(state, client), index()), o, token, objects}, nil
+	return &change{o.view(state, latestClient(state, client), index()), o, token, objects}, nil
 }
 
 // key returns a key that the client may change here.
@@ -160,7 +160,7 @@ func (c *change) key(fingerprint string) (*key, error) {
 
 // report reports the token's contents to the cluster, and returns the resulting view.
 func (c *change) report(ctx context.Context) (*view, error) {
-	if err := c.o.around.Keys.Look(ctx, c.client.Slot); err != nil {
+	if err := c.o.deps.Keys.Look(ctx, c.client.Slot); err != nil {
 		return nil, err
 	}
 	return c.after()
@@ -173,11 +173,11 @@ func (c *change) after() (*view, error) {
 	if err != nil {
 		return nil, errors.New(err.Error()) // without its code, which would mean that nothing has changed
 	}
-	return c.o.view(state, c.client, token.stock()), nil
+	return c.o.view(state, c.client, token.index()), nil
 }
 
-// beforeWrite marks a token's error as a refusal if the token has certainly written nothing.
-func beforeWrite(err error) error {
+// refusalIfUnwritten marks a token's error as a refusal if the token has certainly written nothing.
+func refusalIfUnwritten(err error) error {
 	if slices.Contains([]hsm.Code{hsm.BadInput, hsm.Stale, hsm.NoKey, hsm.NotLoggedIn, hsm.InDoubt, hsm.Unsupported}, hsm.CodeOf(err)) {
 		return acts.Refusing(err)
 	}
@@ -185,8 +185,8 @@ func beforeWrite(err error) error {
 }
 
 const (
-	mostRemembered = 256 // results for each client; an agent repeats a request within seconds
-	mostAtOnce     = 16  // changes of each client
+	maxRemembered = 256 // results for each client; an agent repeats a request within seconds
+	maxConcurrent = 16  // changes of each client
 )
 
 // requests remembers the changes of each client, so that a repeated request gets the first result.
@@ -229,10 +229,10 @@ func (rs *requests) begin(client string, id p11client.RequestID) (r *request, fi
 			running++
 		}
 	}
-	if running >= mostAtOnce {
+	if running >= maxConcurrent {
 		return nil, false, busy("%d changes of the client %s are already under way on this node", running, client)
 	}
-	if len(list) >= mostRemembered {
+	if len(list) >= maxRemembered {
 		oldest := slices.IndexFunc(list, func(r *request) bool { return r.ended })
 		list = slices.Delete(list, oldest, oldest+1)
 	}

@@ -15,11 +15,11 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// copyLimit allows for one package that fails and is sent again.
-const copyLimit = 15 * time.Second
+// copyTimeout allows for one package that fails and is sent again.
+const copyTimeout = 15 * time.Second
 
-// wanted returns the number of tokens that a change must reach.
-func (v *view) wanted() int {
+// requiredCopies returns the number of tokens that a change must reach.
+func (v *view) requiredCopies() int {
 	if ready := v.slot.Sync.Ready; ready > 0 {
 		return min(ready, v.tokens(coverage.TakesPart(v.slot)))
 	}
@@ -40,11 +40,11 @@ func (v *view) holds(node, fingerprint string) bool {
 	return has
 }
 
-// absent returns the reason why a node can change nothing now, or "" if it can.
-func (c *change) absent(node string) string {
+// unavailableReason returns the reason why a node can change nothing now, or "" if it can.
+func (c *change) unavailableReason(node string) string {
 	switch {
 	case node == c.node:
-	case !c.o.around.Answers(node):
+	case !c.o.deps.Answers(node):
 		return node + " is offline"
 	case c.slot.Seats[node].State != cluster.Active:
 		return "the slot is closed on " + node
@@ -66,7 +66,7 @@ func (c *change) copiesOfNew(key cluster.Held) (int, error) {
 	var waits, lasting []string
 	for _, w := range coverage.Ways(&trial, c.client.Slot, c.slot.Sync, c.o.h.Now()) {
 		automatic := c.slot.Sync.Mode == cluster.Automatic && c.slot.Sync.Moves(key) && c.slot.Seats[w.Node].Receiver != ""
-		switch why := cmp.Or(c.absent(w.Node), w.Reason); {
+		switch why := cmp.Or(c.unavailableReason(w.Node), w.Reason); {
 		case w.State == coverage.WayDue && why == "":
 			now, ever = append(now, w.Node), append(ever, w.Node)
 		case w.State == coverage.WayDue || w.State == coverage.WayWaits && automatic:
@@ -75,9 +75,9 @@ func (c *change) copiesOfNew(key cluster.Held) (int, error) {
 			lasting = append(lasting, w.Reason)
 		}
 	}
-	need := c.wanted()
+	need := c.requiredCopies()
 	if c.tokens(ever) < max(need, 2) {
-		if err := c.maySingle(key, lasting); err != nil {
+		if err := c.checkSingleCopy(key, lasting); err != nil {
 			return 0, err
 		}
 		need = min(need, c.tokens(ever))
@@ -88,8 +88,8 @@ func (c *change) copiesOfNew(key cluster.Held) (int, error) {
 	return need, nil
 }
 
-// maySingle refuses a change that would reach fewer tokens than the slot requires, unless the client has the right for that.
-func (c *change) maySingle(key cluster.Held, reasons []string) error {
+// checkSingleCopy refuses a change that would reach fewer tokens than the slot requires, unless the client has the right for that.
+func (c *change) checkSingleCopy(key cluster.Held, reasons []string) error {
 	code, why := p11client.Unsupported, strings.Join(slices.Compact(reasons), "; ") // another node may be able to send it
 	switch sync := c.slot.Sync; {
 	case c.client.May(cluster.RightSingleCopies):
@@ -101,7 +101,7 @@ func (c *change) maySingle(key cluster.Held, reasons []string) error {
 	}
 	return p11client.Errorf(code, "nothing was done, because it would not reach %d HSMs of slot %q: %s. "+
 		"A crypto officer can change that, or give the client %s the right %q",
-		max(c.wanted(), 2), c.client.Slot, why, c.client.Name, p11client.RightSingleCopies)
+		max(c.requiredCopies(), 2), c.client.Slot, why, c.client.Name, p11client.RightSingleCopies)
 }
 
 // copiesOfNames returns the number of tokens that a key's new names must reach, or refuses to rename it.
@@ -111,16 +111,16 @@ func (c *change) copiesOfNames(k *key) (int, error) {
 	following := c.participants(func(node string) bool {
 		return node == c.node || c.holds(node, k.fingerprint) && c.follows(node, c.node) && c.slot.Sync.ByItself() && c.slot.Sync.Moves(h)
 	})
-	need := min(c.wanted(), c.tokens(holders))
+	need := min(c.requiredCopies(), c.tokens(holders))
 	if c.tokens(following) < max(need, min(2, c.tokens(holders))) {
-		if err := c.maySingle(h, []string{"the other nodes with the key take no changes from " + c.node}); err != nil {
+		if err := c.checkSingleCopy(h, []string{"the other nodes with the key take no changes from " + c.node}); err != nil {
 			return 0, err
 		}
 		need = min(need, c.tokens(following))
 	}
 	var waits []string
 	following = slices.DeleteFunc(following, func(node string) bool {
-		why := c.absent(node)
+		why := c.unavailableReason(node)
 		if why != "" {
 			waits = append(waits, why)
 		}
@@ -135,7 +135,7 @@ func (c *change) copiesOfNames(k *key) (int, error) {
 // await waits until done is true for this node and for need tokens in total, and returns the last view of the state.
 func (c *change) await(ctx context.Context, need int, limit time.Duration, done func(v *view, node string) bool) (last *view, ok bool) {
 	acts.AwaitState(ctx, c.o.h.Cluster, limit, func(s *cluster.State) bool {
-		last = c.o.view(s, c.client, c.stock)
+		last = c.o.view(s, c.client, c.objectIndex)
 		nodes := last.participants(func(node string) bool { return done(last, node) })
 		ok = slices.Contains(nodes, c.node) && last.tokens(nodes) >= need
 		return ok
@@ -152,7 +152,7 @@ func (c *change) awaitKey(ctx context.Context, fingerprint string, need int) err
 	causes, now := map[string]string{}, c.o.h.Now()
 	for _, w := range coverage.Ways(last.state, c.client.Slot, last.slot.Sync, now) {
 		if w.Key == fingerprint {
-			causes[w.Node] = cmp.Or(c.absent(w.Node), w.Words(now))
+			causes[w.Node] = cmp.Or(c.unavailableReason(w.Node), w.Words(now))
 		}
 	}
 	cause := strings.Join(slices.Sorted(maps.Values(causes)), "; ")

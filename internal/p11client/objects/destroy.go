@@ -12,21 +12,21 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// restLimit limits the wait for the remaining online nodes, once enough nodes have destroyed a key.
-const restLimit = time.Second
+// remainingNodesTimeout limits the wait for the remaining online nodes, once enough nodes have destroyed a key.
+const remainingNodesTimeout = time.Second
 
 func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11client.Destroy) (p11client.Changed, error) {
 	if err := checkClass(r.Class); err != nil {
 		return p11client.Changed{}, err
 	}
 	if r.Temporary {
-		client, err := o.around.Clients.Admit(caller, p11client.RightCreate)
+		client, err := o.deps.Clients.Admit(caller, p11client.RightCreate)
 		if err == nil && r.Class == p11client.PrivateKey {
 			o.destroyTemporary(client, r.Ref)
 		}
 		return p11client.Changed{}, err
 	}
-	client, err := o.around.Clients.Identify(caller)
+	client, err := o.deps.Clients.Identify(caller)
 	if err != nil {
 		return p11client.Changed{}, err
 	}
@@ -34,7 +34,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 	if r.Class == p11client.PrivateKey || client.May(cluster.RightDelete) { // the objects that it destroys after the key must not fail
 		right = p11client.RightDelete
 	}
-	if client, err = o.around.Clients.Admit(caller, right); err != nil {
+	if client, err = o.deps.Clients.Admit(caller, right); err != nil {
 		return p11client.Changed{}, err
 	}
 	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
@@ -56,7 +56,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 func (c *change) planRemoveCertificate(ref string) (plan, error) {
 	cert := c.certs[ref]
 	switch {
-	case cert == nil && !c.complete() && !c.wentWithKey(ref):
+	case cert == nil && !c.complete() && !c.removedWithKey(ref):
 		return plan{}, c.noCertificate(ref)
 	case cert == nil || !c.seesCertificate(cert):
 		return unchanged(), nil
@@ -67,7 +67,7 @@ func (c *change) planRemoveCertificate(ref string) (plan, error) {
 	return c.planCertificate(cert, false, acts.Act{Name: "certificate.change", Detail: fmt.Sprintf("%s is removed", cert)})
 }
 
-func (v *view) wentWithKey(ref string) bool {
+func (v *view) removedWithKey(ref string) bool {
 	for _, d := range v.state.Destroyed {
 		if d.Slot == v.client.Slot && len(ref) >= cluster.CertDigest && strings.Contains(string(d.Key.Certs), ref[:cluster.CertDigest]) {
 			return true
@@ -79,14 +79,14 @@ func (v *view) wentWithKey(ref string) bool {
 // destroyKey orders the destruction in the same way as a user does. An offline node carries it out when it is back.
 func (c *change) destroyKey(ctx context.Context, k *key) error {
 	h, _ := c.reported(k.fingerprint)
-	if err := c.o.around.Keys.Destroy(ctx, c.client.Actor(), c.client.Slot, k.fingerprint, h.Label, ""); err != nil {
-		return unordered(err)
+	if err := c.o.deps.Keys.Destroy(ctx, c.client.Actor(), c.client.Slot, k.fingerprint, h.Label, ""); err != nil {
+		return refusalUnlessApplied(err)
 	}
-	holders := c.tokens(c.participants(func(node string) bool { return c.holds(node, k.fingerprint) && c.absent(node) == "" }))
-	gone := func(v *view, node string) bool { return v.gone(node, k.fingerprint) }
-	last, ok := c.await(ctx, min(c.wanted(), holders), c.o.CopyLimit, gone)
+	holders := c.tokens(c.participants(func(node string) bool { return c.holds(node, k.fingerprint) && c.unavailableReason(node) == "" }))
+	gone := func(v *view, node string) bool { return v.destructionConfirmed(node, k.fingerprint) }
+	last, ok := c.await(ctx, min(c.requiredCopies(), holders), c.o.CopyLimit, gone)
 	if ok {
-		c.await(ctx, holders, restLimit, gone)
+		c.await(ctx, holders, remainingNodesTimeout, gone)
 		return nil
 	}
 	var causes []string
@@ -98,8 +98,8 @@ func (c *change) destroyKey(ctx context.Context, k *key) error {
 		k.Name(), strings.Join(causes, "; "))
 }
 
-// gone reports whether a node has proved that it has destroyed a key.
-func (v *view) gone(node, fingerprint string) bool {
+// destructionConfirmed reports whether a node has proved that it has destroyed a key.
+func (v *view) destructionConfirmed(node, fingerprint string) bool {
 	d, _ := v.state.Destruction(v.client.Slot, fingerprint)
 	return !d.Nodes[node].Time.IsZero()
 }

@@ -23,8 +23,8 @@ import (
 
 // Each attempt is written to the audit log, so the pause after a failure grows.
 const (
-	followPause = time.Second
-	followMost  = 30 * time.Minute
+	followPause    = time.Second
+	maxFollowPause = 30 * time.Minute
 )
 
 // Follow carries out this node's orders for certificates, until ctx ends. Slots are followed separately, so that a slow module
@@ -61,19 +61,19 @@ func (o *Objects) Follow(ctx context.Context) {
 // follow carries out the orders of a slot until none are left.
 func (o *Objects) follow(ctx context.Context, slot string) {
 	orders := func(s *cluster.State) map[string]cluster.CertificateOrder { return s.Keys[slot][o.h.Name()].Orders }
-	backoff := retry.Backoff{First: followPause, Most: followMost}
+	backoff := retry.Backoff{First: followPause, Most: maxFollowPause}
 	for ctx.Err() == nil {
 		s := o.h.State()
 		if len(orders(s)) == 0 {
 			return
 		}
-		token, err := o.around.Slots.Token(slot)
+		token, err := o.deps.Slots.Token(slot)
 		due := o.due(s, slot)
 		if err != nil || len(due) == 0 || !o.h.Cluster.Status().Quorum {
 			acts.AwaitState(ctx, o.h.Cluster, followPause, func(now *cluster.State) bool { return now != s })
 			continue
 		}
-		if err := o.carryOut(ctx, slot, token, due); err != nil && ctx.Err() == nil {
+		if err := o.applyOrders(ctx, slot, token, due); err != nil && ctx.Err() == nil {
 			o.h.Log.Warn("certificates were not changed as a client has asked", "slot", slot, "error", err)
 			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *cluster.State) bool {
 				return slices.ContainsFunc(slices.Collect(maps.Values(orders(now))), func(o cluster.CertificateOrder) bool { return o.Index > s.Index })
@@ -91,15 +91,15 @@ func (o *Objects) due(s *cluster.State, slot string) map[string]cluster.Certific
 		return order.Key != "" && !has && s.Trips(slot, []string{order.Key}, o.h.Now()).To(o.h.Name(), order.Key, time.Time{}).Package != ""
 	})
 	for _, other := range coverage.SameTokens(s.Slots[slot]).Others(o.h.Name()) {
-		if other < o.h.Name() && o.around.Answers(other) && s.Slots[slot].Seats[other].State == cluster.Active {
+		if other < o.h.Name() && o.deps.Answers(other) && s.Slots[slot].Seats[other].State == cluster.Active {
 			maps.DeleteFunc(due, func(ref string, _ cluster.CertificateOrder) bool { return s.Keys[slot][other].Orders[ref].Index != 0 })
 		}
 	}
 	return due
 }
 
-// carryOut changes the token, and reports the orders that a new listing shows to be done.
-func (o *Objects) carryOut(ctx context.Context, slot string, token *hsm.Token, orders map[string]cluster.CertificateOrder) error {
+// applyOrders changes the token, and reports the orders that a new listing shows to be done.
+func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token, orders map[string]cluster.CertificateOrder) error {
 	refs := slices.Sorted(maps.Keys(orders))
 	// Removals come last, so that no key is without a certificate.
 	slices.SortStableFunc(refs, func(a, b string) int { return len(orders[b].DER) - len(orders[a].DER) })
@@ -107,7 +107,7 @@ func (o *Objects) carryOut(ctx context.Context, slot string, token *hsm.Token, o
 		Detail: fmt.Sprintf("%s, by order of a client: SHA-256 %s", acts.Plural(len(refs), "certificate"), strings.Join(refs, " "))}
 	return o.h.Acts.Do(ctx, act, func() error {
 		failed := o.write(ctx, slot, token, refs, orders)
-		if err := o.around.Keys.Look(ctx, slot); err != nil {
+		if err := o.deps.Keys.Look(ctx, slot); err != nil {
 			return errors.Join(failed, err)
 		}
 		_, listed, err := o.open(slot)
@@ -131,7 +131,7 @@ func (o *Objects) carryOut(ctx context.Context, slot string, token *hsm.Token, o
 
 // write pauses the inventory, which would otherwise report a certificate as deleted while it is being renamed.
 func (o *Objects) write(ctx context.Context, slot string, token *hsm.Token, refs []string, orders map[string]cluster.CertificateOrder) error {
-	defer o.around.Keys.Pause(slot)()
+	defer o.deps.Keys.Pause(slot)()
 	objects, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (o *Objects) write(ctx context.Context, slot string, token *hsm.Token, refs
 			err = errors.Join(err, token.StoreCertificates(ctx, []hsm.Certificate{stored(orders[ref])}))
 		}
 		if add || len(remove) > 0 {
-			o.around.Changed(slot, "a client has changed a certificate")
+			o.deps.Changed(slot, "a client has changed a certificate")
 		}
 	}
 	return err
@@ -156,7 +156,7 @@ func (o *Objects) steps(slot string, objects hsm.Objects, ref string, order clus
 	add = len(order.DER) > 0
 	if order.Key != "" {
 		has := keyforms.ByFingerprint(objects, []string{order.Key})[order.Key].Class != ""
-		if add && !has || o.overtaken(slot, ref, order) {
+		if add && !has || o.superseded(slot, ref, order) {
 			return false, nil
 		}
 	}
@@ -172,8 +172,8 @@ func (o *Objects) steps(slot string, objects hsm.Objects, ref string, order clus
 	return add, remove
 }
 
-// overtaken reports whether a key's certificate was replaced or added again after an order, as can happen while a node is offline.
-func (o *Objects) overtaken(slot, ref string, order cluster.CertificateOrder) bool {
+// superseded reports whether a key's certificate was replaced or added again after an order, as can happen while a node is offline.
+func (o *Objects) superseded(slot, ref string, order cluster.CertificateOrder) bool {
 	s := o.h.State()
 	if _, destroyed := s.Destruction(slot, order.Key); destroyed {
 		return len(order.DER) > 0

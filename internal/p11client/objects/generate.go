@@ -17,11 +17,11 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// abandonLimit limits how long a node tries to order the destruction of an abandoned key.
-const abandonLimit = 10 * time.Second
+// abandonTimeout limits how long a node tries to order the destruction of an abandoned key.
+const abandonTimeout = 10 * time.Second
 
 func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11client.Generate) (p11client.Changed, error) {
-	client, err := o.around.Clients.Admit(caller, p11client.RightCreate)
+	client, err := o.deps.Clients.Admit(caller, p11client.RightCreate)
 	if err != nil {
 		return p11client.Changed{}, err
 	}
@@ -52,7 +52,7 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 			if err != nil {
 				return k, notCreated(err)
 			}
-			o.around.Keys.Intend(keyforms.Fingerprint(k), purpose)
+			o.deps.Keys.Intend(keyforms.Fingerprint(k), purpose)
 			if n.public != n.label {
 				err = c.setNames(ctx, k, n)
 			}
@@ -66,7 +66,7 @@ func notCreated(err error) error {
 	if err = fmt.Errorf("the HSM did not create the key: %w", err); hsm.CodeOf(err) == hsm.Device {
 		return acts.Refusing(err)
 	}
-	return beforeWrite(err)
+	return refusalIfUnwritten(err)
 }
 
 // template takes only the type and two usages from a request. The key is sensitive and private like all that the node creates, and
@@ -110,17 +110,17 @@ func (v *view) purposeOfNew() (string, error) {
 		v.client.Slot, v.client.Name, strings.Join(v.client.Uses, ", "))
 }
 
-// mayName returns an error if the client may not give these names to a new key.
-func (v *view) mayName(n names) error {
-	if !lists(v.client, n.held("")) {
+// checkNewNames returns an error if the client may not give these names to a new key.
+func (v *view) checkNewNames(n names) error {
+	if !listsKey(v.client, n.held("")) {
 		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, so it could not use a key %s: "+
 			"create it with a label or ID from that list", v.client.Name, n)
 	}
-	if err := v.free(n, cluster.Held{}); err != nil {
+	if err := v.checkNamesFree(n, cluster.Held{}); err != nil {
 		return err
 	}
 	for _, other := range v.state.SigningClients { // instances that list the same name may create its key
-		if len(v.client.Keys) == 0 && other.Slot == v.client.Slot && len(other.Keys) > 0 && lists(other, n.held("")) {
+		if len(v.client.Keys) == 0 && other.Slot == v.client.Slot && len(other.Keys) > 0 && listsKey(other, n.held("")) {
 			return errGivesKey
 		}
 	}
@@ -138,7 +138,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context
 	if err != nil {
 		return plan{}, err
 	}
-	if err := c.mayName(n.names); err != nil {
+	if err := c.checkNewNames(n.names); err != nil {
 		return plan{}, err
 	}
 	like := cluster.Held{Class: cluster.PrivateKey, Type: spec.Kind(), Extractable: spec.Extractable}
@@ -173,7 +173,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context
 		if err != nil {
 			return nil, c.abandon(ctx, act, fingerprint, n.names, err)
 		}
-		c.o.around.Changed(c.client.Slot, "a key was created")
+		c.o.deps.Changed(c.client.Slot, "a key was created")
 		return pair(after.keys[fingerprint].Key, fingerprint), nil
 	}}, nil
 }
@@ -181,12 +181,12 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context
 // abandon orders a new key destroyed, because its program will assume that it does not exist. Removing it only here would
 // leave the copies that are in transit. The error is never a refusal.
 func (c *change) abandon(ctx context.Context, act, fingerprint string, n names, why error) error {
-	ctx, cancel := context.WithTimeout(ctx, abandonLimit)
+	ctx, cancel := context.WithTimeout(ctx, abandonTimeout)
 	defer cancel()
 	if _, err := c.o.h.Cluster.Apply(ctx, &cluster.AbandonKey{Act: act, Slot: c.client.Slot, Key: fingerprint}, c.o.h.Self()); err != nil {
 		return fmt.Errorf("the key %s is on %s, but %v. It could not be destroyed again (%v), "+
 			"so it stays and is copied as soon as possible: use it then, or delete it", n, c.node, why, err)
 	}
-	c.await(ctx, 1, abandonLimit, func(v *view, node string) bool { return v.gone(node, fingerprint) })
+	c.await(ctx, 1, abandonTimeout, func(v *view, node string) bool { return v.destructionConfirmed(node, fingerprint) })
 	return fmt.Errorf("the key %s was created, but %v. It is therefore destroyed on all nodes", n, why)
 }

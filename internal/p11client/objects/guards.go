@@ -59,23 +59,23 @@ func (n names) claims(refs ...string) (claims []string) {
 	return claims
 }
 
-// called reports whether name is the label, ID or fingerprint of a key. Lists of keys do not distinguish these.
-func called(h cluster.Held, name string) bool {
+// hasName reports whether name is the label, ID or fingerprint of a key. Lists of keys do not distinguish these.
+func hasName(h cluster.Held, name string) bool {
 	return name != "" && (name == h.Label || name == h.ID || name == h.Fingerprint)
 }
 
-// lists reports whether a client's key list includes a key. An empty list includes all.
-func lists(c cluster.SigningClient, h cluster.Held) bool {
+// listsKey reports whether a client's key list includes a key. An empty list includes all.
+func listsKey(c cluster.SigningClient, h cluster.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, signing.Key{Held: h}.HasName)
 }
 
-// free refuses names that another key has on any node, because such a conflict would keep keys from being copied. Names that
+// checkNamesFree refuses names that another key has on any node, because such a conflict would keep keys from being copied. Names that
 // the key was already has are not checked.
-func (v *view) free(to names, was cluster.Held) error {
+func (v *view) checkNamesFree(to names, was cluster.Held) error {
 	want := to.held("")
 	taken := func(other cluster.Held) string {
 		for _, name := range []string{want.Label, want.ID} {
-			if other.Fingerprint != was.Fingerprint && called(other, name) && !called(was, name) && !v.destroyed(other.Fingerprint) {
+			if other.Fingerprint != was.Fingerprint && hasName(other, name) && !hasName(was, name) && !v.destroyed(other.Fingerprint) {
 				return name
 			}
 		}
@@ -110,13 +110,13 @@ func (v *view) renamedElsewhere(node, fingerprint string) bool {
 
 // An effect describes how a change affects one key.
 type effect struct {
-	key            *key // after the change
-	was, purpose   string
-	before, called cluster.Held
+	key           *key // after the change
+	was, purpose  string
+	before, after cluster.Held
 }
 
-// judge returns the keys whose names or certificates differ after a change, or an error if the client may not cause that.
-func (v *view) judge(after *stock) (effects []effect, err error) {
+// checkEffects returns the keys whose names or certificates differ after a change, or an error if the client may not cause that.
+func (v *view) checkEffects(after *objectIndex) (effects []effect, err error) {
 	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {
 		old, now := v.keys[fp], after.keys[fp]
 		if old.held() == now.held() && sameCertificates(old, now) || v.destroyed(fp) {
@@ -125,9 +125,9 @@ func (v *view) judge(after *stock) (effects []effect, err error) {
 		if !v.sees(old) {
 			return nil, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", v.client.Name)
 		}
-		e := effect{key: now, was: v.state.KeyKind(v.client.Slot, fp), before: old.held(), called: now.held()}
+		e := effect{key: now, was: v.state.KeyKind(v.client.Slot, fp), before: old.held(), after: now.held()}
 		e.purpose = purposeOf(now, e.was)
-		if err := cmp.Or(v.judgeNames(e), v.judgePurpose(e)); err != nil {
+		if err := cmp.Or(v.checkNames(e), v.checkPurpose(e)); err != nil {
 			return nil, err
 		}
 		effects = append(effects, e)
@@ -137,8 +137,8 @@ func (v *view) judge(after *stock) (effects []effect, err error) {
 
 // sameCertificates also compares which of them have the ID of the key, since only those decide its purpose.
 func sameCertificates(a, b *key) bool {
-	return len(a.beside) == len(b.beside) && !slices.ContainsFunc(a.beside, func(c hsm.Certificate) bool {
-		return !slices.ContainsFunc(b.beside, func(d hsm.Certificate) bool {
+	return len(a.storedCerts) == len(b.storedCerts) && !slices.ContainsFunc(a.storedCerts, func(c hsm.Certificate) bool {
+		return !slices.ContainsFunc(b.storedCerts, func(d hsm.Certificate) bool {
 			return bytes.Equal(c.DER, d.DER) && bytes.Equal(c.ID, a.ID) == bytes.Equal(d.ID, b.ID)
 		})
 	})
@@ -146,8 +146,8 @@ func sameCertificates(a, b *key) bool {
 
 // purposeOf returns the purpose that the inventory will report for a key whose previous purpose is was.
 func purposeOf(k *key, was string) string {
-	kind := keyforms.KindOf(k.Key, k.beside)
-	if len(k.beside) == 0 || kind == "" && keyforms.Undecided(hsm.Objects{Certificates: k.beside})[k.fingerprint] {
+	kind := keyforms.KindOf(k.Key, k.storedCerts)
+	if len(k.storedCerts) == 0 || kind == "" && keyforms.Undecided(hsm.Objects{Certificates: k.storedCerts})[k.fingerprint] {
 		return was
 	}
 	return cmp.Or(kind, cluster.UseOther)
@@ -156,23 +156,23 @@ func purposeOf(k *key, was string) string {
 var errGivesKey = p11client.Errorf(p11client.KeyDenied,
 	"this name would give the key to another client, which is for a crypto officer to decide: choose another name")
 
-func (v *view) judgeNames(e effect) error {
-	if e.before == e.called {
+func (v *view) checkNames(e effect) error {
+	if e.before == e.after {
 		return nil
 	}
-	if !lists(v.client, e.called) {
+	if !listsKey(v.client, e.after) {
 		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, and would lose the key %q with this change: "+
 			"a crypto officer can list the key by its fingerprint", v.client.Name, e.before.Label)
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.state.SigningClients)) {
-		if other := v.state.SigningClients[name]; other.Slot == v.client.Slot && lists(other, e.called) && !lists(other, e.before) {
+		if other := v.state.SigningClients[name]; other.Slot == v.client.Slot && listsKey(other, e.after) && !listsKey(other, e.before) {
 			return errGivesKey
 		}
 	}
-	return v.free(names{e.called.Label, e.key.ID}, e.before)
+	return v.checkNamesFree(names{e.after.Label, e.key.ID}, e.before)
 }
 
-func (v *view) judgePurpose(e effect) error {
+func (v *view) checkPurpose(e effect) error {
 	switch {
 	case e.purpose == e.was:
 		return nil
@@ -186,8 +186,8 @@ func (v *view) judgePurpose(e effect) error {
 	return nil
 }
 
-// certifying returns the act that gives a key a certificate. The slot's uses and the policies on purposes apply to it.
-func certifying(k *key, purpose, detail string) acts.Act {
+// certificateImportAct returns the act that gives a key a certificate. The slot's uses and the policies on purposes apply to it.
+func certificateImportAct(k *key, purpose, detail string) acts.Act {
 	return acts.Act{Name: "certificate.import", Kinds: []string{purpose}, Key: k.named(), Detail: detail}
 }
 

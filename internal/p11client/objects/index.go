@@ -14,8 +14,8 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// A stock indexes the private keys and certificates of a token, except Keyferry's own. It is immutable.
-type stock struct {
+// An objectIndex indexes the private keys and certificates of a token, except Keyferry's own. It is immutable.
+type objectIndex struct {
 	objects hsm.Objects
 	keys    map[string]*key         // by fingerprint
 	certs   map[string]*certificate // by SHA-256
@@ -25,7 +25,7 @@ type key struct {
 	hsm.Key
 	fingerprint string
 	certs       []*certificate    // its own and its issuers
-	beside      []hsm.Certificate // the same certificates, as stored on the token
+	storedCerts []hsm.Certificate // the same certificates, as stored on the token
 }
 
 // A certificate represents all objects with the same value. Nodes store an issuer once, whatever its names, so only the value is
@@ -37,8 +37,8 @@ type certificate struct {
 	keys            []*key // that have it as their own or as an issuer
 }
 
-func newStock(o hsm.Objects) *stock {
-	s := &stock{objects: o, keys: make(map[string]*key, len(o.Keys)), certs: make(map[string]*certificate, len(o.Certificates))}
+func newObjectIndex(o hsm.Objects) *objectIndex {
+	s := &objectIndex{objects: o, keys: make(map[string]*key, len(o.Keys)), certs: make(map[string]*certificate, len(o.Certificates))}
 	for _, k := range o.Keys {
 		if k.Class != hsm.PrivateKey || identity.IsOwn(k.ID) {
 			continue
@@ -63,8 +63,8 @@ func newStock(o hsm.Objects) *stock {
 	}
 	shelf := keyforms.NewShelf(o, reconcile.Protocol)
 	for _, k := range s.keys {
-		k.beside = shelf.Of(k.Key)
-		for _, stored := range k.beside {
+		k.storedCerts = shelf.Of(k.Key)
+		for _, stored := range k.storedCerts {
 			if c := s.certs[keyforms.Digest(stored.DER)]; c != nil && !slices.Contains(k.certs, c) {
 				k.certs, c.keys = append(k.certs, c), append(c.keys, k)
 			}
@@ -74,7 +74,7 @@ func newStock(o hsm.Objects) *stock {
 }
 
 // owner returns the key that a certificate is for, if both have the same ID.
-func (s *stock) owner(c *certificate) *key {
+func (s *objectIndex) owner(c *certificate) *key {
 	if k := s.keys[c.certifies]; k != nil && bytes.Equal(k.ID, c.ID) {
 		return k
 	}
@@ -114,8 +114,8 @@ func (c *certificate) object() p11client.Object {
 	return p11client.Object{Class: p11client.Certificate, Ref: c.ref, Label: c.Label, ID: c.ID, Value: c.DER}
 }
 
-// ordered returns the listing as it will be after the orders are carried out.
-func ordered(o hsm.Objects, orders map[string]cluster.CertificateOrder) hsm.Objects {
+// withOrders returns the listing as it will be after the orders are carried out.
+func withOrders(o hsm.Objects, orders map[string]cluster.CertificateOrder) hsm.Objects {
 	o.Certificates = slices.DeleteFunc(slices.Clone(o.Certificates), func(c hsm.Certificate) bool {
 		_, changes := orders[keyforms.Digest(c.DER)]
 		return changes
@@ -132,8 +132,8 @@ func stored(o cluster.CertificateOrder) hsm.Certificate {
 	return hsm.Certificate{ID: o.ID, Label: string(o.Label), DER: o.DER}
 }
 
-// renamed returns the listing as it will be after a key is renamed. The certificates with its ID get the new ID.
-func renamed(o hsm.Objects, k hsm.Key, to names) hsm.Objects {
+// withRename returns the listing as it will be after a key is renamed. The certificates with its ID get the new ID.
+func withRename(o hsm.Objects, k hsm.Key, to names) hsm.Objects {
 	o.Keys, o.Certificates = slices.Clone(o.Keys), slices.Clone(o.Certificates)
 	shared := false
 	for i, other := range o.Keys {

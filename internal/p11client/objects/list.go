@@ -11,23 +11,23 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// barrierLimit limits a listing's wait for the leader. After that the listing is incomplete, and the agent asks more nodes.
-const barrierLimit = 250 * time.Millisecond
+// barrierTimeout limits a listing's wait for the leader. After that the listing is incomplete, and the agent asks more nodes.
+const barrierTimeout = 250 * time.Millisecond
 
 // list asks no HSM. A change is answered only once the state shows it, so a node that has caught up with the leader can tell from
 // the state whether its token has the change.
 func (o *Objects) list(ctx context.Context, c p11client.Caller, r p11client.List) (p11client.Listing, error) {
-	client, err := o.around.Clients.Identify(c)
+	client, err := o.deps.Clients.Identify(c)
 	if err != nil {
 		return p11client.Listing{}, err
 	}
-	caughtUp := o.catchUp(ctx, barrierLimit)
+	caughtUp := o.catchUp(ctx, barrierTimeout)
 	state := o.h.State() // before the token's listing, which is then at least as new as this node's report in it
 	_, token, err := o.open(client.Slot)
 	if err != nil {
 		return p11client.Listing{}, err
 	}
-	l := o.listing(state, latest(state, client), token)
+	l := o.listing(state, latestClient(state, client), token)
 	l.Complete = l.Complete && caughtUp
 	if l.Version == r.Known {
 		l.Objects = nil
@@ -41,11 +41,11 @@ func (o *Objects) catchUp(ctx context.Context, limit time.Duration) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return o.around.CatchUp(ctx)
+	return o.deps.CatchUp(ctx)
 }
 
-// latest returns the client as it is in the later state s. A client that was revoked meanwhile may use no key.
-func latest(s *cluster.State, client cluster.SigningClient) cluster.SigningClient {
+// latestClient returns the client as it is in the later state s. A client that was revoked meanwhile may use no key.
+func latestClient(s *cluster.State, client cluster.SigningClient) cluster.SigningClient {
 	if now, found := s.SigningClients[client.Name]; found && now.Created.Equal(client.Created) && now.Slot == client.Slot {
 		return now
 	}
@@ -53,15 +53,15 @@ func latest(s *cluster.State, client cluster.SigningClient) cluster.SigningClien
 	return client
 }
 
-func (o *Objects) listing(s *cluster.State, client cluster.SigningClient, token *listed) p11client.Listing {
+func (o *Objects) listing(s *cluster.State, client cluster.SigningClient, token *tokenListing) p11client.Listing {
 	token.mu.Lock()
 	defer token.mu.Unlock()
-	l, known := token.shown[client.Name]
+	l, known := token.cache[client.Name]
 	if !known || !l.from.valid(s, client) {
-		v := o.view(s, client, token.stock())
-		l = shown{p11client.Listing{Objects: v.list(), Complete: v.complete()}, v}
+		v := o.view(s, client, token.index())
+		l = cachedListing{p11client.Listing{Objects: v.list(), Complete: v.complete()}, v}
 		l.Version = version(l.Objects)
-		token.shown[client.Name] = l
+		token.cache[client.Name] = l
 	}
 	l.Index = s.Index
 	return l.Listing

@@ -15,8 +15,8 @@ import (
 	"github.com/keyferry/keyferry/node/signing"
 )
 
-// Around holds this package's dependencies on the rest of the node.
-type Around struct {
+// Dependencies holds this package's dependencies on the rest of the node.
+type Dependencies struct {
 	Slots   Slots
 	Keys    *inventory.Keys
 	Clients *signing.Signing
@@ -35,19 +35,19 @@ type Slots interface {
 type Objects struct {
 	CopyLimit time.Duration // how long a change waits for other nodes
 
-	h      *acts.Host
-	around Around
+	h    *acts.Host
+	deps Dependencies
 
 	requests    requests
 	temporaries temporaries
 
 	mu     sync.Mutex
-	tokens map[string]*listed // by slot
+	tokens map[string]*tokenListing // by slot
 }
 
 // New returns the handlers of a node. The caller must pass listings to Observe, and run Follow and Sweep.
-func New(h *acts.Host, around Around) *Objects {
-	return &Objects{CopyLimit: copyLimit, h: h, around: around, temporaries: newTemporaries(h.Name()), tokens: map[string]*listed{}}
+func New(h *acts.Host, around Dependencies) *Objects {
+	return &Objects{CopyLimit: copyTimeout, h: h, deps: around, temporaries: newTemporaries(h.Name()), tokens: map[string]*tokenListing{}}
 }
 
 // Handle registers the operations on objects.
@@ -60,40 +60,40 @@ func (o *Objects) Handle(m *p11client.Mux) {
 	p11client.OpDestroy.Handle(m, o.destroy)
 }
 
-// listed is the last listing of a token.
-type listed struct {
+// tokenListing is the last listing of a token.
+type tokenListing struct {
 	serial  string
 	objects hsm.Objects
-	stock   func() *stock // indexes it at the first call
+	index   func() *objectIndex // indexes it at the first call
 
 	mu    sync.Mutex
-	shown map[string]shown // by client
+	cache map[string]cachedListing // by client
 }
 
-// shown is a listing with the view that it was computed from.
-type shown struct {
+// cachedListing is a listing with the view that it was computed from.
+type cachedListing struct {
 	p11client.Listing
 	from *view
 }
 
-// Saw receives a token's objects whenever they have changed, before they are reported to the cluster.
-func (o *Objects) Saw(slot string, objects hsm.Objects) {
-	token, err := o.around.Slots.Token(slot)
+// Observe receives a token's objects whenever they have changed, before they are reported to the cluster.
+func (o *Objects) Observe(slot string, objects hsm.Objects) {
+	token, err := o.deps.Slots.Token(slot)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	l := &listed{objects: objects, stock: sync.OnceValue(func() *stock { return newStock(objects) }), shown: map[string]shown{}}
+	l := &tokenListing{objects: objects, index: sync.OnceValue(func() *objectIndex { return newObjectIndex(objects) }), cache: map[string]cachedListing{}}
 	if err == nil {
 		l.serial = token.Serial
 	} else if before := o.tokens[slot]; before != nil { // closed a moment ago
 		l.serial = before.serial
 	}
 	o.tokens[slot] = l
-	o.temporaries.saw(slot, objects)
+	o.temporaries.observe(slot, objects)
 }
 
 // open returns the token of a slot with its last listing.
-func (o *Objects) open(slot string) (*hsm.Token, *listed, error) {
-	token, err := o.around.Slots.Token(slot)
+func (o *Objects) open(slot string) (*hsm.Token, *tokenListing, error) {
+	token, err := o.deps.Slots.Token(slot)
 	if err != nil {
 		return nil, nil, p11client.Errorf(p11client.SlotClosed, "%s", err)
 	}
@@ -106,8 +106,8 @@ func (o *Objects) open(slot string) (*hsm.Token, *listed, error) {
 	return token, l, nil
 }
 
-// untouched converts the error of a step that has changed nothing.
-func untouched(err error) *p11client.Error {
+// toClientError converts the error of a step that has changed nothing.
+func toClientError(err error) *p11client.Error {
 	if e, ok := errors.AsType[*p11client.Error](err); ok {
 		return e
 	}
@@ -129,6 +129,6 @@ func untouched(err error) *p11client.Error {
 
 func busy(format string, args ...any) *p11client.Error {
 	e := p11client.Errorf(p11client.Busy, format, args...)
-	e.Retry = busyFor
+	e.Retry = busyRetryAfter
 	return e
 }

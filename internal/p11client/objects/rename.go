@@ -35,7 +35,7 @@ func (k *key) names() pairNames {
 
 func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11client.Rename) (p11client.Changed, error) {
 	to := names{r.Label, r.ID}
-	client, err := o.around.Clients.Admit(caller, p11client.RightRename)
+	client, err := o.deps.Clients.Admit(caller, p11client.RightRename)
 	if err = cmp.Or(err, checkClass(r.Class), to.check()); err != nil {
 		return p11client.Changed{}, err
 	}
@@ -71,7 +71,7 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 	if k.Rules&hsm.NotModifiable != 0 {
 		return plan{}, p11client.Errorf(p11client.KeyUnusable, "the key %s cannot be renamed, because CKA_MODIFIABLE is false", k.Name())
 	}
-	effects, err := c.judge(newStock(renamed(c.objects, k.Key, n.names)))
+	effects, err := c.checkEffects(newObjectIndex(withRename(c.objects, k.Key, n.names)))
 	if err != nil {
 		return plan{}, err
 	}
@@ -81,18 +81,18 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 	}
 	list := actList{act}
 	for _, e := range effects {
-		if e.key.fingerprint == k.fingerprint && e.called.Label != e.before.Label {
-			list[0].Renamed.Label = e.called.Label
+		if e.key.fingerprint == k.fingerprint && e.after.Label != e.before.Label {
+			list[0].Renamed.Label = e.after.Label
 		}
 		if e.purpose != e.was { // a certificate was waiting under the new ID
-			list = append(list, certifying(e.key, e.purpose, fmt.Sprintf("%s gets the certificates with its new ID, and the purpose %q", e.key, e.purpose)))
+			list = append(list, certificateImportAct(e.key, e.purpose, fmt.Sprintf("%s gets the certificates with its new ID, and the purpose %q", e.key, e.purpose)))
 		}
 	}
 	return plan{list, n.claims(k.fingerprint), func(ctx context.Context, _ string) ([]p11client.Object, error) {
 		if err := c.setNames(ctx, k.Key, n); err != nil {
 			return nil, err
 		}
-		c.o.around.Changed(c.client.Slot, "a key was renamed")
+		c.o.deps.Changed(c.client.Slot, "a key was renamed")
 		after, err := c.report(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("the key was renamed on %s, but the cluster was not told yet: %v", c.node, err)
@@ -126,10 +126,10 @@ func (c *change) setNames(ctx context.Context, k hsm.Key, n pairNames) error {
 			a.Beside = append(a.Beside, cert.DER)
 		}
 	}
-	defer c.o.around.Keys.Pause(c.client.Slot)()
+	defer c.o.deps.Keys.Pause(c.client.Slot)()
 	changed, err := c.token.Adapt(ctx, []hsm.Adaptation{a})
 	if err == nil && changed[0].Err != nil {
 		err = changed[0].Err
 	}
-	return beforeWrite(err)
+	return refusalIfUnwritten(err)
 }

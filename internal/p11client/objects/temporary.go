@@ -25,8 +25,8 @@ import (
 
 const (
 	temporaryLife = time.Hour // after its last use
-	mostOfClient  = 32
-	mostOfNode    = 256
+	maxPerClient  = 32
+	maxPerNode    = 256
 	sweepPause    = time.Minute
 )
 
@@ -74,7 +74,7 @@ func (ts *temporaries) reserve(c cluster.SigningClient, n pairNames) (string, er
 			own++
 		}
 	}
-	if own >= mostOfClient || len(ts.byID) >= mostOfNode {
+	if own >= maxPerClient || len(ts.byID) >= maxPerNode {
 		return "", p11client.Errorf(p11client.Unavailable, "this node has %d session keys, %d of them of the client %s, and takes no more: "+
 			"destroy some first", len(ts.byID), own, c.Name)
 	}
@@ -114,18 +114,18 @@ func (ts *temporaries) forget(id string) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	delete(ts.byID, id)
-	ts.nudge()
+	ts.wakeSweeper()
 }
 
-func (ts *temporaries) nudge() {
+func (ts *temporaries) wakeSweeper() {
 	select {
 	case ts.wake <- struct{}{}:
 	default:
 	}
 }
 
-// saw updates the references from a listing, and detects keys left by an earlier process.
-func (ts *temporaries) saw(slot string, o hsm.Objects) {
+// observe updates the references from a listing, and detects keys left by an earlier process.
+func (ts *temporaries) observe(slot string, o hsm.Objects) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	for _, k := range o.Keys {
@@ -134,7 +134,7 @@ func (ts *temporaries) saw(slot string, o hsm.Objects) {
 		}
 		ts.slots[slot] = true
 		if t := ts.byID[string(k.ID)]; t == nil {
-			ts.nudge()
+			ts.wakeSweeper()
 		} else if bytes.Equal(t.key.Public, k.Public) {
 			t.key.Ref = k.Ref
 		}
@@ -190,7 +190,7 @@ func (o *Objects) Sweep(ctx context.Context) {
 }
 
 func (o *Objects) sweep(ctx context.Context, slot string) error {
-	token, err := o.around.Slots.Token(slot)
+	token, err := o.deps.Slots.Token(slot)
 	if err != nil {
 		return err
 	}
@@ -236,7 +236,7 @@ func (c *change) planTemporary(spec hsm.KeySpec, n pairNames) (plan, error) {
 }
 
 func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client.Keep) (p11client.Changed, error) {
-	client, err := o.around.Clients.Admit(caller, p11client.RightCreate)
+	client, err := o.deps.Clients.Admit(caller, p11client.RightCreate)
 	if err != nil {
 		return p11client.Changed{}, err
 	}
@@ -262,13 +262,13 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 			if was, found := o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporary) { t.kept = true }); !found || was.kept {
 				return hsm.Key{}, acts.Refusing(missing)
 			}
-			o.around.Keys.Intend(r.Key, purpose)
+			o.deps.Keys.Intend(r.Key, purpose)
 			err := c.setNames(ctx, k, n)
 			if acts.IsRefusal(err) {
 				o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporary) { t.kept = false })
 				return hsm.Key{}, err
 			}
-			c.o.around.Keys.Look(ctx, client.Slot) // first, so that the client can sign all the time; planKey handles a failure
+			c.o.deps.Keys.Look(ctx, client.Slot) // first, so that the client can sign all the time; planKey handles a failure
 			o.temporaries.forget(string(k.ID))
 			return k, err
 		})

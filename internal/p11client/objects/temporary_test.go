@@ -11,7 +11,7 @@ import (
 func TestTemporaryKeysEnd(t *testing.T) {
 	ts, start := newTemporaries("node1"), time.Now()
 	s := &cluster.State{SigningClients: map[string]cluster.SigningClient{program.Name: program}}
-	o := token(t, mostOfClient)
+	o := token(t, maxPerClient)
 	var first temporary
 	for i := range o.Keys {
 		id, err := ts.reserve(program, pairNames{})
@@ -41,7 +41,7 @@ func TestTemporaryKeysEnd(t *testing.T) {
 	}
 	ended("at first", start, 0)
 	ts.use(program, first.ref, start.Add(time.Minute), nil)
-	ended("after their life", start.Add(temporaryLife), mostOfClient-1)
+	ended("after their life", start.Add(temporaryLife), maxPerClient-1)
 	clear(s.SigningClients)
-	ended("after the revocation", start.Add(temporaryLife), mostOfClient)
+	ended("after the revocation", start.Add(temporaryLife), maxPerClient)
 }

@@ -17,7 +17,7 @@ import (
 
 // A view is one node's token as one client sees it, in one state of the cluster. It is not safe for concurrent use.
 type view struct {
-	*stock
+	*objectIndex
 	node    string
 	client  cluster.SigningClient
 	state   *cluster.State
@@ -25,7 +25,7 @@ type view struct {
 	reports *entries.Slot
 }
 
-func (o *Objects) view(s *cluster.State, client cluster.SigningClient, st *stock) *view {
+func (o *Objects) view(s *cluster.State, client cluster.SigningClient, st *objectIndex) *view {
 	slot := s.Slots[client.Slot]
 	return &view{st, o.h.Name(), client, s, slot, entries.In(s, slot, o.h.Now())}
 }
@@ -34,11 +34,11 @@ func (o *Objects) view(s *cluster.State, client cluster.SigningClient, st *stock
 func (v *view) valid(s *cluster.State, c cluster.SigningClient) bool {
 	was := v.state
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) &&
-		shared(s.Keys[c.Slot], was.Keys[c.Slot]) && shared(s.Slots, was.Slots) && shared(s.Trust, was.Trust) &&
-		shared(s.Destroyed, was.Destroyed) && shared(s.Escrow.Masters, was.Escrow.Masters)
+		sameMap(s.Keys[c.Slot], was.Keys[c.Slot]) && sameMap(s.Slots, was.Slots) && sameMap(s.Trust, was.Trust) &&
+		sameMap(s.Destroyed, was.Destroyed) && sameMap(s.Escrow.Masters, was.Escrow.Masters)
 }
 
-func shared[V any](a, b map[string]V) bool {
+func sameMap[V any](a, b map[string]V) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }
 

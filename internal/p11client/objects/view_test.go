@@ -20,7 +20,7 @@ import (
 
 var (
 	program = cluster.SigningClient{Name: "program", Slot: "s", Uses: cluster.KeyKinds()}
-	node1   = New(&acts.Host{Node: "node1", Now: time.Now}, Around{})
+	node1   = New(&acts.Host{Node: "node1", Now: time.Now}, Dependencies{})
 )
 
 // token returns a listing of keys that each have a certificate.
@@ -94,7 +94,7 @@ func TestComplete(t *testing.T) {
 		s, o, client := agreed(both), both, program
 		c.change(s, &o)
 		client.Keys = c.keys
-		if got := node1.view(s, client, newStock(o)).complete(); got != c.want {
+		if got := node1.view(s, client, newObjectIndex(o)).complete(); got != c.want {
 			t.Errorf("%s: complete is %v", name, got)
 		}
 	}
@@ -105,7 +105,7 @@ func TestCertificateUnderSeveralIDs(t *testing.T) {
 	own := o.Certificates[0]
 	other := hsm.Certificate{ID: []byte("CN=first by name"), DER: own.DER}
 	for _, o.Certificates = range [][]hsm.Certificate{{own, other}, {other, own}} {
-		list := node1.view(agreed(o), program, newStock(o)).list()
+		list := node1.view(agreed(o), program, newObjectIndex(o)).list()
 		if len(list) != 3 || list[1].Class != p11client.PublicKey || string(list[2].ID) != "key-0" {
 			t.Errorf("the list is %v", list)
 		}
@@ -114,8 +114,8 @@ func TestCertificateUnderSeveralIDs(t *testing.T) {
 
 func BenchmarkLargeSlot(b *testing.B) {
 	o := token(b, 5000)
-	s, st := agreed(o), newStock(o)
-	last := &listed{stock: func() *stock { return st }, shown: map[string]shown{}}
+	s, st := agreed(o), newObjectIndex(o)
+	last := &tokenListing{index: func() *objectIndex { return st }, cache: map[string]cachedListing{}}
 	node1.listing(s, program, last)
 	b.Run("unchanged", func(b *testing.B) {
 		for b.Loop() {
@@ -131,7 +131,7 @@ func BenchmarkLargeSlot(b *testing.B) {
 	})
 	b.Run("guards", func(b *testing.B) {
 		for b.Loop() {
-			node1.view(s, program, st).judge(newStock(renamed(o, o.Keys[0], names{"new", []byte("new")})))
+			node1.view(s, program, st).checkEffects(newObjectIndex(withRename(o, o.Keys[0], names{"new", []byte("new")})))
 		}
 	})
 }
@@ -144,10 +144,10 @@ func TestCertificateOfKeyElsewhere(t *testing.T) {
 	ref := cluster.CertificateHash(both.Certificates[0].DER)
 	limited := program
 	limited.Keys = []string{"key-1"}
-	if !node1.view(s, limited, newStock(here)).neededElsewhere(ref) {
+	if !node1.view(s, limited, newObjectIndex(here)).neededElsewhere(ref) {
 		t.Error("a client may change the certificate of a key that it may not use")
 	}
-	if node1.view(s, program, newStock(here)).neededElsewhere(ref) {
+	if node1.view(s, program, newObjectIndex(here)).neededElsewhere(ref) {
 		t.Error("a client may not change the certificate of its own key")
 	}
 }
@@ -157,10 +157,10 @@ func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
 	s, listed := agreed(o), cluster.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
 	s.SigningClients = map[string]cluster.SigningClient{listed.Name: listed}
 	next := names{"next", []byte("id")}
-	if err := node1.view(s, program, newStock(o)).mayName(next); p11client.CodeOf(err) != p11client.KeyDenied {
+	if err := node1.view(s, program, newObjectIndex(o)).checkNewNames(next); p11client.CodeOf(err) != p11client.KeyDenied {
 		t.Errorf("a client of all keys gets %v", err)
 	}
-	if err := node1.view(s, listed, newStock(o)).mayName(next); err != nil {
+	if err := node1.view(s, listed, newObjectIndex(o)).checkNewNames(next); err != nil {
 		t.Errorf("the client with that name gets %v", err)
 	}
 }

@@ -22,16 +22,16 @@ const Path = "/node/v1/forward"
 
 // A Peer is one node's end of the route, in both directions.
 type Peer struct {
-	h      *acts.Host
-	around Around
-	seen   replay.Seen
+	h    *acts.Host
+	deps Deps
+	seen replay.Seen
 
 	mu     sync.Mutex
-	stated statedKey // kept, so that the HSM signs it only once
+	signed signedKey // kept, so that the HSM signs it only once
 }
 
-// Around holds the dependencies of a Peer.
-type Around struct {
+// Deps holds the dependencies of a Peer.
+type Deps struct {
 	Client  func() *http.Client        // authenticates both nodes
 	PeerOf  func(*http.Request) string // returns the node that has connected
 	Seen    func(node string) acts.Seen
@@ -44,7 +44,7 @@ type Around struct {
 }
 
 // New returns the end of the route on the node h.
-func New(h *acts.Host, around Around) *Peer { return &Peer{h: h, around: around} }
+func New(h *acts.Host, around Deps) *Peer { return &Peer{h: h, deps: around} }
 
 // A Request is a browser's request without its body.
 type Request struct {

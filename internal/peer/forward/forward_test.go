@@ -68,7 +68,7 @@ func newPair() *pair {
 	var console atomic.Pointer[http.Handler]
 	console.Store(new(http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.console(w, r) }))))
 	identity := must(ecdsa.GenerateKey(elliptic.P521(), rand.Reader))
-	around := Around{Client: func() *http.Client { return &http.Client{Transport: p} }, PeerOf: func(*http.Request) string { return p.peer },
+	around := Deps{Client: func() *http.Client { return &http.Client{Transport: p} }, PeerOf: func(*http.Request) string { return p.peer },
 		Console: &console, Refuses: func() bool { return p.refuses },
 		Sealing: func() (hpke.PrivateKey, error) { return p.sealing, p.hsm }, Signer: func() (crypto.Signer, error) { return identity, p.hsm },
 		IdentityKey: func(string) (*ecdsa.PublicKey, error) { return &identity.PublicKey, nil }}
@@ -160,7 +160,7 @@ func TestRefusedRequests(t *testing.T) {
 		"removed":         {func(p *pair) { p.to.h.Member = func() error { return errors.New("it was removed") } }, "removed"},
 		"without its HSM": {func(p *pair) { p.hsm = errors.New("the admin token is closed") }, "admin token is closed"},
 		"a key of somebody else": {func(p *pair) {
-			p.to.around.Signer = func() (crypto.Signer, error) { return ecdsa.GenerateKey(elliptic.P521(), rand.Reader) }
+			p.to.deps.Signer = func() (crypto.Signer, error) { return ecdsa.GenerateKey(elliptic.P521(), rand.Reader) }
 		}, "not signed by that node"},
 	} {
 		p := newPair()
@@ -239,7 +239,7 @@ func TestLostAnswer(t *testing.T) {
 	}
 
 	p = newPair()
-	p.from.around.Client = func() *http.Client {
+	p.from.deps.Client = func() *http.Client {
 		return &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
 			w := httptest.NewRecorder()
 			http.NotFound(w, r)

@@ -43,13 +43,13 @@ type Result struct {
 	wrongCode bool
 }
 
-// mostLines limits the lines that are kept of each kind of text from a node.
-const mostLines = 10
+// maxLines limits the lines that are kept of each kind of text from a node.
+const maxLines = 10
 
 // Lines returns texts of another node, limited in number and length.
 func Lines(texts []string) []string {
 	var lines []string
-	for _, text := range texts[:min(len(texts), mostLines)] {
+	for _, text := range texts[:min(len(texts), maxLines)] {
 		if runes := []rune(text); len(runes) > 2000 {
 			text = string(runes[:2000]) + "…"
 		}
@@ -76,17 +76,17 @@ func ResultOf(node string, a Answer, err error) Result {
 	case a.Redirect != "":
 		r.Outcome, r.Next, r.Lines = Done, acts.Line(a.Redirect), Lines(a.Notes)
 	case a.Status >= http.StatusBadRequest:
-		r.judgeError(a)
+		r.classifyError(a)
 	}
 	return r
 }
 
-func (r *Result) judgeError(a Answer) {
+func (r *Result) classifyError(a Answer) {
 	if a.Page == nil {
 		r.Lines = Lines([]string{a.Error})
 	} else {
 		r.form = acts.Line(a.Page.Form)
-		for _, e := range a.Page.Errors[:min(len(a.Page.Errors), mostLines)] {
+		for _, e := range a.Page.Errors[:min(len(a.Page.Errors), maxLines)] {
 			e = FieldError{acts.Line(e.Field), Lines([]string{e.Text})[0]}
 			r.errors, r.Lines = append(r.errors, e), append(r.Lines, e.Text)
 		}
@@ -169,7 +169,7 @@ func (r Run) Remaining() []string {
 	return nodes
 }
 
-const mostRuns = 100
+const maxRuns = 100
 
 // Runs keeps the latest runs in memory. The zero value is ready to use.
 type Runs struct {
@@ -182,7 +182,7 @@ func (k *Runs) Add(r Run) Run {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	r.ID, r.Time = rand.Text(), time.Now()
-	k.list = append(slices.Delete(k.list, 0, max(0, len(k.list)+1-mostRuns)), r)
+	k.list = append(slices.Delete(k.list, 0, max(0, len(k.list)+1-maxRuns)), r)
 	return r
 }
 

@@ -24,11 +24,11 @@ var (
 )
 
 const (
-	// lagLimit limits how long either node waits to catch up with the other. It then continues with its own state.
-	lagLimit = 3 * time.Second
+	// catchUpTimeout limits how long either node waits to catch up with the other. It then continues with its own state.
+	catchUpTimeout = 3 * time.Second
 
-	// silenceLimit limits how long the target may be offline before a request to it is canceled.
-	silenceLimit = 30 * time.Second
+	// offlineTimeout limits how long the target may be offline before a request to it is canceled.
+	offlineTimeout = 30 * time.Second
 )
 
 // A File is an answer that is a download.
@@ -78,7 +78,7 @@ func (p *Peer) send(ctx context.Context, node string, q Request, body io.Reader)
 	}
 	var frames io.Reader = bytes.NewReader(frame(h))
 	if q.Method != http.MethodGet {
-		key, err := p.keyOf(ctx, node)
+		key, err := p.fetchKey(ctx, node)
 		if err != nil {
 			return nil, err
 		}
@@ -100,7 +100,7 @@ func (p *Peer) send(ctx context.Context, node string, q Request, body io.Reader)
 
 // do returns a response that comes from the other end of the route. failure is the error if the outcome of req is unknown.
 func (p *Peer) do(req *http.Request, failure error) (*http.Response, error) {
-	resp, err := p.around.Client().Do(req)
+	resp, err := p.deps.Client().Do(req)
 	if e, ok := errors.AsType[bodyError](err); ok {
 		return nil, e.error
 	}
@@ -136,7 +136,7 @@ func (p *Peer) watch(ctx context.Context, node string, giveUp func()) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			if time.Since(began) > silenceLimit && time.Since(p.around.Seen(node).Last) > silenceLimit {
+			if time.Since(began) > offlineTimeout && time.Since(p.deps.Seen(node).Last) > offlineTimeout {
 				giveUp()
 			}
 		}
@@ -145,7 +145,7 @@ func (p *Peer) watch(ctx context.Context, node string, giveUp func()) {
 
 func (p *Peer) catchUp(ctx context.Context, index uint64) {
 	if p.h.Cluster.Status().Quorum { // without a majority, no entries will arrive
-		acts.AwaitState(ctx, p.h.Cluster, lagLimit, func(s *cluster.State) bool { return s.Index >= index })
+		acts.AwaitState(ctx, p.h.Cluster, catchUpTimeout, func(s *cluster.State) bool { return s.Index >= index })
 	}
 }
 

@@ -34,7 +34,7 @@ func (p *Peer) Serve(w http.ResponseWriter, r *http.Request) {
 	// A sender that is still writing would see a broken connection in place of the answer.
 	drain := func() { _, _ = io.Copy(io.Discard, r.Body) }
 	req, err := p.receive(r)
-	console := p.around.Console.Load()
+	console := p.deps.Console.Load()
 	if err == nil && console == nil {
 		err = fmt.Errorf("the console of %s is not running yet: try again in a moment", p.h.Name())
 	}
@@ -66,7 +66,7 @@ func refuse(w http.ResponseWriter, reason error) {
 
 // admit refuses a node that may not forward requests to this one.
 func (p *Peer) admit(from string) error {
-	if p.around.Refuses() {
+	if p.deps.Refuses() {
 		return fmt.Errorf("node %s is configured to refuse requests through other nodes", p.h.Name())
 	}
 	if !p.h.State().Trusts(p.h.Name(), from) {
@@ -82,7 +82,7 @@ func (p *Peer) receive(r *http.Request) (*http.Request, error) {
 	if err != nil || json.Unmarshal(raw, &h) != nil || !strings.HasPrefix(h.URI, "/") || h.Method != http.MethodGet && h.Method != http.MethodPost {
 		return nil, errors.New("the request is not well-formed")
 	}
-	if h.Cluster != p.h.State().Cluster.ID || h.To != p.h.Name() || h.From != p.around.PeerOf(r) {
+	if h.Cluster != p.h.State().Cluster.ID || h.To != p.h.Name() || h.From != p.deps.PeerOf(r) {
 		return nil, errors.New("the request is for another node or cluster")
 	}
 	p.catchUp(r.Context(), h.Index)
@@ -110,7 +110,7 @@ func (p *Peer) unseal(h head, raw []byte, frames io.Reader) (io.Reader, error) {
 	if err := h.Check(time.Now()); err != nil {
 		return nil, err
 	}
-	key, err := p.around.Sealing()
+	key, err := p.deps.Sealing()
 	if err != nil {
 		return nil, err
 	}

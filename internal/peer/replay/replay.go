@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// Life is the validity period of a message.
-	Life = 2 * time.Minute
+	// Lifetime is the validity period of a message.
+	Lifetime = 2 * time.Minute
 	// Skew is the tolerated difference between the clocks of two nodes.
 	Skew = 5 * time.Minute
 
 	nonceSize = 16
-	mostSeen  = 10_000
+	maxSeen   = 10_000
 )
 
 // A Stamp makes a message unique, and limits its life. The sender must bind it to the message.
@@ -28,7 +28,7 @@ type Stamp struct {
 
 // NewStamp returns the stamp for a message that is sent now.
 func NewStamp() Stamp {
-	s := Stamp{make([]byte, nonceSize), time.Now().UTC().Add(Life).Truncate(time.Second)}
+	s := Stamp{make([]byte, nonceSize), time.Now().UTC().Add(Lifetime).Truncate(time.Second)}
 	rand.Read(s.Nonce)
 	return s
 }
@@ -40,7 +40,7 @@ func (s Stamp) Check(now time.Time) error {
 		return acts.Refuse("the request is not well-formed")
 	case now.After(s.Expires.Add(Skew)):
 		return acts.Refuse("the request has expired on the way: check the clocks of the nodes")
-	case s.Expires.After(now.Add(Life + Skew)):
+	case s.Expires.After(now.Add(Lifetime + Skew)):
 		return acts.Refuse("the request is valid for too long: check the clocks of the nodes")
 	}
 	return nil
@@ -64,7 +64,7 @@ func (s *Seen) Add(from string, stamp Stamp, now time.Time) error {
 	if _, again := s.until[key]; again {
 		return acts.Refuse("this request was received before")
 	}
-	if len(s.until) >= mostSeen {
+	if len(s.until) >= maxSeen {
 		return acts.Refuse("other nodes are sending too many requests: try again in a moment")
 	}
 	s.until[key] = stamp.Expires.Add(Skew)

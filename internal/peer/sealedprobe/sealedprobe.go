@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	answer   = "sealed\n"
-	patience = 2 * time.Second
+	answer  = "sealed\n"
+	timeout = 2 * time.Second
 )
 
 func question(cluster string) string { return "keyferry sealed? " + cluster + "\n" }
@@ -28,12 +28,12 @@ func Answer(ln net.Listener, cluster string) {
 			return
 		}
 		if err != nil { // out of file descriptors, for example
-			time.Sleep(patience)
+			time.Sleep(timeout)
 			continue
 		}
 		go func() {
 			defer c.Close()
-			c.SetDeadline(time.Now().Add(patience))
+			c.SetDeadline(time.Now().Add(timeout))
 			if reads(c, question(cluster)) {
 				io.WriteString(c, answer)
 			}

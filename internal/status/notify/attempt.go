@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	maxLetters = 100 // in one batch
+	maxBatch   = 100 // in one batch
 	maxSenders = 3   // nodes that try in one attempt
 )
 
@@ -23,8 +23,8 @@ type attempt struct {
 }
 
 // plan returns the attempts that are due according to the ledger.
-func (b *book) plan(s Standing) (list []attempt) {
-	l, at, t := edit(b.keeper.read()), time.Now(), b.r.timing
+func (b *tracker) plan(s NodeState) (list []attempt) {
+	l, at, t := newLedger(b.store.read()), time.Now(), b.r.timing
 	for _, r := range l.Recipients {
 		if b.busy[r.Name] {
 			continue
@@ -35,13 +35,13 @@ func (b *book) plan(s Standing) (list []attempt) {
 		if len(due) == 0 || wait > 0 && wait <= t.MaxRetry && !retry.changed(due) {
 			continue
 		}
-		if r.Failures > 0 && retry.hopeful != "" { // that node goes first
-			r.By, r.Failures = retry.hopeful, 0
+		if r.Failures > 0 && retry.renewedBy != "" { // that node goes first
+			r.By, r.Failures = retry.renewedBy, 0
 		}
 		retry.begin(due)
 		a := attempt{recipient: r.Name, senders: senders(r, b.r.node, s.Answering), notices: due}
 		for _, n := range a.notices {
-			a.letters = append(a.letters, b.letter(n, s.Cluster))
+			a.letters = append(a.letters, b.newLetter(n, s.Cluster))
 		}
 		if b.busy[r.Name] = true; repeat {
 			b.repeated[r.Name] = at
@@ -65,11 +65,11 @@ func senders(r cluster.NoticeRecipient, self string, answering []string) []strin
 	return slices.Concat(nodes, nodes)[max(r.Failures, 0)*maxSenders%len(nodes):][:maxSenders]
 }
 
-// letter builds the message for a notice, with the text from the last check or, if that did not find it, the text for its kind.
-func (b *book) letter(n cluster.Notice, clusterName string) Letter {
+// newLetter builds the message for a notice, with the text from the last check or, if that did not find it, the text for its kind.
+func (b *tracker) newLetter(n cluster.Notice, clusterName string) Letter {
 	f, found := b.found[n.ID]
 	if !found || !n.Ended.IsZero() {
-		f = Finding{Wording: b.r.host.Describe(n)}
+		f = Problem{Wording: b.r.host.Describe(n)}
 	}
 	if n.Removed != "" {
 		f.Wording.Text += fmt.Sprintf(" This is no longer watched, because %s is no longer a member of the cluster.", n.Removed)
@@ -83,8 +83,8 @@ func (a attempt) run(ctx context.Context, r *Reporter) result {
 	res, done := result{recipient: a.recipient}, 0
 	for _, node := range a.senders {
 		for done < len(a.letters) {
-			letters := a.letters[done:min(done+maxLetters, len(a.letters))]
-			if err := r.deliver(ctx, node, Parcel{a.recipient, letters}); err != nil {
+			letters := a.letters[done:min(done+maxBatch, len(a.letters))]
+			if err := r.deliver(ctx, node, Batch{a.recipient, letters}); err != nil {
 				r.log.Debug(`a node has not delivered a notification: "keyferry notifications" shows the cause`, "recipient", a.recipient, "node", node)
 				break
 			}
@@ -100,18 +100,20 @@ func (a attempt) run(ctx context.Context, r *Reporter) result {
 type retries map[string]*retry
 
 type retry struct {
-	tried   map[news]bool        // in the last attempt
-	renewed map[string]time.Time // Outlet.Renewed by node; only compared with itself, since clocks differ
-	hopeful string               // a node that has reloaded or successfully tested the recipient since the last attempt
+	tried     map[messageKey]bool  // in the last attempt
+	renewed   map[string]time.Time // Outlet.Renewed by node; only compared with itself, since clocks differ
+	renewedBy string               // a node that has reloaded or successfully tested the recipient since the last attempt
 }
 
-// news identifies the content of a message.
-type news struct {
+// messageKey identifies the content of a message.
+type messageKey struct {
 	key, severity string
 	ended         bool
 }
 
-func newsOf(n cluster.Notice) news { return news{n.Key(), n.Severity, !n.Ended.IsZero()} }
+func messageKeyOf(n cluster.Notice) messageKey {
+	return messageKey{n.Key(), n.Severity, !n.Ended.IsZero()}
+}
 
 func (all retries) of(recipient string) *retry {
 	if all[recipient] == nil {
@@ -120,12 +122,12 @@ func (all retries) of(recipient string) *retry {
 	return all[recipient]
 }
 
-// meet records reloads and successful tests.
-func (all retries) meet(byNode map[string][]Outlet) {
+// recordRenewals records reloads and successful tests.
+func (all retries) recordRenewals(byNode map[string][]Outlet) {
 	for node, outlets := range byNode {
 		for _, out := range outlets {
 			if r := all.of(out.Name); !r.renewed[node].Equal(out.Renewed) {
-				r.renewed[node], r.hopeful = out.Renewed, node
+				r.renewed[node], r.renewedBy = out.Renewed, node
 			}
 		}
 	}
@@ -133,12 +135,12 @@ func (all retries) meet(byNode map[string][]Outlet) {
 
 // changed reports whether an attempt with these notices would differ from the last one.
 func (r *retry) changed(due []cluster.Notice) bool {
-	return r.hopeful != "" || slices.ContainsFunc(due, func(n cluster.Notice) bool { return !r.tried[newsOf(n)] })
+	return r.renewedBy != "" || slices.ContainsFunc(due, func(n cluster.Notice) bool { return !r.tried[messageKeyOf(n)] })
 }
 
 func (r *retry) begin(due []cluster.Notice) {
-	r.tried, r.hopeful = map[news]bool{}, ""
+	r.tried, r.renewedBy = map[messageKey]bool{}, ""
 	for _, n := range due {
-		r.tried[newsOf(n)] = true
+		r.tried[messageKeyOf(n)] = true
 	}
 }

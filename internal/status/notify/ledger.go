@@ -15,7 +15,7 @@ import (
 // A ledger is a copy of cluster.Notices that may be changed. The slices in its entries are shared with the original.
 type ledger cluster.Notices
 
-func edit(n cluster.Notices) *ledger {
+func newLedger(n cluster.Notices) *ledger {
 	l := &ledger{Version: n.Version, Recipients: slices.Clone(n.Recipients), List: map[string]cluster.Notice{}}
 	maps.Copy(l.List, n.List)
 	return l
@@ -87,19 +87,19 @@ func aboutItself(r cluster.NoticeRecipient, n cluster.Notice) bool {
 // Failing reports whether a recipient has failed so often that this is a problem.
 func Failing(r cluster.NoticeRecipient) bool { return r.Failures >= 4 }
 
-// An observation combines the reports of the nodes in one round.
-type observation struct {
-	now     time.Time
-	outlets map[string][]Outlet // of each node that has answered
-	found   []Finding           // the most urgent first
-	over    map[string]bool     // by ID
-	gone    func(node string) bool
-	admits  func(Finding) bool // whether a notice for it may begin, or be raised, in this ledger
+// A clusterReport combines the reports of the nodes in one round.
+type clusterReport struct {
+	now      time.Time
+	outlets  map[string][]Outlet // of each node that has answered
+	found    []Problem           // the most urgent first
+	resolved map[string]bool     // by ID
+	gone     func(node string) bool
+	admits   func(Problem) bool // whether a notice for it may begin, or be raised, in this ledger
 }
 
-// meet updates the recipients. A node that has not answered keeps its recipients, because their messages are still due.
+// updateRecipients updates the recipients. A node that has not answered keeps its recipients, because their messages are still due.
 // If the configurations of two nodes differ, a recipient gets the messages that either selects.
-func (l *ledger) meet(o observation) {
+func (l *ledger) updateRecipients(o clusterReport) {
 	met := map[string]cluster.NoticeRecipient{}
 	for _, r := range l.Recipients {
 		r.Nodes = slices.DeleteFunc(slices.Clone(r.Nodes), func(node string) bool {
@@ -133,16 +133,16 @@ func (l *ledger) meet(o observation) {
 	}
 }
 
-// follow begins, raises and ends notices. quiet maps a key to the time since which its problem is absent; next replaces it in
+// updateNotices begins, raises and ends notices. quiet maps a key to the time since which its problem is absent; next replaces it in
 // the next round. It is not in the ledger, so a new leader waits the whole time again. left counts the problems that had no room.
-func (l *ledger) follow(o observation, t Timing, quiet map[string]time.Time) (next map[string]time.Time, left int) {
+func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.Time) (next map[string]time.Time, left int) {
 	open, found := l.open(), map[string]bool{}
 	for _, f := range o.found {
 		n, known := open[f.ID]
 		switch {
 		case o.gone(f.Node), !n.Raised && !o.admits(f):
 			continue
-		case !known && len(open) >= room(f.Severity):
+		case !known && len(open) >= openLimit(f.Severity):
 			left++
 			continue
 		case !known:
@@ -150,11 +150,11 @@ func (l *ledger) follow(o observation, t Timing, quiet map[string]time.Time) (ne
 		case rank(f.Severity) > rank(n.Severity):
 			n.Severity, n.Told = f.Severity, nil
 		}
-		if !known || o.over[f.ID] || o.gone(n.Witness) {
+		if !known || o.resolved[f.ID] || o.gone(n.Witness) {
 			n.Witness = f.Witness
 		}
 		// A start time in the future comes from another leader's clock.
-		n.Raised = n.Raised || o.now.Sub(n.Began).Abs() >= t.hold(f)
+		n.Raised = n.Raised || o.now.Sub(n.Began).Abs() >= t.reportDelay(f)
 		open[f.ID], l.List[n.Key()], found[f.ID] = n, n, true
 	}
 	next = map[string]time.Time{}
@@ -165,7 +165,7 @@ func (l *ledger) follow(o observation, t Timing, quiet map[string]time.Time) (ne
 		case o.gone(n.Node) || o.gone(n.Witness):
 			n.Removed = cmp.Or(n.Witness, n.Node)
 			l.end(n, o.now)
-		case n.Raised && !o.over[id]: // a problem that is not observed may still exist
+		case n.Raised && !o.resolved[id]: // a problem that is not observed may still exist
 		case n.Kind == KindApproval || o.now.Sub(since) >= t.Clear:
 			l.end(n, since)
 		default:
@@ -175,11 +175,11 @@ func (l *ledger) follow(o observation, t Timing, quiet map[string]time.Time) (ne
 	return next, left
 }
 
-// room returns the limit of open notices for a new one of this severity. It leaves room for more urgent notices, and for ends.
-func room(severity string) int { return cluster.MaxNotices * (2 + rank(severity)) / 5 }
+// openLimit returns the limit of open notices for a new one of this severity. It leaves room for more urgent notices, and for ends.
+func openLimit(severity string) int { return cluster.MaxNotices * (2 + rank(severity)) / 5 }
 
-// hold returns how long a problem must last to be reported.
-func (t Timing) hold(f Finding) time.Duration {
+// reportDelay returns how long a problem must last to be reported.
+func (t Timing) reportDelay(f Problem) time.Duration {
 	switch {
 	case f.Kind == KindApproval:
 		return 0
@@ -204,8 +204,8 @@ func (l *ledger) end(n cluster.Notice, at time.Time) {
 	l.List[n.Key()] = n
 }
 
-// tidy drops notices that no recipient is waiting for, and the oldest ends if there is no room. It returns the number of lost ends.
-func (l *ledger) tidy(now time.Time, t Timing) (lost int) {
+// prune drops notices that no recipient is waiting for, and the oldest ends if there is no room. It returns the number of lost ends.
+func (l *ledger) prune(now time.Time, t Timing) (lost int) {
 	unknown := func(name string) bool { return l.recipient(name) == nil }
 	var ended []cluster.Notice
 	for key, n := range l.List {
@@ -264,8 +264,8 @@ type result struct {
 	at        time.Time
 }
 
-// note records a result. A repetition that succeeds changes nothing, so that it costs no entry in the replicated log.
-func (l *ledger) note(res result, t Timing) {
+// recordResult records a result. A repetition that succeeds changes nothing, so that it costs no entry in the replicated log.
+func (l *ledger) recordResult(res result, t Timing) {
 	r := l.recipient(res.recipient)
 	if r == nil {
 		return

@@ -49,7 +49,7 @@ func (p Partial) Error() string { return p.Err.Error() }
 
 // A Host gives a Reporter access to its node.
 type Host interface {
-	Standing() Standing
+	Standing() NodeState
 
 	// Look returns the problems that only this node knows of or, if all is set, those of its status page. It also returns
 	// the open notices that are verified to be resolved.
@@ -59,8 +59,8 @@ type Host interface {
 	Describe(cluster.Notice) Wording
 
 	// Ask and Deliver call Answer and Send on another node.
-	Ask(ctx context.Context, node string, q Question) (Report, error)
-	Deliver(ctx context.Context, node string, p Parcel) error
+	Ask(ctx context.Context, node string, q Query) (Report, error)
+	Deliver(ctx context.Context, node string, p Batch) error
 
 	// Shared returns the replicated ledger, and Share changes it.
 	Shared() cluster.Notices
@@ -71,8 +71,8 @@ type Host interface {
 	Keep(cluster.Notices) error
 }
 
-// Standing is a snapshot of a node's role and of the members of its cluster.
-type Standing struct {
+// NodeState is a snapshot of a node's role and of the members of its cluster.
+type NodeState struct {
 	Cluster   string
 	Role      Role
 	Members   []string // nil while the node is sealed
@@ -98,8 +98,8 @@ const (
 	KindRecipient = "recipient_fails"
 )
 
-// A Finding is a problem or a waiting request that a node sees now.
-type Finding struct {
+// A Problem is a problem or a waiting request that a node sees now.
+type Problem struct {
 	ID       string  `json:"id"`
 	Kind     string  `json:"kind"`
 	Node     string  `json:"node,omitempty"`
@@ -120,12 +120,12 @@ type Wording struct {
 
 // An Observation is the result of one node's check. A problem that is in neither list may or may not exist.
 type Observation struct {
-	Found []Finding `json:"found,omitempty"` // the most urgent first
+	Found []Problem `json:"found,omitempty"` // the most urgent first
 	Over  []string  `json:"over,omitempty"`  // IDs
 }
 
-// A Question asks a node for its recipients and, optionally, for its problems.
-type Question struct {
+// A Query asks a node for its recipients and, optionally, for its problems.
+type Query struct {
 	Look bool             `json:"look"`
 	Open []cluster.Notice `json:"open,omitempty"` // the notices of which the node is the witness
 }
@@ -155,8 +155,8 @@ type Outlet struct {
 	Renewed   time.Time `json:"renewed,omitzero"`  // when its settings were last read, or it last accepted a test
 }
 
-// A Parcel holds messages for one recipient.
-type Parcel struct {
+// A Batch holds messages for one recipient.
+type Batch struct {
 	Recipient string   `json:"recipient"`
 	Letters   []Letter `json:"letters"`
 }

@@ -77,16 +77,16 @@ func (v NoticeView) State() string {
 // Overview combines the ledgers with the nodes' reports on their recipients.
 func (r *Reporter) Overview(ctx context.Context) Overview {
 	s := r.host.Standing()
-	questions := map[string]Question{}
+	questions := map[string]Query{}
 	asked := s.Notifying
 	if len(r.host.Shared().List) > 0 { // the leader knows which are absent, and it may have no recipient
 		asked = s.Answering
 	}
 	for _, node := range asked {
-		questions[node] = Question{}
+		questions[node] = Query{}
 	}
 	reports := r.ask(ctx, questions)
-	reports[r.node] = r.Answer(Question{})
+	reports[r.node] = r.Answer(Query{})
 	views := map[string]*RecipientView{}
 	view := func(name string) *RecipientView {
 		if views[name] == nil {
@@ -107,7 +107,7 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 	}
 	o := Overview{Recipients: []RecipientView{}, Notices: []NoticeView{}}
 	for _, notices := range r.Ledgers() {
-		l, waiting := edit(notices), map[string][]string{}
+		l, waiting := newLedger(notices), map[string][]string{}
 		for _, to := range l.Recipients {
 			offline := without(to.Nodes, func(node string) bool {
 				_, answered := reports[node]
@@ -169,7 +169,7 @@ func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by clus
 		}
 		res.Node = to.Outlets[max(0, slices.IndexFunc(to.Outlets, func(o Outlet) bool { return o.Node == r.node }))].Node
 		tests.Go(func() {
-			err := r.deliver(ctx, res.Node, Parcel{to.Name, []Letter{{Message: m}}})
+			err := r.deliver(ctx, res.Node, Batch{to.Name, []Letter{{Message: m}}})
 			if res.Delivered = err == nil; err != nil {
 				res.Error = err.Error()
 			}

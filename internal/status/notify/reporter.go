@@ -19,17 +19,17 @@ type Reporter struct {
 	timing Timing
 	log    *slog.Logger
 
-	mu         sync.Mutex
-	recipients []Recipient
-	outlets    []Outlet            // in the same order
-	own        cluster.Notices     // the node's own ledger
-	unshared   bool                // the last change of the replicated ledger has failed
-	absent     map[keeper][]string // see Report.Absent
+	mu                sync.Mutex
+	recipients        []Recipient
+	outlets           []Outlet                 // in the same order
+	own               cluster.Notices          // the node's own ledger
+	replicationFailed bool                     // the last change of the replicated ledger has failed
+	absent            map[ledgerStore][]string // see Report.Absent
 }
 
 // NewReporter returns the reporter of a node, without recipients.
 func NewReporter(node string, host Host, timing Timing, log *slog.Logger) *Reporter {
-	r := &Reporter{node: node, host: host, timing: timing, log: log, absent: map[keeper][]string{}}
+	r := &Reporter{node: node, host: host, timing: timing, log: log, absent: map[ledgerStore][]string{}}
 	var err error
 	if r.own, err = host.Kept(); err != nil {
 		log.Warn("this node's record of notifications cannot be read, so some may be sent again", "error", err)
@@ -78,8 +78,8 @@ func (r *Reporter) ownLedger() cluster.Notices {
 // Run reports until ctx ends.
 func (r *Reporter) Run(ctx context.Context) {
 	var books sync.WaitGroup
-	books.Go(func() { (&book{r: r, keeper: sharedKeeper{r}}).run(ctx) })
-	books.Go(func() { (&book{r: r, keeper: ownKeeper{r}}).run(ctx) })
+	books.Go(func() { (&tracker{r: r, store: replicatedStore{r}}).run(ctx) })
+	books.Go(func() { (&tracker{r: r, store: localStore{r}}).run(ctx) })
 	books.Wait()
 }
 
@@ -87,7 +87,7 @@ func (r *Reporter) Run(ctx context.Context) {
 const maxReported = 200
 
 // Answer returns this node's recipients and problems, for another node.
-func (r *Reporter) Answer(q Question) Report {
+func (r *Reporter) Answer(q Query) Report {
 	report := Report{Outlets: r.Outlets()}
 	if q.Look {
 		report.Observation = r.host.Look(false, q.Open)
@@ -103,13 +103,13 @@ func (r *Reporter) Answer(q Question) Report {
 }
 
 const (
-	askTime  = 5 * time.Second // for the report of a node
-	sendTime = time.Minute     // for one batch
+	queryTimeout = 5 * time.Second // for the report of a node
+	sendTimeout  = time.Minute     // for one batch
 )
 
 // ask queries nodes concurrently, and returns the reports of those that answered.
-func (r *Reporter) ask(ctx context.Context, questions map[string]Question) map[string]Report {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+func (r *Reporter) ask(ctx context.Context, questions map[string]Query) map[string]Report {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var asked sync.WaitGroup
@@ -131,7 +131,7 @@ func (r *Reporter) ask(ctx context.Context, questions map[string]Question) map[s
 }
 
 // Send sends a batch of messages to a recipient of this node.
-func (r *Reporter) Send(ctx context.Context, p Parcel) error {
+func (r *Reporter) Send(ctx context.Context, p Batch) error {
 	r.mu.Lock()
 	recipients, outlets := r.recipients, slices.Clone(r.outlets)
 	r.mu.Unlock()
@@ -147,20 +147,20 @@ func (r *Reporter) Send(ctx context.Context, p Parcel) error {
 		}
 		messages = append(messages, m)
 	}
-	ctx, cancel := context.WithTimeout(ctx, sendTime)
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	err := recipients[i].Send(ctx, messages)
 	_, partial := errors.AsType[Partial](err)
 	test := slices.ContainsFunc(messages, func(m Message) bool { return m.Test })
-	r.sent(outlets[i], err, partial, test)
+	r.recordResult(outlets[i], err, partial, test)
 	if partial && !test {
 		return nil
 	}
 	return err
 }
 
-// sent records the result of an attempt, unless a reload has replaced the recipient meanwhile.
-func (r *Reporter) sent(to Outlet, err error, partial, test bool) {
+// recordResult records the result of an attempt, unless a reload has replaced the recipient meanwhile.
+func (r *Reporter) recordResult(to Outlet, err error, partial, test bool) {
 	if err != nil { // its text names addresses and servers, which must stay out of logs and support bundles
 		r.log.Warn(`a notification was not delivered: "keyferry notifications" shows the cause`, "recipient", to.Name)
 	}
@@ -180,11 +180,11 @@ func (r *Reporter) sent(to Outlet, err error, partial, test bool) {
 }
 
 // deliver sends a batch through the given node.
-func (r *Reporter) deliver(ctx context.Context, node string, p Parcel) error {
+func (r *Reporter) deliver(ctx context.Context, node string, p Batch) error {
 	if node == r.node {
 		return r.Send(ctx, p)
 	}
-	ctx, cancel := context.WithTimeout(ctx, sendTime+askTime)
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout+queryTimeout)
 	defer cancel()
 	return r.host.Deliver(ctx, node, p)
 }

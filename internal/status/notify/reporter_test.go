@@ -404,26 +404,26 @@ func TestFullDisk(t *testing.T) {
 
 // A flood of lesser problems leaves room for an urgent one, and a recipient that fails for good does not fill the ledger.
 func TestLedgerIsBounded(t *testing.T) {
-	l, at := edit(cluster.Notices{Recipients: []cluster.NoticeRecipient{{Name: "ops", Severity: "info"}}}), time.Now()
+	l, at := newLedger(cluster.Notices{Recipients: []cluster.NoticeRecipient{{Name: "ops", Severity: "info"}}}), time.Now()
 	timing := Timing{Expire: time.Hour}
 	for round := range 4 {
-		o := observation{now: at, over: map[string]bool{}, gone: func(string) bool { return false }, admits: func(Finding) bool { return true }}
+		o := clusterReport{now: at, resolved: map[string]bool{}, gone: func(string) bool { return false }, admits: func(Problem) bool { return true }}
 		for id := range l.open() {
-			o.over[id] = true
+			o.resolved[id] = true
 		}
-		l.follow(o, timing, nil)
+		l.updateNotices(o, timing, nil)
 		for i := range cluster.MaxNotices {
-			o.found = append(o.found, Finding{ID: fmt.Sprint(round, "-", i), Severity: "warn"})
+			o.found = append(o.found, Problem{ID: fmt.Sprint(round, "-", i), Severity: "warn"})
 		}
-		o.found = append(o.found, Finding{ID: fmt.Sprint("urgent-", round), Severity: "bad"})
-		_, left := l.follow(o, timing, nil)
-		l.tidy(at, timing)
+		o.found = append(o.found, Problem{ID: fmt.Sprint("urgent-", round), Severity: "bad"})
+		_, left := l.updateNotices(o, timing, nil)
+		l.prune(at, timing)
 		if _, there := l.open()[fmt.Sprint("urgent-", round)]; !there || left == 0 || len(l.List) > cluster.MaxNotices {
 			t.Fatalf("round %d: urgent %v, %d left out, %d notices", round, there, left, len(l.List))
 		}
 		at = at.Add(time.Second)
 	}
-	if l.tidy(at.Add(2*time.Hour), timing); len(l.List) != len(l.open()) {
+	if l.prune(at.Add(2*time.Hour), timing); len(l.List) != len(l.open()) {
 		t.Errorf("%d old ends are kept", len(l.List)-len(l.open()))
 	}
 }

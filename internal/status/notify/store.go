@@ -8,13 +8,13 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// A keeper stores a ledger, and decides which notices belong in it.
-type keeper interface {
+// A ledgerStore stores a ledger, and decides which notices belong in it.
+type ledgerStore interface {
 	read() cluster.Notices
 	write(ctx context.Context, changes []*cluster.RecordNotices) error
 
 	// duty returns this node's current responsibility for the ledger.
-	duty(s Standing) duty
+	duty(s NodeState) duty
 
 	// elsewhere returns, by ID, the open notices of another ledger, which this one need not duplicate.
 	elsewhere() map[string]cluster.Notice
@@ -30,13 +30,13 @@ const (
 	reportAll
 )
 
-// sharedKeeper stores the replicated ledger.
-type sharedKeeper struct{ r *Reporter }
+// replicatedStore stores the replicated ledger.
+type replicatedStore struct{ r *Reporter }
 
-func (k sharedKeeper) read() cluster.Notices                { return k.r.host.Shared() }
-func (k sharedKeeper) elsewhere() map[string]cluster.Notice { return nil }
+func (k replicatedStore) read() cluster.Notices                { return k.r.host.Shared() }
+func (k replicatedStore) elsewhere() map[string]cluster.Notice { return nil }
 
-func (k sharedKeeper) duty(s Standing) duty {
+func (k replicatedStore) duty(s NodeState) duty {
 	if s.Role == Leader {
 		return reportAll
 	}
@@ -44,12 +44,12 @@ func (k sharedKeeper) duty(s Standing) duty {
 	return idle
 }
 
-// shareTime bounds one change of the replicated ledger.
-const shareTime = 10 * time.Second
+// replicateTimeout bounds one change of the replicated ledger.
+const replicateTimeout = 10 * time.Second
 
-func (k sharedKeeper) write(ctx context.Context, changes []*cluster.RecordNotices) (err error) {
+func (k replicatedStore) write(ctx context.Context, changes []*cluster.RecordNotices) (err error) {
 	for i := 0; i < len(changes) && err == nil; i++ {
-		ctx, cancel := context.WithTimeout(ctx, shareTime)
+		ctx, cancel := context.WithTimeout(ctx, replicateTimeout)
 		err = k.r.host.Share(ctx, changes[i])
 		cancel()
 	}
@@ -57,24 +57,24 @@ func (k sharedKeeper) write(ctx context.Context, changes []*cluster.RecordNotice
 	return err
 }
 
-func (k sharedKeeper) setUnshared(failed bool) {
+func (k replicatedStore) setUnshared(failed bool) {
 	k.r.mu.Lock()
 	defer k.r.mu.Unlock()
-	k.r.unshared = failed
+	k.r.replicationFailed = failed
 }
 
-// ownKeeper stores the node's own ledger, which is used while the replicated one cannot be written.
-type ownKeeper struct{ r *Reporter }
+// localStore stores the node's own ledger, which is used while the replicated one cannot be written.
+type localStore struct{ r *Reporter }
 
-func (k ownKeeper) read() cluster.Notices { return k.r.ownLedger() }
+func (k localStore) read() cluster.Notices { return k.r.ownLedger() }
 
-func (k ownKeeper) elsewhere() map[string]cluster.Notice { return edit(k.r.host.Shared()).open() }
+func (k localStore) elsewhere() map[string]cluster.Notice { return newLedger(k.r.host.Shared()).open() }
 
-func (k ownKeeper) duty(s Standing) duty {
+func (k localStore) duty(s NodeState) duty {
 	k.r.mu.Lock()
 	defer k.r.mu.Unlock()
 	switch {
-	case s.Role == StandIn, s.Role == Leader && k.r.unshared:
+	case s.Role == StandIn, s.Role == Leader && k.r.replicationFailed:
 		return reportAll
 	case s.Role == Alone:
 		return reportOwn
@@ -85,7 +85,7 @@ func (k ownKeeper) duty(s Standing) duty {
 }
 
 // write continues in memory if the disk fails, because that may be the problem to report.
-func (k ownKeeper) write(_ context.Context, changes []*cluster.RecordNotices) (err error) {
+func (k localStore) write(_ context.Context, changes []*cluster.RecordNotices) (err error) {
 	if len(changes) == 0 {
 		return nil
 	}
@@ -104,8 +104,8 @@ func (k ownKeeper) write(_ context.Context, changes []*cluster.RecordNotices) (e
 	return nil
 }
 
-// leave drops the notices that another ledger has sent to the same recipients. That ledger also sends their end.
-func (l *ledger) leave(elsewhere map[string]cluster.Notice) {
+// dropDuplicates drops the notices that another ledger has sent to the same recipients. That ledger also sends their end.
+func (l *ledger) dropDuplicates(elsewhere map[string]cluster.Notice) {
 	for id, n := range l.open() {
 		other := elsewhere[id]
 		if len(other.Told) > 0 && len(without(n.Told, func(name string) bool { return slices.Contains(other.Told, name) })) == 0 {

@@ -10,32 +10,32 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// A book maintains one ledger: it polls the nodes, records problems that begin and end, sends the messages, and records the
+// A tracker maintains one ledger: it polls the nodes, records problems that begin and end, sends the messages, and records the
 // deliveries. Only run accesses its fields.
-type book struct {
-	r      *Reporter
-	keeper keeper
+type tracker struct {
+	r     *Reporter
+	store ledgerStore
 
-	quiet    map[string]time.Time // see ledger.updateNotices
-	found    map[string]Finding   // by ID, from the last check
-	nextLook time.Time
-	repeated map[string]time.Time // by recipient
-	retries  retries
-	busy     map[string]bool // recipients with an attempt whose result is not in the ledger yet
-	results  []result
-	ended    chan result
+	absentSince map[string]time.Time // see ledger.updateNotices
+	found       map[string]Problem   // by ID, from the last check
+	nextCheck   time.Time
+	repeated    map[string]time.Time // by recipient
+	retries     retries
+	busy        map[string]bool // recipients with an attempt whose result is not in the ledger yet
+	results     []result
+	ended       chan result
 }
 
 const (
-	// Checking 100,000 keys is slow, so the pause after a check is lookShare times its duration, up to maxPause.
-	lookShare = 30
-	maxPause  = 5 * time.Minute
+	// Checking 100,000 keys is slow, so the pause after a check is checkPauseFactor times its duration, up to maxPause.
+	checkPauseFactor = 30
+	maxPause         = 5 * time.Minute
 
-	// stopTime limits a stopping daemon's wait for running attempts, and again the time to record them.
-	stopTime = 2 * time.Second
+	// stopTimeout limits a stopping daemon's wait for running attempts, and again the time to record them.
+	stopTimeout = 2 * time.Second
 )
 
-func (b *book) run(ctx context.Context) {
+func (b *tracker) run(ctx context.Context) {
 	b.repeated, b.busy, b.ended = map[string]time.Time{}, map[string]bool{}, make(chan result)
 	b.retries = retries{}
 	sending, abort := context.WithCancel(context.WithoutCancel(ctx))
@@ -66,8 +66,8 @@ func (b *book) run(ctx context.Context) {
 }
 
 // stop records completed deliveries, so that the next leader does not repeat them.
-func (b *book) stop(ctx context.Context) {
-	over := time.After(stopTime)
+func (b *tracker) stop(ctx context.Context) {
+	over := time.After(stopTimeout)
 	for waits := true; waits && len(b.results) < len(b.busy); {
 		select {
 		case res := <-b.ended:
@@ -76,41 +76,41 @@ func (b *book) stop(ctx context.Context) {
 			waits = false
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, stopTime)
+	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
 	b.record(ctx)
 }
 
 // round brings the ledger up to date, and returns the attempts that are due.
-func (b *book) round(ctx context.Context) []attempt {
+func (b *tracker) round(ctx context.Context) []attempt {
 	b.record(ctx)
 	s := b.r.host.Standing()
-	d := b.keeper.duty(s)
-	if d == idle || len(b.r.Outlets())+len(s.Notifying)+len(b.keeper.read().Recipients) == 0 {
+	d := b.store.duty(s)
+	if d == idle || len(b.r.Outlets())+len(s.Notifying)+len(b.store.read().Recipients) == 0 {
 		for _, res := range b.results { // the next leader resends deliveries that could not be recorded
 			delete(b.busy, res.recipient)
 		}
 		b.found, b.results = nil, nil
-		b.setQuiet(nil)
+		b.setAbsent(nil)
 		clear(b.repeated)
 		clear(b.retries)
 		return nil
 	}
-	if !time.Now().Before(b.nextLook) {
-		b.look(ctx, s, d)
+	if !time.Now().Before(b.nextCheck) {
+		b.check(ctx, s, d)
 	}
-	if s = b.r.host.Standing(); b.keeper.duty(s) == idle { // leadership was lost meanwhile
+	if s = b.r.host.Standing(); b.store.duty(s) == idle { // leadership was lost meanwhile
 		return nil
 	}
 	return b.plan(s)
 }
 
 // change edits the ledger, and reports whether that was written.
-func (b *book) change(ctx context.Context, before cluster.Notices, edits func(*ledger)) bool {
-	l := edit(before)
+func (b *tracker) change(ctx context.Context, before cluster.Notices, edits func(*ledger)) bool {
+	l := newLedger(before)
 	edits(l)
-	lost := l.tidy(now(), b.r.timing)
-	if err := b.keeper.write(ctx, l.changes(before)); err != nil {
+	lost := l.prune(now(), b.r.timing)
+	if err := b.store.write(ctx, l.changes(before)); err != nil {
 		b.r.log.Warn("notifications cannot be recorded", "error", err)
 		return false
 	}
@@ -121,10 +121,10 @@ func (b *book) change(ctx context.Context, before cluster.Notices, edits func(*l
 }
 
 // record stores the results of attempts, even after the node has lost leadership. Until then their recipients get nothing.
-func (b *book) record(ctx context.Context) {
-	if len(b.results) == 0 || !b.change(ctx, b.keeper.read(), func(l *ledger) {
+func (b *tracker) record(ctx context.Context) {
+	if len(b.results) == 0 || !b.change(ctx, b.store.read(), func(l *ledger) {
 		for _, res := range b.results {
-			l.note(res, b.r.timing)
+			l.recordResult(res, b.r.timing)
 		}
 	}) {
 		return
@@ -135,30 +135,30 @@ func (b *book) record(ctx context.Context) {
 	b.results = nil
 }
 
-// look checks the cluster for problems and updates the ledger.
-func (b *book) look(ctx context.Context, s Standing, d duty) {
-	before, elsewhere := b.keeper.read(), b.keeper.elsewhere()
-	o := b.observe(ctx, s, d, edit(before).open())
-	o.admits = func(f Finding) bool {
+// check checks the cluster for problems and updates the ledger.
+func (b *tracker) check(ctx context.Context, s NodeState, d duty) {
+	before, elsewhere := b.store.read(), b.store.elsewhere()
+	o := b.observe(ctx, s, d, newLedger(before).open())
+	o.admits = func(f Problem) bool {
 		own := f.Node == b.r.node || f.Witness == b.r.node
 		return len(elsewhere[f.ID].Told) == 0 && (d == reportAll || d == reportOwn && own)
 	}
-	b.retries.meet(o.outlets)
-	b.found = map[string]Finding{}
+	b.retries.recordRenewals(o.outlets)
+	b.found = map[string]Problem{}
 	for _, f := range slices.Backward(o.found) {
 		b.found[f.ID] = f
 	}
 	b.change(ctx, before, func(l *ledger) {
-		l.meet(o)
-		l.leave(elsewhere)
+		l.updateRecipients(o)
+		l.dropDuplicates(elsewhere)
 		if s.Role == Outside {
 			for _, n := range l.open() {
 				n.Removed = b.r.node
 				l.end(n, o.now)
 			}
 		}
-		quiet, left := l.follow(o, b.r.timing, b.quiet)
-		if b.setQuiet(quiet); left > 0 {
+		quiet, left := l.updateNotices(o, b.r.timing, b.absentSince)
+		if b.setAbsent(quiet); left > 0 {
 			b.r.log.Warn("there are too many problems to report them all; the most urgent come first", "left out", left)
 		}
 		if d == finish && len(l.List) == 0 {
@@ -167,15 +167,15 @@ func (b *book) look(ctx context.Context, s Standing, d duty) {
 	})
 }
 
-// setQuiet also lets pages know which problems are absent.
-func (b *book) setQuiet(quiet map[string]time.Time) {
+// setAbsent also lets pages know which problems are absent.
+func (b *tracker) setAbsent(quiet map[string]time.Time) {
 	b.r.mu.Lock()
 	defer b.r.mu.Unlock()
-	b.quiet, b.r.absent[b.keeper] = quiet, slices.Collect(maps.Keys(quiet))
+	b.absentSince, b.r.absent[b.store] = quiet, slices.Collect(maps.Keys(quiet))
 }
 
 // observe polls this node and the others. Only the witness of a notice can report that it is resolved.
-func (b *book) observe(ctx context.Context, s Standing, d duty, open map[string]cluster.Notice) observation {
+func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[string]cluster.Notice) clusterReport {
 	witnessed := map[string][]cluster.Notice{}
 	for _, n := range open {
 		node := n.Witness
@@ -184,18 +184,18 @@ func (b *book) observe(ctx context.Context, s Standing, d duty, open map[string]
 		}
 		witnessed[node] = append(witnessed[node], cluster.Notice{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject})
 	}
-	questions := map[string]Question{}
+	questions := map[string]Query{}
 	for _, node := range s.Answering {
-		if look := d == reportAll || len(witnessed[node]) > 0; look || slices.Contains(s.Notifying, node) || b.sends(node) {
-			questions[node] = Question{Look: look, Open: witnessed[node]}
+		if look := d == reportAll || len(witnessed[node]) > 0; look || slices.Contains(s.Notifying, node) || b.hasRecipientOn(node) {
+			questions[node] = Query{Look: look, Open: witnessed[node]}
 		}
 	}
 	reports := b.r.ask(ctx, questions)
 	began := time.Now()
 	reports[b.r.node] = Report{Observation: b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node]), Outlets: b.r.Outlets()}
-	b.nextLook = began.Add(min(lookShare*time.Since(began), maxPause))
+	b.nextCheck = began.Add(min(checkPauseFactor*time.Since(began), maxPause))
 
-	o := observation{now: now(), outlets: map[string][]Outlet{}, over: map[string]bool{},
+	o := clusterReport{now: now(), outlets: map[string][]Outlet{}, resolved: map[string]bool{},
 		gone: func(node string) bool { return node != "" && s.Members != nil && !slices.Contains(s.Members, node) }}
 	for _, node := range append([]string{b.r.node}, s.Answering...) {
 		report, answered := reports[node]
@@ -204,14 +204,14 @@ func (b *book) observe(ctx context.Context, s Standing, d duty, open map[string]
 		}
 		o.outlets[node], o.found = report.Outlets, append(o.found, report.Found...)
 		for _, n := range witnessed[node] {
-			o.over[n.ID] = slices.Contains(report.Over, n.ID)
+			o.resolved[n.ID] = slices.Contains(report.Over, n.ID)
 		}
 	}
-	slices.SortStableFunc(o.found, func(a, b Finding) int { return rank(b.Severity) - rank(a.Severity) })
+	slices.SortStableFunc(o.found, func(a, b Problem) int { return rank(b.Severity) - rank(a.Severity) })
 	return o
 }
 
-// sends reports whether the ledger has a recipient that is configured on node.
-func (b *book) sends(node string) bool {
-	return slices.ContainsFunc(b.keeper.read().Recipients, func(r cluster.NoticeRecipient) bool { return slices.Contains(r.Nodes, node) })
+// hasRecipientOn reports whether the ledger has a recipient that is configured on node.
+func (b *tracker) hasRecipientOn(node string) bool {
+	return slices.ContainsFunc(b.store.read().Recipients, func(r cluster.NoticeRecipient) bool { return slices.Contains(r.Nodes, node) })
 }

@@ -29,7 +29,7 @@ type world struct {
 	shared   cluster.Notices // as committed
 	writes   int
 	looks    int
-	problems map[string]Finding       // that exist, by ID
+	problems map[string]Problem       // that exist, by ID
 	history  map[string][]span        // when they existed
 	delay    map[string]time.Duration // of recipients
 	broken   map[string]bool          // "recipient", or "recipient from node"
@@ -76,7 +76,7 @@ type process struct {
 func play(t *testing.T, nodes int, story func(*world)) {
 	t.Helper()
 	testenv.Bubble(t, func(t *testing.T) {
-		w := &world{t: t, nodes: map[string]*machine{}, leader: "node1", problems: map[string]Finding{}, history: map[string][]span{},
+		w := &world{t: t, nodes: map[string]*machine{}, leader: "node1", problems: map[string]Problem{}, history: map[string][]span{},
 			delay: map[string]time.Duration{}, broken: map[string]bool{}, tries: map[string][]time.Time{}, inbox: map[string][]Message{}}
 		for i := range nodes {
 			name := fmt.Sprint("node", i+1)
@@ -224,7 +224,7 @@ func (w *world) begin(id, node, severity string) {
 		if _, exists := w.problems[id]; !exists {
 			w.history[id] = append(w.history[id], span{from: time.Now()})
 		}
-		w.problems[id] = Finding{ID: id, Kind: id, Node: node, Witness: node, Severity: severity, Wording: Wording{Text: "plain"}, Labeled: Wording{Text: "with a label"}}
+		w.problems[id] = Problem{ID: id, Kind: id, Node: node, Witness: node, Severity: severity, Wording: Wording{Text: "plain"}, Labeled: Wording{Text: "with a label"}}
 	})
 }
 
@@ -258,10 +258,10 @@ func (w *world) after(wait time.Duration, recipient string, want ...string) {
 
 func (p *process) alive() bool { return p.machine.process == p }
 
-func (p *process) Standing() Standing {
+func (p *process) Standing() NodeState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := Standing{Cluster: "model"}
+	s := NodeState{Cluster: "model"}
 	for _, name := range p.names() {
 		m := p.nodes[name]
 		if !m.removed && !p.sealed {
@@ -293,11 +293,11 @@ func (p *process) Look(all bool, open []cluster.Notice) (s Observation) {
 	defer p.mu.Unlock()
 	p.looks++
 	majority := p.majority(p.machine)
-	own := func(kind string) Finding {
-		return Finding{ID: kind + "-" + p.name, Kind: kind, Node: p.name, Witness: p.name, Severity: "bad"}
+	own := func(kind string) Problem {
+		return Problem{ID: kind + "-" + p.name, Kind: kind, Node: p.name, Witness: p.name, Severity: "bad"}
 	}
 	if p.sealed {
-		return Observation{Found: []Finding{own("sealed")}}
+		return Observation{Found: []Problem{own("sealed")}}
 	}
 	if !majority {
 		s.Found = append(s.Found, own("alone"))
@@ -309,7 +309,7 @@ func (p *process) Look(all bool, open []cluster.Notice) (s Observation) {
 	}
 	for _, r := range p.replica.Recipients {
 		if all && Failing(r) {
-			s.Found = append(s.Found, Finding{ID: "fails-" + r.Name, Kind: KindRecipient, Subject: r.Name, Severity: "bad"})
+			s.Found = append(s.Found, Problem{ID: "fails-" + r.Name, Kind: KindRecipient, Subject: r.Name, Severity: "bad"})
 		}
 	}
 	found := map[string]bool{}
@@ -335,7 +335,7 @@ func (p *process) peer(name string) (*Reporter, error) {
 	return nil, errors.New("no answer")
 }
 
-func (p *process) Ask(_ context.Context, name string, q Question) (Report, error) {
+func (p *process) Ask(_ context.Context, name string, q Query) (Report, error) {
 	r, err := p.peer(name)
 	if err != nil {
 		return Report{}, err
@@ -343,7 +343,7 @@ func (p *process) Ask(_ context.Context, name string, q Question) (Report, error
 	return r.Answer(q), nil
 }
 
-func (p *process) Deliver(ctx context.Context, name string, parcel Parcel) error {
+func (p *process) Deliver(ctx context.Context, name string, parcel Batch) error {
 	r, err := p.peer(name)
 	if err == nil {
 		err = r.Send(ctx, parcel)

@@ -195,6 +195,6 @@ const (
 )
 
 // WhoCan returns what is needed to find out who can use a key.
-func (v *Situation) WhoCan() explain.Moment {
-	return explain.Moment{State: v.State, Now: v.Now, Offline: v.Silent()}
+func (v *Situation) WhoCan() explain.Snapshot {
+	return explain.Snapshot{State: v.State, Now: v.Now, Offline: v.Silent()}
 }

@@ -20,8 +20,8 @@ const (
 	// unauthenticated clients cannot fill the store.
 	maxSessions = 1000
 
-	// pendingTime limits the time from the first step of a login to the last.
-	pendingTime = people.LoginTime
+	// pendingTimeout limits the time from the first step of a login to the last.
+	pendingTimeout = people.LoginTime
 
 	// maxCeremonies bounds the pending passkey challenges. Anyone can request one; each takes about 1 kB.
 	maxCeremonies = 10_000

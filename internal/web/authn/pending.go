@@ -31,7 +31,7 @@ func NewPending(sessionCookie string) *Pending {
 // Begin gives a browser a new cookie and returns its key.
 func (p *Pending) Begin(w http.ResponseWriter) string {
 	value := newCookieValue()
-	http.SetCookie(w, &http.Cookie{Name: p.cookie, Value: value, Path: "/", MaxAge: int(pendingTime.Seconds()),
+	http.SetCookie(w, &http.Cookie{Name: p.cookie, Value: value, Path: "/", MaxAge: int(pendingTimeout.Seconds()),
 		Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	return hashCookie(value)
 }
@@ -70,7 +70,7 @@ func (p *PendingTable[T]) Put(key string, v T) {
 	now, oldest := time.Now(), ""
 	if _, replaces := p.entries[key]; !replaces && len(p.entries) >= p.capacity {
 		for k, e := range p.entries {
-			if now.Sub(e.added) >= pendingTime {
+			if now.Sub(e.added) >= pendingTimeout {
 				delete(p.entries, k)
 			} else if oldest == "" || e.added.Before(p.entries[oldest].added) {
 				oldest = k
@@ -93,7 +93,7 @@ func (p *PendingTable[T]) get(key string, remove bool) (v T, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	e, ok := p.entries[key]
-	expired := time.Since(e.added) >= pendingTime
+	expired := time.Since(e.added) >= pendingTimeout
 	if remove || expired {
 		delete(p.entries, key)
 	}

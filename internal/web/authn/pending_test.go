@@ -13,7 +13,7 @@ func TestPending(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		p := newPendingTable[int](3)
 		p.Put("a", 1)
-		time.Sleep(pendingTime - time.Second)
+		time.Sleep(pendingTimeout - time.Second)
 		if v, ok := p.Get("a"); !ok || v != 1 {
 			t.Error("it is gone too early")
 		}
@@ -35,7 +35,7 @@ func TestPending(t *testing.T) {
 		if _, ok := p.Get("9"); !ok || len(p.entries) != 3 {
 			t.Errorf("%d are kept", len(p.entries))
 		}
-		time.Sleep(pendingTime)
+		time.Sleep(pendingTimeout)
 		if _, ok := p.Get("9"); ok {
 			t.Error("it is there for ever")
 		}

@@ -72,8 +72,8 @@ func Expose(err error) error {
 	return &Error{Status: http.StatusConflict, Code: api.Refused, Err: err}
 }
 
-// crowdWait is roughly the time needed to check the passwords of a full login queue.
-const crowdWait = 5 * time.Second
+// loginQueueWait is roughly the time needed to check the passwords of a full login queue.
+const loginQueueWait = 5 * time.Second
 
 // Classify returns the response for err.
 func Classify(err error) Response {
@@ -145,7 +145,7 @@ func classifySentinel(err error) Response {
 	case errors.Is(err, people.ErrLogin), errors.Is(err, people.ErrCode), errors.Is(err, people.ErrTooLate):
 		return Response{http.StatusUnauthorized, api.Denied, text, 0}
 	case errors.Is(err, people.ErrCrowd):
-		return Response{http.StatusServiceUnavailable, api.Unavailable, text, crowdWait}
+		return Response{http.StatusServiceUnavailable, api.Unavailable, text, loginQueueWait}
 	case errors.Is(err, node.ErrNotMember):
 		return Response{http.StatusConflict, api.NotMember, text, 0}
 	case errors.Is(err, nodekey.ErrSealed):

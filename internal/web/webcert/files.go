@@ -69,15 +69,15 @@ func (f Files) read() (c contents, err *Error) {
 func (c *contents) add(path string) *Error {
 	data, err := readFile(path)
 	if err != nil {
-		return unreadable(path, err)
+		return unreadableError(path, err)
 	}
 	defer clear(data)
 	if bytes.HasPrefix(data, []byte("\xfe\xed\xfe\xed")) {
-		return convert(path, "is a Java keystore", "keytool -importkeystore -srckeystore %s -destkeystore %s -deststoretype PKCS12", ".p12")
+		return conversionError(path, "is a Java keystore", "keytool -importkeystore -srckeystore %s -destkeystore %s -deststoretype PKCS12", ".p12")
 	}
 	blocks, err := identity.Objects(data)
 	if errors.Is(err, identity.ErrPKCS12) {
-		return convert(path, "is a PKCS #12 file", "openssl pkcs12 -legacy -noenc -in %s -out %s", ".pem")
+		return conversionError(path, "is a PKCS #12 file", "openssl pkcs12 -legacy -noenc -in %s -out %s", ".pem")
 	} else if err != nil {
 		return refuse("The file must be in PEM, DER or PKCS #7.", "%s cannot be used: %v", path, err)
 	}
@@ -122,7 +122,7 @@ func readFile(path string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, maxSize))
 }
 
-func unreadable(path string, err error) *Error {
+func unreadableError(path string, err error) *Error {
 	const checkPath = "Check webconf.certificate and webconf.key."
 	switch {
 	case errors.Is(err, fs.ErrPermission):
@@ -149,7 +149,7 @@ func unreadable(path string, err error) *Error {
 func parseKey(path string, b *pem.Block) (crypto.Signer, *Error) {
 	defer clear(b.Bytes)
 	if strings.HasPrefix(b.Type, "ENCRYPTED") || b.Headers["DEK-Info"] != "" {
-		return nil, convert(path, "has a key that is encrypted with a password", "openssl pkey -in %s -out %s", ".plain")
+		return nil, conversionError(path, "has a key that is encrypted with a password", "openssl pkey -in %s -out %s", ".plain")
 	}
 	if key, err := x509.ParsePKCS1PrivateKey(b.Bytes); err == nil {
 		return key, nil
@@ -166,8 +166,8 @@ func parseKey(path string, b *pem.Block) (crypto.Signer, *Error) {
 	return nil, refuse("Copy the file again. "+usableKeys, "the key in %s is damaged or of an unsupported type", path)
 }
 
-// convert refuses a file, with a command that takes its path and the path of the result.
-func convert(path, cause, command, extension string) *Error {
+// conversionError refuses a file, with a command that takes its path and the path of the result.
+func conversionError(path, cause, command, extension string) *Error {
 	command = fmt.Sprintf(command, quoted(path), quoted(path+extension))
 	return refuse(fmt.Sprintf(`Convert it with "%s", and use the result instead.`, command), "%s %s", path, cause)
 }

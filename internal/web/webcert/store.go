@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-const interval = 3 * time.Second
+const watchInterval = 3 * time.Second
 
 // A Store has the last good pair from the files.
 type Store struct {
@@ -59,7 +59,7 @@ func (s *Store) Prepare(f Files) (commit func(), err error) {
 
 // Watch follows the changes of the files until ctx ends.
 func (s *Store) Watch(ctx context.Context) {
-	tick := time.NewTicker(interval)
+	tick := time.NewTicker(watchInterval)
 	defer tick.Stop()
 	for {
 		select {

@@ -162,7 +162,7 @@ func refused(t *testing.T) {
 		}
 	}
 	// Root may read everything, so this error is made up.
-	if err := unreadable("/a/key", &fs.PathError{Err: syscall.EACCES}); !strings.Contains(err.Error(), "is not allowed to read /a/key") {
+	if err := unreadableError("/a/key", &fs.PathError{Err: syscall.EACCES}); !strings.Contains(err.Error(), "is not allowed to read /a/key") {
 		t.Error(err)
 	}
 }

@@ -56,7 +56,7 @@ func (d *Decrypter) Decrypt(_ io.Reader, ciphertext []byte, opts crypto.Decrypte
 	default:
 		return nil, fmt.Errorf("RSA keys do not decrypt with %T", opts)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), signTime)
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	var made struct{ Plaintext []byte }
 	err := d.client.do(ctx, http.MethodPost, "/decrypt", q, &made)

@@ -77,8 +77,8 @@ func parsePublic(der []byte) (crypto.PublicKey, error) {
 // Public implements crypto.Signer. An ML-DSA key has the type that CIRCL gives it, such as *mldsa65.PublicKey.
 func (s *Signer) Public() crypto.PublicKey { return s.public }
 
-// signTime bounds one request: a node waits up to 20 s for its HSM and for other nodes.
-const signTime = 30 * time.Second
+// requestTimeout bounds one request: a node waits up to 20 s for its HSM and for other nodes.
+const requestTimeout = 30 * time.Second
 
 // Sign implements crypto.Signer for SHA-256, SHA-384 and SHA-512, and for messages of up to 32 KiB with Ed25519 and ML-DSA.
 // For those, opts is crypto.Hash(0), and the context is empty.
@@ -108,7 +108,7 @@ func (s *Signer) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]byt
 	if hash != 0 {
 		request["hash"] = map[crypto.Hash]string{crypto.SHA256: "sha256", crypto.SHA384: "sha384", crypto.SHA512: "sha512"}[hash]
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), signTime)
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	var made struct{ Signature []byte }
 	err := s.client.do(ctx, http.MethodPost, "/sign", request, &made)

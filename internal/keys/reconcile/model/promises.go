@@ -9,8 +9,8 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
-// facts records what programs have done. The invariants are checked against it, never against versions.
-type facts struct {
+// history records what programs have done. The invariants are checked against it, never against versions.
+type history struct {
 	names                   // that a program gave and a node reported last
 	unreported [Nodes]names // empty: there is no such change
 	added      [Nodes]int   // the step at which a program last added a certificate
@@ -30,11 +30,11 @@ type certificate struct {
 	successors  []string   // for which it was renewed
 }
 
-func (f *facts) cert(name string) *certificate {
+func (f *history) cert(name string) *certificate {
 	return &f.certs[slices.IndexFunc(f.certs, func(c certificate) bool { return c.name == name })]
 }
 
-func (f *facts) reported(n int, t Token) {
+func (f *history) reported(n int, t Token) {
 	if id := f.unreported[n].id; id != "" {
 		f.id = id
 	}

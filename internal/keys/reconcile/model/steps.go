@@ -49,12 +49,12 @@ func (s Step) String() string {
 	return fmt.Sprintf("node%d: %s", s.Node+1, s.Op)
 }
 
-// remembered limits the removed certificates in an entry. Beyond it, one that is only in a package can return.
-const remembered = 16
+// maxRemembered limits the removed certificates in an entry. Beyond it, one that is only in a package can return.
+const maxRemembered = 16
 
 // Steps returns the steps that are possible now and have an effect.
 func (w *World) Steps() (list []Step) {
-	g, room := w.goal(), len(w.facts.certs) < remembered
+	g, room := w.goal(), len(w.facts.certs) < maxRemembered
 	for n, me := range w.nodes {
 		add := func(possible bool, op Op, arg int) {
 			if possible {

@@ -108,7 +108,7 @@ type World struct {
 	index   reconcile.Version
 	parcels []parcel
 	steps   int
-	facts   facts
+	facts   history
 }
 
 // New returns the world at the start of a history.

@@ -20,8 +20,8 @@ import (
 	gomail "github.com/wneessen/go-mail"
 )
 
-// remembered is the time after the last attempt for which a mailer remembers which addresses have a message.
-const remembered = 24 * time.Hour
+// deliveryTTL is the time after the last attempt for which a mailer remembers which addresses have a message.
+const deliveryTTL = 24 * time.Hour
 
 type mailer struct {
 	Target
@@ -103,7 +103,7 @@ func (m *mailer) send(ctx context.Context, messages []notify.Message) error {
 	var failures []string
 	missed, permanent := 0, true
 	for _, mailing := range m.outstanding(messages) {
-		reached, err := m.transmit(ctx, mailing.to, m.letter(mailing.messages))
+		reached, err := m.transmit(ctx, mailing.to, m.compose(mailing.messages))
 		m.remember(reached, mailing.messages)
 		if err == nil {
 			continue
@@ -151,7 +151,7 @@ func (m *mailer) outstanding(messages []notify.Message) []mailing {
 func (m *mailer) remember(addresses []string, messages []notify.Message) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.accepted, func(_ delivery, at time.Time) bool { return time.Since(at) > remembered })
+	maps.DeleteFunc(m.accepted, func(_ delivery, at time.Time) bool { return time.Since(at) > deliveryTTL })
 	for _, address := range addresses {
 		for _, n := range messages {
 			m.accepted[delivery{address, content(n)}] = time.Now()
@@ -172,8 +172,8 @@ func (m *mailer) forget(messages []notify.Message) {
 // maxThreads limits the References header.
 const maxThreads = 20
 
-// letter builds one mail for all the messages.
-func (m *mailer) letter(messages []notify.Message) *gomail.Msg {
+// compose builds one mail for all the messages.
+func (m *mailer) compose(messages []notify.Message) *gomail.Msg {
 	messages = urgentFirst(messages)
 	var body strings.Builder
 	var contents, threads []string

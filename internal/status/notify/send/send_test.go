@@ -14,7 +14,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	chatPause, greetingPatience = 0, 200*time.Millisecond
+	chatPause, greetingTimeout = 0, 200*time.Millisecond
 	os.Exit(m.Run())
 }
 

@@ -21,12 +21,12 @@ import (
 	"github.com/wneessen/go-mail/smtp"
 )
 
-// greetingPatience is the wait for a server's greeting before probing whether it expects TLS. Some servers wait six
+// greetingTimeout is the wait for a server's greeting before probing whether it expects TLS. Some servers wait six
 // seconds on purpose, and penalize a client that sends first.
-var greetingPatience = 7 * time.Second
+var greetingTimeout = 7 * time.Second
 
-// maxDialogue limits what is read from a server for one mail.
-const maxDialogue = 1 << 20
+// maxServerBytes limits what is read from a server for one mail.
+const maxServerBytes = 1 << 20
 
 var errWantsTLS = errors.New(`the server expects TLS from the start on this port: set tls = "implicit"`)
 
@@ -75,7 +75,7 @@ func (m *mailer) dial(ctx context.Context) (net.Conn, error) {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { conn.Close() })
-	return limitedConn{conn, io.LimitReader(conn, maxDialogue)}, nil
+	return limitedConn{conn, io.LimitReader(conn, maxServerBytes)}, nil
 }
 
 type limitedConn struct {
@@ -116,7 +116,7 @@ func (s *session) awaitGreeting(conn net.Conn, conf *tls.Config) error {
 	probe, stop := context.WithCancelCause(s.ctx)
 	defer stop(nil)
 	if s.TLS != implicitTLS {
-		defer time.AfterFunc(greetingPatience, func() {
+		defer time.AfterFunc(greetingTimeout, func() {
 			if s.speaksTLS(probe, conf) {
 				stop(errWantsTLS)
 				conn.Close()

@@ -70,7 +70,7 @@ func link(m notify.Message) string {
 // facts returns the place and times of a message, each as "Name: value".
 func facts(m notify.Message) []string {
 	var list []string
-	for _, f := range [][2]string{{"Cluster", m.Cluster}, {"Node", m.Node}, {"Began", clock(m.Began)}, {"Ended", clock(m.Ended)},
+	for _, f := range [][2]string{{"Cluster", m.Cluster}, {"Node", m.Node}, {"Began", formatTime(m.Began)}, {"Ended", formatTime(m.Ended)},
 		{"Sent by", m.Sender}, {"ID", m.ID}} {
 		if f[1] != "" {
 			list = append(list, f[0]+": "+line(f[1], maxName))
@@ -79,7 +79,7 @@ func facts(m notify.Message) []string {
 	return list
 }
 
-func clock(t time.Time) string {
+func formatTime(t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}

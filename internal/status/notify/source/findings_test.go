@@ -79,10 +79,10 @@ func after(changes ...change) *situation.Situation {
 	return compareKeys(v)
 }
 
-func find(t *testing.T, v *situation.Situation, kind string) notify.Finding {
+func find(t *testing.T, v *situation.Situation, kind string) notify.Problem {
 	t.Helper()
 	found := see(v, true, nil).Found
-	i := slices.IndexFunc(found, func(f notify.Finding) bool { return f.Kind == kind })
+	i := slices.IndexFunc(found, func(f notify.Problem) bool { return f.Kind == kind })
 	if i < 0 {
 		t.Fatalf("no %s in %+v", kind, found)
 	}
@@ -111,7 +111,7 @@ func TestHiddenIsNotOver(t *testing.T) {
 	} {
 		f := find(t, after(c.begins), c.kind)
 		open := []cluster.Notice{{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject}}
-		if s := see(after(c.hidden...), true, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, func(g notify.Finding) bool { return g.ID == f.ID }) {
+		if s := see(after(c.hidden...), true, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, func(g notify.Problem) bool { return g.ID == f.ID }) {
 			t.Errorf("%s is not hidden: %+v", c.kind, s)
 		}
 		if s := see(after(), true, open); len(s.Over) != 1 {

@@ -43,21 +43,21 @@ func (h *host) member() (*node.Member, error) {
 	return m, err
 }
 
-func (h *host) Standing() notify.Standing {
+func (h *host) Standing() notify.NodeState {
 	self := h.node.Name()
 	m, err := h.member()
 	if err != nil || m.StillMember() != nil {
 		name, member := h.node.StoredCluster()
 		switch {
 		case !member:
-			return notify.Standing{Cluster: name, Role: notify.Outside, Members: []string{self}}
+			return notify.NodeState{Cluster: name, Role: notify.Outside, Members: []string{self}}
 		case errors.Is(err, nodekey.ErrSealed):
-			return notify.Standing{Cluster: name, Role: notify.Alone}
+			return notify.NodeState{Cluster: name, Role: notify.Alone}
 		}
-		return notify.Standing{Cluster: name} // it is being unsealed
+		return notify.NodeState{Cluster: name} // it is being unsealed
 	}
 	state := m.State()
-	s := notify.Standing{Cluster: m.Identity.ClusterName(), Members: slices.Sorted(maps.Keys(state.Nodes))}
+	s := notify.NodeState{Cluster: m.Identity.ClusterName(), Members: slices.Sorted(maps.Keys(state.Nodes))}
 	for _, name := range s.Members {
 		if name == self {
 			continue
@@ -93,7 +93,7 @@ func (h *host) Look(all bool, open []cluster.Notice) notify.Observation {
 	m, err := h.member()
 	switch {
 	case errors.Is(err, nodekey.ErrSealed):
-		return notify.Observation{Found: []notify.Finding{finding(situation.Sealed(h.node.Name()), h.node.Name(), "")}}
+		return notify.Observation{Found: []notify.Problem{finding(situation.Sealed(h.node.Name()), h.node.Name(), "")}}
 	case err != nil:
 		return notify.Observation{}
 	case time.Since(h.since) < h.node.NotifyTiming().Settle: // it has not tried everything yet
@@ -113,7 +113,7 @@ func (h *host) Describe(n cluster.Notice) notify.Wording {
 	return describe(n, state, state.Nodes[h.node.Name()].WebURL, time.Now())
 }
 
-func (h *host) Ask(ctx context.Context, name string, q notify.Question) (notify.Report, error) {
+func (h *host) Ask(ctx context.Context, name string, q notify.Query) (notify.Report, error) {
 	m, err := h.member()
 	if err != nil {
 		return notify.Report{}, err
@@ -121,7 +121,7 @@ func (h *host) Ask(ctx context.Context, name string, q notify.Question) (notify.
 	return m.Peers.Problems(ctx, name, q)
 }
 
-func (h *host) Deliver(ctx context.Context, name string, p notify.Parcel) error {
+func (h *host) Deliver(ctx context.Context, name string, p notify.Batch) error {
 	m, err := h.member()
 	if err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 )
 
 // requests are those that wait for somebody to approve them. Their object and detail can name keys.
-func requests(v *situation.Situation, console string) (list []notify.Finding) {
+func requests(v *situation.Situation, console string) (list []notify.Problem) {
 	for _, key := range slices.Sorted(maps.Keys(v.State.Approvals)) {
 		a := v.State.Approvals[key]
 		if outcome(v.State, a, v.Now) != "" {
@@ -23,7 +23,7 @@ func requests(v *situation.Situation, console string) (list []notify.Finding) {
 		}
 		id, asks := situation.Request(a.ID), a.Asker.Name+a.Asker.Via()+" asks for approval: "
 		remedy := fmt.Sprintf("Approve or reject request %s. It expires at %s.", a.ID, a.Expires.UTC().Format("2006-01-02 15:04 UTC"))
-		list = append(list, notify.Finding{ID: id.ID, Kind: id.Kind, Subject: id.Subject, Severity: situation.Info,
+		list = append(list, notify.Problem{ID: id.ID, Kind: id.Kind, Subject: id.Subject, Severity: situation.Info,
 			Wording: notify.Wording{Text: asks + action(a) + ".", Remedy: remedy, URL: console + paths.Approval(a.ID)},
 			Labeled: notify.Wording{Text: situation.Clip(strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, words.PolicyWord(a.Act), a.Object, a.Detail))), Remedy: remedy}})
 	}
