@@ -27,7 +27,7 @@ func TestGroupingLosesNothing(t *testing.T) {
 				p.Identity = ofAll([]Problem{p, {Identity: kind.of(pick("a", "b"), "ca"), Severity: p.Severity}})
 			}
 			if random.IntN(10) == 0 {
-				p = pendingBackup(p.Identity, p.Text)
+				p.Severity, p.Path = Warn, showPending.path
 			}
 			problems = append(problems, p)
 		}

@@ -29,7 +29,7 @@ type BackupRow struct {
 func NewBackups(v *Situation) Backups {
 	b := Backups{Here: v.Node, View: backups.OverviewWith(v.State, v.BackedUp(), v.Now)}
 	for _, n := range b.Nodes {
-		if n.Good.After(b.Newest) && !ahead(n.Good, v.Now) {
+		if n.Good.After(b.Newest) && !inFuture(n.Good, v.Now) {
 			b.Newest = n.Good
 		}
 		if len(n.Runs) == 0 {
@@ -47,8 +47,8 @@ func (b Backups) Stores() bool {
 	return slices.ContainsFunc(b.Rows, func(r BackupRow) bool { return r.Node == b.Here && r.Target != "" })
 }
 
-// ahead reports whether a backup is dated later than clocks differ.
-func ahead(t, now time.Time) bool { return t.Sub(now) > time.Hour }
+// inFuture reports whether a backup is dated later than clocks differ.
+func inFuture(t, now time.Time) bool { return t.Sub(now) > time.Hour }
 
 func (b Backups) tooOld(r cluster.BackupRun, now time.Time) bool {
 	return !r.Good.IsZero() && now.Sub(r.Good) > 2*time.Duration(b.Every)*time.Hour
@@ -58,17 +58,17 @@ func (b Backups) tooOld(r cluster.BackupRun, now time.Time) bool {
 func (b Backups) mark(r cluster.BackupRun, now time.Time) words.Mark {
 	switch {
 	case r.Error != "":
-		return words.Mark{Tone: Bad, Icon: "bad", Word: "Failed"}
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
 	case r.Unlisted != "":
-		return words.Mark{Tone: Bad, Icon: "bad", Word: "Offline"}
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Offline"}
 	case r.Good.IsZero():
 		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "None yet"}
-	case ahead(r.Good, now):
-		return words.Mark{Tone: Warn, Icon: "warn", Word: "Wrong date"}
+	case inFuture(r.Good, now):
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Wrong date"}
 	case b.tooOld(r, now):
-		return words.Mark{Tone: Warn, Icon: "warn", Word: "Too old"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Too old"}
 	case b.Coverage.Known && r.Opens != b.Opens:
-		return words.Mark{Tone: Warn, Icon: "warn", Word: "None usable"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "None usable"}
 	}
 	return words.Mark{Tone: words.Mute, Icon: "check", Word: "Stored"}
 }
@@ -77,23 +77,15 @@ func (b Backups) mark(r cluster.BackupRun, now time.Time) words.Mark {
 func (b Backups) Verdict() words.Mark {
 	switch c := b.Coverage; {
 	case b.Code == nil:
-		return words.Mark{Tone: Warn, Icon: "warn", Word: "No backups"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "No backups"}
 	case !c.Known:
 		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not known"}
 	case !c.Complete:
-		return words.Mark{Tone: Warn, Icon: "warn", Word: "Incomplete"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Incomplete"}
 	case !c.Elsewhere:
-		return words.Mark{Tone: Warn, Icon: "warn", Word: "On the nodes only"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "On the nodes only"}
 	}
 	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Good"}
-}
-
-// Notes returns what the backups lack besides keys.
-func (b Backups) Notes() []Problem {
-	if b.Coverage.Restoring { // the status page has the checklist
-		return append([]Problem{backupProblem(restoreUnfinished.of("", ""), Warn, "Keys of the lost cluster are not restored yet.", "They are not counted here. Keep all older backups until the checklist is finished.")}, b.stateProblems()...)
-	}
-	return b.stateProblems()
 }
 
 // A KeyCount is how many keys are backed up equally well.

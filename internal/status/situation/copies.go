@@ -34,9 +34,9 @@ type Offer struct {
 func (s SlotCopies) Mark() words.Mark {
 	switch {
 	case s.Missing > 0:
-		return words.Mark{Tone: Warn, Icon: "missing", Word: words.Plural(s.Missing, "key") + " missing"}
+		return words.Mark{Tone: words.Warn, Icon: "missing", Word: words.Plural(s.Missing, "key") + " missing"}
 	case s.Incomplete > 0:
-		return words.Mark{Tone: Warn, Icon: "warn", Word: words.Plural(s.Incomplete, "key") + " incomplete"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: words.Plural(s.Incomplete, "key") + " incomplete"}
 	case s.Unknown > 0:
 		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Not known"}
 	case s.Accepted > 0:

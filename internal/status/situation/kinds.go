@@ -1,84 +1,137 @@
 package situation
 
-// The cluster and its nodes.
-var (
-	leftBehind       = define(Kind{Code: "left_behind", Says: "The cluster was forced to continue without {node}.", Plain: true, Local: true})
-	nodeRemoved      = define(Kind{Code: "node_removed", Says: "{node} was removed from the cluster.", Plain: true, Local: true})
-	twoClusters      = define(Kind{Code: "two_clusters", Says: "A node was forced to continue without {node}, so there are two clusters.", Plain: true, Local: true, visible: hasMajority})
-	noMajority       = define(Kind{Code: "no_majority", Says: "{node} cannot reach a majority of the cluster.", Plain: true, Local: true})
-	nodeOffline      = define(Kind{Code: "node_offline", Says: "Node {node} is offline.", Plain: true, visible: nodeAnswers})
-	diskFull         = define(Kind{Code: "disk_full", Says: "The disk of node {node} is full.", Plain: true, visible: nodeAnswers})
-	clockDiffers     = define(Kind{Code: "clock_differs", Says: "The clock of {node} differs from that of another node.", Plain: true, visible: otherNodeAnswers})
-	upgrading        = define(Kind{Code: "upgrade_unfinished", Says: "Some nodes run an older version.", Plain: true})
-	reportOverdue    = define(Kind{Code: "report_overdue", Says: "{node} cannot find out or report its current state.", visible: nodeAnswers})
-	swapping         = define(Kind{Code: "swap", Says: "Codes in the memory of {node} may be written to disk by swapping.", Local: true})
-	tlsExpires       = define(Kind{Code: "tls_certificate_expires", Says: "The TLS certificate of {node} expires soon or has expired.", Plain: true, Local: true, visible: adminOpen})
-	ownerExpires     = define(Kind{Code: "owner_expires", Says: "The owner certificate of the cluster expires soon or has expired.", Plain: true})
-	identityExpires  = define(Kind{Code: "identity_expires", Says: "The identity certificate of {node} expires soon or has expired.", Plain: true})
-	identityUnnamed  = define(Kind{Code: "identity_lacks_name", Says: "The identity certificate of {node} is not valid for its host name.", Plain: true})
-	nodeStolen       = define(Kind{Code: "node_stolen", Says: "Keys of {subject}, which was declared stolen, may be compromised.", Plain: true})
-	accountLocked    = define(Kind{Code: "account_locked", Says: "The account {subject} is locked after too many wrong passwords.", Plain: true})
-	auditDamaged     = define(Kind{Code: "audit_damaged", Says: "The audit log of {node} has failed a check.", Local: true})
-	securityAlerts   = define(Kind{Code: "security_alerts", Says: "There were security alerts in the last 24 hours.", Plain: true})
-	syslogFails      = define(Kind{Code: "syslog_fails", Says: "The syslog server does not accept the audit entries of {node}.", Local: true})
-	clientNotRenewed = define(Kind{Code: "client_certificate_not_renewed", Says: "The PKCS#11 client {subject} has not renewed its certificate.", Plain: true})
-	clientExpires    = define(Kind{Code: "signing_client_expires", Says: "The signing client {subject} expires soon.", Plain: true, visible: clientNotExpired})
-	restartFailed    = define(Kind{Code: "restart_failed", Says: "Application {subject} was not restarted on {node}.", Local: true, visible: appNotWaiting})
-	restartPostponed = define(Kind{Code: "restart_postponed", Says: "The restart of application {subject} is postponed.", visible: allAnswer})
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
 )
 
-// HSMs and slots.
-var (
-	moduleStopped     = define(Kind{Code: "module_down", Says: "The PKCS#11 module {subject} is not running on {node}.", Local: true})
-	adminClosed       = define(Kind{Code: "admin_token_closed", Says: "The admin token of {node} is not open.", Plain: true, Local: true, visible: adminOpen})
-	slotClosed        = define(Kind{Code: "slot_closed", Says: "Slot {subject} is closed on {node}.", Plain: true, visible: slotOpen})
-	slotBroken        = define(Kind{Code: "slot_broken", Says: "Slot {subject} is not working on {node}.", visible: slotOpen})
-	codeRefused       = define(Kind{Code: "stored_code_rejected", Says: "The token of slot {subject} on {node} rejects the stored code.", Plain: true, visible: slotOpen})
-	custodiansLacking = define(Kind{Code: "custodians_lacking", Says: "Too few custodians can activate slot {subject}.", Plain: true})
-	cardStray         = define(Kind{Code: "card_not_held", Says: "A lost or left-over smart card has a share of the code of slot {subject}.", Plain: true})
-	notAdmitted       = define(Kind{Code: "token_not_admitted", Says: "The token of {node} waits to be admitted to slot {subject}.", Plain: true})
-	hsmLimits         = define(Kind{Code: "hsm_limits_copying", Says: "The HSM of {node} limits the copying of keys in slot {subject}.", Local: true, visible: slotOpen})
-	hsmsDiffer        = define(Kind{Code: "hsms_incompatible", Says: "Keys of slot {subject} cannot be copied between some HSMs."})
-	keysUnlisted      = define(Kind{Code: "slot_too_full", Says: "Slot {subject} on {node} holds more keys than can be listed.", Plain: true, visible: slotOpen})
-	keysUnnoticed     = define(Kind{Code: "new_keys_unnoticed", Says: "New keys in slot {subject} on {node} may not be listed.", Local: true, visible: slotOpen})
-	objectsLacking    = define(Kind{Code: "objects_incomplete", Says: "Tokens of {node} hold incomplete objects.", Plain: true, Local: true, visible: ownSlotsOpen})
-)
+// An Identity says which problem it is. It is the same on every node that sees the problem, does not change with the times and
+// counts in its text, and never contains the label of a key.
+type Identity struct {
+	ID      string `json:"id"`                // the same on every node, for as long as the problem lasts
+	Kind    string `json:"kind"`              // the kind of problem, for programs
+	Node    string `json:"node,omitempty"`    // the node that it concerns
+	Subject string `json:"subject,omitempty"` // the slot, module, application, destination or account that it concerns
 
-// Keys.
-var (
-	keysMissing        = define(Kind{Code: "keys_missing", Says: "Keys are missing on some nodes.", Plain: true, visible: noHiddenGap})
-	keysIncomplete     = define(Kind{Code: "keys_incomplete", Says: "Keys lack their current names or certificates on some nodes.", visible: noHiddenDifference})
-	importFails        = define(Kind{Code: "import_fails", Says: "Node {node} has repeatedly failed to import or update keys.", visible: nodeLacksNothing})
-	keysAlone          = define(Kind{Code: "keys_on_one_node", Says: "Keys exist on one node or token only.", visible: noHiddenGap})
-	keysStuck          = define(Kind{Code: "keys_not_copyable", Says: "Keys cannot be copied to other nodes.", visible: noHiddenGap})
-	keysUnreleased     = define(Kind{Code: "keys_await_release", Says: "Keys are waiting to be released.", Plain: true, visible: noHiddenGap})
-	keysRemoved        = define(Kind{Code: "keys_removed", Says: "Keys were removed on a node, and are still on others.", Plain: true, visible: noHiddenGap})
-	keysLost           = define(Kind{Code: "token_lost_keys", Says: "A token has lost most of its keys at once.", Plain: true})
-	deletionDue        = define(Kind{Code: "deletion_follows", Says: "Keys were deleted on one node, and the other nodes will delete them, too.", Plain: true})
-	deletionPostponed  = define(Kind{Code: "deletion_postponed", Says: "Deletions in slot {subject} are postponed.", Plain: true})
-	destructionOpen    = define(Kind{Code: "destruction_unfinished", Says: "Keys that were ordered to be destroyed are still on some nodes.", Plain: true})
-	certificateExpires = define(Kind{Code: "certificate_expires", Says: "The certificate of a key in slot {subject} expires soon or has expired.", Local: true, visible: slotOpen})
-	certificateLacking = define(Kind{Code: "certificate_missing", Says: "Keys have no certificate yet.", Local: true, visible: ownSlotsOpen})
-	masterLost         = define(Kind{Code: "escrow_master_lost", Says: "No HSM has a master escrow key of slot {subject} any more."})
-	escrowFailed       = define(Kind{Code: "escrow_copy_failed", Says: "Copies in escrow have failed their check."})
-	escrowUnverified   = define(Kind{Code: "escrow_unverified", Says: "Copies in escrow are not verified."})
-)
+	// Parts is set where one sentence sums up problems that begin and end separately.
+	Parts *[]Problem `json:"parts,omitempty"` // a pointer, to keep Problem comparable
+}
 
-// Backups.
-var (
-	noBackups         = define(Kind{Code: "no_backups", Says: "There are no backups of this cluster.", Plain: true, visible: backupStored})
-	codeOutdated      = define(Kind{Code: "recovery_code_outdated", Says: "The recovery code does not know the new owner of the cluster.", Plain: true})
-	keysNotBackedUp   = define(Kind{Code: "keys_not_backed_up", Says: "Keys are in no backup that can be restored.", visible: backupsKnown})
-	keysBackupOld     = define(Kind{Code: "key_backups_outdated", Says: "Keys are backed up only with earlier names or certificates.", visible: keysBackedUp})
-	keysBackupLocal   = define(Kind{Code: "key_backups_local", Says: "Keys are backed up only on the machines of nodes.", visible: keysBackedUpElsewhere})
-	backupsUnknown    = define(Kind{Code: "backups_unknown", Says: "It is not known which keys the backups contain.", Plain: true})
-	backupsLocal      = define(Kind{Code: "backups_local", Says: "No backup is stored on another machine.", Plain: true, visible: backupsKnown})
-	stateNotBackedUp  = define(Kind{Code: "state_not_backed_up", Says: "The latest changes to accounts, policies or slots lack a backup.", Plain: true, visible: backupsKnown})
-	codesNotBackedUp  = define(Kind{Code: "codes_not_backed_up", Says: "The current codes of some nodes are in no backup.", Plain: true, visible: backupStored})
-	backupFails       = define(Kind{Code: "backup_fails", Says: "{node} has no recent good backup in {subject}.", visible: destinationWorks})
-	cardLost          = define(Kind{Code: "backup_card_lost", Says: "The lost smart card {subject} still opens the keys in new backups."})
-	drillFailed       = define(Kind{Code: "drill_failed", Says: "The last drill has not restored all keys.", Plain: true})
-	drillDue          = define(Kind{Code: "drill_due", Says: "No recent drill has shown that the backups can be restored.", Plain: true, visible: drillPassed})
-	restoreUnfinished = define(Kind{Code: "restore_unfinished", Says: "The restore is not finished."})
-	accountsDisabled  = define(Kind{Code: "accounts_disabled", Says: "Accounts are disabled since the cluster was restored.", Plain: true})
-)
+// A Kind declares a kind of problem. Each is defined above its detector in a problems_*.go file, and has a row in
+// docs/guides/notifications.md.
+type Kind struct {
+	Code string
+
+	// Says is the problem in a sentence that cannot name a key. {node} and {subject} are replaced.
+	Says string
+
+	// Plain declares that the text and remedy of such a problem consist only of fixed words, numbers, and the names of nodes and
+	// subjects. Text of an error may contain anything. Without Plain, messages have the sentence of Says instead.
+	Plain bool
+
+	// Local is set if only the node itself knows of such a problem.
+	Local bool
+
+	// A new problem starts with these values and the sentence of Says. Its detector may refine them.
+	severity string
+	remedy   string // {node} and {subject} are replaced
+	link     link
+
+	// These are optional, for an alert with several problems of the kind.
+	plural       string // {nodes}, {subjects} and {count} are replaced
+	pluralRemedy string
+
+	// visible reports whether the problem would be listed if it still existed. If it is nil, that is always so.
+	visible func(*Situation, Identity) bool
+
+	// causes returns the problems that would explain this one, the likeliest first. It may be nil.
+	// The compiler rejects a kind that leads back to itself as an initialization cycle.
+	causes func(causeIndex, Problem) []problemKey
+}
+
+// A link leads to the page where a problem can be resolved.
+type link struct{ path, action string }
+
+var kinds = map[string]*Kind{}
+
+func define(k Kind) *Kind {
+	if kinds[k.Code] != nil {
+		panic("two kinds of problem have the code " + k.Code)
+	}
+	kinds[k.Code] = &k
+	return &k
+}
+
+// Kinds returns all kinds, ordered by code.
+func Kinds() (list []Kind) {
+	for _, k := range kinds {
+		list = append(list, *k)
+	}
+	slices.SortFunc(list, func(a, b Kind) int { return strings.Compare(a.Code, b.Code) })
+	return list
+}
+
+// KindOf returns the kind with a code. A newer node may know more kinds; those get a general sentence.
+func KindOf(code string) Kind {
+	if k := kinds[code]; k != nil {
+		return *k
+	}
+	return Kind{Code: code, Says: "There is a problem of the kind " + code + ".", visible: func(*Situation, Identity) bool { return false }}
+}
+
+// Sentence returns Says for a node and subject.
+func (k Kind) Sentence(node, subject string) string { return expand(k.Says, node, subject) }
+
+func expand(template, node, subject string) string {
+	return strings.NewReplacer("{node}", node, "{subject}", subject).Replace(template)
+}
+
+// of identifies a problem of this kind. The details distinguish problems with the same node and subject, and go only into the ID.
+func (k *Kind) of(node, subject string, details ...string) Identity {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", node, subject, details))
+	return Identity{ID: fmt.Sprintf("%s-%x", k.Code, sum[:6]), Kind: k.Code, Node: node, Subject: subject}
+}
+
+// problem returns a problem of this kind with the declared defaults. The arguments are those of the method of.
+func (k *Kind) problem(node, subject string, details ...string) Problem {
+	p := Problem{Identity: k.of(node, subject, details...), Severity: k.severity, Text: k.Sentence(node, subject)}
+	return p.addRemedy("%s", expand(k.remedy, node, subject)).withLink(k.link.path, k.link.action)
+}
+
+// ofAll identifies a problem that summarizes several of one kind.
+func ofAll(parts []Problem) Identity {
+	if len(parts) == 1 {
+		return parts[0].Identity
+	}
+	var ids []string
+	for _, p := range parts {
+		ids = append(ids, p.ID)
+	}
+	id := kinds[parts[0].Kind].of("", "", ids...)
+	id.Parts = &parts
+	return id
+}
+
+// Separate replaces each problem that summarizes others by its parts.
+func Separate(list []Problem) (all []Problem) {
+	for _, p := range list {
+		if p.Parts == nil {
+			all = append(all, p)
+		} else {
+			all = append(all, *p.Parts...)
+		}
+	}
+	return all
+}
+
+// Sees reports whether Problems would list a problem if it existed. Only then does its absence show that it is resolved: the slots
+// of a node that is offline are not listed, and neither are the keys that a closed slot lacks.
+func (v *Situation) Sees(id Identity) bool {
+	k := KindOf(id.Kind)
+	if v.excluded() || k.Local && id.Node != "" && id.Node != v.Node {
+		return false
+	}
+	return k.visible == nil || k.visible(v, id)
+}

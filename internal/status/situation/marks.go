@@ -1,7 +1,6 @@
 package situation
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -12,10 +11,10 @@ import (
 
 // The states of a node.
 var (
-	offline   = words.Mark{Tone: Bad, Icon: "bad", Word: "offline"}
-	failing   = words.Mark{Tone: Bad, Icon: "alert", Word: "faulty"}
-	troubled  = words.Mark{Tone: Warn, Icon: "warn", Word: "needs attention"}
-	outdated  = words.Mark{Tone: Warn, Icon: "warn", Word: "older version"}
+	offline   = words.Mark{Tone: words.Bad, Icon: "bad", Word: "offline"}
+	failing   = words.Mark{Tone: words.Bad, Icon: "alert", Word: "faulty"}
+	troubled  = words.Mark{Tone: words.Warn, Icon: "warn", Word: "needs attention"}
+	outdated  = words.Mark{Tone: words.Warn, Icon: "warn", Word: "older version"}
 	unchecked = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "not known"}
 	healthy   = words.Mark{Tone: words.OK, Icon: "ok", Word: "healthy"}
 )
@@ -25,7 +24,7 @@ func (v *Situation) HealthMark(name string) words.Mark { return v.NodeMarks(v.Al
 
 // Current reports whether the replicated state is that of the cluster now.
 func (v *Situation) Current() bool {
-	return v.Status.Quorum && v.Apart == nil && v.Left == nil && v.Removed.IsZero()
+	return v.Status.Quorum && v.Apart == nil && !v.excluded()
 }
 
 // NodeMarks returns the state of each node. It is healthy only if it has said so itself, and the cluster knows nothing else.
@@ -92,11 +91,13 @@ func keyAlerts(kind *Kind, state, name string, keys []*coverage.KeyCoverage) []A
 	if len(keys) == 0 {
 		return nil
 	}
-	p := Problem{kind.of(name, ""), Warn, fmt.Sprintf("%d keys are %s on %s.", len(keys), state, name),
-		"The page of each key shows why and what to do.", KeyFilter{Show: ShowGaps, Node: name}.Path("/coverage"), "Show keys"}
+	p := kind.problem(name, "").withSeverity(Warn)
 	if k := keys[0]; len(keys) == 1 {
-		p.Text = fmt.Sprintf("The key %s of slot %s is %s on %s.", KeyName(k.Key), k.Slot, state, name)
-		p.Remedy, p.Path, p.Action = "Its page shows why and what to do.", paths.Key(k.Slot, k.Key.Fingerprint), "Show key"
+		p = p.withText("The key %s of slot %s is %s on %s.", KeyName(k.Key), k.Slot, state, name).
+			addRemedy("Its page shows why and what to do.").withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")
+	} else {
+		p = p.withText("%d keys are %s on %s.", len(keys), state, name).
+			addRemedy("The page of each key shows why and what to do.").withLink(KeyFilter{Show: ShowGaps, Node: name}.Path("/coverage"), "Show keys")
 	}
 	return []Alert{{Severity: p.Severity, Causes: []Problem{p}}}
 }

@@ -1,7 +1,6 @@
 package situation
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -58,30 +57,11 @@ func (v *Situation) findings() *acts.Findings {
 			f.More++
 		default:
 			p = p.ForOthers(v.Node)
-			f.List = append(f.List, acts.Finding{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: p.Subject, Severity: p.Severity, Text: p.Text, Remedy: p.Remedy, Path: p.Path, Action: p.Action})
+			f.List = append(f.List, acts.Finding{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: p.Subject,
+				Severity: p.Severity, Text: p.Text, Remedy: p.Remedy, Path: p.Path, Action: p.Action})
 		}
 	}
 	return f
-}
-
-// ForOthers words a problem that a node has found for people who read it elsewhere.
-func (p Problem) ForOthers(node string) Problem {
-	named := strings.NewReplacer("This node", node, "this node", node, "this console", "the console of "+node, "this side", "the side of "+node,
-		"keep this one", "keep the one with "+node, " here.", " on "+node+".", " here until", " on "+node+" until")
-	if p.Text = named.Replace(p.Text); !strings.Contains(p.Text, p.Node) {
-		p.Text = p.Node + ": " + p.Text
-	}
-	p.Text, p.Remedy = Clip(p.Text), Clip(named.Replace(p.Remedy))
-	return p
-}
-
-// Clip bounds a text, which may quote an error of any length.
-func Clip(text string) string {
-	const most = 800
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most], "") + "…"
 }
 
 // Unheard returns the nodes that are online but do not report their own problems.
@@ -95,7 +75,7 @@ func (v *Situation) unheard(name string) bool {
 
 // withPeers adds the problems that other nodes report. One that several nodes find, such as an expiring certificate, is listed once.
 func (v *Situation) withPeers(list []Problem) []Problem {
-	if v.Left != nil || !v.Removed.IsZero() {
+	if v.excluded() {
 		return list
 	}
 	listed := map[string]bool{}
@@ -122,12 +102,14 @@ const moreProblems = "more_problems"
 func (v *Situation) problemsOf(name string) (list []Problem) {
 	h := v.Seen[name].Health
 	if h.Findings == nil { // every version tells this much
-		const remedy = "The console of that node has the details."
+		add := func(p Problem) {
+			list = append(list, p.addRemedy("The console of that node has the details.").withLink(paths.Node(name), "Show node"))
+		}
 		for _, module := range h.Modules {
-			list = append(list, Problem{moduleStopped.of(name, module), Bad, moduleStopped.Sentence(name, module), remedy, paths.Node(name), "Show node"})
+			add(moduleStopped.problem(name, module))
 		}
 		if !h.Admin {
-			list = append(list, Problem{adminClosed.of(name, ""), Bad, adminClosed.Sentence(name, ""), remedy, paths.Node(name), "Show node"})
+			add(adminClosed.problem(name, ""))
 		}
 		return list
 	}
@@ -142,8 +124,9 @@ func (v *Situation) problemsOf(name string) (list []Problem) {
 		list = append(list, p)
 	}
 	if n := h.Findings.More; n > 0 && len(list) > 0 {
-		list = append(list, Problem{Identity{ID: moreProblems + "-" + name, Kind: moreProblems, Node: name}, list[len(list)-1].Severity,
-			fmt.Sprintf("%s has %s.", name, words.Plural(n, "more problem")), "Run keyferry status on that node to list all of them.", paths.Node(name), "Show node"})
+		p := Problem{Identity: Identity{ID: moreProblems + "-" + name, Kind: moreProblems, Node: name}, Severity: list[len(list)-1].Severity}
+		list = append(list, p.withText("%s has %s.", name, words.Plural(n, "more problem")).
+			addRemedy("Run keyferry status on that node to list all of them.").withLink(paths.Node(name), "Show node"))
 	}
 	return list
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -19,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // A Situation is what this node knows at one moment: what pages, banner and the API's status are made
@@ -185,16 +187,17 @@ func (v *Situation) Forecasts() []coverage.Forecast {
 	return list
 }
 
-const (
-	// certificateWarning is how long before the end of a certificate people are told. A node renews its
-	// TLS certificate 20 days before, so with 10 days left something is wrong.
-	certificateWarning = 10 * 24 * time.Hour
-
-	// mostNamed is how many nodes or slots a sentence names; others are counted.
-	mostNamed = 5
-)
+func (v *Situation) relative(t time.Time) string { return words.Relative(t, v.Now) }
 
 // WhoCan returns what is needed to find out who can use a key.
 func (v *Situation) WhoCan() explain.Snapshot {
 	return explain.Snapshot{State: v.State, Now: v.Now, Offline: v.Silent()}
+}
+
+// PageOn returns the address, within this console, of a page as the named node shows it.
+func (v *Situation) PageOn(name, path string) string {
+	if name == v.Node {
+		return path
+	}
+	return paths.On(name, path)
 }

@@ -117,7 +117,7 @@ func (l Tokens) In(mode string) Tokens {
 type SomeNodes []string
 
 func (n SomeNodes) String() string {
-	if len(n) > mostNamed {
+	if len(n) > maxNamed {
 		return words.Plural(len(n), "node")
 	}
 	return words.And(n)

@@ -103,7 +103,7 @@ func TestPlainWords(t *testing.T) {
 		})
 		texts[name] = strings.Join(said, "\n")
 	}
-	if len(texts) < 100 || !strings.Contains(texts["slots.html"], "Create a slot") || !strings.Contains(texts["../situation/gaps.go"], "missing on some nodes") || !strings.Contains(texts["../../../cmd/keyferry/slot_create.go"], "Create a slot") {
+	if len(texts) < 100 || !strings.Contains(texts["slots.html"], "Create a slot") || !strings.Contains(texts["../situation/problems_keys.go"], "missing on some nodes") || !strings.Contains(texts["../../../cmd/keyferry/slot_create.go"], "Create a slot") {
 		t.Fatalf("only %d files were read, or not their words", len(texts))
 	}
 	for _, p := range oddPhrases {

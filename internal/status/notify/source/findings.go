@@ -43,11 +43,7 @@ const details = "The console shows the details and what to do."
 // finding is a problem as a node has found it. Its text reaches all recipients only if its kind is declared free of key labels.
 func finding(p situation.Problem, node, console string) notify.Problem {
 	kind := situation.KindOf(p.Kind)
-	speaker := node
-	if !kind.Plain { // the text may quote an error of the node that it concerns
-		speaker = cmp.Or(p.Node, node)
-	}
-	p = p.ForOthers(speaker)
+	p = p.ForOthers(node)
 	f := notify.Problem{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: acts.Line(p.Subject), Severity: p.Severity, Passing: p.Passing(),
 		Wording: notify.Wording{Text: p.Text, Remedy: p.Remedy, URL: p.Path}}
 	if path := cmp.Or(p.Path, "/"); strings.HasPrefix(path, "/") && console != "" {

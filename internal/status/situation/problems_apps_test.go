@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/apps"
 )
 
 // TestSigningProblems: people are told of a client that expires while its program uses it.
@@ -30,5 +31,18 @@ func TestCertificateNotRenewed(t *testing.T) {
 	v := &Situation{Now: now, State: &cluster.State{SigningClients: map[string]cluster.SigningClient{"fresh": client(60), "late": client(10), "over": client(-1)}}}
 	if got := v.signingProblems(); len(got) != 2 || !strings.Contains(got[0].Text, "late has not renewed") || !strings.Contains(got[1].Text, "over has not renewed") {
 		t.Errorf("%+v", got)
+	}
+}
+
+// A wait that ends without help is no problem. Nodes that have stopped for the same cause are one.
+func TestPostponedRestarts(t *testing.T) {
+	failed := apps.Hold{Cause: "its restart failed on node1", Remedy: "Fix it."}
+	v := &Situation{AppHolds: map[string]map[string]apps.Hold{
+		"ejbca": {"node2": failed, "node3": failed, "node4": {Cause: "node4 does not answer"}},
+		"nginx": {"node2": {Cause: "it waits for its turn"}},
+	}}
+	list := v.postponedRestarts()
+	if len(list) != 1 || list[0].Text != "The restart of application ejbca on node2 and node3 is postponed, because its restart failed on node1." || !strings.Contains(list[0].Remedy, failed.Remedy) {
+		t.Errorf("%+v", list)
 	}
 }

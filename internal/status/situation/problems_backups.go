@@ -1,0 +1,310 @@
+package situation
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+const (
+	drillInterval = 180 * 24 * time.Hour // after which another drill is due
+	backupDelay   = 10 * time.Minute     // within which a backup follows a change
+)
+
+var (
+	showBackups = link{paths.Backups, "Show backups"}
+	showPending = link{paths.BackupsPending, "Show backups"} // marks a problem that the next automatic backup resolves
+)
+
+// Passing reports whether the problem is expected to end within moments, so that other pages need not show it.
+func (p Problem) Passing() bool { return p.Path == paths.BackupsPending }
+
+var (
+	accountsDisabled = define(Kind{Code: "accounts_disabled", severity: Info, Plain: true, link: link{"/backups/accounts", "Show accounts"},
+		Says:   "Accounts are disabled since the cluster was restored.",
+		remedy: "Enable the accounts that are still needed, and remove the others."})
+	noBackups = define(Kind{Code: "no_backups", severity: Info, Plain: true, link: showBackups, visible: backupStored,
+		Says: "There are no backups of this cluster."})
+	codeOutdated = define(Kind{Code: "recovery_code_outdated", severity: Warn, Plain: true, link: showBackups,
+		Says:   "The recovery code does not know the new owner of the cluster.",
+		remedy: "No backup that can be restored is created until a security officer has entered the recovery code again."})
+)
+
+// backupProblems reports what the stored backups would not restore, and the destinations and drills that fail.
+func (v *Situation) backupProblems() (list []Problem) {
+	if v.keyless {
+		return nil
+	}
+	b := NewBackups(v)
+	if n := len(b.Still); n > 0 && len(b.After.Nodes) == 0 { // a restore by an older program has no checklist
+		list = append(list, accountsDisabled.problem("", "").
+			withText("%s %s disabled since the cluster was restored: %s.", words.Plural(n, "account"), words.Are(n), words.And(b.Still)))
+	}
+	if b.Code == nil {
+		p, lost := noBackups.problem("", ""), "its accounts, policies and audit log"
+		if n := b.Coverage.Count[catalog.Missing]; n > 0 {
+			p.Severity, lost = Warn, words.Plural(n, "key")+" and "+lost
+		}
+		return append(list, p.addRemedy("If all nodes are lost, so are %s.", lost).
+			addRemedy("A security officer can create the recovery code; then nodes create backups automatically."))
+	}
+	if !b.Code.Confirmed {
+		list = append(list, codeOutdated.problem("", ""))
+	}
+	return slices.Concat(list, b.keyProblems(v.Now), b.stateProblems(), b.destinationProblems(v.Now), b.drillProblems(v.Now))
+}
+
+func backupsKnown(v *Situation, _ Identity) bool {
+	b := NewBackups(v)
+	return b.Code != nil && b.Code.Confirmed && b.Coverage.Known
+}
+
+// backupStored reports whether a backup exists that the current recovery code opens.
+func backupStored(v *Situation, id Identity) bool {
+	if c := v.BackedUp(); c.Known {
+		return backupsKnown(v, id) && c.Guards != catalog.Missing
+	}
+	return !NewBackups(v).Newest.IsZero()
+}
+
+var (
+	keysNotBackedUp = define(Kind{Code: "keys_not_backed_up", severity: Warn, link: showBackups, visible: backupsKnown, causes: backupCauses(catalog.Missing),
+		Says: "Keys are in no backup that can be restored."})
+	keysBackupOld = define(Kind{Code: "key_backups_outdated", severity: Warn, link: showBackups, visible: keysBackedUp, causes: backupCauses(catalog.Outdated),
+		Says: "Keys are backed up only with earlier names or certificates."})
+	keysBackupLocal = define(Kind{Code: "key_backups_local", severity: Warn, link: showBackups, visible: keysBackedUpElsewhere,
+		Says: "Keys are backed up only on the machines of nodes.",
+		remedy: "Such backups are lost with their nodes. Activate the slot on a node that has a destination on another machine, " +
+			"or copy the file to such a destination of its node."})
+)
+
+// keyProblems reports the keys that lack a good backup, with one problem for each status and cause.
+func (b Backups) keyProblems(now time.Time) (list []Problem) {
+	for _, status := range []catalog.Status{catalog.Missing, catalog.Outdated} {
+		kind, state := keysNotBackedUp, "in no backup that can be restored"
+		if status == catalog.Outdated {
+			kind, state = keysBackupOld, "backed up only with earlier names or certificates"
+		}
+		all := b.Coverage.With(status)
+		for _, cause := range catalog.Causes {
+			keys := slices.DeleteFunc(slices.Clone(all), func(k catalog.Key) bool { return k.Cause != cause })
+			if len(keys) == 0 {
+				continue
+			}
+			p := kind.problem("", "").withText("%s", keysAre(keys, state)).addRemedy("%s", words.BackupAdvice(cause))
+			if cause == catalog.Pending && !slices.ContainsFunc(keys, func(k catalog.Key) bool { return now.Sub(k.Since) > backupDelay }) {
+				p.Path = showPending.path
+			}
+			list = append(list, p)
+		}
+	}
+	if keys := b.Coverage.With(catalog.Local); len(keys) > 0 && b.Coverage.Remote {
+		list = append(list, keysBackupLocal.problem("", "").withText("%s", keysAre(keys, "backed up only on the machines of nodes")))
+	}
+	return list
+}
+
+// keysAre returns a sentence about some keys that names the first ones.
+func keysAre(keys []catalog.Key, what string) string {
+	var names []string
+	for _, k := range keys[:min(len(keys), maxNamed)] {
+		names = append(names, KeyName(coverage.KeyName{Label: k.Label, ID: k.ID, Fingerprint: k.Fingerprint})+" (slot "+k.Slot+")")
+	}
+	if more := len(keys) - len(names); more > 0 {
+		names = append(names, fmt.Sprintf("%d more", more))
+	}
+	return fmt.Sprintf("%s %s %s: %s.", words.Plural(len(keys), "key"), words.Are(len(keys)), what, words.And(names))
+}
+
+func keysBackedUp(v *Situation, id Identity) bool {
+	return backupsKnown(v, id) && NewBackups(v).Coverage.Count[catalog.Missing] == 0
+}
+
+func keysBackedUpElsewhere(v *Situation, id Identity) bool {
+	c := NewBackups(v).Coverage
+	return keysBackedUp(v, id) && c.Count[catalog.Outdated]+c.Count[catalog.Local] == 0
+}
+
+// backupCauses returns the Kind.causes for the keys with a status.
+func backupCauses(status catalog.Status) func(causeIndex, Problem) []problemKey {
+	return func(c causeIndex, _ Problem) []problemKey {
+		var lists [][]problemKey
+		for _, k := range c.v.BackedUp().With(status) {
+			switch k.Cause {
+			case catalog.Closed:
+				lists = append(lists, []problemKey{{slotClosed, "", k.Slot}, {slotBroken, "", k.Slot}})
+			case catalog.NoCode:
+				lists = append(lists, []problemKey{{kind: codeOutdated}})
+			default:
+				return nil
+			}
+		}
+		return c.forAll(lists)
+	}
+}
+
+var (
+	backupsUnknown = define(Kind{Code: "backups_unknown", severity: Warn, Plain: true, link: showBackups,
+		Says:   "It is not known which keys the backups contain.",
+		remedy: "Nodes report that once all of them are upgraded. Until then, run a drill to find out.",
+		causes: func(causeIndex, Problem) []problemKey { return []problemKey{{kind: upgrading}} }})
+	backupsLocal = define(Kind{Code: "backups_local", severity: Info, Plain: true, link: showBackups, visible: backupsKnown,
+		Says: "No backup is stored on another machine.",
+		remedy: "Backups on the machine of a node are lost with it. Add a [[backup]] section with a network directory, an S3 store or an SFTP server " +
+			"to the configuration of the nodes, and run keyferry reload there. A directory on the same file system as the data of its node never counts."})
+	stateNotBackedUp = define(Kind{Code: "state_not_backed_up", severity: Warn, Plain: true, link: showPending, visible: backupsKnown,
+		Says:   "The latest changes to accounts, policies or slots lack a backup.",
+		remedy: words.BackupAdvice(catalog.Pending)})
+	codesNotBackedUp = define(Kind{Code: "codes_not_backed_up", severity: Warn, Plain: true, link: showPending, visible: backupStored, causes: codeBackupCauses,
+		Says:   "The current codes of some nodes are in no backup.",
+		remedy: words.BackupAdvice(catalog.Pending)})
+)
+
+// stateProblems reports the accounts, policies, slots and codes that a restore would not bring back.
+func (b Backups) stateProblems() (list []Problem) {
+	c := b.Coverage
+	if !c.Known {
+		return []Problem{backupsUnknown.problem("", "")}
+	}
+	if !c.Remote {
+		list = append(list, backupsLocal.problem("", ""))
+	}
+	switch p := stateNotBackedUp.problem("", ""); {
+	case !b.Code.Confirmed: // codeOutdated covers it
+	case c.Guards == catalog.Missing && b.Cards.Need > 0:
+		list = append(list, p.withText("No stored backup opens with the current recovery code and smart cards."))
+	case c.Guards == catalog.Missing:
+		list = append(list, p.withText("No stored backup opens with the current recovery code."))
+	case c.Guards == catalog.Outdated:
+		list = append(list, p.withText("The latest changes to accounts, policies or slots are in no backup."))
+	case c.Guards == catalog.Local && c.Remote:
+		list = append(list, p.withText("The latest changes to accounts, policies or slots are in no backup on another machine."))
+	}
+	if len(c.Codes) > 0 && b.Code.Confirmed && c.Guards != catalog.Missing {
+		list = append(list, codesNotBackedUp.problem("", "").withText("The current codes of %s are in no backup.", words.And(c.Codes)))
+	}
+	return list
+}
+
+func codeBackupCauses(c causeIndex, _ Problem) []problemKey {
+	if nodes := c.v.BackedUp().Codes; len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n string) bool { return c.v.Seen[n].Answers }) {
+		return []problemKey{{nodeOffline, nodes[0], ""}}
+	}
+	return nil
+}
+
+var backupFails = define(Kind{Code: "backup_fails", severity: Warn, link: showBackups, visible: destinationWorks,
+	Says:   "{node} has no recent good backup in {subject}.",
+	plural: "Recent good backups of {nodes} are missing in {subjects}.",
+	causes: onSameNode(nodeOffline, noMajority, adminClosed)})
+
+func (b Backups) destinationProblems(now time.Time) (list []Problem) {
+	const checkClock = "Check that the node is running and that its clock is right."
+	for _, r := range b.Rows {
+		p := backupFails.problem(r.Node, r.Target).withText("The last good backup of %s in %s was %s.", r.Node, r.Target, words.Relative(r.Good, now))
+		if r.Good.IsZero() {
+			p = p.withText("%s has no good backup in %s.", r.Node, r.Target)
+		}
+		switch {
+		case r.Error != "":
+			list = append(list, p.addRemedy("The last attempt failed: %s", quote(r.Node, words.Sentence(r.Error))))
+		case r.Unlisted != "":
+			list = append(list, p.withText("The backups of %s in %s cannot be verified, so they do not count.", r.Node, r.Target).
+				addRemedy("%s", quote(r.Node, words.Sentence(r.Unlisted))))
+		case inFuture(r.Good, now):
+			list = append(list, p.withText("The last backup of %s in %s is dated in the future.", r.Node, r.Target).addRemedy(checkClock))
+		case b.tooOld(r.BackupRun, now):
+			list = append(list, p.addRemedy(checkClock))
+		}
+	}
+	return list
+}
+
+// destinationWorks reports whether the destination has a good backup, or is no longer there.
+func destinationWorks(v *Situation, id Identity) bool {
+	return !slices.ContainsFunc(v.State.Backup.Runs[id.Node], func(r cluster.BackupRun) bool { return r.Target == id.Subject && r.Good.IsZero() })
+}
+
+var (
+	drillFailed = define(Kind{Code: "drill_failed", severity: Bad, Plain: true, Says: "The last drill has not restored all keys."})
+	drillDue    = define(Kind{Code: "drill_due", severity: Warn, Plain: true, link: link{paths.Drills, "Run a drill"}, visible: drillPassed,
+		Says:   "No recent drill has shown that the backups can be restored.",
+		remedy: "Run a drill with the recovery code. It restores nothing."})
+)
+
+// drillProblems reports that no recent drill has restored all keys.
+func (b Backups) drillProblems(now time.Time) (list []Problem) {
+	if len(b.Drills) > 0 {
+		d := b.Drills[0]
+		switch p := drillFailed.problem("", "").withLink(paths.Drill(d.ID), "Show result"); {
+		case !d.Good():
+			return []Problem{p.withText("%s in a backup of %s cannot be restored.", words.Plural(d.Failed, "key"), d.From).
+				addRemedy("The result of the drill names them. That backup no longer counts. Run a drill with the next one.")}
+		case !d.Passed():
+			n := d.Absent - d.Excused
+			list = append(list, p.withSeverity(Warn).withText("The last drill was incomplete: %s %s not in that backup.", words.Plural(n, "key"), words.Are(n)).
+				addRemedy("Run a drill with the backups that contain the other keys. The result names them."))
+		}
+	}
+	since, p := b.Changed(), drillDue.problem("", "").withText("No drill has shown yet that the backups can be restored.")
+	if d := b.Drilled(); d != nil {
+		since, p = d.Time, p.withText("The last drill that passed was %s.", words.Relative(d.Time, now))
+	}
+	if !b.Newest.IsZero() && now.Sub(since).Abs() >= drillInterval {
+		list = append(list, p)
+	}
+	return list
+}
+
+func drillPassed(v *Situation, _ Identity) bool {
+	d := NewBackups(v).Drilled()
+	return d != nil && v.Now.Sub(d.Time).Abs() < drillInterval
+}
+
+var restoreUnfinished = define(Kind{Code: "restore_unfinished", severity: Warn, link: link{paths.Checklist, "Open checklist"},
+	Says: "The restore is not finished."})
+
+// restoreProblems returns one problem for all open items of the checklist after a restore.
+func (v *Situation) restoreProblems() []Problem {
+	if !v.State.Unfinished() {
+		return nil
+	}
+	var running []string
+	for name, m := range v.Modules {
+		if m.Up {
+			running = append(running, name)
+		}
+	}
+	l := checklist.Of(v.State, running)
+	if l.Open == 0 {
+		return nil
+	}
+	p := restoreUnfinished.problem("", "").
+		withText("The restore is not finished: %s of its checklist %s open.", words.Plural(l.Open, "item"), words.Are(l.Open))
+	for _, item := range l.Items {
+		if item.State == checklist.Open && !item.Needs(checklist.Wait) {
+			p = p.addRemedy("%s", quote(v.Node, item.Summary))
+		}
+	}
+	if l.Item(cluster.ItemKeys).State == checklist.Open {
+		p.Severity = Bad
+	}
+	return []Problem{p}
+}
+
+// Notes returns what the backups lack besides keys.
+func (b Backups) Notes() []Problem {
+	if !b.Coverage.Restoring {
+		return b.stateProblems()
+	}
+	p := restoreUnfinished.problem("", "").withText("Keys of the lost cluster are not restored yet."). // the status page has the checklist
+														addRemedy("They are not counted here. Keep all older backups until the checklist is finished.")
+	return append([]Problem{p.withLink(showBackups.path, showBackups.action)}, b.stateProblems()...)
+}

@@ -1,0 +1,206 @@
+package situation
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+var decide = link{paths.Approvals, "Decide"}
+
+var (
+	keysUnreleased = define(Kind{Code: "keys_await_release", severity: Warn, Plain: true, link: link{paths.Approvals, "Release keys"}, visible: noHiddenGap,
+		Says:   "Keys are waiting to be released.",
+		remedy: "A crypto officer must release these keys before they are copied."})
+	keysRemoved = define(Kind{Code: "keys_removed", severity: Warn, Plain: true, link: decide, visible: noHiddenGap,
+		Says:   "Keys were removed on a node, and are still on others.",
+		remedy: "Restore them to copy them back, or delete them everywhere."})
+	deletionPostponed = define(Kind{Code: "deletion_postponed", severity: Warn, Plain: true, link: decide,
+		Says:   "Deletions in slot {subject} are postponed.",
+		remedy: "Other nodes keep these keys and certificates until a crypto officer decides whether to keep or delete them."})
+	keysLost = define(Kind{Code: "token_lost_keys", severity: Bad, Plain: true, link: decide,
+		Says:   "A token has lost most of its keys at once.",
+		remedy: "Other nodes keep these keys until a crypto officer decides whether to keep or delete them."})
+	deletionDue = define(Kind{Code: "deletion_follows", severity: Info, Plain: true, link: decide,
+		Says:   "Keys were deleted on one node, and the other nodes will delete them, too.",
+		remedy: "If this was a mistake, choose to keep them. They are then copied back."})
+)
+
+// WaitingProblems reports the keys that wait for a decision.
+func (v *Situation) WaitingProblems() (list []Problem) {
+	var unreleased, removed keyTally
+	for _, w := range v.Waiting {
+		unreleased.add(w.Slot, len(w.Releases))
+		removed.add(w.Slot, len(w.Removed))
+	}
+	if n := unreleased.keys; n > 0 {
+		list = append(list, keysUnreleased.problem("", "").withText("%s %s waiting to be released.", unreleased, words.Are(n)))
+	}
+	if n := removed.keys; n > 0 {
+		list = append(list, keysRemoved.problem("", "").
+			withText("%s %s removed on a node, and %s still on others.", removed, inflect(n, "was", "were"), words.Are(n)))
+	}
+	return append(list, v.deletionProblems()...)
+}
+
+// deletionProblems reports the keys that programs have deleted on one node.
+func (v *Situation) deletionProblems() (list []Problem) {
+	var due, lost keyTally
+	var next time.Time
+	certs := ""
+	for _, w := range v.Waiting {
+		var losses, postponed, scheduled int
+		for _, k := range w.Deletions {
+			switch d := k.Deletion; {
+			case d.Loss:
+				losses++
+			case d.Postponed:
+				postponed++
+			default:
+				scheduled++
+				if d.Certs {
+					certs = " (in some cases only the certificates)"
+				}
+				if next.IsZero() || d.Due.Before(next) {
+					next = d.Due
+				}
+			}
+		}
+		due.add(w.Slot, scheduled)
+		lost.add(w.Slot, losses)
+		if postponed > 0 {
+			list = append(list, deletionPostponed.problem("", w.Slot).
+				withText("%s in slot %s %s postponed: the node was offline or its slot was closed when the delay ended.",
+					words.Plural(postponed, "deletion"), w.Slot, words.Are(postponed)))
+		}
+	}
+	if lost.keys > 0 {
+		list = append(list, keysLost.problem("", "").withText("A token has lost most of its keys at once: %s.", lost))
+	}
+	if due.keys > 0 {
+		list = append(list, deletionDue.problem("", "").withText("%s%s %s deleted on one node. The other nodes will delete them, too, the first %s.",
+			due, certs, inflect(due.keys, "was", "were"), v.relative(next)))
+	}
+	return list
+}
+
+// A keyTally counts keys, and lists their slots.
+type keyTally struct {
+	keys  int
+	slots []string
+}
+
+func (t *keyTally) add(slot string, keys int) {
+	if keys > 0 {
+		t.keys, t.slots = t.keys+keys, append(t.slots, slot)
+	}
+}
+
+// String returns, for example, "3 keys in slot ca". It counts the slots if there are many.
+func (t keyTally) String() string {
+	where := words.Plural(len(t.slots), "slot")
+	if n := len(t.slots); n <= 4 {
+		where = inflect(n, "slot ", "slots ") + words.And(t.slots)
+	}
+	return words.Plural(t.keys, "key") + " in " + where
+}
+
+type slotKey struct{ slot, fingerprint string }
+
+// undecided returns the keys that are not copied until a user decides, with the kind of that problem.
+func (v *Situation) undecided() map[slotKey]*Kind {
+	waits := map[slotKey]*Kind{}
+	for _, w := range v.Waiting {
+		for _, k := range w.Removed {
+			waits[slotKey{w.Slot, k.Key.Fingerprint}] = keysRemoved
+		}
+		for _, k := range w.Releases {
+			waits[slotKey{w.Slot, k.Key.Fingerprint}] = keysUnreleased
+		}
+	}
+	return waits
+}
+
+// A Decision is a choice that the page of a key offers.
+type Decision struct {
+	Do    string // release, restore or keep
+	Nodes []string
+
+	Deletion *coverage.Deletion // for keep
+}
+
+// Decisions returns the open decisions about a key.
+func (v *Situation) Decisions(slot, fingerprint string) []Decision {
+	var list []Decision
+	for _, w := range v.Waiting {
+		if w.Slot != slot {
+			continue
+		}
+		for _, k := range w.Releases {
+			if k.Key.Fingerprint == fingerprint {
+				list = append(list, Decision{Do: "release", Nodes: k.Nodes})
+			}
+		}
+		for _, k := range w.Removed {
+			if k.Key.Fingerprint == fingerprint {
+				list = append(list, Decision{Do: "restore", Nodes: k.Nodes})
+			}
+		}
+		for _, k := range w.Deletions {
+			if k.Key.Fingerprint == fingerprint {
+				list = append(list, Decision{"keep", k.Nodes, k.Deletion})
+			}
+		}
+	}
+	return list
+}
+
+// WaitingNow counts the keys of a slot that wait for a decision.
+func (v *Situation) WaitingNow(label string) int {
+	for _, w := range v.Waiting {
+		if w.Slot == label {
+			return len(w.Releases) + len(w.Removed) + len(w.Deletions)
+		}
+	}
+	return 0
+}
+
+var destructionOpen = define(Kind{Code: "destruction_unfinished", severity: Warn, Plain: true, link: link{"/coverage/destroyed", "Show keys"},
+	Says:   "Keys that were ordered to be destroyed are still on some nodes.",
+	remedy: "A node destroys its copy once its slot is active.",
+	causes: destructionCauses})
+
+func (v *Situation) destructionProblems() []Problem {
+	open, on := 0, map[string]bool{}
+	for _, d := range coverage.Destructions(v.State) {
+		if d.Open() > 0 {
+			open++
+		}
+		for name, n := range d.Nodes {
+			if n.Time.IsZero() {
+				on[name] = true
+			}
+		}
+	}
+	if open == 0 {
+		return nil
+	}
+	return []Problem{destructionOpen.problem("", "").
+		withText("%s ordered to be destroyed %s still on %s.", words.Plural(open, "key"), words.Are(open), words.And(slices.Sorted(maps.Keys(on))))}
+}
+
+func destructionCauses(c causeIndex, _ Problem) []problemKey {
+	var lists [][]problemKey
+	for _, d := range coverage.Destructions(c.v.State) {
+		for _, name := range c.v.Names() {
+			if n, has := d.Nodes[name]; has && n.Time.IsZero() {
+				lists = append(lists, []problemKey{{nodeOffline, name, ""}, {slotClosed, name, d.Slot}, {slotBroken, name, d.Slot}})
+			}
+		}
+	}
+	return c.forAll(lists)
+}

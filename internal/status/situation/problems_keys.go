@@ -1,0 +1,381 @@
+package situation
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// KeyName returns the name under which a key is shown.
+func KeyName(k coverage.KeyName) string {
+	switch {
+	case k.Label != "":
+		return k.Label
+	case k.ID != "":
+		return "ID " + k.ID
+	}
+	return "key " + k.Fingerprint[:min(len(k.Fingerprint), 12)]
+}
+
+// copyableGap reports whether some node lacks a key that can be copied, and the gap is not accepted.
+func copyableGap(k coverage.KeyCoverage) bool { return k.Lacks() && !k.Stays && k.Accepted == nil }
+
+var keysMissing = define(Kind{Code: "keys_missing", severity: Bad, Plain: true, link: link{"/coverage?show=gaps", "Show keys"},
+	Says:    "Keys are missing on some nodes.",
+	visible: noHiddenGap, causes: missingKeyCauses})
+
+// missingKeyProblems reports the keys that nodes lack. That is urgent only if a copy can close one of the gaps.
+func (v *Situation) missingKeyProblems() []Problem {
+	s := v.Summary
+	if s.Open() <= 0 {
+		return nil
+	}
+	keys := inflect(s.Keys, "The only key is", fmt.Sprintf("%d of %s %s", s.Open(), words.Plural(s.Keys, "key"), words.Are(s.Open())))
+	p := keysMissing.problem("", "").withText("%s missing on some nodes.", keys).addRemedy("Applications on a node without a key fail when they need it.")
+	unable, closable := map[string]bool{}, false
+	for _, k := range v.Coverage {
+		if !copyableGap(k) {
+			continue
+		}
+		closable = closable || v.closable(k)
+		for node := range k.Nodes {
+			if v.cannotTake(k, node) {
+				unable[node] = true
+			}
+		}
+	}
+	why := fmt.Sprintf("ML-DSA keys are not copied to %s, where the HSM cannot take them. "+
+		"Use an HSM with ML-DSA there, or leave ML-DSA out of the key types in the slot’s policy.", words.And(slices.Sorted(maps.Keys(unable))))
+	switch {
+	case len(unable) == 0:
+		return []Problem{p.addRemedy("%s", v.gapRemedy())}
+	case closable:
+		return []Problem{p.addRemedy("%s But %s", v.gapRemedy(), why)}
+	}
+	return []Problem{p.withSeverity(Warn).addRemedy("%s", why)}
+}
+
+// cannotTake reports whether a node lacks a key that its HSM cannot import.
+func (v *Situation) cannotTake(k coverage.KeyCoverage, node string) bool {
+	return k.Nodes[node] == coverage.Missing && coverage.Unable(v.State, k.Slot, node, k.Key.Type)
+}
+
+// closable reports whether one of the nodes that lack a key could import it.
+func (v *Situation) closable(k coverage.KeyCoverage) bool {
+	for node, p := range k.Nodes {
+		if p.Gap() && !v.cannotTake(k, node) {
+			return true
+		}
+	}
+	return false
+}
+
+// gapRemedy says how keys get to the nodes that lack them and can import them.
+func (v *Situation) gapRemedy() string {
+	undecided := v.undecided()
+	var automatic, waiting, byFile bool
+	for _, k := range v.Coverage {
+		switch {
+		case !copyableGap(k) || !v.closable(k):
+		case undecided[slotKey{k.Slot, k.Key.Fingerprint}] != nil:
+			waiting = true
+		case v.State.Slots[k.Slot].Sync.ByItself():
+			automatic = true
+		default:
+			byFile = true
+		}
+	}
+	switch {
+	case !automatic && !waiting:
+		return "Create a package and import it there."
+	case !automatic && !byFile:
+		return "They are copied after a crypto officer has released or restored them under Approvals."
+	case !waiting && !byFile:
+		return "They are copied automatically. If a key stays missing, its page shows why and what to do."
+	}
+	return "The page of each key shows whether it is copied automatically, after release or by package file."
+}
+
+func missingKeyCauses(c causeIndex, _ Problem) []problemKey {
+	undecided := c.v.undecided()
+	var lists [][]problemKey
+	for _, k := range c.v.Coverage {
+		switch kind := undecided[slotKey{k.Slot, k.Key.Fingerprint}]; {
+		case !copyableGap(k):
+		case kind != nil:
+			lists = append(lists, []problemKey{{kind: kind}})
+		case len(k.Failures) > 0:
+			lists = append(lists, []problemKey{{kind: importFails}})
+		default:
+			return nil
+		}
+	}
+	return c.forAll(lists)
+}
+
+// hidden reports whether test is true for a key on a node that takes part in the slot, but cannot be queried now.
+func (v *Situation) hidden(test func(k coverage.KeyCoverage, node string) bool) bool {
+	for _, k := range v.Coverage {
+		if !k.Has(coverage.Unknown, coverage.SlotDown) {
+			continue
+		}
+		for node, p := range k.Nodes {
+			if p != coverage.Unknown && p != coverage.SlotDown {
+				continue
+			}
+			slot := v.State.Slots[k.Slot]
+			if seat, has := slot.Seats[node]; has && !seat.Waits && slot.Sync.Takes(node) && k.Accepted == nil && test(k, node) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// noHiddenGap reports whether the nodes that cannot be queried had all keys when they last listed them.
+func noHiddenGap(v *Situation, _ Identity) bool {
+	return !v.hidden(func(k coverage.KeyCoverage, node string) bool { return !slices.Contains(k.Holders, node) })
+}
+
+var keysIncomplete = define(Kind{Code: "keys_incomplete", severity: Bad, visible: noHiddenDifference,
+	Says: "Keys lack their current names or certificates on some nodes."})
+
+// incompleteProblems reports the keys that a node has without their current names or objects.
+func (v *Situation) incompleteProblems() []Problem {
+	p := keysIncomplete.problem("", "").addRemedy("Applications there may not find the key, or may use an outdated certificate.")
+	switch n := v.Summary.Incomplete; {
+	case n > 1:
+		return []Problem{p.withText("%s are incomplete on some nodes.", words.Plural(n, "key")).
+			addRemedy("The page of each key shows what differs and what to do.").
+			withLink(KeyFilter{Show: string(coverage.Incomplete)}.Path("/coverage"), "Show keys")}
+	case n == 1:
+		k := v.Coverage[slices.IndexFunc(v.Coverage, coverage.KeyCoverage.Incomplete)]
+		nodes := slices.DeleteFunc(slices.Clone(k.Holders), func(node string) bool { return k.Nodes[node] != coverage.Incomplete })
+		return []Problem{p.withText("The key %s is incomplete on %s.", KeyName(k.Key), words.And(nodes)).
+			addRemedy("%s", quote(v.Node, words.Stopped(k.Reasons[nodes[0]]))).withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")}
+	}
+	return nil
+}
+
+// noHiddenDifference reports whether the nodes that cannot be queried had the same names and objects as the others.
+func noHiddenDifference(v *Situation, _ Identity) bool {
+	return !v.hidden(func(k coverage.KeyCoverage, node string) bool {
+		held := v.State.Keys[k.Slot]
+		own, has := held[node].Keys[k.Key.Fingerprint]
+		return has && slices.ContainsFunc(k.Holders, func(other string) bool {
+			h := held[other].Keys[k.Key.Fingerprint]
+			return h.ID != own.ID || h.Label != own.Label || h.Stored != own.Stored || h.Certs != own.Certs
+		})
+	})
+}
+
+var importFails = define(Kind{Code: "import_fails", severity: Bad, visible: nodeLacksNothing, causes: onSameNode(noMajority, moduleStopped, diskFull),
+	Says:   "Node {node} has repeatedly failed to import or update keys.",
+	plural: "{nodes} have repeatedly failed to import or update keys.",
+	remedy: "It tries again automatically, at least every half hour. Its jobs have the details."})
+
+// importProblems reports the nodes that have repeatedly failed to import or update keys, each with its first error.
+func (v *Situation) importProblems() (list []Problem) {
+	failed := map[string][]coverage.KeyCoverage{}
+	for _, k := range v.Coverage {
+		for node := range k.Failures {
+			failed[node] = append(failed[node], k)
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(failed)) {
+		k, more := failed[node][0], ""
+		if n := len(failed[node]) - 1; n > 0 {
+			more = " and " + words.Plural(n, "more key")
+		}
+		list = append(list, importFails.problem(node, "").withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key").
+			withText("Node %s has repeatedly failed to import or update the key %s of slot %s%s: %s",
+				node, KeyName(k.Key), k.Slot, more, quote(node, words.Stopped(k.Failures[node]))))
+	}
+	return list
+}
+
+func nodeLacksNothing(v *Situation, id Identity) bool {
+	return nodeOnline(v, id) && !v.hidden(func(_ coverage.KeyCoverage, node string) bool { return node == id.Node })
+}
+
+var keysAlone = define(Kind{Code: "keys_on_one_node", severity: Warn, visible: noHiddenGap, causes: aloneCauses,
+	Says: "Keys exist on one node or token only."})
+
+// AloneProblems reports the keys that would be lost with one node.
+func (v *Situation) AloneProblems() []Problem {
+	const scope = "Offline nodes and closed slots are not included."
+	alone, p := v.alone(), keysAlone.problem("", "")
+	switch len(alone) {
+	case 0:
+		return nil
+	case 1:
+		a := alone[0]
+		return []Problem{p.withText("%s", a.Sentence()).addRemedy("%s %s %s", a.Named(), a.Remedy(), scope).withLink(a.Path(), "Show keys")}
+	}
+	all, nodes, holder := AloneOnNode{}, []string{}, "node"
+	for _, a := range alone {
+		all.Keys, all.backedUp, all.noSlot = append(all.Keys, a.Keys...), all.backedUp+a.backedUp, all.noSlot+a.noSlot
+		nodes = append(nodes, fmt.Sprintf("%d on %s", len(a.Keys), a.where()))
+		if len(a.Nodes) > 1 {
+			holder = "token"
+		}
+	}
+	if len(nodes) > maxNamed {
+		nodes = append(nodes[:maxNamed], words.Plural(len(nodes)-maxNamed, "more node"))
+	}
+	return []Problem{p.withText("%s exist on one %s only: %s.", words.Plural(len(all.Keys), "key"), holder, words.And(nodes)).
+		addRemedy("%s %s", all.Remedy(), scope).withLink(KeyFilter{Show: ShowAlone}.Path("/coverage"), "Show keys")}
+}
+
+func aloneCauses(c causeIndex, _ Problem) []problemKey {
+	for _, k := range c.v.Coverage {
+		if !k.Stays && k.Accepted == nil && !k.Leaves() && len(k.LastCopies()) > 0 && !k.Lacks() {
+			return nil
+		}
+	}
+	return []problemKey{{kind: keysMissing}}
+}
+
+// An AloneOnNode holds the keys that exist only on one node, or on one token that several nodes see.
+type AloneOnNode struct {
+	Nodes []string
+	Keys  []string // names
+
+	backedUp int // keys that a stored backup restores
+	noSlot   int // keys whose slot no other node has
+}
+
+func (a AloneOnNode) where() string {
+	if len(a.Nodes) > 1 {
+		return "the token that " + words.And(a.Nodes) + " see"
+	}
+	return words.And(a.Nodes)
+}
+
+// Path returns the page of these keys.
+func (a AloneOnNode) Path() string {
+	return KeyFilter{Show: ShowAlone, Node: a.Nodes[0]}.Path("/coverage")
+}
+
+// Sentence says how many keys have no second copy.
+func (a AloneOnNode) Sentence() string {
+	return fmt.Sprintf("%s %s only on %s.", words.Plural(len(a.Keys), "key"), inflect(len(a.Keys), "exists", "exist"), a.where())
+}
+
+// Remedy says what to do.
+func (a AloneOnNode) Remedy() string {
+	keys := inflect(len(a.Keys), "it", "them")
+	remedy, hsm := fmt.Sprintf("Copy %s to a second node", keys), "that HSM"
+	switch {
+	case len(a.Nodes) > 1:
+		remedy, hsm = fmt.Sprintf("As far as Keyferry can tell, that is one copy. Copy %s to a node with another HSM", keys), "this one"
+	case a.noSlot > 0 && a.noSlot == len(a.Keys):
+		remedy = fmt.Sprintf("Create the slot on a second node and copy %s there", keys)
+	}
+	if a.backedUp > 0 && a.backedUp == len(a.Keys) {
+		return remedy + "."
+	}
+	return fmt.Sprintf("%s, or include %s in a backup of %s.", remedy, keys, hsm)
+}
+
+// Named returns a sentence that names the first keys.
+func (a AloneOnNode) Named() string {
+	const limit = 3
+	if len(a.Keys) > limit+1 {
+		return words.And(append(slices.Clone(a.Keys[:limit]), fmt.Sprintf("%d more", len(a.Keys)-limit))) + "."
+	}
+	return words.And(a.Keys) + "."
+}
+
+// alone lists the keys that are on a single token, by the nodes that see it.
+func (v *Situation) alone() []AloneOnNode {
+	var list []AloneOnNode
+	restorable := sync.OnceValue(func() map[slotKey]bool {
+		keys := map[slotKey]bool{}
+		for _, k := range v.BackedUp().With(catalog.Good, catalog.Local) {
+			keys[slotKey{k.Slot, k.Fingerprint}] = true
+		}
+		return keys
+	})
+	for _, k := range v.Coverage {
+		if k.Stays || k.Accepted != nil || k.Leaves() { // see StuckProblems
+			continue
+		}
+		for _, token := range k.LastCopies() {
+			i := slices.IndexFunc(list, func(a AloneOnNode) bool { return slices.Equal(a.Nodes, token) })
+			if i < 0 {
+				i = len(list)
+				list = append(list, AloneOnNode{Nodes: token})
+			}
+			list[i].Keys = append(list[i].Keys, KeyName(k.Key))
+			if restorable()[slotKey{k.Slot, k.Key.Fingerprint}] {
+				list[i].backedUp++
+			}
+			if len(v.State.Nodes) > 1 && len(v.State.Slots[k.Slot].Seats) == 1 {
+				list[i].noSlot++
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b AloneOnNode) int { return slices.Compare(a.Nodes, b.Nodes) })
+	return list
+}
+
+var keysStuck = define(Kind{Code: "keys_not_copyable", severity: Warn, visible: noHiddenGap, Says: "Keys cannot be copied to other nodes."})
+
+// Stuck lists the keys that cannot be copied to the nodes that lack them, unless that is accepted.
+func (v *Situation) Stuck() (list []coverage.KeyCoverage) {
+	for _, k := range v.Coverage {
+		if k.Stuck() {
+			list = append(list, k)
+		}
+	}
+	return list
+}
+
+// StuckProblems reports the keys of Stuck, which need a decision.
+func (v *Situation) StuckProblems() []Problem {
+	keys := v.Stuck()
+	n := len(keys)
+	if n == 0 {
+		return nil
+	}
+	p := keysStuck.problem("", "").
+		addRemedy("No package can copy %s to other nodes, and if the HSM fails without a backup, %s lost.", inflect(n, "it", "them"), inflect(n, "it is", "they are")).
+		addRemedy("Accept that %s there, or create a new key that can be copied and use it instead.", inflect(n, "it stays", "they stay"))
+	if k := keys[0]; n == 1 {
+		return []Problem{p.withText("The key %s cannot be copied from %s.", KeyName(k.Key), words.And(k.Holders)).
+			withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Decide")}
+	}
+	return []Problem{p.withText("%d keys cannot be copied to other nodes.", n).withLink(KeyFilter{Show: showStuck}.Path("/coverage"), "Show keys")}
+}
+
+var (
+	keysUnnoticed = define(Kind{Code: "new_keys_unnoticed", severity: Info, Local: true, visible: slotOpen,
+		Says: "New keys in slot {subject} on {node} may not be listed."})
+	objectsLacking = define(Kind{Code: "objects_incomplete", severity: Warn, Plain: true, Local: true, link: link{"/slots", "Show slots"}, visible: ownSlotsOpen,
+		Says:   "Tokens of {node} hold incomplete objects.",
+		remedy: "Another program created them or is still creating them. They are not synchronized. If they remain, remove them with that program."})
+)
+
+// inventoryProblems reports objects on this node's tokens that are not listed as keys.
+func (v *Situation) inventoryProblems() (list []Problem) {
+	loose := 0
+	for _, slot := range v.Slots {
+		loose += slot.Loose
+		if slot.Unnoticed != "" && slot.State == cluster.Active {
+			list = append(list, keysUnnoticed.problem(v.Node, slot.Label).addRemedy("%s", quote(v.Node, slot.Unnoticed)).
+				withLink(paths.Slot(slot.Label), "Show slot"))
+		}
+	}
+	if loose > 0 {
+		list = append(list, objectsLacking.problem(v.Node, "").withText("Tokens of %s hold %s.", v.Node, words.Plural(loose, "incomplete object")))
+	}
+	return list
+}
