@@ -22,58 +22,74 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Handler serves what n knows at the time of each request. The caller decides who may ask.
-func Handler(n *node.Node, now *situation.Source, console *webcert.Store, log *slog.Logger) http.Handler {
+// Handler serves the state of n at the time of each request. The caller must authorize requests.
+func Handler(n *node.Node, source *situation.Source, console *webcert.Store, log *slog.Logger) http.Handler {
 	return Serve(func(put Sink) {
 		MeasureConsole(console.Status(), put)
-		measureNode(n, now, put)
+		measureNode(n, source, put)
 	}, log)
 }
 
-// No gauge has a label for each key: there may be thousands, and their names are nobody's business who only watches.
+// No gauge has a label for each key: there may be thousands, and monitoring systems should not learn their names.
 var (
 	gaugeInfo     = gauge("info", "Always 1; the labels have the name and version of this node.", "node", "version")
 	gaugeUptime   = gauge("uptime_seconds", "How long the daemon has been running.")
 	gaugeModule   = gauge("module_up", "1 if the PKCS#11 module is running on this node.", "module")
 	gaugeSealed   = gauge("sealed", "1 if the node is sealed: it does nothing until somebody unseals it.")
 	gaugeMember   = gauge("member", "1 if the node is in a cluster; 0 if it is new, sealed or removed.")
-	gaugeProblems = gauge("problems", "Problems that keyferry status lists. bad: something fails now, or a key may be lost; warn: something will fail.", "severity")
-	gaugeProblem  = gauge("problem", "Problems that keyferry status lists by kind, and by the node that they concern, if any. Left out if there are none.", "kind", "node", "severity")
+	gaugeProblems = gauge("problems",
+		"Problems that keyferry status lists. bad: something fails now, or a key may be lost; warn: something will fail.", "severity")
+	gaugeProblem = gauge("problem",
+		"Problems that keyferry status lists by kind, and by the node that they concern, if any. Left out if there are none.", "kind", "node", "severity")
 	gaugeQuorum   = gauge("cluster_quorum", "1 if the node sees a majority of the cluster. Without it nothing can be changed.")
 	gaugeLeader   = gauge("cluster_leader", "1 for the node that leads the cluster. Without a majority there is none.", "node")
-	gaugeAnswers  = gauge("node_answers", "1 if the node is online, as seen from this one.", "node")
-	gaugeSeat     = gauge("slot_open", "1 if the slot is open on the node, so that its keys can be listed, sent and received there.", "slot", "node")
-	gaugeOverdue  = gauge("overdue_seconds", "How long a node has been unable to determine or report something: the keys or state of a slot, audit entries, receipts, or the restart of an application. Left out if nothing is overdue.", "node", "what", "name")
+	gaugeOnline   = gauge("node_answers", "1 if the node is online, as seen from this one.", "node")
+	gaugeSlotOpen = gauge("slot_open", "1 if the slot is open on the node, so that its keys can be listed, sent and received there.", "slot", "node")
+	gaugeOverdue  = gauge("overdue_seconds",
+		"How long a node has been unable to determine or report something: the keys or state of a slot, audit entries, receipts, or the restart of an application. "+
+			"Left out if nothing is overdue.", "node", "what", "name")
 	gaugeUnlisted = gauge("keys_unlisted", "Keys of the slot on the node beyond the limit of a slot. Left out if there are none.", "slot", "node")
-	gaugeReady    = gauge("slot_keys", "Keys of the slot. ready=\"true\": on as many nodes as the policy of the slot requires. Accepted keys that are not are left out.", "slot", "ready")
-	gaugeStays    = gauge("keys_staying", "Keys of the slot that cannot be copied to nodes that lack them. accepted=\"true\": a person has accepted that.", "slot", "accepted")
-	gaugeWanted   = gauge("slot_ready_nodes", "On how many nodes a key of the slot must be to count as ready.", "slot")
-	gaugeKeys     = gauge("keys", "Keys of the slot by their state on the node. States without keys are left out.", "slot", "node", "state")
-	gaugeAlone    = gauge("keys_alone", "Keys that would be lost with the node, because no other has them; without accepted ones.", "slot", "node")
-	gaugeGap      = gauge("gap_age_seconds", "Age of the oldest gap that nobody has accepted. Left out if there is none.", "slot", "state")
-	gaugePackages = gauge("packages_underway", "Packages that a receiver has not imported yet, but still can.", "slot")
+	gaugeReady    = gauge("slot_keys",
+		"Keys of the slot. ready=\"true\": on as many nodes as the policy of the slot requires. Accepted keys that are not are left out.", "slot", "ready")
+	gaugeStays = gauge("keys_staying",
+		"Keys of the slot that cannot be copied to nodes that lack them. accepted=\"true\": a person has accepted that.", "slot", "accepted")
+	gaugeReadyNodes = gauge("slot_ready_nodes", "On how many nodes a key of the slot must be to count as ready.", "slot")
+	gaugeKeys       = gauge("keys", "Keys of the slot by their state on the node. States without keys are left out.", "slot", "node", "state")
+	gaugeAlone      = gauge("keys_alone", "Keys that would be lost with the node, because no other has them; without accepted ones.", "slot", "node")
+	gaugeGap        = gauge("gap_age_seconds", "Age of the oldest gap that nobody has accepted. Left out if there is none.", "slot", "state")
+	gaugePackages   = gauge("packages_underway", "Packages that a receiver has not imported yet, but still can.", "slot")
 
 	gaugeBackup   = gauge("backup_age_seconds", "Age of the last good backup that the node has stored there. Left out if there is none.", "node", "target")
-	gaugeBackedUp = gauge("backup_ok", "1 if the last attempt of the node to store a backup there succeeded, and it still finds its backups there.", "node", "target")
+	gaugeBackedUp = gauge("backup_ok",
+		"1 if the last attempt of the node to store a backup there succeeded, and it still finds its backups there.", "node", "target")
 	gaugeDrill    = gauge("backup_drill_age_seconds", "Age of the last drill that passed with the current recovery code and cards. Left out if there is none.")
 	gaugeRestored = gauge("backup_keys", "Keys of the slot by how well stored backups restore them. States without keys are left out.", "slot", "state")
-	gaugeComplete = gauge("backup_complete", "1 if stored backups restore all keys, guards and codes as they are now. where=\"elsewhere\": with backups on other machines alone.", "where")
+	gaugeComplete = gauge("backup_complete",
+		"1 if stored backups restore all keys, guards and codes as they are now. where=\"elsewhere\": with backups on other machines alone.", "where")
 
 	gaugeInterval = gauge("backup_interval_seconds", "Planned time between two backups of a node.")
 	gaugeCodeAge  = gauge("backup_code_age_seconds", "Time since the recovery code or the cards were last set. Left out if there is no recovery code.")
 
-	gaugeExpiry   = gauge("certificate_expiry_timestamp_seconds", "When a certificate of the cluster expires. kind: owner (node is empty), identity, or tls (of this node only).", "kind", "node")
-	gaugeCAExpiry = gauge("ca_certificate_expiry_timestamp_seconds", "When the first of the valid CA certificates in the slot expires. Left out if there is none, or if the slot has not been open on this node since the daemon started.", "slot")
-	gaugeRenewals = gauge("slot_certificates", "Keys of the slot on this node whose certificate is due for renewal (expiring) or has expired in the last 30 days (expired). Left out if there are none.", "slot", "state")
+	gaugeExpiry = gauge("certificate_expiry_timestamp_seconds",
+		"When a certificate of the cluster expires. kind: owner (node is empty), identity, or tls (of this node only).", "kind", "node")
+	gaugeCAExpiry = gauge("ca_certificate_expiry_timestamp_seconds",
+		"When the first of the valid CA certificates in the slot expires. "+
+			"Left out if there is none, or if the slot has not been open on this node since the daemon started.", "slot")
+	gaugeRenewals = gauge("slot_certificates",
+		"Keys of the slot on this node whose certificate is due for renewal (expiring) or has expired in the last 30 days (expired). "+
+			"Left out if there are none.", "slot", "state")
 
-	gaugeConsoleCertificate = gauge("console_certificate_expiry_timestamp_seconds", "When the console's certificate from files expires; 0 if the files have not been usable since the start. Left out if none is configured.")
+	gaugeConsoleCertificate = gauge("console_certificate_expiry_timestamp_seconds",
+		"When the console's certificate from files expires; 0 if the files have not been usable since the start. Left out if none is configured.")
 
 	counterSigned  = gauge("signatures_total", "Signatures that this node has created for the signing client since it started.", "client")
-	counterRefused = gauge("signing_refused_total", "Requests for signatures that this node has refused since it started, by the code of the error. client is empty where the credentials are not known.", "client", "code")
-	counters       = []*prometheus.Desc{counterSigned, counterRefused}
+	counterRefused = gauge("signing_refused_total",
+		"Requests for signatures that this node has refused since it started, by the code of the error. "+
+			"client is empty where the credentials are not known.", "client", "code")
+	counters = []*prometheus.Desc{counterSigned, counterRefused}
 )
 
-// declared has the result of each call of gauge.
+// declared holds the result of each call of gauge.
 var declared []*prometheus.Desc
 
 func gauge(name, help string, labels ...string) *prometheus.Desc {
@@ -82,8 +98,8 @@ func gauge(name, help string, labels ...string) *prometheus.Desc {
 	return d
 }
 
-// gauges is a collector that derives all values from the state for each request.
-type gauges struct {
+// collector is a collector that derives all values from the state for each request.
+type collector struct {
 	measure func(Sink)
 	log     *slog.Logger
 }
@@ -91,20 +107,20 @@ type gauges struct {
 // Serve returns a handler that calls measure for each request.
 func Serve(measure func(Sink), log *slog.Logger) http.Handler {
 	r := prometheus.NewRegistry()
-	r.MustRegister(gauges{measure, log}, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r.MustRegister(collector{measure, log}, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 3, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)})
 }
 
-// A Sink takes the value of one series.
+// A Sink receives the value of one series.
 type Sink func(d *prometheus.Desc, value float64, labels ...string)
 
-func (g gauges) Describe(to chan<- *prometheus.Desc) {
+func (g collector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range declared {
 		to <- d
 	}
 }
 
-func (g gauges) Collect(to chan<- prometheus.Metric) {
+func (g collector) Collect(to chan<- prometheus.Metric) {
 	defer func() { // the library calls this on a goroutine of its own, where a panic would end the daemon
 		if v := recover(); v != nil {
 			g.log.Error("internal error", "path", "/metrics", "error", fmt.Errorf("panic: %v\n%s", v, debug.Stack()))
@@ -124,16 +140,16 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 	})
 }
 
-func measureNode(n *node.Node, now *situation.Source, put Sink) {
+func measureNode(n *node.Node, source *situation.Source, put Sink) {
 	put(gaugeInfo, 1, n.Name(), n.Version())
 	put(gaugeUptime, n.Uptime().Seconds())
 	m, err := n.Member()
-	put(gaugeSealed, truth(errors.Is(err, nodekey.ErrSealed)))
+	put(gaugeSealed, boolValue(errors.Is(err, nodekey.ErrSealed)))
 	if err != nil || m.StillMember() != nil {
 		put(gaugeMember, 0)
 		return
 	}
-	MeasureSituation(now.Look(m), put)
+	MeasureSituation(source.Look(m), put)
 	signed, refused := m.Signing.Counts()
 	for client, n := range signed {
 		put(counterSigned, float64(n), client)
@@ -147,10 +163,10 @@ func measureNode(n *node.Node, now *situation.Source, put Sink) {
 func MeasureSituation(v *situation.Situation, put Sink) {
 	put(gaugeMember, 1)
 	measureProblems(v.Problems(), put)
-	put(gaugeQuorum, truth(v.Status.Quorum))
+	put(gaugeQuorum, boolValue(v.Status.Quorum))
 	for name := range v.State.Nodes {
-		put(gaugeLeader, truth(v.Status.Leader == name), name)
-		put(gaugeAnswers, truth(v.Seen[name].Answers), name)
+		put(gaugeLeader, boolValue(v.Status.Leader == name), name)
+		put(gaugeOnline, boolValue(v.Seen[name].Answers), name)
 		if !v.Seen[name].Answers {
 			continue
 		}
@@ -162,19 +178,19 @@ func MeasureSituation(v *situation.Situation, put Sink) {
 		}
 	}
 	for name, m := range v.Modules {
-		put(gaugeModule, truth(m.Up), name)
+		put(gaugeModule, boolValue(m.Up), name)
 	}
 	measureBackups(v, put)
 	measureCertificates(v, put)
 	for label, slot := range v.State.Slots {
 		for name, seat := range slot.Seats {
-			if name != v.Node { // which knows better than the cluster
-				put(gaugeSeat, truth(seat.State == cluster.Active), label, name)
+			if name != v.Node { // its local state is newer
+				put(gaugeSlotOpen, boolValue(seat.State == cluster.Active), label, name)
 			}
 		}
 	}
 	for _, slot := range v.Slots {
-		put(gaugeSeat, truth(slot.State == cluster.Active), slot.Label, v.Node)
+		put(gaugeSlotOpen, boolValue(slot.State == cluster.Active), slot.Label, v.Node)
 	}
 	for _, t := range coverage.Tally(v.State, v.Coverage, v.Now) {
 		measureKeys(t, put)
@@ -184,7 +200,7 @@ func MeasureSituation(v *situation.Situation, put Sink) {
 func measureProblems(list []situation.Problem, put Sink) {
 	count := map[string]int{situation.Bad: 0, situation.Warn: 0}
 	for _, p := range list {
-		if _, wrong := count[p.Severity]; wrong {
+		if _, counted := count[p.Severity]; counted {
 			count[p.Severity]++
 		}
 	}
@@ -208,7 +224,7 @@ func measureKeys(t coverage.SlotTally, put Sink) {
 	put(gaugeReady, float64(t.Waits), t.Slot, "false")
 	put(gaugeStays, float64(t.Stays), t.Slot, "true")
 	put(gaugeStays, float64(t.Stuck), t.Slot, "false")
-	put(gaugeWanted, float64(t.Wanted), t.Slot)
+	put(gaugeReadyNodes, float64(t.Wanted), t.Slot)
 	put(gaugePackages, float64(t.Underway), t.Slot)
 	for name, states := range t.On {
 		put(gaugeAlone, float64(t.Alone[name]), t.Slot, name)
@@ -266,7 +282,7 @@ func measureCertificates(v *situation.Situation, put Sink) {
 	}
 }
 
-func truth(b bool) float64 {
+func boolValue(b bool) float64 {
 	if b {
 		return 1
 	}
@@ -279,7 +295,7 @@ func measureBackups(v *situation.Situation, put Sink) {
 		if r.Target == "" {
 			continue
 		}
-		put(gaugeBackedUp, truth(r.Error == "" && r.Unlisted == "" && !r.Good.IsZero()), r.Node, r.Target)
+		put(gaugeBackedUp, boolValue(r.Error == "" && r.Unlisted == "" && !r.Good.IsZero()), r.Node, r.Target)
 		if !r.Good.IsZero() {
 			put(gaugeBackup, v.Now.Sub(r.Good).Seconds(), r.Node, r.Target)
 		}
@@ -291,8 +307,8 @@ func measureBackups(v *situation.Situation, put Sink) {
 	if d := b.Drilled(); d != nil {
 		put(gaugeDrill, v.Now.Sub(d.Time).Seconds())
 	}
-	put(gaugeComplete, truth(b.Coverage.Complete), "anywhere")
-	put(gaugeComplete, truth(b.Coverage.Elsewhere), "elsewhere")
+	put(gaugeComplete, boolValue(b.Coverage.Complete), "anywhere")
+	put(gaugeComplete, boolValue(b.Coverage.Elsewhere), "elsewhere")
 	type group struct {
 		slot   string
 		status catalog.Status

@@ -64,13 +64,13 @@ func TestGroupingLosesNothing(t *testing.T) {
 func TestManyFindings(t *testing.T) {
 	now := time.Now()
 	state := &cluster.State{Nodes: map[string]cluster.Node{"a": {}, "b": {}}}
-	there := &Situation{Now: now, Node: "b", State: state, AdminOpen: true, keyless: true, Status: cluster.Status{Quorum: true}}
-	for i := range mostFindings + 3 {
+	there := &Situation{Now: now, Node: "b", State: state, AdminOpen: true, localOnly: true, Status: cluster.Status{Quorum: true}}
+	for i := range maxFindings + 3 {
 		there.Tasks = append(there.Tasks, issuing.Task{Slot: "ca", Label: "key", Fingerprint: fmt.Sprint(i), Ends: now.Add(-time.Hour)})
 	}
 	here := &Situation{Now: now, Node: "a", State: state, Tasks: there.Tasks[:1], Seen: map[string]acts.Seen{"b": {Answers: true, Health: acts.Health{Findings: there.findings()}}}}
 	list := here.withPeers(here.CertificateProblems())
-	if last := list[len(list)-1]; len(list) != mostFindings+1 || last.Text != "b has 3 more problems." || last.Severity != Bad {
+	if last := list[len(list)-1]; len(list) != maxFindings+1 || last.Text != "b has 3 more problems." || last.Severity != Bad {
 		t.Errorf("%d problems, and the last is %+v", len(list), last)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/backups"
 )
 
-// Backups is how the backups stand, as pages show it.
+// Backups holds the state of the backups for pages.
 type Backups struct {
 	Here string
 	backups.View
@@ -18,7 +18,7 @@ type Backups struct {
 	Newest time.Time // the last good backup of any node
 }
 
-// A BackupRow is one node and destination.
+// A BackupRow holds the state of one destination of one node.
 type BackupRow struct {
 	Node string
 	cluster.BackupRun
@@ -47,14 +47,14 @@ func (b Backups) Stores() bool {
 	return slices.ContainsFunc(b.Rows, func(r BackupRow) bool { return r.Node == b.Here && r.Target != "" })
 }
 
-// inFuture reports whether a backup is dated later than clocks differ.
+// inFuture reports whether t is further ahead of now than clock differences explain.
 func inFuture(t, now time.Time) bool { return t.Sub(now) > time.Hour }
 
 func (b Backups) tooOld(r cluster.BackupRun, now time.Time) bool {
 	return !r.Good.IsZero() && now.Sub(r.Good) > 2*time.Duration(b.Every)*time.Hour
 }
 
-// mark says how a destination works. Whether the backups are good is a matter of all destinations: see Verdict.
+// mark shows the state of one destination. Verdict covers all of them.
 func (b Backups) mark(r cluster.BackupRun, now time.Time) words.Mark {
 	switch {
 	case r.Error != "":
@@ -73,7 +73,7 @@ func (b Backups) mark(r cluster.BackupRun, now time.Time) words.Mark {
 	return words.Mark{Tone: words.Mute, Icon: "check", Word: "Stored"}
 }
 
-// Verdict is the backups of the cluster in one word.
+// Verdict summarizes the backups of the cluster in one mark.
 func (b Backups) Verdict() words.Mark {
 	switch c := b.Coverage; {
 	case b.Code == nil:
@@ -88,7 +88,7 @@ func (b Backups) Verdict() words.Mark {
 	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Good"}
 }
 
-// A KeyCount is how many keys are backed up equally well.
+// A KeyCount holds the number of keys with one backup status.
 type KeyCount struct {
 	words.Mark
 	Keys int
@@ -104,11 +104,11 @@ func (b Backups) Counts() (list []KeyCount) {
 	return list
 }
 
-// mostWanting is how many keys the page lists that lack a good backup.
-const mostWanting = 50
+// maxWanting limits the result of Wanting.
+const maxWanting = 50
 
-// Wanting returns the first keys that lack a good backup, the worst first. Keys on the nodes only are left out as long as there is
-// no other place for them.
+// Wanting returns the first keys that lack a good backup, the worst first. It omits keys that are backed up only on the nodes
+// if there is no remote destination.
 func (b Backups) Wanting() []catalog.Key {
 	c := b.Coverage
 	keys := slices.Concat(c.With(catalog.Missing), c.With(catalog.Outdated))
@@ -116,10 +116,10 @@ func (b Backups) Wanting() []catalog.Key {
 		keys = append(keys, c.With(catalog.Local)...)
 	}
 	keys = append(keys, c.With(catalog.Accepted)...)
-	return keys[:min(len(keys), mostWanting)]
+	return keys[:min(len(keys), maxWanting)]
 }
 
-// BackedUp judges the backups.
+// BackedUp returns the backup coverage.
 func (v *Situation) BackedUp() catalog.Coverage {
 	if v.backedUp == nil {
 		return catalog.Of(v.State)

@@ -10,13 +10,13 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// SlotCopies is how completely the nodes have the keys of a slot, and which package would help.
+// SlotCopies counts the keys of a slot that nodes lack, and suggests a package for them.
 type SlotCopies struct {
 	Slot       string
 	Policy     cluster.SyncPolicy
 	Keys       int
 	Missing    int       // keys that a node lacks
-	Accepted   int       // like Missing, but a person has accepted it
+	Accepted   int       // like Missing, but accepted by a user
 	Incomplete int       // keys that a node has with other names or certificates
 	Unknown    int       // keys with a node that is offline, or whose slot is closed
 	Absent     SomeNodes // that do not have the slot
@@ -30,7 +30,7 @@ type Offer struct {
 	Keys int
 }
 
-// Mark is green only if every participating node is known to have every key.
+// Mark returns a mark that is green only if every participating node is known to have every key.
 func (s SlotCopies) Mark() words.Mark {
 	switch {
 	case s.Missing > 0:
@@ -65,7 +65,7 @@ func (v *Situation) Copies() []SlotCopies {
 			s.count(k, v.Unconfirmed(k))
 			v.offer(offers, k)
 		}
-		for _, name := range append([]string{v.Node}, slices.Sorted(maps.Keys(offers))...) { // of equal ones, that of this node
+		for _, name := range append([]string{v.Node}, slices.Sorted(maps.Keys(offers))...) { // this node wins a tie
 			if offers[name].Keys > s.Offer.Keys {
 				s.Offer = offers[name]
 			}
@@ -107,8 +107,8 @@ func (s *SlotCopies) count(k *coverage.KeyCoverage, unconfirmed bool) {
 	}
 }
 
-// offer adds a key to the offer of each node that can export it. The receivers may be offline or closed, which is what files are for:
-// then their last report counts.
+// offer adds a key to the offer of each node that can export it. Package files also serve receivers that are offline or closed,
+// so their last report counts.
 func (v *Situation) offer(offers map[string]Offer, k *coverage.KeyCoverage) {
 	if k.Complete() {
 		return
@@ -141,13 +141,13 @@ func (v *Situation) offer(offers map[string]Offer, k *coverage.KeyCoverage) {
 	}
 }
 
-// A Lack is the keys that a new backup of one node would not contain.
+// A Lack counts the keys that a new backup of one node would not contain.
 type Lack struct {
 	Keys   int
 	Closed []string // slots with some of them that are closed on that node
 }
 
-// BackupLacks returns that for each node, by the last reports.
+// BackupLacks returns the Lack of each node, according to the last reports.
 func (v *Situation) BackupLacks() map[string]Lack {
 	all, hindered := map[string]int{}, map[string][]string{}
 	for i := range v.Coverage {
@@ -175,7 +175,7 @@ func (v *Situation) BackupLacks() map[string]Lack {
 	return lacks
 }
 
-// exportable counts the keys without an obstacle. Only those of hindered can have one.
+// exportable counts the keys without an obstacle. Only the keys in hindered can have one.
 func exportable(keys map[string]cluster.Held, hindered []string) int {
 	n := len(keys)
 	for _, fp := range hindered {

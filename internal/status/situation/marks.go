@@ -19,15 +19,15 @@ var (
 	healthy   = words.Mark{Tone: words.OK, Icon: "ok", Word: "healthy"}
 )
 
-// HealthMark is the state of one node. For several, NodeMarks is faster.
+// HealthMark returns the state of one node. For several, NodeMarks is faster.
 func (v *Situation) HealthMark(name string) words.Mark { return v.NodeMarks(v.Alerts())[name] }
 
-// Current reports whether the replicated state is that of the cluster now.
+// Current reports whether this node's replicated state is up to date.
 func (v *Situation) Current() bool {
 	return v.Status.Quorum && v.Apart == nil && !v.excluded()
 }
 
-// NodeMarks returns the state of each node. It is healthy only if it has said so itself, and the cluster knows nothing else.
+// NodeMarks returns the state of each node. A node is healthy only if it reports no problem and no other node knows of one.
 func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
 	fails, warned := map[string]bool{}, v.lackingKeys()
 	for _, a := range alerts {
@@ -56,7 +56,7 @@ func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
 			marks[name] = troubled
 		case older[name]:
 			marks[name] = outdated
-		case !v.Current() || v.unheard(name) || v.State.Nodes[name].Status != cluster.Connected:
+		case !v.Current() || v.omitsFindings(name) || v.State.Nodes[name].Status != cluster.Connected:
 			marks[name] = unchecked
 		default:
 			marks[name] = healthy
@@ -65,7 +65,7 @@ func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
 	return marks
 }
 
-// AlertsOf returns the reasons for the mark of a node: the alerts in which it has a part, and the keys that it lacks.
+// AlertsOf returns the reasons for the mark of a node: the alerts that concern it, and the keys that it lacks.
 func (v *Situation) AlertsOf(name string, alerts []Alert) (list []Alert) {
 	older := slices.Contains(v.State.Older(), name)
 	concerns := func(p Problem) bool { return !p.note() && (p.Node == name || older && p.Kind == upgrading.Code) }
@@ -102,7 +102,7 @@ func keyAlerts(kind *Kind, state, name string, keys []*coverage.KeyCoverage) []A
 	return []Alert{{Severity: p.Severity, Causes: []Problem{p}}}
 }
 
-// openGap reports whether some node lacks a key, and nobody has accepted that.
+// openGap reports whether some node lacks a key, and the gap is not accepted.
 func openGap(k *coverage.KeyCoverage) bool { return k.Accepted == nil && k.Lacks() }
 
 // lackingKeys returns the nodes that lack a key or a part of one, unless that is accepted.

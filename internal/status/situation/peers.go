@@ -15,34 +15,34 @@ import (
 // Problems of Local kinds reach the other nodes in the answers to their health checks, so no page waits for another node.
 
 const (
-	findingsAge  = 3 * time.Second // after which a node looks again
-	findingsLife = time.Minute     // after which it says nothing, rather than what it found then
-	mostFindings = 20              // in one answer
+	findingsRefresh = 3 * time.Second // after which the findings are refreshed
+	findingsTTL     = time.Minute     // after which they are too old to send
+	maxFindings     = 20              // in one answer
 )
 
 type findingsCache struct {
-	mu      sync.Mutex
-	looking bool
-	made    time.Time
-	last    *acts.Findings
+	mu         sync.Mutex
+	refreshing bool
+	updated    time.Time
+	last       *acts.Findings
 }
 
-// Findings returns what this node found when it last looked, or nil. It never waits, and looks again in the background.
+// Findings returns this node's cached problems of Local kinds, or nil. It never blocks, and refreshes them in the background.
 func (s *Source) Findings(m *node.Member) *acts.Findings {
 	c := &s.findings
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	age := time.Since(c.made)
-	if age >= findingsAge && !c.looking {
-		c.looking = true
+	age := time.Since(c.updated)
+	if age >= findingsRefresh && !c.refreshing {
+		c.refreshing = true
 		go func() {
 			found := s.LookHere(m).findings()
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.looking, c.made, c.last = false, time.Now(), found
+			c.refreshing, c.updated, c.last = false, time.Now(), found
 		}()
 	}
-	if age >= findingsLife {
+	if age >= findingsTTL {
 		return nil
 	}
 	return c.last
@@ -53,7 +53,7 @@ func (v *Situation) findings() *acts.Findings {
 	for _, p := range v.Problems() {
 		switch {
 		case !KindOf(p.Kind).Local:
-		case len(f.List) == mostFindings:
+		case len(f.List) == maxFindings:
 			f.More++
 		default:
 			p = p.ForOthers(v.Node)
@@ -66,10 +66,10 @@ func (v *Situation) findings() *acts.Findings {
 
 // Unheard returns the nodes that are online but do not report their own problems.
 func (v *Situation) Unheard() []string {
-	return slices.DeleteFunc(v.Names(), func(n string) bool { return !v.unheard(n) })
+	return slices.DeleteFunc(v.Names(), func(n string) bool { return !v.omitsFindings(n) })
 }
 
-func (v *Situation) unheard(name string) bool {
+func (v *Situation) omitsFindings(name string) bool {
 	return name != v.Node && v.Seen[name].Answers && v.Seen[name].Health.Findings == nil
 }
 
@@ -96,12 +96,12 @@ func (v *Situation) withPeers(list []Problem) []Problem {
 	return list
 }
 
-// moreProblems is no Kind, because only pages have it.
+// moreProblems is not a Kind, because only pages show it.
 const moreProblems = "more_problems"
 
 func (v *Situation) problemsOf(name string) (list []Problem) {
 	h := v.Seen[name].Health
-	if h.Findings == nil { // every version tells this much
+	if h.Findings == nil { // every version reports these
 		add := func(p Problem) {
 			list = append(list, p.addRemedy("The console of that node has the details.").withLink(paths.Node(name), "Show node"))
 		}

@@ -18,7 +18,7 @@ type AppState struct {
 	Waits      string    // what its restart is waiting for
 	Again      time.Time // when a failed restart is repeated; known only for this node
 	Hold       apps.Hold // why a restart that is due is postponed
-	Restarting bool      // the node has the turn
+	Restarting bool      // it is the node's turn to restart
 	cluster.Run
 }
 
@@ -34,7 +34,7 @@ func (v *Situation) AppStates(a cluster.App) []AppState {
 		if a.On(name) && a.Restart.Kind != cluster.RestartNone {
 			s.Waits = apps.AppWaits(v.State, a.Name, name)
 		}
-		if name == v.Node { // known better here than by the cluster
+		if name == v.Node { // the local state is newer than the replicated one
 			if s.Waits = v.AppWaits[a.Name]; s.Waits == "" {
 				s.Again = v.AppAgain[a.Name]
 			}

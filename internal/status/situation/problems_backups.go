@@ -39,7 +39,7 @@ var (
 
 // backupProblems reports what the stored backups would not restore, and the destinations and drills that fail.
 func (v *Situation) backupProblems() (list []Problem) {
-	if v.keyless {
+	if v.localOnly {
 		return nil
 	}
 	b := NewBackups(v)

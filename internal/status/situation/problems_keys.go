@@ -347,7 +347,8 @@ func (v *Situation) StuckProblems() []Problem {
 		return nil
 	}
 	p := keysStuck.problem("", "").
-		addRemedy("No package can copy %s to other nodes, and if the HSM fails without a backup, %s lost.", inflect(n, "it", "them"), inflect(n, "it is", "they are")).
+		addRemedy("No package can copy %s to other nodes, and if the HSM fails without a backup, %s lost.",
+			inflect(n, "it", "them"), inflect(n, "it is", "they are")).
 		addRemedy("Accept that %s there, or create a new key that can be copied and use it instead.", inflect(n, "it stays", "they stay"))
 	if k := keys[0]; n == 1 {
 		return []Problem{p.withText("The key %s cannot be copied from %s.", KeyName(k.Key), words.And(k.Holders)).

@@ -15,7 +15,8 @@ var nodeStolen = define(Kind{Code: "node_stolen", severity: Bad, Plain: true, li
 	remedy: "Replace the keys, revoke their certificates, and mark them as resolved on the page Stolen nodes."})
 
 func (v *Situation) theftProblems() (list []Problem) {
-	for _, r := range v.State.Stolen {
+	for _, key := range slices.Sorted(maps.Keys(v.State.Stolen)) {
+		r := v.State.Stolen[key]
 		if n := r.Open(); n > 0 {
 			list = append(list, nodeStolen.problem("", r.Node).
 				withText("%s of %s, which was declared stolen, may be compromised.", words.Plural(n, "key"), r.Node))

@@ -23,8 +23,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// A Situation is what this node knows at one moment: what pages, banner and the API's status are made
-// of. It is plain data, so that tests can make any.
+// A Situation holds what this node knows at one moment. Pages, metrics and the status in the API are derived from it.
 type Situation struct {
 	Now     time.Time
 	Node    string
@@ -39,10 +38,10 @@ type Situation struct {
 	Audit audit.AuditStatus
 
 	Removed         time.Time        // since when this node knows that it was removed; zero: it is a member
-	Left            *node.LeftBehind // how it was left behind, if it was
-	Apart           *node.LeftBehind // a node that rules without this one, which has a majority, too
+	Left            *node.LeftBehind // set if the cluster was forced to continue without this node
+	Apart           *node.LeftBehind // a node that was forced to continue without this one, which also has a majority
 	AdminOpen       bool
-	AdminRefused    error         // why the admin token does not take the stored code
+	AdminRefused    error         // why the admin token rejects the stored code
 	ClockLimit      time.Duration // how far clocks may be apart
 	CertificateEnds time.Time     // of this node's TLS certificate
 	OwnerEnds       time.Time
@@ -59,8 +58,8 @@ type Situation struct {
 
 	Coverage []coverage.KeyCoverage
 	Summary  coverage.Summary
-	Waiting  []keysync.Waiting // keys that do not travel before a person has said so
-	Turn     uint64            // of Coverage
+	Waiting  []keysync.Waiting // keys that are not copied until a user decides
+	Turn     uint64            // changes whenever Coverage does
 	Tasks    []issuing.Task    // certificates that expire or are missing on this node
 	CAs      []issuing.CA      // keys on this node with a valid CA certificate
 
@@ -69,17 +68,20 @@ type Situation struct {
 	Failing []cluster.NoticeRecipient // recipients of notifications that keep failing
 	Outlets []notify.Outlet           // the recipients of this node
 
-	backedUp func() catalog.Coverage // nil: see BackedUp
-	keyless  bool                    // see LookHere
+	backedUp  func() catalog.Coverage // nil: see BackedUp
+	localOnly bool                    // see LookHere
 }
 
-// LookHere is Look without the comparison of keys and backups, which takes long in a large cluster. It is enough for the problems
-// of Local kinds.
+// LookHere is like Look, but skips the comparison of keys and backups, which is slow in a large cluster.
+// Its result is sufficient for the problems of Local kinds.
 func (s *Source) LookHere(m *node.Member) *Situation {
 	v := &Situation{
-		Now: time.Now(), Node: m.Name(), State: m.State(), Status: m.Cluster.Status(), Slots: m.Slots.Here(), Limits: m.Modules.KeyLimits(), Needs: m.Custody.Needs(),
-		Modules: m.Node().ModuleHealth(), Seen: map[string]acts.Seen{}, AdminOpen: m.Identity.Open(), Swappable: m.Node().Swappable(), Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(),
-		keyless: true, Failing: failingRecipients(m), Audit: m.Trail.Status(), AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, ClockLimit: m.Settings.ClockLimit(),
+		Now: time.Now(), Node: m.Name(), State: m.State(), Status: m.Cluster.Status(), localOnly: true,
+		Slots: m.Slots.Here(), Limits: m.Modules.KeyLimits(), Needs: m.Custody.Needs(), Modules: m.Node().ModuleHealth(),
+		Seen: map[string]acts.Seen{}, AdminOpen: m.Identity.Open(), Swappable: m.Node().Swappable(),
+		Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(),
+		Failing: failingRecipients(m), Audit: m.Trail.Status(), ClockLimit: m.Settings.ClockLimit(),
+		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},
 	}
 	v.backedUp = s.backups.of(v.State)
 	if s.Console != nil {
@@ -89,7 +91,6 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 	if r := m.Node().Reporter(); r != nil {
 		v.Outlets = r.Outlets()
 	}
-	v.AppHolds = map[string]map[string]apps.Hold{}
 	for name, a := range v.State.Apps {
 		v.AppHolds[name] = m.Apps.Holds(name)
 		if !a.On(v.Node) {
@@ -119,15 +120,15 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 	return v
 }
 
-// Names are the nodes of the cluster, in order.
+// Names returns the sorted names of the cluster's nodes.
 func (v *Situation) Names() []string { return slices.Sorted(maps.Keys(v.State.Nodes)) }
 
-// Silent are the nodes that do not answer, in order.
+// Silent returns the sorted names of the nodes that are offline.
 func (v *Situation) Silent() []string {
 	return slices.DeleteFunc(v.Names(), func(n string) bool { return v.Seen[n].Answers })
 }
 
-// NeedsOf returns what a node is waiting for from custodians, or nothing if it does not answer.
+// NeedsOf returns the shares that a node needs from custodians, or nil if it is offline.
 func (v *Situation) NeedsOf(name string) []acts.ShareNeed {
 	if name == v.Node {
 		return v.Needs
@@ -138,7 +139,7 @@ func (v *Situation) NeedsOf(name string) []acts.ShareNeed {
 	return v.Seen[name].Health.Needs
 }
 
-// Votes are those of the cluster, and of how many this node has an answer.
+// Votes counts the voters of the cluster, and those that this node reaches.
 func (v *Situation) Votes() coverage.Votes {
 	return coverage.CountVotes(v.Status.Voters, func(name string) bool { return v.Seen[name].Answers })
 }
@@ -156,7 +157,7 @@ func (v *Situation) Active() int {
 
 // Seats counts the open slots of any node, and all of its slots.
 func (v *Situation) Seats(name string) (active, total int) {
-	if name == v.Node { // known better here than by the cluster
+	if name == v.Node { // the local state is newer than the replicated one
 		return v.Active(), len(v.Slots)
 	}
 	for _, slot := range v.State.Slots {
@@ -172,7 +173,7 @@ func (v *Situation) Seats(name string) (active, total int) {
 	return active, total
 }
 
-// Forecasts tells of each node what happens if it restarts now, this node first.
+// Forecasts returns for each node what would happen if it restarted now, this node first.
 func (v *Situation) Forecasts() []coverage.Forecast {
 	around := coverage.Surroundings{Seen: v.Seen, Voters: v.Status.Voters}
 	var list []coverage.Forecast
@@ -189,7 +190,7 @@ func (v *Situation) Forecasts() []coverage.Forecast {
 
 func (v *Situation) relative(t time.Time) string { return words.Relative(t, v.Now) }
 
-// WhoCan returns what is needed to find out who can use a key.
+// WhoCan returns the input for explaining who can use a key.
 func (v *Situation) WhoCan() explain.Snapshot {
 	return explain.Snapshot{State: v.State, Now: v.Now, Offline: v.Silent()}
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 )
 
-// A Source gathers the situation of a node for one answer after the other, and keeps what takes long to find. Situations share
-// that, so their readers must not change or sort what is in them.
+// A Source gathers the situations of a node, and caches the parts that are slow to compute. Situations share those parts,
+// so callers must not change or sort their contents.
 type Source struct {
 	Console *webcert.Store // nil: the console has no certificate from files
 
@@ -29,45 +29,45 @@ type Source struct {
 	findings   findingsCache
 }
 
-// Coverage compares all keys. The number changes whenever the result looks different.
+// Coverage compares all keys. The number changes whenever the visible result does.
 func (s *Source) Coverage(m *node.Member) ([]coverage.KeyCoverage, coverage.Summary, uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.coverage.Of(m.State(), m.Peers.Seen, time.Now())
 }
 
-// Look gathers the situation. It asks no HSM and no other node.
+// Look gathers the situation. It queries no HSM and no other node.
 func (s *Source) Look(m *node.Member) *Situation {
 	return s.Complete(func() *Situation { return s.LookHere(m) })
 }
 
-// Complete adds the comparison of keys and backups to the situation that look returns. It calls look when it is this reader's turn,
-// so that nobody makes the caches go back to an earlier state.
+// Complete adds the comparison of keys and backups to the situation that look returns. It calls look under the lock,
+// so that the caches never go back to an earlier state.
 func (s *Source) Complete(look func() *Situation) *Situation {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	v := look()
 	v.Coverage, v.Summary, v.Turn = s.coverage.Of(v.State, func(name string) acts.Seen { return v.Seen[name] }, v.Now)
-	v.Waiting, v.backedUp, v.keyless = s.waiting.of(v.State, v.Now), s.backups.of(v.State), false
+	v.Waiting, v.backedUp, v.localOnly = s.waiting.of(v.State, v.Now), s.backups.of(v.State), false
 	return v
 }
 
-// A waitingCache keeps what waits for as long as the state is the same, and not long: packages expire without a change of it.
+// A waitingCache holds the waiting keys of one state. It also expires, because packages expire without a change of the state.
 type waitingCache struct {
-	keys  keysync.WaitingCache
-	state *cluster.State
-	made  time.Time
-	list  []keysync.Waiting
+	keys    keysync.WaitingCache
+	state   *cluster.State
+	updated time.Time
+	list    []keysync.Waiting
 }
 
 func (c *waitingCache) of(s *cluster.State, now time.Time) []keysync.Waiting {
-	if s != c.state || now.Sub(c.made).Abs() >= coverage.CacheAge {
-		c.state, c.made, c.list = s, now, c.keys.Of(s, now)
+	if s != c.state || now.Sub(c.updated).Abs() >= coverage.CacheAge {
+		c.state, c.updated, c.list = s, now, c.keys.Of(s, now)
 	}
 	return c.list
 }
 
-// A backupsCache keeps the verdict on the backups of the last state.
+// A backupsCache holds the backup coverage of the last state.
 type backupsCache struct {
 	mu      sync.Mutex
 	keys    catalog.Cache
@@ -75,7 +75,7 @@ type backupsCache struct {
 	verdict catalog.Coverage
 }
 
-// of returns a function that judges the backups when it is first called.
+// of returns a function that computes the backup coverage when it is first called.
 func (c *backupsCache) of(s *cluster.State) func() catalog.Coverage {
 	return sync.OnceValue(func() catalog.Coverage {
 		c.mu.Lock()
@@ -87,7 +87,7 @@ func (c *backupsCache) of(s *cluster.State) func() catalog.Coverage {
 	})
 }
 
-// An identitiesCache keeps what the identity certificates of the nodes say.
+// An identitiesCache holds the expiry and the missing host name of each node's identity certificate.
 type identitiesCache struct {
 	mu      sync.Mutex
 	nodes   map[string]cluster.Node

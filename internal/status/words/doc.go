@@ -1,3 +1,3 @@
-// Package words says in plain English what the console shows: states as marks, acts of the audit trail, times, numbers and lists.
+// Package words formats values for display: states as marks, actions of the audit log, times, numbers and lists.
 // Everything in it is a pure function; templates call them by the names in Functions.
 package words

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Functions are what templates can call of this package.
+// Functions holds the functions of this package that templates can call.
 var Functions = template.FuncMap{
 	"ago":             func(t time.Time) template.HTML { return timeTag(t, time.Now()) },
 	"lasting":         func(t time.Time) template.HTML { return lastingTag(t, time.Now()) },

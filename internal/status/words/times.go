@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// Relative says how long ago, or in how long, something is: "6 min ago", "in 3 days".
+// Relative returns the distance from now to t: "6 min ago", "in 3 days".
 func Relative(t, now time.Time) string {
 	d := now.Sub(t)
 	switch {
@@ -22,7 +22,7 @@ func Relative(t, now time.Time) string {
 	return Span(d) + " ago"
 }
 
-// Span is a length of time, as roughly as people say it.
+// Span returns a rounded duration, such as "6 min".
 func Span(d time.Duration) string {
 	switch {
 	case d < time.Second:
@@ -39,10 +39,10 @@ func Span(d time.Duration) string {
 	return Plural(int(math.Round(d.Hours()/24/365)), "year")
 }
 
-// Absolute is an instant as it is written in logs.
+// Absolute formats an instant as in logs.
 func Absolute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
-// timeTag shows an instant relative to now, with the absolute one where browsers show titles.
+// timeTag shows an instant relative to now, with the absolute time as its tooltip.
 func timeTag(t, now time.Time) template.HTML {
 	if t.IsZero() {
 		return `<span class="muted">never</span>`
@@ -50,7 +50,7 @@ func timeTag(t, now time.Time) template.HTML {
 	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s">%s</time>`, t.UTC().Format(time.RFC3339), Absolute(t), Relative(t, now)))
 }
 
-// lastingTag says how long something has been so: "for 6 min", or "just now".
+// lastingTag shows the time since t: "for 6 min", or "just now".
 func lastingTag(t, now time.Time) template.HTML {
 	if t.IsZero() {
 		return ""
@@ -62,7 +62,7 @@ func lastingTag(t, now time.Time) template.HTML {
 	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s">%s</time>`, t.UTC().Format(time.RFC3339), Absolute(t), words))
 }
 
-// dateTag shows an instant absolute, for what people write down.
+// dateTag shows the absolute date and time.
 func dateTag(t time.Time) template.HTML {
 	return template.HTML(fmt.Sprintf(`<time datetime="%s">%s</time>`, t.UTC().Format(time.RFC3339), t.UTC().Format("2006-01-02 15:04 UTC")))
 }
@@ -72,7 +72,7 @@ func clockTag(t time.Time) template.HTML {
 	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s">%s</time>`, t.UTC().Format(time.RFC3339Nano), Absolute(t), t.UTC().Format("15:04:05 UTC")))
 }
 
-// size is a number of bytes for people.
+// size formats a number of bytes.
 func size(n int64) string {
 	switch {
 	case n < 10_000:
@@ -126,7 +126,7 @@ func capital(s string) string {
 	return string(unicode.ToUpper(r)) + s[size:]
 }
 
-// Stopped ends a text with a full stop, where it has none.
+// Stopped ends a text with a full stop, unless it ends with punctuation.
 func Stopped(s string) string {
 	if s != "" && !strings.ContainsAny(s[len(s)-1:], ".!?:") {
 		s += "."
@@ -134,7 +134,7 @@ func Stopped(s string) string {
 	return s
 }
 
-// Grouped cuts a long hexadecimal string into groups that people can compare.
+// Grouped splits a long hexadecimal string into groups of four, for easier comparison.
 func Grouped(s string) string {
 	var b strings.Builder
 	for i, r := range s {
@@ -146,10 +146,10 @@ func Grouped(s string) string {
 	return b.String()
 }
 
-// short is the beginning of a fingerprint, enough to tell keys apart by eye.
+// short returns the beginning of a fingerprint, enough to distinguish keys.
 func short(fingerprint string) string { return Grouped(fingerprint[:min(len(fingerprint), 12)]) }
 
-// milliseconds is how long something took.
+// milliseconds formats a duration given in milliseconds.
 func milliseconds(ms int) string {
 	if ms < 1000 {
 		return fmt.Sprintf("%d ms", ms)

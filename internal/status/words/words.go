@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -29,7 +30,7 @@ type Mark struct {
 	Word string
 }
 
-// toneIcon is the icon of a banner.
+// toneIcon returns the icon of a banner.
 func toneIcon(tone string) string {
 	switch tone {
 	case OK, Warn:
@@ -40,12 +41,12 @@ func toneIcon(tone string) string {
 	return "info"
 }
 
-// SeatMark is the state of a node's token in a slot.
+// SeatMark returns the mark for the state of a node's token in a slot.
 func SeatMark(state cluster.SeatState, mode string) Mark {
 	switch {
 	case state == cluster.Active:
 		return Mark{OK, "ok", "Active"}
-	case state == cluster.Down && mode != cluster.Generated: // it waits for people
+	case state == cluster.Down && mode != cluster.Generated: // it waits for its code
 		return Mark{Warn, "wait", "Closed"}
 	case state == cluster.Down:
 		return Mark{Bad, "bad", "Closed"}
@@ -53,7 +54,7 @@ func SeatMark(state cluster.SeatState, mode string) Mark {
 	return Mark{Bad, "bad", "Not working"}
 }
 
-// modeWord is who keeps the code of a slot.
+// modeWord names an authentication mode.
 func modeWord(mode string) string {
 	switch mode {
 	case cluster.Generated:
@@ -68,8 +69,8 @@ func modeWord(mode string) string {
 	return mode
 }
 
-// TravelWords say how the keys of a slot are synchronized. The words that the cluster has for a policy stand in the audit
-// trail, which all versions compute alike, so pages have their own.
+// TravelWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package cluster
+// is hashed into the audit log and cannot change.
 func TravelWords(p cluster.SyncPolicy) string {
 	words := []string{"Keys are synchronized by package file"}
 	switch p.Mode {
@@ -109,7 +110,7 @@ func TravelWords(p cluster.SyncPolicy) string {
 	return strings.Join(words, "; ")
 }
 
-// wayMark is what becomes of a key that a node lacks.
+// wayMark shows how a key gets to a node that lacks it.
 func wayMark(s coverage.WayState) Mark {
 	switch s {
 	case coverage.WayDue:
@@ -136,7 +137,7 @@ func wayMark(s coverage.WayState) Mark {
 	return Mark{Bad, "bad", "Cannot be copied"}
 }
 
-// RoleWord is the name of a role.
+// RoleWord returns the display name of a role.
 func RoleWord(role string) string {
 	switch role {
 	case cluster.SecurityOfficer:
@@ -153,7 +154,7 @@ func RoleWord(role string) string {
 	return role
 }
 
-// RolesWords are the roles of an account, each with the slots it is for.
+// RolesWords returns the roles of an account, each with its slots.
 func RolesWords(roles []cluster.RoleGrant) []string {
 	if len(roles) == 0 {
 		return []string{"No role"}
@@ -168,7 +169,7 @@ func RolesWords(roles []cluster.RoleGrant) []string {
 	return words
 }
 
-// PresenceMark is whether a node has a key.
+// PresenceMark shows whether a node has a key.
 func PresenceMark(p coverage.Presence) Mark {
 	switch p {
 	case coverage.Present:
@@ -193,7 +194,7 @@ func PresenceMark(p coverage.Presence) Mark {
 	return Mark{Mute, "unknown", string(p)}
 }
 
-// destroyedMark is whether a node has destroyed a key by order.
+// destroyedMark shows whether a node has destroyed a key as requested.
 func destroyedMark(d cluster.Destroyed) Mark {
 	switch {
 	case !d.Time.IsZero():
@@ -204,7 +205,7 @@ func destroyedMark(d cluster.Destroyed) Mark {
 	return Mark{Warn, "warn", "Not yet"}
 }
 
-// resultMark is how an act in the audit trail ended.
+// resultMark shows the result of an action in the audit log.
 func resultMark(result string) Mark {
 	switch result {
 	case cluster.Done:
@@ -219,7 +220,6 @@ func resultMark(result string) Mark {
 	return Mark{Mute, "unknown", result}
 }
 
-// packageMark is how far a package has come.
 func packageMark(s coverage.PackageState) Mark {
 	switch s {
 	case coverage.PackageImported:
@@ -240,7 +240,7 @@ func packageMark(s coverage.PackageState) Mark {
 	return Mark{Mute, "unknown", string(s)}
 }
 
-// wayWord is who carries a package.
+// wayWord says how a package is transferred.
 func wayWord(auto bool) string {
 	if auto {
 		return "automatic"
@@ -278,7 +278,7 @@ func JobWord(kind string) string {
 	return kind
 }
 
-// jobNoun is what a job counts.
+// jobNoun returns the unit that a job counts.
 func jobNoun(kind string) string {
 	if kind == "activate" {
 		return "token"
@@ -286,7 +286,7 @@ func jobNoun(kind string) string {
 	return "key"
 }
 
-// keyMark is what became of a key of a package.
+// keyMark shows the result of importing a key of a package.
 func keyMark(r syncpkg.Result) Mark {
 	switch r {
 	case syncpkg.Imported:
@@ -299,7 +299,7 @@ func keyMark(r syncpkg.Result) Mark {
 	return Mark{Bad, "bad", "Failed"}
 }
 
-// previewMark is what would become of a key of a package.
+// previewMark shows what an import would do with a key of a package.
 func previewMark(action string) Mark {
 	switch action {
 	case keysync.ActionImport:
@@ -312,7 +312,6 @@ func previewMark(action string) Mark {
 	return Mark{Warn, "warn", "Conflict"}
 }
 
-// tokenMark is what a token is used for.
 func tokenMark(t modules.TokenView) Mark {
 	switch {
 	case t.Use == modules.UseSlot && !t.LoggedIn && !t.CodeLocked && !t.CodeFinalTry:
@@ -329,7 +328,7 @@ func tokenMark(t modules.TokenView) Mark {
 	return Mark{Warn, "wait", "Closed"}
 }
 
-// CertificateMark is how the certificate of an owner or a node stands.
+// CertificateMark shows the state of an owner or node certificate.
 func CertificateMark(s node.CertState) Mark {
 	switch s {
 	case node.CertValid:
@@ -360,7 +359,7 @@ func AbilityMark(ok bool) Mark {
 	return Mark{Mute, "missing", "No"}
 }
 
-// MemberMark is how far a node has come in joining, and whether it answers.
+// MemberMark shows whether a node is joining, online or offline.
 func MemberMark(n cluster.Node, seen acts.Seen) Mark {
 	switch {
 	case n.Status == cluster.Initializing:
@@ -373,7 +372,7 @@ func MemberMark(n cluster.Node, seen acts.Seen) Mark {
 	return Mark{OK, "ok", "Online"}
 }
 
-// deliveryWord is how an application gets the codes of its slots.
+// deliveryWord says how an application gets the codes of its slots.
 func deliveryWord(d cluster.Delivery) string {
 	switch d.Kind {
 	case cluster.DeliverFile:
@@ -384,7 +383,7 @@ func deliveryWord(d cluster.Delivery) string {
 	return "not from Keyferry"
 }
 
-// restartWord is how an application is restarted.
+// restartWord says how an application is restarted.
 func restartWord(r cluster.Restart) string {
 	switch r.Kind {
 	case cluster.RestartCommand:
@@ -399,10 +398,49 @@ func restartWord(r cluster.Restart) string {
 	return "not restarted by Keyferry"
 }
 
-// deletionMark is what becomes of a key that a program has deleted on one node.
+// deletionMark shows what happens next to a key that a program has deleted on one node.
 func deletionMark(d coverage.Deletion) Mark {
 	if d.Undecided() {
 		return Mark{Bad, "bad", "Awaiting your decision"}
 	}
 	return Mark{Warn, "wait", "Other nodes will follow"}
+}
+
+func hsmMark(h hsms.HSM) Mark {
+	switch {
+	case h.Offline:
+		return Mark{Mute, "unknown", "Node offline"}
+	case h.Disabled:
+		return Mark{Mute, "none", "Disabled"}
+	case !h.Up:
+		return Mark{Bad, "bad", "Not connected"}
+	}
+	return Mark{OK, "ok", "Connected"}
+}
+
+// connectedMark shows whether a token is connected and active.
+func connectedMark(h hsms.HSM, t hsms.Token) Mark {
+	switch {
+	case h.Offline:
+		return Mark{Mute, "unknown", "Unknown"}
+	case !t.Connected:
+		return Mark{Bad, "bad", "Not connected"}
+	case t.Open:
+		return Mark{OK, "ok", "Connected, active"}
+	case t.Slot == "" && !t.Admin:
+		return Mark{Mute, "free", "Connected, not used"}
+	}
+	return Mark{Warn, "wait", "Connected, closed"}
+}
+
+func escrowMark(state cluster.EscrowVerdict) Mark {
+	switch state {
+	case cluster.EscrowVerified:
+		return Mark{OK, "ok", "Verified"}
+	case cluster.EscrowSelfVerified:
+		return Mark{OK, "ok", "Verified by its own node"}
+	case cluster.EscrowFailed:
+		return Mark{Bad, "bad", "Failed"}
+	}
+	return Mark{Warn, "wait", "Not verified"}
 }

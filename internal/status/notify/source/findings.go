@@ -12,13 +12,13 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// see turns a situation into findings: all, or those that only its node knows of. An open notice is over if it is not among
-// them although it would be.
-func see(v *situation.Situation, all bool, open []cluster.Notice) (s notify.Observation) {
+// observe returns the problems of a situation: all, or only those of Local kinds. An open notice is resolved if its problem
+// is not listed although it would be visible.
+func observe(v *situation.Situation, all bool, open []cluster.Notice) (s notify.Observation) {
 	console, listed := v.State.Nodes[v.Node].WebURL, map[string]bool{}
 	for _, p := range situation.Separate(v.Problems()) {
 		if !listed[p.ID] && (all || situation.KindOf(p.Kind).Local) {
-			s.Found = append(s.Found, finding(p, v.Node, console))
+			s.Found = append(s.Found, convert(p, v.Node, console))
 		}
 		listed[p.ID] = true
 	}
@@ -37,11 +37,11 @@ func see(v *situation.Situation, all bool, open []cluster.Notice) (s notify.Obse
 	return s
 }
 
-// details stands in for a remedy that could name a key.
-const details = "The console shows the details and what to do."
+// genericRemedy replaces a remedy that could name a key.
+const genericRemedy = "The console shows the details and what to do."
 
-// finding is a problem as a node has found it. Its text reaches all recipients only if its kind is declared free of key labels.
-func finding(p situation.Problem, node, console string) notify.Problem {
+// convert converts a problem that a node has found. Its text reaches all recipients only if its kind is declared free of key labels.
+func convert(p situation.Problem, node, console string) notify.Problem {
 	kind := situation.KindOf(p.Kind)
 	p = p.ForOthers(node)
 	f := notify.Problem{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: acts.Line(p.Subject), Severity: p.Severity, Passing: p.Passing(),
@@ -54,12 +54,12 @@ func finding(p situation.Problem, node, console string) notify.Problem {
 	}
 	if !kind.Plain {
 		f.Labeled = notify.Wording{Text: f.Wording.Text, Remedy: f.Wording.Remedy}
-		f.Wording.Text, f.Wording.Remedy = kind.Sentence(f.Node, f.Subject), details
+		f.Wording.Text, f.Wording.Remedy = kind.Sentence(f.Node, f.Subject), genericRemedy
 	}
 	return f
 }
 
-// describe words a notice without its problem.
+// describe returns the wording of a notice whose problem is not at hand.
 func describe(n cluster.Notice, state *cluster.State, console string, now time.Time) notify.Wording {
 	w, path := notify.Wording{Text: situation.KindOf(n.Kind).Sentence(n.Node, n.Subject)}, "/"
 	if n.Kind == notify.KindApproval {
@@ -67,7 +67,7 @@ func describe(n cluster.Notice, state *cluster.State, console string, now time.T
 	}
 	switch {
 	case n.Ended.IsZero():
-		w.Remedy = details
+		w.Remedy = genericRemedy
 	case n.Kind == notify.KindApproval:
 		w.Text = requestEnd(state, n.Subject, now)
 	}

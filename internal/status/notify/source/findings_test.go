@@ -81,7 +81,7 @@ func after(changes ...change) *situation.Situation {
 
 func find(t *testing.T, v *situation.Situation, kind string) notify.Problem {
 	t.Helper()
-	found := see(v, true, nil).Found
+	found := observe(v, true, nil).Found
 	i := slices.IndexFunc(found, func(f notify.Problem) bool { return f.Kind == kind })
 	if i < 0 {
 		t.Fatalf("no %s in %+v", kind, found)
@@ -111,10 +111,10 @@ func TestHiddenIsNotOver(t *testing.T) {
 	} {
 		f := find(t, after(c.begins), c.kind)
 		open := []cluster.Notice{{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject}}
-		if s := see(after(c.hidden...), true, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, func(g notify.Problem) bool { return g.ID == f.ID }) {
+		if s := observe(after(c.hidden...), true, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, func(g notify.Problem) bool { return g.ID == f.ID }) {
 			t.Errorf("%s is not hidden: %+v", c.kind, s)
 		}
-		if s := see(after(), true, open); len(s.Over) != 1 {
+		if s := observe(after(), true, open); len(s.Over) != 1 {
 			t.Errorf("%s does not end: %+v", c.kind, s)
 		}
 	}
@@ -123,7 +123,7 @@ func TestHiddenIsNotOver(t *testing.T) {
 // A node that is offline with all keys does not keep a gap open that another node has closed.
 func TestGapEndsBesideAnOfflineNode(t *testing.T) {
 	f := find(t, after(lacksKey), "keys_missing")
-	if s := see(after(offline), true, []cluster.Notice{{ID: f.ID, Kind: f.Kind}}); len(s.Over) != 1 {
+	if s := observe(after(offline), true, []cluster.Notice{{ID: f.ID, Kind: f.Kind}}); len(s.Over) != 1 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -132,7 +132,7 @@ func TestIDIsTheSameEverywhere(t *testing.T) {
 	alone := find(t, after(seat(cluster.Down)), "slot_closed")
 	onItsNode := find(t, after(closedHere, func(v *situation.Situation) { v.Node, v.Now = "node2", v.Now.Add(time.Hour) }), "slot_closed")
 	var both []string
-	for _, f := range see(after(seat(cluster.Down), closedHere), true, nil).Found {
+	for _, f := range observe(after(seat(cluster.Down), closedHere), true, nil).Found {
 		if f.Kind == "slot_closed" {
 			both = append(both, f.ID)
 		}
@@ -163,7 +163,7 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 	}
 	kinds, labeled := map[string]bool{}, map[string]bool{}
 	for _, v := range []*situation.Situation{after(lacksKey, expires, request, moduleDown, others), after(seat(cluster.Broken), closedHere, noMajority), after(offline)} {
-		for _, f := range see(v, true, nil).Found {
+		for _, f := range observe(v, true, nil).Found {
 			if kinds[f.Kind] = true; strings.Contains(f.Labeled.Text+f.Labeled.Remedy, canary) {
 				labeled[f.Kind] = true
 			}
@@ -241,7 +241,7 @@ func TestEndsAfterAStart(t *testing.T) {
 	v.Now = v.State.Approvals["r1"].Expires
 	open := []cluster.Notice{{ID: "known", Kind: notify.KindApproval, Subject: "r1"}, {ID: "newer", Kind: notify.KindApproval, Subject: "r2"},
 		{ID: "module", Kind: "module_down", Node: "node1", Subject: "r1"}}
-	if over := see(v, true, knownRequests(v.State, open)).Over; !slices.Equal(over, []string{"known"}) {
+	if over := observe(v, true, knownRequests(v.State, open)).Over; !slices.Equal(over, []string{"known"}) {
 		t.Errorf("over: %v", over)
 	}
 }

@@ -17,10 +17,10 @@ import (
 	"github.com/keyferry/keyferry/node/nodekey"
 )
 
-// protocol is the first in which nodes send notifications and replicate their ledger.
+// protocol is the first version in which nodes send notifications and replicate their ledger.
 const protocol = 4
 
-// Attach gives a node its reporter and its findings, which look through the same source as the pages. The caller runs the reporter.
+// Attach gives a node its reporter and its findings, which use the same source as the pages. The caller runs the reporter.
 func Attach(n *node.Node, source *situation.Source, log *slog.Logger) {
 	n.SetFindings(source.Findings)
 	n.SetReporter(notify.NewReporter(n.Name(), &host{node: n, source: source}, n.NotifyTiming(), log))
@@ -73,7 +73,7 @@ func (h *host) Standing() notify.NodeState {
 	return s
 }
 
-// role is that of a running member. While the leader may be an older node, the first upgraded one that answers stands in for it.
+// role returns the role of a running member. While the leader may be an older node, the first upgraded node that is online replaces it.
 func role(state *cluster.State, status cluster.Status, answering []string) notify.Role {
 	before := func(name string) bool { return name < status.Node && state.Nodes[name].Protocol >= protocol }
 	switch {
@@ -93,16 +93,16 @@ func (h *host) Look(all bool, open []cluster.Notice) notify.Observation {
 	m, err := h.member()
 	switch {
 	case errors.Is(err, nodekey.ErrSealed):
-		return notify.Observation{Found: []notify.Problem{finding(situation.Sealed(h.node.Name()), h.node.Name(), "")}}
+		return notify.Observation{Found: []notify.Problem{convert(situation.Sealed(h.node.Name()), h.node.Name(), "")}}
 	case err != nil:
 		return notify.Observation{}
 	case time.Since(h.since) < h.node.NotifyTiming().Settle: // it has not tried everything yet
 		open = knownRequests(m.State(), open)
 	}
 	if all {
-		return see(h.source.Look(m), all, open)
+		return observe(h.source.Look(m), all, open)
 	}
-	return see(h.source.LookHere(m), all, open)
+	return observe(h.source.LookHere(m), all, open)
 }
 
 func (h *host) Describe(n cluster.Notice) notify.Wording {

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// requests are those that wait for somebody to approve them. Their object and detail can name keys.
+// requests returns the requests that wait for approval. Their object and detail can name keys.
 func requests(v *situation.Situation, console string) (list []notify.Problem) {
 	for _, key := range slices.Sorted(maps.Keys(v.State.Approvals)) {
 		a := v.State.Approvals[key]
@@ -23,9 +23,10 @@ func requests(v *situation.Situation, console string) (list []notify.Problem) {
 		}
 		id, asks := situation.Request(a.ID), a.Asker.Name+a.Asker.Via()+" asks for approval: "
 		remedy := fmt.Sprintf("Approve or reject request %s. It expires at %s.", a.ID, a.Expires.UTC().Format("2006-01-02 15:04 UTC"))
+		labeled := strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, words.PolicyWord(a.Act), a.Object, a.Detail))
 		list = append(list, notify.Problem{ID: id.ID, Kind: id.Kind, Subject: id.Subject, Severity: situation.Info,
 			Wording: notify.Wording{Text: asks + action(a) + ".", Remedy: remedy, URL: console + paths.Approval(a.ID)},
-			Labeled: notify.Wording{Text: situation.Clip(strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, words.PolicyWord(a.Act), a.Object, a.Detail))), Remedy: remedy}})
+			Labeled: notify.Wording{Text: situation.Clip(labeled), Remedy: remedy}})
 	}
 	return list
 }
@@ -64,7 +65,7 @@ func outcome(s *cluster.State, a cluster.Approval, now time.Time) string {
 	}
 }
 
-// requestEnd says how a request has ended, if the state still knows.
+// requestEnd says how a request has ended, if the state still has it.
 func requestEnd(s *cluster.State, id string, now time.Time) string {
 	if a, known := s.Approvals[id]; known {
 		if how := outcome(s, a, now); how != "" {

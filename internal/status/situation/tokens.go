@@ -17,7 +17,7 @@ type Token struct {
 	Online bool // if not, its State is the last one that was reported
 }
 
-// Tokens are those of one slot, by node.
+// Tokens holds the tokens of one slot, ordered by node.
 type Tokens []Token
 
 // SlotLabels returns the slots of the cluster in order, with those of this node that the cluster does not know yet.
@@ -30,7 +30,7 @@ func (v *Situation) SlotLabels() []string {
 	return slices.Compact(labels)
 }
 
-// Tokens returns the tokens of a slot. Of its own, this node knows better than the cluster.
+// Tokens returns the tokens of a slot. For this node, it uses the local state, which is newer.
 func (v *Situation) Tokens(label string) Tokens {
 	var list Tokens
 	if i := slices.IndexFunc(v.Slots, func(s slots.View) bool { return s.Label == label }); i >= 0 {
@@ -42,19 +42,20 @@ func (v *Situation) Tokens(label string) Tokens {
 		}
 		held := v.State.Keys[label][name]
 		list = append(list, Token{slots.View{Label: label, Node: name, Module: s.Module, Serial: s.Serial, Mode: s.Mode, State: s.State, Reason: s.Reason,
-			Keys: len(held.Keys), Loose: held.Loose, Listed: held.Reported, Min: s.MinCode, Max: s.MaxCode, Waits: s.Waits, CodeFacts: s.CodeFacts}, v.Seen[name].Answers})
+			Keys: len(held.Keys), Loose: held.Loose, Listed: held.Reported,
+			Min: s.MinCode, Max: s.MaxCode, Waits: s.Waits, CodeFacts: s.CodeFacts}, v.Seen[name].Answers})
 	}
 	slices.SortFunc(list, func(a, b Token) int { return cmp.Compare(a.Node, b.Node) })
 	return list
 }
 
-// AuthMode is its authentication mode as people choose it, which may be slots.Kept.
+// AuthMode returns the authentication mode as users choose it, which may be slots.Kept.
 func (t Token) AuthMode() string { return slots.ModeOf(t.Mode, t.CodeFacts) }
 
 // Active reports whether the slot is known to be active on the node.
 func (t Token) Active() bool { return t.Online && t.State == cluster.Active }
 
-// NeedsCode reports whether somebody can activate it with its code.
+// NeedsCode reports whether a user can activate the token with its code.
 func (t Token) NeedsCode() bool {
 	return t.Online && t.State == cluster.Down && t.Mode == cluster.Manual
 }
@@ -70,12 +71,12 @@ func (t Token) Generated() bool { return t.Mode == cluster.Generated }
 // Stored reports whether the node stores the code.
 func (t Token) Stored() bool { return t.Generated() || t.Kept }
 
-// StoredCodeWorks reports whether the node can change the code without being told the current one.
+// StoredCodeWorks reports whether the node can change the code without a user entering the current one.
 func (t Token) StoredCodeWorks() bool {
 	return t.Stored() && t.State == cluster.Active && !t.CodeRefused
 }
 
-// Mark is its state in a word or two.
+// Mark returns the state of the token.
 func (t Token) Mark() words.Mark {
 	switch {
 	case !t.Online:
@@ -113,7 +114,7 @@ func (l Tokens) In(mode string) Tokens {
 	return l.Where(func(t Token) bool { return t.AuthMode() == mode })
 }
 
-// SomeNodes are nodes that a sentence names if they are few, and counts otherwise.
+// SomeNodes holds node names. It prints them if they are few, and their count otherwise.
 type SomeNodes []string
 
 func (n SomeNodes) String() string {
@@ -123,7 +124,7 @@ func (n SomeNodes) String() string {
 	return words.And(n)
 }
 
-// A TokenGroup is the nodes whose tokens have something in common.
+// A TokenGroup holds the nodes whose tokens have the same Value.
 type TokenGroup[T comparable] struct {
 	Value T
 	Nodes SomeNodes
@@ -151,7 +152,7 @@ func (l Tokens) States() []TokenGroup[words.Mark] {
 // Modes groups the nodes by the AuthMode of their token.
 func (l Tokens) Modes() []TokenGroup[string] { return groupTokens(l, Token.AuthMode) }
 
-// Unguarded returns the nodes that activate the slot automatically, although it needs people on others.
+// Unguarded returns the nodes that activate the slot automatically, although other nodes need users to do so.
 func (l Tokens) Unguarded() SomeNodes {
 	if stored := l.Where(Token.Stored); len(stored) < len(l) {
 		return stored.Nodes()

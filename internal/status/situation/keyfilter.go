@@ -11,15 +11,15 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A KeyFilter says which keys are wanted.
+// A KeyFilter selects keys.
 type KeyFilter struct {
 	Slot string // label; empty: all
 	Show string // one of the words of KeyChoices; empty: all keys
-	Node string // on which node it is to be so; empty: on any. All keys of a node are those that it holds
+	Node string // the node to which Show applies; empty: any. Without Show, it selects the keys that the node holds
 	Text string // in label, ID or fingerprint
 }
 
-// NewKeyFilter returns the filter that somebody asks for, or an error if show is not one of KeyChoices.
+// NewKeyFilter returns a filter, or an error if show is not one of KeyChoices.
 func NewKeyFilter(slot, show, node, text string) (KeyFilter, error) {
 	var known []string
 	for _, choice := range KeyChoices {
@@ -33,34 +33,40 @@ func NewKeyFilter(slot, show, node, text string) (KeyFilter, error) {
 	return KeyFilter{}, &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("coverage cannot show %q; there are %s", show, words.And(known))}
 }
 
-// What a filter can show besides a single presence.
+// Values of KeyFilter.Show that are not a single presence.
 const (
-	ShowGaps  = "gaps"     // keys that are not everywhere, or not on the node, without those of showStays
-	ShowAlone = "alone"    // keys that one node alone holds, or the node alone
-	showStuck = "stuck"    // keys that cannot travel to nodes that lack them
-	showStays = "accepted" // keys that stay where they are on purpose
-	showCerts = "certificates-differ"
+	ShowGaps     = "gaps"     // keys that are not everywhere, or not on the node, without those of showAccepted
+	ShowAlone    = "alone"    // keys that only one node holds, or only the given node
+	showStuck    = "stuck"    // keys that cannot be copied to nodes that lack them
+	showAccepted = "accepted" // keys that stay where they are on purpose
+	showCerts    = "certificates-differ"
 )
 
-// A KeyChoice is a word that a filter takes, and how people read it.
+// A KeyChoice holds a value of KeyFilter.Show and its label.
 type KeyChoice struct {
 	Word     string
 	Text     string
 	presence coverage.Presence
 }
 
-// KeyChoices are the words, in the order of the form.
+// KeyChoices lists the choices in the order of the form.
 var KeyChoices = []KeyChoice{
-	{"", "All keys", ""}, {ShowGaps, "Missing or incomplete on some nodes", ""}, {ShowAlone, "On one node only", ""}, {showStuck, "Cannot be copied, not accepted", ""}, {showStays, "Cannot be copied, accepted", ""}, {showCerts, "Certificates differ", ""}, {"missing", "Missing", coverage.Missing}, {"incomplete", "Incomplete", coverage.Incomplete}, {"differs", "Differs", coverage.Differs},
-	{"not-extractable", "Cannot be copied", coverage.NotExtractable}, {"slot-down", "Slot closed", coverage.SlotDown}, {"removed", "Removed here", coverage.Removed}, {"left-out", "Left out", coverage.LeftOut}, {"unknown", "Unknown", coverage.Unknown}, {"present", "Present", coverage.Present},
+	{"", "All keys", ""},
+	{ShowGaps, "Missing or incomplete on some nodes", ""}, {ShowAlone, "On one node only", ""},
+	{showStuck, "Cannot be copied, not accepted", ""}, {showAccepted, "Cannot be copied, accepted", ""},
+	{showCerts, "Certificates differ", ""}, {"missing", "Missing", coverage.Missing},
+	{"incomplete", "Incomplete", coverage.Incomplete}, {"differs", "Differs", coverage.Differs},
+	{"not-extractable", "Cannot be copied", coverage.NotExtractable}, {"slot-down", "Slot closed", coverage.SlotDown},
+	{"removed", "Removed here", coverage.Removed}, {"left-out", "Left out", coverage.LeftOut},
+	{"unknown", "Unknown", coverage.Unknown}, {"present", "Present", coverage.Present},
 }
 
-// Selects reports whether the filter wants a key, apart from its text.
+// Selects reports whether a key matches the filter, ignoring its Text.
 func (f KeyFilter) Selects(k *coverage.KeyCoverage) bool {
 	return (f.Slot == "" || k.Slot == f.Slot) && f.shows(k)
 }
 
-// shows reports whether the key is where, or is not where, the filter says.
+// shows reports whether a key matches Show and Node.
 func (f KeyFilter) shows(k *coverage.KeyCoverage) bool {
 	switch f.Show {
 	case "":
@@ -72,7 +78,7 @@ func (f KeyFilter) shows(k *coverage.KeyCoverage) bool {
 		return k.Single() && (f.Node == "" || slices.Contains(k.Holders, f.Node))
 	case showStuck:
 		return k.Stuck() && (f.Node == "" || slices.Contains(k.Holders, f.Node))
-	case showStays:
+	case showAccepted:
 		return k.Accepted != nil && (f.Node == "" || slices.Contains(k.Holders, f.Node))
 	case showCerts:
 		return k.Differ && (f.Node == "" || slices.Contains(k.Holders, f.Node))
@@ -84,25 +90,25 @@ func (f KeyFilter) shows(k *coverage.KeyCoverage) bool {
 	return k.Nodes[f.Node] == KeyChoices[i].presence
 }
 
-// KeyMatches reports whether a text is in a key's label or ID, or begins its fingerprint. An empty one is in all.
+// KeyMatches reports whether a text is in a key's label or ID, or begins its fingerprint. An empty text matches every key.
 func KeyMatches(k coverage.KeyName, text string) bool {
 	text = strings.ToLower(text)
 	return strings.Contains(strings.ToLower(k.Label), text) || strings.Contains(k.ID, text) ||
 		strings.HasPrefix(k.Fingerprint, strings.ReplaceAll(text, " ", ""))
 }
 
-// Of lists the keys that are wanted.
+// Of returns the keys that match the filter.
 func (f KeyFilter) Of(list []coverage.KeyCoverage) []coverage.KeyCoverage {
-	wanted := []coverage.KeyCoverage{}
+	matches := []coverage.KeyCoverage{}
 	for i := range list {
 		if k := &list[i]; f.Selects(k) && KeyMatches(k.Key, f.Text) {
-			wanted = append(wanted, *k)
+			matches = append(matches, *k)
 		}
 	}
-	return wanted
+	return matches
 }
 
-// Query is the filter as part of an address.
+// Query returns the filter as URL parameters.
 func (f KeyFilter) Query() url.Values {
 	q := url.Values{}
 	for name, value := range map[string]string{"slot": f.Slot, "show": f.Show, "node": f.Node, "text": f.Text} {
@@ -113,7 +119,7 @@ func (f KeyFilter) Query() url.Values {
 	return q
 }
 
-// Path is the address of a page or a file with the filter.
+// Path returns the address of a page or a file with the filter.
 func (f KeyFilter) Path(page string) string {
 	if q := f.Query().Encode(); q != "" {
 		return page + "?" + q

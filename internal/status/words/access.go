@@ -1,8 +1,12 @@
 package words
 
-import "github.com/keyferry/keyferry/cluster"
+import (
+	"fmt"
 
-// PolicyWord names an act that a policy or a request can be about.
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// PolicyWord names an action that a policy or a request can cover.
 func PolicyWord(act string) string {
 	if w, ok := policyWords[act]; ok {
 		return w
@@ -15,7 +19,7 @@ func PolicyWord(act string) string {
 	return ActWord(act)
 }
 
-// policyWords are the actions that a policy can be about as pages name them. They are on buttons, too.
+// policyWords holds the display names of the actions that a policy can cover. Buttons use them, too.
 var policyWords = map[string]string{
 	"certificate.import": "Import certificate for another purpose",
 	"api-token.create":   "Create API token",
@@ -73,4 +77,58 @@ var policyWords = map[string]string{
 	"key.rename":        "Rename key",
 	"backup.card":       "Give smart card to another person",
 	"slot.forget":       "Forget removed tokens of a slot",
+}
+
+// officersDecide describes the changes that widen access and need a security officer, by the action of their policy.
+var officersDecide = map[string]string{
+	"slot.set-mode":  "who gets the code of a token",
+	"custody.put":    "who the custodians are",
+	"seat.level":     "whether keys may be on a token of a lower security level",
+	"slot.partition": "what keys may be used for, and by which accounts",
+	"account.put":    "which people work with keys",
+}
+
+// Requirement says why a request needs approval, and by whom.
+func Requirement(r cluster.Requirement) string {
+	who := fmt.Sprintf("%s by the role %s", Plural(r.Needs, "approval"), RoleWord(r.Role))
+	if r.Signed {
+		who += ", signed with a passkey"
+	}
+	if !r.Officer {
+		return fmt.Sprintf("%s, under the policy on “%s”.", who, PolicyWord(r.Act))
+	}
+	what, known := officersDecide[r.Act]
+	if !known {
+		what = "who can obtain keys"
+	}
+	return fmt.Sprintf("%s, even without a policy: security officers decide %s.", who, what)
+}
+
+// Right describes a permission. It also completes the sentence "you need the role ... to".
+func Right(p cluster.Permission) string { return rights[p] }
+
+var rights = map[cluster.Permission]string{
+	cluster.MayView:           "View everything",
+	cluster.MayManageAccounts: "Manage accounts, roles and temporary passwords",
+	cluster.MayManageNodes:    "Invite and remove nodes",
+	cluster.MayManageTrust:    "Change trust between nodes",
+	cluster.MayManageCodes:    "Change who holds the code of a slot, or forget its removed tokens",
+	cluster.MayManageSlots:    "Create slots and change their codes",
+	cluster.MayActivate:       "Open and close slots",
+	cluster.MayManageKeys:     "Rename, remove and destroy keys",
+	cluster.MaySynchronize:    "Release keys and create or import packages",
+	cluster.MayManageApps:     "Add, change and remove applications",
+	cluster.MayRestartApps:    "Restart applications",
+	cluster.MayManagePolicies: "Set approval policies",
+	cluster.MayApprove:        "Approve requests (each policy names a role)",
+	cluster.MayTendCodes:      "Check stored codes and replace generated codes",
+	cluster.MayExportAudit:    "Export the audit log",
+	cluster.MayManageBackups:  "Create the recovery code and schedule backups",
+	cluster.MayMakeBackups:    "Create and download backups",
+	cluster.MayDrill:          "Run drills of backups, with the recovery code",
+	cluster.MayManageEscrow:   "Create master escrow keys, and remove keys from escrow",
+	cluster.MayRecover:        "Recover keys from escrow, with the approval of others",
+	cluster.MayWithdraw:       "Withdraw own requests for approval",
+	cluster.MayKeepAccount:    "Change own password and login methods, and create API tokens",
+	cluster.MayRevokeTokens:   "Revoke own API tokens",
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// BackedUpMark says how well a key is backed up.
+// BackedUpMark shows how well a key is backed up.
 func BackedUpMark(s catalog.Status) Mark {
 	switch s {
 	case catalog.Good:
@@ -30,9 +30,12 @@ var backupAdvice = map[catalog.Cause]string{
 	catalog.Closed:  "Activate the slot. A backup follows automatically; then you can deactivate the slot again.",
 	catalog.NoCode:  "A security officer must enter the recovery code under Backups. Then a backup follows automatically.",
 	catalog.Stays:   "Such a key cannot leave its HSM. Back it up with the tools of the HSM or replace it, or accept on the key's page that it stays there.",
-	catalog.NoWrap:  "The HSM does not wrap keys in a way that Keyferry can use. Its self-test says why. Allow key wrapping on the HSM, or back it up with its own tools.",
-	catalog.NoTrial: "The HSM does not unwrap keys, so it cannot test them for a backup. Allow unwrapping on the HSM and repeat its self-test, or back it up with its own tools.",
-	catalog.NoRelay: "The HSM wraps keys only with RSA, and the node's admin token refuses RSA-OAEP with SHA-256. Allow that mechanism there and create a backup, or copy the key to another node.",
+	catalog.NoWrap: "The HSM does not wrap keys in a way that Keyferry can use. Its self-test says why. " +
+		"Allow key wrapping on the HSM, or back it up with its own tools.",
+	catalog.NoTrial: "The HSM does not unwrap keys, so it cannot test them for a backup. " +
+		"Allow unwrapping on the HSM and repeat its self-test, or back it up with its own tools.",
+	catalog.NoRelay: "The HSM wraps keys only with RSA, and the node's admin token refuses RSA-OAEP with SHA-256. " +
+		"Allow that mechanism there and create a backup, or copy the key to another node.",
 }
 
 // BackupAdvice says what removes the cause for which a key lacks a backup; empty if there is none.
@@ -49,3 +52,12 @@ func LeftOut(list []backup.LeftOut) string {
 	}
 	return ". It does not contain " + coverage.Some(parts) + "."
 }
+
+// backupCauses omits the causes that their advice already names.
+var backupCauses = map[catalog.Cause]string{
+	catalog.Closed: "Its slot is closed on every node that could back it up. ",
+	catalog.NoCode: "The cluster has no recovery code yet, or the code does not know its new owner. ",
+}
+
+// BackupCause says why one key lacks a backup. BackupAdvice continues it.
+func BackupCause(c catalog.Cause) string { return backupCauses[c] }

@@ -6,9 +6,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// The audit trail in words: what was done, and by whom.
-
-// actWords are the acts of the audit trail in words. The object follows in a column of its own.
+// actWords holds the display names of the actions in the audit log. The object follows in its own column.
 var actWords = map[string]string{
 	"cluster.create":      "Cluster created",
 	"cluster.force":       "Node forced to continue without a majority",
@@ -209,7 +207,7 @@ func ActWord(act string) string {
 	return act
 }
 
-// actorWord is who acted.
+// actorWord names the actor of an audit entry.
 func actorWord(a cluster.Actor) string {
 	switch a.Kind {
 	case cluster.ByConsole:
@@ -222,7 +220,7 @@ func actorWord(a cluster.Actor) string {
 	return a.Name + a.Via()
 }
 
-// ByWord is the same for where the trail is only a text: "account/alice".
+// ByWord names an actor that is stored as text, such as "account/alice".
 func ByWord(by string) string {
 	kind, name, found := strings.Cut(by, "/")
 	if !found {
