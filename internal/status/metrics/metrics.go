@@ -98,7 +98,7 @@ func gauge(name, help string, labels ...string) *prometheus.Desc {
 	return d
 }
 
-// collector is a collector that derives all values from the state for each request.
+// A collector derives all values from the state for each request.
 type collector struct {
 	measure func(Sink)
 	log     *slog.Logger

@@ -104,19 +104,17 @@ func (b Backups) Counts() (list []KeyCount) {
 	return list
 }
 
-// maxWanting limits the result of Wanting.
-const maxWanting = 50
-
 // Wanting returns the first keys that lack a good backup, the worst first. It omits keys that are backed up only on the nodes
 // if there is no remote destination.
 func (b Backups) Wanting() []catalog.Key {
+	const limit = 50
 	c := b.Coverage
 	keys := slices.Concat(c.With(catalog.Missing), c.With(catalog.Outdated))
 	if c.Remote {
 		keys = append(keys, c.With(catalog.Local)...)
 	}
 	keys = append(keys, c.With(catalog.Accepted)...)
-	return keys[:min(len(keys), maxWanting)]
+	return keys[:min(len(keys), limit)]
 }
 
 // BackedUp returns the backup coverage.

@@ -59,8 +59,8 @@ func TestKindsAreDeclaredWithTheirDetectors(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// peers.go converts the problems that other nodes report.
-		if literal.Match(source) && name != "kinds.go" && name != "peers.go" && !strings.HasSuffix(name, "_test.go") {
+		// source.go converts the problems that other nodes report.
+		if literal.Match(source) && name != "kinds.go" && name != "source.go" && !strings.HasSuffix(name, "_test.go") {
 			t.Errorf("%s has a Problem literal: declare a kind and call its problem method", name)
 		}
 		for _, m := range declaration.FindAllSubmatch(source, -1) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // A Problem is something that does not work as it should, and what to do about it.
@@ -61,8 +62,8 @@ func (v *Situation) Problems() (list []Problem) {
 
 // withText replaces the sentence of the kind with a more specific one. Arguments may be phrases.
 func (p Problem) withText(format string, args ...any) Problem {
-	text := phrasef(format, args...)
-	p.Text, p.remoteText = text.local, text.remote
+	sentence := phrasef(format, args...)
+	p.Text, p.remoteText = sentence.local, sentence.remote
 	return p
 }
 
@@ -119,13 +120,7 @@ func quote(node, message string) phrase {
 }
 
 // Clip bounds a text, which may quote an error of any length.
-func Clip(text string) string {
-	const limit = 800
-	if len(text) <= limit {
-		return text
-	}
-	return strings.ToValidUTF8(text[:limit], "") + "…"
-}
+func Clip(s string) string { return text.Clip(s, 800, "…") }
 
 // maxNamed is the number of nodes, slots or keys that a sentence names. The rest are counted.
 const maxNamed = 5

@@ -23,8 +23,7 @@ type AppState struct {
 }
 
 // AppStates returns the state of an application on each node where it runs or was restarted.
-func (v *Situation) AppStates(a cluster.App) []AppState {
-	var list []AppState
+func (v *Situation) AppStates(a cluster.App) (list []AppState) {
 	for _, name := range v.Names() {
 		run, ran := a.Runs[name]
 		if !a.On(name) && !ran {

@@ -7,12 +7,12 @@ import (
 
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-var decide = link{paths.Approvals, "Decide"}
-
 var (
+	decide         = link{paths.Approvals, "Decide"}
 	keysUnreleased = define(Kind{Code: "keys_await_release", severity: Warn, Plain: true, link: link{paths.Approvals, "Release keys"}, visible: noHiddenGap,
 		Says:   "Keys are waiting to be released.",
 		remedy: "A crypto officer must release these keys before they are copied."})
@@ -134,26 +134,19 @@ type Decision struct {
 }
 
 // Decisions returns the open decisions about a key.
-func (v *Situation) Decisions(slot, fingerprint string) []Decision {
-	var list []Decision
+func (v *Situation) Decisions(slot, fingerprint string) (list []Decision) {
+	add := func(do string, keys []keysync.WaitingKey) {
+		for _, k := range keys {
+			if k.Key.Fingerprint == fingerprint {
+				list = append(list, Decision{do, k.Nodes, k.Deletion})
+			}
+		}
+	}
 	for _, w := range v.Waiting {
-		if w.Slot != slot {
-			continue
-		}
-		for _, k := range w.Releases {
-			if k.Key.Fingerprint == fingerprint {
-				list = append(list, Decision{Do: "release", Nodes: k.Nodes})
-			}
-		}
-		for _, k := range w.Removed {
-			if k.Key.Fingerprint == fingerprint {
-				list = append(list, Decision{Do: "restore", Nodes: k.Nodes})
-			}
-		}
-		for _, k := range w.Deletions {
-			if k.Key.Fingerprint == fingerprint {
-				list = append(list, Decision{"keep", k.Nodes, k.Deletion})
-			}
+		if w.Slot == slot {
+			add("release", w.Releases)
+			add("restore", w.Removed)
+			add("keep", w.Deletions)
 		}
 	}
 	return list

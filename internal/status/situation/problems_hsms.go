@@ -15,9 +15,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-var showHSMs = link{"/hsm", "Show HSMs"}
-
 var (
+	showHSMs      = link{"/hsm", "Show HSMs"}
 	moduleStopped = define(Kind{Code: "module_down", severity: Bad, Local: true, link: showHSMs,
 		Says:   "The PKCS#11 module {subject} is not running on {node}.",
 		plural: "PKCS#11 modules are not running on {nodes}."})

@@ -41,13 +41,12 @@ func (v *Situation) missingKeyProblems() []Problem {
 	p := keysMissing.problem("", "").withText("%s missing on some nodes.", keys).addRemedy("Applications on a node without a key fail when they need it.")
 	unable, closable := map[string]bool{}, false
 	for _, k := range v.Coverage {
-		if !copyableGap(k) {
-			continue
-		}
-		closable = closable || v.closable(k)
-		for node := range k.Nodes {
-			if v.cannotTake(k, node) {
-				unable[node] = true
+		if copyableGap(k) {
+			closable = closable || v.closable(k)
+			for node := range k.Nodes {
+				if v.cannotTake(k, node) {
+					unable[node] = true
+				}
 			}
 		}
 	}
@@ -295,8 +294,7 @@ func (a AloneOnNode) Named() string {
 }
 
 // alone lists the keys that are on a single token, by the nodes that see it.
-func (v *Situation) alone() []AloneOnNode {
-	var list []AloneOnNode
+func (v *Situation) alone() (list []AloneOnNode) {
 	restorable := sync.OnceValue(func() map[slotKey]bool {
 		keys := map[slotKey]bool{}
 		for _, k := range v.BackedUp().With(catalog.Good, catalog.Local) {

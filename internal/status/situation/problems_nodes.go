@@ -10,9 +10,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-var showNodes = link{"/cluster", "Show nodes"}
-
 var (
+	showNodes  = link{"/cluster", "Show nodes"}
 	leftBehind = define(Kind{Code: "left_behind", severity: Bad, Plain: true, Local: true, link: link{"/removed", "Show next steps"},
 		Says: "The cluster was forced to continue without {node}."})
 	nodeRemoved = define(Kind{Code: "node_removed", severity: Bad, Plain: true, Local: true, link: leftBehind.link,
@@ -221,11 +220,9 @@ func (v *Situation) reportProblems() (list []Problem) {
 
 // overdueProblem summarizes the reports of a node that are late for one cause.
 func (v *Situation) overdueProblem(name, what, cause string, late []acts.Overdue) Problem {
-	since, names := late[0].Since, []string{}
+	since := slices.MinFunc(late, func(a, b acts.Overdue) int { return a.Since.Compare(b.Since) }).Since
+	var names []string
 	for _, o := range late {
-		if o.Since.Before(since) {
-			since = o.Since
-		}
 		if o.Name != "" {
 			names = append(names, o.Name)
 		}

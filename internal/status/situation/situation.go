@@ -82,12 +82,12 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 		Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(),
 		Failing: failingRecipients(m), Audit: m.Trail.Status(), ClockLimit: m.Settings.ClockLimit(),
 		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},
+		Catalogs: map[string]issuing.Catalog{}, Reloaded: m.Node().LastReload(), OwnerEnds: m.Identity.Owner().NotAfter,
 	}
 	v.backedUp = s.backups.of(v.State)
 	if s.Console != nil {
 		v.Console = s.Console.Status()
 	}
-	v.Reloaded = m.Node().LastReload()
 	if r := m.Node().Reporter(); r != nil {
 		v.Outlets = r.Outlets()
 	}
@@ -103,13 +103,11 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 			v.AppAgain[name] = again
 		}
 	}
-	v.Catalogs = map[string]issuing.Catalog{}
 	for _, slot := range v.Slots {
 		v.Catalogs[slot.Label] = m.Issuing.Catalog(slot.Label)
 		v.Tasks = append(v.Tasks, m.Issuing.Tasks(slot.Label)...)
 		v.CAs = append(v.CAs, m.Issuing.CAs(slot.Label)...)
 	}
-	v.OwnerEnds = m.Identity.Owner().NotAfter
 	for name := range v.State.Nodes {
 		v.Seen[name] = m.Peers.Seen(name)
 	}
@@ -161,29 +159,25 @@ func (v *Situation) Seats(name string) (active, total int) {
 		return v.Active(), len(v.Slots)
 	}
 	for _, slot := range v.State.Slots {
-		seat, ok := slot.Seats[name]
-		if !ok {
-			continue
-		}
-		total++
-		if seat.State == cluster.Active {
-			active++
+		if seat, ok := slot.Seats[name]; ok {
+			total++
+			if seat.State == cluster.Active {
+				active++
+			}
 		}
 	}
 	return active, total
 }
 
 // Forecasts returns for each node what would happen if it restarted now, this node first.
-func (v *Situation) Forecasts() []coverage.Forecast {
+func (v *Situation) Forecasts() (list []coverage.Forecast) {
 	around := coverage.Surroundings{Seen: v.Seen, Voters: v.Status.Voters}
-	var list []coverage.Forecast
 	for _, name := range v.Names() {
-		f := coverage.NewForecast(v.State, name, around)
-		if name == v.Node {
+		if f := coverage.NewForecast(v.State, name, around); name == v.Node {
 			list = slices.Insert(list, 0, f)
-			continue
+		} else {
+			list = append(list, f)
 		}
-		list = append(list, f)
 	}
 	return list
 }

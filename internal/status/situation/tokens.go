@@ -31,8 +31,7 @@ func (v *Situation) SlotLabels() []string {
 }
 
 // Tokens returns the tokens of a slot. For this node, it uses the local state, which is newer.
-func (v *Situation) Tokens(label string) Tokens {
-	var list Tokens
+func (v *Situation) Tokens(label string) (list Tokens) {
 	if i := slices.IndexFunc(v.Slots, func(s slots.View) bool { return s.Label == label }); i >= 0 {
 		list = append(list, Token{v.Slots[i], true})
 	}
@@ -101,8 +100,7 @@ func (l Tokens) On(node string) *Token {
 }
 
 // Nodes returns the names of their nodes.
-func (l Tokens) Nodes() SomeNodes {
-	var names []string
+func (l Tokens) Nodes() (names SomeNodes) {
 	for _, t := range l {
 		names = append(names, t.Node)
 	}

@@ -1,6 +1,7 @@
 package words
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -200,12 +201,8 @@ var actWords = map[string]string{
 	"escrow.recover":     "Key recovered from escrow",
 }
 
-func ActWord(act string) string {
-	if w, ok := actWords[act]; ok {
-		return w
-	}
-	return act
-}
+// ActWord names an action of the audit log.
+func ActWord(act string) string { return cmp.Or(actWords[act], act) }
 
 // actorWord names the actor of an audit entry.
 func actorWord(a cluster.Actor) string {

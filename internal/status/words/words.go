@@ -1,10 +1,13 @@
 package words
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
+	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -55,18 +58,13 @@ func SeatMark(state cluster.SeatState, mode string) Mark {
 }
 
 // modeWord names an authentication mode.
-func modeWord(mode string) string {
-	switch mode {
-	case cluster.Generated:
-		return "Generated"
-	case cluster.Manual:
-		return "Manual"
-	case cluster.Shared:
-		return "Shared"
-	case "kept":
-		return "Kept"
-	}
-	return mode
+func modeWord(mode string) string { return cmp.Or(modeWords[mode], mode) }
+
+var modeWords = map[string]string{
+	cluster.Generated: "Generated",
+	cluster.Manual:    "Manual",
+	cluster.Shared:    "Shared",
+	"kept":            "Kept",
 }
 
 // TravelWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package cluster
@@ -112,46 +110,31 @@ func TravelWords(p cluster.SyncPolicy) string {
 
 // wayMark shows how a key gets to a node that lacks it.
 func wayMark(s coverage.WayState) Mark {
-	switch s {
-	case coverage.WayDue:
-		return Mark{OK, "ok", "Copied automatically"}
-	case coverage.WayGoing:
-		return Mark{OK, "wait", "In progress"}
-	case coverage.WayReleases:
-		return Mark{Warn, "wait", "Awaiting release"}
-	case coverage.WayRemoved:
-		return Mark{Warn, "none", "Removed there"}
-	case coverage.WayDeleted:
-		return Mark{Mute, "none", "Deleted there, still on other nodes"}
-	case coverage.WayByHand:
-		return Mark{Mute, "package", "By package file"}
-	case coverage.WayByDevice:
-		return Mark{Warn, "hsm", "Copied by the HSM"}
-	case coverage.WayWaits:
-		return Mark{Warn, "slots", "Waiting for the node"}
-	case keysync.WayOutside:
-		return Mark{Mute, "none", "Not participating"}
-	case "":
-		return Mark{Mute, "unknown", "Not known"}
-	}
-	return Mark{Bad, "bad", "Cannot be copied"}
+	return cmp.Or(wayMarks[s], Mark{Bad, "bad", "Cannot be copied"})
+}
+
+var wayMarks = map[coverage.WayState]Mark{
+	coverage.WayDue:      {OK, "ok", "Copied automatically"},
+	coverage.WayGoing:    {OK, "wait", "In progress"},
+	coverage.WayReleases: {Warn, "wait", "Awaiting release"},
+	coverage.WayRemoved:  {Warn, "none", "Removed there"},
+	coverage.WayDeleted:  {Mute, "none", "Deleted there, still on other nodes"},
+	coverage.WayByHand:   {Mute, "package", "By package file"},
+	coverage.WayByDevice: {Warn, "hsm", "Copied by the HSM"},
+	coverage.WayWaits:    {Warn, "slots", "Waiting for the node"},
+	keysync.WayOutside:   {Mute, "none", "Not participating"},
+	"":                   {Mute, "unknown", "Not known"},
 }
 
 // RoleWord returns the display name of a role.
-func RoleWord(role string) string {
-	switch role {
-	case cluster.SecurityOfficer:
-		return "Security Officer"
-	case cluster.CryptoOfficer:
-		return "Crypto Officer"
-	case cluster.CryptoUser:
-		return "Crypto User"
-	case cluster.Auditor:
-		return "Auditor"
-	case cluster.BackupOperator:
-		return "Backup Operator"
-	}
-	return role
+func RoleWord(role string) string { return cmp.Or(roleWords[role], role) }
+
+var roleWords = map[string]string{
+	cluster.SecurityOfficer: "Security Officer",
+	cluster.CryptoOfficer:   "Crypto Officer",
+	cluster.CryptoUser:      "Crypto User",
+	cluster.Auditor:         "Auditor",
+	cluster.BackupOperator:  "Backup Operator",
 }
 
 // RolesWords returns the roles of an account, each with its slots.
@@ -171,27 +154,19 @@ func RolesWords(roles []cluster.RoleGrant) []string {
 
 // PresenceMark shows whether a node has a key.
 func PresenceMark(p coverage.Presence) Mark {
-	switch p {
-	case coverage.Present:
-		return Mark{OK, "check", "Present"}
-	case coverage.Incomplete:
-		return Mark{Bad, "warn", "Incomplete"}
-	case coverage.Missing:
-		return Mark{Bad, "missing", "Missing"}
-	case coverage.Differs:
-		return Mark{Bad, "warn", "Differs"}
-	case coverage.NotExtractable:
-		return Mark{Bad, "none", "Cannot be copied"}
-	case coverage.SlotDown:
-		return Mark{Mute, "slots", "Slot closed"}
-	case coverage.Unknown:
-		return Mark{Mute, "unknown", "Unknown"}
-	case coverage.Removed:
-		return Mark{Bad, "minus", "Removed here"}
-	case coverage.LeftOut:
-		return Mark{Mute, "none", "Left out"}
-	}
-	return Mark{Mute, "unknown", string(p)}
+	return cmp.Or(presenceMarks[p], Mark{Mute, "unknown", string(p)})
+}
+
+var presenceMarks = map[coverage.Presence]Mark{
+	coverage.Present:        {OK, "check", "Present"},
+	coverage.Incomplete:     {Bad, "warn", "Incomplete"},
+	coverage.Missing:        {Bad, "missing", "Missing"},
+	coverage.Differs:        {Bad, "warn", "Differs"},
+	coverage.NotExtractable: {Bad, "none", "Cannot be copied"},
+	coverage.SlotDown:       {Mute, "slots", "Slot closed"},
+	coverage.Unknown:        {Mute, "unknown", "Unknown"},
+	coverage.Removed:        {Bad, "minus", "Removed here"},
+	coverage.LeftOut:        {Mute, "none", "Left out"},
 }
 
 // destroyedMark shows whether a node has destroyed a key as requested.
@@ -207,37 +182,28 @@ func destroyedMark(d cluster.Destroyed) Mark {
 
 // resultMark shows the result of an action in the audit log.
 func resultMark(result string) Mark {
-	switch result {
-	case cluster.Done:
-		return Mark{OK, "ok", "Done"}
-	case cluster.Refused:
-		return Mark{Warn, "none", "Refused"}
-	case cluster.Failed:
-		return Mark{Bad, "bad", "Failed"}
-	case cluster.Started:
-		return Mark{Mute, "wait", "In progress"}
-	}
-	return Mark{Mute, "unknown", result}
+	return cmp.Or(resultMarks[result], Mark{Mute, "unknown", result})
+}
+
+var resultMarks = map[string]Mark{
+	cluster.Done:    {OK, "ok", "Done"},
+	cluster.Refused: {Warn, "none", "Refused"},
+	cluster.Failed:  {Bad, "bad", "Failed"},
+	cluster.Started: {Mute, "wait", "In progress"},
 }
 
 func packageMark(s coverage.PackageState) Mark {
-	switch s {
-	case coverage.PackageImported:
-		return Mark{OK, "ok", "Imported"}
-	case coverage.PackageWaiting:
-		return Mark{Warn, "wait", "Pending"}
-	case coverage.PackageFailed:
-		return Mark{Bad, "warn", "Partly imported"}
-	case coverage.PackageRefused:
-		return Mark{Bad, "bad", "Refused"}
-	case coverage.PackageExpired:
-		return Mark{Mute, "none", "Expired"}
-	case coverage.PackageGone:
-		return Mark{Bad, "missing", "File missing"}
-	case coverage.PackageWithdrawn:
-		return Mark{Mute, "none", "Withdrawn"}
-	}
-	return Mark{Mute, "unknown", string(s)}
+	return cmp.Or(packageMarks[s], Mark{Mute, "unknown", string(s)})
+}
+
+var packageMarks = map[coverage.PackageState]Mark{
+	coverage.PackageImported:  {OK, "ok", "Imported"},
+	coverage.PackageWaiting:   {Warn, "wait", "Pending"},
+	coverage.PackageFailed:    {Bad, "warn", "Partly imported"},
+	coverage.PackageRefused:   {Bad, "bad", "Refused"},
+	coverage.PackageExpired:   {Mute, "none", "Expired"},
+	coverage.PackageGone:      {Bad, "missing", "File missing"},
+	coverage.PackageWithdrawn: {Mute, "none", "Withdrawn"},
 }
 
 // wayWord says how a package is transferred.
@@ -258,24 +224,16 @@ func jobMark(state string) Mark {
 	return Mark{Bad, "bad", "Failed"}
 }
 
-func JobWord(kind string) string {
-	switch kind {
-	case "build":
-		return "Create package"
-	case "import":
-		return "Import package"
-	case "restore":
-		return "Restore keys from a backup"
-	case "recover":
-		return "Recover key from escrow"
-	case "activate":
-		return "Activate slots"
-	case "restart":
-		return "Restart application"
-	case "drill":
-		return "Drill"
-	}
-	return kind
+func JobWord(kind string) string { return cmp.Or(jobWords[kind], kind) }
+
+var jobWords = map[string]string{
+	"build":    "Create package",
+	"import":   "Import package",
+	"restore":  "Restore keys from a backup",
+	"recover":  "Recover key from escrow",
+	"activate": "Activate slots",
+	"restart":  "Restart application",
+	"drill":    "Drill",
 }
 
 // jobNoun returns the unit that a job counts.
@@ -287,29 +245,23 @@ func jobNoun(kind string) string {
 }
 
 // keyMark shows the result of importing a key of a package.
-func keyMark(r syncpkg.Result) Mark {
-	switch r {
-	case syncpkg.Imported:
-		return Mark{OK, "ok", "Imported"}
-	case syncpkg.AlreadyThere:
-		return Mark{Mute, "check", "Already there"}
-	case syncpkg.Conflict:
-		return Mark{Warn, "warn", "Conflict"}
-	}
-	return Mark{Bad, "bad", "Failed"}
+func keyMark(r syncpkg.Result) Mark { return cmp.Or(keyMarks[r], Mark{Bad, "bad", "Failed"}) }
+
+var keyMarks = map[syncpkg.Result]Mark{
+	syncpkg.Imported:     {OK, "ok", "Imported"},
+	syncpkg.AlreadyThere: {Mute, "check", "Already there"},
+	syncpkg.Conflict:     {Warn, "warn", "Conflict"},
 }
 
 // previewMark shows what an import would do with a key of a package.
 func previewMark(action string) Mark {
-	switch action {
-	case keysync.ActionImport:
-		return Mark{OK, "plus", "Import"}
-	case keysync.ActionSkip:
-		return Mark{Mute, "check", "Already there"}
-	case keysync.ActionRefuse:
-		return Mark{Warn, "warn", "Refused"}
-	}
-	return Mark{Warn, "warn", "Conflict"}
+	return cmp.Or(previewMarks[action], Mark{Warn, "warn", "Conflict"})
+}
+
+var previewMarks = map[string]Mark{
+	keysync.ActionImport: {OK, "plus", "Import"},
+	keysync.ActionSkip:   {Mute, "check", "Already there"},
+	keysync.ActionRefuse: {Warn, "warn", "Refused"},
 }
 
 func tokenMark(t modules.TokenView) Mark {
@@ -330,19 +282,15 @@ func tokenMark(t modules.TokenView) Mark {
 
 // CertificateMark shows the state of an owner or node certificate.
 func CertificateMark(s node.CertState) Mark {
-	switch s {
-	case node.CertValid:
-		return Mark{OK, "ok", "Valid"}
-	case node.CertExpiring:
-		return Mark{Warn, "wait", "Expires soon"}
-	case node.CertExpired:
-		return Mark{Bad, "bad", "Expired"}
-	case node.CertNotYet:
-		return Mark{Bad, "wait", "Not valid yet"}
-	case node.CertForeign:
-		return Mark{Bad, "alert", "From another owner"}
-	}
-	return Mark{Bad, "unknown", "None"}
+	return cmp.Or(certificateMarks[s], Mark{Bad, "unknown", "None"})
+}
+
+var certificateMarks = map[node.CertState]Mark{
+	node.CertValid:    {OK, "ok", "Valid"},
+	node.CertExpiring: {Warn, "wait", "Expires soon"},
+	node.CertExpired:  {Bad, "bad", "Expired"},
+	node.CertNotYet:   {Bad, "wait", "Not valid yet"},
+	node.CertForeign:  {Bad, "alert", "From another owner"},
 }
 
 func RestartMark(ok bool) Mark {
@@ -434,13 +382,61 @@ func connectedMark(h hsms.HSM, t hsms.Token) Mark {
 }
 
 func escrowMark(state cluster.EscrowVerdict) Mark {
-	switch state {
-	case cluster.EscrowVerified:
-		return Mark{OK, "ok", "Verified"}
-	case cluster.EscrowSelfVerified:
-		return Mark{OK, "ok", "Verified by its own node"}
-	case cluster.EscrowFailed:
-		return Mark{Bad, "bad", "Failed"}
-	}
-	return Mark{Warn, "wait", "Not verified"}
+	return cmp.Or(escrowMarks[state], Mark{Warn, "wait", "Not verified"})
 }
+
+var escrowMarks = map[cluster.EscrowVerdict]Mark{
+	cluster.EscrowVerified:     {OK, "ok", "Verified"},
+	cluster.EscrowSelfVerified: {OK, "ok", "Verified by its own node"},
+	cluster.EscrowFailed:       {Bad, "bad", "Failed"},
+}
+
+// BackedUpMark shows how well a key is backed up.
+func BackedUpMark(s catalog.Status) Mark {
+	return cmp.Or(backedUpMarks[s], Mark{Warn, "warn", "In no backup"})
+}
+
+var backedUpMarks = map[catalog.Status]Mark{
+	catalog.Good:     {OK, "ok", "Backed up"},
+	catalog.Local:    {Warn, "warn", "On the nodes only"},
+	catalog.Outdated: {Warn, "warn", "Backup outdated"},
+	catalog.Accepted: {Mute, "check", "Accepted"},
+	catalog.Unknown:  {Mute, "wait", "Not known"},
+}
+
+var backupAdvice = map[catalog.Cause]string{
+	catalog.Pending: "A backup follows automatically. If it does not, check that the node is running, and read its log.",
+	catalog.Closed:  "Activate the slot. A backup follows automatically; then you can deactivate the slot again.",
+	catalog.NoCode:  "A security officer must enter the recovery code under Backups. Then a backup follows automatically.",
+	catalog.Stays:   "Such a key cannot leave its HSM. Back it up with the tools of the HSM or replace it, or accept on the key's page that it stays there.",
+	catalog.NoWrap: "The HSM does not wrap keys in a way that Keyferry can use. Its self-test says why. " +
+		"Allow key wrapping on the HSM, or back it up with its own tools.",
+	catalog.NoTrial: "The HSM does not unwrap keys, so it cannot test them for a backup. " +
+		"Allow unwrapping on the HSM and repeat its self-test, or back it up with its own tools.",
+	catalog.NoRelay: "The HSM wraps keys only with RSA, and the node's admin token refuses RSA-OAEP with SHA-256. " +
+		"Allow that mechanism there and create a backup, or copy the key to another node.",
+}
+
+// BackupAdvice says what removes the cause for which a key lacks a backup; empty if there is none.
+func BackupAdvice(c catalog.Cause) string { return backupAdvice[c] }
+
+// LeftOut continues a sentence about a backup with the keys that are not in it; empty if there are none.
+func LeftOut(list []backup.LeftOut) string {
+	var parts []string
+	for _, l := range list {
+		parts = append(parts, fmt.Sprintf("%s of slot %s (%s)", Plural(l.Keys, "key"), l.Slot, l.Why))
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return ". It does not contain " + coverage.Some(parts) + "."
+}
+
+// backupCauses omits the causes that their advice already names.
+var backupCauses = map[catalog.Cause]string{
+	catalog.Closed: "Its slot is closed on every node that could back it up. ",
+	catalog.NoCode: "The cluster has no recovery code yet, or the code does not know its new owner. ",
+}
+
+// BackupCause says why one key lacks a backup. BackupAdvice continues it.
+func BackupCause(c catalog.Cause) string { return backupCauses[c] }

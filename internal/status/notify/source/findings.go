@@ -2,12 +2,16 @@ package source
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -75,4 +79,74 @@ func describe(n cluster.Notice, state *cluster.State, console string, now time.T
 		w.URL = console + path
 	}
 	return w
+}
+
+// requests returns the requests that wait for approval. Their object and detail can name keys.
+func requests(v *situation.Situation, console string) (list []notify.Problem) {
+	for _, key := range slices.Sorted(maps.Keys(v.State.Approvals)) {
+		a := v.State.Approvals[key]
+		if outcome(v.State, a, v.Now) != "" {
+			continue
+		}
+		id, asks := situation.Request(a.ID), a.Asker.Name+a.Asker.Via()+" asks for approval: "
+		remedy := fmt.Sprintf("Approve or reject request %s. It expires at %s.", a.ID, a.Expires.UTC().Format("2006-01-02 15:04 UTC"))
+		labeled := strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, words.PolicyWord(a.Act), a.Object, a.Detail))
+		list = append(list, notify.Problem{ID: id.ID, Kind: id.Kind, Subject: id.Subject, Severity: situation.Info,
+			Wording: notify.Wording{Text: asks + action(a) + ".", Remedy: remedy, URL: console + paths.Approval(a.ID)},
+			Labeled: notify.Wording{Text: situation.Clip(labeled), Remedy: remedy}})
+	}
+	return list
+}
+
+// action says what is requested, and for which node, account or slot. It never names a key.
+func action(a cluster.Approval) string {
+	var places []string
+	if kind, name, _ := strings.Cut(a.Object, "/"); name != "" && (kind == "node" || kind == "account") {
+		places = append(places, kind+" "+name)
+	}
+	if a.Slot != "" {
+		places = append(places, "slot "+a.Slot)
+	}
+	if places == nil {
+		return words.PolicyWord(a.Act)
+	}
+	return fmt.Sprintf("%s (%s)", words.PolicyWord(a.Act), strings.Join(places, ", "))
+}
+
+// outcome says how a request ended. It is empty while the request waits for approval.
+func outcome(s *cluster.State, a cluster.Approval, now time.Time) string {
+	switch state := a.StateAt(now); state {
+	case cluster.ApprovalWaiting:
+		if has, needs := s.Votes(a); has >= needs && needs > 0 {
+			return "was approved, and the action must now be repeated"
+		}
+		return ""
+	case cluster.ApprovalUsed:
+		return "was approved"
+	case cluster.ApprovalFailed:
+		return "was approved, but could not be carried out"
+	case cluster.ApprovalExpired:
+		return "has expired"
+	default:
+		return "was " + string(state)
+	}
+}
+
+// requestEnd says how a request has ended, if the state still has it.
+func requestEnd(s *cluster.State, id string, now time.Time) string {
+	if a, known := s.Approvals[id]; known {
+		if how := outcome(s, a, now); how != "" {
+			return fmt.Sprintf("The request of %s %s: %s.", a.Asker.Name+a.Asker.Via(), how, action(a))
+		}
+	}
+	return "Request " + id + " no longer waits for approval."
+}
+
+// knownRequests returns the notices of requests that the state has. Their ends can be trusted just after a start: a state that
+// lags may lack a request or its end, but it does not have an end too early.
+func knownRequests(s *cluster.State, open []cluster.Notice) []cluster.Notice {
+	return slices.DeleteFunc(slices.Clone(open), func(n cluster.Notice) bool {
+		_, known := s.Approvals[n.Subject]
+		return n.Kind != notify.KindApproval || !known
+	})
 }
