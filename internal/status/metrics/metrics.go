@@ -45,9 +45,8 @@ var (
 	gaugeLeader   = gauge("cluster_leader", "1 for the node that leads the cluster. Without a majority there is none.", "node")
 	gaugeOnline   = gauge("node_answers", "1 if the node is online, as seen from this one.", "node")
 	gaugeSlotOpen = gauge("slot_open", "1 if the slot is open on the node, so that its keys can be listed, sent and received there.", "slot", "node")
-	gaugeOverdue  = gauge("overdue_seconds",
-		"How long a node has been unable to determine or report something: the keys or state of a slot, audit entries, receipts, or the restart of an application. "+
-			"Left out if nothing is overdue.", "node", "what", "name")
+	gaugeOverdue  = gauge("overdue_seconds", "How long a node has been unable to determine or report something: "+
+		"the keys or state of a slot, audit entries, receipts, or the restart of an application. Left out if nothing is overdue.", "node", "what", "name")
 	gaugeUnlisted = gauge("keys_unlisted", "Keys of the slot on the node beyond the limit of a slot. Left out if there are none.", "slot", "node")
 	gaugeReady    = gauge("slot_keys",
 		"Keys of the slot. ready=\"true\": on as many nodes as the policy of the slot requires. Accepted keys that are not are left out.", "slot", "ready")
@@ -72,20 +71,17 @@ var (
 
 	gaugeExpiry = gauge("certificate_expiry_timestamp_seconds",
 		"When a certificate of the cluster expires. kind: owner (node is empty), identity, or tls (of this node only).", "kind", "node")
-	gaugeCAExpiry = gauge("ca_certificate_expiry_timestamp_seconds",
-		"When the first of the valid CA certificates in the slot expires. "+
-			"Left out if there is none, or if the slot has not been open on this node since the daemon started.", "slot")
-	gaugeRenewals = gauge("slot_certificates",
-		"Keys of the slot on this node whose certificate is due for renewal (expiring) or has expired in the last 30 days (expired). "+
-			"Left out if there are none.", "slot", "state")
+	gaugeCAExpiry = gauge("ca_certificate_expiry_timestamp_seconds", "When the first of the valid CA certificates in the slot expires. "+
+		"Left out if there is none, or if the slot has not been open on this node since the daemon started.", "slot")
+	gaugeRenewals = gauge("slot_certificates", "Keys of the slot on this node whose certificate is due for renewal (expiring) "+
+		"or has expired in the last 30 days (expired). Left out if there are none.", "slot", "state")
 
 	gaugeConsoleCertificate = gauge("console_certificate_expiry_timestamp_seconds",
 		"When the console's certificate from files expires; 0 if the files have not been usable since the start. Left out if none is configured.")
 
 	counterSigned  = gauge("signatures_total", "Signatures that this node has created for the signing client since it started.", "client")
-	counterRefused = gauge("signing_refused_total",
-		"Requests for signatures that this node has refused since it started, by the code of the error. "+
-			"client is empty where the credentials are not known.", "client", "code")
+	counterRefused = gauge("signing_refused_total", "Requests for signatures that this node has refused since it started, by the code of the error. "+
+		"client is empty where the credentials are not known.", "client", "code")
 	counters = []*prometheus.Desc{counterSigned, counterRefused}
 )
 
