@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,14 +12,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// protocol3 has files that a released program wrote. See its README.md.
-const protocol3 = "../testdata/protocol3"
+// eachRelease runs a test on the files that the released program of each protocol wrote. See the README.md in their directory.
+func eachRelease(t *testing.T, test func(t *testing.T, files string, released int)) {
+	for released := 3; released < Protocol; released++ {
+		name := fmt.Sprint("protocol", released)
+		t.Run(name, func(t *testing.T) { test(t, filepath.Join("../testdata", name), released) })
+	}
+}
 
-// openReleased unpacks an archive of protocol3, and opens the cluster state in one of its directories.
+// openReleased unpacks an archive, and opens the cluster state in one of its directories.
 func openReleased(t *testing.T, archive, within string) *Cluster {
 	t.Helper()
 	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-xzf", filepath.Join(protocol3, archive), "-C", dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", "-xzf", archive, "-C", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	c, err := Open(Config{Dir: filepath.Join(dir, within), noSync: true})
@@ -30,24 +36,26 @@ func openReleased(t *testing.T, archive, within string) *Cluster {
 }
 
 // The log gives the same State as in the program that wrote it, to the last byte. Otherwise nodes would differ during an upgrade.
-func TestReleasedLog(t *testing.T) {
+func TestReleasedLog(t *testing.T) { eachRelease(t, testReleasedLog) }
+
+func testReleasedLog(t *testing.T, files string, released int) {
 	var facts struct {
 		Log struct {
 			Index uint64
 			Hash  string
 		}
 	}
-	text, err := os.ReadFile(filepath.Join(protocol3, "facts.json"))
+	text, err := os.ReadFile(filepath.Join(files, "facts.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := json.Unmarshal(text, &facts); err != nil {
 		t.Fatal(err)
 	}
-	c := openReleased(t, "log.tar.gz", ".")
+	c := openReleased(t, filepath.Join(files, "log.tar.gz"), ".")
 	s := c.State()
-	if s.Protocol() != 3 || s.Index != facts.Log.Index || s.Hash() != facts.Log.Hash {
-		t.Errorf("protocol %d, entry %d, hash %s; want 3 and %+v", s.Protocol(), s.Index, s.Hash(), facts.Log)
+	if s.Protocol() != released || s.Index != facts.Log.Index || s.Hash() != facts.Log.Hash {
+		t.Errorf("protocol %d, entry %d, hash %s; want %d and %+v", s.Protocol(), s.Index, s.Hash(), released, facts.Log)
 	}
 	checkChain(t, s)
 
@@ -68,7 +76,7 @@ func TestReleasedLog(t *testing.T) {
 		if data, err := json.Marshal(e.command); err != nil || !bytes.Equal(data, e.Data) {
 			t.Errorf("entry %d is now encoded as\n%s\nand was\n%s (%v)", i, data, e.Data, err)
 		}
-		if need := protocol(e.command); need > 3 {
+		if need := protocol(e.command); need > released {
 			t.Errorf("entry %d, %s, now needs protocol %d", i, e.Kind, need)
 		}
 		if report, ok := e.command.(*ReportKeys); ok {
@@ -88,13 +96,15 @@ func TestReleasedLog(t *testing.T) {
 }
 
 // The snapshot is read without loss and written again as it was, and the log continues from it.
-func TestReleasedSnapshot(t *testing.T) {
-	c := openReleased(t, "node.tar.gz", "data/cluster")
-	files, err := filepath.Glob(filepath.Join(c.cfg.Dir, "snapshots", "*", "state.bin"))
-	if err != nil || len(files) != 1 {
-		t.Fatalf("snapshots: %v, %v", files, err)
+func TestReleasedSnapshot(t *testing.T) { eachRelease(t, testReleasedSnapshot) }
+
+func testReleasedSnapshot(t *testing.T, files string, released int) {
+	c := openReleased(t, filepath.Join(files, "node.tar.gz"), "data/cluster")
+	snapshots, err := filepath.Glob(filepath.Join(c.cfg.Dir, "snapshots", "*", "state.bin"))
+	if err != nil || len(snapshots) != 1 {
+		t.Fatalf("snapshots: %v, %v", snapshots, err)
 	}
-	want, err := os.ReadFile(files[0])
+	want, err := os.ReadFile(snapshots[0])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +120,7 @@ func TestReleasedSnapshot(t *testing.T) {
 		t.Errorf("the snapshot is now\n%s\nand was\n%s", &got, want)
 	}
 	now := c.State()
-	if _, later := now.Apps["later"]; !later || now.Index <= s.Index || now.Protocol() != 3 {
+	if _, later := now.Apps["later"]; !later || now.Index <= s.Index || now.Protocol() != released {
 		t.Errorf("after the snapshot at entry %d: entry %d, protocol %d, applications %v", s.Index, now.Index, now.Protocol(), sorted(now.Apps))
 	}
 	checkChain(t, now)

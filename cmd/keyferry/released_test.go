@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,12 +27,37 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// protocol3 has files that a released program wrote. See its README.md.
-const protocol3 = "../../testdata/protocol3"
+// A release is a protocol. Its directory in testdata has files that the released program wrote, and a README.md.
+type release int
+
+// withClients is the first release with API tokens and PKCS#11 clients.
+const withClients release = 4
+
+func (r release) String() string { return fmt.Sprint("protocol", int(r)) }
+
+func (r release) file(name string) string { return filepath.Join("../../testdata", r.String(), name) }
+
+func (r release) unpack(t *testing.T, archive, dir string) {
+	t.Helper()
+	if out, err := exec.Command(hsmtest.Tool(t, "tar"), "-xzf", r.file(archive), "--no-same-owner", "-C", dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+}
+
+func eachRelease(t *testing.T, test func(*testing.T, release)) {
+	t.Parallel()
+	for r := release(3); r < cluster.Protocol; r++ {
+		t.Run(r.String(), func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
 
 // releasedFacts is what that program reported about them.
 type releasedFacts struct {
 	Time                     string
+	APIToken                 string `json:"api_token"`
 	Password, Code, Recovery string
 	Keys                     []releasedKey
 	Certificates             map[string][]byte // by the label of their key
@@ -43,6 +69,7 @@ type releasedKey struct{ Slot, Label, ID, Fingerprint string }
 type releasedNode struct {
 	*loneNode
 	releasedFacts
+	from release
 	soft hsm.Config
 }
 
@@ -56,13 +83,13 @@ func serveAt(begin, conf string) error {
 	return serveAs(conf, func(c *node.Config) { c.Now = func() time.Time { return time.Now().Add(shift) } })
 }
 
-// releasedPeers are the ports of the nodes in the files, on 127.0.0.1. hsmtest.Ports gives them to no other test.
-var releasedPeers = []int{31443, 31444, 31445}
+// releasedPorts are the ports of the nodes in the files, on 127.0.0.1. hsmtest.Ports gives them to no other test.
+var releasedPorts = []int{31440, 31441, 31442, 31443, 31444, 31445}
 
-// reservePeers binds those ports without listening, so that a daemon that looks for the old nodes reaches no other program.
-func reservePeers(t *testing.T) {
+// reservePorts binds those ports without listening, so that a daemon or agent that looks for the old nodes reaches no other program.
+func reservePorts(t *testing.T) {
 	t.Helper()
-	for _, port := range releasedPeers {
+	for _, port := range releasedPorts {
 		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -76,11 +103,11 @@ func reservePeers(t *testing.T) {
 }
 
 // newReleased configures a daemon for dir/data and dir/tokens.
-func newReleased(t *testing.T, dir, name string) *releasedNode {
+func newReleased(t *testing.T, r release, dir, name string) *releasedNode {
 	t.Helper()
-	reservePeers(t)
-	n := &releasedNode{soft: hsmtest.SoftHSM(t, dir)}
-	text, err := os.ReadFile(filepath.Join(protocol3, "facts.json"))
+	reservePorts(t)
+	n := &releasedNode{from: r, soft: hsmtest.SoftHSM(t, dir)}
+	text, err := os.ReadFile(r.file("facts.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,24 +119,27 @@ func newReleased(t *testing.T, dir, name string) *releasedNode {
 }
 
 // The data directory opens with its stored codes, keys, accounts and audit log, and the node continues in the current protocol.
-func TestReleasedNode(t *testing.T) {
-	t.Parallel()
+func TestReleasedNode(t *testing.T) { eachRelease(t, testReleasedNode) }
+
+func testReleasedNode(t *testing.T, r release) {
 	dir := t.TempDir()
-	if out, err := exec.Command(hsmtest.Tool(t, "tar"), "-xzf", filepath.Join(protocol3, "node.tar.gz"), "--no-same-owner", "-C", dir).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	n := newReleased(t, dir, "node1")
+	r.unpack(t, "node.tar.gz", dir)
+	n := newReleased(t, r, dir, "node1")
 	n.daemon = startDaemon(t, "serve-at", n.Time, n.conf) // while its certificates are valid
 	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
 	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == cluster.Active })
 	n.must(n.Code+"\n", "slots", "activate", demoCA)
 	n.must("", "keys", "create", demoCA, "--label", "new", "--no-certificate") // the token was listed after this
-	n.wait("the new key is listed", func() bool { return n.slot(demoCA).Keys == len(n.Keys) })
+	before := slices.DeleteFunc(slices.Clone(n.Keys), func(k releasedKey) bool { return k.Slot != demoCA })
+	n.wait("the new key is listed", func() bool { return n.slot(demoCA).Keys == len(before)+1 })
 	n.must("", "keys", "remove", demoCA, "new", "--confirm", "new", "--last-copy")
 	n.checkKeys("node1", n.Keys)
 	n.checkState()
-	exported := filepath.Join(protocol3, "audit.jsonl")
-	n.must("", "audit", "verify", exported, "--owner", filepath.Join(dir, "data", "owner.pem"))
+	n.must("", "audit", "verify", r.file("audit.jsonl"), "--owner", filepath.Join(dir, "data", "owner.pem"))
+	if r >= withClients {
+		n.checkAPIToken()
+		n.replayCalls()
+	}
 
 	n.daemon.stop()
 	c, err := cluster.Open(cluster.Config{Dir: filepath.Join(dir, "data", "cluster")})
@@ -123,14 +153,19 @@ func TestReleasedNode(t *testing.T) {
 }
 
 // The backup restores the cluster on a new machine, and all keys that could leave their token.
-func TestReleasedBackup(t *testing.T) {
-	t.Parallel()
-	n, file := newReleased(t, t.TempDir(), "node5"), filepath.Join(protocol3, "backup.tar")
+func TestReleasedBackup(t *testing.T) { eachRelease(t, testReleasedBackup) }
+
+func testReleasedBackup(t *testing.T, r release) {
+	n, file := newReleased(t, r, t.TempDir(), "node5"), r.file("backup.tar")
 	n.start()
 	n.must("", "backup", "verify", file)
 	n.must(n.Recovery+"\n"+n.Password+"\n", "backup", "restore", file, "--as", demoUser, "--yes")
 	n.must(n.Code+"\n", "slots", "create", demoCA)
-	n.must("", "slots", "create", demoAuto)
+	for _, k := range n.Keys {
+		if n.slot(k.Slot).Serial == "" {
+			n.must("", "slots", "create", k.Slot)
+		}
+	}
 	if ca, auto := n.slot(demoCA).Mode, n.slot(demoAuto).Mode; ca != cluster.Manual || auto != cluster.Generated {
 		t.Errorf("the slots have come back in the modes %s and %s", ca, auto)
 	}
@@ -212,7 +247,14 @@ func (n *releasedNode) checkState() {
 		t.Errorf("people:\n%s", out)
 	}
 	n.must("", "apps", "show", "ca")
-	exported, err := os.ReadFile(filepath.Join(protocol3, "audit.jsonl"))
+	if n.from >= withClients {
+		n.must("", "signing", "show", "program")
+		n.must("", "signing", "show", "release")
+		if out := n.must("", "escrow"); !strings.Contains(out, "web-renamed") {
+			t.Errorf("escrow:\n%s", out)
+		}
+	}
+	exported, err := os.ReadFile(n.from.file("audit.jsonl"))
 	if err != nil {
 		t.Fatal(err)
 	}

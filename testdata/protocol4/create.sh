@@ -1,0 +1,189 @@
+#!/usr/bin/env bash
+# Usage: create.sh TREE
+# Has the released programs write the files that README.md describes, next to this script. TREE is the source of c22d4f5, after
+# "make build". Needs Go, SoftHSM2, OpenSC, OpenSSL and jq, and root or user namespaces.
+set -euo pipefail
+
+# The files contain the names of the host and the user.
+if [ "$(hostname)" != fixture ]; then
+	exec unshare --map-root-user --uts sh -c 'hostname fixture && exec "$@"' sh "$0" "$@"
+fi
+tree=$(realpath "$1")
+out=$(dirname "$(realpath "$0")")
+program=$tree/bin/keyferry
+work=$(mktemp -d)
+cd "$work"
+trap 'jobs -p | xargs -r kill; wait; rm -rf "$work"' EXIT
+
+mkdir -p "$tree/record"
+cp "$out/record.go" "$tree/record"
+go build -C "$tree" -buildvcs=false -o "$work/record" record/record.go
+
+on() { "$program" --socket "$work/node$1/keyferry.sock" "${@:2}"; }
+token() { SOFTHSM2_CONF=node$1/softhsm2.conf pkcs11-tool --module /usr/lib/softhsm/libsofthsm2.so --token-label demo-ca --login --pin env:PIN "${@:2}"; }
+client() { pkcs11-tool --module "$tree/bin/keyferry-pkcs11.so" --login --pin "$client_pin" "$@"; }
+await() {
+	for _ in $(seq 240); do
+		"$@" >/dev/null 2>&1 && return
+		sleep 0.5
+	done
+	echo "not in two minutes: $*" >&2
+	"$@"
+}
+listed() { token "$1" --list-objects | grep "$2"; }
+everywhere() { for n in 1 2 3; do await listed $n "$1"; done; }
+certificate() { token "$1" --read-object --type cert --id "$2" | sha256sum; }
+same() { [ "$(certificate 1 "$1")" = "$(certificate 2 "$1")" ] && [ "$(certificate 1 "$1")" = "$(certificate 3 "$1")" ]; }
+pack() {
+	tar -czf "$out/$1" --owner=0 --group=0 --sort=name --exclude=keyferry.log --exclude='*.toml' --exclude='*.conf' --exclude='*.sock' -C "${@:2}"
+}
+force() { echo "FORCE NODE1 TO RULE WITHOUT NODE2 AND NODE3" | on 1 cluster recover --force; }
+activate() { echo "$PIN" | on 1 slots activate demo-ca; }
+serve() {
+	"$program" serve --config node1/keyferry.toml 2>>node1/keyferry.log &
+	node=$!
+	await on 1 status -o json
+}
+agent() {
+	"$tree/bin/keyferry-client" agent --dir machine --socket agent.sock 2>>agent.log &
+	agent=$!
+	await test -S agent.sock
+}
+stop() {
+	kill "$@"
+	wait "$@"
+}
+
+# The files contain these ports, and the tests reserve them: see releasedPorts. Without a module next to it, the demo adds no client.
+cp "$program" keyferry
+./keyferry demo --dir . --port-base 31440 --ready ready.json &
+demo=$!
+await test -s ready.json
+PIN=$(jq -r .pin demo.json)
+user=$(jq -r .admin.user ready.json)
+password=$(jq -r .password demo.json)
+client_pin="the PIN of the fixture"
+export PIN KEYFERRY_CLIENT_SOCKET=$work/agent.sock
+
+# Keys of Keyferry and of another program, renamed and renewed on different nodes.
+on 1 keys create demo-ca --type ec-p384 --label root --id 01 --use ca
+on 1 keys certify demo-ca root --name "Fixture Root"
+token 2 --keypairgen --key-type EC:prime256v1 --label web --id 02 --usage-sign --extractable
+token 3 --keygen --key-type aes:32 --label secret --id 03 --sensitive --extractable
+token 1 --keypairgen --key-type EC:prime256v1 --label local --id 05 --usage-sign
+on 2 keys create demo-auto --label automatic --no-certificate
+for label in root web secret; do everywhere "label: *$label"; done
+await same 01
+await on 2 keys certify demo-ca web --use tls --host www.example.com --ca root
+await same 02
+await on 3 keys rename demo-ca web --label web-renamed
+everywhere "label: *web-renamed"
+await on 1 keys certify demo-ca web-renamed --replace --days 30 --ca root
+await same 02
+on 1 keys accept demo-ca local --reason "Only for tests"
+on 1 slots policy demo-ca --certificates on
+
+# A PKCS#11 client creates a key, and stores a certificate for it.
+echo "$client_pin" >pin
+on 1 signing add program --slot demo-ca --pkcs11 --rights sign,decrypt,create,create-single,certificates,rename,delete |
+	grep -o 'kfc_\w*' | "$tree/bin/keyferry-client" enroll --dir machine --pin-file pin
+agent
+client --keypairgen --key-type rsa:2048 --label program --id 10 --usage-sign --usage-decrypt
+everywhere "label: *program"
+client --read-object --type pubkey --id 10 --output-file program.der
+openssl pkey -pubin -inform DER -in program.der -out program.pem
+openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 -out issuer.pem
+for name in program next last; do
+	openssl x509 -new -subj /CN=$name -force_pubkey program.pem -key issuer.pem -days 365 -outform DER -out $name.crt
+done
+client --write-object program.crt --type cert --id 10 --label program
+await same 10
+seq 500 >message # pkcs11-tool signs this much in parts
+client --sign --mechanism SHA256-RSA-PKCS --id 10 --input-file message --output-file signature
+stop "$agent"
+
+# Escrow, a destroyed key, and a slot whose token is removed.
+on 1 slots create vault
+on 1 slots uses vault --allow escrow --accounts all
+on 1 escrow create vault --label master --activate
+on 1 escrow slot vault
+on 1 escrow add demo-ca web-renamed
+on 2 slots create archive
+on 2 keys create archive --label archived --no-certificate
+on 2 slots remove archive --yes
+on 3 keys create demo-auto --label destroyed --no-certificate
+await on 3 keys destroy demo-auto destroyed --confirm destroyed --reason Replaced
+
+# People, programs and refusals.
+on 1 people add anna --role auditor
+echo "$password" | on 2 tokens create ansible --account "$user" --role crypto-officer=demo-ca >/dev/null
+echo "$password" | on 1 tokens create deploy --account "$user" --file deploy.token
+await "$program" --url https://127.0.0.1:31440 --ca-file node1/data/owner.pem --token-file deploy.token apps add ca --slot demo-ca
+on 3 signing add release --slot demo-ca --key web-renamed >/dev/null
+on 3 signing change release --per-minute 60
+if on 3 apps add other --slot none; then exit 1; fi
+if on 2 people add anna --role auditor; then exit 1; fi
+
+# The recovery code is typed back.
+coproc paper { on 1 backup code; }
+typed=$paper_PID
+read -r recovery <&"${paper[0]}"
+echo "$recovery" >&"${paper[1]}"
+wait "$typed"
+rm -f "$out/backup.tar" "$out/audit.jsonl" "$out/calls.jsonl"
+await on 1 backup now --file "$out/backup.tar"
+on 1 audit export -o "$out/audit.jsonl"
+sleep 5
+stop "$demo"
+
+# Without a majority the state of node1 stays as its log has it.
+serve
+compared=$(on 1 cluster compare -o json)
+stop "$node"
+pack log.tar.gz node1/data/cluster log.db committed
+
+# A node that continues alone writes a snapshot, and revokes all API tokens. Entries follow it.
+serve
+await force
+await on 1 apps add later --slot demo-auto
+await activate
+api_token=$(echo "$password" | on 1 tokens create later --account "$user")
+code=$(on 1 signing new-code program | grep -o 'kfc_\w*')
+sleep 3
+on 1 coverage -o json >coverage.json
+stop "$node"
+time=$(date -u +%FT%TZ)
+pack node.tar.gz node1 data tokens
+pack client.tar.gz . machine
+for id in 01 02 10; do token 1 --read-object --type cert --id $id | base64 -w0 >cert-$id; done
+
+# The calls begin in the state that was just packed. Those that create a key come last, because its handle is random.
+serve
+await activate
+agent
+await client --sign --mechanism SHA256-RSA-PKCS --id 10 --input-file message --output-file signature
+./record module proxy.sock agent.sock >>"$out/calls.jsonl" &
+await test -S proxy.sock
+KEYFERRY_CLIENT_SOCKET=$work/proxy.sock
+echo secret | openssl pkeyutl -encrypt -pubin -inkey program.pem -pkeyopt rsa_padding_mode:oaep -out ciphertext
+head -c 32 message >digest
+client --list-mechanisms --generate-random 8 --output-file random
+client --sign --mechanism SHA256-RSA-PKCS --id 10 --input-file message --output-file signature
+client --sign --mechanism RSA-PKCS-PSS --hash-algorithm SHA256 --salt-len 0 --id 10 --input-file digest --output-file signature
+client --decrypt --mechanism RSA-PKCS-OAEP --hash-algorithm SHA-1 --mgf MGF1-SHA1 --id 10 --input-file ciphertext --output-file plaintext
+client --read-object --type cert --id 10 --output-file read.crt
+client --write-object next.crt --type cert --id 10 --label program
+client --delete-object --type cert --id 10
+client --type privkey --id 10 --set-id 11
+./record read machine "$client_pin" >>"$out/calls.jsonl"
+client --keypairgen --key-type EC:prime256v1 --label generated --id 20
+stop "$agent"
+./record change machine "$client_pin" "$code" >>"$out/calls.jsonl"
+
+jq -n --slurpfile demo demo.json --arg time "$time" --arg recovery "$recovery" --arg api_token "$api_token" --argjson compared "$compared" \
+	--slurpfile coverage coverage.json --rawfile root cert-01 --rawfile web cert-02 --rawfile program cert-10 '{
+		time: $time, password: $demo[0].password, code: $demo[0].pin, recovery: $recovery, api_token: $api_token,
+		log: ($compared.nodes[] | select(.node == "node1") | {index, hash}),
+		keys: [$coverage[0][] | select(.nodes.node1 == "present") | {slot, label: .key.label, id: .key.id, fingerprint: .key.fingerprint}],
+		certificates: {"root": $root, "web-renamed": $web, "program": $program}}' >"$out/facts.json"
+chmod 644 "$out/backup.tar" "$out/audit.jsonl"
