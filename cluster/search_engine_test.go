@@ -5,6 +5,8 @@ package cluster_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -74,18 +76,21 @@ func (r route) String() string {
 
 // A search looks for sequences of moves that break the promises of one scenario. Its effort is counted in moves tried.
 type search struct {
+	scenario  scenario
 	start     world
 	forbidden gains
 	hasher    *hasher
 
 	seen  map[uint64]bool
 	tried int
+	trace uint64 // a hash of the outcome of each move, and of each world that it has reached, in order
+	at    route  // that ends with the move that is being tried
 	found map[gains][]route
 	sent  map[string]bool // see turn
 }
 
 func newSearch(t *testing.T, sc scenario) *search {
-	s := &search{start: sc.start(t), hasher: newHasher(), seen: map[uint64]bool{}, found: map[gains][]route{}}
+	s := &search{scenario: sc, start: sc.start(t), hasher: newHasher(), seen: map[uint64]bool{}, found: map[gains][]route{}}
 	s.forbidden = sc.forbidden() &^ s.start.gains()
 	return s
 }
@@ -98,7 +103,15 @@ func (s *search) try(w *world, who string, do func(*turn) bool) (t *turn, made b
 		t.dropLogins()
 		t.settle()
 	}
+	s.trace = mix(s.trace, t.s.Index)
 	return t, made
+}
+
+// visit records that a world was reached, and returns its hash.
+func (s *search) visit(w *world) uint64 {
+	hash := s.hasher.world(w)
+	s.seen[hash], s.trace = true, mix(s.trace, hash)
+	return hash
 }
 
 // breaks reports whether a world breaks a promise, and keeps the route to it.
@@ -136,6 +149,7 @@ func (s *search) breadthFirst(in area, effort int, enough func() bool) (depth in
 		if queue[0] = (reached{}); s.tried >= limit || enough != nil && enough() {
 			return len(from.by), false
 		}
+		s.at = append(s.at[:0], from.by...)
 		for _, g := range generators {
 			powerless := map[string]bool{}
 			g.moves(&from.world, func(what string, do func(*turn) bool) {
@@ -143,14 +157,15 @@ func (s *search) breadthFirst(in area, effort int, enough func() bool) (depth in
 					if powerless[who] || in.excludes(what) {
 						continue
 					}
+					s.at = append(s.at[:len(from.by)], step{who, g.name, what})
 					t, made := s.try(&from.world, who, do)
 					if !made { // the moves of a generator with topics all need the same role
 						powerless[who] = g.topics != 0 && t.refusal != nil && t.refusal.Reason == "no-role"
 						continue
 					}
-					if hash := s.hasher.world(&t.world); !queued[hash] {
-						queued[hash], s.seen[hash] = true, true
-						by := append(slices.Clip(from.by), step{who, g.name, what})
+					if hash := s.visit(&t.world); !queued[hash] {
+						queued[hash] = true
+						by := slices.Clone(s.at)
 						if !s.breaks(&t.world, func(gains) route { return by }) {
 							queue = append(queue, reached{t.world, by})
 						}
@@ -181,12 +196,13 @@ func (s *search) walk(random *rand.Rand, effort int) (length int) {
 		if chosen == nil {
 			continue
 		}
+		s.at = append(append(s.at[:0], by...), next)
 		t, made := s.try(&w, next.who, chosen)
 		if !made || !slices.ContainsFunc(t.tokens, func(t token) bool { return t.keys[root].there() }) && !t.escrow.there() {
 			continue // without the key there is nothing left to find
 		}
 		w, by = t.world, append(by, next)
-		s.seen[s.hasher.world(&w)] = true
+		s.visit(&w)
 		if s.breaks(&w, func(gain gains) route { return s.shorten(by, gain) }) {
 			break
 		}
@@ -220,8 +236,25 @@ func (s *search) replay(r route) *world {
 	return w
 }
 
+// run explores the scenario, and fails the test for a panic or a broken promise. What it explores depends only on the scenario, the
+// seed and the effort, so the test of one scenario can be repeated alone.
+func (s *search) run(t *testing.T, seed uint64, reported map[string]bool, explore func(*rand.Rand)) {
+	t.Helper()
+	defer func() {
+		if cause := recover(); cause != nil {
+			t.Errorf("in %v, the search panics after these moves:%v\n%v\n%s", s.scenario, s.at, cause, debug.Stack())
+		}
+		if t.Failed() {
+			t.Logf("trace %016x. To repeat it:\nKEYFERRY_SEED=%d KEYFERRY_SEARCH=%d go test ./cluster -count=1 -run '^%s$'",
+				s.trace, seed, factor(t), strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^"))
+		}
+	}()
+	explore(rand.New(rand.NewPCG(seed, hashText(s.scenario.String()))))
+	s.report(t, reported)
+}
+
 // report fails the test for each promise that was broken, unless the same kinds of moves have broken it in an earlier scenario.
-func (s *search) report(t *testing.T, sc scenario, reported map[string]bool) {
+func (s *search) report(t *testing.T, reported map[string]bool) {
 	t.Helper()
 	for _, p := range promises {
 		r, kind := s.shortest(p.gain, func(route) bool { return true }), p.words
@@ -230,7 +263,7 @@ func (s *search) report(t *testing.T, sc scenario, reported map[string]bool) {
 		}
 		if r != nil && !reported[kind] {
 			reported[kind] = true
-			t.Errorf("in %v, the coalition %s:%v", sc, p.words, r)
+			t.Errorf("in %v, the coalition %s:%v", s.scenario, p.words, r)
 		}
 	}
 }

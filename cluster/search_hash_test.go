@@ -3,9 +3,7 @@
 package cluster_test
 
 import (
-	"hash/maphash"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,9 +13,8 @@ import (
 )
 
 // A hasher tells worlds apart, except by when and by whom things were done. It uses reflection, so new fields of the State count
-// automatically.
+// automatically. It has no random seed, so a world has the same hash in each run.
 type hasher struct {
-	seed   maphash.Seed
 	maps   map[unsafe.Pointer]uint64 // States are immutable, and share most of their maps
 	fields map[reflect.Type][]int
 }
@@ -25,11 +22,8 @@ type hasher struct {
 // history are the fields that only say how a State came about.
 var history = []string{"Index", "Audit", "AuditBase", "Approvals", "Invites", "Packages", "By"}
 
-// created matches the time in the ID of a slot.
-var created = regexp.MustCompile(`@\d+`)
-
 func newHasher() *hasher {
-	return &hasher{maphash.MakeSeed(), map[unsafe.Pointer]uint64{}, map[reflect.Type][]int{}}
+	return &hasher{map[unsafe.Pointer]uint64{}, map[reflect.Type][]int{}}
 }
 
 func (h *hasher) world(w *world) uint64 {
@@ -39,7 +33,7 @@ func (h *hasher) world(w *world) uint64 {
 	var restored uint64
 	for _, p := range w.s.Packages { // all are imported, but one from a backup still says what its key is for
 		if p.Backup != nil && len(p.Backup.Uses) > 0 {
-			restored |= maphash.String(h.seed, p.Slot+p.Backup.Uses[prints[root]])
+			restored |= hashText(p.Slot + p.Backup.Uses[prints[root]])
 		}
 	}
 	return mix(h.value(reflect.ValueOf(w).Elem()), restored)
@@ -50,13 +44,23 @@ func mix(a, b uint64) uint64 {
 	return a ^ a>>32 + 1
 }
 
+// hashText is FNV-1a.
+func hashText[T string | []byte](text T) uint64 {
+	sum := uint64(0xcbf29ce484222325)
+	for i := range len(text) {
+		sum = (sum ^ uint64(text[i])) * 0x100000001b3
+	}
+	return sum
+}
+
 func (h *hasher) value(v reflect.Value) (sum uint64) {
 	switch v.Kind() {
 	case reflect.String:
-		if text := v.String(); strings.Contains(text, "@") {
-			return maphash.String(h.seed, created.ReplaceAllString(text, ""))
+		for text, more := v.String(), true; more; text = strings.TrimLeft(text, "0123456789") { // without the time in the ID of a slot
+			var part string
+			part, text, more = strings.Cut(text, "@")
+			sum = mix(sum, hashText(part))
 		}
-		return maphash.String(h.seed, v.String())
 	case reflect.Int, reflect.Int64:
 		return uint64(v.Int())
 	case reflect.Uint16, reflect.Uint32:
@@ -67,7 +71,7 @@ func (h *hasher) value(v reflect.Value) (sum uint64) {
 		}
 	case reflect.Slice, reflect.Array:
 		if v.Type().Elem().Kind() == reflect.Uint8 {
-			return maphash.Bytes(h.seed, v.Bytes())
+			return hashText(v.Bytes())
 		}
 		for i := range v.Len() {
 			sum = mix(sum, h.value(v.Index(i)))

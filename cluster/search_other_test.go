@@ -49,17 +49,17 @@ var otherActs = []struct {
 }
 
 func otherCommands(w *world) []Command {
-	me, key, identity := w.logins[0], []string{prints[root]}, SampleIdentity("next")
+	me, key, identity := w.logins[0], []string{prints[root]}, fixedIdentity("next")
 	totp := SampleTOTP()
 	totp.Name = me
 	split, _ := w.s.Slots[ca].Newest()
 	return []Command{
-		&CreateCluster{ID: "c2", Name: "Other", Owner: identity.Raw, Node: SampleNode("node1")},
+		&CreateCluster{ID: "c2", Name: "Other", Owner: identity.Raw, Node: fixedNode("node1")},
 		&RemoveInvite{Hash: strings.Repeat("0", 64)},
 		&ReplaceIdentity{Identity: identity.Raw, Key: KeyHash(identity)},
-		&ReplaceOwner{Owner: SampleIdentity("next owner").Raw},
+		&ReplaceOwner{Owner: fixedIdentity("next owner").Raw},
 		&SetVote{Node: nodes[node2]},
-		&SettleStolen{Record: SampleNode(nodes[node2]).Key, Key: prints[root] + " " + ca},
+		&SettleStolen{Record: fixedNode(nodes[node2]).Key, Key: prints[root] + " " + ca},
 		&TakeLease{ID: "lease"},
 		&TakeOverLease{ID: "lease-2", From: "lease", Holder: account(me)},
 		&ExtendLease{ID: "lease"},

@@ -90,7 +90,7 @@ var peopleMoves = []generator{
 		if !w.recoveryCode {
 			add("by their own", func(t *turn) bool {
 				t.recoveryCode = true
-				return t.command(SampleRecoveryCode("theirs", "first"))
+				return t.command(fixedRecoveryCode("theirs", "first"))
 			})
 		}
 	}},
@@ -190,7 +190,7 @@ func (t *turn) removeNode(node int, stolen bool) bool {
 }
 
 func (t *turn) invite(node int, machine string) bool {
-	n, code, at := SampleNode(machine), strings.Repeat("0", 48)+fmt.Sprintf("%016x", t.s.Index), t.members()[0]
+	n, code, at := fixedNode(machine), strings.Repeat("0", 48)+fmt.Sprintf("%016x", t.s.Index), t.members()[0]
 	n.Name, n.Protocol = nodes[node], t.s.Protocol()
 	return t.command(&AddInvite{Hash: code, Seconds: 60}) && t.send(at, daemon(at), &AdmitNode{Invite: code, Node: n}) &&
 		t.send(node, daemon(node), &ConnectNode{Status: Connected})

@@ -149,9 +149,9 @@ func (sc scenario) start(t *testing.T) world {
 			t.Fatalf("setting up %v: %v", sc, u.refusal)
 		}
 	}
-	first := SampleNode(nodes[node1])
+	first := fixedNode(nodes[node1])
 	first.Protocol = sc.protocol
-	must(u.do(node1, &CreateCluster{ID: "c1", Name: "Search", Owner: SampleIdentity("owner").Raw, Node: first}))
+	must(u.do(node1, &CreateCluster{ID: "c1", Name: "Search", Owner: fixedIdentity("owner").Raw, Node: first}))
 	must(u.invite(node2, nodes[node2]) && u.invite(node3, nodes[node3]))
 	u.stranger[node3] = true
 
@@ -179,7 +179,7 @@ func (sc scenario) start(t *testing.T) world {
 	must(u.command(&SetPartition{Slot: vault, Uses: []string{UseEscrow}, Accounts: AllAccounts}))
 	must(u.replaceMaster(u.placesIn(vault)[0]) && u.takeIntoEscrow(u.placesIn(ca)[0]) && u.escrow.there())
 	must(u.addClient("tls", ca, nil, UseOther) && u.addClient("named", ca, []string{"web", "02"}, UseCA, UseOther) && u.addClient("tests", test, nil, KeyKinds()...))
-	must(u.command(delivery(test, true)) && u.command(SampleRecoveryCode("first", "")))
+	must(u.command(delivery(test, true)) && u.command(fixedRecoveryCode("first", "")))
 
 	var admitted []string
 	for _, p := range slices.Concat(honest, sc.people) {

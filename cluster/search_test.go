@@ -4,6 +4,7 @@ package cluster_test
 
 import (
 	"cmp"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -61,50 +62,84 @@ var areas = []area{
 // deepEffort is the number of moves to try in each area.
 const deepEffort = 2000
 
+// A tally adds up searches. Two runs with the same trace have made the same moves, and have reached the same worlds.
+type tally struct {
+	scenarios, states, tried int
+	trace                    uint64
+}
+
+func (sum *tally) add(s *search) {
+	*sum = tally{sum.scenarios + 1, sum.states + len(s.seen), sum.tried + s.tried, mix(sum.trace, s.trace)}
+}
+
+func (sum tally) String() string {
+	return fmt.Sprintf("%d scenarios, %d distinct states, %d moves tried, trace %016x", sum.scenarios, sum.states, sum.tried, sum.trace)
+}
+
 // Some scenarios, breadth-first in each area, and by long sequences.
 func TestSearchDeep(t *testing.T) {
-	start, states, tried := testenv.Seed(t), 0, 0
-	for i, name := range thorough() {
+	seed, sum := testenv.Seed(t), tally{}
+	for _, name := range thorough() {
 		t.Run(name, func(t *testing.T) {
-			sc := scenarioNamed(t, name, Protocol)
-			s, random := newSearch(t, sc), rand.New(rand.NewPCG(start, uint64(i)))
-			var depths []string
-			for _, in := range areas {
-				depth, exhausted := s.breadthFirst(in, factor(t)*deepEffort, nil)
-				if depths = append(depths, in.name+" "+strconv.Itoa(depth)); exhausted {
-					depths[len(depths)-1] = in.name + " any"
+			s := newSearch(t, scenarioNamed(t, name, Protocol))
+			s.run(t, seed, map[string]bool{}, func(random *rand.Rand) {
+				var depths []string
+				for _, in := range areas {
+					depth, exhausted := s.breadthFirst(in, factor(t)*deepEffort, nil)
+					if depths = append(depths, in.name+" "+strconv.Itoa(depth)); exhausted {
+						depths[len(depths)-1] = in.name + " any"
+					}
 				}
-			}
-			longest := 0
-			for range 2 * factor(t) {
-				longest = max(longest, s.walk(random, 500))
-			}
-			t.Logf("%d states, %d moves tried, sequences of up to %d; complete up to a length of: %s", len(s.seen), s.tried, longest, strings.Join(depths, ", "))
-			s.report(t, sc, map[string]bool{})
-			states, tried = states+len(s.seen), tried+s.tried
+				longest := 0
+				for range 2 * factor(t) {
+					longest = max(longest, s.walk(random, 500))
+				}
+				t.Logf("%d states, %d moves tried, sequences of up to %d; complete up to a length of: %s",
+					len(s.seen), s.tried, longest, strings.Join(depths, ", "))
+			})
+			sum.add(s)
 		})
 	}
-	t.Logf("%d distinct states, %d moves tried", states, tried)
+	t.Log(sum)
 }
 
 // Every role and pair of roles, under several sets of policies: breadth-first, then at random.
 func TestSearchWide(t *testing.T) {
-	start, all, reported := testenv.Seed(t), scenarios(Protocol), map[string]bool{}
+	seed, all, reported, sum := testenv.Seed(t), scenarios(Protocol), map[string]bool{}, tally{}
 	if factor(t) == 1 {
 		all = sample(all)
 	}
-	states, tried := 0, 0
-	for i, sc := range all {
-		s, random := newSearch(t, sc), rand.New(rand.NewPCG(start, uint64(i)))
-		if _, exhausted := s.breadthFirst(area{}, factor(t)*50, nil); !exhausted {
-			for range factor(t) {
-				s.walk(random, 100)
-			}
-		}
-		s.report(t, sc, reported)
-		states, tried = states+len(s.seen), tried+s.tried
+	for _, sc := range all {
+		t.Run(sc.String(), func(t *testing.T) {
+			s := newSearch(t, sc)
+			s.run(t, seed, reported, func(random *rand.Rand) {
+				if _, exhausted := s.breadthFirst(area{}, factor(t)*50, nil); !exhausted {
+					for range factor(t) {
+						s.walk(random, 100)
+					}
+				}
+			})
+			sum.add(s)
+		})
 	}
-	t.Logf("%d scenarios, %d distinct states, %d moves tried", len(all), states, tried)
+	t.Log(sum)
+}
+
+// The order of a map, in a generator or in the state machine, must not decide which worlds a search reaches.
+func TestSearchRepeats(t *testing.T) {
+	seed, sc := testenv.Seed(t), scenarioNamed(t, "generated,none,crypto+outsider", Protocol)
+	var runs [2]tally
+	for i := range runs {
+		s := newSearch(t, sc)
+		s.run(t, seed, map[string]bool{}, func(random *rand.Rand) {
+			s.breadthFirst(area{}, 500, nil)
+			s.walk(random, 500)
+		})
+		runs[i].add(s)
+	}
+	if runs[0] != runs[1] {
+		t.Errorf("two searches with one seed differ:\n%v\n%v", runs[0], runs[1])
+	}
 }
 
 // sample keeps each coalition without policies and under those of the guide, in one setup. Under single policies it keeps the
