@@ -90,7 +90,7 @@ func TestPlainWords(t *testing.T) {
 		var said []string
 		ast.Inspect(file, func(n ast.Node) bool {
 			if kv, ok := n.(*ast.KeyValueExpr); ok {
-				if key, ok := kv.Key.(*ast.Ident); ok && key.Name == "before" { // words that programs before rely on
+				if key, ok := kv.Key.(*ast.Ident); ok && key.Name == "legacy" { // older versions rely on these texts
 					return false
 				}
 			}
