@@ -26,7 +26,8 @@ type accessInputs struct {
 }
 
 func (s *State) accessInputs() accessInputs {
-	return accessInputs{accounts: s.Accounts, policies: s.Policies, apps: s.Apps, clients: s.SigningClients, code: s.Backup.Code, cards: s.Backup.Cards, trust: s.Trust}
+	return accessInputs{accounts: s.Accounts, policies: s.Policies, apps: s.Apps, clients: s.SigningClients,
+		code: s.Backup.Code, cards: s.Backup.Cards, trust: s.Trust}
 }
 
 // all returns the grants and limits of a slot. If key is set, signing clients count only if they may use it.
@@ -102,7 +103,8 @@ func (g accessInputs) appGrants(slot Slot) (grants []access.Grant) {
 			continue
 		}
 		d := a.Delivery.filled()
-		grant := access.Grant{Way: access.App, Name: name, Members: orAll(a.Nodes), Terms: encodeTerms(d.Kind, d.Owner, d.Group, d.Mode, a.Restart.Kind, a.Restart.Target)}
+		grant := access.Grant{Way: access.App, Name: name, Members: orAll(a.Nodes),
+			Terms: encodeTerms(d.Kind, d.Owner, d.Group, d.Mode, a.Restart.Kind, a.Restart.Target)}
 		grants = append(grants, grant)
 		if grant.Way = access.AppManual; d.Manual {
 			grants = append(grants, grant)

@@ -91,7 +91,8 @@ func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 		}
 	}
 	for _, origin := range had { // its requester has the code already
-		changes = append(changes, slices.DeleteFunc(s.accessBeyondOrigin(origin, after, seat, nil), func(c access.Change) bool { return c.Way != access.Unattended })...)
+		changes = append(changes, slices.DeleteFunc(s.accessBeyondOrigin(origin, after, seat, nil),
+			func(c access.Change) bool { return c.Way != access.Unattended })...)
 	}
 	if lowers(level, seat.Level) { // the keys could leave it for lower levels
 		changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(slot.Label, Seat{}, level)), From: slot.Label})

@@ -27,7 +27,8 @@ func fewNames(nodes []string) string {
 }
 
 func (c *ReleaseKeys) validate() error {
-	return check(checkLabel(c.Slot), checkFingerprints(c.Keys), checkRange("number of nodes", len(c.Nodes), 1, maxNodes), checkNames("the release", c.Nodes, maxNodes))
+	return check(checkLabel(c.Slot), checkFingerprints(c.Keys), checkRange("number of nodes", len(c.Nodes), 1, maxNodes),
+		checkNames("the release", c.Nodes, maxNodes))
 }
 
 // checkFingerprints refuses a list of fingerprints that is empty, too long or malformed.

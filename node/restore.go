@@ -81,7 +81,8 @@ func (n *Node) Restore(ctx context.Context, actor cluster.Actor, code []byte, pe
 }
 
 // commitRestore commits the restore: once the node's record is saved, the restore can be finished after an interruption.
-func (n *Node) commitRestore(ctx context.Context, actor cluster.Actor, rec identityRecord, left pendingRestore, c *restore.Contents, r cluster.Restoring) error {
+func (n *Node) commitRestore(ctx context.Context, actor cluster.Actor, rec identityRecord, left pendingRestore,
+	c *restore.Contents, r cluster.Restoring) error {
 	s := c.State
 	pic, err := x509.ParseCertificate(rec.Identity)
 	if err != nil {

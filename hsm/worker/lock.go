@@ -145,12 +145,13 @@ func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares
 	}
 	group, last, blob, err := box.Shares, len(box.Shares)-1, box.Blob, error(nil)
 	for layer := range last {
-		if blob, err = w.withDerivedKey(s, shares[group[layer]], hsm.BoxContext(l.Public, group, layer), hsm.UseDecrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
-			if err := w.ctx.DecryptInit(s, mechanism(pkcs11.CKM_AES_CBC_PAD, noIV), key); err != nil {
-				return nil, err
-			}
-			return w.ctx.Decrypt(s, blob)
-		}); err != nil {
+		if blob, err = w.withDerivedKey(s, shares[group[layer]], hsm.BoxContext(l.Public, group, layer), hsm.UseDecrypt,
+			func(key pkcs11.ObjectHandle) ([]byte, error) {
+				if err := w.ctx.DecryptInit(s, mechanism(pkcs11.CKM_AES_CBC_PAD, noIV), key); err != nil {
+					return nil, err
+				}
+				return w.ctx.Decrypt(s, blob)
+			}); err != nil {
 			return broken(err)
 		}
 	}

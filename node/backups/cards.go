@@ -37,7 +37,8 @@ func (b *Backups) AskCard(actor cluster.Actor, holder string) (CardRequest, erro
 	if holder == "" {
 		return CardRequest{}, acts.Refuse("name the person who has the card")
 	}
-	a, err := b.cardRequests.Register(card.Request{Cluster: s.Cluster.Name, Node: b.h.Name(), By: actor.String(), Until: now.Add(cardRequestLife), Holder: holder}, now)
+	a, err := b.cardRequests.Register(card.Request{Cluster: s.Cluster.Name, Node: b.h.Name(), By: actor.String(), Until: now.Add(cardRequestLife),
+		Holder: holder}, now)
 	return CardRequest{a.Text(), a.Number(), a.Until}, err
 }
 

@@ -60,7 +60,7 @@ type KeyCoverage struct {
 	Holders []string    `json:"holders"`                       // the nodes that have the key
 	Alone   bool        `json:"alone,omitempty"`               // it is on only one token, which several nodes may see
 	Device  bool        `json:"copied_by_device,omitempty"`    // the HSMs copy the keys of the slot themselves
-	Hidden  bool        `json:"copies_unknown,omitempty"`      // the HSMs copy keys and all nodes see one token, so only the device knows how many copies there are
+	Hidden  bool        `json:"copies_unknown,omitempty"`      // all nodes see one token, which the HSMs copy, so only they know the number of copies
 	Certs   int         `json:"certificates"`                  // the highest number of certificates that it has on a node
 	Differ  bool        `json:"certificates_differ,omitempty"` // its certificates are not the same on all nodes that have it
 	first   copyProfile // of the first holder's copy

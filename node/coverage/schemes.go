@@ -156,7 +156,8 @@ func Gaps(slot cluster.Slot) (gaps []Gap) {
 			}
 		}
 		for _, to := range groups {
-			different := hsm.CommonScheme(splitSchemes(slot.Seats[from[0]].Sends), hsm.Schemes()) != "" && hsm.CommonScheme(hsm.Schemes(), splitSchemes(slot.Seats[to[0]].Opens)) != ""
+			different := hsm.CommonScheme(splitSchemes(slot.Seats[from[0]].Sends), hsm.Schemes()) != "" &&
+				hsm.CommonScheme(hsm.Schemes(), splitSchemes(slot.Seats[to[0]].Opens)) != ""
 			if different && !slices.ContainsFunc(reached, func(g []string) bool { return g[0] == to[0] }) {
 				gaps = append(gaps, Gap{from, to, NoScheme(slot, from[0], to[0])})
 			}

@@ -93,7 +93,8 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h toke
 			}
 		}
 	}
-	return tokenKey{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in no active slot of %s. %s", old.Issuer, i.h.Name(), otherwise)
+	return tokenKey{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in no active slot of %s. %s",
+		old.Issuer, i.h.Name(), otherwise)
 }
 
 // holders returns the nodes that have a key in a slot.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -55,7 +56,7 @@ func (r *importRun) compare(ctx context.Context) string {
 			lost.add(l)
 			never.add(n)
 		}
-		if len(lost) > 0 && !fresh && sleep(ctx, coverage.ReadAgain) {
+		if len(lost) > 0 && !fresh && retry.Sleep(ctx, coverage.ReadAgain) == nil {
 			continue
 		}
 		return strings.Join(slices.Concat(lost.describe("did not preserve", len(promised)), never.describe("cannot keep", len(promised))), "; ")

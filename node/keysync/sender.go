@@ -197,7 +197,7 @@ func (y *engine) Travel(ctx context.Context) {
 			next = began.Add(time.Second)
 		}
 		rested = time.Now().Add(max(rested.Sub(began), -sendSaved) + sendShare*time.Since(began))
-		if !sleep(ctx, max(sendPause, time.Until(rested))) {
+		if retry.Sleep(ctx, max(sendPause, time.Until(rested))) != nil {
 			return
 		}
 		select {
@@ -207,16 +207,6 @@ func (y *engine) Travel(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-	}
-}
-
-// sleep waits for d, and reports false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
@@ -233,7 +234,7 @@ func (w *simWorld) introduce() {
 				m.sync.AnswersAgain()
 			}
 		}
-		sleep(w.ctx, simSilence/3)
+		retry.Sleep(w.ctx, simSilence/3)
 	}
 }
 
@@ -322,7 +323,7 @@ func (n *simNode) looks(ctx context.Context) {
 		for slot := range n.w.size.slots {
 			n.token.report(ctx, simSlot(slot)) // an error is of the way there: the next look repeats it
 		}
-		if !sleep(ctx, time.Second) {
+		if retry.Sleep(ctx, time.Second) != nil {
 			return
 		}
 	}

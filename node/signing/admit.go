@@ -58,9 +58,11 @@ func (s *Signing) admit(c Credential) (cluster.SigningClient, error) {
 func (s *Signing) checkActive(k *clientEntry, now time.Time) error {
 	switch {
 	case !now.Before(k.Until) && k.PKCS11:
-		return fail(401, "expired", "the client %s expired on %s (it is %s on %s): a crypto officer can extend it", k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
+		return fail(401, "expired", "the client %s expired on %s (it is %s on %s): a crypto officer can extend it",
+			k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
 	case !now.Before(k.Until):
-		return fail(401, "expired", "the signing client %s expired on %s (it is %s on %s): register a new one", k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
+		return fail(401, "expired", "the signing client %s expired on %s (it is %s on %s): register a new one",
+			k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
 	case k.Suspended:
 		return fail(403, "suspended", "the signing client %s is suspended, because the cluster was restored from a backup: a crypto officer can resume it", k.Name)
 	}

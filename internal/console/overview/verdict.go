@@ -155,7 +155,8 @@ func (s *survey) slotTile(slots []Slot) Tile {
 			mixed++
 		}
 	}
-	notes := nonEmpty(stateCount{count[mute], "deactivated on purpose"}, stateCount{partial, "not created on every node"}, stateCount{mixed, "with different modes"})
+	notes := nonEmpty(stateCount{count[mute], "deactivated on purpose"}, stateCount{partial, "not created on every node"},
+		stateCount{mixed, "with different modes"})
 	switch {
 	case len(slots) == 0:
 		t.Unit, t.Mark = "", neutral("No slots yet")

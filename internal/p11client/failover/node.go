@@ -49,7 +49,8 @@ type conn struct {
 }
 
 func (s *Slot) newNode(name string, routes []p11client.Node) *node {
-	n := &node{slot: s, name: name, routes: routes, inFlight: make(chan struct{}, maxRequests), wake: make(chan struct{}, 1), stats: map[requestKind]*latencyStats{}}
+	n := &node{slot: s, name: name, routes: routes, inFlight: make(chan struct{}, maxRequests), wake: make(chan struct{}, 1),
+		stats: map[requestKind]*latencyStats{}}
 	n.life, n.end = context.WithCancel(s.life)
 	go n.watch()
 	return n

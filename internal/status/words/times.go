@@ -9,6 +9,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // Relative returns the distance from now to t: "6 min ago", "in 3 days".
@@ -84,15 +86,7 @@ func size(n int64) string {
 	return fmt.Sprintf("%.1f MB", float64(n)/1e6)
 }
 
-func Plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	if rest, ok := strings.CutSuffix(noun, "ry"); ok {
-		noun = rest + "rie"
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+func Plural(n int, noun string) string { return text.Plural(n, noun) }
 
 func Are(n int) string {
 	if n == 1 {
@@ -103,14 +97,10 @@ func Are(n int) string {
 
 // And joins names as in a sentence.
 func And(names []string) string {
-	switch n := len(names); n {
-	case 0:
+	if len(names) == 0 {
 		return "none"
-	case 1:
-		return names[0]
-	default:
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
 	}
+	return text.And(names)
 }
 
 // Sentence begins a text with a capital and ends it with a full stop.

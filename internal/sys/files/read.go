@@ -19,8 +19,8 @@ import (
 // maxSecret leaves room for private keys and long bearer tokens.
 const maxSecret = 64 << 10
 
-// A Policy decides whether a secret is used although all users have access to its file. The group always may: that is how root
-// shares a file with the daemon, and how the mode of a systemd credential looks.
+// A Policy decides whether a secret is used although all users have access to its file. Access by the group is always
+// accepted: root shares files with the daemon in this way, and systemd credentials have such a mode.
 type Policy bool
 
 const (

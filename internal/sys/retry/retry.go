@@ -1,4 +1,4 @@
-// Package retry is how long to wait before something that failed is tried again.
+// Package retry computes the pauses between attempts.
 package retry
 
 import (
@@ -13,16 +13,16 @@ type Backoff struct {
 	last time.Duration
 }
 
-// Next is how long the next pause is.
+// Next returns the length of the next pause.
 func (b *Backoff) Next() time.Duration {
 	b.last = min(max(2*b.last, b.First), b.Most)
 	return b.last
 }
 
-// Wait pauses. Its error is that of ctx, if that ends before.
+// Wait sleeps for the next pause. It returns the error of ctx if that ends first.
 func (b *Backoff) Wait(ctx context.Context) error { return Sleep(ctx, b.Next()) }
 
-// Reset begins with First again, once something has worked.
+// Reset makes the next pause First again.
 func (b *Backoff) Reset() { b.last = 0 }
 
 // Sleep is time.Sleep that ends with ctx, whose error it returns then.
@@ -35,7 +35,7 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Soonest is the earlier of two instants, of which the zero one is never.
+// Soonest returns the earlier of two times. The zero time means never.
 func Soonest(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
