@@ -78,6 +78,7 @@ func (r route) String() string {
 type search struct {
 	scenario  scenario
 	start     world
+	root      *reached // start, for breadthFirst
 	forbidden gains
 	hasher    *hasher
 
@@ -92,6 +93,7 @@ type search struct {
 func newSearch(t *testing.T, sc scenario) *search {
 	s := &search{scenario: sc, start: sc.start(t), hasher: newHasher(), seen: map[uint64]bool{}, found: map[gains][]route{}}
 	s.forbidden = sc.forbidden() &^ s.start.gains()
+	s.root = &reached{world: s.start, hash: s.hasher.world(&s.start)}
 	return s
 }
 
@@ -107,12 +109,8 @@ func (s *search) try(w *world, who string, do func(*turn) bool) (t *turn, made b
 	return t, made
 }
 
-// visit records that a world was reached, and returns its hash.
-func (s *search) visit(w *world) uint64 {
-	hash := s.hasher.world(w)
-	s.seen[hash], s.trace = true, mix(s.trace, hash)
-	return hash
-}
+// visit records that a world was reached.
+func (s *search) visit(hash uint64) { s.seen[hash], s.trace = true, mix(s.trace, hash) }
 
 // breaks reports whether a world breaks a promise, and keeps the route to it.
 func (s *search) breaks(w *world, way func(gains) route) bool {
@@ -135,21 +133,56 @@ func (s *search) shortest(gain gains, counts func(route) bool) (best route) {
 	return best
 }
 
+// An outcome is where a move in a breadth-first search has led.
+type outcome struct {
+	index  uint64 // of the state after the move, for the trace
+	noRole bool   // it was refused for that reason
+	to     *reached
+}
+
+// A reached is a world with the route to it. Areas share many moves, so it keeps the outcomes of those that were tried in it.
+type reached struct {
+	world
+	hash     uint64
+	by       route
+	outcomes map[step]outcome
+}
+
+// maxOutcomes limits the memory that a search with more effort needs for outcomes.
+const maxOutcomes = 20_000
+
+// follow is try for a move that another area may have tried already. That counts as effort, too.
+func (s *search) follow(from *reached, next step, do func(*turn) bool) outcome {
+	o, known := from.outcomes[next]
+	if known {
+		s.tried, s.trace = s.tried+1, mix(s.trace, o.index)
+		return o
+	}
+	s.at = append(append(s.at[:0], from.by...), next)
+	t, made := s.try(&from.world, next.who, do)
+	o = outcome{index: t.s.Index, noRole: t.refusal != nil && t.refusal.Reason == "no-role"}
+	if made {
+		o.to = &reached{world: t.world, hash: s.hasher.world(&t.world), by: slices.Clone(s.at)}
+	}
+	if s.tried <= maxOutcomes {
+		if from.outcomes == nil {
+			from.outcomes = map[step]outcome{}
+		}
+		from.outcomes[next] = o
+	}
+	return o
+}
+
 // breadthFirst searches distinct worlds until it has tried so many moves, or has found enough. It returns the length up to which it
 // has tried every sequence, and whether there are no other worlds.
 func (s *search) breadthFirst(in area, effort int, enough func() bool) (depth int, exhausted bool) {
-	type reached struct {
-		world
-		by route
-	}
 	limit, generators := s.tried+effort, in.generators()
-	queue, queued := []reached{{world: s.start}}, map[uint64]bool{s.hasher.world(&s.start): true}
+	queue, queued := []*reached{s.root}, map[uint64]bool{s.root.hash: true}
 	for ; len(queue) > 0; queue = queue[1:] {
 		from := queue[0]
-		if queue[0] = (reached{}); s.tried >= limit || enough != nil && enough() {
+		if queue[0] = nil; s.tried >= limit || enough != nil && enough() {
 			return len(from.by), false
 		}
-		s.at = append(s.at[:0], from.by...)
 		for _, g := range generators {
 			powerless := map[string]bool{}
 			g.moves(&from.world, func(what string, do func(*turn) bool) {
@@ -157,17 +190,15 @@ func (s *search) breadthFirst(in area, effort int, enough func() bool) (depth in
 					if powerless[who] || in.excludes(what) {
 						continue
 					}
-					s.at = append(s.at[:len(from.by)], step{who, g.name, what})
-					t, made := s.try(&from.world, who, do)
-					if !made { // the moves of a generator with topics all need the same role
-						powerless[who] = g.topics != 0 && t.refusal != nil && t.refusal.Reason == "no-role"
+					o := s.follow(from, step{who, g.name, what}, do)
+					if o.to == nil { // the moves of a generator with topics all need the same role
+						powerless[who] = g.topics != 0 && o.noRole
 						continue
 					}
-					if hash := s.visit(&t.world); !queued[hash] {
-						queued[hash] = true
-						by := slices.Clone(s.at)
-						if !s.breaks(&t.world, func(gains) route { return by }) {
-							queue = append(queue, reached{t.world, by})
+					if s.visit(o.to.hash); !queued[o.to.hash] {
+						queued[o.to.hash] = true
+						if !s.breaks(&o.to.world, func(gains) route { return o.to.by }) {
+							queue = append(queue, o.to)
 						}
 					}
 				}
@@ -202,7 +233,7 @@ func (s *search) walk(random *rand.Rand, effort int) (length int) {
 			continue // without the key there is nothing left to find
 		}
 		w, by = t.world, append(by, next)
-		s.visit(&w)
+		s.visit(s.hasher.world(&w))
 		if s.breaks(&w, func(gain gains) route { return s.shorten(by, gain) }) {
 			break
 		}
