@@ -161,11 +161,16 @@ soak: deps-test search search-fixes ## these two, and faults at random: historie
 java-keys: deps-test ## Java creates KEYS (default 200) RSA and EC keys on three nodes that sign meanwhile; each must work on each node
 	KEYFERRY_JAVA_KEYS=$(or $(KEYS),200) $(GO) test -run '^TestJavaKeys$$' -count=1 -v -timeout 2h ./node
 
-upgrade-test: deps-test ## upgrade three real nodes from the program of commit OLD to this one, one after the other; in 4 minutes
-	@test -n "$(OLD)" || { echo "say which commit: make upgrade-test OLD=b7f3075"; exit 2; }
+upgrade-test: deps-test ## upgrade three real nodes from the program of commit OLD to this one, one after the other, while its PKCS#11 client signs; in 4 minutes
+	@test -n "$(OLD)" || { echo "say which commit: make upgrade-test OLD=c22d4f5"; exit 2; }
 	rm -rf bin/old && mkdir -p bin/old && git archive $(OLD) | tar -x -C bin/old
-	cd bin/old && $(GO) build -ldflags "-X main.built=$(OLD)" -o ../keyferry-old ./cmd/keyferry && rm -rf ../old
-	KEYFERRY_OLD=$(CURDIR)/bin/keyferry-old $(GO) test -run '^TestUpgrade$$' -count=1 -v -timeout 20m ./cmd/keyferry
+	cd bin/old && $(GO) build -buildvcs=false -ldflags "-X main.built=$(OLD)" -o ../keyferry-old ./cmd/keyferry
+	rm -rf bin/old-client
+	cd bin/old && if [ -d cmd/keyferry-client ]; then pkcs11/build ../old-client/keyferry-pkcs11.so && \
+		$(GO) build -buildvcs=false -ldflags "-X main.built=$(OLD)" -o ../old-client/ ./cmd/keyferry-client; fi
+	rm -rf bin/old
+	KEYFERRY_OLD=$(CURDIR)/bin/keyferry-old KEYFERRY_OLD_CLIENT=$$(test ! -d bin/old-client || realpath bin/old-client) \
+		$(GO) test -run '^TestUpgrade$$' -count=1 -v -timeout 20m ./cmd/keyferry
 
 record-answers: deps-test ## record the API answers and the flags of commit OLD in testdata/answers, which make test compares with; in 3 minutes
 	@test -n "$(OLD)" || { echo "say which commit: make record-answers OLD=b7f3075"; exit 2; }

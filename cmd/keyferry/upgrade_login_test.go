@@ -51,6 +51,19 @@ func (u *upgrade) oneLogin() {
 	u.replace(1, u.older)
 }
 
+// forwards has the first node, which is newer, forward a form to the second, whose older program takes such requests.
+func (u *upgrade) forwards() {
+	v, older := u.administrator(), u.Nodes[1].Name
+	posted := v.post(http.StatusSeeOther, "/new-slot", "label", "Everywhere", "mode", cluster.Generated, "on", u.Nodes[0].Name, "on", older)
+	if text := v.read(v.do(http.MethodGet, posted.Header.Get("Location"), nil)); !strings.Contains(text, "Done on 2 of 2 nodes") {
+		u.t.Errorf("a form for a newer and an older node:\n%s", text)
+	}
+	if text := v.read(v.do(http.MethodGet, "/on/"+older+"/hsm", nil)); !strings.Contains(text, "Everywhere") {
+		u.t.Errorf("a page of the older node:\n%s", text)
+	}
+	u.works("after a form for an older node")
+}
+
 // administrator creates the first account, and logs in on the first node.
 func (u *upgrade) administrator() *visitor {
 	const password = "a long way to Tipperary"

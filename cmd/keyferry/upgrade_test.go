@@ -36,6 +36,7 @@ type upgrade struct {
 	apps         int
 	keys         []string
 	certified    certifiedKey
+	clients      *upgradeClients // nil unless the older program has them
 }
 
 // serveOlder runs a daemon that stands in for an older program: it speaks that protocol.
@@ -67,6 +68,9 @@ func TestUpgrade(t *testing.T) {
 func (u *upgrade) test(long bool) {
 	u.works("on the older program")
 	u.certify()
+	if dir := os.Getenv("KEYFERRY_OLD_CLIENT"); long && dir != "" {
+		u.enrollClients(dir)
+	}
 	from := u.stopped(0).Protocol()
 	u.replace(0, u.newer)
 	u.works("with one newer node")
@@ -84,6 +88,8 @@ func (u *upgrade) test(long bool) {
 	if long && from < 4 {
 		u.oneLogin()
 		registerCard = u.cardWaits()
+	} else if long {
+		u.forwards()
 	}
 	if long {
 		u.lead(0)
@@ -98,6 +104,7 @@ func (u *upgrade) test(long bool) {
 	u.replace(2, u.newer)
 	u.works("on the newer program")
 	u.agree("after the upgrade")
+	u.upgradeAgent()
 	u.follows("on the newer program", 2, 0)
 	u.must(0, "", "cluster", "compare")
 	u.must(0, "", "slots", "policy", demoCA, "--data", "on")
@@ -154,6 +161,7 @@ func (u *upgrade) replace(i int, p program) {
 	u.t.Helper()
 	n := u.Nodes[i]
 	u.end(n)
+	u.clientsSign("while " + n.Name + " is stopped")
 	u.run(n, p)
 	u.done(u.OpenSlots(u.t.Context()))
 }
@@ -201,6 +209,7 @@ func (u *upgrade) works(when string) {
 			u.t.Fatalf("%s, %s: %s: %v", when, n.Name, missing, err)
 		}
 	}
+	u.clientsSign(when)
 	u.t.Logf("%s: all nodes have %d keys and %d applications, after %v", when, len(u.keys), u.apps, time.Since(began).Round(time.Millisecond))
 }
 
