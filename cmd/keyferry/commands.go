@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/node"
 	"github.com/spf13/cobra"
 )
 
@@ -25,6 +26,8 @@ type app struct {
 	remote remoteFlags
 	node   *api.Client // chosen by these
 	format string      // "table" or "json"
+
+	adjustNode func(*node.Config) // set only by tests: see daemon.Options
 }
 
 func newApp(in io.Reader, out, err io.Writer) *app { return &app{in: in, out: out, err: err} }

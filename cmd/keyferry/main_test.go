@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) < 2 || strings.HasPrefix(os.Args[1], "-test.") {
 		hsmtest.EndAtOnce()
 		syscall.Umask(0o022) // as hsmtest.Main
-		os.Exit(m.Run())
+		os.Exit(runEconomically(m))
 	}
 	var err error
 	switch {
@@ -51,7 +51,9 @@ func TestMain(m *testing.M) {
 	case len(os.Args) == 3 && os.Args[1] == "crypto11":
 		err = runCrypto11(os.Args[2])
 	default:
-		err = newApp(os.Stdin, os.Stdout, os.Stderr).run(context.Background(), os.Args[1:])
+		a := newApp(os.Stdin, os.Stdout, os.Stderr)
+		a.adjustNode = economize
+		err = a.run(context.Background(), os.Args[1:])
 	}
 	if err != nil {
 		exit(err)
@@ -62,7 +64,10 @@ func TestMain(m *testing.M) {
 func serveAs(path string, change func(*node.Config)) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	return daemon.Run(ctx, daemon.Options{ConfigPath: path, Version: version(), Log: os.Stderr, AdjustNode: change})
+	return daemon.Run(ctx, daemon.Options{ConfigPath: path, Version: version(), Log: os.Stderr, AdjustNode: func(c *node.Config) {
+		economize(c)
+		change(c)
+	}})
 }
 
 // holdAt stops what comes to the first of the steps in the file that stepsLeft reads, for good, and takes
@@ -138,6 +143,9 @@ func startDemo(t testing.TB, dir string, base int, extra ...string) *testDemo {
 	ready := filepath.Join(dir, "ready.json")
 	args := append([]string{"demo", "--dir", dir, "--port-base", fmt.Sprint(base), "--ready", ready}, extra...)
 	d.cmd = exec.Command(os.Args[0], args...)
+	if slices.Contains(extra, "--story") { // "make demo" is tested as users get it
+		d.cmd.Env = append(os.Environ(), economyVariable+"=")
+	}
 	var out bytes.Buffer
 	d.cmd.Stdout, d.cmd.Stderr = &out, &out
 	if err := d.cmd.Start(); err != nil {

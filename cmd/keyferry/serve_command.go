@@ -27,7 +27,7 @@ others.`,
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
 			unsetTokenEnv()
-			return daemon.Run(ctx, daemon.Options{ConfigPath: path, Version: version(), Log: a.err})
+			return daemon.Run(ctx, daemon.Options{ConfigPath: path, Version: version(), Log: a.err, AdjustNode: a.adjustNode})
 		},
 	}
 	c.Flags().StringVar(&path, "config", config.DefaultPath, "`file` with the configuration")

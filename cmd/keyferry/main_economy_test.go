@@ -1,0 +1,54 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/node"
+)
+
+// economyVariable names a directory that the daemons of one test run share. Without it, they run with production settings.
+const economyVariable = "KEYFERRY_TEST_ECONOMY"
+
+// runEconomically runs the tests with that directory.
+func runEconomically(m *testing.M) int {
+	dir, err := os.MkdirTemp("", "economy")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer os.RemoveAll(dir)
+	os.Setenv(economyVariable, dir)
+	return m.Run()
+}
+
+// economize saves a daemon two jobs that would take a quarter of these tests' processor time, as the tests of node and webconf do:
+// expensive password hashes, and a self-test of SoftHSM that another daemon has done.
+func economize(c *node.Config) {
+	dir := os.Getenv(economyVariable)
+	if dir == "" {
+		return
+	}
+	c.WeakHashes = true
+	c.SelfTest = func(library string, test func() ([]hsm.Ability, error)) (found []hsm.Ability, err error) {
+		if filepath.Base(library) != "libsofthsm2.so" {
+			return test()
+		}
+		path := filepath.Join(dir, "selftest.json")
+		if known, err := os.ReadFile(path); err == nil {
+			err = json.Unmarshal(known, &found)
+			return found, err
+		}
+		if found, err = test(); err == nil {
+			if encoded, err := json.Marshal(found); err == nil {
+				_ = files.Write(path, encoded, 0o600) // otherwise the next daemon tests again
+			}
+		}
+		return found, err
+	}
+}
