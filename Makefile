@@ -13,13 +13,13 @@ VERSION    = $(shell packaging/version)
 # What building and the demo need, and what the tests need on top of it.
 BUILD_PKGS := gcc libc6-dev libp11-kit-dev
 DEMO_PKGS := $(BUILD_PKGS) softhsm2 opensc openssl
-TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libssl-dev libnss3 libnss3-tools gnutls-bin putty-tools libbcprov-java jose jq chromium fonts-inter default-jdk-headless swtpm pcscd vsmartcard-vpcd ykcs11 yubico-piv-tool libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 python3-aiosmtpd prometheus-alertmanager prometheus optional:promtool haproxy optional:opendnssec-enforcer-sqlite3
+TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libssl-dev libnss3 libnss3-tools gnutls-bin putty-tools libbcprov-java jose jq chromium-headless-shell fonts-inter default-jdk-headless swtpm pcscd vsmartcard-vpcd ykcs11 yubico-piv-tool libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 python3-aiosmtpd prometheus-alertmanager prometheus optional:promtool haproxy optional:opendnssec-enforcer-sqlite3
 
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it, and the inside of
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-client examples test-s3 test-suites test-devices deps-devices race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca bench-cluster bench-console bench-planned bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-state test-raft test-client examples test-s3 test-suites test-devices deps-devices race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca bench-cluster bench-console bench-planned bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -42,7 +42,7 @@ JOBS     ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) : 4 )))
 PARALLEL ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) + 2 : 6 )))
 
 # The longest suites come first. Each keeps the events of "go test -json", with the time of each test, in RESULTS.
-SUITES  := test-daemons test-console test-nodes test-packages test-deb test-search test-race-nodes test-sequential
+SUITES  := test-daemons test-console test-nodes test-packages test-raft test-deb test-state test-race-nodes test-sequential
 RESULTS := bin/test-results
 REPORT  := bin/gotestsum
 GO_TEST  = $(REPORT) --jsonfile $(RESULTS)/$@.json --format-hide-empty-pkg --hide-summary all --raw-command -- \
@@ -85,13 +85,17 @@ SEQUENTIAL := internal/console/guides internal/api/openapi internal/keys/reconci
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
-# The search for ways to gain access to a key is left out of builds with the race detector, for the same reason.
-test-search:
-	$(GO_TEST) -run '^TestSearch' ./cluster
+# Nor do these long tests of cluster, which apply commands to a State. The race detector runs all others.
+STATE_TESTS := ^(TestSearch.*|FuzzLogEntry|Test(AlteredCommands|ReportAnything|MoreKeysThanListed|RefusedBefore|RestorersCanFinish|Determinism|SlotsAreObeyed|StatesAreImmutable|CopiesAreExplained|AuditIsBounded|NoWayAroundPolicies|APITokenModel|EachActHasSlotRule|VerifiedCopies|RefusalsAreWorded))$$
+test-state:
+	$(GO_TEST) -run '$(STATE_TESTS)' ./cluster
+
+test-raft:
+	$(GO_TEST) $(RACE) -skip '$(STATE_TESTS)' ./cluster
 
 # These mostly wait, so one more runs at a time. The longest come first.
 test-packages:
-	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm ./cluster $$($(GO) list ./... | grep -v $(foreach p,cmd/keyferry webconf node internal/dev/packaging $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
+	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm $$($(GO) list ./... | grep -v $(foreach p,hsm cluster cmd/keyferry webconf node internal/dev/packaging $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
 
 # The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
 # automatic synchronization, a lost majority and a restart.

@@ -41,7 +41,7 @@ func newChromium(t *testing.T) *chromium {
 	if testing.Short() {
 		t.Skip("a real browser is not for -short")
 	}
-	opts := browsertest.Options(hsmtest.Tool(t, "chromium"), t.TempDir(), chromedp.IgnoreCertErrors)
+	opts := browsertest.Options(hsmtest.Tool(t, browsertest.Program), t.TempDir(), chromedp.IgnoreCertErrors)
 	alloc, stop := chromedp.NewExecAllocator(context.Background(), opts...)
 	t.Cleanup(stop)
 	ctx, cancel := chromedp.NewContext(alloc)

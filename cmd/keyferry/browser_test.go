@@ -39,7 +39,7 @@ func openBrowser(t testing.TB, caFile string) *tab {
 			t.Fatalf("certutil: %v\n%s", err, out)
 		}
 	}
-	options := browsertest.Options(hsmtest.Tool(t, "chromium"), filepath.Join(home, "profile"), chromedp.Env("HOME="+home), chromedp.WindowSize(1280, 900))
+	options := browsertest.Options(hsmtest.Tool(t, browsertest.Program), filepath.Join(home, "profile"), chromedp.Env("HOME="+home), chromedp.WindowSize(1280, 900))
 	alloc, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(stop)
 	ctx, cancel := chromedp.NewContext(alloc)

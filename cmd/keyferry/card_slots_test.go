@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/browsertest"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
 )
 
@@ -26,7 +27,7 @@ const cardSlot = "root-ca"
 // the cluster. The cards are emulated; pcscd, OpenSC, the daemons and the browser are real.
 func TestCardsOpenSlots(t *testing.T) {
 	t.Parallel()
-	hsmtest.Tool(t, "chromium")
+	hsmtest.Tool(t, browsertest.Program)
 	c := newCardCluster(t)
 	node1, node2, node3 := c.nodes[0], c.nodes[1], c.nodes[2]
 	c.passphraseSlots(cardSlot)

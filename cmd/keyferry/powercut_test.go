@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/browsertest"
 )
 
 // powerCut ends all daemons with SIGKILL and starts them again. Then three people in three browsers, each at
@@ -22,7 +23,7 @@ import (
 // the manual slot, and two of three custodians their passphrases for the shared one. The generated slot opens
 // by itself. The daemons live as long as all.
 func powerCut(all, t *testing.T, d *testDemo) {
-	hsmtest.Tool(t, "chromium")
+	hsmtest.Tool(t, browsertest.Program)
 	defer func() {
 		if t.Failed() {
 			t.Logf("custodians are asked for:\n%s\nnode1 is:\n%s", d.must(t, 0, "", "custodians", "needs"), d.must(t, 0, "", "status"))

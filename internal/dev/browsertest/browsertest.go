@@ -13,18 +13,22 @@ import (
 // unused are features of Chromium that cost processor time and that no test needs.
 var unused = []string{
 	"Translate", "BlinkGenPropertyTrees", // the defaults of chromedp, which this list replaces
-	"InitialWebUI", "PreloadTopChromeWebUI", "WebUIOmniboxPopup", "WebUIOmniboxAimPopup", // the toolbar, in a process of its own
 	"BackForwardCache", "RenderDocument", "SpareRendererForSitePerProcess", // a new frame or process for each page
 }
 
-// Options returns the options that start the Chromium at path headless, with its profile in the given directory.
+// Program is Chromium without its own user interface, which saves a third of its processor time.
+const Program = "chromium-headless-shell"
+
+// Options starts the Chromium at a path, with its profile in a directory.
 func Options(path, profile string, more ...chromedp.ExecAllocatorOption) []chromedp.ExecAllocatorOption {
 	return slices.Concat(chromedp.DefaultExecAllocatorOptions[:], []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(path), chromedp.UserDataDir(profile), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.ModifyCmdFunc(KeepPriority),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("disable-features", strings.Join(unused, ",")),
-		chromedp.Env("FONTCONFIG_USE_MMAP=0"),                 // Chromium has crashed while reading a font cache that seemed to be unmapped
-		chromedp.Flag("js-flags", "--min-semi-space-size=64"), // MiB; axe creates much garbage
+		chromedp.Env("FONTCONFIG_USE_MMAP=0"), // Chromium has crashed while reading a font cache that seemed to be unmapped
+		chromedp.Flag("disable-threaded-compositing", true),
+		// axe creates much garbage. It is loaded again for each page, so optimizing it costs more than it saves.
+		chromedp.Flag("js-flags", "--min-semi-space-size=64 --no-opt --no-maglev"),
 	}, more)
 }
 
