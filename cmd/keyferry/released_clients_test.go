@@ -10,7 +10,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,23 +25,6 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
 )
 
-// checkAPIToken uses the stored API token over HTTPS.
-func (n *releasedNode) checkAPIToken() {
-	n.t.Helper()
-	client := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
-	defer client.CloseIdleConnections()
-	request := noError(http.NewRequestWithContext(n.t.Context(), http.MethodGet, "https://"+n.console()+"/api/v1/whoami", nil))
-	request.Header.Set("Authorization", "Bearer "+n.APIToken)
-	resp, err := client.Do(request)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if body, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK || !bytes.Contains(body, []byte(demoUser)) {
-		n.t.Errorf("the API token gets %s: %s", resp.Status, body)
-	}
-}
-
 // A releasedCall is a request of the released module or agent, and the reply that it got.
 type releasedCall struct {
 	To             string // "agent" or "node"
@@ -50,34 +32,116 @@ type releasedCall struct {
 	Request, Reply []byte
 }
 
-// replayCalls sends the recorded requests of the module to the current agent, which uses the stored enrollment, and those of the
-// released agent to the node. The signatures are RSA without randomness, so they have to be the recorded ones.
-func (n *releasedNode) replayCalls() {
-	dir := n.t.TempDir()
-	n.from.unpack(n.t, "client.tar.gz", dir)
-	var enrollment struct{ Certificate string }
-	if err := json.Unmarshal(noError(os.ReadFile(filepath.Join(dir, "machine", "enrollment.json"))), &enrollment); err != nil {
-		n.t.Fatal(err)
-	}
-	certificate := noError(tls.X509KeyPair([]byte(enrollment.Certificate), []byte(enrollment.Certificate)))
-	toNode := n.dialAsClient(certificate)
-	socket := filepath.Join(dir, "agent.sock")
-	defer n.runAgent(filepath.Join(dir, "machine"), socket)()
-	awaitListener(n.t, "unix", socket)
-	toAgent := noError(net.Dial("unix", socket))
-	defer toAgent.Close()
-
-	number := 0
+// releasedCalls returns the calls that only use keys, and those that change something, with the searches that lead to them.
+func (n *releasedNode) releasedCalls() (uses, changes []releasedCall) {
+	changing := false
 	for line := range bytes.Lines(noError(os.ReadFile(n.from.file("calls.jsonl")))) {
 		var c releasedCall
 		if err := json.Unmarshal(line, &c); err != nil {
 			n.t.Fatal(err)
 		}
+		changing = changing || c.Name == "C_CreateObject"
+		if changing && !slices.Contains([]string{"hello", "login", "list", "sign", "decrypt", "random"}, c.Name) {
+			changes = append(changes, c)
+		} else {
+			uses = append(uses, c)
+		}
+	}
+	return uses, changes
+}
+
+// storedClient unpacks the directory of the released agent.
+func (n *releasedNode) storedClient() (dir string) {
+	dir = n.t.TempDir()
+	n.from.unpack(n.t, "client.tar.gz", dir)
+	return filepath.Join(dir, "machine")
+}
+
+// credentials returns what the client in a directory shows to a node.
+func (n *releasedNode) credentials(dir string) (tls.Certificate, p11client.Proof) {
+	var e struct {
+		Certificate string
+		Secret      []byte
+	}
+	if err := json.Unmarshal(noError(os.ReadFile(filepath.Join(dir, "enrollment.json"))), &e); err != nil {
+		n.t.Fatal(err)
+	}
+	return noError(tls.X509KeyPair([]byte(e.Certificate), []byte(e.Certificate))), p11client.NewProof(e.Secret, []byte(releasedPIN))
+}
+
+const releasedPIN = "the PIN of the fixture"
+
+// replayUses has the current agent sign and decrypt with the stored enrollment. The key is RSA and the padding has no randomness,
+// so the signatures must be the recorded ones.
+func (n *releasedNode) replayUses() {
+	uses, _ := n.releasedCalls()
+	n.replay(uses, n.storedClient(), func(runAgent func()) {
+		// The agent's clock stands at a time when the certificates are valid: virtual time does not pass while it waits for a socket.
+		testenv.Bubble(n.t, func(*testing.T) {
+			time.Sleep(time.Until(n.began().Add(time.Hour)))
+			runAgent()
+		})
+	})
+}
+
+// replayChanges needs a node with the real time, because the replicated state refuses changes once the client has expired.
+// It enrolls the client again, and replaces the credentials in the requests.
+func (n *releasedNode) replayChanges() {
+	newCode := func(args ...string) p11client.EnrollmentCode {
+		return noError(p11client.ParseEnrollmentCode(enrollmentCode.FindString(n.must("", args...))))
+	}
+	n.must("", "signing", "revoke", "program")
+	code := newCode("signing", "add", "program", "--slot", demoCA, "--pkcs11", "--rights", "sign,decrypt,create,create-single,certificates,rename,delete")
+	dir := n.t.TempDir()
+	if err := (agent.Enrollment{Dir: dir, PIN: releasedPIN}).Run(n.t.Context(), code, func(agent.Enrolled) error { return nil }); err != nil {
+		n.t.Fatal(err)
+	}
+	_, oldProof := n.credentials(n.storedClient())
+	_, proof := n.credentials(dir)
+	code = newCode("signing", "new-code", "program")
+	values := map[string][]byte{"enroll": code.Secret[:], "renew": noError(p11client.NewCertificate(time.Now())).Certificate[0]}
+
+	_, changes := n.releasedCalls()
+	for i, c := range changes {
+		changes[i].Request = bytes.ReplaceAll(c.Request, oldProof, proof)
+		if value := values[c.Name]; value != nil {
+			changes[i].Request = withFirstField(changes[i].Request, value)
+		}
+	}
+	n.replay(changes, dir, func(runAgent func()) { runAgent() })
+}
+
+// replay sends the requests of the module to an agent with the enrollment in dir, and the others to the node.
+func (n *releasedNode) replay(calls []releasedCall, dir string, around func(runAgent func())) {
+	socket, ended, log := filepath.Join(dir, "agent.sock"), make(chan struct{}), slog.New(slog.NewTextHandler(n.t.Output(), nil))
+	var running sync.WaitGroup
+	running.Go(func() {
+		around(func() {
+			ctx, cancel := context.WithCancel(context.Background())
+			go func() {
+				<-ended
+				cancel()
+			}()
+			err := agent.Run(ctx, agent.Config{Dir: dir, Socket: socket, Addresses: map[string]string{"node1": n.console()}, Log: log,
+				Refuse: cryptoki.Refuse, Token: func(slot p11client.Slot) agent.Handler { return cryptoki.New(slot, log).Serve }})
+			if err != nil {
+				n.t.Error(err)
+			}
+		})
+	})
+	defer running.Wait()
+	defer close(ended)
+	awaitListener(n.t, "unix", socket)
+	certificate, _ := n.credentials(dir)
+	toAgent, toNode := noError(net.Dial("unix", socket)), n.dialAsClient(certificate)
+	defer toAgent.Close()
+
+	for i, c := range calls {
 		conn, read, facts := toNode, readFrame, frameFacts
-		if number++; c.To == "agent" {
+		if c.To == "agent" {
 			conn, read, facts = toAgent, readModuleReply, moduleFacts
 		} else if c.Name == "enroll" { // from another machine
-			conn = n.dialAsClient(*noError(p11client.NewCertificate(n.began())))
+			conn = n.dialAsClient(*noError(p11client.NewCertificate(time.Now())))
 		}
 		conn.SetDeadline(time.Now().Add(time.Minute))
 		var reply []byte
@@ -86,12 +150,10 @@ func (n *releasedNode) replayCalls() {
 			reply, err = read(conn)
 		}
 		if err != nil {
-			n.t.Fatalf("call %d, %s to the %s: %v", number, c.Name, c.To, err)
+			n.t.Fatalf("call %d, %s to the %s: %v", i+1, c.Name, c.To, err)
 		}
-		got := facts(c.Name, reply)
-		if lost := without(facts(c.Name, c.Reply), got); len(lost) > 0 {
-			n.t.Fatalf("call %d, %s to the %s: no longer true:\n\t%s\nnow:\n\t%s\n%q",
-				number, c.Name, c.To, strings.Join(lost, "\n\t"), strings.Join(got, "\n\t"), reply)
+		if lost := without(facts(c.Name, c.Reply), facts(c.Name, reply)); len(lost) > 0 {
+			n.t.Errorf("call %d, %s to the %s: no longer true:\n\t%s\nreply: %.1500q", i+1, c.Name, c.To, strings.Join(lost, "\n\t"), reply)
 		}
 	}
 }
@@ -106,33 +168,6 @@ func (n *releasedNode) dialAsClient(certificate tls.Certificate) net.Conn {
 	}
 	n.t.Cleanup(func() { conn.Close() })
 	return conn
-}
-
-// runAgent runs an agent whose clock stands at the time of the files, while their certificates are valid. Virtual time does not
-// pass while a goroutine waits for a socket, so none of the agent's pauses ends.
-func (n *releasedNode) runAgent(dir, socket string) (stop func()) {
-	stopped := make(chan struct{})
-	var running sync.WaitGroup
-	running.Go(func() {
-		testenv.Bubble(n.t, func(t *testing.T) {
-			time.Sleep(time.Until(n.began().Add(time.Hour)))
-			ctx, cancel := context.WithCancel(t.Context())
-			go func() {
-				<-stopped
-				cancel()
-			}()
-			log := slog.New(slog.NewTextHandler(t.Output(), nil))
-			err := agent.Run(ctx, agent.Config{Dir: dir, Socket: socket, Addresses: map[string]string{"node1": n.console()}, Log: log,
-				Refuse: cryptoki.Refuse, Token: func(slot p11client.Slot) agent.Handler { return cryptoki.New(slot, log).Serve }})
-			if err != nil {
-				t.Error(err)
-			}
-		})
-	})
-	return func() {
-		close(stopped)
-		running.Wait()
-	}
 }
 
 // The formats are written out here, because the code that reads them is what is checked.
@@ -152,6 +187,16 @@ func readSized(r io.Reader, prefix int, size func([]byte) int) ([]byte, error) {
 		_, err = io.CopyN(&b, r, int64(size(b.Bytes())))
 	}
 	return b.Bytes(), err
+}
+
+// withFirstField replaces field 1 in the body of a frame.
+func withFirstField(frame, value []byte) []byte {
+	var head cbor.RawMessage
+	var body map[int]any
+	noError(cbor.UnmarshalFirst(noError(cbor.UnmarshalFirst(frame[4:], &head)), &body))
+	body[1] = value
+	rest := slices.Concat(head, noError(cbor.Marshal(body)))
+	return append(binary.BigEndian.AppendUint32(nil, uint32(len(rest))), rest...)
 }
 
 // moduleFacts lists the return value, the numbers of the records, and the results. What a record contains is up to the agent.
@@ -181,9 +226,14 @@ func moduleFacts(function string, reply []byte) (facts []string) {
 	return facts
 }
 
-// variableInFrame matches the fields of which only the type is compared: messages, indexes, addresses, versions and random bytes.
-var variableInFrame = anyOf(` head\.3\.2$`, `^(hello|enroll|renew) body\.(7|6\[\]\.2)$`, `^list body\.[13]$`,
-	`^(generate|store|rename|destroy) body\.2$`, `^generate body\.1\[\]\.[26]$`, `^random body\.1$`)
+// variableInFrame matches the fields of which only the type is compared.
+var variableInFrame = anyOf(
+	` head\.3\.2$`, // the message of an error
+	`^hello body\.(7|6\[\]\.2)$|^list body\.[13]$|^(generate|store|rename|destroy) body\.2$`, // indexes, versions and addresses
+	`^generate body\.1\[\]\.[26]$|^random body\.1$`,                                          // random
+	`^list body\.2\[\]\.[246]$`,                                                              // recorded after the module's changes
+	`^(enroll|renew) body\.(5|7|9|6\[\]\..*)$`,                                               // answered by a restored node
+)
 
 // frameFacts lists the type and the value of each field, by its numbers. The elements of an array share one path.
 func frameFacts(op string, frame []byte) (facts []string) {

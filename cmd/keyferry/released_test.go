@@ -22,6 +22,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"golang.org/x/sys/unix"
@@ -137,8 +138,7 @@ func testReleasedNode(t *testing.T, r release) {
 	n.checkState()
 	n.must("", "audit", "verify", r.file("audit.jsonl"), "--owner", filepath.Join(dir, "data", "owner.pem"))
 	if r >= withClients {
-		n.checkAPIToken()
-		n.replayCalls()
+		n.replayUses()
 	}
 
 	n.daemon.stop()
@@ -149,6 +149,11 @@ func testReleasedNode(t *testing.T, r release) {
 	defer c.Close()
 	if got := c.State().Protocol(); got != cluster.Protocol {
 		t.Errorf("the cluster speaks protocol %d", got)
+	}
+	if r >= withClients {
+		if actor, err := authn.Authenticate(c.State(), n.APIToken, n.began()); err != nil || actor.Name != demoUser {
+			t.Errorf("the API token acts as %v: %v", actor, err)
+		}
 	}
 }
 
@@ -172,6 +177,9 @@ func testReleasedBackup(t *testing.T, r release) {
 	n.must(n.Recovery+"\n", "backup", "restore", file, "--all-slots")
 	n.checkKeys("node5", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Label == "local" }))
 	n.checkState()
+	if r >= withClients {
+		n.replayChanges()
+	}
 }
 
 // checkKeys compares coverage with the keys, and has those with a certificate sign for it.
