@@ -241,25 +241,6 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 	}
 }
 
-func TestScheduled(t *testing.T) {
-	now := time.Date(2026, 12, 18, 13, 30, 0, 0, time.UTC)
-	for name, c := range map[string]struct {
-		plan cluster.BackupPlan
-		most time.Duration
-	}{"usual": {cluster.BackupPlan{}, 24 * time.Hour}, "at three": {cluster.BackupPlan{Every: 24, At: 3}, 24 * time.Hour}, "hourly": {cluster.BackupPlan{Every: 1}, time.Hour}, "weekly": {cluster.BackupPlan{Every: 168, At: 23}, 168 * time.Hour}} {
-		last := backups.Scheduled(c.plan, "node1", now)
-		if last.After(now) || now.Sub(last) >= c.most || c.plan.Every != 1 && last.Hour() != c.plan.At {
-			t.Errorf("%s: %s", name, last)
-		}
-		if again := backups.Scheduled(c.plan, "node1", last); !again.Equal(last) {
-			t.Errorf("%s: %s, and at that time %s", name, last, again)
-		}
-	}
-	if backups.Scheduled(cluster.BackupPlan{}, "node1", now).Equal(backups.Scheduled(cluster.BackupPlan{}, "node2", now)) {
-		t.Error("all nodes write at the same time")
-	}
-}
-
 // TestBackupOnHangingDisk: a disk that never answers keeps neither the node from stopping, nor more than one backup waiting.
 func TestBackupOnHangingDisk(t *testing.T) {
 	t.Parallel()

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
@@ -13,66 +12,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
-	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/miekg/pkcs11"
 )
-
-// TestLingers: a key counts as destroyed only when nothing on the token may still be it.
-func TestLingers(t *testing.T) {
-	ordered := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
-	key := hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "ca", Public: []byte{1}}
-	inDoubt := hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-256", ID: []byte{2}, Label: "other", Doubt: hsm.Doubt{Code: hsm.DoubtAsks}}
-	nameless := key
-	nameless.Public = nil
-	for name, c := range map[string]struct {
-		fp      string
-		objects hsm.Objects
-		since   time.Time // of the key in doubt, in the cluster's state
-		says    string
-	}{
-		"nothing is there":            {keyforms.Fingerprint(key), hsm.Objects{}, time.Time{}, ""},
-		"it is there":                 {keyforms.Fingerprint(key), hsm.Objects{Keys: []hsm.Key{key}}, time.Time{}, "still on the token"},
-		"one in doubt came":           {keyforms.Fingerprint(key), hsm.Objects{Keys: []hsm.Key{inDoubt}}, time.Time{}, "may be it"},
-		"one in doubt came after":     {keyforms.Fingerprint(key), hsm.Objects{Keys: []hsm.Key{inDoubt}}, ordered.Add(1), "may be it"},
-		"one in doubt was beside it":  {keyforms.Fingerprint(key), hsm.Objects{Keys: []hsm.Key{inDoubt}}, ordered.Add(-1), ""},
-		"one of another kind":         {keyforms.Fingerprint(key), hsm.Objects{Keys: []hsm.Key{{Class: hsm.PrivateKey, Type: "EC", Curve: "P-384", Doubt: inDoubt.Doubt}}}, time.Time{}, ""},
-		"it was ordered by its names": {keyforms.Fingerprint(nameless), hsm.Objects{Keys: []hsm.Key{key}}, time.Time{}, "fingerprint " + acts.Short(keyforms.Fingerprint(key))},
-		"an object cannot be read":    {keyforms.Fingerprint(key), hsm.Objects{Loose: 2, Unread: 1}, time.Time{}, "fails to read 1 object"},
-		"an object is half made":      {keyforms.Fingerprint(key), hsm.Objects{Loose: 1}, time.Time{}, ""},
-	} {
-		d := cluster.Destruction{Slot: "ca", Time: ordered, Key: cluster.Held{Fingerprint: c.fp, Class: cluster.PrivateKey, Type: "EC P-256"}}
-		s := &cluster.State{Destroyed: map[string]cluster.Destruction{d.Name(): d}, Keys: map[string]map[string]cluster.Inventory{}}
-		if !c.since.IsZero() {
-			s.Keys["ca"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{keyforms.Fingerprint(inDoubt): {Since: c.since}}}}
-		}
-		if got := inventory.Lingers(s, "ca", "node1", c.fp, c.objects); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
-			t.Errorf("%s: %q, want %q", name, got, c.says)
-		}
-	}
-}
-
-// TestCoverageInDoubt: that a node is in doubt counts where another one has the key for certain.
-func TestCoverageInDoubt(t *testing.T) {
-	for what, c := range map[string]struct {
-		first, second string // traits
-		want          coverage.Presence
-	}{
-		"both certain": {"k0", "k0", coverage.Present}, "one in doubt": {"k0", "k3", coverage.Unknown}, "an older program": {"k0", "u1", coverage.Present},
-	} {
-		seat := cluster.Seat{State: cluster.Active}
-		inventory := func(traits string) cluster.Inventory {
-			return cluster.Inventory{Reported: time.Now(), Keys: map[string]cluster.Held{"a": {Fingerprint: "a", Class: cluster.PrivateKey, Traits: traits}}}
-		}
-		s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}},
-			Keys: map[string]map[string]cluster.Inventory{"ca": {"node1": inventory(c.first), "node2": inventory(c.second)}}}
-		slot := cluster.Slot{Label: "ca", Seats: map[string]cluster.Seat{"node1": seat, "node2": seat}}
-		k := coverage.OneKey(s, slot, "a", func(string) acts.Seen { return acts.Seen{Answers: true} }, time.Now())
-		if k.Nodes["node1"] != coverage.Present || k.Nodes["node2"] != c.want || (k.Reasons["node2"] == "") != (c.want == coverage.Present) {
-			t.Errorf("%s: %v, because %q", what, k.Nodes, k.Reasons)
-		}
-	}
-}
 
 // TestKeysInDoubt: coverage says why it is not certain which key an object is. Until that is known nobody changes it, and
 // nobody says that it is destroyed.

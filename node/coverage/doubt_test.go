@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 // withKey is a slot in which node1 and node2 report keys with the same names and fingerprint.
@@ -64,5 +65,27 @@ func TestMatchByName(t *testing.T) {
 	s.Keys["ca"]["node3"].Keys[named.Fingerprint] = with(named, "k6")
 	if got := fmt.Sprint(Of(s, allAnswer, time.Now())[0].LastCopies()); got != "[[node1 node2] [node3]]" {
 		t.Errorf("last copies on two tokens: %s", got)
+	}
+}
+
+// TestCoverageInDoubt: that a node is in doubt counts where another one has the key for certain.
+func TestCoverageInDoubt(t *testing.T) {
+	for what, c := range map[string]struct {
+		first, second string // traits
+		want          Presence
+	}{
+		"both certain": {"k0", "k0", Present}, "one in doubt": {"k0", "k3", Unknown}, "an older program": {"k0", "u1", Present},
+	} {
+		seat := cluster.Seat{State: cluster.Active}
+		inventory := func(traits string) cluster.Inventory {
+			return cluster.Inventory{Reported: time.Now(), Keys: map[string]cluster.Held{"a": {Fingerprint: "a", Class: cluster.PrivateKey, Traits: traits}}}
+		}
+		s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}},
+			Keys: map[string]map[string]cluster.Inventory{"ca": {"node1": inventory(c.first), "node2": inventory(c.second)}}}
+		slot := cluster.Slot{Label: "ca", Seats: map[string]cluster.Seat{"node1": seat, "node2": seat}}
+		k := OneKey(s, slot, "a", func(string) acts.Seen { return acts.Seen{Answers: true} }, time.Now())
+		if k.Nodes["node1"] != Present || k.Nodes["node2"] != c.want || (k.Reasons["node2"] == "") != (c.want == Present) {
+			t.Errorf("%s: %v, because %q", what, k.Nodes, k.Reasons)
+		}
 	}
 }
