@@ -195,6 +195,7 @@ func TestBackupFaults(t *testing.T) {
 }
 
 func TestRecoveryCodeAsTyped(t *testing.T) {
+	t.Parallel()
 	m := newCluster(t, 1)[0]
 	anna := cluster.Actor{Kind: cluster.ByAccount, Name: "anna"}
 	if _, err := m.Backups.NewCode(anna, false); err == nil {
