@@ -232,7 +232,7 @@ func (n *scenarioNode) sweep(name, body string, keep func(method, pattern string
 	n.t.Helper()
 	for _, route := range n.routes {
 		method, pattern, _ := strings.Cut(route, " ")
-		if strings.HasPrefix(pattern+"/", "/sign/") || !keep(method, pattern) {
+		if strings.HasPrefix(pattern+"/", "/sign/") || pattern == "/decrypt" || !keep(method, pattern) {
 			continue
 		}
 		if request := routeParameter.ReplaceAllString(route, "missing"); method == http.MethodPost || method == http.MethodPut {

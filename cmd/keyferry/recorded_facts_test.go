@@ -84,6 +84,8 @@ var (
 		`\.listed$|\.signed(\[\]|\.)|\.problems\[\]\.\w+\W|\.notices\[\]`,
 		`^\$\[\]\.held\[\]\.key\.(stored_since|certs_since|entry)$`, // a listing can see a new key before it is complete
 		`\.targets\[\]\.(codes|guards|opens)$`,
+		`\.(contacts|last_use)$|\.nodes\[\]\.(recent|seen|used)$`,          // nodes report their clients periodically
+		`\[\]\.not_extractable$`,                                           // depends on the version of SoftHSM
 		`\.backed_up(\[\])?\.(backup|cause|leaving)$|^\$\.coverage\.\w+\W`, // nodes start backups automatically
 	)
 
@@ -97,6 +99,9 @@ var (
 func anyOf(patterns ...string) *regexp.Regexp {
 	return regexp.MustCompile("(" + strings.Join(patterns, ")|(") + ")")
 }
+
+// documentRoute returns the OpenAPI document. Its content has tests of its own.
+const documentRoute = "/openapi.json"
 
 // facts describes the response.
 func (e exchange) facts() []string {
@@ -115,7 +120,7 @@ func (e exchange) facts() []string {
 			facts = append(facts, name+": *")
 		}
 	}
-	if e.Header.Get("Content-Type") != "application/json" || len(e.Body) == 0 {
+	if e.Header.Get("Content-Type") != "application/json" || len(e.Body) == 0 || e.Route == documentRoute {
 		if len(e.Body) > 0 {
 			facts = append(facts, "has a body")
 		}

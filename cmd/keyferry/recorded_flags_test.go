@@ -44,7 +44,7 @@ func TestRecordedFlags(t *testing.T) {
 		return
 	}
 	var recorded []byte
-	for _, commit := range []string{"b7f3075", "b2e9777"} {
+	for _, commit := range []string{"b7f3075", "b2e9777", "c22d4f5"} {
 		text, err := os.ReadFile("../../testdata/answers/" + commit + "/flags.txt")
 		if err != nil {
 			t.Fatal(err)

@@ -36,7 +36,7 @@ func (s *scenario) checkOpenAPI(t *testing.T) {
 	}
 	examples := map[string]json.RawMessage{}
 	for _, e := range s.exchanges {
-		if e.Route == "" {
+		if e.Route == "" || e.Route == documentRoute {
 			continue
 		}
 		r := httptest.NewRequest(e.Method, e.URL, bytes.NewReader(e.RequestBody))

@@ -51,6 +51,15 @@ func (s *scenario) run() {
 	s.recoverySteps(node1, node2)
 	s.restoreSteps(backup, code)
 	s.ownerSteps()
+	if s.has("c22d4f5") {
+		n := s.newNode("node1", plainNode)
+		defer n.stop()
+		n.ok("for programs and cards", "POST /cluster/init", `{"name":"programs"}`)
+		n.ok("for programs and cards", "POST /slots", `{"label":"payments","mode":"generated"}`)
+		s.tokenSteps(n)
+		s.clientSteps(n)
+		s.custodianCardSteps(n)
+	}
 }
 
 func base64Of[T string | []byte](v T) string { return base64.StdEncoding.EncodeToString([]byte(v)) }

@@ -18,15 +18,16 @@ import (
 const answersDir = "../../testdata/answers"
 
 // recordedCommits are the programs whose answers must still hold, oldest first.
-var recordedCommits = []string{"b7f3075", "b2e9777"}
+var recordedCommits = []string{"b7f3075", "b2e9777", "c22d4f5"}
 
 // corrections are the recorded facts that no longer hold, on purpose.
 var corrections = []struct{ step, fact, reason string }{}
 
 // onlyErrors are the routes that no step calls successfully, with the reason.
 var onlyErrors = map[string]string{
-	"DELETE /policies/:act":     "a policy covers its own removal, which the last approval carries out",
-	"POST /people/:name/unlock": "a lock takes ten wrong passwords, with growing pauses between them",
+	"DELETE /policies/:act":                                 "a policy covers its own removal, which the last approval carries out",
+	"POST /slots/:label/key/:fingerprint/certificate/write": "it needs a YubiKey",
+	"POST /people/:name/unlock":                             "a lock takes ten wrong passwords, with growing pauses between them",
 }
 
 // TestRecordedAnswers runs one scenario through every route of the API, and compares the answers with those of earlier programs.
