@@ -119,7 +119,7 @@ the audit log.`,
 			}
 			return writeWhole(file, func(w io.Writer) error {
 				return copyFile(c.Context(), a.client(), api.ExportAudit, api.ExportAuditRequest{Since: from, Until: to}, w)
-			}, func(r io.Reader) error { // it may have been cut off on the way
+			}, func(r *os.File) error { // it may have been cut off on the way
 				v, err := audit.Verify(r, nil)
 				if err == nil && !v.Intact() {
 					err = fmt.Errorf("the export is damaged: %s", v.Findings[0])

@@ -166,11 +166,7 @@ func (a *app) printLeftOut(list []backup.LeftOut) {
 func (a *app) backupTo(ctx context.Context, file string) error {
 	return writeWhole(file, func(w io.Writer) error {
 		return copyFile(ctx, a.client(), api.DownloadBackup, api.None{}, w)
-	}, func(r io.Reader) error { // a proxy can hide a truncation
-		written, ok := r.(*os.File)
-		if !ok {
-			return errors.New("the backup cannot be read again")
-		}
+	}, func(written *os.File) error { // a proxy can hide a truncation
 		info, err := written.Stat()
 		if err != nil {
 			return err

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 
 	"github.com/keyferry/keyferry/internal/api"
@@ -31,11 +30,14 @@ func copyFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File],
 }
 
 // writeWhole writes a file atomically. A non-nil check runs before the file gets its final name.
-func writeWhole(file string, write func(io.Writer) error, check func(io.Reader) error) error {
+func writeWhole(file string, write func(io.Writer) error, check func(*os.File) error) error {
 	return files.Replace(file, func(f *os.File) error {
 		if err := write(f); err != nil || check == nil {
 			return err
 		}
-		return check(io.NewSectionReader(f, 0, math.MaxInt64))
+		if _, err := f.Seek(0, io.SeekStart); err != nil {
+			return err
+		}
+		return check(f)
 	})
 }
