@@ -78,12 +78,12 @@ func printJSON[T any](w io.Writer, v T) error {
 	return e.Encode(v)
 }
 
-// buildVersion is set by the Makefile, from packaging/version.
-var buildVersion string
+// built is set by the Makefile, from packaging/version.
+var built string
 
 func version() string {
-	if info, ok := debug.ReadBuildInfo(); ok && buildVersion == "" && info.Main.Version != "(devel)" {
+	if info, ok := debug.ReadBuildInfo(); ok && built == "" && info.Main.Version != "(devel)" {
 		return cmp.Or(info.Main.Version, "devel")
 	}
-	return cmp.Or(buildVersion, "devel")
+	return cmp.Or(built, "devel")
 }
