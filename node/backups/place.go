@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -103,7 +104,9 @@ func (d inDirectory) String() string { return d.Path }
 // secretFile reads the file that a setting names.
 func secretFile(setting, path string) ([]byte, error) {
 	b, err := files.ReadSecret(path, files.RefusePublic)
-	if err != nil {
+	if is[*fs.PathError](err) {
+		return nil, unreadableError(setting, err)
+	} else if err != nil {
 		return nil, explain(nil, "%s: %v", setting, err)
 	}
 	return b, nil
