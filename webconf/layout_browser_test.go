@@ -38,6 +38,13 @@ func (c *chromium) use(l look) {
 	c.settled(fmt.Sprintf(`innerWidth == %d && matchMedia("(prefers-color-scheme: %s)").matches`, l.width, l.theme))
 }
 
+// load opens a page of the console, and waits until it is complete.
+func (c *chromium) load(url string) {
+	c.t.Helper()
+	c.do(chromedp.Navigate(url))
+	c.settled(`document.querySelector("main")`)
+}
+
 // settled waits until a condition holds and the page is loaded, with its fonts.
 func (c *chromium) settled(condition string) {
 	c.t.Helper()

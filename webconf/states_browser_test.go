@@ -55,7 +55,7 @@ func TestStatesInABrowser(t *testing.T) {
 			if plain && s.plain && shown == policyOf(s.scripts) {
 				c.replace(s.html)
 			} else {
-				c.do(chromedp.Navigate(address(i)), chromedp.WaitReady(chromedp.CSS("main")))
+				c.load(address(i))
 			}
 			plain, shown = s.plain, policyOf(s.scripts)
 			c.unfold()

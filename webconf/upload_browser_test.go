@@ -60,7 +60,8 @@ func uploadsByScript(t *testing.T, c *chromium, page string) {
 	}
 	const button = `form[data-upload] .btn.primary`
 	c.theme("light")
-	c.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate(page), chromedp.WaitReady(chromedp.CSS("main")))
+	c.do(chromedp.EmulateViewport(1280, 900))
+	c.load(page)
 	c.do(chromedp.SetUploadFiles(chromedp.ID("upload-package"), files), chromedp.Click(chromedp.CSS(button)), chromedp.WaitVisible(chromedp.CSS(".uploads li:nth-child(6) progress")))
 	if text := evaluate[string](c, `document.querySelector("form[data-upload] [role=status]").textContent`); text != "Uploading slow.keyferry, 6 of 6." {
 		t.Errorf("what is read aloud: %q", text)

@@ -26,9 +26,8 @@ func Options(path, profile string, more ...chromedp.ExecAllocatorOption) []chrom
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("disable-features", strings.Join(unused, ",")),
 		chromedp.Env("FONTCONFIG_USE_MMAP=0"), // Chromium has crashed while reading a font cache that seemed to be unmapped
-		chromedp.Flag("disable-threaded-compositing", true),
-		// axe creates much garbage. It is loaded again for each page, so optimizing it costs more than it saves.
-		chromedp.Flag("js-flags", "--min-semi-space-size=64 --no-opt --no-maglev"),
+		// axe creates much garbage. It is loaded again for each page, so the last tier of optimization costs more than it saves.
+		chromedp.Flag("js-flags", "--min-semi-space-size=64 --no-opt"),
 	}, more)
 }
 
