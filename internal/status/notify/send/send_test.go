@@ -151,7 +151,7 @@ func TestSecretFiles(t *testing.T) {
 		write(t, `"https://hooks.example.com/`+secret+`"`): "quotation marks",
 		write(t, "# Slack\n"+secret):                       "one line",
 		write(t, "\r\n"):                                   "is empty",
-		write(t, strings.Repeat(secret, 20000)):             "too large",
+		write(t, strings.Repeat(secret, 20000)):            "too large",
 		withMode(0o644):                                    "mode 0640",
 		pipe:                                               "not a regular file",
 		pipe + "-missing":                                  "url_file: open",
