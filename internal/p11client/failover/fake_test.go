@@ -259,8 +259,10 @@ func (r *rig) sign(limit time.Duration) string {
 func (r *rig) rate(callers, each int) float64 {
 	start := time.Now()
 	var wg sync.WaitGroup
-	for range callers {
+	for i := range callers {
 		wg.Go(func() {
+			// Requests of the same instant reach the HSM in any order, and one that is overtaken is sent to a second node.
+			time.Sleep(time.Duration(i) * time.Microsecond)
 			for range each {
 				r.sign(RetryTimeout)
 			}
