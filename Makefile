@@ -42,7 +42,7 @@ JOBS     ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) : 4 )))
 PARALLEL ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) + 2 : 6 )))
 
 # The longest suites come first. Each keeps the events of "go test -json", with the time of each test, in RESULTS.
-SUITES  := test-daemons test-console test-nodes test-packages test-raft test-deb test-state test-race-nodes test-sequential
+SUITES  := test-daemons test-console test-nodes test-packages test-sequential test-raft test-deb test-race-nodes test-state
 RESULTS := bin/test-results
 REPORT  := bin/gotestsum
 GO_TEST  = $(REPORT) --jsonfile $(RESULTS)/$@.json --format-hide-empty-pkg --hide-summary all --raw-command -- \
@@ -64,6 +64,10 @@ $(REPORT):
 # Memory for time. Not for the daemons, whose tests measure their memory.
 vet staticcheck $(filter-out test-daemons,$(SUITES)): export GOGC := 400
 
+# Tokens and Raft logs in memory save a tenth of the time. Containers often have a /dev/shm that is too small, or runs no programs.
+SHM := $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 4e9 && !/noexec/ { print "/dev/shm"; exit }')
+$(filter-out test-deb,$(SUITES)): export TMPDIR := $(or $(TMPDIR),$(SHM),/tmp)
+
 test-daemons:
 	$(GO_TEST) ./cmd/keyferry
 
@@ -81,7 +85,10 @@ test-package: deps-test ## more on the Debian package: a second build is identic
 	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/dev/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
-SEQUENTIAL := internal/console/guides internal/api/openapi internal/keys/reconcile/model syncpkg pubkey internal/backups/catalog internal/keys/certs internal/keys/keyfile internal/daemon/preflight internal/daemon/configure
+SEQUENTIAL := internal/keys/reconcile/model syncpkg pubkey node/drills node/keyforms node/libraries node/recovery \
+	$(addprefix internal/,access access/explain api/openapi backups/catalog console/guides console/listing \
+		daemon/config daemon/configure daemon/preflight daemon/systemd dev/browsertest dev/doclinks \
+		keys/certs keys/keyfile keys/p11uri keys/reconcile status/words sys/acl sys/retry sys/text web/httperr web/proxies)
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 

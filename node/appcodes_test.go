@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/codefiles"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -247,7 +248,7 @@ func TestDeliverStdinPrinted(t *testing.T) {
 // What cannot be delivered is said, and no application is restarted without its code.
 func TestDeliverProblem(t *testing.T) {
 	t.Parallel()
-	a := newAppNode(t, func(c *Config) { c.CodesDir = filepath.Join(c.Dir, "codes") })
+	a := newAppNode(t, func(c *Config) { c.CodesDir = filepath.Join(testenv.OnDisk(t), "codes") })
 	newSlot(t, []*Member{a.Member}, "auto", cluster.Generated)
 	a.app(t, cluster.App{Name: "signer", Slots: []string{"auto"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}, "echo ran >"+a.proof)
 	_, err := a.Apps.Restart(t.Context(), console, "signer")

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -36,6 +37,9 @@ func TestMain(m *testing.M) {
 		hsmtest.EndAtOnce()
 		syscall.Umask(0o022) // as hsmtest.Main
 		os.Exit(runEconomically(m))
+	}
+	if os.Args[1] == "hsm-worker" && os.Getenv(economyVariable) != "" {
+		runtime.GOMAXPROCS(1) // as hsmtest.Main
 	}
 	var err error
 	switch {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"syscall"
 	"testing"
 
@@ -19,6 +20,7 @@ import (
 // as their worker, so each TestMain that uses modules calls this.
 func Main(m *testing.M) {
 	if len(os.Args) == 2 && os.Args[1] == "hsm-worker" {
+		runtime.GOMAXPROCS(1) // tests run dozens of workers at once, and idle processors spin
 		if err := worker.Main(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)

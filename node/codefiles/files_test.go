@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"golang.org/x/sys/unix"
 )
 
@@ -114,7 +115,7 @@ func TestCodeFileOwner(t *testing.T) {
 // A code goes nowhere but to a directory in memory that is this node's alone.
 func TestCodeFileRefused(t *testing.T) {
 	mem := hsmtest.InMemory(t)
-	disk := t.TempDir()
+	disk := testenv.OnDisk(t)
 	make := func(name string, f func(dir string) error) string {
 		t.Helper()
 		dir := filepath.Join(mem, name)

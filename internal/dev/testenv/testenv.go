@@ -1,4 +1,4 @@
-// Package testenv gives tests virtual time, a seed for random choices, and an unprivileged process.
+// Package testenv gives tests virtual time, a seed for random choices, an unprivileged process and a directory on a disk.
 package testenv
 
 import (
@@ -95,4 +95,15 @@ func choose() (uint64, error) {
 		return rand.Uint64(), nil
 	}
 	return 1, nil
+}
+
+// OnDisk is t.TempDir for a test that needs a disk. TMPDIR may be in memory.
+func OnDisk(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/var/tmp", "keyferry-test-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
 }
