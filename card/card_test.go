@@ -26,7 +26,7 @@ func newCards(t *testing.T, n int) (cards []*ecdh.PrivateKey, points [][]byte) {
 	return cards, points
 }
 
-// answer is what "keyferry card answer" does with a request.
+// answer answers a request as "keyferry card answer" does.
 func answer(t *testing.T, request string, key *ecdh.PrivateKey) string {
 	t.Helper()
 	asked, err := card.ParseRequest([]byte(request))

@@ -81,7 +81,7 @@ func ways() map[string]way {
 		"a key imported with escrow":          {"node1", anna, act(keyImport, escrows), []string{syncRelease, syncBuild}},
 		"a master escrow key":                 {"node2", anna, act(escrowCreate, func(c *BeginAct) { c.Slot, c.Permission = "vault", MayManageEscrow }), nil}, // no person has its code
 		"the slot for escrow":                 {"node1", anna, &SetEscrowSlot{Slot: "payments"}, []string{slotSetMode, slotChangeCode, "app.put"}},
-		"a key created":                       {"node1", anna, act(keyCreate, keys), nil}, // where it goes is what the policy of the slot says
+		"a key created":                       {"node1", anna, act(keyCreate, keys), nil}, // the policy of the slot decides where it goes
 		"a key imported":                      {"node1", anna, act(keyImport, keys), nil},
 		"the end of escrow":                   {"node1", anna, &DropEscrowed{Key: "key-2", Label: "key-2"}, []string{keyDestroy, keyRemoveHere}},
 		"a certificate":                       {"node1", anna, act(certificateIssue, keys), []string{certificateIssue}},

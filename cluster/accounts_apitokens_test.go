@@ -50,7 +50,7 @@ func after(s *State, d time.Duration) *State {
 	return &later
 }
 
-// tokenModel is what the manual says about the tokens of one account. Roles are sets of "role slot", with "*" for all slots.
+// tokenModel has the rules of the manual for the tokens of one account. Roles are sets of "role slot", with "*" for all slots.
 type tokenModel struct {
 	exists, disabled, temporary bool
 	roles                       map[string]bool

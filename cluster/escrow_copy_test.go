@@ -83,7 +83,7 @@ func TestCopyNeedsItsAct(t *testing.T) {
 	}
 }
 
-// Each case is what nodes do in turn, under a policy on destroying keys. "1 lists a" has node1 list the copy a of key-2; "2 passes a"
+// Each case lists the steps of nodes, under a policy on destroying keys. "1 lists a" has node1 list the copy a of key-2; "2 passes a"
 // and "2 fails a" are reports; "3 holds" and "3 loses" are about the master escrow key. "!" marks what is refused.
 func TestVerifiedCopies(t *testing.T) {
 	base := ruled(t, append(escrowHistory()[:4],

@@ -60,7 +60,7 @@ func promiseOf(gain gains) promise {
 	return promises[slices.IndexFunc(promises, func(p promise) bool { return p.gain == gain })]
 }
 
-// forbidden is what a coalition must not gain. It is short of the quorum of each policy of its scenario.
+// forbidden lists the access that a coalition must not gain. It is short of the quorum of each policy of its scenario.
 func (sc scenario) forbidden() (all gains) {
 	officer := slices.ContainsFunc(sc.people, person.isOfficer)
 	for _, p := range promises {

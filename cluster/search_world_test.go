@@ -108,7 +108,7 @@ type object struct {
 
 func (o object) there() bool { return o.label != "" }
 
-// A seat is what a node has stored about a token.
+// A seat is a node's record of a token.
 type seat struct {
 	slot   string // empty: nothing
 	mode   string

@@ -170,7 +170,7 @@ func (r *randomToken) certificate(p hsmtest.Pair, id string) hsmtest.Object {
 	return c
 }
 
-// telling is what only one key has, in each of its objects. NSS gives a key that comes under the ID of an RSA key that one's
+// telling is the value that only one key has, in each of its objects. NSS gives a key that comes under the ID of an RSA key that one's
 // modulus, too.
 func telling(o hsmtest.Object) string {
 	if o[pkcs11.CKA_KEY_TYPE] == hsmtest.Number(pkcs11.CKK_RSA) && o[pkcs11.CKA_MODULUS] != "" {

@@ -56,7 +56,7 @@ func readBackup(t testing.TB, path string) *backup.File {
 	return f
 }
 
-// part is what a sealed part contains.
+// part returns the contents of a sealed part.
 func part(t testing.TB, f *backup.File, kind, code string) []byte {
 	t.Helper()
 	c, err := backup.ParseCode([]byte(code))

@@ -171,7 +171,7 @@ func (p *programs) certify(on, n int, key hsm.Key) {
 	p.others[on].Create(p.certificate(string(key.ID), fmt.Sprintf("certificate %d", n), der))
 }
 
-// objects are what another program sees on the token of a node, in order, without what only says how it came there, and without
+// objects lists the objects that another program sees on the token of a node, in order, without what only says how it came there, and without
 // those with some IDs.
 func (p *programs) objects(on int, without ...string) []string {
 	var list []string

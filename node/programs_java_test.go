@@ -188,7 +188,7 @@ func (j java) keytool(args ...string) string {
 	return out
 }
 
-// chain is what keytool says of an entry, from the length of its chain on; empty where there is none.
+// chain returns keytool's listing of an entry, from the length of its chain on; empty where there is none.
 func (j java) chain(alias string) string {
 	j.Helper()
 	out, _ := j.try("keytool", "-list", "-rfc", "-alias", alias)

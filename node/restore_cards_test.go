@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/node/restore"
 )
 
-// cardAnswers is what "keyferry card answer" says to a request.
+// cardAnswers answers a request as "keyferry card answer" does.
 func cardAnswers(t *testing.T, request string, key *ecdh.PrivateKey) []byte {
 	t.Helper()
 	asked, err := card.ParseRequest([]byte(request))

@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// seatStored is what a node has stored of its token in a slot, as far as tests look at it.
+// seatStored is a node's record of its token in a slot, as far as tests look at it.
 type seatStored struct {
 	Module, Serial, Mode string
 	Code, Pending        []byte // sealed

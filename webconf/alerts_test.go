@@ -128,7 +128,7 @@ func alertCases() []alertCase {
 	}
 }
 
-// exported is what a member with that fault answers to Prometheus.
+// exported returns the metrics of a member with that fault.
 func (c alertCase) exported(t *testing.T) (text []byte, now time.Time) {
 	v := plainSituation(3, 2, 4)
 	v.OwnerEnds, v.IdentityEnds = v.Now.AddDate(10, 0, 0), map[string]time.Time{"node1": v.Now.Add(91 * aDay)}

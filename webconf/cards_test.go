@@ -63,7 +63,7 @@ func cardPages(v *situation.Situation, opened restore.Opened, text string) (list
 
 var cardRequest = regexp.MustCompile(`(?s)-----BEGIN KEYFERRY CARD REQUEST-----.*?-----END KEYFERRY CARD REQUEST-----`)
 
-// answers is what "keyferry card answer" says to the request on a page.
+// answers answers the request on a page as "keyferry card answer" does.
 func answers(t *testing.T, r reply, key ecdh.KeyExchanger) string {
 	t.Helper()
 	asked, err := card.ParseRequest([]byte(html.UnescapeString(cardRequest.FindString(r.body))))

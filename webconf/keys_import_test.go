@@ -168,7 +168,7 @@ func (p importPage) submit(file, password, label, use string, texts ...string) {
 	}
 }
 
-// A reading is what the script made of a file.
+// A reading is the script's result for a file.
 type reading struct {
 	Public               []byte
 	Certificates, Others string

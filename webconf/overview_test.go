@@ -206,7 +206,7 @@ func TestWaitsForCustodians(t *testing.T) {
 
 var decisionsBadge = regexp.MustCompile(`Approvals</span> <span class="badge warn">(\d+)<`)
 
-// decisions is what the header counts for the person.
+// decisions returns the count of approvals in the header.
 func (b *browser) decisions() string {
 	if m := decisionsBadge.FindStringSubmatch(b.get("/").body); m != nil {
 		return m[1]

@@ -24,7 +24,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// A ruin is what is left of a lost cluster.
+// A ruin holds the remains of a lost cluster.
 type ruin struct {
 	nas         string // with its stored backups
 	newest      string // a file without the root key

@@ -23,7 +23,7 @@ type holder struct {
 	known     *ecdh.PrivateKey
 }
 
-// answer is what the card says to a request.
+// answer returns the card's answer to a request.
 func (h holder) answer(request string) string {
 	h.t.Helper()
 	if h.known == nil {

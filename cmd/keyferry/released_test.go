@@ -55,7 +55,7 @@ func eachRelease(t *testing.T, test func(*testing.T, release)) {
 	}
 }
 
-// releasedFacts is what that program reported about them.
+// releasedFacts holds the reports of that program about them.
 type releasedFacts struct {
 	Time                     string
 	APIToken                 string `json:"api_token"`

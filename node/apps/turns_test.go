@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
-// TestHold is what node1 decides, in a cluster of three.
+// TestHold checks the decisions of node1, in a cluster of three.
 func TestHold(t *testing.T) {
 	now := time.Now()
 	type change func(*round)

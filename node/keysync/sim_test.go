@@ -50,7 +50,7 @@ func (w *simWorld) travelling() (n int) {
 	return n
 }
 
-// check is what must hold in the end, whatever happened: each key is on each token, was put there once, and all voters
+// check verifies the final state, whatever happened: each key is on each token, was put there once, and all voters
 // have one state. It returns how often keys were sent, counted for each receiver.
 func (w *simWorld) check() (sent int) {
 	w.t.Helper()

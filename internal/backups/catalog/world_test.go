@@ -39,7 +39,7 @@ type place struct {
 	files         map[string]content
 }
 
-// content is what a restore from a file would give.
+// content is the result of a restore from a file.
 type content struct {
 	opens                  bool
 	secrets, guards, codes int

@@ -27,7 +27,7 @@ var (
 	notInAnchor = regexp.MustCompile(`[^\pL\pM\pN_ -]`)
 )
 
-// A document is what a Markdown file offers and refers to.
+// A document holds the anchors and references of a Markdown file.
 type document struct {
 	anchors      []string
 	links, spans []reference

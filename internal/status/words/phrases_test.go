@@ -122,7 +122,7 @@ var (
 	notShown = regexp.MustCompile(`(?m)//.*$|\b(id|name|value|class|href|action|formaction|for|type)="[^"]*"`)
 )
 
-// shownWords are what people may read of a page or a script.
+// shownWords returns the visible text of a page or a script.
 func shownWords(page string) string {
 	page = actions.ReplaceAllStringFunc(page, func(action string) string {
 		if strings.HasPrefix(action, "{{/*") {
