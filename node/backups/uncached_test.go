@@ -5,6 +5,7 @@ import (
 	"io"
 	"testing"
 
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"golang.org/x/sys/unix"
 )
 
@@ -18,7 +19,7 @@ func TestReadBackReachesTheDisk(t *testing.T) {
 		}
 		return u.Inblock * 512
 	}
-	d := Directory{Path: t.TempDir()}
+	d := Directory{Path: testenv.OnDisk(t)}
 	var disk unix.Statfs_t
 	if err := unix.Statfs(d.Path, &disk); err != nil || disk.Type != unix.EXT4_SUPER_MAGIC && disk.Type != unix.XFS_SUPER_MAGIC {
 		t.Skipf("the temporary directory is not on ext4 or XFS, whose reads can be counted (%v)", err)
