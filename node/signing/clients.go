@@ -59,7 +59,9 @@ func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Ad
 	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
 		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute)}
 	if len(c.Uses) == 0 && n.UsesOfKeys {
-		c.Uses = s.purposes(c.Slot, c.Keys)
+		if c.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
+			return Added{}, err
+		}
 	}
 	if len(c.Uses) == 0 {
 		c.Uses = []string{cluster.UseOther}
@@ -145,13 +147,16 @@ func (s *Signing) checkKeys(slot string, keys []string) error {
 }
 
 // purposes returns the purposes that the named keys are known to have.
-func (s *Signing) purposes(slot string, names []string) (uses []string) {
+func (s *Signing) purposes(slot string, names []string) (uses []string, err error) {
+	if len(names) == 0 {
+		return nil, cluster.About("keys", acts.Refuse("a client of all keys cannot take their purposes: name keys, or name the purposes"))
+	}
 	for _, k := range s.Keys(slot) {
 		if slices.ContainsFunc(names, k.HasName) && slices.Contains(cluster.KeyKinds(), k.Purpose) && !slices.Contains(uses, k.Purpose) {
 			uses = append(uses, k.Purpose)
 		}
 	}
-	return uses
+	return uses, nil
 }
 
 // A ClientChange holds changes to a signing client. Omitted fields stay as they are.
@@ -179,7 +184,9 @@ func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, 
 		c.Keys = *change.Keys
 	}
 	if change.Uses == nil && change.UsesOfKeys {
-		change.Uses = s.purposes(c.Slot, c.Keys)
+		if change.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
+			return err
+		}
 	}
 	if change.Uses != nil {
 		c.Uses = change.Uses

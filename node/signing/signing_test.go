@@ -368,8 +368,11 @@ func TestUsesOfKeys(t *testing.T) {
 			t.Errorf("%s may use %q, want %q", n.Name, uses(n.Name), want)
 		}
 	}
-	if s.client(t, NewClient{Name: "all", UsesOfKeys: true}); uses("all") != "other" {
-		t.Errorf("a client that names no key may use %q", uses("all"))
+	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "all", Slot: "code", UsesOfKeys: true}); cluster.FieldOf(err) != "keys" {
+		t.Errorf("a new client of all keys: %v", err)
+	}
+	if err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{}, UsesOfKeys: true}); cluster.FieldOf(err) != "keys" {
+		t.Errorf("a change to all keys: %v", err)
 	}
 	err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{"p256"}, UsesOfKeys: true})
 	if err != nil || uses("derived") != "other" {
