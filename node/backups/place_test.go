@@ -251,6 +251,16 @@ func TestPlaces(t *testing.T) {
 			}
 		})
 	}
+	t.Run("key with a byte-order mark and mode 0640", func(t *testing.T) {
+		s := sftpSettings(t, new(fault), nil)
+		key, err := os.ReadFile(s.KeyFile)
+		if err := errors.Join(err, os.WriteFile(s.KeyFile, append([]byte("\ufeff"), key...), 0), os.Chmod(s.KeyFile, 0o640)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := newPlace(t, s).List(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
 	t.Run("another host key", func(t *testing.T) {
 		s := sftpSettings(t, new(fault), nil)
 		other, _ := newKey(t)

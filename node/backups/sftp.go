@@ -2,6 +2,7 @@ package backups
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -78,7 +79,7 @@ func (s *sftpServer) signer() (ssh.Signer, error) {
 		return nil, err
 	}
 	defer clear(text)
-	key, err := ssh.ParsePrivateKey(text)
+	key, err := ssh.ParsePrivateKey(bytes.TrimPrefix(text, []byte("\ufeff"))) // editors on Windows add a byte-order mark
 	if is[*ssh.PassphraseMissingError](err) {
 		return nil, fmt.Errorf("the key in %s has a passphrase: remove it with \"ssh-keygen -p -f %[1]s\"", s.key)
 	} else if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -104,7 +105,7 @@ func (c *checker) servers() {
 	const restart = "a restart of an application"
 	for _, k := range c.cfg.Kubernetes {
 		if subject := "kubernetes " + k.Name; c.files(subject, []string{k.TokenFile}, []string{k.CAFile}, func() error {
-			if err := notEmpty(k.TokenFile); err != nil {
+			if _, err := files.ReadSecretLine(k.TokenFile, files.AllowPublic); err != nil {
 				return err
 			}
 			return authorities(k.CAFile)

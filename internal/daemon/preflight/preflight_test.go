@@ -259,13 +259,17 @@ func TestFaults(t *testing.T) {
 		"failed backup s:...as ssh-keygen writes it":              file("key", 0o600, sftp),
 		"failed notify n:...cannot read DIR/url":                  file("url", 0, "[[notify]]\nname = \"n\"\nurl_file = \"DIR/url\""),
 		"failed notify n:...https":                                file("url", 0o600, "[[notify]]\nname = \"n\"\nurl_file = \"DIR/url\""),
-		"warning seal.passphrase_file:...all users...chmod 600":   file("pass", 0o644, "[seal]\npassphrase_file = \"DIR/pass\""),
-		"unchecked seal.passphrase_file:...credential":            set("[more]", "[seal]\npassphrase_file = \"/run/credentials/keyferry-test.service/p\""),
-		"failed seal.tpm:...cannot write to DIR/tpm":              file("tpm", 0o400, "[seal]\ntpm = \"DIR/tpm\""),
-		"failed webconf.certificate:...expired":                   func(n *testNode) { n.console("127.0.0.1", -time.Hour) },
-		"warning webconf.certificate:...renew":                    func(n *testNode) { n.console("127.0.0.1", 24*time.Hour) },
-		"warning webconf.certificate:...it is for 127.0.0.2":      func(n *testNode) { n.console("127.0.0.2", 60*24*time.Hour) },
-		"failed metrics.listen:...is also that of peer.listen":    func(n *testNode) { n.text["[more]"] = strings.Replace(n.text["[peer]"], "peer", "metrics", 1) },
+		"failed kubernetes k:...DIR/token is empty": func(n *testNode) {
+			n.write("token", "\r\n", 0o600)
+			n.text["[more]"] = "[[kubernetes]]\nname = \"k\"\nserver = \"https://127.0.0.1:6443\"\ntoken_file = \"DIR/token\""
+		},
+		"warning seal.passphrase_file:...all users...chmod 600": file("pass", 0o644, "[seal]\npassphrase_file = \"DIR/pass\""),
+		"unchecked seal.passphrase_file:...credential":          set("[more]", "[seal]\npassphrase_file = \"/run/credentials/keyferry-test.service/p\""),
+		"failed seal.tpm:...cannot write to DIR/tpm":            file("tpm", 0o400, "[seal]\ntpm = \"DIR/tpm\""),
+		"failed webconf.certificate:...expired":                 func(n *testNode) { n.console("127.0.0.1", -time.Hour) },
+		"warning webconf.certificate:...renew":                  func(n *testNode) { n.console("127.0.0.1", 24*time.Hour) },
+		"warning webconf.certificate:...it is for 127.0.0.2":    func(n *testNode) { n.console("127.0.0.2", 60*24*time.Hour) },
+		"failed metrics.listen:...is also that of peer.listen":  func(n *testNode) { n.text["[more]"] = strings.Replace(n.text["[peer]"], "peer", "metrics", 1) },
 		"failed webconf.certificate:...permissions of DIR/archive:": func(n *testNode) { // as certbot's links
 			n.write("archive/1.pem", "", 0o644)
 			n.must(os.Symlink("archive/1.pem", n.dir+"/live.pem"))
