@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -106,7 +107,7 @@ func TestAPI(t *testing.T) {
 		one.ask(get, "/status", nil, http.StatusOK, &st)
 		return st.Member && st.Quorum && len(st.Nodes) == 2 && st.Nodes[1].Answers && st.Nodes[1].Status == "connected" && len(st.Problems) == 1 && st.Problems[0].Severity == situation.Info && st.Cluster.Name == "ca-prod"
 	})
-	apiSlotsTest(t, one, two)
+	apiSlotsTest(t, first, second, one, two)
 	apiSyncTest(t, first, second, one, two)
 	apiAppsTest(t, one)
 	var entries []cluster.Entry
@@ -139,7 +140,7 @@ func TestAPI(t *testing.T) {
 	apiWrongInputs(t, one)
 }
 
-func apiSlotsTest(t *testing.T, one, two *socket) {
+func apiSlotsTest(t *testing.T, first, second *appliance, one, two *socket) {
 	t.Helper()
 	var v slots.View
 	for i, s := range []*socket{one, two} { // the second has what the first has said
@@ -147,6 +148,7 @@ func apiSlotsTest(t *testing.T, one, two *socket) {
 		if v.Label != "a/b c" || v.State != cluster.Active || v.Mode != cluster.Manual {
 			t.Errorf("slot: %+v", v)
 		}
+		nodetest.CatchUp(t, first.Member, second.Member)
 	}
 	const slot = "/slots/a%2Fb%20c"
 	one.ask(post, slot+"/deactivate", struct{}{}, http.StatusOK, &v)
