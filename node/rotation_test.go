@@ -180,8 +180,12 @@ func TestRotate(t *testing.T) {
 		if err := errors.Join(m.Slots.RetryCode(t.Context(), console, "auto"), m.node.modules[0].Restart(t.Context())); err != nil {
 			t.Fatal(err)
 		}
-		if open, _ := m.node.modules[0].Token(v.Serial).Holds(code); !open || state(t, m, "auto", cluster.Active).CodeRefused {
-			t.Errorf("%s, and the code is right again: the slot is not repaired", before)
+		nodetest.Eventually(t, fmt.Sprintf("%s, and the code is right again: the token is open after the restart", before), func() bool {
+			open, _ := m.node.modules[0].Token(v.Serial).Holds(code)
+			return open
+		})
+		if state(t, m, "auto", cluster.Active).CodeRefused {
+			t.Errorf("%s, and the code is right again: it still counts as refused", before)
 		}
 	}
 }
