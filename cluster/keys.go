@@ -33,6 +33,9 @@ type Inventory struct {
 	Left string `json:"left,omitempty" since:"3"` // serial of the token, where the node has left the slot: Gone is remembered in case it comes back
 }
 
+// Full reports whether the node lists as many keys as it can, so that its token may have more.
+func (i Inventory) Full() bool { return len(i.Keys) >= maxKeys }
+
 // Gone is what is known of a key that was removed on a node, by another program or through Keyferry. Until somebody
 // has decided about it, nothing brings the key back.
 type Gone struct {
@@ -71,6 +74,9 @@ type Held struct {
 	Entry  reconcile.Encoded `json:"entry,omitzero" since:"4"`   // its names and objects, each with a version; see keys_entries.go
 	Extra  int               `json:"extra,omitempty" since:"4"`  // further objects of the same key on the token, under other names; they are not copied
 	Astray Certs             `json:"astray,omitempty" since:"4"` // certificates of the key with an ID that no key has
+
+	Summaries   List[CertificateSummary] `json:"certificate_summaries,omitzero" since:"5"` // of the certificates with its ID; empty if not reported yet
+	FromClients Certs                    `json:"certs_from_clients,omitempty" since:"5"`   // certificates that PKCS#11 clients have stored after its first one
 }
 
 // ProtocolMLDSA is the first protocol of programs that identify ML-DSA keys and read packages with them.
@@ -88,6 +94,7 @@ func (h *Held) validate() error {
 		checkRange("number of certificates", h.Certificates, 0, maxBeside), h.checkCerts(),
 		checkText("attributes", h.Traits, maxTraits), checkMatch("digest of what is stored", h.Stored, hexPattern, "hexadecimal digits in lower case are needed"),
 		checkBlob("digest of what is stored", h.Stored, maxStored), checkOneOf("use of a key", h.Use, "", UseCA, UseOCSP), h.Entry.Validate(), h.Astray.validate(),
+		checkSummaries(h.Summaries.Items()), h.FromClients.validate(),
 		checkRange("number of further objects", h.Extra, 0, math.MaxInt32)); err != nil {
 		return errorf(Invalid, "key %q: %v", clip(h.Fingerprint), err)
 	}
@@ -107,7 +114,7 @@ func (h *Held) checkCerts() error {
 // takes a half for the whole.
 type ReportKeys struct {
 	Slot     string   `json:"slot"`
-	Put      []Held   `json:"put,omitempty"`    // new or changed keys; Since, CertsGone and CertsSince are set by apply
+	Put      []Held   `json:"put,omitempty"`    // new or changed keys; Since, CertsGone, CertsSince and FromClients are set by apply
 	Remove   []string `json:"remove,omitempty"` // fingerprints of keys that are gone
 	Complete bool     `json:"complete"`         // with this, the inventory is what the token holds now
 	Loose    int      `json:"loose"`            // counts only when Complete
@@ -163,6 +170,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 				h.Since = old.Since
 			}
 			h.changed(old, m.Time)
+			h.FromClients = held.fromClients(h, old)
 			if h.Entry.IsZero() {
 				s.recordEntryChange(c.Slot, &h, old, m.Time)
 			} else {

@@ -19,6 +19,9 @@ type CertificateRecord struct {
 	Node    string    `json:"node,omitempty"`
 	Time    time.Time `json:"time,omitzero"`
 	By      string    `json:"by,omitempty"`
+
+	Label     []byte `json:"label,omitempty" since:"5"`     // of a removed certificate: its CKA_LABEL, by which Java names the key
+	Evictable bool   `json:"evictable,omitempty" since:"5"` // of a removed certificate: a client had stored it
 }
 
 // Kinds of records.
@@ -28,6 +31,7 @@ const (
 	KeptRequest = "request" // the key's pending request; without DER it removes that
 	KeptPurpose = "purpose" // the key's purpose is no longer a default: a user has chosen it, or stored a certificate
 	KeptCurrent = "current" // the certificate of a key whose token cannot store it; without DER, the key awaits one
+	KeptRemoved = "removed" // a certificate of the key that a PKCS#11 client has removed; see keys_certificates_removed.go
 )
 
 // keptPerKey limits the records of each kind that a key has.
@@ -48,7 +52,7 @@ func (r CertificateRecord) size() (n int) {
 	for _, der := range r.DER {
 		n += len(der)
 	}
-	return n
+	return n + len(r.Label)
 }
 
 // CertificateRecords lists records in the order in which they were added.
@@ -127,18 +131,21 @@ func (list CertificateRecords) With(r CertificateRecord) CertificateRecords {
 }
 
 // Trimmed returns the list within the limits for all keys. The oldest records go first, those of CA keys last, and never the newest
-// or a current certificate.
+// or a current certificate. KeptRemoved records do not count.
 func (list CertificateRecords) Trimmed(s *State) CertificateRecords {
-	count, total := len(list), 0
+	count, total := 0, 0
 	for _, r := range list {
-		total += r.size()
+		if r.As != KeptRemoved {
+			count, total = count+1, total+r.size()
+		}
 	}
 	for _, ofCAs := range []bool{false, true} {
 		if count <= maxKept && total <= maxKeptTotal {
 			break
 		}
 		older := list[:len(list)-1].without(func(r CertificateRecord) bool {
-			if r.As == KeptCurrent || count <= maxKept && (total <= maxKeptTotal || r.size() == 0) || !ofCAs && r.As != KeptIssued && s.KeyKind(r.Slot, r.Key) == UseCA {
+			if r.As == KeptCurrent || r.As == KeptRemoved || count <= maxKept && (total <= maxKeptTotal || r.size() == 0) ||
+				!ofCAs && r.As != KeptIssued && s.KeyKind(r.Slot, r.Key) == UseCA {
 				return false
 			}
 			count, total = count-1, total-r.size()
@@ -202,7 +209,7 @@ func (s *State) Recording(node string, r CertificateRecord) (latest Act, found b
 	return latest, found
 }
 
-func (c *KeepCertificate) apply(s *State, m Meta) error {
+func (c *KeepCertificate) apply(s *State, m Meta) (err error) {
 	r := c.Record
 	act, found := s.Recording(m.Node, r)
 	if !found {
@@ -219,6 +226,11 @@ func (c *KeepCertificate) apply(s *State, m Meta) error {
 		if other, found := s.Certificates.concurrentRenewal(r); found {
 			return refuse("replaced-elsewhere", other.Node)
 		}
+	}
+	if r.Evictable = s.surplusOfClient(r); r.Evictable {
+		r.As = KeptRemoved
+		s.Certificates, err = s.Certificates.WithRemoved(r)
+		return err
 	}
 	s.Certificates = s.Certificates.With(r).Trimmed(s)
 	return nil

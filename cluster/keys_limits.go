@@ -23,7 +23,7 @@ func (s *State) Report(slot, node string, found iter.Seq[Held], gone []string, l
 	var put, fresh []Held
 	for h := range found {
 		old, listed := known.Keys[h.Fingerprint]
-		h.Since, h.CertsGone, h.CertsSince = old.Since, old.CertsGone, old.CertsSince // kept by apply
+		h.Since, h.CertsGone, h.CertsSince, h.FromClients = old.Since, old.CertsGone, old.CertsSince, old.FromClients // kept by apply
 		if h.Stored == old.Stored && h.StoredSince.IsZero() {
 			h.StoredSince = old.StoredSince
 		}

@@ -8,14 +8,14 @@ import (
 
 // A List is an immutable list that can be compared with ==, and is an array in JSON. Structs that were released as comparable
 // use it for new fields: with a slice, programs that compare them would no longer compile. The zero List is empty.
-type List[T string | ActKey] struct{ encoded string }
+type List[T string | ActKey | CertificateSummary] struct{ encoded string }
 
 // ListOf returns a List of the items.
-func ListOf[T string | ActKey](items ...T) List[T] {
+func ListOf[T string | ActKey | CertificateSummary](items ...T) List[T] {
 	if len(items) == 0 {
 		return List[T]{}
 	}
-	encoded, _ := json.Marshal(items) // strings always marshal
+	encoded, _ := json.Marshal(items) // strings always marshal, and so do times with a year of four digits
 	return List[T]{string(encoded)}
 }
 

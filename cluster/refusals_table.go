@@ -242,6 +242,10 @@ var refusals = map[string]refusal{
 		"the key %s of slot %q cannot be destroyed by its module on %s: replace it with a new key, or delete it with the device's own tool"},
 	"destroyed-full": {Full, "%s keys were destroyed on all nodes, which is the maximum that is remembered"},
 	"not-new":        {Conflict, "the key %s of slot %q was not created by this action"},
+	"history-full": {Full, "the cluster has no room to keep another certificate that a client removes: " +
+		"have a crypto officer replace the certificate, or destroy keys that are no longer used"},
+	"key-history-full": {Full, "the history of the key %s in slot %q has no room for another certificate that a client removes: " +
+		"have a crypto officer replace the certificate"},
 	"orders-full": {Full,
 		"too many changes of certificates in slot %[2]q are waiting for node %[1]q: activate the slot there, or remove the node from it"},
 	"claimed":            {Changed, "another action is changing this key or name in slot %q: try again"},

@@ -33,6 +33,8 @@ type CertificateOrder struct {
 	Label []byte `json:"label,omitempty"`
 	Key   string `json:"key,omitempty"`   // fingerprint of the key that it belongs to; a node that lacks the key gets both together
 	Index uint64 `json:"index,omitempty"` // set by apply
+
+	ByClient bool `json:"by_client,omitempty" since:"5"` // a client stores it; set by apply
 }
 
 // OrderCertificate has nodes store, rename or remove a certificate. It replaces earlier orders for the same one.
@@ -42,6 +44,8 @@ type OrderCertificate struct {
 	Nodes  []string         `json:"nodes"`
 	SHA256 string           `json:"sha256"`
 	Order  CertificateOrder `json:"order"`
+
+	Keep *RemovedCertificate `json:"keep,omitempty" since:"5"` // set if the order takes the certificate from Order.Key
 }
 
 func (c *OrderCertificate) Kind() string               { return "certificate.order" }
@@ -58,15 +62,20 @@ func (c *OrderCertificate) validate() error {
 		}
 	}
 	return check(checkToken("act id", c.Act), checkLabel(c.Slot), checkNames("the order", c.Nodes, maxNodes), checkHash("digest of the certificate", c.SHA256),
-		checkRange("size of the certificate", len(o.DER), 0, MaxOrdered), checkRange("size of its ID or label", max(len(o.ID), len(o.Label)), 0, maxKeyLabel))
+		checkRange("size of the certificate", len(o.DER), 0, MaxOrdered), checkRange("size of its ID or label", max(len(o.ID), len(o.Label)), 0, maxKeyLabel),
+		c.checkKeep())
 }
 
 func (c *OrderCertificate) apply(s *State, m Meta) error {
-	if _, err := s.runningAct(c.Act, c.Slot, m, certificateImport, certificateChange, keyRename); err != nil {
+	act, err := s.runningAct(c.Act, c.Slot, m, certificateImport, certificateChange, keyRename)
+	if err != nil {
+		return err
+	}
+	if err := s.keepRemoved(c, act, m); err != nil {
 		return err
 	}
 	order := c.Order
-	order.Index = s.Index
+	order.Index, order.ByClient = s.Index, len(order.DER) > 0 && act.Actor.Kind == ByClient && s.Protocol() >= ProtocolRemoved
 	for _, node := range c.Nodes {
 		slot, _, err := s.seat(c.Slot, node)
 		switch {

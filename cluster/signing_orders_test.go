@@ -18,9 +18,11 @@ func keysAct(id, name string, claims ...string) *BeginAct {
 // ordersAll sets the fields of this file that no history leaves set.
 func ordersAll(s *State) {
 	inv, order := s.Keys["payments"]["node1"], testOrder("", []byte{0x30})
-	order.Order.Index = 7
+	order.Order.Index, order.Order.ByClient = 7, true
 	inv.Orders = map[string]CertificateOrder{order.SHA256: order.Order}
-	s.Keys["payments"]["node1"] = inv
+	h := inv.Keys["key-1"]
+	h.FromClients, s.Certificates[0].Label, s.Certificates[0].Evictable = h.Certs, []byte("ca"), true
+	inv.Keys["key-1"], s.Keys["payments"]["node1"] = h, inv
 	act := s.Acts["act-2"]
 	act.Claims = ListOf("name")
 	s.Acts["act-2"] = act

@@ -18,7 +18,7 @@ import (
 func TestStateRoundTrip(t *testing.T) {
 	s := play(t, new(State), append(history(), succession()...)...)
 	versioned := testHeld("key-1")
-	versioned.Astray = versioned.Certs
+	versioned.Astray, versioned.Summaries = versioned.Certs, ListOf(CertificateSummary{SHA256: strings.Repeat("ce", 32), Until: epoch})
 	versioned.Extra, versioned.Entry = 1, reconcile.Entry{Label: reconcile.Name{Digest: "ab", Version: reconcile.Pending}}.Encode()
 	s = play(t, s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{versioned}}})
 	s.Backup.After = &Restored{Time: epoch, By: "console/root", Backup: "backup-1", From: "node1", Made: epoch, Closed: []string{"anna"}} // by no command
