@@ -7,8 +7,8 @@ import (
 
 // serveClients registers the handlers for PKCS#11 clients.
 func (m *Member) serveClients() {
-	m.objects = objects.New(m.host, objects.Dependencies{Slots: m.Slots, Keys: m.Keys, Clients: m.Signing, Answers: m.Peers.Answers, CatchUp: m.CatchUp,
-		Changed: m.Apps.KeysChanged})
+	m.objects = objects.New(m.host, objects.Dependencies{Slots: m.Slots, Keys: m.Keys, Clients: m.Signing, History: m.Issuing,
+		Answers: m.Peers.Answers, CatchUp: m.CatchUp, Changed: m.Apps.KeysChanged})
 	m.Signing.Temporary = m.objects.Temporary
 	m.Remote = new(p11client.Mux)
 	m.Signing.Handle(m.Remote)

@@ -22,6 +22,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
+	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pubkey"
@@ -415,6 +416,9 @@ func TestClientObjects(t *testing.T) {
 		policy(t, automatic)
 		granted(p, p11client.OpDestroy, destroying(old))
 		granted(p, p11client.OpRename, renaming(key, "moved", "moved"))
+		if d, err := closed.Keys.Details(t.Context(), objectSlot, key.Ref); err != nil || len(d.Beside) != 1 || d.Beside[0].Subject != "CN=kept" {
+			t.Errorf("the certificate in the closed slot: %+v, %v", d.Beside, err)
+		}
 		granted(p, p11client.OpStore, storing(certificateFor(t, nil, "anchor", "anchor", true), "anchor", "anchor"))
 		if err := closed.Slots.Activate(t.Context(), console, objectSlot, []byte(manualCode)); err != nil {
 			t.Fatal(err)
@@ -422,6 +426,18 @@ func TestClientObjects(t *testing.T) {
 		p.finds(members, "moved", "private:moved public:kept")
 		p.finds(members, "kept", "")
 		p.finds(members, "anchor", "certificate:anchor")
+
+		if err := p.m.Issuing.PutBack(t.Context(), console, objectSlot, key.Ref, old.Ref, issuing.Consent{}); err != nil {
+			t.Fatal(err)
+		}
+		p.finds(members, "moved", "private:moved public:kept certificate:kept")
+		for range 2 {
+			own := granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "own", "own", false), "own", "moved"))[0]
+			granted(p, p11client.OpDestroy, destroying(own))
+		}
+		if r := p.m.State().Certificates.Of(objectSlot, key.Ref, cluster.KeptRemoved); len(r) != 3 || r[0].Evictable || !r[1].Evictable || !r[2].Evictable {
+			t.Errorf("the history: %+v", r)
+		}
 	})
 
 	t.Run("a policy", func(t *testing.T) {

@@ -109,7 +109,7 @@ func (v keyView) Copy(name string) coverage.KeyCopy {
 	return coverage.KeyCopy{}
 }
 
-// Remembered returns what this node read of one of the key's certificates earlier, or nil.
+// Remembered returns what this node read earlier of a certificate that no node has described, or nil.
 func (v keyView) Remembered(digest string) *issuing.Brief {
 	for _, b := range v.Cert.Own {
 		if strings.HasPrefix(b.SHA256, digest) {

@@ -102,6 +102,9 @@ func historyRows(s issuing.Status, row func(...any)) {
 	rows := func(kind string, list []issuing.Kept) {
 		for _, k := range list {
 			shown := kind
+			if k.Removed {
+				shown = "removed"
+			}
 			if k.Local {
 				shown += " (this node only)"
 			}

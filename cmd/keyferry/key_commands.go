@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -299,13 +300,15 @@ func keyTable(d api.GetKeyResponse, row func(...any)) {
 	}
 	for _, c := range d.Beside {
 		row("")
-		row("Certificate", cmp.Or(c.Subject, c.Problem, "not on this node"))
+		row("Certificate", cmp.Or(c.Subject, c.Problem, "not known on this node"))
 		row("On nodes", strings.Join(c.Nodes, ", "))
-		row("SHA-256", c.SHA256+map[bool]string{false: "..."}[c.Here])
-		if c.Subject == "" {
+		row("SHA-256", c.SHA256+map[bool]string{true: "..."}[len(c.SHA256) == cluster.CertDigest])
+		if c.Until.IsZero() {
 			continue
 		}
-		row("Issued by", c.Issuer)
+		if c.Here {
+			row("Issued by", c.Issuer)
+		}
 		row("Serial number", c.Serial)
 		row("Valid until", c.Until.Format("2006-01-02 15:04 UTC"))
 		if c.Foreign {

@@ -21,7 +21,7 @@ type KeyDetails struct {
 	Copies  []KeyCopy `json:"copies"`            // the key as each node has reported it
 	Unlike  []Unlike  `json:"attributes_differ"` // attributes that differ between the copies
 	Beside  []KeyCert `json:"certificate_list"`  // its certificates, on this node's token and elsewhere
-	Problem string    `json:"problem,omitempty"` // why Beside is not known
+	Problem string    `json:"problem,omitempty"` // why the certificates were not read from this node's token
 
 	OwnLabel string `json:"-"` // CKA_LABEL, byte for byte, if the key was read from this node's token
 
@@ -38,8 +38,8 @@ type KeyCopy struct {
 // A KeyCert is a certificate that is stored with a key.
 type KeyCert struct {
 	Nodes   []string  `json:"nodes"`  // the nodes that have it
-	SHA256  string    `json:"sha256"` // of its DER form; only a prefix if this node does not have the certificate
-	Here    bool      `json:"here"`   // on this node's token; the rest is known only then
+	SHA256  string    `json:"sha256"` // of its DER form; only a prefix if nothing else is known
+	Here    bool      `json:"here"`   // read from this node's token; otherwise the rest is as a node has reported it, or empty
 	Label   string    `json:"label,omitempty"`
 	Subject string    `json:"subject,omitempty"`
 	Issuer  string    `json:"issuer,omitempty"`
@@ -69,10 +69,25 @@ func (d *KeyDetails) Spread(here string) {
 				d.Beside = append(d.Beside, KeyCert{SHA256: digest})
 			}
 			d.Beside[i].Nodes = append(d.Beside[i].Nodes, copy.Node)
+			if len(d.Beside[i].SHA256) == cluster.CertDigest {
+				d.Beside[i].complete(copy.Summaries.Items())
+			}
 		}
 	}
 	for i := range d.Beside {
 		slices.Sort(d.Beside[i].Nodes)
+	}
+}
+
+// complete fills in a certificate of which only the digest is known, if one of the summaries is of it.
+func (c *KeyCert) complete(summaries []cluster.CertificateSummary) {
+	for _, s := range summaries {
+		if strings.HasPrefix(s.SHA256, c.SHA256) {
+			c.SHA256, c.Subject, c.Serial, c.From, c.Until, c.Foreign = s.SHA256, s.Subject, s.Serial, s.From, s.Until, s.Foreign
+			if s.Unreadable {
+				c.Problem = "it cannot be read"
+			}
+		}
 	}
 }
 

@@ -38,7 +38,7 @@ func (k *Keys) Conflict(ctx context.Context, slot, one, other string) (coverage.
 }
 
 // Details describes the key with a fingerprint. The certificates are read from this node's token, if the slot is
-// open; of those on other nodes only the digests are known.
+// open; the others are described as the nodes have reported them.
 func (k *Keys) Details(ctx context.Context, slot, fingerprint string) (coverage.KeyDetails, error) {
 	s := k.h.State()
 	if _, err := coverage.HeldIn(s, slot, fingerprint); err != nil {
@@ -55,7 +55,7 @@ func (k *Keys) Details(ctx context.Context, slot, fingerprint string) (coverage.
 	var certs []hsm.Certificate
 	var err error
 	if !slices.Contains(d.Holders, k.h.Name()) {
-		d.Problem = fmt.Sprintf("%s does not have the key, so it cannot show the contents of the certificates", k.h.Name())
+		d.Problem = fmt.Sprintf("%s does not have the key, so it shows the certificates as other nodes have reported them", k.h.Name())
 	} else if key, certs, err = k.onToken(ctx, slot, fingerprint); err != nil {
 		d.Problem = err.Error()
 	}

@@ -26,16 +26,27 @@ func briefOf(der []byte) *Brief {
 	if err != nil {
 		return nil
 	}
-	before := renewOther
-	if c.IsCA() {
-		before = renewCA
-	}
-	return &Brief{SHA256: c.SHA256(), Key: fingerprintIn(c), Subject: c.Subject.String(), Name: c.Subject.CommonName(), Serial: c.Serial.Text(16),
-		Due: c.NotAfter.Add(-min(before, c.NotAfter.Sub(c.NotBefore)/3)), Ends: c.NotAfter, CA: c.IsCA()}
+	return BriefOf(fingerprintIn(c), cluster.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
+		Serial: c.Serial.Text(16), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA()})
 }
 
-// A Catalog holds the certificates that this node last read from a token; the replicated state has only their digests. It is indexed
-// by digest, so a stale catalog may be incomplete but is never wrong.
+// BriefOf converts the summary of a certificate for the key with a fingerprint.
+func BriefOf(fingerprint string, c cluster.CertificateSummary) *Brief {
+	before := renewOther
+	if c.CA {
+		before = renewCA
+	}
+	return &Brief{SHA256: c.SHA256, Key: fingerprint, Subject: c.Subject, Name: c.Name, Serial: c.Serial,
+		Due: c.Until.Add(-min(before, c.Until.Sub(c.From)/3)), Ends: c.Until, CA: c.CA}
+}
+
+// NeedsRenewal reports whether the certificate is a Task, if its key has no later one.
+func (b *Brief) NeedsRenewal(now time.Time) bool {
+	return now.After(b.Due) && now.Before(b.Ends.Add(expiredTaskAge))
+}
+
+// A Catalog holds the certificates that this node last read from a token, also those without a key. It is indexed by digest,
+// so a stale catalog may be incomplete but is never wrong.
 type Catalog map[string]*Brief
 
 // Add adds a certificate.

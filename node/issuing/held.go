@@ -2,6 +2,7 @@ package issuing
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -30,6 +31,7 @@ type tokenKey struct {
 	missing string               // the issuer whose certificate would come next
 	broken  error                // why a certificate of that name on the token is not the issuer
 	onToken []byte               // its certificate there, if the cluster keeps those of this token; it may be an earlier one
+	label   string               // of a removed certificate that is put back
 }
 
 // find looks a key up on this node's token, by its fingerprint.
@@ -188,7 +190,7 @@ func (h tokenKey) issuerID(c *certs.Certificate) []byte {
 
 // alias returns the label for the key's certificate. Java names the key by it, so it is that of the certificate before.
 func (h tokenKey) alias() string {
-	alias := h.key.Label
+	alias := cmp.Or(h.label, h.key.Label)
 	for _, c := range h.certificatesWithID() {
 		if h.isFor(c.DER) {
 			if alias = c.Label; !entries.IsAside(alias) {

@@ -119,7 +119,7 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 		parts = append(parts, Part{Name: "With issuer", Values: []string{c.Subject.String(), "SHA-256 " + c.SHA256()}})
 	}
 	act := acts.Act{Actor: actor, Name: "certificate.import", Detail: detail(about, parts), Unabridged: true, Kinds: []string{h.purposeOf(own)}, Key: h.actKey()}
-	return i.change(ctx, slot, what, act, func(ctx context.Context) error { return h.store(ctx, chain) })
+	return i.change(ctx, slot, what, act, func(ctx context.Context) error { return h.storeImported(ctx, actor, chain) })
 }
 
 // choose returns the key's chain with the imported certificates, which may be issuers only.

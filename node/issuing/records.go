@@ -22,10 +22,12 @@ import (
 type Kept struct {
 	Certificate
 	Name     string    `json:"common_name,omitempty"`
-	Recorded time.Time `json:"recorded"` // when it was replaced or signed
+	Recorded time.Time `json:"recorded"` // when it was replaced, removed or signed
 	By       string    `json:"by"`
 	ChainPEM string    `json:"chain_pem"`       // with the issuers that it had then
 	Local    bool      `json:"local,omitempty"` // only this node has the record
+
+	Removed bool `json:"removed,omitempty"` // a PKCS#11 client has removed it
 }
 
 // A PendingRequest is a request for which no certificate has been stored yet.
@@ -190,22 +192,35 @@ func (i *Issuing) records(slot, fingerprint, as string) (list cluster.Certificat
 	return append(list, state.Certificates.Of(slot, fingerprint, as)...), len(list), err
 }
 
-// kept returns the key's earlier or issued certificates, the latest first.
-func (i *Issuing) kept(h tokenKey, as string) (list []Kept, err error) {
-	records, local, err := i.records(h.slot, keyforms.Fingerprint(h.key), as)
-	for n, r := range slices.Backward(records) {
-		c, err := certs.Parse(r.DER[0])
-		if err != nil || h.has(c) || slices.ContainsFunc(list, func(k Kept) bool { return k.SHA256 == c.SHA256() }) {
-			continue
+// kept returns the certificates in the key's records of some kinds, each once and the latest first. It omits the current one.
+func (i *Issuing) kept(h tokenKey, kinds ...string) (list []Kept, err error) {
+	for _, as := range kinds {
+		records, local, err := i.records(h.slot, keyforms.Fingerprint(h.key), as)
+		if err != nil {
+			return nil, err
 		}
-		var chain bytes.Buffer
-		for _, der := range r.DER {
-			chain.Write(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+		for n, r := range slices.Backward(records) {
+			if c, err := certs.Parse(r.DER[0]); err == nil && !h.has(c) {
+				list = append(list, i.describeKept(c, r, n < local))
+			}
 		}
-		list = append(list, Kept{Certificate: i.describeNow(c), Name: c.Subject.CommonName(), Recorded: r.Time, By: r.By, ChainPEM: chain.String(), Local: n < local})
 	}
 	slices.SortStableFunc(list, func(a, b Kept) int { return b.Recorded.Compare(a.Recorded) })
-	return list, err
+	listed := map[string]bool{}
+	return slices.DeleteFunc(list, func(k Kept) bool {
+		twice := listed[k.SHA256]
+		listed[k.SHA256] = true
+		return twice
+	}), nil
+}
+
+func (i *Issuing) describeKept(c *certs.Certificate, r cluster.CertificateRecord, local bool) Kept {
+	var chain bytes.Buffer
+	for _, der := range r.DER {
+		chain.Write(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+	}
+	return Kept{Certificate: i.describeNow(c), Name: c.Subject.CommonName(), Recorded: r.Time, By: r.By, ChainPEM: chain.String(), Local: local,
+		Removed: r.As == cluster.KeptRemoved && r.Next == ""}
 }
 
 // pending returns the latest request of a key, and the SHA-256 of the certificate that the key had then.

@@ -48,7 +48,7 @@ type Status struct {
 
 	Problem string          `json:"chain_problem,omitempty"` // what is wrong with the issuers or signatures of its chain
 	Request *PendingRequest `json:"request,omitempty"`
-	Earlier []Kept          `json:"earlier,omitempty"` // its replaced certificates, the latest first
+	Earlier []Kept          `json:"earlier,omitempty"` // its replaced and removed certificates, the latest first
 	Issued  []Kept          `json:"issued,omitempty"`  // the last ones that it has signed for requests, the latest first
 }
 
@@ -92,7 +92,7 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 }
 
 func (i *Issuing) addRecords(s *Status, h tokenKey) (err error) {
-	if s.Earlier, err = i.kept(h, cluster.KeptEarlier); err != nil {
+	if s.Earlier, err = i.kept(h, cluster.KeptEarlier, cluster.KeptRemoved); err != nil {
 		return err
 	}
 	if s.Issued, err = i.kept(h, cluster.KeptIssued); err != nil {

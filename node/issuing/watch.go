@@ -35,8 +35,7 @@ type slotCertificates struct {
 type task struct {
 	Task
 	label string // CKA_LABEL, byte for byte
-	ca    bool
-	from  time.Time // when renewal becomes due
+	brief *Brief // nil while the key awaits a certificate
 }
 
 // Saw updates the catalog and the tasks of a slot from a listing of its token.
@@ -65,7 +64,7 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 		one := task{label: k.Label, Task: Task{Slot: slot, Label: cmp.Or(hsm.Shown(k.Label), hsm.Shown(k.Alias)), Fingerprint: keyforms.Fingerprint(k)}}
 		for _, b := range briefs[string(k.ID)] {
 			if b.Key == one.Fingerprint && b.Ends.After(one.Ends) {
-				one.Ends, one.from, one.ca = b.Ends, b.Due, b.CA
+				one.Ends, one.brief = b.Ends, b
 			}
 		}
 		if awaits || !one.Ends.IsZero() {
@@ -75,7 +74,7 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 	i.bySlot[slot] = now
 }
 
-// Tasks returns the due tasks of some slots by expiry, followed by the keys that await their first certificate.
+// Tasks returns the due tasks on this node's tokens in some slots by expiry, followed by the keys that await their first certificate.
 func (i *Issuing) Tasks(slots ...string) []Task {
 	now := i.h.Now()
 	i.cacheMu.Lock()
@@ -83,7 +82,7 @@ func (i *Issuing) Tasks(slots ...string) []Task {
 	list := []Task{}
 	for _, slot := range slots {
 		for _, t := range i.bySlot[slot].tasks {
-			if t.Ends.IsZero() || now.After(t.from) && now.Before(t.Ends.Add(expiredTaskAge)) {
+			if t.brief == nil || t.brief.NeedsRenewal(now) {
 				list = append(list, t.Task)
 			}
 		}
@@ -125,7 +124,7 @@ func (i *Issuing) CAs(slots ...string) []CA {
 	list := []CA{}
 	for _, slot := range slots {
 		for _, t := range i.bySlot[slot].tasks {
-			if t.ca && now.Before(t.Ends) {
+			if t.brief != nil && t.brief.CA && now.Before(t.Ends) {
 				list = append(list, CA{slot, t.Label, t.Fingerprint, t.Ends})
 			}
 		}

@@ -51,6 +51,9 @@ func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol i
 	if protocol >= reconcile.Protocol {
 		h.Entry = entries.Of(key, beside).Encode()
 	}
+	if protocol >= cluster.ProtocolSummaries {
+		h.Summaries = summaries(key, beside)
+	}
 	return h
 }
 

@@ -176,12 +176,25 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	} else if i := slices.IndexFunc(effects, func(e effect) bool { return e.purpose != e.was }); i >= 0 {
 		list = append(list, certificateImportAct(effects[i].key, effects[i].purpose, act.Detail))
 	}
+	var keep *cluster.RemovedCertificate
+	if have := c.certs[cert.ref]; own != nil && own.fingerprint == cert.certifies && (!store || c.detaches(have, cert)) {
+		if len(have.DER) > cluster.MaxKeptSize {
+			return plan{}, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be kept in the key's history, "+
+				"so only the tools of the HSM can remove it", cluster.MaxKeptSize)
+		}
+		keep = c.o.deps.History.Removed(c.objects, have.Certificate)
+	}
 	return plan{list, n.claims(cert.ref, order.Key), func(ctx context.Context, act string) ([]p11client.Object, error) {
-		if err := c.order(ctx, act, cert.ref, order); err != nil || !store {
+		if err := c.order(ctx, act, cert.ref, order, keep); err != nil || !store {
 			return nil, err
 		}
 		return []p11client.Object{cert.object()}, nil
 	}}, nil
+}
+
+// detaches reports whether a certificate gets another ID, which is not that of its key.
+func (c *change) detaches(from, to *certificate) bool {
+	return from != nil && !bytes.Equal(from.ID, to.ID) && c.owner(to) == nil
 }
 
 // certified returns the acts that store a certificate for a key. Java stores it under the key's future ID, so a certificate with
@@ -205,9 +218,17 @@ func (c *change) certified(k *key, cert *certificate, act acts.Act) (actList, er
 }
 
 // order makes the nodes carry out a certificate order. It is replicated, so nothing is lost if some of them can only do so later.
-func (c *change) order(ctx context.Context, act, ref string, order cluster.CertificateOrder) error {
+// keep is the certificate that the order takes from its key, which is recorded first.
+func (c *change) order(ctx context.Context, act, ref string, order cluster.CertificateOrder, keep *cluster.RemovedCertificate) error {
+	if keep != nil && c.state.Protocol() < cluster.ProtocolRemoved {
+		if err := c.o.deps.History.KeepRemoved(c.client.Actor(), c.client.Slot, order.Key, *keep); err != nil {
+			return acts.Refusing(err)
+		}
+		keep = nil
+	}
 	nodes := c.participants(func(node string) bool { return c.follows(node, c.node) })
-	index, err := c.o.h.Cluster.Apply(ctx, &cluster.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order}, c.o.h.Self())
+	command := &cluster.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order, Keep: keep}
+	index, err := c.o.h.Cluster.Apply(ctx, command, c.o.h.Self())
 	if err != nil {
 		return refusalUnlessApplied(err)
 	}

@@ -74,7 +74,7 @@ func (o *Objects) follow(ctx context.Context, slot string) {
 			continue
 		}
 		if err := o.applyOrders(ctx, slot, token, due); err != nil && ctx.Err() == nil {
-			o.h.Log.Warn("certificates were not changed as a client has asked", "slot", slot, "error", err)
+			o.h.Log.Warn("certificates were not changed as ordered", "slot", slot, "error", err)
 			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *cluster.State) bool {
 				return slices.ContainsFunc(slices.Collect(maps.Values(orders(now))), func(o cluster.CertificateOrder) bool { return o.Index > s.Index })
 			})
@@ -104,7 +104,7 @@ func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token
 	// Removals come last, so that no key is without a certificate.
 	slices.SortStableFunc(refs, func(a, b string) int { return len(orders[b].DER) - len(orders[a].DER) })
 	act := acts.Act{Actor: o.h.Self(), Permission: cluster.MaySynchronize, Name: "certs.obey", Object: "slot/" + slot,
-		Detail: fmt.Sprintf("%s, by order of a client: SHA-256 %s", acts.Plural(len(refs), "certificate"), strings.Join(refs, " "))}
+		Detail: fmt.Sprintf("%s, as ordered for all nodes: SHA-256 %s", acts.Plural(len(refs), "certificate"), strings.Join(refs, " "))}
 	return o.h.Acts.Do(ctx, act, func() error {
 		failed := o.write(ctx, slot, token, refs, orders)
 		if err := o.deps.Keys.Look(ctx, slot); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/inventory"
+	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
 )
 
@@ -20,6 +21,7 @@ type Dependencies struct {
 	Slots   Slots
 	Keys    *inventory.Keys
 	Clients *signing.Signing
+	History *issuing.Issuing // keeps the certificates that clients remove
 
 	Answers func(node string) bool
 	CatchUp func(context.Context) bool // waits until this node has applied everything that the leader has committed

@@ -1,0 +1,82 @@
+package issuing
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/store"
+)
+
+// Removed returns what is kept of a certificate in a listing when a client removes it.
+func (i *Issuing) Removed(o hsm.Objects, stored hsm.Certificate) *cluster.RemovedCertificate {
+	var issuers []*certs.Certificate
+	if c, err := certs.Parse(stored.DER); err == nil {
+		issuers = tokenKey{node: i, objects: o}.chainOf(c, nil).Certificates[1:]
+	}
+	return &cluster.RemovedCertificate{DER: withIssuers(stored.DER, issuers), Label: []byte(text.Clip(stored.Label, hsm.MaxLabel, ""))}
+}
+
+// KeepRemoved records on this node a certificate that a client is about to remove. It is for clusters before cluster.ProtocolRemoved.
+func (i *Issuing) KeepRemoved(by cluster.Actor, slot, fingerprint string, c cluster.RemovedCertificate) error {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	list, err := i.local(slot, fingerprint)
+	if err != nil {
+		return err
+	}
+	if list, err = list.WithRemoved(c.Record(slot, fingerprint, by, i.h.Now().UTC())); err != nil {
+		return acts.Refuse("%s has no room to keep another certificate of this key: upgrade all nodes, so that the cluster keeps them", i.h.Name())
+	}
+	return i.h.Store.Put(store.Certificates, slot+"/"+fingerprint, list)
+}
+
+// storeImported is store within an import. If a client has removed the certificate and left the key without one, it gets its label
+// back, and the other nodes are ordered to store it: synchronization does not copy it to a token from which it was deleted.
+func (h tokenKey) storeImported(ctx context.Context, actor cluster.Actor, chain []*certs.Certificate) error {
+	removed, _, err := h.node.records(h.slot, keyforms.Fingerprint(h.key), cluster.KeptRemoved)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(removed, func(r cluster.CertificateRecord) bool { return bytes.Equal(r.DER[0], chain[0].Raw) })
+	if i >= 0 && len(h.chain) == 0 {
+		h.label = string(removed[i].Label)
+		if err := h.orderBack(ctx, actor, chain[0]); err != nil {
+			return err
+		}
+	}
+	return h.store(ctx, chain)
+}
+
+// orderBack has the nodes with other tokens store a certificate for the key.
+func (h tokenKey) orderBack(ctx context.Context, actor cluster.Actor, c *certs.Certificate) error {
+	state, me := h.node.h.State(), h.node.h.Name()
+	order := &cluster.OrderCertificate{Slot: h.slot, SHA256: c.SHA256(),
+		Order: cluster.CertificateOrder{DER: c.Raw, ID: h.key.ID, Label: []byte(h.alias()), Key: keyforms.Fingerprint(h.key)}}
+	same := coverage.SameTokens(state.Slots[h.slot]).Others(me)
+	order.Nodes = slices.DeleteFunc(coverage.TakesPart(state.Slots[h.slot]), func(node string) bool {
+		return node == me || !state.Trusts(node, me) || slices.Contains(same, node)
+	})
+	if len(order.Nodes) == 0 || len(c.Raw) > cluster.MaxOrdered || !state.Slots[h.slot].Takes(me) {
+		return nil
+	}
+	var latest cluster.Act
+	for id, act := range state.Acts {
+		if act.Node == me && act.Actor == actor && act.Act == "certificate.import" && act.Started.After(latest.Started) {
+			latest, order.Act = act, id
+		}
+	}
+	if _, err := h.node.h.Cluster.Apply(ctx, order, h.node.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+		return fmt.Errorf("the certificate was not stored, because it could not be passed on to the other nodes: %w", err)
+	}
+	return nil
+}

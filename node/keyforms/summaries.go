@@ -1,0 +1,54 @@
+package keyforms
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// summaries describes the certificates that have the ID of a key. Its own come first, the one that expires last before the others.
+func summaries(key hsm.Key, beside []hsm.Certificate) cluster.List[cluster.CertificateSummary] {
+	var list []cluster.CertificateSummary
+	for _, c := range beside {
+		if bytes.Equal(c.ID, key.ID) {
+			list = append(list, summary(key, c.DER))
+		}
+	}
+	rank := func(c cluster.CertificateSummary) int {
+		switch {
+		case c.Foreign:
+			return 2
+		case c.Unreadable:
+			return 1
+		}
+		return 0
+	}
+	slices.SortFunc(list, func(a, b cluster.CertificateSummary) int {
+		return cmp.Or(rank(a)-rank(b), b.Until.Compare(a.Until), cmp.Compare(a.SHA256, b.SHA256))
+	})
+	list = slices.Compact(list)
+	return cluster.ListOf(list[:min(len(list), cluster.MaxSummaries)]...)
+}
+
+func summary(key hsm.Key, der []byte) cluster.CertificateSummary {
+	c, err := certs.Parse(der)
+	if err != nil || !encodable(c.NotBefore) || !encodable(c.NotAfter) {
+		return cluster.CertificateSummary{SHA256: Digest(der), Unreadable: true}
+	}
+	return cluster.CertificateSummary{SHA256: Digest(der), Subject: acts.Line(c.Subject.String()), Name: acts.Line(c.Subject.CommonName()),
+		Serial: text.Clip(c.Serial.Text(16), cluster.MaxSerial-len("…"), "…"), From: c.NotBefore.UTC(), Until: c.NotAfter.UTC(), CA: c.IsCA(),
+		Foreign: len(key.Public) > 0 && parse(der).public != string(key.Public)}
+}
+
+// encodable reports whether JSON can hold a time. A time zone in a certificate can move it beyond the year 9999.
+func encodable(t time.Time) bool {
+	_, err := t.UTC().MarshalText()
+	return err == nil
+}
