@@ -17,7 +17,7 @@ import (
 
 var certificateChoices = []choice{
 	{Value: "", Words: "All certificates"}, {Value: keylist.ShowDue, Words: "Expired or expiring soon"}, {Value: keylist.ShowNeeded, Words: "Certificate needed"},
-	{Value: keylist.ShowUnknown, Words: "Not known on this node"}, {Value: keylist.ShowKeyless, Words: "Without a key"},
+	{Value: keylist.ShowUnknown, Words: "Expiry not known"}, {Value: keylist.ShowKeyless, Words: "Without a key"},
 }
 
 type certificatesView struct {

@@ -119,7 +119,7 @@ func newKeysPage(s *situation.Situation, r keyRequest) page {
 		row := keyRow{keyRowStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: catalog.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
 		if b := row.Cert.Current(); b != nil {
 			row.Expiry = keylist.ExpiryMark(b, s.Now)
-		} else if row.Cert.Unknown {
+		} else if row.Cert.Unknown && !row.Cert.Unreadable {
 			row.Reader = keylist.Certificate{Slot: k.Slot, Key: k.KeyCoverage}.Reader(s)
 		}
 		return row

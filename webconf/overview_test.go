@@ -110,7 +110,15 @@ func TestOverview(t *testing.T) {
 			})
 		}, "bad: " + healthy + " Something else needs attention.", "bad ok ok ok", "ok bad ok", []string{"audit_damaged"}},
 		"a node has not reported": {func(v *situation.Situation) { changeHealth(v, "node3", func(s *acts.Seen) { s.Health.Findings = nil }) },
-			"ok: " + healthy, "mute ok ok ok", "ok ok mute", nil},
+			"mute: " + healthy + " The problems of node3 are not known yet.", "mute ok ok ok", "ok ok mute", nil},
+		"a slot was never listed": {func(v *situation.Situation) {
+			v.Coverage = slices.DeleteFunc(v.Coverage, func(k coverage.KeyCoverage) bool { return k.Slot == "Slot01" })
+			delete(v.State.Keys, "Slot01")
+			closeEverywhere(v, "Slot01", "account/alice")
+		}, "mute: Both keys are usable and backed up. The keys of slot Slot01 are not known until a node has listed them.",
+			"ok mute ok ok", "ok ok ok", []string{"note slot_closed"}},
+		"the expiry of a certificate is not known": {func(v *situation.Situation) { v.UnknownExpiry = []situation.UnknownExpiry{{Slot: "Slot01"}} },
+			"warn: " + healthy + " Something else needs attention.", "ok ok ok ok", "ok ok ok", []string{"certificate_expiry_unknown"}},
 		"an older node": {func(v *situation.Situation) {
 			changeHealth(v, "node3", func(s *acts.Seen) { s.Health.Findings = nil })
 			older := v.State.Nodes["node3"]

@@ -3,7 +3,6 @@ package keylist
 import (
 	"cmp"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,12 +15,12 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 )
 
-// Certified describes the certificates of a key. The cluster knows which ones each copy has, but only a node that has read them from
-// its token knows their contents.
+// Certified describes the certificates of a key.
 type Certified struct {
-	Own     []*issuing.Brief // the one that expires last comes first
-	Unknown bool             // a copy has a certificate that this node has not read
-	Needed  bool             // the key waits for its first one
+	Own        []*issuing.Brief // the one that expires last comes first
+	Unknown    bool             // it has a certificate whose expiry is not known
+	Unreadable bool             // that is because the certificate cannot be parsed
+	Needed     bool             // the key waits for its first one
 }
 
 // Certified looks up the certificates of a key.
@@ -29,26 +28,8 @@ func (l List) Certified(k *coverage.KeyCoverage) Certified {
 	if k.Certs == 0 {
 		return Certified{Needed: l.awaited[nameOf(k)]}
 	}
-	holders := k.Holders
-	if !k.Differ {
-		holders = holders[:min(len(holders), 1)]
-	}
-	var c Certified
-	listed := false
-	for _, node := range holders {
-		for _, digest := range l.s.State.Keys[k.Slot][node].Keys[k.Key.Fingerprint].Certs.List() {
-			listed = true
-			switch b := l.s.Catalogs[k.Slot].Find(digest); {
-			case b == nil:
-				c.Unknown = true
-			case b.Key == k.Key.Fingerprint && !slices.Contains(c.Own, b):
-				c.Own = append(c.Own, b)
-			}
-		}
-	}
-	c.Unknown = c.Unknown || !listed // old nodes only count them
-	slices.SortFunc(c.Own, func(a, b *issuing.Brief) int { return b.Ends.Compare(a.Ends) })
-	return c
+	c, found := l.s.CertificatesOf(k.Slot, k.Key.Fingerprint)
+	return Certified{Own: c.Own, Unknown: c.Unknown() || !found, Unreadable: c.Unreadable}
 }
 
 // Current returns the certificate that expires last, or nil.
@@ -85,12 +66,13 @@ func ExpiryMark(b *issuing.Brief, now time.Time) words.Mark {
 
 // A Certificate is a row of the list of certificates. It has either Key or Keyless.
 type Certificate struct {
-	Brief   *issuing.Brief // nil if it is needed, or not known on this node
-	Needed  bool
-	Renewed bool // its key has one that expires later
-	Slot    string
-	Key     *coverage.KeyCoverage
-	Keyless *keysync.KeylessCertificate
+	Brief      *issuing.Brief // nil if it is needed, or not known on this node
+	Needed     bool
+	Unreadable bool
+	Renewed    bool // its key has one that expires later
+	Slot       string
+	Key        *coverage.KeyCoverage
+	Keyless    *keysync.KeylessCertificate
 
 	urgency int64
 }
@@ -152,7 +134,7 @@ func Certificates(s *situation.Situation, slot, text, show string) (list []Certi
 			add(Certificate{Brief: b, Renewed: i > 0, Slot: k.Slot, Key: k.KeyCoverage})
 		}
 		if c.Needed || c.Unknown {
-			add(Certificate{Needed: c.Needed, Slot: k.Slot, Key: k.KeyCoverage})
+			add(Certificate{Needed: c.Needed, Unreadable: c.Unreadable, Slot: k.Slot, Key: k.KeyCoverage})
 		}
 	}
 	for _, c := range Keyless(s, slot, ParseQuery(text)) {

@@ -44,6 +44,7 @@ type Reader struct {
 // UnreadIn counts the unread certificates in a slot, or in all slots.
 func UnreadIn(s *situation.Situation, slot string) Unread {
 	list, counts := Certificates(s, slot, "", ShowUnknown), map[string]int{}
+	list = slices.DeleteFunc(list, func(c Certificate) bool { return c.Unreadable }) // no node can read these, and they have an alert
 	for _, c := range list {
 		counts[c.Reader(s)]++
 	}

@@ -11,16 +11,39 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// verdict summarizes whether the keys are usable and backed up. It is no better than the worst alert.
+// verdict summarizes whether the keys are usable and backed up. It is no better than the worst alert, and green only if
+// nothing is unknown.
 func (s *survey) verdict(alerts []situation.Alert) words.Mark {
 	m := s.keyVerdict()
 	if len(alerts) == 0 || alerts[0].Note() {
+		if unknown := s.unknown(); m.Tone == ok && unknown != "" {
+			return mark(mute, m.Word+" "+unknown)
+		}
 		return m
 	}
 	if m.Tone == ok {
 		m.Word += " Something else needs attention."
 	}
 	return mark(worse(m.Tone, alerts[0].Severity), m.Word)
+}
+
+// unknown says what could be wrong although there is no alert, or returns "".
+func (s *survey) unknown() string {
+	unlisted := slices.DeleteFunc(s.SlotLabels(), func(label string) bool {
+		for _, inv := range s.State.Keys[label] {
+			if len(inv.Keys) > 0 || !inv.Reported.IsZero() {
+				return true
+			}
+		}
+		return len(s.seats[label]) == 0 || s.bySlot[label].all > 0
+	})
+	switch unheard := situation.SomeNodes(s.Unheard()); {
+	case len(unlisted) > 0:
+		return fmt.Sprintf("The keys of slot %s are not known until a node has listed them.", unlisted[0])
+	case len(unheard) > 0:
+		return fmt.Sprintf("The problems of %s are not known yet.", unheard)
+	}
+	return ""
 }
 
 func (s *survey) keyVerdict() words.Mark {

@@ -72,9 +72,9 @@ var (
 	gaugeExpiry = gauge("certificate_expiry_timestamp_seconds",
 		"When a certificate of the cluster expires. kind: owner (node is empty), identity, or tls (of this node only).", "kind", "node")
 	gaugeCAExpiry = gauge("ca_certificate_expiry_timestamp_seconds", "When the first of the valid CA certificates in the slot expires. "+
-		"Left out if there is none, or if the slot has not been open on this node since the daemon started.", "slot")
-	gaugeRenewals = gauge("slot_certificates", "Keys of the slot on this node whose certificate is due for renewal (expiring) "+
-		"or has expired in the last 30 days (expired). Left out if there are none.", "slot", "state")
+		"Left out if none is known.", "slot")
+	gaugeRenewals = gauge("slot_certificates", "Keys of the slot whose certificate is due for renewal (expiring), "+
+		"has expired in the last 30 days (expired), or has an expiry that is not known (unknown). Left out if there are none.", "slot", "state")
 
 	gaugeConsoleCertificate = gauge("console_certificate_expiry_timestamp_seconds",
 		"When the console's certificate from files expires; 0 if the files have not been usable since the start. Left out if none is configured.")
@@ -272,6 +272,9 @@ func measureCertificates(v *situation.Situation, put Sink) {
 		default:
 			counts[group{t.Slot, "expiring"}]++
 		}
+	}
+	for _, k := range v.UnknownExpiry {
+		counts[group{k.Slot, "unknown"}]++
 	}
 	for g, n := range counts {
 		put(gaugeRenewals, float64(n), g.slot, g.state)

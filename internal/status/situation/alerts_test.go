@@ -65,7 +65,7 @@ func TestManyFindings(t *testing.T) {
 	now := time.Now()
 	state := &cluster.State{Nodes: map[string]cluster.Node{"a": {}, "b": {}}}
 	there := &Situation{Now: now, Node: "b", State: state, AdminOpen: true, localOnly: true, Status: cluster.Status{Quorum: true}}
-	for i := range maxFindings + 3 {
+	for i := range maxFindings + 3 { // as during an upgrade, since the nodes have no protocol
 		there.Tasks = append(there.Tasks, issuing.Task{Slot: "ca", Label: "key", Fingerprint: fmt.Sprint(i), Ends: now.Add(-time.Hour)})
 	}
 	here := &Situation{Now: now, Node: "a", State: state, Tasks: there.Tasks[:1], Seen: map[string]acts.Seen{"b": {Answers: true, Health: acts.Health{Findings: there.findings()}}}}

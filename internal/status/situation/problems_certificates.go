@@ -2,16 +2,19 @@ package situation
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 var (
-	certificateExpires = define(Kind{Code: "certificate_expires", severity: Warn, Local: true, visible: slotOpen,
+	certificateExpires = define(Kind{Code: "certificate_expires", severity: Warn, LocalBefore: cluster.ProtocolSummaries, visible: expiryKnown,
 		Says:         "The certificate of a key in slot {subject} expires soon or has expired.",
 		plural:       "{count} certificates expire soon or have expired.",
 		remedy:       "Programs reject it once it has expired. Renew it on its page, with the same key.",
@@ -41,6 +44,73 @@ func (v *Situation) CertificateProblems() (list []Problem) {
 			addRemedy("Create the certificates, or import them when the CA has signed them.").withLink("/certificates?show=needed", "Show keys"))
 	}
 	return list
+}
+
+// expiryKnown reports whether the certificate that a problem is about can still be checked.
+func expiryKnown(v *Situation, id Identity) bool {
+	kind := kinds[id.Kind] // naming certificateExpires would be an initialization cycle
+	return !slices.ContainsFunc(v.UnknownExpiry, func(k UnknownExpiry) bool {
+		return k.Slot == id.Subject && kind.of("", k.Slot, k.Fingerprint).ID == id.ID
+	})
+}
+
+var (
+	expiryUnknown = define(Kind{Code: "certificate_expiry_unknown", severity: Warn, Plain: true,
+		Says:   "The expiry of certificates in slot {subject} is not known.",
+		plural: "The expiry of certificates in the slots {subjects} is not known.",
+		causes: func(causeIndex, Problem) []problemKey { return []problemKey{{kind: upgrading}} }})
+	certificateUnreadable = define(Kind{Code: "certificate_unreadable", severity: Warn,
+		Says:   "A certificate in slot {subject} cannot be read, so its expiry is not known.",
+		plural: "Certificates in the slots {subjects} cannot be read, so their expiry is not known.",
+		remedy: "Programs may reject it. Delete it with the tools of the HSM, and import a valid one if the key needs it."})
+)
+
+// unknownExpiryProblems reports, for each slot, the keys whose certificates could expire without an alert.
+func (v *Situation) unknownExpiryProblems() (list []Problem) {
+	unreported, unreadable := map[string]int{}, map[string][]string{}
+	for _, k := range v.UnknownExpiry {
+		if k.Unreadable {
+			unreadable[k.Slot] = append(unreadable[k.Slot], k.Label)
+		} else {
+			unreported[k.Slot]++
+		}
+	}
+	show := func(p Problem) Problem {
+		return p.withLink(KeyFilter{Slot: p.Subject, Show: "unknown"}.Path("/certificates"), "Show certificates")
+	}
+	remedy := "Activate the slot once, on a node that has its keys. All nodes then know the expiry, also after the slot is closed again."
+	if v.State.Protocol() < cluster.ProtocolSummaries {
+		remedy = "Upgrade all nodes, and then activate the slot once if it is closed. " +
+			"Until then, a node knows only the certificates that it has read since its start."
+	}
+	for _, slot := range slices.Sorted(maps.Keys(unreported)) {
+		list = append(list, show(expiryUnknown.problem("", slot)).addRemedy("%s", remedy).
+			withText("The expiry of the %s of %s in slot %s is not known.", inflect(unreported[slot], "certificate", "certificates"),
+				words.Plural(unreported[slot], "key"), slot))
+	}
+	for _, slot := range slices.Sorted(maps.Keys(unreadable)) {
+		keys := unreadable[slot]
+		list = append(list, show(certificateUnreadable.problem("", slot)).
+			withText("%s %s in slot %s %s a certificate that cannot be read, so its expiry is not known.",
+				inflect(len(keys), "Key", "Keys"), some(keys), slot, inflect(len(keys), "has", "have")))
+	}
+	return list
+}
+
+var historyFills = define(Kind{Code: "certificate_history_full", severity: Warn, Plain: true, link: link{"/keys", "Show keys"},
+	Says: "The history of certificates that PKCS#11 clients have removed is nearly full.",
+	remedy: "Once it is full, clients can remove only the certificates that they have renewed themselves. " +
+		"Destroy keys that are no longer used, which deletes their history."})
+
+// historyWarning is the percentage from which historyFills is reported.
+const historyWarning = 80
+
+func (v *Situation) historyProblems() []Problem {
+	used := v.State.Certificates.RemovedPercent()
+	if used < historyWarning {
+		return nil
+	}
+	return []Problem{historyFills.problem("", "").withText("The history of certificates that PKCS#11 clients have removed is %d%% full.", used)}
 }
 
 // expiry says when a certificate ends. The problem is Bad once it has expired.

@@ -214,6 +214,20 @@ func (v *Situation) reportProblems() (list []Problem) {
 				withText("%s of slot %s on %s %s not listed: the slot holds more than the maximum of %d.",
 					words.Plural(n, "key"), label, name, words.Are(n), len(v.State.Keys[label][name].Keys)))
 		}
+		list = append(list, v.uncountedProblems(name)...)
+	}
+	return list
+}
+
+// uncountedProblems reports the closed slots of a node whose list of keys is full. After a restart, it cannot count those beyond it.
+func (v *Situation) uncountedProblems(name string) (list []Problem) {
+	for _, label := range slices.Sorted(maps.Keys(v.State.Keys)) {
+		inv := v.State.Keys[label][name]
+		if inv.Full() && v.Seen[name].Health.Unlisted[label] == 0 && v.State.Slots[label].Seats[name].State != cluster.Active {
+			list = append(list, keysUnlisted.problem(name, label).withSeverity(Warn).withLink(v.PageOn(name, "/slots"), "Show slots").
+				withText("Slot %s on %s may hold more than the maximum of %d keys that can be listed.", label, name, len(inv.Keys)).
+				addRemedy("Activate the slot to count them."))
+		}
 	}
 	return list
 }

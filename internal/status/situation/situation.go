@@ -60,14 +60,17 @@ type Situation struct {
 	Summary  coverage.Summary
 	Waiting  []keysync.Waiting // keys that are not copied until a user decides
 	Turn     uint64            // changes whenever Coverage does
-	Tasks    []issuing.Task    // certificates that expire or are missing on this node
-	CAs      []issuing.CA      // keys on this node with a valid CA certificate
+
+	Tasks         []issuing.Task  // certificates that expire in any slot, and those that are missing on this node
+	CAs           []issuing.CA    // keys with a valid CA certificate
+	UnknownExpiry []UnknownExpiry // by slot
 
 	Catalogs map[string]issuing.Catalog // by slot of this node
 
 	Failing []cluster.NoticeRecipient // recipients of notifications that keep failing
 	Outlets []notify.Outlet           // the recipients of this node
 
+	certified certifiedKeys           // nil: see CertificatesOf
 	backedUp  func() catalog.Coverage // nil: see BackedUp
 	localOnly bool                    // see LookHere
 }
@@ -103,11 +106,12 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 			v.AppAgain[name] = again
 		}
 	}
+	var tasks []issuing.Task
 	for _, slot := range v.Slots {
 		v.Catalogs[slot.Label] = m.Issuing.Catalog(slot.Label)
-		v.Tasks = append(v.Tasks, m.Issuing.Tasks(slot.Label)...)
-		v.CAs = append(v.CAs, m.Issuing.CAs(slot.Label)...)
+		tasks = append(tasks, m.Issuing.Tasks(slot.Label)...)
 	}
+	v.checkCertificates(s.certificates.of(v.State), tasks)
 	for name := range v.State.Nodes {
 		v.Seen[name] = m.Peers.Seen(name)
 	}

@@ -28,9 +28,10 @@ type Source struct {
 	coverage coverage.Cache
 	waiting  waitingCache
 
-	backups    backupsCache
-	identities identitiesCache
-	findings   findingsCache
+	backups      backupsCache
+	certificates certificatesCache
+	identities   identitiesCache
+	findings     findingsCache
 }
 
 // Coverage compares all keys. The number changes whenever the visible result does.
@@ -156,7 +157,7 @@ func (v *Situation) findings() *acts.Findings {
 	f := &acts.Findings{}
 	for _, p := range v.Problems() {
 		switch {
-		case !KindOf(p.Kind).Local:
+		case !v.IsLocal(p.Kind):
 		case len(f.List) == maxFindings:
 			f.More++
 		default:

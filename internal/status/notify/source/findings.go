@@ -21,8 +21,12 @@ import (
 func observe(v *situation.Situation, all bool, open []cluster.Notice) (s notify.Observation) {
 	console, listed := v.State.Nodes[v.Node].WebURL, map[string]bool{}
 	for _, p := range situation.Separate(v.Problems()) {
-		if !listed[p.ID] && (all || situation.KindOf(p.Kind).Local) {
-			s.Found = append(s.Found, convert(p, v.Node, console))
+		if local := v.IsLocal(p.Kind); !listed[p.ID] && (all || local) {
+			f := convert(p, v.Node, console)
+			if local {
+				f.Witness = v.Node
+			}
+			s.Found = append(s.Found, f)
 		}
 		listed[p.ID] = true
 	}
@@ -32,8 +36,8 @@ func observe(v *situation.Situation, all bool, open []cluster.Notice) (s notify.
 		}
 	}
 	for _, n := range open {
-		// Without a majority, the replicated state may be out of date.
-		known := situation.KindOf(n.Kind).Local || all && (v.Status.Quorum || n.Node == v.Node)
+		// Without a majority, the replicated state may be out of date. A notice from before an upgrade keeps its witness.
+		known := v.IsLocal(n.Kind) || (all || situation.KindOf(n.Kind).LocalBefore > 0) && (v.Status.Quorum || n.Node == v.Node)
 		if known && !listed[n.ID] && v.Sees(situation.Identity{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject}) {
 			s.Over = append(s.Over, n.ID)
 		}
@@ -52,9 +56,6 @@ func convert(p situation.Problem, node, console string) notify.Problem {
 		Wording: notify.Wording{Text: p.Text, Remedy: p.Remedy, URL: p.Path}}
 	if path := cmp.Or(p.Path, "/"); strings.HasPrefix(path, "/") && console != "" {
 		f.Wording.URL = console + path
-	}
-	if kind.Local {
-		f.Witness = node
 	}
 	if !kind.Plain {
 		f.Labeled = notify.Wording{Text: f.Wording.Text, Remedy: f.Wording.Remedy}

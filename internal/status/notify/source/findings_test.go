@@ -66,6 +66,15 @@ func moduleDown(v *situation.Situation) { v.Modules["hsm"] = modules.Health{Err:
 func expires(v *situation.Situation) {
 	v.Tasks = []issuing.Task{{Slot: "ca", Label: canary, Fingerprint: "ab", Ends: v.Now.Add(time.Hour)}, {Slot: "ca", Label: canary, Fingerprint: "cd"}}
 }
+func expiryUnknown(v *situation.Situation) {
+	v.UnknownExpiry = []situation.UnknownExpiry{{Slot: "ca", Label: canary, Fingerprint: "ab"}, {Slot: "ca", Label: canary, Fingerprint: "ef", Unreadable: true}}
+}
+func upgraded(v *situation.Situation) {
+	for name, n := range v.State.Nodes {
+		n.Protocol = cluster.ProtocolSummaries
+		v.State.Nodes[name] = n
+	}
+}
 func request(v *situation.Situation) {
 	v.State.Approvals = map[string]cluster.Approval{"r1": {ID: "r1", Act: "key.destroy", Object: "key/" + canary, Detail: canary, Asker: cluster.Actor{Name: "alice"},
 		State: cluster.ApprovalWaiting, Expires: v.Now.Add(time.Hour)}}
@@ -104,7 +113,7 @@ func TestHiddenIsNotOver(t *testing.T) {
 		{"keys_missing", lacksKey, []change{lacksKey, offline}},
 		{"keys_missing", lacksKey, []change{lacksKey, seat(cluster.Down)}},
 		{"admin_token_closed", adminShut, []change{adminShut, moduleDown}},
-		{"certificate_expires", expires, []change{closedHere}},
+		{"certificate_expires", expires, []change{expiryUnknown}},
 		{"module_down", moduleDown, []change{func(v *situation.Situation) { v.Removed = v.Now }}},
 		{"module_down", moduleDown, []change{func(v *situation.Situation) { v.Node = "node2" }}},
 		{notify.KindApproval, request, []change{noMajority}},
@@ -125,6 +134,22 @@ func TestGapEndsBesideAnOfflineNode(t *testing.T) {
 	f := find(t, after(lacksKey), "keys_missing")
 	if s := observe(after(offline), true, []cluster.Notice{{ID: f.ID, Kind: f.Kind}}); len(s.Over) != 1 {
 		t.Errorf("%+v", s)
+	}
+}
+
+// After an upgrade only the leader reports an expiry, but the witness of an earlier notice is still asked about its end.
+func TestExpiryAcrossUpgrade(t *testing.T) {
+	before, since := find(t, after(expires), "certificate_expires"), find(t, after(expires, upgraded), "certificate_expires")
+	if before.ID != since.ID || before.Witness != "node1" || since.Witness != "" {
+		t.Errorf("before: %+v, since: %+v", before, since)
+	}
+	open := []cluster.Notice{{ID: before.ID, Kind: before.Kind, Subject: before.Subject}}
+	same := func(f notify.Problem) bool { return f.ID == since.ID }
+	if s := observe(after(expires, upgraded), false, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, same) {
+		t.Errorf("a follower reports %+v", s)
+	}
+	if s := observe(after(upgraded), false, open); len(s.Over) != 1 {
+		t.Errorf("it does not end: %+v", s)
 	}
 }
 
@@ -162,7 +187,8 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 		s.Backup.Runs = map[string][]cluster.BackupRun{"node1": {{Target: "nas", Error: canary}}}
 	}
 	kinds, labeled := map[string]bool{}, map[string]bool{}
-	for _, v := range []*situation.Situation{after(lacksKey, expires, request, moduleDown, others), after(seat(cluster.Broken), closedHere, noMajority), after(offline)} {
+	for _, v := range []*situation.Situation{after(lacksKey, expires, expiryUnknown, request, moduleDown, others),
+		after(seat(cluster.Broken), closedHere, noMajority), after(offline)} {
 		for _, f := range observe(v, true, nil).Found {
 			if kinds[f.Kind] = true; strings.Contains(f.Labeled.Text+f.Labeled.Remedy, canary) {
 				labeled[f.Kind] = true

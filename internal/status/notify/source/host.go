@@ -93,7 +93,9 @@ func (h *host) Look(all bool, open []cluster.Notice) notify.Observation {
 	m, err := h.member()
 	switch {
 	case errors.Is(err, nodekey.ErrSealed):
-		return notify.Observation{Found: []notify.Problem{convert(situation.Sealed(h.node.Name()), h.node.Name(), "")}}
+		sealed := convert(situation.Sealed(h.node.Name()), h.node.Name(), "")
+		sealed.Witness = h.node.Name()
+		return notify.Observation{Found: []notify.Problem{sealed}}
 	case err != nil:
 		return notify.Observation{}
 	case time.Since(h.since) < h.node.NotifyTiming().Settle: // it has not tried everything yet
