@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libssl-dev libnss3
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-state test-raft test-client examples test-s3 test-suites test-devices deps-devices race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca bench-cluster bench-console bench-planned bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-state test-raft test-explore explore test-client examples test-s3 test-suites test-devices deps-devices race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca bench-cluster bench-console bench-planned bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -42,7 +42,7 @@ JOBS     ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) : 4 )))
 PARALLEL ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) + 2 : 6 )))
 
 # The longest suites come first. Each keeps the events of "go test -json", with the time of each test, in RESULTS.
-SUITES  := test-daemons test-console test-nodes test-packages test-sequential test-raft test-deb test-race-nodes test-state
+SUITES  := test-daemons test-console test-nodes test-packages test-explore test-sequential test-raft test-deb test-race-nodes test-state
 RESULTS := bin/test-results
 REPORT  := bin/gotestsum
 GO_TEST  = $(REPORT) --jsonfile $(RESULTS)/$@.json --format-hide-empty-pkg --hide-summary all --raw-command -- \
@@ -77,6 +77,10 @@ test-console:
 test-nodes:
 	$(GO_TEST) ./node
 
+# The explorer runs the programs, whose changes go test cannot see.
+test-explore: build
+	KEYFERRY_PROGRAM=$(abspath $(BIN)) $(GO_TEST) -count=1 -skip '^TestExplore$$' ./internal/dev/explore
+
 # go test cannot see which files the package is built from, so it must not reuse a result.
 test-deb:
 	$(GO_TEST) -count=1 ./internal/dev/packaging
@@ -102,7 +106,7 @@ test-raft:
 
 # These mostly wait, so one more runs at a time. The longest come first.
 test-packages:
-	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm $$($(GO) list ./... | grep -v $(foreach p,hsm cluster cmd/keyferry webconf node internal/dev/packaging $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
+	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm $$($(GO) list ./... | grep -v $(foreach p,hsm cluster cmd/keyferry webconf node internal/dev/packaging internal/dev/explore $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
 
 # The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
 # automatic synchronization, a lost majority and a restart.
@@ -150,6 +154,10 @@ test-devices: deps-devices ## the tests that need newer modules (NSS, openCrypto
 
 race: deps-test ## every test with the race detector, also those of the daemons
 	$(GO) test $(RACE) -timeout 40m ./...
+
+explore: deps-demo $(if $(PROGRAM),,build) ## random histories on real daemons for TIME (10m), AT_ONCE (3) at a time, from SEED; PROGRAM is another keyferry; HISTORY replays a file; KEEP=1 keeps logs
+	cd internal/dev/explore && KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_TIME=$(or $(TIME),10m) KEYFERRY_SEED=$(SEED) \
+		KEYFERRY_PARALLEL=$(AT_ONCE) KEYFERRY_HISTORY=$(abspath $(HISTORY)) KEYFERRY_KEEP=$(KEEP) $(GO) test -run '^TestExplore$$' -count=1 -v -timeout 0
 
 search: ## search for sequences of actions that give people a key, with EFFORT (default 20) times the effort of make test; in 20 minutes
 	KEYFERRY_SOAK=1 KEYFERRY_SEARCH=$(or $(EFFORT),20) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSearch(Deep|Wide)$$' -count=1 -v -timeout 50h ./cluster

@@ -46,6 +46,7 @@ var layers = []struct {
 	{"the API does not know pages", "internal/api/... internal/web/...", "webconf/... -webconf/paths internal/console/... internal/daemon/..."},
 	{"sys knows nothing of Keyferry", "internal/sys/...", "... -internal/sys/..."},
 	{"the client knows nothing of nodes", "cmd/keyferry-client", "cluster/... hsm/... node/..."},
+	{"the explorer knows only the programs", "internal/dev/explore", "..."},
 	{"the programs have no test code", "cmd/...", testOnly},
 }
 
@@ -65,7 +66,7 @@ var owners = map[scope]scope{
 	"github.com/minio/minio-go/...":       "node/backups",
 	"github.com/klauspost/...":            "backup",
 	"github.com/pkg/sftp":                 "node/backups internal/daemon/demo",
-	"github.com/miekg/pkcs11":             "hsm/worker card/reader bench hsm/hsmtest internal/p11client/cryptoki",
+	"github.com/miekg/pkcs11":             "hsm/worker card/reader bench hsm/hsmtest internal/p11client/cryptoki internal/dev/explore",
 	"github.com/wneessen/go-mail/...":     "internal/status/notify/send",
 	"github.com/getkin/...":               "internal/api/openapi",
 	"github.com/spf13/cobra/...":          "cmd/...",
@@ -75,7 +76,7 @@ var owners = map[scope]scope{
 	"go.etcd.io/bbolt/...":                "cluster/... node/...",
 	"golang.org/x/crypto/...":             "internal/keys/... internal/daemon/demo node/... pubkey",
 	"net/http/...": interfaces + " -internal/console/... node/... cluster/... internal/peer/... internal/sys/httpclient " +
-		"internal/status/metrics internal/status/notify/send",
+		"internal/status/metrics internal/status/notify/send internal/dev/explore",
 }
 
 // A goPackage has the paths of this module's packages without the module's name.

@@ -1,0 +1,154 @@
+package explore
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+)
+
+// An action is something that a person, a client or another program does.
+type action struct {
+	name   string
+	weight int      // how often it is chosen, relative to the others that are possible
+	takes  params   // the arguments of its steps
+	hows   []string // its variants; one that is listed twice is chosen twice as often
+	ops    string   // the operations of the API that it calls, separated by spaces
+
+	when func(w *world, t target) bool  // the precondition; nil if there is none
+	run  func(w *world, t target) error // acts, and updates the record
+}
+
+type params int
+
+const (
+	aNode     params = 1 << iota // a member that is running
+	anyNode                      // any name of a node
+	aSlot                        // a slot
+	aKey                         // a key, which implies its slot
+	aNumber                      // step.fresh
+	seatOfKey = aNode | aKey
+	aSeat     = aNode | aSlot
+)
+
+// A target is a step with its arguments looked up.
+type target struct {
+	step
+	m *machine // nil if the node is not a member
+	k *key
+}
+
+// actions is set by init, because some actions consist of others.
+var actions []action
+
+func init() {
+	actions = slices.Concat(keyActions, programActions, clientActions, slotActions, peopleActions, backupActions, nodeActions(), wholeActions())
+}
+
+func actionNamed(name string) *action {
+	if i := slices.IndexFunc(actions, func(a action) bool { return a.name == name }); i >= 0 {
+		return &actions[i]
+	}
+	return nil
+}
+
+// resolve looks up the arguments of a step, and reports whether it is possible now.
+func (w *world) resolve(s step) (target, bool) {
+	a, t := actionNamed(s.action), target{step: s, m: w.member(s.node), k: w.key(s.key)}
+	if a.takes&aNode != 0 && (t.m == nil || !t.m.running()) || a.takes&aKey != 0 && t.k == nil {
+		return t, false
+	}
+	if t.k != nil {
+		t.slot = t.k.slot
+	}
+	return t, a.when == nil || a.when(w, t)
+}
+
+var errSkipped = errors.New("the step is not possible now")
+
+// do carries out a step, and waits until the cluster has settled. The promises also hold after a refusal.
+func (w *world) do(s step) error {
+	t, possible := w.resolve(s)
+	if !possible {
+		return errSkipped
+	}
+	w.note("# %s", s)
+	err := actionNamed(s.action).run(w, t)
+	if err != nil && !refused(err) {
+		return err
+	}
+	if unsettled := w.settle(); unsettled != nil {
+		return unsettled
+	}
+	return err
+}
+
+// candidates returns the steps of an action that are possible now.
+func (w *world) candidates(a action, fresh int) (list []step) {
+	nodes, slots, keys, hows := []string{""}, []string{""}, []int{0}, []string{""}
+	if a.takes&(aNode|anyNode) != 0 {
+		nodes = nodeNames
+	}
+	if a.takes&aSlot != 0 {
+		slots = slotNames
+	}
+	if a.takes&aKey != 0 {
+		keys = nil
+		for _, k := range w.keys {
+			keys = append(keys, k.number)
+		}
+	}
+	if a.takes&aNumber == 0 {
+		fresh = 0
+	}
+	if a.hows != nil {
+		hows = a.hows
+	}
+	for _, node := range nodes {
+		for _, slot := range slots {
+			for _, key := range keys {
+				for _, how := range hows {
+					s := step{a.name, node, slot, key, fresh, how}
+					if _, possible := w.resolve(s); possible {
+						list = append(list, s)
+					}
+				}
+			}
+		}
+	}
+	return list
+}
+
+// A chooser picks the steps of one history. It leaves some actions out and favors others, because an even mix rarely gets deep into
+// any feature, and some actions undo the conditions that others need.
+type chooser struct {
+	random  *rand.Rand
+	weights []int // for each action
+}
+
+func newChooser(seed uint64) *chooser {
+	c := &chooser{random: rand.New(rand.NewPCG(seed, 0))}
+	for _, a := range actions {
+		c.weights = append(c.weights, a.weight*[]int{0, 1, 1, 3}[c.random.IntN(4)])
+	}
+	return c
+}
+
+// next returns the step with a number. The first ones create keys.
+func (c *chooser) next(w *world, number int) step {
+	chosen, total := step{action: "mend", fresh: number}, 0
+	for i, a := range actions {
+		weight := c.weights[i]
+		switch {
+		case a.name == "create-key":
+			weight = max(weight, a.weight)
+		case number <= 2:
+			continue
+		}
+		if list := w.candidates(a, number); len(list) > 0 && weight > 0 {
+			if total += weight; c.random.IntN(total) < weight {
+				chosen = list[c.random.IntN(len(list))]
+			}
+		}
+	}
+	return chosen
+}

@@ -1,0 +1,397 @@
+package explore
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var backupActions = []action{
+	{name: "back-up", weight: 4, takes: aNode, ops: "CreateBackup", run: func(w *world, t target) error { return w.backUp(t.m) }},
+	{name: "await-backups", weight: 5, when: unthrottled(1), run: func(w *world, _ target) error { return w.awaitBackups() }},
+	{name: "routine-changes", weight: 6, run: (*world).routineChanges,
+		when: func(w *world, t target) bool { // only then can it matter which backups are deleted
+			return unthrottled(routineRounds+1)(w, t) && len(w.policies) == 0 && !w.routine &&
+				w.find(func(k *key) bool { return len(k.files) > 0 && !k.usable() && k.end != byPerson }) != nil
+		}},
+	{name: "download-backup", weight: 3, takes: aNode, ops: "DownloadBackup", run: (*world).downloadBackup},
+	{name: "replace-recovery-code", weight: 2, takes: aNode, ops: "CreateRecoveryCode ConfirmRecoveryCode", run: (*world).replaceRecoveryCode},
+	{name: "drill", weight: 4, takes: aNode, hows: append([]string{"all", "all"}, slotNames...), ops: "StartDrill", when: hasBackups, run: (*world).drill},
+	{name: "restore-key", weight: 10, takes: seatOfKey, ops: "OpenBackup RestoreBackupKeys", run: (*world).restoreKey,
+		when: func(w *world, t target) bool {
+			return len(t.k.files) > 0 && len(w.holders(t.k)) == 0 && restorable(w, t)
+		}},
+	{name: "restore-from-file", weight: 4, takes: seatOfKey, hows: []string{"key", "key-destroyed", "slot", "slot-deleted"}, run: (*world).restoreFromFile,
+		when: func(w *world, t target) bool { return len(t.k.files) > 0 && !t.m.holds(t.k) && restorable(w, t) }},
+}
+
+var backupName = regexp.MustCompile(`keyferry-[\w-]+\.tar`)
+
+func hasBackups(w *world, _ target) bool { return len(w.stored) > 0 }
+
+// restorable reports whether a key can be offered to a token. One with a twin only conflicts there, so that both never exist at once.
+func restorable(w *world, t target) bool {
+	twin := w.twin(t.k)
+	return t.m.open(t.slot) && (twin == nil || t.m.holds(twin) && t.m.seats[t.slot].seen[twin.fingerprint].id == t.k.id)
+}
+
+// unthrottled returns the precondition that each node can create some more backups before it has to slow down.
+func unthrottled(more int) func(*world, target) bool {
+	return func(w *world, _ target) bool {
+		counts := map[string]int{}
+		for name := range w.stored {
+			counts[name[:strings.LastIndex(name, "-")]]++
+		}
+		return !slices.ContainsFunc(slices.Collect(maps.Values(counts)), func(n int) bool { return n+more > 15 })
+	}
+}
+
+// backups is what "keyferry backup" says.
+type backups struct {
+	Coverage struct {
+		Survives bool // the verdict "good"
+		Files    []struct {
+			File  string
+			State bool
+		}
+	}
+	Code struct{ Confirmed bool } `json:"recovery_code"`
+}
+
+func (w *world) createRecoveryCode(m *machine, flags ...string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), commandLimit)
+	defer cancel()
+	w.note("%s$ keyferry backup code %s", m.name, strings.Join(flags, " "))
+	var messages strings.Builder
+	cmd := w.command(ctx, m, append([]string{"backup", "code"}, flags...)...)
+	cmd.Stderr = &messages
+	in, err := cmd.StdinPipe()
+	out, other := cmd.StdoutPipe()
+	if err := errors.Join(err, other, cmd.Start()); err != nil {
+		return err
+	}
+	code, _ := bufio.NewReader(out).ReadString('\n') // Wait reports a failure
+	io.WriteString(in, code)
+	io.Copy(io.Discard, out)
+	if err := cmd.Wait(); err != nil {
+		return fmt.Errorf("backup code: %w: %s", err, &messages)
+	}
+	w.code = strings.TrimSpace(code)
+	w.codes, w.changes = append([]string{w.code}, w.codes...), append(w.changes, "backup.code")
+	return nil
+}
+
+// confirmRecoveryCode enters the code again, if the cluster has a new owner.
+func (w *world) confirmRecoveryCode(m *machine) error {
+	var b backups
+	if err := m.get("/backups", &b); err != nil || b.Code.Confirmed {
+		return err
+	}
+	_, err := w.change(m, "", w.code, "backup", "code", "--again")
+	return err
+}
+
+func (w *world) replaceRecoveryCode(t target) error {
+	if err := w.createRecoveryCode(t.m, "--replace"); err != nil {
+		return err
+	}
+	for _, k := range w.keys {
+		k.tested, k.missed = false, false
+	}
+	return w.checkLastDrill(t.m)
+}
+
+func (w *world) backUp(machines ...*machine) error {
+	for _, m := range machines {
+		if _, err := w.change(m, "", "", "backup", "now"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitBackups waits for the automatic backups that the changes so far cause.
+func (w *world) awaitBackups() error {
+	w.note("Wait for automatic backups.")
+	return w.eventually(func() error {
+		var s status
+		var saved []savedKey
+		if err := w.first().getAll(query{"/status", &s}, query{"/backups/coverage", &saved}); err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(s.Problems, func(p problem) bool { return p.Kind == "state_not_backed_up" }); i >= 0 {
+			return w.broken(backupLate, "%s", s.Problems[i].Text)
+		}
+		for _, b := range saved { // the key of a node that is offline seems to be pending, too
+			k := w.find(func(k *key) bool { return k.fingerprint == b.Fingerprint })
+			if b.Cause == "pending" && k != nil && slices.ContainsFunc(w.members, func(m *machine) bool { return w.current(m, k) }) {
+				return w.broken(backupLate, "%s stays %s", k, b.Status)
+			}
+		}
+		return nil
+	})
+}
+
+const routineRounds = 4
+
+// routineChanges stands for the weeks in which later backups displace earlier ones.
+func (w *world) routineChanges(target) error {
+	w.routine = true
+	for range routineRounds {
+		t := target{m: w.first(), step: step{how: "auditor"}}
+		if w.people[staff].role == t.how {
+			t.how = "crypto-user"
+		}
+		before := w.storedFiles()
+		if err := errors.Join(w.setRole(t), w.awaitBackups()); err != nil {
+			return err
+		}
+		if err := w.eventually(func() error {
+			for _, m := range w.running() {
+				if !slices.ContainsFunc(w.storedFiles(), func(name string) bool { return strings.Contains(name, m.name) && !slices.Contains(before, name) }) {
+					return w.broken(backupLate, "%s creates no backup after a change", m.name)
+				}
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// contents are the fingerprints of the keys in a backup, and the recovery code that opens it.
+type contents struct {
+	code string
+	keys []string
+}
+
+func (w *world) open(path string) (contents, error) {
+	c, known := w.opened[path]
+	if known {
+		return c, nil
+	}
+	var err error
+	for _, c.code = range w.codes {
+		var out string
+		var preview struct {
+			Slots []struct{ Keys []row }
+		}
+		out, err = w.run(w.first(), c.code+"\n", "backup", "restore", path, "--all-slots", "--dry-run", "-o", "json")
+		if json.Unmarshal([]byte(out), &preview) != nil {
+			if err != nil && strings.Contains(err.Error(), "recovery code does not open") {
+				continue
+			}
+			break
+		}
+		for _, s := range preview.Slots {
+			for _, k := range s.Keys {
+				c.keys = append(c.keys, k.Key.Fingerprint)
+			}
+		}
+		w.opened[path] = c
+		return c, nil
+	}
+	if err != nil && strings.Contains(err.Error(), "no keys") {
+		w.opened[path] = c
+		return c, nil
+	}
+	return c, fmt.Errorf("%s cannot be opened: %v", path, err)
+}
+
+// fileWith returns a stored backup that has a key, or nothing.
+func (w *world) fileWith(k *key) (string, error) {
+	stored := w.storedFiles()
+	for _, name := range slices.Backward(k.files) {
+		if slices.Contains(stored, name) {
+			return filepath.Join(w.nas, name), nil
+		}
+	}
+	for _, name := range stored {
+		path := filepath.Join(w.nas, name)
+		if c, err := w.open(path); err != nil || slices.Contains(c.keys, k.fingerprint) {
+			return path, err
+		}
+	}
+	return "", nil
+}
+
+// downloadBackup always uses the same name, as a script would.
+func (w *world) downloadBackup(t target) error {
+	path := filepath.Join(w.dir, "download.tar")
+	before := w.opened[path]
+	_, failed := w.change(t.m, "", "", "backup", "now", "--file", path)
+	if _, err := os.Stat(path); err != nil {
+		return errors.Join(failed, err)
+	}
+	delete(w.opened, path)
+	after, err := w.open(path)
+	if err != nil {
+		return err
+	}
+	if k := w.find(func(k *key) bool {
+		return k.expected() && slices.Contains(before.keys, k.fingerprint) && !slices.Contains(after.keys, k.fingerprint)
+	}); k != nil {
+		return w.broken(backupReplaced, "the file no longer has %s", k)
+	}
+	return failed
+}
+
+func (w *world) drill(t target) error {
+	var b backups
+	if err := t.m.get("/backups", &b); err != nil {
+		return err
+	}
+	args := []string{"backup", "drill", "-o", "json"}
+	if t.how != "all" {
+		args = append(args, "--slot", t.how)
+	}
+	out, failed := w.typed(t.m, w.code, args...)
+	var result struct {
+		Keys []struct{ Fingerprint, Result string }
+	}
+	if json.Unmarshal([]byte(out), &result) == nil {
+		w.drilled, w.drillMissed = true, false
+	}
+	for _, r := range result.Keys {
+		w.drillMissed = w.drillMissed || r.Result != "proved"
+		if k := w.find(func(k *key) bool { return k.fingerprint == r.Fingerprint }); k != nil {
+			k.tested = k.tested || r.Result == "proved"
+			k.missed = k.missed || r.Result == "missing" && k.kind != fixed
+		}
+	}
+	if k := w.find(func(k *key) bool { return k.usable() && k.kind != fixed }); refused(failed) && t.how == "all" && b.Coverage.Survives && k != nil {
+		return w.broken(drillWrong, "%v", failed)
+	}
+	if failed != nil {
+		return failed
+	}
+	return w.checkLastDrill(t.m)
+}
+
+// checkLastDrill: the console says "Passed" only if drills with the current code have verified the keys that had a backup before.
+func (w *world) checkLastDrill(m *machine) error {
+	k := w.find(func(k *key) bool { return k.usable() && !k.tested && w.last.backup(k).Status == "backed-up" })
+	if !w.drilled || k == nil {
+		return nil
+	}
+	return w.eventually(func() error {
+		p, err := w.visit(m, "anna", "/backups", nil)
+		if err == nil && strings.Contains(p.text, "Last drill Passed") {
+			return w.broken(drillOverrated, "the page Backups says \"Passed\", although no drill with the current code has verified %s", k)
+		}
+		return err
+	})
+}
+
+// restoreKey brings back a key of which no copy is left.
+func (w *world) restoreKey(t target) error {
+	path, err := w.fileWith(t.k)
+	if err != nil || path == "" {
+		return errors.Join(err, refusal("no stored backup has the key"))
+	}
+	c, err := w.open(path)
+	if err != nil {
+		return err
+	}
+	args := []string{"backup", "restore", path, "--slot", t.slot, "--key", t.k.fingerprint}
+	if w.program.has("restore") && c.code == w.code {
+		args = []string{"keys", "restore", t.slot, t.k.fingerprint}
+	}
+	if t.k.ordered {
+		args = append(args, "--destroyed")
+	}
+	came, failed := w.restoreWith(t, c.code, args...)
+	if failed != nil && !refused(failed) || slices.Contains(came, t.k) {
+		return failed
+	}
+	if _, err := os.Stat(path); err == nil && w.twin(t.k) == nil && !w.slots[t.slot].limited {
+		return w.broken(keyNotRestored, "%s is in %s: %v", t.k, filepath.Base(path), failed)
+	}
+	return failed
+}
+
+// restoreWith runs a command that restores keys to a token, and returns those that have come back.
+func (w *world) restoreWith(t target, code string, args ...string) (came []*key, err error) {
+	_, failed := w.change(t.m, "", code, args...)
+	if failed != nil && !refused(failed) {
+		return nil, failed
+	}
+	after, err := w.read(t.m, t.slot)
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range w.keys {
+		if k.slot != t.slot || !after.has(k) || t.m.holds(k) {
+			continue
+		}
+		if k.ordered && !slices.Contains(args, "--destroyed") {
+			return nil, w.broken(notDestroyed, "%s was restored without --destroyed", k)
+		}
+		k.revive()
+		came = append(came, k)
+	}
+	return came, failed
+}
+
+// restoreFromFile restores from the oldest backup that has a key, after a dry run of the same command.
+func (w *world) restoreFromFile(t target) error {
+	stored := w.storedFiles()
+	i := slices.IndexFunc(t.k.files, func(name string) bool { return slices.Contains(stored, name) })
+	if i < 0 {
+		return refusal("the backups of the key are deleted")
+	}
+	path := filepath.Join(w.dir, t.k.files[i]) // a copy, which no node deletes meanwhile
+	if err := copyFile(filepath.Join(w.nas, t.k.files[i]), path); err != nil {
+		return err
+	}
+	c, err := w.open(path)
+	if err != nil {
+		return err
+	}
+	args := []string{"backup", "restore", path, "--slot", t.slot}
+	what, flag, _ := strings.Cut(t.how, "-")
+	if what == "key" {
+		args = append(args, "--key", t.k.fingerprint)
+	} else if w.find(func(k *key) bool { return !k.ordered && w.twin(k) != nil }) != nil {
+		return refusal("keys with the same names could come back")
+	}
+	if flag != "" {
+		args = append(args, "--"+flag)
+	}
+	shown, err := w.typed(t.m, c.code, append(args, "--dry-run")...)
+	if err != nil && !refused(err) {
+		return err
+	}
+	if err := w.settle(); err != nil { // with the record unchanged
+		return err
+	}
+	var predicted []*key
+	for _, k := range w.keys {
+		if regexp.MustCompile(k.fingerprint[:16] + ` +restored`).MatchString(shown) {
+			predicted = append(predicted, k)
+		}
+	}
+	came, failed := w.restoreWith(t, c.code, args...)
+	if (failed == nil || refused(failed)) && !slices.Equal(predicted, came) {
+		return w.broken(dryRunWrong, "it showed %v as restored, and the command restored %v", predicted, came)
+	}
+	return failed
+}
+
+func copyFile(from, to string) error {
+	content, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(to, content, 0o600)
+}

@@ -1,0 +1,342 @@
+package explore
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// keyActions are what people do with keys.
+var keyActions = []action{
+	{name: "create-key", weight: 8, takes: aSeat | aNumber, hows: []string{plain, plain, plain, plain, fixed}, ops: "CreateKey",
+		when: roomForKey, run: (*world).createKey},
+	{name: "import-key", weight: 3, takes: aSeat | aNumber, hows: lifetimes, ops: "ImportKey", when: roomForKey, run: (*world).importKey},
+	{name: "rename-key", weight: 5, takes: seatOfKey | aNumber, hows: []string{"label", "id"}, ops: "RenameKey", when: isCurrent, run: (*world).renameKey},
+	{name: "certify", weight: 5, takes: seatOfKey, ops: "CreateCertificate", run: (*world).certify,
+		when: func(w *world, t target) bool { return isCurrent(w, t) && t.k.certs == "" }},
+	{name: "renew", weight: 5, takes: seatOfKey, ops: "CreateCertificate", run: (*world).certify,
+		when: func(w *world, t target) bool { return isCurrent(w, t) && t.k.certs != "" }},
+	{name: "import-certificate", weight: 3, takes: seatOfKey, hows: lifetimes, ops: "ImportCertificate", when: isCurrent, run: (*world).importCertificate},
+	{name: "accept-key", weight: 3, takes: seatOfKey, ops: "AcceptKey",
+		when: func(_ *world, t target) bool { return t.k.usable() && t.k.kind == fixed },
+		run: func(w *world, t target) error {
+			return w.onKey(t, "", "accept", "--reason", "it has a backup of the vendor")
+		}},
+	{name: "remove-key", weight: 3, takes: seatOfKey, ops: "RemoveKey", run: (*world).removeKey,
+		when: func(_ *world, t target) bool { return t.k.usable() && t.m.open(t.slot) && t.m.holds(t.k) }},
+	{name: "destroy-key", weight: 4, takes: seatOfKey, ops: "DestroyKey", run: (*world).destroyKey,
+		when: func(_ *world, t target) bool { return t.k.usable() && t.k.request == "" }},
+	{name: "withdraw-destruction", weight: 12, takes: seatOfKey, run: (*world).withdrawDestruction,
+		when: func(w *world, t target) bool {
+			return w.program.has("withdraw-destruction") && t.k.ordered && len(w.holders(t.k)) > 0 && w.twin(t.k) == nil
+		}},
+	{name: "confirm-loss", weight: 3, takes: seatOfKey, run: (*world).confirmLoss,
+		when: func(w *world, t target) bool { return w.program.has("confirm-loss") && t.k.expected() && t.k.vanished }},
+	{name: "decide-deletion", weight: 6, takes: seatOfKey, hows: []string{"restore", "keep", "follow"}, ops: "RestoreRemovedKeys KeepKeys FollowDeletions",
+		run: (*world).decideDeletion,
+		when: func(w *world, t target) bool {
+			return t.k.usable() && w.last.anywhere(t.k, "removed") && (t.how == "restore" || t.k.mayEnd == byPolicy)
+		}},
+	{name: "release-key", weight: 8, takes: seatOfKey, ops: "ReleaseKeys", run: (*world).releaseKey,
+		when: func(w *world, t target) bool {
+			return t.k.usable() && w.slots[t.slot].sync == "approval" && w.last.anywhere(t.k, "missing")
+		}},
+	{name: "carry-package", weight: 8, takes: seatOfKey, ops: "CreatePackage UploadPackage ImportPackage", run: (*world).carryPackage,
+		when: func(w *world, t target) bool {
+			return w.slots[t.slot].sync == "manual" && isCurrent(w, t) && w.receiver(t.k) != nil
+		}},
+}
+
+var lifetimes = []string{"lasting", "expiring"}
+
+func isCurrent(w *world, t target) bool { return w.current(t.m, t.k) }
+
+// fewKeys keeps the number of keys small, so that many steps concern the same one.
+func (w *world) fewKeys() bool {
+	n := 0
+	for _, k := range w.keys {
+		if k.usable() {
+			n++
+		}
+	}
+	return n < 5
+}
+
+func roomForKey(w *world, t target) bool { return t.m.open(t.slot) && w.fewKeys() }
+
+// newKey returns the key that a step creates, without its public key.
+func newKey(t target, kind string) *key {
+	stem := fmt.Sprintf("key%d", t.fresh)
+	return &key{number: t.fresh, slot: t.slot, kind: kind, stem: stem, entry: entry{label: stem, id: fmt.Sprintf("%04x", t.fresh)}}
+}
+
+// renamed returns the entry that a key has after a step has renamed it.
+func renamed(t target) entry {
+	e := t.k.entry
+	e.label = fmt.Sprintf("%s-%d", t.k.stem, t.fresh)
+	if t.how == "id" {
+		e.id = fmt.Sprintf("%04x", t.fresh)
+	}
+	return e
+}
+
+func (w *world) add(k *key, public []byte) {
+	k.public, k.fingerprint = public, digest(public)
+	w.keys = append(w.keys, k)
+}
+
+// onKey runs a command of "keyferry keys" for the key of a step.
+func (w *world) onKey(t target, act, command string, flags ...string) error {
+	_, err := w.change(t.m, act, "", append([]string{"keys", command, t.slot, t.k.fingerprint[:16]}, flags...)...)
+	return err
+}
+
+func (w *world) createKey(t target) error {
+	k := newKey(t, t.how)
+	args := []string{"keys", "create", t.slot, "--label", k.label, "--id", k.id}
+	if k.kind == fixed {
+		args = append(args, "--not-extractable")
+	}
+	var made struct{ Fingerprint string }
+	if err := w.changeInto(&made, t.m, "key.create", "", args...); err != nil {
+		return err
+	}
+	return w.eventually(func() error {
+		tokens, err := t.m.readTokens()
+		if h, signs := tokens[t.slot][made.Fingerprint]; signs {
+			w.add(k, h.public)
+			return nil
+		} else if err != nil {
+			return err
+		}
+		return w.broken(presentDiffers, "the new key %s does not sign on %s", k.label, t.m.name)
+	})
+}
+
+// issue returns a certificate for a key, from a CA outside the cluster. One that is expiring has two days of ten years left.
+func (w *world) issue(k *key, public []byte, how string) ([]byte, error) {
+	signer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	subject, other := x509.ParsePKIXPublicKey(public)
+	if err := errors.Join(err, other); err != nil {
+		return nil, err
+	}
+	c := &x509.Certificate{Subject: pkix.Name{CommonName: k.stem}, NotBefore: time.Now().AddDate(-10, 0, 0), NotAfter: time.Now().AddDate(10, 0, 0),
+		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature}
+	if how == "expiring" {
+		c.NotAfter = time.Now().AddDate(0, 0, 2)
+	}
+	der, err := x509.CreateCertificate(rand.Reader, c, &x509.Certificate{Subject: pkix.Name{CommonName: "Outside CA"}}, subject, signer)
+	w.expiring[digest(der)] = how == "expiring"
+	return der, err
+}
+
+func (w *world) writePEM(name string, blocks ...pem.Block) (string, error) {
+	var text []byte
+	for _, b := range blocks {
+		text = append(text, pem.EncodeToMemory(&b)...)
+	}
+	path := filepath.Join(w.dir, name+".pem")
+	return path, os.WriteFile(path, text, 0o600)
+}
+
+func (w *world) importKey(t target) error {
+	k := newKey(t, plain)
+	pair, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return err
+	}
+	private, err := x509.MarshalPKCS8PrivateKey(pair)
+	public, other := x509.MarshalPKIXPublicKey(pair.Public())
+	if err := errors.Join(err, other); err != nil {
+		return err
+	}
+	der, err := w.issue(k, public, t.how)
+	if err != nil {
+		return err
+	}
+	file, err := w.writePEM("key-with-"+t.how+"-certificate", pem.Block{Type: "PRIVATE KEY", Bytes: private}, pem.Block{Type: "CERTIFICATE", Bytes: der})
+	if err != nil {
+		return err
+	}
+	if _, err := w.change(t.m, "key.import", "", "keys", "import", t.slot, file, "--label", k.label, "--id", k.id, "--confirm"); err != nil {
+		return err
+	}
+	k.certs = digest(der)
+	w.add(k, public)
+	return nil
+}
+
+func (w *world) renameKey(t target) error {
+	e := renamed(t)
+	err := w.onKey(t, "key.rename", "rename", "--label", e.label, "--id", e.id)
+	if err == nil {
+		t.k.entry = e
+	}
+	return err
+}
+
+func (w *world) certify(t target) error {
+	args := []string{"keys", "certify", t.slot, t.k.label, "--name", t.k.stem, "--use", "ca"}
+	if t.k.certs != "" {
+		args = append(args[:4], "--replace", "--self-signed")
+	}
+	var made struct{ Chain []struct{ SHA256 string } }
+	if err := w.changeInto(&made, t.m, "certificate.issue", "", args...); err != nil {
+		return err
+	}
+	return w.replaceCertificate(t.m, t.k, made.Chain[0].SHA256)
+}
+
+func (w *world) importCertificate(t target) error {
+	der, err := w.issue(t.k, t.k.public, t.how)
+	if err != nil {
+		return err
+	}
+	file, err := w.writePEM(t.how+"-certificate", pem.Block{Type: "CERTIFICATE", Bytes: der})
+	if err != nil {
+		return err
+	}
+	if err := w.onKey(t, "certificate.import", "import-certificate", file, "--confirm"); err != nil {
+		return err
+	}
+	return w.replaceCertificate(t.m, t.k, digest(der))
+}
+
+// replaceCertificate records a change of a key's certificate, and checks that the history has the one that is gone.
+func (w *world) replaceCertificate(m *machine, k *key, next string) error {
+	before := k.certs
+	if k.certs = next; before == "" {
+		return nil
+	}
+	return w.eventually(func() error {
+		var history struct{ Earlier json.RawMessage }
+		if err := m.get("/slots/"+k.slot+"/key/"+k.fingerprint+"/certificate", &history); err != nil {
+			return err
+		}
+		if !strings.Contains(string(history.Earlier), before) {
+			return w.broken(notInHistory, "\"keyferry keys certificate-history\" lacks %.16s for %s", before, k)
+		}
+		return nil
+	})
+}
+
+func (w *world) removeKey(t target) error {
+	w.doubt(t.k)
+	flags := []string{"--confirm", t.m.seats[t.slot].seen[t.k.fingerprint].label}
+	last := len(w.holders(t.k)) == 1
+	if last {
+		flags = append(flags, "--last-copy")
+	}
+	err := w.onKey(t, "key.remove-here", "remove", flags...)
+	if err == nil && last {
+		t.k.end = byPerson
+	}
+	return err
+}
+
+// listedLabel returns the label that a person sees in the list of keys.
+func (w *world) listedLabel(k *key) string {
+	r, _ := w.last.row(k)
+	return r.Key.Label
+}
+
+func (w *world) destroyKey(t target) error {
+	err := w.onKey(t, "key.destroy", "destroy", "--confirm", w.listedLabel(t.k))
+	if err == nil {
+		t.k.end, t.k.ordered = byPerson, true
+	}
+	return err
+}
+
+func (w *world) withdrawDestruction(t target) error {
+	err := w.onKey(t, "", "withdraw-destruction")
+	if err == nil {
+		t.k.revive()
+	}
+	return err
+}
+
+func (w *world) confirmLoss(t target) error {
+	err := w.onKey(t, "", "confirm-loss", "--reason", "it is no longer needed", "--yes")
+	if err == nil {
+		t.k.end = byPerson
+	}
+	return err
+}
+
+// anywhere reports whether a key has a state on some node.
+func (v *view) anywhere(k *key, state string) bool {
+	r, _ := v.row(k)
+	for _, s := range r.Nodes {
+		if s == state {
+			return true
+		}
+	}
+	return false
+}
+
+func (w *world) decideDeletion(t target) error {
+	_, err := w.change(t.m, "", "", "sync", t.how, "--slot", t.slot, "--key", t.k.fingerprint)
+	if err == nil && t.how == "follow" {
+		t.k.end, t.k.ordered = byPerson, true
+	}
+	return err
+}
+
+// receiver returns an open node that lacks a key or its current entry.
+func (w *world) receiver(k *key) *machine {
+	r, _ := w.last.row(k)
+	for _, m := range w.running() {
+		if state := r.Nodes[m.name]; m.open(k.slot) && (state == "missing" || state == "incomplete") {
+			return m
+		}
+	}
+	return nil
+}
+
+func (w *world) releaseKey(t target) error {
+	if _, err := w.change(t.m, "sync.release", "", "sync", "release", "--slot", t.slot, "--key", t.k.fingerprint); err != nil {
+		return err
+	}
+	to := w.receiver(t.k)
+	if to == nil || !w.last.anywhere(t.k, "present") || w.twin(t.k) != nil {
+		return nil
+	}
+	return w.awaitCopy(to, t.k, notCopied)
+}
+
+func (w *world) awaitCopy(m *machine, k *key, otherwise kind) error {
+	return w.eventually(func() error {
+		tokens, err := m.readTokens()
+		if err != nil || tokens[k.slot].has(k) {
+			return err
+		}
+		return w.broken(otherwise, "%s does not arrive on %s", k, m.name)
+	})
+}
+
+func (w *world) carryPackage(t target) error {
+	to, file := w.receiver(t.k), filepath.Join(w.dir, "keys.keyferry")
+	defer os.Remove(file)
+	args := []string{"sync", "build", "--slot", t.slot, "--key", t.k.fingerprint, "--to", to.name, "-o", file}
+	if to.holds(t.k) {
+		args = append(args, "--certificates")
+	}
+	if _, err := w.change(t.m, "sync.build", "", args...); err != nil {
+		return err
+	}
+	if _, err := w.change(to, "sync.import", "", "sync", "import", file); err != nil {
+		return err
+	}
+	return w.awaitCopy(to, t.k, notCopied)
+}

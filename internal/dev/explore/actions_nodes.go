@@ -1,0 +1,225 @@
+package explore
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+)
+
+var stops = []string{"stop", "kill"}
+
+// nodeActions leave the cluster with a majority.
+func nodeActions() []action {
+	return []action{
+		{name: "stop-node", weight: 5, takes: aNode, hows: stops,
+			when: func(w *world, _ target) bool { return len(w.running()) == 3 },
+			run:  func(w *world, t target) error { return w.stop(t.m, t.how) }},
+		{name: "start-node", weight: 5, takes: anyNode,
+			when: func(_ *world, t target) bool { return t.m != nil && !t.m.running() },
+			run:  func(w *world, t target) error { return w.start(t.m) }},
+		{name: "restart-node", weight: 2, takes: aNode, hows: stops, run: func(w *world, t target) error { return w.restart(t.how, t.m) }},
+		{name: "restart-all", weight: 2, hows: stops, run: func(w *world, t target) error { return w.restart(t.how, w.running()...) }},
+		{name: "add-node", weight: 6, takes: anyNode, ops: "InitCluster InviteNode JoinCluster ReplaceOwner", run: (*world).addNode,
+			when: func(w *world, t target) bool { return t.m == nil && w.allRunning() }},
+		{name: "remove-node", weight: 2, takes: anyNode, ops: "RemoveNode", when: dispensable, run: (*world).removeNode},
+		{name: "replace-node", weight: 2, takes: anyNode, ops: "ReplaceNode", run: (*world).replaceNode,
+			when: func(w *world, t target) bool {
+				return dispensable(w, t) && len(w.members) == 3 && t.m != w.owner && w.owner != nil
+			}},
+		{name: "force-recovery", weight: 2, takes: anyNode, ops: "ForceRecovery", run: (*world).forceRecovery,
+			when: func(w *world, t target) bool {
+				return t.m != nil && len(w.members) > 1 && len(t.m.seats) == len(slotNames)
+			}},
+	}
+}
+
+// dispensable reports whether all other nodes are running, and have each slot among them.
+func dispensable(w *world, t target) bool {
+	return t.m != nil && !slices.ContainsFunc(w.members, func(m *machine) bool { return m != t.m && !m.running() }) &&
+		!slices.ContainsFunc(slotNames, func(slot string) bool { return !w.seatedBeside(t.m, slot) })
+}
+
+func (w *world) restart(how string, machines ...*machine) error {
+	for _, m := range machines {
+		if err := w.stop(m, how); err != nil {
+			return err
+		}
+	}
+	for _, m := range machines {
+		if err := w.start(m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+type invitation struct{ Code, Address, Fingerprint string }
+
+// join lets a new machine join and creates its slots. It invites the machine unless that was done.
+func (w *world) join(name string, i invitation) error {
+	if i.Code == "" {
+		if err := w.changeInto(&i, w.first(), "invite.add", "", "cluster", "invite", name); err != nil {
+			return err
+		}
+	}
+	m, err := w.newMachine(name)
+	if err != nil {
+		return err
+	}
+	w.members = append(w.members, m)
+	if _, err := w.typed(m, i.Code, "join", "--address", i.Address, "--fingerprint", i.Fingerprint); err != nil {
+		return fmt.Errorf("%s cannot join: %v", name, err)
+	}
+	if err := w.awaitMember(m); err != nil {
+		return err
+	}
+	for _, slot := range slotNames {
+		if err := w.createSlot(m, slot); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitMember waits until a node has a majority and knows the members.
+func (w *world) awaitMember(m *machine) error {
+	return w.eventually(func() error {
+		var s status
+		if err := m.get("/status", &s); err != nil {
+			return err
+		}
+		return w.checkMembers(m, s)
+	})
+}
+
+func (w *world) addNode(t target) error {
+	if w.owner == nil {
+		if err := w.replaceOwner(); err != nil {
+			return err
+		}
+	}
+	return w.join(t.node, invitation{})
+}
+
+func (w *world) replaceOwner() error {
+	m := w.first()
+	if err := w.revokeClients(); err != nil {
+		return err
+	}
+	if _, err := w.change(m, "", "", "ident", "replace-owner", "--yes"); err != nil {
+		return err
+	}
+	w.owner = m
+	if err := w.eventually(func() error { // no node can join until all are certified
+		_, err := w.run(m, "", "cluster", "invite", "probe")
+		return err
+	}); err != nil {
+		return fmt.Errorf("the new owner does not certify the nodes: %v", err)
+	}
+	return w.confirmRecoveryCode(m)
+}
+
+// lose records that machines are gone with their tokens.
+func (w *world) lose(machines ...*machine) {
+	w.doubt(w.keys...)
+	for _, m := range slices.Clone(machines) {
+		m.kill()
+		w.members = slices.DeleteFunc(w.members, func(o *machine) bool { return o == m })
+		if w.owner == m {
+			w.owner = nil
+		}
+	}
+}
+
+// other returns a member that is not m.
+func (w *world) other(m *machine) *machine {
+	return w.members[slices.IndexFunc(w.members, func(o *machine) bool { return o != m })]
+}
+
+func (w *world) removeNode(t target) error {
+	if _, err := w.change(w.other(t.m), "node.remove", "", "cluster", "remove", t.node); err != nil {
+		return err
+	}
+	return w.afterRemoval(t.m)
+}
+
+// afterRemoval switches a removed machine off, once the others no longer need its vote. A client may know no other node.
+func (w *world) afterRemoval(m *machine) error {
+	running := m.process
+	m.process = nil
+	defer running.kill()
+	w.lose(m)
+	for _, o := range w.members {
+		if err := w.awaitMember(o); err != nil {
+			return err
+		}
+	}
+	if len(w.members) > 1 {
+		return nil
+	}
+	return w.revokeClients()
+}
+
+func (w *world) replaceNode(t target) error {
+	if t.m.running() { // only a node that is offline can be replaced
+		if err := w.do(step{action: "stop-node", node: t.node, how: "kill"}); err != nil {
+			return err
+		}
+	}
+	out, err := w.change(w.other(t.m), "node.remove", "", "cluster", "replace", t.node, "--yes", "-o", "json")
+	if err != nil {
+		return err
+	}
+	var i invitation
+	_ = json.Unmarshal([]byte(out), &i) // there is none if the removal needed approval
+	if err := w.afterRemoval(t.m); err != nil {
+		return err
+	}
+	return w.join(t.node, i)
+}
+
+// forceRecovery loses all other nodes. A node that was stopped continues with what it knew then.
+func (w *world) forceRecovery(t target) error {
+	w.note("All nodes but %s are lost.", t.node)
+	w.stopAgents()
+	if !t.m.running() {
+		w.rollBack(t.m.missed)
+	}
+	w.lose(slices.DeleteFunc(slices.Clone(w.members), func(m *machine) bool { return m == t.m })...)
+	if !t.m.running() {
+		if err := w.start(t.m); err != nil {
+			return err
+		}
+		w.mark = auditEntry{}
+	}
+	var remains struct{ Obstacle, Sentence string }
+	if err := w.eventually(func() error {
+		remains.Obstacle = ""
+		if err := t.m.get("/cluster/recover", &remains); err != nil || remains.Obstacle == "" {
+			return err
+		}
+		return w.broken(notSettled, "%s cannot be forced to continue: %s", t.node, remains.Obstacle)
+	}); err != nil {
+		return err
+	}
+	if _, err := w.typed(t.m, remains.Sentence, "cluster", "recover", "--force"); err != nil {
+		return fmt.Errorf("%s was not forced to continue: %v", t.node, err)
+	}
+	if err := w.awaitMember(t.m); err != nil {
+		return err
+	}
+	return w.revokeClients()
+}
+
+// rollBack returns to an earlier record. What other programs have done to tokens since then stays.
+func (w *world) rollBack(earlier *record) {
+	for _, k := range w.keys {
+		if was := earlier.key(k.number); was != nil {
+			was.deleted, was.unsure = was.deleted || k.deleted, true
+		} else {
+			earlier.keys = append(earlier.keys, &key{number: k.number, slot: k.slot, kind: k.kind, stem: k.stem, public: k.public,
+				fingerprint: k.fingerprint, entry: k.entry, unsure: true})
+		}
+	}
+	w.record, w.drillMissed = earlier, w.drilled
+}

@@ -1,0 +1,138 @@
+package explore
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// staff are the accounts that come and go. The officers stay.
+const staff = "carl"
+
+var peopleActions = []action{
+	{name: "set-role", weight: 3, takes: aNode, hows: []string{"crypto-officer", "crypto-user", "auditor"}, ops: "AddPerson ChangePerson",
+		run: (*world).setRole, when: func(w *world, t target) bool { return w.people[staff].role != t.how }},
+	{name: "change-account", weight: 2, takes: aNode, hows: []string{"disable", "enable", "remove"}, ops: "ChangePerson RemovePerson",
+		run: (*world).changeAccount,
+		when: func(w *world, t target) bool {
+			p, exists := w.people[staff]
+			return exists && (t.how == "remove" || p.disabled == (t.how == "enable"))
+		}},
+	{name: "change-password", weight: 1, takes: aNode | aNumber, ops: "ChangePassword",
+		run: func(w *world, t target) error {
+			return w.changePassword(t.m, "anna", w.people["anna"].password, newPassword(t.fresh))
+		}},
+	{name: "set-policy", weight: 2, takes: aNode, ops: "SetPolicy", run: (*world).setPolicy,
+		hows: []string{"key.destroy", "key.destroy", "certificate.issue", "backup.restore", "keys.restore", "account.put", "slot.set-mode", "slot.sync"},
+		when: func(w *world, t target) bool { return !w.policies[t.how] }},
+	{name: "remove-policy", weight: 2, takes: aNode, ops: "RemovePolicy", run: (*world).removePolicy,
+		when: func(w *world, _ target) bool { return len(w.policies) > 0 }},
+	{name: "request-destruction", weight: 10, takes: seatOfKey, ops: "DestroyKey", run: (*world).requestDestruction,
+		when: func(w *world, t target) bool { return w.policies["key.destroy"] && t.k.usable() && t.k.request == "" }},
+	{name: "approve", weight: 6, takes: seatOfKey, when: isRequested, run: (*world).approveDestruction},
+	{name: "withdraw-request", weight: 2, takes: seatOfKey, ops: "WithdrawApproval", when: isRequested, run: (*world).withdrawRequest},
+}
+
+func isRequested(_ *world, t target) bool { return t.k.request != "" }
+
+func newPassword(n int) string { return fmt.Sprintf("plum river %d granite", 4711+n) }
+
+func (w *world) setRole(t target) error {
+	p, exists := w.people[staff]
+	command := "add"
+	if exists {
+		command = "roles"
+	}
+	_, err := w.change(t.m, "account.put", "", "people", command, staff, "--role", t.how)
+	if err == nil {
+		p.role = t.how
+		w.people[staff] = p
+	}
+	return err
+}
+
+func (w *world) changeAccount(t target) error {
+	act := "account.put"
+	if t.how == "remove" {
+		act = "account.remove"
+	}
+	if _, err := w.change(t.m, act, "", "people", t.how, staff); err != nil {
+		return err
+	}
+	w.people[staff] = person{role: w.people[staff].role, disabled: t.how == "disable"}
+	if t.how == "remove" {
+		delete(w.people, staff)
+	}
+	return nil
+}
+
+func (w *world) changePassword(m *machine, name, old, next string) error {
+	_, err := w.change(m, "account.password", old+"\n"+next, "people", "change-password", name)
+	if err == nil {
+		w.people[name] = person{role: "security-officer", password: next}
+	}
+	return err
+}
+
+// setPolicy first adds the second officer, whose password hashes are too expensive for every history.
+func (w *world) setPolicy(t target) error {
+	if _, exists := w.people["bert"]; !exists {
+		var added struct {
+			Password string `json:"temporary_password"`
+		}
+		if err := w.changeInto(&added, t.m, "account.put", "", "people", "add", "bert", "--role", "security-officer"); err != nil {
+			return err
+		}
+		if err := w.changePassword(t.m, "bert", added.Password, newPassword(0)); err != nil {
+			return fmt.Errorf("bert has no password: %v", err)
+		}
+	}
+	_, err := w.change(t.m, "policy.set", "", "policies", "set", t.how, "--needs", "1")
+	if err == nil {
+		w.policies[t.how] = true
+	}
+	return err
+}
+
+func (w *world) removePolicy(t target) error {
+	act := slices.Min(slices.Collect(maps.Keys(w.policies)))
+	_, err := w.change(t.m, "policy.set", "", "policies", "remove", act)
+	if err == nil {
+		delete(w.policies, act)
+	}
+	return err
+}
+
+// requestDestruction leaves its request waiting, so that other steps come before the approval.
+func (w *world) requestDestruction(t target) error {
+	_, err := w.typed(t.m, "", "keys", "destroy", t.slot, t.k.fingerprint[:16], "--confirm", w.listedLabel(t.k))
+	if err == nil {
+		return w.broken(settingsDiffer, "%s was destroyed without the approval that a policy requires", t.k)
+	}
+	requests, failed := w.newRequests(t.m)
+	if failed != nil || len(requests) == 0 {
+		return errors.Join(failed, err)
+	}
+	t.k.request = requests[0].ID
+	return nil
+}
+
+func (w *world) approveDestruction(t target) error {
+	id := t.k.request
+	t.k.request = ""
+	used, err := w.approve(t.m, id)
+	if used {
+		t.k.end, t.k.ordered, w.changes = byPerson, true, append(w.changes, "key.destroy")
+	}
+	return err
+}
+
+func (w *world) withdrawRequest(t target) error {
+	var r request
+	if err := t.m.get("/approvals/"+t.k.request, &r); err != nil {
+		return err
+	}
+	t.k.request = ""
+	return w.withdraw(t.m, r)
+}

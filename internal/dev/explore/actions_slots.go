@@ -1,0 +1,170 @@
+package explore
+
+import "slices"
+
+var slotActions = []action{
+	{name: "close-slot", weight: 5, takes: aSeat, ops: "DeactivateSlot", when: closable,
+		run: func(w *world, t target) error { return w.closeSlot(t.m, t.slot) }},
+	{name: "close-slot-everywhere", weight: 4, takes: aSlot, hows: []string{"backup", "at-once"}, ops: "DeactivateSlot", run: (*world).closeEverywhere,
+		when: func(w *world, t target) bool {
+			return slices.ContainsFunc(w.members, func(m *machine) bool { return closable(w, target{step: t.step, m: m}) })
+		}},
+	{name: "open-slot", weight: 8, takes: aSeat, ops: "ActivateSlot", run: (*world).openSlot,
+		when: func(_ *world, t target) bool { return t.m.seats[t.slot] != nil && !t.m.open(t.slot) }},
+	{name: "change-mode", weight: 3, takes: aSeat, hows: []string{"manual", "kept", "generated"}, ops: "SetMode", run: (*world).changeMode,
+		when: func(_ *world, t target) bool {
+			return t.m.open(t.slot) && t.m.seats[t.slot].mode != t.how && (t.how != "kept" || t.m.seats[t.slot].mode == "manual")
+		}},
+	{name: "change-code", weight: 2, takes: aSeat, ops: "ChangeCode RotateCode", run: (*world).changeCode,
+		when: func(_ *world, t target) bool { return t.m.open(t.slot) && t.m.seats[t.slot].mode != "kept" }},
+	{name: "set-sync", weight: 3, takes: aSeat, hows: []string{"automatic", "automatic", "approval", "manual"}, ops: "SetSyncPolicy", run: (*world).setSync,
+		when: func(w *world, t target) bool { return w.slots[t.slot].sync != t.how }},
+	{name: "set-deletions", weight: 3, takes: aSeat, hows: []string{"5s", "stay"}, ops: "SetSyncPolicy", run: (*world).setDeletions,
+		when: func(w *world, t target) bool {
+			return w.slots[t.slot].sync != "manual" && w.slots[t.slot].follows == (t.how == "stay")
+		}},
+	{name: "set-uses", weight: 2, takes: aSeat, hows: []string{"new-ca", "all"}, ops: "SetSlotUses", run: (*world).setUses,
+		when: func(w *world, t target) bool { return w.slots[t.slot].limited == (t.how == "all") }},
+	{name: "remove-slot", weight: 2, takes: aSeat, ops: "RemoveSlot", run: (*world).removeSlot,
+		when: func(w *world, t target) bool { return t.m.seats[t.slot] != nil && w.seatedBeside(t.m, t.slot) }},
+	{name: "add-slot", weight: 8, takes: aSeat, ops: "CreateSlot", run: (*world).addSlot,
+		when: func(_ *world, t target) bool { return t.m.seats[t.slot] == nil }},
+}
+
+func closable(_ *world, t target) bool { return t.m.open(t.slot) && t.m.seats[t.slot].mode == "manual" }
+
+// seatedBeside reports whether another member has the slot. Without any token, a slot would end with its settings and clients.
+func (w *world) seatedBeside(m *machine, slot string) bool {
+	return slices.ContainsFunc(w.members, func(o *machine) bool { return o != m && o.seats[slot] != nil })
+}
+
+// createSlot creates a new token. People have the code of the first slot, and the node has that of the second.
+func (w *world) createSlot(m *machine, slot string) error {
+	input, flags := slotCode, []string{"--mode", "manual"}
+	if slot != slotNames[0] {
+		input, flags = "", []string{"--mode", "generated", "--open-alone"}
+	}
+	_, err := w.change(m, "slot.create", input, append([]string{"slots", "create", slot}, flags...)...)
+	if err == nil {
+		m.seats[slot] = &seat{code: slotCode}
+	}
+	return err
+}
+
+func (w *world) closeSlot(m *machine, slot string, flags ...string) error {
+	_, err := w.change(m, "slot.deactivate", "", append([]string{"slots", "deactivate", slot}, flags...)...)
+	if err == nil {
+		m.seats[slot].closed = true
+	}
+	return err
+}
+
+func (w *world) closeEverywhere(t target) error {
+	flag := "--backup=false"
+	if t.how == "backup" {
+		flag = "--backup"
+	}
+	for _, t.m = range w.members {
+		if closable(w, t) {
+			if err := w.closeSlot(t.m, t.slot, flag); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (w *world) openSlot(t target) error {
+	s := t.m.seats[t.slot]
+	_, err := w.change(t.m, "slot.activate", s.code, "slots", "activate", t.slot)
+	s.closed = err != nil
+	return err
+}
+
+func (w *world) changeMode(t target) error {
+	s := t.m.seats[t.slot]
+	input := s.code
+	if s.mode == "generated" {
+		input = slotCode
+	}
+	_, err := w.change(t.m, "slot.set-mode", input, "slots", "mode", t.slot, t.how)
+	return err
+}
+
+func (w *world) changeCode(t target) (err error) {
+	switch s := t.m.seats[t.slot]; {
+	case s.mode == "generated":
+		_, err = w.change(t.m, "slot.rotate", "", "slots", "rotate", t.slot)
+	case s.code == slotCode:
+		_, err = w.change(t.m, "slot.change-code", slotCode+"\n"+otherCode, "slots", "change-code", t.slot)
+	default:
+		_, err = w.change(t.m, "slot.change-code", s.code+"\n"+slotCode, "slots", "change-code", t.slot)
+	}
+	return err
+}
+
+// setSlot runs a command that changes the settings of a slot to s.
+func (w *world) setSlot(t target, s slotSettings, act, command string, flags ...string) error {
+	_, err := w.change(t.m, act, "", append([]string{"slots", command, t.slot}, flags...)...)
+	if err == nil {
+		w.slots[t.slot] = s
+	}
+	return err
+}
+
+func (w *world) setSync(t target) error {
+	s, flags := w.slots[t.slot], []string{"--sync", t.how}
+	if s.sync = t.how; s.follows && s.sync == "manual" {
+		s.follows, flags = false, append(flags, "--deletions", "stay")
+	}
+	return w.setSlot(t, s, "slot.sync", "policy", flags...)
+}
+
+func (w *world) setDeletions(t target) error {
+	s := w.slots[t.slot]
+	s.follows = t.how != "stay"
+	w.alarmed = w.alarmed || w.find(func(k *key) bool { return k.deleted }) != nil // a closed token may turn out to have lost most of its keys
+	return w.setSlot(t, s, "slot.sync", "policy", "--deletions", t.how)
+}
+
+func (w *world) setUses(t target) error {
+	s, uses := w.slots[t.slot], t.how
+	if s.limited = t.how != "all"; !s.limited {
+		uses = "new-ca,new-ocsp,new-other,ca,ocsp,other"
+	}
+	return w.setSlot(t, s, "slot.partition", "uses", "--allow", uses)
+}
+
+func (w *world) removeSlot(t target) error {
+	w.doubt(w.keys...)
+	if _, err := w.change(t.m, "seat.remove", "", "slots", "remove", t.slot, "--yes"); err != nil {
+		return err
+	}
+	for _, k := range w.keys {
+		if k.slot == t.slot && k.usable() && t.m.holds(k) && len(w.holders(k)) == 1 {
+			k.end = byPerson
+		}
+	}
+	t.m.removed[t.slot] = t.m.seats[t.slot]
+	delete(t.m.seats, t.slot)
+	return nil
+}
+
+// addSlot takes back the token that has left the slot, or creates one.
+func (w *world) addSlot(t target) error {
+	s := t.m.removed[t.slot]
+	if s == nil {
+		return w.createSlot(t.m, t.slot)
+	}
+	input, args := "", []string{"slots", "create", t.slot}
+	if s.mode != "generated" {
+		input, args = s.code, append(args, "--serial", s.serial, "--send-keys")
+	}
+	if _, err := w.change(t.m, "slot.create", input, args...); err != nil {
+		return err
+	}
+	s.closed, t.m.seats[t.slot] = false, s
+	delete(t.m.removed, t.slot)
+	w.doubt(w.keys...)
+	return nil
+}

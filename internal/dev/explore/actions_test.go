@@ -1,0 +1,101 @@
+package explore
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// unexplored gives the reason for each operation of the API that may change something, but that no action calls.
+var unexplored = map[string]string{
+	"It changes nothing": "PreviewCertificate PreviewCSR InspectPackage VerifyReceipt ExportAudit TestSlot TestDestinations TestNotifications " +
+		"Sign Decrypt CreateIdentityRequest",
+	"It needs smart cards, which the explorer does not have yet": "AddCard UseCards SetCardHolder RemoveCard CreateCardRequest AnswerDrillCard " +
+		"AnswerBackupCard HandOverCard CreateHandOverRequest RemoveCustodianCard AddCustodianCard CreateCustodianCardRequest " +
+		"CreateShareRequest WriteCertificate",
+	"Nobody has the code of a shared slot, so the explorer could not read its tokens": "SetCustodianPassphrase SetCustody LeaveCustody WithdrawCustody " +
+		"PrepareCustody",
+	"The record does not have keys in escrow yet": "RecoverEscrowedKey RemoveEscrowedKey CreateMasterKey ActivateMasterKey RemoveMasterKey " +
+		"SetEscrowSlot EscrowKey",
+	"It concerns access, about which no promise is checked yet": "AddLoginCertificate RemoveFactor ResetPassword EndSessions UnlockPerson CreateToken " +
+		"RevokeToken ChangeSigningClient CreateEnrollmentCode ResumeSigningClient AddTrust RemoveTrust SettleTheft AdmitToken ForgetSlot CreateFirstCode",
+	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +
+		"ChangeModule SetProtection Unseal Reload RenewIdentity TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
+	"It has an effect only after hours":                     "SetBackupPlan SetRotation",
+	"All tokens are in SoftHSM, which has one level":        "SetLevel",
+	"Lost nodes do not come back, and all members can vote": "LeaveCluster StayInCluster SetVote",
+	"It changes a record, and no token":                     "CreateCSR SignCSR ReportKeyAgain UploadReceipt",
+	"An action has the same effect by another operation":    "ActivateSlots PutCertificateBack",
+}
+
+func TestEachOperationIsExplored(t *testing.T) {
+	text, err := os.ReadFile("../../api/openapi.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var document struct {
+		Paths map[string]map[string]struct{ OperationID string }
+	}
+	if err := json.Unmarshal(text, &document); err != nil {
+		t.Fatal(err)
+	}
+	var called, excused, changing []string
+	for _, a := range actions {
+		called = append(called, strings.Fields(a.ops)...)
+	}
+	for _, ops := range unexplored {
+		excused = append(excused, strings.Fields(ops)...)
+	}
+	for _, methods := range document.Paths {
+		for method, op := range methods {
+			if method == "get" || method == "head" {
+				continue
+			}
+			changing = append(changing, op.OperationID)
+			if slices.Contains(called, op.OperationID) == slices.Contains(excused, op.OperationID) {
+				t.Errorf("%s must be either in the ops of an action, or in unexplored with a reason", op.OperationID)
+			}
+		}
+	}
+	for _, op := range slices.Concat(called, excused) {
+		if !slices.Contains(changing, op) {
+			t.Errorf("the API has no operation %s that changes something", op)
+		}
+	}
+}
+
+func TestStepsAreText(t *testing.T) {
+	want := []step{{action: "mend"}, {"rename-key", "node2", "ca", 1, 7, "id"}}
+	if got, err := parseHistory("# comment\n" + want[0].String() + "\n\n" + want[1].String()); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v", got, err)
+	}
+	for _, wrong := range []string{"dance", "mend key=one", "mend color=red"} {
+		if _, err := parseHistory(wrong); err == nil {
+			t.Errorf("%q is accepted", wrong)
+		}
+	}
+}
+
+func TestShorten(t *testing.T) {
+	var steps []step
+	for i := range 20 {
+		steps = append(steps, step{fresh: i + 1})
+	}
+	needed := []step{steps[2], steps[11], steps[19]}
+	try := func(steps []step) outcome {
+		o := outcome{steps: steps, violation: &violation{kind: lossUnnoticed}}
+		if slices.ContainsFunc(needed, func(s step) bool { return !slices.Contains(steps, s) }) {
+			o.violation.kind = notSettled // another fault does not count
+		}
+		return o
+	}
+	if got := shorten(try(steps), time.Now().Add(time.Hour), try).steps; !slices.Equal(got, needed) {
+		t.Errorf("shortened to %v", got)
+	}
+	if got := shorten(try(steps), time.Time{}, try).steps; len(got) != len(steps) {
+		t.Errorf("without time, it was shortened to %v", got)
+	}
+}

@@ -1,0 +1,220 @@
+package explore
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+const (
+	softHSM      = "/usr/lib/softhsm/libsofthsm2.so"
+	commandLimit = 3 * time.Minute
+)
+
+// A machine is a node with its SoftHSM.
+type machine struct {
+	name, dir string
+	console   string // its URL
+	*process
+
+	seats    map[string]*seat // by slot
+	removed  map[string]*seat // tokens that have left their slot
+	missed   *record          // the record when it stopped: all that it knows
+	api      *http.Client
+	sessions map[string]http.CookieJar // by person
+
+	tokens struct { // the last reading of its HSM
+		files [32]byte // their digest
+		slots map[string]token
+	}
+}
+
+// A seat is the token of a machine in a slot.
+type seat struct {
+	mode, serial string // as Keyferry says
+	code         string // the last one that worked
+	closed       bool
+	seen         token // when it was last open
+}
+
+func (m *machine) path(name string) string { return filepath.Join(m.dir, name) }
+
+func (m *machine) open(slot string) bool {
+	return m.running() && m.seats[slot] != nil && !m.seats[slot].closed
+}
+
+func (m *machine) holds(k *key) bool { return m.seats[k.slot] != nil && m.seats[k.slot].seen.has(k) }
+
+const configuration = `name = %[1]q
+data_dir = "%[2]s/data"
+socket = "%[2]s/socket"
+codes_dir = "%[2]s/codes"
+restart_dir = ""
+[peer]
+listen = %[3]q
+[webconf]
+listen = %[4]q
+[[module]]
+name = "softhsm"
+path = %[5]q
+env = { SOFTHSM2_CONF = "%[2]s/softhsm2.conf" }
+[[backup]]
+name = "nas"
+directory = %[6]q
+other_machine = true
+`
+
+// newMachine starts a daemon that belongs to no cluster, with an empty HSM.
+func (w *world) newMachine(name string) (*machine, error) {
+	dir, err := os.MkdirTemp(w.dir, name+"-")
+	if err != nil {
+		return nil, err
+	}
+	peer, err := w.freeAddress()
+	if err != nil {
+		return nil, err
+	}
+	console, err := w.freeAddress()
+	if err != nil {
+		return nil, err
+	}
+	m := &machine{name: name, dir: dir, console: "https://" + console, seats: map[string]*seat{}, removed: map[string]*seat{},
+		sessions: map[string]http.CookieJar{}}
+	m.api = &http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", m.path("socket"))
+		}}}
+	if err := prepareSoftHSM(dir); err != nil {
+		return nil, err
+	}
+	if err := os.WriteFile(m.path("keyferry.toml"), fmt.Appendf(nil, configuration, name, dir, peer, console, softHSM, w.nas), 0o600); err != nil {
+		return nil, err
+	}
+	w.note("%s: a new machine with an empty HSM", name)
+	if err := w.start(m); err != nil {
+		m.kill()
+		return nil, err
+	}
+	return m, nil
+}
+
+func prepareSoftHSM(dir string) error {
+	if err := os.Mkdir(filepath.Join(dir, "tokens"), 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, "softhsm2.conf"), []byte("directories.tokendir = "+dir+"/tokens\nlog.level = ERROR\n"), 0o600)
+}
+
+func (w *world) freeAddress() (address string, err error) {
+	for range 100 {
+		w.port++
+		address = fmt.Sprintf("%s:%d", w.host, w.port)
+		var l net.Listener
+		if l, err = net.Listen("tcp", address); err == nil {
+			return address, l.Close()
+		}
+	}
+	return "", err
+}
+
+// start starts the daemon of a machine, and waits until it answers. Its manual slots are closed then.
+func (w *world) start(m *machine) (err error) {
+	w.note("%s$ systemctl start keyferry", m.name)
+	if m.process, err = startProcess(m.path("keyferry.log"), w.program.path, "serve", "--config", m.path("keyferry.toml")); err != nil {
+		return err
+	}
+	for _, s := range m.seats {
+		s.closed = s.mode == "manual"
+	}
+	return w.eventually(func() error {
+		if err := m.get("/status", new(status)); err != nil {
+			return w.broken(notSettled, "%s does not start: %v", m.name, err)
+		}
+		return nil
+	})
+}
+
+// stop ends the daemon of a machine, in good order or not.
+func (w *world) stop(m *machine, how string) error {
+	m.missed = w.clone()
+	if how == "kill" {
+		w.note("%s$ systemctl kill --signal KILL keyferry", m.name)
+		m.kill()
+		return nil
+	}
+	w.note("%s$ systemctl stop keyferry", m.name)
+	if !m.end(syscall.SIGTERM) {
+		return w.broken(notSettled, "%s does not stop", m.name)
+	}
+	return nil
+}
+
+// get reads from the API on the machine's socket.
+func (m *machine) get(path string, into any) error {
+	r, err := m.api.Get("http://keyferry/api/v1" + path)
+	if err != nil {
+		return err
+	}
+	defer r.Body.Close()
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return err
+	}
+	if r.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: GET %s: %s", m.name, path, body)
+	}
+	return json.Unmarshal(body, into)
+}
+
+// A process is a daemon or an agent. It is nil before its start.
+type process struct {
+	cmd   *exec.Cmd
+	ended chan struct{}
+	told  bool // to end
+}
+
+func startProcess(log, path string, args ...string) (*process, error) {
+	f, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	p := &process{cmd: exec.Command(path, args...), ended: make(chan struct{})}
+	p.cmd.Stdout, p.cmd.Stderr, p.cmd.SysProcAttr = f, f, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := p.cmd.Start(); err != nil {
+		return nil, err
+	}
+	go func() {
+		p.cmd.Wait()
+		close(p.ended)
+	}()
+	return p, nil
+}
+
+// running reports whether the process should be running.
+func (p *process) running() bool { return p != nil && !p.told }
+
+func (p *process) kill() { p.end(syscall.SIGKILL) }
+
+// end sends a signal, and reports whether the process has ended.
+func (p *process) end(signal syscall.Signal) bool {
+	if p == nil {
+		return true
+	}
+	p.told = true
+	p.cmd.Process.Signal(signal)
+	select {
+	case <-p.ended:
+		return true
+	case <-time.After(commandLimit):
+		return false
+	}
+}

@@ -1,0 +1,111 @@
+package explore
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+)
+
+// wholeActions concern the whole cluster, and consist of other steps.
+func wholeActions() []action {
+	return []action{
+		{name: "mend", weight: 2, takes: aNumber, run: func(w *world, _ target) error { return w.mend() }},
+		{name: "restore-cluster", weight: 1, takes: aNumber, run: (*world).restoreCluster,
+			ops: "UploadBackup PreviewRestore RestoreCluster DismissChecklistItem"},
+	}
+}
+
+// remedy reports whether anything is wrong with the cluster, apart from its backups, and returns a step against the first such thing.
+func (w *world) remedy(v *view) (step, bool) {
+	for _, m := range w.members {
+		if !m.running() {
+			return step{action: "start-node", node: m.name}, true
+		}
+	}
+	if len(w.members) == 1 {
+		return step{action: "add-node", node: nodeNames[slices.IndexFunc(nodeNames, func(name string) bool { return w.member(name) == nil })]}, true
+	}
+	for _, slot := range slotNames {
+		for _, m := range w.members {
+			switch s := w.slots[slot]; {
+			case m.seats[slot] == nil:
+				return step{action: "add-slot", node: m.name, slot: slot}, true
+			case !m.open(slot):
+				return step{action: "open-slot", node: m.name, slot: slot}, true
+			case s.limited:
+				return step{action: "set-uses", node: m.name, slot: slot, how: "all"}, true
+			case s.sync != "automatic":
+				return step{action: "set-sync", node: m.name, slot: slot, how: "automatic"}, true
+			}
+		}
+	}
+	for _, k := range w.keys {
+		if action, how := w.keyRemedy(v, k); action != "" {
+			return step{action: action, node: append(w.holders(k), w.first())[0].name, key: k.number, how: how}, true
+		}
+	}
+	return step{}, false
+}
+
+func (w *world) keyRemedy(v *view, k *key) (action, how string) {
+	r, _ := v.row(k)
+	switch holders := len(w.holders(k)); {
+	case k.request != "":
+		return "withdraw-request", ""
+	case !k.expected():
+	case holders == 0 && len(k.files) > 0 && k.number%2 == 0 && w.twin(k) == nil:
+		return "restore-key", ""
+	case holders == 0:
+		return "confirm-loss", ""
+	case k.unsure || w.twin(k) != nil:
+		return "destroy-key", ""
+	case w.expiring[k.certs]:
+		return "renew", ""
+	case k.kind == fixed && r.Accepted == nil:
+		return "accept-key", ""
+	case k.kind != fixed && holders < len(w.members) && v.reports("deletion_postponed", "token_lost_keys") && k.mayEnd == byPolicy:
+		return "decide-deletion", "keep"
+	case k.kind != fixed && holders < len(w.members):
+		return "decide-deletion", "restore"
+	}
+	return "", ""
+}
+
+// mend puts everything right. Then backups must be good, and no alert may be left.
+func (w *world) mend() error {
+	var tried []step
+	for {
+		s, wrong := w.remedy(w.last)
+		if !wrong {
+			break
+		}
+		if slices.Contains(tried, s) {
+			return refusal("the cluster is not mended by " + s.String())
+		}
+		tried = append(tried, s)
+		if err := w.do(s); errors.Is(err, errSkipped) {
+			return refusal("the cluster cannot be mended by " + s.String())
+		} else if err != nil {
+			return err
+		}
+	}
+	if err := w.backUp(w.members...); err != nil {
+		return err
+	}
+	return w.eventually(func() error {
+		v, err := w.observeNodes()
+		if err != nil {
+			return err
+		}
+		if good, err := w.good(); err != nil || !good {
+			return cmp.Or(err, w.broken(backupLate, "nothing is wrong, and each node has a new one; alerts: %+v", v.statuses[w.first().name].alerts()))
+		}
+		return w.noAlertsBut(v)
+	})
+}
+
+func (w *world) good() (bool, error) {
+	var b backups
+	err := w.first().get("/backups", &b)
+	return b.Coverage.Survives, err
+}

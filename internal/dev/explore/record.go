@@ -1,0 +1,118 @@
+package explore
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// The record is what the explorer has done to the cluster, and therefore expects of it.
+type record struct {
+	keys     []*key
+	slots    map[string]slotSettings
+	people   map[string]person
+	policies map[string]bool   // by action; each needs one approval
+	clients  map[string]string // the name of each slot's client
+	code     string            // the current recovery code
+}
+
+type slotSettings struct {
+	sync    string
+	follows bool // deletions follow
+	limited bool // it allows only new CA keys
+}
+
+type person struct {
+	role     string
+	password string // empty while it is a temporary one
+	disabled bool
+}
+
+// An entry is what programs find a key by.
+type entry struct {
+	label, id string
+	certs     string // the SHA-256 of each certificate, sorted
+}
+
+func (e entry) String() string {
+	return fmt.Sprintf("label %s, ID %s, certificates [%.16s] (%d)", e.label, e.id, e.certs, len(e.certs)/64)
+}
+
+// An ending says who has decided that a key is no longer needed.
+type ending int
+
+const (
+	notEnded ending = iota
+	byPerson
+	byClient
+	byPolicy // another program deleted it, and deletions follow
+)
+
+// The kinds of keys.
+const (
+	plain     = "plain"
+	fixed     = "fixed"     // not extractable
+	protected = "protected" // not destroyable
+)
+
+type key struct {
+	number      int
+	slot        string
+	kind        string
+	stem        string // each of its labels begins with this
+	public      []byte // in PKIX form
+	fingerprint string
+	entry
+
+	listed   bool // Keyferry has listed it
+	unsure   bool // its latest entry may be lost, so another one may become the current one
+	vanished bool // its last copy is gone, and nobody has decided that
+	deleted  bool // another program has deleted a copy
+
+	end     ending
+	mayEnd  ending // if an order to destroy it appears, this explains it
+	ordered bool   // an order to destroy it is in force
+	request string // the request to destroy it that waits for approval
+
+	files          []string // the stored backups that Keyferry has named for it
+	tested, missed bool     // a drill with the current code has verified it; has reported it as absent
+}
+
+func (k *key) String() string {
+	return fmt.Sprintf("key %s (%.16s) of slot %s", k.label, k.fingerprint, k.slot)
+}
+
+// expected reports whether Keyferry is responsible for the key.
+func (k *key) expected() bool { return k.listed && k.end == notEnded }
+
+// usable reports whether the key is expected, and on some token.
+func (k *key) usable() bool { return k.expected() && !k.vanished }
+
+// revive records that a copy of a key is back, possibly with an earlier entry.
+func (k *key) revive() {
+	k.end, k.mayEnd, k.ordered, k.vanished, k.deleted, k.unsure = notEnded, notEnded, false, false, false, true
+}
+
+func (r *record) key(number int) *key {
+	return r.find(func(k *key) bool { return k.number == number })
+}
+
+func (r *record) find(is func(*key) bool) *key {
+	if i := slices.IndexFunc(r.keys, is); i >= 0 {
+		return r.keys[i]
+	}
+	return nil
+}
+
+// twin returns another expected key that has had the same names. No token can take both.
+func (r *record) twin(k *key) *key {
+	return r.find(func(o *key) bool { return o != k && o.stem == k.stem && o.expected() })
+}
+
+func (r *record) clone() *record {
+	c := &record{slots: maps.Clone(r.slots), people: maps.Clone(r.people), policies: maps.Clone(r.policies), clients: maps.Clone(r.clients), code: r.code}
+	for _, k := range r.keys {
+		c.keys = append(c.keys, new(*k))
+	}
+	return c
+}

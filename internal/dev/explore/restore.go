@@ -1,0 +1,270 @@
+package explore
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// restoreCluster loses all nodes while backups are good, and restores the cluster on a new machine by Keyferry's instructions alone.
+func (w *world) restoreCluster(t target) error {
+	if err := w.makeGood(); err != nil {
+		return err
+	}
+	files, err := w.secureFiles()
+	if err != nil {
+		return err
+	}
+	w.note("Backups are good, and a restore needs %s. All nodes are lost.", strings.Join(files, " "))
+	w.stopAgents()
+	w.lose(w.members...)
+	m, err := w.newMachine(nodeNames[t.fresh%len(nodeNames)])
+	if err != nil {
+		return err
+	}
+	w.members, w.owner, w.mark, w.changes = []*machine{m}, m, auditEntry{}, nil
+	for _, k := range w.keys {
+		k.request = ""
+	}
+	if err := w.restoreState(m, files[0]); refused(err) {
+		return w.broken(restoreFails, "%v", err)
+	} else if err != nil {
+		return err
+	}
+	rand.New(rand.NewPCG(uint64(t.fresh), 0)).Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
+	if err := w.restoreKeys(m, files); err != nil {
+		return err
+	}
+	if err := w.finishRestore(m); err != nil {
+		return fmt.Errorf("the checklist cannot be finished: %v", err)
+	}
+	return nil
+}
+
+// makeGood does as little as is needed for the verdict "good", because the promise is hardest to keep while something else is wrong.
+func (w *world) makeGood() error {
+	for _, improve := range []func() error{func() error { return w.backUp(w.running()...) }, w.mend} {
+		if good, err := w.good(); err != nil || good {
+			return err
+		}
+		if err := improve(); err != nil {
+			return err
+		}
+		if err := w.settle(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// secureFiles copies the files that a restore needs, before a node replaces them. The one with the state comes first.
+func (w *world) secureFiles() (paths []string, err error) {
+	dir, err := os.MkdirTemp(w.dir, "needed-")
+	if err != nil {
+		return nil, err
+	}
+	err = w.eventually(func() error {
+		var b backups
+		if err := w.first().get("/backups", &b); err != nil {
+			return err
+		}
+		if !b.Coverage.Survives {
+			return errors.New("backups are no longer good")
+		}
+		paths = nil
+		for _, f := range b.Coverage.Files { // earlier releases mark no file, and list the newest first
+			path := filepath.Join(dir, f.File)
+			if err := copyFile(filepath.Join(w.nas, f.File), path); err != nil {
+				return w.broken(restoreFails, "a file that it needs is gone: %v", err)
+			}
+			if paths = append(paths, path); f.State {
+				paths[0], paths[len(paths)-1] = path, paths[0]
+			}
+		}
+		if len(paths) == 0 {
+			return w.broken(restoreFails, "Keyferry names no file to restore from")
+		}
+		return nil
+	})
+	return paths, err
+}
+
+type task struct{ Name, Slot, Fingerprint, Need, Text string }
+
+// tasks returns what an item of the checklist has left to do.
+func (m *machine) tasks(item string) ([]task, error) {
+	var list struct {
+		Items []struct {
+			Name string
+			Left []task
+		}
+	}
+	err := m.get("/backups/checklist", &list)
+	for _, i := range list.Items {
+		if i.Name == item {
+			return i.Left, err
+		}
+	}
+	return nil, err
+}
+
+// restoreState restores the cluster with the people whom the preview names, and creates the slots.
+func (w *world) restoreState(m *machine, file string) error {
+	out, err := w.typed(m, w.code, "backup", "restore", file, "--dry-run", "-o", "json")
+	var preview struct{ Restorers struct{ Needed []string } }
+	if failed := json.Unmarshal([]byte(out), &preview); failed != nil {
+		return errors.Join(err, failed)
+	}
+	input, args := w.code, []string{"backup", "restore", file, "--yes"}
+	for _, name := range preview.Restorers.Needed {
+		input, args = input+"\n"+w.people[name].password, append(args, "--as", name)
+	}
+	if _, err := w.typed(m, input, args...); err != nil {
+		return err
+	}
+	if err := w.awaitMember(m); err != nil {
+		return err
+	}
+	v, slots := &view{}, slotList{}
+	if err := m.getAll(query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/slots", &slots}); err != nil {
+		return err
+	}
+	v.slots = map[string]slotList{m.name: slots}
+	if got, want := v.settings(false), w.settings(false); got != want {
+		return w.broken(restoreOld, "they are %s instead of %s", got, want)
+	}
+	tasks, err := m.tasks("slots")
+	if err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		if _, err := w.change(m, "", slotCode, "slots", "create", t.Name); err != nil {
+			return err
+		}
+		m.seats[t.Name] = &seat{code: slotCode}
+	}
+	return nil
+}
+
+// restoreKeys restores from each file, then from those that the checklist names, and checks that all keys are back.
+func (w *world) restoreKeys(m *machine, files []string) error {
+	var messages []string
+	restore := func(source string) error {
+		_, err := w.change(m, "", w.code, "backup", "restore", source, "--all-slots")
+		if refused(err) { // what counts is the result
+			messages, err = append(messages, err.Error()), nil
+		}
+		return err
+	}
+	for _, file := range files {
+		if err := restore(file); err != nil {
+			return err
+		}
+	}
+	if err := w.awaitListed(m); err != nil {
+		return err
+	}
+	tasks, err := m.tasks("keys")
+	if err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		source := "--uploaded"
+		if name := backupName.FindString(t.Text); name != "" {
+			source = filepath.Join(w.nas, name)
+		} else if t.Need != "restore-key" {
+			continue
+		}
+		if !slices.Contains(files, source) {
+			files = append(files, source)
+			if err := restore(source); err != nil {
+				return err
+			}
+		}
+	}
+	return w.eventually(func() error { return w.checkRestored(m, messages) })
+}
+
+// awaitListed waits until a node lists the keys on its tokens.
+func (w *world) awaitListed(m *machine) error {
+	return w.eventually(func() error {
+		v, err := w.observeNodes()
+		if err != nil {
+			return err
+		}
+		if err := m.get("/coverage", &v.rows); err != nil {
+			return err
+		}
+		for _, k := range w.keys {
+			if r, _ := v.row(k); m.holds(k) && len(r.Holders) == 0 {
+				return w.broken(notSettled, "%s is restored, but not listed", k)
+			}
+		}
+		return nil
+	})
+}
+
+func (w *world) checkRestored(m *machine, messages []string) error {
+	tokens, err := m.readTokens()
+	if err != nil {
+		return err
+	}
+	for _, k := range w.keys {
+		switch h, back := tokens[k.slot][k.fingerprint]; {
+		case back && k.ordered:
+			return w.broken(notDestroyed, "the restore has brought back %s", k)
+		case !k.expected() || k.kind == fixed || w.twin(k) != nil:
+		case !back:
+			return w.broken(restoreLacks, "%s, which had vanished: %t; the commands said %q", k, k.vanished, messages)
+		case h.entry != k.entry && !k.unsure:
+			return w.broken(restoreStale, "%s has %s instead of %s", k, h.entry, k.entry)
+		}
+	}
+	return nil
+}
+
+// finishRestore works through the rest of the checklist, so that the history can go on.
+func (w *world) finishRestore(m *machine) error {
+	if err := w.awaitListed(m); err != nil {
+		return err
+	}
+	var commands [][]string
+	dismiss := func(args ...string) {
+		commands = append(commands, slices.Concat([]string{"backup", "checklist", "dismiss"}, args, []string{"--reason", "not needed"}))
+	}
+	for _, item := range []string{"keys", "accounts", "nodes", "owner"} {
+		tasks, err := m.tasks(item)
+		if err != nil {
+			return err
+		}
+		for i, t := range tasks {
+			switch {
+			case item == "keys":
+				dismiss(item, "--slot", t.Slot, "--key", t.Fingerprint)
+				if k := w.find(func(k *key) bool { return k.fingerprint == t.Fingerprint }); k != nil {
+					k.end = byPerson
+				}
+			case item == "accounts":
+				commands = append(commands, []string{"people", "enable", t.Name})
+				w.people[t.Name] = person{role: w.people[t.Name].role, password: w.people[t.Name].password}
+			case i == 0:
+				dismiss(item)
+			}
+		}
+	}
+	for _, args := range commands {
+		if _, err := w.change(m, "", "", args...); err != nil {
+			return err
+		}
+	}
+	w.drillMissed = w.drilled // the state may be older than the last drill
+	for _, k := range w.keys {
+		k.missed = false
+	}
+	return errors.Join(w.revokeClients(), w.confirmRecoveryCode(m))
+}

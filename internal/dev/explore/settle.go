@@ -1,0 +1,166 @@
+package explore
+
+import (
+	"errors"
+	"os"
+	"slices"
+)
+
+// settle waits until the cluster has settled: all promises hold in two views in a row, and the audit log has not grown in between.
+// Views are compared with the tokens and the record, so one that is out of date does not pass.
+func (w *world) settle() error {
+	var v *view
+	look := func() (err error) {
+		if v, err = w.observe(); err != nil {
+			return err
+		}
+		w.learn(v)
+		for _, promise := range promises {
+			if err := promise(w, v); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	err := w.eventually(func() error {
+		if err := look(); err != nil {
+			return err
+		}
+		before := v.audit[0]
+		if err := look(); err != nil || v.audit[0] == before {
+			return err
+		}
+		return w.broken(notSettled, "the audit log keeps growing: %s", v.audit[0].Act)
+	})
+	if err == nil {
+		w.conclude(v)
+	}
+	return err
+}
+
+// learn records what Keyferry decides itself, and what is true even in a view that is out of date.
+func (w *world) learn(v *view) {
+	for _, k := range w.keys {
+		if r, listed := v.row(k); listed && slices.ContainsFunc(r.Holders, func(node string) bool { return v.tokens[place{node, k.slot}].has(k) }) {
+			k.listed = true
+			if (k.vanished || k.end != notEnded) && !k.ordered {
+				k.revive()
+			}
+		}
+		if k.deleted && !k.vanished && w.slots[k.slot].follows && k.mayEnd == notEnded {
+			k.mayEnd = byPolicy
+		}
+		if k.mayEnd != notEnded && !k.ordered && v.listsDestroyed(k) {
+			k.end, k.ordered = k.mayEnd, true
+		}
+		if file := v.backup(k).Backup.File; file != "" && !slices.Contains(k.files, file) {
+			k.files = append(slices.Clone(k.files), file)
+		}
+	}
+}
+
+// conclude records what is certain only once the cluster has settled.
+func (w *world) conclude(v *view) {
+	w.last, w.mark, w.changes = v, v.audit[0], nil
+	for _, k := range w.keys {
+		switch holders := w.holders(k); {
+		case !k.expected():
+		case len(holders) == 0 && w.followed(v, k):
+			k.end = byPolicy
+		case len(holders) == 0:
+			k.vanished = true
+		case k.unsure:
+			k.entry, k.unsure = holders[0].seats[k.slot].seen[k.fingerprint].entry, false
+			w.doubt(k)
+		}
+	}
+	for _, name := range w.storedFiles() {
+		w.stored[name] = true
+	}
+}
+
+// followed reports whether the deletion of a key's last copy was a decision, by the policy of its slot.
+func (w *world) followed(v *view, k *key) bool {
+	return k.mayEnd == byPolicy && !k.vanished && !v.listsVanished(k)
+}
+
+func (w *world) checkMembers(m *machine, s status) error {
+	if !s.Quorum || len(s.Nodes) != len(w.members) {
+		return w.broken(notSettled, "%s lists %d of %d nodes, and its quorum is %t", m.name, len(s.Nodes), len(w.members), s.Quorum)
+	}
+	for _, n := range s.Nodes {
+		if o := w.member(n.Name); o == nil || n.Answers != o.running() || n.Status != "connected" || !n.Voter {
+			return w.broken(notSettled, "%s says of another node: %+v", m.name, n)
+		}
+	}
+	return nil
+}
+
+// checkSeats checks that a node knows which slots are open, on itself and on the others.
+func (w *world) checkSeats(m *machine, l slotList) error {
+	if len(l.Here) != len(m.seats) {
+		return w.broken(notSettled, "%s has %d slots instead of %d", m.name, len(l.Here), len(m.seats))
+	}
+	for _, here := range l.Here {
+		s := m.seats[here.Label]
+		if s == nil || s.closed == (here.State == "active") {
+			return w.broken(notSettled, "slot %s is %s on %s", here.Label, here.State, m.name)
+		}
+		s.mode, s.serial = here.Mode, here.Serial
+	}
+	for _, slot := range l.Slots {
+		for _, o := range w.running() {
+			if s := slot.Seats[o.name]; o.open(slot.Label) != (s.State == "active" && s.Receiver != "") {
+				return w.broken(notSettled, "%s says that slot %s is %q on %s", m.name, slot.Label, s.State, o.name)
+			}
+		}
+	}
+	return nil
+}
+
+// checkCopies checks that Keyferry lists what the open tokens hold, and has nothing left to do on them.
+func (w *world) checkCopies(v *view) error {
+	for at, t := range v.tokens {
+		for fingerprint, h := range t {
+			if w.find(func(k *key) bool { return k.fingerprint == fingerprint }) != nil {
+				continue
+			}
+			if fingerprint == h.label {
+				return w.broken(presentDiffers, "key %s on %s does not sign for its public key", h.label, at.node)
+			}
+			return errors.New("a step that was refused has left the key " + h.label)
+		}
+	}
+	for _, k := range w.keys {
+		r, _ := v.row(k)
+		source := slices.ContainsFunc(w.running(), func(m *machine) bool { return r.Nodes[m.name] == "present" })
+		for _, m := range w.running() {
+			has, state, sync := m.holds(k), r.Nodes[m.name], w.slots[k.slot].sync
+			switch {
+			case !m.open(k.slot):
+			case has && k.ordered:
+				return w.broken(notDestroyed, "%s is still on %s", k, m.name)
+			case has != slices.Contains(r.Holders, m.name):
+				return w.broken(notSettled, "%s is on %s: %t, but Keyferry says %q", k, m.name, has, state)
+			case !source || !k.usable() || k.unsure || w.twin(k) != nil:
+			case state == "missing" && sync == "automatic", state == "incomplete" && sync != "manual":
+				return w.broken(notCopied, "%s stays %s on %s: %s", k, state, m.name, r.Reasons[m.name])
+			}
+		}
+	}
+	if v.reports("deletion_follows") {
+		return w.broken(notSettled, "a deletion is neither followed nor postponed")
+	}
+	return nil
+}
+
+// storedFiles returns the names of the backups in the destination.
+func (w *world) storedFiles() (names []string) {
+	files, _ := os.ReadDir(w.nas) // without the directory, there are none
+	for _, f := range files {
+		if backupName.FindString(f.Name()) == f.Name() {
+			names = append(names, f.Name())
+		}
+	}
+	return names
+}

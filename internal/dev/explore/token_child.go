@@ -1,0 +1,273 @@
+package explore
+
+import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/miekg/pkcs11"
+)
+
+// moduleVariable makes this program a child that uses the PKCS#11 module at that path.
+const moduleVariable = "KEYFERRY_EXPLORE_MODULE"
+
+var challenge = sha256.Sum256([]byte("explore"))
+
+// A call logs in to a token with the first code that works. It changes the key with an ID, or lists all keys if Do is empty.
+type call struct {
+	Token string
+	Codes []string
+	Do    verb
+	ID    []byte
+
+	Label       string
+	Kind        string // of a new key
+	NewID       []byte
+	Certificate []byte
+}
+
+type verb string
+
+const (
+	create    verb = "create"
+	rename    verb = "rename"
+	certify   verb = "certify" // store a certificate, and delete the earlier ones
+	uncertify verb = "uncertify"
+	destroy   verb = "destroy"
+)
+
+type answer struct {
+	Code string
+	Keys []foundKey // all, or the new one
+}
+
+type foundKey struct {
+	Label        string
+	ID           []byte
+	Public       []byte // in PKIX form
+	Signature    []byte // of challenge; empty if the key does not sign
+	Certificates [][]byte
+}
+
+// serveCalls answers the calls on standard input and exits, if this process is a child.
+func serveCalls() {
+	module := os.Getenv(moduleVariable)
+	if module == "" {
+		return
+	}
+	if err := answerCalls(module); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+func answerCalls(module string) error {
+	var calls []call
+	if err := json.NewDecoder(os.Stdin).Decode(&calls); err != nil {
+		return err
+	}
+	p := pkcs11.New(module)
+	if p == nil {
+		return errors.New("cannot load " + module)
+	}
+	if err := p.Initialize(); err != nil {
+		return err
+	}
+	answers := make([]answer, len(calls))
+	for i, c := range calls {
+		s, err := logIn(p, c)
+		if err != nil {
+			return fmt.Errorf("login to %s: %w", c.Token, err)
+		}
+		answers[i].Code = s.code
+		if answers[i].Keys, err = s.do(c); err != nil {
+			return fmt.Errorf("%s in %s: %w", c.Do, c.Token, err)
+		}
+	}
+	return json.NewEncoder(os.Stdout).Encode(answers)
+}
+
+type session struct {
+	p    *pkcs11.Ctx
+	h    pkcs11.SessionHandle
+	code string
+}
+
+func logIn(p *pkcs11.Ctx, c call) (s session, err error) {
+	slots, err := p.GetSlotList(true)
+	if err != nil {
+		return s, err
+	}
+	i := slices.IndexFunc(slots, func(slot uint) bool {
+		info, err := p.GetTokenInfo(slot)
+		return err == nil && info.Label == c.Token
+	})
+	if i < 0 {
+		return s, errors.New("no such token")
+	}
+	s.p = p
+	if s.h, err = p.OpenSession(slots[i], pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION); err != nil {
+		return s, err
+	}
+	for _, s.code = range c.Codes {
+		if err = p.Login(s.h, pkcs11.CKU_USER, s.code); err == nil {
+			break
+		}
+	}
+	return s, err
+}
+
+var attribute = pkcs11.NewAttribute
+
+func (s session) do(c call) ([]foundKey, error) {
+	all := []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE}
+	remove := func(o pkcs11.ObjectHandle) error { return s.p.DestroyObject(s.h, o) }
+	switch c.Do {
+	case create:
+		if err := s.create(c); err != nil {
+			return nil, err
+		}
+		return s.list(attribute(pkcs11.CKA_ID, c.ID))
+	case rename:
+		names := []*pkcs11.Attribute{attribute(pkcs11.CKA_LABEL, c.Label)}
+		if c.NewID != nil {
+			names = append(names, attribute(pkcs11.CKA_ID, c.NewID))
+		}
+		return nil, s.each(c.ID, all, nil, func(o pkcs11.ObjectHandle) error { return s.p.SetAttributeValue(s.h, o, names) })
+	case certify:
+		return nil, s.each(c.ID, all[2:], func() error { return s.store(c) }, remove)
+	case uncertify:
+		return nil, s.each(c.ID, all[2:], nil, remove)
+	case destroy:
+		return nil, s.each(c.ID, all, nil, remove)
+	}
+	return s.list()
+}
+
+// each finds the objects of some classes with an ID, calls first if that is given, and then f for each of them.
+func (s session) each(id []byte, classes []uint, first func() error, f func(pkcs11.ObjectHandle) error) error {
+	var objects []pkcs11.ObjectHandle
+	for _, class := range classes {
+		found, err := s.find(class, attribute(pkcs11.CKA_ID, id))
+		if err != nil {
+			return err
+		}
+		objects = append(objects, found...)
+	}
+	if first != nil {
+		if err := first(); err != nil {
+			return err
+		}
+	} else if len(objects) == 0 {
+		return errors.New("no such object")
+	}
+	for _, o := range objects {
+		if err := f(o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s session) find(class uint, with ...*pkcs11.Attribute) ([]pkcs11.ObjectHandle, error) {
+	if err := s.p.FindObjectsInit(s.h, append(with, attribute(pkcs11.CKA_CLASS, class))); err != nil {
+		return nil, err
+	}
+	found, _, err := s.p.FindObjects(s.h, 1000)
+	return found, errors.Join(err, s.p.FindObjectsFinal(s.h))
+}
+
+func (s session) value(o pkcs11.ObjectHandle, of uint) ([]byte, error) {
+	values, err := s.p.GetAttributeValue(s.h, o, []*pkcs11.Attribute{attribute(of, nil)})
+	if err != nil {
+		return nil, err
+	}
+	return values[0].Value, nil
+}
+
+// list returns the private keys, except those that Keyferry has for itself.
+func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
+	private, err := s.find(pkcs11.CKO_PRIVATE_KEY, with...)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range private {
+		label, err := s.value(o, pkcs11.CKA_LABEL)
+		id, other := s.value(o, pkcs11.CKA_ID)
+		if err := errors.Join(err, other); err != nil {
+			return nil, err
+		}
+		if bytes.HasPrefix(id, []byte("keyferry")) {
+			continue
+		}
+		k := foundKey{Label: string(label), ID: id}
+		if s.p.SignInit(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}, o) == nil {
+			k.Signature, _ = s.p.Sign(s.h, challenge[:])
+		}
+		if err := s.complete(&k); err != nil {
+			return nil, err
+		}
+		keys = append(keys, k)
+	}
+	return keys, nil
+}
+
+// complete adds the public key and the certificates that have the ID of a key.
+func (s session) complete(k *foundKey) error {
+	points, err := s.values(pkcs11.CKO_PUBLIC_KEY, k.ID, pkcs11.CKA_EC_POINT)
+	if err != nil {
+		return err
+	}
+	for _, point := range points {
+		const size = 65 // of a point on P-256, which an octet string may enclose
+		if public, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), point[max(0, len(point)-size):]); err == nil {
+			if k.Public, err = x509.MarshalPKIXPublicKey(public); err != nil {
+				return err
+			}
+		}
+	}
+	k.Certificates, err = s.values(pkcs11.CKO_CERTIFICATE, k.ID, pkcs11.CKA_VALUE)
+	return err
+}
+
+func (s session) values(class uint, id []byte, of uint) (values [][]byte, err error) {
+	objects, err := s.find(class, attribute(pkcs11.CKA_ID, id))
+	for _, o := range objects {
+		v, failed := s.value(o, of)
+		values, err = append(values, v), errors.Join(err, failed)
+	}
+	return values, err
+}
+
+func (s session) create(c call) error {
+	p256 := []byte{6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7}
+	both := []*pkcs11.Attribute{attribute(pkcs11.CKA_TOKEN, true), attribute(pkcs11.CKA_LABEL, c.Label), attribute(pkcs11.CKA_ID, c.ID)}
+	public := append(slices.Clone(both), attribute(pkcs11.CKA_PRIVATE, false), attribute(pkcs11.CKA_EC_PARAMS, p256), attribute(pkcs11.CKA_VERIFY, true))
+	private := append(both, attribute(pkcs11.CKA_PRIVATE, true), attribute(pkcs11.CKA_SENSITIVE, true), attribute(pkcs11.CKA_SIGN, true),
+		attribute(pkcs11.CKA_EXTRACTABLE, c.Kind != fixed))
+	if c.Kind == protected {
+		private = append(private, attribute(pkcs11.CKA_DESTROYABLE, false))
+	}
+	_, _, err := s.p.GenerateKeyPair(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_EC_KEY_PAIR_GEN, nil)}, public, private)
+	return err
+}
+
+func (s session) store(c call) error {
+	cert, err := x509.ParseCertificate(c.Certificate)
+	if err != nil {
+		return err
+	}
+	_, err = s.p.CreateObject(s.h, []*pkcs11.Attribute{attribute(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE),
+		attribute(pkcs11.CKA_CERTIFICATE_TYPE, pkcs11.CKC_X_509), attribute(pkcs11.CKA_TOKEN, true), attribute(pkcs11.CKA_PRIVATE, false),
+		attribute(pkcs11.CKA_LABEL, c.Label), attribute(pkcs11.CKA_ID, c.ID), attribute(pkcs11.CKA_SUBJECT, cert.RawSubject),
+		attribute(pkcs11.CKA_VALUE, c.Certificate)})
+	return err
+}

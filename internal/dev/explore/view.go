@@ -1,0 +1,195 @@
+package explore
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// A view is what the tokens hold, and what Keyferry says, at about the same time.
+type view struct {
+	tokens   map[place]token   // those that are open
+	statuses map[string]status // of each node that is running
+	slots    map[string]slotList
+
+	rows      []row
+	destroyed []destruction
+	vanished  []lostKey // read only if a key is gone
+	saved     []savedKey
+	people    []account
+	policies  []struct{ Act string }
+	audit     []auditEntry // the newest first, down to world.mark if that is still there
+	agreement struct{ Agree bool }
+}
+
+type place struct{ node, slot string }
+
+type status struct {
+	Quorum bool
+	Nodes  []struct {
+		Name, Status   string
+		Answers, Voter bool
+	}
+	Problems []problem
+}
+
+type problem struct{ Kind, Severity, Subject, Text, Remedy string }
+
+// alerts returns the problems that are more than notes.
+func (s status) alerts() []problem {
+	return slices.DeleteFunc(slices.Clone(s.Problems), func(p problem) bool { return p.Severity == "info" })
+}
+
+type slotList struct {
+	Here  []struct{ Label, Mode, Serial, State string }
+	Slots []struct {
+		Label string
+		Seats map[string]struct{ State, Receiver string }
+		Sync  struct {
+			Mode      string
+			Deletions int `json:"deletions_after"`
+		}
+	}
+}
+
+// A row is a key in the coverage.
+type row struct {
+	Key      struct{ Fingerprint, Label, ID string }
+	Nodes    map[string]string
+	Reasons  map[string]string
+	Holders  []string
+	Accepted json.RawMessage
+}
+
+type lostKey struct{ Key struct{ FP string } }
+
+type destruction struct {
+	lostKey
+	Nodes map[string]struct{ Time time.Time }
+}
+
+type savedKey struct {
+	Fingerprint, Status, Cause string
+	Backup                     struct{ File string }
+}
+
+type account struct {
+	Name     string
+	Disabled bool
+	Roles    []struct{ Role string }
+}
+
+type auditEntry struct {
+	Seq                       int
+	Hash, Act, Result, Detail string
+	Actor                     struct{ Kind string }
+}
+
+func (v *view) row(k *key) (row, bool) {
+	if i := slices.IndexFunc(v.rows, func(r row) bool { return r.Key.Fingerprint == k.fingerprint }); i >= 0 {
+		return v.rows[i], true
+	}
+	return row{}, false
+}
+
+func (v *view) backup(k *key) savedKey {
+	if i := slices.IndexFunc(v.saved, func(s savedKey) bool { return s.Fingerprint == k.fingerprint }); i >= 0 {
+		return v.saved[i]
+	}
+	return savedKey{}
+}
+
+func (v *view) listsDestroyed(k *key) bool {
+	return slices.ContainsFunc(v.destroyed, func(d destruction) bool { return d.Key.FP == k.fingerprint })
+}
+
+func (v *view) listsVanished(k *key) bool {
+	return slices.ContainsFunc(v.vanished, func(l lostKey) bool { return l.Key.FP == k.fingerprint })
+}
+
+// reports reports whether some node has a problem of one of the kinds.
+func (v *view) reports(kinds ...string) bool {
+	for _, s := range v.statuses {
+		if slices.ContainsFunc(s.Problems, func(p problem) bool { return slices.Contains(kinds, p.Kind) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// observeNodes reads the nodes and their tokens. It fails early while they are not in the state that the steps have put them in.
+func (w *world) observeNodes() (*view, error) {
+	v := &view{tokens: map[place]token{}, statuses: map[string]status{}, slots: map[string]slotList{}}
+	for _, m := range w.running() {
+		var s status
+		var l slotList
+		if err := m.getAll(query{"/status", &s}, query{"/slots", &l}); err != nil {
+			return nil, w.broken(notSettled, "%s does not answer: %v", m.name, err)
+		}
+		v.statuses[m.name], v.slots[m.name] = s, l
+		if err := w.checkMembers(m, s); err != nil {
+			return nil, err
+		}
+		if err := w.checkSeats(m, l); err != nil {
+			return nil, err
+		}
+	}
+	for _, m := range w.running() {
+		tokens, err := m.readTokens()
+		if err != nil {
+			return nil, err
+		}
+		for slot, t := range tokens {
+			if m.open(slot) {
+				v.tokens[place{m.name, slot}], m.seats[slot].seen = t, t
+			}
+		}
+	}
+	return v, nil
+}
+
+// observe adds the replicated state, as one node has it.
+func (w *world) observe() (*view, error) {
+	v, err := w.observeNodes()
+	if err != nil {
+		return nil, err
+	}
+	m := w.first()
+	if err := m.getAll(query{"/coverage", &v.rows}, query{"/keys/destroyed", &v.destroyed}, query{"/backups/coverage", &v.saved},
+		query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/cluster/agreement", &v.agreement}); err != nil {
+		return nil, err
+	}
+	if w.program.has("vanished") && w.find(func(k *key) bool { return k.expected() && len(w.holders(k)) == 0 }) != nil {
+		out, err := w.run(m, "", "keys", "vanished", "-o", "json")
+		if failed := json.Unmarshal([]byte(out), &v.vanished); failed != nil {
+			return nil, fmt.Errorf("keys vanished: %v, %w", err, failed)
+		}
+	}
+	for page := "/audit?limit=40"; ; {
+		var entries []auditEntry
+		if err := m.get(page, &entries); err != nil {
+			return nil, err
+		}
+		v.audit = append(v.audit, entries...)
+		oldest := v.audit[len(v.audit)-1].Seq
+		if len(entries) == 0 || oldest <= w.mark.Seq || w.mark.Seq == 0 {
+			return v, nil
+		}
+		page = fmt.Sprintf("/audit?limit=100&before=%d", oldest)
+	}
+}
+
+type query struct {
+	path string
+	into any
+}
+
+func (m *machine) getAll(queries ...query) error {
+	for _, q := range queries {
+		if err := m.get(q.path, q.into); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,200 @@
+package explore
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+var (
+	nodeNames = []string{"node1", "node2", "node3"}
+	slotNames = []string{"ca", "web"}
+)
+
+const (
+	slotCode    = "code-4711"
+	otherCode   = "code-0815"
+	application = "reader" // gets the generated codes, so that the explorer can log in to those tokens
+)
+
+// A program is the build of Keyferry that is explored.
+type program struct {
+	path     string
+	keysHelp string
+}
+
+func loadProgram(path string) (program, error) {
+	help, err := exec.Command(path, "keys", "--help").Output()
+	if err != nil {
+		return program{}, fmt.Errorf("%s does not run: %w", path, err)
+	}
+	return program{path, string(help)}, nil
+}
+
+// has reports whether "keyferry keys" has a command. Earlier releases lack some.
+func (p program) has(command string) bool { return strings.Contains(p.keysHelp, "\n  "+command+" ") }
+
+func (p program) beside(name string) string { return filepath.Join(filepath.Dir(p.path), name) }
+
+// conditions are what a history runs under.
+type conditions struct {
+	program  program
+	patience time.Duration   // how long a promise must stay false to count as broken
+	known    func(kind) bool // the faults that need not be reported again; may be nil
+}
+
+// A world is the cluster of one history.
+type world struct {
+	conditions
+	*record
+
+	dir, nas string // for the machines; for their backups
+	host     string // its own loopback address
+	port     int    // the last one used
+	members  []*machine
+	owner    *machine // has the owner key
+	agents   map[string]*agent
+	codes    []string // all recovery codes, the newest first
+
+	expiring map[string]bool     // certificates, by SHA-256
+	opened   map[string]contents // backups, by path
+	stored   map[string]bool     // the names of all files that the destination has had
+	alarmed  bool                // something has happened that is a security alert
+
+	drilled, drillMissed bool // there was a drill; the last one did not verify all keys
+	routine              bool // routineChanges has run
+
+	last       *view      // the cluster when it last settled
+	mark       auditEntry // the end of the audit log at that time
+	changes    []string   // the acts that have succeeded since
+	transcript []string
+}
+
+// newWorld prepares directories. Codes for applications need a file system in memory, and backups count only on another one.
+func newWorld(c conditions) (*world, error) {
+	w := &world{conditions: c, host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)), port: 10000 + rand.IntN(9000),
+		agents: map[string]*agent{}, expiring: map[string]bool{}, opened: map[string]contents{}, stored: map[string]bool{},
+		record: &record{slots: map[string]slotSettings{}, people: map[string]person{}, policies: map[string]bool{}, clients: map[string]string{}}}
+	var err, other error
+	w.dir, err = os.MkdirTemp("/dev/shm", "explore")
+	w.nas, other = os.MkdirTemp("/var/tmp", "explore")
+	return w, errors.Join(err, other)
+}
+
+// setUp creates three nodes with both slots, an administrator and a recovery code.
+func (w *world) setUp() error {
+	first, err := w.newMachine(nodeNames[0])
+	if err != nil {
+		return err
+	}
+	w.members, w.owner = []*machine{first}, first
+	var begun struct{ Code string }
+	if err := w.changeInto(&begun, first, "", "", "init"); err != nil {
+		return err
+	}
+	anna := person{role: "security-officer", password: newPassword(0)}
+	form := url.Values{"code": {begun.Code}, "name": {"anna"}, "password": {anna.password}, "again": {anna.password}}
+	if _, err := first.browse("anna", "/setup", form); err != nil {
+		return err
+	}
+	w.people["anna"] = anna
+	for _, slot := range slotNames {
+		w.slots[slot] = slotSettings{sync: "automatic"}
+		if err := w.createSlot(first, slot); err != nil {
+			return err
+		}
+	}
+	if _, err := w.change(first, "", "", "apps", "add", application, "--slot", strings.Join(slotNames, ","), "--codes", "file"); err != nil {
+		return err
+	}
+	for _, name := range nodeNames[1:] {
+		if err := w.join(name, invitation{}); err != nil {
+			return err
+		}
+	}
+	if err := w.createRecoveryCode(first); err != nil {
+		return err
+	}
+	return w.settle()
+}
+
+// close ends all processes, and deletes the files unless they are to be kept.
+func (w *world) close(keep bool) {
+	w.stopAgents()
+	for _, m := range w.members {
+		m.kill()
+	}
+	if !keep {
+		os.RemoveAll(w.dir)
+		os.RemoveAll(w.nas)
+	}
+}
+
+func (w *world) member(name string) *machine {
+	if i := slices.IndexFunc(w.members, func(m *machine) bool { return m.name == name }); i >= 0 {
+		return w.members[i]
+	}
+	return nil
+}
+
+func (w *world) running() []*machine {
+	return slices.DeleteFunc(slices.Clone(w.members), func(m *machine) bool { return !m.running() })
+}
+
+func (w *world) allRunning() bool { return len(w.running()) == len(w.members) }
+
+// first returns a node for commands that can run on any.
+func (w *world) first() *machine { return w.running()[0] }
+
+// holders returns the members that had a key when their slot was last open.
+func (w *world) holders(k *key) []*machine {
+	return slices.DeleteFunc(slices.Clone(w.members), func(m *machine) bool { return !m.holds(k) })
+}
+
+// current reports whether a node can work with a key, and has its latest entry. A change there does not conflict with another.
+func (w *world) current(m *machine, k *key) bool {
+	return k.usable() && !k.unsure && m.open(k.slot) && m.holds(k) && m.seats[k.slot].seen[k.fingerprint].entry == k.entry
+}
+
+// doubt marks the keys whose copies differ. It is called before some copies are lost, and after old ones have come back.
+func (w *world) doubt(keys ...*key) {
+	for _, k := range keys {
+		for _, m := range w.holders(k) {
+			k.unsure = k.unsure || m.seats[k.slot].seen[k.fingerprint].entry != k.entry
+		}
+	}
+}
+
+// note adds a line to the transcript.
+func (w *world) note(format string, args ...any) {
+	w.transcript = append(w.transcript, strings.NewReplacer(w.dir+"/", "", w.nas, "nas").Replace(fmt.Sprintf(format, args...)))
+}
+
+// eventually repeats check until it succeeds, and returns its last error if it never does. Time alone does not end it, because this
+// process may have been held up: it also takes a number of attempts.
+func (w *world) eventually(check func() error) error {
+	end, pause := time.Now().Add(w.patience), 40*time.Millisecond
+	var last error // a violation says more than a failed request
+	for attempt := 0; ; attempt++ {
+		err := check()
+		if err == nil {
+			return nil
+		}
+		if _, broken := errors.AsType[*violation](err); broken {
+			last = err
+		}
+		if attempt >= 20 && time.Now().After(end) {
+			return cmp.Or(last, err)
+		}
+		time.Sleep(pause)
+		pause = min(pause*3/2, 500*time.Millisecond)
+	}
+}
