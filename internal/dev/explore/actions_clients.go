@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -118,7 +119,7 @@ func (w *world) callAgent(slot string, c call) (answer, error) {
 	return answers[0], nil
 }
 
-// asClient makes a call as the client of a slot. After an error of the device, it is not known what has been done.
+// asClient makes a call as the client of a slot. After an error of the device, only new and destroyed keys show what has been done.
 func (w *world) asClient(slot, act string, c call) (answer, error) {
 	if err := w.enroll(slot); err != nil {
 		return answer{}, err
@@ -130,7 +131,7 @@ func (w *world) asClient(slot, act string, c call) (answer, error) {
 		w.changes = append(w.changes, act)
 	case err != nil:
 		w.note("    %v", err)
-		if c.Do == create || !strings.Contains(err.Error(), "CKR_DEVICE_ERROR") { // checkCopies notices a key that stays
+		if c.Do == create || c.Do == destroy || !strings.Contains(err.Error(), "CKR_DEVICE_ERROR") {
 			err = refusal(err.Error())
 		}
 	}
@@ -208,7 +209,13 @@ func (w *world) clientDelete(t target) error {
 	if err == nil {
 		t.k.end, t.k.ordered = byClient, true
 	}
-	return err
+	if !refused(err) {
+		return err
+	}
+	before := t.k.mayEnd
+	t.k.mayEnd = byClient // the order may be in force although the call has failed
+	defer func() { t.k.mayEnd = before }()
+	return cmp.Or(w.settle(), err)
 }
 
 // clientRotate replaces a key by a new one with the same names.

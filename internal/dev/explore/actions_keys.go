@@ -28,7 +28,10 @@ var keyActions = []action{
 		when: func(w *world, t target) bool { return isCurrent(w, t) && t.k.certs != "" }},
 	{name: "import-certificate", weight: 3, takes: seatOfKey, hows: lifetimes, ops: "ImportCertificate", when: isCurrent, run: (*world).importCertificate},
 	{name: "accept-key", weight: 3, takes: seatOfKey, ops: "AcceptKey",
-		when: func(_ *world, t target) bool { return t.k.usable() && t.k.kind == fixed },
+		when: func(w *world, t target) bool {
+			r, _ := w.last.row(t.k)
+			return t.k.usable() && t.k.kind == fixed && r.Accepted == nil
+		},
 		run: func(w *world, t target) error {
 			return w.onKey(t, "", "accept", "--reason", "it has a backup of the vendor")
 		}},

@@ -92,16 +92,11 @@ func (w *world) awaitMember(m *machine) error {
 	})
 }
 
+// addNode first replaces the owner, if its key was lost with a node.
 func (w *world) addNode(t target) error {
-	if w.owner == nil {
-		if err := w.replaceOwner(); err != nil {
-			return err
-		}
+	if w.owner != nil {
+		return w.join(t.node, invitation{})
 	}
-	return w.join(t.node, invitation{})
-}
-
-func (w *world) replaceOwner() error {
 	m := w.first()
 	if err := w.revokeClients(); err != nil {
 		return err
@@ -110,13 +105,16 @@ func (w *world) replaceOwner() error {
 		return err
 	}
 	w.owner = m
-	if err := w.eventually(func() error { // no node can join until all are certified
-		_, err := w.run(m, "", "cluster", "invite", "probe")
-		return err
+	var i invitation
+	if err := w.eventually(func() error { // no node can be invited until all are certified
+		return w.changeInto(&i, m, "invite.add", "", "cluster", "invite", t.node)
 	}); err != nil {
 		return fmt.Errorf("the new owner does not certify the nodes: %v", err)
 	}
-	return w.confirmRecoveryCode(m)
+	if err := w.confirmRecoveryCode(m); err != nil {
+		return err
+	}
+	return w.join(t.node, i)
 }
 
 // lose records that machines are gone with their tokens.

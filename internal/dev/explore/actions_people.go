@@ -97,7 +97,7 @@ func (w *world) setPolicy(t target) error {
 
 func (w *world) removePolicy(t target) error {
 	act := slices.Min(slices.Collect(maps.Keys(w.policies)))
-	_, err := w.change(t.m, "policy.set", "", "policies", "remove", act)
+	_, err := w.change(t.m, "policy.remove", "", "policies", "remove", act)
 	if err == nil {
 		delete(w.policies, act)
 	}
