@@ -191,7 +191,7 @@ func (w *world) clientCertify(t target) error {
 	if err != nil {
 		return err
 	}
-	if _, err = w.asClient(t.slot, "certificate.change", call{Do: certify, ID: unhex(t.k.id), Label: t.k.label, Certificate: der}); err == nil {
+	if _, err = w.asClient(t.slot, "certificate.import", call{Do: certify, ID: unhex(t.k.id), Label: t.k.label, Certificate: der}); err == nil {
 		t.k.certs = digest(der)
 	}
 	return err

@@ -144,7 +144,7 @@ func (w *world) removeNode(t target) error {
 // afterRemoval switches a removed machine off, once the others no longer need its vote. A client may know no other node.
 func (w *world) afterRemoval(m *machine) error {
 	running := m.process
-	m.process = nil
+	m.process = nil // so that lose leaves it running
 	defer running.kill()
 	w.lose(m)
 	for _, o := range w.members {

@@ -88,6 +88,9 @@ func (w *world) checkMembers(m *machine, s status) error {
 	if !s.Quorum || len(s.Nodes) != len(w.members) {
 		return w.broken(notSettled, "%s lists %d of %d nodes, and its quorum is %t", m.name, len(s.Nodes), len(w.members), s.Quorum)
 	}
+	if leader := w.member(s.Leader); leader == nil || !leader.running() {
+		return w.broken(notSettled, "%s has the leader %q", m.name, s.Leader)
+	}
 	for _, n := range s.Nodes {
 		if o := w.member(n.Name); o == nil || n.Answers != o.running() || n.Status != "connected" || !n.Voter {
 			return w.broken(notSettled, "%s says of another node: %+v", m.name, n)

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"time"
 )
 
 // A view is what the tokens hold, and what Keyferry says, at about the same time.
@@ -14,7 +13,7 @@ type view struct {
 	slots    map[string]slotList
 
 	rows      []row
-	destroyed []destruction
+	destroyed []lostKey
 	vanished  []lostKey // read only if a key is gone
 	saved     []savedKey
 	people    []account
@@ -27,6 +26,7 @@ type place struct{ node, slot string }
 
 type status struct {
 	Quorum bool
+	Leader string
 	Nodes  []struct {
 		Name, Status   string
 		Answers, Voter bool
@@ -64,11 +64,6 @@ type row struct {
 
 type lostKey struct{ Key struct{ FP string } }
 
-type destruction struct {
-	lostKey
-	Nodes map[string]struct{ Time time.Time }
-}
-
 type savedKey struct {
 	Fingerprint, Status, Cause string
 	Backup                     struct{ File string }
@@ -101,7 +96,7 @@ func (v *view) backup(k *key) savedKey {
 }
 
 func (v *view) listsDestroyed(k *key) bool {
-	return slices.ContainsFunc(v.destroyed, func(d destruction) bool { return d.Key.FP == k.fingerprint })
+	return slices.ContainsFunc(v.destroyed, func(d lostKey) bool { return d.Key.FP == k.fingerprint })
 }
 
 func (v *view) listsVanished(k *key) bool {
