@@ -49,8 +49,10 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 		if c.Sync.Deletions > 0 { // keys are then destroyed automatically
 			return []string{keyDestroy, keyRemoveHere}
 		}
-	case *ConfirmDeletions:
+	case *ConfirmDeletions, *ConfirmLoss:
 		return []string{keyDestroy, keyRemoveHere}
+	case *WithdrawDestruction, *ForgetDestroyed: // destroyed keys come back, or can come back without a confirmation
+		return []string{keysRestore}
 	case *RemoveSeat:
 		return s.effectsOfSeatRemoval(c.Slot, c.Node)
 	case *RemoveNode:

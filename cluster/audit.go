@@ -107,6 +107,8 @@ type Act struct {
 	Escrows string `json:"escrows,omitempty" since:"4"` // fingerprint of that key; empty: the one that it creates
 
 	Claims List[string] `json:"claims,omitzero" since:"4"` // see BeginAct
+
+	Ends string `json:"ends,omitempty" since:"5"` // fingerprint of the key whose last copy it removes
 }
 
 // BeginAct authorizes and records an act before it runs. The act may run only after Apply returned
@@ -146,6 +148,9 @@ type BeginAct struct {
 	// Claims stand for the keys and names that it changes. Acts with a common claim do not overlap, so that two nodes cannot give one
 	// name to two keys.
 	Claims List[string] `json:"claims,omitzero" since:"4"`
+
+	Last    bool   `json:"last,omitempty" since:"5"`    // the actor knows that no token will list the key in Keys afterwards
+	Package string `json:"package,omitempty" since:"5"` // ID of the package from a backup that it imports
 }
 
 // maxUnabridged keeps an entry, whose detail is twice in a syslog message, within the 8 KiB that servers accept by default.
@@ -202,7 +207,7 @@ func (c *BeginAct) validate() error {
 		}
 	}
 	return check(checkToken("act id", c.ID), checkToken("act", c.Act), checkRange("number of keys", len(c.Keys.Items()), 0, MaxActKeys), checkText("whole detail", c.Whole, maxApprovalData), checkOneOf("mode", c.Mode, "", Generated, Manual, Shared),
-		checkText("module name", c.Module, 64), checkText("token serial", c.Token, maxSerial), checkOrigins(c.From), checkClaims(c.Claims.Items()),
+		checkText("package id", c.Package, maxText), checkText("module name", c.Module, 64), checkText("token serial", c.Token, maxSerial), checkOrigins(c.From), checkClaims(c.Claims.Items()),
 		checkBlob("new label", c.Renamed.Label, maxKeyLabel), checkBlob("new ID", c.Renamed.ID, maxKeyID), checkLine("object", c.Object, maxText), checkText("detail", c.Detail, maxText))
 }
 
@@ -232,7 +237,7 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 }
 
 func (c *BeginAct) apply(s *State, m Meta) error {
-	if err := c.claim(s, m); err != nil {
+	if err := check(s.checkReserve(c, m), c.claim(s, m)); err != nil {
 		return err
 	}
 	act := c.running(s, m)
@@ -258,6 +263,9 @@ func (c *BeginAct) running(s *State, m Meta) Act {
 	act := Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time, From: ListOf(c.origins(s)...), Reclaims: c.Reclaims, Token: c.Token, Claims: c.Claims}
 	if c.Act == escrowRecover {
 		act.Recovers = c.Keys.Items()[0].Fingerprint
+	}
+	if keys := c.Keys.Items(); c.Last && len(keys) == 1 && (c.Act == keyRemoveHere || c.Act == keyRename) {
+		act.Ends = keys[0].Fingerprint
 	}
 	act.Master, act.Escrows = c.mayList(s)
 	return act

@@ -19,11 +19,14 @@ type Backup struct {
 	Drills []Drill `json:"drills,omitempty"` // the newest last
 
 	Keys map[string]BackedUp `json:"keys,omitempty" since:"4"` // by node and slot: see backup_stored.go
+
+	Tested map[string]Tested `json:"tested,omitempty" since:"5"` // by fingerprint and slot: see backup_drill.go
 }
 
 // IsZero reports whether nothing is known of backups.
 func (b Backup) IsZero() bool {
-	return b.Code.By == "" && b.Cards.IsZero() && b.Plan == (BackupPlan{}) && len(b.Runs) == 0 && b.After == nil && len(b.Drills) == 0 && len(b.Keys) == 0
+	return b.Code.By == "" && b.Cards.IsZero() && b.Plan == (BackupPlan{}) && len(b.Runs) == 0 && b.After == nil && len(b.Drills) == 0 &&
+		len(b.Keys) == 0 && len(b.Tested) == 0
 }
 
 // RecoveryCode holds the public values of the code that opens all backups, but not the code.
@@ -70,6 +73,16 @@ type BackupRun struct {
 	Codes  string `json:"codes,omitempty" since:"4"`
 
 	Unlisted string `json:"unlisted,omitempty" since:"4"` // why the node cannot verify that its backups are still there
+
+	Newest NewestBackup `json:"newest,omitzero" since:"5"` // the backup that Opens, Guards and Codes describe
+}
+
+// A NewestBackup is the newest backup at a destination that can be restored.
+type NewestBackup struct {
+	File    string    `json:"file"`
+	ID      string    `json:"id"`
+	Created time.Time `json:"created"`
+	Index   uint64    `json:"index"` // the log index of the state in it
 }
 
 // Limits of what nodes report.
@@ -183,6 +196,7 @@ func (c *ReportBackups) validate() error {
 		}
 		if err := check(checkName("name of the place for backups", r.Target), checkInstant("the last backup", r.Time), checkInstant("the last good backup", r.Good),
 			checkText("why the backup failed", r.Error, maxText), checkText("the file name of the backup", r.File, maxText),
+			checkText("the newest backup", r.Newest.File+r.Newest.ID, maxText), checkInstant("the newest backup", r.Newest.Created),
 			checkText("the digests of the backup", r.Opens+r.Guards+r.Codes, maxText), checkText("why the backups cannot be listed", r.Unlisted, maxText)); err != nil {
 			return err
 		}

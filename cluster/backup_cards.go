@@ -225,3 +225,14 @@ func (c BackupCards) Digest() string {
 	sum := sha256.Sum256(c.Lock)
 	return hex.EncodeToString(sum[:])
 }
+
+// Lacking returns how many more people with a card that is not lost it would take to open the keys in backups.
+func (c BackupCards) Lacking() int {
+	shares := map[int]bool{}
+	for _, k := range c.Known {
+		if k.Share > 0 && !k.Lost {
+			shares[k.Share] = true
+		}
+	}
+	return max(0, c.Need-len(shares))
+}

@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -21,6 +23,8 @@ type Drill struct {
 
 	Excused int    `json:"excused,omitempty" since:"4"` // those of Absent that a person has accepted, or has ordered to be destroyed
 	Opens   string `json:"opens,omitempty" since:"4"`   // digest of the recovery code and the backup key that opened it
+
+	Partial bool `json:"partial,omitempty" since:"5"` // it has left out slots of the backup
 }
 
 // Good reports whether every key in the backup could have been restored.
@@ -55,5 +59,65 @@ func (c *RecordDrill) apply(s *State, m Meta) error {
 	d.Node, d.Time = m.Node, m.Time
 	drills := append(slices.DeleteFunc(slices.Clone(s.Backup.Drills), func(old Drill) bool { return old.ID == d.ID }), d)
 	s.Backup.Drills = drills[max(0, len(drills)-maxDrills):]
+	return nil
+}
+
+// Tested is what drills have shown of one key.
+type Tested struct {
+	Time   time.Time `json:"time"`
+	Opens  string    `json:"opens"`  // see Drill
+	Result string    `json:"result"` // TestVerified, TestFailed or TestMissing
+}
+
+// Results of a Tested.
+const (
+	TestVerified = "verified"
+	TestFailed   = "failed"
+	TestMissing  = "missing" // the backup lacked it, and no drill had tested it before
+)
+
+// Tested returns what drills have shown of a key, or the zero Tested.
+func (s *State) Tested(slot, fp string) Tested {
+	if len(s.Backup.Tested) == 0 { // fast path: this is called for every key
+		return Tested{}
+	}
+	return s.Backup.Tested[destructionName(slot, fp)]
+}
+
+// MaxTestedKeys limits the keys in one ReportTested.
+const MaxTestedKeys = maxPackageKeys
+
+// ReportTested is a node's report of the keys of one slot that had the same result in a drill.
+type ReportTested struct {
+	Slot   string   `json:"slot"`
+	Opens  string   `json:"opens"`
+	Result string   `json:"result"`
+	Keys   []string `json:"keys"` // fingerprints
+}
+
+func (c *ReportTested) Kind() string               { return "backup.tested" }
+func (c *ReportTested) describe() (string, string) { return "slot/" + c.Slot, "" }
+
+func (c *ReportTested) validate() error {
+	return check(checkLabel(c.Slot), checkHash("digest of what opened the backup", c.Opens), checkFingerprints(c.Keys),
+		checkOneOf("result", c.Result, TestVerified, TestFailed, TestMissing))
+}
+
+// apply keeps only the results for current keys and the same secrets, so that they are bounded by the keys.
+func (c *ReportTested) apply(s *State, m Meta) error {
+	current := func(slot, fp string) bool { return s.listsKey(slot, fp) || s.expects(slot, fp) }
+	all := map[string]Tested{}
+	maps.Copy(all, s.Backup.Tested)
+	maps.DeleteFunc(all, func(name string, t Tested) bool {
+		fp, slot, _ := strings.Cut(name, " ")
+		return t.Opens != c.Opens || !current(slot, fp)
+	})
+	for _, fp := range c.Keys {
+		name := destructionName(c.Slot, fp)
+		if _, known := all[name]; current(c.Slot, fp) && (!known || c.Result != TestMissing) {
+			all[name] = Tested{Time: m.Time, Opens: c.Opens, Result: c.Result}
+		}
+	}
+	s.Backup.Tested = orNil(all)
 	return nil
 }

@@ -1,6 +1,11 @@
 package cluster
 
-import "time"
+import (
+	"bytes"
+	"crypto/sha256"
+	"sort"
+	"time"
+)
 
 // Each node keeps a catalog of its stored backups, and reports only what the others need: for each key, the newest file that restores
 // it. So the state grows with the keys, not with the backups. Package internal/backups/catalog reads and writes these reports.
@@ -30,6 +35,42 @@ const (
 	MaxKeyMarks    = 2 * maxKeys
 	MaxStoredFiles = 200
 )
+
+// A KeyMarkID is the part of a mark that identifies the key: a prefix of a hash of its fingerprint. Marks are sorted by it.
+type KeyMarkID [12]byte
+
+// MarkID returns the KeyMarkID of a key.
+func MarkID(fingerprint string) KeyMarkID {
+	sum := sha256.Sum256([]byte(fingerprint))
+	return KeyMarkID(sum[:len(KeyMarkID{})])
+}
+
+// Find returns the position of the key's mark among marks, and whether it is there.
+func (id KeyMarkID) Find(marks []byte) (int, bool) {
+	return sort.Find(len(marks)/KeyMarkSize, func(i int) int { return bytes.Compare(id[:], marks[i*KeyMarkSize:][:len(id)]) })
+}
+
+// StoredAt says where a node has stored a backup.
+type StoredAt struct {
+	Node   string `json:"node"`
+	Target string `json:"target"` // the name of the destination
+	File   string `json:"file"`
+	Local  bool   `json:"local,omitempty"` // it is on the machine of that node
+}
+
+// newestBackupOf returns the newest reported backup of a key, if possible one on another machine.
+func (s *State) newestBackupOf(slot, fp string) (best StoredAt) {
+	id, index := MarkID(fp), uint64(0)
+	for _, node := range sorted(s.Nodes) {
+		for _, f := range s.BackedUp(node, slot) {
+			better := best.File == "" || best.Local && !f.Local || best.Local == f.Local && f.Index > index
+			if _, has := id.Find(f.Keys); has && better {
+				best, index = StoredAt{node, f.Target, f.File, f.Local}, f.Index
+			}
+		}
+	}
+	return best
+}
 
 // BackedUp returns what a node has reported for a slot.
 func (s *State) BackedUp(node, slot string) []StoredBackup {

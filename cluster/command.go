@@ -86,6 +86,7 @@ var kinds = map[string]kind{
 	keyFollow:             {func() Command { return new(FollowDeletion) }, 3, MayReport, true},
 	keysKeep:              {func() Command { return new(KeepKeys) }, 3, MaySynchronize, false},
 	"deletions.confirm":   {func() Command { return new(ConfirmDeletions) }, 3, MayManageKeys, false},
+	keysConfirmLoss:       {func() Command { return new(ConfirmLoss) }, 5, MayManageKeys, false},
 	slotSync:              {func() Command { return new(SetSync) }, 1, MayManageSlots, false},
 	syncRelease:           {func() Command { return new(ReleaseKeys) }, 1, MaySynchronize, false},
 	"keys.restore":        {func() Command { return new(RestoreKeys) }, 1, MaySynchronize, false},
@@ -127,9 +128,13 @@ var kinds = map[string]kind{
 	"backup.report":    {func() Command { return new(ReportBackups) }, 3, MayReport, true},
 	"backup.keys":      {func() Command { return new(ReportBackedUp) }, 4, MayReport, true},
 	"backup.drilled":   {func() Command { return new(RecordDrill) }, 3, MayReport, true},
+	"backup.tested":    {func() Command { return new(ReportTested) }, 5, MayReport, true},
 	backupCards:        {func() Command { return new(ProtectBackups) }, 3, MayManageBackups, false},
 	"backup.card":      {func() Command { return new(PutBackupCard) }, 3, MayManageBackups, false},
 	"backup.card-gone": {func() Command { return new(RemoveBackupCard) }, 3, MayManageBackups, false},
+
+	"destruction.withdraw": {func() Command { return new(WithdrawDestruction) }, 5, MayManageKeys, false},
+	"destructions.forget":  {func() Command { return new(ForgetDestroyed) }, 5, MayManageCodes, false},
 
 	restoreDismiss: {func() Command { return new(DismissItem) }, 4, MayManageBackups, true},
 	restoreFinish:  {func() Command { return new(FinishRestore) }, 4, MayReport, true},
@@ -171,7 +176,7 @@ var kinds = map[string]kind{
 // the quiet ones stand there when they are denied, the end of what takes several, a theft, and those of notes. Acts on an HSM are named by BeginAct.
 func TrailActs() []string {
 	acts := slices.DeleteFunc(sorted(kinds), func(kind string) bool { return kind == kindBeginAct }) // it stands under the act's name
-	return append(append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actRestored), noteActs...)
+	return append(append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actVanished, actRestored), noteActs...)
 }
 
 // permission is what the actor of cmd needs.
@@ -267,6 +272,7 @@ func (s *State) next(index uint64, e *entry) (*State, error) {
 	if c, ok := e.command.(follower); ok {
 		c.after(&next, e.Meta)
 	}
+	next.trackKeys(s, e.command, e.Meta)
 	return &next, nil
 }
 

@@ -17,6 +17,8 @@ type Destruction struct {
 
 	DeletedOn string    `json:"deleted_on,omitempty" since:"3"` // node on which another program has deleted it, which the others follow; empty: people have ordered it
 	DeletedAt time.Time `json:"deleted_at,omitzero" since:"3"`
+
+	EndedBy Ender `json:"ended_by,omitempty" since:"5"` // who has decided it; empty for orders of earlier versions
 }
 
 // Destroyed is what a node says about a key that it is to destroy.
@@ -105,40 +107,25 @@ func (c *DestroyKey) apply(s *State, m Meta) error {
 			d.Key, d.Nodes[node], called = h, Destroyed{}, called || h.Label == c.Label
 		}
 	}
+	v, vanished := s.Vanished[destructionName(c.Slot, c.Key)]
+	if vanished { // so that a copy which appears later is destroyed
+		d.Key, called = v.Key, v.Key.Label == c.Label
+	}
 	switch old, ordered := s.Destruction(c.Slot, c.Key); {
 	case ordered && old.DeletedOn == "":
 		return refuse("destroyed-already", clip(c.Key), c.Slot, by(old.By), old.Time.UTC().Format(time.RFC3339))
-	case len(d.Nodes) == 0:
+	case len(d.Nodes) == 0 && !vanished:
 		return refuse("no-key", clip(c.Key), c.Slot)
 	case !called:
 		return refuse("destroy-another", clip(c.Key), c.Slot, clip(d.Key.Label), clip(c.Label))
 	}
-	return s.destroy(d)
-}
-
-// destroy stores an order, and ends what was to be decided about the key.
-func (s *State) destroy(d Destruction) error {
-	if len(s.Destroyed) >= maxDestroyed {
-		return refuse("destroyed-full", len(s.Destroyed))
-	}
-	fp := d.Key.Fingerprint
-	s.Destroyed = with(s.Destroyed, d.Name(), d)
-	s.forgetCertificates(d.Slot, fp)
-	if _, accepted := s.Acceptance(d.Slot, fp); accepted {
-		s.forgetAccepted(acceptedName(d.Slot, fp))
-	}
-	for _, node := range sorted(s.Keys[d.Slot]) {
-		inv := s.Keys[d.Slot][node]
-		inv.arrived(fp) // nobody needs to decide any more whether it comes back
-		s.Keys = with(s.Keys, d.Slot, with(s.Keys[d.Slot], node, inv))
-	}
-	return nil
+	return s.destroy(enderOf(m.Actor), d)
 }
 
 // turnsUp makes a node that shows a destroyed key destroy it. One that others have deleted stays on nodes that take no part.
 func (s *State) turnsUp(slot, fp, node string) {
 	d, ordered := s.Destruction(slot, fp)
-	if !ordered || d.DeletedOn != "" && !s.Slots[slot].Takes(node) {
+	if !ordered || d.DeletedOn != "" && !s.Slots[slot].Takes(node) || s.restoring(d, node) {
 		return
 	}
 	d.Nodes = with(d.Nodes, node, Destroyed{Problem: d.Nodes[node].Problem})
@@ -174,6 +161,9 @@ func (c *ReportDestroyed) apply(s *State, m Meta) error {
 	}
 	if old, asked := d.Nodes[m.Node]; asked && old.Problem == now.Problem && old.Time.IsZero() == now.Time.IsZero() {
 		return nil
+	}
+	if result == Done && d.Untouched() && s.Protocol() >= ProtocolExpected {
+		s.forgetCertificates(c.Slot, c.Key)
 	}
 	d.Nodes = with(d.Nodes, m.Node, now)
 	s.Destroyed = with(s.Destroyed, d.Name(), d)

@@ -46,6 +46,8 @@ type Gone struct {
 	Loss bool      `json:"loss,omitempty" since:"3"` // it went with most keys of the token, so they follow only once a person says so
 
 	Postponed bool `json:"postponed,omitempty" since:"4"` // the node did not confirm it at Due, so they follow only once a person says so
+
+	Confirmed bool `json:"confirmed,omitempty" since:"5"` // a person has removed it, and knew that it was the last copy
 }
 
 // Held is one key that a node holds.
@@ -157,7 +159,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 			_, ordered := s.Destruction(c.Slot, fp)
 			held.cancelDeletion(fp)
 			if old, was := keys[fp]; was && !ordered && (old.Identified() || !slices.Contains(c.Identified, fp)) {
-				held.miss(old, m)
+				held.miss(Gone{Key: old, At: m.Time, Confirmed: s.removesLastCopy(c.Slot, m.Node, fp)})
 			}
 			delete(keys, fp)
 		}
@@ -217,8 +219,8 @@ func (s *State) shared(slot string, h Held) Held {
 }
 
 // miss remembers a key that is gone. When there is no room, the oldest memory goes.
-func (i *Inventory) miss(h Held, m Meta) {
-	i.Gone = with(i.Gone, h.Fingerprint, Gone{Key: h, At: m.Time})
+func (i *Inventory) miss(g Gone) {
+	i.Gone = with(i.Gone, g.Key.Fingerprint, g)
 	if len(i.Gone) <= maxGone {
 		return
 	}

@@ -21,7 +21,7 @@ const (
 	massLossKeys   = 3
 	massLossWindow = 10 * time.Minute
 
-	// maxFollowed limits the finished orders that are kept for followed deletions, because programs never stop deleting keys.
+	// maxFollowed limits the finished orders that are kept for followed deletions before ProtocolExpected.
 	maxFollowed = 200
 
 	actDeleted   = "key.deleted" // by another program
@@ -120,7 +120,7 @@ func (s *State) isMassLoss(slot, node string, held *Inventory, now time.Time) bo
 		}
 	}
 	for _, d := range s.Destroyed { // with a short delay, others have followed the first of them already
-		if d.Slot == slot && d.DeletedOn == node && now.Sub(d.DeletedAt) < massLossWindow {
+		if d.Slot == slot && d.DeletedOn == node && d.Ender() == EndedByDeletion && now.Sub(d.DeletedAt) < massLossWindow {
 			n++
 		}
 	}
@@ -261,8 +261,10 @@ func (s *State) followDeletion(slot, fp, deletedOn string, m Meta) error {
 			d.Nodes[node] = Destroyed{}
 		}
 	}
-	s.forgetFollowed()
-	if err := s.destroy(d); err != nil {
+	if s.Protocol() < ProtocolExpected {
+		s.forgetFollowed()
+	}
+	if err := s.destroy(EndedByDeletion, d); err != nil {
 		return err
 	}
 	s.record(m, Entry{Act: keyFollow, Object: "slot/" + slot, Result: Done,

@@ -60,6 +60,9 @@ const (
 	// maxDestroyed bounds the keys that are remembered as destroyed everywhere: two slots as planned for.
 	maxDestroyed = 10_000
 
+	// maxVanished bounds the keys that are remembered as vanished: all keys of a full slot.
+	maxVanished = maxKeys
+
 	// maxAccepted bounds the keys that are accepted as staying where they are, likewise.
 	maxAccepted = 10_000
 

@@ -216,6 +216,8 @@ func (s *State) packageFor(id, node string) (Package, error) {
 type RecordReceipt struct {
 	Package string  `json:"package"` // id
 	Receipt Receipt `json:"receipt"` // Node, Time, Brought and At are set by apply
+
+	Back List[string] `json:"back,omitzero" since:"5"` // fingerprints of the destroyed keys in a package from a backup that are on the token again
 }
 
 func (c *RecordReceipt) Kind() string { return "package.receipt" }
@@ -250,6 +252,9 @@ func (c *RecordReceipt) validate() error {
 			return err
 		}
 	}
+	if err := checkRange("number of keys that are back", len(c.Back.Items()), 0, maxPackageKeys); err != nil {
+		return err
+	}
 	return check(checkToken("package id", c.Package), checkText("reason", r.Why, maxText), checkText("what was not kept", r.Unkept, MaxUnkept), checkBlob("receipt", r.Statement, maxStatement))
 }
 
@@ -260,7 +265,9 @@ func (c *RecordReceipt) apply(s *State, m Meta) error {
 	}
 	r := c.Receipt
 	r.Node, r.Time, r.Brought, r.At = m.Node, m.Time, "", ""
+	orders := s.revived(p)
 	p.Receipts = with(p.Receipts, m.Node, r)
 	s.Packages = with(s.Packages, p.ID, p)
+	s.endOrders(orders, c.Back.Items(), m.Node)
 	return nil
 }

@@ -42,6 +42,19 @@ func (s *State) Restorers(open []string) Restorers {
 	return r
 }
 
+// RestoreObstacles returns why the people of s could not restore its accounts, slots and keys, even if all took part.
+func (s *State) RestoreObstacles() (list []string) {
+	if len(s.holders(SecurityOfficer)) == 0 {
+		return []string{"a restore needs the password of a security officer, and none has chosen one"}
+	}
+	for _, b := range s.blockedSteps(slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !s.canHelpRestore(name) })) {
+		if !b.later {
+			list = append(list, b.String())
+		}
+	}
+	return list
+}
+
 func (s *State) isOfficer(name string) bool { return s.Accounts[name].isOfficer() }
 
 // isDecidingRole reports whether the holders of a role enable accounts or approve.
@@ -92,6 +105,7 @@ type restoreStep struct {
 type blockedStep struct {
 	what   string
 	policy Policy // that they cannot satisfy
+	later  bool   // the keys come back without it
 }
 
 func (b blockedStep) String() string {
@@ -178,6 +192,10 @@ func (s *State) blocks(step restoreStep) (blockedStep, bool) {
 		askers, votes = append(askers, Actor{Kind: ByAccount, Name: name}), append(votes, v)
 	}
 	b := blockedStep{what: step.what}
+	switch step.cmd.(type) {
+	case *AddInvite, *ResumeSigningClient:
+		b.later = true
+	}
 	for _, asker := range askers {
 		if Authorize(s, asker, simulatedNode, permission(step.cmd), slotOf(step.cmd)) != nil {
 			continue

@@ -45,6 +45,8 @@ type FoundKey struct {
 
 	Uploaded bool   // the backup that is restored
 	Stored   string // or another one: "destination/file"
+
+	Latest LatestCopy
 }
 
 // Unfinished reports whether the cluster was restored, and the checklist is not finished. Restores by older programs have none.
@@ -74,6 +76,9 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 		k, listed := slot.Keys[f.Fingerprint]
 		if !listed { // it was too new to be reported
 			k.Label = clipTo(f.Label, maxKeyLabel)
+		}
+		if s.Protocol() >= ProtocolExpected {
+			k.Latest = f.Latest
 		}
 		if k.Uploaded, k.Stored = f.Uploaded, clipTo(f.Stored, maxText); slot.Keys == nil {
 			slot.Keys = map[string]LostKey{}
@@ -152,6 +157,7 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 			details = append(details, clipTo("key "+strings.Map(printable, clip(k.Label))+" ("+fp+") of slot/"+c.Slot+": "+c.Reason, maxText))
 		}
 		after.Slots = with(after.Slots, c.Slot, slot)
+		s.forgetVanished(c.Slot, slices.Values(c.Keys))
 	}
 	after.Dismissed = append(slices.Clip(after.Dismissed),
 		Dismissal{Item: c.Item, Slot: c.Slot, Keys: len(c.Keys), Time: m.Time, By: m.Actor.String(), Reason: c.Reason})

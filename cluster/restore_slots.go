@@ -24,6 +24,17 @@ type LostKey struct {
 	Uploaded  bool   `json:"uploaded,omitempty"`  // it is in the backup that was restored
 	Stored    string `json:"stored,omitempty"`    // or in this one, as far as the lost cluster knew: "destination/file"
 	Dismissed bool   `json:"dismissed,omitempty"` // the checklist does not wait for it
+
+	Latest LatestCopy `json:"latest,omitzero" since:"5"`
+}
+
+// A LatestCopy describes a key as it was when its cluster was lost, so that no older backup restores earlier names or certificates.
+type LatestCopy struct {
+	ID       string `json:"id,omitempty"`       // CKA_ID in hexadecimal
+	Node     string `json:"node,omitempty"`     // a node that had it like that
+	Editions string `json:"editions,omitempty"` // its checksums in package catalog
+	Backup   string `json:"backup,omitempty"`   // the ID of a backup that is known to have it like that
+	Outdated bool   `json:"outdated,omitempty"` // the uploaded backup has only an earlier edition
 }
 
 // recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node, and suspends its clients.
@@ -93,6 +104,7 @@ func (s *State) lostSlot(label string) LostSlot {
 // or a removed token. Empty means neither UseCA nor UseOCSP.
 func (s *State) formerUse(label, fp string) string {
 	use := stricterUse(s.lostSlot(label).Keys[fp].Use, s.originUse(label, fp))
+	use = stricterUse(use, s.Vanished[destructionName(label, fp)].Key.Use)
 	for _, p := range s.Packages {
 		if p.Backup != nil && p.Slot == label {
 			use = stricterUse(use, p.Backup.Uses[fp])
@@ -137,9 +149,10 @@ func (s *State) encodeBackup(w *recordWriter) {
 		lost, after.Slots = after.Slots, nil
 		b.After = &after
 	}
-	b.Keys = nil
+	b.Keys, b.Tested = nil, nil
 	w.put(record{Type: "backup", Value: b})
 	putAll(w, "backed-up", s.Backup.Keys)
+	putAll(w, "tested", s.Backup.Tested)
 	for _, label := range sorted(lost) {
 		slot := lost[label]
 		slot.Keys = nil

@@ -88,11 +88,7 @@ func (c *OrderCertificate) apply(s *State, m Meta) error {
 		}
 		inv := s.Keys[c.Slot][node]
 		inv.Orders = with(inv.Orders, c.SHA256, order)
-		size := 0
-		for _, o := range inv.Orders {
-			size += orderOverhead + len(o.DER)
-		}
-		if size > maxOrderBytes {
+		if inv.orderBytes() > maxOrderBytes {
 			return refuse("orders-full", node, c.Slot)
 		}
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
@@ -136,6 +132,14 @@ func (c *ReportOrders) apply(s *State, m Meta) error {
 	return nil
 }
 
+// orderBytes returns the size of the orders that wait for a node.
+func (i Inventory) orderBytes() (size int) {
+	for _, o := range i.Orders {
+		size += orderOverhead + len(o.DER)
+	}
+	return size
+}
+
 // AbandonKey orders every node to destroy a key whose creation has failed, so that a copy on its way does not survive. It needs no
 // right to destroy keys: it is only for one that has first appeared on the sending node during the act.
 type AbandonKey struct {
@@ -158,7 +162,7 @@ func (c *AbandonKey) apply(s *State, m Meta) error {
 	}
 	first, has := s.Keys[c.Slot][m.Node].Keys[c.Key]
 	isNew := has && !first.Since.Before(act.Started) && m.Time.Sub(act.Started) < abandonWithin
-	d := Destruction{Slot: c.Slot, Key: first, Time: m.Time, By: act.Actor.String(), Reason: "its creation was not completed", Nodes: map[string]Destroyed{}}
+	d := Destruction{Slot: c.Slot, Key: first, Time: m.Time, By: act.Actor.String(), Reason: abandonedReason, Nodes: map[string]Destroyed{}}
 	for node, inv := range s.Keys[c.Slot] {
 		if h, has := inv.Keys[c.Key]; has {
 			d.Nodes[node], isNew = Destroyed{}, isNew && !h.Since.Before(first.Since)
@@ -170,7 +174,7 @@ func (c *AbandonKey) apply(s *State, m Meta) error {
 	if err := s.checkMasterUnused(c.Key); err != nil {
 		return err
 	}
-	return s.destroy(d)
+	return s.destroy(EndedByFailure, d)
 }
 
 // Claimed reports whether a running act in a slot holds any of the claims. See BeginAct.Claims.

@@ -14,7 +14,7 @@ var usesOf = map[string]func(kind string) []string{
 	certificateImport:  UsesOfKey,
 	syncBuild:          UsesOfKey,
 	syncRelease:        UsesOfKey,
-	"sync.import":      UsesOfKey,
+	syncImport:         UsesOfKey,
 	"package.record":   UsesOfKey,
 	keysRestore:        UsesOfKey,
 	backupRestore:      UsesOfKey,
@@ -25,6 +25,7 @@ const (
 	keyImport          = "key.import"
 	certificateImport  = "certificate.import"
 	certificateRequest = "certificate.request"
+	syncImport         = "sync.import"
 	escrowCreate       = "escrow.create"
 )
 
@@ -42,7 +43,7 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 	if begins && act.Act == escrowCreate {
 		return slot.Refuses(a, UseEscrow)
 	}
-	if takes == nil || !there || slot.Partition.Version == 0 || a.Kind == ByNode {
+	if takes == nil || !there || slot.Partition.Version == 0 || a.Kind == ByNode || s.returnsKeys(cmd) {
 		return nil
 	}
 	kinds := s.kindsIn(cmd)
@@ -59,6 +60,28 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 		}
 	}
 	return nil
+}
+
+// returnsKeys reports whether a command only brings back keys that its slot is expected to have. Uses do not limit the keys that
+// other programs put into a slot, so they must not keep these from being restored.
+func (s *State) returnsKeys(cmd Command) bool {
+	var keys []string
+	switch c := cmd.(type) {
+	case *RecordPackage:
+		if c.Package.Backup != nil {
+			keys = c.Package.Keys
+		}
+	case *BeginAct:
+		if p := s.Packages[c.Package]; c.Act == syncImport {
+			return p.Backup != nil && p.Slot == c.Slot // it was checked when it was recorded
+		}
+		for _, k := range c.Keys.Items() {
+			if c.Act == backupRestore {
+				keys = append(keys, k.Fingerprint)
+			}
+		}
+	}
+	return len(keys) > 0 && !slices.ContainsFunc(keys, func(fp string) bool { return !s.expects(slotOf(cmd), fp) })
 }
 
 // changesKind reports whether a certificate changes the kind of a key. That counts as creating such a key.

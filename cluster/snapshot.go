@@ -178,6 +178,7 @@ func (s *State) encodeLost(w *recordWriter) {
 		putAll(w, "destroyed", nodes)
 	}
 	putAll(w, "accepted", s.Accepted)
+	putAll(w, "vanished", s.Vanished)
 }
 
 // decodeState reads what encode wrote. It takes at most maxSnapshot bytes, and nothing that it does not
@@ -272,6 +273,10 @@ func (r *reader) record(n int, line []byte) error {
 		return add((*[]CertificateRecord)(&s.Certificates), raw.Value, nil)
 	case "accepted":
 		return set(&s.Accepted, raw.Key, raw.Value)
+	case "vanished":
+		return set(&s.Vanished, raw.Key, raw.Value)
+	case "tested":
+		return set(&s.Backup.Tested, raw.Key, raw.Value)
 	case "signer":
 		return set(&s.Signers, raw.Key, raw.Value)
 	case "settings":

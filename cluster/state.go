@@ -37,6 +37,8 @@ type State struct {
 
 	Destroyed map[string]Destruction `json:"destroyed"` // by Destruction.Name: keys that are destroyed everywhere by order
 
+	Vanished map[string]Vanished `json:"vanished,omitempty" since:"5"` // by fingerprint and slot: keys that are gone without a decision
+
 	Removed map[string]Slot `json:"removed,omitempty" since:"4"` // by Slot.ID: slots that have lost their last token
 
 	Backup Backup `json:"backup,omitzero" since:"3"`

@@ -1,0 +1,332 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A key that a node has listed is expected until somebody ends it. So each such key is on a token, or has a Destruction, or is in
+// State.Vanished. The only other ends are a person's removal of its last copy, or of the slot from the last node that has it.
+
+// ProtocolExpected is the first protocol that records vanished keys, who has ended a key, and which keys drills have tested.
+const ProtocolExpected = 5
+
+const (
+	actVanished     = "key.vanished"
+	keysConfirmLoss = "keys.confirm-loss"
+
+	// maxVanishedEntries limits the keys that get an audit entry of their own when many vanish at once.
+	maxVanishedEntries = 20
+)
+
+// A Vanished is a key whose last copy is gone although nobody has decided that.
+type Vanished struct {
+	Slot   string    `json:"slot"`
+	Key    Held      `json:"key"`             // the key as it was
+	Time   time.Time `json:"time"`            // when the cluster learned of it
+	Node   string    `json:"node"`            // the node that had the last copy
+	Cause  string    `json:"cause"`           // VanishedDeleted, VanishedWithNode or VanishedWithToken
+	Backup StoredAt  `json:"backup,omitzero"` // its newest backup at that time
+}
+
+// Causes of a Vanished.
+const (
+	VanishedDeleted   = "deleted"        // it is no longer on its token
+	VanishedWithNode  = "node-removed"   // its node is no longer a member
+	VanishedWithToken = "token-replaced" // its node has another token in the slot
+)
+
+// Words completes a sentence whose subject is the key.
+func (v Vanished) Words() string {
+	switch v.Cause {
+	case VanishedWithNode:
+		return "was only on " + v.Node + ", which was removed from the cluster"
+	case VanishedWithToken:
+		return "was only on the token that " + v.Node + " no longer has"
+	}
+	return "has disappeared from its last token, on " + v.Node
+}
+
+// VanishedKey returns the record of a key that has vanished. While the slot's policy is about to follow the key's deletion, it
+// reports false: that policy is a decision.
+func (s *State) VanishedKey(slot, fp string) (Vanished, bool) {
+	if len(s.Vanished) == 0 { // fast path: this is called for every key
+		return Vanished{}, false
+	}
+	v, found := s.Vanished[destructionName(slot, fp)]
+	return v, found && !s.aboutToFollow(slot, fp)
+}
+
+// VanishedKeys returns the keys that VanishedKey reports, by slot and label.
+func (s *State) VanishedKeys() []Vanished {
+	list := slices.DeleteFunc(slices.Collect(maps.Values(s.Vanished)), func(v Vanished) bool { return s.aboutToFollow(v.Slot, v.Key.Fingerprint) })
+	slices.SortFunc(list, func(a, b Vanished) int {
+		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key.Label, b.Key.Label), cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint))
+	})
+	return list
+}
+
+func (s *State) aboutToFollow(slot, fp string) bool {
+	for _, inv := range s.Keys[slot] {
+		if g := inv.Gone[fp]; !g.Due.IsZero() && !g.Loss && !g.Postponed {
+			return true
+		}
+	}
+	return false
+}
+
+// AbsentKey returns the last record of a key that has vanished, is destroyed, or was removed from its last token.
+func (s *State) AbsentKey(slot, fp string) (Held, bool) {
+	if d, ordered := s.Destruction(slot, fp); ordered {
+		return d.Key, true
+	}
+	if v, found := s.Vanished[destructionName(slot, fp)]; found {
+		return v.Key, true
+	}
+	_, g := s.lastGone(slot, fp)
+	return g.Key, g.Key.Fingerprint != "" && !s.listsKey(slot, fp)
+}
+
+// AbsentKeys returns the keys of a slot that AbsentKey finds, by fingerprint.
+func (s *State) AbsentKeys(slot string) map[string]Held {
+	keys := map[string]Held{}
+	for _, inv := range s.Keys[slot] {
+		for fp := range inv.Gone {
+			if h, absent := s.AbsentKey(slot, fp); absent {
+				keys[fp] = h
+			}
+		}
+	}
+	for _, v := range s.Vanished {
+		if v.Slot == slot {
+			keys[v.Key.Fingerprint] = v.Key
+		}
+	}
+	for _, d := range s.Destroyed {
+		if d.Slot == slot {
+			keys[d.Key.Fingerprint] = d.Key
+		}
+	}
+	return keys
+}
+
+// lastGone returns the latest removal of a key from a token.
+func (s *State) lastGone(slot, fp string) (node string, last Gone) {
+	for name, inv := range s.Keys[slot] {
+		if g, gone := inv.Gone[fp]; gone && (node == "" || cmp.Or(g.At.Compare(last.At), cmp.Compare(name, node)) > 0) {
+			node, last = name, g
+		}
+	}
+	return node, last
+}
+
+// expects reports whether a key should be in a slot, and is not: it has vanished, or is not restored yet.
+func (s *State) expects(slot, fp string) bool {
+	_, vanished := s.Vanished[destructionName(slot, fp)]
+	_, lost := s.lostSlot(slot).Keys[fp]
+	_, ordered := s.Destruction(slot, fp)
+	return s.Protocol() >= ProtocolExpected && (vanished || lost && !ordered && !s.knowsKey(slot, fp))
+}
+
+// trackKeys records the keys that a command has taken from their last token, and forgets those that are back. It compares the
+// states, so that it also covers commands that remove nodes or tokens indirectly.
+func (s *State) trackKeys(before *State, cmd Command, m Meta) {
+	var gone []Vanished
+	report, reports := cmd.(*ReportKeys)
+	_, upgrades := cmd.(*SetNode)
+	switch {
+	case before.Protocol() < ProtocolExpected:
+		if upgrades && s.Protocol() >= ProtocolExpected { // not when the last older node is removed: it applies that, too
+			gone = s.goneEarlier()
+		}
+	case reports:
+		gone = before.reportedGone(report, m.Node)
+		s.forgetVanished(report.Slot, func(yield func(string) bool) {
+			for _, h := range report.Put {
+				if s.listsKey(report.Slot, h.Fingerprint) && !yield(h.Fingerprint) {
+					return
+				}
+			}
+		})
+	case reflect.ValueOf(before.Keys).Pointer() != reflect.ValueOf(s.Keys).Pointer():
+		gone = s.goneWithTokens(before)
+	}
+	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(v.Slot, v.Key) }), m)
+}
+
+// reportedGone returns the keys that a node's report removes.
+func (s *State) reportedGone(r *ReportKeys, node string) (gone []Vanished) {
+	for _, fp := range r.Remove {
+		if h, had := s.Keys[r.Slot][node].Keys[fp]; had && (h.Identified() || !slices.Contains(r.Identified, fp)) {
+			gone = append(gone, Vanished{Slot: r.Slot, Key: h, Node: node, Cause: VanishedDeleted})
+		}
+	}
+	return gone
+}
+
+// goneWithTokens returns the keys of the tokens that have left, except where a person has removed the slot from a node.
+func (s *State) goneWithTokens(before *State) (gone []Vanished) {
+	for _, slot := range sorted(before.Keys) {
+		for _, node := range sorted(before.Keys[slot]) {
+			_, member := s.Nodes[node]
+			_, seated := s.Slots[slot].Seats[node]
+			if len(s.Keys[slot][node].Keys) > 0 || member && !seated {
+				continue
+			}
+			cause := VanishedWithNode
+			if member {
+				cause = VanishedWithToken
+			}
+			for _, fp := range sorted(before.Keys[slot][node].Keys) {
+				gone = append(gone, Vanished{Slot: slot, Key: before.Keys[slot][node].Keys[fp], Node: node, Cause: cause})
+			}
+		}
+	}
+	return gone
+}
+
+// goneEarlier returns the keys that were removed from tokens before ProtocolExpected.
+func (s *State) goneEarlier() (gone []Vanished) {
+	for _, slot := range sorted(s.Keys) {
+		for _, node := range sorted(s.Keys[slot]) {
+			for _, fp := range sorted(s.Keys[slot][node].Gone) {
+				if last, g := s.lastGone(slot, fp); last == node {
+					gone = append(gone, Vanished{Slot: slot, Key: g.Key, Node: node, Cause: VanishedDeleted})
+				}
+			}
+		}
+	}
+	return gone
+}
+
+// accountsFor reports whether a key is on a token, or somebody has ended it.
+func (s *State) accountsFor(slot string, h Held) bool {
+	fp := h.Fingerprint
+	for _, inv := range s.Keys[slot] {
+		g := inv.Gone[fp]
+		if _, has := inv.Keys[fp]; has || g.Confirmed && !g.At.Before(h.Since) { // not if it has come back since
+			return true
+		}
+	}
+	_, ordered := s.Destruction(slot, fp)
+	return ordered
+}
+
+// removesLastCopy reports whether a person is removing a key from a node's token, and knows that it is the last copy.
+func (s *State) removesLastCopy(slot, node, fp string) bool {
+	for _, act := range s.Acts {
+		if act.Ends == fp && act.Node == node && act.Object == "slot/"+slot {
+			return true
+		}
+	}
+	return false
+}
+
+// recordVanished adds keys to State.Vanished and to the audit log. It cannot refuse, because they are already gone. If the list is
+// full, only keys with a purpose are added, up to a second limit.
+func (s *State) recordVanished(before *State, keys []Vanished, m Meta) {
+	if len(keys) == 0 {
+		return
+	}
+	all, told := map[string]Vanished{}, map[string]int{}
+	maps.Copy(all, s.Vanished)
+	for _, v := range keys {
+		fp := v.Key.Fingerprint
+		if _, known := all[destructionName(v.Slot, fp)]; known {
+			continue
+		}
+		v.Time, v.Backup = m.Time, before.newestBackupOf(v.Slot, fp)
+		if len(all) < maxVanished || v.Key.Use != "" && len(all) < 2*maxVanished {
+			all[destructionName(v.Slot, fp)] = v
+		}
+		if s.aboutToFollow(v.Slot, fp) { // recordDeletions has an entry for it
+			continue
+		}
+		if told[v.Slot]++; told[v.Slot] <= maxVanishedEntries {
+			s.record(m, Entry{Act: actVanished, Object: "slot/" + v.Slot, Result: Done,
+				Detail: fmt.Sprintf("key %s (%s), last on node/%s: %s", strings.Map(printable, clip(v.Key.Label)), fp, v.Node, v.Cause)})
+		}
+	}
+	for _, slot := range sorted(told) {
+		if more := told[slot] - maxVanishedEntries; more > 0 {
+			s.record(m, Entry{Act: actVanished, Object: "slot/" + slot, Result: Done, Detail: plural(more, "more key")})
+		}
+	}
+	s.Vanished = orNil(all)
+}
+
+// forgetVanished removes keys from State.Vanished.
+func (s *State) forgetVanished(slot string, fingerprints iter.Seq[string]) {
+	if len(s.Vanished) == 0 {
+		return
+	}
+	var rest map[string]Vanished
+	for fp := range fingerprints {
+		if _, found := s.Vanished[destructionName(slot, fp)]; found {
+			if rest == nil {
+				rest = maps.Clone(s.Vanished)
+			}
+			delete(rest, destructionName(slot, fp))
+		}
+	}
+	if rest != nil {
+		s.Vanished = orNil(rest)
+	}
+}
+
+// MaxConfirmedKeys limits the keys in one ConfirmLoss, so that it fits a request for approval.
+const MaxConfirmedKeys = 500
+
+// ConfirmLoss is a person's decision that vanished keys are gone for good. Their backups may then be deleted.
+type ConfirmLoss struct {
+	Slot   string   `json:"slot"`
+	Keys   []string `json:"keys"` // fingerprints
+	Reason string   `json:"reason"`
+}
+
+func (c *ConfirmLoss) slot() string { return c.Slot }
+func (c *ConfirmLoss) Kind() string { return keysConfirmLoss }
+
+func (c *ConfirmLoss) describe() (string, string) {
+	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+", "+strings.Join(c.Keys[:min(len(c.Keys), 2)], " ")+": "+c.Reason, maxText-10)
+}
+
+func (c *ConfirmLoss) validate() error {
+	if strings.TrimSpace(c.Reason) == "" {
+		return errorf(Invalid, "a reason is needed for the audit log")
+	}
+	return check(checkLabel(c.Slot), checkFingerprints(c.Keys), checkRange("number of keys", len(c.Keys), 1, MaxConfirmedKeys),
+		checkText("reason", c.Reason, maxReason))
+}
+
+// allowed refuses programs, and master escrow keys that copies in escrow need.
+func (c *ConfirmLoss) allowed(s *State, m Meta) error {
+	if m.Actor.Kind == ByNode {
+		return refuse("deletion-by-node")
+	}
+	for _, fp := range c.Keys {
+		if err := s.checkMasterUnused(fp); err != nil {
+			return err
+		}
+	}
+	return m.Actor.InPerson()
+}
+
+func (c *ConfirmLoss) apply(s *State, m Meta) error {
+	var orders []Destruction
+	for _, fp := range c.Keys {
+		v, found := s.VanishedKey(c.Slot, fp)
+		if !found {
+			return refuse("not-vanished", clip(fp), c.Slot)
+		}
+		orders = append(orders, Destruction{Slot: c.Slot, Key: v.Key, Time: m.Time, By: m.Actor.String(), Reason: c.Reason,
+			DeletedOn: v.Node, DeletedAt: v.Time})
+	}
+	return s.destroy(EndedByLoss, orders...)
+}
