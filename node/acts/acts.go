@@ -41,6 +41,8 @@ type Act struct {
 	Escrow string         // fingerprint of the master escrow key for which it wraps a key
 
 	Renamed cluster.KeyNames // the new names of a key
+	Last    bool             // see cluster.BeginAct
+	Package string           // likewise
 
 	Unabridged bool   // approvers must be able to read all of Detail, and the audit log gets more than one line of it
 	Outcome    string // the detail of the success record; unlike Detail, approvals do not cover it
@@ -75,7 +77,7 @@ func (a *Recorder) AskFor(ctx context.Context, actor cluster.Actor, begin *clust
 // Begin returns the first record of an act.
 func (a Act) Begin(id string) *cluster.BeginAct {
 	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(),
-		Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed}
+		Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed, Last: a.Last, Package: a.Package}
 	if a.Key.Fingerprint != "" {
 		begin.Keys = cluster.ListOf(a.Key)
 	}

@@ -123,8 +123,9 @@ type CardsView struct {
 // A CardView is a smart card that is registered for backups.
 type CardView struct {
 	Holder string    `json:"holder"`
-	Check  string    `json:"check"` // a check value that distinguishes it from other cards
-	Used   bool      `json:"used"`  // it opens the keys in backups
+	Check  string    `json:"check"`          // a check value that distinguishes it from other cards
+	Used   bool      `json:"used"`           // it opens the keys in backups
+	Lost   bool      `json:"lost,omitempty"` // it was reported lost
 	Added  time.Time `json:"added"`
 	By     string    `json:"by"`
 }
@@ -140,13 +141,23 @@ func (v CardsView) People() int {
 	return len(people)
 }
 
+// Holders returns the people with a card that opens the keys in backups and is not lost.
+func (v CardsView) Holders() (names []string) {
+	for _, c := range v.Cards {
+		if c.Used && !c.Lost && !slices.Contains(names, c.Holder) {
+			names = append(names, c.Holder)
+		}
+	}
+	return names
+}
+
 func cardsView(c cluster.BackupCards) CardsView {
 	v := CardsView{Need: c.Need, Set: c.Set, By: c.By, Cards: []CardView{}}
 	if lock, err := ReadLock(c.Lock); err == nil {
 		v.Check = card.Check(lock.Public)
 	}
 	for _, k := range c.Known {
-		v.Cards = append(v.Cards, CardView{k.Holder, k.Check(), k.Share > 0, k.Added, k.By})
+		v.Cards = append(v.Cards, CardView{Holder: k.Holder, Check: k.Check(), Used: k.Share > 0, Lost: k.Lost, Added: k.Added, By: k.By})
 	}
 	return v
 }

@@ -22,6 +22,7 @@ func (b *Backups) Runs() []cluster.BackupRun {
 	for _, t := range b.active() {
 		r, newest := t.run, verified.At(t.Name).Newest(s)
 		r.Opens, r.Guards, r.Codes = newest.Opens, newest.Guards, newest.Codes
+		r.Newest = cluster.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
 		runs = append(runs, r)
 	}
 	return runs

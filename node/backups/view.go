@@ -34,17 +34,53 @@ type Coverage struct {
 	Elsewhere bool                   `json:"survives"`            // it is complete with the backups on other machines alone
 	Restoring bool                   `json:"restoring,omitempty"` // keys of a lost cluster are not restored yet; the other fields do not count them
 	Count     map[catalog.Status]int `json:"keys"`                // the number of keys, by status
-	Files     []catalog.Needed       `json:"files"`               // the backups that are needed to restore the keys
+	Files     []catalog.Needed       `json:"files"`               // the backups that a restore needs, in this order
+
+	People  *cluster.Restorers `json:"people,omitempty"` // who has to take part in a restore
+	Drilled catalog.Drilled    `json:"drilled"`          // what drills have shown of the keys
 }
 
 // Drilled returns the last drill that has passed with the current recovery code and cards, or nil.
 func (v View) Drilled() *cluster.Drill {
 	for i, d := range v.Drills {
-		if d.Passed() && (d.Opens == v.Opens || d.Opens == "" && d.Time.After(v.Changed())) {
+		if d.Passed() && !d.Partial && v.IsCurrent(d) {
 			return &v.Drills[i]
 		}
 	}
 	return nil
+}
+
+// IsCurrent reports whether a drill has used the current recovery code and cards.
+func (v View) IsCurrent(d cluster.Drill) bool {
+	return d.Opens == v.Opens || d.Opens == "" && d.Time.After(v.Changed())
+}
+
+// WithPeople returns the view with the people whom a restore needs. Finding them simulates many restores.
+func (v View) WithPeople(s *cluster.State) View {
+	if v.Code != nil {
+		people := s.Restorers(nil)
+		v.Coverage.People = &people
+	}
+	return v
+}
+
+// ForDrill returns up to limit backups, the best for a drill first: the last one of a node that has keys which a restore needs.
+func (v View) ForDrill(list []Stored, limit int) []Stored {
+	rank := func(f Stored) int {
+		needed := slices.ContainsFunc(v.Coverage.Files, func(n catalog.Needed) bool { return n.File.File == f.File && n.Keys > 0 })
+		switch {
+		case f.NoKeys:
+			return 3
+		case !v.IsLast(f): // this does not depend on a clock
+			return 2
+		case !needed:
+			return 1
+		}
+		return 0
+	}
+	list = Newest(list, len(list))
+	slices.SortStableFunc(list, func(a, b Stored) int { return rank(a) - rank(b) })
+	return list[:min(len(list), limit)]
 }
 
 // Changed returns when the recovery code or the cards were last set.
@@ -99,6 +135,7 @@ func OverviewWith(s *cluster.State, c catalog.Coverage, now time.Time) View {
 	v.Drills = append([]cluster.Drill{}, s.Backup.Drills...)
 	slices.Reverse(v.Drills)
 	v.Cards = cardsView(s.Backup.Cards)
+	v.Coverage.Drilled = catalog.DrilledKeys(s, c.Keys, v.Changed(), now)
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := NodeView{Node: name, Runs: s.Backup.Runs[name], Next: Scheduled(s.Backup.Plan, name, now).Add(Every(s.Backup.Plan))}
 		if n.Runs == nil {

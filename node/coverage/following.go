@@ -87,5 +87,8 @@ func orderedBy(d cluster.Destruction) string {
 	if d.DeletedOn == "" {
 		return fmt.Sprintf("%s ordered at %s that it is destroyed everywhere", d.By, formatTime(d.Time))
 	}
+	if d.Ender() == cluster.EndedByLoss {
+		return fmt.Sprintf("%s confirmed its loss at %s", d.By, formatTime(d.Time))
+	}
 	return fmt.Sprintf("another program deleted it on %s at %s, and the other nodes followed at %s", d.DeletedOn, formatTime(d.DeletedAt), formatTime(d.Time))
 }

@@ -119,15 +119,20 @@ func Describe(c hsm.Certificate, key hsm.Key) KeyCert {
 	return d
 }
 
+// HasName reports whether name is the label of a key, its ID, or at least 8 characters of the beginning of its fingerprint.
+func HasName(h cluster.Held, name string) bool {
+	low := strings.ToLower(name)
+	return h.Label == name || h.ID == low || h.Fingerprint == low || len(low) >= 8 && strings.HasPrefix(h.Fingerprint, low)
+}
+
 func FindKey(s *cluster.State, slot, name string) (string, error) {
 	if _, ok := s.Slots[slot]; !ok {
 		return "", refuse(cluster.NotFound, "there is no slot %q", slot)
 	}
-	low := strings.ToLower(name)
 	found := map[string]cluster.Held{}
 	for _, inv := range s.Keys[slot] {
 		for fp, h := range inv.Keys {
-			if h.Label == name || h.ID == low || fp == low || len(low) >= 8 && strings.HasPrefix(fp, low) {
+			if HasName(h, name) {
 				found[fp] = h
 			}
 		}

@@ -55,6 +55,14 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 	return strings.Join(parts, " ")
 }
 
+// Undestroyable reports whether a copy of a key has CKA_DESTROYABLE set to false.
+func Undestroyable(h cluster.Held) bool {
+	return slices.ContainsFunc(strings.Fields(h.Traits), func(trait string) bool {
+		bits, _ := strconv.ParseUint(trait[1:], 16, 8)
+		return trait[0] == 'r' && hsm.Rules(bits)&hsm.NotDestroyable != 0
+	})
+}
+
 // publicNames returns the ID and label of the public key object, if they differ from the key's.
 func publicNames(k hsm.Key) []byte {
 	p := k.PublicStored

@@ -143,3 +143,27 @@ func Summary(id string, by cluster.Actor, d syncpkg.Drill) cluster.Drill {
 	}
 	return s
 }
+
+// Reports returns the commands that record the result of each key. A drill counts only if the current recovery code and cards have opened it.
+func Reports(d syncpkg.Drill, s *cluster.State, opens string) (reports []cluster.Command) {
+	if s.Protocol() < cluster.ProtocolExpected || opens != catalog.Opens(s) {
+		return nil
+	}
+	type group struct{ slot, result string }
+	open := map[group]*cluster.ReportTested{}
+	for _, k := range d.Keys {
+		g := group{k.Slot, cluster.TestFailed}
+		switch k.Result {
+		case syncpkg.Proved, syncpkg.Unknown:
+			g.result = cluster.TestVerified
+		case syncpkg.Missing:
+			g.result = cluster.TestMissing
+		}
+		if r := open[g]; r == nil || len(r.Keys) == cluster.MaxTestedKeys {
+			open[g] = &cluster.ReportTested{Slot: g.slot, Opens: opens, Result: g.result}
+			reports = append(reports, open[g])
+		}
+		open[g].Keys = append(open[g].Keys, k.Fingerprint)
+	}
+	return reports
+}

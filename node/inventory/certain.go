@@ -34,6 +34,25 @@ func checkDestroyable(s *cluster.State, slot, fp string) error {
 	return doubt
 }
 
+// checkUnprotected refuses an order to destroy a key with CKA_DESTROYABLE=false. A person may still give it if some copies lack that
+// protection, since the key may have leaked.
+func checkUnprotected(s *cluster.State, actor cluster.Actor, slot, fp string) error {
+	var protected []string
+	others := false
+	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
+		if h, has := s.Keys[slot][node].Keys[fp]; has && coverage.Undestroyable(h) {
+			protected = append(protected, node)
+		} else if has {
+			others = true
+		}
+	}
+	if len(protected) == 0 || others && actor.Kind != cluster.ByClient {
+		return nil
+	}
+	return acts.Refusing(&cluster.Error{Code: cluster.Conflict, Message: fmt.Sprintf("nothing is destroyed, because the key has CKA_DESTROYABLE=false on %s: "+
+		"delete it with the tools of the HSM, or revoke its certificates and replace it", coverage.ListOf(protected))})
+}
+
 // checkChangeable refuses to change a key whose identity is in doubt. On its own token, names are enough to identify it.
 func checkChangeable(h cluster.Held, node string) error {
 	if d, _ := coverage.DoubtOf(h); d.Code != 0 && d.Code != hsm.DoubtNames {

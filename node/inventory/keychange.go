@@ -65,6 +65,7 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	}
 	rename := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
 		Renamed: cluster.KeyNames{Label: n.Label, ID: n.ID},
+		Last:    !h.Identified(), // it is listed by its names
 		Detail:  fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
 	return k.changeOne(ctx, slot, rename, fingerprint, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		if len(keys) > 1 {
@@ -104,7 +105,7 @@ func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, finger
 		remove.Detail += " and node/" + other
 	}
 	if len(others) == 0 {
-		remove.Detail += ", the last copy"
+		remove.Detail, remove.Last = remove.Detail+", the last copy", true
 	}
 	done, err := k.removing(slot)
 	if err != nil {
@@ -139,6 +140,11 @@ func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerp
 				err = acts.Refusing(err)
 			}
 		}
+		if err == nil { // within the act, so that the cluster knows who has removed a last copy
+			if err := k.Look(ctx, slot); err != nil {
+				k.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
+			}
+		}
 		return changed, err
 	})
 	if err != nil {
@@ -147,9 +153,6 @@ func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerp
 	c, found := results[fingerprint]
 	if !found {
 		return acts.Refuse("the key is no longer on the token of %s", k.h.Name())
-	}
-	if err := k.Look(ctx, slot); err != nil {
-		k.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
 	}
 	if c.Left != nil {
 		return fmt.Errorf("the key was removed, but its public key or certificates are still there: %w", c.Left)
@@ -217,6 +220,9 @@ func (n NewNames) check() ([]byte, error) {
 // Destroy orders every node to destroy a key. It is named by its fingerprint, and by its label as the author saw it.
 func (k *Keys) Destroy(ctx context.Context, actor cluster.Actor, slot, fingerprint, label, reason string) error {
 	if err := checkDestroyable(k.h.State(), slot, fingerprint); err != nil {
+		return err
+	}
+	if err := checkUnprotected(k.h.State(), actor, slot, fingerprint); err != nil {
 		return err
 	}
 	_, err := k.h.Cluster.Apply(ctx, &cluster.DestroyKey{Slot: slot, Key: fingerprint, Label: label, Reason: strings.TrimSpace(reason)}, actor)

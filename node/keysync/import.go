@@ -70,7 +70,11 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 	detail := fmt.Sprintf("package %s from %s, %s", s.Header.ID, s.Header.Source, acts.Plural(s.Header.Keys, "key"))
 	begin := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail}
 	if actor.Kind != cluster.ByNode {
-		begin.Kinds = keyforms.Kinds(y.h.State(), slot, pkg.Content.Keys)
+		state := y.h.State()
+		begin.Kinds = keyforms.Kinds(state, slot, pkg.Content.Keys)
+		if state.Packages[s.Header.ID].Backup != nil && state.Protocol() >= cluster.ProtocolExpected {
+			begin.Package = s.Header.ID
+		}
 		if err := y.h.State().CheckUses(begin.Begin(""), actor); err != nil { // fail before the job starts
 			return nil, err
 		}
@@ -215,7 +219,7 @@ func (r *importRun) importKeys(ctx context.Context) error {
 			continue
 		}
 		action, why := ActionFor(k, objects, beside)
-		if _, ordered := r.y.h.State().Destruction(r.slot, fp); ordered && action != ActionSkip {
+		if d, ordered := r.y.h.State().Destruction(r.slot, fp); ordered && action != ActionSkip && !r.y.h.State().Packages[r.pkg.Head.Header.ID].Revives(d) {
 			r.results[fp] = Result(k, syncpkg.Failed, nil, errors.New(coverage.ObstacleWords(coverage.ObstacleDestroyed)))
 			r.pr.Say("key %q is not imported: %s", keyforms.Label(k), coverage.ObstacleWords(coverage.ObstacleDestroyed))
 			continue

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -29,7 +30,8 @@ type storedReceipt struct {
 	Package string
 	JWS     string
 	Receipt cluster.Receipt
-	Sent    bool // the cluster has it
+	Sent    bool     // the cluster has it
+	Back    []string `json:",omitempty"` // see cluster.RecordReceipt
 }
 
 // maxReplicated bounds the receipts that are replicated in full. Others fetch longer ones from the node that stores them.
@@ -57,6 +59,13 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 	}
 	kept := storedReceipt{Package: h.ID, JWS: jws, Receipt: summarizeReceipt(receipt)}
 	kept.Receipt.Unkept = rep.Unkept
+	if b := y.h.State().Packages[h.ID].Backup; b != nil {
+		for _, k := range rep.Keys {
+			if (k.Result == syncpkg.Imported || k.Result == syncpkg.AlreadyThere) && slices.Contains(b.Destroyed, k.Fingerprint) {
+				kept.Back = append(kept.Back, k.Fingerprint)
+			}
+		}
+	}
 	if fitsReplicated(jws, y.h.State().Packages[h.ID]) {
 		kept.Receipt.Statement = jws
 	}
@@ -76,9 +85,10 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 }
 
 func (y *Receipts) recordReceipt(ctx context.Context, k storedReceipt) error {
-	told := k.Receipt
-	y.h.State().Spare(&told)
-	_, err := y.h.Cluster.Apply(ctx, &cluster.RecordReceipt{Package: k.Package, Receipt: told}, y.h.Self())
+	told := &cluster.RecordReceipt{Package: k.Package, Receipt: k.Receipt, Back: cluster.ListOf(k.Back...)}
+	y.h.State().Spare(told)
+	y.h.State().Spare(&told.Receipt)
+	_, err := y.h.Cluster.Apply(ctx, told, y.h.Self())
 	if err != nil && !errors.Is(err, cluster.NotFound) { // not found: the record of the package was forgotten
 		y.allRecorded.Store(false)
 		return err

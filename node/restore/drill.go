@@ -78,6 +78,9 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 		Detail: fmt.Sprintf("%s in the backup that node %s created at %s", acts.Plural(total, "key"), m.Node, m.Created.UTC().Format(time.RFC3339))}
 	act.Detail += rs.disclosure(b, b.packages...)
 	d := preparedDrill{id: id, actor: actor, act: act, backup: b, inSlot: inSlot, recorded: recorded, total: total}
+	omitted := func(slot string) bool { return len(slots) > 0 && !slices.Contains(slots, slot) }
+	d.partial = slices.ContainsFunc(m.Parts, func(p backup.Part) bool { return p.Kind == backup.KindKeys && omitted(p.Slot) }) ||
+		slices.ContainsFunc(m.LeftOut, func(l backup.LeftOut) bool { return omitted(l.Slot) })
 	if m.Level == backup.LevelCards {
 		waits, err := rs.askDrillCards(ctx, d, code)
 		return nil, waits, err
@@ -104,6 +107,7 @@ type preparedDrill struct {
 	inSlot   map[string]bool // slots whose keys are opened in their own token
 	recorded drills.Recorded
 	total    int
+	partial  bool
 }
 
 // startDrill starts a drill. open opens the backup key, and done closes it.
@@ -115,7 +119,8 @@ func (rs *Restores) startDrill(d preparedDrill, open func(context.Context) (*hsm
 			if err != nil {
 				return err
 			}
-			r := drillRun{rs: rs, backup: d.backup, inSlot: d.inSlot, list: drills.NewList(d.backup.file.Manifest, d.recorded), pr: pr, total: d.total}
+			r := drillRun{rs: rs, backup: d.backup, inSlot: d.inSlot, list: drills.NewList(d.backup.file.Manifest, d.recorded), pr: pr,
+				total: d.total, partial: d.partial}
 			if err := r.keys(ctx, opening); err != nil {
 				return err
 			}
@@ -243,6 +248,7 @@ type drillRun struct {
 	pr     *acts.Progress
 
 	done, total int
+	partial     bool // see cluster.Drill
 }
 
 // keys opens and verifies each key of the backup.
@@ -348,17 +354,21 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 		h.Log.Warn("old results of drills cannot be removed", "error", err)
 	}
 	told := drills.Summary(id, actor, result)
-	told.Excused, told.Opens = excused, catalog.OpensOf(r.backup.file.Manifest)
+	told.Excused, told.Opens, told.Partial = excused, catalog.OpensOf(r.backup.file.Manifest), r.partial
 	passed := told.Passed()
 	s.Spare(&told)
-	if _, err := h.Cluster.Apply(ctx, &cluster.RecordDrill{Drill: told}, h.Self()); err != nil {
-		return fmt.Errorf("the result is signed, but the cluster could not record it, so this drill does not count: %w", err)
+	for _, report := range append(drills.Reports(result, s, catalog.OpensOf(r.backup.file.Manifest)), &cluster.RecordDrill{Drill: told}) {
+		if _, err := h.Cluster.Apply(ctx, report, h.Self()); err != nil {
+			return fmt.Errorf("the result is signed, but the cluster could not record it, so this drill does not count: %w", err)
+		}
 	}
 	counts := fmt.Sprintf("%d verified, %d failed, %d missing", told.Proved, told.Failed, told.Absent)
 	switch {
 	case !told.Good():
 		r.pr.Say("Failed: %s", counts)
 		return fmt.Errorf("%s in the backup cannot be restored; the result names them", acts.Plural(told.Failed, "key"))
+	case passed && r.partial:
+		r.pr.Say("Passed for the named slots: %s", counts)
 	case passed:
 		r.pr.Say("Passed: %s", counts)
 	default:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +17,6 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -39,6 +39,7 @@ type Opened struct {
 	Drill   string    `json:"drill,omitempty"` // the ID of the job, once a drill that has waited for cards has started
 
 	LeftOut []backup.LeftOut `json:"left_out,omitempty"` // keys that the node had, and that are not in the backup
+	Warning string           `json:"warning,omitempty"`  // set if the backup is newer than the one from which the cluster was restored
 }
 
 // Slot lists the keys of one slot.
@@ -58,6 +59,10 @@ type Key struct {
 	Deleted string `json:"deleted,omitempty"`
 	// Destroyed says when and by whom it was destroyed on every node. It is restored only with a confirmation.
 	Destroyed string `json:"destroyed,omitempty"`
+	// Outdated says that the lost cluster had later names or certificates, and where. It is restored only if it is selected.
+	Outdated string `json:"outdated,omitempty"`
+	// Selected is set if the last preview has chosen it.
+	Selected bool `json:"selected,omitempty"`
 
 	Approval string `json:"approval,omitempty"` // the ID of the request that it waits for, once it was chosen
 	Job      string `json:"job,omitempty"`      // the ID of the job that imports it, once it was chosen
@@ -65,7 +70,7 @@ type Key struct {
 
 // Chosen reports whether a key is restored by default.
 func (k Key) Chosen() bool {
-	return k.Action == keysync.ActionImport && k.Deleted == "" && k.Destroyed == ""
+	return k.Action == keysync.ActionImport && k.Skipped() == ""
 }
 
 // An openBackup is an opened backup that waits for the user's choice.
@@ -159,6 +164,8 @@ type Choice struct {
 	Deleted bool `json:"deleted"`
 	// Destroyed confirms restoring keys that were destroyed on every node.
 	Destroyed bool `json:"destroyed"`
+	// Outdated includes keys of which the lost cluster had later names or certificates, if no keys are named.
+	Outdated bool `json:"outdated"`
 	// Foreign confirms restoring from the backup of another cluster.
 	Foreign bool `json:"other_cluster"`
 }
@@ -178,12 +185,7 @@ func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) 
 	if err != nil {
 		return nil, err
 	}
-	var ask acts.Unconfirmed
-	ask.Unless(r.Foreign || !open.view.Foreign, "other_cluster", fmt.Sprintf("The backup is of another cluster (%s)", open.view.Cluster))
-	if back := destroyed(wanted); len(back) > 0 {
-		ask.Unless(r.Destroyed, "destroyed", fmt.Sprintf("Keys would come back that were destroyed on every node: %s", coverage.Some(back)))
-	}
-	if err := ask.Refusal(); err != nil {
+	if err := open.confirmed(r, wanted); err != nil {
 		return nil, err
 	}
 	jobs, held := rs.importParts(ctx, open, wanted)
@@ -192,6 +194,46 @@ func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) 
 	}
 	rs.waiting.drop(r.ID)
 	return jobs, nil
+}
+
+// Preview returns an opened backup with the keys selected that Restore would import, or the error with which it would refuse the
+// choice. It asks for no cards and no approval, and changes no token.
+func (rs *Restores) Preview(actor cluster.Actor, r Choice) (Opened, error) {
+	open, err := rs.waiting.find(r.ID, actor, rs.h.Now())
+	if err != nil {
+		return Opened{}, err
+	}
+	wanted, blocked, err := open.choose(r)
+	if err != nil {
+		return Opened{}, err
+	}
+	if err := open.confirmed(r, wanted); err != nil {
+		return Opened{}, err
+	}
+	bySlot := map[string][]string{}
+	for k := range wanted {
+		bySlot[k.slot] = append(bySlot[k.slot], k.fingerprint)
+	}
+	for _, slot := range slices.Sorted(maps.Keys(bySlot)) {
+		if err := rs.h.State().CheckUses(rs.restoreAct(actor, open.view, slot, bySlot[slot], wanted), actor); err != nil {
+			blocked = append(blocked, notRestored(slot, err))
+		}
+	}
+	if len(blocked) > 0 {
+		return Opened{}, blocked
+	}
+	open.progress.selects(wanted)
+	return rs.Opened(actor, r.ID)
+}
+
+// confirmed refuses a choice that lacks a confirmation.
+func (r openBackup) confirmed(q Choice, wanted map[slotKey]Key) error {
+	var ask acts.Unconfirmed
+	ask.Unless(q.Foreign || !r.view.Foreign, "other_cluster", fmt.Sprintf("The backup is of another cluster (%s)", r.view.Cluster))
+	if back := destroyed(wanted); len(back) > 0 {
+		ask.Unless(q.Destroyed, "destroyed", fmt.Sprintf("Keys would come back that were destroyed on every node: %s", coverage.Some(back)))
+	}
+	return ask.Refusal()
 }
 
 type slotKey struct{ slot, fingerprint string }
@@ -205,11 +247,12 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 		for _, k := range s.Keys {
 			named := false
 			for _, n := range names {
-				if n == k.Key.Fingerprint || n != "" && (n == k.Key.Label || strings.EqualFold(n, k.Key.ID)) {
+				if n != "" && coverage.HasName(cluster.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: strings.ToLower(k.Key.ID)}, n) {
 					used[n], named, concerned = true, true, true
 				}
 			}
-			missing := k.Action == keysync.ActionImport && (k.Deleted == "" || q.Deleted) && (k.Destroyed == "" || q.Destroyed)
+			missing := k.Action == keysync.ActionImport && (k.Deleted == "" || q.Deleted) && (k.Destroyed == "" || q.Destroyed) &&
+				(k.Outdated == "" || q.Outdated)
 			switch {
 			case s.Problem != "":
 			case k.Action == keysync.ActionRefuse && (named || len(names) == 0):
@@ -235,7 +278,8 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 		return nil, nil, blocked
 	case len(wanted) == 0:
 		return nil, nil, acts.Refuse("there is nothing to restore: the tokens have all keys of the backup, " +
-			"except those that were deleted or destroyed; these come back only if you select them")
+			"except those that were deleted, destroyed or changed later; these come back only if you select them. " +
+			"A key that is not in this backup may be in an older one")
 	case len(names) == 0:
 		return wanted, nil, nil
 	}
@@ -245,7 +289,7 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 // destroyed names the keys that were destroyed on every node.
 func destroyed(wanted map[slotKey]Key) (list []string) {
 	for _, k := range wanted {
-		if k.Destroyed != "" && k.Action == keysync.ActionImport {
+		if k.Destroyed != "" {
 			list = append(list, fmt.Sprintf("%q, %s", cmp.Or(k.Key.Label, k.Key.ID), k.Destroyed))
 		}
 	}
@@ -253,29 +297,35 @@ func destroyed(wanted map[slotKey]Key) (list []string) {
 	return list
 }
 
+// restoreAct returns the first record of the restore of some keys of a slot.
+func (rs *Restores) restoreAct(actor cluster.Actor, from Opened, slot string, prints []string, wanted map[slotKey]Key) *cluster.BeginAct {
+	var names []cluster.ActKey
+	for _, fp := range slices.Sorted(slices.Values(prints)) {
+		names = append(names, cluster.ActKey{Fingerprint: fp, Label: hsm.Shown(wanted[slotKey{slot, fp}].Key.Label)})
+	}
+	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s",
+		acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))
+	kinds, _ := usesOf(slot, prints, wanted)
+	begin := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/" + slot, Detail: detail, Kinds: kinds}.Begin("")
+	begin.Keys, begin.Nodes, begin.Brings = cluster.ListOf(names...), cluster.ListOf(rs.h.Name()), from.Foreign
+	return begin
+}
+
 // packRestored seals, stores and records the package for a slot.
 func (rs *Restores) packRestored(ctx context.Context, actor cluster.Actor, from Opened, part part, wanted map[slotKey]Key) (digest string, err error) {
 	h, content := part.header, rewrap.Join(rs.h.Name(), part.parcels)
 	b := &cluster.FromBackup{ID: from.Backup, Node: from.Node, Made: from.Created, Level: part.level}
 	var prints []string
-	names := []cluster.ActKey{}
 	for _, k := range content.Keys {
 		fp := k.Fingerprint()
 		prints = append(prints, fp)
-		names = append(names, cluster.ActKey{Fingerprint: fp, Label: hsm.Shown(keyforms.Label(k))})
 		if wanted[slotKey{h.Slot, fp}].Destroyed != "" {
 			b.Destroyed = append(b.Destroyed, fp)
 		}
 	}
-	slices.SortFunc(names, func(a, b cluster.ActKey) int { return strings.Compare(a.Fingerprint, b.Fingerprint) })
-	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s",
-		acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))
-	var kinds []string
-	kinds, b.Uses = usesOf(h.Slot, prints, wanted)
+	_, b.Uses = usesOf(h.Slot, prints, wanted)
 	rs.h.State().Spare(b)
-	begin := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/" + h.Slot, Detail: detail, Kinds: kinds}.Begin("")
-	begin.Keys, begin.Nodes, begin.Brings = cluster.ListOf(names...), cluster.ListOf(rs.h.Name()), from.Foreign
-	err = rs.h.Acts.DoAs(ctx, actor, begin, func() error {
+	err = rs.h.Acts.DoAs(ctx, actor, rs.restoreAct(actor, from, h.Slot, prints, wanted), func() error {
 		sealing, err := rs.around.Identity.Sealing()
 		if err != nil {
 			return err

@@ -46,12 +46,15 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 	now := rs.h.Now().UTC()
 	r := openBackup{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: cluster.NewID(), Until: now.Add(openBackupLife),
 		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
-		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}, LeftOut: m.LeftOut}}
+		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}, LeftOut: m.LeftOut, Warning: laterState(rs.h.State(), m)}}
 	var ready []*syncpkg.Package
 	purposes := newPurposes(rs.h.State(), b.file, code)
 	for _, p := range b.packages {
 		slot := rs.compareKeys(ctx, p)
 		if err := purposes.add(slot, p); err != nil {
+			return Opened{}, err
+		}
+		if err := followPlan(rs.h.State(), m, purposes.then, slot); err != nil {
 			return Opened{}, err
 		}
 		if err := rs.mayRestore(actor, []string{slot.Slot}); err != nil { // the actor opens only the slots that they may restore
@@ -239,10 +242,7 @@ func (rs *Restores) compareKeys(ctx context.Context, p *syncpkg.Package) Slot {
 			one.Action, one.Why = keysync.ActionRefuse, why
 		}
 		if d, ordered := s.Destruction(slot, fp); ordered {
-			one.Destroyed = fmt.Sprintf("destroyed on every node by order of %s at %s", d.By, d.Time.UTC().Format(time.RFC3339))
-			if d.DeletedOn != "" {
-				one.Destroyed = fmt.Sprintf("deleted on node %s at %s by another program, and then on every node", d.DeletedOn, d.DeletedAt.UTC().Format(time.RFC3339))
-			}
+			one.Destroyed = destroyedWords(d)
 		} else if g, gone := s.Keys[slot][rs.h.Name()].Gone[fp]; gone {
 			one.Deleted = fmt.Sprintf("deleted on this node at %s", g.At.UTC().Format(time.RFC3339))
 		}

@@ -21,6 +21,14 @@ type progress struct {
 
 	mu    sync.Mutex
 	steps map[string]step // by the ID of a part's package
+
+	selected map[slotKey]Key // by the last preview
+}
+
+func (p *progress) selects(keys map[slotKey]Key) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.selected = keys
 }
 
 // A step holds the progress of one part.
@@ -59,6 +67,7 @@ func (p *progress) show(slots []Slot) []Slot {
 		slots[i].Keys = slices.Clone(slot.Keys)
 		for j, k := range slot.Keys {
 			s := steps[slotKey{slot.Slot, k.Key.Fingerprint}]
+			_, slots[i].Keys[j].Selected = p.selected[slotKey{slot.Slot, k.Key.Fingerprint}]
 			if slots[i].Keys[j].Approval = s.approval; s.job != nil {
 				slots[i].Keys[j].Job = s.job.ID
 			}

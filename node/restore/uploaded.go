@@ -79,6 +79,6 @@ func (u *Upload) keep(c *Contents) error {
 			c.Keys = append(c.Keys, cluster.FoundKey{Slot: p.Head.Header.Slot, Fingerprint: k.Fingerprint(), Label: hsm.Shown(keyforms.Label(k)), Uploaded: true})
 		}
 	}
-	c.Keys = checklist.Locate(c.State, c.Keys)
+	c.Keys = checklist.Locate(c.State, c.From.Manifest.Node, c.Keys)
 	return keepUploaded(u.around.Dir, u.file)
 }

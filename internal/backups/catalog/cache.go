@@ -17,6 +17,9 @@ type Cache struct {
 	tables map[string]*keycache.Table[keySummary] // by slot
 	state  *cluster.State
 	keys   []Key
+
+	guards    string   // see Guards
+	obstacles []string // of a state with those guards
 }
 
 // OfKeys evaluates all keys. Callers must not change the result.
@@ -26,11 +29,16 @@ func (c *Cache) OfKeys(s *cluster.State) []Key {
 		return c.keys
 	}
 	tables, keys := map[string]*keycache.Table[keySummary]{}, slices.Grow([]Key(nil), len(c.keys)+len(c.keys)/100)
-	for _, slot := range slices.Sorted(maps.Keys(s.Keys)) {
+	slots, vanished := slices.Collect(maps.Keys(s.Keys)), s.VanishedKeys()
+	for _, v := range vanished {
+		slots = append(slots, v.Slot)
+	}
+	slices.Sort(slots)
+	for _, slot := range slices.Compact(slots) {
 		if tables[slot] = c.tables[slot]; tables[slot] == nil {
 			tables[slot] = newTable()
 		}
-		keys = newEvaluator(s, slot).appendKeys(keys, tables[slot].Rows(s.Keys[slot]))
+		keys = newEvaluator(s, slot).appendKeys(keys, tables[slot].Rows(s.Keys[slot]), vanished)
 	}
 	c.tables, c.keys = tables, slices.Clip(keys)
 	return c.keys
@@ -40,6 +48,7 @@ func (c *Cache) OfKeys(s *cluster.State) []Key {
 func sameInputs(a, b *cluster.State) bool {
 	return a == b || keycache.Shared(a.Keys, b.Keys) && keycache.Shared(a.Backup.Keys, b.Backup.Keys) && keycache.Shared(a.Nodes, b.Nodes) &&
 		keycache.Shared(a.Slots, b.Slots) && keycache.Shared(a.Accepted, b.Accepted) && keycache.Shared(a.Destroyed, b.Destroyed) &&
+		keycache.Shared(a.Vanished, b.Vanished) && a.Backup.Cards.Lacking() == b.Backup.Cards.Lacking() &&
 		Opens(a) == Opens(b) && Possible(a) == Possible(b) && a.Backup.Code.Set.Equal(b.Backup.Code.Set) && a.Backup.Cards.Set.Equal(b.Backup.Cards.Set)
 }
 
@@ -48,6 +57,7 @@ type keySummary struct {
 	fingerprint string
 	mark        keyID
 	label, id   string       // of the copy that was changed last
+	listed      time.Time    // when the first copy was listed
 	latest      storedForm   // of that copy
 	forms       []storedForm // of all copies, until finish
 	current     []edition    // of the copies that are like the latest
@@ -66,7 +76,25 @@ func newTable() *keycache.Table[keySummary] {
 	}}
 }
 
+// summarize summarizes the copies of one key, or its last copy if no node has it.
+func summarize(state *cluster.State, slot, fp string) *keySummary {
+	s := &keySummary{fingerprint: fp}
+	for node, inv := range sortedEntries(state.Keys[slot]) {
+		if h, has := inv.Keys[fp]; has {
+			s.add(node, h)
+		}
+	}
+	if h, absent := state.AbsentKey(slot, fp); absent && len(s.forms) == 0 {
+		s.add("", h)
+	}
+	s.finish()
+	return s
+}
+
 func (s *keySummary) add(_ string, h cluster.Held) {
+	if len(s.forms) == 0 || h.Since.Before(s.listed) {
+		s.listed = h.Since
+	}
 	f := storedForm{h.Stored, h.Use, h.Certs, h.StoredSince}
 	if len(s.forms) == 0 || f.since.After(s.latest.since) {
 		s.fingerprint, s.label, s.id, s.latest = h.Fingerprint, h.Label, h.ID, f
@@ -85,5 +113,5 @@ func (s *keySummary) finish() {
 			s.current = append(s.current, e)
 		}
 	}
-	s.mark, s.forms = idOf(s.fingerprint), nil
+	s.mark, s.forms = cluster.MarkID(s.fingerprint), nil
 }

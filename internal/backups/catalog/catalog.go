@@ -120,8 +120,8 @@ func (c Catalog) Newest(s *cluster.State) Record {
 	return Record{}
 }
 
-// Report returns the node's report on a slot: for each key that a node has, the newest backup on this machine, and the newest on
-// another one.
+// Report returns the node's report on a slot: for each of its current and former keys, the newest backup on this machine, and the
+// newest on another one.
 func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBackup) {
 	if _, exists := s.Slots[slot]; !exists || len(c) == 0 {
 		return nil
@@ -130,27 +130,30 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 		id    keyID
 		local bool
 	}
-	open := map[need]bool{}
-	for fp := range fingerprints(s, slot) {
-		id := idOf(fp)
-		open[need{id, true}], open[need{id, false}] = true, true
-	}
-	opens, room := Opens(s), cluster.MaxKeyMarks
-	for _, r := range c {
-		if !r.usable(opens) || len(files) == cluster.MaxStoredFiles {
-			continue
+	opens, room, marks := Opens(s), cluster.MaxKeyMarks, map[int][]keyMark{} // by the position of the record
+	first, rest := reportedKeys(s, slot)
+	for _, keys := range []map[string]bool{first, rest} {
+		open := map[need]bool{}
+		for fp := range keys {
+			id := cluster.MarkID(fp)
+			open[need{id, true}], open[need{id, false}] = true, true
 		}
-		var newest Keys
-		for m := range r.Keys[slot].all() {
-			if n := (need{m.id, r.Local}); open[n] && room > 0 {
-				delete(open, n)
-				newest, room = newest.add(m), room-1
+		for i, r := range c {
+			if len(open) == 0 || !r.usable(opens) || marks[i] == nil && len(marks) == cluster.MaxStoredFiles {
+				continue
+			}
+			for m := range r.Keys[slot].all() {
+				if n := (need{m.id, r.Local}); open[n] && room > 0 {
+					delete(open, n)
+					marks[i], room = append(marks[i], m), room-1
+				}
 			}
 		}
-		if len(newest) > 0 {
-			files = append(files, cluster.StoredBackup{Target: r.Target, File: r.File, ID: r.ID, Created: r.Created, Index: r.Index,
-				Local: r.Local, Opens: r.Opens, Keys: newest})
-		}
+	}
+	for _, i := range slices.Sorted(maps.Keys(marks)) {
+		r := c[i]
+		files = append(files, cluster.StoredBackup{Target: r.Target, File: r.File, ID: r.ID, Created: r.Created, Index: r.Index,
+			Local: r.Local, Opens: r.Opens, Keys: sortedKeys(marks[i])})
 	}
 	return files
 }
@@ -166,15 +169,23 @@ func (c Catalog) FilesInUse(s *cluster.State) map[string]bool {
 	return names
 }
 
-// fingerprints returns the keys that any node has in a slot.
-func fingerprints(s *cluster.State, slot string) map[string]bool {
-	all := map[string]bool{}
-	for _, inventory := range s.Keys[slot] {
-		for fp := range inventory.Keys {
-			all[fp] = true
+// reportedKeys returns the keys of a slot whose backups nodes report: those that must not be left out for lack of room, and the others.
+func reportedKeys(s *cluster.State, slot string) (first, rest map[string]bool) {
+	first, rest = map[string]bool{}, map[string]bool{}
+	for fp, h := range s.AbsentKeys(slot) {
+		if _, vanished := s.VanishedKey(slot, fp); vanished || h.Use == cluster.UseCA {
+			first[fp] = true
+		} else {
+			rest[fp] = true
 		}
 	}
-	return all
+	for _, inventory := range s.Keys[slot] {
+		for fp := range inventory.Keys {
+			first[fp] = true
+			delete(rest, fp)
+		}
+	}
+	return first, rest
 }
 
 // Lacks returns a digest of what a backup of a node would add now to the records of one destination, or "" if it would add nothing.
@@ -207,7 +218,7 @@ func (c Catalog) Lacks(s *cluster.State, node string) string {
 
 // edition returns the edition of a key in the newest record that has it.
 func (c Catalog) edition(slot, fingerprint string) edition {
-	id := idOf(fingerprint)
+	id := cluster.MarkID(fingerprint)
 	for _, r := range c {
 		if e, found := r.Keys[slot].find(id); found {
 			return e

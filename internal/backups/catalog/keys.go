@@ -4,11 +4,9 @@ package catalog
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"hash/fnv"
 	"iter"
 	"slices"
-	"sort"
 
 	"github.com/keyferry/keyferry/cluster"
 )
@@ -16,13 +14,7 @@ import (
 // Protocol is the first protocol of the cluster in which nodes report what their backups contain.
 const Protocol = 4
 
-// A keyID is a prefix of a hash of a key's fingerprint.
-type keyID [12]byte
-
-func idOf(fingerprint string) keyID {
-	sum := sha256.Sum256([]byte(fingerprint))
-	return keyID(sum[:len(keyID{})])
-}
+type keyID = cluster.KeyMarkID
 
 // An edition is a checksum of a key's names, certificates and purpose. The zero edition is not known, and matches none.
 type edition [cluster.KeyMarkSize - len(keyID{})]byte
@@ -51,8 +43,12 @@ type Keys []byte
 func KeysOf(fingerprints []string, listed map[string]cluster.Held) Keys {
 	marks := make([]keyMark, len(fingerprints))
 	for i, fp := range fingerprints {
-		marks[i] = keyMark{idOf(fp), editionOf(listed[fp])}
+		marks[i] = keyMark{cluster.MarkID(fp), editionOf(listed[fp])}
 	}
+	return sortedKeys(marks)
+}
+
+func sortedKeys(marks []keyMark) Keys {
 	slices.SortFunc(marks, func(a, b keyMark) int { return bytes.Compare(a.id[:], b.id[:]) })
 	var keys Keys
 	for _, m := range slices.Compact(marks) {
@@ -82,7 +78,7 @@ func (k Keys) all() iter.Seq[keyMark] {
 }
 
 func (k Keys) find(id keyID) (edition, bool) {
-	i, found := sort.Find(k.Len(), func(i int) int { return bytes.Compare(id[:], k[i*cluster.KeyMarkSize:][:len(id)]) })
+	i, found := id.Find(k)
 	if !found {
 		return edition{}, false
 	}

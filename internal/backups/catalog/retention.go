@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 )
@@ -14,6 +15,9 @@ const (
 	keepUnopenable = 1   // that can no longer be opened
 	keepAbsent     = 100 // records of files that are not there: a disk may be mounted again
 )
+
+// KeepDeleted is how long the last backup of a key stays after a program has deleted the key. A root key may be used only once a year.
+const KeepDeleted = 400 * 24 * time.Hour
 
 // Spare returns the records of one destination that are no longer needed. Each kind of backup displaces only its own kind.
 func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
@@ -42,16 +46,17 @@ func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 	return spare
 }
 
-// needed reports for each record whether it is the last backup of a key whose destruction was not ordered. That is the newest which
+// needed reports for each record whether it is the last backup of a key that may still be wanted. That is the newest which
 // has the key, the newest of those that has failed no drill, and the newest of those that opens with the current secrets.
 func (c Catalog) needed(s *cluster.State) []bool {
 	type key struct {
 		slot string
 		id   keyID
 	}
-	destroyed := map[key]bool{}
+	destroyed, now := map[key]bool{}, c.now(s)
 	for _, d := range s.Destroyed {
-		destroyed[key{d.Slot, idOf(d.Key.Fingerprint)}] = d.DeletedOn == "" // a program may have deleted it by mistake
+		// A program may have deleted the key by mistake, and an order that no node has carried out can be withdrawn.
+		destroyed[key{d.Slot, cluster.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && (d.Ender().Confirmed() || now.Sub(d.Time) > KeepDeleted)
 	}
 	needed, opens := make([]bool, len(c)), Opens(s)
 	for _, counts := range []func(Record) bool{
@@ -77,6 +82,14 @@ func (c Catalog) needed(s *cluster.State) []bool {
 		}
 	}
 	return needed
+}
+
+// now returns a time that has passed by the clocks of both the node and the leader.
+func (c Catalog) now(s *cluster.State) time.Time {
+	if len(c) == 0 || len(s.Audit) == 0 {
+		return time.Time{}
+	}
+	return slices.MinFunc([]time.Time{c[0].Created, s.Audit[len(s.Audit)-1].Time}, time.Time.Compare)
 }
 
 // A retention receives backups, the newest first, and keeps the newest ones and one for each day and month.

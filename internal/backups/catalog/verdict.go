@@ -38,10 +38,13 @@ const (
 	NoWrap  Cause = "no-wrapping"      // its HSM wraps keys in no way that Keyferry can use
 	NoTrial Cause = "no-unwrapping"    // its HSM unwraps no keys, so it cannot test them for a backup
 	NoRelay Cause = "no-relay"         // its HSM wraps keys only with RSA, and the node's admin token cannot pass them on
+
+	NoCards  Cause = "too-few-cards" // too many of the smart cards that open backups were reported lost
+	Vanished Cause = "vanished"      // no token has it any more
 )
 
 // Causes lists them.
-var Causes = []Cause{Closed, NoCode, Stays, NoWrap, NoTrial, NoRelay, Pending}
+var Causes = []Cause{Closed, NoCode, Stays, NoWrap, NoTrial, NoRelay, NoCards, Vanished, Pending}
 
 // A File is a stored backup.
 type File struct {
@@ -64,6 +67,8 @@ type Key struct {
 	Backup      File   `json:"backup,omitzero"` // the best backup that restores it; of equally good ones, the newest
 
 	Since time.Time `json:"-"` // of a key that is Pending: since when a backup could have been created
+
+	listed time.Time // since when a node has had it
 }
 
 // Restorable reports whether a stored backup restores the key as it is now.
@@ -78,42 +83,22 @@ type Coverage struct {
 	Remote bool     `json:"remote"`              // a node has a destination on another machine
 	Guards Status   `json:"guards"`              // the backup status of accounts, policies and the settings of slots
 	Codes  []string `json:"nodes_without_codes"` // nodes whose current codes are in no backup
-	Keys   []Key    `json:"-"`                   // by slot and label; without keys that are being destroyed
+	Keys   []Key    `json:"-"`                   // by slot and label; with vanished keys, and without those that are being destroyed
+
+	State     File     `json:"state,omitzero"`      // the backup from which to restore the cluster
+	Obstacles []string `json:"obstacles,omitempty"` // why the people or smart cards do not suffice for a restore
 }
 
-// Complete reports whether stored backups restore all keys, guards and codes as they are now. They may be on the nodes' own machines.
+// Complete reports whether stored backups restore all keys, guards and codes as they are now, with the people and cards that
+// there are. The backups may be on the nodes' own machines.
 func (c Coverage) Complete() bool {
-	return c.Known && (c.Guards == Good || c.Guards == Local) && len(c.Codes) == 0 && !slices.ContainsFunc(c.Keys, Key.Wanting)
+	return c.Known && (c.Guards == Good || c.Guards == Local) && len(c.Codes)+len(c.Obstacles) == 0 && !slices.ContainsFunc(c.Keys, Key.Wanting)
 }
 
 // Survives reports whether the coverage is Complete with the backups on other machines alone. Codes are left out: they are of use only
 // where the HSM has survived.
 func (c Coverage) Survives() bool {
 	return c.Complete() && c.Guards == Good && !slices.ContainsFunc(c.Keys, func(k Key) bool { return k.Status == Local })
-}
-
-// A Needed is a backup that is the best one for some keys.
-type Needed struct {
-	File
-	Keys int `json:"keys"`
-}
-
-// Needed returns the backups that together restore all keys that have one, the newest first.
-func (c Coverage) Needed() []Needed {
-	counts := map[File]int{}
-	for _, k := range c.Keys {
-		if k.Backup.File != "" {
-			counts[k.Backup]++
-		}
-	}
-	list := []Needed{}
-	for f, n := range counts {
-		list = append(list, Needed{f, n})
-	}
-	slices.SortFunc(list, func(a, b Needed) int {
-		return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.File.File, b.File.File), cmp.Compare(a.Target, b.Target))
-	})
-	return list
 }
 
 // With returns the keys that have one of some statuses.
@@ -127,29 +112,36 @@ func (c Coverage) With(statuses ...Status) (keys []Key) {
 }
 
 // Of returns the coverage of a cluster.
-func Of(s *cluster.State) Coverage { return With(s, OfKeys(s)) }
+func Of(s *cluster.State) Coverage { return new(Cache).Of(s) }
 
-// With is Of for a caller that has the result of OfKeys, which takes longest.
-func With(s *cluster.State, keys []Key) Coverage {
-	c := Coverage{Known: s.Protocol() >= Protocol, Guards: Missing, Codes: []string{}, Keys: keys}
+// Of returns the coverage of a cluster.
+func (c *Cache) Of(s *cluster.State) Coverage {
+	v := Coverage{Known: s.Protocol() >= Protocol, Codes: []string{}, Keys: c.OfKeys(s)}
 	opens, guards := Opens(s), Guards(s)
+	v.State, v.Guards = bestState(s, guards)
 	for node := range sortedEntries(s.Nodes) {
 		codes, stored := Codes(s, node), false
 		for _, r := range s.Backup.Runs[node] {
-			c.Remote = c.Remote || !r.Local && r.Target != ""
-			if r.Opens == opens {
-				stored = stored || r.Codes == codes
-				c.Guards = better(c.Guards, rank(r.Guards == guards, r.Local))
-			}
+			v.Remote = v.Remote || !r.Local && r.Target != ""
+			stored = stored || r.Opens == opens && r.Codes == codes
 		}
-		if !stored && c.Known {
-			c.Codes = append(c.Codes, node)
+		if !stored && v.Known {
+			v.Codes = append(v.Codes, node)
 		}
 	}
-	if !c.Known {
-		c.Guards = Unknown
+	if !v.Known {
+		v.Guards = Unknown
 	}
-	return c
+	if s.Backup.Code.Digest() == "" {
+		return v
+	}
+	if c.guards != guards { // it simulates a restore
+		c.guards, c.obstacles = guards, s.RestoreObstacles()
+	}
+	if v.Obstacles = c.obstacles; s.Backup.Cards.Lacking() > 0 {
+		v.Obstacles = append(slices.Clip(v.Obstacles), cardObstacle(s.Backup.Cards))
+	}
+	return v
 }
 
 // OfKeys returns the status of all keys.
@@ -157,7 +149,7 @@ func OfKeys(s *cluster.State) []Key { return new(Cache).OfKeys(s) }
 
 // OfSlot returns the status of the keys of a slot.
 func OfSlot(s *cluster.State, slot string) []Key {
-	return newEvaluator(s, slot).appendKeys(nil, newTable().Rows(s.Keys[slot]))
+	return newEvaluator(s, slot).appendKeys(nil, newTable().Rows(s.Keys[slot]), s.VanishedKeys())
 }
 
 // OfKey returns the status of one key.
@@ -171,6 +163,7 @@ type evaluator struct {
 	slot     string
 	known    bool
 	possible bool
+	noCards  bool
 	holders  []string
 	files    []reportedBackup // that open with the current secrets, the newest first
 }
@@ -183,9 +176,10 @@ type reportedBackup struct {
 func newEvaluator(s *cluster.State, slot string) evaluator {
 	j := evaluator{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
 	opens := Opens(s)
+	j.noCards = s.Backup.Cards.Lacking() > 0
 	for node := range sortedEntries(s.Nodes) {
 		for _, f := range s.BackedUp(node, slot) {
-			if f.Opens == opens {
+			if f.Opens == opens && !j.noCards {
 				j.files = append(j.files, reportedBackup{node, f})
 			}
 		}
@@ -194,29 +188,25 @@ func newEvaluator(s *cluster.State, slot string) evaluator {
 	return j
 }
 
-func (j evaluator) appendKeys(keys []Key, subjects []*keySummary) []Key {
+func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []cluster.Vanished) []Key {
 	for _, s := range subjects {
 		if _, destroyed := j.s.Destruction(j.slot, s.fingerprint); !destroyed {
 			keys = append(keys, j.evaluate(s))
 		}
 	}
+	for _, v := range vanished {
+		if v.Slot == j.slot {
+			keys = append(keys, j.key(v.Key.Fingerprint))
+		}
+	}
 	return keys
 }
 
-func (j evaluator) key(fp string) Key {
-	s := keySummary{fingerprint: fp}
-	for _, node := range j.holders {
-		if h, has := j.s.Keys[j.slot][node].Keys[fp]; has {
-			s.add(node, h)
-		}
-	}
-	s.finish()
-	return j.evaluate(&s)
-}
+func (j evaluator) key(fp string) Key { return j.evaluate(summarize(j.s, j.slot, fp)) }
 
 func (j evaluator) evaluate(s *keySummary) Key {
 	fp := s.fingerprint
-	k := Key{Slot: j.slot, Fingerprint: fp, Label: s.label, ID: s.id, Status: Missing}
+	k := Key{Slot: j.slot, Fingerprint: fp, Label: s.label, ID: s.id, Status: Missing, listed: s.listed}
 	for i := range j.files {
 		f := &j.files[i]
 		if f.Local && k.Status == Local { // it cannot be better
@@ -244,6 +234,9 @@ func (j evaluator) evaluate(s *keySummary) Key {
 
 // cause returns the cause that is easiest to remove, of those on the nodes that hold a key.
 func (j evaluator) cause(fp string) (Cause, time.Time) {
+	if _, vanished := j.s.VanishedKey(j.slot, fp); vanished {
+		return Vanished, time.Time{}
+	}
 	cause := Stays
 	for _, node := range j.holders {
 		h, has := j.s.Keys[j.slot][node].Keys[fp]
@@ -253,6 +246,8 @@ func (j evaluator) cause(fp string) (Cause, time.Time) {
 			if cause == Stays {
 				cause = j.slotCause(node)
 			}
+		case j.noCards:
+			return NoCards, time.Time{}
 		case !j.possible:
 			return NoCode, time.Time{}
 		case seat.State == cluster.Active:

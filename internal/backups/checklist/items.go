@@ -99,12 +99,19 @@ func (f inputs) restoreMethod(slot, fp string, k cluster.LostKey) (Need, string)
 		}
 	}
 	switch destination, file, _ := strings.Cut(k.Stored, "/"); {
+	case k.Latest.Outdated && k.Stored != "":
+		return OtherBackup, fmt.Sprintf("The uploaded backup has earlier names or certificates. Open %s, which the lost cluster stored in %s.", file, destination)
+	case k.Latest.Outdated:
+		return OtherBackup, fmt.Sprintf("The uploaded backup has earlier names or certificates. Open the newest backup of %s, "+
+			"or else select the key in the uploaded one.", k.Latest.Node)
 	case k.Uploaded:
 		return RestoreKey, "It is in the uploaded backup."
 	case k.Stored != "":
 		return OtherBackup, fmt.Sprintf("It is not in the uploaded backup. Open %s, which the lost cluster stored in %s.", file, destination)
 	case k.Bound:
 		return VendorBackup, "It could not leave its HSM, so it is in no backup of Keyferry. Restore it with the tools of the HSM."
+	case k.Latest.Node != "" && k.Latest.Node != f.after.From:
+		return OtherBackup, fmt.Sprintf("It is not in the uploaded backup. Open the newest backup of %s, or an older one if its slot was closed.", k.Latest.Node)
 	}
 	return OtherBackup, "It is not in the uploaded backup: its slot was closed, or only another node had it. Open an older backup, or one of another node."
 }
@@ -204,6 +211,8 @@ func (f inputs) backup() (tasks []Task, summary string) {
 		switch k.Cause {
 		case catalog.Closed:
 			t.Need, t.Text = OpenSlot, "Its slot was closed before a backup was created. Activate it until there is one."
+		case catalog.NoCards:
+			t.Text = "Too few smart cards are left to open backups. Choose the cards again."
 		case catalog.Stays, catalog.NoWrap, catalog.NoTrial, catalog.NoRelay:
 			t.Text = "Its HSM does not give it to a backup. Back it up with the tools of the HSM, and dismiss this item."
 		}
@@ -212,15 +221,25 @@ func (f inputs) backup() (tasks []Task, summary string) {
 	return tasks, "The restored cluster is not completely in a backup yet."
 }
 
-// Locate adds to the keys in the uploaded backup those that the lost cluster had in other backups.
-func Locate(lost *cluster.State, uploaded []cluster.FoundKey) []cluster.FoundKey {
-	has := map[[2]string]bool{}
-	for _, k := range uploaded {
-		has[[2]string{k.Slot, k.Fingerprint}] = true
+// Locate adds the restore plan of the lost cluster to the keys in the backup that was uploaded. from is the node that created it.
+func Locate(lost *cluster.State, from string, uploaded []cluster.FoundKey) []cluster.FoundKey {
+	at := map[[2]string]int{}
+	for i, k := range uploaded {
+		at[[2]string{k.Slot, k.Fingerprint}] = i
 	}
 	for _, k := range catalog.OfKeys(lost) {
-		if k.Backup.File != "" && !has[[2]string{k.Slot, k.Fingerprint}] {
-			uploaded = append(uploaded, cluster.FoundKey{Slot: k.Slot, Fingerprint: k.Fingerprint, Stored: k.Backup.Target + "/" + k.Backup.File})
+		i, has := at[[2]string{k.Slot, k.Fingerprint}]
+		if !has {
+			i, uploaded = len(uploaded), append(uploaded, cluster.FoundKey{Slot: k.Slot, Fingerprint: k.Fingerprint, Label: k.Label})
+		}
+		f := &uploaded[i]
+		f.Latest = catalog.Latest(lost, k, from)
+		f.Latest.Outdated = f.Latest.Outdated && has
+		if v, _ := lost.VanishedKey(k.Slot, k.Fingerprint); k.Backup.File == "" {
+			k.Backup.Target, k.Backup.File = v.Backup.Target, v.Backup.File
+		}
+		if k.Backup.File != "" && (!has || f.Latest.Outdated && k.Restorable()) {
+			f.Stored = k.Backup.Target + "/" + k.Backup.File
 		}
 	}
 	return uploaded

@@ -1,0 +1,49 @@
+package catalog
+
+import (
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// DrillInterval is how long a drill counts.
+const DrillInterval = 180 * 24 * time.Hour
+
+// Drilled sorts the keys by what drills with the current recovery code and cards have shown. It omits accepted keys.
+type Drilled struct {
+	Known    bool `json:"known"`    // a drill has recorded its keys, which those of earlier versions did not
+	Verified int  `json:"verified"` // the number of keys that a drill has verified within 180 days
+	Untested int  `json:"untested"` // the number of other keys
+
+	Failed  []Key `json:"-"` // in their last drill
+	Missed  []Key `json:"-"` // a drill has lacked them, and none has tested them
+	Overdue []Key `json:"-"` // no drill has verified them for DrillInterval
+}
+
+// DrilledKeys returns what drills have shown of keys. since is when the recovery code or the cards were set.
+func DrilledKeys(s *cluster.State, keys []Key, since, now time.Time) (d Drilled) {
+	opens := Opens(s)
+	d.Known = len(s.Backup.Tested) > 0
+	old := func(t time.Time) bool { return now.Sub(t).Abs() >= DrillInterval }
+	for _, k := range keys {
+		t := s.Tested(k.Slot, k.Fingerprint)
+		if t.Opens != opens {
+			t = cluster.Tested{}
+		}
+		switch {
+		case k.Status == Accepted:
+			continue
+		case t.Result == cluster.TestVerified && !old(t.Time):
+			d.Verified++
+			continue
+		case t.Result == cluster.TestFailed:
+			d.Failed = append(d.Failed, k)
+		case t.Result == cluster.TestMissing:
+			d.Missed = append(d.Missed, k)
+		case k.Backup.File != "" && (t.Result != "" || old(since) && old(k.listed)):
+			d.Overdue = append(d.Overdue, k)
+		}
+		d.Untested++
+	}
+	return d
+}

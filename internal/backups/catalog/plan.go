@@ -1,0 +1,159 @@
+package catalog
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/text"
+)
+
+// The restore plan has one file for the state, one for each key, and the people and cards that open them. The verdict, the restore
+// and its checklist all follow it.
+
+// A Needed is a backup that the restore plan names.
+type Needed struct {
+	File
+	Keys  int  `json:"keys"`            // the number of keys for which it is the best one
+	State bool `json:"state,omitempty"` // the cluster is restored from it, before any key
+}
+
+// Needed returns the files of the restore plan: that for the state, then the others, the newest first.
+func (c Coverage) Needed() []Needed {
+	counts := map[File]int{}
+	for _, k := range c.Keys {
+		if k.Backup.File != "" {
+			counts[k.Backup]++
+		}
+	}
+	list := []Needed{}
+	for f, n := range counts {
+		list = append(list, Needed{File: f, Keys: n})
+	}
+	slices.SortFunc(list, func(a, b Needed) int {
+		return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.File.File, b.File.File), cmp.Compare(a.Target, b.Target))
+	})
+	if c.State.File == "" {
+		return list
+	}
+	first := Needed{File: c.State, State: true}
+	if i := slices.IndexFunc(list, func(n Needed) bool { return n.File.File == c.State.File && n.Local == c.State.Local }); i >= 0 {
+		first.File, first.Keys = list[i].File, list[i].Keys
+		list = slices.Delete(list, i, i+1)
+	}
+	return slices.Insert(list, 0, first)
+}
+
+// bestState returns the backup from which the cluster should be restored, and how well it has the guards. Of equally good ones
+// it is the latest, so that its state lists the keys of all other files.
+func bestState(s *cluster.State, guards string) (best File, status Status) {
+	opens, index, status := Opens(s), uint64(0), Missing
+	for node := range sortedEntries(s.Nodes) {
+		for _, r := range s.Backup.Runs[node] {
+			if r.Opens != opens {
+				continue
+			}
+			newest := cmp.Or(r.Newest, cluster.NewestBackup{File: r.File, Created: r.Good}) // while a node is older
+			is := rank(r.Guards == guards, r.Local)
+			later := cmp.Or(cmp.Compare(newest.Index, index), newest.Created.Compare(best.Created)) > 0
+			if better(status, is) != status || is == status && later {
+				best, index, status = File{node, r.Target, newest.File, newest.ID, newest.Created, r.Local}, newest.Index, is
+			}
+		}
+	}
+	return best, status
+}
+
+// cardObstacle returns why the remaining smart cards do not open the keys in backups, or "".
+func cardObstacle(c cluster.BackupCards) string {
+	n := c.Lacking()
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the keys in backups need %s, and without those that were reported lost, %d would be missing", text.Plural(c.Need, "smart card"), n)
+}
+
+// Latest describes a key that a cluster has or expects, for the time when that cluster is lost. from is the node whose backup has s.
+func Latest(s *cluster.State, k Key, from string) cluster.LatestCopy {
+	summary := summarize(s, k.Slot, k.Fingerprint)
+	l := cluster.LatestCopy{ID: summary.id}
+	for _, e := range summary.current {
+		l.Editions += hex.EncodeToString(e[:])
+	}
+	if k.Restorable() {
+		l.Backup = k.Backup.ID
+	}
+	for node, inv := range sortedEntries(s.Keys[k.Slot]) {
+		switch h, has := inv.Keys[k.Fingerprint]; {
+		case !has:
+		case slices.Contains(summary.current, editionOf(h)):
+			l.Node = cmp.Or(l.Node, node)
+		case node == from:
+			l.Outdated = true
+		}
+	}
+	return l
+}
+
+// IsLatest reports whether a backup has a key with the names and certificates that its lost cluster had last. then is the state in
+// the backup. What is not known counts as the latest.
+func IsLatest(l cluster.LatestCopy, m backup.Manifest, then *cluster.State, slot, fingerprint string) bool {
+	e := editionOf(then.Keys[slot][m.Node].Keys[fingerprint])
+	editions, _ := hex.DecodeString(l.Editions)
+	for current := range slices.Chunk(editions, len(e)) {
+		if slices.Equal(current, e[:]) {
+			return true
+		}
+	}
+	return l.Backup == m.ID || len(editions) == 0 || e == edition{}
+}
+
+// SourceOf returns the best backup of one key, and whether a node can read it: it has stored the file itself, or has a destination
+// with the same name on another machine.
+func SourceOf(s *cluster.State, slot, fingerprint, node string) (k Key, readable bool) {
+	shared := func(target string, local bool) bool {
+		return !local && slices.ContainsFunc(s.Backup.Runs[node], func(r cluster.BackupRun) bool { return r.Target == target && !r.Local })
+	}
+	all := newEvaluator(s, slot)
+	k = all.key(fingerprint)
+	for _, reads := range []func(reportedBackup) bool{
+		func(f reportedBackup) bool { return f.node == node },
+		func(f reportedBackup) bool { return shared(f.Target, f.Local) },
+	} {
+		some := all
+		some.files = slices.DeleteFunc(slices.Clone(all.files), func(f reportedBackup) bool { return !reads(f) })
+		if near := some.key(fingerprint); near.Backup.File != "" && near.Restorable() == k.Restorable() {
+			return near, true
+		}
+	}
+	if v, _ := s.VanishedKey(slot, fingerprint); k.Backup.File == "" && v.Backup.File != "" { // its node no longer reports it
+		b := v.Backup
+		k.Backup = File{Node: b.Node, Target: b.Target, File: b.File, Local: b.Local}
+		return k, b.Node == node || shared(b.Target, b.Local)
+	}
+	return k, false
+}
+
+// Gone returns the slots of which an earlier backup may have keys that a node no longer has. counts has the number of its keys by
+// slot. Its keys are sealed, so this counts those that the node has had since then.
+func Gone(s *cluster.State, node string, m backup.Manifest, counts map[string]int) (slots []string) {
+	began, known := timeOf(m.Audit, s)
+	if !known {
+		began = m.Created
+	}
+	for slot, n := range sortedEntries(counts) {
+		for fp, h := range s.Keys[slot][node].Keys {
+			then, has := s.Keys[slot][m.Node].Keys[fp]
+			if _, ordered := s.Destruction(slot, fp); has && !then.Since.After(began) && h.Obstacle == "" && !ordered {
+				n--
+			}
+		}
+		if n > 0 {
+			slots = append(slots, slot)
+		}
+	}
+	return slots
+}

@@ -1,0 +1,36 @@
+package inventory
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// ConfirmLoss records that vanished keys of a slot are gone for good, and returns them. Each name must match exactly one.
+func (k *Keys) ConfirmLoss(ctx context.Context, actor cluster.Actor, slot string, names []string, reason string) ([]cluster.Vanished, error) {
+	if len(names) == 0 || len(names) > cluster.MaxConfirmedKeys {
+		return nil, acts.Refuse("nothing was confirmed: name 1 to %d vanished keys", cluster.MaxConfirmedKeys)
+	}
+	all := slices.DeleteFunc(k.h.State().VanishedKeys(), func(v cluster.Vanished) bool { return v.Slot != slot })
+	cmd := &cluster.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason)}
+	var chosen []cluster.Vanished
+	for _, name := range names {
+		named := func(v cluster.Vanished) bool { return coverage.HasName(v.Key, name) }
+		i := slices.IndexFunc(all, named)
+		switch {
+		case i < 0:
+			return nil, acts.Refuse("nothing was confirmed: no key %q has vanished from slot %q", acts.Clip(name, 64), acts.Clipped(slot))
+		case slices.ContainsFunc(all[i+1:], named):
+			return nil, acts.Refuse("nothing was confirmed: several vanished keys are called %q, so name them by their fingerprints", acts.Clip(name, 64))
+		case !slices.Contains(cmd.Keys, all[i].Key.Fingerprint):
+			cmd.Keys, chosen = append(cmd.Keys, all[i].Key.Fingerprint), append(chosen, all[i])
+		}
+	}
+	slices.Sort(cmd.Keys) // so that an approval holds for any order
+	_, err := k.h.Cluster.Apply(ctx, cmd, actor)
+	return chosen, err
+}

@@ -1,0 +1,99 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// An AbsentKey is a key that has vanished, is destroyed, or was removed from its last token, with the way to get it back.
+type AbsentKey struct {
+	Slot        string               `json:"slot"`
+	Key         coverage.KeyName     `json:"key"`
+	Why         string               `json:"why"`                   // what has happened to it, for people
+	Vanished    *cluster.Vanished    `json:"vanished,omitempty"`    // set if nobody has decided that it ends
+	Destruction *cluster.Destruction `json:"destruction,omitempty"` // set if somebody has; restoring it then needs a confirmation
+
+	Backup   catalog.File `json:"backup,omitzero"`    // the best stored backup that has it
+	Outdated bool         `json:"outdated,omitempty"` // that has earlier names or certificates
+	Escrow   bool         `json:"in_escrow"`          // it can be recovered from escrow
+	Stored   string       `json:"stored,omitempty"`   // the name by which this node opens that backup
+	Problem  string       `json:"problem,omitempty"`  // why this node cannot, and what to do instead
+}
+
+// Absent describes the absent key of a slot with a label, an ID, or at least 8 characters of a fingerprint.
+func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
+	s := rs.h.State()
+	found := s.AbsentKeys(slot)
+	maps.DeleteFunc(found, func(_ string, h cluster.Held) bool { return !coverage.HasName(h, name) })
+	prints := slices.Sorted(maps.Keys(found))
+	switch {
+	case len(prints) == 1:
+		return AbsentKeyOf(s, rs.h.Name(), slot, found[prints[0]]), nil
+	case len(prints) > 1:
+		for i, fp := range prints {
+			prints[i] = acts.Short(fp)
+		}
+		return AbsentKey{}, acts.Refuse("%d former keys of slot %q have this name: use one of the fingerprints %s. "+
+			`"keyferry keys vanished" and "keyferry keys destroyed" list them`, len(prints), slot, text.Some(prints, 10))
+	}
+	message := fmt.Sprintf("slot %q has no vanished or destroyed key with the label, ID or fingerprint %q", acts.Clipped(slot), acts.Clipped(name))
+	if _, err := coverage.FindKey(s, slot, name); err == nil {
+		message += `: a node still has that key. If it was removed on another node, copy it back with "keyferry sync restore"`
+	}
+	return AbsentKey{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
+}
+
+// AbsentKeyOf describes a key that State.AbsentKey has returned, as a node can restore it.
+func AbsentKeyOf(s *cluster.State, node, slot string, h cluster.Held) AbsentKey {
+	fp, named := h.Fingerprint, coverage.InWords(h)
+	k := AbsentKey{Slot: slot, Key: coverage.KeyName{ID: named.ID, Label: named.Label, Type: h.Type, Class: h.Class, Fingerprint: fp},
+		Why: "was removed from its last token", Escrow: catalog.FallbackOf(s, slot, fp).Escrow}
+	if d, ordered := s.Destruction(slot, fp); ordered {
+		k.Destruction, k.Why = &d, "was "+destroyedWords(d)
+	} else if v, vanished := s.VanishedKey(slot, fp); vanished {
+		k.Vanished, k.Why = &v, v.Words()
+	}
+	source, readable := catalog.SourceOf(s, slot, fp, node)
+	b := source.Backup
+	_, member := s.Nodes[b.Node]
+	switch k.Backup, k.Outdated = b, source.Status == catalog.Outdated; {
+	case readable:
+		k.Stored = b.Target + "/" + b.File
+	case b.File != "" && member:
+		k.Problem = fmt.Sprintf("its backup %s is in the destination %s of %s: restore the key on that node", b.File, b.Target, b.Node)
+	case b.File != "":
+		k.Problem = fmt.Sprintf("%s had stored it in %s, in its destination %s: get that file, and restore the key from it", b.Node, b.File, b.Target)
+	case k.Escrow:
+		k.Problem = "no stored backup is known to have it: recover it from escrow"
+	default:
+		k.Problem = "no stored backup that the current recovery code and cards open is known to have it: try an older or downloaded backup"
+	}
+	return k
+}
+
+// Name returns the label of the key, or else its ID.
+func (k AbsentKey) Name() string { return cmp.Or(k.Key.Label, k.Key.ID) }
+
+// destroyedWords says how a key has ended.
+func destroyedWords(d cluster.Destruction) string {
+	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+	switch d.Ender() {
+	case cluster.EndedByLoss:
+		return fmt.Sprintf("confirmed as lost by %s at %s", d.By, at(d.Time))
+	case cluster.EndedByDeletion:
+		return fmt.Sprintf("deleted on node %s at %s by another program, and then on every node", d.DeletedOn, at(d.DeletedAt))
+	case cluster.EndedByClient:
+		return fmt.Sprintf("deleted on every node by the PKCS#11 client %s at %s", strings.TrimPrefix(d.By, cluster.ByClient+"/"), at(d.Time))
+	}
+	return fmt.Sprintf("destroyed on every node by order of %s at %s", d.By, at(d.Time))
+}
