@@ -82,6 +82,7 @@ func showBackups(c *call, f *form) error {
 
 func backupsPageOf(s *situation.Situation, choice nodeChoice, r listing.Request, f *form) page {
 	v, lacks := backupsView{Backups: situation.NewBackups(s), Choice: choice, ThroughSoftware: slotsThroughSoftware(s.State)}, s.BackupLacks()
+	v.View = v.WithPeople(s.State)
 	var rows []nodeBackups
 	for i, n := range v.Nodes {
 		row := nodeBackups{Node: n.Node, Newest: n.Good, Lacks: lacks[n.Node], Reached: reaches(s, n.Node)}

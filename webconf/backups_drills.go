@@ -10,10 +10,10 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -43,7 +43,7 @@ func (c *call) drills() (drillView, error) {
 	}
 	v := drillView{List: drillList(r, c.m.State())}
 	if c.may(cluster.MayDrill, cluster.AnySlot) {
-		v.Choice = c.offerBackups(paths.Drills, backups.Newest)
+		v.Choice = c.offerBackups(paths.Drills, situation.NewBackups(c.look()).ForDrill)
 	}
 	return v, nil
 }
@@ -149,16 +149,6 @@ func newDrillResultView(d syncpkg.Drill, jws, id string) drillResultView {
 
 func drillResultPageOf(v drillResultView) page {
 	return page{Name: "drilled", Title: "Result of a drill", Nav: paths.Drills, Data: v}
-}
-
-func drillMark(d cluster.Drill) words.Mark {
-	switch {
-	case d.Passed():
-		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Passed"}
-	case d.Good():
-		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Incomplete"}
-	}
-	return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
 }
 
 func drilledKeyMark(r syncpkg.DrillResult) words.Mark {

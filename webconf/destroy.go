@@ -26,7 +26,12 @@ type destroyView struct {
 }
 
 // destroyPage says what it means to destroy a key everywhere, before somebody does.
-func destroyPage(c *call) error { return showDestroy(c, newForm("destroy", nil)) }
+func destroyPage(c *call) error {
+	if _, absent := c.absentKey(); absent {
+		return c.redirect(paths.Key(c.theKey()))
+	}
+	return showDestroy(c, newForm("destroy", nil))
+}
 
 func showDestroy(c *call, f *form) error {
 	d, err := c.keyDetails()

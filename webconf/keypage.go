@@ -63,6 +63,9 @@ func (c *call) details(slot, fingerprint string) (coverage.KeyDetails, error) {
 func keyPage(c *call) error { return showKey(c, newForm("accept", nil)) }
 
 func showKey(c *call, f *form) error {
+	if k, absent := c.absentKey(); absent {
+		return c.show(absentKeyPage(k, f))
+	}
 	d, err := c.keyDetails()
 	if err != nil {
 		return err

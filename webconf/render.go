@@ -36,7 +36,7 @@ func functions(files *static) template.FuncMap {
 		"alertMark": alertMark, "objectName": objectName, "objectNoun": objectNoun, "objectWords": objectWords,
 
 		"policyWord": PolicyWord, "approvalMark": approvalMark, "waitList": newWaitList,
-		"drillMark": drillMark, "backedUpMark": words.BackedUpMark, "backupAdvice": words.BackupAdvice, "backupCause": words.BackupCause, "drilledMark": drilledKeyMark, "sees": sees, "sameToken": func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
+		"drillMark": words.DrillMark, "backedUpMark": words.BackedUpMark, "backupAdvice": words.BackupAdvice, "backupCause": words.BackupCause, "drilledMark": drilledKeyMark, "sees": sees, "sameToken": func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
 		"travel": newTravelChoice,
 	}
 	maps.Copy(all, words.Functions)

@@ -21,6 +21,7 @@ type openedView struct {
 	Prompt    *cardPrompt     // while it waits for smart cards
 	Ready     int             // keys that can be restored
 	Destroyed int             // of these, those that were destroyed on every node
+	Previewed bool            // the page of a key has selected it
 	Begun     bool            // some keys were chosen before
 	Approved  map[string]bool // by the ID of a request
 	Choice    backupChoice
@@ -31,6 +32,7 @@ func newOpenedView(r restore.Opened) openedView {
 	v := openedView{Open: &r, Approved: map[string]bool{}}
 	for _, s := range r.Slots {
 		for _, k := range s.Keys {
+			v.Previewed = v.Previewed || k.Selected
 			v.Begun = v.Begun || k.Job != "" || k.Approval != ""
 			if s.Problem == "" && k.Action == keysync.ActionImport && k.Job == "" {
 				v.Ready++

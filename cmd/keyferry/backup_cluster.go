@@ -3,8 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/restore"
 )
@@ -29,6 +33,9 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 	v, err := api.PreviewRestore.Call(ctx, cl, code)
 	if err != nil {
 		return err
+	}
+	if newer := newerBackup(from.file.Name(), v); newer != "" {
+		fmt.Fprintf(a.err, "Warning: %s is newer. Restore the cluster from the newest backup, or later accounts and policies are lost.\n", printable(newer))
 	}
 	if dryRun {
 		err = a.print(v, func(row func(...any)) {
@@ -59,6 +66,21 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 	fmt.Fprintln(a.out, `The cluster is restored, with this node as its only one. `+
 		`Log in to WebConf, or run "keyferry backup checklist", to see what is left to do.`)
 	return nil
+}
+
+// newerBackup returns the newest file beside a backup whose name says that it is a later backup of the same cluster, or "".
+func newerBackup(path string, v restore.ClusterView) (newest string) {
+	files, _ := os.ReadDir(filepath.Dir(path)) // it is only a hint
+	stamp := func(name string) string { return name[strings.LastIndex(name, "-")+1:] }
+	latest := stamp(backup.Manifest{Created: v.Created}.FileName())
+	for _, f := range files {
+		name := f.Name()
+		own := func(node string) bool { return name == backup.FilePrefix(v.Cluster, node)+stamp(name) }
+		if slices.ContainsFunc(v.Nodes, own) && len(stamp(name)) == len(latest) && stamp(name) > latest {
+			newest, latest = name, stamp(name)
+		}
+	}
+	return newest
 }
 
 // restorePreview describes what a backup restores, and who must take part.

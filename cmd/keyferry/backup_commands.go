@@ -2,10 +2,8 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"time"
@@ -13,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/spf13/cobra"
 )
@@ -46,6 +45,7 @@ func backupsTable(v backups.View, row func(...any)) {
 	}
 	row("")
 	coverageRows(v.Coverage, row)
+	planRows(v, row)
 	switch {
 	case v.Code == nil:
 		row("Recovery code", "none, so no backups are created: run \"keyferry backup code\"")
@@ -55,13 +55,16 @@ func backupsTable(v backups.View, row func(...any)) {
 		row("Recovery code", "created "+v.Code.Set.UTC().Format("2006-01-02")+", check value "+v.Code.Check)
 	}
 	row("Schedule", fmt.Sprintf("every %s, counted from %02d:00 UTC", count(v.Every, "hour"), v.At))
-	if len(v.Drills) > 0 && !v.Drills[0].Passed() {
-		d := v.Drills[0]
-		row("Last drill", fmt.Sprintf("%s, not passed: %d verified, %d failed, %d missing", ago(d.Time), d.Proved, d.Failed, d.Absent))
-	} else if d := v.Drilled(); d != nil {
-		row("Last drill", ago(d.Time)+", "+count(d.Proved, "key")+" verified")
-	} else if v.Code != nil {
+	switch verdict, d := words.DrillVerdict(v); {
+	case d == nil && v.Code != nil:
 		row("Last drill", "none with this recovery code: run \"keyferry backup drill\"")
+	case d == nil:
+	case verdict.Tone == words.OK:
+		row("Last drill", ago(d.Time)+", "+count(cmp.Or(v.Coverage.Drilled.Verified, d.Proved), "key")+" verified")
+	case d.Passed():
+		row("Last drill", ago(d.Time)+"; so far "+strings.ToLower(verdict.Word))
+	default:
+		row("Last drill", fmt.Sprintf("%s, not passed: %d verified, %d failed, %d missing", ago(d.Time), d.Proved, d.Failed, d.Absent))
 	}
 	if len(v.Still) > 0 {
 		row("Disabled by the restore", strings.Join(v.Still, ", "))
@@ -129,7 +132,8 @@ func (a *app) backupNow() *cobra.Command {
 		Use:   "now",
 		Short: "Create a backup of this node now",
 		Long: `Create a backup and store it in each destination of this node. With --file, write it to a file on
-this machine instead; such a file does not count as a stored backup.`,
+this machine instead; such a file does not count as a stored backup. An existing backup in that
+file is replaced only if the new one has all its keys.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if file != "" {
@@ -161,26 +165,6 @@ func (a *app) printLeftOut(list []backup.LeftOut) {
 	for _, l := range list {
 		fmt.Fprintf(a.err, "Not in this backup: %s of slot %s: %s\n", count(l.Keys, "key"), printable(l.Slot), printable(l.Why))
 	}
-}
-
-func (a *app) backupTo(ctx context.Context, file string) error {
-	return writeWhole(file, func(w io.Writer) error {
-		return copyFile(ctx, a.client(), api.DownloadBackup, api.None{}, w)
-	}, func(written *os.File) error { // a proxy can hide a truncation
-		info, err := written.Stat()
-		if err != nil {
-			return err
-		}
-		f, err := backup.Read(written, info.Size())
-		if err == nil {
-			fmt.Fprintf(a.out, "%s: backup of cluster %s, created by %s\n", file, printable(f.Manifest.Cluster.Name), f.Manifest.Node)
-			a.printLeftOut(f.Manifest.LeftOut)
-			if len(f.Manifest.Vouch) == 0 {
-				fmt.Fprintf(a.err, "%s: %v\n", file, errOwnerUnconfirmed)
-			}
-		}
-		return err
-	})
 }
 
 // A backupVerification holds the results of the checks that need no recovery code.
@@ -294,8 +278,9 @@ func (a *app) backupRestore() *cobra.Command {
 		Long: `With --slot or --all-slots, restore keys to the tokens of this node. The slots must exist and be
 open. It asks for the recovery code. Existing keys are skipped, and nothing is overwritten, so you can
 repeat it. Keys that somebody has deleted on this node are restored only with --key or --deleted, and
-keys that were destroyed on every node only with --destroyed. A slot that is closed or waits for approval
-does not stop the others: the command names it, and fails.
+keys that were destroyed on every node only with --destroyed. After the restore of a cluster, keys of
+which another backup has later names or certificates need --key or --outdated. A slot that is closed or
+waits for approval does not stop the others: the command names it, and fails.
 
 With --as, restore a cluster of which no node is left. Run this on a node that does not belong to a cluster
 yet. It asks for the recovery code and for the password of each account that --as names, as it was

@@ -60,7 +60,29 @@ func coverageRows(c backups.Coverage, row func(...any)) {
 		row("Backups", "good")
 	}
 	row("Keys", orDash(strings.Join(counts, ", ")))
+}
+
+// planRows prints the restore plan, in its order.
+func planRows(v backups.View, row func(...any)) {
+	c := v.Coverage
 	for _, f := range c.Files {
-		row("A restore needs", fmt.Sprintf("%s, created %s, for %s", storedWords(f.File), f.Created.UTC().Format(time.RFC3339), count(f.Keys, "key")))
+		what := count(f.Keys, "key")
+		if f.State {
+			what = "the accounts and policies (restore it first), and " + what
+		}
+		row("A restore needs", fmt.Sprintf("%s, created %s, for %s", storedWords(f.File), f.Created.UTC().Format(time.RFC3339), what))
+	}
+	if p := c.People; p != nil && len(p.Needed) > 0 && len(c.Files) > 0 {
+		who := words.And(p.Needed)
+		if len(p.Instead) > 0 {
+			who += " (others with the same role: " + strings.Join(p.Instead, ", ") + ")"
+		}
+		row("Passwords needed", who)
+	}
+	if v.Cards.Need > 0 {
+		row("Smart cards needed", fmt.Sprintf("%d, of %s", v.Cards.Need, words.And(v.Cards.Holders())))
+	}
+	for _, why := range c.Obstacles {
+		row("Not possible today", why)
 	}
 }

@@ -42,7 +42,7 @@ func storedTable(files []backups.Stored, row func(...any)) {
 	}
 }
 
-// drillSource returns the named backup, or the newest one. Without a destination, it warns of those that cannot be listed.
+// drillSource returns the named backup, or the best one for a drill. Without a destination, it warns of those that cannot be listed.
 func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, destination string) (backupSource, error) {
 	if len(args) == 1 {
 		return locateBackup(args[0], destination)
@@ -57,7 +57,7 @@ func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, de
 	}
 	files = slices.DeleteFunc(files, func(f backups.Stored) bool { return destination != "" && f.Target != destination })
 	unlisted := backups.Unlisted(files)
-	files = backups.Newest(files, len(files))
+	files = v.ForDrill(files, len(files))
 	switch {
 	case len(files) == 0 && unlisted != nil:
 		return backupSource{}, unlisted
@@ -68,7 +68,7 @@ func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, de
 	case unlisted != nil:
 		fmt.Fprintf(a.err, "Warning: %s\n", printable(unlisted.Error()))
 	}
-	chosen := files[max(0, slices.IndexFunc(files, v.IsLast))] // the last one created, even if the clock was wrong before
+	chosen := files[0]
 	fmt.Fprintf(a.err, "Backup %s in %s\n", printable(chosen.File), chosen.Target)
 	source := backupSource{stored: chosen.Path()}
 	for _, f := range files {

@@ -60,7 +60,7 @@ func (a *app) backupDrill() *cobra.Command {
 test message, and deletes it again. The signatures are compared with the recorded public keys. No slot
 is needed, and no token changes. It asks for the recovery code.
 
-Without FILE, the newest backup is used that this node finds in its destinations.
+Without FILE, the newest backup with keys is used that this node finds in its destinations.
 
 The exit status is 0 only if all keys in the backup can be restored. Keys that are not in the backup make
 the drill incomplete; they are listed with the reason, and with the backup that contains them.`,

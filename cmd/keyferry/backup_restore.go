@@ -21,7 +21,7 @@ type restoreFlags struct {
 	slots, keys                            []string
 	from                                   string // destination at which the node stores the backup
 	all, dryRun, deleted, destroyed, other bool
-	uploaded, reader                       bool
+	outdated, uploaded, reader             bool
 	cards                                  cardFlags
 }
 
@@ -33,6 +33,7 @@ func (q *restoreFlags) flags(c *cobra.Command) {
 	c.Flags().BoolVar(&q.dryRun, "dry-run", false, "show what would be restored, and change nothing")
 	c.Flags().BoolVar(&q.deleted, "deleted", false, "also restore keys that were deleted on this node")
 	c.Flags().BoolVar(&q.destroyed, "destroyed", false, "also restore keys that were destroyed on every node")
+	c.Flags().BoolVar(&q.outdated, "outdated", false, "also restore keys of which the lost cluster had later names or certificates")
 	c.Flags().BoolVar(&q.other, "other-cluster", false, "accept keys from a backup of another cluster")
 	c.Flags().StringVar(&q.from, "from", "",
 		"restore keys from a backup that this node stores in the `destination` with this name; \"keyferry backup list\" shows them")
@@ -78,11 +79,11 @@ func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q restoreF
 	if err != nil {
 		return err
 	}
+	if open.Warning != "" {
+		fmt.Fprintf(a.err, "Warning: %s.\n", printable(open.Warning))
+	}
 	if q.dryRun {
-		return a.print(open, func(row func(...any)) {
-			restoreTable(open, row)
-			leftOutRows(open, q, row)
-		})
+		return a.previewKeys(ctx, cl, open, q)
 	}
 	if open.Cards != nil {
 		if open, err = a.collectCards(ctx, cl, api.AnswerBackupCard, open, q.cards, q.reader); err != nil {
@@ -92,20 +93,55 @@ func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q restoreF
 	return a.restoreKeys(ctx, cl, open, q)
 }
 
-// restoreKeys asks the daemon to restore keys, and waits for each import.
-func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opened, q restoreFlags) error {
-	jobs, err := api.RestoreBackupKeys.Call(ctx, c, api.RestoreBackupKeysRequest{
-		OpenedBackupRef: api.OpenedBackupRef{ID: open.ID},
-		Keys:            q.keys, Deleted: q.deleted, Destroyed: q.destroyed, OtherCluster: q.other,
-	})
+func (q restoreFlags) request(open restore.Opened) api.RestoreBackupKeysRequest {
+	return api.RestoreBackupKeysRequest{OpenedBackupRef: api.OpenedBackupRef{ID: open.ID},
+		Keys: q.keys, Deleted: q.deleted, Destroyed: q.destroyed, Outdated: q.outdated, OtherCluster: q.other}
+}
+
+// withConfirmingFlags adds to an error the flags that confirm what it asks.
+func withConfirmingFlags(err error) error {
 	if refused, ok := errors.AsType[*api.Error](err); ok && len(refused.Confirm) > 0 {
 		flags := strings.Join(refused.Confirm, " --")
 		return fmt.Errorf("%w. Nothing was restored. To confirm, add --%s", err, strings.ReplaceAll(flags, "_", "-"))
 	}
+	return err
+}
+
+// previewKeys shows what restoreKeys would do. It fails if a named key would not be restored. Otherwise it succeeds, because it also
+// serves to list a backup.
+func (a *app) previewKeys(ctx context.Context, c *api.Client, open restore.Opened, q restoreFlags) error {
+	selected, refused := api.PreviewBackupKeys.Call(ctx, c, q.request(open))
+	if refused == nil {
+		open = selected
+	}
+	if err := a.print(open, func(row func(...any)) {
+		restoreTable(open, q, row)
+		leftOutRows(open, q, row)
+	}); err != nil {
+		return err
+	}
+	for _, s := range open.Slots {
+		if i := slices.IndexFunc(s.Keys, func(k restore.Key) bool { return k.Selected && k.Action == keysync.ActionConflict }); i >= 0 {
+			refused = errors.New(s.Keys[i].Why)
+		}
+	}
+	if refused = withConfirmingFlags(refused); refused != nil && len(q.keys) == 0 {
+		fmt.Fprintf(a.err, "Without --dry-run, the command would fail: %s\n", printable(refused.Error()))
+		return nil
+	}
+	return refused
+}
+
+// restoreKeys asks the daemon to restore keys, and waits for each import.
+func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opened, q restoreFlags) error {
+	jobs, err := api.RestoreBackupKeys.Call(ctx, c, q.request(open))
 	failed := err
 	if err != nil {
 		if jobs = startedImports(ctx, c, open); len(jobs) == 0 {
-			return err
+			for _, k := range skippedKeys(open, q) {
+				fmt.Fprintln(a.err, printable("Not restored: "+cmp.Or(k.Key.Label, k.Key.ID)+": "+k.Skipped()))
+			}
+			return withConfirmingFlags(err)
 		}
 	} else if len(q.keys) == 0 {
 		failed = skippedSlots(open)
@@ -123,8 +159,8 @@ func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opene
 			row("Slot", r.Slot)
 			reportTable(r, row)
 		}
-		for _, k := range skippedDeletedKeys(open, q) {
-			row("Not restored: "+cmp.Or(k.Key.Label, k.Key.ID), cmp.Or(k.Destroyed, k.Deleted))
+		for _, k := range skippedKeys(open, q) {
+			row("Not restored: "+cmp.Or(k.Key.Label, k.Key.ID), k.Skipped())
 		}
 		leftOutRows(open, q, row)
 	}); err != nil {
@@ -172,11 +208,12 @@ func leftOutRows(open restore.Opened, q restoreFlags, row func(...any)) {
 	}
 }
 
-// skippedDeletedKeys returns the keys that were not restored because a user has deleted or destroyed them.
-func skippedDeletedKeys(open restore.Opened, q restoreFlags) (list []restore.Key) {
+// skippedKeys returns the keys that were not restored because they come back only if they are selected.
+func skippedKeys(open restore.Opened, q restoreFlags) (list []restore.Key) {
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {
-			if len(q.keys) == 0 && s.Problem == "" && k.Action == keysync.ActionImport && (k.Deleted != "" && !q.deleted || k.Destroyed != "" && !q.destroyed) {
+			skipped := k.Deleted != "" && !q.deleted || k.Destroyed != "" && !q.destroyed || k.Outdated != "" && !q.outdated
+			if len(q.keys) == 0 && s.Problem == "" && k.Action == keysync.ActionImport && skipped {
 				list = append(list, k)
 			}
 		}
@@ -184,7 +221,7 @@ func skippedDeletedKeys(open restore.Opened, q restoreFlags) (list []restore.Key
 	return list
 }
 
-func restoreTable(open restore.Opened, row func(...any)) {
+func restoreTable(open restore.Opened, q restoreFlags, row func(...any)) {
 	row("Backup", fmt.Sprintf("of node %s in cluster %s, created %s", open.Node, open.Cluster, open.Created.UTC().Format(time.RFC3339)))
 	row("")
 	row("SLOT", "KEY", "TYPE", "FINGERPRINT", "RESULT", "")
@@ -192,8 +229,14 @@ func restoreTable(open restore.Opened, row func(...any)) {
 		for _, k := range s.Keys {
 			result, why := map[string]string{keysync.ActionImport: "restored", keysync.ActionSkip: "skipped: exists",
 				keysync.ActionConflict: "refused: conflict", keysync.ActionRefuse: "refused"}[k.Action], k.Why
-			if k.Action == keysync.ActionImport && !k.Chosen() {
-				result, why = "only if selected", cmp.Or(k.Destroyed, k.Deleted)
+			switch {
+			case k.Action != keysync.ActionImport || k.Selected:
+			case k.Skipped() != "":
+				result, why = "only if selected", k.Skipped()
+			case len(q.keys) > 0:
+				result = "not selected"
+			default:
+				result = "not possible now"
 			}
 			if s.Problem != "" {
 				result, why = "not possible now", s.Problem

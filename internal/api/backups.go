@@ -1,6 +1,8 @@
 package api
 
 import (
+	"time"
+
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/backups"
@@ -28,6 +30,27 @@ var DownloadBackup = declare[File](Spec{
 	Method: post, Path: "/backups/file", May: cluster.MayMakeBackups, Reach: Network, Lenient: true,
 	Produces: "application/x-tar",
 }, None{})
+
+// CompareBackup says whether an earlier backup of this cluster has keys that this node no longer has.
+// It needs only values from that backup's manifest. Use it before a download replaces that file.
+var CompareBackup = declare[CompareBackupResponse](Spec{
+	Name: "CompareBackup", Summary: "Compare an earlier backup with this node",
+	Method: post, Path: "/backups/file/compare", May: cluster.MayMakeBackups, Reach: Network,
+}, CompareBackupRequest{Node: "node1", Created: time.Date(2026, 12, 18, 0, 7, 0, 0, time.UTC), Keys: map[string]int{"ca": 2}})
+
+// CompareBackupRequest is the request of CompareBackup.
+type CompareBackupRequest struct {
+	Node      string         `json:"node"`                // The node that created the backup.
+	Created   time.Time      `json:"created"`             // When it did so.
+	AuditSeq  uint64         `json:"audit_seq,omitzero"`  // The number of the last audit entry in the backup.
+	AuditHash string         `json:"audit_hash,omitzero"` // The hash of that entry.
+	Keys      map[string]int `json:"keys"`                // The number of keys in the backup, by slot.
+}
+
+// CompareBackupResponse is the response of CompareBackup.
+type CompareBackupResponse struct {
+	Slots []string `json:"slots,omitzero"` // The slots in which this node may lack keys of the backup.
+}
 
 // ListBackupFiles returns the backups in the destinations of this node, including those of other
 // nodes. A destination that cannot be listed is an item with an error and an empty file name.

@@ -55,14 +55,23 @@ var RestoreBackupKeys = declare[[]acts.Job](Spec{
 	Method: post, Path: "/backups/keys/:id", May: cluster.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
 }, RestoreBackupKeysRequest{OpenedBackupRef: exampleOpenedBackup, Keys: []string{"root-ca"}})
 
-// RestoreBackupKeysRequest is the request of RestoreBackupKeys.
+// PreviewBackupKeys returns an opened backup with "selected" set for the keys that RestoreBackupKeys
+// would import, or the error with which it would refuse the same request. It changes no token, and
+// asks for no cards and no approval.
+var PreviewBackupKeys = declare[restore.Opened](Spec{
+	Name: "PreviewBackupKeys", Summary: "Preview the restore of keys",
+	Method: post, Path: "/backups/keys/:id/preview", May: cluster.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
+}, RestoreBackupKeysRequest{OpenedBackupRef: exampleOpenedBackup, Keys: []string{"root-ca"}})
+
+// RestoreBackupKeysRequest is the request of RestoreBackupKeys and PreviewBackupKeys.
 type RestoreBackupKeysRequest struct {
 	OpenedBackupRef
 	// The fingerprints, labels or IDs of keys. The default is all that the tokens lack, except those
-	// that were deleted or destroyed.
+	// that were deleted or destroyed, or are outdated.
 	Keys         []string `json:"keys,omitzero"`
 	Deleted      bool     `json:"deleted,omitzero"`       // If no keys are named, include those that were deleted on this node.
 	Destroyed    bool     `json:"destroyed,omitzero"`     // Must be true to restore keys that were destroyed on every node.
+	Outdated     bool     `json:"outdated,omitzero"`      // If no keys are named, include those that the lost cluster had with later names or certificates.
 	OtherCluster bool     `json:"other_cluster,omitzero"` // Must be true if the backup is of another cluster.
 	IgnoredID    string   `json:"id,omitzero"`            // Accepted for compatibility, and ignored.
 }

@@ -118,3 +118,6 @@ var Functions = template.FuncMap{
 
 // Checklist is the page that finishes the restore of a cluster.
 const Checklist = "/backups/checklist"
+
+// Vanished lists the keys whose last copy is gone without a decision.
+const Vanished = "/coverage/vanished"

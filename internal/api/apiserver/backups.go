@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
@@ -19,6 +20,7 @@ func backupRoutes() []route {
 		handle(api.GetBackupStatus, getBackupStatus),
 		handle(api.CreateBackup, createBackup),
 		handleFile(api.DownloadBackup, downloadBackup),
+		handle(api.CompareBackup, compareBackup),
 		handle(api.ListBackupFiles, listBackupFiles),
 		handle(api.ListBackupCoverage, listBackupCoverage),
 		handle(api.SetBackupPlan, setBackupPlan),
@@ -33,7 +35,8 @@ func (c *call) backupStatus(err error) (backups.View, error) {
 	if err != nil {
 		return backups.View{}, err
 	}
-	return backups.Overview(c.m.State(), time.Now()), nil
+	s := c.m.State()
+	return backups.Overview(s, time.Now()).WithPeople(s), nil
 }
 
 func getBackupStatus(c *call, _ api.None) (backups.View, error) { return c.backupStatus(nil) }
@@ -60,6 +63,11 @@ func downloadBackup(c *call, _ api.None) error {
 	// Without a length, a response that ends early would look complete to the client.
 	c.http.Response().Header().Set("Content-Length", strconv.FormatInt(info.Size(), 10))
 	return c.http.Stream(http.StatusOK, api.DownloadBackup.Produces, f)
+}
+
+func compareBackup(c *call, q api.CompareBackupRequest) (api.CompareBackupResponse, error) {
+	m := backup.Manifest{Node: q.Node, Created: q.Created, Audit: backup.Audit{Seq: q.AuditSeq, Hash: q.AuditHash}}
+	return api.CompareBackupResponse{Slots: catalog.Gone(c.m.State(), c.m.Name(), m, q.Keys)}, nil
 }
 
 func listBackupFiles(c *call, p api.Page) ([]backups.Stored, error) {

@@ -31,6 +31,11 @@ func keyRoutes() []route {
 		handle(api.RemoveKey, removeKey),
 		handle(api.DestroyKey, destroyKey),
 		handle(api.ListDestroyedKeys, listDestroyedKeys),
+		handle(api.ListVanishedKeys, listVanishedKeys),
+		handle(api.GetAbsentKey, getAbsentKey),
+		handle(api.ConfirmKeyLoss, confirmKeyLoss),
+		handle(api.WithdrawDestruction, withdrawDestruction),
+		handle(api.ForgetDestroyedKeys, forgetDestroyedKeys),
 	}
 }
 
@@ -115,7 +120,7 @@ func (c *call) keyChange(slot, fingerprint string) api.KeyChange {
 }
 
 func destroyKey(c *call, q api.DestroyKeyRequest) (cluster.Destruction, error) {
-	fp, err := c.findKey(q.KeyRef)
+	fp, err := c.findKeyOrAbsent(q.KeyRef)
 	if err == nil {
 		err = c.m.Keys.Destroy(c.ctx, c.actor, q.Slot, fp, q.Label, q.Reason)
 	}

@@ -19,6 +19,11 @@ func restoreRoutes() []route {
 		handleObject(api.RestoreBackupKeys, func(c *call, q api.RestoreBackupKeysRequest) (restore.Opened, error) {
 			return c.m.Restores.Opened(c.actor, q.ID)
 		}, restoreBackupKeys),
+		handleObject(api.PreviewBackupKeys, func(c *call, q api.RestoreBackupKeysRequest) (restore.Opened, error) {
+			return c.m.Restores.Opened(c.actor, q.ID)
+		}, func(c *call, open restore.Opened, q api.RestoreBackupKeysRequest) (restore.Opened, error) {
+			return c.m.Restores.Preview(c.actor, choiceOf(open, q))
+		}),
 		handle(api.UploadBackup, uploadBackup),
 		handle(api.PreviewRestore, previewRestore),
 		handle(api.RestoreCluster, restoreCluster),
@@ -39,10 +44,13 @@ func answerBackupCard(c *call, open restore.Opened, q api.AnswerCardRequest) (re
 	return c.m.Restores.GiveCard(c.ctx, c.actor, open.ID, []byte(q.Answer))
 }
 
+func choiceOf(open restore.Opened, q api.RestoreBackupKeysRequest) restore.Choice {
+	return restore.Choice{ID: open.ID, Keys: q.Keys, Deleted: q.Deleted, Destroyed: q.Destroyed, Outdated: q.Outdated, Foreign: q.OtherCluster}
+}
+
 func restoreBackupKeys(c *call, open restore.Opened, q api.RestoreBackupKeysRequest) ([]acts.Job, error) {
 	c.extendDeadline(httpserve.TransferTimeout)
-	choice := restore.Choice{ID: open.ID, Keys: q.Keys, Deleted: q.Deleted, Destroyed: q.Destroyed, Foreign: q.OtherCluster}
-	jobs, err := c.m.Restores.Restore(c.ctx, c.actor, choice)
+	jobs, err := c.m.Restores.Restore(c.ctx, c.actor, choiceOf(open, q))
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,8 @@ func (s *survey) readSeats() {
 
 // A tally counts keys. Nodes that do not have a key's slot are left out.
 type tally struct {
-	all int
+	all      int
+	vanished int // not counted in all
 
 	// Each key is in one of these.
 	missing     int // on a node that should have it
@@ -88,6 +89,7 @@ func (t *tally) backupTotal() (n int) {
 
 func (s *survey) countKeys() {
 	s.keys, s.bySlot = tally{backups: map[catalog.Status]int{}}, map[string]*tally{}
+	s.keys.vanished = len(s.State.VanishedKeys())
 	allActive := map[string]bool{}
 	for label, seats := range s.seats {
 		s.bySlot[label], allActive[label] = &tally{backups: map[catalog.Status]int{}}, len(seats) > 0

@@ -53,6 +53,8 @@ func (s *survey) keyVerdict() words.Mark {
 		return mark(bad, "It is not known whether all keys are usable and backed up.")
 	case s.backups.Coverage.Restoring:
 		return mark(bad, "The keys of the lost cluster are not all restored yet.")
+	case t.vanished > 0:
+		return mark(bad, keysAre(t.vanished)+" on no node any more.")
 	case t.all == 0 && slices.ContainsFunc(s.slotRows(), func(r Slot) bool { return r.activeOn < r.seats }):
 		return mark(mute, "No keys are known, but not all slots can be checked now.")
 	case t.all == 0:
@@ -111,6 +113,8 @@ func (s *survey) backupVerdict() words.Mark {
 		return mark(warn, keysAre(n[catalog.Missing])+" in no backup.")
 	case n[catalog.Outdated] > 0:
 		return mark(warn, keysAre(n[catalog.Outdated])+" in outdated backups only.")
+	case len(c.Obstacles) > 0:
+		return mark(warn, "The backups could not be restored today.")
 	case !c.Complete:
 		return mark(warn, "The "+words.And(s.stateWithoutBackup())+" are in no backup.")
 	case !c.Elsewhere:
@@ -208,6 +212,8 @@ func (s *survey) keyTile() Tile {
 	t := Tile{Title: "Key coverage", Path: "/coverage", Count: k.verified, Of: k.all, Unit: "complete"}
 	rest := formatCounts(append(k.faults(), nonEmpty(stateCount{k.unchecked, "in deactivated slots"}, stateCount{k.accepted, "accepted with gaps"})...))
 	switch {
+	case k.vanished > 0:
+		t.Of, t.Path, t.Mark = t.Of+k.vanished, paths.Vanished, mark(bad, fmt.Sprintf("%d vanished", k.vanished))
 	case k.all == 0:
 		t.Unit, t.Mark = "", neutral("No keys")
 	case k.missing+k.incomplete > 0:
@@ -236,6 +242,8 @@ func (s *survey) backupTile() Tile {
 	switch {
 	case s.backups.Coverage.Restoring:
 		t.Mark = mark(warn, "Restore not finished")
+	case len(s.backups.Coverage.Obstacles) > 0:
+		t.Mark = mark(warn, "Cannot be restored today")
 	case s.backups.Code != nil && s.backups.Coverage.Known && !s.backups.Coverage.Complete:
 		lacks := s.stateWithoutBackup()
 		if keys := n[catalog.Missing] + n[catalog.Outdated]; keys > 0 {

@@ -101,7 +101,7 @@ Three things to try:
     kill -STOP %[2]d
     kill -CONT %[2]d
 
-3. Destroy the key %[3]q on its page. Then get it back under "Backups", "Restore":
+3. Destroy the key %[3]q on its page. Then select "Restore" in the list of destroyed keys:
 
     recovery code  %[4]s
 

@@ -88,6 +88,18 @@ func (b Backups) Verdict() words.Mark {
 	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Good"}
 }
 
+// LastDrill returns the last drill with the current recovery code and cards, or nil.
+func (b Backups) LastDrill() *cluster.Drill {
+	_, last := words.DrillVerdict(b.View)
+	return last
+}
+
+// DrillVerdict sums up those drills.
+func (b Backups) DrillVerdict() words.Mark {
+	m, _ := words.DrillVerdict(b.View)
+	return m
+}
+
 // A KeyCount holds the number of keys with one backup status.
 type KeyCount struct {
 	words.Mark

@@ -38,7 +38,7 @@ func byUrgency(a, b Problem) int { return rank(a.Severity) - rank(b.Severity) }
 
 // detectors find the problems of a member. Problems of the same severity are listed in this order.
 var detectors = []func(*Situation) []Problem{
-	(*Situation).quorumProblems, (*Situation).theftProblems, (*Situation).restoreProblems, (*Situation).tokenProblems,
+	(*Situation).quorumProblems, (*Situation).theftProblems, (*Situation).restoreProblems, (*Situation).vanishedProblems, (*Situation).tokenProblems,
 	(*Situation).reportProblems, (*Situation).slotProblems, (*Situation).custodyProblems, (*Situation).LimitProblems,
 	(*Situation).admissionProblems, (*Situation).restartProblems, (*Situation).postponedRestarts, (*Situation).missingKeyProblems,
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,
@@ -46,7 +46,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).WaitingProblems, (*Situation).destructionProblems,
 	(*Situation).nodeProblems, (*Situation).identityProblems, (*Situation).consoleProblems, (*Situation).lockProblems,
 	(*Situation).AuditProblems, (*Situation).backupProblems, (*Situation).escrowProblems, (*Situation).signingProblems,
-	(*Situation).recipientProblems, (*Situation).reloadProblems,
+	(*Situation).recipientProblems, (*Situation).reloadProblems, (*Situation).capacityProblems,
 }
 
 // Problems returns the problems that this node knows of, the most urgent first.

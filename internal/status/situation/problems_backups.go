@@ -15,10 +15,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-const (
-	drillInterval = 180 * 24 * time.Hour // after which another drill is due
-	backupDelay   = 10 * time.Minute     // within which a backup follows a change
-)
+// backupDelay is the time within which a backup follows a change.
+const backupDelay = 10 * time.Minute
 
 var (
 	showBackups = link{paths.Backups, "Show backups"}
@@ -97,7 +95,7 @@ func (b Backups) keyProblems(now time.Time) (list []Problem) {
 		all := b.Coverage.With(status)
 		for _, cause := range catalog.Causes {
 			keys := slices.DeleteFunc(slices.Clone(all), func(k catalog.Key) bool { return k.Cause != cause })
-			if len(keys) == 0 {
+			if len(keys) == 0 || cause == catalog.Vanished { // keysVanished covers those
 				continue
 			}
 			p := kind.problem("", "").withText("%s", keysAre(keys, state)).addRemedy("%s", words.BackupAdvice(cause))
@@ -139,6 +137,7 @@ func backupCauses(status catalog.Status) func(causeIndex, Problem) []problemKey 
 			switch k.Cause {
 			case catalog.Closed:
 				lists = append(lists, []problemKey{{slotClosed, "", k.Slot}, {slotBroken, "", k.Slot}})
+			case catalog.Vanished:
 			case catalog.NoCode:
 				lists = append(lists, []problemKey{{kind: codeOutdated}})
 			default:
@@ -158,6 +157,9 @@ var (
 		Says: "No backup is stored on another machine.",
 		remedy: "Backups on the machine of a node are lost with it. Add a [[backup]] section with a network directory, an S3 store or an SFTP server " +
 			"to the configuration of the nodes, and run keyferry reload there. A directory on the same file system as the data of its node never counts."})
+	restoreBlocked = define(Kind{Code: "restore_not_possible", severity: Warn, link: showBackups, visible: backupsKnown,
+		Says:   "The people or smart cards do not suffice to restore the cluster.",
+		remedy: "Add the people who are missing, change the policy, or choose the smart cards again. A backup follows automatically."})
 	stateNotBackedUp = define(Kind{Code: "state_not_backed_up", severity: Warn, Plain: true, link: showPending, visible: backupsKnown,
 		Says:   "The latest changes to accounts, policies or slots lack a backup.",
 		remedy: words.BackupAdvice(catalog.Pending)})
@@ -173,7 +175,14 @@ func (b Backups) stateProblems() (list []Problem) {
 		return []Problem{backupsUnknown.problem("", "")}
 	}
 	if !c.Remote {
-		list = append(list, backupsLocal.problem("", ""))
+		p := backupsLocal.problem("", "")
+		if len(c.Keys) > 0 {
+			p.Severity = Warn
+		}
+		list = append(list, p)
+	}
+	for _, why := range c.Obstacles {
+		list = append(list, restoreBlocked.problem("", "", why).withText("The cluster could not be restored from its backups today: %s.", why))
 	}
 	switch p := stateNotBackedUp.problem("", ""); {
 	case !b.Code.Confirmed: // codeOutdated covers it
@@ -232,7 +241,7 @@ func destinationWorks(v *Situation, id Identity) bool {
 }
 
 var (
-	drillFailed = define(Kind{Code: "drill_failed", severity: Bad, Plain: true, Says: "The last drill has not restored all keys."})
+	drillFailed = define(Kind{Code: "drill_failed", severity: Bad, Says: "A drill has not restored all keys."})
 	drillDue    = define(Kind{Code: "drill_due", severity: Warn, Plain: true, link: link{paths.Drills, "Run a drill"}, visible: drillPassed,
 		Says:   "No recent drill has shown that the backups can be restored.",
 		remedy: "Run a drill with the recovery code. It restores nothing."})
@@ -246,25 +255,48 @@ func (b Backups) drillProblems(now time.Time) (list []Problem) {
 		case !d.Good():
 			return []Problem{p.withText("%s in a backup of %s cannot be restored.", words.Plural(d.Failed, "key"), d.From).
 				addRemedy("The result of the drill names them. That backup no longer counts. Run a drill with the next one.")}
-		case !d.Passed():
+		case !d.Passed() && !b.Coverage.Drilled.Known:
 			n := d.Absent - d.Excused
 			list = append(list, p.withSeverity(Warn).withText("The last drill was incomplete: %s %s not in that backup.", words.Plural(n, "key"), words.Are(n)).
 				addRemedy("Run a drill with the backups that contain the other keys. The result names them."))
 		}
 	}
+	if keys := b.Coverage.Drilled; keys.Known {
+		return untestedProblems(keys)
+	}
 	since, p := b.Changed(), drillDue.problem("", "").withText("No drill has shown yet that the backups can be restored.")
 	if d := b.Drilled(); d != nil {
 		since, p = d.Time, p.withText("The last drill that passed was %s.", words.Relative(d.Time, now))
 	}
-	if !b.Newest.IsZero() && now.Sub(since).Abs() >= drillInterval {
+	if !b.Newest.IsZero() && now.Sub(since).Abs() >= catalog.DrillInterval {
 		list = append(list, p)
 	}
 	return list
 }
 
+// untestedProblems reports the keys that drills have not verified. A drill of other keys does not end them.
+func untestedProblems(d catalog.Drilled) (list []Problem) {
+	const next = `Run a drill with the backup that "keyferry backup coverage" or the page of the key names.`
+	switch p := drillFailed.problem("", "").withLink(paths.Drills, "Run a drill").addRemedy(next); {
+	case len(d.Failed) > 0:
+		list = append(list, p.withText("%s", keysAre(d.Failed, "not verified since a drill has failed")))
+	case len(d.Missed) > 0:
+		list = append(list, p.withSeverity(Warn).withText("A drill was incomplete. %s", keysAre(d.Missed, "not verified by any drill")))
+	}
+	if n := len(d.Overdue); n > 0 {
+		list = append(list, drillDue.problem("", "").withText("No drill has verified %s in the last 180 days.", words.Plural(n, "key")).
+			addRemedy(`"keyferry backup" names the files that have the keys.`))
+	}
+	return list
+}
+
 func drillPassed(v *Situation, _ Identity) bool {
-	d := NewBackups(v).Drilled()
-	return d != nil && v.Now.Sub(d.Time).Abs() < drillInterval
+	b := NewBackups(v)
+	if keys := b.Coverage.Drilled; keys.Known {
+		return keys.Verified > 0
+	}
+	d := b.Drilled()
+	return d != nil && v.Now.Sub(d.Time).Abs() < catalog.DrillInterval
 }
 
 var restoreUnfinished = define(Kind{Code: "restore_unfinished", severity: Warn, link: link{paths.Checklist, "Open checklist"},

@@ -164,7 +164,7 @@ func (v *Situation) WaitingNow(label string) int {
 
 var destructionOpen = define(Kind{Code: "destruction_unfinished", severity: Warn, Plain: true, link: link{"/coverage/destroyed", "Show keys"},
 	Says:   "Keys that were ordered to be destroyed are still on some nodes.",
-	remedy: "A node destroys its copy once its slot is active.",
+	remedy: "A node destroys its copy once its slot is active. Until the first one has done so, the order can be withdrawn.",
 	causes: destructionCauses})
 
 func (v *Situation) destructionProblems() []Problem {

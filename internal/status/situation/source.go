@@ -86,7 +86,7 @@ func (c *backupsCache) of(s *cluster.State) func() catalog.Coverage {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if s != c.state {
-			c.state, c.verdict = s, catalog.With(s, c.keys.OfKeys(s))
+			c.state, c.verdict = s, c.keys.Of(s)
 		}
 		return c.verdict
 	})

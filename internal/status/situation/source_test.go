@@ -178,9 +178,15 @@ func plainBackups(s *cluster.State) catalog.Coverage {
 		}
 	}
 	slices.SortFunc(keys, func(a, b catalog.Key) int {
-		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
+		return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
-	return catalog.With(s, keys)
+	for _, v := range s.VanishedKeys() {
+		keys = append(keys, catalog.OfKey(s, v.Slot, v.Key.Fingerprint))
+	}
+	slices.SortStableFunc(keys, func(a, b catalog.Key) int { return cmp.Compare(a.Slot, b.Slot) })
+	c := catalog.Of(s)
+	c.Keys = keys
+	return c
 }
 
 // After any changes, a Source gives what a full comparison gives, and leaves its earlier results as they were. KEYFERRY_HISTORIES says

@@ -67,16 +67,19 @@ var policyWords = map[string]string{
 	"policy.remove":      "Remove policy",
 
 	// These need approval by the policies on other actions.
-	"deletions.confirm": "Delete keys on the other nodes now",
-	"escrow.create":     "Create master escrow key",
-	"escrow.default":    "Choose the slot for escrow",
-	"escrow.drop":       "Remove key from escrow",
-	"escrow.take":       "Keep key in escrow",
-	"key.create":        "Create key with escrow",
-	"key.import":        "Import key with escrow",
-	"key.rename":        "Rename key",
-	"backup.card":       "Give smart card to another person",
-	"slot.forget":       "Forget removed tokens of a slot",
+	"deletions.confirm":    "Delete keys on the other nodes now",
+	"destruction.withdraw": "Withdraw the order to destroy a key",
+	"destructions.forget":  "Forget old orders to destroy keys",
+	"keys.confirm-loss":    "Confirm the loss of keys",
+	"escrow.create":        "Create master escrow key",
+	"escrow.default":       "Choose the slot for escrow",
+	"escrow.drop":          "Remove key from escrow",
+	"escrow.take":          "Keep key in escrow",
+	"key.create":           "Create key with escrow",
+	"key.import":           "Import key with escrow",
+	"key.rename":           "Rename key",
+	"backup.card":          "Give smart card to another person",
+	"slot.forget":          "Forget removed tokens of a slot",
 }
 
 // officersDecide describes the changes that widen access and need a security officer, by the action of their policy.

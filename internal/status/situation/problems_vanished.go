@@ -1,0 +1,67 @@
+package situation
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+var keysVanished = define(Kind{Code: "keys_vanished", severity: Bad, link: link{paths.Vanished, "Show keys"},
+	Says: "Keys have vanished from slot {subject}: no node has them any more."})
+
+// vanishedProblems reports, for each slot, the keys whose last copy is gone without a decision.
+func (v *Situation) vanishedProblems() (list []Problem) {
+	for rest := v.State.VanishedKeys(); len(rest) > 0; {
+		var names []string
+		first := rest[0]
+		for ; len(rest) > 0 && rest[0].Slot == first.Slot; rest = rest[1:] {
+			h := rest[0].Key
+			names = append(names, KeyName(coverage.KeyName{Label: h.Label, ID: h.ID, Fingerprint: h.Fingerprint}))
+		}
+		p := keysVanished.problem("", first.Slot)
+		if len(names) == 1 {
+			list = append(list, v.oneVanished(p.withText("The key %s of slot %s %s. No node has it any more.", names[0], first.Slot, first.Words()), first))
+			continue
+		}
+		list = append(list, p.withText("%s have vanished from slot %s, and no node has them any more: %s.", words.Plural(len(names), "key"), first.Slot, some(names)).
+			addRemedy(`Restore each on its page or with "keyferry keys restore". If they are no longer needed, confirm their loss.`))
+	}
+	return list
+}
+
+func (v *Situation) oneVanished(p Problem, k cluster.Vanished) Problem {
+	p = p.withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")
+	switch source, _ := catalog.SourceOf(v.State, k.Slot, k.Key.Fingerprint, v.Node); {
+	case source.Backup.File != "":
+		p = p.addRemedy(`It is in the backup %s. Restore it on its page or with "keyferry keys restore".`, source.Backup.File)
+	case catalog.FallbackOf(v.State, k.Slot, k.Key.Fingerprint).Escrow:
+		p = p.addRemedy("Recover it from escrow.")
+	default:
+		p = p.addRemedy("No stored backup is known to have it. Try a downloaded backup, or the tools of the HSM.")
+	}
+	return p.addRemedy("If it is no longer needed, confirm its loss.")
+}
+
+var listFull = define(Kind{Code: "list_nearly_full", severity: Warn, Plain: true, link: link{"/guides/when-something-is-wrong#a-list-is-almost-full", "Show guide"},
+	Says: "One of the cluster's lists is almost full."})
+
+// capacityProblems reports the bounded lists that will soon refuse new entries.
+func (v *Situation) capacityProblems() (list []Problem) {
+	for _, c := range v.State.Capacities() {
+		if !c.NearlyFull() {
+			continue
+		}
+		owner := "The cluster"
+		if c.Slot != "" {
+			owner = "Slot " + c.Slot
+		}
+		p := listFull.problem("", c.Slot, c.Name).withText("%s has %d %s, and can have %d.", owner, c.Used, c.Name, c.Limit).addRemedy("%s", c.WayOut)
+		if c.Used >= c.Limit {
+			p.Severity = Bad
+		}
+		list = append(list, p)
+	}
+	return list
+}

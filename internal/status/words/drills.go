@@ -1,0 +1,43 @@
+package words
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/backups"
+)
+
+// DrillMark shows the result of one drill.
+func DrillMark(d cluster.Drill) Mark {
+	switch {
+	case d.Passed() && d.Partial:
+		return Mark{Tone: Mute, Icon: "check", Word: "Some slots verified"}
+	case d.Passed():
+		return Mark{Tone: OK, Icon: "ok", Word: "Passed"}
+	case d.Good():
+		return Mark{Tone: Warn, Icon: "warn", Word: "Incomplete"}
+	}
+	return Mark{Tone: Bad, Icon: "bad", Word: "Failed"}
+}
+
+// DrillVerdict sums up the drills with the current recovery code and cards, and returns the last of them, or nil.
+// It says "Passed" only if they have verified each key.
+func DrillVerdict(v backups.View) (Mark, *cluster.Drill) {
+	i := slices.IndexFunc(v.Drills, v.IsCurrent)
+	if i < 0 {
+		return Mark{Tone: Mute, Icon: "wait", Word: "None with this recovery code"}, nil
+	}
+	last, keys := &v.Drills[i], v.Coverage.Drilled
+	switch {
+	case !keys.Known || !last.Good():
+		return DrillMark(*last), last
+	case keys.Untested == 0:
+		return Mark{Tone: OK, Icon: "ok", Word: "Passed"}, last
+	}
+	word := fmt.Sprintf("%d of %s verified", keys.Verified, Plural(keys.Verified+keys.Untested, "key"))
+	if len(keys.Failed)+len(keys.Missed)+len(keys.Overdue) > 0 {
+		return Mark{Tone: Warn, Icon: "warn", Word: word}, last
+	}
+	return Mark{Tone: Mute, Icon: "check", Word: word}, last
+}
