@@ -102,7 +102,7 @@ func MadeBy(c, poc *x509.Certificate) error {
 	if !bytes.Equal(c.RawIssuer, poc.RawSubject) {
 		return fmt.Errorf("it was issued by %q", c.Issuer)
 	}
-	if c.CheckSignatureFrom(poc) != nil {
+	if signedByOwner.check(c, poc, func() error { return c.CheckSignatureFrom(poc) }) != nil {
 		return errors.New("another owner key of the same name has signed it")
 	}
 	return nil

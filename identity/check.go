@@ -111,9 +111,7 @@ func CheckOwner(poc *x509.Certificate, now time.Time) error {
 // CheckIdentity tells whether a PIC is good now: made by this owner key, for an EC key on P-521. It returns the
 // identity key.
 func CheckIdentity(pic, poc *x509.Certificate, now time.Time) (*ecdsa.PublicKey, error) {
-	roots := x509.NewCertPool()
-	roots.AddCert(poc)
-	if _, err := pic.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}); err != nil {
+	if err := verifyIdentity(pic, poc, now); err != nil {
 		return nil, fmt.Errorf("the identity certificate of %q is not valid: %w", pic.Subject.CommonName, err)
 	}
 	key, ok := pic.PublicKey.(*ecdsa.PublicKey)
