@@ -131,8 +131,8 @@ func (s *State) carriedOut(d Destruction) bool {
 // Untouched reports whether all nodes that had the key have yet to destroy it.
 func (d Destruction) Untouched() bool { return len(d.Nodes) > 0 && d.Open() == len(d.Nodes) }
 
-// ActDestroyHere is the act in which a node carries out orders.
-const ActDestroyHere = "key.destroy-here"
+// actDestroyHere is the act in which a node carries out orders.
+const actDestroyHere = "key.destroy-here"
 
 // WithdrawDestruction ends an order that no node has carried out.
 type WithdrawDestruction struct {
@@ -165,7 +165,7 @@ func (c *WithdrawDestruction) apply(s *State, _ Meta) error {
 	}
 	for _, id := range sorted(s.Acts) { // a node checks the order again after it has recorded this act
 		act := s.Acts[id]
-		if _, asked := d.Nodes[act.Node]; asked && act.Act == ActDestroyHere && act.Object == "slot/"+c.Slot {
+		if _, asked := d.Nodes[act.Node]; asked && act.Act == actDestroyHere && act.Object == "slot/"+c.Slot {
 			return refuse("destruction-running", act.Node, c.Slot)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -69,7 +70,7 @@ func TestForce(t *testing.T) {
 		if !left || f.By != console.String() || len(f.Agreed) != 2 || f.Index == 0 || f.Left[0].Alone != 1 || f.Left[1].Alone != 0 {
 			t.Errorf("the record: %+v", f)
 		}
-		if e := s.Audit[len(s.Audit)-2]; e.Act != "cluster.force" || e.Result != Done || e.Detail != "agreed by vera, otto" {
+		if e := s.Audit[slices.IndexFunc(s.Audit, func(e Entry) bool { return e.Act == "cluster.force" && e.Result == Done })]; e.Detail != "agreed by vera, otto" {
 			t.Errorf("the trail: %+v", e)
 		}
 

@@ -68,6 +68,10 @@ func TestCertificateRecords(t *testing.T) {
 		t.Errorf("a restore loses records: %v", err)
 	}
 	s = play(t, s, step{"node1", anna, &DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}})
+	if len(s.Certificates) == 0 {
+		t.Error("the records are gone while the order can be withdrawn")
+	}
+	s = play(t, s, step{"node1", daemon1, &ReportDestroyed{Slot: "payments", Key: "key-1"}})
 	if _, err := try(t, s, keeps("node2", KeptIssued, "late", "")); len(s.Certificates) > 0 || err == nil {
 		t.Errorf("%d records outlast their key, and another one: %v", len(s.Certificates), err)
 	}

@@ -65,7 +65,7 @@ func wantPermissions(t *testing.T, base *State, commands map[string]Command) {
 }
 
 // inPerson are the commands of wantPermissions that no API token may send.
-var inPerson = strings.Fields(`approval.approve approval.reject api-token.create account.put account.password account.reset
+var inPerson = strings.Fields(`keys.confirm-loss approval.approve approval.reject api-token.create account.put account.password account.reset
 	factor.totp factor.passkey factor.certificate factor.remove custodian.put custodian.card custodian.card-gone custodian.hand-over signing.add signing.change signing.resume signing.code backup.code backup.cards backup.card backup.card-gone
 	invite.add owner.replace cluster.force`)
 

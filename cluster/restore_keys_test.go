@@ -13,7 +13,7 @@ func restoredPackage(destroyed ...string) Package {
 }
 
 // TestKeysFromBackup restores keys of which one was destroyed everywhere: it comes back only when a person has named it, and
-// then no node destroys it again.
+// the order ends with the receipt that names it.
 func TestKeysFromBackup(t *testing.T) {
 	s := ruled(t)
 	s.Policies = nil
@@ -38,8 +38,11 @@ func TestKeysFromBackup(t *testing.T) {
 		}
 	}
 	next := play(t, s, step{"node1", anna, &RecordPackage{Package: restoredPackage("key-1")}})
-	if _, ordered := next.Destruction("payments", "key-1"); ordered {
-		t.Error("the key is still to be destroyed everywhere")
+	for back, ends := range map[string]bool{"key-1": true, "key-2": false} {
+		receipt := step{"node1", daemon1, &RecordReceipt{Package: "pkg-backup", Back: ListOf(back)}}
+		if _, ordered := play(t, next, receipt).Destruction("payments", "key-1"); ordered == ends {
+			t.Errorf("with %s back, the key is to be destroyed: %t", back, ordered)
+		}
 	}
 	if _, ordered := s.Destruction("payments", "key-1"); !ordered {
 		t.Error("the state from before has changed")

@@ -5,6 +5,7 @@ package cluster_test
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	. "github.com/keyferry/keyferry/cluster"
 )
@@ -70,6 +71,9 @@ func otherCommands(w *world) []Command {
 		&ReportKeyAgain{Slot: ca, Key: prints[root]},
 		&KeepKeys{Slot: ca, Keys: key},
 		&ConfirmDeletions{Slot: ca, Keys: key},
+		&ConfirmLoss{Slot: ca, Keys: key, Reason: "not needed"},
+		&WithdrawDestruction{Slot: ca, Key: prints[root]},
+		&ForgetDestroyed{Before: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)},
 		&BringReceipt{Package: "package", Slot: ca, Receipt: Receipt{Node: nodes[node2], Imported: 1}},
 		&RemoveSplit{Slot: ca, Split: cmp.Or(split.ID, "none")},
 		&RemoveApp{Name: "app"},

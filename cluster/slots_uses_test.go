@@ -11,7 +11,7 @@ const slotRules = `
 	creates   key.create
 	brings    key.import
 	works     certificate.issue certificate.request certificate.import sync.build sync.import sync.release package.record keys.restore backup.restore signing.add signing.change signing.resume signing.code
-	accounts  key.rename certificate.change key.try-management key.remove-here key.destroy key.accept key.report-again keys.keep deletions.confirm slot.sync slot.create seat.remove slot.change-code receipt.bring backup.open backup.ask-cards backup.read-card module.reload slot.test signing.revoke escrow.put escrow.take
+	accounts  key.rename certificate.change key.try-management key.remove-here key.destroy key.accept key.report-again keys.keep deletions.confirm keys.confirm-loss destruction.withdraw slot.sync slot.create seat.remove slot.change-code receipt.bring backup.open backup.ask-cards backup.read-card module.reload slot.test signing.revoke escrow.put escrow.take
 	escrows   escrow.create escrow.master
 
 	decides   slot.partition seat.admit seat.level slot.set-mode custody.request slot.rotation
@@ -102,12 +102,14 @@ func slotOps(kind string) map[string]Command {
 	ops["key.report-again"] = &ReportKeyAgain{Slot: "rootca", Key: "key-" + kind}
 	ops["keys.keep"] = &KeepKeys{Slot: "rootca", Keys: []string{"key-" + kind}}
 	ops["deletions.confirm"] = &ConfirmDeletions{Slot: "rootca", Keys: []string{"key-" + kind}}
+	ops["keys.confirm-loss"] = &ConfirmLoss{Slot: "rootca", Keys: []string{"key-" + kind}, Reason: "a test"}
+	ops["destruction.withdraw"] = &WithdrawDestruction{Slot: "rootca", Key: "key-" + kind}
 	ops["receipt.bring"] = &BringReceipt{Package: "none", Slot: "rootca", Receipt: Receipt{Node: "node2", Imported: 1}}
 	return ops
 }
 
 // idle are operations for which there is nothing to do, so that they fail for that reason where they are allowed.
-var idle = []string{"key.accept", "key.report-again", "keys.keep", "deletions.confirm", "receipt.bring", "signing.revoke", "escrow.put"}
+var idle = []string{"key.accept", "key.report-again", "keys.keep", "deletions.confirm", "keys.confirm-loss", "destruction.withdraw", "receipt.bring", "signing.revoke", "escrow.put"}
 
 // Each operation, on a key of each kind, in a slot that is for one use, for none or for all, with tokens of each level, for each account:
 // what is not allowed is refused where it is applied, and everything else is done.

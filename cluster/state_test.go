@@ -30,6 +30,7 @@ func TestStateRoundTrip(t *testing.T) {
 	escrowAll(s)
 	cardsAll(s)
 	ordersAll(s)
+	expectedAll(s)
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 
 	b, err := json.Marshal(s)

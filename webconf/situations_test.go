@@ -38,6 +38,7 @@ func plainSituation(nodes, slots, keys int) *situation.Situation {
 		Status:  cluster.Status{Node: "node1", Role: "leader", Leader: "node1", Quorum: true},
 		Modules: map[string]modules.Health{"softhsm": {Up: true, Since: now.Add(-time.Hour)}}, Seen: map[string]acts.Seen{}, AppWaits: map[string]string{}, AppAgain: map[string]time.Time{},
 	}
+	v.State.Accounts["officer"] = cluster.Account{Name: "officer", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}
 	v.State.Backup = cluster.Backup{Code: cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: now, By: "account/alice"}, Runs: map[string][]cluster.BackupRun{}}
 	for i := range nodes {
 		name := fmt.Sprintf("node%d", i+1)

@@ -55,6 +55,7 @@ func newWorld() *world {
 	w := &world{now: time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC), nodes: map[string]*machine{}, truth: truth{codes: map[string]int{}}}
 	w.s = &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{},
 		Policies: map[string]cluster.Policy{}, Destroyed: map[string]cluster.Destruction{}, Accepted: map[string]cluster.Acceptance{}}
+	w.s.Accounts = map[string]cluster.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}}
 	w.s.Backup = cluster.Backup{Runs: map[string][]cluster.BackupRun{}, Keys: map[string]cluster.BackedUp{}}
 	for _, slot := range slotNames {
 		w.s.Slots[slot], w.s.Keys[slot] = cluster.Slot{Label: slot, Seats: map[string]cluster.Seat{}}, map[string]cluster.Inventory{}
@@ -213,6 +214,7 @@ func (w *world) report() {
 			if w.survey(n, p); !p.broken {
 				newest := n.catalog.At(p.name).Newest(w.s)
 				run.Opens, run.Guards, run.Codes = newest.Opens, newest.Guards, newest.Codes
+				run.Newest = cluster.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
 				verified = append(verified, n.catalog.At(p.name)...)
 			}
 			runs = append(runs, run)

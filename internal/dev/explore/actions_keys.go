@@ -39,11 +39,11 @@ var keyActions = []action{
 		when: func(_ *world, t target) bool { return t.k.usable() && t.m.open(t.slot) && t.m.holds(t.k) }},
 	{name: "destroy-key", weight: 4, takes: seatOfKey, ops: "DestroyKey", run: (*world).destroyKey,
 		when: func(_ *world, t target) bool { return t.k.usable() && t.k.request == "" }},
-	{name: "withdraw-destruction", weight: 12, takes: seatOfKey, run: (*world).withdrawDestruction,
+	{name: "withdraw-destruction", weight: 12, takes: seatOfKey, ops: "WithdrawDestruction", run: (*world).withdrawDestruction,
 		when: func(w *world, t target) bool {
 			return w.program.has("withdraw-destruction") && t.k.ordered && len(w.holders(t.k)) > 0 && w.twin(t.k) == nil
 		}},
-	{name: "confirm-loss", weight: 3, takes: seatOfKey, run: (*world).confirmLoss,
+	{name: "confirm-loss", weight: 3, takes: seatOfKey, ops: "ConfirmKeyLoss", run: (*world).confirmLoss,
 		when: func(w *world, t target) bool { return w.program.has("confirm-loss") && t.k.expected() && t.k.vanished }},
 	{name: "decide-deletion", weight: 6, takes: seatOfKey, hows: []string{"restore", "keep", "follow"}, ops: "RestoreRemovedKeys KeepKeys FollowDeletions",
 		run: (*world).decideDeletion,

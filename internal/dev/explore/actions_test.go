@@ -12,7 +12,7 @@ import (
 // unexplored gives the reason for each operation of the API that may change something, but that no action calls.
 var unexplored = map[string]string{
 	"It changes nothing": "PreviewCertificate PreviewCSR InspectPackage VerifyReceipt ExportAudit TestSlot TestDestinations TestNotifications " +
-		"Sign Decrypt CreateIdentityRequest",
+		"Sign Decrypt CreateIdentityRequest PreviewBackupKeys CompareBackup",
 	"It needs smart cards, which the explorer does not have yet": "AddCard UseCards SetCardHolder RemoveCard CreateCardRequest AnswerDrillCard " +
 		"AnswerBackupCard HandOverCard CreateHandOverRequest RemoveCustodianCard AddCustodianCard CreateCustodianCardRequest " +
 		"CreateShareRequest WriteCertificate",
@@ -24,6 +24,7 @@ var unexplored = map[string]string{
 		"RevokeToken ChangeSigningClient CreateEnrollmentCode ResumeSigningClient AddTrust RemoveTrust SettleTheft AdmitToken ForgetSlot CreateFirstCode",
 	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +
 		"ChangeModule SetProtection Unseal Reload RenewIdentity TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
+	"It is for thousands of destroyed keys":                 "ForgetDestroyedKeys",
 	"It has an effect only after hours":                     "SetBackupPlan SetRotation",
 	"All tokens are in SoftHSM, which has one level":        "SetLevel",
 	"Lost nodes do not come back, and all members can vote": "LeaveCluster StayInCluster SetVote",

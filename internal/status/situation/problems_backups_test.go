@@ -15,6 +15,7 @@ func TestBackupProblems(t *testing.T) {
 	longAgo := now.AddDate(-2, 0, 0)
 	cards := func(s *cluster.State) {
 		s.Backup.Cards, s.Backup.Code.Lock = cluster.BackupCards{Need: 2, Lock: []byte("2"), Set: longAgo}, nil
+		s.Backup.Cards.Known = []cluster.BackupCard{{Share: 1}, {Share: 2}}
 	}
 	drill := func(d cluster.Drill) func(*cluster.State, *cluster.BackupRun) {
 		return func(s *cluster.State, _ *cluster.BackupRun) { s.Backup.Drills = []cluster.Drill{d} }
@@ -38,10 +39,12 @@ func TestBackupProblems(t *testing.T) {
 		"closed slot": {func(s *cluster.State, _ *cluster.BackupRun) {
 			s.Keys = map[string]map[string]cluster.Inventory{"ca": {"node1": {Keys: map[string]cluster.Held{"ab": {Fingerprint: "ab", Label: "root"}}}}}
 		}, "Incomplete", "1 key is in no backup that can be restored: root (slot ca)"},
+		"no officer": {func(s *cluster.State, _ *cluster.BackupRun) { s.Accounts = nil }, "Incomplete", "needs the password of a security officer"},
 		"older node": {func(s *cluster.State, _ *cluster.BackupRun) { s.Nodes["node2"] = cluster.Node{Protocol: 3} }, "Not known", "It is not known"},
 	} {
 		for _, protect := range []func(*cluster.State){func(*cluster.State) {}, cards} {
 			s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protocol: catalog.Protocol}}}
+			s.Accounts = map[string]cluster.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}}
 			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: longAgo, Lock: []byte("1")}
 			protect(s)
 			s.Backup.Drills = []cluster.Drill{{Time: now, Opens: catalog.Opens(s)}}

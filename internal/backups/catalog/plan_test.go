@@ -1,0 +1,158 @@
+package catalog
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// withRoot returns a world whose only key is backed up on the server.
+func withRoot() *world {
+	w := newWorld()
+	w.put("root", "node1", "ca", "")
+	w.settle()
+	return w
+}
+
+func (w *world) settle() {
+	w.react()
+	w.report()
+}
+
+// rotate creates several keys, each of which causes a backup.
+func (w *world) rotate() {
+	for range keepAutomatic + 2 {
+		w.put("issuing", "node1", "key at "+w.now.String(), "")
+		w.s.Audit = []cluster.Entry{{Time: w.now}}
+		w.settle()
+	}
+}
+
+func TestOnlyPeopleFreeTheLastBackup(t *testing.T) {
+	for _, c := range []struct {
+		ender   cluster.Ender
+		age     time.Duration
+		pending bool
+		kept    bool
+	}{
+		{ender: cluster.EndedByPerson},
+		{ender: cluster.EndedByPerson, pending: true, kept: true},
+		{ender: cluster.EndedByLoss},
+		{ender: cluster.EndedByClient, age: KeepDeleted - time.Hour, kept: true},
+		{ender: cluster.EndedByClient, age: KeepDeleted},
+		{ender: cluster.EndedByAPIToken, kept: true},
+		{ender: cluster.EndedByDeletion, kept: true},
+		{ender: cluster.EndedByFailure, kept: true},
+	} {
+		w := withRoot()
+		d := cluster.Destruction{Slot: "root", Key: w.s.Keys["root"]["node1"].Keys["ca"], Time: w.now.Add(-c.age), EndedBy: c.ender}
+		if c.pending {
+			d.Nodes = map[string]cluster.Destroyed{"node1": {}}
+		}
+		w.s.Destroyed[d.Name()] = d
+		delete(w.s.Keys["root"]["node1"].Keys, "ca")
+		w.rotate()
+		stored := w.restores(true, func(_ string, c content) bool { return c.keys[slotKey{"root", "ca"}] != "" })
+		if k, readable := SourceOf(w.s, "root", "ca", "node1"); stored != c.kept || readable != c.kept || k.Restorable() != c.kept {
+			t.Errorf("%+v: stored %t, source %+v", c, stored, k)
+		}
+	}
+}
+
+func TestVanishedKeyStaysInThePlan(t *testing.T) {
+	w := withRoot()
+	w.s.Vanished = map[string]cluster.Vanished{"ca root": {Slot: "root", Key: w.s.Keys["root"]["node1"].Keys["ca"]}}
+	delete(w.s.Keys["root"]["node1"].Keys, "ca")
+	w.rotate()
+	c := Of(w.s)
+	if files := c.Needed(); !c.Survives() || len(files) != 2 || files[1].Keys != 1 {
+		t.Fatalf("the plan: %+v", files)
+	}
+	if _, readable := SourceOf(w.s, "root", "ca", "node2"); readable {
+		t.Error("node2 has no such destination")
+	}
+	for _, p := range w.nodes["node1"].places {
+		clear(p.files)
+	}
+	if w.settle(); Of(w.s).Complete() || OfKey(w.s, "root", "ca").Cause != Vanished {
+		t.Errorf("without its backup: %+v", OfKey(w.s, "root", "ca"))
+	}
+}
+
+func TestPlanNamesTheStateFirst(t *testing.T) {
+	w := withRoot()
+	w.seat("root", "node1", func(s *cluster.Seat) { s.State = cluster.Down })
+	w.s.Settings.Version++
+	w.settle()
+	files := Of(w.s).Needed()
+	if len(files) != 2 || !files[0].State || files[0].Keys != 0 || files[0].Local || files[1].Keys != 1 || !files[0].Created.After(files[1].Created) {
+		t.Errorf("the plan: %+v", files)
+	}
+}
+
+func TestPlanNeedsPeopleAndCards(t *testing.T) {
+	cards := func(lost bool) func(*cluster.State) {
+		return func(s *cluster.State) {
+			s.Backup.Cards = cluster.BackupCards{Need: 2, Lock: []byte("{}"), Known: []cluster.BackupCard{{Share: 1}, {Share: 2, Lost: lost}, {Share: 1}}}
+		}
+	}
+	for name, c := range map[string]struct {
+		change func(*cluster.State)
+		good   bool
+	}{
+		"enough cards": {cards(false), true},
+		"a lost card":  {cards(true), false},
+		"no officer":   {func(s *cluster.State) { s.Accounts = nil }, false},
+		"too few approvers": {func(s *cluster.State) {
+			s.Policies["backup.restore"] = cluster.Policy{Act: "backup.restore", Needs: 2, Role: cluster.Auditor}
+		}, false},
+	} {
+		w := withRoot()
+		c.change(w.s)
+		w.settle()
+		if got := Of(w.s); got.Survives() != c.good || c.good == (len(got.Obstacles) > 0) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestIsLatest(t *testing.T) {
+	old, w := withRoot(), withRoot()
+	w.put("root", "node1", "ca", "") // another certificate
+	w.settle()
+	latest, m := Latest(w.s, OfKey(w.s, "root", "ca"), "node1"), backup.Manifest{ID: "another", Node: "node1"}
+	if IsLatest(latest, m, old.s, "root", "ca") || !IsLatest(latest, m, w.s, "root", "ca") || latest.Outdated || latest.Node != "node1" {
+		t.Errorf("latest: %+v", latest)
+	}
+}
+
+func TestGone(t *testing.T) {
+	w := withRoot()
+	m, had := backup.Manifest{Node: "node1", Created: w.now}, map[string]int{"root": 1}
+	if w.put("root", "node1", "next", ""); Gone(w.s, "node1", m, had) != nil {
+		t.Error("a new key counts as a loss")
+	}
+	if delete(w.s.Keys["root"]["node1"].Keys, "ca"); !slices.Equal(Gone(w.s, "node1", m, had), []string{"root"}) {
+		t.Error("a new key hides a loss")
+	}
+}
+
+func TestDrillsCountByKey(t *testing.T) {
+	w := withRoot()
+	w.put("issuing", "node1", "web", "")
+	w.settle()
+	w.s.Backup.Tested = map[string]cluster.Tested{"web issuing": {Time: w.now, Opens: Opens(w.s), Result: cluster.TestVerified}}
+	at := func(later time.Duration) Drilled { return DrilledKeys(w.s, OfKeys(w.s), w.now, w.now.Add(later)) }
+	if d := at(0); d.Verified != 1 || d.Untested != 1 || d.Overdue != nil {
+		t.Errorf("after a drill of one slot: %+v", d)
+	}
+	if d := at(DrillInterval); d.Verified != 0 || len(d.Overdue) != 2 {
+		t.Errorf("half a year later: %+v", d)
+	}
+	if w.newRecoveryCode(); at(0).Verified != 0 {
+		t.Error("a drill with the earlier code counts")
+	}
+}
