@@ -240,7 +240,7 @@ func resolveKey(list []WaitingKey, name, what string) (fingerprint string, err e
 		if k.Key.Fingerprint == name {
 			return name, nil
 		}
-		if name != "" && (k.Key.Label == name || strings.EqualFold(k.Key.ID, name)) {
+		if name != "" && coverage.HasName(cluster.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: k.Key.ID}, name) {
 			found = append(found, k.Key.Fingerprint)
 		}
 	}
