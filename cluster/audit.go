@@ -107,8 +107,6 @@ type Act struct {
 	Escrows string `json:"escrows,omitempty" since:"4"` // fingerprint of that key; empty: the one that it creates
 
 	Claims List[string] `json:"claims,omitzero" since:"4"` // see BeginAct
-
-	Ends string `json:"ends,omitempty" since:"5"` // fingerprint of the key whose last copy it removes
 }
 
 // BeginAct authorizes and records an act before it runs. The act may run only after Apply returned
@@ -252,6 +250,7 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 		return err
 	}
 	s.Acts[c.ID] = act // begin has copied the map
+	s.expectRemoval(c, m)
 	if slot, there := s.Slots[c.Slot]; there && c.Act != slotCreate && act.From != (List[string]{}) {
 		s.Slots = with(s.Slots, c.Slot, s.withInheritedGuards(slot, s.withIDs(act.From.Items())))
 	}
@@ -263,9 +262,6 @@ func (c *BeginAct) running(s *State, m Meta) Act {
 	act := Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time, From: ListOf(c.origins(s)...), Reclaims: c.Reclaims, Token: c.Token, Claims: c.Claims}
 	if c.Act == escrowRecover {
 		act.Recovers = c.Keys.Items()[0].Fingerprint
-	}
-	if keys := c.Keys.Items(); c.Last && len(keys) == 1 && (c.Act == keyRemoveHere || c.Act == keyRename) {
-		act.Ends = keys[0].Fingerprint
 	}
 	act.Master, act.Escrows = c.mayList(s)
 	return act

@@ -30,6 +30,8 @@ type Inventory struct {
 
 	Baring map[string]Pending `json:"certs_pending,omitempty" since:"4"` // those of Bared that are not confirmed yet; their time there is in the far future
 
+	Ending map[string]time.Time `json:"ending,omitempty" since:"5"` // by fingerprint: last copies that a person is removing, and until when
+
 	Left string `json:"left,omitempty" since:"3"` // serial of the token, where the node has left the slot: Gone is remembered in case it comes back
 }
 
@@ -159,7 +161,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 			_, ordered := s.Destruction(c.Slot, fp)
 			held.cancelDeletion(fp)
 			if old, was := keys[fp]; was && !ordered && (old.Identified() || !slices.Contains(c.Identified, fp)) {
-				held.miss(Gone{Key: old, At: m.Time, Confirmed: s.removesLastCopy(c.Slot, m.Node, fp)})
+				held.miss(Gone{Key: old, At: m.Time, Confirmed: held.takeRemoval(fp, m.Time)})
 			}
 			delete(keys, fp)
 		}

@@ -23,6 +23,9 @@ const (
 
 	// maxVanishedEntries limits the keys that get an audit entry of their own when many vanish at once.
 	maxVanishedEntries = 20
+
+	// removalLife limits how long after a person's act the removal of a last copy counts as theirs.
+	removalLife = 10 * time.Minute
 )
 
 // A Vanished is a key whose last copy is gone although nobody has decided that.
@@ -218,14 +221,25 @@ func (s *State) accountsFor(slot string, h Held) bool {
 	return ordered
 }
 
-// removesLastCopy reports whether a person is removing a key from a node's token, and knows that it is the last copy.
-func (s *State) removesLastCopy(slot, node, fp string) bool {
-	for _, act := range s.Acts {
-		if act.Ends == fp && act.Node == node && act.Object == "slot/"+slot {
-			return true
-		}
+// expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The node reports
+// the removal only after the act, when it is sure of it.
+func (s *State) expectRemoval(c *BeginAct, m Meta) {
+	inv, keys := s.Keys[c.Slot][m.Node], c.Keys.Items()
+	if !c.Last || len(keys) != 1 || c.Act != keyRemoveHere && c.Act != keyRename || inv.Keys[keys[0].Fingerprint].Fingerprint == "" {
+		return
 	}
-	return false
+	inv.Ending = with(inv.Ending, keys[0].Fingerprint, m.Time.Add(removalLife))
+	maps.DeleteFunc(inv.Ending, func(_ string, until time.Time) bool { return until.Before(m.Time) })
+	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
+}
+
+// takeRemoval reports whether the removal of a key was expected, and forgets that.
+func (i *Inventory) takeRemoval(fp string, now time.Time) bool {
+	until, expected := i.Ending[fp]
+	if expected {
+		i.Ending = orNil(without(i.Ending, fp))
+	}
+	return now.Before(until)
 }
 
 // recordVanished adds keys to State.Vanished and to the audit log. It cannot refuse, because they are already gone. If the list is

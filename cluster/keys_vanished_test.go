@@ -49,7 +49,7 @@ func TestLastCopy(t *testing.T) {
 		"destroyed":              {[]step{destroy, deletes("node2", "root")}, ""},
 		"destroyed afterwards":   {[]step{deletes("node2", "root"), destroy}, ""},
 		"loss confirmed":         {[]step{deletes("node2", "root"), confirm}, ""},
-		"removed as the last":    {[]step{removesLast(true), deletes("node2", "root")}, ""},
+		"removed as the last":    {[]step{removesLast(true), {"node2", anna, &EndAct{ID: "act-1", Result: Done}}, deletes("node2", "root")}, ""},
 		"removed, not as last":   {[]step{removesLast(false), deletes("node2", "root")}, VanishedDeleted},
 		"removed, back, deleted": {[]step{removesLast(true), deletes("node2", "root"), lists("node1", "root"), deletes("node1", "root")}, VanishedDeleted},
 		"deletions follow":       {[]step{follow, deletes("node2", "root")}, ""},
@@ -229,8 +229,8 @@ func expectedAll(s *State) {
 	s.Backup.Tested = map[string]Tested{"key-1 payments": {Time: epoch, Opens: "opens", Result: TestVerified}}
 	s.Backup.Drills = append(slices.Clip(s.Backup.Drills), Drill{Partial: true})
 	s.Backup.Runs = with(s.Backup.Runs, "node9", []BackupRun{{Newest: NewestBackup{"b.tar", "b1", epoch, 7}}})
-	s.Acts = with(s.Acts, "act-0", Act{Ends: "key-1"})
 	inv := s.Keys["payments"]["node1"]
+	inv.Ending = map[string]time.Time{"key-1": epoch}
 	inv.Gone = with(inv.Gone, "key-0", Gone{Key: testHeld("key-0"), Confirmed: true})
 	s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node1", inv))
 	for label, slot := range s.Backup.After.Slots {

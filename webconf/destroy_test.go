@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -29,7 +31,14 @@ func destroyPages(v *situation.Situation, text string) (list []page) {
 	for _, all := range [][]cluster.Destruction{{d, {Slot: "b", Key: cluster.Held{ID: "02", Type: "RSA 2048", Fingerprint: "cd34"}, Time: v.Now, By: "console/root"}}, {}} {
 		list = append(list, newDestroyedPage(listing.Request{}, all))
 	}
-	return list
+	gone := cluster.Vanished{Slot: text, Key: d.Key, Time: v.Now, Node: text}
+	absent := restore.AbsentKey{Slot: text, Key: k.Key, Why: text, Problem: text}
+	stored, destroyed := absent, absent
+	stored.Vanished, stored.Stored, stored.Outdated = &gone, text, true
+	stored.Backup = catalog.File{Node: text, Target: text, File: text, Created: v.Now}
+	destroyed.Destruction, destroyed.Escrow, destroyed.Backup = &d, true, catalog.File{Node: "node2", File: text}
+	return append(list, absentKeyPage(absent, nil), absentKeyPage(stored, failed("loss", text)), absentKeyPage(destroyed, nil),
+		newVanishedPage(listing.Request{}, nil, nil), newVanishedPage(listing.Request{}, []cluster.Vanished{gone}, failed("losses", text)))
 }
 
 // TestDestroyKey destroys a key of a real cluster by form, and another by the API.

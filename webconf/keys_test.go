@@ -223,18 +223,12 @@ func TestKeyPages(t *testing.T) {
 		t.Fatalf("the certificate cannot be imported from its page: %s", signed.text())
 	}
 	b.follow(b.post(form[1], "text", html.UnescapeString(form[2]))).wants(t, http.StatusOK, "The certificate was imported", "CN=Example Issuing")
-	shows("/keys?slot=Issuing", "1 of 1", "No slot: node1", "Certificate not known on node1")
+	shows("/keys?slot=Issuing", "1 of 1", "No slot: node1", "Example Issuing")
 	b.get("/keys").has(t, `href="`+strings.TrimSuffix(issuing, "/certificate")+`"`)
-	for _, query := range []string{"", "?show=due", "?text=example+issuing"} {
-		shows("/certificates"+query, "node1 does not know the subject and expiry of 1 certificate.")
-		b.get("/certificates"+query).has(t, `href="/on/node2/certificates`+strings.ReplaceAll(query, "+", "&#43;")+`"`)
+	shows("/certificates?text=example+issuing", "CN=Example Issuing") // although node1 has no token in that slot
+	if page := b.get("/certificates").text(); strings.Contains(page, "does not know") {
+		t.Errorf("a certificate is not known: %s", page)
 	}
-	shows("/certificates?show=due", "No certificate that node1 knows matches.")
-	shows("/on/node2/certificates?text=example+issuing", "CN=Example Issuing", "Show this list on node1")
-	if page := b.get("/certificates?slot=Root+CA").text(); strings.Contains(page, "does not know") {
-		t.Errorf("the certificates of another slot are counted: %s", page)
-	}
-	shows("/certificates?show=unknown", "Not known on node1")
 
 	if err := one.Sync.SetPolicy(t.Context(), root, "Root CA", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
 		t.Fatal(err)

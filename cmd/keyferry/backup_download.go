@@ -95,7 +95,8 @@ func (a *app) wouldLose(ctx context.Context, old, next backup.Manifest) (string,
 	case api.CodeOf(err) == api.NotFound: // the daemon is older
 		return "", nil
 	case len(compared.Slots) > 0:
-		return fmt.Sprintf("it has keys of slot %s that %s no longer has", printable(text.And(compared.Slots)), next.Node), nil
+		return fmt.Sprintf("it may have keys that the new backup lacks: since then, keys of slot %s have left %s",
+			printable(text.And(compared.Slots)), next.Node), nil
 	}
 	return "", err
 }

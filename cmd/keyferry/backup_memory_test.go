@@ -72,7 +72,7 @@ func TestBackupKeyNotInDaemon(t *testing.T) {
 
 	defer searchMemory(t, n, needles)()
 	for _, file := range []string{byCode, byCard, byCard} {
-		n.must("", "backup", "now", "--file", filepath.Join(dir, "next.tar"))
+		n.must("", "backup", "now", "--file", filepath.Join(t.TempDir(), "next.tar"))
 		ca.token("--delete-object", "--type", "privkey", "--id", "ca26")
 		n.wait("the key is gone", func() bool { return !strings.Contains(n.must("", "coverage"), "ca-2026") })
 		restore := []string{"backup", "restore", file, "--slot", "payments", "--deleted"}

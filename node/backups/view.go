@@ -37,7 +37,7 @@ type Coverage struct {
 	Files     []catalog.Needed       `json:"files"`               // the backups that a restore needs, in this order
 
 	People  *cluster.Restorers `json:"people,omitempty"` // who has to take part in a restore
-	Drilled catalog.Drilled    `json:"drilled"`          // what drills have shown of the keys
+	Drilled catalog.Drilled    `json:"drilled,omitzero"` // what drills have shown of the keys
 }
 
 // Drilled returns the last drill that has passed with the current recovery code and cards, or nil.

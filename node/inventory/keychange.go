@@ -140,11 +140,6 @@ func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerp
 				err = acts.Refusing(err)
 			}
 		}
-		if err == nil { // within the act, so that the cluster knows who has removed a last copy
-			if err := k.Look(ctx, slot); err != nil {
-				k.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
-			}
-		}
 		return changed, err
 	})
 	if err != nil {
@@ -153,6 +148,9 @@ func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerp
 	c, found := results[fingerprint]
 	if !found {
 		return acts.Refuse("the key is no longer on the token of %s", k.h.Name())
+	}
+	if err := k.Look(ctx, slot); err != nil {
+		k.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
 	}
 	if c.Left != nil {
 		return fmt.Errorf("the key was removed, but its public key or certificates are still there: %w", c.Left)

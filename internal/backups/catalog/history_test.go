@@ -102,7 +102,7 @@ func (h *history) step() {
 		{"new recovery code", 1, true, h.newRecoveryCode},
 		{"new cards", 1, true, func() {
 			h.secrets++
-			h.s.Backup.Cards = cluster.BackupCards{Need: 2, Lock: []byte(strconv.Quote(fresh))}
+			h.s.Backup.Cards = cluster.BackupCards{Need: 2, Lock: []byte(strconv.Quote(fresh)), Known: []cluster.BackupCard{{Share: 1}, {Share: 2}}}
 		}},
 		{"clock jumps", 2, true, func() { n.skew = time.Duration(h.rand.IntN(3)-1) * 400 * 24 * time.Hour }},
 		{"a month of nightly backups", 1, true, func() {
