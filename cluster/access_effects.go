@@ -100,6 +100,10 @@ func (s *State) effectsOnHSM(c *BeginAct, node string) []string {
 	case backupRestore, escrowRecover:
 		for _, k := range c.Keys.Items() {
 			_, gone := s.Keys[c.Slot][node].Gone[k.Fingerprint]
+			if _, vanished := s.Vanished[destructionName(c.Slot, k.Fingerprint)]; vanished { // it returns to all nodes
+				from, _ := s.lastGone(c.Slot, k.Fingerprint)
+				gone = from != ""
+			}
 			if _, ordered := s.Destruction(c.Slot, k.Fingerprint); gone || ordered {
 				return []string{keysRestore}
 			}

@@ -71,12 +71,17 @@ func (s *State) destroy(ender Ender, orders ...Destruction) error {
 		return r.Slot == slot && ended[r.Key] && (!current || all[destructionName(slot, r.Key)].Open() == 0)
 	})
 	s.forgetVanished(slot, maps.Keys(ended))
-	for _, node := range sorted(s.Keys[slot]) { // nobody needs to decide any more whether they come back
+	s.forgetRemovals(slot, ended)
+	return nil
+}
+
+// forgetRemovals ends the question whether some keys come back to the nodes from which they were removed.
+func (s *State) forgetRemovals(slot string, keys map[string]bool) {
+	for _, node := range sorted(s.Keys[slot]) {
 		inv := s.Keys[slot][node]
-		inv.Gone, inv.Released = withoutAll(inv.Gone, ended), withoutAll(inv.Released, ended)
+		inv.Gone, inv.Released = withoutAll(inv.Gone, keys), withoutAll(inv.Released, keys)
 		s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
 	}
-	return nil
 }
 
 // withoutAll returns a copy of m without some keys, or m itself if it has none of them.

@@ -150,17 +150,30 @@ func (s *State) trackKeys(before *State, cmd Command, m Meta) {
 		}
 	case reports:
 		gone = before.reportedGone(report, m.Node)
-		s.forgetVanished(report.Slot, func(yield func(string) bool) {
-			for _, h := range report.Put {
-				if s.listsKey(report.Slot, h.Fingerprint) && !yield(h.Fingerprint) {
-					return
-				}
-			}
-		})
+		s.welcomeBack(report, m.Node)
 	case reflect.ValueOf(before.Keys).Pointer() != reflect.ValueOf(s.Keys).Pointer():
 		gone = s.goneWithTokens(before)
 	}
 	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(v.Slot, v.Key) }), m)
+}
+
+// welcomeBack forgets the vanished keys that a node has listed again. If a person has restored one, it may return to all nodes.
+func (s *State) welcomeBack(r *ReportKeys, node string) {
+	back, restored := map[string]bool{}, map[string]bool{}
+	for _, h := range r.Put {
+		if v, vanished := s.Vanished[destructionName(r.Slot, h.Fingerprint)]; vanished && s.listsKey(r.Slot, h.Fingerprint) {
+			back[h.Fingerprint] = true
+			for _, p := range s.Packages {
+				if p.Backup != nil && p.Slot == r.Slot && p.Source == node && !p.Created.Before(v.Time) && slices.Contains(p.Keys, h.Fingerprint) {
+					restored[h.Fingerprint] = true
+				}
+			}
+		}
+	}
+	s.forgetVanished(r.Slot, maps.Keys(back))
+	if len(restored) > 0 {
+		s.forgetRemovals(r.Slot, restored)
+	}
 }
 
 // reportedGone returns the keys that a node's report removes.
@@ -263,13 +276,13 @@ func (s *State) recordVanished(before *State, keys []Vanished, m Meta) {
 			continue
 		}
 		if told[v.Slot]++; told[v.Slot] <= maxVanishedEntries {
-			s.record(m, Entry{Act: actVanished, Object: "slot/" + v.Slot, Result: Done,
+			s.record(m, Entry{Act: actVanished, Object: "slot/" + v.Slot, Result: Failed,
 				Detail: fmt.Sprintf("key %s (%s), last on node/%s: %s", strings.Map(printable, clip(v.Key.Label)), fp, v.Node, v.Cause)})
 		}
 	}
 	for _, slot := range sorted(told) {
 		if more := told[slot] - maxVanishedEntries; more > 0 {
-			s.record(m, Entry{Act: actVanished, Object: "slot/" + slot, Result: Done, Detail: plural(more, "more key")})
+			s.record(m, Entry{Act: actVanished, Object: "slot/" + slot, Result: Failed, Detail: plural(more, "more key")})
 		}
 	}
 	s.Vanished = orNil(all)
@@ -277,9 +290,6 @@ func (s *State) recordVanished(before *State, keys []Vanished, m Meta) {
 
 // forgetVanished removes keys from State.Vanished.
 func (s *State) forgetVanished(slot string, fingerprints iter.Seq[string]) {
-	if len(s.Vanished) == 0 {
-		return
-	}
 	var rest map[string]Vanished
 	for fp := range fingerprints {
 		if _, found := s.Vanished[destructionName(slot, fp)]; found {

@@ -69,6 +69,19 @@ func TestLastCopy(t *testing.T) {
 	}
 }
 
+// A key that a person restores returns to all nodes. One that a program creates again does not.
+func TestRestoredKeyReturnsEverywhere(t *testing.T) {
+	s := play(t, lonely(t), deletes("node1", "ksk"), deletes("node2", "ksk"), deletes("node3", "ksk"))
+	p := restoredPackage()
+	p.Slot, p.Keys = "zones", []string{"ksk"}
+	if gone := play(t, s, step{"node1", anna, &RecordPackage{Package: p}}, lists("node1", "ksk")).Keys["zones"]["node2"].Gone; len(gone) > 0 {
+		t.Errorf("after a restore: %v", gone)
+	}
+	if len(play(t, s, lists("node1", "ksk")).Keys["zones"]["node2"].Gone) == 0 {
+		t.Error("a program has undone the removal on another node")
+	}
+}
+
 func TestConfirmLoss(t *testing.T) {
 	s := play(t, lonely(t), deletes("node2", "root"), step{"node1", anna, testAPIToken("anna", "ci")})
 	for name, c := range map[string]struct {

@@ -244,7 +244,7 @@ var refusals = map[string]refusal{
 	"reserved":       {Full, "the list of %s is almost full, and the rest is reserved for people: see the alerts"},
 	"not-vanished":   {NotFound, "the key %s of slot %q has not vanished, so nothing was confirmed"},
 	"destruction-begun": {Conflict,
-		"a node has already destroyed the key %s of slot %q, so the order cannot be withdrawn: restore the key from a backup instead"},
+		"the key %s of slot %q is already gone from a token, so this cannot be withdrawn: only a backup or escrow can bring the key back"},
 	"destruction-running": {Conflict, "node %q is destroying keys of slot %q at this moment: check the result, then try again"},
 	"nothing-to-forget":   {NotFound, "no finished order to destroy a key is from before %s"},
 	"not-new":             {Conflict, "the key %s of slot %q was not created by this action"},

@@ -77,12 +77,12 @@ func showBackups(c *call, f *form) error {
 	}
 	s := c.look()
 	choice := c.chooseNodes("now", func(node string) nodeOffer { return nodeOffer{Selected: reaches(s, node)} })
-	return c.show(backupsPageOf(s, choice, r, f))
+	return c.show(backupsPageOf(s, c.srv.now.Restorers(s.State), choice, r, f))
 }
 
-func backupsPageOf(s *situation.Situation, choice nodeChoice, r listing.Request, f *form) page {
+func backupsPageOf(s *situation.Situation, people *cluster.Restorers, choice nodeChoice, r listing.Request, f *form) page {
 	v, lacks := backupsView{Backups: situation.NewBackups(s), Choice: choice, ThroughSoftware: slotsThroughSoftware(s.State)}, s.BackupLacks()
-	v.View = v.WithPeople(s.State)
+	v.Coverage.People = people
 	var rows []nodeBackups
 	for i, n := range v.Nodes {
 		row := nodeBackups{Node: n.Node, Newest: n.Good, Lacks: lacks[n.Node], Reached: reaches(s, n.Node)}

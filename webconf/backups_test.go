@@ -42,7 +42,7 @@ func backupPages(v *situation.Situation, text string) (list []page) {
 		one := *v
 		one.State = s
 		choice := newNodeChoice(&one, "now", func(string) nodeOffer { return nodeOffer{Selected: true} })
-		list = append(list, backupsPageOf(&one, choice, listing.Request{}, nil), backupsPageOf(&one, choice, listing.Request{}, failed("plan", text)),
+		list = append(list, backupsPageOf(&one, &cluster.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, nil), backupsPageOf(&one, &cluster.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, failed("plan", text)),
 			drillPageOf(drillView{List: drillList(listing.Request{}, s)}, nil),
 			page{Name: "closed", Title: "Accounts", Nav: "/backups", Data: newDisabledAccountsView(s)})
 	}

@@ -52,7 +52,11 @@ func destroyPageOf(s *situation.Situation, k coverage.KeyCoverage, f *form) page
 	if d, ordered := s.State.Destruction(k.Slot, k.Key.Fingerprint); ordered {
 		v.Ordered = &d
 	}
-	return page{Name: "destroy", Title: "Destroy " + v.Name, Nav: "/keys", Form: f, Data: v,
+	title := "Destroy " + v.Name
+	if v.Ordered != nil {
+		title = "Order to destroy " + v.Name
+	}
+	return page{Name: "destroy", Title: title, Nav: "/keys", Form: f, Data: v,
 		Crumbs: []crumb{{"Key " + v.Name, paths.Key(k.Slot, k.Key.Fingerprint)}}}
 }
 

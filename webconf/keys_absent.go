@@ -26,7 +26,7 @@ func (c *call) absentKey() (restore.AbsentKey, bool) {
 	if d, _ := s.Destruction(slot, fp); !absent || d.Untouched() && unlisted == nil {
 		return restore.AbsentKey{}, false
 	}
-	return restore.AbsentKeyOf(s, c.m.Name(), slot, h), true
+	return c.m.Restores.Describe(slot, h), true
 }
 
 func absentKeyPage(k restore.AbsentKey, f *form) page {
@@ -107,6 +107,14 @@ func withdrawDestruction(c *call) error {
 		return err
 	}
 	return c.done(paths.Key(slot, fp), "The order to destroy the key is withdrawn.")
+}
+
+// Vanished counts the keys that have vanished, which lists of keys do not have.
+func (f frame) Vanished() int {
+	if f.state == nil {
+		return 0
+	}
+	return len(f.state.VanishedKeys())
 }
 
 func vanishedPage(c *call) error { return showVanished(c, nil) }

@@ -62,7 +62,7 @@ func backupsTable(v backups.View, row func(...any)) {
 	case verdict.Tone == words.OK:
 		row("Last drill", ago(d.Time)+", "+count(cmp.Or(v.Coverage.Drilled.Verified, d.Proved), "key")+" verified")
 	case d.Passed():
-		row("Last drill", ago(d.Time)+"; so far "+strings.ToLower(verdict.Word))
+		row("Last drill", ago(d.Time)+": "+strings.ToLower(verdict.Word))
 	default:
 		row("Last drill", fmt.Sprintf("%s, not passed: %d verified, %d failed, %d missing", ago(d.Time), d.Proved, d.Failed, d.Absent))
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/spf13/cobra"
 )
@@ -43,7 +44,7 @@ func storedTable(files []backups.Stored, row func(...any)) {
 }
 
 // drillSource returns the named backup, or the best one for a drill. Without a destination, it warns of those that cannot be listed.
-func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, destination string) (backupSource, error) {
+func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, destination string, slots []string) (backupSource, error) {
 	if len(args) == 1 {
 		return locateBackup(args[0], destination)
 	}
@@ -69,6 +70,15 @@ func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, de
 		fmt.Fprintf(a.err, "Warning: %s\n", printable(unlisted.Error()))
 	}
 	chosen := files[0]
+	if len(slots) > 0 { // the keys of a closed slot are in an older backup
+		keys, err := api.ListBackupCoverage.Call(ctx, cl, api.ListBackupCoverageRequest{Slot: slots[0]})
+		if err != nil && api.CodeOf(err) != api.NotFound { // a backup may have a slot that was removed since
+			return backupSource{}, err
+		}
+		chosen = files[max(0, slices.IndexFunc(files, func(f backups.Stored) bool {
+			return slices.ContainsFunc(keys, func(k catalog.Key) bool { return k.Backup.File == f.File })
+		}))]
+	}
 	fmt.Fprintf(a.err, "Backup %s in %s\n", printable(chosen.File), chosen.Target)
 	source := backupSource{stored: chosen.Path()}
 	for _, f := range files {

@@ -68,7 +68,7 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.client()
-			source, err := a.drillSource(c.Context(), cl, args, place)
+			source, err := a.drillSource(c.Context(), cl, args, place, slots)
 			if err != nil {
 				return err
 			}

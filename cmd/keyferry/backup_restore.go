@@ -222,11 +222,18 @@ func skippedKeys(open restore.Opened, q restoreFlags) (list []restore.Key) {
 }
 
 func restoreTable(open restore.Opened, q restoreFlags, row func(...any)) {
+	anySelected := slices.ContainsFunc(open.Slots, func(s restore.Slot) bool {
+		return slices.ContainsFunc(s.Keys, func(k restore.Key) bool { return k.Selected })
+	})
 	row("Backup", fmt.Sprintf("of node %s in cluster %s, created %s", open.Node, open.Cluster, open.Created.UTC().Format(time.RFC3339)))
+	row("Dry run", "nothing is changed")
 	row("")
 	row("SLOT", "KEY", "TYPE", "FINGERPRINT", "RESULT", "")
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {
+			if !k.Selected && len(q.keys) > 0 && anySelected {
+				continue
+			}
 			result, why := map[string]string{keysync.ActionImport: "restored", keysync.ActionSkip: "skipped: exists",
 				keysync.ActionConflict: "refused: conflict", keysync.ActionRefuse: "refused"}[k.Action], k.Why
 			switch {

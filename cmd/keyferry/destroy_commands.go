@@ -32,6 +32,10 @@ then on. Without --confirm, the command says which of them has the key, and dest
 			if err != nil {
 				return err
 			}
+			if len(d.Nodes) == 0 {
+				_, err = fmt.Fprintf(a.out, "No node has the key %s (%s). A copy that appears later is destroyed.\n", printable(d.Key.Label), d.Key.Fingerprint)
+				return err
+			}
 			_, err = fmt.Fprintf(a.out, "The key %[2]s (%[3]s) is destroyed on %[1]s as soon as the slot is open there. \"keyferry keys destroyed\" shows the progress.%[4]s\n",
 				strings.Join(slices.Sorted(maps.Keys(d.Nodes)), ", "), d.Key.Label, d.Key.Fingerprint, means)
 			return err
@@ -50,6 +54,9 @@ func (a *app) keysDestroyed() *cobra.Command {
 		RunE: call(a, api.ListDestroyedKeys, nil, func(list []cluster.Destruction, row func(...any)) {
 			row("LABEL", "SLOT", "FINGERPRINT", "REQUESTED", "BY", "NODE", "DESTROYED", "")
 			for _, d := range list {
+				if len(d.Nodes) == 0 {
+					row(orDash(d.Key.Label), d.Slot, d.Key.Fingerprint, ago(d.Time), d.By, "-", "no node had it", "")
+				}
 				for _, name := range slices.Sorted(maps.Keys(d.Nodes)) {
 					n := d.Nodes[name]
 					state := "not yet"

@@ -50,7 +50,7 @@ To restore from a file of your choice, use "keyferry backup restore".`,
 			case k.Destruction != nil && !q.destroyed:
 				return fmt.Errorf("nothing was restored: the key %s %s. To confirm that you want it back, add --destroyed", k.Name(), k.Why)
 			case k.Stored == "":
-				return fmt.Errorf("the key %s cannot be restored here, because %s", k.Name(), k.Problem)
+				return fmt.Errorf("the key %s was not restored: %s", k.Name(), k.Problem)
 			}
 			fmt.Fprintf(a.err, "Backup %s in %s\n", printable(k.Backup.File), k.Backup.Target)
 			if k.Outdated {

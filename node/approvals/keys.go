@@ -35,7 +35,8 @@ func requestedKeys(s *cluster.State, a cluster.Approval) []Key {
 	names := func(slot string, prints ...string) {
 		known := coverage.KeyNames(s.Keys[slot])
 		for _, fp := range prints {
-			list = append(list, Key{slot, known[fp].Label, known[fp].Type, fp, false})
+			absent, _ := s.AbsentKey(slot, fp)
+			list = append(list, Key{slot, cmp.Or(known[fp].Label, absent.Label), cmp.Or(known[fp].Type, absent.Type), fp, false})
 		}
 	}
 	switch c := a.Asks().(type) {
@@ -55,6 +56,10 @@ func requestedKeys(s *cluster.State, a cluster.Approval) []Key {
 		for i := range list { // only the node that removed it may still have a record
 			list[i].Label = cmp.Or(list[i].Label, s.Keys[c.Slot][c.Node].Gone[list[i].Fingerprint].Key.Label)
 		}
+	case *cluster.ConfirmLoss:
+		names(c.Slot, c.Keys...)
+	case *cluster.WithdrawDestruction:
+		names(c.Slot, c.Key)
 	case *cluster.DestroyKey:
 		names(c.Slot, c.Key)
 		list[0].Label = c.Label
@@ -70,6 +75,8 @@ func affectedKeys(s *cluster.State, a cluster.Approval) []Key {
 		if c.App.Delivery.Delivers() { // the code gives access to all of them
 			slots = c.App.Slots
 		}
+	case *cluster.ForgetDestroyed: // it concerns no key that a node has
+		return nil
 	case *cluster.RemoveNode:
 		var list []Key
 		for _, k := range s.HeldOnlyBy([]string{c.Node})[c.Node] {

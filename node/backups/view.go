@@ -55,15 +55,6 @@ func (v View) IsCurrent(d cluster.Drill) bool {
 	return d.Opens == v.Opens || d.Opens == "" && d.Time.After(v.Changed())
 }
 
-// WithPeople returns the view with the people whom a restore needs. Finding them simulates many restores.
-func (v View) WithPeople(s *cluster.State) View {
-	if v.Code != nil {
-		people := s.Restorers(nil)
-		v.Coverage.People = &people
-	}
-	return v
-}
-
 // ForDrill returns up to limit backups, the best for a drill first: the last one of a node that has keys which a restore needs.
 func (v View) ForDrill(list []Stored, limit int) []Stored {
 	rank := func(f Stored) int {

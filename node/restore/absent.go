@@ -38,7 +38,7 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 	prints := slices.Sorted(maps.Keys(found))
 	switch {
 	case len(prints) == 1:
-		return AbsentKeyOf(s, rs.h.Name(), slot, found[prints[0]]), nil
+		return rs.Describe(slot, found[prints[0]]), nil
 	case len(prints) > 1:
 		for i, fp := range prints {
 			prints[i] = acts.Short(fp)
@@ -53,8 +53,10 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 	return AbsentKey{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
 }
 
-// AbsentKeyOf describes a key that State.AbsentKey has returned, as a node can restore it.
-func AbsentKeyOf(s *cluster.State, node, slot string, h cluster.Held) AbsentKey {
+// Describe describes a key that State.AbsentKey has returned, as this node can restore it.
+func (rs *Restores) Describe(slot string, h cluster.Held) AbsentKey {
+	s, node := rs.h.State(), rs.h.Name()
+	_, closed := rs.around.Slots.Token(slot)
 	fp, named := h.Fingerprint, coverage.InWords(h)
 	k := AbsentKey{Slot: slot, Key: coverage.KeyName{ID: named.ID, Label: named.Label, Type: h.Type, Class: h.Class, Fingerprint: fp},
 		Why: "was removed from its last token", Escrow: catalog.FallbackOf(s, slot, fp).Escrow}
@@ -67,6 +69,10 @@ func AbsentKeyOf(s *cluster.State, node, slot string, h cluster.Held) AbsentKey 
 	b := source.Backup
 	_, member := s.Nodes[b.Node]
 	switch k.Backup, k.Outdated = b, source.Status == catalog.Outdated; {
+	case readable && s.Slots[slot].Seats[node].Node == "":
+		k.Problem = fmt.Sprintf("it is in the backup %s, but %s has no token in its slot: create the slot there first", b.File, node)
+	case readable && closed != nil:
+		k.Problem = fmt.Sprintf("it is in the backup %s, but %v", b.File, closed)
 	case readable:
 		k.Stored = b.Target + "/" + b.File
 	case b.File != "" && member:

@@ -3,7 +3,6 @@ package apiserver
 import (
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
@@ -35,8 +34,7 @@ func (c *call) backupStatus(err error) (backups.View, error) {
 	if err != nil {
 		return backups.View{}, err
 	}
-	s := c.m.State()
-	return backups.Overview(s, time.Now()).WithPeople(s), nil
+	return c.cfg.Situation.Backups(c.m.State()), nil
 }
 
 func getBackupStatus(c *call, _ api.None) (backups.View, error) { return c.backupStatus(nil) }

@@ -44,6 +44,11 @@ func (c *call) findKey(k api.KeyRef) (string, error) { return c.m.Keys.Find(k.Sl
 
 func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 	fp, err := c.findKey(q)
+	if errors.Is(err, cluster.NotFound) {
+		if k, unknown := c.m.Restores.Absent(q.Slot, q.Key); unknown == nil {
+			err = httperr.NotFound(`no node holds the key %q: it %s. "keyferry keys restore" can get it back from a backup`, k.Name(), k.Why)
+		}
+	}
 	if err != nil {
 		return api.GetKeyResponse{}, err
 	}

@@ -50,6 +50,12 @@ func Possible(s *cluster.State) bool {
 
 // Guards returns the digest of the settings that a restore must not roll back: permissions and the protection of slots.
 func Guards(s *cluster.State) string {
+	_, all := guardDigests(s)
+	return all
+}
+
+// guardDigests returns Guards, and the same without the destroyed keys, which programs change all the time.
+func guardDigests(s *cluster.State) (access, all string) {
 	d := newDigest()
 	d.line("owner %s %x, settings %d", s.Cluster.ID, s.Cluster.Owner, s.Settings.Version)
 	for name, n := range sortedEntries(s.Nodes) {
@@ -98,8 +104,9 @@ func Guards(s *cluster.State) string {
 	for fp, e := range sortedEntries(s.Escrow.Keys) {
 		d.line("copy %q %q", fp, e.SHA256) // an earlier one may have failed
 	}
+	access = d.String()
 	d.line("lost %q %q", slices.Sorted(maps.Keys(s.Destroyed)), slices.Sorted(maps.Keys(s.Stolen)))
-	return d.String()
+	return access, d.String()
 }
 
 // Codes returns the digest of which tokens a node has, and since when each has its code. A node stores a code before it reports that,

@@ -18,8 +18,9 @@ type Cache struct {
 	state  *cluster.State
 	keys   []Key
 
-	guards    string   // see Guards
-	obstacles []string // of a state with those guards
+	access    string                    // see guardDigests
+	obstacles []string                  // of a state with that digest
+	restorers func() *cluster.Restorers // likewise
 }
 
 // OfKeys evaluates all keys. Callers must not change the result.

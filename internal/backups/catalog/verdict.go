@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -117,7 +118,8 @@ func Of(s *cluster.State) Coverage { return new(Cache).Of(s) }
 // Of returns the coverage of a cluster.
 func (c *Cache) Of(s *cluster.State) Coverage {
 	v := Coverage{Known: s.Protocol() >= Protocol, Codes: []string{}, Keys: c.OfKeys(s)}
-	opens, guards := Opens(s), Guards(s)
+	opens := Opens(s)
+	access, guards := guardDigests(s)
 	v.State, v.Guards = bestState(s, guards)
 	for node := range sortedEntries(s.Nodes) {
 		codes, stored := Codes(s, node), false
@@ -135,14 +137,21 @@ func (c *Cache) Of(s *cluster.State) Coverage {
 	if s.Backup.Code.Digest() == "" {
 		return v
 	}
-	if c.guards != guards { // it simulates a restore
-		c.guards, c.obstacles = guards, s.RestoreObstacles()
+	if c.access != access { // both simulate restores
+		c.access, c.obstacles = access, s.RestoreObstacles()
+		guarded := *s
+		guarded.Keys, guarded.Audit, guarded.Packages = nil, nil, nil // so that the cache does not keep them in memory
+		c.restorers = sync.OnceValue(func() *cluster.Restorers { return new(guarded.Restorers(nil)) })
 	}
 	if v.Obstacles = c.obstacles; s.Backup.Cards.Lacking() > 0 {
 		v.Obstacles = append(slices.Clip(v.Obstacles), cardObstacle(s.Backup.Cards))
 	}
 	return v
 }
+
+// Restorers returns a function that finds who has to take part in a restore of the state that Of saw last. It is nil if there are no
+// backups yet. The function is slow, but safe for concurrent use.
+func (c *Cache) Restorers() func() *cluster.Restorers { return c.restorers }
 
 // OfKeys returns the status of all keys.
 func OfKeys(s *cluster.State) []Key { return new(Cache).OfKeys(s) }

@@ -89,7 +89,6 @@ func (t *tally) backupTotal() (n int) {
 
 func (s *survey) countKeys() {
 	s.keys, s.bySlot = tally{backups: map[catalog.Status]int{}}, map[string]*tally{}
-	s.keys.vanished = len(s.State.VanishedKeys())
 	allActive := map[string]bool{}
 	for label, seats := range s.seats {
 		s.bySlot[label], allActive[label] = &tally{backups: map[catalog.Status]int{}}, len(seats) > 0
@@ -105,6 +104,12 @@ func (s *survey) countKeys() {
 		s.keys.add(k, r)
 		if t := s.bySlot[k.Slot]; t != nil {
 			t.add(k, r)
+		}
+	}
+	for _, v := range s.State.VanishedKeys() {
+		s.keys.vanished++
+		if t := s.bySlot[v.Slot]; t != nil {
+			t.vanished++
 		}
 	}
 	for _, k := range s.backups.Coverage.Keys {

@@ -180,6 +180,8 @@ func (s *survey) activeCell(row Slot) Cell {
 func (s *survey) copiesCell(t *tally) Cell {
 	figure := strconv.Itoa(t.fewest)
 	switch {
+	case t.vanished > 0:
+		return Cell{mark(bad, "0"), "keys have vanished"}
 	case t.all == 0:
 		return Cell{}
 	case t.missing+t.incomplete > 0:

@@ -1,7 +1,9 @@
 package explore
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -106,7 +108,11 @@ func (w *world) addNode(t target) error {
 	}
 	w.owner = m
 	var i invitation
-	if err := w.eventually(func() error { // no node can be invited until all are certified
+	if err := w.eventually(func() error { // no node can join until all are certified, and the owner has changed
+		var b backups
+		if err := m.get("/backups", &b); err != nil || b.Code.Confirmed {
+			return cmp.Or(err, errors.New("the cluster still has its old owner"))
+		}
 		return w.changeInto(&i, m, "invite.add", "", "cluster", "invite", t.node)
 	}); err != nil {
 		return fmt.Errorf("the new owner does not certify the nodes: %v", err)

@@ -26,7 +26,7 @@ func (v *Situation) vanishedProblems() (list []Problem) {
 			continue
 		}
 		list = append(list, p.withText("%s have vanished from slot %s, and no node has them any more: %s.", words.Plural(len(names), "key"), first.Slot, some(names)).
-			addRemedy(`Restore each on its page or with "keyferry keys restore". If they are no longer needed, confirm their loss.`))
+			addRemedy(`Restore those that are in a backup on their pages, or with "keyferry keys restore". Confirm the loss of the others.`))
 	}
 	return list
 }

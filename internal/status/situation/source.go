@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -90,6 +91,26 @@ func (c *backupsCache) of(s *cluster.State) func() catalog.Coverage {
 		}
 		return c.verdict
 	})
+}
+
+// Restorers returns who has to take part in a restore of a state, or nil if it has no recovery code.
+func (s *Source) Restorers(state *cluster.State) *cluster.Restorers {
+	c := &s.backups
+	c.of(state)()
+	c.mu.Lock()
+	find := c.keys.Restorers()
+	c.mu.Unlock()
+	if find == nil {
+		return nil
+	}
+	return find()
+}
+
+// Backups returns the state of the backups, with the whole restore plan.
+func (s *Source) Backups(state *cluster.State) backups.View {
+	v := backups.OverviewWith(state, s.backups.of(state)(), time.Now())
+	v.Coverage.People = s.Restorers(state)
+	return v
 }
 
 // An identitiesCache holds the expiry and the missing host name of each node's identity certificate.

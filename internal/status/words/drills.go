@@ -32,6 +32,8 @@ func DrillVerdict(v backups.View) (Mark, *cluster.Drill) {
 	switch {
 	case !keys.Known || !last.Good():
 		return DrillMark(*last), last
+	case v.Coverage.Restoring || keys.Verified+keys.Untested == 0:
+		return Mark{Tone: Mute, Icon: "wait", Word: "Of earlier keys"}, last
 	case keys.Untested == 0:
 		return Mark{Tone: OK, Icon: "ok", Word: "Passed"}, last
 	}

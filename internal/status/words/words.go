@@ -416,7 +416,7 @@ var backupAdvice = map[catalog.Cause]string{
 	catalog.NoRelay: "The HSM wraps keys only with RSA, and the node's admin token refuses RSA-OAEP with SHA-256. " +
 		"Allow that mechanism there and create a backup, or copy the key to another node.",
 	catalog.NoCards:  "Too few smart cards are left to open backups. A security officer must choose the cards again; then activate each closed slot once.",
-	catalog.Vanished: "No node has the key any more. Restore it, or confirm its loss.",
+	catalog.Vanished: "No node has the key any more. Its page says whether it can be restored. If not, confirm its loss.",
 }
 
 // BackupAdvice says what removes the cause for which a key lacks a backup; empty if there is none.

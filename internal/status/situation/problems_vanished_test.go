@@ -1,0 +1,39 @@
+package situation
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+func TestVanishedProblems(t *testing.T) {
+	s := &cluster.State{Vanished: map[string]cluster.Vanished{
+		"a ca":  {Slot: "ca", Key: cluster.Held{Fingerprint: "a", Label: "root"}, Node: "node2", Backup: cluster.StoredAt{Node: "node2", Target: "nas", File: "b.tar"}},
+		"b web": {Slot: "web", Key: cluster.Held{Fingerprint: "b", Label: "www"}},
+		"c web": {Slot: "web", Key: cluster.Held{Fingerprint: "c", Label: "mail"}},
+	}}
+	list := (&Situation{Now: time.Now(), Node: "node1", State: s}).vanishedProblems()
+	if len(list) != 2 || list[0].Severity != Bad || !strings.Contains(list[0].Text, "root") || !strings.Contains(list[0].Remedy, "b.tar") ||
+		!strings.Contains(list[1].Text, "mail and www") {
+		t.Errorf("%+v", list)
+	}
+}
+
+func TestCapacityProblems(t *testing.T) {
+	for accounts, want := range map[int]string{159: "", 160: Warn, 200: Bad} {
+		s := &cluster.State{Accounts: map[string]cluster.Account{}}
+		for i := range accounts {
+			s.Accounts[fmt.Sprint(i)] = cluster.Account{}
+		}
+		got := ""
+		for _, p := range (&Situation{State: s}).capacityProblems() {
+			got = p.Severity
+		}
+		if got != want {
+			t.Errorf("%d accounts: severity %q", accounts, got)
+		}
+	}
+}

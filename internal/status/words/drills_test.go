@@ -1,0 +1,26 @@
+package words
+
+import (
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/node/backups"
+)
+
+func TestDrillVerdict(t *testing.T) {
+	for want, c := range map[string]struct {
+		opens string
+		keys  catalog.Drilled
+	}{
+		"Passed":                       {"code", catalog.Drilled{Known: true, Verified: 2}},
+		"1 of 2 keys verified":         {"code", catalog.Drilled{Known: true, Verified: 1, Untested: 1}},
+		"Of earlier keys":              {"code", catalog.Drilled{Known: true}},
+		"None with this recovery code": {"old code", catalog.Drilled{Known: true, Untested: 2}},
+	} {
+		v := backups.View{Opens: "code", Drills: []cluster.Drill{{Proved: 1, Opens: c.opens}}, Coverage: backups.Coverage{Drilled: c.keys}}
+		if got, _ := DrillVerdict(v); got.Word != want {
+			t.Errorf("%q, want %q", got.Word, want)
+		}
+	}
+}
