@@ -1,6 +1,7 @@
 package main
 
 import (
+	"archive/tar"
 	"context"
 	"fmt"
 	"io"
@@ -62,7 +63,10 @@ func (a *app) checkReplaceable(ctx context.Context, file string, next backup.Man
 	defer existing.Close()
 	old, err := manifestOf(existing)
 	if err != nil {
-		return nil // it is not a backup that could be restored
+		if _, notTar := tar.NewReader(io.NewSectionReader(existing, 0, 4096)).Next(); notTar != nil {
+			return nil
+		}
+		return fmt.Errorf("%s was not replaced, because it may be a backup, but cannot be verified: %w. Choose another name, or remove that file", file, err)
 	}
 	why, err := a.wouldLose(ctx, old, next)
 	if why != "" {

@@ -53,6 +53,9 @@ To restore from a file of your choice, use "keyferry backup restore".`,
 				return fmt.Errorf("the key %s was not restored: %s", k.Name(), k.Problem)
 			}
 			fmt.Fprintf(a.err, "Backup %s in %s\n", printable(k.Backup.File), k.Backup.Target)
+			if k.NameTaken {
+				fmt.Fprintln(a.err, `Warning: another key of the slot has its label or ID. Rename that key first, with "keyferry keys rename".`)
+			}
 			if k.Outdated {
 				fmt.Fprintln(a.err, "Warning: it has the key with earlier names or certificates. No stored backup has the last ones.")
 			}

@@ -23,11 +23,12 @@ type AbsentKey struct {
 	Vanished    *cluster.Vanished    `json:"vanished,omitempty"`    // set if nobody has decided that it ends
 	Destruction *cluster.Destruction `json:"destruction,omitempty"` // set if somebody has; restoring it then needs a confirmation
 
-	Backup   catalog.File `json:"backup,omitzero"`    // the best stored backup that has it
-	Outdated bool         `json:"outdated,omitempty"` // that has earlier names or certificates
-	Escrow   bool         `json:"in_escrow"`          // it can be recovered from escrow
-	Stored   string       `json:"stored,omitempty"`   // the name by which this node opens that backup
-	Problem  string       `json:"problem,omitempty"`  // why this node cannot, and what to do instead
+	Backup    catalog.File `json:"backup,omitzero"`      // the best stored backup that has it
+	Outdated  bool         `json:"outdated,omitempty"`   // that has earlier names or certificates
+	NameTaken bool         `json:"name_taken,omitempty"` // another key has its label or ID, and must be renamed first
+	Escrow    bool         `json:"in_escrow"`            // it can be recovered from escrow
+	Stored    string       `json:"stored,omitempty"`     // the name by which this node opens that backup
+	Problem   string       `json:"problem,omitempty"`    // why this node cannot, and what to do instead
 }
 
 // Absent describes the absent key of a slot with a label, an ID, or at least 8 characters of a fingerprint.
@@ -65,6 +66,7 @@ func (rs *Restores) Describe(slot string, h cluster.Held) AbsentKey {
 	} else if v, vanished := s.VanishedKey(slot, fp); vanished {
 		k.Vanished, k.Why = &v, v.Words()
 	}
+	k.NameTaken = catalog.NamesIn(s, slot).Other(h)
 	source, readable := catalog.SourceOf(s, slot, fp, node)
 	b := source.Backup
 	_, member := s.Nodes[b.Node]
@@ -81,6 +83,8 @@ func (rs *Restores) Describe(slot string, h cluster.Held) AbsentKey {
 		k.Problem = fmt.Sprintf("%s had stored it in %s, in its destination %s: get that file, and restore the key from it", b.Node, b.File, b.Target)
 	case k.Escrow:
 		k.Problem = "no stored backup is known to have it: recover it from escrow"
+	case h.Obstacle != "":
+		k.Problem = "it could not leave its HSM, and no stored backup is known to have it: try the tools of the HSM"
 	default:
 		k.Problem = "no stored backup that the current recovery code and cards open is known to have it: try an older or downloaded backup"
 	}

@@ -157,3 +157,24 @@ func Gone(s *cluster.State, node string, m backup.Manifest, counts map[string]in
 	}
 	return slots
 }
+
+// Names holds the labels and IDs of the keys in a slot.
+type Names struct{ labels, ids map[string]bool }
+
+// NamesIn returns the names of the keys that nodes have in a slot, except those that are being destroyed.
+func NamesIn(s *cluster.State, slot string) Names {
+	n := Names{map[string]bool{}, map[string]bool{}}
+	for _, inv := range s.Keys[slot] {
+		for fp, h := range inv.Keys {
+			if _, ordered := s.Destruction(slot, fp); !ordered {
+				n.labels[h.Label], n.ids[h.ID] = true, true
+			}
+		}
+	}
+	return n
+}
+
+// Other reports whether another key has the label or ID of an absent one, so that a restore would refuse it.
+func (n Names) Other(h cluster.Held) bool {
+	return h.Label != "" && n.labels[h.Label] || h.ID != "" && n.ids[h.ID]
+}

@@ -71,6 +71,11 @@ func TestVanishedKeyStaysInThePlan(t *testing.T) {
 	if files := c.Needed(); !c.Survives() || len(files) != 2 || files[1].Keys != 1 {
 		t.Fatalf("the plan: %+v", files)
 	}
+	w.s.Keys["root"]["node2"].Keys["new"] = cluster.Held{Fingerprint: "new", Label: "ca"}
+	if !slices.ContainsFunc(OfKeys(w.s), func(k Key) bool { return k.Cause == NameTaken && k.Wanting() }) {
+		t.Error("it counts as restorable although another key has its label")
+	}
+	delete(w.s.Keys["root"]["node2"].Keys, "new")
 	if _, readable := SourceOf(w.s, "root", "ca", "node2"); readable {
 		t.Error("node2 has no such destination")
 	}

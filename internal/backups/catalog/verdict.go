@@ -40,12 +40,13 @@ const (
 	NoTrial Cause = "no-unwrapping"    // its HSM unwraps no keys, so it cannot test them for a backup
 	NoRelay Cause = "no-relay"         // its HSM wraps keys only with RSA, and the node's admin token cannot pass them on
 
-	NoCards  Cause = "too-few-cards" // too many of the smart cards that open backups were reported lost
-	Vanished Cause = "vanished"      // no token has it any more
+	NoCards   Cause = "too-few-cards" // too many of the smart cards that open backups were reported lost
+	Vanished  Cause = "vanished"      // no token has it any more
+	NameTaken Cause = "name-taken"    // it has vanished, and another key has its label or ID
 )
 
 // Causes lists them.
-var Causes = []Cause{Closed, NoCode, Stays, NoWrap, NoTrial, NoRelay, NoCards, Vanished, Pending}
+var Causes = []Cause{Closed, NoCode, Stays, NoWrap, NoTrial, NoRelay, NoCards, Vanished, NameTaken, Pending}
 
 // A File is a stored backup.
 type File struct {
@@ -203,10 +204,16 @@ func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []clu
 			keys = append(keys, j.evaluate(s))
 		}
 	}
+	taken := sync.OnceValue(func() Names { return NamesIn(j.s, j.slot) })
 	for _, v := range vanished {
-		if v.Slot == j.slot {
-			keys = append(keys, j.key(v.Key.Fingerprint))
+		if v.Slot != j.slot {
+			continue
 		}
+		k := j.key(v.Key.Fingerprint)
+		if k.Restorable() && taken().Other(v.Key) {
+			k.Status, k.Cause = Missing, NameTaken
+		}
+		keys = append(keys, k)
 	}
 	return keys
 }

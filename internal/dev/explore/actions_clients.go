@@ -131,6 +131,7 @@ func (w *world) asClient(slot, act string, c call) (answer, error) {
 		w.changes = append(w.changes, act)
 	case err != nil:
 		w.note("    %v", err)
+		w.alarmed = w.alarmed || c.Do == destroy // a policy may forbid it
 		if c.Do == create || c.Do == destroy || !strings.Contains(err.Error(), "CKR_DEVICE_ERROR") {
 			err = refusal(err.Error())
 		}

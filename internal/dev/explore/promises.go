@@ -76,6 +76,9 @@ func (w *world) checkPresent(v *view) error {
 				continue
 			}
 			h, signs := v.tokens[place{node, k.slot}][k.fingerprint]
+			if k.lostCerts != "" && h.certs == k.lostCerts {
+				k.certs, k.lostCerts = h.certs, ""
+			}
 			switch {
 			case !signs:
 				return w.broken(presentDiffers, "%s is present on %s, but does not sign there", k, node)

@@ -69,6 +69,8 @@ type key struct {
 	vanished bool // its last copy is gone, and nobody has decided that
 	deleted  bool // another program has deleted a copy
 
+	lostCerts string // its certificates before it became unsure; a client's order may still bring them to a closed token
+
 	end     ending
 	mayEnd  ending // if an order to destroy it appears, this explains it
 	ordered bool   // an order to destroy it is in force

@@ -70,6 +70,7 @@ func (w *world) conclude(v *view) {
 		case len(holders) == 0:
 			k.vanished = true
 		case k.unsure:
+			k.lostCerts = k.certs
 			k.entry, k.unsure = holders[0].seats[k.slot].seen[k.fingerprint].entry, false
 			w.doubt(k)
 		}
