@@ -100,7 +100,8 @@ func (f inputs) restoreMethod(slot, fp string, k cluster.LostKey) (Need, string)
 	}
 	switch destination, file, _ := strings.Cut(k.Stored, "/"); {
 	case k.Latest.Outdated && k.Stored != "":
-		return OtherBackup, fmt.Sprintf("The uploaded backup has earlier names or certificates. Open %s, which the lost cluster stored in %s.", file, destination)
+		return OtherBackup, fmt.Sprintf("The uploaded backup has earlier names or certificates. Open %s, which the lost cluster stored in %s.",
+			file, destination)
 	case k.Latest.Outdated:
 		return OtherBackup, fmt.Sprintf("The uploaded backup has earlier names or certificates. Open the newest backup of %s, "+
 			"or else select the key in the uploaded one.", k.Latest.Node)

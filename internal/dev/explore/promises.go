@@ -154,7 +154,8 @@ func (w *world) checkLastBackups(*view) error {
 // checkExpiry: an alert names each certificate that expires soon, also while its slot is closed.
 func (w *world) checkExpiry(v *view) error {
 	for _, k := range w.keys {
-		if k.usable() && len(w.holders(k)) > 0 && !k.unsure && w.expiring[k.certs] && !slices.ContainsFunc(slices.Collect(maps.Values(v.statuses)), func(s status) bool {
+		expires := k.usable() && len(w.holders(k)) > 0 && !k.unsure && w.expiring[k.certs]
+		if expires && !slices.ContainsFunc(slices.Collect(maps.Values(v.statuses)), func(s status) bool {
 			return slices.ContainsFunc(s.alerts(), func(p problem) bool { return p.names(k) && strings.Contains(p.Text, "expire") })
 		}) {
 			return w.broken(expiryUnnamed, "that of %s expires in two days", k)

@@ -44,7 +44,8 @@ func (v *Situation) oneVanished(p Problem, k cluster.Vanished) Problem {
 	return p.addRemedy("If it is no longer needed, confirm its loss.")
 }
 
-var listFull = define(Kind{Code: "list_nearly_full", severity: Warn, Plain: true, link: link{"/guides/when-something-is-wrong#a-list-is-almost-full", "Show guide"},
+var listFull = define(Kind{Code: "list_nearly_full", severity: Warn, Plain: true,
+	link: link{"/guides/when-something-is-wrong#a-list-is-almost-full", "Show guide"},
 	Says: "One of the cluster's lists is almost full."})
 
 // capacityProblems reports the bounded lists that will soon refuse new entries.
