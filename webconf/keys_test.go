@@ -224,7 +224,7 @@ func TestKeyPages(t *testing.T) {
 	}
 	b.follow(b.post(form[1], "text", html.UnescapeString(form[2]))).wants(t, http.StatusOK, "The certificate was imported", "CN=Example Issuing")
 	shows("/keys?slot=Issuing", "1 of 1", "No slot: node1", "Example Issuing")
-	b.get("/keys").has(t, `href="`+strings.TrimSuffix(issuing, "/certificate")+`"`)
+	b.get("/keys").has(t, `href="`+strings.TrimPrefix(strings.TrimSuffix(issuing, "/certificate"), "/on/node2")+`"`)
 	shows("/certificates?text=example+issuing", "CN=Example Issuing") // although node1 has no token in that slot
 	if page := b.get("/certificates").text(); strings.Contains(page, "does not know") {
 		t.Errorf("a certificate is not known: %s", page)

@@ -111,6 +111,9 @@ func TestPlanNeedsPeopleAndCards(t *testing.T) {
 		"enough cards": {cards(false), true},
 		"a lost card":  {cards(true), false},
 		"no officer":   {func(s *cluster.State) { s.Accounts = nil }, false},
+		"another policy": {func(s *cluster.State) {
+			s.Policies["app.remove"] = cluster.Policy{Act: "app.remove", Needs: 2, Role: cluster.Auditor}
+		}, true},
 		"too few approvers": {func(s *cluster.State) {
 			s.Policies["backup.restore"] = cluster.Policy{Act: "backup.restore", Needs: 2, Role: cluster.Auditor}
 		}, false},

@@ -55,6 +55,7 @@ func newWorld() *world {
 	w := &world{now: time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC), nodes: map[string]*machine{}, truth: truth{codes: map[string]int{}}}
 	w.s = &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{},
 		Policies: map[string]cluster.Policy{}, Destroyed: map[string]cluster.Destruction{}, Accepted: map[string]cluster.Acceptance{}}
+	w.s.Cluster.ID = "c1"
 	w.s.Accounts = map[string]cluster.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}}
 	w.s.Backup = cluster.Backup{Runs: map[string][]cluster.BackupRun{}, Keys: map[string]cluster.BackedUp{}}
 	for _, slot := range slotNames {
