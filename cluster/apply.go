@@ -247,7 +247,11 @@ func (c *Cluster) propose(ctx context.Context, p *part, r Request, from string) 
 		return Answer{Error: errorf(Conflict, "the cluster has a leader, so no node has to continue alone")}
 	}
 	now := c.cfg.now().UTC().Truncate(time.Millisecond)
-	entry, err := encodeEntry(cmd, Meta{Time: now, Node: from, Actor: r.Actor, Request: r.ID})
+	m := Meta{Time: now, Node: from, Actor: r.Actor, Request: r.ID}
+	if err := c.stepDownFor(p, cmd, m); err != nil {
+		return Answer{Error: asError(err)}
+	}
+	entry, err := encodeEntry(cmd, m)
 	if err != nil {
 		return Answer{Error: asError(err)}
 	}

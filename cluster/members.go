@@ -87,6 +87,23 @@ func (c *Cluster) stepMembers(p *part, s *State, ready *uint64) (bool, error) {
 	return true, err
 }
 
+// stepDownFor hands over the lead before one of two voters is removed, and returns an error that has the command sent to the new leader.
+// Afterwards, the other voter would no longer talk to this one, and could not be elected without it.
+func (c *Cluster) stepDownFor(p *part, cmd Command, m Meta) error {
+	s, asked := c.State(), cmd
+	if vote, approves := cmd.(*Approve); approves {
+		asked = s.Approvals[vote.ID].Asks()
+	}
+	remove, removes := asked.(*RemoveNode)
+	if !removes || remove.Node != p.Node || p.raft.State() != raft.Leader || len(p.named(raft.Voter)) != 2 || s.authorize(cmd, m) != nil {
+		return nil
+	}
+	if err := c.giveUpLead(p); err != nil {
+		return errorf(Conflict, "node %q was not removed, because it cannot hand over the lead (%v): try again", p.Node, err)
+	}
+	return errorf(NoLeader, "node %q has handed over the lead", p.Node)
+}
+
 // await waits for what Raft was asked, until this part is to end. A leader whose followers answer and cannot write is not
 // done with it before.
 func (p *part) await(future raft.Future) error {

@@ -150,6 +150,22 @@ func TestRemoveLeader(t *testing.T) {
 	})
 }
 
+// Of two voters, the one that stays cannot be elected alone, so it must lead before the other is removed.
+func TestRemoveLeaderOfTwo(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.grow(2)
+		old, stays := w.leader(), w.follower()
+		w.apply(stays.name, &RemoveNode{Node: old.name}, anna)
+		w.wait("the other node leads alone", func() bool {
+			s := stays.Status()
+			return s.Role == "leader" && slices.Equal(s.Voters, []string{stays.name})
+		})
+		w.stop(old.name)
+		w.apply(stays.name, putApp("x"), anna)
+		w.check()
+	})
+}
+
 // A leader that was lost between admitting a node and adding it to Raft is made good for by the next.
 func TestMembershipHeals(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
