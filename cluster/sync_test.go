@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -56,6 +57,13 @@ func TestOneSenderAtATime(t *testing.T) {
 		t.Errorf("after the refusal the trip is %+v", got)
 	}
 	play(t, refused, step{"node3", daemon3, travelling("b", "key-1", "node2")})
+	replaced, later := *refused, refused.Nodes["node2"]
+	later.Joined = now.Add(time.Hour)
+	replaced.Nodes = maps.Clone(refused.Nodes)
+	replaced.Nodes["node2"] = later
+	if got := replaced.Trips("payments", []string{"key-1"}, later.Joined).To("node2", "key-1", time.Time{}); got.Tries != 0 {
+		t.Errorf("a node inherits the failures of an earlier node with its name: %+v", got)
+	}
 	if got := s.Trips("payments", []string{"key-1"}, epoch.Add(48*time.Hour)).To("node2", "key-1", time.Time{}); got.Package != "" || got.Tries != 1 {
 		t.Errorf("after its life the trip is %+v", got)
 	}

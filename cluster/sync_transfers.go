@@ -58,6 +58,9 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 		}
 		trips.packages = append(trips.packages, t)
 		for _, node := range p.Receivers {
+			if p.Created.Before(s.Nodes[node].Joined) && s.Protocol() >= ProtocolExpected { // it was for an earlier node with that name
+				continue
+			}
 			if live, ended, reason := p.transferStatus(node, s.Keys[slot][node], now); live {
 				t.to[node] = Trip{Package: id}
 			} else {
