@@ -311,6 +311,9 @@ func (w *world) restoreKey(t target) error {
 		args = append(args, "--destroyed")
 	}
 	came, failed := w.restoreWith(t, c.code, args...)
+	if w.nodeLost && args[0] == "keys" && refused(failed) { // only the node that stored a backup knows its keys
+		came, failed = w.restoreWith(t, c.code, slices.Concat([]string{"backup", "restore", path, "--slot", t.slot, "--key"}, args[3:])...)
+	}
 	if failed != nil && !refused(failed) || slices.Contains(came, t.k) {
 		return failed
 	}

@@ -126,6 +126,7 @@ func (w *world) addNode(t target) error {
 // lose records that machines are gone with their tokens.
 func (w *world) lose(machines ...*machine) {
 	w.doubt(w.keys...)
+	w.nodeLost = true
 	for _, m := range slices.Clone(machines) {
 		m.kill()
 		w.members = slices.DeleteFunc(w.members, func(o *machine) bool { return o == m })

@@ -67,6 +67,7 @@ type world struct {
 	expiring map[string]bool     // certificates, by SHA-256
 	opened   map[string]contents // backups, by path
 	stored   map[string]bool     // the names of all files that the destination has had
+	nodeLost bool                // a machine has left, and with it the knowledge of its backups
 	alarmed  bool                // something has happened that is a security alert
 
 	drilled, drillMissed bool // there was a drill; the last one did not verify all keys
