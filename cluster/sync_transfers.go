@@ -23,6 +23,7 @@ const reportGrace = 30 * time.Second
 type Trips struct {
 	packages []*trackedPackage
 	by       map[string][]*trackedPackage // by fingerprint
+	held     map[string]Inventory         // by node
 }
 
 // A trackedPackage is a package, with those of its keys that the caller asked for.
@@ -36,7 +37,7 @@ type trackedPackage struct {
 
 // Trips finds the packages with the given keys. Its cost is linear in the keys of the slot's recorded packages, not per node.
 func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
-	trips, asked := Trips{by: map[string][]*trackedPackage{}}, make(map[string]bool, len(keys))
+	trips, asked := Trips{by: map[string][]*trackedPackage{}, held: s.Keys[slot]}, make(map[string]bool, len(keys))
 	for _, fp := range keys {
 		asked[fp] = true
 	}
@@ -85,11 +86,26 @@ func (t Trips) To(node, fp string, since time.Time) (trip Trip) {
 // Again returns the transfer of a key that was released or restored for a node. Packages before that do not count as failures.
 func (t Trips) Again(node, fp string, released time.Time) (trip Trip) {
 	for _, p := range t.by[fp] {
-		if one, is := p.to[node]; is && (one.Package != "" || one.Last.After(released)) {
+		if one, is := p.to[node]; is && (one.Package != "" || one.Last.After(released) && !t.servedEarlierCopy(p, node, fp)) {
 			trip.add(one)
 		}
 	}
 	return trip
+}
+
+// servedEarlierCopy reports whether a node took a package without a failure, and the key has appeared somewhere since,
+// as it does when it is restored after its destruction.
+func (t Trips) servedEarlierCopy(p *trackedPackage, node, fp string) bool {
+	r, answered := p.receipts[node]
+	if !answered || r.Failed+r.Conflicts > 0 {
+		return false
+	}
+	for _, inv := range t.held {
+		if inv.Keys[fp].Since.After(r.Time) {
+			return true
+		}
+	}
+	return false
 }
 
 // Update returns the transfer of names and certificates to a node that has the key. A package is in transit until the node answers,
