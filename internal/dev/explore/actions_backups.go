@@ -371,6 +371,7 @@ func (w *world) restoreFromFile(t target) error {
 	if flag != "" {
 		args = append(args, "--"+flag)
 	}
+	lacked := slices.DeleteFunc(slices.Clone(w.keys), t.m.holds)
 	shown, err := w.typed(t.m, c.code, append(args, "--dry-run")...)
 	if err != nil && !refused(err) {
 		return err
@@ -384,6 +385,9 @@ func (w *world) restoreFromFile(t target) error {
 			predicted = append(predicted, k)
 		}
 	}
+	predicted = slices.DeleteFunc(predicted, func(k *key) bool { // another node has sent it since
+		return slices.Contains(lacked, k) && t.m.holds(k) && len(w.holders(k)) > 1
+	})
 	came, failed := w.restoreWith(t, c.code, args...)
 	if (failed == nil || refused(failed)) && !slices.Equal(predicted, came) {
 		return w.broken(dryRunWrong, "it showed %v as restored, and the command restored %v", predicted, came)

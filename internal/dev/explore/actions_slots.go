@@ -88,6 +88,9 @@ func (w *world) changeMode(t target) error {
 		input = slotCode
 	}
 	_, err := w.change(t.m, "slot.set-mode", input, "slots", "mode", t.slot, t.how)
+	if err == nil {
+		s.mode = t.how
+	}
 	return err
 }
 
@@ -163,8 +166,17 @@ func (w *world) addSlot(t target) error {
 	if _, err := w.change(t.m, "slot.create", input, args...); err != nil {
 		return err
 	}
+	if s.mode == "kept" {
+		s.mode = "manual"
+	}
 	s.closed, t.m.seats[t.slot] = false, s
 	delete(t.m.removed, t.slot)
 	w.doubt(w.keys...)
-	return nil
+	returned, err := w.read(t.m, t.slot)
+	for _, k := range w.keys {
+		if k.slot == t.slot && k.end == byPolicy && returned.has(k) { // it counts as created again, which ends a followed deletion
+			k.revive()
+		}
+	}
+	return err
 }

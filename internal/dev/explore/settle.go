@@ -110,7 +110,9 @@ func (w *world) checkSeats(m *machine, l slotList) error {
 		if s == nil || s.closed == (here.State == "active") {
 			return w.broken(notSettled, "slot %s is %s on %s", here.Label, here.State, m.name)
 		}
-		s.mode, s.serial = here.Mode, here.Serial
+		if s.serial = here.Serial; s.mode != "kept" || here.Mode != "manual" { // a kept code is listed as manual
+			s.mode = here.Mode
+		}
 	}
 	for _, slot := range l.Slots {
 		for _, o := range w.running() {
