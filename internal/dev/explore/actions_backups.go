@@ -68,26 +68,34 @@ type backups struct {
 }
 
 func (w *world) createRecoveryCode(m *machine, flags ...string) error {
+	args := append([]string{"backup", "code"}, flags...)
+	code, err := w.withApprovals(m, "backup.code", func() (string, error) { return w.typeBack(m, args) })
+	if err == nil {
+		w.code, w.codes = code, append([]string{code}, w.codes...)
+	}
+	return err
+}
+
+// typeBack runs a command that prints a code and asks for it. It returns the code, also if the command fails.
+func (w *world) typeBack(m *machine, args []string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), commandLimit)
 	defer cancel()
-	w.note("%s$ keyferry backup code %s", m.name, strings.Join(flags, " "))
+	w.note("%s$ keyferry %s", m.name, strings.Join(args, " "))
 	var messages strings.Builder
-	cmd := w.command(ctx, m, append([]string{"backup", "code"}, flags...)...)
+	cmd := w.command(ctx, m, args...)
 	cmd.Stderr = &messages
 	in, err := cmd.StdinPipe()
 	out, other := cmd.StdoutPipe()
 	if err := errors.Join(err, other, cmd.Start()); err != nil {
-		return err
+		return "", err
 	}
 	code, _ := bufio.NewReader(out).ReadString('\n') // Wait reports a failure
 	io.WriteString(in, code)
 	io.Copy(io.Discard, out)
-	if err := cmd.Wait(); err != nil {
-		return fmt.Errorf("backup code: %w: %s", err, &messages)
+	if err = cmd.Wait(); err != nil {
+		err = failure(m, args, err, messages.String())
 	}
-	w.code = strings.TrimSpace(code)
-	w.codes, w.changes = append([]string{w.code}, w.codes...), append(w.changes, "backup.code")
-	return nil
+	return strings.TrimSpace(code), err
 }
 
 // confirmRecoveryCode enters the code again, if the cluster has a new owner.

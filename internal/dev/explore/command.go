@@ -37,11 +37,16 @@ func (w *world) run(m *machine, input string, args ...string) (string, error) {
 	if err == nil {
 		return out.String(), nil
 	}
-	text := strings.Join(strings.Fields(messages.String()), " ")
+	return out.String(), failure(m, args, err, messages.String())
+}
+
+// failure returns the error of a command that has failed.
+func failure(m *machine, args []string, err error, messages string) error {
+	text := strings.Join(strings.Fields(messages), " ")
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() && !uncertain.MatchString(text) {
-		return out.String(), refusal(text)
+		return refusal(text)
 	}
-	return out.String(), fmt.Errorf("keyferry %s on %s: %w: %s", strings.Join(args, " "), m.name, err, text)
+	return fmt.Errorf("keyferry %s on %s: %w: %s", strings.Join(args, " "), m.name, err, text)
 }
 
 func (w *world) command(ctx context.Context, m *machine, args ...string) *exec.Cmd {
@@ -70,7 +75,12 @@ func (w *world) typed(m *machine, input string, args ...string) (string, error) 
 
 // change runs a command that changes something, with the approvals that policies require. If act is given, the audit log must have it once.
 func (w *world) change(m *machine, act, input string, args ...string) (string, error) {
-	out, err := w.typed(m, input, args...)
+	return w.withApprovals(m, act, func() (string, error) { return w.typed(m, input, args...) })
+}
+
+// withApprovals is change for a command that is run in another way.
+func (w *world) withApprovals(m *machine, act string, command func() (string, error)) (string, error) {
+	out, err := command()
 	for round := 0; len(w.policies) > 0 && (err == nil || refused(err)); round++ {
 		requests, failed := w.newRequests(m)
 		if failed != nil {
@@ -91,7 +101,7 @@ func (w *world) change(m *machine, act, input string, args ...string) (string, e
 			repeat = repeat || !used
 		}
 		if err = nil; repeat {
-			out, err = w.typed(m, input, args...)
+			out, err = command()
 		}
 	}
 	if err == nil && act != "" {
