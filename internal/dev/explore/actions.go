@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -24,6 +25,7 @@ const (
 	aNode     params = 1 << iota // a member that is running
 	anyNode                      // any name of a node
 	aSlot                        // a slot
+	aClient                      // the name of a signing client
 	aKey                         // a key, which implies its slot
 	aNumber                      // step.fresh
 	seatOfKey = aNode | aKey
@@ -41,7 +43,8 @@ type target struct {
 var actions []action
 
 func init() {
-	actions = slices.Concat(keyActions, programActions, clientActions, slotActions, peopleActions, backupActions, nodeActions(), wholeActions())
+	actions = slices.Concat(keyActions, programActions, clientActions, grantActions(), purposeActions(), slotActions,
+		peopleActions, tokenActions, backupActions, nodeActions(), wholeActions())
 }
 
 func actionNamed(name string) *action {
@@ -76,20 +79,28 @@ func (w *world) do(s step) error {
 	if err != nil && !refused(err) {
 		return err
 	}
-	if unsettled := w.settle(); unsettled != nil {
-		return unsettled
+	return cmp.Or(w.check(t), err)
+}
+
+// check waits until the cluster has settled after a step, and tries who has access.
+func (w *world) check(t target) error {
+	if err := w.settle(); err != nil {
+		return err
 	}
-	return err
+	return w.checkAccess(t)
 }
 
 // candidates returns the steps of an action that are possible now.
 func (w *world) candidates(a action, fresh int) (list []step) {
-	nodes, slots, keys, hows := []string{""}, []string{""}, []int{0}, []string{""}
+	nodes, slots, clients, keys, hows := []string{""}, []string{""}, []string{""}, []int{0}, []string{""}
 	if a.takes&(aNode|anyNode) != 0 {
 		nodes = nodeNames
 	}
 	if a.takes&aSlot != 0 {
 		slots = slotNames
+	}
+	if a.takes&aClient != 0 {
+		clients = clientNames
 	}
 	if a.takes&aKey != 0 {
 		keys = nil
@@ -105,17 +116,16 @@ func (w *world) candidates(a action, fresh int) (list []step) {
 	}
 	for _, node := range nodes {
 		for _, slot := range slots {
-			for _, key := range keys {
-				for _, how := range hows {
-					s := step{a.name, node, slot, key, fresh, how}
-					if _, possible := w.resolve(s); possible {
-						list = append(list, s)
+			for _, client := range clients {
+				for _, key := range keys {
+					for _, how := range hows {
+						list = append(list, step{a.name, node, slot, client, key, fresh, how})
 					}
 				}
 			}
 		}
 	}
-	return list
+	return slices.DeleteFunc(list, func(s step) bool { _, possible := w.resolve(s); return !possible })
 }
 
 // A chooser picks the steps of one history. It leaves some actions out and favors others, because an even mix rarely gets deep into
@@ -128,9 +138,19 @@ type chooser struct {
 func newChooser(seed uint64) *chooser {
 	c := &chooser{random: rand.New(rand.NewPCG(seed, 0))}
 	for _, a := range actions {
-		c.weights = append(c.weights, a.weight*[]int{0, 1, 1, 3}[c.random.IntN(4)])
+		factor := []int{0, 1, 1, 3}[c.random.IntN(4)]
+		if seed%2 == 0 && aboutAccess(a) {
+			factor = 4 + 2*factor
+		}
+		c.weights = append(c.weights, a.weight*factor)
 	}
 	return c
+}
+
+// aboutAccess reports whether even seeds favor an action. Faults of access need several such steps, and few others.
+func aboutAccess(a action) bool {
+	return slices.ContainsFunc(slices.Concat(grantActions(), purposeActions()), func(o action) bool { return o.name == a.name }) ||
+		slices.Contains([]string{"client-create", "import-certificate", "stop-node", "force-lagging-node"}, a.name)
 }
 
 // next returns the step with a number. The first ones create keys.

@@ -2,46 +2,42 @@ package explore
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 )
 
 // clientActions are what programs do through Keyferry's PKCS#11 module. A slot without a client gets one first.
 var clientActions = []action{
-	{name: "add-client", weight: 2, takes: aSlot, ops: "AddSigningClient",
-		when: func(w *world, t target) bool { return w.agents[t.slot] == nil && w.serves(t.slot) },
-		run:  func(w *world, t target) error { return w.enroll(t.slot) }},
-	{name: "revoke-client", weight: 1, takes: aSeat, ops: "RevokeSigningClient", run: (*world).revokeClient,
-		when: func(w *world, t target) bool { return w.agents[t.slot] != nil && w.serves(t.slot) }},
+	{name: "add-client", weight: 2, takes: aSlot,
+		when: func(w *world, t target) bool { return !w.clients[appOf(t.slot)].inForce() && w.serves(t.slot) },
+		run:  (*world).enroll},
 	{name: "client-sign", weight: 3, takes: aKey, when: clientSees, run: (*world).clientSign},
 	{name: "client-create", weight: 3, takes: aSlot | aNumber,
 		when: func(w *world, t target) bool { return w.serves(t.slot) && w.fewKeys() },
-		run:  func(w *world, t target) error { return w.clientCreate(newKey(t, plain)) }},
+		run:  func(w *world, t target) error { return w.clientCreate(t, newKey(t, plain)) }},
 	{name: "client-rename", weight: 2, takes: aKey | aNumber, hows: []string{"label"}, when: clientSees, run: (*world).clientRename},
-	{name: "client-certify", weight: 2, takes: aKey, hows: lifetimes, run: (*world).clientCertify,
+	{name: "client-certify", weight: 2, takes: aKey, hows: profiles, run: (*world).clientCertify,
 		when: func(w *world, t target) bool { return clientSees(w, t) && t.k.certs == "" }},
 	{name: "client-remove-certificate", weight: 3, takes: aKey, run: (*world).clientUncertify,
 		when: func(w *world, t target) bool { return clientSees(w, t) && t.k.certs != "" }},
 	{name: "client-delete", weight: 4, takes: aKey, when: clientSees, run: (*world).clientDelete},
 	{name: "client-rotate", weight: 3, takes: aKey | aNumber, when: clientSees, run: (*world).clientRotate},
+	{name: "rotate-named-key", weight: 12, takes: aClient | aKey | aNumber, run: (*world).rotateNamedKey,
+		when: func(w *world, t target) bool {
+			c := w.clients[t.client]
+			return t.client == server && c.inForce() && c.name == t.k.label && c.names(t.k) && c.credential.agent.knows(w.members) && clientSees(w, t)
+		}},
 }
 
-// An agent is the machine of a client.
-type agent struct {
-	*process
-	socket, pin string
+// caller returns the client that makes the calls of a step.
+func (t target) caller() string { return cmp.Or(t.client, appOf(t.slot)) }
+
+// servers returns the nodes on which a slot is open.
+func (w *world) servers(slot string) []*machine {
+	return slices.DeleteFunc(w.running(), func(m *machine) bool { return !m.open(slot) })
 }
 
-func (w *world) serves(slot string) bool {
-	return slices.ContainsFunc(w.members, func(m *machine) bool { return m.open(slot) })
-}
+func (w *world) serves(slot string) bool { return len(w.servers(slot)) > 0 }
 
 // clientSees reports whether a client gets the same key from each node that it may ask.
 func clientSees(w *world, t target) bool {
@@ -49,120 +45,51 @@ func clientSees(w *world, t target) bool {
 		!slices.ContainsFunc(w.members, func(m *machine) bool { return m.open(t.slot) && !w.current(m, t.k) })
 }
 
-var enrollmentCode = regexp.MustCompile(`kfc_\w+`)
-
-// enroll gives a slot a client with all rights, unless it has one.
-func (w *world) enroll(slot string) error {
-	if w.agents[slot] != nil {
+// enroll gives a slot an application with all rights, unless the step has a client.
+func (w *world) enroll(t target) error {
+	c, exists := w.clients[t.caller()]
+	if c.inForce() {
 		return nil
 	}
-	dir, err := os.MkdirTemp(w.dir, "client-")
-	if err != nil {
-		return err
-	}
-	name := filepath.Base(dir)
-	out, err := w.change(w.first(), "signing.add", "", "signing", "add", name, "--slot", slot, "--pkcs11", "--use", "ca,other",
-		"--rights", "sign,create-single,certificates,rename,delete")
-	if err != nil {
-		return err
-	}
-	w.clients[slot] = name
-	w.note("%s$ keyferry-client enroll", name)
-	client := w.program.beside("keyferry-client")
-	cmd := exec.Command(client, "enroll", "--dir", dir, "--json")
-	cmd.Stdin = strings.NewReader(enrollmentCode.FindString(out) + "\n")
-	printed, err := cmd.Output()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return fmt.Errorf("enrolling %s: %s", name, exit.Stderr)
-	}
-	var enrolled struct{ PIN string }
-	if err := errors.Join(err, json.Unmarshal(printed, &enrolled)); err != nil {
-		return err
-	}
-	a := &agent{socket: dir + ".sock", pin: enrolled.PIN}
-	if a.process, err = startProcess(dir+".log", client, "agent", "--dir", dir, "--socket", a.socket); err != nil {
-		return err
-	}
-	w.agents[slot] = a
-	if err := w.eventually(func() error { _, err := os.Stat(a.socket); return err }); err != nil {
-		return err
-	}
-	return w.settle()
-}
-
-func (w *world) stopAgents() {
-	for _, a := range w.agents {
-		a.kill()
-	}
-	clear(w.agents)
-}
-
-// revokeClients ends all clients, when their machines cannot know the nodes any more.
-func (w *world) revokeClients() error {
-	w.stopAgents()
-	for slot, name := range w.clients {
-		if _, err := w.change(w.first(), "", "", "signing", "revoke", name); err != nil {
+	if exists {
+		if err := w.revoke(w.first(), t.caller()); err != nil {
 			return err
 		}
-		delete(w.clients, slot)
 	}
-	return nil
+	if err := w.grant(w.first(), t.caller(), terms{slot: t.slot, uses: "ca,other"}); err != nil {
+		return err
+	}
+	return w.check(target{})
 }
 
-func (w *world) callAgent(slot string, c call) (answer, error) {
-	a := w.agents[slot]
-	c.Token, c.Codes = slot, []string{a.pin}
-	answers, err := usePKCS11(w.program.beside("keyferry-pkcs11.so"), "KEYFERRY_CLIENT_SOCKET="+a.socket, c)
-	if err != nil {
+// asClient makes a call through the module. After an error of the device, only new and destroyed keys show what has been done.
+// With one open token, that error is also the refusal of a change that must reach two.
+func (w *world) asClient(t target, act string, c call) (answer, error) {
+	if err := w.enroll(t); err != nil {
 		return answer{}, err
 	}
-	return answers[0], nil
-}
-
-// asClient makes a call as the client of a slot. After an error of the device, only new and destroyed keys show what has been done.
-func (w *world) asClient(slot, act string, c call) (answer, error) {
-	if err := w.enroll(slot); err != nil {
-		return answer{}, err
-	}
-	w.note("%s$ pkcs11-tool --module keyferry-pkcs11.so --login %s", w.clients[slot], c.describe())
-	a, err := w.callAgent(slot, c)
+	w.note("%s$ pkcs11-tool --module keyferry-pkcs11.so --login %s", t.caller(), c.describe())
+	a, err := w.callAgent(w.clients[t.caller()].credential.agent, commandLimit, c)
 	switch {
 	case err == nil && act != "":
 		w.changes = append(w.changes, act)
 	case err != nil:
 		w.note("    %v", err)
-		w.alarmed = w.alarmed || c.Do == destroy // a policy may forbid it
-		if c.Do == create || c.Do == destroy || !strings.Contains(err.Error(), "CKR_DEVICE_ERROR") {
+		w.alarmed = w.alarmed || c.Do == destroy || w.guards("signing-client") // a policy may forbid it
+		if c.Do == create || c.Do == destroy || len(w.servers(t.slot)) == 1 || !strings.Contains(err.Error(), "CKR_DEVICE_ERROR") {
 			err = refusal(err.Error())
 		}
 	}
 	return a, err
 }
 
-func (w *world) revokeClient(t target) error {
-	if _, err := w.change(t.m, "signing.revoke", "", "signing", "revoke", w.clients[t.slot]); err != nil {
-		return err
-	}
-	if err := w.settle(); err != nil {
-		return err
-	}
-	a, _ := w.callAgent(t.slot, call{}) // it should fail
-	w.agents[t.slot].kill()
-	delete(w.agents, t.slot)
-	delete(w.clients, t.slot)
-	if slices.ContainsFunc(a.Keys, func(k foundKey) bool { return len(k.Signature) > 0 }) {
-		return w.broken(clientWrong, "the revoked client of slot %s still signs", t.slot)
-	}
-	return nil
-}
-
 func (w *world) clientSign(t target) error {
-	if err := w.enroll(t.slot); err != nil {
+	if err := w.enroll(t); err != nil {
 		return err
 	}
-	w.note("%s$ keyferry-client status --sign %s", w.clients[t.slot], t.k.label)
+	w.note("%s$ keyferry-client status --sign %s", t.caller(), t.k.label)
 	return w.eventually(func() error {
-		a, err := w.callAgent(t.slot, call{})
+		a, err := w.callAgent(w.clients[t.caller()].credential.agent, commandLimit, call{})
 		if h, signs := tokenOf(a.Keys)[t.k.fingerprint]; !signs || h.entry != t.k.entry {
 			return w.broken(clientWrong, "%s should sign with %s. It signs: %t, with %s (%v)", t.k, t.k.entry, signs, h.entry, err)
 		}
@@ -170,8 +97,9 @@ func (w *world) clientSign(t target) error {
 	})
 }
 
-func (w *world) clientCreate(k *key) error {
-	a, err := w.asClient(k.slot, "key.create", creation(k))
+func (w *world) clientCreate(t target, k *key) error {
+	k.use = "ca" // the strictest purpose of the client
+	a, err := w.asClient(t, "key.create", creation(k))
 	if err != nil {
 		return err
 	}
@@ -180,7 +108,7 @@ func (w *world) clientCreate(k *key) error {
 
 func (w *world) clientRename(t target) error {
 	e := renamed(t)
-	_, err := w.asClient(t.slot, "", renaming(t.k.entry, e))
+	_, err := w.asClient(t, "", renaming(t.k.entry, e))
 	if err == nil {
 		t.k.entry = e
 	}
@@ -192,21 +120,21 @@ func (w *world) clientCertify(t target) error {
 	if err != nil {
 		return err
 	}
-	if _, err = w.asClient(t.slot, "certificate.import", call{Do: certify, ID: unhex(t.k.id), Label: t.k.label, Certificate: der}); err == nil {
+	if _, err = w.asClient(t, "certificate.import", call{Do: certify, ID: unhex(t.k.id), Label: t.k.label, Certificate: der}); err == nil {
 		t.k.certs = digest(der)
 	}
 	return err
 }
 
 func (w *world) clientUncertify(t target) error {
-	if _, err := w.asClient(t.slot, "certificate.change", call{Do: uncertify, ID: unhex(t.k.id)}); err != nil {
+	if _, err := w.asClient(t, "certificate.change", call{Do: uncertify, ID: unhex(t.k.id)}); err != nil {
 		return err
 	}
-	return w.replaceCertificate(w.members[slices.IndexFunc(w.members, func(m *machine) bool { return m.open(t.slot) })], t.k, "")
+	return w.replaceCertificate(w.servers(t.slot)[0], t.k, "")
 }
 
 func (w *world) clientDelete(t target) error {
-	_, err := w.asClient(t.slot, "key.destroy", call{Do: destroy, ID: unhex(t.k.id)})
+	_, err := w.asClient(t, "key.destroy", call{Do: destroy, ID: unhex(t.k.id)})
 	if err == nil {
 		t.k.end, t.k.ordered = byClient, true
 	}
@@ -225,6 +153,21 @@ func (w *world) clientRotate(t target) error {
 		return err
 	}
 	k := newKey(t, plain)
-	k.stem, k.label, k.id = t.k.stem, t.k.label, t.k.id
-	return w.clientCreate(k)
+	k.stem, k.alias, k.label, k.id = t.k.stem, t.k.alias, t.k.label, t.k.id
+	if err := w.clientCreate(t, k); err != nil {
+		return err
+	}
+	w.passLabel(k)
+	return nil
+}
+
+// rotateNamedKey: a client that is limited to a label can use the key that it has created under that label.
+func (w *world) rotateNamedKey(t target) error {
+	if err := w.clientRotate(t); err != nil {
+		return err
+	}
+	c := w.clients[t.client]
+	c.key, c.later = t.fresh, append(c.later, t.key)
+	w.clients[t.client], t.k = c, w.key(t.fresh)
+	return w.clientSign(t)
 }

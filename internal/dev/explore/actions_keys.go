@@ -5,7 +5,7 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
-	"crypto/x509/pkix"
+	"encoding/hex"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
@@ -13,20 +13,20 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 )
 
 // keyActions are what people do with keys.
 var keyActions = []action{
-	{name: "create-key", weight: 8, takes: aSeat | aNumber, hows: []string{plain, plain, plain, plain, fixed}, ops: "CreateKey",
+	{name: "create-key", weight: 8, takes: aSeat | aNumber, hows: []string{plain, plain, plain, "other", fixed}, ops: "CreateKey",
 		when: roomForKey, run: (*world).createKey},
-	{name: "import-key", weight: 3, takes: aSeat | aNumber, hows: lifetimes, ops: "ImportKey", when: roomForKey, run: (*world).importKey},
+	{name: "import-key", weight: 3, takes: aSeat | aNumber, hows: profiles, ops: "ImportKey", when: roomForKey, run: (*world).importKey},
 	{name: "rename-key", weight: 5, takes: seatOfKey | aNumber, hows: []string{"label", "id"}, ops: "RenameKey", when: isCurrent, run: (*world).renameKey},
 	{name: "certify", weight: 5, takes: seatOfKey, ops: "CreateCertificate", run: (*world).certify,
 		when: func(w *world, t target) bool { return isCurrent(w, t) && t.k.certs == "" }},
 	{name: "renew", weight: 5, takes: seatOfKey, ops: "CreateCertificate", run: (*world).certify,
 		when: func(w *world, t target) bool { return isCurrent(w, t) && t.k.certs != "" }},
-	{name: "import-certificate", weight: 3, takes: seatOfKey, hows: lifetimes, ops: "ImportCertificate", when: isCurrent, run: (*world).importCertificate},
+	{name: "import-certificate", weight: 5, takes: seatOfKey, hows: append([]string{"chain", "chain"}, profiles...), ops: "ImportCertificate",
+		when: isCurrent, run: (*world).importCertificate},
 	{name: "accept-key", weight: 3, takes: seatOfKey, ops: "AcceptKey",
 		when: func(w *world, t target) bool {
 			r, _ := w.last.row(t.k)
@@ -59,8 +59,6 @@ var keyActions = []action{
 			return w.slots[t.slot].sync == "manual" && isCurrent(w, t) && w.receiver(t.k) != nil
 		}},
 }
-
-var lifetimes = []string{"lasting", "expiring"}
 
 func isCurrent(w *world, t target) bool { return w.current(t.m, t.k) }
 
@@ -105,10 +103,13 @@ func (w *world) onKey(t target, act, command string, flags ...string) error {
 }
 
 func (w *world) createKey(t target) error {
-	k := newKey(t, t.how)
+	k := newKey(t, plain)
 	args := []string{"keys", "create", t.slot, "--label", k.label, "--id", k.id}
-	if k.kind == fixed {
-		args = append(args, "--not-extractable")
+	switch k.use = "ca"; t.how {
+	case fixed:
+		k.kind, args = fixed, append(args, "--not-extractable")
+	case "other":
+		k.use, args = t.how, append(args, "--use", t.how)
 	}
 	var made struct{ Fingerprint string }
 	if err := w.changeInto(&made, t.m, "key.create", "", args...); err != nil {
@@ -124,32 +125,6 @@ func (w *world) createKey(t target) error {
 		}
 		return w.broken(presentDiffers, "the new key %s does not sign on %s", k.label, t.m.name)
 	})
-}
-
-// issue returns a certificate for a key, from a CA outside the cluster. One that is expiring has two days of ten years left.
-func (w *world) issue(k *key, public []byte, how string) ([]byte, error) {
-	signer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	subject, other := x509.ParsePKIXPublicKey(public)
-	if err := errors.Join(err, other); err != nil {
-		return nil, err
-	}
-	c := &x509.Certificate{Subject: pkix.Name{CommonName: k.stem}, NotBefore: time.Now().AddDate(-10, 0, 0), NotAfter: time.Now().AddDate(10, 0, 0),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature}
-	if how == "expiring" {
-		c.NotAfter = time.Now().AddDate(0, 0, 2)
-	}
-	der, err := x509.CreateCertificate(rand.Reader, c, &x509.Certificate{Subject: pkix.Name{CommonName: "Outside CA"}}, subject, signer)
-	w.expiring[digest(der)] = how == "expiring"
-	return der, err
-}
-
-func (w *world) writePEM(name string, blocks ...pem.Block) (string, error) {
-	var text []byte
-	for _, b := range blocks {
-		text = append(text, pem.EncodeToMemory(&b)...)
-	}
-	path := filepath.Join(w.dir, name+".pem")
-	return path, os.WriteFile(path, text, 0o600)
 }
 
 func (w *world) importKey(t target) error {
@@ -201,16 +176,26 @@ func (w *world) certify(t target) error {
 }
 
 func (w *world) importCertificate(t target) error {
-	der, err := w.issue(t.k, t.k.public, t.how)
+	der, issuer, err := w.issueChain(t.k, t.k.public, t.how)
 	if err != nil {
 		return err
 	}
-	file, err := w.writePEM(t.how+"-certificate", pem.Block{Type: "CERTIFICATE", Bytes: der})
+	blocks := []pem.Block{{Type: "CERTIFICATE", Bytes: der}}
+	if t.how == "chain" {
+		blocks = append(blocks, pem.Block{Type: "CERTIFICATE", Bytes: issuer.Raw})
+	}
+	file, err := w.writePEM(t.how+"-certificate", blocks...)
 	if err != nil {
 		return err
 	}
 	if err := w.onKey(t, "certificate.import", "import-certificate", file, "--confirm"); err != nil {
 		return err
+	}
+	switch t.how {
+	case "chain":
+		w.issuers[t.slot] = hex.EncodeToString(issuer.SubjectKeyId)
+	case "server":
+		t.k.use = "" // the person has confirmed what that changes
 	}
 	return w.replaceCertificate(t.m, t.k, digest(der))
 }

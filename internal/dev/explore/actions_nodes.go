@@ -29,11 +29,18 @@ func nodeActions() []action {
 				return dispensable(w, t) && len(w.members) == 3 && t.m != w.owner && w.owner != nil
 			}},
 		{name: "force-recovery", weight: 2, takes: anyNode, ops: "ForceRecovery", run: (*world).forceRecovery,
-			when: func(w *world, t target) bool {
-				return t.m != nil && len(w.members) > 1 && len(t.m.seats) == len(slotNames)
-			}},
+			when: func(w *world, t target) bool { return forcible(w, t) && (t.m.running() || !w.lags(t.m)) }},
+		{name: "force-lagging-node", weight: 10, takes: anyNode, run: (*world).forceRecovery,
+			when: func(w *world, t target) bool { return forcible(w, t) && !t.m.running() && w.lags(t.m) }},
 	}
 }
+
+func forcible(w *world, t target) bool {
+	return t.m != nil && len(w.members) > 1 && len(t.m.seats) == len(slotNames)
+}
+
+// lags reports whether a stopped node has missed a change of accounts, policies, clients or slots.
+func (w *world) lags(m *machine) bool { return m.missed.settings(true) != w.settings(true) }
 
 // dispensable reports whether all other nodes are running, and have each slot among them.
 func dispensable(w *world, t target) bool {
@@ -100,9 +107,10 @@ func (w *world) addNode(t target) error {
 		return w.join(t.node, invitation{})
 	}
 	m := w.first()
-	if err := w.revokeClients(); err != nil {
+	if err := w.revokeMachines(); err != nil {
 		return err
 	}
+	w.stopAgents()
 	if _, err := w.change(m, "", "", "ident", "replace-owner", "--yes"); err != nil {
 		return err
 	}
@@ -162,7 +170,7 @@ func (w *world) afterRemoval(m *machine) error {
 	if len(w.members) > 1 {
 		return nil
 	}
-	return w.revokeClients()
+	return w.revokeMachines()
 }
 
 func (w *world) replaceNode(t target) error {
@@ -186,7 +194,6 @@ func (w *world) replaceNode(t target) error {
 // forceRecovery loses all other nodes. A node that was stopped continues with what it knew then.
 func (w *world) forceRecovery(t target) error {
 	w.note("All nodes but %s are lost.", t.node)
-	w.stopAgents()
 	if !t.m.running() {
 		w.rollBack(t.m.missed)
 	}
@@ -210,19 +217,17 @@ func (w *world) forceRecovery(t target) error {
 	if _, err := w.typed(t.m, remains.Sentence, "cluster", "recover", "--force"); err != nil {
 		return fmt.Errorf("%s was not forced to continue: %v", t.node, err)
 	}
-	if err := w.awaitMember(t.m); err != nil {
-		return err
-	}
-	return w.revokeClients()
+	w.suspend()
+	return w.awaitMember(t.m)
 }
 
 // rollBack returns to an earlier record. What other programs have done to tokens since then stays.
 func (w *world) rollBack(earlier *record) {
 	for _, k := range w.keys {
 		if was := earlier.key(k.number); was != nil {
-			was.deleted, was.unsure = was.deleted || k.deleted, true
+			was.deleted, was.alias, was.unsure = was.deleted || k.deleted, k.alias, true
 		} else {
-			earlier.keys = append(earlier.keys, &key{number: k.number, slot: k.slot, kind: k.kind, stem: k.stem, public: k.public,
+			earlier.keys = append(earlier.keys, &key{number: k.number, slot: k.slot, kind: k.kind, stem: k.stem, alias: k.alias, public: k.public,
 				fingerprint: k.fingerprint, entry: k.entry, unsure: true})
 		}
 	}

@@ -24,7 +24,8 @@ var peopleActions = []action{
 			return w.changePassword(t.m, "anna", w.people["anna"].password, newPassword(t.fresh))
 		}},
 	{name: "set-policy", weight: 2, takes: aNode, ops: "SetPolicy", run: (*world).setPolicy,
-		hows: []string{"key.destroy", "key.destroy", "certificate.issue", "backup.restore", "keys.restore", "account.put", "slot.set-mode", "slot.sync"},
+		hows: []string{"key.destroy", "key.destroy", "certificate.issue", "backup.restore", "keys.restore", "account.put", "slot.set-mode", "slot.sync",
+			"signing.add"},
 		when: func(w *world, t target) bool { return !w.policies[t.how] }},
 	{name: "remove-policy", weight: 2, takes: aNode, ops: "RemovePolicy", run: (*world).removePolicy,
 		when: func(w *world, _ target) bool { return len(w.policies) > 0 }},
@@ -60,7 +61,10 @@ func (w *world) changeAccount(t target) error {
 	if _, err := w.change(t.m, act, "", "people", t.how, staff); err != nil {
 		return err
 	}
-	w.people[staff] = person{role: w.people[staff].role, disabled: t.how == "disable"}
+	p := w.people[staff]
+	p.disabled = t.how == "disable"
+	w.people[staff] = p
+	w.endAPITokens("ended with its account")
 	if t.how == "remove" {
 		delete(w.people, staff)
 	}
@@ -69,8 +73,9 @@ func (w *world) changeAccount(t target) error {
 
 func (w *world) changePassword(m *machine, name, old, next string) error {
 	_, err := w.change(m, "account.password", old+"\n"+next, "people", "change-password", name)
-	if err == nil {
-		w.people[name] = person{role: "security-officer", password: next}
+	if p := w.people[name]; err == nil {
+		p.password = next
+		w.people[name] = p
 	}
 	return err
 }
@@ -78,12 +83,14 @@ func (w *world) changePassword(m *machine, name, old, next string) error {
 // setPolicy first adds the second officer, whose password hashes are too expensive for every history.
 func (w *world) setPolicy(t target) error {
 	if _, exists := w.people["bert"]; !exists {
+		w.lists = nil // he is added before the policy
 		var added struct {
 			Password string `json:"temporary_password"`
 		}
 		if err := w.changeInto(&added, t.m, "account.put", "", "people", "add", "bert", "--role", "security-officer"); err != nil {
 			return err
 		}
+		w.people["bert"] = person{role: "security-officer"}
 		if err := w.changePassword(t.m, "bert", added.Password, newPassword(0)); err != nil {
 			return fmt.Errorf("bert has no password: %v", err)
 		}
@@ -129,10 +136,7 @@ func (w *world) approveDestruction(t target) error {
 }
 
 func (w *world) withdrawRequest(t target) error {
-	var r request
-	if err := t.m.get("/approvals/"+t.k.request, &r); err != nil {
-		return err
-	}
+	id := t.k.request
 	t.k.request = ""
-	return w.withdraw(t.m, r)
+	return w.withdrawID(t.m, id)
 }

@@ -12,7 +12,7 @@ var programActions = []action{
 	{name: "program-create", weight: 4, takes: anyNode | aSlot | aNumber, hows: []string{plain, plain, plain, fixed, protected}, run: (*world).programCreate,
 		when: func(w *world, t target) bool { return t.m != nil && t.m.seats[t.slot] != nil && w.fewKeys() }},
 	{name: "program-rename", weight: 3, takes: seatOfKey | aNumber, hows: []string{"label", "id"}, when: isCurrent, run: (*world).programRename},
-	{name: "program-certify", weight: 3, takes: seatOfKey, hows: lifetimes, when: isCurrent, run: (*world).programCertify},
+	{name: "program-certify", weight: 3, takes: seatOfKey, hows: profiles, when: isCurrent, run: (*world).programCertify},
 	{name: "program-delete", weight: 4, takes: anyNode | aKey,
 		when: func(_ *world, t target) bool { return t.m != nil && t.m.holds(t.k) && deletable(t.k) },
 		run:  func(w *world, t target) error { return w.programDelete(t.k, t.m) }},
@@ -54,7 +54,7 @@ func (w *world) asProgram(m *machine, slot string, c call) (a answer, err error)
 	w.note("%s$ pkcs11-tool --token-label %s --login %s", m.name, slot, c.describe())
 	for range 5 {
 		var answers []answer
-		if answers, err = usePKCS11(softHSM, "SOFTHSM2_CONF="+m.path("softhsm2.conf"), c); err == nil {
+		if answers, err = usePKCS11(commandLimit, softHSM, "SOFTHSM2_CONF="+m.path("softhsm2.conf"), c); err == nil {
 			return answers[0], nil
 		} else if !strings.Contains(err.Error(), "login to") {
 			break
@@ -104,6 +104,9 @@ func (w *world) programCertify(t target) error {
 		return err
 	}
 	t.k.certs = digest(der)
+	if t.how != "server" { // no policy can keep a program from making it a CA key
+		delete(w.lists, t.key)
+	}
 	_, err = w.asProgram(t.m, t.slot, call{Do: certify, ID: unhex(t.k.id), Label: t.k.label, Certificate: der})
 	return err
 }

@@ -135,6 +135,7 @@ func (w *world) setUses(t target) error {
 	if s.limited = t.how != "all"; !s.limited {
 		uses = "new-ca,new-ocsp,new-other,ca,ocsp,other"
 	}
+	w.lists = nil // the slot's clients get back what they were granted, under the policy for this act
 	return w.setSlot(t, s, "slot.partition", "uses", "--allow", uses)
 }
 

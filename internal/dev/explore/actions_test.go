@@ -20,15 +20,17 @@ var unexplored = map[string]string{
 		"PrepareCustody",
 	"The record does not have keys in escrow yet": "RecoverEscrowedKey RemoveEscrowedKey CreateMasterKey ActivateMasterKey RemoveMasterKey " +
 		"SetEscrowSlot EscrowKey",
-	"It concerns access, about which no promise is checked yet": "AddLoginCertificate RemoveFactor ResetPassword EndSessions UnlockPerson CreateToken " +
-		"RevokeToken ChangeSigningClient CreateEnrollmentCode ResumeSigningClient AddTrust RemoveTrust SettleTheft AdmitToken ForgetSlot CreateFirstCode",
+	"It concerns logins to the console, which the explorer does not try": "AddLoginCertificate RemoveFactor EndSessions UnlockPerson CreateFirstCode",
+
+	"The record has no stolen nodes, other clusters, removed slots or tokens that wait": "AddTrust RemoveTrust SettleTheft AdmitToken ForgetSlot",
+
 	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +
 		"ChangeModule SetProtection Unseal Reload RenewIdentity TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
 	"It is for thousands of destroyed keys":                 "ForgetDestroyedKeys",
 	"It has an effect only after hours":                     "SetBackupPlan SetRotation",
 	"All tokens are in SoftHSM, which has one level":        "SetLevel",
 	"Lost nodes do not come back, and all members can vote": "LeaveCluster StayInCluster SetVote",
-	"It changes a record, and no token":                     "CreateCSR SignCSR ReportKeyAgain UploadReceipt",
+	"It changes a record, and no token":                     "SignCSR ReportKeyAgain UploadReceipt",
 	"An action has the same effect by another operation":    "ActivateSlots PutCertificateBack",
 }
 
@@ -69,7 +71,7 @@ func TestEachOperationIsExplored(t *testing.T) {
 }
 
 func TestStepsAreText(t *testing.T) {
-	want := []step{{action: "mend"}, {"rename-key", "node2", "ca", 1, 7, "id"}}
+	want := []step{{action: "mend"}, {"rename-key", "node2", "ca", "build", 1, 7, "id"}}
 	if got, err := parseHistory("# comment\n" + want[0].String() + "\n\n" + want[1].String()); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v", got, err)
 	}

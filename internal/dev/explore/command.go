@@ -121,8 +121,8 @@ func (w *world) changeInto(result any, m *machine, act, input string, args ...st
 
 // A request waits for approval.
 type request struct {
-	ID, Hash, State string
-	Approved        bool
+	ID, Hash, State, Node string
+	Approved              bool
 }
 
 // newRequests returns the waiting requests, except those that a step has left for later.
@@ -131,7 +131,8 @@ func (w *world) newRequests(m *machine) (list []request, err error) {
 		return nil, err
 	}
 	return slices.DeleteFunc(list, func(r request) bool {
-		return r.State != "waiting" || w.find(func(k *key) bool { return k.request == r.ID }) != nil
+		return r.State != "waiting" || w.find(func(k *key) bool { return k.request == r.ID }) != nil ||
+			slices.ContainsFunc(clientNames, func(name string) bool { return w.clients[name].request == r.ID })
 	}), nil
 }
 
@@ -160,9 +161,24 @@ func (w *world) approve(m *machine, id string) (used bool, err error) {
 		return false, err
 	}
 	if r.State == "used" || r.State == "waiting" && r.Approved {
+		w.approved = true
 		return r.State == "used", nil
 	}
-	return false, errors.Join(refusal("the request could not be approved"), w.withdraw(m, r))
+	return false, errors.Join(refusal("the request could not be approved"), w.withdrawID(m, id))
+}
+
+// withdrawID ends a request that has waited. Only root on its own node can withdraw it; otherwise an officer rejects it.
+func (w *world) withdrawID(m *machine, id string) error {
+	var r request
+	if err := m.get("/approvals/"+id, &r); err != nil {
+		return err
+	}
+	if r.Node == m.name || r.State != "waiting" {
+		return w.withdraw(m, r)
+	}
+	w.note("%s: anna rejects the request in the console", m.name)
+	_, err := w.visit(m, "anna", "/approvals/"+id+"/reject", url.Values{"reason": {"not needed"}})
+	return err
 }
 
 func (w *world) withdraw(m *machine, requests ...request) error {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"time"
 )
 
 // A page is what the console shows.
@@ -18,19 +19,27 @@ type page struct{ path, text string }
 
 var markup = regexp.MustCompile(`(?s)^.*<main[^>]*>|<[^>]*>`)
 
+// transport returns the connections to the console, which trust the current owner.
+func (m *machine) transport() (*http.Transport, error) {
+	owner, err := os.ReadFile(m.path("data/owner.pem"))
+	if err == nil && string(owner) != m.https.owner {
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM(owner)
+		m.https.owner, m.https.transport = string(owner), &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, IdleConnTimeout: time.Second}
+	}
+	return m.https.transport, err
+}
+
 // browse gets a page in a person's browser, or sends a form.
 func (m *machine) browse(person, path string, form url.Values) (page, error) {
-	owner, err := os.ReadFile(m.path("data/owner.pem"))
+	transport, err := m.transport()
 	if err != nil {
 		return page{}, err
 	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(owner)
 	if m.sessions[person] == nil {
 		m.sessions[person], _ = cookiejar.New(nil) // it never fails
 	}
-	browser := &http.Client{Timeout: commandLimit, Jar: m.sessions[person], Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
-	defer browser.CloseIdleConnections()
+	browser := &http.Client{Timeout: commandLimit, Jar: m.sessions[person], Transport: transport}
 	var r *http.Response
 	if form == nil {
 		r, err = browser.Get(m.console + path)

@@ -31,6 +31,10 @@ type machine struct {
 	api      *http.Client
 	sessions map[string]http.CookieJar // by person
 
+	https struct {
+		owner     string // the certificate that it trusts
+		transport *http.Transport
+	}
 	tokens struct { // the last reading of its HSM
 		files [32]byte // their digest
 		slots map[string]token

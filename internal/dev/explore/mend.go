@@ -39,6 +39,11 @@ func (w *world) remedy(v *view) (step, bool) {
 			}
 		}
 	}
+	for _, name := range clientNames {
+		if action := w.clientRemedy(name); action != "" {
+			return step{action: action, node: w.first().name, client: name}, true
+		}
+	}
 	for _, k := range w.keys {
 		if action, how := w.keyRemedy(v, k); action != "" {
 			return step{action: action, node: append(w.holders(k), w.first())[0].name, key: k.number, how: how}, true

@@ -27,7 +27,7 @@ var (
 	notInHistory   = kind{"a removed certificate is not in the history", true}
 	auditWrong     = kind{"a change is not in the audit log exactly once", true}
 	nodesDiffer    = kind{"nodes have different data", false}
-	settingsDiffer = kind{"accounts, policies or slots are not as they were set", false}
+	settingsDiffer = kind{"accounts, policies, clients or slots are not as they were set", false}
 	clientWrong    = kind{"a client does not get what it was granted", true}
 	backupLate     = kind{"backups do not become good", false}
 	backupReplaced = kind{"a download replaces a backup that has more keys", true}
@@ -120,7 +120,7 @@ func (p problem) names(k *key) bool { return mentions(p.Text+" "+p.Remedy, k) }
 var stems = regexp.MustCompile(`\bkey\d+\b`)
 
 func mentions(text string, k *key) bool {
-	return slices.Contains(stems.FindAllString(text, -1), k.stem)
+	return slices.ContainsFunc(stems.FindAllString(text, -1), k.hasStem)
 }
 
 // checkOrders: an order to destroy a key holds until the key is restored or the order is withdrawn, and only then is there one.
@@ -199,13 +199,14 @@ func (w *world) checkAudit(v *view) error {
 	}
 	for act, n := range done {
 		if logged[act] != n {
-			return w.broken(auditWrong, "%s was done %d times, and the new entries are %v", act, n, logged)
+			entries := slices.DeleteFunc(v.since(w.mark), func(e auditEntry) bool { return e.Act != act })
+			return w.broken(auditWrong, "%s was done %d times, and its new entries are %+v", act, n, entries)
 		}
 	}
 	return nil
 }
 
-// checkSettings: accounts, policies and slots are as they were set.
+// checkSettings: accounts, policies, clients and slots are as they were set.
 func (w *world) checkSettings(v *view) error {
 	if got, want := v.settings(true), w.settings(true); got != want {
 		return w.broken(settingsDiffer, "they are %s instead of %s", got, want)
@@ -213,7 +214,7 @@ func (w *world) checkSettings(v *view) error {
 	return nil
 }
 
-// settings describes accounts, policies and slots. A restore disables accounts, so that can be left out.
+// settings describes accounts, policies, clients and slots. A restore disables accounts, so that can be left out.
 func (r *record) settings(disabled bool) string {
 	var lines []string
 	for name, p := range r.people {
@@ -221,6 +222,11 @@ func (r *record) settings(disabled bool) string {
 	}
 	for act := range r.policies {
 		lines = append(lines, "policy "+act)
+	}
+	for name, c := range r.clients {
+		if c.slot != "" {
+			lines = append(lines, fmt.Sprintf("client %s of slot %s", name, c.slot))
+		}
 	}
 	for label, s := range r.slots {
 		lines = append(lines, fmt.Sprintf("slot %s: %s, deletions follow: %t", label, s.sync, s.follows))
@@ -237,7 +243,10 @@ func describeAccount(name, role string, disabled bool) string {
 }
 
 func (v *view) settings(disabled bool) string {
-	r := record{people: map[string]person{}, policies: map[string]bool{}, slots: map[string]slotSettings{}}
+	r := record{people: map[string]person{}, policies: map[string]bool{}, slots: map[string]slotSettings{}, clients: map[string]client{}}
+	for _, c := range v.clients {
+		r.clients[c.Name] = client{terms: terms{slot: c.Slot}}
+	}
 	for _, a := range v.people {
 		p := person{disabled: a.Disabled}
 		for _, role := range a.Roles {

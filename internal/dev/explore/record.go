@@ -11,9 +11,9 @@ type record struct {
 	keys     []*key
 	slots    map[string]slotSettings
 	people   map[string]person
-	policies map[string]bool   // by action; each needs one approval
-	clients  map[string]string // the name of each slot's client
-	code     string            // the current recovery code
+	policies map[string]bool // by action; each needs one approval
+	clients  map[string]client
+	code     string // the current recovery code
 }
 
 type slotSettings struct {
@@ -60,6 +60,8 @@ type key struct {
 	slot        string
 	kind        string
 	stem        string // each of its labels begins with this
+	alias       string // the stem of a label that it has taken over
+	use         string // its purpose; empty if nobody has decided it
 	public      []byte // in PKIX form
 	fingerprint string
 	entry
@@ -83,6 +85,8 @@ type key struct {
 func (k *key) String() string {
 	return fmt.Sprintf("key %s (%.16s) of slot %s", k.label, k.fingerprint, k.slot)
 }
+
+func (k *key) hasStem(stem string) bool { return stem != "" && (stem == k.stem || stem == k.alias) }
 
 // expected reports whether Keyferry is responsible for the key.
 func (k *key) expected() bool { return k.listed && k.end == notEnded }
@@ -108,7 +112,7 @@ func (r *record) find(is func(*key) bool) *key {
 
 // twin returns another expected key that has had the same names. No token can take both.
 func (r *record) twin(k *key) *key {
-	return r.find(func(o *key) bool { return o != k && o.stem == k.stem && o.expected() })
+	return r.find(func(o *key) bool { return o != k && o.expected() && (k.hasStem(o.stem) || k.hasStem(o.alias)) })
 }
 
 func (r *record) clone() *record {

@@ -31,6 +31,10 @@ func (w *world) restoreCluster(t target) error {
 	for _, k := range w.keys {
 		k.request = ""
 	}
+	for name := range w.clients {
+		w.endRequest(name, false)
+	}
+	w.suspend()
 	if err := w.restoreState(m, files[0]); refused(err) {
 		return w.broken(restoreFails, "%v", err)
 	} else if err != nil {
@@ -131,7 +135,8 @@ func (w *world) restoreState(m *machine, file string) error {
 		return err
 	}
 	v, slots := &view{}, slotList{}
-	if err := m.getAll(query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/slots", &slots}); err != nil {
+	if err := m.getAll(query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/slots", &slots},
+		query{"/signing-clients", &v.clients}); err != nil {
 		return err
 	}
 	v.slots = map[string]slotList{m.name: slots}
@@ -266,5 +271,5 @@ func (w *world) finishRestore(m *machine) error {
 	for _, k := range w.keys {
 		k.missed = false
 	}
-	return errors.Join(w.revokeClients(), w.confirmRecoveryCode(m))
+	return w.confirmRecoveryCode(m)
 }

@@ -63,6 +63,7 @@ func (w *world) learn(v *view) {
 func (w *world) conclude(v *view) {
 	w.last, w.mark, w.changes = v, v.audit[0], nil
 	for _, k := range w.keys {
+		w.tighten(k)
 		switch holders := w.holders(k); {
 		case !k.expected():
 		case len(holders) == 0 && w.followed(v, k):

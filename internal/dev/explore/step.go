@@ -11,6 +11,7 @@ type step struct {
 	action string
 	node   string
 	slot   string
+	client string
 	key    int    // the number of an existing key
 	fresh  int    // a number that no other step has: that of a new key, part of a new name, or the seed of a choice
 	how    string // a variant of the action
@@ -19,7 +20,8 @@ type step struct {
 // String returns the step in the form that parseHistory reads.
 func (s step) String() string {
 	line := s.action
-	for _, f := range [][2]string{{"node", s.node}, {"slot", s.slot}, {"key", strconv.Itoa(s.key)}, {"new", strconv.Itoa(s.fresh)}, {"how", s.how}} {
+	for _, f := range [][2]string{{"node", s.node}, {"slot", s.slot}, {"client", s.client},
+		{"key", strconv.Itoa(s.key)}, {"new", strconv.Itoa(s.fresh)}, {"how", s.how}} {
 		if f[1] != "" && f[1] != "0" {
 			line += " " + f[0] + "=" + f[1]
 		}
@@ -52,6 +54,8 @@ func parseStep(fields []string) (s step, err error) {
 			s.node = value
 		case "slot":
 			s.slot = value
+		case "client":
+			s.client = value
 		case "key":
 			s.key, err = strconv.Atoi(value)
 		case "new":

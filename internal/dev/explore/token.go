@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A token has the keys that sign, by the fingerprint of the public key that verifies them. A key that does not sign has its label instead.
@@ -27,6 +28,7 @@ type token map[string]held
 type held struct {
 	entry
 	public []byte
+	ca     bool // it has a CA certificate
 }
 
 func (t token) has(k *key) bool {
@@ -43,15 +45,18 @@ func tokenOf(keys []foundKey) token {
 	t := token{}
 	for _, k := range keys {
 		var certs []string
+		ca := false
 		for _, der := range k.Certificates {
-			certs = append(certs, digest(der))
+			if c, err := x509.ParseCertificate(der); err != nil || !strings.HasPrefix(c.Subject.CommonName, outsideCA) { // an issuer only shares the ID
+				certs, ca = append(certs, digest(der)), ca || err == nil && c.IsCA
+			}
 		}
 		slices.Sort(certs)
 		name := k.Label
 		if verifies(k.Public, k.Signature) {
 			name = digest(k.Public)
 		}
-		t[name] = held{entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public}
+		t[name] = held{entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public, ca}
 	}
 	return t
 }
@@ -64,8 +69,8 @@ func verifies(public, signature []byte) bool {
 }
 
 // usePKCS11 runs calls in a child process, because a module reads its configuration from the environment, and only once.
-func usePKCS11(module, setting string, calls ...call) ([]answer, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), commandLimit)
+func usePKCS11(limit time.Duration, module, setting string, calls ...call) ([]answer, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	input, err := json.Marshal(calls)
 	if err != nil {
@@ -109,7 +114,7 @@ func (m *machine) readTokens() (map[string]token, error) {
 		generated, _ := os.ReadFile(m.path("codes/" + application + "/" + slot)) // there is none in the other modes
 		calls = append(calls, call{Token: slot, Codes: []string{cmp.Or(string(generated), m.seats[slot].code), m.seats[slot].code, slotCode, otherCode}})
 	}
-	answers, err := usePKCS11(softHSM, "SOFTHSM2_CONF="+dir+"/softhsm2.conf", calls...)
+	answers, err := usePKCS11(commandLimit, softHSM, "SOFTHSM2_CONF="+dir+"/softhsm2.conf", calls...)
 	if err != nil {
 		return nil, fmt.Errorf("reading the tokens of %s: %w", m.name, err)
 	}

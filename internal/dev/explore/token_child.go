@@ -2,6 +2,7 @@ package explore
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/sha256"
@@ -22,7 +23,7 @@ var challenge = sha256.Sum256([]byte("explore"))
 
 // A call logs in to a token with the first code that works. It changes the key with an ID, or lists all keys if Do is empty.
 type call struct {
-	Token string
+	Token string // empty for the only one
 	Codes []string
 	Do    verb
 	ID    []byte
@@ -89,7 +90,7 @@ func answerCalls(module string) error {
 		}
 		answers[i].Code = s.code
 		if answers[i].Keys, err = s.do(c); err != nil {
-			return fmt.Errorf("%s in %s: %w", c.Do, c.Token, err)
+			return fmt.Errorf("%s: %w", cmp.Or(c.Do, "list"), err)
 		}
 	}
 	return json.NewEncoder(os.Stdout).Encode(answers)
@@ -108,7 +109,7 @@ func logIn(p *pkcs11.Ctx, c call) (s session, err error) {
 	}
 	i := slices.IndexFunc(slots, func(slot uint) bool {
 		info, err := p.GetTokenInfo(slot)
-		return err == nil && info.Label == c.Token
+		return err == nil && (c.Token == "" || info.Label == c.Token)
 	})
 	if i < 0 {
 		return s, errors.New("no such token")

@@ -18,6 +18,7 @@ type view struct {
 	saved     []savedKey
 	people    []account
 	policies  []struct{ Act string }
+	clients   []listedClient
 	audit     []auditEntry // the newest first, down to world.mark if that is still there
 	agreement struct{ Agree bool }
 }
@@ -75,6 +76,11 @@ type account struct {
 	Roles    []struct{ Role string }
 }
 
+type listedClient struct {
+	Name, Slot string
+	Suspended  bool
+}
+
 type auditEntry struct {
 	Seq                       int
 	Hash, Act, Result, Detail string
@@ -101,6 +107,10 @@ func (v *view) listsDestroyed(k *key) bool {
 
 func (v *view) listsVanished(k *key) bool {
 	return slices.ContainsFunc(v.vanished, func(l lostKey) bool { return l.Key.FP == k.fingerprint })
+}
+
+func (v *view) suspends(name string) bool {
+	return slices.ContainsFunc(v.clients, func(c listedClient) bool { return c.Name == name && c.Suspended })
 }
 
 // reports reports whether some node has a problem of one of the kinds.
@@ -152,7 +162,8 @@ func (w *world) observe() (*view, error) {
 	}
 	m := w.first()
 	if err := m.getAll(query{"/coverage", &v.rows}, query{"/keys/destroyed", &v.destroyed}, query{"/backups/coverage", &v.saved},
-		query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/cluster/agreement", &v.agreement}); err != nil {
+		query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/signing-clients", &v.clients},
+		query{"/cluster/agreement", &v.agreement}); err != nil {
 		return nil, err
 	}
 	if w.program.has("vanished") && w.find(func(k *key) bool { return k.expected() && len(w.holders(k)) == 0 }) != nil {

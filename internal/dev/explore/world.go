@@ -61,8 +61,12 @@ type world struct {
 	port     int    // the last one used
 	members  []*machine
 	owner    *machine // has the owner key
-	agents   map[string]*agent
 	codes    []string // all recovery codes, the newest first
+
+	credentials []*credential     // all that were ever issued
+	lists       map[int][]grant   // who could use each key after the last step
+	approved    bool              // a request has been approved since
+	issuers     map[string]string // the ID of the newest issuer's certificate, by slot
 
 	expiring map[string]bool     // certificates, by SHA-256
 	opened   map[string]contents // backups, by path
@@ -82,8 +86,8 @@ type world struct {
 // newWorld prepares directories. Codes for applications need a file system in memory, and backups count only on another one.
 func newWorld(c conditions) (*world, error) {
 	w := &world{conditions: c, host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)), port: 10000 + rand.IntN(9000),
-		agents: map[string]*agent{}, expiring: map[string]bool{}, opened: map[string]contents{}, stored: map[string]bool{},
-		record: &record{slots: map[string]slotSettings{}, people: map[string]person{}, policies: map[string]bool{}, clients: map[string]string{}}}
+		issuers: map[string]string{}, expiring: map[string]bool{}, opened: map[string]contents{}, stored: map[string]bool{},
+		record: &record{slots: map[string]slotSettings{}, people: map[string]person{}, policies: map[string]bool{}, clients: map[string]client{}}}
 	var err, other error
 	w.dir, err = os.MkdirTemp("/dev/shm", "explore")
 	w.nas, other = os.MkdirTemp("/var/tmp", "explore")
