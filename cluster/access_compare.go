@@ -23,7 +23,7 @@ func compareAccess(before, after *State) (changes []access.Change) {
 		if old.Label != slot.Label { // the slot is removed
 			continue
 		}
-		oldTerms, terms := Slot{Label: label, Partition: old.Partition, Sync: old.Sync}, Slot{Label: label, Partition: slot.Partition, Sync: slot.Sync}
+		oldTerms, terms := old.terms(label), slot.terms(label)
 		same := reflect.DeepEqual(old, slot)
 		switch {
 		case !same && !reflect.DeepEqual(oldTerms, terms):
@@ -39,6 +39,11 @@ func compareAccess(before, after *State) (changes []access.Change) {
 		}
 	}
 	return changes
+}
+
+// terms returns a slot with only what holderGrants depends on.
+func (s Slot) terms(label string) Slot {
+	return Slot{Label: label, Partition: s.Partition, Sync: s.Sync, Isolated: s.Isolated, Policies: s.Policies}
 }
 
 // changedAccessInputs returns both inputs without the accounts, applications, clients and edges that are the same in both.

@@ -61,6 +61,7 @@ func (g accessInputs) approvals(acts ...string) (most int) {
 func (g accessInputs) accountGrants(slot Slot) (grants []access.Grant) {
 	signing := g.approvals(certificateIssue)
 	deciding := min(g.approvals(slotSetMode), g.approvals(inviteAdd, trustSet), max(g.approvals(accountPut), signing))
+	signing = max(signing, slot.Policies[certificateIssue].Needs)
 	for _, name := range sorted(g.accounts) {
 		a := g.accounts[name]
 		if a.Disabled {
@@ -71,6 +72,8 @@ func (g accessInputs) accountGrants(slot Slot) (grants []access.Grant) {
 				switch {
 				case r.Role == SecurityOfficer:
 					grant.Way, grant.Approvals, grant.Barred = officer, deciding, false
+				case slot.Isolated && !isOfficerOf(a.Roles, slot.Label): // nor do its API tokens reach the slot
+					continue
 				case r.Role == CryptoOfficer && (len(r.Slots) == 0 || !g.removed && slices.Contains(r.Slots, slot.Label)):
 					grant.Way, grant.Approvals, grant.Barred = role, signing, !slot.Partition.Admits(name)
 				default:

@@ -49,6 +49,7 @@ func ways() map[string]way {
 		"a token let in":                      {"node1", anna, &AdmitSeat{Slot: "payments", Node: "node3", Serial: "300"}, append([]string{seatAdmit, slotCreate, slotSetMode}, travel...)},
 		"a security level":                    {"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 1}, []string{seatLevel}},
 		"what a slot is for":                  {"node1", anna, &SetPartition{Slot: "payments", Uses: Uses(), Accounts: AllAccounts}, []string{slotPartition}},
+		"a slot isolated":                     {"node1", anna, &SetIsolation{Slot: "payments", Isolated: true}, []string{slotPartition}},
 		"a level that lets keys travel":       {"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}, append([]string{seatLevel}, travel...)},
 		"a token let in by its custodians":    {"node1", anna, &PutSplit{Slot: "payments", Base: base, Split: admitting}, append([]string{custodyPut, slotChangeCode, seatAdmit, slotCreate, slotSetMode}, travel...)},
 		"another shared code":                 {"node1", anna, &PutSplit{Slot: "payments", Base: base, Split: another}, []string{custodyPut, slotChangeCode, slotSetMode}},

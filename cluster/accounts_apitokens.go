@@ -109,7 +109,7 @@ func (s *State) authorizeAPIToken(a Actor, p Permission, g grant, slot string) e
 	account := s.Accounts[a.Name]
 	t, _ := account.APIToken(a.Token)
 	if g.everyone || slices.ContainsFunc(account.RolesWith(t), func(r RoleGrant) bool {
-		return slices.Contains(g.whose(), r.Role) && (g.some || r.covers(g, slot))
+		return slices.Contains(g.whose(), r.Role) && (g.some || s.covers(r, g, slot))
 	}) {
 		return nil
 	}

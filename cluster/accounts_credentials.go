@@ -49,8 +49,8 @@ func (s *State) isApproverRole(role string) bool {
 
 // joinsApprovers reports whether a change of an account makes its owner an approver.
 func (s *State) joinsApprovers(c *PutAccount, actor Actor) bool {
-	for _, p := range s.Policies {
-		if s.makesApprover(c, actor, p.Role) {
+	for _, p := range s.AllPolicies() {
+		if p.Slot == "" && s.makesApprover(c, actor, p.Role) || p.Slot != "" && s.makesOfficer(c, actor, p.Slot) {
 			return true
 		}
 	}

@@ -122,18 +122,21 @@ func (s *State) waiting(hash string, m Meta) (Approval, bool) {
 // use it, has the role, did not ask, and has signed where that is asked for; and the node still vouches for it.
 func (s *State) counts(v Vote, a Approval, p Policy) bool {
 	account, ok := s.Accounts[v.Account]
-	return ok && account.Created.Equal(v.Since) && s.eligible(account, a, p.Role) && (v.Signature != nil || !p.Signed) && s.vouches(v)
+	return ok && account.Created.Equal(v.Since) && s.eligibleUnder(account, a, p) && (v.Signature != nil || !p.Signed) && s.vouches(v)
 }
 
 // eligible tells whether somebody may decide about an approval.
 func (s *State) eligible(account Account, a Approval, role string) bool {
-	if account.Disabled || account.MustChange || a.Asker.owner() == (Actor{Kind: ByAccount, Name: account.Name}) || account.knownTo(a.Asker) {
-		return false
-	}
-	return slices.ContainsFunc(account.Roles, func(r RoleGrant) bool {
+	return account.independentOf(a) && slices.ContainsFunc(account.Roles, func(r RoleGrant) bool {
 		lacks := func(label string) bool { return !slices.Contains(r.Slots, label) }
-		return r.Role == role && (len(r.Slots) == 0 || !slices.ContainsFunc(append(a.From.Items(), a.Slot), lacks) && s.coversSigner(r, a))
+		return r.Role == role && !s.excludes(r, a) &&
+			(len(r.Slots) == 0 || !slices.ContainsFunc(append(a.From.Items(), a.Slot), lacks) && s.coversSigner(r, a))
 	})
+}
+
+// independentOf reports whether an account can be used, and only by somebody else than the requester.
+func (a Account) independentOf(r Approval) bool {
+	return !a.Disabled && !a.MustChange && r.Asker.owner() != (Actor{Kind: ByAccount, Name: a.Name}) && !a.knownTo(r.Asker)
 }
 
 // coversSigner reports whether a role that is limited to some slots includes the one whose CA key is to sign.

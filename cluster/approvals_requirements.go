@@ -17,13 +17,15 @@ type Requirement struct {
 	Signed  bool   `json:"signed,omitempty"`  // whether approvals must be signed with passkeys
 	Has     int    `json:"has"`               // the number of approvals that count
 	Needs   int    `json:"needs"`             // the number of approvals required
+
+	Slot string `json:"slot,omitempty"` // the slot whose own policy it is; only its own officers approve
 }
 
 // Requirements returns everything that a request has to satisfy now.
 func (s *State) Requirements(a Approval) (list []Requirement) {
 	for _, p := range s.rules(a) {
 		needs := a.needs(p)
-		list = append(list, Requirement{Act: p.Act, Officer: p != s.Policies[p.Act], Role: p.Role,
+		list = append(list, Requirement{Act: p.Act, Officer: p.Slot == "" && p != s.Policies[p.Act], Role: p.Role, Slot: p.Slot,
 			Signed: p.Signed, Has: needs - s.missing(a, []Policy{p}), Needs: needs})
 	}
 	return list

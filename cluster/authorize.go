@@ -242,7 +242,7 @@ func (s *State) authorizeAccount(name string, p Permission, g grant, slot string
 		if !slices.Contains(g.whose(), has.Role) {
 			continue
 		}
-		if g.some || has.covers(g, slot) {
+		if g.some || s.covers(has, g, slot) {
 			return s.admits(name, p, slot)
 		}
 		elsewhere = true
@@ -276,9 +276,9 @@ func (g grant) whose() []string {
 }
 
 // covers tells whether a role that an account has reaches an act with the permission g about slot.
-func (r RoleGrant) covers(g grant, slot string) bool {
+func (s *State) covers(r RoleGrant, g grant, slot string) bool {
 	if len(r.Slots) == 0 {
-		return true
+		return r.Reaches(s.Slots[slot])
 	}
 	return g.slots && (slot == AnySlot || slices.Contains(r.Slots, slot))
 }

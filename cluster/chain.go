@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -48,7 +50,13 @@ func (s *State) EntryAt(seq uint64) (Entry, bool) {
 	if len(s.Audit) == 0 || seq < s.Audit[0].Seq || seq > lastSeq(s) {
 		return Entry{}, false
 	}
-	return s.Audit[seq-s.Audit[0].Seq], true
+	if s.view == nil {
+		return s.Audit[seq-s.Audit[0].Seq], true
+	}
+	if at, found := slices.BinarySearchFunc(s.Audit, seq, func(e Entry, seq uint64) int { return cmp.Compare(e.Seq, seq) }); found { // a view has gaps
+		return s.Audit[at], true
+	}
+	return Entry{}, false
 }
 
 // Checkpoint is a node's signature under the trail as it has it: whoever changes an entry up to Seq, or

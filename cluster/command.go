@@ -73,6 +73,7 @@ var kinds = map[string]kind{
 	seatAdmit:             {func() Command { return new(AdmitSeat) }, 3, MayManageCodes, false},
 	seatLevel:             {func() Command { return new(SetLevel) }, 3, MayManageCodes, false},
 	slotPartition:         {func() Command { return new(SetPartition) }, 3, MayManageCodes, false},
+	slotIsolate:           {func() Command { return new(SetIsolation) }, 5, MayManageCodes, false},
 	slotForget:            {func() Command { return new(ForgetSlot) }, 4, MayManageCodes, false},
 	"seat.leave":          {func() Command { return new(LeaveSlot) }, 3, MayReport, true},
 	"slot.rotation":       {func() Command { return new(SetRotation) }, 1, MayManageCodes, false},
@@ -213,6 +214,9 @@ func (s *State) authorize(cmd Command, m Meta) error {
 		return err
 	}
 	if err := Authorize(s, m.Actor, m.Node, p, slotOf(cmd)); err != nil {
+		return err
+	}
+	if err := s.checkIsolation(cmd, m); err != nil {
 		return err
 	}
 	if err := m.Actor.InPerson(); err != nil && setsCredential(cmd) {

@@ -91,13 +91,15 @@ func (s *State) failedEverywhere(e Escrowed) bool {
 }
 
 // guardsCopies reports whether a policy guards the removal of copies from escrow.
-func (s *State) guardsCopies() bool { return s.CoveredAct(keyDestroy) || s.CoveredAct(keyRemoveHere) }
+func (s *State) guardsCopies(label string) bool {
+	return s.Covers(label, keyDestroy) || s.Covers(label, keyRemoveHere)
+}
 
 // CheckReplaceEscrowed refuses to replace the copy of a key where a policy guards its removal, unless the copy has failed. While a
 // failure is not certain, the new copy must be for the same master escrow key: a node that lies could have chosen another one.
 func (s *State) CheckReplaceEscrowed(fingerprint string) error {
 	old, kept := s.Escrow.Keys[fingerprint]
-	if !kept || !s.guardsCopies() || s.failedEverywhere(old) || s.EscrowVerdict(old) == EscrowFailed && old.Master == s.Escrow.ActiveMaster() {
+	if !kept || !s.guardsCopies(old.Slot) || s.failedEverywhere(old) || s.EscrowVerdict(old) == EscrowFailed && old.Master == s.Escrow.ActiveMaster() {
 		return nil
 	}
 	return refuse("escrow-guarded", clip(old.Label))
@@ -157,7 +159,7 @@ func (s *State) listCopy(fingerprint string, e Escrowed, m Meta) error {
 	if known := s.KeyKind(e.Slot, fingerprint); known == UseCA || known == UseOCSP { // a copy without a certificate does not say what it is for
 		e.Use = stricterUse(e.Use, known)
 	}
-	if old, kept := s.Escrow.Keys[fingerprint]; kept && s.guardsCopies() && !s.failedEverywhere(old) {
+	if old, kept := s.Escrow.Keys[fingerprint]; kept && s.guardsCopies(old.Slot) && !s.failedEverywhere(old) {
 		s.Escrow.Replacements = with(s.Escrow.Replacements, fingerprint, e)
 		return nil
 	}

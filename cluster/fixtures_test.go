@@ -233,23 +233,24 @@ func succession() []step {
 		return step{node, Actor{Kind: ByNode, Name: node}, &CertifyUnder{Owner: CertificateHash(identityOf(owner).Raw), Identity: identityOf(name).Raw, Key: KeyHash(identityOf(name))}}
 	}
 	return slices.Concat([]step{{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 1}},
-		{"node1", anna, &SetPartition{Slot: "payments", Name: "Zahlungen", Uses: []string{UseCA, UseNewCA, UseOther}, Accounts: SelectedAccounts, Selected: []string{"vera", "anna"}}}}, theft(), backupHistory(), signingHistory(), escrowHistory(), []step{
-		{"node1", daemon1, &ReportSeat{Slot: "payments", State: Down, Software: true, NoDestroy: true, Wrapping: Wrapping{Sends: "ecdh rsa", Opens: "rsa", ReceiverRSA: "eyJ.x.rsa", MLDSA: "ML-DSA-65", KeyRing: "projects/pki/locations/global/keyRings/ca"}}},
-		{"node1", as("vera"), &SetPassword{Hash: testHash}},
-		{"node2", anna, &PutSeat{Slot: "tls", Seat: testSeat("201")}},
-		{"node3", daemon3, &PutSeat{Slot: "tls", Seat: manualSeat("301")}}, // waits to take part
-		approves("vera", "approval-3", "node1", anna, destroyKey("act-3", "ca-2026")),
-		{"node1", anna, destroyKey("act-3", "ca-2026")},
-		{"node1", anna, &ReplaceOwner{Owner: identityOf("owner-2").Raw}},
-		under("node1", "owner-2", "node1"), under("node2", "owner-2", "node2"), under("node3", "owner-2", "node3"),
-		{"node2", anna, &ReplaceIdentity{Identity: identityOf("node2-new").Raw, Key: KeyHash(identityOf("node2-new"))}},
-		{"node1", anna, &ReplaceOwner{Owner: identityOf("owner-3").Raw}},
-		under("node1", "owner-3", "node1"),
-		{"node3", daemon3, &PutSeat{Slot: "payments", Seat: testSeat("300")}},
-		{"node3", daemon3, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-7")}}},
-		{"node3", daemon3, &ReportKeys{Slot: "payments", Remove: []string{"key-7"}}},
-		{"node3", daemon3, &LeaveSlot{Slot: "payments", Serial: "300"}},
-	}, keylessHistory(), apiTokenHistory(), signedHistory())
+		{"node1", anna, &SetPartition{Slot: "payments", Name: "Zahlungen", Uses: []string{UseCA, UseNewCA, UseOther}, Accounts: SelectedAccounts, Selected: []string{"vera", "anna"}}}},
+		isolationHistory(), theft(), backupHistory(), signingHistory(), escrowHistory(), []step{
+			{"node1", daemon1, &ReportSeat{Slot: "payments", State: Down, Software: true, NoDestroy: true, Wrapping: Wrapping{Sends: "ecdh rsa", Opens: "rsa", ReceiverRSA: "eyJ.x.rsa", MLDSA: "ML-DSA-65", KeyRing: "projects/pki/locations/global/keyRings/ca"}}},
+			{"node1", as("vera"), &SetPassword{Hash: testHash}},
+			{"node2", anna, &PutSeat{Slot: "tls", Seat: testSeat("201")}},
+			{"node3", daemon3, &PutSeat{Slot: "tls", Seat: manualSeat("301")}}, // waits to take part
+			approves("vera", "approval-3", "node1", anna, destroyKey("act-3", "ca-2026")),
+			{"node1", anna, destroyKey("act-3", "ca-2026")},
+			{"node1", anna, &ReplaceOwner{Owner: identityOf("owner-2").Raw}},
+			under("node1", "owner-2", "node1"), under("node2", "owner-2", "node2"), under("node3", "owner-2", "node3"),
+			{"node2", anna, &ReplaceIdentity{Identity: identityOf("node2-new").Raw, Key: KeyHash(identityOf("node2-new"))}},
+			{"node1", anna, &ReplaceOwner{Owner: identityOf("owner-3").Raw}},
+			under("node1", "owner-3", "node1"),
+			{"node3", daemon3, &PutSeat{Slot: "payments", Seat: testSeat("300")}},
+			{"node3", daemon3, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-7")}}},
+			{"node3", daemon3, &ReportKeys{Slot: "payments", Remove: []string{"key-7"}}},
+			{"node3", daemon3, &LeaveSlot{Slot: "payments", Serial: "300"}},
+		}, keylessHistory(), apiTokenHistory(), signedHistory())
 }
 
 // backupHistory has a recovery code, and a node that has stored a backup and not the next.

@@ -330,7 +330,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 				h.undelete(m.Time)
 				inv.Keys = with(inv.Keys, fp, h)
 			}
-			if gone && !slices.ContainsFunc(ownActs(&RestoreKeys{}), s.CoveredAct) {
+			if gone && !slices.ContainsFunc(ownActs(&RestoreKeys{}), func(act string) bool { return s.Covers(c.Slot, act) }) {
 				inv.Gone = without(inv.Gone, fp)
 				inv.Released = merged(inv.Released, []string{fp}, m.Time)
 			}

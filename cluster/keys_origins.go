@@ -176,7 +176,7 @@ func (s *State) withInheritedGuards(slot Slot, origins []Slot) Slot {
 
 // newSlot returns the slot that a first token creates: the removed one that it comes from, or one with the sync policy of its origin.
 func (s *State) newSlot(label string, origins []Slot, m Meta) Slot {
-	slot := Slot{Label: label, Created: m.Time}
+	slot := Slot{Label: label, Created: m.Time, Isolated: s.isIsolated(label)} // the audit log knows slots only by label
 	for _, origin := range slices.Backward(origins) {
 		if origin.Label != label {
 			slot.Sync = origin.Sync
@@ -188,6 +188,7 @@ func (s *State) newSlot(label string, origins []Slot, m Meta) Slot {
 				origin.Partition.Name = ""
 			}
 		}
+		origin.Isolated = origin.Isolated || slot.Isolated
 		return origin
 	}
 	return slot

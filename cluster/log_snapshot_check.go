@@ -53,7 +53,14 @@ func unexplainedChanges(old, now *State) (changed []string) {
 		}
 	}
 	differ("policy", mapFields(old.Policies, func(p Policy) any { return p }), mapFields(now.Policies, func(p Policy) any { return p }))
-	differ("account", mapFields(old.Accounts, accountAuthority), mapFields(now.Accounts, accountAuthority))
+	differ("slot", old.ownRules(), now.ownRules())
+	ungranted := *old // the removal of a slot ends the roles for it, without an entry for each account
+	for label := range old.Slots {
+		if _, there := now.Slots[label]; !there {
+			ungranted.ungrant(label)
+		}
+	}
+	differ("account", mapFields(ungranted.Accounts, accountAuthority), mapFields(now.Accounts, accountAuthority))
 	for _, name := range sorted(now.Accounts) {
 		if object := "account/" + name; !told[object] && !slices.Contains(changed, object) && gainsAPIToken(old.Accounts[name], now.Accounts[name]) {
 			changed = append(changed, object)

@@ -16,6 +16,8 @@ type Policy struct {
 	Version uint64 `json:"version"` // increases with each change; see replacing
 
 	Signed bool `json:"signed,omitempty" since:"3"` // approvals count only with the signature of the person's passkey
+
+	Slot string `json:"slot,omitempty" since:"5"` // the slot whose own policy it is, and whose own officers approve; empty for the cluster
 }
 
 // PolicyAct is a kind of act that a policy can be about. For a command the name is its kind, for an act on
@@ -116,23 +118,29 @@ type SetPolicy struct {
 	Role     string  `json:"role"`
 	Replaces *uint64 `json:"replaces,omitempty"` // the version that its author saw
 	Signed   bool    `json:"signed,omitempty" since:"3"`
+	Slot     string  `json:"slot,omitempty" since:"5"` // empty: the policy is the cluster's
 }
 
+func (c *SetPolicy) slot() string { return c.Slot }
 func (c *SetPolicy) Kind() string { return policySet }
 func (c *SetPolicy) describe() (string, string) {
 	how := ""
 	if c.Signed {
 		how = ", signed with passkeys"
 	}
-	return "policy/" + c.Act, "needs " + plural(c.Needs, "approval") + " by " + c.Role + how
+	return describePolicy(c.Slot, c.Act, "needs "+plural(c.Needs, "approval")+" by "+c.Role+how)
 }
 
 func (c *SetPolicy) validate() error {
-	return check(checkPolicyAct(c.Act), checkRange("the number of approvals", c.Needs, 1, maxNeeds), checkOneOf("role", c.Role, Approvers()...))
+	return check(checkPolicyAct(c.Act), checkRange("the number of approvals", c.Needs, 1, maxNeeds), checkOneOf("role", c.Role, Approvers()...),
+		checkSlotPolicy(c.Slot, c.Act, c.Role))
 }
 
 func (c *SetPolicy) apply(s *State, m Meta) error {
-	p := Policy{Act: c.Act, Needs: c.Needs, Role: c.Role, Set: m.Time, By: m.Actor.String(), Version: s.Index, Signed: c.Signed}
+	p := Policy{Act: c.Act, Needs: c.Needs, Role: c.Role, Set: m.Time, By: m.Actor.String(), Version: s.Index, Signed: c.Signed, Slot: c.Slot}
+	if c.Slot != "" {
+		return s.putSlotPolicy(p, m)
+	}
 	others := s.approvers(p)
 	if m.Actor.Kind == ByAccount {
 		others = slices.DeleteFunc(others, func(name string) bool { return name == m.Actor.Name })
@@ -157,16 +165,26 @@ func (c *SetPolicy) apply(s *State, m Meta) error {
 // RemovePolicy ends a policy: its acts need no approval any more.
 type RemovePolicy struct {
 	Act      string  `json:"act"`
-	Replaces *uint64 `json:"replaces,omitempty"` // the version that its author saw
+	Replaces *uint64 `json:"replaces,omitempty"`       // the version that its author saw
+	Slot     string  `json:"slot,omitempty" since:"5"` // empty: the policy is the cluster's
 }
 
+func (c *RemovePolicy) slot() string               { return c.Slot }
 func (c *RemovePolicy) Kind() string               { return "policy.remove" }
-func (c *RemovePolicy) describe() (string, string) { return "policy/" + c.Act, "" }
-func (c *RemovePolicy) validate() error            { return checkPolicyAct(c.Act) }
+func (c *RemovePolicy) describe() (string, string) { return describePolicy(c.Slot, c.Act, "") }
+
+func (c *RemovePolicy) validate() error {
+	return check(checkPolicyAct(c.Act), checkSlotPolicy(c.Slot, c.Act, CryptoOfficer))
+}
 
 func (c *RemovePolicy) apply(s *State, _ Meta) error {
-	if _, ok := s.Policies[c.Act]; !ok {
+	if _, ok := s.Policy(c.Slot, c.Act); !ok {
 		return refuse("no-such-policy", c.Act)
+	}
+	if slot, own := s.Slots[c.Slot]; own {
+		slot.Policies = orNil(without(slot.Policies, c.Act))
+		s.Slots = with(s.Slots, c.Slot, slot)
+		return nil
 	}
 	s.Policies = without(s.Policies, c.Act)
 	return nil

@@ -29,7 +29,13 @@ func (s *State) policiesOn(cmd Command, m Meta) []Policy {
 			rules = append(rules, p)
 		}
 	}
-	return append(rules, officers...)
+	rules = append(rules, officers...)
+	for _, p := range s.slotRules(cmd, m) {
+		if !slices.Contains(rules, p) {
+			rules = append(rules, p)
+		}
+	}
+	return rules
 }
 
 // ownActs returns the acts that a command is in any State.
@@ -40,9 +46,11 @@ func ownActs(cmd Command) []string {
 			return []string{c.Act, keyDestroy}
 		}
 	case *SetPolicy:
-		return []string{policySet, c.Act}
+		return policyChangeActs(c.Slot, c.Act)
 	case *RemovePolicy:
-		return []string{policySet, c.Act}
+		return policyChangeActs(c.Slot, c.Act)
+	case *SetIsolation: // it decides which accounts use the slot
+		return []string{slotPartition}
 	case *ReleaseKeys: // a node makes the package at once
 		return []string{syncRelease, syncBuild}
 	case *RestoreKeys:
@@ -53,6 +61,14 @@ func ownActs(cmd Command) []string {
 		return []string{inviteAdd, trustSet}
 	}
 	return []string{actName(cmd)}
+}
+
+// policyChangeActs returns the acts that changing a policy is. That of a slot leaves the cluster's policy on the same act as it is.
+func policyChangeActs(label, act string) []string {
+	if label != "" {
+		return []string{policySet}
+	}
+	return []string{policySet, act}
 }
 
 // makesApprover tells whether cmd gives a role to an account, or lets its actor log in to one that has it.
@@ -93,7 +109,11 @@ func (s *State) makesSigner(cmd Command, p Policy) bool {
 
 // approvers are the accounts that could approve under p now.
 func (s *State) approvers(p Policy) []string {
-	return slices.DeleteFunc(s.holders(p.Role), func(name string) bool { return p.Signed && !s.Accounts[name].canSignApprovals() })
+	names := s.holders(p.Role)
+	if p.Slot != "" {
+		names = s.officersOf(p.Slot)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return p.Signed && !s.Accounts[name].canSignApprovals() })
 }
 
 // widens tells whether an account would have a role where it has not had it.
@@ -145,9 +165,13 @@ func (s *State) changeable(p Policy) bool {
 // keepsApprovers refuses a change of an account, which s has already, after which a policy could never be
 // satisfied again: not even to change the policy. before is the state before it.
 func (s *State) keepsApprovers(before *State, account string) error {
-	for _, act := range sorted(s.Policies) {
-		if p := s.Policies[act]; before.changeable(p) && !s.changeable(p) {
-			return refuse("approver-needed", legacyCount(p.Needs, plural(p.Needs, "approval")), act, p.Role, account)
+	for _, p := range s.AllPolicies() {
+		switch {
+		case !before.changeable(p) || s.changeable(p):
+		case p.Slot != "":
+			return refuse("officer-needed", p.Slot, p.Act, account)
+		default:
+			return refuse("approver-needed", legacyCount(p.Needs, plural(p.Needs, "approval")), p.Act, p.Role, account)
 		}
 	}
 	return nil

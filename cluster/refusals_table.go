@@ -22,6 +22,14 @@ var refusals = map[string]refusal{
 	"temporary-password": {Denied, "the account %q has a temporary password: log in and choose another one first"},
 	"not-own":            {Denied, "only %q can do this, after logging in"},
 
+	// Isolated slots, and the policies of slots.
+	"isolated":        {Denied, "this belongs to an isolated slot, for which %q has no role"},
+	"isolated-escrow": {Conflict, "slot %q cannot both be isolated and have a master escrow key, which serves all slots: keep that key in another slot"},
+	"too-few-officers": {Conflict,
+		"slot %q has too few officers of its own for a policy that needs %s of them: give more people the role crypto officer for this slot by name"},
+	"too-few-officers-signed": {Conflict, "slot %q has too few officers of its own with a passkey for a policy that needs %s of them"},
+	"officer-needed":          {Conflict, "the policy of slot %q on %s could not be met without %q: give the slot another officer first, or change that policy"},
+
 	// Accounts and login.
 	"account-exists": {Conflict, "there is already an account %q: choose another name"},
 	"no-account":     {NotFound, "there is no account %q"},

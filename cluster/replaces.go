@@ -18,10 +18,12 @@ func (c *PutAccount) versions(s *State) (*uint64, uint64) {
 }
 func (c *PutApp) versions(s *State) (*uint64, uint64) { return c.Replaces, s.Apps[c.App.Name].Version }
 func (c *SetPolicy) versions(s *State) (*uint64, uint64) {
-	return c.Replaces, s.Policies[c.Act].Version
+	p, _ := s.Policy(c.Slot, c.Act)
+	return c.Replaces, p.Version
 }
 func (c *RemovePolicy) versions(s *State) (*uint64, uint64) {
-	return c.Replaces, s.Policies[c.Act].Version
+	p, _ := s.Policy(c.Slot, c.Act)
+	return c.Replaces, p.Version
 }
 func (c *SetPartition) versions(s *State) (*uint64, uint64) {
 	return c.Replaces, s.Slots[c.Slot].Partition.Version
@@ -44,6 +46,9 @@ func (s *State) unchanged(cmd Command) error {
 	noun, name, _ := strings.Cut(object, "/")
 	if noun == "app" {
 		noun = "application"
+	}
+	if noun == "slot" && kinds[cmd.Kind()].may == MayManagePolicies {
+		noun = "policy of slot"
 	}
 	who := someone(s.changedBy(cmd.Kind(), object))
 	switch {

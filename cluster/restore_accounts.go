@@ -122,7 +122,7 @@ const simulatedNode = "restored"
 
 // blockedSteps returns the steps that stay impossible after a restore by the accounts in open, who enable every account that they can.
 func (s *State) blockedSteps(open []string) (stuck []blockedStep) {
-	if len(s.Policies) == 0 {
+	if len(s.AllPolicies()) == 0 {
 		return nil
 	}
 	trial := *s

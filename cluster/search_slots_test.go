@@ -127,6 +127,11 @@ var slotMoves = []generator{
 			add(label, sends(&ForgetSlot{Slot: label}))
 		}
 	}},
+	{"switch isolation", onClients, func(w *world, add adder) {
+		for _, label := range w.slots() {
+			add("of "+label, sends(&SetIsolation{Slot: label, Isolated: !w.s.Slots[label].Isolated}))
+		}
+	}},
 	{"allow everything", onClients, func(w *world, add adder) {
 		for _, label := range w.slots() {
 			add("in "+label, sends(&SetPartition{Slot: label, Uses: Uses(), Accounts: AllAccounts}))

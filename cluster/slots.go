@@ -20,6 +20,9 @@ type Slot struct {
 
 	Vacant []Vacancy `json:"vacant,omitempty" since:"4"` // tokens that were lost in a restore and are not replaced yet
 	Former Former    `json:"former,omitzero" since:"4"`  // tokens that have left it
+
+	Isolated bool              `json:"isolated,omitempty" since:"5"` // only security officers, auditors and accounts whose role names it see it
+	Policies map[string]Policy `json:"policies,omitempty" since:"5"` // its own, by action; they add to those of the cluster
 }
 
 // A Seat is the token that one node has in a slot.
@@ -189,7 +192,8 @@ func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 	if !there {
 		slot = s.newSlot(c.Slot, origins, m)
 		narrows := c.Sync == ByHand && slot.Sync.Mode != "" && slot.Created.Equal(m.Time) // the policy of an origin with another label
-		if c.Sync != "" && c.Sync != slot.Sync.Mode && (narrows || !s.GuardsTravel()) {   // else it begins by hand, and another way is asked for
+		free := !s.GuardsTravel() && len(slot.Policies) == 0
+		if c.Sync != "" && c.Sync != slot.Sync.Mode && (narrows || free) { // else it begins by hand, and another way is asked for
 			slot.Sync = SyncPolicy{Mode: c.Sync, Set: m.Time, By: m.Actor.String(), Version: s.Index}
 		}
 	}

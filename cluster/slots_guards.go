@@ -58,7 +58,7 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	passed := created.Passed.Items()
 	decided := Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil || slices.Contains(passed, seatAdmit)
 	return slices.ContainsFunc(s.admissionActs(slot, seat), func(act string) bool {
-		return !slices.Contains(passed, act) && (s.CoveredAct(act) || !decided && slices.Contains(officersActs, act))
+		return !slices.Contains(passed, act) && (s.Covers(slot.Label, act) || !decided && slices.Contains(officersActs, act))
 	})
 }
 
@@ -76,7 +76,7 @@ func (s *State) adopted(label string, seat, old Seat, m Meta) bool {
 			return false
 		}
 	}
-	return s.CoveredAct(slotSetMode) || Authorize(s, m.Actor, m.Node, MayManageCodes, "") != nil
+	return s.Covers(label, slotSetMode) || Authorize(s, m.Actor, m.Node, MayManageCodes, "") != nil
 }
 
 // officersActs lists the acts on a token and its keys that only security officers decide.

@@ -139,7 +139,7 @@ func (s *State) recordRemovedSlot(slot Slot) {
 	guarded := func(t FormerToken) bool {
 		return !t.Listed || t.Mode != Generated || t.Adopted || t.Level > LevelSoftware
 	}
-	if len(keys) == 0 && slot.Partition.Version == 0 && !slices.ContainsFunc(slot.Former.Tokens, guarded) {
+	if len(keys) == 0 && slot.Partition.Version == 0 && !slot.hasOwnRules() && !slices.ContainsFunc(slot.Former.Tokens, guarded) {
 		return
 	}
 	for s.Removed[slot.ID()].Label != "" { // the leader's clock was set back

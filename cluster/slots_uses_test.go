@@ -14,7 +14,7 @@ const slotRules = `
 	accounts  key.rename certificate.change key.try-management key.remove-here key.destroy key.accept key.report-again keys.keep deletions.confirm keys.confirm-loss destruction.withdraw slot.sync slot.create seat.remove slot.change-code receipt.bring backup.open backup.ask-cards backup.read-card module.reload slot.test signing.revoke escrow.put escrow.take
 	escrows   escrow.create escrow.master
 
-	decides   slot.partition seat.admit seat.level slot.set-mode custody.request slot.rotation
+	decides   slot.partition slot.isolate policy.set policy.remove seat.admit seat.level slot.set-mode custody.request slot.rotation
 	recovers  escrow.recover
 	opens     custody.ask-card slot.activate slot.deactivate slot.share slot.prepare slot.rotate slot.try-code
 	follows   key.destroy-here key.seal data.take certs.take certs.obey seat.put

@@ -55,6 +55,8 @@ type State struct {
 
 	Forced []Forced          `json:"forced,omitempty" since:"2"` // each time that a node was forced to rule, oldest first
 	Stolen map[string]Stolen `json:"stolen"`                     // by KeyHash of the identity key that the node had last
+
+	view *viewOf // nil in the replicated State; see view.go
 }
 
 // Info is what a cluster is.

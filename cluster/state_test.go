@@ -89,6 +89,7 @@ func wantAllSet(t *testing.T, path string, v reflect.Value) {
 	t.Helper()
 	set := make(map[string]bool)
 	walk(path, v, set)
+	delete(set, "cluster.State.view") // it is not replicated
 	for field, ok := range set {
 		if !ok {
 			t.Errorf("%s is set nowhere in history() and succession()", field)

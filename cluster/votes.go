@@ -73,7 +73,7 @@ func (s *State) mayDecide(a Approval, actor Actor) error {
 	}
 	var roles []string
 	for _, p := range rules {
-		if s.eligible(account, a, p.Role) {
+		if s.eligibleUnder(account, a, p) {
 			return nil
 		}
 		roles = append(roles, p.Role)

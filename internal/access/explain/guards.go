@@ -25,6 +25,13 @@ func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a cluster.Approval
 		if slot.Partition.Version > 0 && slot.ID() != s.Slots[c.Slot].ID() {
 			sh.add(h, phrase{who: "Given up: the uses and accounts of the removed slot", how: describePartition(slot.Partition)})
 		}
+		if _, current := s.Slots[c.Slot]; slot.Isolated && !current {
+			sh.add(h, phrase{who: "Given up: the isolation of the removed slot",
+				how: "Everybody with a role will see its audit entries and what is left of its keys."})
+		}
+		if len(slot.Policies) > 0 && slot.ID() != s.Slots[c.Slot].ID() {
+			sh.add(h, phrase{who: "Given up: the own policies of the removed slot", how: "Only those of the cluster will apply."})
+		}
 		for _, t := range slot.Former.Tokens {
 			how := "It was in " + t.Mode + " mode"
 			if t.Kept {

@@ -56,13 +56,19 @@ func Guards(s *cluster.State) string {
 
 // guardDigests returns Guards, and the same without the destroyed keys, which programs change all the time.
 func guardDigests(s *cluster.State) (access, all string) {
-	d := newDigest()
+	s, d := s.Whole(), newDigest()
 	d.line("owner %s %x, settings %d", s.Cluster.ID, s.Cluster.Owner, s.Settings.Version)
 	for name, n := range sortedEntries(s.Nodes) {
 		d.line("node %q %q", name, n.PeerAddress) // a restore asks them whether they still run
 	}
 	for label, slot := range sortedEntries(s.Slots) {
 		d.line("slot %q %d %d %d", label, slot.Partition.Version, slot.Sync.Version, slot.RotateEvery)
+		if slot.Isolated {
+			d.line("isolated")
+		}
+		for act, p := range sortedEntries(slot.Policies) {
+			d.line("own policy %q %d", act, p.Version)
+		}
 		for _, split := range slot.Custody {
 			d.line("split %q", split.ID)
 		}
@@ -112,7 +118,7 @@ func guardDigests(s *cluster.State) (access, all string) {
 // Codes returns the digest of which tokens a node has, and since when each has its code. A node stores a code before it reports that,
 // so a backup never has an older one than the state in it says.
 func Codes(s *cluster.State, node string) string {
-	d := newDigest()
+	s, d := s.Whole(), newDigest()
 	d.line("admin %q %q", s.Nodes[node].Serial, s.Nodes[node].Key)
 	for label, slot := range sortedEntries(s.Slots) {
 		if seat, has := slot.Seats[node]; has {

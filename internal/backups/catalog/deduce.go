@@ -42,6 +42,7 @@ func Deduce(m backup.Manifest, s *cluster.State) Record {
 
 // timeOf returns the cluster's time of the newest audit entry in a backup, if that entry is part of the history of s.
 func timeOf(a backup.Audit, s *cluster.State) (time.Time, bool) {
+	s = s.Whole()
 	i := slices.IndexFunc(s.Audit, func(e cluster.Entry) bool { return e.Seq == a.Seq && e.Hash == a.Hash })
 	if i < 0 {
 		return time.Time{}, false

@@ -79,6 +79,7 @@ var policyWords = map[string]string{
 	"key.import":           "Import key with escrow",
 	"key.rename":           "Rename key",
 	"backup.card":          "Give smart card to another person",
+	"slot.isolate":         "Isolate a slot, or end that",
 	"slot.forget":          "Forget removed tokens of a slot",
 }
 
@@ -94,6 +95,9 @@ var officersDecide = map[string]string{
 // Requirement says why a request needs approval, and by whom.
 func Requirement(r cluster.Requirement) string {
 	who := fmt.Sprintf("%s by the role %s", Plural(r.Needs, "approval"), RoleWord(r.Role))
+	if r.Slot != "" {
+		who = fmt.Sprintf("%s by the own officers of slot %s", Plural(r.Needs, "approval"), r.Slot)
+	}
 	if r.Signed {
 		who += ", signed with a passkey"
 	}

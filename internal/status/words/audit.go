@@ -57,6 +57,7 @@ var actWords = map[string]string{
 	"seat.admit":           "Node admitted to a slot",
 	"seat.level":           "Security level of a token set",
 	"slot.forget":          "Guards of removed tokens forgotten",
+	"slot.isolate":         "Isolation of a slot changed",
 	"slot.partition":       "Allowed uses and accounts of a slot set",
 	"keys.report":          "Keys reported",
 	"data.report":          "Data objects reported",

@@ -1,0 +1,261 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+)
+
+// A slot's own policies add to those of the cluster. Its own officers approve under them: the crypto officers whose role names the slot.
+
+// slotActs are the acts that a slot can have a policy on.
+var slotActs = []string{slotCreate, seatAdmit, seatLevel, slotPartition, syncBuild, slotSync, syncRelease, keysRestore, backupRestore,
+	escrowRecover, certificateIssue, signingAdd, keyRemoveHere, keyDestroy, slotSetMode, slotChangeCode, slotRotate, "slot.rotation",
+	seatRemove, custodyPut, "custody.request", custodyRemove}
+
+// SlotPolicyActs lists the kinds of acts that a slot can have a policy on.
+func SlotPolicyActs() []PolicyAct {
+	return slices.DeleteFunc(PolicyActs(), func(p PolicyAct) bool { return !slices.Contains(slotActs, p.Act) })
+}
+
+func checkSlotPolicy(label, act, role string) error {
+	switch {
+	case label == "":
+		return nil
+	case !slices.Contains(slotActs, act):
+		return errorf(Invalid, "only the cluster can have a policy on the action %q, not a slot", clip(act))
+	case role != CryptoOfficer:
+		return errorf(Invalid, "the policy of a slot is approved by its own officers, so its role is %s", CryptoOfficer)
+	}
+	return checkLabel(label)
+}
+
+// Policy returns the policy of a slot on an act, or that of the cluster if the label is empty.
+func (s *State) Policy(label, act string) (Policy, bool) {
+	policies := s.Policies
+	if label != "" {
+		policies = s.Slots[label].Policies
+	}
+	p, set := policies[act]
+	return p, set
+}
+
+// Covers is CoveredAct for an act in a slot, which may have its own policy.
+func (s *State) Covers(label, act string) bool {
+	_, own := s.Slots[label].Policies[act]
+	return own || s.CoveredAct(act)
+}
+
+// AllPolicies returns the policies of the cluster, and then those of the slots, each ordered by act.
+func (s *State) AllPolicies() (list []Policy) {
+	for _, act := range sorted(s.Policies) {
+		list = append(list, s.Policies[act])
+	}
+	for _, label := range sorted(s.Slots) {
+		list = append(list, s.Slots[label].ownPolicies()...)
+	}
+	return list
+}
+
+func (s Slot) ownPolicies() (list []Policy) {
+	for _, act := range sorted(s.Policies) {
+		list = append(list, s.Policies[act])
+	}
+	return list
+}
+
+// hasOwnRules reports whether a slot is isolated or has policies.
+func (s Slot) hasOwnRules() bool { return s.Isolated || len(s.Policies) > 0 }
+
+// hasOwnRules reports whether any current or removed slot has.
+func (s *State) hasOwnRules() bool {
+	for _, slots := range []map[string]Slot{s.Slots, s.Removed} {
+		for _, slot := range slots {
+			if slot.hasOwnRules() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isOfficerOf reports whether roles make their holder one of a slot's own officers.
+func isOfficerOf(roles []RoleGrant, label string) bool {
+	return slices.ContainsFunc(roles, func(r RoleGrant) bool { return r.Role == CryptoOfficer && slices.Contains(r.Slots, label) })
+}
+
+// officersOf returns the own officers of a slot who can approve now, in order.
+func (s *State) officersOf(label string) []string {
+	return slices.DeleteFunc(sorted(s.Accounts), func(name string) bool {
+		a := s.Accounts[name]
+		return a.Disabled || a.MustChange || !isOfficerOf(a.Roles, label)
+	})
+}
+
+// eligibleUnder reports whether somebody may decide about an approval under a policy.
+func (s *State) eligibleUnder(account Account, a Approval, p Policy) bool {
+	if p.Slot == "" {
+		return s.eligible(account, a, p.Role)
+	}
+	return account.independentOf(a) && isOfficerOf(account.Roles, p.Slot)
+}
+
+// putSlotPolicy stores a policy of a slot, unless its officers could not approve a change to it.
+func (s *State) putSlotPolicy(p Policy, m Meta) error {
+	slot, err := s.slot(p.Slot)
+	if err != nil {
+		return err
+	}
+	if !s.changeable(p) {
+		if p.Signed {
+			return refuse("too-few-officers-signed", p.Slot, p.Needs)
+		}
+		return refuse("too-few-officers", p.Slot, p.Needs)
+	}
+	for _, name := range sorted(s.Accounts) {
+		if a := s.Accounts[name]; len(slot.Policies) == 0 && isOfficerOf(a.Roles, p.Slot) {
+			s.Accounts = with(s.Accounts, name, s.withoutForeignCertificates(a, m))
+		}
+	}
+	slot.Policies = with(slot.Policies, p.Act, p)
+	s.Slots = with(s.Slots, p.Slot, slot)
+	return nil
+}
+
+// slotRules returns what the own policies and the isolation of slots require of a command.
+func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
+	if !s.hasOwnRules() {
+		return nil
+	}
+	acts := s.actsBySlot(cmd, m)
+	for _, label := range sorted(s.Slots) {
+		for _, p := range s.Slots[label].ownPolicies() {
+			// A policy that lacks approvers does not guard itself, or it could never be met again. That follows only a
+			// restore or the removal of the slot: see keepsApprovers.
+			if slices.Contains(acts[label], p.Act) || s.evades(cmd, m, p) && s.changeable(p) {
+				rules = append(rules, p)
+			}
+		}
+	}
+	for _, act := range sorted(s.Policies) {
+		if p := s.Policies[act]; s.namesIsolated(cmd, p.Role) { // as for any new approver: see makesApprover
+			rules = append(rules, p)
+		}
+	}
+	if s.takesKeysOut(cmd) {
+		if p, set := s.Policies[slotPartition]; set {
+			rules = append(rules, p)
+		}
+		if Authorize(s, m.Actor, m.Node, MayManageCodes, "") != nil {
+			rules = append(rules, Policy{Act: slotPartition, Needs: 1, Role: SecurityOfficer})
+		}
+	}
+	return rules
+}
+
+// actsBySlot returns the acts that a command amounts to in each slot.
+func (s *State) actsBySlot(cmd Command, m Meta) map[string][]string {
+	acts := map[string][]string{}
+	own := append(ownActs(cmd), s.effects(cmd, m.Actor, m.Node)...)
+	object, _ := cmd.describe()
+	for _, label := range append(s.slotsOfObject(object), slotOf(cmd)) {
+		acts[label] = slices.Clip(own)
+	}
+	switch c := cmd.(type) {
+	case *BeginAct:
+		acts[c.Signer] = append(acts[c.Signer], certificateIssue)
+	case *ForgetDestroyed:
+		for _, d := range s.Destroyed {
+			acts[d.Slot] = slices.Clip(own)
+		}
+	case *RemoveNode:
+		for label, slot := range s.Slots {
+			if _, seated := slot.Seats[c.Node]; seated && !c.Stolen {
+				acts[label] = append(s.effectsOfSeatRemoval(label, c.Node), seatRemove)
+			}
+		}
+	}
+	for _, c := range s.addedAccess(cmd, m) {
+		acts[c.Slot] = append(acts[c.Slot], actsOf(c)...)
+	}
+	return acts
+}
+
+// evades reports whether a command changes a slot's policy or who approves under it, or takes keys out of its reach.
+func (s *State) evades(cmd Command, m Meta, p Policy) bool {
+	last := func(node string) bool { // the slot ends, and with it the roles of its officers
+		_, seated := s.Slots[p.Slot].Seats[node]
+		return seated && len(s.Slots[p.Slot].Seats) == 1
+	}
+	switch c := cmd.(type) {
+	case *SetPolicy:
+		return c.Slot == p.Slot && c.Act == p.Act
+	case *RemovePolicy:
+		return c.Slot == p.Slot && c.Act == p.Act
+	case *RemoveSeat:
+		return c.Slot == p.Slot && last(c.Node)
+	case *RemoveNode:
+		return !c.Stolen && last(c.Node)
+	case *BeginAct:
+		if c.Slot == p.Slot {
+			return c.Act == seatRemove && last(m.Node)
+		}
+		return slices.Contains(c.origins(s), s.Slots[p.Slot].ID())
+	case *AddPasskey:
+		return p.Signed && isOfficerOf(s.Accounts[c.Name].Roles, p.Slot)
+	}
+	return s.makesOfficer(cmd, m.Actor, p.Slot) || isOfficerOf(s.Accounts[m.Actor.Name].Roles, p.Slot) && s.makesRequester(cmd, m.Actor, p)
+}
+
+// makesOfficer is makesApprover for the own officers of a slot.
+func (s *State) makesOfficer(cmd Command, actor Actor, label string) bool {
+	switch c := cmd.(type) {
+	case *PutAccount:
+		old := s.Accounts[c.Name]
+		return isOfficerOf(c.Roles, label) && (old.Disabled && !c.Disabled || !isOfficerOf(old.Roles, label))
+	case *ResetPassword:
+		return isOfficerOf(s.Accounts[c.Name].Roles, label)
+	case *AddCertificate:
+		return actor != Actor{Kind: ByAccount, Name: c.Name} && isOfficerOf(s.Accounts[c.Name].Roles, label)
+	}
+	return false
+}
+
+// namesIsolated reports whether a command gives an account a role for an isolated slot. That widens even a role for all slots.
+func (s *State) namesIsolated(cmd Command, role string) bool {
+	c, puts := cmd.(*PutAccount)
+	return puts && slices.ContainsFunc(c.Roles, func(r RoleGrant) bool {
+		return r.Role == role && slices.ContainsFunc(r.Slots, func(label string) bool {
+			had := func(old RoleGrant) bool { return old.Role == role && old.Reaches(s.Slots[label]) }
+			return s.Slots[label].Isolated && !slices.ContainsFunc(s.Accounts[c.Name].Roles, had)
+		})
+	})
+}
+
+// takesKeysOut reports whether a command brings keys of a slot with its own rules into another. A security officer decides that.
+func (s *State) takesKeysOut(cmd Command) bool {
+	act, begins := cmd.(*BeginAct)
+	return begins && slices.ContainsFunc(s.withIDs(act.origins(s)), func(origin Slot) bool {
+		now, there := s.Slots[act.Slot]
+		returns := origin.Label == act.Slot && (there && now.ID() == origin.ID() || !there && act.Act == slotCreate)
+		return origin.hasOwnRules() && !returns
+	})
+}
+
+// ownRules returns the isolation and policies of the slots that have some, by label, in a form that can be compared.
+func (s *State) ownRules() map[string]any {
+	rules := map[string]any{}
+	for _, slot := range slices.Backward(s.allSlots()) { // a current slot takes the place of a removed one
+		if delete(rules, slot.Label); slot.hasOwnRules() {
+			rules[slot.Label] = []any{slot.Isolated, slot.ownPolicies()}
+		}
+	}
+	return rules
+}
+
+// describePolicy returns the object and detail of a command about a policy. That of a slot is recorded for the slot, like all about it.
+func describePolicy(label, act, detail string) (string, string) {
+	if label == "" {
+		return "policy/" + act, detail
+	}
+	return "slot/" + label, strings.TrimSpace("its own policy on " + act + " " + detail)
+}
