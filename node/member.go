@@ -82,6 +82,12 @@ type Member struct {
 	host     *acts.Host
 	slots    ownSlots // Slots, as keys see them
 
+	viewer cluster.Actor // see For
+	*lifetime
+}
+
+// A lifetime holds what a Member shares with its views.
+type lifetime struct {
 	ready atomic.Bool // all parts are there
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
@@ -106,7 +112,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	if err := id.writeOwners(); err != nil {
 		return err
 	}
-	m := &Member{Identity: id, node: n, log: n.log}
+	m := &Member{Identity: id, node: n, log: n.log, lifetime: new(lifetime)}
 	m.renewal, m.standing, m.Trust = &renewal{m}, &standing{m: m}, &Trust{m}
 	if err := m.connect(rec, bootstrap); err != nil {
 		return err
@@ -286,8 +292,13 @@ func (m *Member) admits(name string, pic *x509.Certificate) error {
 	return nil
 }
 
-// State is the replicated state as this node knows it.
-func (m *Member) State() *cluster.State { return m.Cluster.State() }
+// State is the replicated state as this node knows it, or the view of it for a member from For.
+func (m *Member) State() *cluster.State {
+	if m.viewer.Kind != "" {
+		return m.host.StateFor(m.viewer)
+	}
+	return m.Cluster.State()
+}
 
 // Name is the node's name.
 func (m *Member) Name() string { return m.node.cfg.Name }

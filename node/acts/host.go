@@ -29,11 +29,13 @@ type Host struct {
 	Acts    *Recorder
 	Jobs    *Jobs
 	Overdue *OverdueList
+
+	views *cluster.Views
 }
 
 // NewHost completes h.
 func NewHost(h Host) *Host {
-	h.Acts, h.Jobs, h.Overdue = newRecorder(&h), newJobs(&h), &OverdueList{}
+	h.Acts, h.Jobs, h.Overdue, h.views = newRecorder(&h), newJobs(&h), &OverdueList{}, new(cluster.Views)
 	return &h
 }
 
@@ -42,6 +44,9 @@ func (h *Host) Name() string { return h.Node }
 
 // State returns this node's copy of the replicated state.
 func (h *Host) State() *cluster.State { return h.Cluster.State() }
+
+// StateFor returns the state as an actor may see it: without the isolated slots of others.
+func (h *Host) StateFor(actor cluster.Actor) *cluster.State { return h.views.For(h.State(), actor) }
 
 // Self returns the actor for the node's automatic actions.
 func (h *Host) Self() cluster.Actor { return cluster.Actor{Kind: cluster.ByNode, Name: h.Node} }

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -75,12 +74,14 @@ func (v View) Ready() bool {
 // IsVoid reports whether the approval of an account does not count any more.
 func (v View) IsVoid(account string) bool { return slices.Contains(v.Void, account) }
 
-// List returns all stored requests, the newest first.
+// List returns the stored requests that the actor may see, the newest first.
 func (a *Approvals) List(actor cluster.Actor) []View {
-	s, now := a.h.State(), time.Now()
+	view, now := a.h.StateFor(actor), time.Now()
 	list := []View{}
-	for _, id := range slices.Sorted(maps.Keys(s.Approvals)) {
-		list = append(list, detailedView(s, s.Approvals[id], actor, a.h.Name(), now))
+	for _, approval := range view.Whole().Approvals {
+		if s, shown := stateFor(view, approval, actor, now); shown {
+			list = append(list, detailedView(s, approval, actor, a.h.Name(), now))
+		}
 	}
 	slices.SortStableFunc(list, func(x, y View) int { return cmp.Or(y.Created.Compare(x.Created), strings.Compare(x.ID, y.ID)) })
 	return list
@@ -88,8 +89,11 @@ func (a *Approvals) List(actor cluster.Actor) []View {
 
 // Get returns one request.
 func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
-	s := a.h.State()
-	approval, ok := s.Approvals[id]
+	s := a.h.StateFor(actor)
+	approval, ok := s.Whole().Approvals[id]
+	if ok {
+		s, ok = stateFor(s, approval, actor, time.Now())
+	}
 	if !ok {
 		return View{}, &cluster.Error{Code: cluster.NotFound, Message: "there is no request for approval \"" + acts.Line(id) + "\""}
 	}
@@ -110,11 +114,11 @@ func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
 // detailedView returns the view of a request with its keys and, while it waits, its reasons and consequences. For one that has
 // ended they would come from another State than the approvers saw.
 func detailedView(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
-	v := viewApproval(s, a, actor, node, now)
+	v := viewApproval(s.Whole(), a, actor, node, now)
 	v.Approved = v.Ready()
 	v.Keys, v.From = requestedKeys(s, a), a.From.Items()
 	if v.State == cluster.ApprovalWaiting {
-		v.Requires, v.Access = s.Requirements(a), new(explain.Request(s, a))
+		v.Requires, v.Access = requirements(s, a), new(explain.Request(s, a))
 		v.From = slices.Compact(slices.Sorted(slices.Values(append(s.OriginsOf(a), v.From...))))
 		if v.Needs == 0 && len(v.Access.Sections) == 0 { // "nobody" would also be the answer for what is no longer possible
 			v.Access = nil
@@ -152,11 +156,12 @@ func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, nod
 // WaitFor counts the requests that wait for the actor to decide them, or to repeat the approved action.
 func WaitFor(s *cluster.State, actor cluster.Actor, now time.Time) int {
 	n := 0
-	for _, a := range s.Approvals {
+	for id, a := range s.Whole().Approvals {
 		if a.StateAt(now) != cluster.ApprovalWaiting { // every page calls this, and evaluating a request compares States
 			continue
 		}
-		if v := viewApproval(s, a, actor, "", now); v.MayDecide && !v.Voted && !v.Ready() || v.Mine && v.Ready() {
+		_, shown := s.Approvals[id]
+		if v := viewApproval(s.Whole(), a, actor, "", now); v.MayDecide && !v.Voted && !v.Ready() || shown && v.Mine && v.Ready() {
 			n++
 		}
 	}
@@ -211,12 +216,16 @@ type PolicyView struct {
 // Spare returns how many of the possible approvers may be absent.
 func (v PolicyView) Spare() int { return v.Could - v.Needs }
 
-// Policies lists the policies by act.
+// Policies lists the policies of the cluster by act.
 func (a *Approvals) Policies() []PolicyView {
-	s := a.h.State()
+	return slices.DeleteFunc(AllPolicies(a.h.State()), func(p PolicyView) bool { return p.Slot != "" })
+}
+
+// AllPolicies lists the policies of the cluster, and then those of the slots.
+func AllPolicies(s *cluster.State) []PolicyView {
 	list := []PolicyView{}
-	for _, act := range slices.Sorted(maps.Keys(s.Policies)) {
-		list = append(list, PolicyView{s.Policies[act], s.CouldApprove(s.Policies[act])})
+	for _, p := range s.AllPolicies() {
+		list = append(list, PolicyView{p, s.CouldApprove(p)})
 	}
 	return list
 }

@@ -21,8 +21,8 @@ func (v View) Progress() (all Progress) {
 	type count struct{ needs, missing int }
 	byRole := map[string]count{}
 	for _, r := range v.Requires {
-		c := byRole[r.Role]
-		byRole[r.Role] = count{max(c.needs, r.Needs), max(c.missing, r.Needs-r.Has)}
+		c := byRole[r.Role+r.Slot] // each slot has its own officers
+		byRole[r.Role+r.Slot] = count{max(c.needs, r.Needs), max(c.missing, r.Needs-r.Has)}
 	}
 	for _, c := range byRole {
 		all.Has, all.Needs = all.Has+c.needs-c.missing, all.Needs+c.needs

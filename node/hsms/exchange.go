@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -62,7 +63,10 @@ func New(h *acts.Host, others Others, own func(ctx context.Context, now bool) []
 }
 
 // List returns the overview of all HSMs. With now, all nodes query their modules first.
-func (o *HSMs) List(ctx context.Context, now bool) Overview {
+func (o *HSMs) List(ctx context.Context, now bool) Overview { return o.ListFor(ctx, o.h.Self(), now) }
+
+// ListFor is List without the slots that an actor does not see.
+func (o *HSMs) ListFor(ctx context.Context, actor cluster.Actor, now bool) Overview {
 	if now {
 		o.fetch(ctx, func(string) bool { return true }, Path+"?now")
 	}
@@ -70,7 +74,8 @@ func (o *HSMs) List(ctx context.Context, now bool) Overview {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.reports[o.h.Node] = mine
-	return list(o.h.State(), o.reports, func(node string) bool { return o.others.Seen(node).Answers })
+	s := o.h.StateFor(actor)
+	return list(s, access.Shown(s.Hidden(), o.reports), func(node string) bool { return o.others.Seen(node).Answers })
 }
 
 // Of asks one node about its HSMs. If it does not answer, the report is its last one, or empty, and current is false.

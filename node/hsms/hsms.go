@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
 )
 
 // An Overview lists the HSMs of all nodes.
@@ -212,3 +213,6 @@ func count(is bool) int {
 	}
 	return 0
 }
+
+// Conceal is for access.Filter. A token that has left a slot still has its label.
+func (t Token) Conceal(h access.Hidden) (Token, bool) { return t, !h.Slot(cmp.Or(t.Slot, t.Label)) }

@@ -64,12 +64,12 @@ func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(
 		}
 	}
 	detail := p.Things(len(prints)) + " for " + receiverNames(receivers)
-	if y.h.State().CoveredAct(buildAct) { // an approval is of exactly these keys for exactly these receivers
+	if y.h.State().Covers(slot, buildAct) { // an approval is of exactly these keys for exactly these receivers
 		detail += ", digest " + digestOfPlan(receivers, prints)
 	}
 	build := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + slot, Detail: detail,
 		Kinds: y.h.State().KindsOf(slot, prints)}.Begin("")
-	if y.h.State().CoveredAct(buildAct) || y.h.State().CoveredAct("keys.restore") {
+	if y.h.State().Covers(slot, buildAct) || y.h.State().Covers(slot, "keys.restore") {
 		build.Keys = cluster.ListOf(acts.KeysOf(y.h.State().Keys[slot][y.h.Name()], prints)...)
 		build.Nodes = cluster.ListOf(nodesOf(receivers)...)
 	}

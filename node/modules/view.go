@@ -1,12 +1,14 @@
 package modules
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -33,6 +35,16 @@ type TokenView struct {
 	Problem string `json:"problem,omitempty"`
 
 	Same cluster.List[string] `json:"same_token,omitzero"` // other nodes that see it, too
+}
+
+// Conceal is for access.Filter. It removes the tokens of hidden slots, and those that have left one and still have its label.
+func (v View) Conceal(h access.Hidden) (View, bool) {
+	v.Tokens = slices.DeleteFunc(slices.Clone(v.Tokens), func(t TokenView) bool { return h.Slot(cmp.Or(t.Slot, t.Label)) })
+	v.Info.Tokens = slices.DeleteFunc(slices.Clone(v.Info.Tokens), func(raw hsm.TokenInfo) bool {
+		return !slices.ContainsFunc(v.Tokens, func(t TokenView) bool { return t.Serial == raw.Serial && t.Label == raw.Label })
+	})
+	v.Problem = h.Redact(v.Problem)
+	return v, true
 }
 
 // Uses of a token.

@@ -105,6 +105,9 @@ func (r *Recovery) Remains(actor cluster.Actor) (Remains, error) {
 		seen[name] = r.around.Seen(name)
 	}
 	v := remains(r.h.State(), r.h.Cluster.Status(), r.h.Name(), reach, seen)
+	if view := r.h.StateFor(actor); view.Hidden().Any() { // without the numbers of keys in hidden slots
+		v.Nodes = remains(view, r.h.Cluster.Status(), r.h.Name(), reach, seen).Nodes
+	}
 	v.Owner = r.around.HoldsOwner()
 	votes := r.votes(v.Sentence)
 	v.Agreed = []string{}

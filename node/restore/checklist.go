@@ -10,8 +10,11 @@ import (
 )
 
 // Checklist returns what is left to do after the last restore of the cluster.
-func (rs *Restores) Checklist() (checklist.List, error) {
-	s := rs.h.State()
+func (rs *Restores) Checklist() (checklist.List, error) { return rs.ChecklistFor(rs.h.Self()) }
+
+// ChecklistFor is Checklist without the slots that an actor does not see.
+func (rs *Restores) ChecklistFor(actor cluster.Actor) (checklist.List, error) {
+	s := rs.h.StateFor(actor)
 	if !checklist.Exists(s) {
 		const message = "there is no checklist: it begins when a cluster is restored from a backup"
 		return checklist.List{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})

@@ -196,7 +196,7 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 	if n.Serial == "" && len(guards) == 0 && !v.Guarded() {
 		return nil
 	}
-	if !same && (state.CoveredAct("slot.set-mode") || n.Serial != "" && n.Mode == cluster.Generated && state.CoveredAct("slot.change-code")) {
+	if !same && (state.Covers(n.Label, "slot.set-mode") || n.Serial != "" && n.Mode == cluster.Generated && state.Covers(n.Label, "slot.change-code")) {
 		return acts.Refuse("a policy requires approval for who has the code of a slot: create slot %q in manual mode, then request %s mode", n.Label, n.Mode)
 	}
 	var u acts.Unconfirmed

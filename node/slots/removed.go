@@ -25,6 +25,20 @@ type Removed struct {
 	Sync      cluster.SyncPolicy `json:"sync"`
 	Tokens    []RemovedToken     `json:"tokens"`
 	Copies    []string           `json:"copies,omitempty"` // of its keys, which stay when it is forgotten; only in the list for one label
+
+	Isolated bool     `json:"isolated,omitempty"`
+	Policies []string `json:"policies,omitempty"` // the actions on which it has its own policies
+}
+
+// OwnRules names the isolation and the own policies of the slot.
+func (r Removed) OwnRules() (rules []string) {
+	if r.Isolated {
+		rules = append(rules, "isolated")
+	}
+	for _, act := range r.Policies {
+		rules = append(rules, "own policy on "+act)
+	}
+	return rules
 }
 
 // A RemovedToken is a token that has left its slot.
@@ -66,6 +80,7 @@ func (s *Slots) Removed(label string) []Removed {
 			continue
 		}
 		r := Removed{Slot: slot.Label, Current: state.Slots[slot.Label].ID() == slot.ID(), Partition: slot.Partition, Sync: slot.Sync, Tokens: []RemovedToken{}}
+		r.Isolated, r.Policies = slot.Isolated, slices.Sorted(maps.Keys(slot.Policies))
 		for _, k := range slot.Former.Keys {
 			if !k.Deleted {
 				r.Keys++

@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/store"
@@ -511,3 +512,6 @@ type Keys interface {
 	Look(ctx context.Context, slot string) error // lists the keys now
 	DropImports(ctx context.Context, slot string)
 }
+
+// Conceal is for access.Filter.
+func (v View) Conceal(h access.Hidden) (View, bool) { return v, !h.Slot(v.Label) }

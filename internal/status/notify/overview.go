@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
 )
 
 // An Overview is the state of notifications, for the console and the API.
@@ -177,4 +178,10 @@ func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by clus
 	}
 	tests.Wait()
 	return results
+}
+
+// Conceal is for access.Filter.
+func (v NoticeView) Conceal(h access.Hidden) (NoticeView, bool) {
+	hidden, recorded := h.Objects["notice/"+v.ID]
+	return v, !hidden && !h.NamesSlot(v.Text) && (recorded || !h.Mentions(v.Text))
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/status/notify"
@@ -87,6 +88,7 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},
 		Catalogs: map[string]issuing.Catalog{}, Reloaded: m.Node().LastReload(), OwnerEnds: m.Identity.Owner().NotAfter,
 	}
+	s, v.Slots = s.of(v.State), access.Shown(v.State.Hidden(), v.Slots)
 	v.backedUp = s.backups.of(v.State)
 	if s.Console != nil {
 		v.Console = s.Console.Status()
@@ -119,6 +121,7 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 	if c, err := m.Identity.Certificate(); err == nil {
 		v.CertificateEnds = c.Leaf.NotAfter
 	}
+	v.conceal()
 	return v
 }
 

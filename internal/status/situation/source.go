@@ -33,10 +33,15 @@ type Source struct {
 	certificates certificatesCache
 	identities   identitiesCache
 	findings     findingsCache
+
+	viewsMu sync.Mutex
+	views   map[string]*Source // see of
+	isView  bool
 }
 
 // Coverage compares all keys. The number changes whenever the visible result does.
 func (s *Source) Coverage(m *node.Member) ([]coverage.KeyCoverage, coverage.Summary, uint64) {
+	s = s.of(m.State())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.coverage.Of(m.State(), m.Peers.Seen, time.Now())
@@ -44,6 +49,7 @@ func (s *Source) Coverage(m *node.Member) ([]coverage.KeyCoverage, coverage.Summ
 
 // Look gathers the situation. It queries no HSM and no other node.
 func (s *Source) Look(m *node.Member) *Situation {
+	s = s.of(m.State())
 	return s.Complete(func() *Situation { return s.LookHere(m) })
 }
 
@@ -95,7 +101,7 @@ func (c *backupsCache) of(s *cluster.State) func() catalog.Coverage {
 
 // Restorers returns who has to take part in a restore of a state, or nil if it has no recovery code.
 func (s *Source) Restorers(state *cluster.State) *cluster.Restorers {
-	c := &s.backups
+	c := &s.of(state).backups
 	c.of(state)()
 	c.mu.Lock()
 	find := c.keys.Restorers()
@@ -108,7 +114,7 @@ func (s *Source) Restorers(state *cluster.State) *cluster.Restorers {
 
 // Backups returns the state of the backups, with the whole restore plan.
 func (s *Source) Backups(state *cluster.State) backups.View {
-	v := backups.OverviewWith(state, s.backups.of(state)(), time.Now())
+	v := backups.OverviewWith(state, s.of(state).backups.of(state)(), time.Now())
 	v.Coverage.People = s.Restorers(state)
 	return v
 }

@@ -1,0 +1,45 @@
+package situation
+
+import (
+	"maps"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// maxViews bounds the caches for people from whom slots are hidden. It allows one for each slot at the size that Keyferry is designed for.
+const maxViews = 32
+
+// of returns the Source whose caches are for a state. Each view has its own, since the caches compare a state with the one before.
+func (s *Source) of(state *cluster.State) *Source {
+	key := state.Hidden().Key()
+	if key == "" || s.isView {
+		return s
+	}
+	s.viewsMu.Lock()
+	defer s.viewsMu.Unlock()
+	if s.views[key] == nil {
+		if s.views == nil || len(s.views) >= maxViews {
+			s.views = map[string]*Source{}
+		}
+		s.views[key] = &Source{Console: s.Console, isView: true}
+	}
+	return s.views[key]
+}
+
+// conceal removes what the situation's State hides from the data that is not from that State.
+func (v *Situation) conceal() {
+	h := v.State.Hidden()
+	if !h.Any() {
+		return
+	}
+	v.Limits, v.Needs, v.Modules, v.Seen = access.Shown(h, v.Limits), access.Shown(h, v.Needs), access.Shown(h, v.Modules), access.Shown(h, v.Seen)
+	for name, seen := range v.Seen {
+		seen.Health.Unlisted = maps.Clone(seen.Health.Unlisted)
+		maps.DeleteFunc(seen.Health.Unlisted, func(label string, _ int) bool { return h.Slot(label) })
+		v.Seen[name] = seen
+	}
+	for name, why := range v.AppWaits {
+		v.AppWaits[name] = h.Redact(why)
+	}
+}

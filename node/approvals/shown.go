@@ -1,0 +1,33 @@
+package approvals
+
+import (
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// stateFor returns the State from which a request is described to the actor whose view s is, and false if they may not see it.
+// An approver sees the whole request, also if it names a hidden slot: nobody can approve what they cannot read.
+func stateFor(s *cluster.State, a cluster.Approval, actor cluster.Actor, now time.Time) (*cluster.State, bool) {
+	if _, shown := s.Approvals[a.ID]; shown {
+		return s, true
+	}
+	voted := slices.ContainsFunc(a.Votes, func(v cluster.Vote) bool { return v.Account == actor.Name })
+	return s.Whole(), a.Slot == "" && voted && actor.Token == "" || a.StateAt(now) == cluster.ApprovalWaiting && s.Whole().MayDecide(a, actor) == nil
+}
+
+// requirements returns what a request has to satisfy, without the labels of the slots that the view s hides.
+func requirements(s *cluster.State, a cluster.Approval) []cluster.Requirement {
+	list := s.Whole().Requirements(a)
+	for i, r := range list {
+		if s.Hidden().Slot(r.Slot) {
+			list[i].Slot = access.Concealed
+		}
+	}
+	return list
+}
+
+// Conceal is for access.Filter. A View is made for one caller, and has only what they may see.
+func (v View) Conceal(access.Hidden) (View, bool) { return v, true }
