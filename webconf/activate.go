@@ -187,7 +187,7 @@ func showActivate(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	for _, j := range jobs {
+	for _, j := range shown(c, jobs) {
 		if j.Kind == "activate" && j.State == acts.JobRunning {
 			v.Running = j.ID
 		}

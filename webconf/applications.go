@@ -116,7 +116,7 @@ func formOf(a cluster.App) *form {
 }
 
 func applicationPage(c *call) error {
-	a, err := c.m.Apps.Get(c.Param("name"))
+	a, err := c.application()
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func showApplication(c *call, a cluster.App, f *form) error {
 }
 
 func editApplicationPage(c *call) error {
-	a, err := c.m.Apps.Get(c.Param("name"))
+	a, err := c.application()
 	if err != nil {
 		return err
 	}
@@ -196,7 +196,7 @@ func newApplication(c *call) error {
 }
 
 func changeApplication(c *call) error {
-	old, err := c.m.Apps.Get(c.Param("name"))
+	old, err := c.application()
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func putApplication(c *call, a cluster.App, old *cluster.App, f *form, replaces 
 			return c.done(paths.Application(a.Name), fmt.Sprintf("Application %s has been saved.", a.Name))
 		}
 		if f.outdated(err) && old != nil {
-			now, err := c.m.Apps.Get(c.Param("name"))
+			now, err := c.application()
 			if err != nil {
 				return err
 			}
@@ -254,7 +254,7 @@ func removeApplicationDialog(a cluster.App) dialog {
 }
 
 func removeApplicationPage(c *call) error {
-	a, err := c.m.Apps.Get(c.Param("name"))
+	a, err := c.application()
 	if err != nil {
 		return err
 	}
@@ -263,7 +263,7 @@ func removeApplicationPage(c *call) error {
 
 // removeApplication wants the name typed, so that nobody removes the wrong one.
 func removeApplication(c *call) error {
-	a, err := c.m.Apps.Get(c.Param("name"))
+	a, err := c.application()
 	if err != nil {
 		return err
 	}
@@ -278,7 +278,7 @@ func removeApplication(c *call) error {
 }
 
 func restartApplication(c *call) error {
-	a, err := c.m.Apps.Get(c.Param("name"))
+	a, err := c.application()
 	if err != nil {
 		return err
 	}
@@ -324,4 +324,10 @@ func runMark(r situation.AppState) words.Mark {
 		return words.Mark{Tone: words.Mute, Icon: "free", Word: "Never restarted"}
 	}
 	return words.RestartMark(r.OK)
+}
+
+// application returns the application that the path names, as the user sees it.
+func (c *call) application() (cluster.App, error) {
+	a, err := c.m.Apps.Get(c.Param("name"))
+	return shown(c, a), err
 }

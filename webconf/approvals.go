@@ -44,7 +44,7 @@ func showApprovals(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	v := newApprovalsView(r, c.m.Approvals.List(c.actor), overview.Waits(c.look(), c.actor), c.m.Approvals.Policies())
+	v := newApprovalsView(r, c.m.Approvals.List(c.actor), overview.Waits(c.look(), c.actor), approvals.AllPolicies(c.m.State()))
 	v.Keys = allWaitingKeys(c.look().Waiting, c.may)
 	return c.show(page{Name: "approvals", Title: "Approvals", Nav: paths.Approvals, Live: true, Form: f, Data: v})
 }

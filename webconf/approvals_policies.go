@@ -8,31 +8,43 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/approvals"
 )
 
 func policiesPage(c *call) error { return showPolicies(c, nil) }
 
 func showPolicies(c *call, f *form) error {
-	return c.show(page{Name: "policies", Title: "Policies", Nav: "/policies", Live: true, Form: f, Data: c.m.Approvals.Policies()})
+	return c.show(page{Name: "policies", Title: "Policies", Nav: "/policies", Live: true, Form: f, Data: approvals.AllPolicies(c.m.State())})
 }
 
-// policyValues fills the form with the policy on an act, or with the defaults.
-func policyValues(s *cluster.State, act string) *form {
-	p := s.Policies[act]
-	f := newForm("policy", map[string]string{"act": act, "needs": strconv.Itoa(max(p.Needs, 1)), "role": cmp.Or(p.Role, cluster.SecurityOfficer)})
+// policyValues fills the form with the policy on an act, or with the defaults. Without a slot, the policy is the cluster's.
+func policyValues(s *cluster.State, slot, act string) *form {
+	p, _ := s.Policy(slot, act)
+	f := newForm("policy", map[string]string{"slot": slot, "act": act,
+		"needs": strconv.Itoa(max(p.Needs, 1)), "role": cmp.Or(p.Role, cluster.SecurityOfficer)})
 	if p.Signed {
 		f.Values.Set("signed", "yes")
 	}
 	return f
 }
 
-func policyPage(c *call) error { return showPolicy(c, policyValues(c.m.State(), c.QueryParam("act"))) }
+func policyPage(c *call) error {
+	return showPolicy(c, policyValues(c.m.State(), c.QueryParam("slot"), c.QueryParam("act")))
+}
 
 // showPolicy shows the form that changes the policy on the act in f, or else the one that adds a policy.
 func showPolicy(c *call, f *form) error {
 	act := input{Name: "act", Label: "Action", Type: "select"}
-	for _, a := range cluster.PolicyActs() {
-		if !c.m.State().CoveredAct(a.Act) {
+	s, slot, acts := c.m.State(), f.Value("slot"), cluster.PolicyActs()
+	if slot != "" {
+		if _, there := s.Slots[slot]; !there {
+			return httperr.NotFound("there is no slot %q in this cluster", slot)
+		}
+		acts = cluster.SlotPolicyActs()
+	}
+	for _, a := range acts {
+		if _, set := s.Policy(slot, a.Act); !set {
 			act.Choices = append(act.Choices, choice{Value: a.Act, Words: words.PolicyWord(a.Act)})
 		}
 	}
@@ -46,22 +58,41 @@ func showPolicy(c *call, f *form) error {
 			"Keep at least one more approver than it requires, because requesters cannot approve their own requests.",
 		Fields: []input{act, {Name: "needs", Label: "Number of approvers", Hint: "In addition to the requester.", Type: "number", Min: 1, Max: 10}, role,
 			{Name: "signed", Label: "Require approvals signed with passkeys, so that a compromised node cannot forge them", Type: "checkbox"}}}
-	if p, set := c.m.State().Policies[f.text("act")]; set {
-		d.Title, d.Fields = "Edit policy: "+words.PolicyWord(p.Act), d.Fields[1:]
-		d.Hidden = []given{{"act", p.Act}, {"version-" + p.Act, cmp.Or(f.Value("version-"+p.Act), versionText(p.Version))}}
+	if slot != "" {
+		d.Title, d.Guide, d.Hidden, d.Fields = "Add policy for slot "+slot, "isolated-slots#give-a-slot-its-own-policies", []given{{"slot", slot}},
+			slices.Delete(d.Fields, 2, 3)
+		d.Text = []string{"It adds to the policies of the cluster. The slot’s own officers approve: the crypto officers whose role names the slot. " +
+			"Changing or removing the policy, or giving somebody that role, then needs their approval too."}
+	}
+	if p, set := s.Policy(slot, f.text("act")); set {
+		d.Title, d.Fields = "Edit policy: "+policyTitle(p.Slot, p.Act), d.Fields[1:]
+		d.Hidden = append(d.Hidden, given{"act", p.Act}, given{"version-" + p.Act, cmp.Or(f.Value("version-"+p.Act), versionText(p.Version))})
 	}
 	return c.show(d.page(f))
 }
 
+// policyTitle names the action of a policy, and its slot if it has one.
+func policyTitle(slot, act string) string {
+	if slot == "" {
+		return words.PolicyWord(act)
+	}
+	return words.PolicyWord(act) + " (slot " + slot + ")"
+}
+
 func removePolicyPage(c *call) error {
-	p, set := c.m.State().Policies[c.QueryParam("act")]
+	p, set := c.m.State().Policy(c.QueryParam("slot"), c.QueryParam("act"))
 	if !set {
 		return c.redirect("/policies")
 	}
-	return c.show(dialog{Title: "Remove policy: " + words.PolicyWord(p.Act), Nav: "/policies", Action: "/policies/remove", Button: "Remove policy", Danger: true,
-		Text: []string{fmt.Sprintf("The action then needs no approval, unless another policy covers it. Removing the policy needs %s by the role %s.",
-			words.Plural(p.Needs, "approval"), words.RoleWord(p.Role))},
-		Hidden: []given{{"act", p.Act}, {"version", versionText(p.Version)}}}.page(newForm("remove", nil)))
+	who := "the role " + words.RoleWord(p.Role)
+	if p.Slot != "" {
+		who = "the slot’s own officers"
+	}
+	return c.show(dialog{Title: "Remove policy: " + policyTitle(p.Slot, p.Act), Nav: "/policies", Action: "/policies/remove",
+		Button: "Remove policy", Danger: true,
+		Text: []string{fmt.Sprintf("The action then needs no approval, unless another policy covers it. Removing the policy needs %s by %s.",
+			words.Plural(p.Needs, "approval"), who)},
+		Hidden: []given{{"slot", p.Slot}, {"act", p.Act}, {"version", versionText(p.Version)}}}.page(newForm("remove", nil)))
 }
 
 func setPolicy(c *call) error {
@@ -80,13 +111,16 @@ func setPolicy(c *call) error {
 		saw = new(uint64) // the page showed no policy on it
 	}
 	policy := &cluster.SetPolicy{Act: act, Needs: needs, Role: f.text("role"), Replaces: saw, Signed: f.Value("signed") == "yes"}
+	if policy.Slot = f.Value("slot"); policy.Slot != "" {
+		policy.Role = cluster.CryptoOfficer
+	}
 	if err := c.m.Approvals.PutPolicy(c.Request().Context(), c.actor, policy); f.outdated(err) {
-		f.Values = policyValues(c.m.State(), act).Values
+		f.Values = policyValues(c.m.State(), policy.Slot, act).Values
 		return showPolicy(c, f)
 	} else if err != nil {
 		return c.again(f, "needs", err, showPolicy)
 	}
-	return c.done("/policies", fmt.Sprintf("This action now needs approval: %s.", PolicyWord(act)))
+	return c.done("/policies", fmt.Sprintf("This action now needs approval: %s.", policyTitle(policy.Slot, act)))
 }
 
 func removePolicy(c *call) error {
@@ -96,8 +130,12 @@ func removePolicy(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.m.Approvals.RemovePolicy(c.Request().Context(), c.actor, act, saw); err != nil {
+	slot := f.Value("slot")
+	if _, err := c.m.Cluster.Apply(c.Request().Context(), &cluster.RemovePolicy{Slot: slot, Act: act, Replaces: saw}, c.actor); err != nil {
 		return c.again(f, "", err, showPolicies)
+	}
+	if slot != "" {
+		return c.done("/policies", fmt.Sprintf("The policy has been removed: %s.", policyTitle(slot, act)))
 	}
 	return c.done("/policies", fmt.Sprintf("This action no longer needs approval: %s.", PolicyWord(act)))
 }

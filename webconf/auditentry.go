@@ -15,7 +15,7 @@ import (
 type covering func(seq uint64) (c cluster.Checkpoint, ok bool, err error)
 
 func (c *call) covering() covering {
-	s := c.look().State
+	s := c.look().State.Whole() // a signature may be under a hidden entry
 	return func(seq uint64) (cluster.Checkpoint, bool, error) { return c.m.Trail.Covering(s, seq) }
 }
 
@@ -69,7 +69,7 @@ func newAuditEntryView(s *situation.Situation, seq uint64, cover covering) (audi
 		return auditEntryView{}, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("the audit log has no entry %d, or no longer has it", seq)}
 	}
 	v := auditEntryView{auditRow: auditRow{Entry: e, Seal: newSeal(s.Audit, seq, cover)}, Before: s.State.AuditBase}
-	if before, ok := s.State.EntryAt(seq - 1); ok {
+	if before, ok := s.State.Whole().EntryAt(seq - 1); ok {
 		v.Before = before.Hash
 	}
 	if e.ActID != "" {

@@ -133,7 +133,7 @@ func drillResultPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	v := newDrillResultView(d, jws, c.Param("id"))
+	v := newDrillResultView(shown(c, d), jws, c.Param("id"))
 	for _, known := range c.m.State().Backup.Drills {
 		if known.ID == c.Param("id") {
 			v.Sum = known

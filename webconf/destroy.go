@@ -86,7 +86,7 @@ func destroyedPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.show(newDestroyedPage(r, c.m.Keys.Destroyed()))
+	return c.show(newDestroyedPage(r, shown(c, c.m.Keys.Destroyed())))
 }
 
 func newDestroyedPage(r listing.Request, all []cluster.Destruction) page {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -24,6 +25,7 @@ func jobsPage(c *call) error {
 	if err != nil {
 		return err
 	}
+	list = shown(c, list)
 	p := page{Name: "jobs", Title: "Jobs on " + c.m.Name(), Nav: "/jobs", Live: true, Data: listing.New(r, list, mostJobs, jobColumns...)}
 	if slices.ContainsFunc(list, func(j acts.Job) bool { return j.State == acts.JobRunning }) {
 		p.Refresh = 3
@@ -43,7 +45,11 @@ var jobColumns = []listing.Column[acts.Job]{
 func (c *call) job(id string, wait time.Duration) (acts.Job, error) {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), wait)
 	defer cancel()
-	return c.m.Jobs.Await(ctx, id)
+	j, err := c.m.Jobs.Await(ctx, id)
+	if err != nil {
+		return j, err
+	}
+	return httpserve.Filter(c, j)
 }
 
 func jobPage(c *call) error {

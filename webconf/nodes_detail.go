@@ -59,7 +59,7 @@ func nodePage(c *call) error {
 		return err
 	}
 	report, current := c.m.HSMs.Of(c.Request().Context(), n.Name)
-	v := newNodeView(c.look(), n.Name, report, current)
+	v := newNodeView(c.look(), n.Name, shown(c, report), current)
 	if v.Here {
 		v.Fingerprint, _ = c.m.Fingerprint() // without one there is no console
 	}

@@ -30,7 +30,7 @@ func notificationsPageOf(o notify.Overview, tests []notify.TestResult) page {
 }
 
 func notificationsPage(c *call) error {
-	return c.show(notificationsPageOf(c.srv.node.Reporter().Overview(c.Request().Context()), nil))
+	return c.show(notificationsPageOf(shown(c, c.srv.node.Reporter().Overview(c.Request().Context())), nil))
 }
 
 func testNotifications(c *call) error {

@@ -37,7 +37,7 @@ func packagesPage(c *call) error {
 		return err
 	}
 	f := c.packageFilter()
-	rows, err := c.m.Sync.Packages(f)
+	rows, err := c.packages(f)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (f frame) PackageFile(p coverage.PackageView) string {
 
 // packagesCSV is the list for spreadsheets.
 func packagesCSV(c *call) error {
-	rows, err := c.m.Sync.Packages(c.packageFilter())
+	rows, err := c.packages(c.packageFilter())
 	if err != nil {
 		return err
 	}
@@ -103,4 +103,10 @@ func writePackages(w *csv.Writer, rows []coverage.PackageView) error {
 	}
 	w.Flush()
 	return w.Error()
+}
+
+// packages returns the packages that the user sees.
+func (c *call) packages(f coverage.PackageFilter) ([]coverage.PackageView, error) {
+	list, err := c.m.Sync.Packages(f)
+	return shown(c, list), err
 }

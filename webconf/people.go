@@ -71,7 +71,7 @@ func peoplePage(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.show(peoplePageOf(r, c.m.Accounts.People(), c.actor.Name))
+	return c.show(peoplePageOf(r, shown(c, c.m.Accounts.People()), c.actor.Name))
 }
 
 func peoplePageOf(r listing.Request, people []people.Person, me string) page {
@@ -146,7 +146,8 @@ func rolesOf(f *form) []cluster.RoleGrant {
 
 func (c *call) person() (people.Person, error) {
 	name := c.Param("name")
-	return c.m.Accounts.Person(name)
+	p, err := c.m.Accounts.Person(name)
+	return shown(c, p), err
 }
 
 func personPage(c *call) error {

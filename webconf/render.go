@@ -75,6 +75,9 @@ func (c *call) show(p page) error {
 
 // render answers with a page, whole or not at all.
 func (c *call) render(status int, p page) error {
+	if err := c.conceal(&p); err != nil {
+		return err
+	}
 	if c.answer != nil {
 		return c.collect(status, p)
 	}

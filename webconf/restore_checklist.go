@@ -93,7 +93,7 @@ func taskLink(t checklist.Task) (path, action string) {
 func checklistPage(c *call) error { return showChecklist(c, nil) }
 
 func showChecklist(c *call, f *form) error {
-	l, err := c.m.Restores.Checklist()
+	l, err := c.m.Restores.ChecklistFor(c.actor)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func checklistPageOf(v checklistView, f *form) page {
 func dismissItem(c *call) error {
 	f := c.readForm("dismiss")
 	d := checklist.Dismissal{Item: f.text("item"), Reason: f.text("reason")}
-	l, err := c.m.Restores.Checklist()
+	l, err := c.m.Restores.ChecklistFor(c.actor)
 	if err != nil {
 		return err
 	}

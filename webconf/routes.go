@@ -154,6 +154,8 @@ func slotRoutes() []route {
 		{post, "/slots/:label/level", cluster.MayManageCodes, setLevel, small},
 		{get, "/slots/:label/uses", cluster.MayManageCodes, slotActionPage("uses"), none},
 		{post, "/slots/:label/uses", cluster.MayManageCodes, setUses, small},
+		{get, "/slots/:label/isolation", cluster.MayManageCodes, isolationPage, none},
+		{post, "/slots/:label/isolation", cluster.MayManageCodes, setIsolation, small},
 		{get, "/slots/:label/rotate", cluster.MayTendCodes, slotActionPage("rotate"), none},
 		{post, "/slots/:label/rotate", cluster.MayTendCodes, rotateCode, small},
 		{post, "/slots/:label/try", cluster.MayTendCodes, tryCode, small},

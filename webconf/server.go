@@ -185,6 +185,7 @@ func (s *Server) identified(who func(*call) error) echo.MiddlewareFunc {
 			if err := who(c); err != nil {
 				return err
 			}
+			c.m = httpserve.View(ec, c.m, c.actor)
 			defer func() { httpserve.LogActor(ec, c.actor) }()
 			return next(ec)
 		}
@@ -198,6 +199,9 @@ func (s *Server) guard(r route) echo.HandlerFunc {
 		req := c.Request()
 		httpserve.LimitBody(c, r.body)
 		if err := httpserve.UnescapeParams(c); err != nil {
+			return err
+		}
+		if err := httpserve.CheckVisible(c, c.m); err != nil {
 			return err
 		}
 		c.needs = r.permission
@@ -214,6 +218,9 @@ func (s *Server) guard(r route) echo.HandlerFunc {
 			}
 			if req.ParseForm() != nil {
 				return echo.NewHTTPError(http.StatusBadRequest, "the form data is malformed")
+			}
+			if err := c.checkForm(); err != nil {
+				return err
 			}
 		}
 		return r.run(c)

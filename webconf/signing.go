@@ -128,7 +128,7 @@ func showSigningClients(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	p := clientsPageOf(r, c.m.State(), c.m.Signing.Clients(), c.m.Signing, time.Now())
+	p := clientsPageOf(r, c.m.State(), shown(c, c.m.Signing.Clients()), c.m.Signing, time.Now())
 	p.Form = f
 	return c.show(p)
 }

@@ -73,7 +73,7 @@ func slotsPage(c *call) error {
 		return err
 	}
 	v := newSlotsView(c.look(), r)
-	v.Removed = removedSlots(c.look(), c.m.Slots.Removed(""))
+	v.Removed = removedSlots(c.look(), shown(c, c.m.Slots.Removed("")))
 	return c.show(page{Name: "slots", Title: "Slots", Nav: "/slots", Live: true, Data: v})
 }
 

@@ -73,7 +73,7 @@ func newUsesView(s *cluster.State, label string, f *form) *usesView {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r cluster.RoleGrant) bool {
-			return r.Role == cluster.CryptoOfficer && (len(r.Slots) == 0 || slices.Contains(r.Slots, label))
+			return r.Role == cluster.CryptoOfficer && r.Reaches(s.Slots[label])
 		})
 		if works || values.Has("account", name) {
 			u.Accounts = append(u.Accounts, choice{name, name, values.Has("account", name)})

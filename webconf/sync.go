@@ -55,7 +55,7 @@ func showSync(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	return c.show(syncPageOf(newSyncView(c.look(), kept, r, c.via != nil), f))
+	return c.show(syncPageOf(newSyncView(c.look(), shown(c, kept), r, c.via != nil), f))
 }
 
 func syncPageOf(v syncView, f *form) page {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -130,21 +131,49 @@ func approvalTable(v approvals.View, row func(...any)) {
 func (a *app) policiesCommand() *cobra.Command {
 	acts := "A policy says how many other people must approve a kind of action. These actions can have one:\n\n"
 	for _, p := range cluster.PolicyActs() {
-		acts += fmt.Sprintf("  %-18s %s\n", p.Act, words.PolicyWord(p.Act))
+		mark := " "
+		if slices.Contains(cluster.SlotPolicyActs(), p) {
+			mark = "*"
+		}
+		acts += fmt.Sprintf("%s %-18s %s\n", mark, p.Act, words.PolicyWord(p.Act))
 	}
-	c := a.dataFlag(&cobra.Command{
+	c := a.policyList(&cobra.Command{
 		Use:   "policies",
 		Short: "List policies, which say what needs approval; set and remove them",
-		Long:  acts + "\nChanging or removing a policy needs the approvals that it requires itself.",
-		Args:  cobra.NoArgs,
-		RunE:  call(a, api.ListPolicies, nil, policiesTable),
+		Long: acts + "\nChanging or removing a policy needs the approvals that it requires itself.\n\n" +
+			"With --slot, a slot has its own policies on the actions with *. They add to those of the cluster, and\n" +
+			"are approved by the crypto officers whose role names the slot.",
 	})
-	c.AddCommand(
-		a.dataFlag(&cobra.Command{Use: "list", Short: "List policies", Args: cobra.NoArgs, RunE: call(a, api.ListPolicies, nil, policiesTable)}),
-		a.policySet(),
-		&cobra.Command{Use: "remove ACT", Short: "Remove a policy, so that the action needs no approval", Args: cobra.ExactArgs(1),
-			RunE: call(a, api.RemovePolicy, fromArgs(func(args []string) api.PolicyRef { return api.PolicyRef{Act: args[0]} }), nil)})
+	c.AddCommand(a.policyList(&cobra.Command{Use: "list", Short: "List policies"}), a.policySet(), a.policyRemove())
 	return c
+}
+
+// orOfSlot makes a command run ofSlot instead if it has the flag --slot, also with an empty value: that must not change the cluster's policy.
+func orOfSlot(c *cobra.Command, slot *string, ofSlot runFunc) *cobra.Command {
+	ofCluster := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if c.Flags().Changed("slot") {
+			return ofSlot(c, args)
+		}
+		return ofCluster(c, args)
+	}
+	c.Flags().StringVar(slot, "slot", "", "`label` of a slot, for its own policies instead of the cluster's")
+	return c
+}
+
+func (a *app) policyList(c *cobra.Command) *cobra.Command {
+	var slot api.SlotRef
+	c.Args, c.RunE = cobra.NoArgs, call(a, api.ListPolicies, nil, policiesTable)
+	return a.dataFlag(orOfSlot(c, &slot.Slot, call(a, api.ListSlotPolicies, fromArgs(func([]string) api.SlotRef { return slot }), policiesTable)))
+}
+
+func (a *app) policyRemove() *cobra.Command {
+	var slot api.SlotRef
+	c := &cobra.Command{Use: "remove ACT", Short: "Remove a policy, so that the action needs no approval", Args: cobra.ExactArgs(1),
+		RunE: call(a, api.RemovePolicy, fromArgs(func(args []string) api.PolicyRef { return api.PolicyRef{Act: args[0]} }), nil)}
+	return orOfSlot(c, &slot.Slot, call(a, api.RemoveSlotPolicy, fromArgs(func(args []string) api.SlotPolicyRef {
+		return api.SlotPolicyRef{SlotRef: slot, Act: args[0]}
+	}), nil))
 }
 
 func policiesTable(list []approvals.PolicyView, row func(...any)) {
@@ -178,5 +207,11 @@ func (a *app) policySet() *cobra.Command {
 	c.Flags().StringVar(&role, "role", cluster.SecurityOfficer, "`role` that they must have")
 	c.Flags().BoolVar(&signed, "signed", false, "approvals must be signed with passkeys, which every node checks")
 	c.MarkFlagRequired("needs")
+	var slot api.SlotRef
+	orOfSlot(c, &slot.Slot, call(a, api.SetSlotPolicy, func(c *cobra.Command, args []string) (api.SetSlotPolicyRequest, error) {
+		ref := api.SlotPolicyRef{SlotRef: slot, Act: args[0]}
+		return api.SetSlotPolicyRequest{SlotPolicyRef: ref, Needs: needs, Signed: ifChanged(c, "signed", signed)}, nil
+	}, nil))
+	c.MarkFlagsMutuallyExclusive("slot", "role")
 	return c
 }

@@ -136,7 +136,7 @@ func removedRows(title string, list []slots.Removed, row func(...any)) {
 	row(title, "NODE", "TOKEN", "KEYS", "SINCE", "GUARDS")
 	for _, r := range list {
 		if !r.Current {
-			row(r.Slot, "-", "-", r.Keys, "-", strings.Join(slots.SlotGuards(r.Partition, r.Sync), ", "))
+			row(r.Slot, "-", "-", r.Keys, "-", strings.Join(append(slots.SlotGuards(r.Partition, r.Sync), r.OwnRules()...), ", "))
 		}
 		for _, t := range r.Tokens {
 			var keys any = t.Keys

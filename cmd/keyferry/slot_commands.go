@@ -38,7 +38,9 @@ func (a *app) slotsCommand() *cobra.Command {
 			}
 		}),
 	})
-	c.AddCommand(a.slotCreate(), a.slotRemove(), a.slotForget(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotActivate(), a.slotDeactivate(), a.slotContribute(), a.slotCustody(), a.slotPrepare(), a.slotChangeCode(), a.slotMode(), a.slotRotate(), a.slotTry(), a.slotTest(), a.slotRotation(), a.slotPolicy())
+	c.AddCommand(a.slotCreate(), a.slotRemove(), a.slotForget(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotIsolation(),
+		a.slotActivate(), a.slotDeactivate(), a.slotContribute(), a.slotCustody(), a.slotPrepare(), a.slotChangeCode(),
+		a.slotMode(), a.slotRotate(), a.slotTry(), a.slotTest(), a.slotRotation(), a.slotPolicy())
 	c.AddCommand(a.slotAccess())
 	return c
 }

@@ -3,7 +3,9 @@ package apiserver
 import (
 	"net/http"
 
+	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -44,6 +46,9 @@ func downloadDrill(c *call, q api.DrillRef) error {
 	d, jws, err := httpserve.FindDrill(c.ctx, c.m, q.ID)
 	if err != nil {
 		return err
+	}
+	if shown := access.Shown(c.m.State().Hidden(), d.Keys); len(shown) < len(d.Keys) { // nothing can be left out of what is signed
+		return httperr.New(http.StatusForbidden, api.Denied, "the signed result lists keys of an isolated slot: ask a security officer or an auditor for it")
 	}
 	httpserve.Attach(c.http, httpserve.DrillFileName(d))
 	return c.http.Blob(http.StatusOK, api.DownloadDrill.Produces, []byte(jws))

@@ -19,7 +19,7 @@ func hsmRoutes() []route {
 }
 
 func listHSMs(c *call, q api.ListHSMsRequest) (hsms.Overview, error) {
-	return c.m.HSMs.List(c.ctx, q.Refresh), nil
+	return c.m.HSMs.ListFor(c.ctx, c.actor, q.Refresh), nil
 }
 
 func listLocalHSMs(c *call, _ api.None) ([]modules.View, error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
 )
 
 // NetworkHandler returns the API for HTTPS. It accepts no cookie, and no caller is the node's console.
@@ -38,6 +39,10 @@ func (s *Server) admitRemote(c *call, op *api.Operation) error {
 	}
 	if op.Reach != api.Network {
 		return errSocketOnly
+	}
+	c.m = httpserve.View(c.http, c.m, c.actor)
+	if err := httpserve.CheckVisible(c.http, c.m); err != nil {
+		return err
 	}
 	return c.authorizeOperation(op)
 }

@@ -88,11 +88,13 @@ func restoreCluster(c *call, q api.RestoreClusterRequest) (api.ClusterName, erro
 	return api.ClusterName{ID: restored.ID, Name: restored.Name}, nil
 }
 
-func getChecklist(c *call, _ api.None) (checklist.List, error) { return c.m.Restores.Checklist() }
+func getChecklist(c *call, _ api.None) (checklist.List, error) {
+	return c.m.Restores.ChecklistFor(c.actor)
+}
 
 func dismissChecklistItem(c *call, d checklist.Dismissal) (checklist.List, error) {
 	if err := c.m.Restores.Dismiss(c.ctx, c.actor, d); err != nil {
 		return checklist.List{}, err
 	}
-	return c.m.Restores.Checklist()
+	return c.m.Restores.ChecklistFor(c.actor)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -42,6 +43,9 @@ func handleObject[Q, A, T any](op api.Op[Q, A], find func(*call, Q) (T, error), 
 		if err := decodeBody(c, op, body, &q); err != nil {
 			return err
 		}
+		if err := httpserve.CheckSlots(c.http, namedSlots(q)...); err != nil {
+			return err
+		}
 		a, err := handler(c, object, q)
 		if err != nil {
 			if op.Consumes != api.JSON {
@@ -53,6 +57,9 @@ func handleObject[Q, A, T any](op api.Op[Q, A], find func(*call, Q) (T, error), 
 			if err := c.m.State().CheckAPIToken(c.actor, time.Now()); err != nil {
 				return unauthenticated(c, err)
 			}
+		}
+		if a, err = httpserve.Filter(c.http, a); err != nil {
+			return err
 		}
 		return respond(c, a)
 	}}
@@ -107,6 +114,7 @@ func respond(c *call, response any) error {
 // The cursor names the last item that was sent. An offset would skip an item whenever an earlier
 // one is removed between two requests.
 func paginate[T any](c *call, p api.Page, list []T, key func(T) string) ([]T, error) {
+	list = access.Shown(httpserve.Hidden(c.http), list)
 	if p.After != "" {
 		i := slices.IndexFunc(list, func(item T) bool { return cursor(key(item)) == p.After })
 		if i < 0 {

@@ -66,7 +66,7 @@ func allRoutes() []route {
 	return slices.Concat(
 		applicationRoutes(), approvalRoutes(), auditRoutes(), backupRoutes(), cardRoutes(), certificateRoutes(),
 		clusterRoutes(), codeRoutes(), coverageRoutes(), custodyRoutes(), drillRoutes(), escrowRoutes(),
-		hsmRoutes(), identityRoutes(), jobRoutes(), keyRoutes(), notificationRoutes(), openAPIRoutes(),
+		hsmRoutes(), identityRoutes(), isolationRoutes(), jobRoutes(), keyRoutes(), notificationRoutes(), openAPIRoutes(),
 		packageRoutes(), peopleRoutes(), restoreRoutes(), settingsRoutes(), setupRoutes(), signingClientRoutes(),
 		signRoutes(), slotRoutes(), statusRoutes(), tokenRoutes(), waitingRoutes(),
 	)

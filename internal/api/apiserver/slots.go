@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
@@ -66,6 +67,9 @@ func previewSlot(c *call, q api.PreviewSlotRequest) (slots.Return, error) {
 }
 
 func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {
+	if err := httpserve.CheckNewLabel(c.http, n.Label); err != nil {
+		return api.CreateSlotResponse{}, err
+	}
 	n.Label = strings.TrimSpace(n.Label)
 	if err := c.authorize(cluster.MayManageSlots, n.Label); err != nil {
 		return api.CreateSlotResponse{}, err

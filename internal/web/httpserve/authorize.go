@@ -15,7 +15,7 @@ import (
 
 // Authorize is cluster.Authorize with a refusal that names the missing role. The binding check follows when a command is applied.
 func Authorize(m *node.Member, actor cluster.Actor, p cluster.Permission, slot string) error {
-	s := m.State()
+	s := m.Cluster.State() // not a view
 	err := cluster.Authorize(s, actor, m.Name(), p, slot)
 	if err == nil || !lacksRole(err, s, actor, slot) {
 		return err

@@ -30,6 +30,9 @@ func Receipt(ctx context.Context, m *node.Member, packageID, nodeName string) (s
 	if err != nil && httperr.Classify(err).Code == api.Internal {
 		err = httperr.New(http.StatusServiceUnavailable, api.Unavailable, "the receipt of %s cannot be shown now: %w", nodeName, err)
 	}
+	if m.State().Hidden().Slot(r.Slot) {
+		return syncpkg.Receipt{}, "", errNoObject
+	}
 	return r, jws, err
 }
 

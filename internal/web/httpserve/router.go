@@ -127,7 +127,7 @@ func originOf(address string) string {
 // Report returns the response for err, and sets Retry-After. It logs an internal error with a reference that the message repeats.
 func Report(c echo.Context, log *slog.Logger, err error) httperr.Response {
 	r := httperr.Classify(err)
-	r.Message = authn.Redact(r.Message)
+	r.Message = Hidden(c).Redact(authn.Redact(r.Message))
 	SetRetryAfter(c, r.RetryAfter)
 	if r.Code != api.Internal {
 		return r

@@ -1,0 +1,324 @@
+package webconf
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/escrow"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/signing"
+)
+
+// All names in the isolated slot begin with hiddenPrefix, which tests search for.
+const (
+	hiddenPrefix = "zyx"
+	hiddenSlot   = "zyxquartz"
+	goneSlot     = "zyxbasalt" // isolated, and then removed
+)
+
+// twoTeams is a cluster with an isolated slot, whose officers are ida and ivo, and the slot "open", whose officer is otto.
+type twoTeams struct {
+	nodes   []*appliance
+	people  map[string]*browser
+	secrets []string            // names and identifiers that only the isolated slots have
+	values  map[string][]string // for the parameters of routes, of both teams
+}
+
+func newTwoTeams(t *testing.T) twoTeams {
+	nodes := newCluster(t, 2)
+	a, ctx := nodes[0], t.Context()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	apply := func(cmd cluster.Command) {
+		t.Helper()
+		_, err := a.Cluster.Apply(ctx, cmd, root)
+		must(err)
+	}
+	finish := func(job *acts.Job, err error) acts.Job {
+		t.Helper()
+		must(err)
+		done, err := a.Jobs.Wait(ctx, job)
+		must(err)
+		return done
+	}
+	create := func(slot string, n issuing.NewKey) string {
+		t.Helper()
+		key, err := a.Issuing.Create(ctx, root, slot, n)
+		must(err)
+		eventually(t, "the key is listed", func() bool { return a.State().Keys[slot]["node1"].Keys[key.Fingerprint].Label != "" })
+		return key.Fingerprint
+	}
+	a.administrator(t)
+	for _, label := range []string{"open", goneSlot} {
+		a.slot(t, label, cluster.Generated)
+	}
+	for _, n := range nodes {
+		n.slot(t, hiddenSlot, cluster.Manual)
+	}
+	officer := func(slots ...string) cluster.RoleGrant {
+		return cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: slots}
+	}
+	w := twoTeams{nodes: nodes, people: map[string]*browser{testAccount: a.loggedIn(t)}}
+	for name, role := range map[string]cluster.RoleGrant{"ida": officer(hiddenSlot), "ivo": officer(hiddenSlot), "otto": officer("open"), "carl": officer()} {
+		w.people[name] = a.colleague(t, name, role)
+	}
+	apply(&cluster.SetPartition{Slot: "open", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
+	apply(&cluster.SetPartition{Slot: hiddenSlot, Name: "zyxtitle", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
+	_, err := a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "open", Label: "master"})
+	must(err)
+	mine, key := create("open", issuing.NewKey{Label: "ours"}), create(hiddenSlot, issuing.NewKey{Label: "zyxkey", Kind: cluster.UseCA, Escrow: true})
+	doomed, left := create(hiddenSlot, issuing.NewKey{Label: "zyxdoomed"}), create(goneSlot, issuing.NewKey{Label: "zyxleft"})
+	_, err = a.Issuing.Certify(ctx, root, hiddenSlot, key, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "zyxsubject", Days: 2}})
+	must(err)
+	must(a.Keys.Destroy(ctx, root, hiddenSlot, doomed, "zyxdoomed", "zyxreason"))
+	for _, name := range []string{"zyxclient", "zyxrevoked"} {
+		_, err = a.Signing.Add(ctx, root, signing.NewClient{Name: name, Slot: hiddenSlot})
+		must(err)
+	}
+	must(a.Signing.Revoke(ctx, root, "zyxrevoked"))
+	for name, slots := range map[string][]string{"zyxapp": {hiddenSlot}, "both": {hiddenSlot, "open"}} {
+		apply(&cluster.PutApp{App: cluster.App{Name: name, Slots: slots, Restart: cluster.Restart{Kind: cluster.RestartNone}}})
+	}
+	eventually(t, "node2 can receive", func() bool { return a.State().Slots[hiddenSlot].Seats["node2"].Receiver != "" })
+	built := finish(a.Sync.Build(ctx, root, hiddenSlot, []string{"node2"}, key))
+	code, err := a.Backups.NewCode(root, false)
+	must(err)
+	must(a.Backups.ConfirmCode(ctx, root, bytes.Clone(code)))
+	_, file, err := a.Backups.Download(ctx, root)
+	must(err)
+	defer file.Close()
+	content, err := io.ReadAll(file)
+	must(err)
+	job, _, err := a.Restores.Drill(ctx, root, bytes.NewReader(content), int64(len(content)), code)
+	drill := finish(job, err)
+	must(nodes[1].Slots.Deactivate(ctx, root, hiddenSlot))
+
+	alice := w.people[testAccount]
+	alice.get("/slots/"+hiddenSlot+"/isolation").wants(t, http.StatusOK, "have a role that names it: ida and ivo", "no longer work with it: alice and carl")
+	alice.follow(alice.post("/slots/"+hiddenSlot+"/isolation", "isolated", "yes")).wants(t, http.StatusOK, "is now isolated", "End isolation")
+	alice.post("/slots/open/isolation", "isolated", "yes").wants(t, http.StatusUnprocessableEntity, "master escrow key")
+	alice.follow(alice.post("/policies", "slot", hiddenSlot, "act", "key.destroy", "needs", "1")).wants(t, http.StatusOK, "by the slot’s own officers")
+	apply(&cluster.SetIsolation{Slot: goneSlot, Isolated: true})
+	_, err = a.Slots.Remove(ctx, root, goneSlot, true)
+	must(err)
+	request := httperr.Approval(a.Keys.Destroy(ctx, cluster.Actor{Kind: cluster.ByAccount, Name: "ida"}, hiddenSlot, key, "zyxkey", "zyxwish"))
+	w.people["ivo"].get("/approvals/"+request).wants(t, http.StatusOK, "1 approval by the own officers of slot "+hiddenSlot)
+
+	pack := packageID(t, a, built.Result)
+	w.secrets = []string{hiddenSlot, goneSlot, "zyxtitle", "zyxkey", "zyxdoomed", "zyxleft", "zyxsubject", "zyxreason", "zyxwish", "zyxclient", "zyxrevoked",
+		"zyxapp", key[:16], doomed[:16], left[:16], request, built.ID, built.Result, pack}
+	w.values = map[string][]string{
+		"label": {hiddenSlot, goneSlot, "open"}, "fingerprint": {key, mine}, "other": {key}, "file": {"certificate.pem"}, "act": {"key.destroy"},
+		"name": {"zyxclient", "zyxapp", "both", "ida"}, "id": {request, built.ID, drill.ID, strings.TrimPrefix(drill.Object, "drill/")},
+		"digest": {built.Result, pack}, "package": {pack}, "node": {"node2"}, "trusting": {"node1"}, "trusted": {"node2"}, "module": {"softhsm"},
+	}
+	w.values["slot"], w.values["key"] = w.values["label"], w.values["fingerprint"]
+	last := map[string]uint64{} // one entry about each object
+	for _, e := range a.State().Audit {
+		last[e.Object] = e.Seq
+	}
+	for _, seq := range last {
+		w.values["seq"] = append(w.values["seq"], strconv.FormatUint(seq, 10))
+	}
+	return w
+}
+
+// paths returns a route's path with all combinations of values for its parameters.
+func (w twoTeams) paths(pattern string) []string {
+	list := []string{""}
+	for _, part := range strings.Split(pattern, "/")[1:] {
+		values := []string{part}
+		if name, is := strings.CutPrefix(part, ":"); is {
+			if values = w.values[name]; values == nil {
+				values = []string{"x"}
+			}
+		}
+		var longer []string
+		for _, path := range list {
+			for _, v := range values {
+				longer = append(longer, path+"/"+v)
+			}
+		}
+		list = longer
+	}
+	return list
+}
+
+const reads, writes = false, true
+
+// A probe sends requests, and collects the secrets that their answers have and they do not.
+type probe struct {
+	twoTeams
+	b     *browser
+	found map[string]string // secret -> where
+}
+
+func (p probe) ask(pattern, method, path, body string, header ...string) {
+	r := p.b.do(method, path, strings.NewReader(body), header...)
+	if r.status == http.StatusInternalServerError {
+		p.b.t.Errorf("%s %s: an internal error", method, path)
+	}
+	about := func(secret string) bool { return strings.Contains(path+body, secret) }
+	if own := !strings.Contains(pattern, ":") || strings.HasPrefix(pattern, "/slots/:") && !strings.Contains(pattern, "/:key"); own &&
+		r.status == http.StatusNotFound && strings.Contains(r.body, "isolated") && !slices.ContainsFunc(p.secrets, about) {
+		p.b.t.Errorf("%s %s is hidden, although it names nothing isolated", method, path)
+	}
+	answer := r.body + r.location() + r.header.Get("Content-Disposition")
+	for _, secret := range p.secrets {
+		if at := strings.Index(answer, secret); at >= 0 && !about(secret) {
+			p.found[secret] += "\n" + method + " " + path + ": " + strconv.Quote(answer[max(0, at-80):min(len(answer), at+80)])
+		}
+	}
+}
+
+// queries returns what is appended to a path without parameters: nothing, searches, and a filter for the isolated slot.
+func queries(pattern string) []string {
+	if strings.Contains(pattern, ":") {
+		return []string{""}
+	}
+	return []string{"", "?" + url.Values{"q": {hiddenPrefix}, "text": {hiddenPrefix}, "all": {"1"}}.Encode(), "?slot=" + hiddenSlot + "&label=" + hiddenSlot}
+}
+
+// pages calls the routes of the console that read, or those that write, also through the other node.
+func (p probe) pages(write bool) {
+	form := url.Values{"slot": {hiddenSlot}, "label": {hiddenSlot}}.Encode()
+	for _, r := range consoleRoutes() {
+		// A stream does not end and has only counts. The others end the session, or are the backup, whose manifest the guide mentions.
+		if (r.method != get) != write || slices.Contains([]string{"/coverage/events", "/logout", "/backups/file"}, r.path) {
+			continue
+		}
+		for _, path := range p.paths(r.path) {
+			for _, via := range []string{"", "/on/node2"} {
+				switch {
+				case via != "" && !r.forwards():
+				case r.method == post:
+					p.ask(r.path, post, via+path, form, "Content-Type", "application/x-www-form-urlencoded")
+				default:
+					for _, query := range queries(r.path) {
+						p.ask(r.path, r.method, via+path+query, "")
+					}
+				}
+			}
+		}
+	}
+}
+
+// operations calls the operations of the API that read, or those that write, with a token.
+func (p probe) operations(t *testing.T, token string, write bool) {
+	for _, op := range api.Operations() {
+		if (op.Method != get) != write || op.Path == "/backups/file" {
+			continue
+		}
+		var body []byte
+		if op.Consumes == api.JSON {
+			example, err := json.Marshal(op.Example)
+			if err != nil {
+				t.Fatal(err)
+			}
+			body = bytes.ReplaceAll(example, []byte("payments"), []byte(hiddenSlot))
+		}
+		for _, path := range p.paths(op.Path) {
+			for _, query := range queries(op.Path) {
+				if query == "" || op.Method == get {
+					p.ask(op.Path, op.Method, api.Prefix+path+query, string(body), "Authorization", "Bearer "+token, "Content-Type", api.JSON)
+				}
+			}
+		}
+	}
+}
+
+// TestIsolatedSlot calls every page and operation as officers of other slots, and finds no name from the isolated one in any answer.
+func TestIsolatedSlot(t *testing.T) {
+	t.Parallel()
+	w := newTwoTeams(t)
+	a := w.nodes[0]
+	token := func(name string, roles ...cluster.RoleGrant) string {
+		_, secret, err := authn.CreateToken(t.Context(), a.Cluster, cluster.Actor{Kind: cluster.ByAccount, Name: name},
+			authn.TokenRequest{Name: "t" + strconv.Itoa(len(roles)), Roles: roles}, time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return secret
+	}
+	run := func(name string, calls func(probe)) map[string]string {
+		p := probe{w, w.people[name], map[string]string{}}
+		calls(p)
+		return p.found
+	}
+
+	pages := run(testAccount, func(p probe) { p.pages(reads) })
+	operations := run(testAccount, func(p probe) { p.operations(t, token(testAccount), reads) })
+	for _, secret := range w.secrets {
+		if pages[secret] == "" || operations[secret] == "" {
+			t.Errorf("a security officer does not find %s on pages or in the API, so its absence proves nothing", secret)
+		}
+	}
+	w.people["ida"].get("/search?q="+hiddenPrefix).wants(t, http.StatusOK, "zyxkey")
+	w.people["otto"].get("/keys").wants(t, http.StatusOK, "ours")
+	w.people["otto"].get("/slots/open").wants(t, http.StatusOK, "both")
+	w.people["otto"].get("/coverage/open/"+w.values["key"][1]).wants(t, http.StatusOK, "ours")
+	w.people["otto"].get("/audit?text=ours").wants(t, http.StatusOK, "Key created")
+	w.people[testAccount].get("/slots/"+goneSlot+"/forget").wants(t, http.StatusOK, "Isolated.")
+	w.people["otto"].get("/people/ida").wants(t, http.StatusOK, "(isolated)")
+	for _, name := range []string{"otto", "carl"} {
+		for _, path := range []string{"/slots/%", "/slots/%/activate", "/keys?slot=%", "/signing-clients/%"} {
+			hidden := map[bool]string{true: "zyxclient", false: hiddenSlot}[strings.HasPrefix(path, "/signing")]
+			guessed, wrong := w.people[name].get(strings.Replace(path, "%", hidden, 1)), w.people[name].get(strings.Replace(path, "%", "nothing", 1))
+			guessed.wants(t, http.StatusNotFound, "isolated")
+			wrong.wants(t, http.StatusNotFound, "isolated")
+		}
+	}
+	all, theirs := a.web.now.Look(a.Member), a.web.now.Look(a.For(cluster.Actor{Kind: cluster.ByAccount, Name: "otto"}))
+	if theirs.Summary.Keys != 2 || len(theirs.Slots) != 1 {
+		t.Errorf("the other team counts %d keys in %d slots, want its 2 in 1", theirs.Summary.Keys, len(theirs.Slots))
+	}
+	for _, p := range theirs.Problems() {
+		if !slices.ContainsFunc(all.Problems(), func(other situation.Problem) bool { return other.Kind == p.Kind }) {
+			t.Errorf("only the other team has the problem: %s", p.Text)
+		}
+	}
+
+	limited := token(testAccount, cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"open"}})
+	for secret, where := range run(testAccount, func(p probe) { p.operations(t, limited, reads) }) {
+		t.Errorf("a token for the other slot finds %s:%.1500s", secret, where)
+	}
+	tokens := map[string]string{"otto": token("otto"), "carl": token("carl")}
+	for _, mode := range []bool{reads, writes} {
+		if mode == writes { // or the officers would remove their own slot, and with it their roles
+			w.values["label"], w.values["slot"] = []string{hiddenSlot}, []string{hiddenSlot}
+		}
+		for _, name := range []string{"otto", "carl"} {
+			for secret, where := range run(name, func(p probe) { p.pages(mode); p.operations(t, tokens[name], mode) }) {
+				t.Errorf("%s finds %s:%.1500s", name, secret, where)
+			}
+		}
+	}
+
+	if s := a.State(); len(s.Slots[hiddenSlot].Seats) != 2 || s.SigningClients["zyxclient"].Name == "" ||
+		len(s.Apps["zyxapp"].Slots) != 1 || len(s.Apps["both"].Slots) != 2 {
+		t.Error("officers of other slots have changed the isolated one")
+	}
+	w.people["carl"].get("/slots/open").wants(t, http.StatusOK) // no form has ended the session
+
+	alice := w.people[testAccount]
+	alice.follow(alice.post("/slots/"+hiddenSlot+"/isolation", "isolated", "no")).wants(t, http.StatusOK, "is no longer isolated")
+	w.people["otto"].get("/keys").wants(t, http.StatusOK, "zyxkey")
+}
