@@ -18,7 +18,7 @@ var topics = []struct {
 		"how-keys-travel", "key-coverage", "escrow", "synchronize-keys", "verify-a-package"}},
 	{"Automation", []string{"api", "api-tokens", "api/README"}},
 	{"Backups", []string{"backups", "backup-destinations", "smart-cards"}},
-	{"People", []string{"people-and-approvals", "who-can-use-a-key", "logging-in", "one-login", "audit"}},
+	{"People", []string{"people-and-approvals", "who-can-use-a-key", "isolated-slots", "logging-in", "one-login", "audit"}},
 	{"Security", []string{"protect-the-node-key", "trust-in-nodes", "trust", "identity"}},
 	{"Problems", []string{"when-something-is-wrong", "after-a-power-cut", "stolen-node", "lost-quorum", "restore-keys", "restore-a-cluster", "after-a-restore"}},
 }
