@@ -134,15 +134,19 @@ func (a *Accounts) ChangePassword(ctx context.Context, actor cluster.Actor, old,
 	return err
 }
 
+// CheckPassword refuses a new password that is too short, too long or easy to guess.
 func CheckPassword(password string) error {
 	if !utf8.ValidString(password) {
 		return acts.Refuse("the password is not valid UTF-8")
 	}
 	if n := utf8.RuneCountInString(password); n < MinPassword {
-		return acts.Refuse("the password has %d characters; it needs at least %d", n, MinPassword)
+		return acts.Refuse("the password has %s; it needs at least %d", acts.Plural(n, "character"), MinPassword)
 	}
 	if len(password) > maxPassword {
 		return acts.Refuse("the password has %d bytes; at most %d are allowed", len(password), maxPassword)
+	}
+	if why := weakness(password); why != "" {
+		return acts.Refuse("the password is easy to guess, because it %s. Use several unrelated words, or a password manager", why)
 	}
 	return nil
 }

@@ -1,0 +1,84 @@
+package people
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/trustelem/zxcvbn/frequency"
+)
+
+// New passwords are compared with the lists of zxcvbn: 30,000 common passwords, and common words and names. Its matcher is not used,
+// because it builds 10 MB of tables at the start of every process, including each command and each child with a module.
+
+// weakness completes a sentence about a password that is among the first guesses of an attacker. It returns "" for others.
+func weakness(password string) string {
+	lower := strings.ToLower(password)
+	for _, core := range cores(lower) {
+		unit := repeatedUnit(core)
+		switch {
+		case len(unit) < len(core) && len([]rune(unit)) < MinPassword && len(core) > len(lower)/2:
+			return "only repeats a few characters"
+		case isCommon(unit) || isCommon(lookalikes.Replace(unit)):
+			return "is a common password, word or name, or one with a few characters added"
+		case isSequence(core) && len(core) > len(lower)/2:
+			return "is a sequence, as on the keyboard"
+		}
+	}
+	return ""
+}
+
+// maxDecoration is how many digits and symbols around a word do not make it hard to guess, as in "Summer2026!!".
+const maxDecoration = 6
+
+// cores returns a password, and what is left of it without spaces or without a few digits and symbols at its ends.
+func cores(password string) []string {
+	list := []string{password, strings.Join(strings.Fields(password), "")}
+	decoration := func(r rune) bool { return !unicode.IsLetter(r) }
+	for _, whole := range slices.Clone(list) {
+		for _, core := range []string{strings.TrimRightFunc(whole, decoration), strings.TrimFunc(whole, decoration)} {
+			if added := strings.Replace(whole, core, "", 1); core != "" && (len(added) <= maxDecoration || isSequence(strings.TrimFunc(added, unicode.IsPunct))) {
+				list = append(list, core)
+			}
+		}
+	}
+	return list
+}
+
+// repeatedUnit returns the shortest text that s repeats at least twice, or s. The last repetition may be incomplete.
+func repeatedUnit(s string) string {
+	for n := 1; n <= (len(s)+1)/2 && n < len(s); n++ {
+		if s[n:] == s[:len(s)-n] {
+			return s[:n]
+		}
+	}
+	return s
+}
+
+var lookalikes = strings.NewReplacer("@", "a", "4", "a", "3", "e", "1", "i", "!", "i", "0", "o", "$", "s", "5", "s", "7", "t")
+
+func isCommon(word string) bool {
+	for _, list := range frequency.FrequencyLists {
+		if slices.Contains(list, word) {
+			return true
+		}
+	}
+	return word == "keyferry"
+}
+
+// sequences are the alphabet, the digits, and the rows and columns of the English, German and French keyboards.
+const sequences = "abcdefghijklmnopqrstuvwxyz 01234567890 !@#$%^&*() qwertyuiop asdfghjkl zxcvbnm qwertzuiop yxcvbnm azertyuiop qsdfghjklm " +
+	"1qaz2wsx3edc4rfv5tgb6yhn7ujm 1q2w3e4r5t6y7u8i9o0p"
+
+// isSequence reports whether s consists of a few long runs, each of one character or of neighbors in either direction.
+func isSequence(s string) bool {
+	const maxRuns, minAverage = 4, 3
+	letters, runs := []rune(s), 1
+	for i := 1; i < len(letters); i++ {
+		a, b := string(letters[i-1]), string(letters[i])
+		if a != b && (a == " " || b == " " || !strings.Contains(sequences, a+b) && !strings.Contains(sequences, b+a)) {
+			runs++
+		}
+	}
+	return runs <= maxRuns && runs*minAverage <= len(letters)
+}
