@@ -85,7 +85,11 @@ func (a *Recorder) flushOnce(ctx context.Context) error {
 		if act.Node != a.h.Name() || runs {
 			continue
 		}
-		if _, err := a.h.Cluster.Apply(ctx, end, a.h.Self()); err != nil && !errors.Is(err, cluster.NotFound) {
+		w := outboxRecord{End: end, Actor: a.h.Self()}
+		if end.Detail != stoppedDetail { // the act has just ended, and this overtakes its own record
+			w.Actor = act.Actor
+		}
+		if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, cluster.NotFound) {
 			return err
 		}
 	}
@@ -109,13 +113,15 @@ func (a *Recorder) endedIDs() (ids []string) {
 	return ids
 }
 
+const stoppedDetail = "the node stopped before this ended; see the entries after it for the result"
+
 // endRecord returns the end record for an act of this node that is open in the audit log, unless it is still running.
 func (a *Recorder) endRecord(id string) (end *cluster.EndAct, runs bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	end, known := a.own[id]
 	if !known {
-		end = &cluster.EndAct{ID: id, Result: cluster.Failed, Detail: "the node stopped before this ended; see the entries after it for the result"}
+		end = &cluster.EndAct{ID: id, Result: cluster.Failed, Detail: stoppedDetail}
 	}
 	return end, end == nil
 }
