@@ -170,13 +170,14 @@ var destructionOpen = define(Kind{Code: "destruction_unfinished", severity: Warn
 func (v *Situation) destructionProblems() []Problem {
 	open, on := 0, map[string]bool{}
 	for _, d := range coverage.Destructions(v.State) {
-		if d.Open() > 0 {
-			open++
-		}
+		waits := false
 		for name, n := range d.Nodes {
-			if n.Time.IsZero() {
-				on[name] = true
+			if _, seated := v.State.Slots[d.Slot].Seats[name]; seated && n.Time.IsZero() { // a removed node never reports
+				on[name], waits = true, true
 			}
+		}
+		if waits {
+			open++
 		}
 	}
 	if open == 0 {
