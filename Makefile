@@ -267,11 +267,12 @@ all-screenshots: deps-test ## a picture of each page to screenshots/: light, dar
 	mkdir -p screenshots
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
 
-docs: ## write the OpenAPI document, docs/api and the API's table of permissions, docs/settings.md, and the tables in the guides on notifications and HSMs
+docs: ## write the OpenAPI document, docs/api and the API's table of permissions, docs/settings.md, and the tables in the guides on notifications, credentials and HSMs
 	$(GO) test ./internal/api/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
 	$(GO) test ./internal/api/apiserver -run '^TestServer$$/^Permissions$$' -count=1 -update
 	$(GO) test ./internal/daemon/config -run '^TestSettingsReference$$' -count=1 -update
 	$(GO) test ./internal/status/situation -run '^TestGuideHasAllKinds$$' -count=1 -update
+	$(GO) test ./cluster -run '^TestGuideHasAllCredentials$$' -count=1 -update
 	$(GO) test ./hsm -run '^TestPairs$$' -count=1 -update
 	$(GO) test ./node -run '^TestWhichHSMs$$' -count=1 -update
 

@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -123,7 +121,8 @@ func (g accessInputs) signerGrants(slot Slot, key *keyFacts) (grants []access.Gr
 	for _, name := range sorted(g.clients) {
 		c := g.clients[name]
 		if !g.removed && c.Slot == slot.Label && !c.Suspended && (key == nil || key.signsFor(c, slot)) {
-			grants = append(grants, access.Grant{Way: access.Client, Name: name, Until: c.Until, Rights: c.Rights, Terms: c.Token + c.Certificate + c.Code.Hash})
+			grants = append(grants, access.Grant{Way: access.Client, Name: name, Until: c.Until, Rights: c.Rights, KeyNames: c.Keys, Uses: c.Uses,
+				Terms: c.Token + c.Certificate + c.Code.Hash})
 		}
 	}
 	return grants
@@ -259,7 +258,13 @@ func (s *State) SlotAccess(label string, now time.Time) []access.Grant {
 	if !there {
 		return nil
 	}
-	return effectiveGrants(append(s.withTokenLocations(slot, s.accessInputs().all(slot, nil)), slot.lostPlaces()...), now)
+	grants := effectiveGrants(append(s.withTokenLocations(slot, s.accessInputs().all(slot, nil)), slot.lostPlaces()...), now)
+	for i, g := range grants {
+		if len(g.KeyNames) > 0 {
+			grants[i] = s.withClientKeys(g)
+		}
+	}
+	return grants
 }
 
 // RemovedAccess is SlotAccess for the removed slots with a label.
@@ -366,29 +371,4 @@ func (s *State) escrowGrant(label, master string) access.Grant {
 		g.Members = slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !s.eligible(s.Accounts[name], Approval{Slot: label}, p.Role) })
 	}
 	return g
-}
-
-// keyFacts holds the properties of a key that decide which signing clients may use it.
-type keyFacts struct {
-	names []string // by which a client can be limited to it, on any node
-	kinds []string // its purposes; several if an act does not specify one
-}
-
-func (s *State) keyFacts(slot Slot, fp string) keyFacts {
-	names, kind := map[string]bool{fp: true, slot.Former.Keys[fp].Label: true}, cmp.Or(s.useIn(slot, fp), UseOther)
-	if s.isCurrent(slot) {
-		kind = s.KeyKind(slot.Label, fp)
-		for _, inv := range s.Keys[slot.Label] {
-			names[inv.Keys[fp].Label], names[inv.Keys[fp].ID] = true, true
-		}
-	}
-	return keyFacts{names: slices.Collect(maps.Keys(names)), kinds: []string{kind}}
-}
-
-// signsFor reports whether a signing client of a slot may use the key. A key without names matches any name.
-func (k keyFacts) signsFor(c SigningClient, slot Slot) bool {
-	named := len(c.Keys) == 0 || len(k.names) == 0 || slices.ContainsFunc(c.Keys, func(name string) bool { return slices.Contains(k.names, name) })
-	return named && slices.ContainsFunc(k.kinds, func(kind string) bool {
-		return slices.Contains(c.Uses, kind) && slot.Refuses(Actor{}, UsesOfKey(kind)...) == nil
-	})
 }

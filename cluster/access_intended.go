@@ -41,7 +41,7 @@ func (c *BeginAct) intendedAccess(s *State, m Meta) []access.Change {
 		after.Seats = with(slot.Seats, m.Node, seat)
 		return access.Widened(s.accessInputs().placeGrants(slot), s.accessInputs().placeGrants(after))
 	}
-	return append(c.restoredKeyAccess(s, slot, m.Node), c.changedKeyAccess(s, slot)...)
+	return slices.Concat(c.restoredKeyAccess(s, slot, m.Node), c.changedKeyAccess(s, slot), c.returningKeyAccess(s, slot))
 }
 
 // plannedSeat returns the token that an act is to create, and its slot. It changes s, which is a copy.
@@ -161,17 +161,13 @@ func (c *BeginAct) changedKeyAccess(s *State, slot Slot) (changes []access.Chang
 	default: // the act may affect any purpose
 		after.kinds = KeyKinds()
 	}
-	gained := inSlot(slot.Label, s.accessInputs().signerGrants(slot, &after))
+	var limits []access.Grant
 	for _, kind := range after.kinds {
 		if s.ChangesPurpose(slot.Label, fp, kind) {
-			gained = append(gained, purposeLimit(slot.Label, kind))
+			limits = append(limits, purposeLimit(slot.Label, kind))
 		}
 	}
-	for _, change := range access.Widened(s.accessInputs().signerGrants(slot, &before), gained) {
-		change.Key = fp
-		changes = append(changes, change)
-	}
-	return changes
+	return append(changes, s.keyAccessAdded(slot, fp, before, after, limits...)...)
 }
 
 func purposeLimit(label, kind string) access.Grant {

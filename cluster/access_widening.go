@@ -105,6 +105,8 @@ func (s *State) addedAccess(cmd Command, m Meta) []access.Change {
 		return s.joining(slot, seat)
 	case *ChangeSigningClient:
 		return c.addedAccess(s)
+	case *SetPurpose:
+		return c.addedAccess(s)
 	case *SetEscrowSlot:
 		return s.escrowAccess(s.Slots[c.Slot])
 	case *PutSeat: // it reports the result of an act; the token waits if that was not approved

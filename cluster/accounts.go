@@ -180,9 +180,13 @@ func (c *PutAccount) apply(s *State, m Meta) error {
 	before := *s
 	s.Accounts = with(s.Accounts, c.Name, a)
 	if a.Disabled {
-		s.endAPITokens(m, "the account was disabled", c.Name)
+		s.meet(s.accountIncident(c.Name, "the account was disabled", m))
 	}
 	return check(s.keepsApprovers(&before, c.Name), s.keepsCustodians(&before, c.Name))
+}
+
+func (s *State) accountIncident(name, why string, m Meta) incident {
+	return incident{Meta: m, event: AccountDisabled, protocol: s.Protocol(), why: why, accounts: []string{name}}
 }
 
 func sameGrant(a, b RoleGrant) bool { return a.Role == b.Role && slices.Equal(a.Slots, b.Slots) }
@@ -289,7 +293,7 @@ func (c *RemoveAccount) apply(s *State, m Meta) error {
 		return err
 	}
 	before := *s
-	s.endAPITokens(m, "the account was removed", c.Name)
+	s.meet(s.accountIncident(c.Name, "the account was removed", m))
 	s.Accounts, s.Custodians = without(s.Accounts, c.Name), without(s.Custodians, c.Name)
 	s.deselect(c.Name)
 	return check(s.keepsApprovers(&before, c.Name), s.keepsCustodians(&before, c.Name))

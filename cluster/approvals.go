@@ -328,7 +328,7 @@ func (c *RequestApproval) apply(s *State, m Meta) error {
 	}
 	object, detail := cmd.describe()
 	a := Approval{ID: c.ID, Hash: hash, Kind: c.Command, Act: actName(cmd), Object: object, Detail: detail, Slot: slotOf(cmd), Node: m.Node, Asker: m.Actor,
-		Created: m.Time, Expires: m.Time.Add(approvalLife), State: ApprovalWaiting, Gains: s.gainsDigest(cmd, m)}
+		Created: m.Time, Expires: m.Time.Add(approvalLife), State: ApprovalWaiting, Gains: s.gainsDigest(cmd, m, m.Time)}
 	if m.Actor.Kind == ByAccount {
 		a.Since = s.Accounts[m.Actor.Name].Created
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/internal/access"
 )
@@ -20,12 +21,12 @@ func (s *State) AccessChanges(a Approval) (changes []access.Change) {
 		return nil
 	}
 	type about struct {
-		way                     access.Way
-		name, slot, node, token string
+		way                          access.Way
+		name, slot, node, token, key string
 	}
 	seen := map[about]bool{}
 	for _, c := range s.gains(cmd, s.asking(a)) {
-		if it := (about{c.Way, c.Name, c.Slot, c.Node, c.Token}); !c.Barred && !seen[it] {
+		if it := (about{c.Way, c.Name, c.Slot, c.Node, c.Token, c.Key}); !c.Barred && !seen[it] {
 			seen[it], changes = true, append(changes, c)
 		}
 	}
@@ -33,7 +34,13 @@ func (s *State) AccessChanges(a Approval) (changes []access.Change) {
 }
 
 func (s *State) gains(cmd Command, m Meta) []access.Change {
-	return append(s.addedAccess(cmd, m), s.receiverAccess(cmd)...)
+	changes := s.addedAccess(cmd, m)
+	for i, c := range changes {
+		if c.Key == "" && c.From == "" {
+			changes[i].Grant = s.withClientKeys(c.Grant)
+		}
+	}
+	return append(changes, s.receiverAccess(cmd)...)
 }
 
 // receiverAccess returns the grants of the tokens to which a command sends keys of their own slot. That adds no access, since they
@@ -56,9 +63,9 @@ func (s *State) receiverAccess(cmd Command) (changes []access.Change) {
 	return changes
 }
 
-// gainsDigest identifies who would gain access by a command. It leaves out what changes with other work and adds nobody: in how many
-// slots a grant holds, and the routes between tokens that take part.
-func (s *State) gainsDigest(cmd Command, m Meta) string {
+// gainsDigest identifies who would gain access by a command, and to which keys. It leaves out what changes with other work and adds
+// nobody: in how many slots a grant holds, and the routes between tokens that take part.
+func (s *State) gainsDigest(cmd Command, m Meta, requested time.Time) string {
 	if s.Protocol() < protocolAccess {
 		return ""
 	}
@@ -66,8 +73,8 @@ func (s *State) gainsDigest(cmd Command, m Meta) string {
 	for _, c := range s.gains(cmd, m) {
 		if c.Way != access.Copy && !c.Eased() {
 			sum := sha256.Sum256([]byte(c.Terms))
-			lines = append(lines, encodeTerms(append([]string{string(c.Way), c.Name, c.Node, c.Token, c.From,
-				strconv.Itoa(c.Together), hex.EncodeToString(sum[:])}, c.Members...)...))
+			lines = append(lines, encodeTerms(slices.Concat([]string{string(c.Way), c.Name, c.Node, c.Token, c.From,
+				strconv.Itoa(c.Together), hex.EncodeToString(sum[:])}, c.Members, s.approvedKeys(c.Grant, requested))...))
 		}
 	}
 	slices.Sort(lines)
@@ -82,7 +89,7 @@ func (s *State) Outdated(a Approval) bool {
 }
 
 func (s *State) outdated(a Approval, cmd Command, m Meta) bool {
-	return a.Gains != "" && a.Gains != s.gainsDigest(cmd, m)
+	return a.Gains != "" && a.Gains != s.gainsDigest(cmd, m, a.Created)
 }
 
 // replacedBy returns the outdated request that another one has replaced.

@@ -146,6 +146,8 @@ func TestVotesThatDoNotCount(t *testing.T) {
 				}
 				if st.actor == console {
 					s = unruled(t, s, st)
+				} else if s.Approvals["a"].State == ApprovalWithdrawn { // with its requester's account
+					wantReason(t, "a further vote", s, st, "request-ended")
 				} else {
 					s = play(t, s, st)
 				}

@@ -107,6 +107,8 @@ type Act struct {
 	Escrows string `json:"escrows,omitempty" since:"4"` // fingerprint of that key; empty: the one that it creates
 
 	Claims List[string] `json:"claims,omitzero" since:"4"` // see BeginAct
+
+	Changes KeyChange `json:"changes,omitzero" since:"5"`
 }
 
 // BeginAct authorizes and records an act before it runs. The act may run only after Apply returned
@@ -158,6 +160,7 @@ const maxUnabridged = 3500
 type ActKey struct {
 	Fingerprint string `json:"fp"`
 	Label       string `json:"label"`
+	ID          string `json:"id,omitempty" since:"5"` // in hexadecimal; only of a key from a backup
 }
 
 func (c *BeginAct) slot() string               { return c.Slot }
@@ -195,7 +198,8 @@ func (c *BeginAct) validate() error {
 		}
 	}
 	for _, k := range c.Keys.Items() {
-		if err := check(checkToken("key fingerprint", k.Fingerprint), checkText("label of a key", k.Label, maxKeyLabel)); err != nil {
+		if err := check(checkToken("key fingerprint", k.Fingerprint), checkText("label of a key", k.Label, maxKeyLabel),
+			checkBlob("ID of a key", k.ID, maxApprovalData)); err != nil {
 			return err
 		}
 	}
@@ -262,6 +266,9 @@ func (c *BeginAct) running(s *State, m Meta) Act {
 	act := Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time, From: ListOf(c.origins(s)...), Reclaims: c.Reclaims, Token: c.Token, Claims: c.Claims}
 	if c.Act == escrowRecover {
 		act.Recovers = c.Keys.Items()[0].Fingerprint
+	}
+	if s.Protocol() >= ProtocolPurposes {
+		act.Changes = c.keyChange()
 	}
 	act.Master, act.Escrows = c.mayList(s)
 	return act

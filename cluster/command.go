@@ -83,6 +83,7 @@ var kinds = map[string]kind{
 	"certificate.order":   {func() Command { return new(OrderCertificate) }, 4, MayReport, true},
 	"certificate.report":  {func() Command { return new(ReportOrders) }, 4, MayReport, true},
 	"key.accept":          {func() Command { return new(AcceptKey) }, 3, MayManageKeys, false},
+	keyPurpose:            {func() Command { return new(SetPurpose) }, 5, MayManageKeys, false},
 	"key.report-again":    {func() Command { return new(ReportKeyAgain) }, 3, MayManageKeys, false},
 	keyFollow:             {func() Command { return new(FollowDeletion) }, 3, MayReport, true},
 	keysKeep:              {func() Command { return new(KeepKeys) }, 3, MaySynchronize, false},
@@ -177,7 +178,7 @@ var kinds = map[string]kind{
 // the quiet ones stand there when they are denied, the end of what takes several, a theft, and those of notes. Acts on an HSM are named by BeginAct.
 func TrailActs() []string {
 	acts := slices.DeleteFunc(sorted(kinds), func(kind string) bool { return kind == kindBeginAct }) // it stands under the act's name
-	return append(append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actVanished, actRestored), noteActs...)
+	return append(append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actVanished, actRestored, actSuspended, actOrderRefused, NoteWrongCard), noteActs...)
 }
 
 // permission is what the actor of cmd needs.

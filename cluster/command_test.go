@@ -172,6 +172,7 @@ func TestAuthorization(t *testing.T) {
 		"key.abandon":         {&AbandonKey{Act: "act-2", Slot: "payments", Key: "key-1"}, nodes},
 		"certificate.order":   {testOrder("act-2", []byte{0x30}, "node2"), nodes},
 		"certificate.report":  {&ReportOrders{Slot: "payments", Done: []uint64{7}}, nodes},
+		"key.purpose":         {&SetPurpose{Slot: "payments", Key: "key-1", Label: "ca-2026", Use: UseOther}, operators},
 		"key.accept":          {&AcceptKey{Slot: "payments", Key: "key-1", Label: "ca-2026", Reason: "a key for tests"}, operators},
 		"key.report-again":    {&ReportKeyAgain{Slot: "payments", Key: "key-2"}, operators},
 		keyFollow:             {&FollowDeletion{Slot: "zones", Key: "zsk-1"}, nodes},

@@ -10,7 +10,7 @@ import (
 
 // taking is the act by which a key of slot "payments" is taken into escrow for master-1.
 func taking(id, key string) *BeginAct {
-	return &BeginAct{ID: id, Act: escrowTake, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys, Keys: ListOf(ActKey{key, key}), Escrow: "master-1"}
+	return &BeginAct{ID: id, Act: escrowTake, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys, Keys: ListOf(ActKey{Fingerprint: key, Label: key}), Escrow: "master-1"}
 }
 
 // escrowAll sets the fields of escrow that history leaves empty.

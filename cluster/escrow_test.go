@@ -20,7 +20,7 @@ func testEscrowed(key, master string) *PutEscrowed {
 
 // recovery is the act by which a key comes back to slot "payments" of node1.
 func recovery(id, key string) *BeginAct {
-	return &BeginAct{ID: id, Act: escrowRecover, Object: "slot/payments", Slot: "payments", Permission: MayRecover, Keys: ListOf(ActKey{key, key}), Nodes: ListOf("node1")}
+	return &BeginAct{ID: id, Act: escrowRecover, Object: "slot/payments", Slot: "payments", Permission: MayRecover, Keys: ListOf(ActKey{Fingerprint: key, Label: key}), Nodes: ListOf("node1")}
 }
 
 // escrowHistory has two master escrow keys in slot "vault" of node2, a key in escrow, and its recovery, which vera has approved.
@@ -73,7 +73,7 @@ func TestEscrow(t *testing.T) {
 	packaged := *s
 	packaged.Policies = with(s.Policies, syncBuild, Policy{Act: syncBuild, Needs: 2, Role: Auditor})
 	misnamed := recovery("act-5", "key-2")
-	misnamed.Keys = ListOf(ActKey{misnamed.Keys.Items()[0].Fingerprint, "a test key"})
+	misnamed.Keys = ListOf(ActKey{Fingerprint: misnamed.Keys.Items()[0].Fingerprint, Label: "a test key"})
 	unguarded := *s
 	unguarded.Policies = nil
 	forgotten := play(t, s, step{"node2", daemon2, &ReportKeys{Slot: "vault", Remove: []string{"master-1"}}})
@@ -100,7 +100,7 @@ func TestEscrow(t *testing.T) {
 		"a request under another label":   {s, asks("approval-5", "node1", anna, misnamed), "not in escrow"},
 		"a node recovers":                 {s, step{"node1", daemon1, recovery("act-5", "key-2")}, "not allowed"},
 		"the master key destroyed":        {s, step{"node2", anna, &DestroyKey{Slot: "vault", Key: "master-1", Label: "ca-2026"}}, "1 key in escrow needs the master escrow key \"master-1\": key-2"},
-		"the master key removed":          {s, step{"node2", anna, &BeginAct{ID: "act-6", Act: keyRemoveHere, Object: "slot/vault", Slot: "vault", Permission: MayManageKeys, Keys: ListOf(ActKey{"master-1", ""})}}, "1 key in escrow needs"},
+		"the master key removed":          {s, step{"node2", anna, &BeginAct{ID: "act-6", Act: keyRemoveHere, Object: "slot/vault", Slot: "vault", Permission: MayManageKeys, Keys: ListOf(ActKey{Fingerprint: "master-1", Label: ""})}}, "1 key in escrow needs"},
 		"the master key taken off":        {s, step{"node2", anna, &RemoveMaster{Key: "master-1"}}, "1 key in escrow needs"},
 		"a master key that nothing needs": {s, step{"node2", anna, &RemoveMaster{Key: "master-2"}}, ""},
 		"a slot that is for other keys":   {s, step{"node1", anna, &AddMaster{Key: "key-1", Slot: "payments", Label: "x", Public: masterPoint}}, "does not allow key escrow"},

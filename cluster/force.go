@@ -100,10 +100,12 @@ func (c *ForceRule) apply(s *State, m Meta) error {
 		s.record(m, Entry{Act: "node.remove", Object: "node/" + l.Node, Result: Done,
 			Detail: "left behind; " + plural(l.Alone, "key") + " of it on no node that stays"})
 	}
-	if s.Protocol() >= protocolReusedNames { // the others may have used them, or be stolen
-		s.dropInvites(Invite.open)
+	trusted := c.agreeing()
+	if m.Actor.Kind == ByAccount {
+		trusted = append(trusted, m.Actor.Name)
 	}
-	s.endAPITokens(m, "node "+m.Node+" continues alone", sorted(s.Accounts)...) // it may have missed a revocation
+	s.meet(incident{Meta: m, event: ForcedRecovery, protocol: s.Protocol(), why: "node " + m.Node + " continues alone",
+		accounts: sorted(s.Accounts), trusted: trusted})
 	s.Cluster.Generation = c.Generation
 	s.Forced = append(slices.Clone(s.Forced), f)
 	s.Forced = s.Forced[max(0, len(s.Forced)-maxForced):]

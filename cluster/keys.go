@@ -73,7 +73,7 @@ type Held struct {
 	Stored      string    `json:"stored,omitempty" since:"3"`      // digest of its names, public key object and certificates; see keys_entries_legacy.go
 	StoredSince time.Time `json:"stored_since,omitzero" since:"3"` // when they were last changed; zero if never
 
-	Use string `json:"use,omitempty" since:"3"` // UseCA or UseOCSP, by its certificate or as its creator has said; empty for other keys
+	Use string `json:"use,omitempty" since:"3"` // its purpose: UseCA or UseOCSP; empty for other keys
 
 	Entry  reconcile.Encoded `json:"entry,omitzero" since:"4"`   // its names and objects, each with a version; see keys_entries.go
 	Extra  int               `json:"extra,omitempty" since:"4"`  // further objects of the same key on the token, under other names; they are not copied
@@ -153,7 +153,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 	if _, _, err := s.seat(c.Slot, m.Node); err != nil {
 		return err
 	}
-	held := s.Keys[c.Slot][m.Node]
+	held, purposes := s.Keys[c.Slot][m.Node], map[string]string{}
 	if len(c.Put)+len(c.Remove) > 0 {
 		keys := make(map[string]Held, len(held.Keys)+len(c.Put))
 		maps.Copy(keys, held.Keys)
@@ -172,6 +172,9 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 			}
 			if h.Since = m.Time; was {
 				h.Since = old.Since
+			}
+			if h.Use = s.purposeAfterReport(c.Slot, h, old); h.Use != "" && s.Protocol() >= ProtocolPurposes {
+				purposes[h.Fingerprint] = h.Use
 			}
 			h.changed(old, m.Time)
 			h.FromClients = held.fromClients(h, old)
@@ -202,6 +205,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 	}
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, held))
 	if len(c.Put)+len(c.Remove) > 0 {
+		s.setPurposes(c.Slot, purposes)
 		s.pruneAcceptances(c.Slot)
 		s.dropRegainedKeys(c.Slot, m.Node)
 	}

@@ -227,6 +227,9 @@ func (c *KeepCertificate) apply(s *State, m Meta) (err error) {
 			return refuse("replaced-elsewhere", other.Node)
 		}
 	}
+	if kind, changes := s.CertifiedPurpose(m.Node, r.Slot, r.Key); changes && r.As == KeptPurpose {
+		s.setPurposes(r.Slot, map[string]string{r.Key: heldUse(kind)})
+	}
 	if r.Evictable = s.surplusOfClient(r); r.Evictable {
 		r.As = KeptRemoved
 		s.Certificates, err = s.Certificates.WithRemoved(r)

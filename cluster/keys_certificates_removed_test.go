@@ -34,7 +34,7 @@ func (c *certifying) holds(certs ...string) {
 		done = append(done, o.Index)
 	}
 	c.certs, h.Certs, h.Certificates = certs, NewCerts(digests), len(certs)
-	c.s = play(c.t, c.s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{h}}}, step{"node1", daemon1, &ReportOrders{"payments", done}})
+	c.s = play(c.t, c.s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{h}}}, step{"node1", daemon1, &ReportOrders{Slot: "payments", Done: done}})
 }
 
 func (c *certifying) store(text string) {

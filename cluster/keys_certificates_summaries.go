@@ -20,8 +20,20 @@ type CertificateSummary struct {
 	From       time.Time `json:"not_before,omitzero"`
 	Until      time.Time `json:"not_after,omitzero"`
 	CA         bool      `json:"ca,omitempty"`
+	OCSP       bool      `json:"ocsp,omitempty"`           // it is for an OCSP responder
 	Foreign    bool      `json:"of_another_key,omitempty"` // it has the ID of the key, but certifies another one
 	Unreadable bool      `json:"unreadable,omitempty"`     // only its SHA-256 is known
+}
+
+// use returns the purpose that the certificate states for the key, in the form of Held.Use.
+func (c CertificateSummary) use() string {
+	switch {
+	case c.CA && !c.Foreign:
+		return UseCA
+	case c.OCSP && !c.Foreign:
+		return UseOCSP
+	}
+	return ""
 }
 
 func checkSummaries(list []CertificateSummary) error {

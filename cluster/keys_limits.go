@@ -27,13 +27,18 @@ func (s *State) Report(slot, node string, found iter.Seq[Held], gone []string, l
 		if h.Stored == old.Stored && h.StoredSince.IsZero() {
 			h.StoredSince = old.StoredSince
 		}
-		if old != h {
-			s.fitToLimits(&h)
+		applied := func() Held { // the report itself has only what the token says: the purpose may change while it is on its way
+			after := h
+			after.Use = s.purposeAfterReport(slot, h, old)
+			return after
 		}
-		switch {
+		if listed && old == applied() {
+			continue
+		}
+		switch s.fitToLimits(&h); {
 		case !listed:
 			fresh = append(fresh, h)
-		case old != h:
+		case old != applied():
 			put = append(put, h)
 		}
 	}

@@ -133,7 +133,7 @@ func TestUnknownTokenComesBack(t *testing.T) {
 
 // A new token under the old label has nothing to do with the old keys, until they come there.
 func TestKeysComeIntoAFreshSlot(t *testing.T) {
-	restore := &BeginAct{ID: "restore", Act: backupRestore, Object: "slot/root", Slot: "root", Permission: MaySynchronize, Keys: ListOf(ActKey{"key-1", "ca"}), Kinds: ListOf(UseCA)}
+	restore := &BeginAct{ID: "restore", Act: backupRestore, Object: "slot/root", Slot: "root", Permission: MaySynchronize, Keys: ListOf(ActKey{Fingerprint: "key-1", Label: "ca"}), Kinds: ListOf(UseCA)}
 	removed := play(t, rootSlot(t, Generated), rootLeaves)
 	s := play(t, removed, step{"node2", carl, &PutSeat{Slot: "root", Seat: seatIn(Manual, "200")}})
 	if slot := s.Slots["root"]; slot.Partition.Version != 0 || slot.Sync.Mode != "" || slot.Seats["node2"].Waits {
@@ -236,7 +236,7 @@ func TestRenamingWidens(t *testing.T) {
 	client.Slot, client.Uses, client.Keys = "root", []string{UseCA}, []string{"test-ca"}
 	s := play(t, rootSlot(t, Generated), step{"node1", anna, &AddSigningClient{Client: client}}, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
 	rename := func(label string) *BeginAct {
-		return &BeginAct{ID: "rename", Act: keyRename, Object: "slot/root", Slot: "root", Permission: MayManageKeys, Keys: ListOf(ActKey{"key-1", "ca-2026"}), Renamed: KeyNames{label, "a1b2"}}
+		return &BeginAct{ID: "rename", Act: keyRename, Object: "slot/root", Slot: "root", Permission: MayManageKeys, Keys: ListOf(ActKey{Fingerprint: "key-1", Label: "ca-2026"}), Renamed: KeyNames{label, "a1b2"}}
 	}
 	play(t, s, step{"node1", carl, rename("root-2026")})
 	_, err := try(t, s, step{"node1", carl, rename("test-ca")})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -151,7 +150,7 @@ func (s *State) trackKeys(before *State, cmd Command, m Meta) {
 	case reports:
 		gone = before.reportedGone(report, m.Node)
 		s.welcomeBack(report, m.Node)
-	case reflect.ValueOf(before.Keys).Pointer() != reflect.ValueOf(s.Keys).Pointer():
+	case !sameMap(before.Keys, s.Keys):
 		gone = s.goneWithTokens(before)
 	}
 	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(v.Slot, v.Key) }), m)
@@ -307,6 +306,12 @@ func (s *State) forgetVanished(slot string, fingerprints iter.Seq[string]) {
 // MaxConfirmedKeys limits the keys in one ConfirmLoss, so that it fits a request for approval.
 const MaxConfirmedKeys = 500
 
+// The audit entry of a ConfirmLoss has room for the first keys. The others are in further entries.
+const (
+	describedKeys = 2
+	keysPerEntry  = 7
+)
+
 // ConfirmLoss is a person's decision that vanished keys are gone for good. Their backups may then be deleted.
 type ConfirmLoss struct {
 	Slot   string   `json:"slot"`
@@ -318,7 +323,7 @@ func (c *ConfirmLoss) slot() string { return c.Slot }
 func (c *ConfirmLoss) Kind() string { return keysConfirmLoss }
 
 func (c *ConfirmLoss) describe() (string, string) {
-	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+", "+strings.Join(c.Keys[:min(len(c.Keys), 2)], " ")+": "+c.Reason, maxText-10)
+	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+", "+strings.Join(c.Keys[:min(len(c.Keys), describedKeys)], " ")+": "+c.Reason, maxText-10)
 }
 
 func (c *ConfirmLoss) validate() error {
@@ -351,6 +356,9 @@ func (c *ConfirmLoss) apply(s *State, m Meta) error {
 		}
 		orders = append(orders, Destruction{Slot: c.Slot, Key: v.Key, Time: m.Time, By: m.Actor.String(), Reason: c.Reason,
 			DeletedOn: v.Node, DeletedAt: v.Time})
+	}
+	for keys := range slices.Chunk(c.Keys[min(len(c.Keys), describedKeys):], keysPerEntry) {
+		s.record(m, Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: Done, Detail: clipTo("further keys: "+strings.Join(keys, " "), maxText)})
 	}
 	return s.destroy(EndedByLoss, orders...)
 }

@@ -28,7 +28,7 @@ func lonely(t *testing.T) *State {
 
 func removesLast(last bool) step {
 	return step{"node2", anna, &BeginAct{ID: "act-1", Act: keyRemoveHere, Object: "slot/zones", Slot: "zones", Permission: MayManageKeys,
-		Keys: ListOf(ActKey{"root", "ca-2026"}), Last: last}}
+		Keys: ListOf(ActKey{Fingerprint: "root", Label: "ca-2026"}), Last: last}}
 }
 
 func TestLastCopy(t *testing.T) {

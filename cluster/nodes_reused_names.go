@@ -16,12 +16,7 @@ func (s *State) revokeNodeConsent(n Node, m Meta) {
 	if s.Protocol() < protocolReusedNames {
 		return
 	}
-	s.dropInvites(func(i Invite) bool { return n.Had(i.Used) }) // AdmitNode could be repeated with it
-	for _, id := range sorted(s.Approvals) {
-		if a := s.Approvals[id]; a.StateAt(m.Time) == ApprovalWaiting && slices.Contains(namedNodes(a.Asks()), n.Name) {
-			s.endApproval(a, m, ApprovalWithdrawn, "it is about node "+n.Name+", which was removed")
-		}
-	}
+	s.meet(incident{Meta: m, event: NodeRemoved, protocol: s.Protocol(), node: n})
 	for _, label := range sorted(s.Slots) { // an earlier generation stays while some token has its code
 		slot := s.Slots[label]
 		if !slices.ContainsFunc(slot.Custody, func(p Split) bool { return slices.Contains(p.Nodes, n.Name) }) {

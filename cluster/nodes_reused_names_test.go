@@ -82,7 +82,7 @@ func TestAdmissionLeavesMembersAlone(t *testing.T) {
 // People approve something for the machine that has a name now, not for the next one with that name.
 func TestRequestsEndWithTheNodesTheyName(t *testing.T) {
 	s := play(t, threeNodes(t), custodians("frida", "greta")...)
-	build := &BeginAct{ID: "act-9", Act: syncBuild, Object: "slot/payments", Slot: "payments", Permission: MaySynchronize, Keys: ListOf(ActKey{"key-1", ""}), Nodes: ListOf("node2")}
+	build := &BeginAct{ID: "act-9", Act: syncBuild, Object: "slot/payments", Slot: "payments", Permission: MaySynchronize, Keys: ListOf(ActKey{Fingerprint: "key-1", Label: ""}), Nodes: ListOf("node2")}
 	for _, cmd := range []Command{
 		build,
 		&ReleaseKeys{Slot: "payments", Keys: []string{"key-1"}, Nodes: []string{"node2"}},

@@ -24,6 +24,20 @@ const (
 	NoteForwarded = "session.forward" // a person who is logged in on another node sent a form to this one; since protocol 4
 )
 
+// ProtocolWrongSecrets is the first protocol with notes about wrong secrets.
+const ProtocolWrongSecrets = 5
+
+// The acts in which somebody can enter a wrong secret that no act records. They are notes since ProtocolWrongSecrets.
+const (
+	NoteWrongToOpen     = "backup.open"
+	NoteWrongToDrill    = "backup.drill"
+	NoteWrongToConfirm  = recoveryCode
+	NoteWrongCard       = "card.refused"
+	NoteWrongEnrollment = "signing.enroll"
+)
+
+var wrongSecretActs = []string{NoteWrongToOpen, NoteWrongToDrill, NoteWrongToConfirm, NoteWrongCard, NoteWrongEnrollment}
+
 var noteActs = []string{NoteLogin, NoteLogout, NoteLoginRefused, NoteLocked, NoteShareEntered, NoteShareRefused, NoteShareExpired,
 	NoteCodeDiffers, NoteAuditDiffers, NoteSyslogGap, NotePackageRefused, NoteStays, NoteVoteMoved, NoteForged, NoteForwarded}
 
@@ -44,7 +58,7 @@ func (c *RecordNote) Kind() string               { return "note" }
 func (c *RecordNote) describe() (string, string) { return c.Object, c.Detail }
 
 func (c *RecordNote) validate() error {
-	if !slices.Contains(noteActs, c.Act) {
+	if !slices.Contains(noteActs, c.Act) && (!slices.Contains(wrongSecretActs, c.Act) || c.Result != Refused) {
 		return errorf(Invalid, "there is no note %q", clip(c.Act))
 	}
 	return check(c.Actor.validate(), checkOneOf("result", c.Result, Done, Refused, Failed),

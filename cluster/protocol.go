@@ -97,6 +97,9 @@ func protocol(cmd Command) int {
 		if c.Act == NoteForwarded {
 			need = max(need, protocolForward)
 		}
+		if slices.Contains(wrongSecretActs, c.Act) {
+			need = max(need, ProtocolWrongSecrets)
+		}
 	case *SetPolicy:
 		need = max(need, actsSince[c.Act])
 	}

@@ -230,12 +230,16 @@ var refusals = map[string]refusal{
 	"custodian-needed":   {Conflict, "%q is one of %s custodians of slot %q, and %s are needed to open it: give the slot other custodians first"},
 
 	// Keys, and where they are.
-	"no-key":           {NotFound, "no node has the key %s in slot %q"},
-	"keys-full":        {Full, "slot %q on node %q holds %s keys; at most %s can be listed"},
-	"data-full":        {Full, "slot %q on node %q holds %s data objects; at most %s can be listed"},
-	"accepted-already": {Conflict, "the key %[2]s of slot %[3]q is already accepted as staying where it is, by %[1]s at %[4]s"},
-	"being-destroyed":  {Conflict, "the key %s of slot %q is being destroyed on all nodes"},
-	"accepted-another": {Changed, "the key %s of slot %q is not called %q any more, so nothing was accepted: check which key it is"},
+	"no-key":            {NotFound, "no node has the key %s in slot %q"},
+	"keys-full":         {Full, "slot %q on node %q holds %s keys; at most %s can be listed"},
+	"data-full":         {Full, "slot %q on node %q holds %s data objects; at most %s can be listed"},
+	"accepted-already":  {Conflict, "the key %[2]s of slot %[3]q is already accepted as staying where it is, by %[1]s at %[4]s"},
+	"purpose-renamed":   {Changed, "the key %s is no longer called %q: check it, then try again"},
+	"purpose-fixed":     {Conflict, "the purpose of %q cannot be changed: it is a secret key or a master escrow key"},
+	"purpose-same":      {Conflict, "the key %q already has the purpose %q"},
+	"purpose-certified": {Conflict, "the key %q has a certificate for the purpose %q: replace that with one for the new purpose instead"},
+	"being-destroyed":   {Conflict, "the key %s of slot %q is being destroyed on all nodes"},
+	"accepted-another":  {Changed, "the key %s of slot %q is not called %q any more, so nothing was accepted: check which key it is"},
 	"can-be-copied": {Conflict,
 		"the key %s of slot %q can be copied, so there is nothing to accept: " +
 			"send it to the nodes that lack it, or set which nodes take part in the slot"},
@@ -295,6 +299,7 @@ var refusals = map[string]refusal{
 	"signing-long":       {Invalid, "a signing client is valid for at most %s years"},
 	"signing-full":       {Full, "there are %s signing clients, which is the maximum: revoke one first"},
 	"signing-suspended":  {Conflict, "the signing client %q is suspended: resume it first"},
+	"signing-exposed":    {Conflict, "a stolen node may have seen the token of the signing client %q: revoke the client, and add it again"},
 	"signing-extended":   {Invalid, "the signing client %q cannot be extended, because its certificate may end earlier: add a new client"},
 	"signing-active":     {Conflict, "the signing client %q is not suspended"},
 	"signing-expired":    {Expired, "the signing client %q expired on %s: revoke it, and add a new one"},
@@ -302,6 +307,7 @@ var refusals = map[string]refusal{
 
 	"client-right-kind":     {Invalid, "only a PKCS#11 client can have the right %q"},
 	"client-right-create":   {Conflict, "slot %q does not allow new keys for the purposes of this client: leave out the right to create keys"},
+	"client-new-keys":       {Conflict, "slot %q does not allow new keys for the purpose %q: choose another one for the keys that the client creates"},
 	"client-no-code":        {Invalid, "the signing client %q is not a PKCS#11 client, so it has no enrollment code"},
 	"client-code":           {Expired, "the enrollment code of the client %q was used, has expired or was replaced: a crypto officer can create a new one"},
 	"client-certificate":    {Invalid, "the certificate of a client cannot end on %s: check the clocks of the machine and the nodes"},

@@ -91,14 +91,18 @@ func (s *State) restored(r Restoring, m Meta) (*State, error) {
 	next := *s
 	next.Index++
 	next.endActs(r.From, m)
-	next.endAPITokens(m, "the cluster was restored from a backup", sorted(s.Accounts)...) // they may have been revoked since
+	next.meet(incident{Meta: m, event: ClusterRestored, protocol: r.Node.Protocol, why: "the cluster was restored from a backup",
+		accounts: sorted(s.Accounts), trusted: r.Open})
+	clients := next.SigningClients // they would go with the tokens of their slots
 	if err := next.dropOtherNodes(r, m); err != nil {
 		return nil, err
 	}
-	closed := next.disableAccounts(r.Open)
+	closed := slices.DeleteFunc(append([]string{}, sorted(s.Accounts)...), func(name string) bool {
+		return s.Accounts[name].Disabled || !next.Accounts[name].Disabled
+	})
 	next.Backup.After = &Restored{Time: m.Time, By: m.Actor.String(), Backup: r.Backup, From: r.From, Made: r.Made, Closed: closed}
 	if next.Protocol() >= protocolRestore { // that of the restored node, however old the backup is
-		next.Backup.After.NewOwner = r.Owner != nil
+		next.Backup.After.NewOwner, next.SigningClients = r.Owner != nil, clients
 		next.recordLostCluster(s, r.Node.Name)
 		next.beginChecklist(s, r.Node.Name, r.Keys)
 	}

@@ -1,9 +1,6 @@
 package cluster
 
-import (
-	"slices"
-	"time"
-)
+import "slices"
 
 // A LostSlot is a slot as the lost cluster had it. Mode, Level and Module are those of the token that the restored node had or
 // is to get.
@@ -37,7 +34,7 @@ type LatestCopy struct {
 	Outdated bool   `json:"outdated,omitempty"` // the uploaded backup has only an earlier edition
 }
 
-// recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node, and suspends its clients.
+// recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node.
 func (s *State) recordLostCluster(lost *State, node string) {
 	after := s.Backup.After
 	after.Nodes = sorted(lost.Nodes)
@@ -53,12 +50,6 @@ func (s *State) recordLostCluster(lost *State, node string) {
 			here = slot.Seats[node].vacancy()
 		}
 		after.Slots = with(after.Slots, label, LostSlot{Label: label, Mode: here.Mode, Level: here.Level, Module: here.Module, Keys: lost.lostKeys(label)})
-	}
-	s.SigningClients = nil
-	for _, name := range sorted(lost.SigningClients) {
-		c := lost.SigningClients[name]
-		c.Suspended, c.Code.Until, c.Contacts = true, time.Time{}, nil // a code may have been used since
-		s.SigningClients = with(s.SigningClients, name, c)
 	}
 }
 
@@ -132,7 +123,7 @@ func (s *State) knowsKey(label, fp string) bool {
 	return false
 }
 
-// SuspendedClients lists the signing clients that a restore has suspended and nobody has resumed or revoked, by name.
+// SuspendedClients lists the signing clients that are suspended, and that nobody has resumed or revoked, by name.
 func (s *State) SuspendedClients() []string {
 	return slices.DeleteFunc(sorted(s.SigningClients), func(name string) bool { return !s.SigningClients[name].Suspended })
 }

@@ -77,7 +77,7 @@ func TestRestoreRemembers(t *testing.T) {
 	if after := s.Backup.After; !after.NewOwner || !slices.Equal(after.Nodes, []string{"node1", "node2", "node3"}) {
 		t.Errorf("remembered: %+v", after)
 	}
-	if e := s.Audit[len(s.Audit)-2]; e.Act != backupCreate || e.Result != Done || len(s.Acts) > 0 {
+	if e := s.Audit[len(lost.Audit)]; e.Act != backupCreate || e.Result != Done || len(s.Acts) > 0 {
 		t.Errorf("the creation of the backup has ended as %+v", e)
 	}
 	for when, s := range map[string]*State{"restored": s, "lost again before the restore was finished": restoreOn(t, s, "node8", "anna")} {
@@ -192,7 +192,7 @@ func TestCustodiansTakeOverAfterRestore(t *testing.T) {
 
 // A running cluster has forgotten a key, and its backup says what it is for.
 func TestPackageFromBackupTellsPurpose(t *testing.T) {
-	known := testHeld("key-1")
+	known := testHeld("key-3")
 	known.Use = ""
 	s := play(t, guardedSlot(t, Generated), step{"node1", daemon1, &ReportKeys{Slot: "rootca", Put: []Held{known}}}, step{"node1", anna, &SetPartition{Slot: "rootca", Uses: []string{UseNewCA}, Accounts: AllAccounts}})
 	record := func(fp string, uses map[string]string) step {
@@ -200,7 +200,7 @@ func TestPackageFromBackupTellsPurpose(t *testing.T) {
 		p.Slot, p.Keys, p.Backup = "rootca", []string{fp}, &FromBackup{ID: "backup-1", Node: "node1", Made: epoch, Uses: uses}
 		return step{"node1", anna, &RecordPackage{Package: p}}
 	}
-	for name, st := range map[string]step{"a key for another purpose": record("key-2", nil), "a key that the cluster knows better": record("key-1", map[string]string{"key-1": UseCA})} {
+	for name, st := range map[string]step{"a key for another purpose": record("key-2", nil), "a key that the cluster knows better": record("key-3", map[string]string{"key-3": UseCA})} {
 		if _, err := try(t, s, st); !strings.HasPrefix(reasonOf(err), "slot-not-for") {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -61,6 +61,19 @@ var keyMoves = []generator{
 			}
 		}
 	}},
+	{"set purpose", onClients, func(w *world, add adder) {
+		for _, p := range w.placesWith(root) {
+			for _, use := range KeyKinds() {
+				add("to "+use+" in "+p.String(), func(t *turn) bool {
+					done := t.command(&SetPurpose{Slot: p.slot, Key: prints[root], Label: t.tokens[p.token].keys[root].label, Use: use})
+					if done {
+						t.usesRootFor(use)
+					}
+					return done
+				})
+			}
+		}
+	}},
 	{"import certificate", onTokens | onClients, certifies("certificate.import")},
 	{"issue certificate", 0, certifies("certificate.issue")},
 	{"request certificate", 0, certifies("certificate.request")},
@@ -173,6 +186,9 @@ func certifies(act string) func(*world, adder) {
 						t.usesRootFor(use)
 						if !strings.HasSuffix(act, ".request") {
 							t.change(root, p, func(o *object) { o.certified = use })
+							if _, changes := t.s.CertifiedPurpose(nodes[p.node], p.slot, prints[root]); changes {
+								t.send(p.node, daemon(p.node), &KeepCertificate{Record: CertificateRecord{Slot: p.slot, Key: prints[root], As: KeptPurpose}})
+							}
 						}
 					})
 				})

@@ -25,7 +25,11 @@ type SigningClient struct {
 
 	Signed map[string]Signed `json:"signed,omitempty"` // its signatures so far, by node
 
-	Suspended bool `json:"suspended,omitempty" since:"4"` // set by a restore, because it may have been revoked after the backup was created
+	Suspended bool `json:"suspended,omitempty" since:"4"` // it may have been revoked or exposed
+
+	SuspendedBy Event `json:"suspended_by,omitempty" since:"5"` // what has suspended it; a restore if it is empty
+
+	NewKeys string `json:"new_keys,omitempty" since:"5"` // the purpose of the keys that it creates; if empty, the strictest of Uses that the slot allows
 
 	Version uint64 `json:"version,omitempty" since:"4"` // changes with its slot, keys and limits; 0 if an earlier release added it
 
@@ -93,7 +97,7 @@ func (c *AddSigningClient) describe() (string, string) {
 	}
 	return "signing-client/" + c.Client.Name,
 		fmt.Sprintf("signs with %s of slot %s until %s, by %s", keys, c.Client.Slot, c.Client.Until.UTC().Format(time.RFC3339), by) +
-			describeRights(c.Client.Rights)
+			describeRights(c.Client.Rights) + describeNewKeys(c.Client.NewKeys)
 }
 
 func (c *AddSigningClient) validate() error {
@@ -134,6 +138,9 @@ func (c SigningClient) checkTerms() error {
 			return errorf(Invalid, "the use %q is named twice", use)
 		}
 	}
+	if c.NewKeys != "" && !slices.Contains(c.Uses, c.NewKeys) {
+		return About("new_keys", errorf(Invalid, "the purpose of new keys must be one that the client may use: %s", strings.Join(c.Uses, ", ")))
+	}
 	return check(About("name", checkName("name of the signing client", c.Name)), checkLabel(c.Slot), checkTime("the end", c.Until),
 		About("rights", checkRights(c.Rights)), About("per_minute", checkRange("the number of requests per minute", c.PerMinute, 1, maxPerMinute)))
 }
@@ -158,7 +165,7 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 		return refuse("signing-full", len(s.SigningClients))
 	}
 	p.Created, p.By, p.Signed, p.Suspended, p.Version = m.Time, m.Actor.String(), nil, false, 0
-	p.Code, p.Machine, p.Contacts = EnrollmentCode{Hash: p.Code.Hash}, Machine{}, nil
+	p.Code, p.Machine, p.Contacts, p.SuspendedBy = EnrollmentCode{Hash: p.Code.Hash}, Machine{}, nil, ""
 	if p.PKCS11 {
 		p.Code.Until = m.Time.Add(CodeLife)
 	}
@@ -183,7 +190,7 @@ func (s *State) mayLetSign(p SigningClient, actor Actor) error {
 	return nil
 }
 
-// ResumeSigningClient resumes a client that a restore has suspended. It needs the same approvals as adding the client.
+// ResumeSigningClient resumes a client that a restore or a forced recovery has suspended. It needs the same approvals as adding it.
 type ResumeSigningClient struct {
 	Name string `json:"name"`
 	Slot string `json:"slot"` // of the client: a role for it is enough
@@ -208,6 +215,8 @@ func (c *ResumeSigningClient) allowed(s *State, m Meta) error {
 		return refuse("no-signing-client", c.Name)
 	case !p.Suspended:
 		return refuse("signing-active", c.Name)
+	case p.Ended():
+		return refuse("signing-exposed", c.Name)
 	case !m.Time.Before(p.Until):
 		return p.expired()
 	}
@@ -216,7 +225,7 @@ func (c *ResumeSigningClient) allowed(s *State, m Meta) error {
 
 func (c *ResumeSigningClient) apply(s *State, _ Meta) error {
 	p := s.SigningClients[c.Name]
-	p.Suspended = false
+	p.Suspended, p.SuspendedBy = false, ""
 	s.SigningClients = with(s.SigningClients, c.Name, p)
 	return nil
 }

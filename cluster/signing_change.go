@@ -22,6 +22,7 @@ type ChangeSigningClient struct {
 	PerMinute int       `json:"per_minute"`
 	Replaces  uint64    `json:"replaces"` // the version that its author saw
 	Rights    []string  `json:"rights,omitempty" since:"4"`
+	NewKeys   string    `json:"new_keys,omitempty" since:"5"`
 }
 
 func (c *ChangeSigningClient) slot() string { return c.Slot }
@@ -33,12 +34,12 @@ func (c *ChangeSigningClient) describe() (string, string) {
 		keys = fmt.Sprintf("%s (%s)", plural(len(c.Keys), "key"), clipTo(strings.Join(c.Keys, ", "), maxLabel*4))
 	}
 	return "signing-client/" + c.Name, fmt.Sprintf("signs with %s of slot %s for %s until %s, %d requests per minute, with the same credential",
-		keys, c.Slot, strings.Join(c.Uses, ", "), c.Until.UTC().Format(time.RFC3339), c.PerMinute) + describeRights(c.Rights)
+		keys, c.Slot, strings.Join(c.Uses, ", "), c.Until.UTC().Format(time.RFC3339), c.PerMinute) + describeRights(c.Rights) + describeNewKeys(c.NewKeys)
 }
 
 func (c *ChangeSigningClient) appliedTo(p SigningClient) SigningClient {
 	p.Name, p.Slot, p.Keys, p.Uses, p.Until, p.PerMinute = c.Name, c.Slot, c.Keys, c.Uses, c.Until, c.PerMinute
-	p.Rights = c.Rights
+	p.Rights, p.NewKeys = c.Rights, c.NewKeys
 	return p
 }
 
@@ -58,6 +59,8 @@ func (c *ChangeSigningClient) allowed(s *State, m Meta) error {
 		return err
 	}
 	switch {
+	case p.Ended():
+		return refuse("signing-exposed", c.Name)
 	case p.Suspended: // those who approve resuming it would not see the change
 		return refuse("signing-suspended", c.Name)
 	case c.Until.Equal(p.Until):
@@ -78,15 +81,21 @@ func (c *ChangeSigningClient) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// addedAccess returns the access that the change adds. Unless it only removes access, the client counts as new, because grants
-// do not say which keys a client may use.
+// addedAccess returns the access that the change adds. Unless it only removes access, the client counts as new.
 func (c *ChangeSigningClient) addedAccess(s *State) []access.Change {
 	p, ok := s.SigningClients[c.Name]
-	if !ok || p.covers(c.appliedTo(p)) {
+	if !ok || p.covers(c.appliedTo(p)) && !s.loosensNewKeys(p, c.appliedTo(p)) {
 		return nil
 	}
 	slot := Slot{Label: c.Slot}
 	return access.Widened(nil, inSlot(c.Slot, accessInputs{clients: map[string]SigningClient{p.Name: c.appliedTo(p)}}.signerGrants(slot, nil)))
+}
+
+// loosensNewKeys reports whether the keys that a client creates get a less strict purpose, and so become usable for other clients.
+func (s *State) loosensNewKeys(before, after SigningClient) bool {
+	was, _ := s.NewKeyPurpose(before)
+	is, allowed := s.NewKeyPurpose(after)
+	return s.Protocol() >= ProtocolPurposes && after.May(RightCreate) && allowed && stricterUse(heldUse(is), heldUse(was)) != heldUse(is)
 }
 
 // covers reports whether a client may do everything that another one may. Keys are compared by name, as labels can pass to other keys.

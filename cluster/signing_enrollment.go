@@ -26,8 +26,9 @@ const (
 // An EnrollmentCode lets one machine become a PKCS#11 client.
 type EnrollmentCode struct {
 	Hash  string    `json:"hash,omitempty"` // SHA-256 of its secret; not in responses
-	Until time.Time `json:"until,omitzero"` // when it expires; absent if a restore has ended it
+	Until time.Time `json:"until,omitzero"` // when it expires; absent if an event such as a restore has ended it
 	Used  bool      `json:"used,omitempty"`
+	By    string    `json:"by,omitempty" since:"5"` // who has created it; absent for the client's first one
 }
 
 // Works reports whether a machine can enroll with the code.
@@ -213,9 +214,12 @@ func (c *IssueClientCode) allowed(s *State, m Meta) error {
 func (c *IssueClientCode) apply(s *State, m Meta) error {
 	p := s.SigningClients[c.Name]
 	if p.Suspended {
-		p.Suspended, p.Machine, p.Contacts = false, Machine{}, nil
+		p.Suspended, p.SuspendedBy, p.Machine, p.Contacts = false, "", Machine{}, nil
 	}
 	p.Code, p.Version = EnrollmentCode{Hash: c.Code, Until: m.Time.Add(CodeLife)}, s.Index
+	if s.Protocol() >= protocolCredentials {
+		p.Code.By = m.Actor.String()
+	}
 	s.SigningClients = with(s.SigningClients, p.Name, p)
 	return nil
 }

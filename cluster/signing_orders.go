@@ -3,6 +3,7 @@ package cluster
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -13,6 +14,10 @@ import (
 
 const (
 	certificateChange = "certificate.change"
+	actOrderRefused   = "certificate.refuse"
+
+	// ProtocolJudged is the first protocol in which each node judges an order for its own token.
+	ProtocolJudged = 5
 
 	// MaxOrdered bounds a certificate in an order. A node's orders are in one record of a snapshot, so their sum is bounded too.
 	MaxOrdered    = 16 << 10
@@ -35,6 +40,10 @@ type CertificateOrder struct {
 	Index uint64 `json:"index,omitempty"` // set by apply
 
 	ByClient bool `json:"by_client,omitempty" since:"5"` // a client stores it; set by apply
+
+	Client string `json:"client,omitempty" since:"5"` // whose order it is, so that each node can judge it; set by apply
+	Node   string `json:"node,omitempty" since:"5"`   // that has judged it for its own token; set by apply
+	Adds   bool   `json:"adds,omitempty" since:"5"`   // no node had the certificate before
 }
 
 // OrderCertificate has nodes store, rename or remove a certificate. It replaces earlier orders for the same one.
@@ -76,6 +85,9 @@ func (c *OrderCertificate) apply(s *State, m Meta) error {
 	}
 	order := c.Order
 	order.Index, order.ByClient = s.Index, len(order.DER) > 0 && act.Actor.Kind == ByClient && s.Protocol() >= ProtocolRemoved
+	if order.Client, order.Node = "", ""; act.Actor.Kind == ByClient && s.Protocol() >= ProtocolJudged {
+		order.Client, order.Node = act.Actor.Name, m.Node
+	}
 	for _, node := range c.Nodes {
 		slot, _, err := s.seat(c.Slot, node)
 		switch {
@@ -109,13 +121,26 @@ func (s *State) runningAct(id, slot string, m Meta, names ...string) (Act, error
 type ReportOrders struct {
 	Slot string   `json:"slot"`
 	Done []uint64 `json:"done"` // their indexes
+
+	Refused []RefusedOrder `json:"refused,omitempty" since:"5"`
+}
+
+// A RefusedOrder is one that would have changed the certificates of a key which its client may not use.
+type RefusedOrder struct {
+	Index uint64 `json:"index"`
+	Key   string `json:"key"` // fingerprint
 }
 
 func (c *ReportOrders) Kind() string               { return "certificate.report" }
 func (c *ReportOrders) describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *ReportOrders) validate() error {
-	return check(checkLabel(c.Slot), checkRange("number of orders", len(c.Done), 1, maxOrderBytes/orderOverhead))
+	for _, r := range c.Refused {
+		if err := checkToken("key fingerprint", r.Key); err != nil {
+			return err
+		}
+	}
+	return check(checkLabel(c.Slot), checkRange("number of orders", len(c.Done)+len(c.Refused), 1, maxOrderBytes/orderOverhead))
 }
 
 func (c *ReportOrders) apply(s *State, m Meta) error {
@@ -123,13 +148,43 @@ func (c *ReportOrders) apply(s *State, m Meta) error {
 	if len(inv.Orders) == 0 {
 		return nil
 	}
+	orders := inv.Orders
 	inv.Orders = maps.Clone(inv.Orders)
-	maps.DeleteFunc(inv.Orders, func(_ string, o CertificateOrder) bool { return slices.Contains(c.Done, o.Index) })
+	maps.DeleteFunc(inv.Orders, func(_ string, o CertificateOrder) bool { return slices.Contains(c.Done, o.Index) || c.refusal(o) != "" })
 	if len(inv.Orders) == 0 {
 		inv.Orders = nil // as a snapshot has it
 	}
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
+	for _, sha256 := range sorted(orders) {
+		if key := c.refusal(orders[sha256]); key != "" {
+			s.refuseOrder(c.Slot, sha256, orders[sha256], key, m)
+		}
+	}
 	return nil
+}
+
+// refusal returns the key because of which an order was refused, or "".
+func (c *ReportOrders) refusal(o CertificateOrder) string {
+	if i := slices.IndexFunc(c.Refused, func(r RefusedOrder) bool { return r.Index == o.Index }); i >= 0 {
+		return c.Refused[i].Key
+	}
+	return ""
+}
+
+// refuseOrder records that a node has refused an order. A new certificate is removed from all nodes, or it would be copied there.
+func (s *State) refuseOrder(slot, sha256 string, o CertificateOrder, key string, m Meta) {
+	detail := fmt.Sprintf("the order of client %s for the certificate with SHA-256 %s would change the certificates of the key %s, which it may not use",
+		o.Client, sha256, key)
+	if o.Adds {
+		detail += "; the certificate is removed from all nodes"
+		for node, inv := range s.Keys[slot] {
+			if s.Slots[slot].Takes(node) {
+				inv.Orders = with(inv.Orders, sha256, CertificateOrder{Key: o.Key, Index: s.Index})
+				s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
+			}
+		}
+	}
+	s.record(m, Entry{Act: actOrderRefused, Object: "slot/" + slot, Result: Refused, Detail: detail, Alert: AlertDenied})
 }
 
 // orderBytes returns the size of the orders that wait for a node.

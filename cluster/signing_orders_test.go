@@ -66,11 +66,11 @@ func TestOrders(t *testing.T) {
 		removal.Order = CertificateOrder{}
 		s := play(t, base.scratchCopy(), step{"node1", daemon1, testOrder("change", der, "node2")}, step{"node1", daemon1, removal})
 		last := s.Index
-		s = play(t, s, step{"node2", daemon2, &ReportOrders{"payments", []uint64{last - 1}}})
+		s = play(t, s, step{"node2", daemon2, &ReportOrders{Slot: "payments", Done: []uint64{last - 1}}})
 		if left := s.Keys["payments"]["node2"].Orders; len(left) != 1 || left[removal.SHA256].DER != nil {
 			t.Fatalf("left are %+v", left)
 		}
-		if s = play(t, s, step{"node2", daemon2, &ReportOrders{"payments", []uint64{last}}}); s.Keys["payments"]["node2"].Orders != nil {
+		if s = play(t, s, step{"node2", daemon2, &ReportOrders{Slot: "payments", Done: []uint64{last}}}); s.Keys["payments"]["node2"].Orders != nil {
 			t.Error("the order is still there")
 		}
 	})
@@ -81,4 +81,27 @@ func TestOrders(t *testing.T) {
 			t.Errorf("the order is %+v", d)
 		}
 	})
+}
+
+// A certificate that one node refuses must not stay on the others, from where it would be copied.
+func TestRefusedOrder(t *testing.T) {
+	for _, adds := range []bool{true, false} {
+		order := testOrder("change", []byte("issuer"), "node1", "node2")
+		order.Order.Adds = adds
+		s := play(t, purposeBase(t, testHeld("key-1")), step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightCertificates)}},
+			step{"node1", Actor{Kind: ByClient, Name: "app"}, keysAct("change", certificateChange)}, step{"node1", daemon1, order})
+		given := s.Keys["payments"]["node2"].Orders[order.SHA256]
+		if given.Client != "app" || given.Node != "node1" {
+			t.Fatalf("node2 cannot judge %+v", given)
+		}
+		s = play(t, s, step{"node2", daemon2, &ReportOrders{Slot: "payments", Refused: []RefusedOrder{{given.Index, "key-2"}}}})
+		first := s.Keys["payments"]["node1"].Orders[order.SHA256]
+		second, waits := s.Keys["payments"]["node2"].Orders[order.SHA256]
+		if removed := len(first.DER) == 0; removed != adds || waits != adds || len(second.DER) > 0 {
+			t.Errorf("new %v: the orders are %+v and %+v", adds, first, second)
+		}
+		if e := s.Audit[len(s.Audit)-1]; e.Act != actOrderRefused || e.Alert != AlertDenied {
+			t.Errorf("the last entry is %+v", e)
+		}
+	}
 }

@@ -60,6 +60,9 @@ func (s *State) mayGrant(p, before SigningClient) error {
 	if p.May(RightCreate) && !had && !s.Slots[p.Slot].AllowsNew(p.Uses) {
 		return refuse("client-right-create", p.Slot)
 	}
+	if _, allowed := s.NewKeyPurpose(p); !allowed && p.NewKeys != "" && (p.NewKeys != before.NewKeys || before.Slot != p.Slot) {
+		return refuse("client-new-keys", p.Slot, p.NewKeys)
+	}
 	return nil
 }
 
@@ -74,4 +77,12 @@ func describeRights(rights []string) string {
 		return ""
 	}
 	return "; rights: " + strings.Join(rights, ", ")
+}
+
+// describeNewKeys returns the text about SigningClient.NewKeys in an audit entry.
+func describeNewKeys(kind string) string {
+	if kind == "" {
+		return ""
+	}
+	return "; its new keys are for " + kind
 }

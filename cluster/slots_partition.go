@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -113,19 +112,7 @@ func (s *State) KeyKind(slot, fingerprint string) string {
 	if _, master := s.Escrow.Masters[fingerprint]; master {
 		return UseEscrow
 	}
-	use, known := "", false
-	for _, held := range s.Keys[slot] {
-		k, there := held.Keys[fingerprint]
-		gone, was := held.Gone[fingerprint]
-		if !there {
-			k = gone.Key
-		}
-		use, known = stricterUse(use, k.Use), known || there || was
-	}
-	if !known {
-		use = s.formerUse(slot, fingerprint)
-	}
-	return cmp.Or(use, UseOther)
+	return kindOfUse(s.heldPurpose(slot, fingerprint))
 }
 
 // SetPartition sets the display name, uses and accounts of a slot.

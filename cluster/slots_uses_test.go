@@ -8,7 +8,7 @@ import (
 
 // slotRules say for each act and command about a slot what it takes, besides a role. The first word of a line is the rule.
 const slotRules = `
-	creates   key.create
+	creates   key.create key.purpose
 	brings    key.import
 	works     certificate.issue certificate.request certificate.import sync.build sync.import sync.release package.record keys.restore backup.restore signing.add signing.change signing.resume signing.code
 	accounts  key.rename certificate.change key.try-management key.remove-here key.destroy key.accept key.report-again keys.keep deletions.confirm keys.confirm-loss destruction.withdraw slot.sync slot.create seat.remove slot.change-code receipt.bring backup.open backup.ask-cards backup.read-card module.reload slot.test signing.revoke escrow.put escrow.take
@@ -75,7 +75,7 @@ func slotOps(kind string) map[string]Command {
 			c.Permission = p
 		}
 		if strings.HasPrefix(act, "certificate.") {
-			c.Keys = ListOf(ActKey{"key-" + kind, ""})
+			c.Keys = ListOf(ActKey{Fingerprint: "key-" + kind, Label: ""})
 		}
 		ops[act] = c
 	}
@@ -98,6 +98,8 @@ func slotOps(kind string) map[string]Command {
 	escrowed := testEscrowed("key-"+kind, "key-ca")
 	escrowed.Escrowed.Slot = "rootca"
 	ops["escrow.put"] = escrowed
+	other := map[string]string{UseCA: UseOther, UseOCSP: UseCA, UseOther: UseOCSP}[kind]
+	ops["key.purpose"] = &SetPurpose{Slot: "rootca", Key: "key-" + other, Label: "ca-2026", Use: kind}
 	ops["key.accept"] = &AcceptKey{Slot: "rootca", Key: "key-" + kind, Label: "ca-2026"}
 	ops["key.report-again"] = &ReportKeyAgain{Slot: "rootca", Key: "key-" + kind}
 	ops["keys.keep"] = &KeepKeys{Slot: "rootca", Keys: []string{"key-" + kind}}
@@ -212,7 +214,7 @@ func TestSlotsAreObeyedAnotherWay(t *testing.T) {
 			t.Errorf("%s: %v, want %q", what, err, want)
 		}
 	}
-	ca := act(BeginAct{Act: certificateIssue, Kinds: ListOf(UseCA), Keys: ListOf(ActKey{"key-tls", ""})})
+	ca := act(BeginAct{Act: certificateIssue, Kinds: ListOf(UseCA), Keys: ListOf(ActKey{Fingerprint: "key-tls", Label: ""})})
 	refused("a CA certificate for another key, where CA keys are not created", limit(base, "tls", UseCA, UseOther, UseNewOther), ca, "slot-not-for tls new CA keys")
 	refused("one where they are", limit(base, "tls", UseNewCA), ca, "")
 	signed := act(BeginAct{Act: certificateIssue, Kinds: ListOf(UseOther), Keys: ca.Keys, Signer: "rootca"})

@@ -31,6 +31,7 @@ func TestStateRoundTrip(t *testing.T) {
 	cardsAll(s)
 	ordersAll(s)
 	expectedAll(s)
+	clientsAll(s)
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 
 	b, err := json.Marshal(s)

@@ -111,6 +111,7 @@ func (s *State) stolen(n Node, m Meta) error {
 		r.Keys[k.Name()] = k
 	}
 	s.Stolen = with(s.Stolen, n.Key, r)
+	s.meet(incident{Meta: m, event: NodeStolen, protocol: s.Protocol(), why: "node " + n.Name + " was stolen", node: n, accounts: sorted(s.Accounts)})
 	s.withdrawAll(n.Name, m)
 	s.record(m, Entry{Act: actStolen, Object: "node/" + n.Name, Result: Done,
 		Detail: "it held " + plural(r.Held, "key") + "; identity key " + n.Key + " and its tokens are barred"})
@@ -150,11 +151,8 @@ func (s *State) Exposed(node string) (keys []StolenKey) {
 // actStolen stands in the trail beside node.remove, which policies are about.
 const actStolen = "node.stolen"
 
-// withdrawAll takes back what was for a stolen node or may be known there. Invitations go all: nobody can tell on
-// which node their codes were shown. So do API tokens, whose secrets any node may have seen.
+// withdrawAll withdraws the packages from and for a stolen node, and its place in applications.
 func (s *State) withdrawAll(node string, m Meta) {
-	s.dropInvites(Invite.open)
-	s.endAPITokens(m, "node "+node+" was stolen", sorted(s.Accounts)...)
 	for _, id := range sorted(s.Packages) {
 		p := s.Packages[id]
 		_, done := p.Receipts[node]
@@ -169,12 +167,6 @@ func (s *State) withdrawAll(node string, m Meta) {
 			p.Expires = m.Time
 		}
 		s.Packages = with(s.Packages, id, p)
-	}
-	for _, id := range sorted(s.Approvals) {
-		a := s.Approvals[id]
-		if a.Node == node && a.StateAt(m.Time) == ApprovalWaiting {
-			s.endApproval(a, m, ApprovalWithdrawn, "it was asked for on node "+node+", which was stolen")
-		}
 	}
 	for _, name := range sorted(s.Apps) {
 		if app := s.Apps[name]; len(app.Nodes) > 1 && slices.Contains(app.Nodes, node) {

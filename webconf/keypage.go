@@ -37,6 +37,8 @@ type keyView struct {
 	BackedUp catalog.Fallback
 	Sealing  string // what it waits for before it is sealed
 
+	Purposes []choice // that it can be given
+
 	Access  explain.Answer
 	History []keylist.Event
 	URI     string // empty if this node does not know the names on the token
@@ -94,7 +96,7 @@ func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), activeOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
 	v.BackedUp, v.Sealing = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
 	v.Closed = slices.Contains(d.Holders, s.Node) && !slices.Contains(openSlots(s), d.Slot)
-	v.Access = s.WhoCan().Key(d.Slot, d.Key.Fingerprint)
+	v.Access, v.Purposes = s.WhoCan().Key(d.Slot, d.Key.Fingerprint), otherPurposes(s.State, d.Slot, d.Key.Class, d.Key.Fingerprint)
 	for _, copy := range d.Copies {
 		v.Escrow = v.Escrow || copy.Node == s.Node && copy.Class == cluster.PrivateKey && s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != cluster.UseEscrow
 		v.Named = v.Named || copy.Label != d.Key.Label || copy.ID != d.Key.ID

@@ -235,6 +235,7 @@ func guideStolen(s *situation.Situation, v *nodeRemovalView) {
 		"and people who are logged in on it cannot change anything.",
 		"No node accepts packages from it, and its receiver keys are removed.", packages, invites,
 		"All API tokens are revoked, because their secrets may have been seen on " + v.Node + ".",
+		"The tokens of signing clients and all enrollment codes end, too. Those programs cannot sign until you add them again.",
 		"Its identity keys and tokens are blocked, whatever name they use.", "Codes of its tokens that custodians share can no longer be used.",
 		"The list of its keys is kept until each key is marked as resolved."}
 	codes, known := storedCodes[v.Protector]

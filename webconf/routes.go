@@ -116,6 +116,7 @@ func slotRoutes() []route {
 		{post, "/coverage/accept", cluster.MayManageKeys, acceptKeys, chosen},
 		{post, "/coverage/:label/:fingerprint/accept", cluster.MayManageKeys, acceptKey, small},
 		{post, "/coverage/:label/:fingerprint/report-again", cluster.MayManageKeys, reportKeyAgain, small},
+		{post, "/coverage/:label/:fingerprint/purpose", cluster.MayManageKeys, setKeyPurpose, small},
 		{get, "/coverage/:label/:fingerprint", cluster.MayView, keyPage, none},
 		{get, "/coverage/:label/:fingerprint/certificate", cluster.MayView, certifyPage, none},
 		{post, "/coverage/:label/:fingerprint/certificate", cluster.MayManageKeys, certifyKey, small},

@@ -60,6 +60,16 @@ func keyNamed(keys []signing.Key, name string) signing.Key {
 	return signing.Key{Held: cluster.Held{Label: name}}
 }
 
+// Followed returns the labels and IDs by which the client names keys.
+func (v clientView) Followed() (names []string) {
+	for _, name := range v.Keys {
+		if !slices.ContainsFunc(v.Named, func(k signing.Key) bool { return k.Fingerprint == name }) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 var clientRightWords = map[string]string{
 	cluster.RightSign: "sign", cluster.RightDecrypt: "decrypt", cluster.RightCreate: "create keys", cluster.RightSingleCopies: "create single copies",
 	cluster.RightCertificates: "manage certificates", cluster.RightRename: "rename keys", cluster.RightDelete: "destroy keys",

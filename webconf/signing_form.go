@@ -103,7 +103,8 @@ func newClientPage(c *call) error {
 }
 
 func clientValues(c cluster.SigningClient) *form {
-	f := newForm("client", map[string]string{"slot": c.Slot, "per_minute": strconv.Itoa(c.PerMinute), "version": versionText(c.Version)})
+	f := newForm("client", map[string]string{"slot": c.Slot, "per_minute": strconv.Itoa(c.PerMinute), "version": versionText(c.Version),
+		"new_keys": c.NewKeys})
 	f.Values["uses"], f.Values["keys-"+c.Slot], f.Values["rights"] = c.Uses, c.Keys, c.Granted()
 	return f
 }
@@ -134,6 +135,9 @@ func readClient(f *form) signing.NewClient {
 	n.PKCS11, n.Rights = f.text("kind") == byModule, slices.Clone(f.Values["rights"])
 	if f.text("kind") == byHTTPS { // the form hides the others, which may still be selected
 		n.Rights = slices.DeleteFunc(n.Rights, cluster.ChangesSlot)
+	}
+	if slices.Contains(n.Rights, cluster.RightCreate) || slices.Contains(n.Rights, cluster.RightSingleCopies) {
+		n.NewKeys = f.text("new_keys")
 	}
 	if f.text("kind") != "" && len(n.Rights) == 0 {
 		f.fail("rights", "Select at least one right.")
@@ -209,7 +213,7 @@ func changeSigningClient(c *call) error {
 	}
 	err = c.m.Signing.Change(c.Request().Context(), c.actor, client.Name,
 		signing.ClientChange{Slot: n.Slot, Keys: &n.Keys, Uses: n.Uses, UsesOfKeys: n.UsesOfKeys, Rights: n.Rights, Days: n.Days,
-			PerMinute: n.PerMinute, Version: version})
+			PerMinute: n.PerMinute, NewKeys: &n.NewKeys, Version: version})
 	switch {
 	case f.outdated(err):
 		if client, err = c.m.Signing.Client(client.Name); err != nil {

@@ -166,6 +166,15 @@ func (f frame) KeyUse(slot, fingerprint string) string {
 	return purposeWords[f.state.KeyKind(slot, fingerprint)]
 }
 
+// NewKeyUse returns the purpose of the keys that a signing client creates, if it can create any.
+func (f frame) NewKeyUse(c cluster.SigningClient) string {
+	if f.state == nil || !c.May(cluster.RightCreate) {
+		return ""
+	}
+	kind, _ := f.state.NewKeyPurpose(c)
+	return purposeWords[kind]
+}
+
 // SlotUses returns the uses of a slot for a list, if they are limited.
 func (f frame) SlotUses(label string) string {
 	if f.state == nil {

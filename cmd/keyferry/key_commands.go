@@ -149,7 +149,7 @@ label, its ID (hexadecimal), or at least 8 characters of its fingerprint. If sev
 slot match, they are listed and nothing is changed.`,
 	}
 	c.AddCommand(a.keysCreate(), a.keysImport(), a.keysCertify(), a.keysRequest(), a.keysSignRequest(), a.keysImportCertificate(), a.keysCertificate(), a.keysCertificateHistory(), a.keysPutBack(), a.keysWriteCertificate(), a.keysShow(), a.keysAccess(), a.keysRename(), a.keysRemove(), a.keysDestroy(), a.keysDestroyed(), a.keysAccept())
-	c.AddCommand(a.keysVanished(), a.keysRestore(), a.keysConfirmLoss(), a.keysWithdrawDestruction(), a.keysForgetDestroyed())
+	c.AddCommand(a.keysPurpose(), a.keysVanished(), a.keysRestore(), a.keysConfirmLoss(), a.keysWithdrawDestruction(), a.keysForgetDestroyed())
 	return c
 }
 

@@ -329,6 +329,7 @@ anyway: nobody can ever open those tokens again, and the keys in them are lost.
 
 Use --stolen if the node is compromised. Its identity keys and tokens can never join again.
 Packages from it and for it, and all open invitations, are withdrawn. All API tokens are revoked.
+The tokens of signing clients and all enrollment codes end.
 "keyferry cluster stolen" lists the keys that it had, until you have dealt with them. This cannot be undone.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {

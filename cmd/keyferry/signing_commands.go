@@ -37,7 +37,7 @@ PKCS#11 module. They need no HSM and no authentication code.`,
 					last = ago(c.LastUse)
 				}
 				row(c.Name, c.Slot, keys, strings.Join(c.Uses, ","), by, c.Until.Local().Format(time.DateOnly), all.Count, last,
-					strings.Join(c.Granted(), ","), cmp.Or(strings.Join(c.Reached(), ","), "-"), clientNotes[c.State])
+					strings.Join(c.Granted(), ","), cmp.Or(strings.Join(c.Reached(), ","), "-"), clientNote(c))
 			}
 		}),
 	})
@@ -48,12 +48,19 @@ PKCS#11 module. They need no HSM and no authentication code.`,
 // clientNotes are for the states that need attention.
 var clientNotes = map[signing.ClientState]string{
 	signing.ClientExpired:      "expired",
-	signing.ClientSuspended:    "suspended by a restore: resume or revoke it",
+	signing.ClientSuspended:    "suspended: resume or revoke it",
 	signing.AwaitsEnrollment:   "waiting for enrollment",
 	signing.CodeExpired:        "its enrollment code has expired: create a new one",
 	signing.CertificateExpired: "its certificate has expired: enroll it again",
 	signing.NoContact:          "no node has heard from it recently",
 	signing.PartContact:        "not in contact with all nodes of its slot",
+}
+
+func clientNote(c signing.Standing) string {
+	if c.State == signing.ClientSuspended && c.Ended() {
+		return "its token was exposed: revoke it, and add it again"
+	}
+	return clientNotes[c.State]
 }
 
 func (a *app) signingShow() *cobra.Command {
@@ -63,11 +70,18 @@ func (a *app) signingShow() *cobra.Command {
 		Args:  cobra.ExactArgs(1),
 		RunE: call(a, api.GetSigningClient, fromArgs(signingClientRef), func(c api.GetSigningClientResponse, row func(...any)) {
 			row("Client", c.Name)
-			row("State", cmp.Or(clientNotes[c.State], strings.ReplaceAll(string(c.State), "-", " ")))
+			if c.State == signing.ClientSuspended {
+				row("State", "suspended, "+signing.Suspension(c.SigningClient))
+			} else {
+				row("State", cmp.Or(clientNotes[c.State], strings.ReplaceAll(string(c.State), "-", " ")))
+			}
 			row("Slot", c.Slot)
 			row("Keys", cmp.Or(strings.Join(c.Keys, ","), "all"))
 			row("Uses", strings.Join(c.Uses, ","))
 			row("Rights", strings.Join(c.Granted(), ","))
+			if c.May(cluster.RightCreate) {
+				row("New keys", cmp.Or(c.NewKeys, strictest))
+			}
 			row("Valid until", c.Until.Local().Format(time.DateTime))
 			if m := c.Machine; c.Enrolled() {
 				row("Machine", fmt.Sprintf("%s, enrolled from %s on %s", m.Name, m.Address, m.Enrolled.Local().Format(time.DateOnly)))
@@ -114,7 +128,7 @@ and not stored.`,
   keyferry signing add ejbca --slot ca --pkcs11 --use ca,other --rights sign,create,certificates,rename`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			n.Name = args[0]
+			n.Name, n.NewKeys = args[0], newKeysValue(n.NewKeys)
 			if !c.Flags().Changed("per-minute") {
 				n.PerMinute = 0 // the default depends on the kind
 			}
@@ -141,6 +155,7 @@ and not stored.`,
 		fmt.Sprintf("`requests` per minute that each node accepts; with --pkcs11 the default is %d", signing.DefaultPKCS11PerMinute))
 	f.BoolVar(&n.PKCS11, "pkcs11", false, "the program uses the PKCS#11 module on another machine")
 	f.StringSliceVar(&n.Rights, "rights", nil, rightsUsage+" (default: sign)")
+	f.StringVar(&n.NewKeys, "new-keys", strictest, newKeysUsage)
 	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("pkcs11", "certificate")
 	usesOfKeysFlag(c, &n.UsesOfKeys)
@@ -150,6 +165,19 @@ and not stored.`,
 func usesOfKeysFlag(c *cobra.Command, value *bool) {
 	c.Flags().BoolVar(value, "uses-of-keys", false, "allow the purposes that the named keys have now")
 	c.MarkFlagsMutuallyExclusive("use", "uses-of-keys")
+}
+
+const (
+	strictest    = "strictest"
+	newKeysUsage = "`purpose` of the keys that it creates: ca, ocsp, other, or the strictest that it may use"
+)
+
+// newKeysValue converts the value of --new-keys for the API.
+func newKeysValue(flag string) string {
+	if flag == strictest {
+		return ""
+	}
+	return flag
 }
 
 const rightsUsage = "its `rights`: sign, decrypt; for a PKCS#11 client also create, create-single, certificates, rename, delete"
@@ -195,6 +223,7 @@ func (a *app) signingChange() *cobra.Command {
 	var q api.ChangeSigningClientRequest
 	var keys []string
 	var all bool
+	var newKeys string
 	c := a.dataFlag(&cobra.Command{
 		Use:   "change NAME [--slot LABEL] [--key KEY | --all-keys] [--use other|ocsp|ca] [--rights RIGHTS] [--days DAYS]",
 		Short: "Change the slot, keys, rights or limits of a signing client; its token stays",
@@ -207,6 +236,9 @@ you leave out. A change that allows more needs the same approvals as adding a cl
 			q.Name = args[0]
 			if all || len(keys) > 0 {
 				q.Keys = new(append([]string{}, keys...)) // not nil, which would keep them
+			}
+			if c.Flags().Changed("new-keys") {
+				q.NewKeys = new(newKeysValue(newKeys))
 			}
 			now, err := api.ChangeSigningClient.Call(c.Context(), a.client(), q)
 			return a.show(now, err, func(row func(...any)) {
@@ -231,19 +263,20 @@ you leave out. A change that allows more needs the same approvals as adding a cl
 	f.StringSliceVar(&q.Rights, "rights", nil, "all "+rightsUsage)
 	f.IntVar(&q.Days, "days", 0, "how many `days` it is valid from now")
 	f.IntVar(&q.PerMinute, "per-minute", 0, "`requests` per minute that each node accepts")
+	f.StringVar(&newKeys, "new-keys", "", newKeysUsage)
 	c.MarkFlagsMutuallyExclusive("key", "all-keys")
 	usesOfKeysFlag(c, &q.UsesOfKeys)
-	c.MarkFlagsOneRequired("slot", "key", "all-keys", "use", "uses-of-keys", "rights", "days", "per-minute")
+	c.MarkFlagsOneRequired("slot", "key", "all-keys", "use", "uses-of-keys", "rights", "days", "per-minute", "new-keys")
 	return c
 }
 
 func (a *app) signingResume() *cobra.Command {
 	return &cobra.Command{
 		Use:   "resume NAME",
-		Short: "Let a signing client sign again after a restore",
-		Long: `A restore of the cluster suspends all signing clients, because one may have been revoked after the
-backup was created. A resumed client signs with the same token or certificate as before. Resuming
-needs the same approvals as adding a client.`,
+		Short: "Let a signing client sign again after a restore or a forced recovery",
+		Long: `A restore and a forced recovery suspend all signing clients, because the revocation of one may be lost.
+A resumed client signs with the same token or certificate as before. Resuming needs the same
+approvals as adding a client.`,
 		Args: cobra.ExactArgs(1),
 		RunE: call(a, api.ResumeSigningClient, fromArgs(signingClientRef), nil),
 	}

@@ -62,6 +62,10 @@ type Grant struct {
 
 	Rights []string `json:"rights,omitempty"` // of a signing client; if empty, it may only sign
 
+	Uses     []string `json:"uses,omitempty"`      // of a signing client: the purposes of the keys that it may use
+	KeyNames []string `json:"key_names,omitempty"` // the labels, IDs or fingerprints to which it is limited; if empty, it has all keys
+	Keys     []string `json:"keys,omitempty"`      // fingerprints of the keys that it reaches now; only in requests, and for a slot if it has key names
+
 	Cards bool `json:"cards,omitempty"` // each of the custodians needs a smart card
 
 	// Terms holds everything else that identifies the holder, such as a credential or a file's owner. It is only compared.

@@ -145,3 +145,23 @@ var ListDestroyedKeys = declare[[]cluster.Destruction](Spec{
 	Name: "ListDestroyedKeys", Summary: "List destroyed keys",
 	Method: get, Path: "/keys/destroyed", May: cluster.MayView, Reach: Network, NullIfEmpty: true,
 }, Page{})
+
+// SetKeyPurpose changes what a key is for, and so which signing clients may use it. It needs the same
+// approvals as adding a client. A key cannot get a less strict purpose than its certificate states.
+var SetKeyPurpose = declare[SetKeyPurposeResponse](Spec{
+	Name: "SetKeyPurpose", Summary: "Change the purpose of a key",
+	Method: post, Path: "/slots/:slot/key/:key/purpose", May: cluster.MayManageKeys, Reach: Network,
+}, SetKeyPurposeRequest{exampleKey, cluster.UseOther})
+
+// SetKeyPurposeRequest is the request of SetKeyPurpose.
+type SetKeyPurposeRequest struct {
+	KeyRef
+	Use string `json:"use"` // The new purpose: "ca", "ocsp" or "other".
+}
+
+// SetKeyPurposeResponse is the response of SetKeyPurpose.
+type SetKeyPurposeResponse struct {
+	Fingerprint string   `json:"fingerprint"`
+	Use         string   `json:"use"`                       // The purpose that the key has now.
+	Clients     []string `json:"signing_clients,omitempty"` // The signing clients that may use the key.
+}

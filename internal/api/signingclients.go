@@ -66,7 +66,8 @@ type ChangeSigningClientResponse struct {
 	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
 }
 
-// ResumeSigningClient lets a client that a restore has suspended sign again, with the same token or certificate.
+// ResumeSigningClient lets a client that a restore or a forced recovery has suspended sign again, with
+// the same token or certificate.
 // It needs the same approvals as adding a client.
 var ResumeSigningClient = declare[None](Spec{
 	Name: "ResumeSigningClient", Summary: "Resume a signing client",

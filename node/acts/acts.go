@@ -23,6 +23,8 @@ type Recorder struct {
 
 	mu  sync.Mutex
 	own map[string]*cluster.EndAct // acts of this process whose end the cluster may not know; nil while running
+
+	wrong wrongSecrets
 }
 
 func newRecorder(h *Host) *Recorder { return &Recorder{h: h, own: map[string]*cluster.EndAct{}} }

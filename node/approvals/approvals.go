@@ -105,7 +105,14 @@ func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
 	if v.State == cluster.ApprovalWaiting {
 		v.Notes = append(v.Notes, consequences(s, approval)...)
 	}
-	if len(v.Keys) == 0 {
+	switch g, grants := clientGrant(s, approval); {
+	case grants && v.State == cluster.ApprovalWaiting:
+		if v.Notes = append(v.Notes, clientNotes(s, g)...); len(g.KeyNames) > 0 {
+			v.Keys = grantedKeys(s, g)
+		} else {
+			v.Reaches = grantedKeys(s, g)
+		}
+	case len(v.Keys) == 0 && !aboutClient(approval):
 		v.Reaches = affectedKeys(s, approval)
 	}
 	return v, nil

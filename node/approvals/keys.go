@@ -60,6 +60,8 @@ func requestedKeys(s *cluster.State, a cluster.Approval) []Key {
 		names(c.Slot, c.Keys...)
 	case *cluster.WithdrawDestruction:
 		names(c.Slot, c.Key)
+	case *cluster.SetPurpose:
+		names(c.Slot, c.Key)
 	case *cluster.DestroyKey:
 		names(c.Slot, c.Key)
 		list[0].Label = c.Label
@@ -90,6 +92,10 @@ func affectedKeys(s *cluster.State, a cluster.Approval) []Key {
 			list = append(list, Key{slot, k.Label, k.Type, k.Fingerprint, false})
 		}
 	}
+	return sortedKeys(list)
+}
+
+func sortedKeys(list []Key) []Key {
 	slices.SortFunc(list, func(a, b Key) int {
 		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})

@@ -46,7 +46,7 @@ func (b *Backups) AskCard(actor cluster.Actor, holder string) (CardRequest, erro
 func (b *Backups) AddCard(ctx context.Context, actor cluster.Actor, answer []byte) (string, error) {
 	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
 	if err != nil {
-		return "", acts.Refusing(err)
+		return "", b.h.Acts.RefuseCardAnswer(actor, err)
 	}
 	_, err = b.h.Cluster.Apply(ctx, &cluster.PutBackupCard{Point: point, Holder: r.Holder}, actor)
 	return cluster.CardCheck(point), err

@@ -90,8 +90,12 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []
 	if err := actor.InPerson(); err != nil {
 		return err
 	}
+	wrong := func(detail string) {
+		b.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: cluster.NoteWrongToConfirm, Object: "node/" + b.h.Name(), Detail: detail})
+	}
 	c, err := backup.ParseCode(typed)
 	if err != nil {
+		wrong("malformed recovery code")
 		return acts.Refusing(err)
 	}
 	defer c.Clear()
@@ -108,8 +112,10 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []
 		case !shown && old == "":
 			return acts.Refuse("no new recovery code waits to be confirmed by you on node %s: create one first", b.h.Name())
 		case !shown:
+			wrong("wrong recovery code")
 			return acts.Refuse("that is not the recovery code of this cluster")
 		case group > 0:
+			wrong("the recovery code differs from the new one that was shown")
 			return acts.Refuse("group %d differs from the code that was shown: compare it with your paper. If the paper is wrong, create another code", group)
 		}
 		cmd.Replaces = old

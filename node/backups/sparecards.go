@@ -25,7 +25,7 @@ func (b *Backups) CardAsked(actor cluster.Actor, id string) (card.Asked, error) 
 func (b *Backups) AddSpare(ctx context.Context, actor cluster.Actor, answer []byte, of cluster.BackupCard, lost bool) (string, error) {
 	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
 	if err != nil {
-		return "", acts.Refusing(err)
+		return "", b.h.Acts.RefuseCardAnswer(actor, err)
 	}
 	if r.Holder != of.Holder {
 		return "", acts.Refuse("the card %s is registered for %s now: begin again", of.Check(), of.Holder)

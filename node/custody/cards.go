@@ -228,7 +228,7 @@ func (k *Cards) NeedsApproval(actor cluster.Actor, a card.Asked) bool {
 func (k *Cards) HandOver(ctx context.Context, actor cluster.Actor, answer []byte) ([]byte, error) {
 	t, err := k.requests.Take(answer, actor.String(), k.c.h.Now(), card.Asked.HandsOver)
 	if err != nil {
-		return nil, acts.Refusing(err)
+		return nil, k.c.h.Acts.RefuseCardAnswer(actor, err)
 	}
 	cmd, err := HandOver{t.Point, t.Custodian, t.Holder}.command(k.c.h.State(), t.File)
 	if err != nil {

@@ -171,6 +171,15 @@ func (k *Keys) Accept(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	return err
 }
 
+// SetPurpose changes what a key is for. kind is one of cluster.KeyKinds.
+func (k *Keys) SetPurpose(ctx context.Context, actor cluster.Actor, slot, fingerprint, kind string) error {
+	h, err := coverage.HeldIn(k.h.State(), slot, fingerprint)
+	if err == nil {
+		_, err = k.h.Cluster.Apply(ctx, &cluster.SetPurpose{Slot: slot, Key: fingerprint, Label: h.Label, Use: kind}, actor)
+	}
+	return err
+}
+
 // ReportAgain reverts an Accept.
 func (k *Keys) ReportAgain(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
 	_, err := k.h.Cluster.Apply(ctx, &cluster.ReportKeyAgain{Slot: slot, Key: fingerprint}, actor)

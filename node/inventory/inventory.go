@@ -35,7 +35,7 @@ type Keys struct {
 	mu    sync.Mutex
 	scans map[string]*slotScan // by slot label
 
-	intended map[string]string // the purposes of keys that were just created, by fingerprint
+	intended map[string]intention // the purposes of keys that were just created, by fingerprint
 
 	waiters atomic.Int32 // of Ready
 
@@ -94,7 +94,7 @@ func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
 		h.Log.Error("what is remembered of keys that follow other nodes cannot be read", "error", err)
 	}
 	return &Keys{Changed: func(string, string) {}, h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*slotScan{},
-		intended: map[string]string{}, history: newScanHistory(), follower: follower, marks: newMarks(h)}
+		intended: map[string]intention{}, history: newScanHistory(), follower: follower, marks: newMarks(h)}
 }
 
 // scanOf finds the scan of a slot. The caller holds mu.
@@ -267,6 +267,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 			again = now
 		}
 	}
+	k.markIntended(label)
 	k.mu.Lock()
 	s.unlisted = unlisted
 	k.mu.Unlock()
@@ -315,48 +316,6 @@ func (k *Keys) reportData(ctx context.Context, label string, s *slotScan) error 
 		return err
 	}
 	return nil
-}
-
-// Intend sets the purpose of a new key until its certificate shows it. The next scan reports it, and the cluster remembers it.
-func (k *Keys) Intend(fingerprint, kind string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.intended[fingerprint] = kind
-}
-
-// withPurpose adds a key's purpose from the cluster or from Intend, if it has no certificate or an undecided one.
-func (k *Keys) withPurpose(s *cluster.State, label string, h cluster.Held, undecided bool) cluster.Held {
-	if h.Class != cluster.PrivateKey {
-		return h
-	}
-	known, listed := s.Keys[label][k.h.Name()].Keys[h.Fingerprint]
-	if h.Certificates > 0 && (!undecided || h.Use != "") {
-		// A key can come back with a certificate from before it was a CA key. Then only another certificate changes its purpose.
-		switch {
-		case listed && known.Certs == h.Certs:
-			h.Use = keyforms.Stricter(h.Use, known.Use)
-		case !listed && !heldIn(s.Keys[label], h.Fingerprint):
-			h.Use = keyforms.Stricter(h.Use, s.KeyKind(label, h.Fingerprint))
-		}
-		return h
-	}
-	if !listed {
-		known.Use = s.KeyKind(label, h.Fingerprint)
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	h.Use = keyforms.Stricter(keyforms.Stricter("", known.Use), k.intended[h.Fingerprint])
-	return h
-}
-
-// heldIn reports whether some node has a key.
-func heldIn(held map[string]cluster.Inventory, fingerprint string) bool {
-	for _, inv := range held {
-		if _, has := inv.Keys[fingerprint]; has {
-			return true
-		}
-	}
-	return false
 }
 
 // Obstruct remembers that a token refused to wrap a key, so that other nodes send it.

@@ -169,10 +169,11 @@ func (h tokenKey) store(ctx context.Context, chain []*certs.Certificate) error {
 	} else if err := adapt(ctx, h.token, a); err != nil {
 		return fmt.Errorf("the certificate was not stored on the token: %w", err)
 	}
+	err := h.changePurpose(ctx)
 	if !h.has(chain[0]) {
 		h.node.afterStore(ctx, h)
 	}
-	return nil
+	return err
 }
 
 // issuerID returns the ID with which an issuer is stored: its key identifier, unless it would then become the certificate of

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -166,6 +167,19 @@ func (i *Issuing) recordPurpose(ctx context.Context, slot, fingerprint string) {
 	if err := i.keep(ctx, cluster.CertificateRecord{Slot: slot, Key: fingerprint, As: cluster.KeptPurpose}); err != nil {
 		i.h.Log.Warn("the purpose of a key was not recorded", "slot", slot, "key", fingerprint, "error", err)
 	}
+}
+
+// changePurpose gives a key the purpose of the certificate that the running act has stored. A report could only make it stricter.
+func (h tokenKey) changePurpose(ctx context.Context) error {
+	r := h.record(cluster.KeptPurpose)
+	kind, changes := h.node.h.State().CertifiedPurpose(h.node.h.Name(), r.Slot, r.Key)
+	if !changes {
+		return nil
+	}
+	if err := h.node.keep(ctx, r); err != nil {
+		return fmt.Errorf("the certificate was stored, but the key may not have become %s: check its purpose, and change it if needed: %w", purposeNames[kind], err)
+	}
+	return nil
 }
 
 // afterStore updates the records of a key that has just received a new certificate.

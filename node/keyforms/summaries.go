@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/pubkey"
 )
 
 // summaries describes the certificates that have the ID of a key. Its own come first, the one that expires last before the others.
@@ -42,9 +43,10 @@ func summary(key hsm.Key, der []byte) cluster.CertificateSummary {
 	if err != nil || !encodable(c.NotBefore) || !encodable(c.NotAfter) {
 		return cluster.CertificateSummary{SHA256: Digest(der), Unreadable: true}
 	}
+	use, _ := pubkey.UseOfCertificate(der)
 	return cluster.CertificateSummary{SHA256: Digest(der), Subject: acts.Line(c.Subject.String()), Name: acts.Line(c.Subject.CommonName()),
 		Serial: text.Clip(c.Serial.Text(16), cluster.MaxSerial-len("…"), "…"), From: c.NotBefore.UTC(), Until: c.NotAfter.UTC(), CA: c.IsCA(),
-		Foreign: len(key.Public) > 0 && parse(der).public != string(key.Public)}
+		OCSP: use.OCSP, Foreign: len(key.Public) > 0 && parse(der).public != string(key.Public)}
 }
 
 // encodable reports whether JSON can hold a time. A time zone in a certificate can move it beyond the year 9999.

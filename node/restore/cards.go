@@ -188,6 +188,7 @@ func (rs *Restores) takeCard(ctx context.Context, r *cardRound, text []byte, ope
 	}
 	answer, err := card.ParseAnswer(text)
 	if err != nil {
+		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: r.read.Actor, Act: cluster.NoteWrongCard, Object: r.read.Object, Detail: "malformed answer; " + r.read.Detail})
 		return acts.Refusing(err)
 	}
 	act, which := r.read, "card "+cluster.CardCheck(answer.Point)

@@ -37,9 +37,12 @@ const maxStoredDrills = 10
 // names the result, for Drilled. If smart cards protect the keys, it returns an Opened for GiveDrillCard instead.
 func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (*acts.Job, *Opened, error) {
 	defer clear(typed)
-	code, err := backup.ParseCode(typed)
+	if err := cluster.Authorize(rs.h.State(), actor, rs.h.Name(), cluster.MayDrill, ""); err != nil {
+		return nil, nil, err
+	}
+	code, err := rs.parseCode(actor, cluster.NoteWrongToDrill, typed)
 	if err != nil {
-		return nil, nil, acts.Refusing(WrongCode{err})
+		return nil, nil, err
 	}
 	started := false
 	defer func() {
@@ -47,15 +50,9 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 			code.Clear()
 		}
 	}()
-	if err := cluster.Authorize(rs.h.State(), actor, rs.h.Name(), cluster.MayDrill, ""); err != nil {
-		return nil, nil, err
-	}
-	b, err := readKeys(from, size, code, slots)
-	if errors.Is(err, backup.ErrCode) {
-		err = WrongCode{err}
-	}
+	b, err := rs.openKeys(actor, cluster.NoteWrongToDrill, from, size, code, slots)
 	if err != nil {
-		return nil, nil, acts.Refusing(err)
+		return nil, nil, err
 	}
 	inSlot, err := rs.planDrillTokens(b, sync.OnceValues(func() (*cluster.State, error) { return backupState(b.file, code) }))
 	if err != nil {

@@ -301,7 +301,10 @@ func destroyed(wanted map[slotKey]Key) (list []string) {
 func (rs *Restores) restoreAct(actor cluster.Actor, from Opened, slot string, prints []string, wanted map[slotKey]Key) *cluster.BeginAct {
 	var names []cluster.ActKey
 	for _, fp := range slices.Sorted(slices.Values(prints)) {
-		names = append(names, cluster.ActKey{Fingerprint: fp, Label: hsm.Shown(wanted[slotKey{slot, fp}].Key.Label)})
+		key := wanted[slotKey{slot, fp}].Key
+		name := cluster.ActKey{Fingerprint: fp, Label: hsm.Shown(key.Label), ID: key.ID}
+		rs.h.State().Spare(&name)
+		names = append(names, name)
 	}
 	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s",
 		acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))

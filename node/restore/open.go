@@ -27,20 +27,17 @@ import (
 // verifies the backup before the HSM sees any of it, and imports no key.
 func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (Opened, error) {
 	defer clear(typed)
-	code, err := backup.ParseCode(typed)
-	if err != nil {
-		return Opened{}, acts.Refusing(WrongCode{err})
-	}
-	defer code.Clear()
 	if err := rs.mayRestore(actor, slots); err != nil {
 		return Opened{}, err
 	}
-	b, err := readKeys(from, size, code, slots)
-	if errors.Is(err, backup.ErrCode) {
-		err = WrongCode{err}
-	}
+	code, err := rs.parseCode(actor, cluster.NoteWrongToOpen, typed)
 	if err != nil {
-		return Opened{}, acts.Refusing(err)
+		return Opened{}, err
+	}
+	defer code.Clear()
+	b, err := rs.openKeys(actor, cluster.NoteWrongToOpen, from, size, code, slots)
+	if err != nil {
+		return Opened{}, err
 	}
 	m := b.file.Manifest
 	now := rs.h.Now().UTC()
@@ -121,6 +118,37 @@ func (rs *Restores) disclosure(b backupKeys, packages ...*syncpkg.Package) strin
 type WrongCode struct{ error }
 
 func (w WrongCode) Unwrap() error { return w.error }
+
+// parseCode reads a recovery code that was entered for an act, and records one that is malformed.
+func (rs *Restores) parseCode(actor cluster.Actor, act string, typed []byte) (*backup.Code, error) {
+	code, err := backup.ParseCode(typed)
+	if err != nil {
+		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: act, Object: "node/" + rs.h.Name(), Detail: "malformed recovery code"})
+		return nil, acts.Refusing(WrongCode{err})
+	}
+	return code, nil
+}
+
+// openKeys is readKeys for an act. It records a recovery code that does not open the backup.
+func (rs *Restores) openKeys(actor cluster.Actor, act string, from io.ReaderAt, size int64, code *backup.Code, slots []string) (backupKeys, error) {
+	b, err := readKeys(from, size, code, slots)
+	if errors.Is(err, backup.ErrCode) {
+		err = WrongCode{err}
+		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: act, Object: "backup/" + b.backupID(), Detail: "wrong recovery code"})
+	}
+	if err != nil {
+		return b, acts.Refusing(err)
+	}
+	return b, nil
+}
+
+// backupID returns the ID that a file claims before it is verified.
+func (b backupKeys) backupID() string {
+	if b.file == nil {
+		return "unknown"
+	}
+	return acts.Clipped(b.file.Manifest.ID)
+}
 
 // Opened returns the current state of a backup that the actor has opened.
 func (rs *Restores) Opened(actor cluster.Actor, id string) (Opened, error) {

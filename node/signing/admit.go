@@ -64,7 +64,7 @@ func (s *Signing) checkActive(k *clientEntry, now time.Time) error {
 		return fail(401, "expired", "the signing client %s expired on %s (it is %s on %s): register a new one",
 			k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
 	case k.Suspended:
-		return fail(403, "suspended", "the signing client %s is suspended, because the cluster was restored from a backup: a crypto officer can resume it", k.Name)
+		return fail(403, "suspended", "the signing client %s is suspended, %s", k.Name, Suspension(k.SigningClient))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -29,6 +30,8 @@ type NewClient struct {
 
 	PKCS11 bool     `json:"pkcs11,omitempty"` // it uses the PKCS#11 module, and gets an enrollment code instead of a token
 	Rights []string `json:"rights,omitempty"` // "sign" by default, or "decrypt"; with PKCS11 also "create", "create-single", "certificates", "rename" and "delete"
+
+	NewKeys string `json:"new_keys,omitempty"` // the purpose of the keys that it creates; by default the strictest of its uses that the slot allows
 }
 
 // DefaultPerMinute is the default rate limit of an HTTPS client.
@@ -50,14 +53,14 @@ type Added struct {
 // Add registers a program. If that needs approval, the error says so, and the returned credential works once it is approved.
 func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Added, error) {
 	until, err := s.expiryAfter(cmp.Or(n.Days, defaultDays))
-	if err == nil {
+	if n.Keys = s.wholeFingerprints(n.Slot, n.Keys); err == nil {
 		err = s.checkKeys(n.Slot, n.Keys)
 	}
 	if err != nil {
 		return Added{}, err
 	}
 	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
-		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute)}
+		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys}
 	if len(c.Uses) == 0 && n.UsesOfKeys {
 		if c.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
 			return Added{}, err
@@ -135,6 +138,22 @@ func (s *Signing) expiryAfter(days int) (time.Time, error) {
 	return s.h.Now().UTC().Truncate(time.Second).AddDate(0, 0, days), nil
 }
 
+// wholeFingerprints completes the names that only begin the fingerprint of one key, as lists show it.
+func (s *Signing) wholeFingerprints(slot string, names []string) []string {
+	const fewest = 8
+	names, known := slices.Clone(names), s.names.of(s.h.State(), slot)
+	for i, name := range names {
+		if len(name) < fewest || len(known[name]) > 0 {
+			continue
+		}
+		keys := slices.DeleteFunc(s.Keys(slot), func(k Key) bool { return !strings.HasPrefix(k.Fingerprint, strings.ToLower(name)) })
+		if len(keys) == 1 {
+			names[i] = keys[0].Fingerprint
+		}
+	}
+	return names
+}
+
 // checkKeys refuses names that no private key of a slot has.
 func (s *Signing) checkKeys(slot string, keys []string) error {
 	state := s.h.State()
@@ -170,6 +189,8 @@ type ClientChange struct {
 	Version   *uint64   `json:"version,omitzero"`    // make the change only if the client still has this version
 
 	UsesOfKeys bool `json:"uses_of_keys,omitzero"` // without uses, allow the purposes that the client's named keys have now
+
+	NewKeys *string `json:"new_keys,omitzero"` // the purpose of the keys that it creates; if empty, the strictest of its uses that the slot allows
 }
 
 // Change changes what a program may sign. Its token or certificate stays.
@@ -179,9 +200,9 @@ func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, 
 		return err
 	}
 	c := &cluster.ChangeSigningClient{Name: name, Slot: cmp.Or(change.Slot, old.Slot), Keys: old.Keys, Uses: old.Uses, Until: old.Until, Rights: old.Rights,
-		PerMinute: cmp.Or(change.PerMinute, old.PerMinute), Replaces: *cmp.Or(change.Version, &old.Version)}
+		PerMinute: cmp.Or(change.PerMinute, old.PerMinute), Replaces: *cmp.Or(change.Version, &old.Version), NewKeys: *cmp.Or(change.NewKeys, &old.NewKeys)}
 	if change.Keys != nil {
-		c.Keys = *change.Keys
+		c.Keys = s.wholeFingerprints(c.Slot, *change.Keys)
 	}
 	if change.Uses == nil && change.UsesOfKeys {
 		if change.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
@@ -221,6 +242,8 @@ func attributeError(err error) error {
 			return cluster.About("certificate", err)
 		case "client-right-kind", "client-right-create":
 			return cluster.About("rights", err)
+		case "client-new-keys":
+			return cluster.About("new_keys", err)
 		case "signing-extended":
 			return cluster.About("days", err)
 		}
@@ -246,7 +269,7 @@ func (s *Signing) Revoke(ctx context.Context, actor cluster.Actor, name string) 
 	return err
 }
 
-// Resume reactivates a signing client that a restore has suspended.
+// Resume reactivates a signing client that a restore or a forced recovery has suspended.
 func (s *Signing) Resume(ctx context.Context, actor cluster.Actor, name string) error {
 	c, err := s.Client(name)
 	if err == nil {

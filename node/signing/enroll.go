@@ -63,7 +63,7 @@ func (s *Signing) enroll(ctx context.Context, c p11client.Caller, r p11client.En
 	return s.hello(ctx, c, p11client.None{})
 }
 
-// useCode proposes only what can succeed, so that guesses never reach the audit log.
+// useCode proposes only what can succeed, so that guesses cannot flood the audit log.
 func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll) error {
 	if err := s.h.Member(); err != nil {
 		return fail(503, "not_member", "%s", err)
@@ -74,7 +74,7 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 		return nil // the reply was lost
 	}
 	if err := codeProblem(k, now); err != nil {
-		s.registry.wrongCodes.wrong(now)
+		s.recordWrongCode(k, c, err)
 		return err
 	}
 	if err := s.checkActive(k, now); err != nil {
@@ -90,6 +90,17 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 	host, _, _ := net.SplitHostPort(c.Address)
 	return s.register(ctx, &cluster.EnrollClient{Name: k.Name, Code: k.Code.Hash, PIN: c.Proof.Hash(), Certificate: cert,
 		Machine: sanitize(r.Machine, cluster.MaxMachineName), Address: sanitize(host, 64)})
+}
+
+// recordWrongCode records an enrollment code that does not work. The client is nil if nobody has the code.
+func (s *Signing) recordWrongCode(k *clientEntry, c p11client.Caller, why error) {
+	host, _, _ := net.SplitHostPort(c.Address)
+	w := acts.WrongSecret{Actor: s.h.Self(), Act: cluster.NoteWrongEnrollment, Object: "node/" + s.h.Name(),
+		Detail: "unknown enrollment code from " + sanitize(host, 64)}
+	if k != nil {
+		w.Object, w.Detail = "signing-client/"+k.Name, "from "+sanitize(host, 64)+": "+why.Error()
+	}
+	s.h.Acts.RecordWrongSecret(w)
 }
 
 // minProof is the length of a p11client.Proof.
@@ -109,7 +120,8 @@ func codeProblem(k *clientEntry, now time.Time) error {
 	case k.Code.Used:
 		return fail(401, "expired", "this enrollment code was used on %s by the machine %s: %s", formatMinute(k.Machine.Enrolled), k.Machine.Name, again)
 	case k.Code.Until.IsZero():
-		return fail(401, "expired", "this enrollment code ended when the cluster was restored from a backup: %s", again)
+		return fail(401, "expired", "this enrollment code has ended, because the cluster was restored or recovered, a node was stolen, "+
+			"or the account that created it was disabled: %s", again)
 	case !k.Code.Works(now):
 		return fail(401, "expired", "this enrollment code expired on %s: %s", formatMinute(k.Code.Until), again)
 	}

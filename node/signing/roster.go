@@ -13,9 +13,8 @@ import (
 
 // A clientRegistry finds clients by their credentials, and holds this node's state of each. Every request uses it.
 type clientRegistry struct {
-	mu         sync.Mutex // for building the index
-	index      atomic.Pointer[index]
-	wrongCodes guessLimiter // wrong enrollment codes
+	mu    sync.Mutex // for building the index
+	index atomic.Pointer[index]
 
 	answered sync.Map // by slot: when its HSM last answered a probe
 }

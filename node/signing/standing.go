@@ -16,7 +16,7 @@ type ClientState string
 // The states of all clients.
 const (
 	ClientExpired   ClientState = "expired"
-	ClientSuspended ClientState = "suspended" // by a restore
+	ClientSuspended ClientState = "suspended" // by a restore, a forced recovery or the theft of a node
 	ClientValid     ClientState = "valid"     // an HTTPS client that may send requests
 )
 
@@ -123,4 +123,15 @@ func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
 		list = append(list, fmt.Sprintf("the client %s cannot destroy keys: a policy requires approval for that, which a program cannot request", c.Name))
 	}
 	return list
+}
+
+// Suspension says why a client is suspended, and what to do. It begins with "because".
+func Suspension(c cluster.SigningClient) string {
+	switch c.SuspendedAt() {
+	case cluster.NodeStolen:
+		return "because a stolen node may have seen its token: a crypto officer has to revoke it and add it again"
+	case cluster.ForcedRecovery:
+		return "because a node continued alone, and may have missed its revocation: a crypto officer can resume or revoke it"
+	}
+	return "because the cluster was restored from a backup, and it may have been revoked since: a crypto officer can resume or revoke it"
 }

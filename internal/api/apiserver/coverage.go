@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
@@ -13,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/signing"
 )
 
 func coverageRoutes() []route {
@@ -21,6 +23,7 @@ func coverageRoutes() []route {
 		handle(api.ListKeylessCertificates, listKeylessCertificates),
 		handle(api.WaitForKeys, waitForKeys),
 		handle(api.AcceptKey, acceptKey),
+		handle(api.SetKeyPurpose, setKeyPurpose),
 		handle(api.ReportKeyAgain, reportKeyAgain),
 	}
 }
@@ -88,6 +91,18 @@ func waitForKeys(c *call, q api.WaitForKeysRequest) (r api.Either[coverage.Readi
 
 func acceptKey(c *call, q api.AcceptKeyRequest) (*coverage.KeyCoverage, error) {
 	return c.decideKey(q.KeyRef, func(fp string) error { return c.m.Keys.Accept(c.ctx, c.actor, q.Slot, fp, q.Reason) })
+}
+
+func setKeyPurpose(c *call, q api.SetKeyPurposeRequest) (api.SetKeyPurposeResponse, error) {
+	fp, err := c.findKey(q.KeyRef)
+	if err == nil {
+		err = c.m.Keys.SetPurpose(c.ctx, c.actor, q.Slot, fp, q.Use)
+	}
+	if err != nil {
+		return api.SetKeyPurposeResponse{}, err
+	}
+	s := c.m.State()
+	return api.SetKeyPurposeResponse{Fingerprint: fp, Use: s.KeyKind(q.Slot, fp), Clients: signing.ClientsOf(s, q.Slot, fp, time.Now())}, nil
 }
 
 func reportKeyAgain(c *call, q api.KeyRef) (*coverage.KeyCoverage, error) {

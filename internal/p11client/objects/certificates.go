@@ -147,7 +147,8 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	}
 	n := names{cert.Label, cert.ID}
 	if store {
-		order = cluster.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label)}
+		order = cluster.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.knows(cert.ref)}
+		c.state.Spare(&order)
 	}
 	after := newObjectIndex(withOrders(c.objects, map[string]cluster.CertificateOrder{cert.ref: order}))
 	effects, err := c.checkEffects(after)
@@ -206,7 +207,7 @@ func (c *change) certified(k *key, cert *certificate, act acts.Act) (actList, er
 		with.storedCerts = append(slices.Clip(k.storedCerts), hsm.Certificate{ID: k.ID, DER: cert.DER})
 		e.key = &with
 	}
-	e.purpose = purposeOf(e.key, e.was)
+	e.purpose = c.purposeOf(e.key, e.was)
 	imports := certificateImportAct(k, e.purpose, fmt.Sprintf("%s, for %s", act.Detail, k))
 	switch {
 	case act.Name == "certificate.change":
@@ -239,6 +240,9 @@ func (c *change) order(ctx context.Context, act, ref string, order cluster.Certi
 	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *view, node string) bool {
 		return counts(v, node) && v.inventories()[node].Orders[ref].Index != index
 	})
+	if now := last.inventories()[c.node].Orders[ref]; order.Adds && now.Index > index && len(now.DER) == 0 && now.Client == "" {
+		return p11client.Errorf(p11client.KeyDenied, "on another node, this would change the certificates of a key that the client %s may not use", c.client.Name)
+	}
 	if !ok {
 		late := last.participants(func(node string) bool { return last.inventories()[node].Orders[ref].Index == index })
 		return fmt.Errorf("the change of the certificate is recorded, but was not carried out on %s within %s: see the audit log. "+

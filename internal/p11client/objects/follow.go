@@ -100,6 +100,9 @@ func (o *Objects) due(s *cluster.State, slot string) map[string]cluster.Certific
 
 // applyOrders changes the token, and reports the orders that a new listing shows to be done.
 func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token, orders map[string]cluster.CertificateOrder) error {
+	if err := o.refuseOrders(ctx, slot, orders); err != nil || len(orders) == 0 {
+		return err
+	}
 	refs := slices.Sorted(maps.Keys(orders))
 	// Removals come last, so that no key is without a certificate.
 	slices.SortStableFunc(refs, func(a, b string) int { return len(orders[b].DER) - len(orders[a].DER) })
@@ -127,6 +130,31 @@ func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token
 		}
 		return errors.Join(failed, err)
 	})
+}
+
+// refuseOrders reports the orders that this node must not carry out, and removes them from the map.
+func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[string]cluster.CertificateOrder) error {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(orders)), func(c cluster.CertificateOrder) bool { return c.Client != "" && c.Node != o.h.Name() }) {
+		return nil
+	}
+	if err := o.deps.Keys.Look(ctx, slot); err != nil { // the slot may just have been opened
+		return err
+	}
+	_, listed, err := o.open(slot)
+	if err != nil {
+		return err
+	}
+	report := &cluster.ReportOrders{Slot: slot}
+	for ref, order := range orders {
+		if key := o.deniedKey(o.h.State(), slot, listed, ref, order); key != "" {
+			report.Refused = append(report.Refused, cluster.RefusedOrder{Index: order.Index, Key: key})
+			delete(orders, ref)
+		}
+	}
+	if len(report.Refused) > 0 {
+		_, err = o.h.Cluster.Apply(ctx, report, o.h.Self())
+	}
+	return err
 }
 
 // write pauses the inventory, which would otherwise report a certificate as deleted while it is being renamed.

@@ -1,10 +1,10 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -99,15 +99,13 @@ func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpe
 		c.node, acts.Clipped(asked.Kind()), c.client.Slot, strings.Join(kinds, ", "))
 }
 
-// purposeOfNew returns the least strict purpose that client and slot allow. A certificate can make it stricter, never less so.
+// purposeOfNew returns the purpose of the client's next key.
 func (v *view) purposeOfNew() (string, error) {
-	for _, kind := range slices.Backward(cluster.KeyKinds()) {
-		if slices.Contains(v.client.Uses, kind) && v.slot.Partition.Allows(cluster.NewKeyUse(kind)) {
-			return kind, nil
-		}
+	if kind, allowed := v.state.NewKeyPurpose(v.client); allowed {
+		return kind, nil
 	}
 	return "", p11client.Errorf(p11client.UseDenied, "slot %q is not for new keys with a purpose of the client %s (%s)",
-		v.client.Slot, v.client.Name, strings.Join(v.client.Uses, ", "))
+		v.client.Slot, v.client.Name, cmp.Or(v.client.NewKeys, strings.Join(v.client.Uses, ", ")))
 }
 
 // checkNewNames returns an error if the client may not give these names to a new key.

@@ -126,7 +126,7 @@ func (v *view) checkEffects(after *objectIndex) (effects []effect, err error) {
 			return nil, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", v.client.Name)
 		}
 		e := effect{key: now, was: v.state.KeyKind(v.client.Slot, fp), before: old.held(), after: now.held()}
-		e.purpose = purposeOf(now, e.was)
+		e.purpose = v.purposeOf(now, e.was)
 		if err := cmp.Or(v.checkNames(e), v.checkPurpose(e)); err != nil {
 			return nil, err
 		}
@@ -144,9 +144,12 @@ func sameCertificates(a, b *key) bool {
 	})
 }
 
-// purposeOf returns the purpose that the inventory will report for a key whose previous purpose is was.
-func purposeOf(k *key, was string) string {
+// purposeOf returns the purpose that a key will have once it is reported, if its previous purpose is was.
+func (v *view) purposeOf(k *key, was string) string {
 	kind := keyforms.KindOf(k.Key, k.storedCerts)
+	if v.state.Protocol() >= cluster.ProtocolPurposes {
+		return keyforms.Stricter(was, kind)
+	}
 	if len(k.storedCerts) == 0 || kind == "" && keyforms.Undecided(hsm.Objects{Certificates: k.storedCerts})[k.fingerprint] {
 		return was
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/apps"
+	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -97,6 +98,8 @@ var (
 		Says:    "The signing client {subject} expires soon.",
 		remedy:  "Afterwards, the program gets no signatures. Extend the client, or add another one for the program.",
 		visible: clientNotExpired})
+	clientSuspended = define(Kind{Code: "signing_client_suspended", severity: Warn, Plain: true, link: link{"/signing-clients", "Show signing clients"},
+		Says: "The signing client {subject} is suspended."})
 	clientNotRenewed = define(Kind{Code: "client_certificate_not_renewed", severity: Warn, Plain: true,
 		Says: "The PKCS#11 client {subject} has not renewed its certificate."})
 )
@@ -112,6 +115,9 @@ func (v *Situation) signingProblems() (list []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.State.SigningClients)) {
 		c := v.State.SigningClients[name]
 		left := c.Until.Sub(v.Now)
+		if c.Suspended && left > 0 && c.SuspendedAt() != cluster.ClusterRestored { // a restore has its checklist
+			list = append(list, clientSuspended.problem("", name).addRemedy("Its program cannot use keys, %s.", signing.Suspension(c)))
+		}
 		if !c.Suspended && left > 0 && left < clientWarning && v.Now.Sub(c.Contact().Used) < clientInUse {
 			list = append(list, clientExpires.problem("", name).withText("The signing client %s expires %s.", name, v.relative(c.Until)))
 		}

@@ -77,6 +77,7 @@ var policyWords = map[string]string{
 	"escrow.take":          "Keep key in escrow",
 	"key.create":           "Create key with escrow",
 	"key.import":           "Import key with escrow",
+	"key.purpose":          "Change the purpose of a key",
 	"key.rename":           "Rename key",
 	"backup.card":          "Give smart card to another person",
 	"slot.isolate":         "Isolate a slot, or end that",

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func (a *app) keysPurpose() *cobra.Command {
+	var use string
+	c := a.dataFlag(&cobra.Command{
+		Use:   "purpose SLOT KEY --use ca|ocsp|other",
+		Short: "Change what a key is for, and so which signing clients may use it",
+		Long: `Change what a key is for. Signing clients are limited to purposes, so this needs the same approvals as
+adding a client. A key with the certificate of a CA or an OCSP responder keeps that purpose until you
+replace the certificate.`,
+		Example: "  keyferry keys purpose ca testKey --use other",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			k, err := api.SetKeyPurpose.Call(c.Context(), a.client(), api.SetKeyPurposeRequest{KeyRef: keyRef(args), Use: use})
+			return a.show(k, err, func(row func(...any)) {
+				row("Fingerprint", k.Fingerprint)
+				row("Purpose", k.Use)
+				row("Signing clients", cmp.Or(strings.Join(k.Clients, ", "), "none"))
+			})
+		},
+	})
+	c.Flags().StringVar(&use, "use", "", "the new `purpose`: ca, ocsp or other")
+	c.MarkFlagRequired("use")
+	return c
+}

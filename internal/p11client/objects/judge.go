@@ -1,0 +1,65 @@
+package objects
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// The node that takes a client's call sees only its own token. Another token may have further keys, which would take the certificate
+// as their own or as an issuer. So each node judges the order again before it carries it out.
+
+// deniedKey returns a key on this token whose certificates an order would change although its client may not use it, or "".
+func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing, ref string, order cluster.CertificateOrder) string {
+	if order.Client == "" || order.Node == o.h.Name() {
+		return ""
+	}
+	before := listed.index()
+	add, remove := o.steps(slot, listed.objects, ref, order)
+	switch {
+	case order.Adds && before.certs[ref] != nil: // it was copied here in the meantime
+		before = newObjectIndex(withOrders(listed.objects, map[string]cluster.CertificateOrder{ref: {}}))
+	case !add && len(remove) == 0:
+		return ""
+	}
+	client := s.SigningClients[order.Client]
+	if client.Slot != slot { // it was revoked or moved since
+		client = cluster.SigningClient{Slot: slot}
+	}
+	return o.view(s, client, before).deniedKey(ref, order)
+}
+
+// deniedKey is Objects.deniedKey for the token before the order. Keys that the first node has judged count as allowed, so that a
+// later change of the client does not undo its earlier work.
+func (v *view) deniedKey(ref string, order cluster.CertificateOrder) string {
+	after := newObjectIndex(withOrders(v.objects, map[string]cluster.CertificateOrder{ref: order}))
+	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {
+		old, now := v.keys[fp], after.keys[fp]
+		if fp == order.Key || sameCertificates(old, now) || v.destroyed(fp) || v.sees(old) {
+			continue
+		}
+		first, judged := v.inventories()[order.Node].Keys[fp]
+		has := slices.ContainsFunc(now.certs, func(c *certificate) bool { return c.ref == ref })
+		if !judged || strings.Contains(string(first.Certs), ref[:cluster.CertDigest]) != has {
+			return fp
+		}
+	}
+	return ""
+}
+
+// knows reports whether any node has a certificate.
+func (v *view) knows(ref string) bool {
+	for _, inv := range v.inventories() {
+		if _, keyless := inv.Keyless.Held[ref]; keyless {
+			return true
+		}
+		for _, h := range inv.Keys {
+			if strings.Contains(string(h.Certs), ref[:cluster.CertDigest]) || strings.Contains(string(h.Astray), ref[:cluster.CertDigest]) {
+				return true
+			}
+		}
+	}
+	return v.certs[ref] != nil
+}

@@ -1,0 +1,48 @@
+package objects
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"math/big"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+// A client stores a certificate on node2 that has the subject of the issuer of a key on node1.
+func TestNodeJudgesOrder(t *testing.T) {
+	public, private, _ := ed25519.GenerateKey(nil)
+	issuer := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "issuer"}}
+	der, err := x509.CreateCertificate(rand.Reader, issuer, issuer, public, private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	order := cluster.CertificateOrder{DER: der, ID: []byte("partner"), Client: program.Name, Node: "node2", Adds: true}
+	ref, here := keyforms.Digest(der), token(t, 1)
+	planted := withOrders(here, map[string]cluster.CertificateOrder{ref: order})
+	limited := program
+	limited.Keys = []string{"web"}
+	for name, c := range map[string]struct {
+		client      cluster.SigningClient
+		here, there hsm.Objects
+		denied      bool
+	}{
+		"a key of others":                      {limited, here, hsm.Objects{}, true},
+		"the certificate was copied meanwhile": {limited, planted, hsm.Objects{}, true},
+		"a client that was revoked":            {cluster.SigningClient{}, here, hsm.Objects{}, true},
+		"a key of the client":                  {program, here, hsm.Objects{}, false},
+		"a key that node2 has judged":          {cluster.SigningClient{}, here, planted, false},
+	} {
+		s := agreed(c.here)
+		s.Keys["s"]["node2"] = cluster.Inventory{Keys: keyforms.Held(c.there, cluster.Protocol)}
+		s.SigningClients = map[string]cluster.SigningClient{c.client.Name: c.client}
+		listed := &tokenListing{objects: c.here, index: func() *objectIndex { return newObjectIndex(c.here) }}
+		if key := node1.deniedKey(s, "s", listed, ref, order); (key != "") != c.denied {
+			t.Errorf("%s: the denied key is %q", name, key)
+		}
+	}
+}

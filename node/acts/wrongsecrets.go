@@ -1,0 +1,101 @@
+package acts
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"golang.org/x/time/rate"
+)
+
+// Each wrong secret gets an audit entry, up to a limit: strangers can send some kinds, and must not push other entries out of the log.
+// Further ones are answered late and counted. The right secret is never delayed, so that guesses lock nobody out.
+const (
+	wrongSecretEntries = 10               // in a row, for each actor and kind of secret
+	wrongSecretPeriod  = 10 * time.Minute // after which there is room for another entry, and the count is recorded
+	wrongSecretDelay   = 500 * time.Millisecond
+)
+
+// A WrongSecret is an attempt with a secret that was not accepted. It must not contain the secret.
+type WrongSecret struct {
+	Actor  cluster.Actor // the node itself if a stranger has sent it
+	Act    string        // one of cluster.NoteWrong…
+	Object string
+	Detail string
+}
+
+type guesser struct {
+	actor cluster.Actor
+	act   string
+}
+
+type guesses struct {
+	entries *rate.Limiter
+	omitted int
+	last    WrongSecret
+}
+
+// wrongSecrets decides which attempts are recorded.
+type wrongSecrets struct {
+	mu sync.Mutex
+	by map[guesser]*guesses
+}
+
+// admit reports whether an attempt gets an entry of its own. Otherwise summarize is called later with the last attempt and the count.
+func (l *wrongSecrets) admit(w WrongSecret, summarize func(last WrongSecret, count int)) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	who := guesser{w.Actor, w.Act}
+	if l.by == nil {
+		l.by = map[guesser]*guesses{}
+	}
+	if l.by[who] == nil {
+		l.by[who] = &guesses{entries: rate.NewLimiter(rate.Every(wrongSecretPeriod), wrongSecretEntries)}
+	}
+	g := l.by[who]
+	if g.entries.Allow() {
+		return true
+	}
+	if g.omitted, g.last = g.omitted+1, w; g.omitted == 1 {
+		time.AfterFunc(wrongSecretPeriod, func() {
+			l.mu.Lock()
+			last, count := g.last, g.omitted
+			g.omitted = 0
+			l.mu.Unlock()
+			summarize(last, count)
+		})
+	}
+	return false
+}
+
+// RecordWrongSecret writes an attempt to the audit log, or counts and delays it.
+func (a *Recorder) RecordWrongSecret(w WrongSecret) {
+	if !a.wrong.admit(w, func(last WrongSecret, count int) {
+		last.Detail = fmt.Sprintf("%s within %.0f minutes; the last one: %s", Plural(count, "further attempt"), wrongSecretPeriod.Minutes(), last.Detail)
+		a.noteWrongSecret(last)
+	}) {
+		time.Sleep(wrongSecretDelay)
+		return
+	}
+	a.noteWrongSecret(w)
+}
+
+// RefuseCardAnswer records why the answer of a smart card was not accepted, and returns that as a refusal.
+func (a *Recorder) RefuseCardAnswer(actor cluster.Actor, why error) error {
+	a.RecordWrongSecret(WrongSecret{Actor: actor, Act: cluster.NoteWrongCard, Object: "node/" + a.h.Name(), Detail: why.Error()})
+	return Refusing(why)
+}
+
+// noteWrongSecret does not use the request's context, which its sender could cancel.
+func (a *Recorder) noteWrongSecret(w WrongSecret) {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	if a.h.State().Protocol() < cluster.ProtocolWrongSecrets {
+		w.Act, w.Detail = cluster.NoteLoginRefused, w.Act+": "+w.Detail
+	}
+	if err := a.Note(ctx, w.Actor, w.Act, w.Object, cluster.Refused, w.Detail); err != nil {
+		a.h.Log.Error("a wrong secret was not recorded", "act", w.Act, "object", w.Object, "error", err)
+	}
+}
