@@ -99,7 +99,7 @@ var refusals = map[string]refusal{
 	"approved-already":         {Conflict, "this was already approved by %s"},
 	"votes-full":               {Full, "%s people have approved this, which is the maximum"},
 	"another-requester":        {Denied, "the account %s is not the one that requested this: it was created again since"},
-	"withdraw-others":          {Denied, "only %s can withdraw this request; an approver can reject it"},
+	"withdraw-others":          {Denied, "only %s can withdraw this request, and a command line only on the same node; an approver can reject it"},
 	"approved-in-vain":         {Conflict, "approved as %s, but not done: %s"},
 	"signed-another":           {Denied, "the passkey %q signed something else than this request: open the request again"},
 	"signer-unverified": {Denied,

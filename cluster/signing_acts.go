@@ -70,6 +70,9 @@ func (s *State) clientMay(cmd Command, m Meta) error {
 }
 
 // GuardsDestruction reports whether destroying a key needs approval, so that no client can do it.
-func (s *State) GuardsDestruction() bool {
-	return s.CoveredAct(keyDestroy) || s.CoveredAct(keyRemoveHere)
+func (s *State) GuardsDestruction() bool { return s.GuardsDestructionIn("") }
+
+// GuardsDestructionIn is GuardsDestruction with the policies of a slot.
+func (s *State) GuardsDestructionIn(slot string) bool {
+	return s.Covers(slot, keyDestroy) || s.Covers(slot, keyRemoveHere)
 }

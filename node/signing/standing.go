@@ -119,7 +119,7 @@ func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
 		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q does not copy keys to a second HSM automatically: "+
 			"change that, or grant the right to create single copies", c.Name, c.Slot))
 	}
-	if c.May(cluster.RightDelete) && s.GuardsDestruction() {
+	if c.May(cluster.RightDelete) && s.GuardsDestructionIn(c.Slot) {
 		list = append(list, fmt.Sprintf("the client %s cannot destroy keys: a policy requires approval for that, which a program cannot request", c.Name))
 	}
 	return list

@@ -7,7 +7,7 @@ import (
 // purposeActions change what access to a key depends on: its purpose, and names that already mean something.
 func purposeActions() []action {
 	return []action{
-		{name: "set-purpose", weight: 3, takes: seatOfKey, hows: []string{"other", "other", "ca"}, run: (*world).setPurpose,
+		{name: "set-purpose", weight: 3, takes: seatOfKey, hows: []string{"other", "other", "ca"}, ops: "SetKeyPurpose", run: (*world).setPurpose,
 			when: func(w *world, t target) bool { return w.program.has("purpose") && t.k.usable() && t.k.use != t.how }},
 		{name: "move-label", weight: 16, takes: seatOfKey | aClient | aNumber, when: labelMovable, run: (*world).moveLabel},
 		{name: "take-issuer-id", weight: 12, takes: seatOfKey, run: (*world).takeIssuerID,
