@@ -150,7 +150,7 @@ func newChooser(seed uint64) *chooser {
 // aboutAccess reports whether even seeds favor an action. Faults of access need several such steps, and few others.
 func aboutAccess(a action) bool {
 	return slices.ContainsFunc(slices.Concat(grantActions(), purposeActions()), func(o action) bool { return o.name == a.name }) ||
-		slices.Contains([]string{"client-create", "import-certificate", "stop-node", "force-lagging-node"}, a.name)
+		slices.Contains([]string{"client-create", "import-certificate", "stop-node", "force-lagging-node", "declare-stolen"}, a.name)
 }
 
 // next returns the step with a number. The first ones create keys.

@@ -36,7 +36,11 @@ func grantActions() []action {
 		{name: "revoke-client", weight: 4, takes: aNode | aClient, ops: "RevokeSigningClient",
 			when: func(w *world, t target) bool { return w.clients[t.client].slot != "" && !grantWaits(w, t) },
 			run:  func(w *world, t target) error { return w.revoke(t.m, t.client) }},
-		{name: "resume-client", weight: 8, takes: aNode | aClient, ops: "ResumeSigningClient", when: resumable, run: (*world).resume},
+		{name: "resume-client", weight: 8, takes: aNode | aClient, ops: "ResumeSigningClient", run: (*world).resume,
+			when: func(w *world, t target) bool { // a token that was exposed must stay useless
+				c := w.clients[t.client]
+				return resumable(w, t) || c.suspended && c.credential.ended == exposed
+			}},
 		{name: "enroll-again", weight: 2, takes: aNode | aClient, ops: "CreateEnrollmentCode", run: (*world).enrollAgain,
 			when: func(w *world, t target) bool { // the node may have missed a revocation, which a person would know of
 				c := w.clients[t.client]
@@ -240,6 +244,20 @@ func (w *world) suspend() {
 	w.lists = nil
 }
 
+const exposed = "exposed to a stolen node"
+
+// expose ends all tokens, since a stolen node may have seen them.
+func (w *world) expose() {
+	for name, c := range w.clients {
+		if c.credential.agent == nil {
+			c.credential.end(exposed)
+			c.suspended = c.slot != ""
+			w.clients[name] = c
+		}
+	}
+	w.endAPITokens(exposed)
+}
+
 func (w *world) resume(t target) error {
 	_, err := w.change(t.m, "signing.resume", "", "signing", "resume", t.client)
 	if c := w.clients[t.client]; err == nil {
@@ -269,7 +287,7 @@ func (w *world) clientRemedy(name string) string {
 	switch c, t := w.clients[name], (target{step: step{client: name}}); {
 	case c.request != "":
 		return "withdraw-grant"
-	case !c.suspended:
+	case c.slot == "" || c.inForce():
 		return ""
 	case resumable(w, t):
 		return "resume-client"

@@ -24,6 +24,7 @@ func nodeActions() []action {
 		{name: "add-node", weight: 6, takes: anyNode, ops: "InitCluster InviteNode JoinCluster ReplaceOwner", run: (*world).addNode,
 			when: func(w *world, t target) bool { return t.m == nil && w.allRunning() }},
 		{name: "remove-node", weight: 2, takes: anyNode, ops: "RemoveNode", when: dispensable, run: (*world).removeNode},
+		{name: "declare-stolen", weight: 2, takes: anyNode, ops: "SettleTheft", when: dispensable, run: (*world).declareStolen},
 		{name: "replace-node", weight: 2, takes: anyNode, ops: "ReplaceNode", run: (*world).replaceNode,
 			when: func(w *world, t target) bool {
 				return dispensable(w, t) && len(w.members) == 3 && t.m != w.owner && w.owner != nil
@@ -154,6 +155,27 @@ func (w *world) removeNode(t target) error {
 		return err
 	}
 	return w.afterRemoval(t.m)
+}
+
+// declareStolen also marks the keys of the node as dealt with, so that they stay in the history.
+func (w *world) declareStolen(t target) error {
+	m := w.other(t.m)
+	if _, err := w.change(m, "node.remove", "", "cluster", "remove", t.node, "--stolen", "--yes"); err != nil {
+		return err
+	}
+	w.expose()
+	if err := w.afterRemoval(t.m); err != nil {
+		return err
+	}
+	var thefts []struct {
+		Record string
+		Open   int
+	}
+	if err := m.get("/cluster/stolen", &thefts); err != nil || thefts[0].Open == 0 {
+		return err
+	}
+	_, err := w.change(m, "", "", "cluster", "stolen", "--settle", thefts[0].Record)
+	return err
 }
 
 // afterRemoval switches a removed machine off, once the others no longer need its vote. A client may know no other node.

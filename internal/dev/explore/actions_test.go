@@ -22,7 +22,7 @@ var unexplored = map[string]string{
 		"SetEscrowSlot EscrowKey",
 	"It concerns logins to the console, which the explorer does not try": "AddLoginCertificate RemoveFactor EndSessions UnlockPerson CreateFirstCode",
 
-	"The record has no stolen nodes, other clusters, removed slots or tokens that wait": "AddTrust RemoveTrust SettleTheft AdmitToken ForgetSlot",
+	"The record has no other clusters, removed slots or tokens that wait": "AddTrust RemoveTrust AdmitToken ForgetSlot",
 
 	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +
 		"ChangeModule SetProtection Unseal Reload RenewIdentity TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
