@@ -14,21 +14,33 @@ var (
 	notGranted     = kind{"a client signs with a key that it was not granted", true}
 	otherPurpose   = kind{"a client signs with a key for another purpose", true}
 	notOnList      = kind{"somebody signs who is not on the key's list \"Who can use\"", true}
+	notHidden      = kind{"somebody sees or uses a key of an isolated slot without a role for it", true}
 	listGrew       = kind{"the list \"Who can use\" has grown without the approval that a policy requires", true}
 )
 
 // A grant is a line of the list "Who can use".
 type grant struct{ Way, Name string }
 
+const asClient = "signing-client"
+
 // guards are the policies that must be asked before a list grows in some way.
 var guards = map[string][]string{
-	"signing-client": {"signing.add", "certificate.issue", "slot.set-mode"},
-	"role":           {"account.put"},
-	"officer":        {"account.put"},
+	asClient:  {"signing.add", "certificate.issue", "slot.set-mode"},
+	"role":    {"account.put"},
+	"officer": {"account.put"},
 }
 
-func (r *record) guards(way string) bool {
-	return slices.ContainsFunc(guards[way], func(act string) bool { return r.policies[act] })
+// guards reports whether a slot, or without one the cluster, has such a policy.
+func (r *record) guards(way, slot string) bool {
+	return slices.ContainsFunc(guards[way], func(act string) bool { return r.policies[policy{act, slot}] })
+}
+
+func (r *record) guardsClients(slot string) bool {
+	return r.guards(asClient, "") || r.guards(asClient, slot)
+}
+
+func (w *world) approvedBy(people []string) bool {
+	return slices.ContainsFunc(people, func(name string) bool { return slices.Contains(w.approvers, name) })
 }
 
 // checkAccess lets each credential try each key, once a step has settled.
@@ -48,9 +60,9 @@ func (w *world) checkAccess(t target) error {
 				return err
 			}
 		}
-		return cmp.Or(w.checkGrowth(lists), w.checkServed(uses), w.checkAPITokens())
+		return cmp.Or(w.checkGrowth(lists), w.checkServed(uses), w.checkAPITokens(), w.checkHidden())
 	})
-	w.lists, w.approved = lists, false
+	w.lists, w.approvers = lists, nil
 	return err
 }
 
@@ -103,7 +115,7 @@ func (w *world) checkUse(t target, u use, list []grant) error {
 			return err
 		}
 		k.use = ""
-	case !slices.Contains(list, grant{"signing-client", u.by.owner}):
+	case !slices.Contains(list, grant{asClient, u.by.owner}):
 		return w.broken(notOnList, "%s, which lists %v", what, list)
 	}
 	return nil
@@ -112,9 +124,11 @@ func (w *world) checkUse(t target, u use, list []grant) error {
 // checkGrowth: under a policy, only a step with approvals adds somebody to the list of a key.
 func (w *world) checkGrowth(lists map[int][]grant) error {
 	for number, before := range w.lists {
+		k := w.key(number)
 		for _, g := range lists[number] {
-			if w.guards(g.Way) && !w.approved && !slices.Contains(before, g) {
-				return w.broken(listGrew, "%s now has %v", w.key(number), g)
+			unapproved := w.guards(g.Way, "") && !w.approvedBy(officers) || w.guards(g.Way, k.slot) && !w.approvedBy(team)
+			if unapproved && !slices.Contains(before, g) {
+				return w.broken(listGrew, "%s now has %v; the approvers were %v", k, g, w.approvers)
 			}
 		}
 	}

@@ -44,7 +44,7 @@ var actions []action
 
 func init() {
 	actions = slices.Concat(keyActions, programActions, clientActions, grantActions(), purposeActions(), slotActions,
-		peopleActions, tokenActions, backupActions, nodeActions(), wholeActions())
+		peopleActions, teamActions, tokenActions, backupActions, nodeActions(), wholeActions())
 }
 
 func actionNamed(name string) *action {
@@ -149,8 +149,9 @@ func newChooser(seed uint64) *chooser {
 
 // aboutAccess reports whether even seeds favor an action. Faults of access need several such steps, and few others.
 func aboutAccess(a action) bool {
-	return slices.ContainsFunc(slices.Concat(grantActions(), purposeActions()), func(o action) bool { return o.name == a.name }) ||
-		slices.Contains([]string{"client-create", "import-certificate", "stop-node", "force-lagging-node", "declare-stolen"}, a.name)
+	others := []string{"client-create", "import-certificate", "stop-node", "force-lagging-node", "declare-stolen", "set-role", "create-token"}
+	return slices.Contains(others, a.name) ||
+		slices.ContainsFunc(slices.Concat(grantActions(), purposeActions()), func(o action) bool { return o.name == a.name })
 }
 
 // next returns the step with a number. The first ones create keys.

@@ -75,7 +75,7 @@ func (w *world) asClient(t target, act string, c call) (answer, error) {
 		w.changes = append(w.changes, act)
 	case err != nil:
 		w.note("    %v", err)
-		w.alarmed = w.alarmed || c.Do == destroy || w.guards("signing-client") // a policy may forbid it
+		w.alarmed = w.alarmed || c.Do == destroy || w.guardsClients(t.slot) // a policy may forbid it
 		if c.Do == create || c.Do == destroy || len(w.servers(t.slot)) == 1 || !strings.Contains(err.Error(), "CKR_DEVICE_ERROR") {
 			err = refusal(err.Error())
 		}

@@ -155,7 +155,7 @@ func (w *world) grant(m *machine, name string, to terms) error {
 
 // requestGrant first sets a policy, unless one applies. A change that only takes something away is made at once.
 func (w *world) requestGrant(t target) error {
-	if !w.guards("signing-client") {
+	if !w.guardsClients(t.slot) {
 		if err := w.do(step{action: "set-policy", node: t.node, how: "signing.add"}); err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // staff are the accounts that come and go. The officers stay.
@@ -26,11 +27,13 @@ var peopleActions = []action{
 	{name: "set-policy", weight: 2, takes: aNode, ops: "SetPolicy", run: (*world).setPolicy,
 		hows: []string{"key.destroy", "key.destroy", "certificate.issue", "backup.restore", "keys.restore", "account.put", "slot.set-mode", "slot.sync",
 			"signing.add"},
-		when: func(w *world, t target) bool { return !w.policies[t.how] }},
-	{name: "remove-policy", weight: 2, takes: aNode, ops: "RemovePolicy", run: (*world).removePolicy,
+		when: func(w *world, t target) bool { return !w.policies[policy{Act: t.how}] }},
+	{name: "remove-policy", weight: 2, takes: aNode | aNumber, ops: "RemovePolicy RemoveSlotPolicy", run: (*world).removePolicy,
 		when: func(w *world, _ target) bool { return len(w.policies) > 0 }},
 	{name: "request-destruction", weight: 10, takes: seatOfKey, ops: "DestroyKey", run: (*world).requestDestruction,
-		when: func(w *world, t target) bool { return w.policies["key.destroy"] && t.k.usable() && t.k.request == "" }},
+		when: func(w *world, t target) bool {
+			return w.covers("key.destroy", t.slot) && t.k.usable() && t.k.request == ""
+		}},
 	{name: "approve", weight: 6, takes: seatOfKey, when: isRequested, run: (*world).approveDestruction},
 	{name: "withdraw-request", weight: 2, takes: seatOfKey, ops: "WithdrawApproval", when: isRequested, run: (*world).withdrawRequest},
 }
@@ -80,33 +83,46 @@ func (w *world) changePassword(m *machine, name, old, next string) error {
 	return err
 }
 
-// setPolicy first adds the second officer, whose password hashes are too expensive for every history.
-func (w *world) setPolicy(t target) error {
-	if _, exists := w.people["bert"]; !exists {
-		w.lists = nil // he is added before the policy
-		var added struct {
-			Password string `json:"temporary_password"`
-		}
-		if err := w.changeInto(&added, t.m, "account.put", "", "people", "add", "bert", "--role", "security-officer"); err != nil {
-			return err
-		}
-		w.people["bert"] = person{role: "security-officer"}
-		if err := w.changePassword(t.m, "bert", added.Password, newPassword(0)); err != nil {
-			return fmt.Errorf("bert has no password: %v", err)
-		}
+// appoint adds an approver when the first policy needs one, because password hashes are too expensive for every history.
+func (w *world) appoint(m *machine, name, role, slots string) error {
+	if _, exists := w.people[name]; exists {
+		return nil
 	}
-	_, err := w.change(t.m, "policy.set", "", "policies", "set", t.how, "--needs", "1")
+	w.lists = nil // they grow before the policy begins
+	var added struct {
+		Password string `json:"temporary_password"`
+	}
+	if err := w.changeInto(&added, m, "account.put", "", "people", "add", name, "--role", role+slots); err != nil {
+		return err
+	}
+	w.people[name] = person{role: role}
+	if err := w.changePassword(m, name, added.Password, newPassword(0)); err != nil {
+		return fmt.Errorf("%s has no password: %v", name, err)
+	}
+	return nil
+}
+
+func (w *world) setPolicy(t target) error {
+	if err := w.appoint(t.m, "bert", "security-officer", ""); err != nil {
+		return err
+	}
+	return w.putPolicy(t.m, policy{Act: t.how})
+}
+
+func (w *world) putPolicy(m *machine, p policy) error {
+	_, err := w.change(m, "policy.set", "", slices.Concat([]string{"policies", "set"}, p.args(), []string{"--needs", "1"})...)
 	if err == nil {
-		w.policies[t.how] = true
+		w.policies[p] = true
 	}
 	return err
 }
 
 func (w *world) removePolicy(t target) error {
-	act := slices.Min(slices.Collect(maps.Keys(w.policies)))
-	_, err := w.change(t.m, "policy.remove", "", "policies", "remove", act)
+	all := slices.SortedFunc(maps.Keys(w.policies), func(a, b policy) int { return strings.Compare(a.Act+a.Slot, b.Act+b.Slot) })
+	p := all[t.fresh%len(all)]
+	_, err := w.change(t.m, "policy.remove", "", append([]string{"policies", "remove"}, p.args()...)...)
 	if err == nil {
-		delete(w.policies, act)
+		delete(w.policies, p)
 	}
 	return err
 }

@@ -95,6 +95,8 @@ func (w *world) tokenSign(t target) (err error) {
 		case signed.Request == "":
 		case c.ended != "":
 			return w.broken(endedWorks, "%s signs with %s, although it was %s", c, t.k, c.ended)
+		case w.hides(t.slot):
+			return w.broken(notHidden, "%s signs with %s", c, t.k)
 		case !slices.Contains(list, grant{"role", staff}):
 			return w.broken(notOnList, "%s signs with %s, which lists %v", c, t.k, list)
 		}

@@ -123,6 +123,19 @@ func (w *world) changeInto(result any, m *machine, act, input string, args ...st
 type request struct {
 	ID, Hash, State, Node string
 	Approved              bool
+	Requires              []requirement // earlier releases may leave it out
+}
+
+type requirement struct {
+	Has, Needs int
+	Slot       string // if its team approves
+}
+
+// awaits reports whether a request lacks an approval that a person can give.
+func (r request) awaits(name string) bool {
+	inTeam := slices.Contains(team, name)
+	return len(r.Requires) == 0 && !inTeam ||
+		slices.ContainsFunc(r.Requires, func(q requirement) bool { return q.Has < q.Needs && (q.Slot != "") == inTeam })
 }
 
 // newRequests returns the waiting requests, except those that a step has left for later.
@@ -139,16 +152,20 @@ func (w *world) newRequests(m *machine) (list []request, err error) {
 // officers approve. A request from the command line needs one approval more than its policy says.
 var officers = []string{"anna", "bert"}
 
-// approve has the officers approve a request in the console, and reports whether that has carried it out.
+// approve has the officers and the team approve a request in the console, and reports whether that has carried it out.
 func (w *world) approve(m *machine, id string) (used bool, err error) {
 	var r request
-	for _, name := range officers {
+	for _, name := range slices.Concat(officers, team) {
 		if err := m.get("/approvals/"+id, &r); err != nil {
 			return false, err
 		}
 		if r.State != "waiting" || r.Approved {
 			break
 		}
+		if _, exists := w.people[name]; !exists || !r.awaits(name) {
+			continue
+		}
+		w.approvers = append(w.approvers, name)
 		w.note("%s: %s approves the request in the console", m.name, name)
 		if _, err := w.visit(m, name, "/approvals/"+id+"/approve", url.Values{"hash": {r.Hash}}); refused(err) {
 			w.note("    %v", err)
@@ -161,7 +178,6 @@ func (w *world) approve(m *machine, id string) (used bool, err error) {
 		return false, err
 	}
 	if r.State == "used" || r.State == "waiting" && r.Approved {
-		w.approved = true
 		return r.State == "used", nil
 	}
 	return false, errors.Join(refusal("the request could not be approved"), w.withdrawID(m, id))

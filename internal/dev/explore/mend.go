@@ -3,6 +3,7 @@ package explore
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 )
 
@@ -89,7 +90,8 @@ func (w *world) mend() error {
 		}
 		tried = append(tried, s)
 		if err := w.do(s); errors.Is(err, errSkipped) {
-			return refusal("the cluster cannot be mended by " + s.String())
+			r, _ := w.last.row(cmp.Or(w.key(s.key), new(key)))
+			return refusal(fmt.Sprintf("the cluster cannot be mended by %s: %v", s, r.Reasons))
 		} else if err != nil {
 			return err
 		}

@@ -220,8 +220,8 @@ func (r *record) settings(disabled bool) string {
 	for name, p := range r.people {
 		lines = append(lines, describeAccount(name, p.role, p.disabled && disabled))
 	}
-	for act := range r.policies {
-		lines = append(lines, "policy "+act)
+	for p := range r.policies {
+		lines = append(lines, "policy "+strings.Join(p.args(), " "))
 	}
 	for name, c := range r.clients {
 		if c.slot != "" {
@@ -229,7 +229,7 @@ func (r *record) settings(disabled bool) string {
 		}
 	}
 	for label, s := range r.slots {
-		lines = append(lines, fmt.Sprintf("slot %s: %s, deletions follow: %t", label, s.sync, s.follows))
+		lines = append(lines, fmt.Sprintf("slot %s: %s, deletions follow: %t, isolated: %t", label, s.sync, s.follows, s.isolated))
 	}
 	slices.Sort(lines)
 	return fmt.Sprintf("%q", lines)
@@ -243,7 +243,7 @@ func describeAccount(name, role string, disabled bool) string {
 }
 
 func (v *view) settings(disabled bool) string {
-	r := record{people: map[string]person{}, policies: map[string]bool{}, slots: map[string]slotSettings{}, clients: map[string]client{}}
+	r := record{people: map[string]person{}, policies: map[policy]bool{}, slots: map[string]slotSettings{}, clients: map[string]client{}}
 	for _, c := range v.clients {
 		r.clients[c.Name] = client{terms: terms{slot: c.Slot}}
 	}
@@ -257,11 +257,14 @@ func (v *view) settings(disabled bool) string {
 		r.people[a.Name] = p
 	}
 	for _, p := range v.policies {
-		r.policies[p.Act] = true
+		r.policies[p] = true
 	}
 	for _, l := range v.slots {
 		for _, s := range l.Slots {
-			r.slots[s.Label] = slotSettings{sync: s.Sync.Mode, follows: s.Sync.Deletions > 0}
+			r.slots[s.Label] = slotSettings{sync: s.Sync.Mode, follows: s.Sync.Deletions > 0, isolated: s.Isolated}
+			for _, p := range s.Policies {
+				r.policies[p] = true
+			}
 		}
 	}
 	return r.settings(disabled)

@@ -11,15 +11,32 @@ type record struct {
 	keys     []*key
 	slots    map[string]slotSettings
 	people   map[string]person
-	policies map[string]bool // by action; each needs one approval
+	policies map[policy]bool // each needs one approval
 	clients  map[string]client
 	code     string // the current recovery code
 }
 
+// A policy is that of a slot, or without one that of the cluster.
+type policy struct{ Act, Slot string }
+
+// args returns the arguments that name the policy in a command.
+func (p policy) args() []string {
+	if p.Slot == "" {
+		return []string{p.Act}
+	}
+	return []string{p.Act, "--slot", p.Slot}
+}
+
+// covers reports whether a policy applies to an action in a slot.
+func (r *record) covers(act, slot string) bool {
+	return r.policies[policy{Act: act}] || r.policies[policy{act, slot}]
+}
+
 type slotSettings struct {
-	sync    string
-	follows bool // deletions follow
-	limited bool // it allows only new CA keys
+	sync     string
+	follows  bool // deletions follow
+	limited  bool // it allows only new CA keys
+	isolated bool
 }
 
 type person struct {

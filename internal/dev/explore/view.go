@@ -17,7 +17,7 @@ type view struct {
 	vanished  []lostKey // read only if a key is gone
 	saved     []savedKey
 	people    []account
-	policies  []struct{ Act string }
+	policies  []policy
 	clients   []listedClient
 	audit     []auditEntry // the newest first, down to world.mark if that is still there
 	agreement struct{ Agree bool }
@@ -45,9 +45,11 @@ func (s status) alerts() []problem {
 type slotList struct {
 	Here  []struct{ Label, Mode, Serial, State string }
 	Slots []struct {
-		Label string
-		Seats map[string]struct{ State, Receiver string }
-		Sync  struct {
+		Label    string
+		Isolated bool
+		Policies map[string]policy
+		Seats    map[string]struct{ State, Receiver string }
+		Sync     struct {
 			Mode      string
 			Deletions int `json:"deletions_after"`
 		}

@@ -29,14 +29,16 @@ const (
 type program struct {
 	path     string
 	keysHelp string
+	isolates bool // it has isolated slots, and policies for one slot
 }
 
 func loadProgram(path string) (program, error) {
 	help, err := exec.Command(path, "keys", "--help").Output()
-	if err != nil {
+	slots, other := exec.Command(path, "slots", "--help").Output()
+	if err := errors.Join(err, other); err != nil {
 		return program{}, fmt.Errorf("%s does not run: %w", path, err)
 	}
-	return program{path, string(help)}, nil
+	return program{path, string(help), strings.Contains(string(slots), "\n  isolation ")}, nil
 }
 
 // has reports whether "keyferry keys" has a command. Earlier releases lack some.
@@ -65,7 +67,7 @@ type world struct {
 
 	credentials []*credential     // all that were ever issued
 	lists       map[int][]grant   // who could use each key after the last step
-	approved    bool              // a request has been approved since
+	approvers   []string          // who has approved a request since
 	issuers     map[string]string // the ID of the newest issuer's certificate, by slot
 
 	expiring map[string]bool     // certificates, by SHA-256
@@ -87,7 +89,7 @@ type world struct {
 func newWorld(c conditions) (*world, error) {
 	w := &world{conditions: c, host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)), port: 10000 + rand.IntN(9000),
 		issuers: map[string]string{}, expiring: map[string]bool{}, opened: map[string]contents{}, stored: map[string]bool{},
-		record: &record{slots: map[string]slotSettings{}, people: map[string]person{}, policies: map[string]bool{}, clients: map[string]client{}}}
+		record: &record{slots: map[string]slotSettings{}, people: map[string]person{}, policies: map[policy]bool{}, clients: map[string]client{}}}
 	var err, other error
 	w.dir, err = os.MkdirTemp("/dev/shm", "explore")
 	w.nas, other = os.MkdirTemp("/var/tmp", "explore")
