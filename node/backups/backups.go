@@ -90,6 +90,9 @@ func New(h *acts.Host, around Around) *Backups {
 	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		h.Log.Error("it is not known how the last backups went", "error", err)
 	}
+	if len(known) > 0 { // the previous process may have created one in this second
+		b.created = h.Now().Truncate(time.Second)
+	}
 	if err := b.catalog.load(h); err != nil {
 		h.Log.Error("it is not known what the stored backups contain; they are read again", "error", err)
 	}
