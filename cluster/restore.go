@@ -146,7 +146,8 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 		lost := slots[label]
 		slot, stays := s.Slots[label]
 		if !stays { // the slot's guards apply to its next token
-			slot = Slot{Label: label, Created: lost.Created, RotateEvery: lost.RotateEvery, RotateSince: lost.RotateSince, Sync: lost.Sync, Partition: lost.Partition}
+			slot = lost
+			slot.Seats, slot.Custody, slot.Vacant = nil, nil, nil
 		}
 		slot.Former = lost.Former // the tokens that are lost now leave vacancies
 		s.Slots = with(s.Slots, label, slot)

@@ -111,7 +111,7 @@ func TestViewOfIsolatedSlot(t *testing.T) {
 func TestIsolationRefuses(t *testing.T) {
 	app := App{Name: "ejbca", Slots: []string{"secret", "open"}, Restart: Restart{Kind: RestartNone}}
 	s := teams(t, step{"node1", anna, &PutApp{App: app}}, isolates(true))
-	restore := &BeginAct{ID: "act-1", Act: backupRestore, Object: "slot/open", Slot: "open", Permission: MaySynchronize, Keys: ListOf(ActKey{"hidden-key", ""})}
+	restore := &BeginAct{ID: "act-1", Act: backupRestore, Object: "slot/open", Slot: "open", Permission: MaySynchronize, Keys: ListOf(ActKey{Fingerprint: "hidden-key"})}
 	removed := play(t, s, step{"node1", as("ida"), &RemoveSeat{Slot: "secret", Node: "node1"}})
 	for _, cmd := range []Command{
 		&RemoveApp{Name: "ejbca"}, &PutApp{App: App{Name: "spy", Slots: []string{"secret"}, Restart: Restart{Kind: RestartNone}}},
@@ -156,7 +156,7 @@ func TestOwnPolicies(t *testing.T) {
 	for _, cmd := range []Command{
 		destroy, &AddSigningClient{Client: client}, isolates(true).cmd, isolates(false).cmd,
 		&BeginAct{ID: "act-1", Act: keyRemoveHere, Object: "slot/secret", Slot: "secret", Permission: MayManageKeys},
-		&BeginAct{ID: "act-1", Act: backupRestore, Object: "slot/open", Slot: "open", Permission: MaySynchronize, Keys: ListOf(ActKey{"hidden-key", ""})},
+		&BeginAct{ID: "act-1", Act: backupRestore, Object: "slot/open", Slot: "open", Permission: MaySynchronize, Keys: ListOf(ActKey{Fingerprint: "hidden-key"})},
 		&RemovePolicy{Slot: "secret", Act: keyDestroy}, ownPolicy(keyDestroy).cmd, &RemoveSeat{Slot: "secret", Node: "node1"}, &RemoveNode{Node: "node1"},
 		&PutAccount{Name: "puppet", Hash: testHash, Roles: own, New: true}, &PutAccount{Name: "otto", Roles: own}, &ResetPassword{Name: "ivo", Hash: testHash},
 	} {
@@ -202,4 +202,11 @@ func TestOwnPoliciesStayChangeable(t *testing.T) {
 	restored := *s
 	restored.disableAccounts([]string{"anna"})
 	play(t, &restored, step{"node1", anna, &PutAccount{Name: "ida", Roles: s.Accounts["ida"].Roles}})
+}
+
+func TestRestoreKeepsIsolation(t *testing.T) {
+	lost := teams(t, isolates(true), ownPolicy(keyDestroy))
+	if slot := restoreOn(t, lost, "node9", "anna").Slots["secret"]; !slot.Isolated || slot.Policies[keyDestroy] != lost.Slots["secret"].Policies[keyDestroy] {
+		t.Errorf("on new HSMs, the slot is %+v", slot)
+	}
 }
