@@ -123,6 +123,7 @@ func (w *world) changeInto(result any, m *machine, act, input string, args ...st
 type request struct {
 	ID, Hash, State, Node string
 	Approved              bool
+	Asker                 struct{ Name string }
 	Requires              []requirement // earlier releases may leave it out
 }
 
@@ -162,7 +163,7 @@ func (w *world) approve(m *machine, id string) (used bool, err error) {
 		if r.State != "waiting" || r.Approved {
 			break
 		}
-		if _, exists := w.people[name]; !exists || !r.awaits(name) {
+		if p, exists := w.people[name]; !exists || p.disabled || name == r.Asker.Name || !r.awaits(name) {
 			continue
 		}
 		w.approvers = append(w.approvers, name)

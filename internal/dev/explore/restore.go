@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -143,6 +144,11 @@ func (w *world) restoreState(m *machine, file string) error {
 	if got, want := v.settings(false), w.settings(false); got != want {
 		return w.broken(restoreOld, "they are %s instead of %s", got, want)
 	}
+	for _, a := range v.people {
+		p := w.people[a.Name]
+		p.disabled = a.Disabled
+		w.people[a.Name] = p
+	}
 	tasks, err := m.tasks("slots")
 	if err != nil {
 		return err
@@ -233,6 +239,24 @@ func (w *world) checkRestored(m *machine, messages []string) error {
 	return nil
 }
 
+// enable enables an account that a restore has disabled. From the command line, the second of the team would need two approvals of the team.
+func (w *world) enable(m *machine, name string) (err error) {
+	if slices.Contains(team, name) {
+		_, err = w.withApprovals(m, "", func() (string, error) {
+			w.note("%s: anna enables %s in the console", m.name, name)
+			_, err := w.visit(m, "anna", "/people/"+name+"/enable", url.Values{})
+			return "", err
+		})
+	} else {
+		_, err = w.change(m, "", "", "people", "enable", name)
+	}
+	if p := w.people[name]; err == nil {
+		p.disabled = false
+		w.people[name] = p
+	}
+	return err
+}
+
 // finishRestore works through the rest of the checklist, so that the history can go on.
 func (w *world) finishRestore(m *machine) error {
 	if err := w.awaitListed(m); err != nil {
@@ -242,7 +266,7 @@ func (w *world) finishRestore(m *machine) error {
 	dismiss := func(args ...string) {
 		commands = append(commands, slices.Concat([]string{"backup", "checklist", "dismiss"}, args, []string{"--reason", "not needed"}))
 	}
-	for _, item := range []string{"keys", "accounts", "nodes", "owner"} {
+	for _, item := range []string{"accounts", "keys", "nodes", "owner"} {
 		tasks, err := m.tasks(item)
 		if err != nil {
 			return err
@@ -255,8 +279,9 @@ func (w *world) finishRestore(m *machine) error {
 					k.end = byPerson
 				}
 			case item == "accounts":
-				commands = append(commands, []string{"people", "enable", t.Name})
-				w.people[t.Name] = person{role: w.people[t.Name].role, password: w.people[t.Name].password}
+				if err := w.enable(m, t.Name); err != nil {
+					return err
+				}
 			case i == 0:
 				dismiss(item)
 			}
