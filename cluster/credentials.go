@@ -40,7 +40,7 @@ type Event string
 
 // Events.
 const (
-	NodeStolen      Event = "stolen-node" // NodeRemoved follows
+	NodeStolen      Event = "stolen-node" // the node is also removed
 	ForcedRecovery  Event = "forced-recovery"
 	ClusterRestored Event = "restore"
 	NodeRemoved     Event = "removed-node"

@@ -198,7 +198,7 @@ func TestClientObjects(t *testing.T) {
 	policy := func(t *testing.T, p cluster.SyncPolicy) { travellers(t, members[0], objectSlot, p) }
 	automatic := cluster.SyncPolicy{Mode: cluster.Automatic}
 	policy(t, automatic)
-	all := newPKCS11Program(t, members, cluster.SigningClient{Name: "all"})
+	all := newPKCS11Program(t, members, cluster.SigningClient{Name: "all", NewKeys: cluster.UseOther})
 	all.finds(members, "none", "")
 
 	t.Run("EJBCA", func(t *testing.T) {
@@ -364,12 +364,13 @@ func TestClientObjects(t *testing.T) {
 		denied(tls, p11client.KeyDenied, "", p11client.OpStore, storing(foreign, "", "root"))
 		denied(tls, p11client.UseDenied, "may not use such keys", p11client.OpStore, storing(certificateFor(t, server.Value, "server", "Root", true), "", "server"))
 		granted(p, p11client.OpDestroy, destroying(authority))
-		denied(p, p11client.UseDenied, "would change", p11client.OpStore, storing(demoted, "root", "root"))
-		denied(p, p11client.UseDenied, "would change", p11client.OpStore, storing(foreign, "", "root"))
-		granted(p, p11client.OpStore, storing(foreign, "", "waiting"))
-		denied(p, p11client.UseDenied, "would change", p11client.OpRename, renaming(root, "root", "waiting"))
-		tls.finds(members, "root", "")
-		p.finds(members, "root", "private:root public:root")
+		granted(p, p11client.OpStore, storing(demoted, "root", "root"))
+		p.finds(members, "root", "private:root public:root certificate:root")
+		tls.finds(members, "root", "certificate:root") // only as an issuer: the key stays a CA key
+
+		newPKCS11Program(t, members, cluster.SigningClient{Name: "ca-program"}).create("signing")
+		p.finds(members, "signing", "private:signing public:signing")
+		tls.finds(members, "signing", "")
 	})
 
 	t.Run("a manual slot", func(t *testing.T) {

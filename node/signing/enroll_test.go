@@ -104,8 +104,8 @@ func TestPKCS11Clients(t *testing.T) {
 		answered(t, "a long certificate", err, p11client.Invalid, "more than 90 days")
 		_, err = d.enroll(t, lasting(t, d.now.Add(time.Hour), d.now.Add(2*time.Hour)), added.EnrollmentCode)
 		answered(t, "a clock that is ahead", err, p11client.Invalid, "clocks")
-		if d.h.State().Index != before {
-			t.Error("a refused enrollment has reached the log")
+		if s := d.h.State(); s.Index != before+1 || s.Audit[len(s.Audit)-1].Act != "signing.enroll" || s.Audit[len(s.Audit)-1].Result != cluster.Refused {
+			t.Errorf("the log has %d new entries instead of one for the wrong code; the last is %+v", s.Index-before, s.Audit[len(s.Audit)-1])
 		}
 		for range 2 { // the first reply is lost
 			w, err := d.enroll(t, c, added.EnrollmentCode)
@@ -118,7 +118,7 @@ func TestPKCS11Clients(t *testing.T) {
 		answered(t, "another machine", err, p11client.Expired, "by the machine app1:")
 		_, err = d.enroll(t, &p11clienttest.Client{Certificate: c.Certificate, Proof: other.Proof}, added.EnrollmentCode)
 		answered(t, "another PIN", err, p11client.Expired, "was used")
-		if n := len(d.entries("signing.enroll", "once")); n != 1 {
+		if n := len(d.entries("signing.enroll", "once")); n != 3 { // with the two attempts to use the code again
 			t.Errorf("%d entries", n)
 		}
 		shown, _ := json.Marshal(d.Clients())
