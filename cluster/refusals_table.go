@@ -16,7 +16,7 @@ var refusals = map[string]refusal{
 	"account-gone":       {Denied, "there is no account %q"},
 	"account-disabled":   {Denied, "the account %q is disabled: a security officer can enable it"},
 	"other-slots":        {Denied, "%[1]q has the role for this for other slots, but not for slot %[3]q: a security officer can extend it"},
-	"some-slots":         {Denied, "%[1]q has the role for this for some slots only, and this is not about one of them"},
+	"some-slots":         {Denied, "%[1]q has the role for this for some slots only, but this needs it for all slots"},
 	"no-person":          {Denied, "%[1]q is not allowed to do this: only nodes do it"},
 	"no-role":            {Denied, "%[1]q does not have the role for this: %[3]s"},
 	"temporary-password": {Denied, "the account %q has a temporary password: log in and choose another one first"},

@@ -163,7 +163,12 @@ func orOfSlot(c *cobra.Command, slot *string, ofSlot runFunc) *cobra.Command {
 
 func (a *app) policyList(c *cobra.Command) *cobra.Command {
 	var slot api.SlotRef
-	c.Args, c.RunE = cobra.NoArgs, call(a, api.ListPolicies, nil, policiesTable)
+	c.Args, c.RunE = cobra.NoArgs, call(a, api.ListPolicies, nil, func(list []approvals.PolicyView, row func(...any)) {
+		policiesTable(list, row)
+		if len(list) == 0 {
+			row("The cluster has no policies. --slot shows those of a slot.")
+		}
+	})
 	return a.dataFlag(orOfSlot(c, &slot.Slot, call(a, api.ListSlotPolicies, fromArgs(func([]string) api.SlotRef { return slot }), policiesTable)))
 }
 

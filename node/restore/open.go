@@ -47,6 +47,9 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 	var ready []*syncpkg.Package
 	purposes := newPurposes(rs.h.State(), b.file, code)
 	for _, p := range b.packages {
+		if !rs.h.State().Sees(actor, p.Head.Header.Slot) {
+			continue
+		}
 		slot := rs.compareKeys(ctx, p)
 		if err := purposes.add(slot, p); err != nil {
 			return Opened{}, err

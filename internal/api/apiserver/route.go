@@ -46,6 +46,7 @@ func handleObject[Q, A, T any](op api.Op[Q, A], find func(*call, Q) (T, error), 
 		if err := httpserve.CheckSlots(c.http, namedSlots(q)...); err != nil {
 			return err
 		}
+		before := httpserve.Hidden(c.http)
 		a, err := handler(c, object, q)
 		if err != nil {
 			if op.Consumes != api.JSON {
@@ -58,7 +59,7 @@ func handleObject[Q, A, T any](op api.Op[Q, A], find func(*call, Q) (T, error), 
 				return unauthenticated(c, err)
 			}
 		}
-		if a, err = httpserve.Filter(c.http, a); err != nil {
+		if a, err = httpserve.FilterSince(c.http, before, a); err != nil {
 			return err
 		}
 		return respond(c, a)

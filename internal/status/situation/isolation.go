@@ -2,9 +2,11 @@ package situation
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 // maxViews bounds the caches for people from whom slots are hidden. It allows one for each slot at the size that Keyferry is designed for.
@@ -37,9 +39,17 @@ func (v *Situation) conceal() {
 	for name, seen := range v.Seen {
 		seen.Health.Unlisted = maps.Clone(seen.Health.Unlisted)
 		maps.DeleteFunc(seen.Health.Unlisted, func(label string, _ int) bool { return h.Slot(label) })
+		if f := seen.Health.Findings; f != nil {
+			seen.Health.Findings = &acts.Findings{List: slices.DeleteFunc(slices.Clone(f.List), mayNameAnyKey), More: f.More}
+		}
 		v.Seen[name] = seen
 	}
 	for name, why := range v.AppWaits {
 		v.AppWaits[name] = h.Redact(why)
 	}
+}
+
+// mayNameAnyKey reports whether nothing shows which slots the text of a finding is about.
+func mayNameAnyKey(f acts.Finding) bool {
+	return f.Node == "" && f.Subject == "" && !KindOf(f.Kind).Plain
 }

@@ -42,8 +42,19 @@ var (
 )
 
 // Filter returns an answer without what is hidden from the actor of a request, or an error if all of it is.
-func Filter[T any](c echo.Context, answer T) (T, error) {
-	answer, shown := access.Filter(Hidden(c), answer)
+func Filter[T any](c echo.Context, answer T) (T, error) { return filter(Hidden(c), answer) }
+
+// FilterSince is Filter for a request that began with before hidden. Its answer can be about a slot that the request itself has
+// hidden from its actor, by removing the slot with the roles for it.
+func FilterSince[T any](c echo.Context, before access.Hidden, answer T) (T, error) {
+	if now := Hidden(c); now.Key() == before.Key() {
+		return filter(now, answer)
+	}
+	return filter(before, answer)
+}
+
+func filter[T any](h access.Hidden, answer T) (T, error) {
+	answer, shown := access.Filter(h, answer)
 	if !shown {
 		return answer, errNoObject
 	}

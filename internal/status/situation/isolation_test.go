@@ -1,0 +1,26 @@
+package situation
+
+import (
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/issuing"
+)
+
+// Another node reports its problems as text, which can name keys without their slot.
+func TestFindingsOfHiddenSlot(t *testing.T) {
+	state := &cluster.State{Nodes: map[string]cluster.Node{"a": {}, "b": {}}, Slots: map[string]cluster.Slot{"team": {Label: "team", Isolated: true}}}
+	there := &Situation{Now: time.Now(), Node: "b", State: state, AdminOpen: true, localOnly: true, Status: cluster.Status{Quorum: true},
+		Tasks: []issuing.Task{{Slot: "team", Label: "secret", Fingerprint: "01"}}}
+	found := there.findings()
+	for actor, want := range map[cluster.Actor]int{{Kind: cluster.ByAccount, Name: "otto"}: 0, {Kind: cluster.ByConsole, Name: "root"}: 1} {
+		here := &Situation{Node: "a", State: new(cluster.Views).For(state, actor),
+			Seen: map[string]acts.Seen{"b": {Answers: true, Health: acts.Health{Findings: found}}}}
+		here.conceal()
+		if list := here.withPeers(nil); len(list) != want {
+			t.Errorf("%s sees %+v", actor, list)
+		}
+	}
+}
