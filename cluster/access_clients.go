@@ -80,6 +80,19 @@ func (s *State) approvedKeys(g access.Grant, requested time.Time) []string {
 	})
 }
 
+// namedClientKeys returns the keys that a command gives to a signing client with key names, for the record of its request.
+func (s *State) namedClientKeys(cmd Command, m Meta) []string {
+	if s.Protocol() < ProtocolPurposes {
+		return nil
+	}
+	for _, c := range s.gains(cmd, m) {
+		if len(c.KeyNames) > 0 && len(c.Keys) > 0 {
+			return c.Keys[:min(len(c.Keys), 2*maxClientKeys)] // many keys can share a label
+		}
+	}
+	return nil
+}
+
 // keyAccessAdded returns the signing clients that get a key by a change of its names or purposes, and then the given limits.
 func (s *State) keyAccessAdded(slot Slot, fp string, before, after keyFacts, limits ...access.Grant) []access.Change {
 	g := s.accessInputs()

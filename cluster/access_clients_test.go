@@ -51,6 +51,9 @@ func TestApprovalCoversKeysOfClient(t *testing.T) {
 			t.Errorf("%s: the request shows %+v, want the keys %v", name, changes, c.keys)
 		}
 		s = play(t, s, c.meanwhile, approves("vera", "request", "node1", anna, c.add))
+		if kept := s.Approvals["request"].ClientKeys.Items(); len(c.add.Client.Keys) > 0 && !slices.Equal(kept, c.keys) {
+			t.Errorf("%s: afterwards, the request names the keys %v", name, kept)
+		}
 		if _, added := s.SigningClients["ci"]; added == c.outdated {
 			t.Errorf("%s: the request is %s: %s", name, s.Approvals["request"].State, s.Approvals["request"].Result)
 		}
@@ -62,6 +65,7 @@ func TestRestoreUnderEarlierName(t *testing.T) {
 	add := clientFor("test")
 	s := play(t, guardedClients(t), asks("request", "node1", anna, add), approves("vera", "request", "node1", anna, add),
 		step{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"key-2"}}})
+	wantReason(t, "a second request with the name", s, step{"node1", anna, add}, "signing-name")
 	for label, want := range map[string]string{"release": "", "test": "needs-approval"} {
 		wantReason(t, "as "+label, s, keyAct(backupRestore, ActKey{Fingerprint: "key-2", Label: label}, func(c *BeginAct) { c.Permission = MaySynchronize }), want)
 	}
@@ -73,6 +77,9 @@ func clientsAll(s *State) {
 	c.NewKeys, c.SuspendedBy, c.Code.By = UseOther, ForcedRecovery, "account/anna"
 	s.SigningClients = with(s.SigningClients, "app", c)
 	s.Acts = with(s.Acts, "rename", Act{ID: "rename", Started: epoch, Changes: KeyChange{"key-1", KeyNames{"web", "01"}, UseOther}})
+	a := s.Approvals["approval-1"]
+	a.ClientKeys = ListOf("key-1")
+	s.Approvals = with(s.Approvals, a.ID, a)
 	inv := s.Keys["payments"]["node1"]
 	inv.Orders = with(inv.Orders, testInvite(9), CertificateOrder{Client: "app", Node: "node1", Adds: true})
 	s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node1", inv))

@@ -34,6 +34,8 @@ type Approval struct {
 
 	From  List[string] `json:"from,omitzero" since:"4"`   // labels of the slots that its keys come from, where they are new to Slot
 	Gains string       `json:"gains,omitempty" since:"4"` // digest of who gains access by it: see approvals_shown.go
+
+	ClientKeys List[string] `json:"client_keys,omitzero" since:"5"` // fingerprints that the key names of its signing client stood for
 }
 
 // Vote is one person's approval.
@@ -329,6 +331,7 @@ func (c *RequestApproval) apply(s *State, m Meta) error {
 	object, detail := cmd.describe()
 	a := Approval{ID: c.ID, Hash: hash, Kind: c.Command, Act: actName(cmd), Object: object, Detail: detail, Slot: slotOf(cmd), Node: m.Node, Asker: m.Actor,
 		Created: m.Time, Expires: m.Time.Add(approvalLife), State: ApprovalWaiting, Gains: s.gainsDigest(cmd, m, m.Time)}
+	a.ClientKeys = ListOf(s.namedClientKeys(cmd, m)...)
 	if m.Actor.Kind == ByAccount {
 		a.Since = s.Accounts[m.Actor.Name].Created
 	}

@@ -138,11 +138,22 @@ func (c SigningClient) checkTerms() error {
 			return errorf(Invalid, "the use %q is named twice", use)
 		}
 	}
+	if c.NewKeys != "" && !c.May(RightCreate) {
+		return About("new_keys", errorf(Invalid, "only a client with the right %q can have a purpose for new keys", RightCreate))
+	}
 	if c.NewKeys != "" && !slices.Contains(c.Uses, c.NewKeys) {
 		return About("new_keys", errorf(Invalid, "the purpose of new keys must be one that the client may use: %s", strings.Join(c.Uses, ", ")))
 	}
 	return check(About("name", checkName("name of the signing client", c.Name)), checkLabel(c.Slot), checkTime("the end", c.Until),
 		About("rights", checkRights(c.Rights)), About("per_minute", checkRange("the number of requests per minute", c.PerMinute, 1, maxPerMinute)))
+}
+
+// allowed runs before policies are checked, so that nobody gets a token for a request that would fail.
+func (c *AddSigningClient) allowed(s *State, m Meta) error {
+	if s.Protocol() < ProtocolPurposes {
+		return nil
+	}
+	return c.apply(s.scratchCopy(), m)
 }
 
 func (c *AddSigningClient) apply(s *State, m Meta) error {
@@ -199,6 +210,7 @@ type ResumeSigningClient struct {
 func (c *ResumeSigningClient) slot() string { return c.Slot }
 func (c *ResumeSigningClient) Kind() string { return "signing.resume" }
 
+// describe says "restore" also after a forced recovery, because released nodes hash this text.
 func (c *ResumeSigningClient) describe() (string, string) {
 	return "signing-client/" + c.Name, "signs with keys of slot " + c.Slot + " again, with the credential that it had before the restore"
 }

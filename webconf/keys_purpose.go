@@ -2,9 +2,12 @@ package webconf
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -15,6 +18,9 @@ func otherPurposes(s *cluster.State, slot, class, fingerprint string) (list []ch
 		return nil
 	}
 	for _, c := range keyKinds(s.Slots[slot], cluster.NewKeyUse, now) {
+		if losing := signing.ClientsLosing(s, slot, fingerprint, c.Value, time.Now()); len(losing) > 0 {
+			c.Words += " (no longer usable by " + words.And(losing) + ")"
+		}
 		if !c.Chosen {
 			list = append(list, c)
 		}

@@ -133,6 +133,7 @@ func TestRestoreKeysPage(t *testing.T) {
 			t.Errorf("want %q: %d %s", c.want, r.status, r.text())
 		}
 	}
+	b.get("/audit?text=recovery+code").wants(t, http.StatusOK, "malformed recovery code", "wrong recovery code")
 	b.get("/backups/drills").wants(t, http.StatusOK, "Run drill", "Recovery code")
 	b.sendTo("/backups/drills", file, "0123").wants(t, http.StatusUnprocessableEntity, "32 characters")
 	var stored string

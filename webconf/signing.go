@@ -87,6 +87,10 @@ func (v clientView) Mark() words.Mark {
 	switch {
 	case v.State == signing.AwaitsEnrollment:
 		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Waiting for enrollment"}
+	case v.State == signing.ClientSuspended && v.Ended():
+		return warn("Token ended")
+	case v.State == signing.CodeExpired && v.Code.Until.IsZero():
+		return warn("Code ended")
 	case clientStateWords[v.State] != "":
 		return warn(clientStateWords[v.State])
 	case len(v.Warnings) > 0:
@@ -103,6 +107,10 @@ func (v clientView) Mark() words.Mark {
 func (v clientView) Advice() string {
 	switch v.State {
 	case signing.CodeExpired:
+		if v.Code.Until.IsZero() {
+			return "The code has ended, because the cluster was restored or recovered, a node was stolen, or the account that created it was disabled. " +
+				"Create a new code."
+		}
 		return "No machine has enrolled while the code was valid. Create a new code."
 	case signing.CertificateExpired:
 		return fmt.Sprintf("The machine %s has not renewed its certificate in time. Create a new code, and enroll it again.", v.Machine.Name)

@@ -246,6 +246,9 @@ func keyTable(d api.GetKeyResponse, row func(...any)) {
 	row("ID", orDash(d.Key.ID))
 	row("Type", d.Key.Type+", "+d.Key.Class+" key")
 	row("Fingerprint", d.Key.Fingerprint)
+	if d.Use != "" { // a node of an earlier release does not send it
+		row("Purpose", d.Use)
+	}
 	row("First seen", ago(d.Since))
 	backupRows(d.BackedUp.Key, row)
 	if d.Sealing != "" {

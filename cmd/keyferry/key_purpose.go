@@ -14,8 +14,9 @@ func (a *app) keysPurpose() *cobra.Command {
 		Use:   "purpose SLOT KEY --use ca|ocsp|other",
 		Short: "Change what a key is for, and so which signing clients may use it",
 		Long: `Change what a key is for. Signing clients are limited to purposes, so this needs the same approvals as
-adding a client. A key with the certificate of a CA or an OCSP responder keeps that purpose until you
-replace the certificate.`,
+adding a client, and clients for other purposes lose the key at once; "keyferry keys show" lists them.
+A key with the certificate of a CA or an OCSP responder keeps that purpose until you replace the
+certificate.`,
 		Example: "  keyferry keys purpose ca testKey --use other",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -24,6 +25,9 @@ replace the certificate.`,
 				row("Fingerprint", k.Fingerprint)
 				row("Purpose", k.Use)
 				row("Signing clients", cmp.Or(strings.Join(k.Clients, ", "), "none"))
+				if len(k.Lost) > 0 {
+					row("No longer usable by", strings.Join(k.Lost, ", "))
+				}
 			})
 		},
 	})

@@ -338,7 +338,8 @@ The tokens of signing clients and all enrollment codes end.
 				printFallbacks(a.err, l.BackedUp)
 			}
 			if stolen {
-				if err := a.confirm(yes, fmt.Sprintf("%s will be declared stolen. Its HSM can never join again.", args[0])); err != nil {
+				if err := a.confirm(yes, args[0]+" will be declared stolen. Its HSM can never join again. "+
+					"All API tokens, tokens of signing clients and enrollment codes end at once."); err != nil {
 					return err
 				}
 			}

@@ -60,6 +60,8 @@ docs/guides/lost-quorum.md.`,
 					row("Left behind", l.Node)
 				}
 				row("Next", "invite new nodes soon, with \"keyferry cluster invite\"")
+				row("", "resume or revoke the signing clients, which are suspended: \"keyferry signing\"")
+				row("", "check the accounts, since this node may have missed changes: \"keyferry people\"")
 			})
 		},
 	})

@@ -50,7 +50,7 @@ var clientNotes = map[signing.ClientState]string{
 	signing.ClientExpired:      "expired",
 	signing.ClientSuspended:    "suspended: resume or revoke it",
 	signing.AwaitsEnrollment:   "waiting for enrollment",
-	signing.CodeExpired:        "its enrollment code has expired: create a new one",
+	signing.CodeExpired:        "its enrollment code has expired or ended: create a new one",
 	signing.CertificateExpired: "its certificate has expired: enroll it again",
 	signing.NoContact:          "no node has heard from it recently",
 	signing.PartContact:        "not in contact with all nodes of its slot",
@@ -71,7 +71,7 @@ func (a *app) signingShow() *cobra.Command {
 		RunE: call(a, api.GetSigningClient, fromArgs(signingClientRef), func(c api.GetSigningClientResponse, row func(...any)) {
 			row("Client", c.Name)
 			if c.State == signing.ClientSuspended {
-				row("State", "suspended, "+signing.Suspension(c.SigningClient))
+				row("State", "cannot use keys, "+signing.Suspension(c.SigningClient))
 			} else {
 				row("State", cmp.Or(clientNotes[c.State], strings.ReplaceAll(string(c.State), "-", " ")))
 			}
@@ -247,6 +247,9 @@ you leave out. A change that allows more needs the same approvals as adding a cl
 				row("Keys", cmp.Or(strings.Join(now.Keys, ","), "all"))
 				row("Uses", strings.Join(now.Uses, ","))
 				row("Rights", strings.Join(now.Granted(), ","))
+				if now.May(cluster.RightCreate) {
+					row("New keys", cmp.Or(now.NewKeys, strictest))
+				}
 				row("Valid until", now.Until.Local().Format(time.DateTime))
 				row("Per minute", now.PerMinute)
 				for _, w := range now.Warnings {

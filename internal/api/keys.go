@@ -22,6 +22,8 @@ type GetKeyResponse struct {
 	BackedUp catalog.Fallback `json:"backed_up"`                 // The source that would restore the key if it were lost.
 	Sealing  string           `json:"sealing,omitempty"`         // The condition that the key waits for before it is sealed.
 	Clients  []string         `json:"signing_clients,omitempty"` // The signing clients that may use the key.
+
+	Use string `json:"use"` // The purpose of the key: "ca", "ocsp", "other", or "escrow" for a master escrow key.
 }
 
 // GetKeyAccess returns who can use or obtain a key, and how. The key may be one that is only in
@@ -164,4 +166,5 @@ type SetKeyPurposeResponse struct {
 	Fingerprint string   `json:"fingerprint"`
 	Use         string   `json:"use"`                       // The purpose that the key has now.
 	Clients     []string `json:"signing_clients,omitempty"` // The signing clients that may use the key.
+	Lost        []string `json:"lost_by,omitempty"`         // The signing clients that could use it before, and no longer can.
 }

@@ -106,7 +106,7 @@ func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
 		v.Notes = append(v.Notes, consequences(s, approval)...)
 	}
 	switch g, grants := clientGrant(s, approval); {
-	case grants && v.State == cluster.ApprovalWaiting:
+	case grants && v.State == cluster.ApprovalWaiting && !v.Outdated:
 		if v.Notes = append(v.Notes, clientNotes(s, g)...); len(g.KeyNames) > 0 {
 			v.Keys = grantedKeys(s, g)
 		} else {

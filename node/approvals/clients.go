@@ -47,7 +47,7 @@ func clientNotes(s *cluster.State, g access.Grant) (notes []string) {
 		notes = append(notes, "The client could use no key now.")
 	}
 	if len(g.KeyNames) == 0 {
-		return append(notes, "The client also gets each later key of the slot that is for "+strings.Join(g.Uses, " or ")+".")
+		return append(notes, "The client also gets each later key of the slot with the purpose \""+strings.Join(g.Uses, `" or "`)+"\".")
 	}
 	known := coverage.KeyNames(s.Keys[g.Slot])
 	var followed []string

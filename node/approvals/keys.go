@@ -65,6 +65,10 @@ func requestedKeys(s *cluster.State, a cluster.Approval) []Key {
 	case *cluster.DestroyKey:
 		names(c.Slot, c.Key)
 		list[0].Label = c.Label
+	default:
+		if keys := a.ClientKeys.Items(); len(keys) > 0 {
+			names(a.Slot, keys...)
+		}
 	}
 	return list
 }

@@ -63,6 +63,8 @@ func (s *Signing) checkActive(k *clientEntry, now time.Time) error {
 	case !now.Before(k.Until):
 		return fail(401, "expired", "the signing client %s expired on %s (it is %s on %s): register a new one",
 			k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
+	case k.Ended():
+		return fail(403, "suspended", "the signing client %s cannot use keys, %s", k.Name, Suspension(k.SigningClient))
 	case k.Suspended:
 		return fail(403, "suspended", "the signing client %s is suspended, %s", k.Name, Suspension(k.SigningClient))
 	}

@@ -218,6 +218,9 @@ func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, 
 		}
 		c.Rights = normalizeRights(change.Rights)
 	}
+	if change.NewKeys == nil && (!slices.Contains(c.Uses, c.NewKeys) || !slices.Contains(c.Rights, cluster.RightCreate)) {
+		c.NewKeys = ""
+	}
 	if change.Days != 0 {
 		if c.Until, err = s.expiryAfter(change.Days); err != nil {
 			return err

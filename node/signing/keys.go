@@ -210,6 +210,11 @@ func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names
 	return names
 }
 
+// ClientsLosing returns the signing clients that may use a key, but not with another purpose.
+func ClientsLosing(s *cluster.State, slot, fingerprint, purpose string, now time.Time) []string {
+	return slices.DeleteFunc(ClientsOf(s, slot, fingerprint, now), func(name string) bool { return slices.Contains(s.SigningClients[name].Uses, purpose) })
+}
+
 // hasKey reports whether the client's list of keys is empty or names h.
 func hasKey(c cluster.SigningClient, h cluster.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(namesOf(h), func(name string) bool { return slices.Contains(c.Keys, name) })

@@ -125,11 +125,11 @@ func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
 	return list
 }
 
-// Suspension says why a client is suspended, and what to do. It begins with "because".
+// Suspension says why a suspended client cannot use keys, and what to do. It begins with "because".
 func Suspension(c cluster.SigningClient) string {
 	switch c.SuspendedAt() {
 	case cluster.NodeStolen:
-		return "because a stolen node may have seen its token: a crypto officer has to revoke it and add it again"
+		return "because its token has ended, since a stolen node may have seen it: a crypto officer has to revoke the client and add it again"
 	case cluster.ForcedRecovery:
 		return "because a node continued alone, and may have missed its revocation: a crypto officer can resume or revoke it"
 	}

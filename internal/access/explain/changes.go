@@ -28,12 +28,13 @@ func Request(s *cluster.State, a cluster.Approval) Outlook {
 		phrase
 		names     string
 		key, from string
+		named     bool // it is for the keys that the request lists
 	}
 	var gains []gain
 	slots := map[gain][]string{}
 	for _, c := range distinct(slices.Concat(changes, s.BarredChanges(a)), func(c access.Change) access.Grant { return c.Grant }) {
 		p, names := describeChange(c)
-		g := gain{phrase: p, names: strings.Join(names, "\n"), from: c.From}
+		g := gain{phrase: p, names: strings.Join(names, "\n"), from: c.From, named: len(c.KeyNames) > 0}
 		if c.Key != "" {
 			g.key = label(c)
 		}
@@ -45,7 +46,7 @@ func Request(s *cluster.State, a cluster.Approval) Outlook {
 	var sh sectionBuilder
 	for _, g := range gains {
 		title := whichKeys(s, slots[g], g.key, g.from)
-		if g.key == "" && g.from == "" && sendsKeys(a) { // the tokens keep their guards, and get more keys
+		if g.key == "" && g.from == "" && (g.named || sendsKeys(a)) { // tokens keep their guards, and get more keys
 			title = "Keys of this request, in slot " + a.Slot
 		}
 		sh.add(heading{title: title}, g.phrase, strings.Split(g.names, "\n")...)

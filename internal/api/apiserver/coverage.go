@@ -95,14 +95,16 @@ func acceptKey(c *call, q api.AcceptKeyRequest) (*coverage.KeyCoverage, error) {
 
 func setKeyPurpose(c *call, q api.SetKeyPurposeRequest) (api.SetKeyPurposeResponse, error) {
 	fp, err := c.findKey(q.KeyRef)
+	before := c.m.State()
 	if err == nil {
 		err = c.m.Keys.SetPurpose(c.ctx, c.actor, q.Slot, fp, q.Use)
 	}
 	if err != nil {
 		return api.SetKeyPurposeResponse{}, err
 	}
-	s := c.m.State()
-	return api.SetKeyPurposeResponse{Fingerprint: fp, Use: s.KeyKind(q.Slot, fp), Clients: signing.ClientsOf(s, q.Slot, fp, time.Now())}, nil
+	s, now := c.m.State(), time.Now()
+	return api.SetKeyPurposeResponse{Fingerprint: fp, Use: s.KeyKind(q.Slot, fp), Clients: signing.ClientsOf(s, q.Slot, fp, now),
+		Lost: signing.ClientsLosing(before, q.Slot, fp, q.Use, now)}, nil
 }
 
 func reportKeyAgain(c *call, q api.KeyRef) (*coverage.KeyCoverage, error) {

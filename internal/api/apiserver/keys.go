@@ -58,6 +58,7 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 	s := c.m.State()
 	return api.GetKeyResponse{
 		KeyDetails: details,
+		Use:        s.KeyKind(q.Slot, fp),
 		BackedUp:   catalog.FallbackOf(s, q.Slot, fp),
 		Sealing:    keysync.SealWaits(s, q.Slot, fp),
 		Clients:    signing.ClientsOf(s, q.Slot, fp, time.Now()),

@@ -99,7 +99,7 @@ var (
 		remedy:  "Afterwards, the program gets no signatures. Extend the client, or add another one for the program.",
 		visible: clientNotExpired})
 	clientSuspended = define(Kind{Code: "signing_client_suspended", severity: Warn, Plain: true, link: link{"/signing-clients", "Show signing clients"},
-		Says: "The signing client {subject} is suspended."})
+		Says: "The signing client {subject} cannot use keys."})
 	clientNotRenewed = define(Kind{Code: "client_certificate_not_renewed", severity: Warn, Plain: true,
 		Says: "The PKCS#11 client {subject} has not renewed its certificate."})
 )
@@ -116,7 +116,7 @@ func (v *Situation) signingProblems() (list []Problem) {
 		c := v.State.SigningClients[name]
 		left := c.Until.Sub(v.Now)
 		if c.Suspended && left > 0 && c.SuspendedAt() != cluster.ClusterRestored { // a restore has its checklist
-			list = append(list, clientSuspended.problem("", name).addRemedy("Its program cannot use keys, %s.", signing.Suspension(c)))
+			list = append(list, clientSuspended.problem("", name).addRemedy("That is %s.", signing.Suspension(c)))
 		}
 		if !c.Suspended && left > 0 && left < clientWarning && v.Now.Sub(c.Contact().Used) < clientInUse {
 			list = append(list, clientExpires.problem("", name).withText("The signing client %s expires %s.", name, v.relative(c.Until)))
