@@ -145,7 +145,7 @@ func (w *world) newRequests(m *machine) (list []request, err error) {
 		return nil, err
 	}
 	return slices.DeleteFunc(list, func(r request) bool {
-		return r.State != "waiting" || w.find(func(k *key) bool { return k.request == r.ID }) != nil ||
+		return r.State != "waiting" || slices.Contains(w.abandoned, r.ID) || w.find(func(k *key) bool { return k.request == r.ID }) != nil ||
 			slices.ContainsFunc(clientNames, func(name string) bool { return w.clients[name].request == r.ID })
 	}), nil
 }
@@ -184,15 +184,16 @@ func (w *world) approve(m *machine, id string) (used bool, err error) {
 	return false, errors.Join(refusal("the request could not be approved"), w.withdrawID(m, id))
 }
 
-// withdrawID ends a request that has waited. Only root on its own node can withdraw it; otherwise an officer rejects it.
+// withdrawID ends a request that has waited. Only root on its own node can withdraw it, and officers can reject it only while a policy applies.
 func (w *world) withdrawID(m *machine, id string) error {
 	var r request
-	if err := m.get("/approvals/"+id, &r); err != nil {
+	if err := m.get("/approvals/"+id, &r); err != nil || r.State != "waiting" {
 		return err
 	}
-	if r.Node == m.name || r.State != "waiting" {
-		return w.withdraw(m, r)
+	if own := w.member(r.Node); own != nil && own.running() {
+		return w.withdraw(own, r)
 	}
+	w.abandoned = append(w.abandoned, id)
 	w.note("%s: anna rejects the request in the console", m.name)
 	_, err := w.visit(m, "anna", "/approvals/"+id+"/reject", url.Values{"reason": {"not needed"}})
 	return err

@@ -68,6 +68,7 @@ type world struct {
 	credentials []*credential     // all that were ever issued
 	lists       map[int][]grant   // who could use each key after the last step
 	approvers   []string          // who has approved a request since
+	abandoned   []string          // requests that may still wait, but that nobody approves
 	issuers     map[string]string // the ID of the newest issuer's certificate, by slot
 
 	expiring map[string]bool     // certificates, by SHA-256
