@@ -2,6 +2,7 @@
 package search
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -58,6 +59,7 @@ func Find(s *situation.Situation, q keylist.Query, pages []Page) ([]Group, error
 	groups := []Group{
 		group("Pages", "", pageHits(q, pages)),
 		group("Keys", "/keys?text="+text, keyHits(s, q)),
+		group("Vanished keys", "", vanishedHits(state, q)),
 		group("Certificates without a key", "/certificates?show="+keylist.ShowKeyless+"&text="+text, keylessHits(s, q)),
 		group("Slots", "/slots", named(q, state.Slots, func(label string, slot cluster.Slot) Hit { return Hit{Title: slot.Title(), Path: paths.Slot(label)} })),
 		group("Nodes", "/cluster", named(q, state.Nodes, func(name string, n cluster.Node) Hit { return Hit{Title: name, Note: n.WebURL, Path: paths.Node(name)} })),
@@ -113,6 +115,15 @@ func keyHits(s *situation.Situation, q keylist.Query) (hits []Hit) {
 				note += " · " + b.Subject
 			}
 			hits = append(hits, Hit{Title: situation.KeyName(k.Key), Note: note, Path: paths.Key(k.Slot, k.Key.Fingerprint)})
+		}
+	}
+	return hits
+}
+
+func vanishedHits(s *cluster.State, q keylist.Query) (hits []Hit) {
+	for _, v := range s.VanishedKeys() {
+		if k := v.Key; len(hits) < maxHits && q.In(k.Label+" "+k.ID+" "+k.Fingerprint) {
+			hits = append(hits, Hit{Title: cmp.Or(k.Label, k.ID), Note: k.Type + " of slot " + v.Slot, Path: paths.Key(v.Slot, k.Fingerprint)})
 		}
 	}
 	return hits
