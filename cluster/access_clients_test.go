@@ -67,7 +67,8 @@ func TestRestoreUnderEarlierName(t *testing.T) {
 		step{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"key-2"}}})
 	wantReason(t, "a second request with the name", s, step{"node1", anna, add}, "signing-name")
 	for label, want := range map[string]string{"release": "", "test": "needs-approval"} {
-		wantReason(t, "as "+label, s, keyAct(backupRestore, ActKey{Fingerprint: "key-2", Label: label}, func(c *BeginAct) { c.Permission = MaySynchronize }), want)
+		restore := keyAct(backupRestore, ActKey{Fingerprint: "key-2", Label: label}, func(c *BeginAct) { c.Permission = MaySynchronize })
+		wantReason(t, "as "+label, s, restore, want)
 	}
 }
 

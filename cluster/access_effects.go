@@ -36,7 +36,13 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 		slot := s.Slots[c.Slot]
 		return slot.guardChangeActs(slot.Seats[c.Node])
 	case *ForgetSlot: // its tokens could come back with any guards, and their keys for any purpose
-		return append([]string{slotPartition, seatLevel, seatAdmit}, signActs...)
+		acts := append([]string{slotPartition, seatLevel, seatAdmit}, signActs...)
+		for _, slot := range s.allSlots() {
+			if slot.Label == c.Slot && slot.hasOwnRules() { // and for any crypto officer, as if its isolation had ended
+				return append(acts, accountPut, policySet)
+			}
+		}
+		return acts
 	case *SetRotation:
 		if c.Days > 0 { // nodes immediately replace older codes
 			return []string{slotRotate}

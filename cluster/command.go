@@ -178,7 +178,8 @@ var kinds = map[string]kind{
 // the quiet ones stand there when they are denied, the end of what takes several, a theft, and those of notes. Acts on an HSM are named by BeginAct.
 func TrailActs() []string {
 	acts := slices.DeleteFunc(sorted(kinds), func(kind string) bool { return kind == kindBeginAct }) // it stands under the act's name
-	return append(append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actVanished, actRestored, actSuspended, actOrderRefused, NoteWrongCard), noteActs...)
+	acts = append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actVanished, actRestored, actSuspended, actOrderRefused, NoteWrongCard)
+	return append(acts, noteActs...)
 }
 
 // permission is what the actor of cmd needs.

@@ -75,7 +75,8 @@ func TestSetPurpose(t *testing.T) {
 	wantReason(t, "the same purpose", s, set("ca-2026", UseCA), "purpose-same")
 	wantReason(t, "another label", s, set("test", UseOther), "purpose-renamed")
 	wantReason(t, "against its certificate", play(t, s, reportsKey("node2", reported("cc", UseCA))), set("ca-2026", UseOther), "purpose-certified")
-	wantReason(t, "under a policy", play(t, s, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}}), set("ca-2026", UseOther), "needs-approval")
+	ruled := play(t, s, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
+	wantReason(t, "under a policy", ruled, set("ca-2026", UseOther), "needs-approval")
 	s = play(t, s, set("ca-2026", UseOther), reportsKey("node2", reported("", "")))
 	wantPurpose(t, "after the command", s, UseOther)
 }

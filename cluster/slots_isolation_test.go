@@ -210,3 +210,10 @@ func TestRestoreKeepsIsolation(t *testing.T) {
 		t.Errorf("on new HSMs, the slot is %+v", slot)
 	}
 }
+
+// Once a slot is forgotten, any crypto officer can take its tokens.
+func TestForgettingEndsIsolation(t *testing.T) {
+	s := teams(t, isolates(true), step{"node1", daemon1, &LeaveSlot{Slot: "secret", Serial: "100"}},
+		step{"node1", anna, &SetPolicy{Act: accountPut, Needs: 1, Role: Auditor}})
+	wantReason(t, "forgetting it", s, step{"node1", anna, &ForgetSlot{Slot: "secret"}}, "needs-approval")
+}

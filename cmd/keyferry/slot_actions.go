@@ -113,7 +113,8 @@ func (a *app) slotForget() *cobra.Command {
 		Short: "Forget the guards of a slot's removed tokens",
 		Long: `Forget what the cluster remembers of the removed slots and tokens with a label; "keyferry slots"
 lists them. If such a token or one of its keys comes back afterwards, its earlier security level, uses
-and accounts do not come with it. No token and no key is deleted.`,
+and accounts do not come with it. Nor do the isolation and policies of a removed slot, or the purposes
+of keys without a certificate. No token and no key is deleted.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			list, err := sendConfirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() ([]slots.Removed, error) {

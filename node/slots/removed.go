@@ -102,7 +102,8 @@ func (s *Slots) Removed(label string) []Removed {
 func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, confirmed bool) ([]Removed, error) {
 	list := s.Removed(label)
 	text := fmt.Sprintf("The guards of the removed tokens of slot %s would be forgotten. "+
-		"If such a token or one of its keys comes back, its earlier security level, uses and accounts do not come with it.", label)
+		"If such a token or one of its keys comes back, its earlier security level, uses and accounts do not come with it. "+
+		"Nor do the isolation and policies of a removed slot, or the purposes of keys without a certificate.", label)
 	var u acts.Unconfirmed
 	u.Unless(confirmed || len(list) == 0, "confirm", strings.TrimSuffix(strings.Join(append([]string{text}, Copies(list)...), " "), "."))
 	if err := u.Refusal(); err != nil {

@@ -241,7 +241,8 @@ func (c *change) order(ctx context.Context, act, ref string, order cluster.Certi
 		return counts(v, node) && v.inventories()[node].Orders[ref].Index != index
 	})
 	if now := last.inventories()[c.node].Orders[ref]; order.Adds && now.Index > index && len(now.DER) == 0 && now.Client == "" {
-		return p11client.Errorf(p11client.KeyDenied, "on another node, this would change the certificates of a key that the client %s may not use", c.client.Name)
+		return acts.Refusing(p11client.Errorf(p11client.KeyDenied,
+			"on another node, this would change the certificates of a key that the client %s may not use", c.client.Name))
 	}
 	if !ok {
 		late := last.participants(func(node string) bool { return last.inventories()[node].Orders[ref].Index == index })
