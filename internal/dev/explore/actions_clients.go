@@ -130,6 +130,9 @@ func (w *world) clientUncertify(t target) error {
 	if _, err := w.asClient(t, "certificate.change", call{Do: uncertify, ID: unhex(t.k.id)}); err != nil {
 		return err
 	}
+	for range w.servers(t.slot)[0].seats[t.slot].seen[t.k.fingerprint].objects - 1 { // each removal is a change
+		w.changes = append(w.changes, "certificate.change")
+	}
 	return w.replaceCertificate(w.servers(t.slot)[0], t.k, "")
 }
 

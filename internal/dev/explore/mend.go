@@ -86,13 +86,15 @@ func (w *world) mend() error {
 			break
 		}
 		if slices.Contains(tried, s) {
-			return refusal("the cluster is not mended by " + s.String())
+			r, _ := w.last.row(cmp.Or(w.key(s.key), new(key)))
+			return refusal(fmt.Sprintf("the cluster is not mended by %s: %v", s, r.Reasons))
 		}
 		tried = append(tried, s)
-		if err := w.do(s); errors.Is(err, errSkipped) {
-			r, _ := w.last.row(cmp.Or(w.key(s.key), new(key)))
-			return refusal(fmt.Sprintf("the cluster cannot be mended by %s: %v", s, r.Reasons))
-		} else if err != nil {
+		err := w.do(s)
+		if errors.Is(err, errSkipped) { // the last step did not wait for the copies of a key that was unsure then
+			err = w.settle()
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -27,8 +27,9 @@ type token map[string]held
 
 type held struct {
 	entry
-	public []byte
-	ca     bool // it has a CA certificate
+	public  []byte
+	ca      bool // it has a CA certificate
+	objects int  // certificates with its ID, also those of issuers
 }
 
 func (t token) has(k *key) bool {
@@ -56,7 +57,7 @@ func tokenOf(keys []foundKey) token {
 		if verifies(k.Public, k.Signature) {
 			name = digest(k.Public)
 		}
-		t[name] = held{entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public, ca}
+		t[name] = held{entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public, ca, len(k.Certificates)}
 	}
 	return t
 }
