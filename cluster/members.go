@@ -88,14 +88,24 @@ func (c *Cluster) stepMembers(p *part, s *State, ready *uint64) (bool, error) {
 }
 
 // stepDownFor hands over the lead before one of two voters is removed, and returns an error that has the command sent to the new leader.
-// Afterwards, the other voter would no longer talk to this one, and could not be elected without it.
+// Afterwards, the other voter would no longer talk to this one, and could not be elected without it. A removal also waits until
+// Raft has followed the one before.
 func (c *Cluster) stepDownFor(p *part, cmd Command, m Meta) error {
 	s, asked := c.State(), cmd
 	if vote, approves := cmd.(*Approve); approves {
 		asked = s.Approvals[vote.ID].Asks()
 	}
 	remove, removes := asked.(*RemoveNode)
-	if !removes || remove.Node != p.Node || p.raft.State() != raft.Leader || len(p.named(raft.Voter)) != 2 || s.authorize(cmd, m) != nil {
+	if !removes || p.raft.State() != raft.Leader || s.authorize(cmd, m) != nil {
+		return nil
+	}
+	voters := p.named(raft.Voter)
+	for _, name := range voters {
+		if _, member := s.Nodes[name]; !member { // with two such voters, the others could not even change the configuration
+			return errorf(NoLeader, "node %q is still being removed", name)
+		}
+	}
+	if remove.Node != p.Node || len(voters) != 2 {
 		return nil
 	}
 	if err := c.giveUpLead(p); err != nil {

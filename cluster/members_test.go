@@ -166,6 +166,33 @@ func TestRemoveLeaderOfTwo(t *testing.T) {
 	})
 }
 
+// The leader is removed while Raft still counts the voter that was removed just before.
+func TestRemoveTwoInARow(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.grow(3)
+		old, stays := w.leader(), w.follower()
+		third := slices.DeleteFunc(sorted(old.State().Nodes), func(name string) bool { return name == old.name || name == stays.name })[0]
+		w.stop(third)
+		w.apply(old.name, &RemoveNode{Node: third}, anna)
+		time.Sleep(time.Second)
+		if err := old.part.Load().raft.AddVoter(raft.ServerID(third), raft.ServerAddress(third), 0, 0).Error(); err != nil { // as if the leader were slow
+			t.Fatal(err)
+		}
+		wake := time.AfterFunc(retryPause, func() { old.Apply(t.Context(), putApp("x"), anna) })
+		defer wake.Stop()
+		term := old.part.Load().raft.CurrentTerm()
+		index, err := old.Apply(t.Context(), &RemoveNode{Node: old.name}, anna)
+		var removal raft.Log
+		if err != nil || stays.store.GetLog(index, &removal) != nil || removal.Term == term {
+			t.Fatalf("the leader has not handed over before its removal: term %d, %v", removal.Term, err)
+		}
+		w.wait("the other node leads alone", func() bool {
+			s := stays.Status()
+			return s.Role == "leader" && slices.Equal(s.Voters, []string{stays.name})
+		})
+	})
+}
+
 // A leader that was lost between admitting a node and adding it to Raft is made good for by the next.
 func TestMembershipHeals(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
