@@ -23,13 +23,20 @@ func TestLaterKeyOnTPM(t *testing.T) {
 	dir, tpm := t.TempDir(), hsmtest.TPM(t, t.TempDir())
 	tool := func(args ...string) {
 		t.Helper()
-		cmd := exec.Command(hsmtest.Tool(t, "pkcs11-tool"), append([]string{"--module", tpm.Path, "--token-label", "ca", "--login", "--pin", "env:PIN"}, args...)...)
-		cmd.Env = append(os.Environ(), "PIN="+caCode)
-		for name, value := range tpm.Env {
-			cmd.Env = append(cmd.Env, name+"="+value)
-		}
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
+		args = append([]string{"--module", tpm.Path, "--token-label", "ca", "--login", "--pin", "env:PIN"}, args...)
+		for attempt := 1; ; attempt++ {
+			cmd := exec.Command(hsmtest.Tool(t, "pkcs11-tool"), args...)
+			cmd.Env = append(os.Environ(), "PIN="+caCode)
+			for name, value := range tpm.Env {
+				cmd.Env = append(cmd.Env, name+"="+value)
+			}
+			out, err := cmd.CombinedOutput()
+			if err == nil {
+				return
+			}
+			if attempt == 3 || !strings.Contains(string(out), "Failed to add public object to db") { // the node may be reading that database
+				t.Fatalf("%v: %s", err, out)
+			}
 		}
 	}
 	m := hsm.Start(tpm)
