@@ -212,10 +212,11 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 
 	v.finishChecklist(a)
 	v.inspect("checklist-finished")
-	v.press("#menu", "Overview")
-	if status := v.text("main"); strings.Contains(status, "restore is not finished") || strings.Contains(status, "Urgent:") {
-		t.Errorf("after the checklist: %s", status)
-	}
+	eventually(t, "the overview has nothing urgent", func() bool { // what a node has reported while it joined is shown for some seconds
+		v.press("#menu", "Overview")
+		status := v.text("main")
+		return !strings.Contains(status, "restore is not finished") && !strings.Contains(status, "Urgent:")
+	})
 
 	token := a.application(t, "Root")
 	signer, err := token.Signer(caKey(t, token))
