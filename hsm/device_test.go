@@ -16,7 +16,7 @@ var abilities = map[string]string{
 	"securosys, private keys may go": "yes yes yes yes yes yes yes yes no yes",
 	"cloudhsm":                       "yes no yes yes no yes yes yes yes no yes",
 	"yubihsm2":                       "no no no yes no yes yes yes yes no no",
-	"sc-hsm":                         "no no no no no no no no no no",
+	"sc-hsm":                         "no no",
 }
 
 // allDevices are the stand-ins, once as they are delivered and once with what their administrators can switch on.

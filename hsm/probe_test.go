@@ -85,7 +85,7 @@ var found = map[string]string{
 	"securosys": "yes, no, no, yes, not known, not known, not known, not known",
 	"cloudhsm":  "yes, no, no, no, not known, not known, not known, not known",
 	"yubihsm2":  "yes, no, no, yes, not known, not known, not known, not known",
-	"sc-hsm":    "yes, no, yes, yes, not known, no, no, no",
+	"sc-hsm":    "yes, no, yes, yes, yes, no, no, no, no",
 }
 
 // TestProbeNoToken: of a card reader without a card nothing is known.

@@ -127,7 +127,7 @@ func ProfileOf(i Info) Profile {
 			continue
 		}
 		if found = p; !own && i.Tokens[at].Manufacturer != i.Manufacturer { // behind another module, such as OpenSC or a proxy
-			found.Quirks = Quirks{}
+			found.Quirks = Quirks{NoOwnKeys: p.NoOwnKeys} // that one is about the device
 		} else if p.before != nil && olderThan(i.Version, p.before.version) {
 			p.before.change(&found.Quirks)
 		}

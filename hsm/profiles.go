@@ -103,8 +103,10 @@ var profiles = []Profile{
 			Tokens: "sc-hsm-tool initializes the card.",
 			Code:   "6 to 15 characters. Three wrong codes lock the card.",
 			Own:    "sc-hsm-tool copies keys between cards that have the same DKEK."},
-		Source: "the sources of CardContact/sc-hsm-embedded and OpenSC", keywords: []string{"smartcard-hsm", "cardcontact"},
+		Source:   "the sources of CardContact/sc-hsm-embedded and OpenSC",
+		keywords: []string{"smartcard-hsm", "cardcontact", "pol henarejos"}, // the last one makes the Pico HSM, which imitates it
 		KeysStay: true, cache: cachesOnCard,
+		Quirks: Quirks{NoOwnKeys: true},
 	},
 	{
 		Maker: Maker{Name: "Nitrokey NetHSM", Guide: "other-devices",

@@ -15,7 +15,7 @@ const (
 	SchemeWhole = "rsa-aes-key-wrap"
 )
 
-// Temporary is the CKA_ID and label of temporary objects on a token that has no session objects.
+// Temporary is the label of temporary objects, and the beginning of their CKA_ID. Some tokens store them.
 const Temporary = "keyferry:temporary"
 
 // Schemes returns all schemes in order of preference.

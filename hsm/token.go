@@ -400,8 +400,8 @@ func (t *Token) Sweep(ctx context.Context, ids [][]byte, settle time.Duration) (
 	return r.Removed, err
 }
 
-// SelfTest tries with session objects what the module can generate, export, import and use. The token
-// must be open.
+// SelfTest tries with temporary objects what the module can generate, export, import and use. If one of them cannot be destroyed,
+// it reports that instead of any ability. The token must be open.
 func (t *Token) SelfTest(ctx context.Context) ([]Ability, error) {
 	r, err := once[SelfTestReply](ctx, t.module, OpSelfTest, TokenArgs{t.Serial}, selfDeadline)
 	return r.Abilities, err

@@ -3,6 +3,7 @@ package hsm_test
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -31,7 +32,7 @@ func TestWhole(t *testing.T) {
 		for _, k := range public.Keys {
 			ids = append(ids, string(k.ID))
 		}
-		return slices.DeleteFunc(ids, func(id string) bool { return id != hsm.Temporary })
+		return slices.DeleteFunc(ids, func(id string) bool { return !strings.HasPrefix(id, hsm.Temporary) })
 	}
 
 	to := newRSAReceiver(t, tok)

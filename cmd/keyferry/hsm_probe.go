@@ -31,7 +31,7 @@ library. It gets the environment of this command, such as ChrystokiConfiguration
 
 No daemon is needed, and nothing is changed: no token is opened or created. With --try TOKEN, this opens one token, which must be
 empty, and tests there whether keys can leave and come. It asks for the token's authentication code (user PIN), and tries that once. The keys of
-the test exist in the session only.
+the test are destroyed afterwards. On devices whose keys never leave, such as a SmartCard-HSM, none is created, and the token may hold keys.
 
 The report has no serial numbers, labels, paths or codes, so you can send it to others.`,
 		Example: `  keyferry hsm probe /usr/safenet/lunaclient/lib/libCryptoki2_64.so
@@ -96,8 +96,11 @@ func (a *app) selfTestToken(ctx context.Context, m *hsm.Module, name string) ([]
 	if err != nil {
 		return nil, err
 	}
-	if len(o.Keys)+len(o.Certificates)+len(o.Data)+o.Loose > 0 {
-		return nil, errors.New("the token is not empty, so nothing was tested: create an empty one for the test")
+	keys := slices.DeleteFunc(o.Keys, func(k hsm.Key) bool { return k.Label == hsm.Temporary }) // the test reports those
+	// With NoOwnKeys nothing is created, and some such devices come with a key.
+	if len(keys)+len(o.Certificates)+len(o.Data)+o.Loose > 0 && !t.Profile().NoOwnKeys {
+		return nil, errors.New("the token is not empty, so nothing was tested: create an empty one for the test. " +
+			"If the device has only this token, use it as a slot, and run \"keyferry slots test\"")
 	}
 	return t.SelfTest(ctx)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,5 +71,24 @@ func TestProbeCommand(t *testing.T) {
 	}
 	if _, err := probe(hsmtest.Code+"\n", "--try", "payroll"); err == nil || !strings.Contains(err.Error(), "not empty") {
 		t.Errorf("a token in use: %v", err)
+	}
+}
+
+// TestProbeNewCard: a SmartCard-HSM may come with a key of its own. The test adds none, so that is no obstacle.
+func TestProbeNewCard(t *testing.T) {
+	dir, card := t.TempDir(), hsmtest.Devices[slices.IndexFunc(hsmtest.Devices, func(d hsmtest.Device) bool { return d.Name == "sc-hsm" })]
+	cfg, token := card.Start(t, dir, "card")
+	for k, v := range cfg.Env {
+		t.Setenv(k, v)
+	}
+	tool := hsmtest.NewForeign(t, hsmtest.SoftHSM(t, dir), "card", card.Code)
+	tool.Make([]byte{0}, "device key", 1)
+	before := len(tool.Objects())
+	var out bytes.Buffer
+	if err := newApp(strings.NewReader(card.Code+"\n"), &out, os.Stderr).run(t.Context(), []string{"hsm", "probe", cfg.Path, "--try", token.Label}); err != nil {
+		t.Fatal(err)
+	}
+	if after := len(tool.Objects()); after != before || !strings.Contains(out.String(), "creates no keys of its own") {
+		t.Errorf("the card had %d objects, and has %d after\n%s", before, after, &out)
 	}
 }

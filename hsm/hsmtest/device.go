@@ -100,7 +100,8 @@ terse
 no-session-objects
 only-secrets
 `},
-	{Name: "sc-hsm", Label: "SmartCard-HSM (UserPIN)", Code: "648219", Limits: `manufacturer www.CardContact.de
+	{Name: "sc-hsm", Label: "SmartCard-HSM (UserPIN)", Code: "648219", Limits: `module OpenSC Project
+manufacturer www.CardContact.de
 model PKCS#15 emulated
 label SmartCard-HSM (UserPIN)
 code 6 F
@@ -113,7 +114,7 @@ lacks 210A
 lacks 2109
 lacks 1105
 lacks 9
-no-session-objects
+stores-session-keys
 only-secrets
 `},
 }

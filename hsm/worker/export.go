@@ -68,9 +68,6 @@ func (w *worker) end(a hsm.EndArgs) (hsm.Empty, error) {
 	if tr != nil {
 		tr.mu.Lock()
 		defer tr.mu.Unlock()
-		if tr.receiver != 0 { // some tokens keep it
-			w.writing(func() error { return w.ctx.DestroyObject(tr.session, tr.receiver) })
-		}
 		w.closeSession(tr.session) // its package key goes with it
 	}
 	return hsm.Empty{}, nil

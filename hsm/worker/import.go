@@ -207,7 +207,7 @@ func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (hsm.
 func (w *worker) openProved(tr *transfer, k hsm.Incoming, challenge []byte) (h pkcs11.ObjectHandle, proof []byte, err error) {
 	proving := unrestricted(k)
 	if tr.head != nil { // the token may have no session objects
-		proving.ID, proving.Label = []byte(hsm.Temporary), hsm.Temporary
+		proving.ID, proving.Label = nil, hsm.Temporary
 	}
 	if err = w.writing(func() error {
 		h, err = w.openKey(tr, proving, false, hsm.UseSign)
@@ -267,6 +267,9 @@ func (w *worker) persist(tr *transfer, k hsm.Incoming, proving pkcs11.ObjectHand
 			defer w.ctx.DestroyObject(tr.session, from)
 		}
 		a := append(usageOf(classOf(k.Class), k.Usage), attr(pkcs11.CKA_TOKEN, true))
+		if !w.ctx.tidy || tr.head != nil { // the original has a temporary name
+			a = append(a, attr(pkcs11.CKA_ID, k.ID), attr(pkcs11.CKA_LABEL, k.Label))
+		}
 		if k.Rules&hsm.NotPrivate != 0 {
 			a = append(a, attr(pkcs11.CKA_PRIVATE, false))
 		}

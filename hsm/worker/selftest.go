@@ -17,55 +17,81 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// selfTest tries everything that the synchronization of keys needs, with session objects that leave no
-// trace on the token.
+// selfTest tries everything that the synchronization of keys needs, with temporary objects.
 func (w *worker) selfTest(a hsm.TokenArgs) (hsm.SelfTestReply, error) {
 	var reply hsm.SelfTestReply
-	note := func(name, only string, err error) {
-		one := hsm.Ability{Name: name, OK: err == nil, Only: only}
-		if err != nil {
-			e := failure("", err).(*hsm.Error)
-			one.Note = cmp.Or(e.Detail, err.Error())
-			if e.RV != 0 { // what the device said: nothing was on its way here
-				one.Note = nameOf(pkcs11.Error(e.RV))
-			}
-		}
-		reply.Abilities = append(reply.Abilities, one)
-	}
-	err := w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+	err := w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
 		if w.profile.NoOwnKeys {
 			reply.Abilities = hsm.Untried()
 			return nil
 		}
-		note("wrap by RFC 5649", "", w.writing(func() error { return w.testKWP(s, w.kwp(s)) }))
-		note(hsm.AgreeInside, "", w.testAgreement(s))
-		only, err := w.testRSA(s)
-		note(hsm.WrapForRSA, only, err)
-		whole, only, err := w.testWhole(s)
-		defer whole.end()
-		if w.hasWhole(s) {
-			note(hsm.WrapWhole, only, err)
-		}
-		note(hsm.HoldIdentity, "", w.testIdentity(s))
-		specs := []hsm.KeySpec{
-			{Type: "EC", Curve: "P-256"}, {Type: "EC", Curve: "P-384"}, {Type: "EC", Curve: "P-521"},
-			{Type: "RSA", Bits: 2048}, {Type: "Ed25519"}, {Type: "AES", Bits: 256},
-		}
-		if w.listsMechanism(s, mechMLDSA) {
-			for _, typ := range pubkey.MLDSATypes() {
-				specs = append(specs, hsm.KeySpec{Type: typ})
-			}
-		}
-		for _, spec := range specs {
-			only, err := w.testTravel(s, spec)
-			if err != nil && only == "" && spec.Type != "AES" && whole.works {
-				only, err = whole.testCopy(spec)
-			}
-			note("export and import "+spec.Kind(), only, err)
-		}
-		return nil
+		return w.session(a.Serial, func(_ *openToken, lasting pkcs11.SessionHandle) error {
+			reply.Abilities = w.testAll(s, lasting)
+			return nil
+		})
 	})
 	return reply, failure("token "+a.Serial, err)
+}
+
+// testAll destroys the keys of each test before the next, and stops if one stays: each further test would fill the token. Keys
+// that several tests need are in the session lasting.
+func (w *worker) testAll(s, lasting pkcs11.SessionHandle) (tested []hsm.Ability) {
+	left := w.sweepTemporary(s)
+	discard := func(s pkcs11.SessionHandle) {
+		left = cmp.Or(left, w.writing(func() error { return w.ctx.discard(s) }))
+	}
+	try := func(name string, test func() (only string, err error)) {
+		if left == nil {
+			only, err := test()
+			tested = append(tested, hsm.Ability{Name: name, OK: err == nil, Only: only, Note: noteOf(err)})
+			discard(s)
+		}
+	}
+	try("wrap by RFC 5649", func() (string, error) { return "", w.writing(func() error { return w.testKWP(s, w.kwp(s)) }) })
+	try(hsm.AgreeInside, func() (string, error) { return "", w.testAgreement(s) })
+	try(hsm.WrapForRSA, func() (string, error) { return w.testRSA(s) })
+	whole := &wholeTest{w: w, session: lasting}
+	if w.hasWhole(s) {
+		try(hsm.WrapWhole, whole.begin)
+	}
+	try(hsm.HoldIdentity, func() (string, error) { return "", w.testIdentity(s) })
+	specs := []hsm.KeySpec{
+		{Type: "EC", Curve: "P-256"}, {Type: "EC", Curve: "P-384"}, {Type: "EC", Curve: "P-521"},
+		{Type: "RSA", Bits: 2048}, {Type: "Ed25519"}, {Type: "AES", Bits: 256},
+	}
+	if w.listsMechanism(s, mechMLDSA) {
+		for _, typ := range pubkey.MLDSATypes() {
+			specs = append(specs, hsm.KeySpec{Type: typ})
+		}
+	}
+	for _, spec := range specs {
+		try("export and import "+spec.Kind(), func() (string, error) {
+			only, err := w.testTravel(s, spec)
+			if err != nil && only == "" && spec.Type != "AES" && whole.works {
+				return whole.testCopy(spec)
+			}
+			return only, err
+		})
+	}
+	if discard(lasting); left != nil {
+		tested = hsm.Untried()
+		for i := range tested {
+			tested[i].Note = leftBehind(left)
+		}
+	}
+	return tested
+}
+
+// noteOf says why a test has failed, in the module's words if it has any: no key was on its way here.
+func noteOf(err error) string {
+	if err == nil {
+		return ""
+	}
+	e := failure("", err).(*hsm.Error)
+	if e.RV != 0 {
+		return nameOf(pkcs11.Error(e.RV))
+	}
+	return cmp.Or(e.Detail, err.Error())
 }
 
 // testAgreement derives a package key's wrapping key on both sides and opens with one what the other

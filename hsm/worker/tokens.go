@@ -31,12 +31,14 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 	if err != nil {
 		return hsm.Info{}, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: err.Error()}
 	}
-	w.epoch, w.ctx, w.direct, w.files = a.Epoch, ctx, direct, a.Files
+	w.epoch, w.direct, w.files = a.Epoch, direct, a.Files
+	w.ctx = &library{Ctx: ctx, direct: direct, temporary: map[pkcs11.SessionHandle][]created{}}
 	names, err := w.names()
 	if err != nil {
 		return hsm.Info{}, failure(a.Path, err)
 	}
 	w.profile = hsm.ProfileOf(names)
+	w.ctx.tidy = w.profile.Complete || w.profile.Copies
 	return w.info(hsm.Empty{})
 }
 
@@ -251,7 +253,7 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 		return nil
 	})
 	if err == nil {
-		w.sweepTemporary(held) // what stays is tried again at the next log-in
+		w.sweepTemporary(held) // what stays is tried again, and reported, by the self-test
 	}
 	return hsm.Empty{}, failure(name, err)
 }

@@ -4,7 +4,6 @@ import (
 	"crypto/rsa"
 	"crypto/x509"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -14,44 +13,15 @@ import (
 )
 
 // Some tokens support SchemeRSA only in one step, by CKM_RSA_AES_KEY_WRAP: RSA-OAEP of a new AES key, followed by the key that
-// is wrapped under that. Some of them have no session objects either. Temporary objects are then stored on the token, under
-// a name that the next login recognizes.
-
-// orphanAge is the time after which such an object counts as left by a killed process: another node may be using the same token.
-const orphanAge = 2 * time.Second
-
-var temporaryName = attributes{attr(pkcs11.CKA_ID, []byte(hsm.Temporary)), attr(pkcs11.CKA_LABEL, hsm.Temporary)}
+// is wrapped under that. Some of them have no session objects either. Temporary objects are then stored on the token.
 
 // hasWhole reports whether the token of a session lists CKM_RSA_AES_KEY_WRAP.
 func (w *worker) hasWhole(s pkcs11.SessionHandle) bool {
 	return !w.profile.NoWhole && w.listsMechanism(s, mechRSAAESWrap)
 }
 
-// sweepTemporary removes what a process that was killed has left on a token without session objects.
-func (w *worker) sweepTemporary(s pkcs11.SessionHandle) error {
-	if !w.hasWhole(s) {
-		return nil
-	}
-	find := func() (found []pkcs11.ObjectHandle, err error) {
-		err = w.reading(func() error { found, err = w.search(s, temporaryName); return err })
-		return found, err
-	}
-	first, err := find()
-	if err != nil || len(first) == 0 {
-		return err
-	}
-	time.Sleep(orphanAge)
-	second, err := find()
-	for _, h := range second {
-		if slices.Contains(first, h) {
-			err = errors.Join(err, w.writing(func() error { return w.ctx.DestroyObject(s, h) }))
-		}
-	}
-	return err
-}
-
-// createTemporary creates a temporary object, in the session if the token can do that. The caller holds the lock for writing, and
-// must always destroy the object: some tokens keep session objects.
+// createTemporary creates a temporary object, in the session if the token can do that. Its template has temporaryLabel. The caller
+// holds the lock for writing.
 func createTemporary(create func(token bool) error) error {
 	err := create(false)
 	if err != nil && create(true) == nil {
@@ -74,8 +44,8 @@ func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11
 		numbers = attributes{attr(pkcs11.CKA_VALUE, numbers[0].Value)}
 	}
 	err = createTemporary(func(token bool) (err error) {
-		a := attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attr(pkcs11.CKA_KEY_TYPE, kt), attr(pkcs11.CKA_TOKEN, token)}
-		h, err = w.ctx.CreateObject(s, slices.Concat(a, temporaryName, numbers, usage))
+		a := attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attr(pkcs11.CKA_KEY_TYPE, kt), attr(pkcs11.CKA_TOKEN, token), temporaryLabel}
+		h, err = w.ctx.CreateObject(s, slices.Concat(a, numbers, usage))
 		return err
 	})
 	if err != nil {
@@ -143,37 +113,21 @@ type wholeTest struct {
 	session   pkcs11.SessionHandle
 	private   pkcs11.ObjectHandle
 	transport []byte
-	made      []pkcs11.ObjectHandle
 	works     bool // in one direction at least
 }
 
-// testWhole finds out whether the token wraps and opens EC keys by CKM_RSA_AES_KEY_WRAP. The caller ends the test.
-func (w *worker) testWhole(s pkcs11.SessionHandle) (t *wholeTest, only string, err error) {
-	t = &wholeTest{w: w, session: s}
-	if !w.hasWhole(s) {
-		return t, "", &hsm.Error{Code: hsm.Unsupported, Detail: "the token does not list CKM_RSA_AES_KEY_WRAP"}
-	}
+// begin finds out whether the token wraps and opens EC keys by CKM_RSA_AES_KEY_WRAP.
+func (t *wholeTest) begin() (only string, err error) {
 	if t.private, t.transport, err = t.generate(hsm.KeySpec{Type: "RSA", Bits: 2048, Usage: hsm.UseUnwrap}); err != nil {
-		return t, "", err
+		return "", err
 	}
 	only, err = t.testCopy(hsm.KeySpec{Type: "EC", Curve: "P-256"})
 	t.works = err == nil || only != ""
-	return t, only, err
-}
-
-// end destroys the objects that the test has created.
-func (t *wholeTest) end() {
-	t.w.writing(func() error {
-		for _, h := range t.made {
-			t.w.ctx.DestroyObject(t.session, h)
-		}
-		return nil
-	})
-	t.made = nil
+	return only, err
 }
 
 func (t *wholeTest) generate(spec hsm.KeySpec) (key pkcs11.ObjectHandle, public []byte, err error) {
-	spec.ID, spec.Label = []byte(hsm.Temporary), hsm.Temporary
+	spec.Label = hsm.Temporary
 	err = t.w.adding(func() error {
 		var half pkcs11.ObjectHandle
 		if err := createTemporary(func(token bool) (err error) {
@@ -182,7 +136,6 @@ func (t *wholeTest) generate(spec hsm.KeySpec) (key pkcs11.ObjectHandle, public 
 		}); err != nil {
 			return err
 		}
-		t.made = append(t.made, key, half)
 		o, err := t.w.numbers(t.session, half)
 		public = publicOf(o)
 		return err

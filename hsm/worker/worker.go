@@ -14,7 +14,7 @@ import (
 // A worker holds one module.
 type worker struct {
 	epoch   uint64
-	ctx     *pkcs11.Ctx
+	ctx     *library
 	direct  *cryptoki
 	profile hsm.Profile
 	files   string // see hsm.OpenArgs
@@ -184,7 +184,7 @@ func (w *worker) newSession(slot uint) (pkcs11.SessionHandle, error) {
 	return w.ctx.OpenSession(slot, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION)
 }
 
-// closeSession removes the session's objects with it. Signatures continue, so destroy a key that programs use before.
+// closeSession removes the session's temporary objects with it. Signatures continue, so destroy a key that programs use before.
 func (w *worker) closeSession(s pkcs11.SessionHandle) {
 	w.lock.Lock()
 	defer w.lock.Unlock()

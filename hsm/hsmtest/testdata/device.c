@@ -4,6 +4,7 @@
 // DEVICE_MODULE is SoftHSM, DEVICE_DIR a directory with what has to outlive a process, and with the file "limits". Each of its lines is
 // a limit; numbers are hexadecimal:
 //   manufacturer TEXT, model TEXT, label TEXT   what every token says of itself
+//   module TEXT                                 the maker of the module, if it is not that of the tokens
 //   missing FUNCTION                            it is a stub
 //   code MIN MAX                                bytes
 //   code-form TEXT                              "colon": a user, a colon and a password; "hex4": begins with four hexadecimal digits
@@ -15,6 +16,8 @@
 //   lacks-kdf KDF                               of CKM_ECDH1_DERIVE
 //   refuses FUNCTION ATTRIBUTE                  in templates
 //   no-session-objects
+//   stores-session-keys [all]                   as OpenSC: key pairs, or all objects, go to the token whatever CKA_TOKEN says; IDs of pairs are unique
+//   keeps-objects                               C_DestroyObject succeeds, and does nothing
 //   only-secrets                                what is derived can be read, and used for nothing
 //   keeps-private RETURN                        private keys are not wrapped
 //   terse                                       templates have the forms of YubiHSM 2; what is unwrapped goes to the token
@@ -35,9 +38,9 @@ typedef struct { word number; word *parameter; word length; } mechanism;
 typedef struct { char label[32], manufacturer[32], model[16], serial[16]; word flags, sessions[4], max, min, memory[4]; char versions[4], time[16]; } token; // CK_TOKEN_INFO
 
 static const char *const names[68] = {[9] = "C_InitToken", [10] = "C_InitPIN", [11] = "C_SetPIN", [20] = "C_CreateObject", [21] = "C_CopyObject",
-	[25] = "C_SetAttributeValue", [58] = "C_GenerateKey", [59] = "C_GenerateKeyPair", [60] = "C_WrapKey", [61] = "C_UnwrapKey", [62] = "C_DeriveKey"};
+	[22] = "C_DestroyObject", [25] = "C_SetAttributeValue", [58] = "C_GenerateKey", [59] = "C_GenerateKeyPair", [60] = "C_WrapKey", [61] = "C_UnwrapKey", [62] = "C_DeriveKey"};
 enum { GET_SLOT_LIST = 4, TOKEN_INFO = 6, MECHANISM_LIST = 7, MECHANISM_INFO = 8, INIT_TOKEN = 9, INIT_PIN = 10, SET_PIN = 11, SESSION_INFO = 15, LOGIN = 18,
-	CREATE = 20, COPY = 21, DESTROY = 22, GET_ATTRIBUTES = 24, FIND_INIT = 26, ENCRYPT_INIT = 29, ENCRYPT = 30, DECRYPT_INIT = 33, DECRYPT = 34,
+	CREATE = 20, COPY = 21, DESTROY = 22, GET_ATTRIBUTES = 24, FIND_INIT = 26, FIND = 27, FIND_FINAL = 28, ENCRYPT_INIT = 29, ENCRYPT = 30, DECRYPT_INIT = 33, DECRYPT = 34,
 	SIGN_INIT = 42, GENERATE = 58, GENERATE_PAIR = 59, WRAP = 60, UNWRAP = 61, DERIVE = 62 };
 enum { OK = 0, GENERAL_ERROR = 5, ATTRIBUTE_TYPE_INVALID = 0x12, ATTRIBUTE_VALUE_INVALID = 0x13, NOT_SUPPORTED = 0x54, MECHANISM_INVALID = 0x70,
 	MECHANISM_PARAM_INVALID = 0x71, WRAPPED_KEY_INVALID = 0x110, PIN_INCORRECT = 0xA0, PIN_LEN_RANGE = 0xA2, PIN_EXPIRED = 0xA3, PIN_LOCKED = 0xA4, TEMPLATE_INCOMPLETE = 0xD0, TEMPLATE_INCONSISTENT = 0xD1, TOO_SMALL = 0x150 };
@@ -275,18 +278,37 @@ static word as_told(int n, word *template, word *count, attribute *to) {
 	return n == UNWRAP && !told ? TEMPLATE_INCOMPLETE : OK;
 }
 
+// store changes a template so that its object goes to the token. A key pair without a label gets that of OpenSC.
+static word store(int n, word session, word *template, word *count, attribute *to) {
+	static word private_class = 3;
+	word k = 0, labeled = 0, other, found = 0;
+	for (const attribute *a = (attribute *)*template; k < *count && k < 60; k++) {
+		to[k] = a[k];
+		if (a[k].type == 1) to[k].value = &yes_no[0]; // CKA_TOKEN
+		labeled |= a[k].type == 3; // CKA_LABEL
+		if (n != GENERATE_PAIR || a[k].type != 0x102) continue; // CKA_ID
+		attribute same[] = {{0, &private_class, sizeof(word)}, a[k]};
+		DO(FIND_INIT, session, (word)same, 2); DO(FIND, session, (word)&other, 1, (word)&found); DO(FIND_FINAL, session);
+	}
+	if (n == GENERATE_PAIR && !labeled) to[k++] = (attribute){3, "Private Key", 11};
+	*template = (word)to;
+	*count = k;
+	return found ? GENERAL_ERROR : OK;
+}
+
 // Every call takes eight words: those that it does not have are ignored, which the calling conventions of Linux allow.
 static word pass(int n, word *a) {
 	static const struct { int function, template; } templates[] = {{CREATE, 1}, {COPY, 2}, {GENERATE, 2}, {GENERATE_PAIR, 2}, {GENERATE_PAIR, 4}, {UNWRAP, 5}, {DERIVE, 3}};
 	mechanism m;
 	word r = OK, class = 0;
-	attribute told[64], asked = {0, &class, sizeof class}; // CKA_CLASS
+	attribute told[64], stored[2][64], asked = {0, &class, sizeof class}; // CKA_CLASS
 	const char *l;
 	if (is_missing(n)) return NOT_SUPPORTED;
 	switch (n) {
 	case GET_SLOT_LIST: return slots(a[0], (word *)a[1], (word *)a[2]);
 	case MECHANISM_LIST: return list_mechanisms(a[0], (word *)a[1], (word *)a[2]);
 	case LOGIN: return log_in(a);
+	case DESTROY: if (limit(NULL, "keeps-objects")) return OK; break;
 	case MECHANISM_INFO: if (!(a[1] = behind(a[1]))) return MECHANISM_INVALID; break;
 	case INIT_PIN: r = check_code((void *)a[1], a[2]); break;
 	case SET_PIN: r = check_code((void *)a[3], a[4]); break;
@@ -299,6 +321,8 @@ static word pass(int n, word *a) {
 		if (templates[i].function == n && n != GENERATE_PAIR) r = as_told(n, &a[templates[i].template], &a[templates[i].template + 1], told);
 		else if (templates[i].function == n && templates[i].template == 4) for (word j = 0; j < a[5]; j++)
 			if (((attribute *)a[4])[j].type == 1 && !*(char *)((attribute *)a[4])[j].value) r = ATTRIBUTE_VALUE_INVALID;
+	for (size_t i = 0, k = 0; i < sizeof templates / sizeof *templates && !r && (l = limit(NULL, "stores-session-keys")); i++)
+		if (templates[i].function == n && (n == GENERATE_PAIR || *l != '\n')) r = store(n, a[0], &a[templates[i].template], &a[templates[i].template + 1], stored[k++]);
 	if (r) return r;
 	if (n == SIGN_INIT && has("lacks", *(word *)a[1])) return MECHANISM_INVALID;
 	if (n == WRAP || n == UNWRAP || n == DERIVE) {
@@ -328,12 +352,12 @@ static word pass(int n, word *a) {
 }
 
 #define ONE(n) static word f##n(word a, word b, word c, word d, word e, word f, word g, word h) { word all[] = {a, b, c, d, e, f, g, h}; return pass(n, all); }
-#define ALL(X) X(4) X(6) X(7) X(8) X(9) X(10) X(11) X(18) X(20) X(21) X(25) X(26) X(42) X(58) X(59) X(60) X(61) X(62)
+#define ALL(X) X(4) X(6) X(7) X(8) X(9) X(10) X(11) X(18) X(20) X(21) X(22) X(25) X(26) X(42) X(58) X(59) X(60) X(61) X(62)
 ALL(ONE)
 
 static word info(word to, word b, word c, word d, word e, word f, word g, word h) { // C_GetInfo
 	word r = real->f[2](to, b, c, d, e, f, g, h);
-	if (!r) say((char *)to + 2, 32, "manufacturer");
+	if (!r) say((char *)to + 2, 32, limit(NULL, "module") ? "module" : "manufacturer");
 	return r;
 }
 
