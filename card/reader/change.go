@@ -19,8 +19,19 @@ var curves = []asn1.ObjectIdentifier{{1, 3, 132, 0, 34}, {1, 2, 840, 10045, 3, 1
 // keyLabel is the label of the keys that Prepare creates.
 const keyLabel = "Keyferry"
 
+// CheckPrepare returns why Prepare cannot work on the card, if that is known without the PIN.
+func (c Card) CheckPrepare() error {
+	if c.PIV {
+		return Errorf(Unfit, "Keyferry cannot create a key on card %s. %s", c.Name(), pivAdvice)
+	}
+	return nil
+}
+
 // Prepare creates a key for key agreement on the card, and tests it once.
 func (r *Reader) Prepare(c Card, pin []byte) (Key, error) {
+	if err := c.CheckPrepare(); err != nil {
+		return Key{}, err
+	}
 	id := make([]byte, 8)
 	rand.Read(id)
 	var made []Key
@@ -68,7 +79,8 @@ func testAgreement(key ecdh.KeyExchanger) error {
 	}
 	want, err := fresh.ECDH(key.PublicKey())
 	if err == nil && !bytes.Equal(got, want) {
-		err = errors.New("the card does not have the private key that belongs to its public key")
+		err = Errorf(Unfit, "the card does not have the private key that belongs to its public key. "+
+			"If the key was replaced, it needs a new certificate: see docs/guides/smart-cards.md")
 	}
 	return err
 }
@@ -90,6 +102,11 @@ func (r *Reader) ChangePIN(c Card, old, next []byte) error {
 				return Errorf(NoPadChange, "the PIN of card %s is unchanged: the PIN pad could not set the new one. Enter both PINs with the keyboard instead", c.Name())
 			}
 			return Errorf(BadPIN, "card %s does not accept the new PIN, and keeps the old one. Most cards take 6 to 8 digits", c.Name())
+		}
+		// Libraries report a refusal like a lost connection. The login has restored all tries, so the old PIN can be tested.
+		if len(old) > 0 && r.present(c) && r.mayTry(c, s, [][]byte{old}) == nil && r.loginAgain(s, old) == nil {
+			return Errorf(BadPIN, "card %s has refused the new PIN, and keeps the old one. "+
+				"It may have rules for PINs: avoid repeated digits, sequences and common PINs", c.Name())
 		}
 		return c.Interrupted()
 	}, old, next)

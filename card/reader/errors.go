@@ -28,6 +28,7 @@ const (
 	Canceled    Code = "canceled"      // at the PIN pad
 	NoPadChange Code = "no-pad-change" // the library cannot change the PIN at the pad, but takes both PINs from the caller
 	Uncertain   Code = "uncertain"     // a change of the PIN was interrupted, so either PIN may be valid
+	Unfit       Code = "unfit"         // the key cannot protect shares
 	Failed      Code = "failed"        // anything else
 )
 
@@ -89,4 +90,9 @@ func (c Card) removed(cause error) *Error {
 func (c Card) Interrupted() *Error {
 	return Errorf(Uncertain, "the change was interrupted, so card %s has either its old PIN or the new one. Keep both. "+
 		"Insert the card again and use it once with the new PIN: if that is wrong, the old one is still valid. The last try is never used", c.Name())
+}
+
+// Unanswered returns the error for a card that does not answer in time when its key is used.
+func (c Card) Unanswered() *Error {
+	return Errorf(Hangs, "card %s does not answer. %s. Otherwise remove the card and insert it again, or reconnect the reader", c.Name(), touchAdvice)
 }

@@ -32,21 +32,19 @@ static void pcsc_reset(void *lib, long context, const char *reader) {
 		disconnect(card, reset_card);
 }
 
-// pcsc_ask_tries sends a VERIFY without a PIN, which uses no try (NIST SP 800-73-4, part 2, 3.2.1), and returns the status word, or 0.
-static int pcsc_ask_tries(void *lib, long context, const char *reader) {
+// pcsc_transmit sends one command, and returns the length of the response, or 0.
+static unsigned long pcsc_transmit(void *lib, long context, const char *reader, const unsigned char *command, unsigned long n,
+		unsigned char *response, unsigned long size) {
 	long (*connect)(long, const char *, unsigned long, unsigned long, long *, unsigned long *) = dlsym(lib, "SCardConnect");
 	long (*transmit)(long, const void *, const unsigned char *, unsigned long, void *, unsigned char *, unsigned long *) = dlsym(lib, "SCardTransmit");
 	long (*disconnect)(long, unsigned long) = dlsym(lib, "SCardDisconnect");
-	static const unsigned char verify[] = {0x00, 0x20, 0x00, 0x80};
 	struct { unsigned long protocol, size; } header = {0, sizeof header};
-	unsigned char status[2];
-	unsigned long size = sizeof status;
 	long card;
 	if (connect(context, reader, share_shared, protocol_any, &card, &header.protocol) != 0)
 		return 0;
-	long result = transmit(card, &header, verify, sizeof verify, NULL, status, &size);
+	long result = transmit(card, &header, command, n, NULL, response, &size);
 	disconnect(card, leave_card);
-	return result == 0 && size == sizeof status ? status[0] << 8 | status[1] : 0;
+	return result == 0 ? size : 0;
 }
 
 static void *pcsc_open(int load) { return dlopen("libpcsclite.so.1", RTLD_NOW | (load ? 0 : RTLD_NOLOAD)); }
@@ -64,7 +62,7 @@ const (
 	pcscForbidden = 0x8010006a
 )
 
-// A pcsc is a connection to pcscd, for what PKCS#11 cannot do: say why there are no readers, count tries, and reset a card.
+// A pcsc is a connection to pcscd, for what PKCS#11 cannot do: say why there are no readers, ask a card directly, and reset it.
 type pcsc struct {
 	lib     unsafe.Pointer
 	context C.long
@@ -111,14 +109,21 @@ func (c Card) reset() {
 	c.inReader(func(p pcsc, reader *C.char) { C.pcsc_reset(p.lib, p.context, reader) })
 }
 
-// countTries asks a PIV card how many tries its PIN has left. It returns 0 if the card does not say.
-func (c Card) countTries() (n int) {
+// A sender sends one command to a card. The status is 0 if there is no response.
+type sender func(command ...byte) (data []byte, status int)
+
+// talk calls f if the card is in a reader of pcscd.
+func (c Card) talk(f func(sender)) {
 	c.inReader(func(p pcsc, reader *C.char) {
-		if status := int(C.pcsc_ask_tries(p.lib, p.context, reader)); status&0xfff0 == 0x63c0 {
-			n = status & 0xf
-		}
+		f(func(command ...byte) ([]byte, int) {
+			response := make([]byte, 256+2)
+			n := C.pcsc_transmit(p.lib, p.context, reader, (*C.uchar)(&command[0]), C.ulong(len(command)), (*C.uchar)(&response[0]), C.ulong(len(response)))
+			if n < 2 {
+				return nil, 0
+			}
+			return response[:n-2], int(response[n-2])<<8 | int(response[n-1])
+		})
 	})
-	return n
 }
 
 func (c Card) inReader(f func(p pcsc, reader *C.char)) {

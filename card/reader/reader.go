@@ -5,7 +5,6 @@ package reader
 import (
 	"bytes"
 	"cmp"
-	"crypto/ecdh"
 	"encoding/asn1"
 	"encoding/hex"
 	"errors"
@@ -39,6 +38,8 @@ type Card struct {
 	PINPad     bool   `json:"pinPad,omitempty"`     // the reader takes the PIN itself, if it is given an empty one
 	Software   bool   `json:"software,omitempty"`   // it is a file, and protects no better than a passphrase
 	Unreadable bool   `json:"unreadable,omitempty"` // only Reader and State are certain
+	PIV        bool   `json:"piv,omitempty"`        // its keys are created with the tool of its manufacturer
+	OnlyMarked bool   `json:"onlyMarked,omitempty"` // the library lets only keys with Derives agree on secrets
 
 	slot uint
 }
@@ -50,6 +51,10 @@ type Key struct {
 	Curve   string `json:"curve"`
 	Point   []byte `json:"point"`   // uncompressed
 	Derives bool   `json:"derives"` // the card says that the key is for agreeing on secrets; some do not say so and can
+
+	// The policies of the key, which only a YubiKey reports.
+	Touch bool `json:"touch,omitempty"` // the holder has to touch the card
+	NoPIN bool `json:"noPin,omitempty"` // the key works without the PIN
 }
 
 // Load loads a PKCS#11 library.
@@ -115,6 +120,8 @@ func (r *Reader) Inserted(readers ...string) ([]Card, error) {
 		}
 		if err != nil {
 			c.Unreadable, c.Keys, c.State = true, []Key{}, "it cannot be read: insert it again, and check that the PKCS#11 library supports it"
+		} else if c.PIV {
+			c.readPolicies()
 		}
 		list = append(list, c)
 	}
@@ -154,12 +161,13 @@ func (c *Card) describe(library pkcs11.Info, token pkcs11.TokenInfo) {
 	c.Label, c.Serial, c.Model = strings.TrimSpace(token.Label), strings.TrimSpace(token.SerialNumber), strings.TrimSpace(token.Model)
 	c.Tries, c.PINPad = triesOf(token.Flags), token.Flags&pkcs11.CKF_PROTECTED_AUTHENTICATION_PATH != 0
 	_, c.State = pinRefusal(token.Flags)
-	if strings.HasPrefix(token.ManufacturerID, openSCPIV) && c.Tries == TriesNotLow {
+	openSC := strings.HasPrefix(token.ManufacturerID, openSCPIV)
+	if openSC && c.Tries == TriesNotLow {
 		c.Count = c.countTries()
 	}
-	maker := hsm.MakerOf(hsm.Info{Manufacturer: library.ManufacturerID, Description: library.LibraryDescription,
+	profile := hsm.ProfileOf(hsm.Info{Manufacturer: library.ManufacturerID, Description: library.LibraryDescription,
 		Tokens: []hsm.TokenInfo{{Manufacturer: token.ManufacturerID, Model: token.Model}}})
-	c.Software = maker != nil && maker.Software
+	c.Software, c.PIV, c.OnlyMarked = profile.Software, openSC || profile.Creation == hsm.InPIVSlot, openSC
 }
 
 // Key finds a key of the card by its public point.
@@ -329,59 +337,10 @@ func (r *Reader) mayTry(c Card, s pkcs11.SessionHandle, pins [][]byte) error {
 	return nil
 }
 
-// Use lets f use a key of the card. The PIN goes to the card only; with a PIN pad it is empty.
-func (r *Reader) Use(c Card, k Key, pin []byte, f func(ecdh.KeyExchanger) error) error {
-	public, err := hsm.PointOn(k.Point)
-	if err != nil {
-		return err
-	}
-	return r.use(c, false, func(s pkcs11.SessionHandle) error {
-		id, err := hex.DecodeString(k.ID)
-		if err != nil {
-			return err
-		}
-		private, err := r.find(s, pkcs11.NewAttribute(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY), pkcs11.NewAttribute(pkcs11.CKA_ID, id))
-		if err != nil {
-			return err
-		}
-		if len(private) != 1 {
-			return fmt.Errorf("card %s has %d private keys with the ID %s, and one is needed", c.Name(), len(private), k.ID)
-		}
-		return f(&exchanger{r.ctx, s, private[0], public, c.Software})
-	}, pin)
-}
-
-// An exchanger is the private key on a card.
-type exchanger struct {
-	ctx      *pkcs11.Ctx
-	session  pkcs11.SessionHandle
-	private  pkcs11.ObjectHandle
-	public   *ecdh.PublicKey
-	software bool
-}
-
-// Software reports whether the card is a file.
-func (e *exchanger) Software() bool { return e.software }
-
-func (e *exchanger) PublicKey() *ecdh.PublicKey { return e.public }
-func (e *exchanger) Curve() ecdh.Curve          { return e.public.Curve() }
-
-func (e *exchanger) ECDH(with *ecdh.PublicKey) ([]byte, error) {
-	point := with.Bytes()
-	mechanism := pkcs11.NewMechanism(pkcs11.CKM_ECDH1_DERIVE, pkcs11.NewECDH1DeriveParams(pkcs11.CKD_NULL, nil, point))
-	secret, err := e.ctx.DeriveKey(e.session, []*pkcs11.Mechanism{mechanism}, e.private, []*pkcs11.Attribute{
-		pkcs11.NewAttribute(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), pkcs11.NewAttribute(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_GENERIC_SECRET),
-		pkcs11.NewAttribute(pkcs11.CKA_TOKEN, false), pkcs11.NewAttribute(pkcs11.CKA_SENSITIVE, false),
-		pkcs11.NewAttribute(pkcs11.CKA_EXTRACTABLE, true), pkcs11.NewAttribute(pkcs11.CKA_VALUE_LEN, len(point)/2)})
-	if err != nil {
-		return nil, fmt.Errorf("the key cannot agree on secrets: %w", err)
-	}
-	defer e.ctx.DestroyObject(e.session, secret)
-	v, err := e.ctx.GetAttributeValue(e.session, secret, []*pkcs11.Attribute{pkcs11.NewAttribute(pkcs11.CKA_VALUE, nil)})
-	if err != nil {
-		return nil, err
-	}
-	return v[0].Value, nil
+// loginAgain gives the card its PIN once more. The caller has checked that it may be tried.
+func (r *Reader) loginAgain(s pkcs11.SessionHandle, pin []byte) error {
+	_ = r.ctx.Logout(s) // if that fails, so does the login
+	return r.ctx.Login(s, pkcs11.CKU_USER, string(pin))
 }
 
 // ForBackups returns the default key of a card: its only key, or the only one that is marked for key agreement.
@@ -393,7 +352,9 @@ func (c Card) ForBackups() (Key, error) {
 	case len(c.Keys) == 1:
 		return c.Keys[0], nil
 	case len(c.Keys) == 0:
-		return Key{}, fmt.Errorf("card %s has no EC key: create one with \"keyferry card prepare\"", c.Name())
+		return Key{}, fmt.Errorf("card %s shows no EC key: %s", c.Name(), c.NoKeyAdvice())
+	case c.OnlyMarked && len(derive) == 0:
+		return Key{}, c.wrongSlot()
 	}
 	return Key{}, fmt.Errorf("card %s has %d EC keys: name one with --key", c.Name(), len(c.Keys))
 }

@@ -32,9 +32,6 @@ func (t Tries) String() string {
 	return "unknown"
 }
 
-// openSCPIV is the manufacturer that OpenSC reports for PIV cards.
-const openSCPIV = "piv_II"
-
 // TriesLeft completes "Tries left:" with all that is known.
 func (c Card) TriesLeft() string {
 	if c.Software {

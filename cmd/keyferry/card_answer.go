@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"crypto/ecdh"
 	"errors"
 	"fmt"
 	"os"
@@ -120,19 +119,20 @@ func (a *app) answerWith(q cardFlags, asked card.Asked, read map[string]bool) (t
 		if c.State != "" {
 			return fmt.Errorf("no PIN was tried on card %s: %s", printable(c.Name()), c.State)
 		}
+		if err := c.CheckFor(k, asked); err != nil {
+			return err
+		}
 		pin, err := a.promptPIN(c)
 		if err != nil {
 			return err
 		}
 		defer clear(pin)
-		return r.Use(c, k, pin, func(key ecdh.KeyExchanger) error {
-			answer, err := asked.Answer(key)
-			if err != nil {
-				return err
+		text, err = r.Answer(c, k, pin, asked, func() {
+			if k.Touch {
+				fmt.Fprintln(a.err, "Touch the card if it blinks.")
 			}
-			text, err = answer.Text()
-			return err
 		})
+		return err
 	})
 	return text, err
 }

@@ -111,15 +111,22 @@ func (a *app) cardPrepare() *cobra.Command {
 		Short: "Prepare a card, and show what identifies it",
 		Long: `Prepare a card for slots and backups. If it has a suitable key, nothing on the card is changed, so a card that
 you use for something else can serve here as well. Otherwise a key is created on the card, which
-asks for its PIN. The card must have a PIN already.`,
+asks for its PIN. The card must have a PIN already. On a PIV card, such as a YubiKey, only the tool
+of its manufacturer can create the key; this command then says how.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return q.withCard(func(r *reader.Reader, c reader.Card) error {
 				k, err := c.ForBackups()
-				if len(c.Keys) > 0 && err != nil && !another {
+				create := another || len(c.Keys) == 0
+				if create {
+					err = c.CheckPrepare()
+				} else if err == nil {
+					err = c.Check(k)
+				}
+				if err != nil {
 					return err
 				}
-				if another || len(c.Keys) == 0 {
+				if create {
 					pin, err := a.promptPIN(c)
 					if err != nil {
 						return err

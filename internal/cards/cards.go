@@ -35,6 +35,7 @@ type Inserted struct {
 	reader.Card
 	Known   custody.Card // of the key that would be used; without a Point if there is none
 	Refusal error        // why no PIN would be tried on it
+	Touch   bool         // the holder has to touch it to answer the request
 }
 
 // Inserted lists the cards, and whether the actor can use each for a request. Without a request, it is for a change of the PIN.
@@ -48,6 +49,12 @@ func (c *Cards) Inserted(ctx context.Context, actor cluster.Actor, asked *card.A
 		in := Inserted{Card: k}
 		if in.Known, in.Refusal = keyOf(s, k, asked); in.Refusal == nil {
 			in.Refusal = c.mayUse(s, actor, in.Known, asked)
+		}
+		if key, found := k.Key(in.Known.Point); found && asked != nil {
+			if err := k.CheckFor(key, *asked); err != nil && in.Refusal == nil {
+				in.Refusal = acts.Refusing(err)
+			}
+			in.Touch = key.Touch
 		}
 		if k.State != "" {
 			in.Refusal = acts.Refuse("%s", k.State)
@@ -77,7 +84,7 @@ func keyOf(s *cluster.State, k reader.Card, asked *card.Asked) (custody.Card, er
 	switch {
 	case err == nil:
 	case len(k.Keys) == 0:
-		return custody.Card{}, acts.Refuse("it has no EC key: create one with \"keyferry card prepare\" or the tool of its manufacturer")
+		return custody.Card{}, acts.Refuse("it shows no EC key: %s", k.NoKeyAdvice())
 	case asked != nil && asked.Do == card.Register && !asked.HandsOver():
 		return custody.Card{}, acts.Refuse("it has %d EC keys: answer at a desk, and choose one with \"keyferry card answer --key\"", len(k.Keys))
 	default:

@@ -64,6 +64,12 @@ func (cfg Config) operate(o workerRequest, pin, next []byte) (string, error) {
 		return "", p.abort(err)
 	}
 	result, err := p.receive()
+	for result.Working { // each key agreement can wait for a touch
+		p.pipe.SetDeadline(time.Now().Add(timeout))
+		if result, err = p.receive(); reader.CodeOf(err) == reader.Hangs {
+			return "", found.Cards[0].Unanswered()
+		}
+	}
 	if p.broken && o.Do == doChange {
 		return "", found.Cards[0].Interrupted()
 	}

@@ -37,6 +37,7 @@ type reply struct {
 	Cards   []reader.Card
 	Readers []string
 	Answer  string
+	Working bool // a key agreement begins, and another reply follows
 	Error   *reader.Error
 }
 

@@ -23,7 +23,7 @@ type Config struct {
 	Log     *slog.Logger
 
 	Own     func() Own    // may be nil
-	Timeout time.Duration // for finding the cards, and again for using one; default: 20 seconds
+	Timeout time.Duration // for finding the cards, and again for the PIN and each key agreement; default: 20 seconds
 }
 
 // Own describes the node's own tokens, which must never be mistaken for a user's card.

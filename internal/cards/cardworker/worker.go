@@ -2,7 +2,6 @@ package cardworker
 
 import (
 	"bufio"
-	"crypto/ecdh"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -136,12 +135,8 @@ func (w *worker) answer(c reader.Card, key reader.Key, pin []byte) (r reply, err
 	if err != nil {
 		return r, err
 	}
-	err = w.library.Use(c, key, pin, func(key ecdh.KeyExchanger) error {
-		answer, err := asked.Answer(key)
-		if err == nil {
-			r.Answer, err = answer.Text()
-		}
-		return err
+	r.Answer, err = w.library.Answer(c, key, pin, asked, func() {
+		_ = w.send(reply{Working: true}, nil) // if the pipe is broken, the last reply fails too
 	})
 	return r, err
 }

@@ -59,6 +59,7 @@ type Card struct {
 	seen     map[Command]int
 	fault    *Fault
 	typed    []string // at the PIN pad
+	rules    rules
 }
 
 // A session is the state that a card loses without power.

@@ -104,7 +104,7 @@ func (c *Card) execute(a apdu) ([]byte, status) {
 	case insVerify:
 		return nil, c.verify(a)
 	case insChange, insUnblock:
-		return nil, c.change(a)
+		return nil, c.changeByRules(a)
 	case insManagement:
 		return nil, c.setManagementKey(a)
 	case insGetData:
@@ -115,7 +115,7 @@ func (c *Card) execute(a apdu) ([]byte, status) {
 		if a.p2 == managementReference {
 			return c.authenticateManager(a)
 		}
-		return c.useKey(a)
+		return c.useWithTouch(a)
 	case insGenerate:
 		return c.generate(a)
 	case insImport:

@@ -1,8 +1,8 @@
 // Package pivcard gives tests smart cards without hardware.
 //
 // A [Card] emulates the PIV application (NIST SP 800-73-4) with the extensions of a YubiKey 5. [Start] puts the real pcscd and its
-// driver vpcd before it, so that OpenSC and ykcs11 treat it as a real one. It does not emulate touch, secure messaging, AES
-// management keys or a full memory.
+// driver vpcd before it, so that OpenSC and ykcs11 treat it as a real one. It does not emulate a cached touch, secure messaging,
+// AES management keys or a full memory.
 //
 // [Software] cards are tokens of SoftHSM. They are quicker, and count no tries.
 //

@@ -224,7 +224,7 @@ func (c *Card) metadata(a apdu) ([]byte, status) {
 		return bytes.Join([][]byte{item(tagAlgorithm, tripleDES), item(tagPolicy, 0, touchNever),
 			item(tagDefault, bit[bytes.Equal(c.management, unhex(ManagementKey))])}, nil), ok
 	case k != nil:
-		return bytes.Join([][]byte{item(tagAlgorithm, k.algorithm), item(tagPolicy, k.policy, touchNever),
+		return bytes.Join([][]byte{item(tagAlgorithm, k.algorithm), item(tagPolicy, k.policy, c.rules.touchPolicy()),
 			item(tagOrigin, 1+bit[k.imported]), tlv(tagPublic, k.public())}, nil), ok
 	}
 	return nil, noReference
