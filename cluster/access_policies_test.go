@@ -155,7 +155,7 @@ var free = map[string]string{
 	"certs.take":       "likewise",
 	"certs.obey":       "a node obeys an order of a client",
 	certificateChange:  "keys stay where they are, and another purpose takes certificate.import",
-	"identity.request": "nothing is replaced yet", "identity.rekey": "node.identity follows", "identity.renew": "the key stays", "owner.make": "owner.replace follows",
+	"identity.request": "nothing is replaced yet", "identity.rekey": "node.identity follows", "identity.renew": "the key stays", "identity.code": "it takes the present code", "owner.make": "owner.replace follows",
 }
 
 // Anyone who may not do something alone looks for another way to the same. Each act and command is tried under each policy: what

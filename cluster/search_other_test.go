@@ -44,7 +44,7 @@ var otherActs = []struct {
 	{MayRestartApps, "app.restart app.deliver"},
 	{MayMakeBackups, "backup.create backup.test"}, // settle creates backups
 	{MayDrill, "backup.drill backup.ask-cards backup.read-card"},
-	{MayManageNodes, "identity.request identity.rekey identity.renew owner.make node.configure notification.test"},
+	{MayManageNodes, "identity.request identity.rekey identity.renew identity.code owner.make node.configure notification.test"},
 	{MayExportAudit, "audit.export"},
 	{MayKeepAccount, "session.end card.answer card.pin custody.ask-card"},
 }

@@ -17,9 +17,16 @@ import (
 // The admin token holds the keys that say who the node is. It is made when the node founds or joins a cluster, and opened at
 // each start.
 
-// openAdmin logs in to the admin token, making it where there is none yet, and returns the record as it
-// is then.
+// openAdmin logs in to the admin token of a node that enters a cluster, and updates the record. It makes the token if there is none
+// yet, or if the HSM was replaced since the node left its last cluster.
 func (n *Node) openAdmin(ctx context.Context, rec *identityRecord) (*hsm.Token, error) {
+	if info, gone := n.adminGone(ctx, rec); gone {
+		if _, err := info.Free(); err != nil { // the HSM may only be disconnected, so the code is kept
+			return nil, acts.Refuse("module %s does not show the admin token %s, and has no empty slot for another: "+
+				"connect the HSM, or create a token with its own tool and name it with --admin-token", rec.Module, rec.Serial)
+		}
+		rec.forgetAdmin()
+	}
 	if rec.Code == nil {
 		m, err := n.adminModule()
 		if err != nil {
@@ -59,8 +66,50 @@ func (n *Node) openAdmin(ctx context.Context, rec *identityRecord) (*hsm.Token, 
 			return nil, err
 		}
 	}
-	m.Know(rec.Serial, cmp.Or(rec.Label, identity.AdminLabel))
-	t := m.Token(rec.Serial)
+	t, err := n.loginAdmin(ctx, rec)
+	if tokens.Refused(err) {
+		return nil, fmt.Errorf("%w. Give its current code with --admin-token %s, or delete that token with the HSM's own tool", err, rec.adminLabel())
+	}
+	return t, err
+}
+
+// adminGone reports whether the module runs, and does not have the admin token of a node for which nothing was certified yet.
+func (n *Node) adminGone(ctx context.Context, rec *identityRecord) (info hsm.Info, gone bool) {
+	m, err := n.module(rec.Module)
+	if err != nil || rec.Serial == "" || rec.Identity != nil || rec.HoldsOwner {
+		return info, false
+	}
+	if info, err = m.Info(ctx); err == nil {
+		_, err = info.Find(rec.Serial, rec.adminLabel())
+	}
+	return info, errors.Is(err, hsm.NoToken)
+}
+
+func (r *identityRecord) forgetAdmin() {
+	r.Module, r.Serial, r.Label, r.Code, r.IdentityKey = "", "", "", nil, ""
+}
+
+// adminOf returns the admin token that a record names.
+func (n *Node) adminOf(rec *identityRecord) (*hsm.Token, error) {
+	m, err := n.module(rec.Module)
+	if err != nil {
+		return nil, err
+	}
+	m.Know(rec.Serial, rec.adminLabel())
+	return m.Token(rec.Serial), nil
+}
+
+// loginAdmin logs in to the admin token with the stored code.
+func (n *Node) loginAdmin(ctx context.Context, rec *identityRecord) (*hsm.Token, error) {
+	t, err := n.adminOf(rec)
+	if err != nil {
+		return nil, err
+	}
+	code, err := n.sealer.Open(sealedCode, rec.Code)
+	if err != nil {
+		return nil, err
+	}
+	defer clear(code)
 	if err := t.Login(ctx, code, false); err != nil {
 		return nil, fmt.Errorf("admin token: %w", err)
 	}
@@ -124,38 +173,52 @@ func (id *Identity) openSoon(ctx context.Context) error {
 	}
 }
 
-// open logs in to the admin token and finds the keys there.
-func (id *Identity) open(ctx context.Context) error {
+// beginOpening lets one caller at a time open the admin token.
+func (id *Identity) beginOpening(ctx context.Context) (release func(), err error) {
 	select {
 	case id.opening <- struct{}{}:
-		defer func() { <-id.opening }()
+		return func() { <-id.opening }, nil
 	case <-ctx.Done():
-		return ctx.Err()
+		return nil, ctx.Err()
 	}
-	if id.Open() {
-		return nil
-	}
-	id.mu.Lock()
-	rec, refused, pic, poc := id.rec, id.refused, id.pic, id.poc
-	id.mu.Unlock()
-	if refused != nil {
-		return refused
-	}
-	admin, err := id.node.openAdmin(ctx, &rec)
-	if errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) {
-		id.mu.Lock()
-		id.refused = err
-		id.mu.Unlock()
-	}
+}
+
+// open logs in to the admin token and finds the keys there. Once that has worked, the module opens it again by itself.
+func (id *Identity) open(ctx context.Context) error {
+	release, err := id.beginOpening(ctx)
 	if err != nil {
 		return err
+	}
+	defer release()
+	id.mu.Lock()
+	rec, trouble, opened := id.rec, id.trouble, id.pik != nil
+	id.mu.Unlock()
+	if opened || tokens.Refused(trouble) {
+		return trouble
+	}
+	admin, err := id.node.loginAdmin(ctx, &rec)
+	if err == nil {
+		err = id.findKeys(ctx, admin)
+	}
+	id.note(err)
+	return err
+}
+
+// findKeys finds the node's keys on its open admin token.
+func (id *Identity) findKeys(ctx context.Context, admin *hsm.Token) error {
+	id.mu.Lock()
+	rec, pic, poc := id.rec, id.pic, id.poc
+	id.mu.Unlock()
+	other := fmt.Errorf("admin token %s: %w", admin.Serial, ErrOtherIdentity)
+	if _, err := identity.FindKey(ctx, admin, rec.identityID()); errors.Is(err, hsm.NoKey) { // EnsureKey would create one
+		return other
 	}
 	pik, err := identity.EnsureKey(ctx, admin, rec.identityID(), "P-521", hsm.UseSign)
 	if err != nil {
 		return err
 	}
 	if !pic.PublicKey.(*ecdsa.PublicKey).Equal(pik.Public()) {
-		return fmt.Errorf("the identity key on admin token %s is not the one that the identity certificate is for", admin.Serial)
+		return other
 	}
 	pok, err := ownerKey(ctx, admin, rec)
 	if err != nil {

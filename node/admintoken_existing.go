@@ -33,10 +33,16 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 	if err != nil {
 		return acts.Refusing(err)
 	}
+	own := rec.Serial == t.Serial && rec.Module == m.Name() // an earlier attempt got this far, or the node has left a cluster
+	if own {
+		if _, err := n.loginAdmin(ctx, &rec); !tokens.Refused(err) {
+			return err
+		}
+	} else if _, gone := n.adminGone(ctx, &rec); gone {
+		rec.forgetAdmin()
+	}
 	switch {
-	case rec.Serial == t.Serial && rec.Module == m.Name(): // an earlier attempt got this far
-		return nil
-	case rec.Serial != "":
+	case rec.Serial != "" && !own:
 		return acts.Refuse("node %s has begun to use another token for its identity: "+
 			"repeat the command without --admin-token, or clear the node's data directory", n.cfg.Name)
 	case len(code) == 0:
@@ -70,8 +76,10 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 	if err := token.Login(ctx, code, true); err != nil {
 		return adminCodeError(name, err)
 	}
-	if err := checkAdminToken(ctx, token, name); err != nil {
-		return errors.Join(err, token.Logout(context.WithoutCancel(ctx)))
+	if !own {
+		if err := checkAdminToken(ctx, token, name); err != nil {
+			return errors.Join(err, token.Logout(context.WithoutCancel(ctx)))
+		}
 	}
 	if rec.Code, err = n.sealer.Seal(sealedCode, code); err != nil {
 		return err

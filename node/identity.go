@@ -59,9 +59,12 @@ type identityRecord struct {
 	NextIdentity []byte // identity certificate that it has made, DER; used once Next is the owner
 	Made         []byte // owner certificate for a key that was made here to be the next owner, DER
 	MadeKey      string // its CKA_ID; stored before the key is made
+
+	Refused bool // the admin token has refused Code, which is not tried again automatically
 }
 
 func (r *identityRecord) identityID() string { return cmp.Or(r.IdentityKey, identity.IdentityID) }
+func (r *identityRecord) adminLabel() string { return cmp.Or(r.Label, identity.AdminLabel) }
 func (r *identityRecord) ownerID() string    { return cmp.Or(r.OwnerKey, identity.OwnerID) }
 
 // holdsNext tells whether the key of the next owner is on this node's admin token.
@@ -91,7 +94,7 @@ type Identity struct {
 	leaf  *tls.Certificate
 	admin *hsm.Token
 
-	refused error // the stored code was refused; it is not tried again
+	trouble error // see Trouble
 }
 
 // errAdminClosed says that what needs the node's identity key cannot be done now.
@@ -150,6 +153,9 @@ func newIdentity(n *Node, rec identityRecord) (*Identity, error) {
 	if rec.Leaf != nil {
 		if err := id.useLeaf(rec.Leaf); err != nil {
 			return nil, err
+		}
+		if rec.Refused { // without a TLS certificate the node could not start, and so not be given another code
+			id.trouble = errRefusedBefore
 		}
 	}
 	return id, nil
@@ -254,20 +260,6 @@ func (id *Identity) HoldsOwner() bool {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	return id.rec.holdsNext() || id.rec.HoldsOwner && id.rec.Next == nil
-}
-
-// Refused is why the admin token does not take its stored code, nil when it does.
-func (id *Identity) Refused() error {
-	id.mu.Lock()
-	defer id.mu.Unlock()
-	return id.refused
-}
-
-// Open tells whether the admin token is open.
-func (id *Identity) Open() bool {
-	id.mu.Lock()
-	defer id.mu.Unlock()
-	return id.pik != nil
 }
 
 // renewLeaf makes a new TLS certificate when the present one ends soon, names other hosts, or was made while the clock was

@@ -302,6 +302,9 @@ func (n *Node) moduleChanged(name string, e hsm.Event) {
 	m := n.member
 	n.mu.Unlock()
 	if m != nil {
+		if e.Serial != "" && m.Identity.IsOn(name, e.Serial) {
+			m.Identity.note(e.Err)
+		}
 		m.Slots.ModuleChanged(name, e)
 		m.Keys.Written(name, e.Serial) // a new child has no listing yet, and a failure is reported sooner
 	}

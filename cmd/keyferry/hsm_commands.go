@@ -68,6 +68,34 @@ func hsmTable(o hsms.Overview, row func(...any)) {
 	row(fmt.Sprintf("%d of %s connected, %d open", o.Connected, count(o.Slots, "slot"), o.Open))
 }
 
+func (a *app) hsmAdminCode() *cobra.Command {
+	var stored bool
+	c := &cobra.Command{
+		Use:   "admin-code",
+		Short: "Give this node the current code of its admin token",
+		Long: `Give this node the current authentication code of its admin token, after another program has
+changed it. The code is tried once, and stored if the token accepts it.
+
+A locked token refuses the right code, too. Unlock it with the HSM's tools, and use --stored.`,
+		Args: cobra.NoArgs,
+		RunE: call(a, api.EnterAdminCode, func(*cobra.Command, []string) (q api.EnterAdminCodeRequest, err error) {
+			if stored {
+				return q, nil
+			}
+			secret, err := a.secrets("Authentication code of the admin token")
+			if err != nil {
+				return q, err
+			}
+			if len(secret[0]) == 0 {
+				return q, errors.New("no code was entered: to try the stored one again, use --stored")
+			}
+			return api.EnterAdminCodeRequest{Code: secret[0]}, nil
+		}, func(_ api.None, row func(...any)) { row("Admin token", "open") }),
+	}
+	c.Flags().BoolVar(&stored, "stored", false, "try the stored code once more")
+	return c
+}
+
 func (a *app) hsmModules() *cobra.Command {
 	c := a.dataFlag(&cobra.Command{
 		Use:   "modules",

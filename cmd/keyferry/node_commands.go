@@ -179,7 +179,7 @@ func (a *app) hsmCommand() *cobra.Command {
 			}
 		}),
 	})
-	c.AddCommand(a.hsmList(), a.hsmModules(), a.hsmProbe())
+	c.AddCommand(a.hsmList(), a.hsmModules(), a.hsmProbe(), a.hsmAdminCode())
 	return c
 }
 

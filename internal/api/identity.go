@@ -57,6 +57,18 @@ type RenewIdentityRequest struct {
 	NewKey   bool   `json:"new_key,omitzero"`  // Also replace the identity key, and destroy the current one.
 }
 
+// EnterAdminCode gives this node the current code of its admin token, after another program has changed it. The code is tried
+// once, and stored if the token accepts it.
+var EnterAdminCode = declare[None](Spec{
+	Name: "EnterAdminCode", Summary: "Enter the code of the admin token",
+	Method: post, Path: "/identity/admin-code", May: cluster.MayManageNodes,
+}, EnterAdminCodeRequest{Code: []byte("example-code")})
+
+// EnterAdminCodeRequest is the request of EnterAdminCode.
+type EnterAdminCodeRequest struct {
+	Code []byte `json:"code,omitzero"` // The current code. Omit it to try the stored one again, after the token was unlocked.
+}
+
 // ReplaceOwner begins to replace the owner key of the cluster. Both owners are valid until the new
 // one has certified all nodes, and no node can join until then. This cannot be cancelled.
 var ReplaceOwner = declare[node.Identities](Spec{

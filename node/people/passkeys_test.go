@@ -149,3 +149,29 @@ func TestPasskeys(t *testing.T) {
 		t.Errorf("a removed passkey: %v", err)
 	}
 }
+
+// TestLostPasskey: root on a node removes the passkey of the only officer, who can then add another.
+func TestLostPasskey(t *testing.T) {
+	t.Parallel()
+	m := newNode(t)
+	withAlice(t, m)
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	alice, root := cluster.Actor{Kind: cluster.ByAccount, Name: aliceName}, cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
+	add := func(id string) cluster.Command {
+		return &cluster.AddPasskey{Name: aliceName, Passkey: cluster.Passkey{ID: []byte(id), Key: (&authenticator{key: key}).cose(t), Name: id}}
+	}
+	for _, step := range []struct {
+		do cluster.Command
+		by cluster.Actor
+	}{{add("lost"), alice}, {&cluster.RemoveFactor{Name: aliceName, Factor: cluster.FactorPasskey, ID: "6c6f7374"}, root}, {add("new"), alice}} {
+		if _, err := m.Cluster.Apply(t.Context(), step.do, step.by); err != nil {
+			t.Fatalf("%s: %v", step.do.Kind(), err)
+		}
+	}
+	if s := m.State(); len(s.Accounts) != 1 || !s.Accounts[aliceName].Has(cluster.SecurityOfficer) || s.Accounts[aliceName].Passkeys[0].Name != "new" {
+		t.Errorf("the accounts are %+v", s.Accounts)
+	}
+}

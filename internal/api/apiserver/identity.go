@@ -19,6 +19,7 @@ func identityRoutes() []route {
 		handleFile(api.DownloadNodeChain, downloadNodeChain),
 		handle(api.CreateIdentityRequest, createIdentityRequest),
 		handle(api.RenewIdentity, renewIdentity),
+		handle(api.EnterAdminCode, enterAdminCode),
 		handle(api.ReplaceOwner, replaceOwner),
 		handle(api.GetTrust, getTrust),
 		handle(api.AddTrust, addTrust),
@@ -73,6 +74,10 @@ func renewIdentity(c *call, q api.RenewIdentityRequest) (node.Identities, error)
 		err = c.m.RenewIdentity(c.ctx, c.actor, cert)
 	}
 	return c.m.Identities(), err
+}
+
+func enterAdminCode(c *call, q api.EnterAdminCodeRequest) (api.None, error) {
+	return api.None{}, c.m.EnterAdminCode(c.ctx, c.actor, q.Code)
 }
 
 func replaceOwner(c *call, q api.ReplaceOwnerRequest) (node.Identities, error) {

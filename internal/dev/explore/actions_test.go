@@ -25,7 +25,7 @@ var unexplored = map[string]string{
 	"The record has no other clusters, removed slots or tokens that wait": "AddTrust RemoveTrust AdmitToken ForgetSlot",
 
 	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +
-		"ChangeModule SetProtection Unseal Reload RenewIdentity TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
+		"ChangeModule SetProtection Unseal Reload RenewIdentity EnterAdminCode TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
 	"It is for thousands of destroyed keys":                 "ForgetDestroyedKeys",
 	"It has an effect only after hours":                     "SetBackupPlan SetRotation",
 	"All tokens are in SoftHSM, which has one level":        "SetLevel",

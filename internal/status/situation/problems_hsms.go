@@ -1,6 +1,7 @@
 package situation
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -54,8 +56,17 @@ func (v *Situation) tokenProblems() (list []Problem) {
 	case v.AdminRefused != nil:
 		list = append(list, adminClosed.problem(v.Node, "").
 			withText("The admin token of %s rejects the code that the node has stored, so the node cannot sign.", v.Node).
-			addRemedy("Another program has changed the token or its code. Packages cannot be created or imported %s until the token is restored.", v.here()).
-			addRemedy("Restore it from the HSM's backup, or remove %s from the cluster and let it join again.", v.thisNode()))
+			addRemedy("Another program has changed its code, or the token is locked. Run keyferry hsm admin-code %s and enter the current code, "+
+				"or unlock the token and add --stored.", v.here()).
+			addRemedy("If nobody knows the code, or the token was initialized again, %s", v.rejoin()))
+	case !v.AdminOpen && errors.Is(v.AdminTrouble, hsm.NoToken):
+		list = append(list, adminClosed.problem(v.Node, "").withText("The HSM of %s does not show the admin token, so the node cannot sign.", v.Node).
+			addRemedy("Check that the right HSM is connected: the node then opens the token automatically.").
+			addRemedy("If the HSM was replaced, %s", v.rejoin()))
+	case errors.Is(v.AdminTrouble, node.ErrOtherIdentity):
+		list = append(list, adminClosed.problem(v.Node, "").withText("The admin token of %s lacks the node’s identity key, so the node cannot sign.", v.Node).
+			addRemedy("The token was emptied, or returned to an older state. If you have a current backup of it, restore that.").
+			addRemedy("Otherwise %s", v.rejoin()))
 	case !v.AdminOpen && allModulesUp:
 		list = append(list, adminClosed.problem(v.Node, "").withText("The admin token of %s is not open, so the node cannot sign.", v.Node).
 			addRemedy("The node tries again every minute. Until it succeeds, packages cannot be created or imported %s.", v.here()))
@@ -72,6 +83,11 @@ func (v *Situation) tokenProblems() (list []Problem) {
 }
 
 func adminOpen(v *Situation, _ Identity) bool { return v.AdminOpen }
+
+// rejoin is the last resort for a node that has lost its identity key.
+func (v *Situation) rejoin() phrase {
+	return phrasef("remove %s from the cluster and let it join again. Read “A replaced HSM” in the guide “When something is wrong” first.", v.thisNode())
+}
 
 var (
 	hsmLimits = define(Kind{Code: "hsm_limits_copying", severity: Info, Local: true, visible: slotOpen,

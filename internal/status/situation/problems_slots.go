@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -146,6 +147,9 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	}
 	first, n, awaited := seats[0], len(labels), ""
 	p, effect := slotClosed.problem(first.Node, first.Label), "Applications there may not be able to use "+inflect(n, "its", "their")+" keys"
+	if i := slices.IndexFunc(seats, func(s slotSeat) bool { return strings.Contains(s.Reason, hsm.NoToken.String()) }); i >= 0 {
+		p = p.addRemedy("The HSM of %s did not show the token of %s: check first that it is connected, and was not replaced.", seats[i].Node, seats[i].Label)
+	}
 	switch {
 	case first.ClosedBy != "":
 		p = p.withSeverity(Info).addRemedy("%s", inflect(n, "Somebody has deactivated it. It stays closed until it is activated again.",

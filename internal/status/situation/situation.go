@@ -42,6 +42,7 @@ type Situation struct {
 	Left            *node.LeftBehind // set if the cluster was forced to continue without this node
 	Apart           *node.LeftBehind // a node that was forced to continue without this one, which also has a majority
 	AdminOpen       bool
+	AdminTrouble    error         // why it is not open, if that is known
 	AdminRefused    error         // why the admin token rejects the stored code
 	ClockLimit      time.Duration // how far clocks may be apart
 	CertificateEnds time.Time     // of this node's TLS certificate
@@ -83,7 +84,7 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 		Now: time.Now(), Node: m.Name(), State: m.State(), Status: m.Cluster.Status(), localOnly: true,
 		Slots: m.Slots.Here(), Limits: m.Modules.KeyLimits(), Needs: m.Custody.Needs(), Modules: m.Node().ModuleHealth(),
 		Seen: map[string]acts.Seen{}, AdminOpen: m.Identity.Open(), Swappable: m.Node().Swappable(),
-		Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(),
+		Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(), AdminTrouble: m.Identity.Trouble(),
 		Failing: failingRecipients(m), Audit: m.Trail.Status(), ClockLimit: m.Settings.ClockLimit(),
 		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},
 		Catalogs: map[string]issuing.Catalog{}, Reloaded: m.Node().LastReload(), OwnerEnds: m.Identity.Owner().NotAfter,

@@ -32,6 +32,7 @@ var actWords = map[string]string{
 	"node.connect":         "Node connected",
 	"identity.renew":       "Identity certificate of a node renewed",
 	"identity.request":     "Certificate requested for a new identity key",
+	"identity.code":        "Code of the admin token entered",
 	"identity.rekey":       "New identity key for a node",
 	"node.stolen":          "Node declared stolen",
 	"stolen.settle":        "Key of a stolen node resolved",
