@@ -54,7 +54,7 @@ func Guards(s *cluster.State) string {
 	return all
 }
 
-// guardDigests returns Guards, and the same without the destroyed keys, which programs change all the time.
+// guardDigests returns Guards, and the same without the destroyed and accepted keys, which change often.
 func guardDigests(s *cluster.State) (access, all string) {
 	s, d := s.Whole(), newDigest()
 	d.line("owner %s %x, settings %d", s.Cluster.ID, s.Cluster.Owner, s.Settings.Version)
@@ -112,6 +112,9 @@ func guardDigests(s *cluster.State) (access, all string) {
 	}
 	access = d.String()
 	d.line("lost %q %q", slices.Sorted(maps.Keys(s.Destroyed)), slices.Sorted(maps.Keys(s.Stolen)))
+	if len(s.Accepted) > 0 && s.Protocol() >= cluster.ProtocolExpected { // no backup has these keys, so only its state can name them after a restore
+		d.line("accepted %q", slices.Sorted(maps.Keys(s.Accepted)))
+	}
 	return access, d.String()
 }
 

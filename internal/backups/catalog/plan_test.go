@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // withRoot returns a world whose only key is backed up on the server.
@@ -84,6 +85,22 @@ func TestVanishedKeyStaysInThePlan(t *testing.T) {
 	}
 	if w.settle(); Of(w.s).Complete() || OfKey(w.s, "root", "ca").Cause != Vanished {
 		t.Errorf("without its backup: %+v", OfKey(w.s, "root", "ca"))
+	}
+}
+
+// A restore from an earlier state would lose the key without a word.
+func TestAcceptedKeyNeedsABackupThatNamesIt(t *testing.T) {
+	w := withRoot()
+	for name := range w.s.Nodes {
+		w.s.Nodes[name] = cluster.Node{Name: name, Protocol: cluster.ProtocolExpected}
+	}
+	w.put("root", "node1", "fixed", coverage.ObstacleExtractable)
+	w.s.Accepted["fixed root"] = cluster.Acceptance{}
+	if c := Of(w.s); c.Complete() {
+		t.Errorf("backups are complete before one knows the key: %+v", c)
+	}
+	if w.settle(); !Of(w.s).Survives() {
+		t.Errorf("no backup follows: %+v", Of(w.s))
 	}
 }
 
