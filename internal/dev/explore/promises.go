@@ -93,10 +93,11 @@ func (w *world) checkPresent(v *view) error {
 }
 
 // checkExpected: each key that was ever listed is on a token, or an alert names it on each node, or somebody has decided its end.
+// The policy of a slot decides only when its delay has ended: until then, another step can still make the key a vanished one.
 func (w *world) checkExpected(v *view) error {
 	for _, k := range w.keys {
 		_, listed := v.row(k)
-		if !k.expected() || listed && len(w.holders(k)) > 0 || len(w.holders(k)) == 0 && w.followed(v, k) {
+		if !k.expected() || listed && len(w.holders(k)) > 0 {
 			continue
 		}
 		for node, s := range v.statuses {

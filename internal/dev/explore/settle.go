@@ -66,8 +66,6 @@ func (w *world) conclude(v *view) {
 		w.tighten(k)
 		switch holders := w.holders(k); {
 		case !k.expected():
-		case len(holders) == 0 && w.followed(v, k):
-			k.end = byPolicy
 		case len(holders) == 0:
 			k.vanished = true
 		case k.unsure:
@@ -79,11 +77,6 @@ func (w *world) conclude(v *view) {
 	for _, name := range w.storedFiles() {
 		w.stored[name] = true
 	}
-}
-
-// followed reports whether the deletion of a key's last copy was a decision, by the policy of its slot.
-func (w *world) followed(v *view, k *key) bool {
-	return k.mayEnd == byPolicy && !k.vanished && !v.listsVanished(k)
 }
 
 func (w *world) checkMembers(m *machine, s status) error {
