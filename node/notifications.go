@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/notify"
@@ -69,6 +70,10 @@ func (p *Peers) serveProblems(w http.ResponseWriter, r *http.Request) {
 type notifyAnswer struct {
 	Delivered bool   `json:"delivered"`
 	Error     string `json:"error,omitempty"`
+
+	// See notify.Interrupted.
+	Accepted int           `json:"accepted,omitempty"`
+	Pause    time.Duration `json:"pause_ns,omitempty"`
 }
 
 // Notify has another node send messages to one of its recipients.
@@ -77,7 +82,7 @@ func (p *Peers) Notify(ctx context.Context, node string, parcel notify.Batch) er
 	if err := p.Post(ctx, node, notifyPath, parcel, &a); err != nil || a.Delivered {
 		return err
 	}
-	return errors.New(a.Error)
+	return notify.Interrupted{Err: errors.New(a.Error), Accepted: a.Accepted, Pause: a.Pause}
 }
 
 func (p *Peers) serveNotify(w http.ResponseWriter, r *http.Request) {
@@ -85,7 +90,8 @@ func (p *Peers) serveNotify(w http.ResponseWriter, r *http.Request) {
 	if reporter := p.reporterFor(w, r, &parcel); reporter != nil {
 		a := notifyAnswer{Delivered: true}
 		if err := reporter.Send(r.Context(), parcel); err != nil {
-			a = notifyAnswer{Error: err.Error()}
+			stop, _ := errors.AsType[notify.Interrupted](err)
+			a = notifyAnswer{Error: err.Error(), Accepted: stop.Accepted, Pause: stop.Pause}
 		}
 		acts.Respond(w, http.StatusOK, a)
 	}

@@ -23,6 +23,8 @@ type Notify struct {
 	TokenFile   string `toml:"token_file,omitempty" comment:"file with a bearer token for the webhook; default: none"`
 	SigningFile string `toml:"signing_file,omitempty" comment:"file with a secret that signs requests in the format json; default: none"`
 
+	RecipientLabel string `toml:"recipient_label,omitempty" comment:"label recipient of alerts, the same for all members of a cluster of Alertmanagers; default: a section's name"`
+
 	User         string `toml:"user,omitempty" comment:"user name at the mail server or webhook; default: no login"`
 	PasswordFile string `toml:"password_file,omitempty" comment:"file with the password; required with user"`
 	TLS          string `toml:"tls,omitempty" comment:"starttls, implicit or none; for a webhook, none allows an http URL; default: implicit on port 465, otherwise starttls"`
@@ -36,6 +38,10 @@ type Notify struct {
 // Recipients returns the recipients of the [[notify]] sections. It reads no file, and does not fail for a result of Read.
 func (c File) Recipients() ([]notify.Recipient, error) {
 	var list []notify.Recipient
+	var targets []send.Target
+	for _, n := range c.Notify {
+		targets = append(targets, send.Target(n))
+	}
 	seen := map[string]bool{}
 	for _, n := range c.Notify {
 		if err := cluster.CheckNodeName(n.Name); err != nil {
@@ -45,7 +51,7 @@ func (c File) Recipients() ([]notify.Recipient, error) {
 			return nil, fmt.Errorf("[[notify]] %q exists twice", n.Name)
 		}
 		seen[n.Name] = true
-		r, err := send.Target(n).Recipient()
+		r, err := send.Target(n).Recipient(targets...)
 		if err != nil {
 			return nil, fmt.Errorf("[[notify]] %q: %w", n.Name, err)
 		}

@@ -37,7 +37,7 @@ func TestRecipientsOfTheGuide(t *testing.T) {
 	for _, r := range list {
 		kinds = append(kinds, r.Kind)
 	}
-	if !slices.Equal(kinds, []string{"mail", "slack", "teams", "alertmanager", "json"}) {
+	if !slices.Equal(kinds, []string{"mail", "slack", "teams", "alertmanager", "alertmanager", "alertmanager", "json"}) {
 		t.Fatalf("%v, %v", kinds, err)
 	}
 	if r := list[0]; r.Severity != "warn" || !r.Approvals || r.KeyLabels || r.Repeat != 0 {

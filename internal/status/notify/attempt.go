@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -26,7 +27,7 @@ type attempt struct {
 func (b *tracker) plan(s NodeState) (list []attempt) {
 	l, at, t := newLedger(b.store.read()), time.Now(), b.r.timing
 	for _, r := range l.Recipients {
-		if b.busy[r.Name] {
+		if b.busy[r.Name] || b.retries.of(r.Name).paused(at) {
 			continue
 		}
 		repeat := r.Repeat > 0 && (r.Failures > 0 || at.Sub(b.repeated[r.Name]) > r.Repeat-t.Every)
@@ -78,17 +79,20 @@ func (b *tracker) newLetter(n cluster.Notice, clusterName string) Letter {
 		Text: f.Wording.Text, Remedy: f.Wording.Remedy, URL: f.Wording.URL, Began: n.Began, Ended: n.Ended}}
 }
 
-// run sends the messages in batches. When a node fails, the next one continues.
+// run sends the messages in batches. When a node fails, the next one continues, unless the recipient has asked for a pause.
 func (a attempt) run(ctx context.Context, r *Reporter) result {
 	res, done := result{recipient: a.recipient}, 0
-	for _, node := range a.senders {
-		for done < len(a.letters) {
-			letters := a.letters[done:min(done+maxBatch, len(a.letters))]
-			if err := r.deliver(ctx, node, Batch{a.recipient, letters}); err != nil {
-				r.log.Debug(`a node has not delivered a notification: "keyferry notifications" shows the cause`, "recipient", a.recipient, "node", node)
-				break
-			}
-			res.by, done = node, done+len(letters)
+	for senders := a.senders; len(senders) > 0 && done < len(a.letters) && res.pause == 0; {
+		node, letters := senders[0], a.letters[done:min(done+maxBatch, len(a.letters))]
+		accepted := len(letters)
+		if err := r.deliver(ctx, node, Batch{a.recipient, letters}); err != nil {
+			r.log.Debug(`a node has not delivered a notification: "keyferry notifications" shows the cause`, "recipient", a.recipient, "node", node)
+			stop, _ := errors.AsType[Interrupted](err) // its numbers can come from another node
+			accepted, senders = min(stop.Accepted, len(letters)-1), senders[1:]
+			res.pause, res.pausedNode = min(max(stop.Pause, 0), MaxPause), node
+		}
+		if accepted > 0 {
+			res.by, done = node, done+accepted
 		}
 	}
 	res.accepted, res.failed, res.at = a.notices[:done], done < len(a.letters), now()
@@ -103,6 +107,8 @@ type retry struct {
 	tried     map[messageKey]bool  // in the last attempt
 	renewed   map[string]time.Time // Outlet.Renewed by node; only compared with itself, since clocks differ
 	renewedBy string               // a node that has reloaded or successfully tested the recipient since the last attempt
+
+	pausedUntil map[string]time.Time // by the node that the recipient has asked for a pause; no change shortens it
 }
 
 // messageKey identifies the content of a message.
@@ -117,7 +123,7 @@ func messageKeyOf(n cluster.Notice) messageKey {
 
 func (all retries) of(recipient string) *retry {
 	if all[recipient] == nil {
-		all[recipient] = &retry{renewed: map[string]time.Time{}}
+		all[recipient] = &retry{renewed: map[string]time.Time{}, pausedUntil: map[string]time.Time{}}
 	}
 	return all[recipient]
 }
@@ -131,6 +137,25 @@ func (all retries) recordRenewals(byNode map[string][]Outlet) {
 			}
 		}
 	}
+}
+
+// recordPauses replaces the pauses of a node with those that it has reported at that time. This is how a new leader learns of them.
+func (all retries) recordPauses(node string, report Report, at time.Time) {
+	for _, r := range all {
+		delete(r.pausedUntil, node)
+	}
+	for recipient, left := range report.Pauses {
+		all.of(recipient).pausedUntil[node] = at.Add(min(left, MaxPause))
+	}
+}
+
+func (r *retry) paused(at time.Time) bool {
+	for _, until := range r.pausedUntil {
+		if until.After(at) {
+			return true
+		}
+	}
+	return false
 }
 
 // changed reports whether an attempt with these notices would differ from the last one.

@@ -262,6 +262,9 @@ type result struct {
 	by        string
 	failed    bool
 	at        time.Time
+
+	pause      time.Duration // that the recipient has asked for
+	pausedNode string        // the node that it has asked
 }
 
 // recordResult records a result. A repetition that succeeds changes nothing, so that it costs no entry in the replicated log.
@@ -290,6 +293,6 @@ func (l *ledger) recordResult(res result, t Timing) {
 		r.Failures, r.Next = 0, time.Time{}
 		return
 	}
-	r.Next = res.at.Add(min(t.Retry<<min(r.Failures, 16), t.MaxRetry, cmp.Or(r.Repeat, t.MaxRetry)))
+	r.Next = res.at.Add(max(res.pause, min(t.Retry<<min(r.Failures, 16), t.MaxRetry, cmp.Or(r.Repeat, t.MaxRetry))))
 	r.Failures++
 }

@@ -47,6 +47,18 @@ type Partial struct{ Err error }
 
 func (p Partial) Error() string { return p.Err.Error() }
 
+// Interrupted is the error of a Send after which it matters how the next attempt begins.
+type Interrupted struct {
+	Err      error
+	Accepted int           // so many of the first messages were delivered
+	Pause    time.Duration // the receiver has asked for no request during this time, from any node
+}
+
+func (i Interrupted) Error() string { return i.Err.Error() }
+
+// MaxPause limits the pause that a receiver can ask for. A longer one would also delay the alert that it gets no messages.
+const MaxPause = 15 * time.Minute
+
 // A Host gives a Reporter access to its node.
 type Host interface {
 	Standing() NodeState
@@ -135,6 +147,9 @@ type Report struct {
 	Observation
 	Outlets []Outlet `json:"outlets"`
 	Absent  []string `json:"absent,omitempty"` // only if problems were not requested: the keys of notices that end unless their problems return
+
+	// Pauses has what is left of the pauses that recipients have asked this node for. They are durations, since clocks differ.
+	Pauses map[string]time.Duration `json:"pauses_ns,omitempty"`
 }
 
 // An Outlet is a recipient on one node, with the last results since that node started. It is shown, but not replicated.
@@ -153,6 +168,8 @@ type Outlet struct {
 	Error     string    `json:"error,omitempty"`
 	Partial   bool      `json:"partial,omitempty"` // the last attempt has reached only some addresses
 	Renewed   time.Time `json:"renewed,omitzero"`  // when its settings were last read, or it last accepted a test
+
+	pausedUntil time.Time // see Report.Pauses
 }
 
 // A Batch holds messages for one recipient.

@@ -48,6 +48,7 @@ func (r *Reporter) SetRecipients(list []Recipient) {
 			KeyLabels: to.KeyLabels, Repeat: to.Repeat, Renewed: now()}
 		if i := slices.IndexFunc(before, out.same); i >= 0 {
 			out.Delivered, out.Failed, out.Error, out.Partial = before[i].Delivered, before[i].Failed, before[i].Error, before[i].Partial
+			out.pausedUntil = before[i].pausedUntil
 		}
 		r.outlets = append(r.outlets, out)
 	}
@@ -86,9 +87,20 @@ func (r *Reporter) Run(ctx context.Context) {
 // maxReported limits the problems in a Report, so that it fits into a node's reply.
 const maxReported = 200
 
+// outletReport returns the part of a Report that is about recipients.
+func (r *Reporter) outletReport() Report {
+	report := Report{Outlets: r.Outlets(), Pauses: map[string]time.Duration{}}
+	for _, out := range report.Outlets {
+		if left := time.Until(out.pausedUntil); left > 0 {
+			report.Pauses[out.Name] = left
+		}
+	}
+	return report
+}
+
 // Answer returns this node's recipients and problems, for another node.
 func (r *Reporter) Answer(q Query) Report {
-	report := Report{Outlets: r.Outlets()}
+	report := r.outletReport()
 	if q.Look {
 		report.Observation = r.host.Look(false, q.Open)
 		report.Found = report.Found[:min(len(report.Found), maxReported)]
@@ -171,8 +183,12 @@ func (r *Reporter) recordResult(to Outlet, err error, partial, test bool) {
 	case i < 0:
 	case err != nil:
 		r.outlets[i].Failed, r.outlets[i].Error, r.outlets[i].Partial = now(), err.Error(), partial
+		if stop, _ := errors.AsType[Interrupted](err); stop.Pause > 0 {
+			r.outlets[i].pausedUntil = time.Now().Add(min(stop.Pause, MaxPause))
+		}
 	default:
 		r.outlets[i].Delivered, r.outlets[i].Failed, r.outlets[i].Error, r.outlets[i].Partial = now(), time.Time{}, "", false
+		r.outlets[i].pausedUntil = time.Time{}
 		if test {
 			r.outlets[i].Renewed = now()
 		}

@@ -47,7 +47,9 @@ func (b *tracker) run(ctx context.Context) {
 	for {
 		select {
 		case res := <-b.ended:
-			b.results = append(b.results, res)
+			if b.results = append(b.results, res); res.pause > 0 { // the next check may be minutes away
+				b.retries.of(res.recipient).pausedUntil[res.pausedNode] = time.Now().Add(res.pause)
+			}
 			b.record(ctx)
 		case <-tick.C:
 			for _, a := range b.round(ctx) {
@@ -192,7 +194,9 @@ func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[str
 	}
 	reports := b.r.ask(ctx, questions)
 	began := time.Now()
-	reports[b.r.node] = Report{Observation: b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node]), Outlets: b.r.Outlets()}
+	own := b.r.outletReport()
+	own.Observation = b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node])
+	reports[b.r.node] = own
 	b.nextCheck = began.Add(min(checkPauseFactor*time.Since(began), maxPause))
 
 	o := clusterReport{now: now(), outlets: map[string][]Outlet{}, resolved: map[string]bool{},
@@ -203,6 +207,7 @@ func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[str
 			continue
 		}
 		o.outlets[node], o.found = report.Outlets, append(o.found, report.Found...)
+		b.retries.recordPauses(node, report, began)
 		for _, n := range witnessed[node] {
 			o.resolved[n.ID] = slices.Contains(report.Over, n.ID)
 		}

@@ -33,6 +33,7 @@ type world struct {
 	history  map[string][]span        // when they existed
 	delay    map[string]time.Duration // of recipients
 	broken   map[string]bool          // "recipient", or "recipient from node"
+	limited  map[string]Interrupted   // by recipient: its answer to the next batch
 	tries    map[string][]time.Time   // by recipient
 	inbox    map[string][]Message
 	running  sync.WaitGroup
@@ -77,7 +78,8 @@ func play(t *testing.T, nodes int, story func(*world)) {
 	t.Helper()
 	testenv.Bubble(t, func(t *testing.T) {
 		w := &world{t: t, nodes: map[string]*machine{}, leader: "node1", problems: map[string]Problem{}, history: map[string][]span{},
-			delay: map[string]time.Duration{}, broken: map[string]bool{}, tries: map[string][]time.Time{}, inbox: map[string][]Message{}}
+			delay: map[string]time.Duration{}, broken: map[string]bool{}, limited: map[string]Interrupted{},
+			tries: map[string][]time.Time{}, inbox: map[string][]Message{}}
 		for i := range nodes {
 			name := fmt.Sprint("node", i+1)
 			w.nodes[name] = &machine{name: name}
@@ -185,7 +187,11 @@ func (w *world) receive(ctx context.Context, name string, messages []Message) er
 	w.mu.Lock()
 	w.tries[name] = append(w.tries[name], time.Now())
 	broken, delay := w.broken[name] || w.broken[name+" from "+messages[0].Sender], w.delay[name]
-	if !broken && w.nodes[messages[0].Sender].process != nil {
+	stop, limited := w.limited[name]
+	if delete(w.limited, name); limited {
+		messages = messages[:stop.Accepted]
+	}
+	if !broken && len(messages) > 0 && w.nodes[messages[0].Sender].process != nil {
 		w.inbox[name] = append(w.inbox[name], messages...)
 		for _, m := range messages {
 			w.judge(m)
@@ -196,6 +202,9 @@ func (w *world) receive(ctx context.Context, name string, messages []Message) er
 	case <-time.After(delay):
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+	if limited {
+		return stop
 	}
 	if broken {
 		return errors.New("the server refused " + address)

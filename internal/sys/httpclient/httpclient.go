@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -68,6 +70,8 @@ func (p proxyRefusal) Error() string {
 type Refusal struct {
 	Status int
 	Body   string // its beginning; it can repeat the secrets of the request, so compare it but never show it
+
+	RetryAfter time.Duration // how long the server asks to wait; zero if it does not
 }
 
 func (r *Refusal) Error() string {
@@ -86,23 +90,75 @@ func status(code int) string {
 // Post sends JSON to a webhook. The URL of a webhook is often its password, so errors contain nothing of the
 // request and no text from the server.
 func Post(ctx context.Context, client *http.Client, address string, header http.Header, body []byte) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+	_, err := PostDated(ctx, client, address, header, body)
+	return err
+}
+
+// PostDated is Post, and returns the time of the answer by the server's clock.
+func PostDated(ctx context.Context, client *http.Client, address string, header http.Header, body []byte) (time.Time, error) {
+	resp, err := call(ctx, client, http.MethodPost, address, header, body)
 	if err != nil {
-		return errors.New("the URL is not valid")
+		return time.Time{}, err
 	}
-	req.Header = header.Clone()
-	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("User-Agent", "Keyferry")
-	resp, err := client.Do(req)
+	resp.Body.Close()
+	return date(resp.Header), nil
+}
+
+// maxAnswer limits what Get reads.
+const maxAnswer = 32 << 20
+
+// Get fetches JSON. Its errors are like those of Post.
+func Get[T any](ctx context.Context, client *http.Client, address string, header http.Header) (answer T, err error) {
+	resp, err := call(ctx, client, http.MethodGet, address, header, nil)
 	if err != nil {
-		return Explain(err)
+		return answer, err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode/100 == 2 {
-		return nil
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&answer); err != nil {
+		return *new(T), Explain(err)
 	}
+	return answer, nil
+}
+
+// call returns an answer only if its status is 2xx.
+func call(ctx context.Context, client *http.Client, method, address string, header http.Header, body []byte) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
+	if err != nil {
+		return nil, errors.New("the URL is not valid")
+	}
+	req.Header = header.Clone()
+	req.Header.Set("User-Agent", "Keyferry")
+	if method == http.MethodPost {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return nil, Explain(err)
+	}
+	if resp.StatusCode/100 == 2 {
+		return resp, nil
+	}
+	defer resp.Body.Close()
 	answer, _ := io.ReadAll(io.LimitReader(resp.Body, 256)) // the status alone is enough
-	return &Refusal{Status: resp.StatusCode, Body: string(answer)}
+	return nil, &Refusal{Status: resp.StatusCode, Body: string(answer), RetryAfter: retryAfter(resp.Header)}
+}
+
+// date returns the server's time, or this machine's if the answer does not have it.
+func date(h http.Header) time.Time {
+	if at, err := http.ParseTime(h.Get("Date")); err == nil {
+		return at
+	}
+	return time.Now()
+}
+
+// retryAfter reads a number of seconds, or a date by the server's clock (RFC 9110, 10.2.3).
+func retryAfter(h http.Header) time.Duration {
+	value := h.Get("Retry-After")
+	if at, err := http.ParseTime(value); err == nil {
+		return max(0, at.Sub(date(h)))
+	}
+	seconds, _ := strconv.ParseUint(value, 10, 31) // zero if it is no number, and the maximum if it is too large
+	return time.Duration(seconds) * time.Second
 }
 
 // Explain replaces the error of a connection with one that says what to check. It keeps only text that is known to

@@ -11,6 +11,8 @@ import (
 	"maps"
 	"net"
 	"net/http/httptest"
+	"net/netip"
+	"net/textproto"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -124,7 +126,7 @@ func (s *mailServer) testConnections(t *testing.T) {
 		{"an unknown issuer", s.StartTLS, "", "", right, "", "set ca_file"},
 		{"an unknown issuer, implicit", s.Implicit, "implicit", "", right, "", "set ca_file"},
 		{"another name", strings.Replace(s.StartTLS, "127.0.0.1", "localhost", 1), "", s.ca, right, "", "not for this host name"},
-		{"a wrong password", s.StartTLS, "", s.ca, wrong, "", "code 535: check user and password_file"},
+		{"a wrong password", s.StartTLS, "", s.ca, wrong, "", "code 535 5.7.8: check user and password_file"},
 		{"no password", s.LoginOnly, "", s.ca, "", "", "Authentication required"},
 		{"no login offered", s.NoLogin, "none", "", right, "", "offers neither"},
 	} {
@@ -284,5 +286,32 @@ func TestBrokenMailServers(t *testing.T) {
 		if limit == time.Minute && err != nil && strings.Contains(err.Error(), "in time") {
 			t.Errorf("%s: it ended only with the timeout", says)
 		}
+	}
+}
+
+func TestHelloName(t *testing.T) {
+	for _, c := range [][3]string{
+		{"node1.pki.example", "192.0.2.1", "node1.pki.example"},
+		{"node1", "192.0.2.1", "[192.0.2.1]"},
+		{"", "::ffff:192.0.2.1", "[192.0.2.1]"},
+		{"hsm_01.example", "2001:db8::1", "[IPv6:2001:db8::1]"},
+		{"localhost.localdomain", "fe80::1%eth0", "[IPv6:fe80::1]"},
+		{"192.0.2.7", "192.0.2.1", "[192.0.2.1]"},
+	} {
+		if got := helloName(c[0], netip.MustParseAddr(c[1])); got != c[2] {
+			t.Errorf("%q at %s greets with %s, want %s", c[0], c[1], got, c[2])
+		}
+	}
+}
+
+func TestRefusedLogins(t *testing.T) {
+	for says, reply := range map[string]textproto.Error{
+		"535 5.7.139: Microsoft 365":          {Code: 535, Msg: "5.7.139 Authentication unsuccessful"},
+		"534 5.7.9: the account's own":        {Code: 534, Msg: "5.7.9 Application-specific password required.\n5.7.9 Learn more"},
+		"454 4.7.0: it calls the cause tempo": {Code: 454, Msg: "4.7.0 Temporary authentication failure"},
+		"535: check user":                     {Code: 535, Msg: "wrong"},
+	} {
+		reply.Msg += " " + secret
+		expect(t, loginRefused(&reply), says)
 	}
 }

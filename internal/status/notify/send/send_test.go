@@ -113,6 +113,8 @@ func TestSettings(t *testing.T) {
 		{Target{URL: hook, TLS: "starttls"}, `can only be "none"`},
 		{Target{URL: hook, TokenFile: "/t", User: "me", PasswordFile: "/p"}, "either token_file"},
 		{Target{URL: hook, Format: "slack", SigningFile: "/s"}, `"json" only`},
+		{Target{URL: hook, RecipientLabel: "pager"}, `"alertmanager" only`},
+		{Target{URL: hook, Format: "alertmanager", RecipientLabel: "pager"}, ""},
 	} {
 		_, err := c.target.Recipient()
 		expect(t, err, c.says)

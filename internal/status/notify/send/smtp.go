@@ -9,8 +9,10 @@ import (
 	"io"
 	"net"
 	"net/mail"
+	"net/netip"
 	"net/textproto"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -98,8 +100,8 @@ func (s *session) open(conf *tls.Config) error {
 		return err
 	}
 	s.client.SkipSMTPUTF8(true) // not needed, and a later server without it would return the mail
-	name, _ := os.Hostname()
-	if err := s.client.Hello(cmp.Or(name, "localhost")); err != nil {
+	host, _ := os.Hostname()
+	if err := s.client.Hello(helloName(host, conn.LocalAddr().(*net.TCPAddr).AddrPort().Addr())); err != nil {
 		return s.failed("the greeting", err)
 	}
 	if s.TLS != startTLS {
@@ -109,6 +111,19 @@ func (s *session) open(conf *tls.Config) error {
 		return errors.New(`the server does not offer STARTTLS: use another port, or set tls = "none" to send without encryption`)
 	}
 	return s.failed("STARTTLS", s.client.StartTLS(conf))
+}
+
+var fullName = regexp.MustCompile(`(?i)^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]([a-z0-9-]*[a-z0-9])?$`)
+
+// helloName returns the argument of EHLO. Strict servers accept only a full domain name or an address literal (RFC 5321, 4.1.4).
+func helloName(host string, local netip.Addr) string {
+	switch local = local.Unmap().WithZone(""); {
+	case fullName.MatchString(host) && !strings.HasPrefix(host, "localhost."):
+		return host
+	case local.Is4():
+		return "[" + local.String() + "]"
+	}
+	return "[IPv6:" + local.String() + "]"
 }
 
 // awaitGreeting recognizes a wrong tls setting. With STARTTLS on a port for implicit TLS, each side waits for the other.
@@ -160,10 +175,32 @@ func (s *session) logIn() error {
 		return errors.New("the server offers neither AUTH PLAIN nor AUTH LOGIN: check the port and tls, or remove user and password_file")
 	}
 	err := s.client.Auth(auth)
-	if reply, ok := errors.AsType[*textproto.Error](err); ok { // its text can repeat the encoded password
-		return fmt.Errorf("the server refused the login with code %d: check user and password_file", reply.Code)
+	if reply, ok := errors.AsType[*textproto.Error](err); ok {
+		return loginRefused(reply)
 	}
 	return s.failed("the login", err)
+}
+
+var enhancedStatus = regexp.MustCompile(`^[45]\.\d{1,3}\.\d{1,3}\b`)
+
+// loginAdvice explains enhanced status codes (RFC 4954, section 6, and those of the large providers).
+var loginAdvice = map[string]string{
+	"4.7.12": "the password must be changed at the server first",
+	"5.7.3":  "check user and password_file, and that the account may log in for SMTP with a password",
+	"5.7.9":  "the account's own password is not enough: put an app password into password_file, as Gmail requires, or use a relay",
+	"5.7.11": `it accepts a login only with encryption: remove tls = "none"`,
+	"5.7.14": "the account must log in with a browser first, or needs an app password in password_file",
+	"5.7.139": "Microsoft 365 answers so if logins with a password are turned off: allow SMTP AUTH for the mailbox, or use a relay; " +
+		"if they are on, check user and password_file",
+}
+
+// loginRefused shows only the codes of the reply, because its text can repeat the encoded password.
+func loginRefused(reply *textproto.Error) error {
+	status, advice := enhancedStatus.FindString(reply.Msg), "check user and password_file"
+	if reply.Code < 500 {
+		advice = "it calls the cause temporary; if it lasts, see the server's log"
+	}
+	return fmt.Errorf("the server refused the login with code %s: %s", strings.TrimSpace(fmt.Sprint(reply.Code, " ", status)), cmp.Or(loginAdvice[status], advice))
 }
 
 // addressesRefused is the error of a mail that has reached all other addresses.

@@ -30,6 +30,8 @@ type Target struct {
 	TokenFile   string
 	SigningFile string
 
+	RecipientLabel string
+
 	User         string
 	PasswordFile string
 	TLS          string
@@ -48,9 +50,10 @@ const (
 )
 
 // Recipient checks the settings and returns the recipient. It connects to nothing and reads no file, so that a wrong
-// file cannot keep a node from starting. Errors quote no value that could be a misplaced secret.
-func (t Target) Recipient() (notify.Recipient, error) {
-	r := notify.Recipient{Name: t.Name, Severity: cmp.Or(t.Severity, "warn"), Approvals: t.Approvals == nil || *t.Approvals, KeyLabels: t.KeyLabels}
+// file cannot keep a node from starting. Errors quote no value that could be a misplaced secret. all has the targets of the node,
+// among which an Alertmanager finds the other members of its cluster.
+func (t Target) Recipient(all ...Target) (notify.Recipient, error) {
+	r := notify.Recipient{Name: t.Name, Severity: t.severity(), Approvals: t.approvals(), KeyLabels: t.KeyLabels}
 	if !slices.Contains([]string{"bad", "warn", "info"}, r.Severity) {
 		return r, errors.New(`severity must be "bad", "warn" or "info"`)
 	}
@@ -61,6 +64,9 @@ func (t Target) Recipient() (notify.Recipient, error) {
 	}
 	if (t.User == "") != (t.PasswordFile == "") {
 		return r, errors.New("user and password_file must be set together")
+	}
+	if t.RecipientLabel != "" && (t.Format != alertmanagerFormat || t.RecipientLabel != line(t.RecipientLabel, maxName)) {
+		return r, errors.New(`recipient_label must be a short name, and is for format "alertmanager" only`)
 	}
 	forMail, forWebhook := len(t.To) > 0 || t.From+t.SMTP != "", t.URL+t.URLFile+t.Format+t.TokenFile+t.SigningFile != ""
 	switch {
@@ -77,12 +83,18 @@ func (t Target) Recipient() (notify.Recipient, error) {
 		if err != nil {
 			return r, err
 		}
-		r.Kind, r.Where, r.Repeat, r.Send = w.Format, w.where(), w.format.repeat, w.send
+		r.Kind, r.Where, r.Send = w.Format, w.where(), w.send
+		if w.Format == alertmanagerFormat {
+			r.Repeat, r.Send = alertRepeat, alertmanager{w, t.alike(all)}.send
+		}
 	default:
 		return r, errors.New("set to, from and smtp for mail, or url or url_file for a webhook")
 	}
 	return r, nil
 }
+
+func (t Target) severity() string { return cmp.Or(t.Severity, "warn") }
+func (t Target) approvals() bool  { return t.Approvals == nil || *t.Approvals }
 
 // CheckFiles reads the files as a delivery does, and connects to nothing.
 func (t Target) CheckFiles() error {

@@ -27,16 +27,14 @@ const signatureHeader = "Keyferry-Hmac"
 
 // A format describes the requests that one kind of receiver expects.
 type format struct {
-	body   func(recipient string, messages []notify.Message, now time.Time) ([]byte, error)
-	path   string        // added to a URL that does not end with it
-	repeat time.Duration // see notify.Recipient
-	codes  []string      // answers that are safe to show
+	body  func(recipient string, messages []notify.Message, now time.Time) ([]byte, error)
+	codes []string // answers that are safe to show
 
 	// Limits of a chat service for one request; zero means none.
 	maxMessages, maxBytes int
 }
 
-var formats = map[string]format{"json": jsonFormat, "slack": slackFormat, "teams": teamsFormat, "alertmanager": alertmanagerFormat}
+var formats = map[string]format{"json": jsonFormat, "slack": slackFormat, "teams": teamsFormat, alertmanagerFormat: {}}
 
 // chatPause keeps the requests for one batch within the rates that Slack and Teams allow.
 var chatPause = time.Second
@@ -100,39 +98,64 @@ func (w *webhook) where() string {
 	return u.Scheme + "://" + u.Host
 }
 
+// An endpoint is a webhook whose files were read.
+type endpoint struct {
+	*webhook
+	url     *url.URL
+	secrets secrets
+	client  *http.Client
+}
+
+func (w *webhook) open() (e endpoint, err error) {
+	e.webhook = w
+	if e.secrets, err = w.secrets(); err != nil {
+		return e, err
+	}
+	if e.url, err = w.address(e.secrets); err != nil {
+		return e, err
+	}
+	e.client, err = httpclient.Client(w.CAFile, identity.Authorities)
+	return e, err
+}
+
 func (w *webhook) send(ctx context.Context, messages []notify.Message) error {
-	s, err := w.secrets()
+	e, err := w.open()
 	if err != nil {
 		return err
 	}
-	u, err := w.address(s)
-	if err != nil {
-		return err
-	}
-	if w.format.path != "" {
-		u.Path = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), w.format.path) + w.format.path
-	}
-	client, err := httpclient.Client(w.CAFile, identity.Authorities)
-	if err != nil {
-		return err
-	}
-	for len(messages) > 0 {
-		body, n, err := w.next(messages)
+	for done := 0; done < len(messages); {
+		body, n, err := w.next(messages[done:])
+		if err == nil {
+			err = httpclient.Post(ctx, e.client, e.url.String(), w.header(e.secrets, body), body)
+		}
 		if err != nil {
-			return err
+			return w.interrupted(err, done)
 		}
-		if err := httpclient.Post(ctx, client, u.String(), w.header(s, body), body); err != nil {
-			return w.explain(err)
-		}
-		if messages = messages[n:]; len(messages) > 0 {
+		if done += n; done < len(messages) {
 			select {
 			case <-time.After(chatPause):
 			case <-ctx.Done():
-				return fmt.Errorf("there was no time left for the last %d messages", len(messages))
+				return w.interrupted(fmt.Errorf("there was no time left for the last %d messages", len(messages)-done), done)
 			}
 		}
 	}
 	return nil
+}
+
+// ratePause follows a 429 that names no time. The limit is for the webhook, so the next node would only exceed it further.
+const ratePause = 15 * time.Second
+
+// interrupted returns the error of a delivery that has failed after so many messages.
+func (w *webhook) interrupted(err error, accepted int) error {
+	stop := notify.Interrupted{Err: w.explain(err), Accepted: accepted}
+	switch r, refused := errors.AsType[*httpclient.Refusal](err); {
+	case !refused:
+	case r.RetryAfter > 0:
+		stop.Err, stop.Pause = fmt.Errorf("%w; it asks to wait %v", stop.Err, r.RetryAfter.Round(time.Second)), r.RetryAfter
+	case r.Status == http.StatusTooManyRequests:
+		stop.Pause = ratePause
+	}
+	return stop
 }
 
 // next returns the body for as many of the first messages as fit into one request, and their number.

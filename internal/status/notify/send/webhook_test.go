@@ -3,16 +3,20 @@ package send
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"html"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 	"unicode/utf16"
@@ -237,4 +241,38 @@ func TestTeams(t *testing.T) {
 		t.Errorf("Teams shows %s", got)
 	}
 	checkFlood(t, shown(flood()...))
+}
+
+// A refusal in the middle of a split batch says how far it got, and how long the receiver wants no request.
+func TestRetryAfter(t *testing.T) {
+	t.Parallel()
+	serverTime := time.Now().Add(-time.Hour).UTC()
+	for _, c := range []struct {
+		status int
+		header string
+		want   time.Duration
+	}{
+		{429, "60", time.Minute},
+		{503, serverTime.Add(2 * time.Minute).Format(http.TimeFormat), 2 * time.Minute},
+		{429, "", ratePause},
+		{429, "-1", ratePause},
+		{429, serverTime.Add(-time.Minute).Format(http.TimeFormat), ratePause},
+		{429, "99999999999999999999", math.MaxInt32 * time.Second},
+		{503, "soon", 0},
+	} {
+		var shown atomic.Int32
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if b, _ := io.ReadAll(r.Body); shown.CompareAndSwap(0, int32(bytes.Count(b, []byte(`"section"`)))) {
+				return
+			}
+			w.Header().Set("Date", serverTime.Format(http.TimeFormat))
+			w.Header().Set("Retry-After", c.header)
+			w.WriteHeader(c.status)
+		}))
+		err := recipient(t, Target{Format: "slack", URL: s.URL}).Send(t.Context(), slices.Repeat([]notify.Message{closedSlot}, 60))
+		if stop, _ := errors.AsType[notify.Interrupted](err); stop.Pause != c.want || stop.Accepted == 0 || stop.Accepted != int(shown.Load()) {
+			t.Errorf("%d with %q after %d messages: accepted %d, pause %v: %v", c.status, c.header, shown.Load(), stop.Accepted, stop.Pause, err)
+		}
+		s.Close()
+	}
 }
