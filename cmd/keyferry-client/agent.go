@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -28,7 +29,12 @@ func agentCommand() *cobra.Command {
 All users of this machine can list the token's certificates and public keys.
 Private keys need the PIN. To serve only some users, name them or their groups.
 For a web server, name the user of its workers.`,
-		Args: cobra.NoArgs,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return fmt.Errorf("%q is not an option: separate several users or groups with commas, and give a comment in %s its own line", args[0], optionsFile)
+			}
+			return nil
+		},
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			if config.Allowed, err = agent.ParseAllowed(users, groups); err != nil {
 				return err
@@ -51,6 +57,12 @@ For a web server, name the user of its workers.`,
 			return agent.Run(ctx, config)
 		},
 	}
+	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
+		if strings.Contains(err.Error(), "\u00a0") {
+			return fmt.Errorf("%w: it has a no-break space, as text from a web page can; type the spaces again", err)
+		}
+		return err
+	})
 	dirFlag(c, &config.Dir)
 	socketFlag(c, &config.Socket)
 	c.Flags().StringSliceVar(&users, "allow-user", nil, "serve only these `users`, those of --allow-group, and root")

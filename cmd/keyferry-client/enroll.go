@@ -22,7 +22,7 @@ func enrollCommand() *cobra.Command {
 		Short: "Make this machine a client, with a one-time code from the console",
 		Long: `Reads the code from the terminal or from standard input, and shows the PIN that
 programs log in with. The PIN is shown only once. A running agent uses the
-enrollment at once.
+enrollment at once. The code can be pasted in several lines.
 
 If the command is interrupted, repeat it with the same code.`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -35,18 +35,17 @@ If the command is interrupted, repeat it with the same code.`,
 			if pinFile == "-" {
 				return errors.New("standard input is for the code: give the PIN in a file")
 			} else if c.Flags().Changed("pin-file") {
-				if o.PIN, err = readPIN(c, pinFile); err != nil {
+				var padded string
+				if o.PIN, padded, err = readPIN(c, pinFile); err != nil {
 					return err
+				} else if padded != o.PIN {
+					fmt.Fprintf(c.ErrOrStderr(), "The line in %s begins or ends with a space, which is not part of the PIN.\n", pinFile)
 				}
 			}
 			if err := o.Check(); err != nil {
 				return err
 			}
-			text, err := readSecret(c, "Enrollment code (not shown)")
-			if err != nil {
-				return err
-			}
-			code, err := p11client.ParseEnrollmentCode(text)
+			code, err := readCode(c)
 			if err != nil {
 				return err
 			}

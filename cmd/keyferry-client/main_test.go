@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -35,6 +36,7 @@ func TestBadInput(t *testing.T) {
 		{code, "enroll --pin-file -", "standard input is for the code"},
 		{code, "enroll --pin-file=", "cannot be read"},
 		{"", "agent --allow-user no-such-user", "has no user"},
+		{"", "agent --allow-user root # only root", "its own line"},
 		{"", "agent --address node1=hsm1", "not an address"},
 		{"", "status --sign ca", "one line"},
 	} {
@@ -48,13 +50,13 @@ func TestBadInput(t *testing.T) {
 func TestPINFiles(t *testing.T) {
 	for content, want := range map[string]string{
 		"a PIN 123": "a PIN 123", "a PIN 123\n": "a PIN 123", "\ufeffa PIN 123\r\n": "a PIN 123",
-		"\n": "", "two\nlines\n": "", "\xff\xfeU\x00T\x00F\x00": "",
+		"\n": "", "two\nlines\n": "", "\xff\xfeU\x00T\x00F\x00": "UTF", " a PIN 123 \n": "a PIN 123", "a PIN 123\n  \n": "a PIN 123", " \n": "",
 	} {
 		path := filepath.Join(t.TempDir(), "pin")
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := readPIN(new(cobra.Command), path); got != want || (err != nil) != (want == "") {
+		if got, _, err := readPIN(new(cobra.Command), path); got != want || (err != nil) != (want == "") {
 			t.Errorf("%q gives %q, %v", content, got, err)
 		}
 	}
@@ -77,6 +79,33 @@ func TestOnlyASignatureWorks(t *testing.T) {
 		}
 		if strings.Contains(out.String(), "works") != works || strings.Contains(out.String(), "\x1b") {
 			t.Error(out.String())
+		}
+	}
+}
+
+// Whichever examples an administrator enables, no other line overrides them.
+func TestOptionsFile(t *testing.T) {
+	file, err := os.ReadFile("../../packaging/client/default")
+	if err != nil {
+		t.Fatal(err)
+	}
+	enabled := regexp.MustCompile(`(?m)^#(OPTIONS=)`).ReplaceAll(file, []byte("$1"))
+	if optionsLine.Match(file) || !strings.Contains(string(enabled), "\nOPTIONS=\"--allow-user") || checkOptions(enabled) != nil {
+		t.Errorf("the example has no effect in\n%s", enabled)
+	}
+	if checkOptions(append(enabled, `OPTIONS=""`...)) == nil {
+		t.Error("there is no warning of a second line")
+	}
+}
+
+func TestStatusShowsCallers(t *testing.T) {
+	for want, serves := range map[string]agent.Callers{
+		"all users of this machine": {All: true},
+		"the group ejbca":           {Users: []string{"www-data"}, Groups: []string{"ejbca"}},
+	} {
+		var out strings.Builder
+		if err := printReport(&out, agent.Report{Client: "ejbca", Serves: &serves}, ""); err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("%v\n%s", err, &out)
 		}
 	}
 }

@@ -5,71 +5,91 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 	"unicode"
 
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 )
 
 const maxSecret = 4096
 
-// readSecret prompts at a terminal without echo, or else reads all of standard input.
-func readSecret(c *cobra.Command, prompt string) (string, error) {
-	f, ok := c.InOrStdin().(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) {
-		text, err := io.ReadAll(io.LimitReader(c.InOrStdin(), maxSecret))
-		return string(text), err
-	}
-	fd := int(f.Fd())
-	state, err := term.GetState(fd)
+// readCode reads an enrollment code from the terminal, or else all of standard input.
+func readCode(c *cobra.Command) (p11client.EnrollmentCode, error) {
+	t, err := openTerminal(c)
 	if err != nil {
-		return "", err
+		return p11client.EnrollmentCode{}, err
+	} else if t != nil {
+		defer t.close()
+		return askCode(t.ask)
 	}
-	defer term.Restore(fd, state) // also after Ctrl-C
-	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	fmt.Fprint(c.ErrOrStderr(), prompt+": ")
-	defer fmt.Fprintln(c.ErrOrStderr())
-	var text []byte
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		text, err = term.ReadPassword(fd)
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return string(text), err
-	case <-ctx.Done():
-		return "", errors.New("interrupted")
+	text, err := io.ReadAll(io.LimitReader(c.InOrStdin(), maxSecret))
+	if err != nil {
+		return p11client.EnrollmentCode{}, err
+	}
+	return p11client.ParseEnrollmentCode(string(text))
+}
+
+// askCode joins lines until the checksum fits, because mail programs wrap the code. It ignores the lines before and after it.
+func askCode(ask func(prompt string) (string, error)) (p11client.EnrollmentCode, error) {
+	var text string
+	for prompt := "Enrollment code (not shown)"; ; prompt = "The code is incomplete or was changed. Paste the rest, or press Enter to stop" {
+		pasted, err := ask(prompt)
+		if err != nil {
+			return p11client.EnrollmentCode{}, err
+		}
+		for line := range strings.Lines(pasted) {
+			if begin := codePattern.FindStringIndex(line); begin != nil {
+				text, line = "", line[begin[0]:]
+			}
+			text += line
+			if code, err := p11client.ParseEnrollmentCode(text); err == nil {
+				return code, nil
+			}
+		}
+		if strings.TrimSpace(pasted) == "" || !codePattern.MatchString(text) {
+			return p11client.ParseEnrollmentCode(text)
+		}
 	}
 }
 
-// readPIN reads a PIN from a file, or from standard input for "-". It ignores characters that editors add.
-func readPIN(c *cobra.Command, path string) (string, error) {
-	text, err := readSecretFile(c, path)
-	if err != nil {
-		return "", fmt.Errorf("the PIN cannot be read: %w", err)
+// readPIN reads a PIN from a file, or from standard input for "-". It ignores what editors add. padded has the spaces around the
+// PIN, which earlier versions took for a part of it.
+func readPIN(c *cobra.Command, path string) (pin, padded string, err error) {
+	text, err := readPINFile(c, path)
+	if err == nil {
+		text, err = files.Text(text)
 	}
-	pin := strings.TrimRight(strings.TrimPrefix(text, "\ufeff"), "\r\n")
+	if err != nil {
+		return "", "", fmt.Errorf("the PIN cannot be read: %w", err)
+	}
+	pin = strings.TrimSpace(string(text))
 	if pin == "" || strings.ContainsFunc(pin, unicode.IsControl) {
-		return "", errors.New("the PIN must be one line of text in UTF-8")
+		return "", "", errors.New("the PIN must be one line of text")
 	}
-	return pin, nil
+	if padded = strings.TrimRight(string(text), "\n"); strings.ContainsFunc(padded, unicode.IsControl) {
+		padded = pin
+	}
+	return pin, padded, nil
 }
 
-func readSecretFile(c *cobra.Command, path string) (string, error) {
-	if path == "-" {
-		return readSecret(c, "PIN")
+func readPINFile(c *cobra.Command, path string) ([]byte, error) {
+	if path != "-" {
+		f, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		return io.ReadAll(io.LimitReader(f, maxSecret))
 	}
-	f, err := os.Open(path)
+	t, err := openTerminal(c)
 	if err != nil {
-		return "", err
+		return nil, err
+	} else if t == nil {
+		return io.ReadAll(io.LimitReader(c.InOrStdin(), maxSecret))
 	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxSecret))
-	return string(text), err
+	defer t.close()
+	text, err := t.ask("PIN")
+	return []byte(text), err
 }

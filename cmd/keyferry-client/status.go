@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -30,9 +32,10 @@ The exit status is 1 if something keeps programs from signing, and 0 otherwise,
 also with warnings.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			var pin, padded string
+			var err error
 			if pinFile != "" || check.Sign != "" {
-				pin, err := readPIN(c, cmp.Or(pinFile, "-"))
-				if err != nil {
+				if pin, padded, err = readPIN(c, cmp.Or(pinFile, "-")); err != nil {
 					return err
 				}
 				if len(pin) > agent.MaxPIN {
@@ -41,7 +44,14 @@ also with warnings.`,
 				check.PIN = []byte(pin)
 			}
 			r := agent.Status(c.Context(), dir, socket, check)
-			var err error
+			if padded != pin && len(padded) <= agent.MaxPIN && r.PINRefused() {
+				check.PIN = []byte(padded)
+				r = agent.Status(c.Context(), dir, socket, check)
+			}
+			if socket == agent.DefaultSocket {
+				options, _ := os.ReadFile(optionsFile) // only the package has it
+				r.Warnings = append(r.Warnings, checkOptions(options)...)
+			}
 			if asJSON {
 				err = printJSON(c.OutOrStdout(), r)
 			} else {
@@ -59,6 +69,31 @@ also with warnings.`,
 	c.Flags().StringVar(&pinFile, "pin-file", "", "check the PIN in a `file`; - is the terminal or standard input")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c
+}
+
+const optionsFile = "/etc/default/keyferry-client"
+
+var optionsLine = regexp.MustCompile(`(?m)^[ \t]*OPTIONS[ \t]*=`)
+
+// checkOptions warns of options that systemd drops silently. They may be the ones that restrict the agent.
+func checkOptions(file []byte) []agent.Finding {
+	if len(optionsLine.FindAll(file, -1)) < 2 {
+		return nil
+	}
+	return []agent.Finding{{Code: "options_ignored", Message: optionsFile + " sets OPTIONS more than once, and only the last line counts. " +
+		`Put all options on one line, and run "sudo systemctl restart keyferry-client".`}}
+}
+
+// callers describes who may use the agent.
+func callers(c agent.Callers) string {
+	if c.All {
+		return "all users of this machine"
+	}
+	names := append([]string{"root"}, c.Users...)
+	for _, group := range c.Groups {
+		names = append(names, "the group "+group)
+	}
+	return some(names, len(names))
 }
 
 const keysShown = 5
@@ -84,6 +119,9 @@ func printReport(out io.Writer, r agent.Report, signed string) error {
 	if r.Client != "" {
 		fmt.Fprintf(w, "\nClient:\t%s of the cluster %s\nModule:\t%s\nToken:\t%s\n", printable(r.Client), printable(r.Cluster), modulePath(), printable(r.Token))
 		fmt.Fprintf(w, "Rights:\t%s\n", cmp.Or(some(r.Rights, len(r.Rights)), "none"))
+		if r.Serves != nil {
+			fmt.Fprintf(w, "Serves:\t%s\n", callers(*r.Serves))
+		}
 		if len(r.Keys) > 0 {
 			fmt.Fprintf(w, "Keys:\t%s\n", some(r.Keys, keysShown))
 		}

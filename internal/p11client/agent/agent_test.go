@@ -77,7 +77,7 @@ func TestStatus(t *testing.T) {
 	e, err := f.enroll(Enrollment{Dir: config.Dir, Replace: true})
 	must(t, err)
 	pin := []byte(e.PIN)
-	if r := want(Check{}, "", false); len(r.Warnings) > 0 || !slices.Equal(r.Keys, []string{"ca"}) || r.PINAccepted {
+	if r := want(Check{}, "", false); len(r.Warnings) > 0 || !slices.Equal(r.Keys, []string{"ca"}) || r.PINAccepted || !r.Serves.All {
 		t.Errorf("%+v", r)
 	}
 	want(Check{PIN: pin, Sign: "ca"}, "", true)
@@ -136,6 +136,9 @@ func TestCallers(t *testing.T) {
 		if allowed.has(c.caller) != c.want || !(Allowed{}).has(c.caller) {
 			t.Errorf("%+v", c)
 		}
+	}
+	if c := allowed.callers(); c.All || !slices.Equal(c.Users, []string{"4001"}) || !slices.Equal(c.Groups, []string{"5001"}) {
+		t.Errorf("status shows %+v", c)
 	}
 	_, err = ParseAllowed(nil, []string{"no such group"})
 	wantError(t, err, "has no group")

@@ -60,6 +60,34 @@ func lookupIDs(what string, names []string, lookup func(string) (string, error))
 	return ids, nil
 }
 
+// Callers says whom an agent serves besides root. A user or group without a name has its number.
+type Callers struct {
+	All    bool     `json:"all"`
+	Users  []string `json:"users,omitempty"`
+	Groups []string `json:"groups,omitempty"`
+}
+
+func (a Allowed) callers() *Callers {
+	c := &Callers{All: len(a.Users)+len(a.Groups) == 0}
+	for _, id := range a.Users {
+		name := fmt.Sprint(id)
+		if u, err := user.LookupId(name); err == nil {
+			name = u.Username
+		}
+		if id != 0 {
+			c.Users = append(c.Users, name)
+		}
+	}
+	for _, id := range a.Groups {
+		name := fmt.Sprint(id)
+		if g, err := user.LookupGroupId(name); err == nil {
+			name = g.Name
+		}
+		c.Groups = append(c.Groups, name)
+	}
+	return c
+}
+
 // A caller holds the credentials that the peer process had when it connected.
 type caller struct {
 	user   uint32

@@ -63,7 +63,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	}
 	proof, err := c.slot.Login(ctx, check.PIN)
 	if p11client.CodeOf(err) == p11client.WrongPIN {
-		r.problem("wrong_pin", `The PIN is wrong. If it is lost, run "sudo keyferry-client enroll --replace" with a new code.`)
+		r.problem(wrongPIN, `The PIN is wrong. If it is lost, run "sudo keyferry-client enroll --replace" with a new code.`)
 	} else if err != nil {
 		r.problem("no_login", "The PIN cannot be checked: %v.", err)
 	}

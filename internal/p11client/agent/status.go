@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -34,6 +35,7 @@ type Report struct {
 	Rights             []p11client.Right `json:"rights,omitempty"`
 	Expires            time.Time         `json:"expires,omitzero"`
 	CertificateExpires time.Time         `json:"certificate_expires,omitzero"`
+	Serves             *Callers          `json:"serves,omitempty"` // missing if the agent is older, or does not serve the user who asks
 
 	Nodes       []NodeReport       `json:"nodes,omitempty"`
 	Keys        []string           `json:"keys,omitempty"` // the labels of private keys, or the fingerprints of those without one
@@ -63,6 +65,13 @@ const (
 	NodeUnavailable = "unavailable"
 	NodeWithoutSlot = "no_slot"
 )
+
+// PINRefused reports whether the PIN of the Check was wrong.
+func (r Report) PINRefused() bool {
+	return slices.ContainsFunc(r.Problems, func(f Finding) bool { return f.Code == wrongPIN })
+}
+
+const wrongPIN = "wrong_pin"
 
 func newReport() Report { return Report{Problems: []Finding{}, Warnings: []Finding{}} }
 
@@ -150,6 +159,7 @@ func (a *agent) serveStatus(ctx context.Context, s *service, conn *net.UnixConn,
 		r.problem("not_allowed", "This user (uid %d) may not use the agent. Add it or its group to --allow-user or --allow-group "+
 			"in /etc/default/keyferry-client, and restart the agent.", who.user)
 	} else if s.secret != nil {
+		r.Serves = a.Allowed.callers()
 		s.diagnose(ctx, &r, check)
 		if damaged != nil {
 			r.warn("damaged", "The agent will not work after a restart: %v.", damaged)

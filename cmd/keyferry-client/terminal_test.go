@@ -1,0 +1,82 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// A typist answers each prompt with its next paste.
+type typist struct {
+	keyboard io.Writer
+	pastes   []string
+}
+
+func (p *typist) Write(output []byte) (int, error) {
+	if strings.HasSuffix(string(output), ": ") {
+		must(io.WriteString(p.keyboard, p.pastes[0]))
+		p.pastes = p.pastes[1:]
+	}
+	return len(output), nil
+}
+
+func TestCodeAtTerminal(t *testing.T) {
+	want := p11client.EnrollmentCode{Address: "node1.invalid:443"}
+	code := want.Text()
+	head, tail := code[:72], code[72:]
+	for name, c := range map[string]struct {
+		pastes []string
+		says   string
+	}{
+		"one line":           {[]string{code + "\r"}, ""},
+		"wrapped":            {[]string{head + "\r" + tail + "\r"}, ""},
+		"part of a mail":     {[]string{"> Hello,\r\n> use " + head + "\r\n> " + tail + "\r\n> Regards\r\nVer"}, ""},
+		"line by line":       {[]string{head + "\r", tail + "\r"}, ""},
+		"Enter for the last": {[]string{head + "\r\n" + tail, "\r"}, ""},
+		"again from the top": {[]string{head + "\r", code + "\r"}, ""},
+		"cut off":            {[]string{head + "\r", "\r"}, "copy it again"},
+		"Ctrl-D":             {[]string{head + "\r", "\x04"}, "copy it again"},
+		"something else":     {[]string{"ls\rpwd\r"}, "not an enrollment code"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			keyboard := must(os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0))
+			defer keyboard.Close()
+			if err := unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0); err != nil {
+				t.Fatal(err)
+			}
+			tty := must(os.OpenFile(fmt.Sprint("/dev/pts/", must(unix.IoctlGetInt(int(keyboard.Fd()), unix.TIOCGPTN))), os.O_RDWR|unix.O_NOCTTY, 0))
+			defer tty.Close()
+			person, cmd := &typist{keyboard, c.pastes}, new(cobra.Command)
+			cmd.SetContext(t.Context())
+			cmd.SetIn(tty)
+			cmd.SetErr(person)
+			got, err := readCode(cmd)
+			if c.says == "" && got != want || c.says != "" && (err == nil || !strings.Contains(err.Error(), c.says)) || len(person.pastes) > 0 {
+				t.Errorf("%+v, %v; not asked for %q", got, err, person.pastes)
+			}
+
+			// The shell gets only what is typed next, and nothing else was shown.
+			must(keyboard.WriteString("next\r"))
+			for _, f := range []*os.File{tty, keyboard} {
+				b := make([]byte, maxSecret)
+				if text := string(b[:must(f.Read(b))]); !strings.HasPrefix("next\r\n", strings.TrimSpace(text)) {
+					t.Errorf("%s has %q", f.Name(), text)
+				}
+			}
+		})
+	}
+}
