@@ -121,6 +121,7 @@ func TestUnit(t *testing.T) {
 	if out := analyze(t, "verify", "--man=no", "--recursive-errors=no", unit); strings.Contains(out, "keyferry.service") {
 		t.Error(out)
 	}
+	contains(t, text, "\nReadWritePaths=-/etc/tpm2_pkcs11\n")
 	// An exposure of 100 is no protection at all. The unit explains what it leaves off.
 	analyze(t, "security", "--offline=true", "--threshold=30", unit)
 }
