@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -33,9 +34,28 @@ func KeyPair(certificate, key string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	pair, err := tls.X509KeyPair(PEM(c), PEM(k))
-	if err != nil {
-		err = fmt.Errorf("%s and %s: %w", certificate, key, err)
+	k = PEM(k)
+	if bytes.Contains(k, []byte("ENCRYPTED "+typePrivateKey)) || bytes.Contains(k, []byte("Proc-Type: 4,ENCRYPTED")) {
+		return tls.Certificate{}, fmt.Errorf(`the key in %s has a passphrase: save a copy without one, with "openssl pkey -in %[1]s -out NEW"`, key)
 	}
-	return pair, err
+	pair, err := tls.X509KeyPair(PEM(c), k)
+	if err == nil {
+		return pair, nil
+	}
+	if pair, err := tls.X509KeyPair(leafFirst(c), k); err == nil {
+		return pair, nil
+	}
+	return pair, fmt.Errorf("%s and %s: %w", certificate, key, err)
+}
+
+// leafFirst returns the certificates of a file in the order that crypto/tls needs. Some CAs begin with the root.
+func leafFirst(file []byte) []byte {
+	found, _ := Objects(file)
+	var all []*x509.Certificate
+	for _, o := range found {
+		if c, err := x509.ParseCertificate(o.Bytes); err == nil {
+			all = append(all, c)
+		}
+	}
+	return EncodeCertificates(issuersLast(all)...)
 }

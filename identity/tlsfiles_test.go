@@ -17,7 +17,7 @@ import (
 
 // TestTLSFiles: certificates that the configuration names are used however they are saved.
 func TestTLSFiles(t *testing.T) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, err := ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,6 +56,15 @@ func TestTLSFiles(t *testing.T) {
 				t.Errorf("certificate and key, %s: %v", name, err)
 			}
 		}
+	}
+	owner := newIssuer(t, time.Now())
+	leaf := owner.identity(t, "node1", "1", key, time.Now())
+	if pair, err := KeyPair(file(EncodeCertificates(owner.poc, leaf)), file(keyText)); err != nil || !pair.Leaf.Equal(leaf) || len(pair.Certificate) != 2 {
+		t.Errorf("a chain that begins with the root: %v", err)
+	}
+	locked := pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: secret})
+	if _, err := KeyPair(file(text), file(locked)); err == nil || !strings.Contains(err.Error(), "has a passphrase") {
+		t.Errorf("an encrypted key: %v", err)
 	}
 	if _, err := Authorities(file(keyText)); err == nil || !strings.Contains(err.Error(), "this is a private key, but a certificate is needed") {
 		t.Errorf("a key as authority: %v", err)

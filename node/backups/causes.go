@@ -129,7 +129,7 @@ func (s *objectStore) cause(ctx context.Context, right string, err error) error 
 	}
 	r, answered := errors.AsType[minio.ErrorResponse](err)
 	if !answered {
-		return networkCause(ctx, s.url.Host, err)
+		return networkCause(ctx, s.contactedHost(err), err)
 	}
 	advice := "check the address in s3, and the log of the store"
 	switch {

@@ -4,20 +4,20 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/identity"
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
@@ -49,7 +49,7 @@ func newStore(s Target) (*objectStore, error) {
 	case s.CAFile != "" && !path.IsAbs(s.CAFile):
 		return nil, errors.New("ca_file must be an absolute path")
 	}
-	return &objectStore{url: u, bucket: bucket, prefix: prefix, region: cmp.Or(s.Region, "us-east-1"),
+	return &objectStore{url: u, bucket: bucket, prefix: prefix, region: cmp.Or(s.Region, regionOf(u), defaultRegion),
 		credentials: s.CredentialsFile, profile: s.Profile, ca: s.CAFile}, nil
 }
 
@@ -67,13 +67,10 @@ func (s *objectStore) client() (*minio.Client, error) {
 		IdleConnTimeout: time.Minute, DisableCompression: true,
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
 	if s.ca != "" {
-		pem, err := os.ReadFile(s.ca)
-		if err != nil {
+		if t.TLSClientConfig.RootCAs, err = identity.Authorities(s.ca); is[*fs.PathError](err) {
 			return nil, unreadableError("ca_file", err)
-		}
-		t.TLSClientConfig.RootCAs = x509.NewCertPool()
-		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s contains no certificate in PEM: set ca_file to a file with the issuer of the store's certificate", s.ca)
+		} else if err != nil {
+			return nil, fmt.Errorf("%w; set ca_file to a file with the issuer of the store's certificate", err)
 		}
 	}
 	creds := credentials.NewStaticV4(p.id, p.secret, p.token)
@@ -81,7 +78,7 @@ func (s *objectStore) client() (*minio.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: correct the address in s3", err)
 	}
-	return c, nil
+	return c, s.keepHost(c)
 }
 
 // The permissions that requests need.

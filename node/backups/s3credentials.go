@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -21,9 +22,14 @@ const defaultProfile = "default"
 // readProfile reads the credentials for a store. They come from this file alone, never from the environment, another program or
 // a metadata service. Without a name it takes the default profile, or the only one.
 func readProfile(file, name string) (profile, error) {
-	text, err := secretFile("credentials_file", file)
+	content, err := secretFile("credentials_file", file)
 	if err != nil {
 		return profile{}, err
+	}
+	defer clear(content)
+	text, err := files.Text(content)
+	if err != nil {
+		return profile{}, fmt.Errorf("%s: %w", file, err)
 	}
 	defer clear(text)
 	all := parseProfiles(string(text))
@@ -57,7 +63,7 @@ func readProfile(file, name string) (profile, error) {
 func parseProfiles(text string) []profile {
 	all := []profile{{name: defaultProfile}}
 	current := 0
-	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		if heading, ok := strings.CutPrefix(line, "["); ok {
 			heading, _, _ = strings.Cut(heading, "]")

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/keyferry/keyferry/identity"
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 )
@@ -79,13 +81,41 @@ func (s *sftpServer) signer() (ssh.Signer, error) {
 		return nil, err
 	}
 	defer clear(text)
-	key, err := ssh.ParsePrivateKey(bytes.TrimPrefix(text, []byte("\ufeff"))) // editors on Windows add a byte-order mark
+	key, err := parseSSHKey(text)
 	if is[*ssh.PassphraseMissingError](err) {
 		return nil, fmt.Errorf("the key in %s has a passphrase: remove it with \"ssh-keygen -p -f %[1]s\"", s.key)
 	} else if err != nil {
 		return nil, fmt.Errorf("the key in %s cannot be used (%w): set key_file to a private key as ssh-keygen writes it", s.key, err)
 	}
 	return key, nil
+}
+
+// parseSSHKey returns the first private key in a file, however that was saved.
+func parseSSHKey(file []byte) (ssh.Signer, error) {
+	objects, err := identity.Objects(file)
+	i := slices.IndexFunc(objects, func(o *pem.Block) bool { return strings.HasSuffix(o.Type, "PRIVATE KEY") })
+	switch {
+	case i < 0 && errors.Is(err, identity.ErrPKCS12):
+		return nil, errors.New("it is a PKCS #12 file")
+	case i < 0 && bytes.Contains(file, []byte("PuTTY-User-Key-File")):
+		return nil, errors.New(`it is in the format of PuTTY, which "puttygen -O private-openssh" converts`)
+	case i < 0:
+		return nil, cmp.Or(err, errors.New("the file has no private key"))
+	case objects[i].Type == "ENCRYPTED PRIVATE KEY":
+		return nil, &ssh.PassphraseMissingError{}
+	}
+	block := objects[i]
+	defer clear(block.Bytes)
+	for _, label := range []string{block.Type, "RSA PRIVATE KEY", "EC PRIVATE KEY"} { // DER does not say which it is
+		text := pem.EncodeToMemory(&pem.Block{Type: label, Headers: block.Headers, Bytes: block.Bytes})
+		key, refused := ssh.ParsePrivateKey(text)
+		if clear(text); refused == nil {
+			return key, nil
+		} else if label == block.Type {
+			err = refused
+		}
+	}
+	return nil, err
 }
 
 func (s *sftpServer) connect(ctx context.Context) (_ connection, err error) {

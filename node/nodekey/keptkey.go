@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
 	"golang.org/x/crypto/argon2"
 )
@@ -65,13 +66,26 @@ func CheckPassphrase(passphrase []byte) error {
 	return nil
 }
 
-// readPassphrase reads a passphrase from a file, without its line ending.
-func readPassphrase(path string) ([]byte, error) {
+// readPassphrases returns what a file can mean: its bytes without the line ending and, if that differs, its text without what
+// editors add. The first must remain, because a passphrase can have been set from the same file.
+func readPassphrases(path string) ([][]byte, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("the file with the passphrase of the node key: %w", err)
 	}
-	return bytes.TrimSuffix(bytes.TrimSuffix(b, []byte("\n")), []byte("\r")), nil
+	exact := bytes.TrimSuffix(bytes.TrimSuffix(b, []byte("\n")), []byte("\r"))
+	text, err := files.Text(b)
+	if text = bytes.TrimSpace(text); err != nil || bytes.Equal(text, exact) {
+		clear(text)
+		return [][]byte{exact}, nil
+	}
+	return [][]byte{exact, text}, nil
+}
+
+func clearAll(secrets [][]byte) {
+	for _, s := range secrets {
+		clear(s)
+	}
 }
 
 // readSealed reads node.key.sealed.

@@ -46,8 +46,9 @@ func TestPassphraseFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ content, says string }{
-		{passphrase0, ""}, {passphrase0 + "\n", ""}, {passphrase0 + "\r\n", ""},
-		{"", "not the passphrase"}, {passphrase0 + "\n\n", "not the passphrase"}, {strings.Repeat("x", 1<<20), "not the passphrase"}, {"\xff\xfe", "not the passphrase"},
+		{passphrase0, ""}, {passphrase0 + "\n", ""}, {passphrase0 + "\r\n", ""}, {"\ufeff" + passphrase0 + " \n\n", ""},
+		{"\xff\xfe" + strings.Join(strings.Split(passphrase0+"\r\n", ""), "\x00") + "\x00", ""},
+		{"", "not the passphrase"}, {passphrase0 + "\nx\n", "not the passphrase"}, {strings.Repeat("x", 1<<20), "not the passphrase"}, {"\xff\xfe", "not the passphrase"},
 	} {
 		write(c.content)
 		k, err := Open(dir, SealConfig{PassphraseFile: file})

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
@@ -19,12 +20,12 @@ func (k *Key) CheckFile(passphrase []byte) error {
 	if k.cfg.PassphraseFile == "" {
 		return nil
 	}
-	filed, err := readPassphrase(k.cfg.PassphraseFile)
+	filed, err := readPassphrases(k.cfg.PassphraseFile)
 	if err != nil {
 		return acts.Refusing(err)
 	}
-	defer clear(filed)
-	if subtle.ConstantTimeCompare(filed, passphrase) != 1 {
+	defer clearAll(filed)
+	if !slices.ContainsFunc(filed, func(p []byte) bool { return subtle.ConstantTimeCompare(p, passphrase) == 1 }) {
 		return acts.Refuse("the passphrase differs from the one in %s, which the configuration names: "+
 			"at the next start, the node would wait for a person", k.cfg.PassphraseFile)
 	}

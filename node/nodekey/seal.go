@@ -126,16 +126,18 @@ func (k *Key) openUnattended(kept sealedKey) error {
 	if k.cfg.PassphraseFile == "" {
 		return errors.New("somebody has to enter the passphrase of the node key")
 	}
-	passphrase, err := readPassphrase(k.cfg.PassphraseFile)
+	passphrases, err := readPassphrases(k.cfg.PassphraseFile)
 	if err != nil {
 		return err
 	}
-	defer clear(passphrase)
-	if err := k.openSealed(kept, passphrase); err != nil {
-		return fmt.Errorf("%s: %w", k.cfg.PassphraseFile, err)
+	defer clearAll(passphrases)
+	for _, passphrase := range passphrases {
+		if err = k.openSealed(kept, passphrase); err == nil {
+			k.interactive = false
+			return nil
+		}
 	}
-	k.interactive = false
-	return nil
+	return fmt.Errorf("%s: %w", k.cfg.PassphraseFile, err)
 }
 
 func (k *Key) openSealed(kept sealedKey, passphrase []byte) error {

@@ -14,10 +14,10 @@ type Backup struct {
 	OtherMachine bool   `toml:"other_machine,omitempty" comment:"count it as on another machine, although it is a local file system or a loopback address"`
 
 	S3              string `toml:"s3,omitempty" comment:"instead of directory: an S3-compatible store, as https://host/bucket/prefix"`
-	Region          string `toml:"region,omitempty" comment:"region of the S3 store; default: us-east-1"`
+	Region          string `toml:"region,omitempty" comment:"region of the S3 store; default: the one in an address of AWS, otherwise us-east-1"`
 	CredentialsFile string `toml:"credentials_file,omitempty" comment:"file with aws_access_key_id and aws_secret_access_key, not accessible to all users"`
 	Profile         string `toml:"profile,omitempty" comment:"profile in credentials_file; default: the one named default, or the only one"`
-	CAFile          string `toml:"ca_file,omitempty" comment:"PEM file with the issuer of the store's certificate, if this machine does not trust it"`
+	CAFile          string `toml:"ca_file,omitempty" comment:"file with the issuer of the store's certificate, if this machine does not trust it"`
 
 	SFTP    string `toml:"sftp,omitempty" comment:"instead of directory: an SFTP server, as sftp://user@host/directory"`
 	KeyFile string `toml:"key_file,omitempty" comment:"file with the private SSH key, not accessible to all users"`

@@ -17,9 +17,9 @@ import (
 // invalid one cannot keep a node from starting; the console and the log report the error.
 type Syslog struct {
 	Address     string `toml:"address" comment:"host:port of the syslog server; its certificate must name the host"`
-	CAFile      string `toml:"ca_file" comment:"PEM file with the issuer of the server's certificate"`
-	Certificate string `toml:"certificate,omitempty" comment:"PEM file with a client certificate, if the server requires one"`
-	Key         string `toml:"key,omitempty" comment:"PEM file with its key"`
+	CAFile      string `toml:"ca_file" comment:"file with the issuer of the server's certificate"`
+	Certificate string `toml:"certificate,omitempty" comment:"file with a client certificate, if the server requires one"`
+	Key         string `toml:"key,omitempty" comment:"file with its key"`
 	Facility    string `toml:"facility,omitempty" comment:"facility of the messages, such as local0; default: authpriv"`
 }
 
