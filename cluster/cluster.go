@@ -24,6 +24,9 @@ type Config struct {
 	Dir string       // directory of its own: log, snapshots, mark
 	Log *slog.Logger // nil: no log
 
+	// Member says that the node has taken part before. If Dir is empty, it has lost its log: see Rejoining.
+	Member bool
+
 	// Heartbeat is how long a follower waits for the leader before it calls an election. The default,
 	// 1 s, suits nodes in one data center or several.
 	Heartbeat time.Duration
@@ -76,6 +79,8 @@ type Cluster struct {
 	commitQuery commitQuery
 	sender      sender
 	away        absences // from this node, while it leads
+
+	longest atomic.Pointer[Reach] // see VoteFrom
 
 	store  logStore
 	snaps  snapshotStore
@@ -159,15 +164,19 @@ func (c *Cluster) open() error {
 		return err
 	}
 	c.store = logStore{bolt, c.cfg.Write}
-	if err := c.sender.load(c.store); err != nil {
-		return err
-	}
 	files, err := raft.NewFileSnapshotStoreWithLogger(c.cfg.Dir, 2, link.RaftLogger(c.log))
 	if err != nil {
 		return err
 	}
 	c.snaps = snapshotStore{files, c}
 	if err := c.removeHalves("*"); err != nil {
+		return err
+	}
+	reach, err := c.Reach()
+	if err != nil {
+		return err
+	}
+	if err := c.sender.load(c.store, c.cfg.Member && reach.Index == 0); err != nil {
 		return err
 	}
 	c.mark, err = openMark(filepath.Join(c.cfg.Dir, "committed"))
@@ -196,7 +205,7 @@ func (c *Cluster) begin(n Network, bootstrap bool) error {
 	if err != nil {
 		return errorf(Internal, "the cluster cannot be started: %v", err)
 	}
-	if bootstrap {
+	if bootstrap && !c.Rejoining() {
 		self := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(n.Node), Address: raft.ServerAddress(n.Node)}}}
 		err := raft.BootstrapCluster(conf, log, c.store, c.snaps, n.Transport, self)
 		if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
@@ -206,7 +215,8 @@ func (c *Cluster) begin(n Network, bootstrap bool) error {
 	c.sender.setNode(n.Node)
 	p := &part{Network: n, patience: max(silentTicks, int32(c.cfg.Silence/listenTick))}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	p.raft, err = raft.NewRaft(conf, (*fsm)(c), log, termStore{c.store, c.log, p.ctx.Done()}, c.snaps, patient{n.Transport, c})
+	terms, transport := c.guardVotes(p, termStore{c.store, c.log, p.ctx.Done()}, n.Transport)
+	p.raft, err = raft.NewRaft(conf, (*fsm)(c), log, terms, c.snaps, patient{transport, c})
 	if err != nil {
 		p.cancel()
 		return errorf(Internal, "the cluster cannot be started: %v", err)

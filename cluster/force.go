@@ -216,6 +216,9 @@ func (c *Cluster) Force(cmd *ForceRule, actor Actor) error {
 	if err := check(actor.validate(), cmd.validate()); err != nil {
 		return err
 	}
+	if c.Rejoining() {
+		return errRejoining
+	}
 	if p == nil || c.Status().Quorum {
 		return errorf(Conflict, "node %q has a majority, so it does not have to continue alone", c.Status().Node)
 	}

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -41,7 +42,10 @@ type sender struct {
 	pruneAt int  // size of seen at which old numbers are dropped
 	own     bool // the log has a request with the key since the node was admitted
 	forged  []Forged
-	copies  []Forged // see copied
+	copies  []Forged // see checkSnapshot
+
+	// since is the last log entry that may have been sent with an earlier key, which was lost with the log.
+	since atomic.Uint64
 }
 
 const (
@@ -61,12 +65,18 @@ const (
 
 var (
 	senderKey      = []byte("keyferry sender")
+	sinceKey       = []byte("keyferry sender since")
 	senderEncoding = base32.HexEncoding.WithPadding(base32.NoPadding)
 )
 
-// load reads the key of this node, or creates it.
-func (s *sender) load(store raft.StableStore) (err error) {
+// load reads the key of this node, or creates it. lost says that the node should have a log, and has none.
+func (s *sender) load(store raft.StableStore, lost bool) error {
 	s.seen = map[uint64]bool{}
+	since, err := store.GetUint64(sinceKey)
+	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
+		return err
+	}
+	s.since.Store(since)
 	s.key, err = store.Get(senderKey)
 	if err == nil && len(s.key) == senderKeySize {
 		return nil
@@ -74,9 +84,23 @@ func (s *sender) load(store raft.StableStore) (err error) {
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return err
 	}
+	if lost {
+		if err := s.startAfter(store, notYet); err != nil {
+			return err
+		}
+	}
 	s.key = make([]byte, senderKeySize)
 	rand.Read(s.key)
 	return store.Set(senderKey, s.key)
+}
+
+// startAfter has only the entries after index checked, also when they are applied again after a restart.
+func (s *sender) startAfter(store raft.StableStore, index uint64) error {
+	if err := store.SetUint64(sinceKey, index); err != nil {
+		return err
+	}
+	s.since.Store(index)
+	return nil
 }
 
 // sign sets the ID of a request. The command is encoded as the leader will write it, since the ID covers that.
@@ -130,10 +154,11 @@ func (s *sender) checkEntry(state *State, index uint64, e *entry) {
 		s.remember(number)
 		return
 	}
-	if e.Meta.Node != s.node || s.node == "" || state.Protocol() < protocolSenders || len(s.forged) >= maxForged {
+	if e.Meta.Node != s.node || s.node == "" || index <= s.since.Load() || state.Protocol() < protocolSenders || len(s.forged) >= maxForged {
 		return
 	}
-	if e.Meta.Request == "" && state.Nodes[s.node].Status != Connected { // a new node does not know yet whether the others accept IDs
+	// A node without a state does not know yet whether the others accept IDs. For a connected one, ConnectNode changes nothing.
+	if _, connects := e.command.(*ConnectNode); e.Meta.Request == "" && (connects || state.Nodes[s.node].Status != Connected) {
 		return
 	}
 	s.forged = append(s.forged, Forged{Index: index, Time: e.Meta.Time, Kind: e.Kind, Actor: e.Meta.Actor})

@@ -30,7 +30,7 @@ func (c *Cluster) Status() Status {
 	status.Node = p.Node
 	status.Role = strings.ToLower(p.raft.State().String())
 	status.Leader = p.leader()
-	status.Quorum = status.Leader != "" // a leader without quorum steps down, and followers then forget it
+	status.Quorum = status.Leader != "" && !c.Rejoining() // a leader without quorum steps down, and followers then forget it
 	status.Term = p.raft.CurrentTerm()
 	status.LastContact = p.raft.LastContact()
 	status.Voters = p.named(raft.Voter)

@@ -33,6 +33,8 @@ type world struct {
 	frozen map[string]bool
 	// protocol is what nodes speak that start; 0: what this program does.
 	protocol int
+	// members is Config.Member of the nodes that start.
+	members bool
 	// watch makes nodes notice at once when another's process ends.
 	watch bool
 	// lose, when set, decides whether the answer to a forwarded request is lost on its way back.
@@ -96,7 +98,7 @@ func (w testWriter) Write(b []byte) (int, error) {
 // start runs a node on the directory of its name.
 func (w *world) start(name string, bootstrap bool) *member {
 	w.t.Helper()
-	cfg := Config{Dir: filepath.Join(w.dir, name), Log: w.log.With("on", name), Protocol: w.protocol, noSync: true}
+	cfg := Config{Dir: filepath.Join(w.dir, name), Log: w.log.With("on", name), Protocol: w.protocol, Member: w.members, noSync: true}
 	if w.bad != nil {
 		w.bad.within(&cfg, name)
 	}

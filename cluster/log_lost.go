@@ -1,0 +1,113 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+)
+
+// A member that has lost its log has forgotten which entries it has acknowledged. With its vote, a node that lacks one of them could
+// become the leader, and drop a confirmed change. And the start of the log, which it gets first, may name it as the only voter. So
+// until it has caught up it never votes for itself, and for another node only if that is known to have the longest log of all.
+
+// notYet is sender.since while the node is rejoining. It is stored, because the node may restart meanwhile.
+const notYet = math.MaxUint64
+
+// Rejoining reports whether this node has lost its log, and has not caught up yet.
+func (c *Cluster) Rejoining() bool { return c.sender.since.Load() == notYet }
+
+// Rejoin succeeds once the State is current, and ends Rejoining. The proof is a command that changes nothing: it is committed after
+// all that this node has ever acknowledged or sent.
+func (c *Cluster) Rejoin(ctx context.Context) error {
+	if _, err := c.Apply(ctx, &ConnectNode{Status: Connecting}, Actor{Kind: ByNode, Name: c.Status().Node}); err != nil || !c.Rejoining() {
+		return err
+	}
+	return c.sender.startAfter(c.store, c.State().Index)
+}
+
+// VoteFrom lets a rejoining node vote for those whose log goes as far as longest. The caller has asked all other voters for their
+// Reach, so such a log has each confirmed change that still exists.
+func (c *Cluster) VoteFrom(longest Reach) { c.longest.Store(&longest) }
+
+// mayElect reports whether this node may vote for a log that ends with this entry, if Raft agrees.
+func (c *Cluster) mayElect(term, index uint64) bool {
+	longest := c.longest.Load()
+	return !c.Rejoining() || longest != nil && !(Reach{term, index}).Before(*longest)
+}
+
+var errRejoining = errorf(Conflict, "this node has lost its copy of the cluster's data, and has not caught up yet")
+
+// guardVotes returns the store and the transport for a Raft that keeps to the rules above.
+func (c *Cluster) guardVotes(p *part, store raft.StableStore, t Transport) (raft.StableStore, Transport) {
+	if !c.Rejoining() {
+		return store, t
+	}
+	guarded := voteFilter{t, make(chan raft.RPC)}
+	c.tasks.Go(func() {
+		for {
+			select {
+			case rpc := <-t.Consumer():
+				if c.refuseVote(rpc) {
+					continue
+				}
+				select {
+				case guarded.passed <- rpc:
+				case <-p.ctx.Done():
+					rpc.Respond(nil, raft.ErrRaftShutdown)
+				}
+			case <-p.ctx.Done():
+				return
+			}
+		}
+	})
+	return noOwnVote{store, p.Node, &c.sender.since}, guarded
+}
+
+// refuseVote answers a request that Raft must not see, and reports whether it was one.
+func (c *Cluster) refuseVote(rpc raft.RPC) bool {
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+	switch q := rpc.Command.(type) {
+	case *raft.RequestPreVoteRequest:
+		if !c.mayElect(q.LastLogTerm, q.LastLogIndex) {
+			rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: header}, nil)
+			return true
+		}
+	case *raft.RequestVoteRequest:
+		if !c.mayElect(q.LastLogTerm, q.LastLogIndex) {
+			rpc.Respond(&raft.RequestVoteResponse{RPCHeader: header}, nil)
+			return true
+		}
+	case *raft.TimeoutNowRequest:
+		if c.Rejoining() {
+			rpc.Respond(&raft.TimeoutNowResponse{RPCHeader: header}, errRejoining)
+			return true
+		}
+	}
+	return false
+}
+
+// A voteFilter is a Transport that gives Raft only the requests that have passed refuseVote.
+type voteFilter struct {
+	Transport
+	passed chan raft.RPC
+}
+
+func (t voteFilter) Consumer() <-chan raft.RPC { return t.passed }
+
+// noOwnVote makes each election of a rejoining node fail: Raft counts no votes if it cannot store its own.
+type noOwnVote struct {
+	raft.StableStore
+	node  string
+	since *atomic.Uint64
+}
+
+func (s noOwnVote) Set(key, value []byte) error {
+	err := s.StableStore.Set(key, value) // the term of the vote is stored already, and must not go with an earlier candidate
+	if string(key) == "LastVoteCand" && string(value) == s.node && s.since.Load() == notYet {
+		return errors.Join(err, errRejoining)
+	}
+	return err
+}
