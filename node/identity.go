@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/datadir"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -37,7 +38,8 @@ type identityRecord struct {
 	Elsewhere   bool           // the node founds a cluster whose owner key is on no node
 	Identity    []byte         // identity certificate (PIC), DER
 	MLKEM       []byte         // seed of the post-quantum half of the sealing key, sealed
-	Members     []cluster.Node // whom this node was told of when it joined
+	Members     []cluster.Node // whom this node was told of when it joined; later those of the state
+	MembersAt   uint64         // the index of that state
 	LeafKey     []byte         // software key for TLS (PKCS #8), sealed
 	Leaf        []byte         // its certificate, DER
 	LeafUnder   []byte         // identity certificate under which that was made, DER
@@ -71,7 +73,7 @@ func (r *identityRecord) ownerID() string    { return cmp.Or(r.OwnerKey, identit
 func (r *identityRecord) holdsNext() bool { return r.Next != nil && bytes.Equal(r.Next, r.Made) }
 
 const (
-	sealedCode  = "admin token code"
+	sealedCode  = datadir.SealedCode
 	sealedMLKEM = "ML-KEM seed"
 	sealedLeaf  = "TLS key"
 )

@@ -88,9 +88,10 @@ type Member struct {
 
 // A lifetime holds what a Member shares with its views.
 type lifetime struct {
-	ready atomic.Bool // all parts are there
-	stop  context.CancelFunc
-	tasks sync.WaitGroup
+	ready  atomic.Bool // all parts are there
+	behind atomic.Bool // see Rejoining
+	stop   context.CancelFunc
+	tasks  sync.WaitGroup
 }
 
 // enter makes the node a member by its record. With bootstrap it begins the log of a new cluster.
@@ -182,12 +183,13 @@ func (m *Member) newHost() *acts.Host {
 // connect opens the link and the replicated state.
 func (m *Member) connect(rec identityRecord, bootstrap bool) (err error) {
 	n := m.node
-	replica, err := cluster.Open(cluster.Config{Dir: n.clusterDir(), Log: n.log.With("part", "cluster"), Protocol: n.cfg.Protocol,
+	replica, err := cluster.Open(cluster.Config{Dir: n.clusterDir(), Member: n.resumed, Log: n.log.With("part", "cluster"), Protocol: n.cfg.Protocol,
 		Fault: n.cfg.Fault, Write: n.cfg.Write, SnapshotEvery: n.cfg.SnapshotEvery, Heartbeat: n.cfg.Heartbeat, Silence: n.cfg.Silence})
 	if err != nil {
 		return err
 	}
 	m.Cluster, m.replica = replica, replica
+	m.behind.Store(replica.Rejoining() || n.resumed && n.behind)
 	m.host = m.newHost()
 	m.Jobs = m.host.Jobs
 	m.Settings = settings.New(m.host, n.cfg.ClockLimit) // others ask for the limit as soon as they can connect
@@ -238,7 +240,7 @@ func (m *Member) generation() string {
 // before the others were there; until then the members that it was told of count too.
 func (m *Member) known(name string) (cluster.Node, error) {
 	s := m.State()
-	if n, ok := s.Nodes[name]; ok {
+	if n, ok := m.nodes(s)[name]; ok {
 		return n, nil
 	}
 	if s.Nodes[m.Name()].Status != cluster.Connected {
@@ -313,8 +315,10 @@ func (m *Member) self() cluster.Actor { return cluster.Actor{Kind: cluster.ByNod
 func (m *Member) run() {
 	ctx, stop := context.WithCancel(context.Background())
 	m.stop = stop
+	current := sync.OnceValue(func() bool { return m.rejoin(ctx) })
 	for _, loop := range []func(context.Context){
 		m.connectLoop,        // joining: tells the cluster how far this node has come
+		m.recordMembers,      // for the day on which the Raft data is lost
 		m.maintain,           // admin token, TLS certificate
 		m.Peers.watch,        // who answers
 		m.HSMs.Watch,         // what others tell about their HSMs
@@ -341,7 +345,11 @@ func (m *Member) run() {
 		m.objects.Follow,     // certificates that clients have changed
 		m.objects.Sweep,      // their session keys that have ended
 	} {
-		m.tasks.Go(func() { loop(ctx) })
+		m.tasks.Go(func() {
+			if current() {
+				loop(ctx)
+			}
+		})
 	}
 }
 

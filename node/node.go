@@ -128,6 +128,9 @@ type Node struct {
 	unsealing sync.Mutex // one try at a time
 	tries     unsealAttempts
 
+	behind  bool // see datadir.Report
+	resumed bool // it was a member before it started
+
 	reloadable reloadable // locked before mu
 
 	mu       sync.Mutex
@@ -159,6 +162,10 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	if len(cfg.Modules) == 0 {
 		return nil, errors.New("the configuration has no PKCS#11 module")
 	}
+	found, err := checkFiles(cfg)
+	if err != nil {
+		return nil, err
+	}
 	if err := os.MkdirAll(filepath.Join(cfg.Dir, "packages"), 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
@@ -167,7 +174,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	keysync.ForgetHalves(filepath.Join(cfg.Dir, "packages"), s)
-	if err := cmp.Or(checkName(s, cfg), nodekey.Misses(s, cfg.Dir)); err != nil {
+	if err := checkName(s, cfg); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -177,7 +184,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, started: time.Now(), log: cfg.Log, store: s, sealer: sealer, unsealed: make(chan struct{}), codes: &startCodes{store: s}, healths: map[string]modules.Health{}}
-	n.reloadable.cfg = cfg
+	n.reloadable.cfg, n.behind = cfg, found.Behind
 	n.entrance, n.registry = newEntrance(n), newRegistry(n)
 	for _, m := range cfg.Modules {
 		n.healths[m.Name] = modules.Health{Since: time.Now()}
@@ -213,6 +220,7 @@ func (n *Node) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	n.resumed = true
 	if err := n.enter(ctx, rec, false); err != nil {
 		return err
 	}

@@ -21,10 +21,10 @@ import (
 func (a *app) checkFlag(serve *cobra.Command, path *string) *cobra.Command {
 	serve.Long += `
 
-With --check, it only tests the configuration, modules, ports, permissions, swap and clock, and
-names the remedy for what is wrong. It changes nothing, and works while the daemon runs. Run it as
-root: it then checks with the user, groups and capabilities of the service. The exit status is 1
-if a check fails, and 0 if there are only warnings or things that cannot be checked.`
+With --check, it only tests the configuration, data files, modules, ports, permissions, swap and
+clock, and names the remedy for what is wrong. It changes nothing, and works while the daemon runs.
+Run it as root: it then checks with the user, groups and capabilities of the service. The exit
+status is 1 if a check fails, and 0 if there are only warnings or things that cannot be checked.`
 	check := serve.Flags().Bool("check", false, "test whether the daemon can run, and exit")
 	serve.Flags().StringVarP(&a.format, "output", "o", "table", "output `format` of --check: table or json")
 	run := serve.RunE

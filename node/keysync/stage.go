@@ -190,6 +190,12 @@ func ForgetHalves(dir string, s *store.Store) {
 			os.Remove(path)
 		}
 	}
+	recorded, _ := store.All[coverage.Staged](s, store.Staged)
+	for _, p := range recorded { // without its record, a package whose file was lost is fetched again
+		if _, err := os.Lstat(filepath.Join(dir, p.SHA256+packageSuffix)); errors.Is(err, os.ErrNotExist) {
+			s.Drop(store.Staged, p.SHA256)
+		}
+	}
 }
 
 // Discard removes a stored package.

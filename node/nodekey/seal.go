@@ -88,6 +88,8 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 
 // Misses returns an error if the node has sealed data but no node key, as after restoring the data directory without it. A new key
 // would open nothing, and would take precedence over the right node.key.sealed if that is restored later.
+//
+// Deprecated: Inspect also finds a key that is damaged.
 func Misses(s *store.Store, dir string) error {
 	if _, err := store.Get[json.RawMessage](s, store.Identity, store.Single); errors.Is(err, store.ErrAbsent) {
 		return nil

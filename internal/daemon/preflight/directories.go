@@ -28,6 +28,7 @@ func (c *checker) dataDir() {
 		c.add(subject, Failed, fmt.Sprintf("user %s cannot read and write %s", c.Account.User, closed), c.chownCommand(dir))
 	} else {
 		c.ok(subject, "%s and its files are writable", dir)
+		c.dataFiles()
 	}
 	if info.Mode()&0o022 != 0 {
 		c.add(subject, Warning, "other users can replace the files in "+dir, "chmod 700 "+shellQuote(dir))

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -131,11 +130,8 @@ func (c *checker) configuration() bool {
 	if c.cfg, err = config.Read(c.Path); !c.passes(subject, err) {
 		return false
 	}
-	c.member, err = memberfile.Read(c.cfg.DataDir)
-	if errors.Is(err, fs.ErrPermission) {
-		err = nil // dataDir reports it
-	}
-	if c.passes(subject, errors.Join(err, memberfile.CheckName(c.cfg.DataDir, c.member.Name, c.cfg.Name))) {
+	c.member, _ = memberfile.Read(c.cfg.DataDir) // dataDir reports an error
+	if c.passes(subject, memberfile.CheckName(c.cfg.DataDir, c.member.Name, c.cfg.Name)) {
 		c.ok(subject, "%s is valid, for node %s", c.Path, c.cfg.Name)
 	}
 	if info, err := os.Stat(c.Path); err == nil && info.Mode()&0o002 != 0 {

@@ -54,6 +54,9 @@ func (v *Situation) Problems() (list []Problem) {
 	if v.excluded() { // this is the cause of all other problems
 		return []Problem{v.exclusionProblem()}
 	}
+	if v.CatchingUp { // its state is long past
+		return []Problem{v.catchingUpProblem()}
+	}
 	for _, detect := range detectors {
 		list = append(list, detect(v)...)
 	}

@@ -41,6 +41,8 @@ type Situation struct {
 	Removed         time.Time        // since when this node knows that it was removed; zero: it is a member
 	Left            *node.LeftBehind // set if the cluster was forced to continue without this node
 	Apart           *node.LeftBehind // a node that was forced to continue without this one, which also has a majority
+	CatchingUp      bool             // this node has lost its state, and has not caught up yet
+	WaitsFor        []string         // the other nodes that it knows meanwhile
 	AdminOpen       bool
 	AdminTrouble    error         // why it is not open, if that is known
 	AdminRefused    error         // why the admin token rejects the stored code
@@ -115,7 +117,8 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 		tasks = append(tasks, m.Issuing.Tasks(slot.Label)...)
 	}
 	v.checkCertificates(s.certificates.of(v.State), tasks)
-	for name := range v.State.Nodes {
+	v.WaitsFor, v.CatchingUp = m.Rejoining()
+	for _, name := range append(v.Names(), v.WaitsFor...) {
 		v.Seen[name] = m.Peers.Seen(name)
 	}
 	v.IdentityEnds, v.Unnamed = s.identities.of(v.State.Nodes)

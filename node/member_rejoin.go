@@ -1,0 +1,150 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// A member that has lost its Raft data gets the cluster's history again, from the start. The states on the way are long past: they
+// have slots that were removed, and lack nodes that have joined. So the node does nothing by itself until it has caught up, and
+// knows the others from its own record meanwhile.
+
+// rejoinPause is how long a node waits after an attempt to catch up.
+const rejoinPause = 200 * time.Millisecond
+
+// Rejoining returns the other nodes from which this one waits for the cluster's data. ok is false if it does not wait.
+func (m *Member) Rejoining() (others []string, ok bool) {
+	if !m.behind.Load() {
+		return nil, false
+	}
+	for _, n := range m.otherMembers() {
+		others = append(others, n.Name)
+	}
+	return others, true
+}
+
+// otherMembers returns the other nodes in this node's own record.
+func (m *Member) otherMembers() []cluster.Node {
+	m.Identity.mu.Lock()
+	defer m.Identity.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(m.Identity.rec.Members), func(n cluster.Node) bool { return n.Name == m.Name() })
+}
+
+// nodes returns the members by s, or by the node's own record while that is newer.
+func (m *Member) nodes(s *cluster.State) map[string]cluster.Node {
+	if !m.behind.Load() {
+		return s.Nodes
+	}
+	m.Identity.mu.Lock()
+	defer m.Identity.mu.Unlock()
+	if s.Index >= m.Identity.rec.MembersAt {
+		return s.Nodes
+	}
+	nodes := map[string]cluster.Node{}
+	for _, n := range m.Identity.rec.Members {
+		nodes[n.Name] = n
+	}
+	return nodes
+}
+
+// rejoin waits until a node that is behind has caught up, and reports whether that was before ctx ended.
+func (m *Member) rejoin(ctx context.Context) bool {
+	if !m.behind.Load() {
+		return true
+	}
+	m.log.Warn("this node waits for the cluster's data, and does nothing else until it has caught up")
+	asking, stop := context.WithCancel(ctx)
+	defer stop()
+	m.tasks.Go(func() {
+		for m.compareLogs(asking); pause(asking, rejoinPause); {
+			m.compareLogs(asking)
+		}
+	})
+	for m.replica.Rejoin(ctx) != nil {
+		if !pause(ctx, rejoinPause) {
+			return false
+		}
+	}
+	m.behind.Store(false)
+	m.link.Recheck()
+	m.log.Info("this node has caught up with its cluster")
+	return true
+}
+
+// compareLogs asks the other nodes how far their logs go. If all that may vote answer, this node can help to elect a leader.
+func (m *Member) compareLogs(ctx context.Context) {
+	others := m.otherMembers()
+	var asked sync.WaitGroup
+	for _, n := range others {
+		asked.Go(func() { m.Peers.poll(ctx, n.Name) })
+	}
+	asked.Wait()
+	var longest cluster.Reach
+	for _, n := range others {
+		switch seen := m.Peers.Seen(n.Name); {
+		case n.NoVote:
+		case !seen.Answers:
+			return
+		case longest.Before(seen.Health.Reach):
+			longest = seen.Health.Reach
+		}
+	}
+	m.replica.VoteFrom(longest)
+}
+
+// pause waits for d, and reports whether it passed before ctx ended.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// recordMembers keeps the members in the node's own record current.
+func (m *Member) recordMembers(ctx context.Context) {
+	for {
+		s, changed := m.Cluster.Watch()
+		if err := m.Identity.setMembers(s); err != nil {
+			m.log.Warn("the members of the cluster cannot be stored; without them, this node cannot be repaired", "error", err)
+			pause(ctx, time.Minute)
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// setMembers stores the members of s, if they connect in another way than the recorded ones.
+func (id *Identity) setMembers(s *cluster.State) error {
+	if s.Nodes[id.node.cfg.Name].Status != cluster.Connected {
+		return nil
+	}
+	var members []cluster.Node
+	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
+		members = append(members, s.Nodes[name])
+	}
+	same := func(a, b cluster.Node) bool {
+		return a.Name == b.Name && a.PeerAddress == b.PeerAddress && a.Key == b.Key && a.Status == b.Status && a.NoVote == b.NoVote
+	}
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	rec := id.rec
+	if rec.MembersAt != 0 && rec.Generation == s.Cluster.Generation && slices.EqualFunc(rec.Members, members, same) {
+		return nil
+	}
+	rec.Members, rec.MembersAt, rec.Generation = members, s.Index, s.Cluster.Generation
+	if err := id.node.saveIdentity(&rec); err != nil {
+		return err
+	}
+	id.rec = rec
+	return nil
+}
