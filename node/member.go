@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -59,6 +60,7 @@ type Member struct {
 	Custody   *custody.Custody
 	Jobs      *acts.Jobs
 	Trail     *audit.Trail
+	Archive   *audit.Archive
 	Approvals *approvals.Approvals
 	Trust     *Trust
 	Settings  *settings.Settings
@@ -123,6 +125,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 		return fmt.Errorf("the queue for syslog: %w", err)
 	}
 	m.Trail = audit.NewTrail(m.host, id, m.Syslog)
+	m.Archive = audit.NewArchive(m.host, id, m.Peers, filepath.Join(n.cfg.Dir, "audit"), n.currentConfig().Audit)
 	m.Slots = slots.New(m.host, slotsDeps(m))
 	m.Modules = modules.New(m.host, modulesDeps(m))
 	m.slots = m.Slots
@@ -152,6 +155,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Approvals = approvals.New(m.host, m.Passkeys)
 	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect})
 	m.Backups = backups.New(m.host, backupsDeps(m))
+	m.Trail.Archive, m.Archive.Copies = m.Archive, m.Backups.AuditCopies
 	m.Restores = restore.New(m.host, restoreDeps(m))
 	m.HSMs = hsms.New(m.host, m.Peers, m.ownHSMs)
 	m.Forward = forward.New(m.host, forwardDeps(m))
@@ -337,6 +341,7 @@ func (m *Member) run() {
 		m.Backups.Watch,      // by schedule
 		m.Restores.Finish,    // the checklist after a restore
 		m.Trail.Watch,        // checks and signs the audit trail
+		m.Archive.Watch,      // writes it to files
 		m.Syslog.Watch,       // copies audit entries to the queue for syslog
 		m.Syslog.Send,        // sends what is in it
 		m.Apps.Follow,        // codes for applications, and what waits for slots

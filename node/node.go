@@ -53,6 +53,7 @@ type Config struct {
 	RestartDir  string   // commands that restart applications
 	Units       []string // systemd units that may be restarted as applications
 	Syslog      audit.SyslogConfig
+	Audit       audit.Retention
 	CodesDir    string // codes for applications; on a file system in memory
 	Kubernetes  []apps.KubernetesConfig
 	Webhooks    []apps.WebhookConfig

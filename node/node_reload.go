@@ -27,7 +27,7 @@ type reloadable struct {
 	last Reloaded
 }
 
-// Reconfigure takes the destinations of backups, the ways to restart applications, Cards and RefuseForwarded from cfg, and ignores the rest.
+// Reconfigure takes the destinations of backups, the ways to restart applications, Audit, Cards and RefuseForwarded from cfg, and ignores the rest.
 func (n *Node) Reconfigure(cfg Config) {
 	n.reloadable.mu.Lock()
 	n.reloadable.cfg = cfg
@@ -42,6 +42,7 @@ func (n *Node) applyConfig() {
 	if m, err := n.Member(); err == nil {
 		cfg := n.reloadable.cfg
 		m.Backups.SetTargets(cfg.Backups)
+		m.Archive.SetRetention(cfg.Audit)
 		m.Readers.Configure(m.cardConfig(cfg))
 		m.Apps.SetTargets(apps.Config{RestartDir: cfg.RestartDir, Units: cfg.Units, Kubernetes: cfg.Kubernetes, Webhooks: cfg.Webhooks})
 	}

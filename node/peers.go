@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -76,6 +77,7 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("POST "+renewPath, p.serveRenew)
 	mux.HandleFunc("POST "+people.SessionsPath, func(w http.ResponseWriter, r *http.Request) { p.m.Accounts.ServeSessions(w, r) })
 	mux.HandleFunc("GET "+keysync.ReceiptPath+"{id}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServeReceipt(w, r) })
+	mux.HandleFunc("GET "+audit.ArchivePath+"{name}", func(w http.ResponseWriter, r *http.Request) { p.m.Archive.Serve(w, r) })
 	mux.HandleFunc("GET "+hsms.Path, func(w http.ResponseWriter, r *http.Request) { p.m.HSMs.Serve(w, r) })
 	mux.HandleFunc("GET "+restore.DrillPath+"{id}", func(w http.ResponseWriter, r *http.Request) { p.m.Restores.ServeDrill(w, r) })
 	mux.HandleFunc("POST "+problemsPath, p.serveProblems)

@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -101,7 +102,6 @@ type auditView struct {
 	Filter auditlog.Filter
 	Before uint64 // the page begins below this entry; 0: with the newest
 	Next   uint64 // where the next page begins; 0: there is none
-	First  uint64 // the oldest entry that is kept
 	Total  int
 	Node   string
 	Status audit.AuditStatus
@@ -123,8 +123,12 @@ func auditPage(c *call) error {
 }
 
 func exportAuditPage(c *call) error {
+	text := []string{"The HSM of " + c.m.Name() + " signs the file, and “keyferry audit verify” checks it on any machine. The export is recorded in the audit log."}
+	if lacks := c.m.Archive.Status().Lacks(); lacks != "" {
+		text = append(text, "On "+c.m.Name()+", "+lacks+".")
+	}
 	return c.show(dialog{Title: "Export audit log", Nav: "/audit", Guide: "audit#verify-it", Action: "/audit/export", Button: "Export audit log",
-		Text:   []string{"The HSM of " + c.m.Name() + " signs the file, and “keyferry audit verify” checks it on any machine. The export is recorded in the audit log."},
+		Text:   text,
 		Fields: []input{{Name: "since", Label: "From (UTC)", Type: "date", Optional: true}, {Name: "until", Label: "Until (UTC)", Type: "date", Optional: true}},
 	}.page(newForm("export", map[string]string{"since": c.QueryParam("since"), "until": c.QueryParam("until")})))
 }
@@ -146,9 +150,6 @@ func newAuditView(s *situation.Situation, f auditlog.Filter, before uint64, cove
 	}
 	for i := range v.Rows {
 		v.Rows[i].Seal = newSeal(s.Audit, v.Rows[i].Seq, cover)
-	}
-	if len(s.State.Audit) > 0 {
-		v.First = s.State.Audit[0].Seq
 	}
 	v.People, v.Nodes, v.Acts = auditChoices(s.State)
 	return v
@@ -174,8 +175,17 @@ func (auditView) Results() []string {
 	return []string{cluster.Done, cluster.Refused, cluster.Failed, cluster.Started}
 }
 
-// Gone is how many entries were forgotten.
-func (v auditView) Gone() uint64 { return v.First - 1 }
+// Older says where the entries are that the page does not cover.
+func (v auditView) Older() string {
+	switch st := v.Status; {
+	case st.First <= 1:
+		return ""
+	case st.Archive.First == 0 || st.Archive.First >= st.First:
+		return fmt.Sprintf("The entries before %d are not on this node.", st.First)
+	default:
+		return fmt.Sprintf("The entries %d to %d are only in the export.", st.Archive.First, st.First-1)
+	}
+}
 
 // Since and Until are the bounds as days.
 func (v auditView) Since() string { return auditlog.FormatBound(v.Filter.Since) }

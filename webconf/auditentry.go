@@ -66,7 +66,7 @@ func auditEntryPage(c *call) error {
 func newAuditEntryView(s *situation.Situation, seq uint64, cover covering) (auditEntryView, error) {
 	e, ok := s.State.EntryAt(seq)
 	if !ok {
-		return auditEntryView{}, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("the audit log has no entry %d, or no longer has it", seq)}
+		return auditEntryView{}, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("the audit log has no entry %d, or has it only in its export", seq)}
 	}
 	v := auditEntryView{auditRow: auditRow{Entry: e, Seal: newSeal(s.Audit, seq, cover)}, Before: s.State.AuditBase}
 	if before, ok := s.State.Whole().EntryAt(seq - 1); ok {

@@ -40,6 +40,7 @@ func (a *app) auditCommand() *cobra.Command {
 			}
 		}),
 	}
+	c.PostRun = func(c *cobra.Command, _ []string) { a.noteUnlistedEntries(c.Context(), filter) }
 	c.Flags().StringVar(&filter.Text, "text", "", "only entries with this `text`")
 	c.Flags().StringVar(&filter.Who, "who", "", "only entries by the person, node or API token with this `name` or ID")
 	c.Flags().StringVar(&filter.Node, "node", "", "only entries of this `node`")
@@ -49,7 +50,7 @@ func (a *app) auditCommand() *cobra.Command {
 	c.Flags().StringVar(&filter.Until, "until", "", "only until this `day` or RFC 3339 time (UTC)")
 	c.Flags().BoolVar(&alerts, "alerts", false, "only security alerts")
 	c.Flags().IntVar(&limit, "limit", 100, "maximum number of `entries`")
-	c.AddCommand(a.auditStatus(), a.auditExport(), a.auditVerify())
+	c.AddCommand(a.auditStatus(), a.auditExport(), a.auditVerify(), a.auditImport(), a.auditDecrypt(), a.auditAcceptGap())
 	return a.dataFlag(c)
 }
 
@@ -69,13 +70,19 @@ func (a *app) auditStatus() *cobra.Command {
 			if s.Damage != "" {
 				return errors.New(s.Damage)
 			}
+			if s.Archive.MissingTo > 0 {
+				return errors.New(s.Archive.Lacks() + " on this node")
+			}
+			if s.Archive.Error != "" {
+				return errors.New(s.Archive.Error)
+			}
 			return nil
 		},
 	})
 }
 
 func auditStatusTable(s audit.AuditStatus, row func(...any)) {
-	row("Entries kept", fmt.Sprintf("%d, from %d to %d", s.Entries, s.First, s.Last))
+	row("Entries in the cluster", fmt.Sprintf("%d, from %d to %d", s.Entries, s.First, s.Last))
 	row("Checked by this node", fmt.Sprintf("from %d to %d", s.CheckedFrom, s.CheckedTo))
 	row("Alerts in 24 hours", s.Alerts)
 	for _, n := range s.Signed {
@@ -87,6 +94,9 @@ func auditStatusTable(s audit.AuditStatus, row func(...any)) {
 		default:
 			row("Signed by "+n.Node, fmt.Sprintf("up to %d, %s", n.Seq, ago(n.Time)))
 		}
+	}
+	if s.Archive.Directory != "" {
+		auditFilesTable(s.Archive, row)
 	}
 	if y := s.Syslog; y.Address != "" {
 		row("Syslog", fmt.Sprintf("%s: %d sent since the start, %d waiting", y.Address, y.Sent, y.Waiting))
@@ -105,8 +115,9 @@ func (a *app) auditExport() *cobra.Command {
 		Use:   "export -o FILE",
 		Short: "Export the audit log to a file that can be verified offline",
 		Long: `Export the audit log to a file: JSON lines with the entries and the signatures of the nodes.
-"keyferry audit verify" checks it on any machine, without a daemon. The export is recorded in
-the audit log.`,
+"keyferry audit verify" checks it on any machine, without a daemon. It includes the old entries
+in the files of this node, and is refused if some are missing. The export is recorded in the audit
+log.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			from, err := audit.ParseMoment(since, false)
@@ -126,6 +137,7 @@ the audit log.`,
 				}
 				if err == nil {
 					fmt.Fprintf(a.out, "%s: %s of cluster %s\n", file, fmt.Sprintf("%d audit entries", v.Entries), printable(v.Name))
+					a.noteLackingEntries(c.Context(), v.First)
 				}
 				return err
 			})
@@ -178,9 +190,13 @@ Exit status:
 				return err
 			}
 			defer f.Close()
-			v, err := audit.Verify(f, present, before...)
+			text, err := audit.Unpacked(f)
+			var v *audit.Verdict
+			if err == nil {
+				v, err = audit.Verify(text, present, before...)
+			}
 			if err != nil {
-				return err
+				return fmt.Errorf("%s is damaged, or cannot be read: %w", args[0], err)
 			}
 			if err := a.print(v, func(row func(...any)) { auditVerdictTable(v, row) }); err != nil {
 				return err

@@ -112,6 +112,7 @@ var likeOthers = map[string]string{
 	"store: backup-files": "a backup without a record is read again, and is not deleted while its keys are not known (TestBackupsOfAnOlderProgram)",
 	"backup made":         "the file has no name yet; the next try is an hour later, or when somebody asks (TestBackupFaults)",
 	"backup stored":       "what is half written has another name and is removed by the next backup (TestBackupFaults)",
+	"audit file":          "it is complete or missing, and is written again from the state or another node (TestArchiveWriteFails in node/audit)",
 	"store: changes":      "nothing is written to the token before it is stored; the model of package reconcile stops at each step after that",
 	"store: apps":         "as jobs: an application that is forgotten is restarted once more",
 	"store: identity":     "TestKilledWhileReplacingKeys",
@@ -167,6 +168,7 @@ var writing = map[string]string{
 
 	"node/restore keepUploaded": "before a restore is decided: people begin again, and the next attempt overwrites it",
 
+	"node/audit add":         "audit file",
 	"node finishRestore":     "restored state",
 	"node/backups nameless":  "backup made; a backup that was brought is in a file without a name",
 	"node/backups storeFile": "backup stored",

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"io"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -8,7 +9,7 @@ import (
 )
 
 // ListAuditEntries returns entries of the audit log, the newest first. If there are more, the Link
-// header has the address of the next page.
+// header has the address of the next page. It covers the newest 90,000 to 100,000 entries; ExportAudit has all.
 var ListAuditEntries = declare[[]cluster.Entry](Spec{
 	Name: "ListAuditEntries", Summary: "List entries of the audit log",
 	Method: get, Path: "/audit", May: cluster.MayView, Reach: Network,
@@ -40,7 +41,9 @@ var GetAuditStatus = declare[audit.AuditStatus](Spec{
 }, None{})
 
 // ExportAudit returns the audit log as JSON lines, with the signatures of the nodes. The export is
-// recorded in the log. Check the file with "keyferry audit verify", which also detects one that was cut off.
+// recorded in the log. It includes the entries in the node's files, and is refused if some of those
+// in its range are missing. Check the file with "keyferry audit verify",
+// which also detects one that was cut off.
 var ExportAudit = declare[File](Spec{
 	Name: "ExportAudit", Summary: "Export the audit log",
 	Method: post, Path: "/audit/export", May: cluster.MayExportAudit, Reach: Network, Produces: "application/jsonl",
@@ -50,4 +53,27 @@ var ExportAudit = declare[File](Spec{
 type ExportAuditRequest struct {
 	Since time.Time `json:"since,omitzero"` // The time of the first entry. The default is the oldest that is kept.
 	Until time.Time `json:"until,omitzero"` // The time of the last entry. The default is the newest.
+}
+
+// ImportAuditFile verifies a file with old entries of the audit log, and stores it on this node.
+// Importing it again changes nothing.
+var ImportAuditFile = declare[audit.File](Spec{
+	Name: "ImportAuditFile", Summary: "Import a file of the audit log",
+	Method: post, Path: "/audit/files", May: cluster.MayManageNodes, MaxBody: audit.MaxFile,
+}, AuditFile{})
+
+// An AuditFile is a request whose body is a file of the audit log.
+type AuditFile struct {
+	File io.Reader `body:"application/gzip" json:"-"` // The file, as it is in the directory "audit" of a node.
+}
+
+// AcceptAuditGap records that the entries which are missing on this node are lost. Its exports then begin after them.
+var AcceptAuditGap = declare[None](Spec{
+	Name: "AcceptAuditGap", Summary: "Accept a gap in the audit log",
+	Method: post, Path: "/audit/accept-gap", May: cluster.MayManageNodes,
+}, AcceptAuditGapRequest{Last: 20000})
+
+// AcceptAuditGapRequest is the request of AcceptAuditGap.
+type AcceptAuditGapRequest struct {
+	Last uint64 `json:"last"` // The last entry that is missing, as GetAuditStatus reports it.
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Export writes the entries from since to until (zero: no bound) and their signatures. The export is itself recorded in
-// the audit log. The caller flushes to.
+// Export writes the entries from since to until (zero: no bound) and their signatures, including those in the archive. The
+// export is itself recorded in the audit log. It needs a role that sees all isolated slots. The caller flushes to.
 func (t *Trail) Export(ctx context.Context, actor cluster.Actor, to io.Writer, since, until time.Time) error {
 	pik, err := t.keys.Signer()
 	if err != nil {
@@ -21,8 +21,12 @@ func (t *Trail) Export(ctx context.Context, actor cluster.Actor, to io.Writer, s
 	act := acts.Act{Actor: actor, Permission: cluster.MayExportAudit, Name: "audit.export", Object: "cluster/" + t.h.State().Cluster.ID,
 		Detail: describeRange(since, until)}
 	return t.h.Acts.DoLocally(ctx, act, func() error {
-		s := t.h.State()
-		err := Write(ctx, to, s, Between(s.Audit, since, until), t.h.Name(), t.keys.NodeCertificate(), pik)
+		var err error
+		if s := t.h.State(); t.Archive == nil {
+			err = Write(ctx, to, s, Between(s.Audit, since, until), t.h.Name(), t.keys.NodeCertificate(), pik)
+		} else {
+			err = t.Archive.export(ctx, to, since, until, pik)
+		}
 		if err != nil {
 			err = fmt.Errorf("the audit log was not exported: %w", err)
 		}

@@ -1,4 +1,4 @@
-// Package audit checks, signs and exports the audit log, and sends it to syslog. An exported file can be verified without a
+// Package audit checks, signs, archives and exports the audit log, and sends it to syslog. An exported file can be verified without a
 // cluster; cluster/AUDIT.md has its format.
 package audit
 
@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -116,42 +117,93 @@ func Between(audit []cluster.Entry, since, until time.Time) []cluster.Entry {
 // Write exports entries, a range of the audit log of s, and signs them as node. pic is that node's identity
 // certificate, issued by the owner of s.
 func Write(ctx context.Context, to io.Writer, s *cluster.State, entries []cluster.Entry, node string, pic []byte, signer crypto.Signer) error {
-	w := &lineWriter{to: to, sum: sha256.New()}
-	end := syncpkg.AuditEnd{Cluster: s.Cluster.ID, Node: node, Hash: s.AuditBase}
-	h := header{Format: format, Cluster: s.Cluster.ID, Name: s.Cluster.Name, Owner: s.Cluster.Owner, Others: s.Cluster.Former,
-		Signers: signersOf(s, Signer{node, pic}), Before: s.AuditBase}
+	h := newHeader(s, formatOf(entries), signersOf(s, Signer{node, pic}))
+	return writeParts(ctx, to, h, partOf(s, entries).alone, node, signer)
+}
+
+// A part is a range of the audit log.
+type part struct {
+	before     string // the hash before its first entry
+	entries    []cluster.Entry
+	signatures map[uint64][]string // by entry
+}
+
+// partOf returns a range of the audit log of s with its signatures.
+func partOf(s *cluster.State, entries []cluster.Entry) part {
+	p := part{before: s.AuditBase, entries: entries, signatures: map[uint64][]string{}}
 	if len(entries) > 0 {
-		last := entries[len(entries)-1]
-		if slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Reason != "" }) {
-			h.Format = formatReasons
-		}
-		if slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Actor.Token != "" }) {
-			h.Format = formatTokens
-		}
-		h.First, end.First, end.Last, end.Hash = entries[0].Seq, entries[0].Seq, last.Seq, last.Hash
-		if before, ok := s.EntryAt(h.First - 1); ok {
-			h.Before = before.Hash
+		if before, ok := s.EntryAt(entries[0].Seq - 1); ok {
+			p.before = before.Hash
 		}
 	}
-	if err := w.write(line{Header: &h}); err != nil {
-		return err
-	}
-	under := map[uint64][]string{}
 	for _, c := range s.Checkpoints {
 		if e, ok := s.EntryAt(c.Seq); ok && e.Hash == c.Hash {
-			under[c.Seq] = append(under[c.Seq], c.Statement)
+			p.signatures[c.Seq] = append(p.signatures[c.Seq], c.Statement)
 		}
 	}
-	for i := range entries {
-		lines := []line{{Entry: &entries[i]}}
-		for _, jws := range under[entries[i].Seq] {
-			end.Checkpoints++
-			lines = append(lines, line{Signature: jws})
+	return p
+}
+
+// alone is the sequence that has only p.
+func (p part) alone(yield func(part, error) bool) { yield(p, nil) }
+
+// between is Between for a part.
+func (p part) between(since, until time.Time) part {
+	kept := Between(p.entries, since, until)
+	if len(kept) > 0 && kept[0].Seq > p.entries[0].Seq {
+		p.before = p.entries[kept[0].Seq-p.entries[0].Seq-1].Hash
+	}
+	p.entries = kept
+	return p
+}
+
+// formatOf returns the oldest format that can hold the entries.
+func formatOf(entries []cluster.Entry) string {
+	switch {
+	case slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Actor.Token != "" }):
+		return formatTokens
+	case slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Reason != "" }):
+		return formatReasons
+	}
+	return format
+}
+
+// newHeader returns the header of a file without entries.
+func newHeader(s *cluster.State, format string, signers []Signer) header {
+	return header{Format: format, Cluster: s.Cluster.ID, Name: s.Cluster.Name, Owner: s.Cluster.Owner, Others: s.Cluster.Former,
+		Signers: signers, Before: s.AuditBase}
+}
+
+// writeParts writes parts that follow each other as one file, and signs it as node. It holds one part in memory at a time.
+func writeParts(ctx context.Context, to io.Writer, h header, parts iter.Seq2[part, error], node string, signer crypto.Signer) error {
+	w := &lineWriter{to: to, sum: sha256.New()}
+	end := syncpkg.AuditEnd{Cluster: h.Cluster, Node: node, Hash: h.Before}
+	for p, err := range parts {
+		if err != nil {
+			return err
 		}
-		for _, l := range lines {
-			if err := errors.Join(ctx.Err(), w.write(l)); err != nil {
-				return err
+		for i, e := range p.entries {
+			var lines []line
+			if end.First == 0 {
+				h.First, h.Before, end.First = e.Seq, p.before, e.Seq
+				lines = append(lines, line{Header: &h})
 			}
+			lines = append(lines, line{Entry: &p.entries[i]})
+			for _, jws := range p.signatures[e.Seq] {
+				end.Checkpoints++
+				lines = append(lines, line{Signature: jws})
+			}
+			for _, l := range lines {
+				if err := errors.Join(ctx.Err(), w.write(l)); err != nil {
+					return err
+				}
+			}
+			end.Last, end.Hash = e.Seq, e.Hash
+		}
+	}
+	if end.First == 0 {
+		if err := w.write(line{Header: &h}); err != nil {
+			return err
 		}
 	}
 	end.Time, end.SHA256 = time.Now(), hex.EncodeToString(w.sum.Sum(nil))

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/x509"
 	"fmt"
@@ -171,4 +172,55 @@ func (a signers) nodes() []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// A signerList collects the identities for a header. It accepts only what Verify accepts, so that one bad identity does not
+// make a whole file invalid.
+type signerList struct {
+	owners []*x509.Certificate
+	keys   signers
+	list   []Signer
+}
+
+// maxListed keeps a header well below maxSigners and maxLine.
+const maxListed = 500
+
+// newSignerList returns those of the identities that the owners of s have certified.
+func newSignerList(s *cluster.State, identities []Signer) *signerList {
+	l := &signerList{keys: signers{}}
+	for _, der := range append([][]byte{s.Cluster.Owner}, s.Cluster.Former...) {
+		if owner, err := x509.ParseCertificate(der); err == nil {
+			l.owners = append(l.owners, owner)
+		}
+	}
+	for _, a := range slices.Backward(identities) { // the exporter first, which wins a conflict
+		l.add(a)
+	}
+	return l
+}
+
+// add puts identities before the others, and reports whether all of them are now in the list.
+func (l *signerList) add(identities ...Signer) (all bool) {
+	all = true
+	for _, a := range identities {
+		if slices.ContainsFunc(l.list, func(b Signer) bool { return a.Node == b.Node && bytes.Equal(a.Identity, b.Identity) }) {
+			continue
+		}
+		one, err := readSigners([]Signer{a}, l.owners)
+		ok := err == nil && len(l.list) < maxListed
+		for key, s := range one {
+			ok = ok && l.keys.add(key, s) == nil
+		}
+		if all = all && ok; ok {
+			l.list = slices.Insert(l.list, 0, a)
+		}
+	}
+	return all
+}
+
+// valid reports whether Verify accepts a signature of an entry under a header with this list.
+func (l *signerList) valid(clusterID, jws string, e cluster.Entry) bool {
+	key := ""
+	c, err := syncpkg.VerifyAuditCheckpoint(jws, l.keys.trustRecording(clusterID, &key))
+	return err == nil && c.Seq == e.Seq && c.Hash == e.Hash && l.keys[key].certifiedAt(c.Time)
 }

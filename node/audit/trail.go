@@ -19,6 +19,9 @@ import (
 // A Trail checks and signs the audit log on this node. It stores its last signature outside the replicated state, so that
 // it detects a replaced log, even one that is consistent in itself.
 type Trail struct {
+	// Archive, if set, is part of exports and of the status.
+	Archive *Archive
+
 	h      *acts.Host
 	keys   Keys
 	syslog *Syslog

@@ -10,9 +10,9 @@ import (
 
 // AuditStatus is the state of the audit log, as this node sees it.
 type AuditStatus struct {
-	First       uint64        `json:"first"`        // sequence number of the oldest entry that is kept; 0 if there is none
+	First       uint64        `json:"first"`        // sequence number of the oldest entry in the replicated state; 0 if there is none
 	Last        uint64        `json:"last"`         // sequence number of the newest entry
-	Entries     int           `json:"entries"`      // the number of entries that are kept
+	Entries     int           `json:"entries"`      // the number of entries in the replicated state
 	CheckedFrom uint64        `json:"checked_from"` // the first entry for which this node has verified the hash chain
 	CheckedTo   uint64        `json:"checked_to"`   // the last entry for which it has
 	Damage      string        `json:"damage"`       // what is wrong with the log; empty if nothing was found
@@ -20,6 +20,8 @@ type AuditStatus struct {
 	SignError   string        `json:"sign_error"`   // why this node could not sign at its last attempt
 	Alerts      int           `json:"alerts"`       // the number of security alerts in the last 24 hours
 	Syslog      SyslogStatus  `json:"syslog"`
+
+	Archive ArchiveStatus `json:"archive,omitzero"` // the files of this node, which also have the entries before first
 }
 
 // AuditSigned is the newest signature of a node.
@@ -40,6 +42,9 @@ func (t *Trail) Status() AuditStatus {
 		Alerts: RecentAlerts(s, time.Now()), Syslog: t.syslog.Status()}
 	if len(s.Audit) > 0 {
 		st.First = s.Audit[0].Seq
+	}
+	if t.Archive != nil {
+		st.Archive = t.Archive.Status()
 	}
 	st.CheckedFrom, st.CheckedTo = t.Checked()
 	if err := t.SignError(); err != nil {

@@ -55,7 +55,8 @@ type Around struct {
 	Targets []Target      // none: the directory "backups" in Dir
 	Quiet   time.Duration // see catalog.Pace
 	Slots   Slots
-	Keys    Keys // not used
+	Keys    Keys         // not used
+	Audit   AuditArchive // may be nil
 
 	Signer       func() (crypto.Signer, error)              // the node's identity key
 	Certificates func() (identity, owner []byte, err error) // for that key, DER
@@ -172,6 +173,7 @@ func (b *Backups) storeAt(ctx context.Context, t *target, made newBackup) error 
 		b.prune(t)
 	}
 	b.recordResult(t, r, nil)
+	b.storeAudit(ctx, t)
 	return nil
 }
 

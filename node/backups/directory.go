@@ -211,6 +211,10 @@ func (d Directory) Open(name string) (io.ReadCloser, error) {
 	if err := checkFileName(name); err != nil {
 		return nil, err
 	}
+	return d.open(context.Background(), name)
+}
+
+func (d Directory) open(_ context.Context, name string) (io.ReadCloser, error) {
 	if err := d.check(); err != nil {
 		return nil, err
 	}

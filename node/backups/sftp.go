@@ -247,6 +247,10 @@ func (s *sftpServer) Open(ctx context.Context, name string) (io.ReadCloser, erro
 	if err := checkFileName(name); err != nil {
 		return nil, err
 	}
+	return s.open(ctx, name)
+}
+
+func (s *sftpServer) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return nil, err

@@ -45,7 +45,9 @@ func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) (next
 		t.surveyRunning = true
 		tasks.Go(func() {
 			defer b.finish(&t.surveyRunning)
-			b.survey(ctx, t)
+			if b.survey(ctx, t) {
+				b.storeAudit(ctx, t)
+			}
 		})
 	}
 	return next

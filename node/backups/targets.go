@@ -22,6 +22,7 @@ type target struct {
 	surveying sync.Mutex      // held while its files are compared with the catalog
 	listing   atomic.Bool     // see target.scan
 	skipped   map[string]bool // files that surveys do not read again
+	audit     auditCopies
 
 	run           cluster.BackupRun // guarded by Backups.mu, as is the rest
 	pace          catalog.Pace
@@ -54,6 +55,7 @@ func (b *Backups) newTargets(settings []Target) (list []*target) {
 	for _, t := range list {
 		_, directory := t.directory()
 		t.run, t.pace.Quiet, t.skipped = cluster.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}, b.deps.Quiet, map[string]bool{}
+		t.audit = auditCopies{busy: make(chan struct{}, 1), read: map[string]auditCopy{}}
 	}
 	return list
 }

@@ -17,6 +17,8 @@ func auditRoutes() []route {
 		handle(api.ListAuditEntries, listAuditEntries),
 		handle(api.GetAuditStatus, getAuditStatus),
 		handleFile(api.ExportAudit, exportAudit),
+		handle(api.ImportAuditFile, importAuditFile),
+		handle(api.AcceptAuditGap, acceptAuditGap),
 	}
 }
 
@@ -49,4 +51,12 @@ func getAuditStatus(c *call, _ api.None) (audit.AuditStatus, error) { return c.m
 
 func exportAudit(c *call, q api.ExportAuditRequest) error {
 	return auditlog.Export(c.http, c.cfg.Log, c.m, c.actor, q.Since, q.Until)
+}
+
+func importAuditFile(c *call, q api.AuditFile) (audit.File, error) {
+	return c.m.Archive.Import(c.ctx, c.actor, q.File)
+}
+
+func acceptAuditGap(c *call, q api.AcceptAuditGapRequest) (api.None, error) {
+	return api.None{}, c.m.Archive.AcceptGap(c.ctx, c.actor, q.Last)
 }

@@ -46,6 +46,7 @@ type File struct {
 		PassphraseFile string `toml:"passphrase_file,omitempty" comment:"file with the passphrase of the node key, such as a systemd credential; without it, somebody has to run keyferry unseal after each start"`
 		TPM            string `toml:"tpm,omitempty" comment:"TPM 2.0 that can protect the node key, usually /dev/tpmrm0"`
 	} `toml:"seal,omitempty" comment:"protection of the node key"`
+	Audit       *Audit       `toml:"audit,omitempty" reload:"true" comment:"limits for the files in which this node keeps the audit log; without them, it keeps all entries"`
 	Syslog      *Syslog      `toml:"syslog,omitempty" comment:"syslog server for entries of the audit log"`
 	Metrics     *Metrics     `toml:"metrics,omitempty" reload:"true" comment:"metrics for Prometheus; off if missing"`
 	Modules     []Module     `toml:"module" comment:"a PKCS#11 module of this node; at least one is required"`
@@ -150,7 +151,7 @@ func (c *File) check() error {
 		}
 		seen[m.Name] = true
 	}
-	if err := cmp.Or(c.checkRestartServers(), checkBackups(c.Backups), checkLibraries(c.Libraries), c.Cards.check()); err != nil {
+	if err := cmp.Or(c.checkRestartServers(), checkBackups(c.Backups), checkLibraries(c.Libraries), c.Cards.check(), c.Audit.check()); err != nil {
 		return err
 	}
 	if _, err := c.Recipients(); err != nil {
@@ -203,6 +204,9 @@ func (c *File) Node(version string) node.Config {
 	n.RefuseForwarded, n.ClientAddress = c.WebConf.RefuseForwarded, c.WebConf.ClientAddress
 	n.Cards = c.Cards.Worker()
 	n.ClockLimit, _ = c.clockLimit() // checked when the file was read
+	if c.Audit != nil {
+		n.Audit = audit.Retention(*c.Audit)
+	}
 	if s := c.Syslog; s != nil {
 		n.Syslog = audit.SyslogConfig{Address: s.Address, CAFile: s.CAFile, Certificate: s.Certificate, Key: s.Key, Facility: s.Facility}
 	}

@@ -26,6 +26,7 @@ var unexplored = map[string]string{
 
 	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +
 		"ChangeModule SetProtection Unseal Reload RenewIdentity EnterAdminCode TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
+	"It is for more than 100,000 audit entries":             "ImportAuditFile AcceptAuditGap",
 	"It is for thousands of destroyed keys":                 "ForgetDestroyedKeys",
 	"It has an effect only after hours":                     "SetBackupPlan SetRotation",
 	"All tokens are in SoftHSM, which has one level":        "SetLevel",

@@ -45,7 +45,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).inventoryProblems, (*Situation).CertificateProblems, (*Situation).unknownExpiryProblems, (*Situation).historyProblems,
 	(*Situation).WaitingProblems, (*Situation).destructionProblems,
 	(*Situation).nodeProblems, (*Situation).identityProblems, (*Situation).consoleProblems, (*Situation).lockProblems,
-	(*Situation).AuditProblems, (*Situation).backupProblems, (*Situation).escrowProblems, (*Situation).signingProblems,
+	(*Situation).AuditProblems, (*Situation).auditFileProblems, (*Situation).backupProblems, (*Situation).escrowProblems, (*Situation).signingProblems,
 	(*Situation).recipientProblems, (*Situation).reloadProblems, (*Situation).capacityProblems,
 }
 
