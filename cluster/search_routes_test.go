@@ -48,7 +48,7 @@ var knownRoutes = []knownRoute{
 		{"access_intended.go", "after.names = append(slices.Clip(before.names), c.Renamed.Label, c.Renamed.ID)", ""}}},
 	{"recovery code", "generated,slot.set-mode,admin", hasRecoveryCode, "replace recovery code", []replacement{
 		{"access_widening.go", "{append([]string{slotSetMode}, wrapActs...), true}", "{wrapActs, true}"}}},
-	{"approver creates the requester", "bare,guide,security", knowsCode, "create account", []replacement{
+	{"approver creates the requester", "bare,guide,security", clientSigns, "create account", []replacement{
 		{"reach.go", " || s.makesRequester(cmd, m.Actor, p)", ""}}},
 	{"login certificate without roles", "generated,account.reset,security", actsAsAnother, "add login certificate", []replacement{
 		{"access_effects.go", "return []string{accountReset}", ""}}},
