@@ -79,6 +79,8 @@ type Cluster struct {
 	commitQuery commitQuery
 	sender      sender
 	away        absences // from this node, while it leads
+	diverged    diverged
+	disk        diskWatch
 
 	longest atomic.Pointer[Reach] // see VoteFrom
 
@@ -96,6 +98,7 @@ type Cluster struct {
 type part struct {
 	Network
 	raft     *raft.Raft
+	disk     *diskWatch
 	quiet    atomic.Int32 // ticks since this follower last heard a leader
 	standing atomic.Bool  // it has decided to stand for election, and Raft may not know yet
 
@@ -135,6 +138,7 @@ func Open(cfg Config) (*Cluster, error) {
 		cfg.Write = func(_ string, write func() error) error { return write() }
 	}
 	c := &Cluster{cfg: cfg, log: cfg.Log, closed: make(chan struct{})}
+	c.cfg.Write = c.disk.around(cfg.Write)
 	c.commitQuery.turn = make(chan struct{}, 1)
 	c.now.Store(&version{new(State), make(chan struct{})})
 	if err := c.open(); err != nil {
@@ -213,10 +217,10 @@ func (c *Cluster) begin(n Network, bootstrap bool) error {
 		}
 	}
 	c.sender.setNode(n.Node)
-	p := &part{Network: n, patience: max(silentTicks, int32(c.cfg.Silence/listenTick))}
+	p := &part{Network: n, disk: &c.disk, patience: max(silentTicks, int32(c.cfg.Silence/listenTick))}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	terms, transport := c.guardVotes(p, termStore{c.store, c.log, p.ctx.Done()}, n.Transport)
-	p.raft, err = raft.NewRaft(conf, (*fsm)(c), log, terms, c.snaps, patient{transport, c})
+	terms := noOwnVote{termStore{c.store, c.log, p.ctx.Done()}, n.Node, &c.sender.since}
+	p.raft, err = raft.NewRaft(conf, (*fsm)(c), log, terms, c.snaps, patient{c.guard(n.Transport), c})
 	if err != nil {
 		p.cancel()
 		return errorf(Internal, "the cluster cannot be started: %v", err)

@@ -20,6 +20,7 @@ const (
 func (c *Cluster) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST "+ForwardPath, c.serveForward)
+	mux.HandleFunc("GET "+HistoryPath, c.serveHistory)
 	mux.HandleFunc("GET "+SilencePath, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		json.NewEncoder(w).Encode(c.silence())

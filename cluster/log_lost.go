@@ -40,32 +40,6 @@ func (c *Cluster) mayElect(term, index uint64) bool {
 
 var errRejoining = errorf(Conflict, "this node has lost its copy of the cluster's data, and has not caught up yet")
 
-// guardVotes returns the store and the transport for a Raft that keeps to the rules above.
-func (c *Cluster) guardVotes(p *part, store raft.StableStore, t Transport) (raft.StableStore, Transport) {
-	if !c.Rejoining() {
-		return store, t
-	}
-	guarded := voteFilter{t, make(chan raft.RPC)}
-	c.tasks.Go(func() {
-		for {
-			select {
-			case rpc := <-t.Consumer():
-				if c.refuseVote(rpc) {
-					continue
-				}
-				select {
-				case guarded.passed <- rpc:
-				case <-p.ctx.Done():
-					rpc.Respond(nil, raft.ErrRaftShutdown)
-				}
-			case <-p.ctx.Done():
-				return
-			}
-		}
-	})
-	return noOwnVote{store, p.Node, &c.sender.since}, guarded
-}
-
 // refuseVote answers a request that Raft must not see, and reports whether it was one.
 func (c *Cluster) refuseVote(rpc raft.RPC) bool {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
@@ -88,14 +62,6 @@ func (c *Cluster) refuseVote(rpc raft.RPC) bool {
 	}
 	return false
 }
-
-// A voteFilter is a Transport that gives Raft only the requests that have passed refuseVote.
-type voteFilter struct {
-	Transport
-	passed chan raft.RPC
-}
-
-func (t voteFilter) Consumer() <-chan raft.RPC { return t.passed }
 
 // noOwnVote makes each election of a rejoining node fail: Raft counts no votes if it cannot store its own.
 type noOwnVote struct {

@@ -77,6 +77,9 @@ func (n *Node) validate() error {
 	return checkIdentity(n.Identity, n.Key)
 }
 
+// CheckPeerAddress returns an error unless other nodes could connect to an address.
+func CheckPeerAddress(address string) error { return checkAddress("peer address", address) }
+
 func checkIdentity(der []byte, key string) error {
 	if len(der) > maxCertificate {
 		return errorf(Invalid, "the identity certificate is too long: %d bytes, at most %d are allowed", len(der), maxCertificate)
@@ -96,13 +99,15 @@ func (s *State) checkNode(n Node) error {
 	if err := s.barred(n); err != nil {
 		return err
 	}
+	_, member := s.Nodes[n.Name]
+	moves := member && s.Protocol() >= protocolMoves // two nodes may exchange their addresses, and one has to be first
 	for _, name := range sorted(s.Nodes) {
 		other := s.Nodes[name]
 		switch {
 		case name == n.Name:
 		case other.Had(n.Key):
 			return refuse("identity-of-another", name)
-		case other.PeerAddress == n.PeerAddress:
+		case other.PeerAddress == n.PeerAddress && !moves:
 			return refuse("address-of-another", name, n.PeerAddress)
 		case other.Serial == n.Serial && n.Serial != "":
 			return refuse("admin-token-of-another", name, n.Serial)

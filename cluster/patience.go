@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"syscall"
@@ -25,8 +26,11 @@ const knockPause = 100 * time.Millisecond
 // AppendEntries implements raft.Transport.
 func (t patient) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
 	for first := true; ; first = false {
-		err := t.Transport.AppendEntries(id, to, q, a)
-		t.cluster.away.note(string(id), err != nil)
+		err := t.cluster.disk.stalled() // the silence lets the others elect another leader
+		if err == nil {
+			err = t.Transport.AppendEntries(id, to, q, a)
+			t.cluster.away.note(string(id), err != nil)
+		}
 		if err == nil || !t.cluster.replicates(string(id), q.Term) {
 			return err
 		}
@@ -53,12 +57,20 @@ func (t patient) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, q *raf
 
 // RequestVote implements raft.Transport.
 func (t patient) RequestVote(id raft.ServerID, to raft.ServerAddress, q *raft.RequestVoteRequest, a *raft.RequestVoteResponse) error {
-	return fresh(func() error { return t.Transport.RequestVote(id, to, q, a) })
+	return t.campaign(func() error { return t.Transport.RequestVote(id, to, q, a) })
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t patient) RequestPreVote(id raft.ServerID, to raft.ServerAddress, q *raft.RequestPreVoteRequest, a *raft.RequestPreVoteResponse) error {
-	return fresh(func() error { return t.Transport.RequestPreVote(id, to, q, a) })
+	return t.campaign(func() error { return t.Transport.RequestPreVote(id, to, q, a) })
+}
+
+// campaign asks for a vote, unless this node could not write its log.
+func (t patient) campaign(ask func() error) error {
+	if err := t.cluster.mayLead(); err != nil {
+		return fmt.Errorf("this node does not stand for election, because it cannot write to its disk: %w", err)
+	}
+	return fresh(ask)
 }
 
 // fresh sends a message again where it went into a connection from before the other node was started anew. A vote is

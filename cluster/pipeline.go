@@ -10,7 +10,7 @@ func (t patient) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) 
 	if err != nil {
 		return nil, err
 	}
-	d := &drained{p, make(chan raft.AppendFuture), make(chan struct{})}
+	d := &drained{p, &t.cluster.disk, make(chan raft.AppendFuture), make(chan struct{})}
 	go d.read()
 	return d, nil
 }
@@ -18,8 +18,17 @@ func (t patient) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) 
 // drained is a pipeline whose answers are taken out of it at once.
 type drained struct {
 	raft.AppendPipeline
+	disk    *diskWatch
 	answers chan raft.AppendFuture
 	closed  chan struct{}
+}
+
+// AppendEntries implements raft.AppendPipeline. Like patient.AppendEntries, it sends nothing while the disk hangs.
+func (d *drained) AppendEntries(q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if err := d.disk.stalled(); err != nil {
+		return nil, err
+	}
+	return d.AppendPipeline.AppendEntries(q, a)
 }
 
 // Consumer implements raft.AppendPipeline.

@@ -30,7 +30,7 @@ func TestPipelineUnread(t *testing.T) {
 			}
 		}
 	}()
-	p, err := patient{Transport: from}.AppendEntriesPipeline("other", to.LocalAddr())
+	p, err := patient{from, new(Cluster)}.AppendEntriesPipeline("other", to.LocalAddr())
 	if err != nil {
 		t.Fatal(err)
 	}

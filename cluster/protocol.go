@@ -29,6 +29,7 @@ const (
 	protocolRestore   = 4 // a restore keeps the guards of slots and the purposes of keys, and suspends signing clients: see restore_slots.go
 	protocolAccess    = 4 // removed tokens are remembered, and authorization compares who has access: see slots_removed.go, access_widening.go
 	protocolForward   = 4 // there is NoteForwarded
+	protocolMoves     = 5 // a member may take the recorded address of another
 )
 
 // Protocol is the highest Protocol that all members follow; 0 while there are none. It never goes down.

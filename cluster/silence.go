@@ -118,7 +118,7 @@ func (p *part) silence() Silence {
 		s.Silent, s.Active = false, true
 	case state == raft.Candidate:
 		s.Active = !s.Silent
-	case state == raft.Follower:
+	case state == raft.Follower && p.disk.trouble() == nil:
 		s.Log = p.raft.LastIndex()
 	}
 	return s

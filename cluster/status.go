@@ -30,6 +30,9 @@ func (c *Cluster) Status() Status {
 	status.Node = p.Node
 	status.Role = strings.ToLower(p.raft.State().String())
 	status.Leader = p.leader()
+	if p.disk.stalled() != nil { // Raft hangs, too
+		status.Leader = ""
+	}
 	status.Quorum = status.Leader != "" && !c.Rejoining() // a leader without quorum steps down, and followers then forget it
 	status.Term = p.raft.CurrentTerm()
 	status.LastContact = p.raft.LastContact()

@@ -22,6 +22,9 @@ type trouble struct {
 	full  map[string]bool    // nodes whose disk takes no more
 	lies  map[string]bool    // nodes whose disk says that it did not write, and did
 	off   map[string]time.Duration
+
+	logFull string                   // a node whose disk still takes its term, but no entries
+	frozen  map[string]chan struct{} // writes wait until it is closed
 }
 
 // A path is one direction between two nodes.
@@ -66,8 +69,11 @@ func (b *trouble) within(cfg *Config, node string) {
 			return write()
 		}
 		b.mu.Lock()
-		full, lies := b.full[node], b.lies[node]
+		full, lies, thawed := b.full[node] || b.logFull == node && place == "raft log", b.lies[node], b.frozen[node]
 		b.mu.Unlock()
+		if thawed != nil {
+			<-thawed
+		}
 		if full {
 			return fmt.Errorf("%s: %w", place, syscall.ENOSPC)
 		}

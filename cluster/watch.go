@@ -67,6 +67,9 @@ func (c *Cluster) reign(ctx context.Context, p *part, leader string, grace time.
 
 // stand has this node stand for election.
 func (c *Cluster) stand(p *part, reason string) {
+	if c.disk.trouble() != nil {
+		return
+	}
 	c.log.Info("this node stands for election", "reason", reason)
 	p.standing.Store(true)
 	defer p.standing.Store(false)

@@ -219,10 +219,15 @@ func DialMember(ctx context.Context, address string, verify func([sha256.Size]by
 	}}
 	c, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
-		if strings.Contains(err.Error(), "no application protocol") { // crypto/tls has no type for it
-			err = errors.New("this is not the port for other nodes, and may be that of the console: use the address from the invitation, usually with port 7443")
-		}
-		return nil, &DialError{"", address, err}
+		return nil, &DialError{"", address, explainPort(err, "the address from the invitation")}
 	}
 	return c, nil
+}
+
+// explainPort replaces the error of a handshake with a TLS server that is not the port for other nodes.
+func explainPort(err error, right string) error {
+	if strings.Contains(err.Error(), "no application protocol") { // crypto/tls has no type for it
+		return fmt.Errorf("this is not the port for other nodes, and may be that of the console: use %s, usually with port 7443", right)
+	}
+	return err
 }

@@ -70,6 +70,9 @@ type Config struct {
 	// replays may lack the leader, and would shut it out.
 	Admit func(node string, identity *x509.Certificate) error
 
+	// Compare is called before each connection for Raft, which is not made if it fails. It may be nil.
+	Compare func(ctx context.Context, node string) error
+
 	Log *slog.Logger // nil: no log
 }
 

@@ -37,6 +37,13 @@ func (s stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Con
 		s.deliver(ctx, s.link.track(there, peer{}, nil))
 		return here, nil
 	}
+	if compare := s.link.cfg.Compare; compare != nil {
+		ctx, cancel := context.WithTimeout(ctx, HandshakeTimeout)
+		defer cancel()
+		if err := compare(ctx, string(address)); err != nil {
+			return nil, err
+		}
+	}
 	return s.link.dial(ctx, string(address), protoRaft)
 }
 
