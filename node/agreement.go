@@ -14,12 +14,15 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/recovery"
 )
 
 // Agreement is whether the nodes have come to the same state.
 type Agreement struct {
 	Agree bool      `json:"agree"` // all nodes that answer
 	Nodes []StateOf `json:"nodes"`
+
+	Split *recovery.Split `json:"split,omitempty"` // set if nodes have applied different changes
 }
 
 // StateOf is the state that one node has come to.
@@ -45,6 +48,9 @@ func (p *Peers) Compare(ctx context.Context) Agreement {
 	defer cancel()
 	for {
 		list, sameIndex := p.states(ctx, p.m.State())
+		if slices.ContainsFunc(list, func(s StateOf) bool { return p.Seen(s.Node).Obstacle == acts.Diverged }) {
+			return Agreement{Nodes: list}
+		}
 		if !sameIndex && ctx.Err() == nil {
 			continue
 		}

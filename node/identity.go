@@ -52,6 +52,8 @@ type identityRecord struct {
 
 	Restoring *pendingRestore `json:",omitempty"` // the cluster goes on from a backup, and not all of it is in its place yet
 
+	Rejoining *rejoining `json:",omitempty"` // the node takes the state of the others when the daemon starts next
+
 	IdentityKey string // CKA_ID of the identity key; empty: identity.IdentityID
 	NextKey     string // CKA_ID of the key that is to replace it; stored before the key is made
 	OwnerKey    string // CKA_ID of the owner certificate, and key; empty: identity.OwnerID
@@ -233,6 +235,13 @@ func (id *Identity) NodeCertificate() []byte {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	return id.pic.Raw
+}
+
+// Begins returns the time from which the identity certificate in use is valid.
+func (id *Identity) Begins() time.Time {
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	return id.pic.NotBefore
 }
 
 // Certificate is what the node shows on TLS connections: its leaf, then its identity certificate.

@@ -253,6 +253,7 @@ func (dr *door) joins() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+joinPath, dr.tellTime)
 	mux.HandleFunc("GET "+standingPath, dr.m.standing.serve)
+	mux.HandleFunc("POST "+revivePath, dr.m.renewal.serveRevival)
 	mux.HandleFunc("POST "+joinPath, func(w http.ResponseWriter, r *http.Request) {
 		var q joinRequest
 		d := json.NewDecoder(http.MaxBytesReader(w, r.Body, acts.MaxQuestion))

@@ -44,35 +44,36 @@ import (
 
 // Member is a node's part in a cluster: what it knows of the others, and what can be asked of it.
 type Member struct {
-	Cluster   acts.Replica
-	Identity  *Identity
-	Peers     *Peers
-	Modules   *modules.Modules
-	Slots     *slots.Slots
-	Keys      *inventory.Keys
-	Sync      *keysync.Sync
-	Apps      *apps.Apps
-	Issuing   *issuing.Issuing
-	Signing   *signing.Signing
-	Escrow    *escrow.Escrow
-	Accounts  *people.Accounts
-	Passkeys  *people.Passkeys
-	Custody   *custody.Custody
-	Jobs      *acts.Jobs
-	Trail     *audit.Trail
-	Archive   *audit.Archive
-	Approvals *approvals.Approvals
-	Trust     *Trust
-	Settings  *settings.Settings
-	Syslog    *audit.Syslog
-	Recovery  *recovery.Recovery
-	Backups   *backups.Backups
-	Restores  *restore.Restores
-	HSMs      *hsms.HSMs
-	Forward   *forward.Peer
-	Readers   *cardworker.Readers
-	Cards     *cards.Cards
-	Remote    *p11client.Mux
+	Cluster    acts.Replica
+	Identity   *Identity
+	Peers      *Peers
+	Modules    *modules.Modules
+	Slots      *slots.Slots
+	Keys       *inventory.Keys
+	Sync       *keysync.Sync
+	Apps       *apps.Apps
+	Issuing    *issuing.Issuing
+	Signing    *signing.Signing
+	Escrow     *escrow.Escrow
+	Accounts   *people.Accounts
+	Passkeys   *people.Passkeys
+	Custody    *custody.Custody
+	Jobs       *acts.Jobs
+	Trail      *audit.Trail
+	Archive    *audit.Archive
+	Approvals  *approvals.Approvals
+	Trust      *Trust
+	Settings   *settings.Settings
+	Syslog     *audit.Syslog
+	Recovery   *recovery.Recovery
+	Backups    *backups.Backups
+	Restores   *restore.Restores
+	HSMs       *hsms.HSMs
+	Forward    *forward.Peer
+	Readers    *cardworker.Readers
+	Cards      *cards.Cards
+	Remote     *p11client.Mux
+	Divergence *recovery.Divergence
 
 	node     *Node
 	replica  *cluster.Cluster // Cluster, with the methods that its interface cannot gain
@@ -116,7 +117,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 		return err
 	}
 	m := &Member{Identity: id, node: n, log: n.log, lifetime: new(lifetime)}
-	m.renewal, m.standing, m.Trust = &renewal{m}, &standing{m: m}, &Trust{m}
+	m.renewal, m.standing, m.Trust = &renewal{m: m}, &standing{m: m}, &Trust{m}
 	if err := m.connect(rec, bootstrap); err != nil {
 		return err
 	}
@@ -153,7 +154,8 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Custody = custody.New(m.host, custody.Around{Slots: m.Slots, Peers: m.Peers, People: m.Accounts, ClusterName: id.ClusterName, Sealing: id.Sealing, SealingOf: m.Trust.sealingKeyOf})
 	m.Cards = cards.New(m.host, m.Readers)
 	m.Approvals = approvals.New(m.host, m.Passkeys)
-	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect})
+	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect, Doubt: m.Peers.doubt})
+	m.Divergence = recovery.NewDivergence(m.host, m.Peers, m.replica.LastCommon)
 	m.Backups = backups.New(m.host, backupsDeps(m))
 	m.Trail.Archive, m.Archive.Copies = m.Archive, m.Backups.AuditCopies
 	m.Restores = restore.New(m.host, restoreDeps(m))
@@ -204,7 +206,7 @@ func (m *Member) connect(rec identityRecord, bootstrap bool) (err error) {
 	}()
 	m.link, err = cluster.NewLink(cluster.LinkConfig{
 		Cluster: rec.Cluster, Node: n.cfg.Name, Owners: m.roots, Certificate: m.Identity.Certificate,
-		Address: m.address, Admit: m.admits, Generation: m.generation, Log: n.log.With("part", "link"),
+		Address: m.address, Admit: m.admits, Generation: m.generation, Compare: replica.Compare, Log: n.log.With("part", "link"),
 	})
 	if err != nil {
 		return err
@@ -261,7 +263,10 @@ func (m *Member) known(name string) (cluster.Node, error) {
 
 func (m *Member) address(name string) (string, error) {
 	n, err := m.known(name)
-	return n.PeerAddress, err
+	if err != nil {
+		return "", err
+	}
+	return m.Peers.book.Address(name, n.PeerAddress), nil
 }
 
 // roots are the owners whose certificates connect: those of now, and the one before. A node that was away when the

@@ -210,6 +210,9 @@ func (n *Node) resume(ctx context.Context) error {
 	if err == nil && rec.Leaving {
 		err = n.startOver(&rec)
 	}
+	if err == nil && rec.Rejoining != nil {
+		err = n.finishRejoin(&rec)
+	}
 	if err == nil && rec.Restoring != nil {
 		err = n.finishRestore(&rec)
 	}

@@ -7,15 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/peer/locate"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/custody"
@@ -24,6 +25,7 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/node/recovery"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -32,10 +34,13 @@ import (
 
 // Peers is who of the other nodes answers, and what they say of themselves.
 type Peers struct {
-	m *Member
+	m        *Member
+	instance string // tells this process from others with the same identity
+	book     *locate.Book
 
-	mu   sync.Mutex
-	seen map[string]acts.Seen
+	mu        sync.Mutex
+	seen      map[string]acts.Seen
+	diagnosed map[string]time.Time // when the obstacle of a node was last confirmed
 }
 
 const (
@@ -47,12 +52,15 @@ const (
 	maxPeerAnswer = 64 << 20 // a receipt of 5,000 proofs
 )
 
-func newPeers(m *Member) *Peers { return &Peers{m: m, seen: map[string]acts.Seen{}} }
+func newPeers(m *Member) *Peers {
+	return &Peers{m: m, instance: cluster.NewID(), book: locate.New(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{}}
+}
 
 // handler serves other nodes.
 func (p *Peers) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+healthPath, func(w http.ResponseWriter, r *http.Request) {
+		p.called(r)
 		h := p.own()
 		if find := p.m.node.findings.Load(); find != nil {
 			h.Findings = (*find)(p.m)
@@ -83,6 +91,7 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("POST "+problemsPath, p.serveProblems)
 	mux.HandleFunc("POST "+notifyPath, p.serveNotify)
 	mux.HandleFunc("GET "+statePath, p.serveState)
+	mux.HandleFunc("GET "+recovery.KeysPath, func(w http.ResponseWriter, r *http.Request) { p.m.Divergence.ServeKeys(w, r) })
 	mux.HandleFunc("GET "+keysync.PackagePath+"{digest}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServePackage(w, r) })
 	mux.HandleFunc("GET "+keysync.DataPath+"{slot}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServeData(w, r) })
 	mux.HandleFunc("GET "+keysync.CertificatesPath+"{slot}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServeCertificates(w, r) })
@@ -120,12 +129,19 @@ func (p *Peers) own() acts.Health {
 		if answering(s) {
 			h.Sees = append(h.Sees, name)
 		}
+		if address := p.book.Clone(name, time.Now()); address != "" {
+			h.Clones = append(h.Clones, acts.Clone{Node: name, Address: address})
+		}
 	}
 	p.mu.Unlock()
 	if r := p.m.node.Reporter(); r != nil {
 		h.Notifies = len(r.Outlets()) > 0
 	}
 	h.Reach, _ = p.m.Cluster.Reach() // zero: not known
+	h.Instance, h.Position, h.Rejoins = p.instance, p.m.replica.Position(), p.m.rejoins()
+	if err := p.m.replica.DiskError(); err != nil {
+		h.DiskError = acts.Line(err.Error())
+	}
 	for name, mod := range p.m.node.ModuleHealth() {
 		if !mod.Up {
 			h.Modules = append(h.Modules, name)
@@ -165,11 +181,12 @@ func (p *Peers) watch(ctx context.Context) {
 }
 
 func (p *Peers) poll(ctx context.Context, name string) {
-	ctx, cancel := context.WithTimeout(ctx, pollInterval)
-	defer cancel()
 	began, start := p.m.node.cfg.Now(), time.Now()
-	h, err := p.health(ctx, name)
-	took := time.Since(start)
+	h, took, err := p.check(ctx, name)
+	var d diagnosis
+	if err != nil {
+		d = p.diagnose(ctx, name, err)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.seen[name]
@@ -177,42 +194,47 @@ func (p *Peers) poll(ctx context.Context, name string) {
 		defer p.m.Sync.AnswersAgain()
 	}
 	s.Apart = errors.Is(err, cluster.ErrApart)
-	if s.Answers = err == nil; s.Answers {
-		s.Last, s.Health, s.Error = time.Now(), h, ""
+	if d.cause != "" {
+		p.diagnosed[name] = time.Now()
+	}
+	if err == nil || d.cause != "" || time.Since(p.diagnosed[name]) >= silence { // one slow answer does not end an obstacle
+		s.Obstacle, s.Error = d.cause, d.text
+	}
+	if s.Answers = err == nil; s.Answers || d.cause == acts.Diverged {
+		p.book.Answered(name, h.Instance, start)
+		if h.Instance == "" || slices.Contains(h.Sees, p.m.Name()) || h.Instance != s.Health.Instance || !answering(s) {
+			s.Reached = start
+		}
+		s.Health = h
+	}
+	if s.Answers {
+		s.Last = time.Now()
 		was := s.Clock.Past(syncpkg.MaxSkew)
 		if s.Clock = compareClocks(began, h.Time, took); was && !s.Clock.Past(syncpkg.MaxSkew) {
 			p.m.Sync.Nudge()
 		}
-	} else {
-		s.Error = whySilent(err)
+	} else if d.clock.Known {
+		s.Clock = d.clock
 	}
 	p.seen[name] = s
 }
 
-// whySilent words the error of a health check for people.
-func whySilent(err error) string {
-	var request *url.Error
-	var lookup *net.DNSError
-	switch {
-	case errors.Is(err, unix.ECONNREFUSED):
-		return "its address refuses connections, so its daemon is probably not running"
-	case errors.Is(err, unix.EHOSTUNREACH), errors.Is(err, unix.ENETUNREACH):
-		return "there is no route to its address"
-	case errors.As(err, &lookup):
-		return "its host name " + lookup.Name + " cannot be resolved"
-	case errors.Is(err, context.DeadlineExceeded):
-		return "it does not answer in time"
-	case errors.Is(err, io.EOF), errors.Is(err, unix.ECONNRESET):
-		return "it has closed the connection"
-	case errors.As(err, &request):
-		return request.Err.Error()
+// check asks a node how it is, and compares its history with that of this node.
+func (p *Peers) check(ctx context.Context, name string) (h acts.Health, took time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, pollInterval)
+	defer cancel()
+	start := time.Now()
+	h, err = p.health(ctx, name)
+	if took = time.Since(start); err == nil {
+		err = p.m.replica.CompareAt(ctx, name, h.Position)
 	}
-	return err.Error()
+	return h, took, err
 }
 
 // health asks a node how it is.
 func (p *Peers) health(ctx context.Context, name string) (h acts.Health, err error) {
-	err = p.Get(ctx, name, healthPath, func(r io.Reader) error { return json.NewDecoder(io.LimitReader(r, maxAnswer)).Decode(&h) })
+	q := url.Values{instanceParameter: {p.instance}, addressParameter: {p.m.node.cfg.PeerAddress}}
+	err = p.Get(ctx, name, healthPath+"?"+q.Encode(), func(r io.Reader) error { return json.NewDecoder(io.LimitReader(r, maxAnswer)).Decode(&h) })
 	return h, err
 }
 
@@ -224,12 +246,20 @@ func (p *Peers) Seen(name string) acts.Seen {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.seen[name]
-	s.Answers = answering(s)
+	if s.Answers = answering(s); !s.Answers {
+		return s
+	}
+	s.Obstacle = "" // one failed check proves nothing
+	if s.Last.Sub(s.Reached) > 2*silence {
+		s.Obstacle = acts.OneWay
+	}
 	return s
 }
 
-// answering reports whether a node has answered lately.
-func answering(s acts.Seen) bool { return !s.Last.IsZero() && time.Since(s.Last) < silence }
+// answering reports whether a node has answered lately. What one with another history says is not true here.
+func answering(s acts.Seen) bool {
+	return !s.Last.IsZero() && time.Since(s.Last) < silence && s.Obstacle != acts.Diverged
+}
 
 // Answers reports whether another node answers.
 func (p *Peers) Answers(node string) bool { return p.Seen(node).Answers }
@@ -248,7 +278,7 @@ func (p *Peers) ownerHolder() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for name, s := range p.seen {
-		if s.Health.HoldsOwner && time.Since(s.Last) < silence {
+		if s.Health.HoldsOwner && answering(s) {
 			return name
 		}
 	}
@@ -264,8 +294,12 @@ func (p *Peers) Get(ctx context.Context, node, path string, read func(io.Reader)
 	return p.do(req, node, read)
 }
 
-// post sends a question and reads the answer, whatever its status.
+// Post sends a question and reads the answer, whatever its status.
 func (p *Peers) Post(ctx context.Context, node, path string, question, answer any) error {
+	return p.post(ctx, p.m.link.Client(), node, path, question, answer)
+}
+
+func (p *Peers) post(ctx context.Context, client *http.Client, node, path string, question, answer any) error {
 	b, err := json.Marshal(question)
 	if err != nil {
 		return err
@@ -276,7 +310,7 @@ func (p *Peers) Post(ctx context.Context, node, path string, question, answer an
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set(indexHeader, strconv.FormatUint(p.m.State().Index, 10))
-	resp, err := p.m.link.Client().Do(req)
+	resp, err := client.Do(req)
 	if err != nil {
 		return unanswered(node, err)
 	}

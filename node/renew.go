@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -19,7 +20,10 @@ import (
 )
 
 // A renewal replaces the identity key of this node, its certificate, or the owner of the cluster.
-type renewal struct{ m *Member }
+type renewal struct {
+	m       *Member
+	revives atomic.Pointer[time.Time] // until when it certifies members whose certificate is not valid
+}
 
 // do runs an act that changes keys or certificates, and holds renewing meanwhile. The node's record first catches up with a
 // change of the owner that has just ended, which would otherwise overwrite what the act does.
@@ -42,28 +46,11 @@ const (
 	renewAct  = "identity.renew" // as the audit trail has it
 )
 
-// EndedRemedy is what to do about a node whose identity certificate has ended: others refuse its connections, so it cannot
-// even ask for another one.
-func EndedRemedy(name string) string {
-	return fmt.Sprintf("If its clock is right, remove %s on another node, run \"keyferry cluster leave\" on it, restart its daemon, and let it join again. Its slots and keys stay.", name)
-}
-
-// checkBelieved refuses what a node cannot have any more once nobody believes it.
-func (rn *renewal) checkBelieved() error {
-	rn.m.Identity.mu.Lock()
-	ends := rn.m.Identity.pic.NotAfter
-	rn.m.Identity.mu.Unlock()
-	if rn.m.node.cfg.Now().Before(ends) || rn.m.Cluster.Status().Quorum {
-		return nil
-	}
-	return acts.Refuse("the identity certificate of %s expired at %s, and the other nodes have refused its connections since then. %s", rn.m.Name(), ends.UTC().Format(time.RFC3339), EndedRemedy(rn.m.Name()))
-}
-
 // RenewIdentity has the identity key of this node certified anew: by the owner key on whichever node it is or, where
 // it is on none, by pic, which the owner has made elsewhere of IdentityRequest. Where others have to approve it,
 // the error says so; the certificate is used as soon as they have.
 func (m *Member) RenewIdentity(ctx context.Context, actor cluster.Actor, pic *x509.Certificate) error {
-	if err := m.renewal.checkBelieved(); err != nil {
+	if err := m.renewal.revive(ctx, actor, pic); err != nil {
 		return err
 	}
 	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: renewAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
@@ -71,13 +58,9 @@ func (m *Member) RenewIdentity(ctx context.Context, actor cluster.Actor, pic *x5
 		if err != nil {
 			return err
 		}
-		if pic == nil {
-			if pic, err = m.renewal.recertified(ctx, pik); err != nil {
-				return err
-			}
-		}
-		if err := m.renewal.checkRenewed(pic, pik.Public()); err != nil {
-			return acts.Refuse("%w", err)
+		m.renewal.allowRevival()
+		if pic, err = m.renewal.toRecord(ctx, pik, pic); err != nil {
+			return err
 		}
 		if next := m.Identity.nextOwner(); next != nil && identity.MadeBy(pic, next) == nil {
 			return m.renewal.certifiedUnder(ctx, next, pic)
@@ -91,6 +74,22 @@ func (m *Member) RenewIdentity(ctx context.Context, actor cluster.Actor, pic *x5
 		m.keepLeaf()
 		return nil
 	})
+}
+
+// toRecord returns the certificate that a renewal registers: the one that is already in use, the one that was brought, or a new one.
+func (rn *renewal) toRecord(ctx context.Context, pik crypto.Signer, pic *x509.Certificate) (_ *x509.Certificate, err error) {
+	if used := rn.unrecorded(); used != nil && (pic == nil || pic.Equal(used)) {
+		return used, nil
+	}
+	if pic == nil {
+		if pic, err = rn.recertified(ctx, pik); err != nil {
+			return nil, err
+		}
+	}
+	if err := rn.checkRenewed(pic, pik.Public()); err != nil {
+		return nil, acts.Refuse("%w", err)
+	}
+	return pic, nil
 }
 
 func certifiedHow(pic *x509.Certificate) string {
@@ -140,7 +139,7 @@ func (rn *renewal) checkRenewed(pic *x509.Certificate, key crypto.PublicKey) err
 	switch {
 	case pic.Subject.CommonName != rn.m.Name():
 		return fmt.Errorf("the certificate is for node %q, but this is node %q", pic.Subject.CommonName, rn.m.Name())
-	case same && !pic.NotAfter.After(present.NotAfter):
+	case same && !pic.NotAfter.After(present.NotAfter) && !rn.invalid(present.Raw):
 		return fmt.Errorf("the certificate expires at %s, which is not later than the current one", pic.NotAfter.UTC().Format(time.RFC3339))
 	}
 	return nil

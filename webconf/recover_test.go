@@ -11,7 +11,7 @@ import (
 )
 
 func recoverPages(v *situation.Situation, text string) (list []page) {
-	full := recovery.Remains{Node: "node1", Further: "node2", Sentence: text, Changed: v.Now, Acts: 1, Needs: 2, Has: 1, Role: cluster.Auditor, Agreed: []string{text},
+	full := recovery.Remains{Node: "node1", Further: "node2", Doubt: text, Sentence: text, Changed: v.Now, Acts: 1, Needs: 2, Has: 1, Role: cluster.Auditor, Agreed: []string{text},
 		Nodes: []recovery.RemainsNode{{Name: "node1", Answers: true, Voter: true}, {Name: "node2", Answers: true, More: true, Reach: cluster.Reach{Term: 2, Index: 9}}, {Name: "node3", Last: v.Now, Alone: 3, Reach: cluster.Reach{Index: 7}}}}
 	for range mostLost + 1 {
 		full.Lost = append(full.Lost, recovery.LostKey{Nodes: []string{"node2", "node3"}, Slot: text, Mode: cluster.Manual, Key: cluster.Held{Label: text, Type: "RSA 2048"}})
@@ -21,7 +21,9 @@ func recoverPages(v *situation.Situation, text string) (list []page) {
 			list = append(list, page{Name: "recover", Title: "Recover from a lost majority", Nav: "/cluster", Form: f, Data: newRecoverView(r, "alice")})
 		}
 	}
-	return list
+	split := &recovery.Split{Node: "node1", Side: []string{"node1"}, Others: []string{"node2", "node3"}, Common: 7, Since: v.Now, More: 1, Keys: full.Lost,
+		Changes: []cluster.Entry{{Time: v.Now, Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}, Act: "account.remove", Object: text, Detail: text}}}
+	return append(list, newComparePage(split), newComparePage(&recovery.Split{Side: split.Others, Others: split.Side}), newComparePage(nil))
 }
 
 // TestLostMajority: of two nodes one is gone. The other says what that means, and is forced to go on, by a person and with

@@ -297,6 +297,7 @@ func clusterRoutes() []route {
 		{post, "/cluster/settings/take-over", cluster.MayManageNodes, takeOverSettings, small},
 		{post, "/cluster/settings/extend", cluster.MayManageNodes, extendSettings, small},
 		{post, "/cluster/settings/release", cluster.MayManageNodes, releaseSettings, small},
+		{get, "/cluster/compare", cluster.MayView, comparePage, none},
 		{get, "/cluster/recover", cluster.MayView, recoverPage, none},
 		{post, "/cluster/recover", cluster.MayManageNodes, forceRule, small},
 		{post, "/cluster/recover/agree", cluster.MayApprove, agreeToForce, small},

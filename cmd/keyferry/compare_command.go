@@ -3,9 +3,14 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/recovery"
 	"github.com/spf13/cobra"
 )
 
@@ -15,7 +20,10 @@ func (a *app) clusterCompare() *cobra.Command {
 		Short: "Check that all nodes have the same data",
 		Long: `Check that all nodes have the same data: slots, keys, packages, accounts and audit log. Each
 node computes a hash of it at the same log entry. The command fails if the hashes differ. Nodes
-that are offline are listed, but are not an error.`,
+that are offline are listed, but are not an error.
+
+If nodes have applied different changes, as after a return to a snapshot, it lists the changes
+and keys that only this node's side has.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			found, err := api.CompareNodes.Call(c.Context(), a.client(), api.None{})
@@ -23,6 +31,10 @@ that are offline are listed, but are not an error.`,
 				return err
 			}
 			err = a.print(found, func(row func(...any)) {
+				if found.Split != nil {
+					splitRows(found.Split, row)
+					return
+				}
 				row("NODE", "ENTRY", "HASH OF THE DATA")
 				for _, s := range found.Nodes {
 					if s.Error != "" {
@@ -37,10 +49,36 @@ that are offline are listed, but are not an error.`,
 	})
 }
 
+// splitRows lists what only one side of the cluster has.
+func splitRows(s *recovery.Split, row func(...any)) {
+	side, since := words.And(s.Side), ""
+	if s.Common > 0 {
+		since = fmt.Sprintf(" after audit entry %d of %s", s.Common, s.Since.UTC().Format(time.RFC3339))
+	}
+	row(fmt.Sprintf("The data of %s differs from that of %s%s.", side, words.And(s.Others), since))
+	row("")
+	row(fmt.Sprintf("Only on %s: %s by people and programs", side, words.Plural(len(s.Changes)+s.More, "change")))
+	for _, e := range s.Changes {
+		row("  "+e.Time.UTC().Format(time.RFC3339), e.Actor, e.Act, e.Object, e.Detail)
+	}
+	if s.More > 0 {
+		row(fmt.Sprintf("  and %d more: see \"keyferry audit\"", s.More))
+	}
+	row("")
+	row(fmt.Sprintf("Known only on %s: %s", side, words.Plural(len(s.Keys), "key")))
+	for _, k := range s.Keys {
+		row("  key "+cmp.Or(k.Key.Label, k.Key.ID), "slot "+k.Slot, "last seen on "+strings.Join(k.Nodes, ", "))
+	}
+}
+
 // disagreement is what to do where nodes differ.
 func disagreement(a node.Agreement) error {
 	if a.Agree {
 		return nil
+	}
+	if a.Split != nil {
+		return fmt.Errorf("the data of the nodes differs. Run this on %s too, and choose the side to keep. "+
+			"Then run \"keyferry cluster rejoin\" on each node of the other side", a.Split.Others[0])
 	}
 	for _, s := range a.Nodes {
 		if s.Error == "" && s.Index != a.Nodes[0].Index {
@@ -49,4 +87,49 @@ func disagreement(a node.Agreement) error {
 	}
 	return errors.New("the data of the nodes differs, because of an error in Keyferry or on a disk. Keep a copy of the data directory of the node that differs, and report the problem. " +
 		"Then remove that node from the cluster and let it join again")
+}
+
+func (a *app) clusterRejoin() *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use:   "rejoin",
+		Short: "Replace this node's data with that of the other nodes, if it differs",
+		Long: `Give up this node's data of the cluster, if it differs from that of other nodes. The command
+first shows what only this side has. The node saves its audit log in a signed file, and takes
+the data of the others when its daemon restarts.
+
+Its tokens stay as they are, and their keys are then copied as usual. Other changes, such as a
+removed account, must be repeated. If you give up the data of several nodes, run this on all of
+them before you restart any. More in docs/guides/machines.md.`,
+		Example: "  keyferry cluster rejoin && systemctl restart keyferry",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			found, err := api.CompareNodes.Call(c.Context(), a.client(), api.None{})
+			if err != nil {
+				return err
+			}
+			if s := found.Split; s != nil {
+				if err := a.print(s, func(row func(...any)) { splitRows(s, row) }); err != nil {
+					return err
+				}
+				if err := a.confirm(yes, fmt.Sprintf("Replace the data of %s with that of %s?", s.Node, words.And(s.Others))); err != nil {
+					return err
+				}
+			} else if !yes {
+				return errors.New("nothing was done: no node that is online has applied other changes than this one")
+			}
+			done, err := api.RejoinCluster.Call(c.Context(), a.client(), api.None{})
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(a.out, "\nThe audit log of this node is saved in %s. Keep it with your audit records.\n", done.AuditFile)
+			if s := found.Split; s != nil && len(s.Side) > 1 {
+				fmt.Fprintf(a.out, "Run this command on each of %s before you restart any of them.\n", words.And(s.Side))
+			}
+			fmt.Fprintln(a.out, "Now restart the daemon. Then repeat the changes that are still needed.")
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	return c
 }

@@ -199,7 +199,8 @@ func (a *app) clusterCommand() *cobra.Command {
 		},
 	}
 	invite.Flags().IntVar(&hours, "hours", 1, "how many `hours` the invitation is valid")
-	c.AddCommand(a.dataFlag(invite), a.clusterLosses(), a.clusterCompare(), a.clusterRecover(), a.clusterLeave(), a.clusterStay(), a.clusterVote(), a.clusterRemove(), a.clusterReplace(), a.clusterStolen(), a.clusterSettings(), a.clusterSet())
+	c.AddCommand(a.dataFlag(invite), a.clusterLosses(), a.clusterCompare(), a.clusterRejoin(), a.clusterLocate(),
+		a.clusterRecover(), a.clusterLeave(), a.clusterStay(), a.clusterVote(), a.clusterRemove(), a.clusterReplace(), a.clusterStolen(), a.clusterSettings(), a.clusterSet())
 	return c
 }
 

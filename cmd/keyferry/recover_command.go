@@ -100,11 +100,30 @@ cluster remove". What was changed there since then is lost.`,
 	}
 }
 
+func (a *app) clusterLocate() *cobra.Command {
+	return &cobra.Command{
+		Use:   "locate NODE HOST:PORT",
+		Short: "Tell this node the new address of another, after all nodes have moved",
+		Long: `Tell this node the new peer address of another node, which must be running there. This needs no
+majority. After all nodes have moved, run it on one of them for each of the others. They then
+find each other, and the cluster records all addresses.
+
+A single node that moves is found automatically. More in docs/guides/machines.md.`,
+		Example: "  keyferry cluster locate node2 192.0.2.12:7443",
+		Args:    cobra.ExactArgs(2),
+		RunE: call(a, api.LocateNode, func(_ *cobra.Command, args []string) (api.LocateNodeRequest, error) {
+			return api.LocateNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Address: args[1]}, nil
+		}, nil),
+	}
+}
+
 func remainsRows(left recovery.Remains, row func(...any)) {
 	row("NODE", "ONLINE", "DATA", "KEYS", "NOT ON "+left.Node)
 	for _, n := range left.Nodes {
 		answers, knows := "yes", "unknown"
-		if !n.Answers {
+		if n.Cause != "" {
+			answers = "runs, but " + n.Cause
+		} else if !n.Answers {
 			answers = "no, never since this node started"
 			if !n.Last.IsZero() {
 				answers = "no, last seen " + n.Last.UTC().Format(time.RFC3339)
@@ -121,6 +140,9 @@ func remainsRows(left recovery.Remains, row func(...any)) {
 	if left.Obstacle != "" {
 		row("This node cannot be forced to continue: " + left.Obstacle)
 		return
+	}
+	if left.Doubt != "" {
+		row("Check this first: " + left.Doubt)
 	}
 	if left.Further != "" {
 		row("Use " + left.Further + " instead of this node: it is online, too, and has newer data")

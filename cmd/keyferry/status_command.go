@@ -113,7 +113,13 @@ func memberTable(s api.Status, row func(...any)) {
 		} else if n.Version != s.Version {
 			program = ", runs " + n.Version
 		}
-		row("Node "+n.Name, n.Status+map[bool]string{true: ", online", false: ", offline"}[n.Answers]+vote+clock+program)
+		reach := ", offline"
+		if n.Answers {
+			reach = ", online"
+		} else if n.Runs {
+			reach = ", running but cut off"
+		}
+		row("Node "+n.Name, n.Status+reach+vote+clock+program)
 	}
 	row("Slots here", fmt.Sprintf("%d of %d active", s.Slots.Active, s.Slots.Total))
 	unknown := ""

@@ -46,6 +46,26 @@ var CompareNodes = declare[node.Agreement](Spec{
 	Method: get, Path: "/cluster/agreement", May: cluster.MayView, Reach: Network,
 }, None{})
 
+// RejoinCluster gives up this node's data of the cluster, if CompareNodes reports a split. The node saves
+// its audit log in a signed file, and takes the data of the other side at its next start. Its tokens stay.
+var RejoinCluster = declare[node.Rejoined](Spec{
+	Name: "RejoinCluster", Summary: "Replace this node's data with that of the others",
+	Method: post, Path: "/cluster/rejoin", May: cluster.MayManageNodes,
+}, None{})
+
+// LocateNode tells this node the new address of another, which must prove its identity there. It needs
+// no majority. Use it if all nodes have moved: a single one that moves is found automatically.
+var LocateNode = declare[None](Spec{
+	Name: "LocateNode", Summary: "Tell this node the new address of another",
+	Method: put, Path: "/cluster/nodes/:node/address", May: cluster.MayManageNodes,
+}, LocateNodeRequest{NodeRef: exampleNode, Address: "192.0.2.12:7443"})
+
+// LocateNodeRequest is the request of LocateNode.
+type LocateNodeRequest struct {
+	NodeRef
+	Address string `json:"address"` // The node's peer address, as host:port.
+}
+
 // GetNodeLosses returns what is lost if a node is removed or its HSM is destroyed, according to the
 // node's last report. For an unknown name, member is false.
 var GetNodeLosses = declare[NodeLosses](Spec{

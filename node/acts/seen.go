@@ -15,6 +15,32 @@ type Seen struct {
 	Error   string    // why it does not
 	Health  Health
 	Clock   Clock // when it last answered
+
+	Obstacle Obstacle  // why the two nodes do not work together, although it runs; empty if they do, or if it is not known to run
+	Reached  time.Time // when it last had an answer from this node, or began to ask for one
+}
+
+// An Obstacle keeps two running nodes apart.
+type Obstacle string
+
+// The obstacles. With OneWay, Seen.Answers gives the direction.
+const (
+	Diverged           Obstacle = "diverged"    // they have applied different changes
+	WrongClock         Obstacle = "clock"       // their clocks differ so much that a certificate is refused
+	InvalidCertificate Obstacle = "certificate" // their clocks agree, and a certificate is not valid
+	OneWay             Obstacle = "one way"     // only one of them can connect to the other
+)
+
+// Connected reports whether the two nodes reach each other.
+func (s Seen) Connected() bool { return s.Answers && s.Obstacle == "" }
+
+// Runs reports whether the node's daemon is known to run.
+func (s Seen) Runs() bool { return s.Answers || s.Obstacle != "" }
+
+// A Clone is a second machine with the identity of a node.
+type Clone struct {
+	Node    string `json:"node"`
+	Address string `json:"address"` // from its configuration
 }
 
 // Uptime returns the uptime of the node's daemon at its last answer. It is unknown if the node is offline or runs an older version.
@@ -40,7 +66,13 @@ type Health struct {
 
 	Uptime time.Duration `json:"uptime,omitempty"` // a duration, because clocks differ
 
-	Reach cluster.Reach `json:"reach"` // of its log
+	Reach    cluster.Reach    `json:"reach"`             // of its log
+	Position cluster.Position `json:"position,omitzero"` // of its history
+	Rejoins  bool             `json:"rejoins,omitempty"` // it has given up that history, and waits for a restart
+
+	Instance  string  `json:"instance,omitempty"`   // identifies its process
+	Clones    []Clone `json:"clones,omitempty"`     // that call it
+	DiskError string  `json:"disk_error,omitempty"` // why it cannot write its log
 
 	Needs []ShareNeed `json:"needs,omitempty"` // what it waits for from custodians
 
@@ -109,6 +141,8 @@ func (c Clock) String() string {
 		return fmt.Sprintf("%.1f s %s", d.Seconds(), word)
 	case d < 2*time.Minute:
 		return fmt.Sprintf("%.0f s %s", d.Seconds(), word)
+	case d >= 72*time.Hour:
+		return fmt.Sprintf("%.0f days %s", d.Hours()/24, word)
 	}
 	return fmt.Sprintf("%s %s", d.Round(time.Second), word)
 }

@@ -26,8 +26,9 @@ type Recovery struct {
 // Around holds the dependencies of Recovery on the rest of the node.
 type Around struct {
 	Seen       func(node string) acts.Seen
-	HoldsOwner func() bool // whether the owner key is here
-	Reconnect  func()      // closes the connections to former members
+	HoldsOwner func() bool   // whether the owner key is here
+	Reconnect  func()        // closes the connections to former members
+	Doubt      func() string // see Remains; may be nil
 }
 
 func New(h *acts.Host, around Around) *Recovery {
@@ -46,6 +47,7 @@ const agreementLife = time.Hour
 type Remains struct {
 	Node     string        `json:"node"`               // the node that would continue alone
 	Obstacle string        `json:"obstacle,omitempty"` // why it cannot be forced; empty if it can
+	Doubt    string        `json:"doubt,omitempty"`    // a fault of this node that could explain why it reaches no others
 	Further  string        `json:"further,omitempty"`  // a reachable node with a longer log, which should be forced instead
 	Sentence string        `json:"sentence"`           // the sentence that confirms the forced recovery
 	Nodes    []RemainsNode `json:"nodes"`
@@ -67,6 +69,7 @@ type Remains struct {
 type RemainsNode struct {
 	Name    string        `json:"name"`
 	Answers bool          `json:"answers"`
+	Cause   string        `json:"cause,omitempty"` // why it does not answer, although it runs
 	Voter   bool          `json:"voter"`
 	Last    time.Time     `json:"last,omitzero"` // when it last answered; zero: not since this node started
 	Reach   cluster.Reach `json:"reach"`         // how far its log went when it last answered, if that is known
@@ -109,6 +112,9 @@ func (r *Recovery) Remains(actor cluster.Actor) (Remains, error) {
 		v.Nodes = remains(view, r.h.Cluster.Status(), r.h.Name(), reach, seen).Nodes
 	}
 	v.Owner = r.around.HoldsOwner()
+	if r.around.Doubt != nil {
+		v.Doubt = r.around.Doubt()
+	}
 	votes := r.votes(v.Sentence)
 	v.Agreed = []string{}
 	for _, vote := range votes {
@@ -122,7 +128,7 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 	v := Remains{Node: here, Lost: []LostKey{}, Nodes: []RemainsNode{}}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(n string) bool { return n == here })
 	lost := s.HeldOnlyBy(others)
-	up, best, listed := 0, reach, map[string]int{}
+	up, obstructed, best, listed := 0, false, reach, map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := RemainsNode{Name: name, Answers: name == here || seen[name].Answers, Voter: slices.Contains(status.Voters, name),
 			Last: seen[name].Last, Reach: seen[name].Health.Reach, Alone: len(lost[name])}
@@ -136,7 +142,10 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 		for _, k := range lost[name] {
 			v.addLostKey(name, k, listed)
 		}
-		if n.Voter && n.Answers {
+		if seen[name].Obstacle != "" {
+			n.Cause, obstructed = seen[name].Error, true
+		}
+		if n.Voter && (n.Answers || seen[name].Runs()) {
 			up++
 		}
 		if n.Answers && best.Before(n.Reach) {
@@ -150,6 +159,8 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 		v.Obstacle = "this node is the only one of the cluster"
 	case status.Quorum:
 		v.Obstacle = "the cluster has its majority, so this is not needed. Remove a broken node instead"
+	case up > len(status.Voters)/2 && obstructed:
+		v.Obstacle = "a majority of the nodes is running. The alerts say what keeps them apart, and how to correct that"
 	case up > len(status.Voters)/2:
 		v.Obstacle = "a majority of the nodes is online. They choose a leader within seconds, if they can reach each other"
 	}

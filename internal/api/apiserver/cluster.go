@@ -17,6 +17,8 @@ func clusterRoutes() []route {
 		handle(api.InviteNode, inviteNode),
 		handle(api.SetVote, setVote),
 		handle(api.CompareNodes, compareNodes),
+		handle(api.RejoinCluster, rejoinCluster),
+		handle(api.LocateNode, locateNode),
 		handle(api.GetNodeLosses, getNodeLosses),
 		handle(api.RemoveNode, removeNode),
 		handle(api.ReplaceNode, replaceNode),
@@ -56,7 +58,18 @@ func setVote(c *call, q api.SetVoteRequest) (api.None, error) {
 	return api.None{}, c.m.SetVote(c.ctx, c.actor, q.Node, *q.May)
 }
 
-func compareNodes(c *call, _ api.None) (node.Agreement, error) { return c.m.Peers.Compare(c.ctx), nil }
+func compareNodes(c *call, _ api.None) (a node.Agreement, err error) {
+	if a = c.m.Peers.Compare(c.ctx); !a.Agree {
+		a.Split, err = c.m.Divergence.Split(c.ctx, c.actor)
+	}
+	return a, err
+}
+
+func rejoinCluster(c *call, _ api.None) (node.Rejoined, error) { return c.m.Rejoin(c.ctx, c.actor) }
+
+func locateNode(c *call, q api.LocateNodeRequest) (api.None, error) {
+	return api.None{}, c.m.Peers.Locate(c.ctx, c.actor, q.Node, q.Address)
+}
 
 func getNodeLosses(c *call, q api.NodeRef) (api.NodeLosses, error) {
 	l, err := c.m.Losses(q.Node)

@@ -50,7 +50,7 @@ func getStatus(c *call, _ api.None) (api.Status, error) {
 func nodeStatus(v *situation.Situation, name string) api.NodeStatus {
 	n, seen := v.State.Nodes[name], v.Seen[name]
 	s := api.NodeStatus{
-		Name: name, Status: string(n.Status), Answers: seen.Answers, WebConf: n.WebURL, Version: n.Version,
+		Name: name, Status: string(n.Status), Answers: seen.Answers, Runs: seen.Runs(), WebConf: n.WebURL, Version: n.Version,
 		Older: slices.Contains(v.State.Older(), name), Voter: slices.Contains(v.Status.Voters, name),
 	}
 	if uptime, ok := seen.Uptime(); ok {

@@ -20,7 +20,7 @@ var topics = []struct {
 	{"Backups", []string{"backups", "backup-destinations", "smart-cards"}},
 	{"People", []string{"people-and-approvals", "who-can-use-a-key", "isolated-slots", "logging-in", "one-login", "audit"}},
 	{"Security", []string{"protect-the-node-key", "trust-in-nodes", "trust", "identity"}},
-	{"Problems", []string{"when-something-is-wrong", "after-a-power-cut", "repair-a-node", "stolen-node", "lost-quorum", "credentials",
+	{"Problems", []string{"when-something-is-wrong", "after-a-power-cut", "machines", "repair-a-node", "stolen-node", "lost-quorum", "credentials",
 		"restore-keys", "restore-a-cluster", "after-a-restore"}},
 }
 

@@ -170,6 +170,7 @@ func onSameNode(causes ...*Kind) func(causeIndex, Problem) []problemKey {
 // The states of a node.
 var (
 	offline   = words.Mark{Tone: words.Bad, Icon: "bad", Word: "offline"}
+	cutOff    = words.Mark{Tone: words.Bad, Icon: "bad", Word: "cut off"}
 	failing   = words.Mark{Tone: words.Bad, Icon: "alert", Word: "faulty"}
 	troubled  = words.Mark{Tone: words.Warn, Icon: "warn", Word: "needs attention"}
 	outdated  = words.Mark{Tone: words.Warn, Icon: "warn", Word: "older version"}
@@ -202,8 +203,10 @@ func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
 	marks, older := map[string]words.Mark{}, v.State.Older()
 	for name := range v.State.Nodes {
 		switch {
-		case !v.Seen[name].Answers:
+		case !v.Seen[name].Runs():
 			marks[name] = offline
+		case !v.Seen[name].Answers:
+			marks[name] = cutOff
 		case fails[name]:
 			marks[name] = failing
 		case warned[name]:

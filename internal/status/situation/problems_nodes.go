@@ -43,7 +43,7 @@ var (
 		Says:    "A node was forced to continue without {node}, so there are two clusters.",
 		remedy:  "Neither sees changes in the other. Decide which one to keep.",
 		visible: func(v *Situation, _ Identity) bool { return v.Status.Quorum }})
-	noMajority = define(Kind{Code: "no_majority", severity: Bad, Plain: true, Local: true, link: showNodes,
+	noMajority = define(Kind{Code: "no_majority", severity: Bad, Plain: true, Local: true, link: showNodes, causes: obstacleKeys,
 		Says:   "{node} cannot reach a majority of the cluster.",
 		plural: "{nodes} cannot reach a majority of the cluster, so nothing can be changed.",
 		remedy: "You can still view everything and activate slots, and applications can use their keys. " +
@@ -64,8 +64,11 @@ func (v *Situation) quorumProblems() []Problem {
 	p := noMajority.problem(v.Node, "").withText("%s cannot reach a majority of the cluster, so nothing can be changed.", phrase{"This node", v.Node})
 	if voters := v.Status.Voters; len(voters) > 1 {
 		p = p.addRemedy("At least %d of %s must run and reach each other.", len(voters)/2+1, words.And(voters))
-		if silent := v.Silent(); len(silent) > 0 {
-			p = p.addRemedy("Offline: %s. If they are permanently lost, one node can be forced to continue without them.", words.And(silent))
+		switch offline := v.offline(); {
+		case len(v.Obstacles()) > 0 || v.Seen[v.Node].Health.DiskError != "":
+			p = p.addRemedy("Another alert names the probable cause.")
+		case len(offline) > 0:
+			p = p.addRemedy("Offline: %s. If they are permanently lost, one node can be forced to continue without them.", words.And(offline))
 		}
 	}
 	return []Problem{p}
@@ -87,6 +90,11 @@ var (
 			"Free some space on the disk with its data_dir. The node then continues automatically.",
 		pluralRemedy: "These nodes cannot send or receive keys and get no updates from the cluster. " +
 			"Free some space on the disk with the data_dir of each. They then continue automatically."})
+	diskFails = define(Kind{Code: "disk_fails", severity: Bad, link: showNodes, visible: nodeOnline,
+		Says:   "Node {node} cannot write to its disk.",
+		plural: "{nodes} cannot write to their disks.",
+		remedy: "It gets no updates and does not lead the cluster. Check the disk with its data_dir, and whether its file system is frozen or read-only. " +
+			"The node continues automatically when the disk works again."})
 	clockDiffers = define(Kind{Code: "clock_differs", severity: Warn, Plain: true, link: showNodes, visible: clockComparable,
 		Says:   "The clock of {node} differs from that of another node.",
 		plural: "The clocks of {nodes} differ from that of this node.",
@@ -99,7 +107,7 @@ func (v *Situation) nodeProblems() (list []Problem) {
 		list = append(list, upgrading.problem("", "").
 			withText("The cluster is being upgraded: %s still %s an older version.", words.And(older), inflect(len(older), "runs", "run")))
 	}
-	for _, name := range v.Silent() {
+	for _, name := range v.offline() {
 		p := nodeOffline.problem(name, "").withText("Node %s has been offline since %s started.", name, v.thisNode())
 		if last := v.Seen[name].Last; !last.IsZero() {
 			p = p.withText("Node %s is offline, last seen %s.", name, v.relative(last))
@@ -116,12 +124,19 @@ func (v *Situation) nodeProblems() (list []Problem) {
 		seen := v.Seen[name]
 		if seen.Answers && seen.Health.DiskFull {
 			list = append(list, diskFull.problem(name, ""))
+		} else if seen.Answers && seen.Health.DiskError != "" {
+			list = append(list, diskFails.problem(name, "").withText("Node %s cannot write to its disk: %s", name, words.Stopped(seen.Health.DiskError)))
 		}
 		if seen.Answers && seen.Clock.Past(v.ClockLimit) {
 			list = append(list, clockDiffers.problem(name, "").withText("%s", words.Sentence(seen.Clock.Of(name, v.Node))))
 		}
 	}
 	return list
+}
+
+// offline returns the nodes that do not answer, and are not known to run.
+func (v *Situation) offline() []string {
+	return slices.DeleteFunc(v.Names(), func(name string) bool { return v.Seen[name].Runs() })
 }
 
 // nodeOnline is also true for a removed node, whose problems are no longer those of the cluster.
@@ -177,7 +192,7 @@ var (
 	reportOverdue = define(Kind{Code: "report_overdue", severity: Bad, link: showNodes, visible: nodeOnline,
 		Says:   "{node} cannot find out or report its current state.",
 		plural: "{nodes} cannot find out or report their current state.",
-		causes: onSameNode(noMajority, moduleStopped, diskFull)})
+		causes: onSameNode(noMajority, moduleStopped, diskFull, diskFails)})
 	keysUnlisted = define(Kind{Code: "slot_too_full", severity: Bad, Plain: true, visible: slotOpen,
 		Says:   "Slot {subject} on {node} holds more keys than can be listed.",
 		remedy: "They are not shown and not copied to other nodes. Delete keys that are no longer needed, or create new keys in another slot."})

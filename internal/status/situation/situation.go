@@ -50,6 +50,8 @@ type Situation struct {
 	CertificateEnds time.Time     // of this node's TLS certificate
 	OwnerEnds       time.Time
 	IdentityEnds    map[string]time.Time // by node
+	IdentityBegins  time.Time            // of this node
+	NewAddress      string               // of this node, while the cluster has recorded another
 	Unnamed         map[string]string    // by node: see node.Unnamed
 	Reloaded        node.Reloaded
 	Swappable       string         // see node.Config
@@ -122,6 +124,7 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 		v.Seen[name] = m.Peers.Seen(name)
 	}
 	v.IdentityEnds, v.Unnamed = s.identities.of(v.State.Nodes)
+	v.NewAddress, v.IdentityBegins = m.Peers.NewAddress(), m.Identity.Begins()
 	if c, err := m.Identity.Certificate(); err == nil {
 		v.CertificateEnds = c.Leaf.NotAfter
 	}
@@ -148,9 +151,9 @@ func (v *Situation) NeedsOf(name string) []acts.ShareNeed {
 	return v.Seen[name].Health.Needs
 }
 
-// Votes counts the voters of the cluster, and those that this node reaches.
+// Votes counts the voters of the cluster, and those that this node reaches and is reached by.
 func (v *Situation) Votes() coverage.Votes {
-	return coverage.CountVotes(v.Status.Voters, func(name string) bool { return v.Seen[name].Answers })
+	return coverage.CountVotes(v.Status.Voters, func(name string) bool { return v.Seen[name].Connected() })
 }
 
 // Active counts the open slots of this node.

@@ -314,8 +314,10 @@ func MemberMark(n cluster.Node, seen acts.Seen) Mark {
 		return Mark{Warn, "wait", "Initializing"}
 	case n.Status == cluster.Connecting:
 		return Mark{Warn, "wait", "Connecting"}
-	case !seen.Answers:
+	case !seen.Runs():
 		return Mark{Bad, "bad", "Offline"}
+	case !seen.Answers:
+		return Mark{Bad, "bad", "Cut off"}
 	}
 	return Mark{OK, "ok", "Online"}
 }

@@ -1,0 +1,69 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// The parameters of a health check, by which the caller says who and where it is.
+const (
+	instanceParameter = "instance"
+	addressParameter  = "address"
+)
+
+// called notes the caller of a health check. Older programs send no parameters.
+func (p *Peers) called(r *http.Request) {
+	instance, address := r.FormValue(instanceParameter), r.FormValue(addressParameter)
+	if instance != "" && cluster.CheckPeerAddress(address) == nil {
+		p.book.Called(cluster.PeerOf(r), acts.Clipped(instance), address, time.Now())
+	}
+}
+
+// follow uses another address for a node, if the node proves that it is there.
+func (p *Peers) follow(ctx context.Context, name, address string) error {
+	n, err := p.m.known(name)
+	if err != nil {
+		return err
+	}
+	if _, err := p.m.link.Probe(ctx, name, address, joinPath); err != nil {
+		return err
+	}
+	p.m.log.Info("a node has another address", "node", name, "address", address, "recorded", n.PeerAddress)
+	p.book.Found(name, n.PeerAddress, address)
+	p.m.link.Renew()
+	return nil
+}
+
+// Locate tells this node the new address of another. It needs no majority, because it is for nodes that have all moved.
+func (p *Peers) Locate(ctx context.Context, actor cluster.Actor, name, address string) error {
+	if _, err := p.m.known(name); err != nil {
+		return acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: err.Error()})
+	}
+	if name == p.m.Name() {
+		return acts.Refuse("%s is this node. To change its own address, set peer.address in its configuration and restart its daemon", name)
+	}
+	if err := cluster.CheckPeerAddress(address); err != nil {
+		return err
+	}
+	act := acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "node.locate", Object: "node/" + name, Detail: "at " + address}
+	return p.m.host.Acts.DoLocally(ctx, act, func() error {
+		if err := p.follow(ctx, name, address); err != nil {
+			return acts.Refusing(fmt.Errorf("nothing was changed: %w", err))
+		}
+		p.poll(ctx, name)
+		return nil
+	})
+}
+
+// NewAddress returns this node's configured address while the cluster has recorded another, and otherwise "".
+func (p *Peers) NewAddress() string {
+	if n, ok := p.m.State().Nodes[p.m.Name()]; ok && n.PeerAddress != p.m.node.cfg.PeerAddress {
+		return p.m.node.cfg.PeerAddress
+	}
+	return ""
+}
