@@ -395,3 +395,24 @@ func newest(t *testing.T, tok *hsm.Token, id []byte) hsm.Key {
 	t.Fatalf("no key %x", id)
 	return hsm.Key{}
 }
+
+// A job may need the module for other calls before it ends, as a backup does to sign its package. A waiting restart must admit them.
+func TestRestartDuringJob(t *testing.T) {
+	t.Parallel()
+	m := hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir()))
+	tok := hsmtest.NewToken(t, m, "busy")
+	export, err := tok.Export(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	restarted := make(chan error, 1)
+	go func() { restarted <- m.Restart(t.Context()) }()
+	for end := time.Now().Add(300 * time.Millisecond); time.Now().Before(end); {
+		objects(t, tok)
+	}
+	export.Close()
+	if err := <-restarted; err != nil {
+		t.Fatal(err)
+	}
+	objects(t, tok)
+}

@@ -122,7 +122,7 @@ func (t *Token) OpenLock(ctx context.Context, lock Lock) (*Opening, error) {
 	if err := lock.Check(); err != nil {
 		return nil, err
 	}
-	l, err := t.module.enter(ctx)
+	l, err := t.module.enterJob(ctx)
 	if err != nil {
 		return nil, err
 	}

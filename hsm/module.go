@@ -60,6 +60,7 @@ type Module struct {
 	failing  error             // why the last start failed
 	changed  chan struct{}     // closed and replaced when anything here changes
 	busy     int               // leases given out
+	jobs     int               // those of them that are for jobs
 	draining bool              // a restart waits for busy to fall to zero
 	held     map[string][]byte // serial -> code of tokens to log in again after a restart
 	shut     map[string]shut   // by serial: tokens that did not open
@@ -271,16 +272,23 @@ type lease struct {
 	m    *Module
 	p    *process
 	free bool // not counted
+	job  bool // it lasts for several calls
 	once sync.Once
 }
 
 // enter waits for a running child. It fails at once when the module is known not to start.
-func (m *Module) enter(ctx context.Context) (*lease, error) {
+func (m *Module) enter(ctx context.Context) (*lease, error) { return m.await(ctx, false) }
+
+// enterJob is enter for a session that lasts for several calls. Its holder may need the module for other calls before it leaves,
+// as to sign a package. So a restart keeps nobody out until all jobs have ended.
+func (m *Module) enterJob(ctx context.Context) (*lease, error) { return m.await(ctx, true) }
+
+func (m *Module) await(ctx context.Context, job bool) (*lease, error) {
 	for {
 		m.mu.Lock()
-		if m.up != nil && !m.draining {
-			m.busy++
-			l := &lease{m: m, p: m.up}
+		if m.up != nil && (!m.draining || m.jobs > 0) {
+			l := &lease{m: m, p: m.up, job: job}
+			l.count(1)
 			m.mu.Unlock()
 			return l, nil
 		}
@@ -301,13 +309,21 @@ func (l *lease) leave() {
 	if l.free {
 		return
 	}
-	l.once.Do(func() { l.m.update(func() { l.m.busy-- }) })
+	l.once.Do(func() { l.m.update(func() { l.count(-1) }) })
+}
+
+// count adds the lease to those given out, or takes it away. The caller holds m.mu.
+func (l *lease) count(n int) {
+	if l.m.busy += n; l.job {
+		l.m.jobs += n
+	}
 }
 
 // again is a second lease of the same child, also when that is about to be restarted.
 func (l *lease) again() *lease {
-	l.m.update(func() { l.m.busy++ })
-	return &lease{m: l.m, p: l.p}
+	second := &lease{m: l.m, p: l.p, job: true}
+	l.m.update(func() { second.count(1) })
+	return second
 }
 
 // end ends an export or import session in the child and gives the lease back.

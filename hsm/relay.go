@@ -25,7 +25,7 @@ type Relay struct {
 
 // Relay creates a relay that receives by Scheme or SchemeRSA. Close the result.
 func (t *Token) Relay(ctx context.Context, scheme string) (*Relay, error) {
-	l, err := t.module.enter(ctx)
+	l, err := t.module.enterJob(ctx)
 	if err != nil {
 		return nil, err
 	}

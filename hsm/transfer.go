@@ -48,7 +48,7 @@ func (t *Token) Export(ctx context.Context) (*Export, error) { return t.ExportBy
 
 // ExportBy begins an export by one of Schemes. Close the result.
 func (t *Token) ExportBy(ctx context.Context, scheme string) (*Export, error) {
-	l, err := t.module.enter(ctx)
+	l, err := t.module.enterJob(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ type Import struct {
 
 // Import opens the package key inside the token. Close the result.
 func (t *Token) Import(ctx context.Context, e Envelope) (*Import, error) {
-	l, err := t.module.enter(ctx)
+	l, err := t.module.enterJob(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +116,7 @@ func (t *Token) Import(ctx context.Context, e Envelope) (*Import, error) {
 // Rewrap opens a package key with a key of the token, and returns it as an export that can be addressed to others by the same
 // scheme: what was wrapped under it stays as it is. Close the result.
 func (t *Token) Rewrap(ctx context.Context, e Envelope) (*Export, error) {
-	l, err := t.module.enter(ctx)
+	l, err := t.module.enterJob(ctx)
 	if err != nil {
 		return nil, err
 	}
