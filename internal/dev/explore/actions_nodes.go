@@ -146,9 +146,7 @@ func (w *world) lose(machines ...*machine) {
 }
 
 // other returns a member that is not m.
-func (w *world) other(m *machine) *machine {
-	return w.members[slices.IndexFunc(w.members, func(o *machine) bool { return o != m })]
-}
+func (w *world) other(m *machine) *machine { return w.others(m)[0] }
 
 func (w *world) removeNode(t target) error {
 	if _, err := w.change(w.other(t.m), "node.remove", "", "cluster", "remove", t.node); err != nil {
@@ -219,7 +217,7 @@ func (w *world) forceRecovery(t target) error {
 	if !t.m.running() {
 		w.rollBack(t.m.missed)
 	}
-	w.lose(slices.DeleteFunc(slices.Clone(w.members), func(m *machine) bool { return m == t.m })...)
+	w.lose(w.others(t.m)...)
 	if !t.m.running() {
 		if err := w.start(t.m); err != nil {
 			return err

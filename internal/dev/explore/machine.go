@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -22,6 +23,7 @@ const (
 // A machine is a node with its SoftHSM.
 type machine struct {
 	name, dir string
+	peer      string // its address
 	console   string // its URL
 	*process
 
@@ -90,7 +92,7 @@ func (w *world) newMachine(name string) (*machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &machine{name: name, dir: dir, console: "https://" + console, seats: map[string]*seat{}, removed: map[string]*seat{},
+	m := &machine{name: name, dir: dir, peer: peer, console: "https://" + console, seats: map[string]*seat{}, removed: map[string]*seat{},
 		sessions: map[string]http.CookieJar{}}
 	m.api = &http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -99,7 +101,7 @@ func (w *world) newMachine(name string) (*machine, error) {
 	if err := prepareSoftHSM(dir); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(m.path("keyferry.toml"), fmt.Appendf(nil, configuration, name, dir, peer, console, softHSM, w.nas), 0o600); err != nil {
+	if err := w.configure(m); err != nil {
 		return nil, err
 	}
 	w.note("%s: a new machine with an empty HSM", name)
@@ -108,6 +110,11 @@ func (w *world) newMachine(name string) (*machine, error) {
 		return nil, err
 	}
 	return m, nil
+}
+
+func (w *world) configure(m *machine) error {
+	text := fmt.Appendf(nil, configuration, m.name, m.dir, m.peer, strings.TrimPrefix(m.console, "https://"), softHSM, w.nas)
+	return os.WriteFile(m.path("keyferry.toml"), text, 0o600)
 }
 
 func prepareSoftHSM(dir string) error {

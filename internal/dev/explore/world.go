@@ -30,6 +30,7 @@ type program struct {
 	path     string
 	keysHelp string
 	isolates bool // it has isolated slots, and policies for one slot
+	repairs  bool // it has remedies for the faults of machines
 }
 
 func loadProgram(path string) (program, error) {
@@ -38,7 +39,7 @@ func loadProgram(path string) (program, error) {
 	if err := errors.Join(err, other); err != nil {
 		return program{}, fmt.Errorf("%s does not run: %w", path, err)
 	}
-	return program{path, string(help), strings.Contains(string(slots), "\n  isolation ")}, nil
+	return program{path, string(help), strings.Contains(string(slots), "\n  isolation "), exec.Command(path, "repair", "--dry-run", "--help").Run() == nil}, nil
 }
 
 // has reports whether "keyferry keys" has a command. Earlier releases lack some.
@@ -63,6 +64,7 @@ type world struct {
 	port     int    // the last one used
 	members  []*machine
 	owner    *machine // has the owner key
+	snapshot *snapshot
 	codes    []string // all recovery codes, the newest first
 
 	credentials []*credential     // all that were ever issued

@@ -1,0 +1,145 @@
+package explore
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"os/exec"
+	"reflect"
+	"slices"
+	"syscall"
+)
+
+// A snapshot is what the machines and the record were at one time. Each machine has its files in the directory "snapshot".
+type snapshot struct {
+	*record
+	members []*machine
+	owner   *machine
+	seats   map[place]seat
+	working []*credential
+}
+
+// disk names what a snapshot of a machine has.
+var disk = []string{"data", "tokens"}
+
+func copyDisk(from, to string) error {
+	for _, name := range disk {
+		if err := errors.Join(os.RemoveAll(to+"/"+name), os.MkdirAll(to, 0o700), exec.Command("cp", "-a", from+"/"+name, to).Run()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// takeSnapshots copies each running machine while its daemon is paused, as a hypervisor does.
+func (w *world) takeSnapshots(target) error {
+	w.note("Each machine gets a snapshot.")
+	w.snapshot = &snapshot{w.clone(), slices.Clone(w.members), w.owner, map[place]seat{}, w.working()}
+	for _, m := range w.members {
+		for slot, s := range m.seats {
+			w.snapshot.seats[place{m.name, slot}] = *s
+		}
+		if err := errors.Join(m.cmd.Process.Signal(syscall.SIGSTOP), copyDisk(m.dir, m.path("snapshot")), m.cmd.Process.Signal(syscall.SIGCONT)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *world) working() []*credential {
+	return slices.DeleteFunc(slices.Clone(w.credentials), func(c *credential) bool { return c.ended != "" })
+}
+
+// canRollBack reports whether machines have a snapshot in which the cluster has the same members, and they have the same tokens.
+func (w *world) canRollBack(machines ...*machine) bool {
+	if w.snapshot == nil || !slices.Equal(w.snapshot.members, w.members) || w.snapshot.owner != w.owner {
+		return false
+	}
+	for _, m := range machines {
+		for _, slot := range slotNames {
+			if now, was := m.seats[slot], w.snapshot.seats[place{m.name, slot}]; now == nil || now.serial != was.serial {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// onlyKeysChanged reports whether the cluster can return to the snapshot without a change that somebody has to repeat.
+func (w *world) onlyKeysChanged() bool {
+	was := w.snapshot
+	return maps.Equal(was.slots, w.slots) && maps.Equal(was.people, w.people) && maps.Equal(was.policies, w.policies) && was.code == w.code &&
+		reflect.DeepEqual(was.clients, w.clients) && slices.Equal(was.working, w.working())
+}
+
+// restoreSnapshots returns machines to the snapshot, and starts them.
+func (w *world) restoreSnapshots(machines ...*machine) error {
+	w.doubt(w.keys...)
+	for _, m := range machines {
+		m.kill()
+		w.note("%s: the machine returns to its snapshot", m.name)
+		if err := errors.Join(copyDisk(m.path("snapshot"), m.dir), os.RemoveAll(m.path("codes"))); err != nil {
+			return err
+		}
+		for slot, s := range m.seats {
+			*s = w.snapshot.seats[place{m.name, slot}]
+		}
+	}
+	w.doubt(w.keys...)
+	for _, m := range machines {
+		if err := w.start(m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *world) rollBackNode(t target) error { return w.restoreSnapshots(t.m) }
+
+// rollBackMajority returns all machines but one to the snapshot, where they continue. Then one side gives up its data.
+func (w *world) rollBackMajority(t target) error {
+	others := w.others(t.m)
+	if err := w.appendEntry(t.m); err != nil {
+		return err
+	}
+	for _, m := range w.members {
+		if err := w.stop(m, "kill"); err != nil {
+			return err
+		}
+	}
+	if err := w.restoreSnapshots(others...); err != nil {
+		return err
+	}
+	if err := w.appendEntry(others[0]); err != nil {
+		return err
+	}
+	if err := w.start(t.m); err != nil {
+		return err
+	}
+	for _, m := range w.members {
+		if err := w.awaitAlert(m, "data_differs"); err != nil {
+			return err
+		}
+	}
+	side := others
+	if t.how == "rejoin" {
+		side = []*machine{t.m}
+		w.forgetSince(w.snapshot.record)
+	}
+	w.snapshot = nil // it may have entries that the cluster gives up
+	for _, m := range side {
+		if _, err := w.typed(m, "", "cluster", "rejoin", "--yes"); err != nil {
+			return w.broken(remedyFails, "%v", err)
+		}
+	}
+	return w.restart("stop", side...)
+}
+
+// forgetSince records that the cluster has given up its later history. What was removed from tokens since then looks deleted.
+func (w *world) forgetSince(earlier *record) {
+	for _, k := range w.keys {
+		k.deleted = k.deleted || k.ordered
+	}
+	w.rollBack(earlier)
+	w.mark, w.lists = auditEntry{}, nil
+}
