@@ -173,6 +173,7 @@ soak: deps-test search search-fixes ## these two, and faults at random: historie
 	KEYFERRY_DEPTH=5 KEYFERRY_HISTORIES=100000 KEYFERRY_SEED=$(SEED) $(GO) test -v -timeout 50h ./internal/keys/reconcile/model ./internal/backups/catalog
 	KEYFERRY_HISTORIES=3000 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSourceIsCurrent$$' -v -timeout 50h ./internal/status/situation
 	KEYFERRY_SOAK=1 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestRandomFaults$$' -timeout 50h ./internal/status/notify
+	KEYFERRY_SOAK=1 $(GO) test -run '^TestAuditLogOutlivesTheState$$' -count=1 ./node
 	KEYFERRY_SOAK=1 $(GO) test -run '^TestPulledOutAtEachCommand$$' -count=1 ./internal/cards/cardworker
 	KEYFERRY_SOAK=$(or $(BACKUPS),50) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestBackupHistories$$' -v -timeout 50h ./cmd/keyferry
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSoak$$' -v -timeout 50h ./cmd/keyferry

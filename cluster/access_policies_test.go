@@ -151,6 +151,8 @@ var free = map[string]string{
 	"slot.try-code": "nothing changes", "key.try-management": "nothing changes", "slot.test": "nothing changes", "node.configure": "root has changed the file", "notification.test": "nothing changes", "module.reload": "nothing changes", "module.register": "root has installed it; slots on it answer to slot.create", "module.change": "slots open as before", "module.remove": "no slot uses it", "key.rename": "keys stay where they are", "sync.import": "it takes what others have sent",
 	"session.end": "whoever has the password comes back", "audit.export": "it looks", "app.restart": "it has its codes", "app.deliver": "a node does it, as the application says that was approved",
 	"audit.import": "it adds what nodes have signed", "audit.accept-gap": "it ends a warning", "audit.prune": "a node does it, as root has configured",
+	"node.locate": "only a member's key answers there", "cluster.rejoin": "the node takes data that a majority has committed under its policies",
+	"identity.revive":     "the key stays, and node.identity follows",
 	"certificate.request": "a key signs its own name, and another CA decides",
 	"key.destroy-here":    "a node obeys an order that was approved", "key.seal": "a node follows the policy of the slot", "data.take": "public data, as the policy of the slot says",
 	"certs.take":       "likewise",

@@ -42,9 +42,11 @@ var otherActs = []struct {
 	{MayManageCodes, "custody.request node.protect"},
 	{MaySynchronize, "key.destroy-here key.seal data.take certs.take certs.obey"},
 	{MayRestartApps, "app.restart app.deliver"},
-	{MayMakeBackups, "backup.create backup.test"}, // settle creates backups
+	{MayMakeBackups, "backup.create backup.test audit.prune"}, // settle creates backups
 	{MayDrill, "backup.drill backup.ask-cards backup.read-card"},
 	{MayManageNodes, "identity.request identity.rekey identity.renew identity.code owner.make node.configure notification.test"},
+	{MayManageNodes, "identity.revive node.locate audit.import audit.accept-gap"},
+	{MayManageNodes, "cluster.rejoin"}, // it needs two histories, and the search has one
 	{MayExportAudit, "audit.export"},
 	{MayKeepAccount, "session.end card.answer card.pin custody.ask-card"},
 }

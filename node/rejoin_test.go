@@ -64,6 +64,9 @@ func split(t *testing.T) []*Member {
 	t.Helper()
 	members := newCluster(t, 3)
 	newSlot(t, members, "payments", cluster.Generated)
+	if err := members[0].Sync.SetPolicy(t.Context(), console, "payments", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
+		t.Fatal(err)
+	}
 	stopAll(members[1:]...)
 	rollBack := snapshotMachines(t, members[1:]...)
 	reopenAll(t, members[1:])
@@ -132,7 +135,7 @@ func TestRejoinMinority(t *testing.T) {
 	if err != nil || s == nil {
 		t.Fatalf("%v, %v", s, err)
 	}
-	if len(s.Keys) != 2 || s.Keys[1].Key.Label != "lost" || len(s.Changes) != 1 || s.Changes[0].Object != "slot/later" || len(s.Others) != 2 {
+	if len(s.Keys) != 2 || s.Keys[1].Key.Label != "lost" || len(s.Changes) != 2 || s.Changes[0].Object != "slot/later" || len(s.Others) != 2 {
 		t.Errorf("only on node1: %+v", s)
 	}
 	rejoined(t, members[:1])

@@ -55,7 +55,7 @@ type NodeStatus struct {
 	// The state of its membership: initializing, connecting or connected. It stays connected while it is offline.
 	Status  string     `json:"status"`
 	Answers bool       `json:"answers"`                  // Whether it is online.
-	Runs    bool       `json:"runs"`                     // Whether its daemon is known to run. If it is not online, a problem says why.
+	Runs    bool       `json:"runs,omitempty"`           // Whether its daemon is known to run. If it is not online, a problem says why.
 	WebConf string     `json:"webconf"`                  // The URL of its console.
 	Version string     `json:"version"`                  // The version of its program.
 	Older   bool       `json:"older,omitempty"`          // Whether it must be upgraded, because other nodes have a newer program.

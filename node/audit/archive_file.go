@@ -20,7 +20,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// A File describes one file of an archive: the gzip of an export of EntriesPerFile entries.
+// A File describes one file of an archive: a compressed export of 10,000 entries.
 type File struct {
 	Name   string    `json:"name"`
 	First  uint64    `json:"first"`  // its first entry
