@@ -319,7 +319,7 @@ func (w *world) restoreKey(t target) error {
 	if w.program.has("restore") && c.code == w.code {
 		args = []string{"keys", "restore", t.slot, t.k.fingerprint}
 	}
-	if t.k.ordered {
+	if t.k.ordered || w.last.listsDestroyed(t.k) { // a confirmed loss is listed too
 		args = append(args, "--destroyed")
 	}
 	came, failed := w.restoreWith(t, c.code, args...)
