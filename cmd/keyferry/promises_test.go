@@ -46,7 +46,7 @@ var promises = map[string]string{
 		"node/TestTakeBackInManualMode node/TestTokenComesBackElsewhere node/TestLevelOutlivesTheSlot node/TestRestoreAfterRemoval node/TestRecoveredKeyKeepsItsPurpose",
 
 	"see or use an isolated slot or anything in it, or approve its requests":                "webconf/TestIsolatedSlot cluster/TestIsolationRefuses cluster/TestOwnPolicies",
-	"otherwise export a protected key, even with all packages, backups and the node's data": "node/TestDomainOutlivesItsNodes",
+	"otherwise export a protected key, even with all packages, backups and the node's data": "node/TestDomainAgainstAThief node/TestDomainOutlivesItsNodes",
 
 	"change their own rights":    "cluster/TestAccountRules",
 	"approve their own requests": search + " cluster/TestVotesThatDoNotCount cluster/TestPasswordsOfWhoAsks",

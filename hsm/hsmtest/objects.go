@@ -152,6 +152,11 @@ func (f *Foreign) GenerateGuarded(id []byte, unwraps Template) {
 	f.do(order{Do: "generate guarded", Mechanism: pkcs11.CKM_AES_KEY_GEN, Attributes: key.attributes(), Private: unwraps.attributes()})
 }
 
+// TryUnwrap unwraps a key by RFC 5649, with the key that has an ID. It returns the module's error.
+func (f *Foreign) TryUnwrap(id, wrapped []byte, t Template) error {
+	return f.try(order{Do: "unwrap", Mechanism: pkcs11.CKM_AES_KEY_WRAP_PAD, ID: id, DER: wrapped, Attributes: t.attributes()})
+}
+
 // nested returns an attribute whose value is an array of CK_ATTRIBUTE. The array points to the values, so they must stay alive.
 func nested(kind uint, inner []*pkcs11.Attribute) *pkcs11.Attribute {
 	var b []byte
@@ -177,6 +182,11 @@ func (p *program) fromTemplate(o order) (err error) {
 		runtime.KeepAlive(o)
 	case "generate pair":
 		_, _, err = p.ctx.GenerateKeyPair(p.session, m, o.Attributes, o.Private)
+	case "unwrap":
+		err = p.each(o.ID, func(kek pkcs11.ObjectHandle) error {
+			_, err := p.ctx.UnwrapKey(p.session, m, kek, o.DER, o.Attributes)
+			return err
+		})
 	default:
 		err = errors.New("unknown order")
 	}
