@@ -342,7 +342,7 @@ CK_RV C_GenerateRandom(CK_SESSION_HANDLE session, CK_BYTE *to, CK_ULONG len)
 	return finish(&c, to, len);
 }
 
-// Refusals. The agent gets no arguments; it gives the return value, and logs the reason.
+// Refusals. The agent gets no arguments; it gives the return value, and records the reason.
 
 static CK_RV refuse(const char *function, unsigned traits, CK_ULONG session_or_slot)
 {

@@ -28,6 +28,9 @@ func statusCommand() *cobra.Command {
 the program. With --sign, it also asks for the PIN, and makes and verifies a
 signature of a test text.
 
+It lists the latest requests that have failed, with their reasons. Calls that
+the agent has refused itself are shown only to their user and to root.
+
 The exit status is 1 if something keeps programs from signing, and 0 otherwise,
 also with warnings.`,
 		Args: cobra.NoArgs,
@@ -141,7 +144,7 @@ func printReport(out io.Writer, r agent.Report, signed string) error {
 		fmt.Fprintln(w, "\nThe latest requests that have failed:\nTIME\tCOUNT\tUID\tREQUEST\tREASON")
 	}
 	for _, f := range r.Failures {
-		fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%s\n", f.Time.Local().Format(time.DateTime), f.Count, f.User, f.Operation, printable(f.Message))
+		fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%s\n", f.Time.Local().Format(time.DateTime), f.Count, f.User, printable(f.Operation), printable(f.Message))
 	}
 	return w.Flush()
 }

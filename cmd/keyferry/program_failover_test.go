@@ -29,6 +29,11 @@ func TestProgramsOutliveNodes(t *testing.T) {
 	d.requireOnTwoNodes(t, 2)
 	m.output(t, m.command(m.program, "status", "--dir", m.file("state"), "--pin-file", m.file("pin"), "--sign", "release"))
 	m.tool(t, "--keypairgen", "--key-type", "rsa:2048", "--label", "mail", "--id", "12")
+	if err := m.command("pkcs11-tool", "--module", m.Module, "--change-pin", "--pin", "env:PIN", "--new-pin", "env:PIN").Run(); err == nil {
+		t.Error("the PIN was changed")
+	} else if out := m.output(t, m.command(m.program, "status", "--dir", m.file("state"))); !strings.Contains(out, "the PIN is set when the client enrolls") {
+		t.Errorf("the status lacks the agent's refusal:\n%s", out)
+	}
 	other := newMachine(t, *d.Client)
 	if listed := other.tool(t, "--list-objects", "--type", "privkey"); strings.Count(listed, "Private Key Object") != 3 {
 		t.Fatalf("the demo's own client does not see the three new keys at once:\n%s", listed)

@@ -7,6 +7,9 @@ type Slot interface {
 	// Welcome returns the cached description of the client, without asking a node.
 	Welcome() Welcome
 
+	// Refused records for "keyferry-client status" why the agent has refused a call without asking a node.
+	Refused(ctx context.Context, function, reason string)
+
 	// Login checks a PIN, and returns the proof for other calls.
 	Login(ctx context.Context, pin []byte) (Proof, error)
 	// Check returns an error unless p is the client's proof.

@@ -201,6 +201,7 @@ func (a *agent) accept(ln net.Listener, serve func(context.Context, *service, *n
 func (a *agent) serveModule(ctx context.Context, s *service, conn *net.UnixConn, who caller) {
 	if !a.Allowed.has(who) {
 		a.refuse(who, "neither --allow-user nor --allow-group names it")
+		s.slot.Refused(ctx, "connect", "neither --allow-user nor --allow-group names this user")
 		a.Refuse(conn)
 	} else if err := s.handler(ctx, conn); err != nil {
 		a.Log.Debug("a connection of the module has ended", "uid", who.user, "error", err)

@@ -28,7 +28,7 @@ const keyVisibilityHint = "A client sees only the keys and purposes (ca, ocsp, o
 
 // diagnose fills a report. It stops at the first step that fails, since later ones would only repeat that.
 func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
-	r.Failures = c.slot.Failures()
+	r.Failures = c.slot.FailuresFor(ctx)
 	nodes := c.slot.Probe(ctx)
 	for _, n := range nodes {
 		c.handleWelcome(n.Welcome)

@@ -12,7 +12,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A failure is a return value with a reason for the log. Failures that are part of normal use have no reason.
+// A failure is a return value with a reason for the status and the log. Failures that are part of normal use have no reason.
 type failure struct {
 	rv     uint64
 	reason string
@@ -34,9 +34,17 @@ func (c *call) fail(err error) {
 	if err.Error() == "" {
 		return
 	}
+	if _, known := errors.AsType[*p11client.Error](err); !known { // the slot records its own errors
+		c.explain("%v (%s)", err, nameOf(c.rv))
+	}
 	if c.recent.shouldLog(c.function+err.Error(), c.logging.Allow) {
 		c.log.Warn("a PKCS#11 call failed", "function", c.function, "result", nameOf(c.rv), "reason", err.Error())
 	}
+}
+
+// explain puts a reason into "keyferry-client status", and does not make the call fail.
+func (c *call) explain(format string, args ...any) {
+	c.slot.Refused(c.ctx, c.function, fmt.Sprintf(format, args...))
 }
 
 // returnValue translates an error. It avoids values such as CKR_DEVICE_REMOVED, after which programs abandon their sessions.
@@ -107,6 +115,7 @@ var returnNames = map[uint64]string{
 	pkcs11.CKR_DATA_INVALID:               "CKR_DATA_INVALID",
 	pkcs11.CKR_DATA_LEN_RANGE:             "CKR_DATA_LEN_RANGE",
 	pkcs11.CKR_DEVICE_ERROR:               "CKR_DEVICE_ERROR",
+	pkcs11.CKR_DEVICE_MEMORY:              "CKR_DEVICE_MEMORY",
 	pkcs11.CKR_ENCRYPTED_DATA_INVALID:     "CKR_ENCRYPTED_DATA_INVALID",
 	pkcs11.CKR_ENCRYPTED_DATA_LEN_RANGE:   "CKR_ENCRYPTED_DATA_LEN_RANGE",
 	pkcs11.CKR_FUNCTION_NOT_PARALLEL:      "CKR_FUNCTION_NOT_PARALLEL",

@@ -57,7 +57,7 @@ var functions = map[string]function{
 	"C_InitPIN":           unsupported("the PIN is set when the client enrolls"),
 	"C_SetPIN":            unsupported("the PIN is set when the client enrolls"),
 	"C_GenerateKey":       refused(pkcs11.CKR_MECHANISM_INVALID, "clients have no secret keys, only key pairs"),
-	"C_SeedRandom":        refused(pkcs11.CKR_RANDOM_SEED_NOT_SUPPORTED, ""),
+	"C_SeedRandom":        refused(pkcs11.CKR_RANDOM_SEED_NOT_SUPPORTED, "the HSMs take no seed from clients, and need none"),
 	"C_GetFunctionStatus": refused(pkcs11.CKR_FUNCTION_NOT_PARALLEL, ""),
 	"C_CancelFunction":    refused(pkcs11.CKR_FUNCTION_NOT_PARALLEL, ""),
 }

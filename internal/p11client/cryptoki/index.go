@@ -160,6 +160,7 @@ func (c *call) find() error {
 	for _, record := range c.objects {
 		consider(sessionObject(record))
 	}
+	c.explainSearch(t, found)
 	c.result(found)
 	return nil
 }

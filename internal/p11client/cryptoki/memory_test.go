@@ -27,6 +27,7 @@ type memorySlot struct {
 	objects  *p11client.Objects
 	keys     map[string]crypto.Signer // also the temporary ones
 	requests map[string]int
+	refusals lockedBuffer
 	fault    func(ctx context.Context, request string) error
 }
 

@@ -24,6 +24,7 @@ const word = 8
 
 // Any user of the machine may be able to call the agent, so the cost of a call is bounded.
 const (
+	maxName       = 40 // bytes of a function's name
 	maxAttributes = 128
 	maxTemplate   = 64 << 10        // bytes of the attributes of a change
 	maxObject     = 4 * maxTemplate // bytes of a session object, whose value, label and ID can come from three changes

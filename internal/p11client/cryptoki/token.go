@@ -136,7 +136,7 @@ type call struct {
 }
 
 func (t *Token) answer(ctx context.Context, request []byte) *reply {
-	c := &call{Token: t, arguments: fields{rest: request}}
+	c := &call{Token: t, ctx: ctx, arguments: fields{rest: request}}
 	if err := c.run(ctx); err != nil {
 		c.fail(err)
 	}
@@ -145,14 +145,15 @@ func (t *Token) answer(ctx context.Context, request []byte) *reply {
 
 func (c *call) run(ctx context.Context) error {
 	head := c.arguments.next()
+	c.function = string(head.data[:min(len(head.data), maxName)])
 	if head.number != protocol {
 		return refusal(pkcs11.CKR_DEVICE_ERROR, "the module speaks version %d, and this agent %d: restart the agent, then the program", head.number, protocol)
 	}
-	f, ok := functions[string(head.data)]
+	f, ok := functions[c.function]
 	if !ok {
-		return refusal(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, "Keyferry does not offer %.40q", head.data)
+		return refusal(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, "Keyferry does not offer %q", c.function)
 	}
-	c.function, c.change = string(head.data), f.change
+	c.change = f.change
 	c.writable = c.arguments.next().number&pkcs11.CKF_RW_SESSION != 0
 	for r := c.arguments.next(); r.number != 0; r = c.arguments.next() {
 		switch r.number {

@@ -58,6 +58,7 @@ type Slot struct {
 	writer   *node // the node that made the last change
 	credit   int   // for asking a second node although the first is not silent
 	failures []Failure
+	refusals []Failure // see Refused
 }
 
 var _ p11client.Slot = (*Slot)(nil)

@@ -1,0 +1,22 @@
+package cryptoki
+
+import "github.com/miekg/pkcs11"
+
+// explainSearch says in the status why a search has found nothing, where the cause may be a refusal. PKCS#11 has no error for it.
+func (c *call) explainSearch(t template, found []byte) {
+	class := t.number(pkcs11.CKA_CLASS)
+	_, byID := t.get(pkcs11.CKA_ID)
+	const hint = "it sees only the keys that a crypto officer has given it, with the rights and purposes for them"
+	switch label := t.label(""); {
+	case len(found) > 0:
+	case class == pkcs11.CKO_DATA:
+		c.explain("nothing was found: clients have no data objects")
+	case class != pkcs11.CKO_PRIVATE_KEY && class != pkcs11.CKO_SECRET_KEY:
+	case len(c.proof) == 0:
+		c.explain("no key was found: the program has not logged in with the client's PIN")
+	case label != "":
+		c.explain("the client has no such key with the label %q: %s", label, hint)
+	case byID: // programs try the ID of each certificate, and these count as one entry
+		c.explain("the client has no such key with the ID that the program asks for: %s", hint)
+	}
+}
