@@ -255,7 +255,7 @@ static bool needed(const call *c, const entry *e, CK_OBJECT_HANDLE named)
 // The request does not have the session's handle, so that all sessions share the memos.
 call call_begin(const char *function, unsigned traits, CK_ULONG session_or_slot, CK_OBJECT_HANDLE object)
 {
-	call c = {.traits = traits, .session = traits & SLOT ? CK_INVALID_HANDLE : session_or_slot};
+	call c = {.function = function, .traits = traits, .session = traits & SLOT ? CK_INVALID_HANDLE : session_or_slot};
 	entry *s;
 	c.rv = lock_session(c.session, &s);
 	if (traits & SLOT && initialized)
@@ -375,8 +375,19 @@ void call_take(call *c, void *to, size_t len)
 		memcpy(to, f.data, len);
 }
 
+// The agent has not seen such a call, and would not know why the program fails.
+static void report_too_large(const call *failed)
+{
+	call c = call_begin("TooLarge", SLOT, 0, 0);
+	call_put(&c, 0, failed->function, strlen(failed->function));
+	call_run(&c);
+	call_end(&c);
+}
+
 CK_RV call_end(call *c)
 {
+	if (c->request.failure == CKR_DATA_LEN_RANGE)
+		report_too_large(c);
 	if (c->results.bad)
 		c->rv = CKR_DEVICE_ERROR;
 	if (c->traits & STEP && c->rv && c->rv != CKR_BUFFER_TOO_SMALL && c->rv != CKR_OPERATION_NOT_INITIALIZED) {

@@ -209,9 +209,9 @@ CK_RV C_FindObjects(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *objects, CK_ULO
 
 CK_RV C_FindObjectsFinal(CK_SESSION_HANDLE session) { return search_end(session); }
 
-CK_RV C_GetAttributeValue(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *attributes, CK_ULONG count)
+static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *attributes, CK_ULONG count)
 {
-	BEGIN(0, session, object);
+	call c = call_begin("C_GetAttributeValue", 0, session, object);
 	put_number(&c, object);
 	put_template(&c, attributes, count, false);
 	if (call_run(&c))
@@ -224,6 +224,21 @@ CK_RV C_GetAttributeValue(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK
 			call_require(&c, !rv, rv); // for a missing attribute, the agent has already given the reason
 		}
 	return call_end(&c);
+}
+
+// After these failures, the other attributes are still read.
+static bool about_one_attribute(CK_RV rv) { return rv == CKR_ATTRIBUTE_SENSITIVE || rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_BUFFER_TOO_SMALL; }
+
+CK_RV C_GetAttributeValue(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *attributes, CK_ULONG count)
+{
+	for (CK_RV first = CKR_OK;; attributes += MAX_ATTRIBUTES, count -= MAX_ATTRIBUTES) {
+		CK_RV rv = get_attributes(session, object, attributes, count < MAX_ATTRIBUTES ? count : MAX_ATTRIBUTES);
+		if (rv && !about_one_attribute(rv))
+			return rv;
+		first = first ? first : rv;
+		if (count <= MAX_ATTRIBUTES)
+			return first;
+	}
 }
 
 CK_RV C_GetObjectSize(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ULONG *size)
@@ -311,29 +326,88 @@ static CK_RV produce(const char *function, CK_SESSION_HANDLE session, const CK_B
 	return call_end(&c);
 }
 
+// More than LARGE bytes may not fit into a message. They are signed, verified or digested in parts.
+enum { LARGE = MAX_MESSAGE - (256 << 10), PART = 128 << 10 };
+
+static CK_RV update(const char *function, CK_SESSION_HANDLE session, const CK_BYTE *data, CK_ULONG len)
+{
+	for (; data && len > PART; data += PART, len -= PART) {
+		CK_RV rv = feed(function, session, data, PART, NULL, 0);
+		if (rv)
+			return rv;
+	}
+	return feed(function, session, data, len, NULL, 0);
+}
+
+// A function that takes all input at once, and the two that take it in parts.
+typedef struct {
+	const char *single, *update, *final;
+} family;
+
+static CK_RV produce_whole(family f, CK_SESSION_HANDLE session, const CK_BYTE *data, CK_ULONG len, CK_BYTE *result, CK_ULONG *result_len)
+{
+	if (len <= LARGE || !data || !result || !result_len)
+		return produce(f.single, session, data, len, result, result_len);
+	// The program repeats a call that had too little room, so no part may be sent before that is known.
+	CK_ULONG size;
+	CK_RV rv = produce(f.single, session, NULL, 0, NULL, &size);
+	if (!rv && size > *result_len) {
+		*result_len = size;
+		return CKR_BUFFER_TOO_SMALL;
+	}
+	rv = rv ? rv : update(f.update, session, data, len);
+	return rv ? rv : produce(f.final, session, NULL, 0, result, result_len);
+}
+
+#define WHOLE(name) \
+	CK_RV name(CK_SESSION_HANDLE s, CK_BYTE *data, CK_ULONG len, CK_BYTE *to, CK_ULONG *n) \
+	{ \
+		return produce_whole((family){#name, #name "Update", #name "Final"}, s, data, len, to, n); \
+	}
 #define START(name) \
 	CK_RV name(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_OBJECT_HANDLE key) { return start(#name, s, m, key); }
 #define UPDATE(name) \
-	CK_RV name(CK_SESSION_HANDLE s, CK_BYTE *data, CK_ULONG len) { return feed(#name, s, data, len, NULL, 0); }
+	CK_RV name(CK_SESSION_HANDLE s, CK_BYTE *data, CK_ULONG len) { return update(#name, s, data, len); }
 #define SINGLE(name) \
 	CK_RV name(CK_SESSION_HANDLE s, CK_BYTE *data, CK_ULONG len, CK_BYTE *to, CK_ULONG *n) { return produce(#name, s, data, len, to, n); }
 #define FINAL(name) \
 	CK_RV name(CK_SESSION_HANDLE s, CK_BYTE *to, CK_ULONG *n) { return produce(#name, s, NULL, 0, to, n); }
 
-START(C_SignInit) SINGLE(C_Sign) UPDATE(C_SignUpdate) FINAL(C_SignFinal)
+START(C_SignInit) WHOLE(C_Sign) UPDATE(C_SignUpdate) FINAL(C_SignFinal)
 START(C_DecryptInit) SINGLE(C_Decrypt) SINGLE(C_DecryptUpdate) FINAL(C_DecryptFinal)
 START(C_EncryptInit) SINGLE(C_Encrypt) SINGLE(C_EncryptUpdate) FINAL(C_EncryptFinal)
-SINGLE(C_Digest) UPDATE(C_DigestUpdate) FINAL(C_DigestFinal)
+WHOLE(C_Digest) UPDATE(C_DigestUpdate) FINAL(C_DigestFinal)
 START(C_VerifyInit) UPDATE(C_VerifyUpdate)
 
 CK_RV C_DigestInit(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism) { return start(__func__, session, mechanism, 0); }
 
 CK_RV C_Verify(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG len, CK_BYTE *signature, CK_ULONG signature_len)
 {
-	return feed(__func__, session, data, len, signature, signature_len);
+	if (len <= LARGE)
+		return feed(__func__, session, data, len, signature, signature_len);
+	CK_RV rv = update("C_VerifyUpdate", session, data, len);
+	return rv ? rv : feed("C_VerifyFinal", session, NULL, 0, signature, signature_len);
 }
 
 CK_RV C_VerifyFinal(CK_SESSION_HANDLE session, CK_BYTE *signature, CK_ULONG len) { return feed(__func__, session, NULL, 0, signature, len); }
+
+CK_RV C_GetOperationState(CK_SESSION_HANDLE session, CK_BYTE *state, CK_ULONG *len)
+{
+	call c = call_begin("SaveOperation", 0, session, 0);
+	call_require(&c, len, CKR_ARGUMENTS_BAD);
+	if (call_run(&c) && !c.rv)
+		c.rv = copy_out(field_next(&c.results), state, len, 1);
+	return call_end(&c);
+}
+
+CK_RV C_SetOperationState(CK_SESSION_HANDLE session, CK_BYTE *state, CK_ULONG len, CK_OBJECT_HANDLE encryption_key, CK_OBJECT_HANDLE signing_key)
+{
+	call c = call_begin("RestoreOperation", 0, session, 0);
+	call_put(&c, 0, state, len);
+	put_number(&c, encryption_key);
+	put_number(&c, signing_key);
+	return finish(&c, NULL, 0);
+}
 
 CK_RV C_GenerateRandom(CK_SESSION_HANDLE session, CK_BYTE *to, CK_ULONG len)
 {
@@ -360,8 +434,6 @@ static CK_RV refuse(const char *function, unsigned traits, CK_ULONG session_or_s
 REFUSE(C_InitToken, SLOT, IN, CK_BYTE *)
 REFUSE(C_InitPIN, 0, IN)
 REFUSE(C_SetPIN, 0, IN, IN)
-REFUSE(C_GetOperationState, 0, OUT)
-REFUSE(C_SetOperationState, 0, IN, CK_OBJECT_HANDLE, CK_OBJECT_HANDLE)
 REFUSE(C_DigestKey, STEP, CK_OBJECT_HANDLE)
 REFUSE(C_SignRecoverInit, 0, CK_MECHANISM *, CK_OBJECT_HANDLE)
 REFUSE(C_SignRecover, 0, IN, OUT)

@@ -13,7 +13,7 @@
 _Static_assert(sizeof(CK_ULONG) == sizeof(uint64_t), "handles are hashes, which need 64 bits");
 
 // These are also in internal/p11client/cryptoki/message.go.
-enum { PROTOCOL = 1, MAX_MESSAGE = 64 << 20 };
+enum { PROTOCOL = 1, MAX_MESSAGE = 64 << 20, MAX_ATTRIBUTES = 128 };
 enum { RECORD_LOGIN = 1, RECORD_OPERATION, FIRST_HANDLE };
 
 // message.c
@@ -65,6 +65,7 @@ enum trait {
 // After a failure, which is kept in rv, the functions of a call do nothing.
 typedef struct {
 	CK_RV rv;
+	const char *function;
 	unsigned traits;
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE fresh; // a CHANGE may create this session object and the next

@@ -31,6 +31,8 @@ static connection *connections; // under the lock
 // Calls wait only for an agent that is EXPECTED, so a program does not wait again and again for one that was stopped.
 static _Atomic enum { NEVER_SEEN, EXPECTED, GONE } agent;
 
+static struct stat home; // the root directory at the last connection; under the lock
+
 static int64_t now(void)
 {
 	struct timespec t;
@@ -78,6 +80,16 @@ static void release(connection *c, bool usable)
 	unlock();
 }
 
+// After chroot, a missing socket does not mean that the agent restarts.
+static bool root_has_changed(void)
+{
+	struct stat root;
+	lock();
+	bool changed = stat("/", &root) == 0 && (root.st_dev != home.st_dev || root.st_ino != home.st_ino);
+	unlock();
+	return changed;
+}
+
 static bool dial(int fd)
 {
 	// The path outlasts the variable, because nginx clears the environment of its workers.
@@ -98,6 +110,9 @@ static bool dial(int fd)
 	while (connect(fd, (struct sockaddr *)&address, sizeof address))
 		if (errno != EINTR)
 			return false;
+	lock();
+	stat("/", &home);
+	unlock();
 	return true;
 }
 
@@ -189,7 +204,7 @@ CK_RV exchange(const buffer *request, buffer *reply, bool change)
 		}
 		if (reused) // it was left from before a restart, which says nothing about the agent now
 			continue;
-		if (agent != EXPECTED || now() - start >= RESTART_LIMIT)
+		if (agent != EXPECTED || now() - start >= RESTART_LIMIT || root_has_changed())
 			break;
 		nanosleep(&(struct timespec){.tv_nsec = 10 * 1000000}, NULL);
 	}

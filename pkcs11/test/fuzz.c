@@ -72,7 +72,7 @@ ssize_t __wrap_recv(int, void *to, size_t room, int)
 	return (ssize_t)n;
 }
 
-enum { FUNCTIONS = 16 };
+enum { FUNCTIONS = 17 };
 
 // A call that succeeds must not report more than the room that it was given.
 static CK_RV call_one(uint64_t function, CK_SESSION_HANDLE s)
@@ -99,6 +99,7 @@ static CK_RV call_one(uint64_t function, CK_SESSION_HANDLE s)
 	case 12: rv = C_SignInit(s, &m, object); break;
 	case 13: rv = C_Sign(s, NULL, 0, bytes, &n); break;
 	case 14: rv = C_GenerateRandom(s, bytes, room); break;
+	case 15: rv = C_GetOperationState(s, bytes, &n); break;
 	default: rv = C_GetSlotList(CK_TRUE, words, &n);
 	}
 	if (!rv && bytes && n > room) {

@@ -3,6 +3,7 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -131,6 +132,32 @@ static void buffers(void)
 	CHECK(p->C_GetAttributeValue(session, private, t, 1) == CKR_BUFFER_TOO_SMALL);
 }
 
+// A large call that has too little room can be repeated.
+static void large_digest(void)
+{
+	enum { SIZE = 65 << 20 };
+	CK_BYTE *image = calloc(SIZE, 1), whole[32], parts[32];
+	CK_MECHANISM sha256 = {CKM_SHA256, NULL, 0};
+	CK_ULONG n = 31;
+	OK(C_DigestInit(session, &sha256));
+	CHECK(image && p->C_Digest(session, image, SIZE, whole, &n) == CKR_BUFFER_TOO_SMALL && n == 32);
+	OK(C_Digest(session, image, SIZE, whole, &n));
+	OK(C_DigestInit(session, &sha256));
+	OK(C_DigestUpdate(session, image, SIZE));
+	OK(C_DigestFinal(session, parts, &n));
+	CHECK(!memcmp(whole, parts, sizeof whole));
+	free(image);
+}
+
+// A worker that cannot reach the socket does not wait for a restart.
+static void enters_chroot(void)
+{
+	if (chroot("/usr") && (unshare(CLONE_NEWUSER) || chroot("/usr")))
+		return; // it needs root or user namespaces
+	double start = seconds();
+	CHECK(sign(session, key) == CKR_DEVICE_ERROR && seconds() - start < 19 * SECOND / 1000.0);
+}
+
 static void inherits(void) { CHECK(sign(session, key) == CKR_OK); }
 
 static void initializes(void)
@@ -182,6 +209,7 @@ static void forks_and_restarts(void)
 	in_child(inherits);
 	in_child(initializes);
 	in_child(closes_all);
+	in_child(enters_chroot);
 	CHECK(sign(session, temporary) == CKR_OK); // the children have left it alone
 
 	pthread_t threads[4];
@@ -241,6 +269,7 @@ int main(int, char **argv)
 	OK(C_Login(session, CKU_USER, PIN));
 	key = generate(CKM_EC_KEY_PAIR_GEN, CK_TRUE, &(CK_OBJECT_HANDLE){0});
 	buffers();
+	large_digest();
 	forks_and_restarts();
 	without_agent();
 

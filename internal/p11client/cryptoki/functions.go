@@ -49,6 +49,11 @@ var functions = map[string]function{
 	"C_DigestUpdate":  digesting.step((*call).update, "ff"),
 	"C_DigestFinal":   digesting.step((*call).final, "ff"),
 
+	// The first module sends the names of PKCS#11 for these two, without arguments, and expects a refusal.
+	"SaveOperation":    {run: (*call).saveOperation},
+	"RestoreOperation": {run: (*call).restoreOperation, arguments: "fff"},
+	"TooLarge":         {run: (*call).tooLarge, arguments: "f"},
+
 	"C_WrapKey":           unsupported("clients cannot wrap keys, because that could reveal them"),
 	"C_UnwrapKey":         unsupported("clients cannot unwrap keys: import the key in the console"),
 	"C_DeriveKey":         unsupported("clients cannot derive keys, because that could reveal them"),
@@ -72,8 +77,14 @@ func refused(rv uint64, reason string) function {
 
 func unsupported(reason string) function { return refused(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, reason) }
 
-// has reports whether exactly these arguments follow, so that no function acts on half a request.
-func (r fields) has(arguments string) bool {
+// tooLarge reports a call that the module could not send.
+func (c *call) tooLarge() error {
+	c.function = nameIn(c.arguments.next())
+	return refusal(pkcs11.CKR_DATA_LEN_RANGE, "the call has more than %d MiB", maxMessage>>20)
+}
+
+// check returns an error unless exactly these arguments follow, so that no function acts on half a request.
+func (r fields) check(arguments string) error {
 	for _, a := range arguments {
 		switch a {
 		case 'f':
@@ -81,8 +92,14 @@ func (r fields) has(arguments string) bool {
 		case 'm':
 			r.mechanism()
 		case 't':
+			if ahead := r; ahead.next().number > maxAttributes {
+				return refusal(pkcs11.CKR_ARGUMENTS_BAD, "the template has more than %d attributes", maxAttributes)
+			}
 			r.template()
 		}
 	}
-	return !r.bad && len(r.rest) == 0
+	if r.bad || len(r.rest) > 0 {
+		return errMalformed
+	}
+	return nil
 }

@@ -24,8 +24,8 @@ const word = 8
 
 // Any user of the machine may be able to call the agent, so the cost of a call is bounded.
 const (
-	maxName       = 40 // bytes of a function's name
-	maxAttributes = 128
+	maxName       = 40              // bytes of a function's name
+	maxAttributes = 128             // also in pkcs11/module.h
 	maxTemplate   = 64 << 10        // bytes of the attributes of a change
 	maxObject     = 4 * maxTemplate // bytes of a session object, whose value, label and ID can come from three changes
 	largeRequest  = 256 << 10       // only two of these are in memory at once
@@ -40,6 +40,9 @@ type field struct {
 func (f field) appendTo(b []byte) []byte {
 	return append(appendWords(b, f.number, uint64(len(f.data))), f.data...)
 }
+
+// nameIn returns the name of a function that a field has.
+func nameIn(f field) string { return string(f.data[:min(len(f.data), maxName)]) }
 
 func appendWords(b []byte, words ...uint64) []byte {
 	for _, w := range words {
@@ -84,11 +87,7 @@ func (r *fields) next() field {
 }
 
 func (r *fields) template() (t template) {
-	n := r.next().number
-	if n > maxAttributes {
-		*r = fields{bad: true}
-	}
-	for ; n > 0 && !r.bad; n-- {
+	for n := r.next().number; n > 0 && !r.bad; n-- {
 		t = append(t, r.next())
 	}
 	return t

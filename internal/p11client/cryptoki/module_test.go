@@ -128,7 +128,7 @@ func TestModule(t *testing.T) {
 		{"token", testToken}, {"login", testLogin}, {"signatures", testSignatures}, {"decryption", testDecryption},
 		{"round trips", testRoundTrips}, {"attributes", testAttributes}, {"token objects", testTokenObjects},
 		{"session objects", testSessionObjects}, {"refusals", testRefusals}, {"failures", testFailures},
-		{"restart", testRestart}, {"many", testMany},
+		{"restart", testRestart}, {"many", testMany}, {"saved state", testSavedState}, {"large calls", testLargeCalls},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := program{T: t, Ctx: pkcs11.New(library), agent: newAgent(t)}
@@ -466,7 +466,7 @@ func testRefusals(p program) {
 	k, m := p.ec(onToken), mech(pkcs11.CKM_RSA_PKCS)
 	for _, err := range []error{second(p.WrapKey(p.session, m, k.public, k.private)), second(p.UnwrapKey(p.session, m, k.private, message, nil)),
 		second(p.DeriveKey(p.session, mech(pkcs11.CKM_ECDH1_DERIVE), k.private, nil)), p.DigestKey(p.session, k.private),
-		p.InitToken(0, pin, "label"), p.InitPIN(p.session, pin), p.SetPIN(p.session, pin, pin), second(p.GetOperationState(p.session))} {
+		p.InitToken(0, pin, "label"), p.InitPIN(p.session, pin), p.SetPIN(p.session, pin, pin)} {
 		p.want(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, err)
 	}
 	p.want(pkcs11.CKR_MECHANISM_INVALID, second(p.GenerateKey(p.session, mech(pkcs11.CKM_AES_KEY_GEN), nil)))

@@ -1,6 +1,7 @@
 package cryptoki
 
 import (
+	"bytes"
 	"crypto/rand"
 	"crypto/rsa"
 	"errors"
@@ -46,7 +47,7 @@ func (op *operation) verify(signature []byte) error {
 	case p11client.RSAPKCS1:
 		valid = rsa.VerifyPKCS1v15(rsaKey(k), 0, op.Input, signature) == nil
 	case p11client.RSAPSS:
-		valid = op.Salt >= 0 && op.Salt < len(signature) && rsa.VerifyPSS(rsaKey(k), op.Hash, op.Input, signature, &rsa.PSSOptions{SaltLength: op.Salt}) == nil
+		valid = op.verifyPSS(rsaKey(k), signature)
 	case p11client.ECDSA:
 		valid = k.VerifyDigest(op.Input, signature)
 	default:
@@ -56,6 +57,21 @@ func (op *operation) verify(signature []byte) error {
 		return status(pkcs11.CKR_SIGNATURE_INVALID)
 	}
 	return nil
+}
+
+// verifyPSS requires exactly the stated length of the salt.
+func (op *operation) verifyPSS(k *rsa.PublicKey, signature []byte) bool {
+	if op.Salt < 0 || op.Salt >= len(signature) || rsa.VerifyPSS(k, op.Hash, op.Input, signature, &rsa.PSSOptions{SaltLength: op.Salt}) != nil {
+		return false
+	}
+	if op.Salt > 0 {
+		return true
+	}
+	// For crypto/rsa, 0 means any length. Without a salt, the end of the encoding is known (RFC 8017, section 9.1.1).
+	h := op.Hash.New()
+	h.Write(append(make([]byte, 8), op.Input...))
+	encoded := new(big.Int).Exp(new(big.Int).SetBytes(signature), big.NewInt(int64(k.E)), k.N)
+	return bytes.HasSuffix(encoded.FillBytes(make([]byte, len(signature))), append(h.Sum(nil), 0xbc))
 }
 
 func (op *operation) encrypt() (ciphertext []byte, err error) {

@@ -145,7 +145,7 @@ func (t *Token) answer(ctx context.Context, request []byte) *reply {
 
 func (c *call) run(ctx context.Context) error {
 	head := c.arguments.next()
-	c.function = string(head.data[:min(len(head.data), maxName)])
+	c.function = nameIn(head)
 	if head.number != protocol {
 		return refusal(pkcs11.CKR_DEVICE_ERROR, "the module speaks version %d, and this agent %d: restart the agent, then the program", head.number, protocol)
 	}
@@ -165,8 +165,8 @@ func (c *call) run(ctx context.Context) error {
 			c.objects = append(c.objects, r)
 		}
 	}
-	if !c.arguments.has(f.arguments) {
-		return errMalformed
+	if err := c.arguments.check(f.arguments); err != nil {
+		return err
 	}
 	limit := callTimeout
 	if f.change {
