@@ -50,6 +50,7 @@ type Config struct {
 type agent struct {
 	Config
 	conns   connCounter
+	crowd   crowd
 	work    sync.WaitGroup
 	refused sync.Map // when the refusal of each user was last logged
 
@@ -190,6 +191,7 @@ func (a *agent) accept(ln net.Listener, serve func(context.Context, *service, *n
 			defer s.calls.Done()
 			defer a.conns.release(who.user)
 			defer conn.Close()
+			defer a.crowd.add(who.user, conn)()
 			// Requests that were already sent are still answered. The module's next write fails, so it reconnects.
 			defer context.AfterFunc(s.open, func() { conn.CloseRead() })()
 			defer context.AfterFunc(s.life, func() { conn.Close() })()

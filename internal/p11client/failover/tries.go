@@ -15,6 +15,7 @@ import (
 type tries struct {
 	nodes     []*node
 	of        map[*node]*try
+	start     time.Time
 	overruled error // the refusal of a node that is behind
 }
 
@@ -27,7 +28,7 @@ type try struct {
 }
 
 func newTries(nodes []*node) *tries {
-	t := &tries{nodes: nodes, of: map[*node]*try{}}
+	t := &tries{nodes: nodes, of: map[*node]*try{}, start: time.Now()}
 	for _, n := range nodes {
 		t.of[n] = new(try)
 	}
@@ -59,6 +60,9 @@ func (t *tries) failed(ctx context.Context, s *Slot, k requestKind, n *node, err
 		defer s.mu.Unlock()
 		n.statsFor(k).avoid = time.Now().Add(avoidDuration)
 		return nil
+	}
+	if t.overLimit() {
+		return t.finalError()
 	}
 	for _, n := range t.nodes {
 		if code := p11client.CodeOf(t.of[n].err); code != p11client.NoKey && code != p11client.Unsupported {

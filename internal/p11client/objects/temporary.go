@@ -64,23 +64,38 @@ func newTemporaries(node string) temporaries {
 	return temporaries{prefix: "keyferry:session/" + node + "/", wake: make(chan struct{}, 1), byID: map[string]*temporary{}, slots: map[string]bool{}}
 }
 
-// reserve returns the ID for a new temporary key.
+// reserve returns the ID for a new temporary key. Programs can end without destroying theirs, so at a limit an old one gives way.
 func (ts *temporaries) reserve(c cluster.SigningClient, n pairNames) (string, error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	own := 0
+	counts, most := map[string]int{}, c.Name
 	for _, t := range ts.byID {
-		if t.of(c) {
-			own++
+		counts[t.client.Name]++
+	}
+	for name, count := range counts {
+		if count > counts[most] {
+			most = name
 		}
 	}
-	if own >= maxPerClient || len(ts.byID) >= maxPerNode {
-		return "", p11client.Errorf(p11client.Unavailable, "this node has %d session keys, %d of them of the client %s, and takes no more: "+
-			"destroy some first", len(ts.byID), own, c.Name)
+	if (counts[c.Name] >= maxPerClient || len(ts.byID) >= maxPerNode) && !ts.evict(most) {
+		return "", busy("this node is creating or keeping too many session keys at once")
 	}
 	id := ts.prefix + rand.Text()[:12]
 	ts.byID[id] = &temporary{client: c, names: n}
 	return id, nil
+}
+
+// evict forgets the key of a client that has been unused for longest, and reports whether there is one. The caller holds ts.mu.
+func (ts *temporaries) evict(client string) bool {
+	oldest := ""
+	for id, t := range ts.byID {
+		if t.client.Name == client && t.ref != "" && !t.kept && (oldest == "" || t.used.Before(ts.byID[oldest].used)) {
+			oldest = id
+		}
+	}
+	delete(ts.byID, oldest)
+	ts.wakeSweeper()
+	return oldest != ""
 }
 
 // created completes a reservation.

@@ -1,11 +1,13 @@
 package objects
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/p11client"
 )
 
 func TestTemporaryKeysEnd(t *testing.T) {
@@ -22,9 +24,6 @@ func TestTemporaryKeysEnd(t *testing.T) {
 		if made := ts.created(o.Keys[i], start); i == 0 {
 			first = made
 		}
-	}
-	if _, err := ts.reserve(program, pairNames{}); err == nil {
-		t.Error("a client has more temporary keys than the limit")
 	}
 	successor := program
 	successor.Created = start
@@ -44,4 +43,48 @@ func TestTemporaryKeysEnd(t *testing.T) {
 	ended("after their life", start.Add(temporaryLife), maxPerClient-1)
 	clear(s.SigningClients)
 	ended("after the revocation", start.Add(temporaryLife), maxPerClient)
+}
+
+func TestOldestTemporaryKeyGivesWay(t *testing.T) {
+	ts, now := newTemporaries("node1"), time.Now()
+	create := func(c cluster.SigningClient) *temporary {
+		t.Helper()
+		id, err := ts.reserve(c, pairNames{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		now = now.Add(time.Second)
+		key := ts.byID[id]
+		key.key.ID, key.ref, key.used = []byte(id), id, now
+		return key
+	}
+	exists := func(key *temporary) bool { return ts.byID[key.ref] != nil }
+	modest := create(cluster.SigningClient{Name: "modest"})
+	inUse, kept, idle := create(program), create(program), create(program)
+	kept.kept = true
+	for range 3 * maxPerClient {
+		create(program)
+		ts.use(program, inUse.ref, now, nil)
+	}
+	if !exists(inUse) || !exists(kept) || exists(idle) || len(ts.byID) != 1+maxPerClient {
+		t.Errorf("of %d keys, in use: %t, kept: %t, idle: %t", len(ts.byID), exists(inUse), exists(kept), exists(idle))
+	}
+	if got := ts.forgotten(program.Slot, hsm.Objects{Keys: []hsm.Key{inUse.key, idle.key}}); len(got) != 1 {
+		t.Errorf("%d keys are destroyed", len(got))
+	}
+	for i := range 2 * maxPerNode {
+		create(cluster.SigningClient{Name: fmt.Sprint(i % 20)})
+	}
+	if !exists(modest) || len(ts.byID) != maxPerNode {
+		t.Errorf("the node has %d keys; that of a client with only one: %t", len(ts.byID), exists(modest))
+	}
+
+	ts = newTemporaries("node1")
+	var err error
+	for range maxPerClient + 1 {
+		_, err = ts.reserve(program, pairNames{})
+	}
+	if p11client.CodeOf(err) != p11client.Busy {
+		t.Errorf("while all keys are being created: %v", err)
+	}
 }
