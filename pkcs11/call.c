@@ -8,6 +8,7 @@
 // An entry is a session or a session object. Only the agent understands its record.
 typedef struct {
 	CK_ULONG handle;
+	CK_SLOT_ID slot;
 	CK_SESSION_HANDLE owner; // of an object; 0 for a session
 	buffer record;           // the object, or the session's operation
 	bool inherited;          // from the parent process
@@ -21,8 +22,10 @@ typedef struct {
 // The lock guards all of this, and is never held while the module waits for the agent.
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static bool initialized, forked;
-static buffer login;
-static bool login_inherited;
+static struct {
+	buffer record;
+	bool inherited;
+} logins[SLOTS];
 static entry *entries;
 static size_t entry_count, entry_room;
 static CK_ULONG next_handle = FIRST_HANDLE;
@@ -30,6 +33,7 @@ static CK_ULONG next_handle = FIRST_HANDLE;
 // Replies that the agent has marked as valid for the same request again. They save C_SignInit and length queries the round trip.
 enum { MEMOS = 32 };
 static struct {
+	CK_SLOT_ID slot;
 	buffer request, reply;
 } memos[MEMOS];
 static size_t next_memo;
@@ -54,7 +58,7 @@ static entry *find(CK_ULONG handle, bool session)
 }
 
 // Adding and dropping move other entries.
-static entry *add(CK_ULONG handle, CK_SESSION_HANDLE owner)
+static entry *add(CK_ULONG handle, CK_SLOT_ID slot, CK_SESSION_HANDLE owner)
 {
 	if (entry_count == entry_room) {
 		entry *grown = reallocarray(entries, 2 * entry_room + 8, sizeof *entries);
@@ -63,7 +67,7 @@ static entry *add(CK_ULONG handle, CK_SESSION_HANDLE owner)
 		entries = grown;
 		entry_room = 2 * entry_room + 8;
 	}
-	entries[entry_count] = (entry){.handle = handle, .owner = owner};
+	entries[entry_count] = (entry){.handle = handle, .slot = slot, .owner = owner};
 	return &entries[entry_count++];
 }
 
@@ -108,7 +112,8 @@ static void clear(void)
 	free(entries);
 	entries = NULL;
 	entry_room = 0;
-	buffer_free(&login);
+	for (size_t slot = 0; slot < SLOTS; slot++)
+		buffer_free(&logins[slot].record);
 	memos_clear();
 	sockets_close(false);
 	initialized = false;
@@ -124,7 +129,9 @@ void state_close(void)
 static void in_child(void)
 {
 	sockets_close(true);
-	forked = login_inherited = true;
+	forked = true;
+	for (size_t slot = 0; slot < SLOTS; slot++)
+		logins[slot].inherited = true;
 	for (size_t i = 0; i < entry_count; i++)
 		entries[i].inherited = true;
 	unlock();
@@ -142,10 +149,10 @@ __attribute__((destructor)) static void unload(void)
 	}
 }
 
-CK_RV session_add(CK_FLAGS flags, CK_SESSION_HANDLE *handle)
+CK_RV session_add(CK_SLOT_ID slot, CK_FLAGS flags, CK_SESSION_HANDLE *handle)
 {
 	lock();
-	entry *s = add(next_handle++, 0);
+	entry *s = add(next_handle++, slot, 0);
 	if (s) {
 		s->flags = flags;
 		*handle = s->handle;
@@ -161,45 +168,57 @@ CK_RV session_info(CK_SESSION_HANDLE handle, CK_SESSION_INFO *info)
 	if (!rv && !info)
 		rv = CKR_ARGUMENTS_BAD;
 	if (!rv) {
-		*info = (CK_SESSION_INFO){.flags = s->flags};
+		bool logged_in = logins[s->slot].record.len;
+		*info = (CK_SESSION_INFO){.slotID = s->slot, .flags = s->flags};
 		if (s->flags & CKF_RW_SESSION)
-			info->state = login.len ? CKS_RW_USER_FUNCTIONS : CKS_RW_PUBLIC_SESSION;
+			info->state = logged_in ? CKS_RW_USER_FUNCTIONS : CKS_RW_PUBLIC_SESSION;
 		else
-			info->state = login.len ? CKS_RO_USER_FUNCTIONS : CKS_RO_PUBLIC_SESSION;
+			info->state = logged_in ? CKS_RO_USER_FUNCTIONS : CKS_RO_PUBLIC_SESSION;
 	}
 	unlock();
 	return rv;
 }
 
-CK_SESSION_HANDLE session_any(void)
+static CK_SESSION_HANDLE first_session(CK_SLOT_ID slot)
+{
+	for (size_t i = 0; i < entry_count; i++)
+		if (entries[i].slot == slot && !entries[i].owner)
+			return entries[i].handle;
+	return CK_INVALID_HANDLE;
+}
+
+CK_SESSION_HANDLE session_any(CK_SLOT_ID slot)
 {
 	lock();
-	CK_SESSION_HANDLE handle = !entry_count ? CK_INVALID_HANDLE : entries->owner ? entries->owner : entries->handle;
+	CK_SESSION_HANDLE handle = first_session(slot);
 	unlock();
 	return handle;
 }
 
-static void log_out(void)
+static void log_out(CK_SLOT_ID slot)
 {
-	buffer_free(&login);
+	buffer_free(&logins[slot].record);
 	memos_clear(); // their requests have the login
 }
 
-void login_forget(void)
+void login_forget(CK_SLOT_ID slot)
 {
 	lock();
-	log_out();
+	log_out(slot);
 	unlock();
 }
 
 void session_remove(CK_SESSION_HANDLE handle)
 {
-	lock();
-	for (size_t i = entry_count; i--;)
-		if (entries[i].handle == handle || entries[i].owner == handle)
-			drop(&entries[i]);
-	if (!entry_count)
-		log_out();
+	entry *s;
+	if (!lock_session(handle, &s)) {
+		CK_SLOT_ID slot = s->slot;
+		for (size_t i = entry_count; i--;)
+			if (entries[i].handle == handle || entries[i].owner == handle)
+				drop(&entries[i]);
+		if (!first_session(slot))
+			log_out(slot);
+	}
 	unlock();
 }
 
@@ -247,7 +266,7 @@ CK_RV search_end(CK_SESSION_HANDLE handle)
 
 static bool needed(const call *c, const entry *e, CK_OBJECT_HANDLE named)
 {
-	if (!e->owner || (c->traits & RELEASE && e->inherited))
+	if (!e->owner || e->slot != c->slot || (c->traits & RELEASE && e->inherited))
 		return false;
 	return c->traits & ALL_OBJECTS || (c->traits & RELEASE ? e->owner == c->session : e->handle == named);
 }
@@ -256,16 +275,18 @@ static bool needed(const call *c, const entry *e, CK_OBJECT_HANDLE named)
 call call_begin(const char *function, unsigned traits, CK_ULONG session_or_slot, CK_OBJECT_HANDLE object)
 {
 	call c = {.function = function, .traits = traits, .session = traits & SLOT ? CK_INVALID_HANDLE : session_or_slot};
+	bool has_slot = traits & SLOT && slot_exists(session_or_slot);
 	entry *s;
 	c.rv = lock_session(c.session, &s);
+	c.slot = s ? s->slot : has_slot ? session_or_slot : 0;
 	if (traits & SLOT && initialized)
-		c.rv = session_or_slot == 0 ? CKR_OK : CKR_SLOT_ID_INVALID;
+		c.rv = has_slot ? CKR_OK : CKR_SLOT_ID_INVALID;
 	buffer_append(&c.request, &(uint64_t){0}, sizeof(uint64_t)); // the length
 	call_put(&c, PROTOCOL, function, strlen(function));
 	call_put(&c, s ? s->flags : 0, NULL, 0);
 	if (s) {
-		if (!(traits & NEW_LOGIN && login_inherited))
-			call_put(&c, RECORD_LOGIN, login.data, login.len);
+		if (!(traits & NEW_LOGIN && logins[c.slot].inherited))
+			call_put(&c, RECORD_LOGIN, logins[c.slot].record.data, logins[c.slot].record.len);
 		call_put(&c, RECORD_OPERATION, s->record.data, s->record.len);
 		for (entry *e = entries; e < entries + entry_count; e++)
 			if (needed(&c, e, object)) {
@@ -306,12 +327,14 @@ static bool store(const call *c, field record)
 	if (record.number == RECORD_OPERATION)
 		return buffer_set(&s->record, record.data, record.len);
 	if (record.number == RECORD_LOGIN) {
-		log_out();
-		login_inherited = false;
-		return buffer_set(&login, record.data, record.len);
+		log_out(c->slot);
+		logins[c->slot].inherited = false;
+		return buffer_set(&logins[c->slot].record, record.data, record.len);
 	}
 	entry *o = find(record.number, false);
-	if (!o && c->fresh && record.number - c->fresh < 2 && !(o = add(record.number, c->session)))
+	if (o && o->slot != c->slot)
+		return true;
+	if (!o && c->fresh && record.number - c->fresh < 2 && !(o = add(record.number, c->slot, c->session)))
 		return false;
 	bool stored = !o || buffer_set(&o->record, record.data, record.len);
 	if (o && !o->record.len)
@@ -324,7 +347,8 @@ static bool recall(call *c)
 	bool hit = false;
 	lock();
 	for (size_t i = 0; i < MEMOS && !hit; i++)
-		hit = memos[i].request.len == c->request.len && !memcmp(memos[i].request.data, c->request.data, c->request.len) &&
+		hit = memos[i].slot == c->slot && memos[i].request.len == c->request.len &&
+		      !memcmp(memos[i].request.data, c->request.data, c->request.len) &&
 		      buffer_set(&c->reply, memos[i].reply.data, memos[i].reply.len);
 	unlock();
 	return hit;
@@ -333,6 +357,7 @@ static bool recall(call *c)
 static void remember(const call *c)
 {
 	size_t i = next_memo++ % MEMOS;
+	memos[i].slot = c->slot;
 	if (!buffer_set(&memos[i].reply, c->reply.data, c->reply.len) || !buffer_set(&memos[i].request, c->request.data, c->request.len))
 		buffer_free(&memos[i].request);
 }
@@ -344,7 +369,7 @@ bool call_run(call *c)
 	memcpy(c->request.data, &(uint64_t){c->request.len}, sizeof(uint64_t));
 	bool recalled = recall(c);
 	if (!recalled)
-		c->rv = exchange(&c->request, &c->reply, c->traits & CHANGE);
+		c->rv = exchange(c->slot, &c->request, &c->reply, c->traits & CHANGE);
 
 	lock();
 	if (c->traits & CHANGE)
@@ -378,7 +403,7 @@ void call_take(call *c, void *to, size_t len)
 // The agent has not seen such a call, and would not know why the program fails.
 static void report_too_large(const call *failed)
 {
-	call c = call_begin("TooLarge", SLOT, 0, 0);
+	call c = call_begin("TooLarge", SLOT, failed->slot, 0);
 	call_put(&c, 0, failed->function, strlen(failed->function));
 	call_run(&c);
 	call_end(&c);

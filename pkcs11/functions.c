@@ -59,7 +59,7 @@ static void pad(unsigned char *to, size_t len, const char *text)
 	memcpy(to, text, strlen(text));
 }
 
-// The library and the slot
+// The library and its slots
 
 // The module uses the locks of the system, whichever the program offers.
 CK_RV C_Initialize(void *arguments)
@@ -70,12 +70,21 @@ CK_RV C_Initialize(void *arguments)
 	return state_open();
 }
 
+static void close_sessions(CK_SLOT_ID slot)
+{
+	for (CK_SESSION_HANDLE session; (session = session_any(slot));)
+		C_CloseSession(session);
+}
+
 CK_RV C_Finalize(void *reserved)
 {
-	CK_RV rv = reserved ? CKR_ARGUMENTS_BAD : C_CloseAllSessions(0);
-	if (!rv)
-		state_close();
-	return rv;
+	CK_RV rv = reserved ? CKR_ARGUMENTS_BAD : ready();
+	if (rv)
+		return rv;
+	for (CK_SLOT_ID slot = 0; slot < SLOTS; slot++)
+		close_sessions(slot);
+	state_close();
+	return CKR_OK;
 }
 
 CK_RV C_GetInfo(CK_INFO *info)
@@ -97,13 +106,26 @@ CK_RV C_GetTokenInfo(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 
 static CK_RV probe(CK_SLOT_ID slot) { return C_GetTokenInfo(slot, &(CK_TOKEN_INFO){0}); }
 
+// An agent that fails does not hide the tokens of the others.
 CK_RV C_GetSlotList(CK_BBOOL with_token, CK_SLOT_ID *slots, CK_ULONG *count)
 {
-	CK_RV rv = !count ? CKR_ARGUMENTS_BAD : with_token ? probe(0) : ready();
-	if (rv && rv != CKR_TOKEN_NOT_PRESENT)
-		return rv;
-	size_t size = rv ? 0 : sizeof *slots;
-	return copy_out((field){size, (const void *)&(CK_SLOT_ID){0}, size}, slots, count, sizeof *slots);
+	CK_RV failure = count ? ready() : CKR_ARGUMENTS_BAD;
+	if (failure)
+		return failure;
+	CK_SLOT_ID found[SLOTS];
+	size_t n = 0;
+	for (CK_SLOT_ID slot = 0; slot < SLOTS; slot++) {
+		if (!slot_exists(slot))
+			continue;
+		CK_RV rv = with_token ? probe(slot) : CKR_OK;
+		if (!rv)
+			found[n++] = slot;
+		else if (rv != CKR_TOKEN_NOT_PRESENT)
+			failure = rv;
+	}
+	if (failure && !n)
+		return failure;
+	return copy_out((field){n * sizeof *found, (const void *)found, n * sizeof *found}, slots, count, sizeof *slots);
 }
 
 // A slot with a token is not called removable, because Java would then poll it and give up its keys after one failure.
@@ -143,7 +165,7 @@ CK_RV C_OpenSession(CK_SLOT_ID slot, CK_FLAGS flags, void *, CK_NOTIFY, CK_SESSI
 		return rv ? rv : CKR_ARGUMENTS_BAD;
 	if (!(flags & CKF_SERIAL_SESSION))
 		return CKR_SESSION_PARALLEL_NOT_SUPPORTED;
-	return session_add(flags & (CKF_SERIAL_SESSION | CKF_RW_SESSION), session);
+	return session_add(slot, flags & (CKF_SERIAL_SESSION | CKF_RW_SESSION), session);
 }
 
 // A session closes also without the agent. Nodes remove temporary keys that nobody destroys.
@@ -163,10 +185,9 @@ CK_RV C_CloseSession(CK_SESSION_HANDLE session)
 CK_RV C_CloseAllSessions(CK_SLOT_ID slot)
 {
 	CK_RV rv = ready();
-	if (rv || slot)
+	if (rv || !slot_exists(slot))
 		return rv ? rv : CKR_SLOT_ID_INVALID;
-	for (CK_SESSION_HANDLE session; (session = session_any());)
-		C_CloseSession(session);
+	close_sessions(slot);
 	return CKR_OK;
 }
 
@@ -184,7 +205,7 @@ CK_RV C_Logout(CK_SESSION_HANDLE session)
 	BEGIN(RELEASE | ALL_OBJECTS, session, 0);
 	CK_RV rv = finish(&c, NULL, 0);
 	if (rv != CKR_SESSION_HANDLE_INVALID)
-		login_forget(); // also without the agent
+		login_forget(c.slot); // also without the agent
 	return rv;
 }
 

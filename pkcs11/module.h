@@ -16,6 +16,9 @@ _Static_assert(sizeof(CK_ULONG) == sizeof(uint64_t), "handles are hashes, which 
 enum { PROTOCOL = 1, MAX_MESSAGE = 64 << 20, MAX_ATTRIBUTES = 128 };
 enum { RECORD_LOGIN = 1, RECORD_OPERATION, FIRST_HANDLE };
 
+// Each slot has its own agent. See also cmd/keyferry-client/slots.go.
+enum { SLOTS = 100 };
+
 // message.c
 
 // A buffer may hold secrets. After a failure, appending does nothing.
@@ -48,7 +51,8 @@ field field_next(reader *r);
 // socket.c
 
 // exchange returns CKR_TOKEN_NOT_PRESENT if no agent has ever answered. A change is sent only once.
-CK_RV exchange(const buffer *request, buffer *reply, bool change);
+CK_RV exchange(CK_SLOT_ID slot, const buffer *request, buffer *reply, bool change);
+bool slot_exists(CK_SLOT_ID slot);
 void sockets_close(bool forked);
 
 // call.c
@@ -67,6 +71,7 @@ typedef struct {
 	CK_RV rv;
 	const char *function;
 	unsigned traits;
+	CK_SLOT_ID slot;
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE fresh; // a CHANGE may create this session object and the next
 	size_t objects;         // in the request
@@ -87,11 +92,11 @@ CK_RV ready(void);
 
 CK_RV state_open(void);
 void state_close(void);
-CK_RV session_add(CK_FLAGS flags, CK_SESSION_HANDLE *handle);
+CK_RV session_add(CK_SLOT_ID slot, CK_FLAGS flags, CK_SESSION_HANDLE *handle);
 CK_RV session_info(CK_SESSION_HANDLE handle, CK_SESSION_INFO *info);
-CK_SESSION_HANDLE session_any(void);
+CK_SESSION_HANDLE session_any(CK_SLOT_ID slot);
 void session_remove(CK_SESSION_HANDLE handle);
-void login_forget(void);
+void login_forget(CK_SLOT_ID slot);
 CK_RV search_start(CK_SESSION_HANDLE handle, field found);
 CK_RV search_next(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE *to, CK_ULONG most, CK_ULONG *count);
 CK_RV search_end(CK_SESSION_HANDLE handle);

@@ -1,6 +1,7 @@
-// The connections to the agent: one for each call in flight.
+// The connections to the agents: one for each call in flight.
 #include <errno.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -20,6 +21,7 @@ enum { RESTART_LIMIT = 20 * SECOND, CALL_LIMIT = 30 * SECOND, CHANGE_LIMIT = 330
 
 typedef struct connection {
 	struct connection *next;
+	CK_SLOT_ID slot;
 	int fd;
 	dev_t device;
 	ino_t inode;
@@ -28,10 +30,11 @@ typedef struct connection {
 
 static connection *connections; // under the lock
 
-// Calls wait only for an agent that is EXPECTED, so a program does not wait again and again for one that was stopped.
-static _Atomic enum { NEVER_SEEN, EXPECTED, GONE } agent;
-
-static struct stat home; // the root directory at the last connection; under the lock
+static struct {
+	// Calls wait only for an agent that is EXPECTED, so a program does not wait again and again for one that was stopped.
+	_Atomic enum { NEVER_SEEN, EXPECTED, GONE } state;
+	struct stat root; // the root directory at the last connection; under the lock
+} agents[SLOTS];
 
 static int64_t now(void)
 {
@@ -67,8 +70,8 @@ void sockets_close(bool forked)
 		if (forked || !c->busy)
 			discard(c);
 	}
-	if (!forked)
-		agent = NEVER_SEEN;
+	for (size_t slot = 0; slot < SLOTS && !forked; slot++)
+		agents[slot].state = NEVER_SEEN;
 }
 
 static void release(connection *c, bool usable)
@@ -81,27 +84,44 @@ static void release(connection *c, bool usable)
 }
 
 // After chroot, a missing socket does not mean that the agent restarts.
-static bool root_has_changed(void)
+static bool root_has_changed(CK_SLOT_ID slot)
 {
-	struct stat root;
+	struct stat root, *before = &agents[slot].root;
 	lock();
-	bool changed = stat("/", &root) == 0 && (root.st_dev != home.st_dev || root.st_ino != home.st_ino);
+	bool changed = stat("/", &root) == 0 && (root.st_dev != before->st_dev || root.st_ino != before->st_ino);
 	unlock();
 	return changed;
 }
 
-static bool dial(int fd)
+// The socket of a further slot has the path of slot 0, a dot and its number.
+static bool address_of(CK_SLOT_ID slot, struct sockaddr_un *address)
 {
 	// The path outlasts the variable, because nginx clears the environment of its workers.
-	static struct sockaddr_un known = {AF_UNIX, "/run/keyferry-client/agent.sock"};
+	static char known[sizeof address->sun_path] = "/run/keyferry-client/agent.sock";
 	const char *path = secure_getenv("KEYFERRY_CLIENT_SOCKET");
-	if (path && strlen(path) >= sizeof known.sun_path)
+	if (path && strlen(path) >= sizeof known)
 		return false;
 	lock();
 	if (path && *path)
-		strcpy(known.sun_path, path);
-	struct sockaddr_un address = known;
+		strcpy(known, path);
+	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
+	int len = snprintf(address->sun_path, sizeof known, slot ? "%s.%lu" : "%s", known, slot);
 	unlock();
+	return len < (int)sizeof known;
+}
+
+bool slot_exists(CK_SLOT_ID slot)
+{
+	struct sockaddr_un address;
+	struct stat s;
+	return slot < SLOTS && (!slot || agents[slot].state != NEVER_SEEN || (address_of(slot, &address) && stat(address.sun_path, &s) == 0));
+}
+
+static bool dial(CK_SLOT_ID slot, int fd)
+{
+	struct sockaddr_un address;
+	if (!address_of(slot, &address))
+		return false;
 
 	// Blocking calls return this often, so that their callers can look at the clock.
 	struct timeval tick = {SECOND / 1000, SECOND % 1000 * 1000};
@@ -111,17 +131,17 @@ static bool dial(int fd)
 		if (errno != EINTR)
 			return false;
 	lock();
-	stat("/", &home);
+	stat("/", &agents[slot].root);
 	unlock();
 	return true;
 }
 
 // A socket is created and listed under the lock, so that a child process knows all that it inherits.
-static connection *acquire(bool *reused)
+static connection *acquire(CK_SLOT_ID slot, bool *reused)
 {
 	lock();
 	connection *c = connections;
-	while (c && c->busy)
+	while (c && (c->busy || c->slot != slot))
 		c = c->next;
 	struct stat s;
 	if ((*reused = c)) {
@@ -129,7 +149,7 @@ static connection *acquire(bool *reused)
 	} else if ((c = malloc(sizeof *c))) {
 		int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 		if (fd >= 0 && fstat(fd, &s) == 0) {
-			*c = (connection){connections, fd, s.st_dev, s.st_ino, true};
+			*c = (connection){connections, slot, fd, s.st_dev, s.st_ino, true};
 			connections = c;
 		} else {
 			if (fd >= 0)
@@ -139,7 +159,7 @@ static connection *acquire(bool *reused)
 		}
 	}
 	unlock();
-	if (c && !(*reused ? still_ours(c) : dial(c->fd))) {
+	if (c && !(*reused ? still_ours(c) : dial(slot, c->fd))) {
 		release(c, false);
 		return NULL;
 	}
@@ -182,19 +202,19 @@ static bool receive(int fd, buffer *b, int64_t deadline)
 	return b->len == total;
 }
 
-CK_RV exchange(const buffer *request, buffer *reply, bool change)
+CK_RV exchange(CK_SLOT_ID slot, const buffer *request, buffer *reply, bool change)
 {
 	int64_t start = now();
 	for (;;) {
 		bool reused;
-		connection *c = acquire(&reused);
+		connection *c = acquire(slot, &reused);
 		if (c) {
 			int64_t deadline = now() + (change ? CHANGE_LIMIT : CALL_LIMIT);
 			bool sent = send_all(c->fd, request, deadline);
 			bool answered = sent && receive(c->fd, reply, deadline);
 			release(c, answered);
 			if (answered) {
-				agent = EXPECTED;
+				agents[slot].state = EXPECTED;
 				return CKR_OK;
 			}
 			if ((sent && change) || reply->failure)
@@ -204,12 +224,12 @@ CK_RV exchange(const buffer *request, buffer *reply, bool change)
 		}
 		if (reused) // it was left from before a restart, which says nothing about the agent now
 			continue;
-		if (agent != EXPECTED || now() - start >= RESTART_LIMIT || root_has_changed())
+		if (agents[slot].state != EXPECTED || now() - start >= RESTART_LIMIT || root_has_changed(slot))
 			break;
 		nanosleep(&(struct timespec){.tv_nsec = 10 * 1000000}, NULL);
 	}
-	if (agent == NEVER_SEEN)
+	if (agents[slot].state == NEVER_SEEN)
 		return CKR_TOKEN_NOT_PRESENT;
-	agent = GONE;
+	agents[slot].state = GONE;
 	return CKR_DEVICE_ERROR;
 }

@@ -69,5 +69,6 @@ For a web server, name the user of its workers.`,
 	c.Flags().StringSliceVar(&groups, "allow-group", nil, "serve only the members of these `groups`, those of --allow-user, and root")
 	c.Flags().StringToStringVar(&config.Addresses, "address", nil, "reach a node at another address than it advertises: `NODE=HOST:PORT`")
 	c.Flags().BoolVar(&debug, "debug", false, "log more")
+	agentSlotFlag(c, &config.Dir, &config.Socket)
 	return c
 }

@@ -15,6 +15,7 @@ import (
 
 func enrollCommand() *cobra.Command {
 	var o agent.Enrollment
+	var slot slotID
 	var pinFile string
 	var asJSON bool
 	c := &cobra.Command{
@@ -23,6 +24,8 @@ func enrollCommand() *cobra.Command {
 		Long: `Reads the code from the terminal or from standard input, and shows the PIN that
 programs log in with. The PIN is shown only once. A running agent uses the
 enrollment at once. The code can be pasted in several lines.
+
+To use a further slot on this machine, enroll another client with --slot-id.
 
 If the command is interrupted, repeat it with the same code.`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -42,6 +45,7 @@ If the command is interrupted, repeat it with the same code.`,
 					fmt.Fprintf(c.ErrOrStderr(), "The line in %s begins or ends with a space, which is not part of the PIN.\n", pinFile)
 				}
 			}
+			o.Dir = slot.dir(c, o.Dir)
 			if err := o.Check(); err != nil {
 				return err
 			}
@@ -50,15 +54,16 @@ If the command is interrupted, repeat it with the same code.`,
 				return err
 			}
 			return o.Run(c.Context(), code, func(e agent.Enrolled) error {
-				result := enrollResult{e.Client, e.Cluster, e.Slot, modulePath(), e.PIN, e.Rights, e.Replaced}
+				result := enrollResult{e.Client, e.Cluster, e.Slot, modulePath(), e.PIN, e.Rights, e.Replaced, slot}
 				if asJSON {
 					return printJSON(c.OutOrStdout(), result)
 				}
-				return result.print(c.OutOrStdout())
+				return result.print(c.OutOrStdout(), o.Dir)
 			})
 		},
 	}
 	dirFlag(c, &o.Dir)
+	c.Flags().Var(&slot, "slot-id", "the `number` by which programs know the slot; it is added to the default directory, after a dot")
 	c.Flags().StringVar(&o.Address, "node", "", "reach the node that created the code at `HOST:PORT`, instead of the address in the code")
 	c.Flags().StringVar(&pinFile, "pin-file", "",
 		fmt.Sprintf("take the PIN (%d to %d characters) from a `file`, for machines that need the same one", agent.MinPIN, agent.MaxPIN))
@@ -75,18 +80,26 @@ type enrollResult struct {
 	PIN      string            `json:"pin,omitempty"`
 	Rights   []p11client.Right `json:"rights"`
 	Replaced string            `json:"replaced,omitempty"`
+	SlotID   slotID            `json:"slot_id"`
 }
 
-func (e enrollResult) print(w io.Writer) error {
+func (e enrollResult) print(w io.Writer, dir string) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "This machine is now the client %s of the cluster %s. To check it, run \"keyferry-client status\".\n", e.Client, e.Cluster)
+	switch {
+	case e.SlotID == 0 || e.Replaced != "":
+	case dir == e.SlotID.path(agent.DefaultDir):
+		fmt.Fprintf(&b, "First start its agent: sudo systemctl enable --now keyferry-client@%d\n", e.SlotID)
+	default:
+		fmt.Fprintf(&b, "First start its agent: keyferry-client agent --slot-id %d --dir %q\n", e.SlotID, dir)
+	}
 	if e.Replaced != "" && e.Replaced != e.Client {
 		fmt.Fprintf(&b, "It was the client %s before. Revoke that one in the console.\n", e.Replaced)
 	}
 	if e.PIN != "" {
 		fmt.Fprintf(&b, "Store the PIN now: it is not shown again.\n\nPIN:     %s", e.PIN)
 	}
-	fmt.Fprintf(&b, "\nModule:  %s\nToken:   %s\n", e.Module, e.Token)
+	fmt.Fprintf(&b, "\nModule:  %s\nToken:   %s\nSlot ID: %d\n", e.Module, e.Token, e.SlotID)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

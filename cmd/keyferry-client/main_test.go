@@ -38,6 +38,9 @@ func TestBadInput(t *testing.T) {
 		{"", "agent --allow-user no-such-user", "has no user"},
 		{"", "agent --allow-user root # only root", "its own line"},
 		{"", "agent --address node1=hsm1", "not an address"},
+		{code, "enroll --slot-id ca", "from 0 to 99"},
+		{"", "agent --slot-id 01", "from 0 to 99"},
+		{"", "status --slot-id 100", "from 0 to 99"},
 		{"", "status --sign ca", "one line"},
 	} {
 		_, err := run(c.input, append(strings.Fields(c.args), "--dir", dir)...)
@@ -74,7 +77,7 @@ func TestStatusWithoutAgent(t *testing.T) {
 func TestOnlyASignatureWorks(t *testing.T) {
 	for _, works := range []bool{false, true} {
 		var out strings.Builder
-		if err := printReport(&out, agent.Report{Works: works, Client: "ejbca", Keys: []string{"ca\x1b[2J"}}, "ca"); err != nil {
+		if err := printReport(&out, slotReport{Report: agent.Report{Works: works, Client: "ejbca", Keys: []string{"ca\x1b[2J"}}}, "ca"); err != nil {
 			t.Fatal(err)
 		}
 		if strings.Contains(out.String(), "works") != works || strings.Contains(out.String(), "\x1b") {
@@ -90,10 +93,10 @@ func TestOptionsFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	enabled := regexp.MustCompile(`(?m)^#(OPTIONS=)`).ReplaceAll(file, []byte("$1"))
-	if optionsLine.Match(file) || !strings.Contains(string(enabled), "\nOPTIONS=\"--allow-user") || checkOptions(enabled) != nil {
+	if optionsLine.Match(file) || !strings.Contains(string(enabled), "\nOPTIONS=\"--allow-user") || checkOptions(optionsFile, enabled) != nil {
 		t.Errorf("the example has no effect in\n%s", enabled)
 	}
-	if checkOptions(append(enabled, `OPTIONS=""`...)) == nil {
+	if checkOptions(optionsFile, append(enabled, `OPTIONS=""`...)) == nil {
 		t.Error("there is no warning of a second line")
 	}
 }
@@ -104,7 +107,7 @@ func TestStatusShowsCallers(t *testing.T) {
 		"the group ejbca":           {Users: []string{"www-data"}, Groups: []string{"ejbca"}},
 	} {
 		var out strings.Builder
-		if err := printReport(&out, agent.Report{Client: "ejbca", Serves: &serves}, ""); err != nil || !strings.Contains(out.String(), want) {
+		if err := printReport(&out, slotReport{Report: agent.Report{Client: "ejbca", Serves: &serves}}, ""); err != nil || !strings.Contains(out.String(), want) {
 			t.Errorf("%v\n%s", err, &out)
 		}
 	}

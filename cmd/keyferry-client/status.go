@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -19,6 +20,7 @@ import (
 
 func statusCommand() *cobra.Command {
 	var dir, socket, pinFile string
+	var slot slotID
 	var check agent.Check
 	var asJSON bool
 	c := &cobra.Command{
@@ -27,6 +29,9 @@ func statusCommand() *cobra.Command {
 		Long: `Checks the enrollment, the agent, each node and the keys. Run it as the user of
 the program. With --sign, it also asks for the PIN, and makes and verifies a
 signature of a test text.
+
+It checks all slots of this machine, or that of --slot-id. A PIN is tried only
+with one slot, by default 0.
 
 It lists the latest requests that have failed, with their reasons. Calls that
 the agent has refused itself are shown only to their user and to root.
@@ -46,21 +51,29 @@ also with warnings.`,
 				}
 				check.PIN = []byte(pin)
 			}
-			r := agent.Status(c.Context(), dir, socket, check)
-			if padded != pin && len(padded) <= agent.MaxPIN && r.PINRefused() {
-				check.PIN = []byte(padded)
-				r = agent.Status(c.Context(), dir, socket, check)
+			slots := []slotID{slot}
+			if check.PIN == nil && !c.Flags().Changed("slot-id") { // a PIN belongs to one slot
+				slots = append(slots, furtherSlots(socket)...)
 			}
-			if socket == agent.DefaultSocket {
-				options, _ := os.ReadFile(optionsFile) // only the package has it
-				r.Warnings = append(r.Warnings, checkOptions(options)...)
+			var reports []slotReport
+			for _, n := range slots {
+				r := agent.Status(c.Context(), n.dir(c, dir), n.path(socket), check)
+				if padded != pin && len(padded) <= agent.MaxPIN && r.PINRefused() {
+					check.PIN = []byte(padded)
+					r = agent.Status(c.Context(), n.dir(c, dir), n.path(socket), check)
+				}
+				if n != 0 || len(slots) == 1 || !r.Unenrolled() { // a machine need not use slot 0
+					reports = append(reports, newSlotReport(n, r, socket == agent.DefaultSocket))
+				}
 			}
 			if asJSON {
-				err = printJSON(c.OutOrStdout(), r)
+				first := reports[0]
+				first.Others = reports[1:]
+				err = printJSON(c.OutOrStdout(), first)
 			} else {
-				err = printReport(c.OutOrStdout(), r, check.Sign)
+				err = printReports(c.OutOrStdout(), reports, check.Sign)
 			}
-			if err == nil && len(r.Problems) > 0 {
+			if err == nil && slices.ContainsFunc(reports, func(r slotReport) bool { return len(r.Problems) > 0 }) {
 				return errReported
 			}
 			return err
@@ -68,10 +81,36 @@ also with warnings.`,
 	}
 	dirFlag(c, &dir)
 	socketFlag(c, &socket)
+	c.Flags().Var(&slot, "slot-id", "check only the slot with this `number`")
 	c.Flags().StringVar(&check.Sign, "sign", "", "make a test signature with the `key` that has this label or fingerprint")
 	c.Flags().StringVar(&pinFile, "pin-file", "", "check the PIN in a `file`; - is the terminal or standard input")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c
+}
+
+// A slotReport is the status of one slot. In JSON, the first one contains the others.
+type slotReport struct {
+	agent.Report
+	SlotID slotID       `json:"slot_id"`
+	Others []slotReport `json:"other_slots,omitempty"`
+}
+
+// newSlotReport completes an agent's report. packaged says whether the agent is the package's service.
+func newSlotReport(n slotID, r agent.Report, packaged bool) slotReport {
+	for _, path := range slices.Compact([]string{optionsFile, n.path(optionsFile)}) {
+		if options, err := os.ReadFile(path); packaged && err == nil {
+			r.Warnings = append(r.Warnings, checkOptions(path, options)...)
+		}
+	}
+	for _, findings := range [][]agent.Finding{r.Problems, r.Warnings} {
+		for i := range findings {
+			findings[i].Message = n.reword(findings[i].Message)
+		}
+	}
+	for i := range r.Failures {
+		r.Failures[i].Message = n.reword(r.Failures[i].Message)
+	}
+	return slotReport{Report: r, SlotID: n}
 }
 
 const optionsFile = "/etc/default/keyferry-client"
@@ -79,11 +118,11 @@ const optionsFile = "/etc/default/keyferry-client"
 var optionsLine = regexp.MustCompile(`(?m)^[ \t]*OPTIONS[ \t]*=`)
 
 // checkOptions warns of options that systemd drops silently. They may be the ones that restrict the agent.
-func checkOptions(file []byte) []agent.Finding {
+func checkOptions(path string, file []byte) []agent.Finding {
 	if len(optionsLine.FindAll(file, -1)) < 2 {
 		return nil
 	}
-	return []agent.Finding{{Code: "options_ignored", Message: optionsFile + " sets OPTIONS more than once, and only the last line counts. " +
+	return []agent.Finding{{Code: "options_ignored", Message: path + " sets OPTIONS more than once, and only the last line counts. " +
 		`Put all options on one line, and run "sudo systemctl restart keyferry-client".`}}
 }
 
@@ -101,7 +140,22 @@ func callers(c agent.Callers) string {
 
 const keysShown = 5
 
-func printReport(out io.Writer, r agent.Report, signed string) error {
+func printReports(out io.Writer, reports []slotReport, signed string) error {
+	for i, r := range reports {
+		if i > 0 {
+			fmt.Fprintln(out)
+		}
+		if len(reports) > 1 || r.SlotID != 0 {
+			fmt.Fprintf(out, "== Slot ID %d ==\n", r.SlotID)
+		}
+		if err := printReport(out, r, signed); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func printReport(out io.Writer, r slotReport, signed string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	switch {
 	case len(r.Problems) > 0:
@@ -111,7 +165,7 @@ func printReport(out io.Writer, r agent.Report, signed string) error {
 	case len(r.Keys) == 0:
 		fmt.Fprintln(w, "The slot can be reached. No signature was tried.")
 	default:
-		fmt.Fprintln(w, `The slot can be reached. No signature was tried: run "keyferry-client status --sign KEY" for that.`)
+		fmt.Fprintln(w, r.SlotID.reword(`The slot can be reached. No signature was tried: run "keyferry-client status --sign KEY" for that.`))
 	}
 	for i, f := range r.Problems {
 		fmt.Fprintf(w, "%d. %s\n", i+1, printable(f.Message))

@@ -45,6 +45,8 @@ func TestProgramsOutliveNodes(t *testing.T) {
 		t.Fatalf("the other client still sees a destroyed key:\n%s", listed)
 	}
 
+	d.useSecondSlot(t, m)
+
 	load := m.startCrypto11(t)
 	web := m.startNginx(t)
 	programs := []func(*testing.T){load.progress, web.check, m.startSSHAgent(t), m.signWithOpenSSL}

@@ -45,15 +45,22 @@ func TestClientContents(t *testing.T) {
 func TestClientUnits(t *testing.T) {
 	t.Parallel()
 	b, dir := packageOf(t, client), tree(t.TempDir())
-	const service, socket = "keyferry-client.service", "keyferry-client.socket"
-	for _, name := range []string{service, socket} {
-		text := read(t, b.root.path("usr/lib/systemd/system/"+name))
-		must(t, dir.write(name, []byte(strings.ReplaceAll(text, "=/"+client.program(), "="+b.root.path(client.program())))))
+	var hardening []string
+	for file, unit := range map[string]string{"keyferry-client": "keyferry-client", "keyferry-client@": "keyferry-client@1"} {
+		for _, kind := range []string{".service", ".socket"} {
+			text := read(t, b.root.path("usr/lib/systemd/system/"+file+kind))
+			must(t, dir.write(unit+kind, []byte(strings.ReplaceAll(text, "=/"+client.program(), "="+b.root.path(client.program())))))
+		}
+		service := dir.path(unit + ".service")
+		if out := analyze(t, "verify", "--man=no", "--recursive-errors=no", service, dir.path(unit+".socket")); strings.Contains(out, unit+".s") {
+			t.Error(out)
+		}
+		analyze(t, "security", "--offline=true", "--threshold=20", service)
+		hardening = append(hardening, regexp.MustCompile(`(?s)StateDirectoryMode=.*\[Install]`).FindString(read(t, service)))
 	}
-	if out := analyze(t, "verify", "--man=no", "--recursive-errors=no", dir.path(service), dir.path(socket)); strings.Contains(out, "keyferry-client.s") {
-		t.Error(out)
+	if hardening[0] == "" || hardening[0] != hardening[1] {
+		t.Errorf("the agents of slot 0 and of further slots differ:\n%s\n%s", hardening[0], hardening[1])
 	}
-	analyze(t, "security", "--offline=true", "--threshold=20", dir.path(service))
 }
 
 // TestClientDpkg is TestDpkg for the client, beside the package of a node.

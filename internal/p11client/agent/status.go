@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/p11client"
@@ -71,7 +72,15 @@ func (r Report) PINRefused() bool {
 	return slices.ContainsFunc(r.Problems, func(f Finding) bool { return f.Code == wrongPIN })
 }
 
-const wrongPIN = "wrong_pin"
+// Unenrolled reports whether there is no enrollment.
+func (r Report) Unenrolled() bool {
+	return slices.ContainsFunc(r.Problems, func(f Finding) bool { return f.Code == notEnrolled })
+}
+
+const (
+	wrongPIN    = "wrong_pin"
+	notEnrolled = "not_enrolled"
+)
 
 func newReport() Report { return Report{Problems: []Finding{}, Warnings: []Finding{}} }
 
@@ -84,7 +93,7 @@ func (r *Report) warn(code, format string, args ...any) {
 }
 
 func (r *Report) notEnrolled() {
-	r.problem("not_enrolled", `This machine is not enrolled. Add a PKCS#11 client in the console, then run "sudo keyferry-client enroll".`)
+	r.problem(notEnrolled, `This machine is not enrolled. Add a PKCS#11 client in the console, then run "sudo keyferry-client enroll".`)
 }
 
 const (
@@ -108,6 +117,10 @@ func Status(ctx context.Context, dir, socket string, check Check) Report {
 	case socket == DefaultSocket:
 		r.problem("no_agent", `The agent is not running (%s: %v). Run "sudo systemctl restart keyferry-client", and see "journalctl -u keyferry-client".`,
 			socket, failover.NetworkCause(err))
+	case strings.HasPrefix(socket, DefaultSocket+"."):
+		unit := "keyferry-client@" + strings.TrimPrefix(socket, DefaultSocket+".")
+		r.problem("no_agent", `The agent is not running (%s: %v). Run "sudo systemctl enable --now %s", and see "journalctl --unit %[3]s".`,
+			socket, failover.NetworkCause(err), unit)
 	default:
 		r.problem("no_agent", `The agent is not running (%s: %v). Start "keyferry-client agent" with that socket.`, socket, failover.NetworkCause(err))
 	}

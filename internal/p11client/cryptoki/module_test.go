@@ -129,6 +129,7 @@ func TestModule(t *testing.T) {
 		{"round trips", testRoundTrips}, {"attributes", testAttributes}, {"token objects", testTokenObjects},
 		{"session objects", testSessionObjects}, {"refusals", testRefusals}, {"failures", testFailures},
 		{"restart", testRestart}, {"many", testMany}, {"saved state", testSavedState}, {"large calls", testLargeCalls},
+		{"slots", testSlots},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := program{T: t, Ctx: pkcs11.New(library), agent: newAgent(t)}

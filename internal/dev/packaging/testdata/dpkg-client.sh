@@ -30,10 +30,20 @@ dpkg --install /client.deb
 [ ! -L $service ]
 systemctl enable keyferry-client
 
+# A further slot.
+further=/etc/systemd/system/sockets.target.wants/keyferry-client@12.socket
+mkdir $data.12
+echo '{}' >$data.12/enrollment.json
+runuser -u nobody -- keyferry-client status | grep -F 'systemctl enable --now keyferry-client@12'
+systemctl enable keyferry-client@12
+[ -L $further ]
+
 dpkg --remove keyferry-client
 [ -e $data/enrollment.json ]
 dpkg --purge keyferry-client
 [ ! -e $data ]
+[ ! -e $data.12 ]
+[ ! -L $further ]
 [ ! -L $service ]
 [ ! -L $socket ]
 keyferry --version
