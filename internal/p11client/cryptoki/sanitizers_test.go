@@ -16,10 +16,10 @@ import (
 // With these flags, the module's limits are a tenth of the real ones.
 var sanitized = []string{"-O1", "-g", "-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-U_FORTIFY_SOURCE", "-DSECOND=100"}
 
-func compileProgram(t *testing.T, source string, more ...string) string {
+func compileProgram(t *testing.T, source string, flags ...[]string) string {
 	program := filepath.Join(t.TempDir(), source)
 	compile(t, slices.Concat([]string{"gcc", "-std=gnu2x", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE", "-I/usr/include/p11-kit-1", "-pthread",
-		"-o", program, sources + "/test/" + source + ".c"}, sanitized, more)...)
+		"-o", program, sources + "/test/" + source + ".c"}, slices.Concat(flags...))...)
 	return program
 }
 
@@ -31,7 +31,7 @@ func TestProcess(t *testing.T) {
 	a := newAgent(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, compileProgram(t, "process"), library)
+	cmd := exec.CommandContext(ctx, compileProgram(t, "process", sanitized), library)
 	cmd.Env = append(os.Environ(), "KEYFERRY_CLIENT_SOCKET="+a.socket)
 	var messages strings.Builder
 	cmd.Stderr = &messages
@@ -62,11 +62,37 @@ func TestProcess(t *testing.T) {
 	}
 }
 
+// TestThreads runs pkcs11/test/threads.c.
+func TestThreads(t *testing.T) {
+	t.Parallel()
+	module, _ := filepath.Glob(sources + "/*.c")
+	program := compileProgram(t, "threads", []string{"-O1", "-g", "-fsanitize=thread"}, module)
+	agents := []*testAgent{newAgent(t), newAgent(t)}
+	agents[1].socket = agents[0].socket + ".1"
+	for _, a := range agents {
+		a.start()
+	}
+	// ThreadSanitizer of gcc 12 cannot start with the address randomization of some kernels. Containers may forbid turning it off.
+	cmd := exec.CommandContext(t.Context(), program)
+	if exec.Command("setarch", "-R", "true").Run() == nil {
+		cmd = exec.CommandContext(t.Context(), "setarch", "-R", program)
+	}
+	cmd.Env = append(os.Environ(), "KEYFERRY_CLIENT_SOCKET="+agents[0].socket)
+	if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for slot, a := range agents {
+		if n := a.slot.count("sign"); n < 8*16*2 {
+			t.Errorf("slot %d has made %d signatures", slot, n)
+		}
+	}
+}
+
 // TestDamagedReplies runs pkcs11/test/fuzz.c. KEYFERRY_FUZZ is a duration for it, with a new seed.
 func TestDamagedReplies(t *testing.T) {
 	t.Parallel()
 	module, _ := filepath.Glob(sources + "/*.c")
-	program := compileProgram(t, "fuzz", append(module, "-Wl,--wrap=connect,--wrap=send,--wrap=recv,--wrap=nanosleep")...)
+	program := compileProgram(t, "fuzz", sanitized, append(module, "-Wl,--wrap=connect,--wrap=send,--wrap=recv,--wrap=nanosleep"))
 	seed, seconds := "1", "0"
 	if text := os.Getenv("KEYFERRY_FUZZ"); text != "" {
 		d, err := time.ParseDuration(text)
