@@ -174,6 +174,7 @@ soak: deps-test search search-fixes ## these two, and faults at random: historie
 	KEYFERRY_HISTORIES=3000 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSourceIsCurrent$$' -v -timeout 50h ./internal/status/situation
 	KEYFERRY_SOAK=1 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestRandomFaults$$' -timeout 50h ./internal/status/notify
 	KEYFERRY_SOAK=1 $(GO) test -run '^TestAuditLogOutlivesTheState$$' -count=1 ./node
+	KEYFERRY_SOAK=1 $(GO) test -run '^TestReplicasOutliveNodes$$' -count=1 -timeout 1h ./cmd/keyferry
 	KEYFERRY_SOAK=1 $(GO) test -run '^TestPulledOutAtEachCommand$$' -count=1 ./internal/cards/cardworker
 	KEYFERRY_SOAK=$(or $(BACKUPS),50) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestBackupHistories$$' -v -timeout 50h ./cmd/keyferry
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSoak$$' -v -timeout 50h ./cmd/keyferry

@@ -117,6 +117,7 @@ var kinds = map[string]kind{
 	"signing.enroll":      {func() Command { return new(EnrollClient) }, 4, MayReport, false},
 	"signing.renew":       {func() Command { return new(RenewClient) }, 4, MayReport, false},
 	"signing.contacts":    {func() Command { return new(ReportContacts) }, 4, MayReport, true},
+	"signing.copies":      {func() Command { return new(ReportCopies) }, 5, MayReport, true},
 	"signing.report":      {func() Command { return new(ReportSigned) }, 3, MayReport, true},
 	"certificate.keep":    {func() Command { return new(KeepCertificate) }, 4, MayReport, true},
 	"act.begin":           {func() Command { return new(BeginAct) }, 1, "", true},

@@ -218,7 +218,7 @@ func suspendClients(kind Credential) func(*State, incident) {
 			if c.credential() != kind || c.SuspendedBy == NodeStolen { // an exposed token stays exposed
 				continue
 			}
-			c.Suspended, c.Contacts = true, nil
+			c.Suspended, c.Contacts, c.Copies = true, nil, nil
 			if in.protocol >= protocolCredentials {
 				c.SuspendedBy = in.event
 				s.record(in.Meta, Entry{Act: actSuspended, Object: "signing-client/" + name, Result: Done, Detail: "because " + in.why})

@@ -275,6 +275,8 @@ func backupHistory() []step {
 func signingHistory() []step {
 	nightly := testClient("nightly")
 	nightly.Token, nightly.Certificate, nightly.Issuer = "", testInvite(71), []byte{0x30, 0}
+	stopped := copyOf("pod-1", "pods", 0)
+	stopped.Stopped = true
 	proxied := testNode("node1")
 	proxied.ClientAddress = "node1.example:8443"
 	return []step{
@@ -284,6 +286,7 @@ func signingHistory() []step {
 		{"node1", daemon1, &ReportSigned{Client: "nightly", Since: epoch, Keys: []SignedKey{{"key-1", "ca-2026", 3}, {"", "", 1}}}},
 		{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightSign, RightDelete)}}, enrolls("app"), renews("app"),
 		{"node1", daemon1, &ReportContacts{[]ClientContact{{"app", epoch.AddDate(1, 0, 0), Contact{epoch, epoch, 2, epoch}}}}},
+		{"node1", anna, &AddSigningClient{Client: replicasClient("pods")}}, enrolls("pods"), reportsCopies(stopped),
 	}
 }
 

@@ -40,6 +40,9 @@ type SigningClient struct {
 	Machine Machine        `json:"machine,omitzero" since:"4"` // of a PKCS#11 client that has enrolled
 
 	Contacts map[string]Contact `json:"contacts,omitempty" since:"4"` // by node
+
+	Replicas bool         `json:"replicas,omitempty" since:"5"` // any number of copies of the program share its credential; this never changes
+	Copies   []ClientCopy `json:"copies,omitempty" since:"5"`   // the copies of a client for replicas; where the client is shown with its state, only those in contact
 }
 
 func (c SigningClient) expired() error {
@@ -90,6 +93,8 @@ func (c *AddSigningClient) describe() (string, string) {
 	}
 	by := "a token"
 	switch {
+	case c.Client.Replicas:
+		keys, by = keys+" for "+strings.Join(c.Client.Uses, ", "), "the PKCS#11 module on any number of machines that share its credential"
 	case c.Client.PKCS11:
 		keys, by = keys+" for "+strings.Join(c.Client.Uses, ", "), "the PKCS#11 module on the machine that enrolls"
 	case c.Client.Certificate != "":
@@ -107,6 +112,9 @@ func (c *AddSigningClient) validate() error {
 			return errorf(Invalid, "a PKCS#11 client gets its certificate when it enrolls")
 		}
 		return check(p.checkTerms(), checkHash("hash of the code", p.Code.Hash))
+	}
+	if p.Replicas {
+		return errorf(Invalid, "only a PKCS#11 client can be for replicas: programs that use HTTPS can share a token")
 	}
 	if (p.Token == "") == (p.Certificate == "") || p.Code.Hash != "" {
 		return errorf(Invalid, "a signing client has either an access token or a client certificate")
@@ -176,7 +184,7 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 		return refuse("signing-full", len(s.SigningClients))
 	}
 	p.Created, p.By, p.Signed, p.Suspended, p.Version = m.Time, m.Actor.String(), nil, false, 0
-	p.Code, p.Machine, p.Contacts, p.SuspendedBy = EnrollmentCode{Hash: p.Code.Hash}, Machine{}, nil, ""
+	p.Code, p.Machine, p.Contacts, p.Copies, p.SuspendedBy = EnrollmentCode{Hash: p.Code.Hash}, Machine{}, nil, nil, ""
 	if p.PKCS11 {
 		p.Code.Until = m.Time.Add(CodeLife)
 	}

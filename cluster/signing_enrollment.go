@@ -34,7 +34,7 @@ type EnrollmentCode struct {
 // Works reports whether a machine can enroll with the code.
 func (c EnrollmentCode) Works(now time.Time) bool { return !c.Used && now.Before(c.Until) }
 
-// A Machine is the host on which a PKCS#11 client runs.
+// A Machine is the host on which a PKCS#11 client runs. For replicas, it is the one that has created their credential.
 type Machine struct {
 	Name     string    `json:"name"`    // its host name, as it reported it
 	Address  string    `json:"address"` // from which it enrolled
@@ -44,6 +44,8 @@ type Machine struct {
 	Certificate MachineCertificate `json:"certificate"`
 	Previous    MachineCertificate `json:"previous,omitzero"`  // works until the next renewal
 	Renewals    []time.Time        `json:"renewals,omitempty"` // the last one, and those of the day before it
+
+	NodeKeys []string `json:"node_keys,omitempty" since:"5"` // the identity keys of the nodes that a credential for replicas names
 }
 
 // A MachineCertificate is a TLS certificate of a PKCS#11 client.
@@ -132,17 +134,22 @@ func (c *EnrollClient) apply(s *State, m Meta) error {
 	if err := s.mayRegister(p, c.Certificate, m.Time); err != nil {
 		return err
 	}
-	p.Code.Used, p.Contacts = true, nil
+	p.Code.Used, p.Contacts, p.Copies = true, nil, nil
 	p.Machine = Machine{Name: c.Machine, Address: c.Address, Enrolled: m.Time, PIN: c.PIN, Certificate: c.Certificate}
+	if p.Replicas {
+		p.Machine.NodeKeys = s.nodeKeys()
+	}
 	s.SigningClients = with(s.SigningClients, p.Name, p)
 	return nil
 }
 
-// RenewClient registers the next certificate of a PKCS#11 client, and changes nothing else.
+// RenewClient registers the next certificate of a PKCS#11 client. Its PIN and its rights stay.
 type RenewClient struct {
 	Name        string             `json:"name"`
 	From        string             `json:"from"` // the hash of the certificate with which the machine asks; it stays valid
 	Certificate MachineCertificate `json:"certificate"`
+
+	Code string `json:"code,omitempty" since:"5"` // the hash of the enrollment code that a client for replicas needs for this
 }
 
 func (c *RenewClient) Kind() string { return "signing.renew" }
@@ -161,6 +168,8 @@ func (c *RenewClient) apply(s *State, m Meta) error {
 	switch {
 	case !has || !m.Time.Before(from.Until):
 		return refuse("client-replaced", c.Name)
+	case (p.Replicas || c.Code != "") && (!p.Replicas || p.Code.Hash != c.Code || !p.Code.Works(m.Time)):
+		return refuse("client-code", c.Name)
 	case m.Time.Before(p.Machine.NextRenewal()):
 		return refuse("client-renewals", c.Name, maxRenewals)
 	}
@@ -169,6 +178,9 @@ func (c *RenewClient) apply(s *State, m Meta) error {
 	}
 	recent := slices.DeleteFunc(slices.Clone(p.Machine.Renewals), func(t time.Time) bool { return m.Time.Sub(t) >= 24*time.Hour })
 	p.Machine.Previous, p.Machine.Certificate, p.Machine.Renewals = from, c.Certificate, append(recent, m.Time)
+	if p.Replicas {
+		p.Code.Used, p.Machine.NodeKeys = true, s.nodeKeys()
+	}
 	s.SigningClients = with(s.SigningClients, p.Name, p)
 	return nil
 }

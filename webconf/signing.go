@@ -32,12 +32,15 @@ type clientView struct {
 	Blocked   []string       // about its rights
 	Expired   bool
 	CodeWorks bool
+	Overlap   bool   // the previous credential of replicas still works
+	Command   string // that takes an enrollment code for replicas
 	URL       string // to which it sends requests
 }
 
 func newClientView(s *cluster.State, c cluster.SigningClient, keys clientKeys, now time.Time) clientView {
 	v := clientView{Standing: signing.StandingOf(s, c, now), Sum: c.Total(), Warnings: keys.Warnings(c), Blocked: signing.RightWarnings(s, c),
-		Expired: !now.Before(c.Until), CodeWorks: c.Code.Works(now)}
+		Expired: !now.Before(c.Until), CodeWorks: c.Code.Works(now), Overlap: now.Before(c.Machine.Previous.Until),
+		Command: signing.CredentialCommand(c, now)}
 	for _, right := range c.Granted() {
 		v.May = append(v.May, clientRightWords[right])
 	}
@@ -91,6 +94,10 @@ func (v clientView) Mark() words.Mark {
 		return warn("Token ended")
 	case v.State == signing.CodeExpired && v.Code.Until.IsZero():
 		return warn("Code ended")
+	case v.CredentialAdvice != "":
+		return warn("Needs a new credential")
+	case v.State == signing.NoContact && v.Replicas: // as between the jobs of a CI system
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "No contact"}
 	case clientStateWords[v.State] != "":
 		return warn(clientStateWords[v.State])
 	case len(v.Warnings) > 0:
@@ -105,6 +112,9 @@ func (v clientView) Mark() words.Mark {
 
 // Advice says what to do about the state of a PKCS#11 client.
 func (v clientView) Advice() string {
+	if v.Replicas && v.Enrolled() {
+		return v.replicasAdvice()
+	}
 	switch v.State {
 	case signing.CodeExpired:
 		if v.Code.Until.IsZero() {
@@ -121,6 +131,14 @@ func (v clientView) Advice() string {
 			"Check that those nodes run, and that the machine reaches their console port.", v.Machine.Name)
 	}
 	return ""
+}
+
+func (v clientView) replicasAdvice() string {
+	if v.CredentialAdvice == "" && v.State == signing.PartContact && len(v.Copies) > 0 {
+		return "Not every node of the slot has heard from a copy recently, so the program may not be able to fail over. " +
+			"Check that those nodes run, and that the copies reach their console port."
+	}
+	return v.CredentialAdvice
 }
 
 var clientColumns = []listing.Column[cluster.SigningClient]{
@@ -155,6 +173,9 @@ func clientPageOf(v clientView) page {
 	p := page{Name: "client", Title: "Signing client " + v.Name, Nav: signingPath, Live: true, Data: v}
 	if v.PKCS11 {
 		p.Guide = pkcs11Guide
+	}
+	if v.Replicas {
+		p.Guide = replicasGuide
 	}
 	return p
 }

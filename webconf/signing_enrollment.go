@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -10,7 +11,10 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-const pkcs11Guide = "pkcs11-clients"
+const (
+	pkcs11Guide   = "pkcs11-clients"
+	replicasGuide = "pkcs11-replicas"
+)
 
 // clientCodePage shows the enrollment code of a PKCS#11 client. err is nil, or names the approval that is pending.
 func clientCodePage(made signing.Added, warnings []string, err error) page {
@@ -25,11 +29,19 @@ func clientCodePage(made signing.Added, warnings []string, err error) page {
 			{"2. Enroll, and paste the code. The command shows the PIN for the program:", "sudo keyferry-client enroll"},
 			{"3. Give the program this PKCS#11 module:", "/usr/lib/keyferry/keyferry-pkcs11.so"},
 		}}
+	guide := pkcs11Guide
+	if made.Replicas {
+		guide, v.Commands = replicasGuide, []given{
+			{"1. On a machine with the package keyferry-client, run this, and paste the code:", signing.CredentialCommand(made.SigningClient, time.Now())},
+			{"2. Put the file into the secret of the replicas. Each copy runs the program like this, or has the agent as a sidecar:",
+				"keyferry-client run --credential credential.json -- PROGRAM"},
+		}
+	}
 	for _, w := range warnings {
 		v.Notes = append(v.Notes, words.Sentence(w))
 	}
 	p := v.page("Enrollment code of "+made.Name, signingPath, err)
-	p.Guide = pkcs11Guide
+	p.Guide = guide
 	return p
 }
 
@@ -40,17 +52,23 @@ func showNewCode(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
+	use, guide := "The machine that enrolls with the code gets the keys and rights of this client, and a new PIN.", pkcs11Guide+"#enroll-again"
+	if client.Replicas {
+		use, guide = "The code gives the replicas a new credential, with the keys and rights of this client.", replicasGuide+"#replace-the-credential"
+	}
 	effect := "An earlier code stops working."
 	switch {
 	case client.Suspended:
 		effect = "This ends the suspension. The credential from before the restore never works again."
+	case client.Enrolled() && client.Replicas:
+		effect = "The current credential keeps working after it is replaced, so that no copy fails. If it was exposed, revoke the client instead."
 	case client.Enrolled():
 		effect = fmt.Sprintf("The machine %s keeps its access until the code is used. If it was stolen, revoke the client instead.", client.Machine.Name)
 	}
 	path := paths.SigningClient(client.Name)
 	return c.show(dialog{Title: "New enrollment code for " + client.Name, Nav: signingPath, Crumbs: []crumb{{client.Name, path}}, Back: path,
-		Guide:  pkcs11Guide + "#enroll-again",
-		Text:   []string{"The machine that enrolls with the code gets the keys and rights of this client, and a new PIN.", effect},
+		Guide:  guide,
+		Text:   []string{use, effect},
 		Action: path + "/code", Button: "Create code"}.page(f))
 }
 

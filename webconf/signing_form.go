@@ -32,8 +32,9 @@ type rightChoice struct {
 
 // The kinds of clients in the form.
 const (
-	byModule = "pkcs11"
-	byHTTPS  = "https"
+	byModule   = "pkcs11"
+	byReplicas = "replicas"
+	byHTTPS    = "https"
 )
 
 // A clientSlot is a slot with the keys that can be selected in it.
@@ -132,7 +133,8 @@ func readClient(f *form) signing.NewClient {
 	if len(n.Uses)+len(n.Keys) == 0 {
 		f.fail("", "Select keys, or the purposes for which all keys of the slot may be used.")
 	}
-	n.PKCS11, n.Rights = f.text("kind") == byModule, slices.Clone(f.Values["rights"])
+	n.Replicas = f.text("kind") == byReplicas
+	n.PKCS11, n.Rights = n.Replicas || f.text("kind") == byModule, slices.Clone(f.Values["rights"])
 	if f.text("kind") == byHTTPS { // the form hides the others, which may still be selected
 		n.Rights = slices.DeleteFunc(n.Rights, cluster.ChangesSlot)
 	}

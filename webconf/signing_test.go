@@ -44,8 +44,12 @@ func signingPages(v *situation.Situation, text string) []page {
 	s, module := v.State, waiting
 	module.Name, module.Rights, module.Contacts = "ejbca", cluster.ClientRights(), map[string]cluster.Contact{"node1": {Seen: v.Now, Used: v.Now, WrongPINs: 2, LastWrongPIN: v.Now}}
 	module.Machine = cluster.Machine{Name: text, Address: text, Enrolled: v.Now, Certificate: cluster.MachineCertificate{Hash: old.Certificate, Until: c.Until}}
+	replicas := module
+	replicas.Replicas, replicas.Machine.Previous = true, cluster.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
+	replicas.Copies = []cluster.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
 	return []page{
-		clientsPageOf(listing.Request{}, s, []cluster.SigningClient{c, old, module, waiting}, keys, v.Now), clientsPageOf(listing.Request{}, s, nil, keys, v.Now),
+		clientPageOf(newClientView(s, replicas, keys, v.Now)), clientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
+		clientsPageOf(listing.Request{}, s, []cluster.SigningClient{c, old, module, waiting, replicas}, keys, v.Now), clientsPageOf(listing.Request{}, s, nil, keys, v.Now),
 		clientPageOf(newClientView(s, c, keys, v.Now)), clientPageOf(newClientView(s, old, keys, v.Now)),
 		clientPageOf(newClientView(s, module, keys, v.Now)), clientPageOf(newClientView(s, waiting, keys, v.Now)),
 		clientFormOf(s, nil, []string{text, "other"}, keys, failed("client", text)), clientFormOf(s, &c, []string{text}, keys, clientValues(c)), clientFormOf(s, nil, nil, keys, newForm("client", nil)),
@@ -148,6 +152,7 @@ func TestSigning(t *testing.T) {
 	}
 	editSigningClient(t, one, b, made.Fingerprint)
 	enrollClient(t, one, b)
+	addReplicas(t, one, b)
 	b.post("/signing-clients/revoke", "name", "nobody").wants(t, http.StatusUnprocessableEntity, "There is no signing client")
 	b.follow(b.post("/signing-clients/revoke", "name", "by-hand")).wants(t, http.StatusOK, "has been revoked on all nodes")
 
@@ -252,4 +257,27 @@ func enrollClient(t *testing.T, a *appliance, b *browser) {
 	if strings.Contains(a.log.String(), code.Text()) {
 		t.Error("the log has the code")
 	}
+}
+
+// addReplicas adds a client for replicas with the form, and finds its copy on its page.
+func addReplicas(t *testing.T, a *appliance, b *browser) {
+	const path = "/signing-clients/pods"
+	shown := b.post("/signing-clients", "name", "pods", "kind", "replicas", "slot", "code", "uses", "other", "rights", "sign")
+	shown.wants(t, http.StatusOK, "keyferry-client credential create")
+	code, err := p11client.ParseEnrollmentCode(regexp.MustCompile(`kfc_\w+`).FindString(shown.body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pod := p11clienttest.NewClient(t)
+	conn := pod.Conn(t, a.Remote)
+	_, created := p11client.OpCreateCredential.Call(conn, pod.Proof, p11client.CreateCredential{Enroll: p11client.Enroll{Secret: code.Secret[:]}})
+	if _, err := p11client.OpAnnounce.Call(conn, nil, p11client.Announce{ID: "1", Name: "issuer-7f9c"}); created != nil || err != nil {
+		t.Fatal(created, err)
+	}
+	a.Signing.ReportLast()
+	b.follow(b.post(path+"/edit", "kind", "pkcs11", "slot", "code", "uses", "other", "rights", "sign", "per_minute", "9")).
+		wants(t, http.StatusOK, "has been saved", "any number of replicas", "issuer-7f9c")
+	b.get("/slots/code").wants(t, http.StatusOK, "Everyone who can read the secret of the replicas: pods")
+	b.post(path+"/code").wants(t, http.StatusOK, "keyferry-client credential replace")
+	b.post("/signing-clients/revoke", "name", "pods").wants(t, http.StatusSeeOther)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -17,9 +18,7 @@ import (
 )
 
 func agentCommand() *cobra.Command {
-	var config agent.Config
-	var users, groups []string
-	var debug bool
+	var o agentOptions
 	c := &cobra.Command{
 		Use:   "agent",
 		Short: "Run the service that the PKCS#11 module talks to",
@@ -28,29 +27,21 @@ func agentCommand() *cobra.Command {
 
 All users of this machine can list the token's certificates and public keys.
 Private keys need the PIN. To serve only some users, name them or their groups.
-For a web server, name the user of its workers.`,
+For a web server, name the user of its workers.
+
+With --credential, the agent is one of the replicas of a client. It only reads
+that file, and switches to a new credential when the file changes.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return fmt.Errorf("%q is not an option: separate several users or groups with commas, and give a comment in %s its own line", args[0], optionsFile)
 			}
 			return nil
 		},
-		RunE: func(c *cobra.Command, _ []string) (err error) {
-			if config.Allowed, err = agent.ParseAllowed(users, groups); err != nil {
+		RunE: func(c *cobra.Command, _ []string) error {
+			config, err := o.config(c, slog.LevelInfo)
+			if err != nil {
 				return err
 			}
-			for name, address := range config.Addresses {
-				if _, _, err := net.SplitHostPort(address); err != nil {
-					return fmt.Errorf("--address %s: %q is not an address like hsm1.example.com:443", name, address)
-				}
-			}
-			level := slog.LevelInfo
-			if debug {
-				level = slog.LevelDebug
-			}
-			config.Log = slog.New(slog.NewTextHandler(c.ErrOrStderr(), &slog.HandlerOptions{Level: level}))
-			config.Token = func(slot p11client.Slot) agent.Handler { return cryptoki.New(slot, config.Log).Serve }
-			config.Refuse = cryptoki.Refuse
 			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			context.AfterFunc(ctx, stop) // a second signal does not wait for calls
@@ -63,12 +54,48 @@ For a web server, name the user of its workers.`,
 		}
 		return err
 	})
-	dirFlag(c, &config.Dir)
-	socketFlag(c, &config.Socket)
-	c.Flags().StringSliceVar(&users, "allow-user", nil, "serve only these `users`, those of --allow-group, and root")
-	c.Flags().StringSliceVar(&groups, "allow-group", nil, "serve only the members of these `groups`, those of --allow-user, and root")
-	c.Flags().StringToStringVar(&config.Addresses, "address", nil, "reach a node at another address than it advertises: `NODE=HOST:PORT`")
-	c.Flags().BoolVar(&debug, "debug", false, "log more")
-	agentSlotFlag(c, &config.Dir, &config.Socket)
+	o.flags(c)
+	socketFlag(c, &o.Socket)
+	agentSlotFlag(c, &o.Dir, &o.Socket)
 	return c
+}
+
+// agentOptions are the options of the commands that run an agent.
+type agentOptions struct {
+	agent.Config
+	users, groups []string
+	debug         bool
+}
+
+func (o *agentOptions) flags(c *cobra.Command) {
+	dirFlag(c, &o.Dir)
+	c.Flags().StringVar(&o.Credential, "credential", "", "the `file` of a client for replicas, instead of --dir")
+	c.MarkFlagsMutuallyExclusive("dir", "credential")
+	c.Flags().StringSliceVar(&o.users, "allow-user", nil, "serve only these `users`, those of --allow-group, and root")
+	c.Flags().StringSliceVar(&o.groups, "allow-group", nil, "serve only the members of these `groups`, those of --allow-user, and root")
+	c.Flags().StringToStringVar(&o.Addresses, "address", nil, "reach a node at another address than it advertises: `NODE=HOST:PORT`")
+	c.Flags().BoolVar(&o.debug, "debug", false, "log more")
+}
+
+// config returns the configuration of an agent that logs from a level on.
+func (o *agentOptions) config(c *cobra.Command, level slog.Level) (config agent.Config, err error) {
+	config = o.Config
+	if c.Flags().Changed("credential") && config.Credential == "" {
+		return config, errors.New("--credential is empty: name the file of a client for replicas")
+	}
+	if config.Allowed, err = agent.ParseAllowed(o.users, o.groups); err != nil {
+		return config, err
+	}
+	for name, address := range config.Addresses {
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			return config, fmt.Errorf("--address %s: %q is not an address like hsm1.example.com:443", name, address)
+		}
+	}
+	if o.debug {
+		level = slog.LevelDebug
+	}
+	config.Log = slog.New(slog.NewTextHandler(c.ErrOrStderr(), &slog.HandlerOptions{Level: level}))
+	config.Token = func(slot p11client.Slot) agent.Handler { return cryptoki.New(slot, config.Log).Serve }
+	config.Refuse = cryptoki.Refuse
+	return config, nil
 }

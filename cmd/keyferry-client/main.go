@@ -55,7 +55,7 @@ with its code, and give the module and the PIN to the program.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(enrollCommand(), agentCommand(), statusCommand())
+	root.AddCommand(enrollCommand(), credentialCommand(), agentCommand(), runCommand(), statusCommand())
 	for _, command := range buildCommands {
 		root.AddCommand(command())
 	}

@@ -188,7 +188,11 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 		if !r.Expires.IsZero() {
 			fmt.Fprintf(w, "Expires:\t%s\n", r.Expires.Format(time.DateOnly))
 		}
-		fmt.Fprintf(w, "Certificate:\tvalid until %s, renewed automatically\n", r.CertificateExpires.Format(time.DateOnly))
+		if until := r.CertificateExpires.Format(time.DateOnly); r.Replicas {
+			fmt.Fprintf(w, "Credential:\tvalid until %s, shared by replicas\n", until)
+		} else {
+			fmt.Fprintf(w, "Certificate:\tvalid until %s, renewed automatically\n", until)
+		}
 		fmt.Fprintln(w, "\nNODE\tADDRESS\tSTATE")
 	}
 	for _, n := range r.Nodes {

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/rand"
@@ -13,6 +14,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -65,10 +68,14 @@ func runCrypto11(module string) error {
 		}
 		return err
 	}
+	pause, err := time.ParseDuration(cmp.Or(os.Getenv("PAUSE"), "10ms"))
+	if err != nil {
+		return err
+	}
 	failed := make(chan error)
 	for name, step := range map[string]func() error{"search": search, "sign": sign, "decrypt": decrypt} {
 		go func() {
-			for ; ; time.Sleep(10 * time.Millisecond) {
+			for ; ; time.Sleep(pause) {
 				began := time.Now()
 				if err := step(); err != nil {
 					failed <- fmt.Errorf("%s: %w", name, err)
@@ -87,12 +94,14 @@ type crypto11Load struct {
 	failure atomic.Pointer[string]
 }
 
-func (m *machine) startCrypto11(t *testing.T) *crypto11Load {
+// startCrypto11 starts the program, under another command if one is given.
+func (m *machine) startCrypto11(t *testing.T, under ...string) *crypto11Load {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := m.command(self, "crypto11", m.Module)
+	args := slices.Concat(under, []string{self, "crypto11", m.Module})
+	cmd := m.command(args[0], args[1:]...)
 	out, in := io.Pipe()
 	cmd.Stdout, cmd.Stderr = in, in
 	if err := cmd.Start(); err != nil {
@@ -107,7 +116,7 @@ func (m *machine) startCrypto11(t *testing.T) *crypto11Load {
 	go func() {
 		for lines := bufio.NewScanner(out); lines.Scan(); l.steps.Add(1) {
 			took, err := time.ParseDuration(lines.Text())
-			if err != nil {
+			if err != nil && !strings.HasPrefix(lines.Text(), "time=") { // the log of an agent that shares the output
 				l.failure.CompareAndSwap(nil, new(lines.Text()))
 			}
 			l.longest.Store(max(l.longest.Load(), int64(took)))

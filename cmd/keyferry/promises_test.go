@@ -32,6 +32,8 @@ var promises = map[string]string{
 	"extend the client":                                        "cluster/TestEnrollment node/signing/TestPKCS11Clients",
 	"use its certificate elsewhere, or use keys with it alone": "node/signing/TestPKCS11Clients",
 
+	"renew or replace the credential without a new code": "cluster/TestReplicas node/signing/TestReplicas",
+
 	"get more keys onto a token that waits or was removed":      "cluster/TestGuardedSlot cluster/TestLeaveSlot cluster/TestStolenTokenWaits",
 	"find the codes of manual slots in it":                      "node/TestBackupHasNoManualCode",
 	"open keys that smart cards protect without enough of them": "hsm/TestLock card/TestRound cluster/TestBackupCards cluster/TestCardsKeepTheirHolders",

@@ -28,6 +28,8 @@ PKCS#11 module. They need no HSM and no authentication code.`,
 					keys = strings.Join(c.Keys, ",")
 				}
 				switch {
+				case c.Replicas:
+					by = "replicas"
 				case c.PKCS11:
 					by = "pkcs11"
 				case c.Certificate != "":
@@ -60,20 +62,23 @@ func clientNote(c signing.Standing) string {
 	if c.State == signing.ClientSuspended && c.Ended() {
 		return "its token was exposed: revoke it, and add it again"
 	}
+	if c.CredentialAdvice != "" {
+		return "its copies need a new credential"
+	}
 	return clientNotes[c.State]
 }
 
 func (a *app) signingShow() *cobra.Command {
 	return a.dataFlag(&cobra.Command{
 		Use:   "show NAME",
-		Short: "Show a signing client with its machine, its nodes and its last use",
+		Short: "Show a signing client with its machine or copies, its nodes and its last use",
 		Args:  cobra.ExactArgs(1),
 		RunE: call(a, api.GetSigningClient, fromArgs(signingClientRef), func(c api.GetSigningClientResponse, row func(...any)) {
 			row("Client", c.Name)
 			if c.State == signing.ClientSuspended {
 				row("State", "cannot use keys, "+signing.Suspension(c.SigningClient))
 			} else {
-				row("State", cmp.Or(clientNotes[c.State], strings.ReplaceAll(string(c.State), "-", " ")))
+				row("State", cmp.Or(clientNote(c.Standing), strings.ReplaceAll(string(c.State), "-", " ")))
 			}
 			row("Slot", c.Slot)
 			row("Keys", cmp.Or(strings.Join(c.Keys, ","), "all"))
@@ -83,7 +88,9 @@ func (a *app) signingShow() *cobra.Command {
 				row("New keys", cmp.Or(c.NewKeys, strictest))
 			}
 			row("Valid until", c.Until.Local().Format(time.DateTime))
-			if m := c.Machine; c.Enrolled() {
+			if c.Replicas {
+				showReplicas(c.Standing, row)
+			} else if m := c.Machine; c.Enrolled() {
 				row("Machine", fmt.Sprintf("%s, enrolled from %s on %s", m.Name, m.Address, m.Enrolled.Local().Format(time.DateOnly)))
 				row("Certificate until", m.Certificate.Until.Local().Format(time.DateTime))
 			}
@@ -98,6 +105,25 @@ func (a *app) signingShow() *cobra.Command {
 			}
 		}),
 	})
+}
+
+func showReplicas(c signing.Standing, row func(...any)) {
+	m := c.Machine
+	if !c.Enrolled() {
+		row("Credential", "for replicas; not created yet")
+		return
+	}
+	row("Credential", "for replicas, until "+m.Certificate.Until.Local().Format(time.DateTime))
+	if time.Now().Before(m.Previous.Until) {
+		row("Previous credential", "until "+m.Previous.Until.Local().Format(time.DateTime)+", or the next replacement")
+	}
+	if c.CredentialAdvice != "" {
+		row("Warning", c.CredentialAdvice)
+	}
+	row("Copies in contact", len(c.Copies))
+	for _, k := range c.Copies {
+		row("Copy "+k.Name, fmt.Sprintf("from %s, %s credential, last contact %s", k.Address, m.Which(k.Certificate), ago(k.Seen)))
+	}
 }
 
 func contactWords(c cluster.Contact) string {
@@ -118,14 +144,18 @@ func (a *app) signingAdd() *cobra.Command {
 	var n signing.NewClient
 	var file string
 	c := a.dataFlag(&cobra.Command{
-		Use:   "add NAME --slot LABEL [--key KEY] [--use other|ocsp|ca] [--certificate FILE | --pkcs11] [--rights RIGHTS]",
+		Use:   "add NAME --slot LABEL [--key KEY] [--use other|ocsp|ca] [--certificate FILE | --pkcs11 | --replicas] [--rights RIGHTS]",
 		Short: "Let a program use keys of a slot; prints its access token or enrollment code once",
 		Long: `Let a program use keys of a slot. With --pkcs11 it gets an enrollment code for its machine. Otherwise
 it uses the HTTPS API, with --certificate or with an access token. Codes and tokens are printed once
-and not stored.`,
+and not stored.
+
+With --replicas, the code creates a credential file that any number of copies of the program share,
+as in Kubernetes or CI. Everyone who can read that file and the PIN can use the keys.`,
 		Example: `  keyferry signing add build-server --slot code --key "release 2026" --days 90
   keyferry signing add ocsp --slot ocsp --use ocsp --certificate ocsp-client.pem --per-minute 6000
-  keyferry signing add ejbca --slot ca --pkcs11 --use ca,other --rights sign,create,certificates,rename`,
+  keyferry signing add ejbca --slot ca --pkcs11 --use ca,other --rights sign,create,certificates,rename
+  keyferry signing add issuer --slot ca --replicas --key "issuing 2026" --use ca`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			n.Name, n.NewKeys = args[0], newKeysValue(n.NewKeys)
@@ -154,10 +184,12 @@ and not stored.`,
 	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute,
 		fmt.Sprintf("`requests` per minute that each node accepts; with --pkcs11 the default is %d", signing.DefaultPKCS11PerMinute))
 	f.BoolVar(&n.PKCS11, "pkcs11", false, "the program uses the PKCS#11 module on another machine")
+	f.BoolVar(&n.Replicas, "replicas", false, "like --pkcs11, for any number of copies that share one credential")
 	f.StringSliceVar(&n.Rights, "rights", nil, rightsUsage+" (default: sign)")
 	f.StringVar(&n.NewKeys, "new-keys", strictest, newKeysUsage)
 	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("pkcs11", "certificate")
+	c.MarkFlagsMutuallyExclusive("replicas", "certificate")
 	usesOfKeysFlag(c, &n.UsesOfKeys)
 	return c
 }
@@ -193,7 +225,7 @@ func (a *app) showCredential(made api.AddSigningClientResponse, err error) error
 		if made.EnrollmentCode != "" {
 			row("Rights", strings.Join(made.Granted(), ","))
 			row("Enrollment code", made.EnrollmentCode)
-			row("Next step", fmt.Sprintf("run \"sudo keyferry-client enroll\" on the program's machine within %.0f hours, and paste the code", cluster.CodeLife.Hours()))
+			row("Next step", fmt.Sprintf("run %s within %.0f hours, and paste the code", codeCommand(made.SigningClient), cluster.CodeLife.Hours()))
 		}
 		for _, w := range made.Warnings {
 			row("Warning", w)
@@ -205,13 +237,23 @@ func (a *app) showCredential(made api.AddSigningClientResponse, err error) error
 	return err
 }
 
+// codeCommand returns the command that takes a client's new enrollment code.
+func codeCommand(c cluster.SigningClient) string {
+	if c.Replicas {
+		return `"` + signing.CredentialCommand(c, time.Now()) + `"`
+	}
+	return `"sudo keyferry-client enroll" on the program's machine`
+}
+
 func (a *app) signingCode() *cobra.Command {
 	return a.dataFlag(&cobra.Command{
 		Use:   "new-code NAME",
 		Short: "Create a new enrollment code for a PKCS#11 client",
 		Long: `Create a new enrollment code for a PKCS#11 client: when its machine is replaced, its PIN is lost, its
 certificate has expired, or the cluster was restored. The current machine works until the code is
-used. This needs the same approvals as adding a client.`,
+used. This needs the same approvals as adding a client.
+
+For a client for replicas, the code replaces the credential that its copies share.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.showCredential(api.CreateEnrollmentCode.Call(c.Context(), a.client(), signingClientRef(args)))

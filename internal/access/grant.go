@@ -62,6 +62,8 @@ type Grant struct {
 
 	Rights []string `json:"rights,omitempty"` // of a signing client; if empty, it may only sign
 
+	Replicas bool `json:"replicas,omitempty"` // the signing client is for replicas: everyone who can read its credential and its PIN has its access
+
 	Uses     []string `json:"uses,omitempty"`      // of a signing client: the purposes of the keys that it may use
 	KeyNames []string `json:"key_names,omitempty"` // the labels, IDs or fingerprints to which it is limited; if empty, it has all keys
 	Keys     []string `json:"keys,omitempty"`      // fingerprints of the keys that it reaches now; only in requests, and for a slot if it has key names

@@ -40,7 +40,8 @@ type AddSigningClientResponse struct {
 
 // CreateEnrollmentCode gives a PKCS#11 client a new enrollment code, which is shown only in this response. The machine
 // that enrolls with it replaces the client's current one. For a suspended client, the code ends the suspension and
-// the old machine's access. It needs the same approvals as adding a client. An API token cannot do this.
+// the old machine's access. For a client for replicas, the code creates or replaces the credential that they share.
+// It needs the same approvals as adding a client. An API token cannot do this.
 var CreateEnrollmentCode = declare[AddSigningClientResponse](Spec{
 	Name: "CreateEnrollmentCode", Summary: "Create a new enrollment code for a PKCS#11 client",
 	Method: post, Path: "/signing-clients/:name/code", May: cluster.MayManageKeys,

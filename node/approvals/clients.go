@@ -43,6 +43,9 @@ func grantedKeys(s *cluster.State, g access.Grant) (list []Key) {
 
 // clientNotes says which keys a signing client would get later without another approval.
 func clientNotes(s *cluster.State, g access.Grant) (notes []string) {
+	if g.Replicas {
+		notes = append(notes, "The client is for replicas: everyone who can read its secret gets this access, on any number of machines.")
+	}
 	if len(g.Keys) == 0 {
 		notes = append(notes, "The client could use no key now.")
 	}

@@ -108,6 +108,9 @@ func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 
 func (s *Signing) Handle(m *p11client.Mux) {
 	p11client.OpEnroll.Handle(m, s.enroll)
 	p11client.OpRenew.Handle(m, s.renew)
+	p11client.OpCreateCredential.Handle(m, s.createCredential)
+	p11client.OpReplaceCredential.Handle(m, s.replaceCredential)
+	p11client.OpAnnounce.Handle(m, s.announce)
 	p11client.OpHello.Handle(m, s.hello)
 	p11client.OpLogin.Handle(m, s.login)
 	s.handleUse(m)
@@ -121,7 +124,8 @@ func (s *Signing) authenticate(c p11client.Caller, now time.Time) (*clientEntry,
 	hash := cluster.CertificateHash(c.Certificate)
 	k := s.registry.of(s.h.State(), now).pkcs11[hash]
 	if k == nil {
-		return new(clientEntry), fail(401, "unknown_client", "no PKCS#11 client has this certificate: the client was revoked, or another machine has enrolled for it")
+		return new(clientEntry), fail(401, "unknown_client", "no PKCS#11 client has this certificate: "+
+			"the client was revoked, another machine has enrolled for it, or its credential was replaced")
 	}
 	if err := s.checkActive(k, now); err != nil {
 		return k, err

@@ -32,6 +32,8 @@ type NewClient struct {
 	Rights []string `json:"rights,omitempty"` // "sign" by default, or "decrypt"; with PKCS11 also "create", "create-single", "certificates", "rename" and "delete"
 
 	NewKeys string `json:"new_keys,omitempty"` // the purpose of the keys that it creates; by default the strictest of its uses that the slot allows
+
+	Replicas bool `json:"replicas,omitempty"` // a PKCS#11 client whose credential is a file that any number of copies share; implies pkcs11, and cannot be changed later
 }
 
 // DefaultPerMinute is the default rate limit of an HTTPS client.
@@ -59,8 +61,9 @@ func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Ad
 	if err != nil {
 		return Added{}, err
 	}
+	n.PKCS11 = n.PKCS11 || n.Replicas
 	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
-		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys}
+		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys, Replicas: n.Replicas}
 	if len(c.Uses) == 0 && n.UsesOfKeys {
 		if c.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
 			return Added{}, err

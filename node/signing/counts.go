@@ -150,6 +150,7 @@ func (s *Signing) ReportLast() {
 
 func (s *Signing) report(ctx context.Context, all bool) {
 	s.reportContacts(ctx, all)
+	s.reportCopies(ctx)
 	for _, r := range s.counts.due(s.h.Now(), all) {
 		if _, err := s.h.Cluster.Apply(ctx, r, s.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
 			s.h.Log.Debug("signatures were not reported yet", "client", r.Client, "error", err)

@@ -57,14 +57,24 @@ func (s *Signing) withCode(secret []byte, now time.Time) *clientEntry {
 }
 
 func (s *Signing) enroll(ctx context.Context, c p11client.Caller, r p11client.Enroll) (p11client.Welcome, error) {
-	if err := s.useCode(ctx, c, r); err != nil {
+	return s.enrollIf(ctx, c, r, func(k cluster.SigningClient) error {
+		if k.Replicas {
+			return invalid(`the client %s is for replicas: use the code with "keyferry-client credential create" or "keyferry-client credential replace"`, k.Name)
+		}
+		return nil
+	})
+}
+
+// enrollIf enrolls the client of a code, unless fits refuses that client. The code then stays unused.
+func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(cluster.SigningClient) error) (p11client.Welcome, error) {
+	if err := s.useCode(ctx, c, r, fits); err != nil {
 		return p11client.Welcome{}, s.refusal("", err)
 	}
 	return s.hello(ctx, c, p11client.None{})
 }
 
 // useCode proposes only what can succeed, so that guesses cannot flood the audit log.
-func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll) error {
+func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(cluster.SigningClient) error) error {
 	if err := s.h.Member(); err != nil {
 		return fail(503, "not_member", "%s", err)
 	}
@@ -77,7 +87,7 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 		s.recordWrongCode(k, c, err)
 		return err
 	}
-	if err := s.checkActive(k, now); err != nil {
+	if err := cmp.Or(s.checkActive(k, now), fits(k.SigningClient)); err != nil {
 		return err
 	}
 	if len(c.Proof) < minProof {
@@ -117,6 +127,8 @@ func codeProblem(k *clientEntry, now time.Time) error {
 	switch {
 	case k == nil:
 		return fail(401, "unknown_client", "no client has this enrollment code: it still waits for approval, a newer code has replaced it, or the client was revoked")
+	case k.Code.Used && k.Replicas:
+		return fail(401, "expired", "this enrollment code was used for the current credential of the client %s: %s", k.Name, again)
 	case k.Code.Used:
 		return fail(401, "expired", "this enrollment code was used on %s by the machine %s: %s", formatMinute(k.Machine.Enrolled), k.Machine.Name, again)
 	case k.Code.Until.IsZero():
@@ -163,15 +175,20 @@ func (s *Signing) renew(ctx context.Context, c p11client.Caller, r p11client.Ren
 	if err != nil {
 		return p11client.Welcome{}, err
 	}
+	if client.Replicas {
+		return p11client.Welcome{}, s.refusal(client.Name,
+			invalid(`the client %s is for replicas, which cannot renew their credential: run "keyferry-client credential replace" with a new code`, client.Name))
+	}
 	if client.Machine.Certificate.Hash != cluster.CertificateHash(r.Certificate) { // otherwise the reply was lost
-		if err := s.renewTo(ctx, client, c.Certificate, r.Certificate); err != nil {
+		if err := s.renewTo(ctx, client, c.Certificate, r.Certificate, ""); err != nil {
 			return p11client.Welcome{}, s.refusal(client.Name, err)
 		}
 	}
 	return s.welcome(ctx, client), nil
 }
 
-func (s *Signing) renewTo(ctx context.Context, client cluster.SigningClient, from, to []byte) error {
+// renewTo registers the next certificate. code is the hash of the enrollment code that a client for replicas needs.
+func (s *Signing) renewTo(ctx context.Context, client cluster.SigningClient, from, to []byte, code string) error {
 	now := s.h.Now()
 	if next := client.Machine.NextRenewal(); now.Before(next) {
 		e := fail(429, "throttled", "the client %s has renewed its certificate too often: it can do so again on %s", client.Name, formatMinute(next))
@@ -182,5 +199,5 @@ func (s *Signing) renewTo(ctx context.Context, client cluster.SigningClient, fro
 	if err != nil {
 		return err
 	}
-	return s.register(ctx, &cluster.RenewClient{Name: client.Name, From: cluster.CertificateHash(from), Certificate: cert})
+	return s.register(ctx, &cluster.RenewClient{Name: client.Name, From: cluster.CertificateHash(from), Certificate: cert, Code: code})
 }

@@ -39,6 +39,7 @@ type clientState struct {
 	queries *rate.Limiter // everything else, which agents send without being asked
 	pins    guessLimiter
 	contact contact
+	copies  pendingCopies
 
 	certificate atomic.Pointer[x509.Certificate] // of an HTTPS client, once it was parsed
 }

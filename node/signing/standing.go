@@ -36,6 +36,8 @@ type Standing struct {
 	State   ClientState   `json:"state"`
 	LastUse time.Time     `json:"last_use,omitzero"` // its last request to use or change a key; nodes report it within about a minute
 	Nodes   []NodeContact `json:"nodes"`             // all members of the cluster, by name
+
+	CredentialAdvice string `json:"credential_advice,omitempty"` // why the credential of a client for replicas must be replaced, and how
 }
 
 // A NodeContact holds one node's last contacts with a client.
@@ -48,7 +50,8 @@ type NodeContact struct {
 
 // StandingOf returns the state of a client.
 func StandingOf(s *cluster.State, c cluster.SigningClient, now time.Time) Standing {
-	v := Standing{SigningClient: c, LastUse: c.Contact().Used}
+	v := Standing{SigningClient: c, LastUse: c.Contact().Used, CredentialAdvice: CredentialAdvice(s, c, now)}
+	v.Copies = c.CopiesInContact(now)
 	reached, missed := 0, 0
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := NodeContact{Node: name, Contact: c.Contacts[name]}

@@ -100,6 +100,11 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 		return phrase{who: "As application: %s", noun: "application",
 			how: "Gets the code on " + nodes(g.Members) + ", even one that people enter, and can " + use + " with it."}, name
 	case access.Client:
+		if g.Replicas {
+			return phrase{who: "Everyone who can read the secret of the replicas: %s", noun: "client",
+					how: "With its credential and PIN, can " + clientRights(g.Rights) + " from any machine, without approval, on nodes where the slot is open."},
+				[]string{g.Name + " (until " + g.Until.UTC().Format(time.DateOnly) + ")"}
+		}
 		return phrase{who: "As signing client: %s", noun: "client", how: "Can " + clientRights(g.Rights) + ", without approval, on nodes where the slot is open."},
 			[]string{g.Name + " (until " + g.Until.UTC().Format(time.DateOnly) + ")"}
 	case access.RecoveryCode:

@@ -19,6 +19,10 @@ func (m Snapshot) unknown(grants []access.Grant) []string {
 	if has(grants, access.App) || has(grants, access.Client) {
 		list = append(list, "Who controls a program, or has copied its code or credential.")
 	}
+	if slices.ContainsFunc(grants, func(g access.Grant) bool { return g.Replicas }) {
+		list = append(list, "Who can read a secret of replicas. That includes the administrators of its Kubernetes cluster or CI system, "+
+			"anyone who can start a pod or job with it, and anyone with a backup of it.")
+	}
 	list = append(list, "Who has a copy that was made with other tools, before an import, or on a token that Keyferry does not remember.",
 		"Who administers the HSMs, and what their own tools allow.")
 	if has(grants, access.RecoveryCode) {

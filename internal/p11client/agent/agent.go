@@ -4,6 +4,7 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,11 +39,16 @@ type Handler func(context.Context, net.Conn) error
 // Config configures an agent.
 type Config struct {
 	Dir, Socket string
+	Credential  string // the path of a CredentialFile, instead of the enrollment in Dir
 	Allowed     Allowed
 	Addresses   map[string]string // by the name of a node: tried before the address that it advertises
 	Log         *slog.Logger
 	Token       func(p11client.Slot) Handler
 	Refuse      func(net.Conn) // tells the module that it gets no token
+
+	// Ready is called when programs can connect. If it is set, the agent is part of another command: it needs an enrollment to
+	// start, and leaves systemd to that command.
+	Ready func()
 
 	dial failover.Dialer // for tests
 }
@@ -69,20 +75,28 @@ type service struct {
 	open    context.Context // ends when no further call should start
 	life    context.Context // ends when calls in flight must stop
 	retire  context.CancelFunc
+	started sync.WaitGroup // the first announcement of a replica
 }
 
-// Run serves until ctx ends, and then finishes the calls in flight. It needs neither an enrollment nor a node to start.
+// Run serves until ctx ends, and then finishes the calls in flight. It needs no node to start, and as a service no enrollment.
 func Run(ctx context.Context, config Config) error {
-	listeners, err := listen(config.Socket, statusSocket(config.Socket))
+	if err := config.check(); err != nil {
+		return err
+	}
+	listeners, err := config.listen(config.Socket, statusSocket(config.Socket))
 	if err != nil {
 		return err
 	}
 	a := &agent{Config: config}
 	a.reload()
+	a.service.started.Wait()
 	var accepting sync.WaitGroup
 	accepting.Go(func() { a.accept(listeners[0], a.serveModule) })
 	accepting.Go(func() { a.accept(listeners[1], a.serveStatus) })
-	notify(a.Log, "READY=1")
+	a.notify("READY=1")
+	if a.Ready != nil {
+		a.Ready()
+	}
 	for ctx.Err() == nil {
 		select {
 		case <-time.After(reloadInterval):
@@ -90,7 +104,7 @@ func Run(ctx context.Context, config Config) error {
 		case <-ctx.Done():
 		}
 	}
-	notify(a.Log, "STOPPING=1\nSTATUS=Stopping")
+	a.notify("STOPPING=1\nSTATUS=Stopping")
 	for _, ln := range listeners {
 		ln.Close()
 	}
@@ -101,6 +115,25 @@ func Run(ctx context.Context, config Config) error {
 	return nil
 }
 
+// check refuses to start without an enrollment if nobody would add one later.
+func (c Config) check() error {
+	if c.Credential == "" && c.Ready == nil {
+		return nil
+	}
+	_, err := c.enrollment()
+	if err != nil && c.Credential == "" {
+		return fmt.Errorf("there is no enrollment to use (%w): name the file of a client for replicas with --credential, or an enrollment with --dir", err)
+	}
+	return err
+}
+
+func (c Config) enrollment() (enrollment, error) {
+	if c.Credential != "" {
+		return readCredential(c.Credential)
+	}
+	return store(c.Dir).enrollment()
+}
+
 func (a *agent) reload() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -109,17 +142,16 @@ func (a *agent) reload() {
 
 // reloadLocked starts a new service if the enrollment was created, replaced or removed. The caller holds a.mu.
 func (a *agent) reloadLocked() {
-	dir := store(a.Dir)
-	file, err := os.Stat(dir.path(enrollmentFile))
+	file, err := os.Stat(cmp.Or(a.Credential, store(a.Dir).path(enrollmentFile)))
 	if err == nil && a.loadErr == nil && a.file != nil && os.SameFile(file, a.file) && file.ModTime().Equal(a.file.ModTime()) {
 		return
 	}
 	a.file = file
-	e, err := dir.enrollment()
+	e, err := a.enrollment()
 	if err != nil {
 		e = enrollment{}
 	}
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) && a.Credential == "" { // a credential may be gone for a moment while it is replaced
 		err = nil
 	}
 	if err != nil && a.loadErr == nil {
@@ -127,7 +159,11 @@ func (a *agent) reloadLocked() {
 	}
 	a.loadErr = err
 	if a.service != nil {
-		if err != nil || bytes.Equal(a.service.secret, e.Secret) {
+		same := bytes.Equal(a.service.secret, e.Secret)
+		if same && e.Replicas {
+			a.service.adopt(e)
+		}
+		if err != nil || same {
 			return // the enrollment in memory still works
 		}
 		a.service.retire()
@@ -145,11 +181,16 @@ func (a *agent) start(e enrollment) *service {
 	if e.Secret != nil {
 		status = fmt.Sprintf(`Client %s of the cluster %s. For problems, run "keyferry-client status".`, e.Client, e.Cluster)
 		a.Log.Info("the agent is serving", "socket", a.Socket, "client", e.Client, "cluster", e.Cluster, "token", e.Slot)
-		a.work.Go(func() { s.renewLoop(s.open) })
+		if e.Replicas {
+			s.started.Add(1)
+			s.calls.Go(func() { s.announceLoop(s.open, s.started.Done) }) // like a call, its end needs the nodes
+		} else {
+			a.work.Go(func() { s.renewLoop(s.open) })
+		}
 	} else {
 		a.Log.Info("the agent is waiting for an enrollment", "socket", a.Socket, "dir", a.Dir)
 	}
-	notify(a.Log, "STATUS="+status)
+	a.notify("STATUS=" + status)
 	a.work.Go(func() {
 		<-s.open.Done()
 		defer time.AfterFunc(drainTimeout, end).Stop()
@@ -223,12 +264,13 @@ func statusSocket(socket string) string { return socket + ".status" }
 
 // listen returns listeners for paths. It prefers sockets from systemd, which stay open during a restart, so that programs only
 // wait. All users can connect: the agent does the access control.
-func listen(paths ...string) ([]net.Listener, error) {
-	passed, err := activation.Listeners()
-	if err != nil {
-		return nil, err
+func (c Config) listen(paths ...string) (listeners []net.Listener, err error) {
+	var passed []net.Listener
+	if c.Ready == nil {
+		if passed, err = activation.Listeners(); err != nil {
+			return nil, err
+		}
 	}
-	var listeners []net.Listener
 	for _, path := range paths {
 		ln, err := listenAt(path, passed)
 		if err != nil {
@@ -259,8 +301,11 @@ func listenAt(path string, passed []net.Listener) (net.Listener, error) {
 }
 
 // notify sends an sd_notify(3) state to systemd, if systemd started the agent.
-func notify(log *slog.Logger, state string) {
+func (c Config) notify(state string) {
+	if c.Ready != nil {
+		return
+	}
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		log.Warn("systemd cannot be notified", "error", err)
+		c.Log.Warn("systemd cannot be notified", "error", err)
 	}
 }

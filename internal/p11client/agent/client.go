@@ -28,6 +28,7 @@ type client struct {
 	log       *slog.Logger
 	addresses map[string]string // see Config
 	slot      *failover.Slot
+	adopted   chan struct{} // signals that the credential of a replica was replaced
 
 	mu        sync.Mutex
 	state     enrollment
@@ -37,7 +38,7 @@ type client struct {
 }
 
 func newClient(config Config, e enrollment) *client {
-	c := &client{dir: store(config.Dir), log: config.Log, addresses: config.Addresses, state: e, confirmed: time.Now()}
+	c := &client{dir: store(config.Dir), log: config.Log, addresses: config.Addresses, state: e, confirmed: time.Now(), adopted: make(chan struct{}, 1)}
 	c.mu.Lock() // the callback may run immediately
 	defer c.mu.Unlock()
 	c.slot = failover.New(failover.Config{Secret: e.Secret, Log: c.log, Heard: c.handleWelcome, Dial: config.dial}, c.failoverClient())
@@ -70,6 +71,9 @@ func (c *client) handleWelcome(w p11client.Welcome) {
 		c.log.Info("the client or its cluster has changed", "nodes", names, "rights", w.Rights)
 		c.slot.Update(c.failoverClient())
 	} else if c.saveErr == nil && w.Index >= old.Index {
+		return
+	}
+	if c.state.Replicas {
 		return
 	}
 	err := c.dir.update(c.state)

@@ -37,6 +37,9 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	e, unsaved, unrenewed := c.state, c.saveErr, c.renewErr
 	c.mu.Unlock()
 	r.checkNodes(e, nodes, time.Now())
+	if e.Replicas {
+		defer r.adviseReplica(time.Now())
+	}
 	if unrenewed != nil {
 		r.warn("not_renewed", "The certificate cannot be renewed, and expires on %s: %v.", e.Certificate.Leaf.NotAfter.Format(time.DateOnly), unrenewed)
 	}

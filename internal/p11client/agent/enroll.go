@@ -41,6 +41,8 @@ type Enrolled struct {
 	p11client.Welcome
 	PIN      string // if it was generated
 	Replaced string // the name of the client that this machine was enrolled as before
+
+	CertificateUntil time.Time // when a CredentialFile expires
 }
 
 // pendingEnrollment holds the credentials needed to repeat an enrollment after a crash or a lost reply.
@@ -53,11 +55,8 @@ type pendingEnrollment struct {
 
 // Check returns an error if Run would fail with any code, so that the user is not asked for one in vain.
 func (o Enrollment) Check() error {
-	if o.PIN != "" && (len(o.PIN) < MinPIN || len(o.PIN) > MaxPIN) {
-		return fmt.Errorf("the PIN has %d bytes, and needs %d to %d", len(o.PIN), MinPIN, MaxPIN)
-	}
-	if _, _, err := net.SplitHostPort(o.Address); err != nil && o.Address != "" {
-		return fmt.Errorf("%q is not an address like hsm1.example.com:443", o.Address)
+	if err := checkOptions(o.PIN, o.Address); err != nil {
+		return err
 	}
 	err := os.MkdirAll(o.Dir, 0o700)
 	if err == nil {
@@ -73,6 +72,17 @@ func (o Enrollment) Check() error {
 	}
 	_, err = o.replaces(nil)
 	return err
+}
+
+// checkOptions checks the PIN and the address that a user has chosen, if any.
+func checkOptions(pin, address string) error {
+	if pin != "" && (len(pin) < MinPIN || len(pin) > MaxPIN) {
+		return fmt.Errorf("the PIN has %d bytes, and needs %d to %d", len(pin), MinPIN, MaxPIN)
+	}
+	if _, _, err := net.SplitHostPort(address); err != nil && address != "" {
+		return fmt.Errorf("%q is not an address like hsm1.example.com:443", address)
+	}
+	return nil
 }
 
 // replaces returns the name of the client that an enrollment with secret would replace, or an error if that is not allowed.
@@ -102,7 +112,7 @@ func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show
 		return err
 	}
 	defer unlock()
-	p, err := o.prepare(code)
+	p, err := prepare(dir, pendingFile, code, o.PIN == "")
 	if err != nil {
 		return err
 	}
@@ -113,9 +123,13 @@ func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show
 	if err := save(dir, pendingFile, p); err != nil {
 		return err
 	}
-	node := code.Node()
-	node.Address = cmp.Or(o.Address, node.Address)
-	if result.Welcome, err = o.send(ctx, node, code, p, p11client.NewProof(p.Secret, []byte(cmp.Or(o.PIN, p.PIN)))); err != nil {
+	node := codeNode(code, o.Address)
+	machine, _ := os.Hostname() // only for display
+	result.Welcome, err = askNode(ctx, o.dial, node, p.Certificate, func(c *p11client.Conn) (p11client.Welcome, error) {
+		proof := p11client.NewProof(p.Secret, []byte(cmp.Or(o.PIN, p.PIN)))
+		return p11client.OpEnroll.Call(c, proof, p11client.Enroll{Secret: code.Secret[:], Machine: machine})
+	})
+	if err != nil {
 		return err
 	}
 	e := enrollment{Secret: p.Secret, Certificate: p.Certificate, Addresses: map[string]string{result.Node: node.Address}}
@@ -133,9 +147,9 @@ func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show
 }
 
 // prepare returns the credentials of an earlier attempt with the code, or new ones.
-func (o Enrollment) prepare(code p11client.EnrollmentCode) (pendingEnrollment, error) {
+func prepare(dir store, name string, code p11client.EnrollmentCode, newPIN bool) (pendingEnrollment, error) {
 	sum := sha256.Sum256(code.Secret[:])
-	p, err := load[pendingEnrollment](store(o.Dir), pendingFile)
+	p, err := load[pendingEnrollment](dir, name)
 	if err != nil || p.Code != hex.EncodeToString(sum[:]) || p.Certificate == nil {
 		p = pendingEnrollment{Code: hex.EncodeToString(sum[:]), Secret: make([]byte, 32)}
 		rand.Read(p.Secret)
@@ -143,20 +157,28 @@ func (o Enrollment) prepare(code p11client.EnrollmentCode) (pendingEnrollment, e
 			return p, err
 		}
 	}
-	if o.PIN == "" && p.PIN == "" {
+	if newPIN && p.PIN == "" {
 		p.PIN = rand.Text() // 26 letters and digits, which need no quoting in a PKCS#11 URI
 	}
 	return p, nil
 }
 
-func (o Enrollment) send(ctx context.Context, node p11client.Node, code p11client.EnrollmentCode, p pendingEnrollment,
-	proof p11client.Proof) (w p11client.Welcome, err error) {
+// codeNode returns the node that has created a code, at another address if there is one.
+func codeNode(code p11client.EnrollmentCode, address string) p11client.Node {
+	node := code.Node()
+	node.Address = cmp.Or(address, node.Address)
+	return node
+}
+
+// askNode connects to the node of a code, and makes the call that redeems it.
+func askNode(ctx context.Context, dial failover.Dialer, node p11client.Node, as *credential,
+	call func(*p11client.Conn) (p11client.Welcome, error)) (w p11client.Welcome, err error) {
 	ctx, cancel := context.WithTimeout(ctx, enrollTimeout)
 	defer cancel()
-	if o.dial == nil {
-		o.dial = p11client.Dial
+	if dial == nil {
+		dial = p11client.Dial
 	}
-	c, err := o.dial(ctx, node, p.Certificate.tls())
+	c, err := dial(ctx, node, as.tls())
 	switch {
 	case errors.Is(err, p11client.ErrOtherNode):
 		return w, fmt.Errorf("%s is not the node that has created the code: name that node with --node HOST:PORT, and not a load balancer", node.Address)
@@ -167,8 +189,7 @@ func (o Enrollment) send(ctx context.Context, node p11client.Node, code p11clien
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.SetDeadline(time.Now()) })()
-	machine, _ := os.Hostname() // only for display
-	w, err = p11client.OpEnroll.Call(c, proof, p11client.Enroll{Secret: code.Secret[:], Machine: machine})
+	w, err = call(c)
 	switch code := p11client.CodeOf(err); {
 	case code.Local() || code == p11client.Incomplete:
 		return w, fmt.Errorf("%s has not confirmed the enrollment: %w; repeat the command as it is, with the same code", node.Address, failover.NetworkCause(err))

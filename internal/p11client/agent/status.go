@@ -36,7 +36,8 @@ type Report struct {
 	Rights             []p11client.Right `json:"rights,omitempty"`
 	Expires            time.Time         `json:"expires,omitzero"`
 	CertificateExpires time.Time         `json:"certificate_expires,omitzero"`
-	Serves             *Callers          `json:"serves,omitempty"` // missing if the agent is older, or does not serve the user who asks
+	Replicas           bool              `json:"replicas,omitempty"` // the certificate is that of a CredentialFile
+	Serves             *Callers          `json:"serves,omitempty"`   // missing if the agent is older, or does not serve the user who asks
 
 	Nodes       []NodeReport       `json:"nodes,omitempty"`
 	Keys        []string           `json:"keys,omitempty"` // the labels of private keys, or the fingerprints of those without one

@@ -33,12 +33,17 @@ type enrollment struct {
 	Until     time.Time         `json:"until,omitzero"`
 	Nodes     []p11client.Node  `json:"nodes"`
 	Index     uint64            `json:"index"`
-	Addresses map[string]string `json:"addresses"` // at which nodes were reached during the enrollment
+	Addresses map[string]string `json:"addresses,omitempty"` // at which nodes were reached during the enrollment
+	Replicas  bool              `json:"replicas,omitempty"`  // it is a CredentialFile
 
 	Secret      []byte      `json:"secret"` // also identifies the enrollment
 	Certificate *credential `json:"certificate"`
 	Previous    *credential `json:"previous,omitempty"`
 	Next        *credential `json:"next,omitempty"` // during a renewal
+}
+
+func (e enrollment) complete() bool {
+	return e.Certificate != nil && len(e.Secret) > 0 && len(e.Nodes) > 0
 }
 
 func (e enrollment) welcome() p11client.Welcome {
@@ -108,7 +113,7 @@ func load[T any](s store, name string) (v T, err error) {
 
 func (s store) enrollment() (enrollment, error) {
 	e, err := load[enrollment](s, enrollmentFile)
-	if err == nil && (e.Certificate == nil || len(e.Secret) == 0 || len(e.Nodes) == 0) {
+	if err == nil && !e.complete() {
 		err = fmt.Errorf("%s is incomplete", s.path(enrollmentFile))
 	}
 	return e, err

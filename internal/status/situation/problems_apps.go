@@ -102,6 +102,8 @@ var (
 		Says: "The signing client {subject} cannot use keys."})
 	clientNotRenewed = define(Kind{Code: "client_certificate_not_renewed", severity: Warn, Plain: true,
 		Says: "The PKCS#11 client {subject} has not renewed its certificate."})
+	credentialDue = define(Kind{Code: "client_credential_due", severity: Warn, Plain: true,
+		Says: "The replicas of the PKCS#11 client {subject} need a new credential."})
 )
 
 const (
@@ -121,7 +123,10 @@ func (v *Situation) signingProblems() (list []Problem) {
 		if !c.Suspended && left > 0 && left < clientWarning && v.Now.Sub(c.Contact().Used) < clientInUse {
 			list = append(list, clientExpires.problem("", name).withText("The signing client %s expires %s.", name, v.relative(c.Until)))
 		}
-		if end := c.Machine.Certificate.Until; c.Enrolled() && !c.Suspended && left > 0 && end.Before(c.Until) && end.Sub(v.Now) < renewalWarning {
+		if advice := signing.CredentialAdvice(v.State, c, v.Now); advice != "" {
+			list = append(list, credentialDue.problem("", name).addRemedy("%s", advice).withLink(paths.SigningClient(name), "Show client"))
+		}
+		if end := c.Machine.Certificate.Until; c.Enrolled() && !c.Replicas && !c.Suspended && left > 0 && end.Before(c.Until) && end.Sub(v.Now) < renewalWarning {
 			remedy := fmt.Sprintf("It expires %s. Check that keyferry-client runs on %s and reaches a node.", v.relative(end), c.Machine.Name)
 			if !v.Now.Before(end) {
 				remedy = "It has expired, so the program cannot use keys. Create a new enrollment code, or revoke the client."

@@ -34,6 +34,30 @@ func TestCertificateNotRenewed(t *testing.T) {
 	}
 }
 
+func TestCredentialOfReplicas(t *testing.T) {
+	now := time.Now()
+	for _, c := range []struct {
+		current, previous int    // days left
+		inUse, keys, says string // the certificate of a copy, and the nodes that the credential names
+	}{
+		{60, 10, "new", "a b", ""},
+		{60, 30, "old", "a b c", ""},
+		{19, 0, "new", "a b c", "The credential expires on"},
+		{-1, -9, "new", "a b c", "has expired"},
+		{80, 10, "old", "a b c", "still use the previous"},
+		{80, 10, "new", "a x y", "names 1 of the 3 nodes"},
+	} {
+		v := &Situation{Now: now, State: &cluster.State{Nodes: map[string]cluster.Node{"1": {Key: "a"}, "2": {Key: "b"}, "3": {Key: "c"}},
+			SigningClients: map[string]cluster.SigningClient{"pods": {Replicas: true, Until: now.AddDate(1, 0, 0),
+				Copies: []cluster.ClientCopy{{Certificate: c.inUse, Seen: now.Add(-time.Hour), Stopped: true}},
+				Machine: cluster.Machine{NodeKeys: strings.Fields(c.keys), Certificate: cluster.MachineCertificate{Hash: "new", Until: now.AddDate(0, 0, c.current)},
+					Previous: cluster.MachineCertificate{Hash: "old", Until: now.AddDate(0, 0, c.previous)}}}}}}
+		if got := v.signingProblems(); len(got) != min(len(c.says), 1) || len(got) > 0 && !strings.Contains(got[0].Remedy, c.says) {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}
+
 // A wait that ends without help is no problem. Nodes that have stopped for the same cause are one.
 func TestPostponedRestarts(t *testing.T) {
 	failed := apps.Hold{Cause: "its restart failed on node1", Remedy: "Fix it."}

@@ -94,6 +94,7 @@ var actWords = map[string]string{
 	"signing.code":         "New enrollment code for a client",
 	"signing.enroll":       "Machine of a client enrolled",
 	"signing.renew":        "Certificate of a client renewed",
+	"signing.copies":       "Copies of a client",
 	"signing.contacts":     "Logins of a client",
 	"signing.report":       "Keys used by a program",
 	"act.end":              "Result of an action recorded",

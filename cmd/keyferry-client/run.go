@@ -1,0 +1,163 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"syscall"
+
+	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+)
+
+func runCommand() *cobra.Command {
+	var o agentOptions
+	c := &cobra.Command{
+		Use:   "run [--credential FILE] -- COMMAND [ARGUMENT...]",
+		Short: "Run one command with an agent of its own, without root or systemd",
+		Long: `Starts an agent, runs the command, and stops the agent when the command ends.
+The command gets the agent's socket in KEYFERRY_CLIENT_SOCKET, and the path of the
+module in KEYFERRY_CLIENT_MODULE. The socket is in a temporary directory. Only
+this user can reach it, unless you name others.
+
+Signals are passed on. The exit status is that of the command, 128 plus the signal
+that has killed it, 126 or 127 if it cannot be started, and 1 if the agent cannot.`,
+		Example: `  keyferry-client run --credential credential.json -- keyferry-client status
+  keyferry-client run --credential credential.json -- ./sign-release`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return errors.New(`name the command to run, as in "keyferry-client run --credential FILE -- COMMAND"`)
+			}
+			return nil
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			config, err := o.config(c, slog.LevelWarn)
+			if err != nil {
+				return err
+			}
+			status, err := runWithAgent(c.Context(), config, args)
+			if status != 0 {
+				if err != nil {
+					fmt.Fprintln(c.ErrOrStderr(), "keyferry-client:", redact(err.Error()))
+				}
+				os.Exit(status)
+			}
+			return err
+		},
+	}
+	c.Flags().SetInterspersed(false) // the command keeps its own options
+	o.flags(c)
+	return c
+}
+
+// runWithAgent returns the exit status of a command, after its agent has stopped.
+func runWithAgent(ctx context.Context, config agent.Config, args []string) (status int, err error) {
+	signals := make(chan os.Signal, 16)
+	for _, s := range []os.Signal{unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH} {
+		if !signal.Ignored(s) { // the command inherits that, as under nohup
+			signal.Notify(signals, s)
+		}
+	}
+	defer signal.Stop(signals)
+
+	dir, err := socketDir(config.Allowed)
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(dir)
+	ready, stopped := make(chan struct{}), make(chan error, 1)
+	config.Socket, config.Ready = filepath.Join(dir, "agent.sock"), func() { close(ready) }
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() { stopped <- agent.Run(ctx, config) }()
+	select {
+	case err := <-stopped:
+		return 0, err
+	case <-ready:
+	}
+
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Env = append(os.Environ(), "KEYFERRY_CLIENT_SOCKET="+config.Socket, "KEYFERRY_CLIENT_MODULE="+modulePath())
+	status, err = supervise(cmd, signals)
+	stop()
+	return status, errors.Join(err, <-stopped)
+}
+
+// socketDir creates a directory for the agent's socket. Other users can enter it only if the agent chooses among them.
+func socketDir(allowed agent.Allowed) (string, error) {
+	const longest = 107 - len("/agent.sock") // that the module can connect to
+	dir, err := os.MkdirTemp("", "keyferry-")
+	if err != nil {
+		return "", fmt.Errorf("the agent's socket needs a temporary directory: %w; set TMPDIR to one that this user may write to", err)
+	}
+	whole, err := filepath.Abs(dir)
+	if err == nil && len(whole) > longest {
+		err = fmt.Errorf("%s is too long for the path of a socket: set TMPDIR to a shorter one", os.TempDir())
+	}
+	if err == nil && len(allowed.Users)+len(allowed.Groups) > 0 {
+		err = os.Chmod(dir, 0o711)
+	}
+	if err != nil {
+		os.Remove(dir)
+	}
+	return whole, err
+}
+
+// supervise runs a command, and returns its exit status as a shell would.
+func supervise(cmd *exec.Cmd, signals <-chan os.Signal) (int, error) {
+	for len(signals) > 0 { // those that came while the agent started
+		if s := (<-signals).(syscall.Signal); s != unix.SIGWINCH {
+			return 128 + int(s), nil
+		}
+	}
+	runtime.LockOSThread() // Pdeathsig follows the thread
+	defer runtime.UnlockOSThread()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: unix.SIGTERM}
+	if err := cmd.Start(); errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
+		return 127, fmt.Errorf("the command %q is not found: check its name and PATH", cmd.Args[0])
+	} else if err != nil {
+		return 126, fmt.Errorf("the command cannot be started: %w", err)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	for {
+		select {
+		case s := <-signals:
+			if !fromTerminal(s) {
+				cmd.Process.Signal(s) // it may have ended
+			}
+		case err := <-ended:
+			if cmd.ProcessState == nil {
+				return 1, err
+			}
+			if status := cmd.ProcessState.Sys().(syscall.WaitStatus); status.Signaled() {
+				return 128 + int(status.Signal()), nil
+			}
+			return cmd.ProcessState.ExitCode(), nil
+		}
+	}
+}
+
+// fromTerminal reports whether a terminal has probably sent a signal. Then the command has it too, and many programs take a second
+// Ctrl-C for an order to quit at once.
+func fromTerminal(s os.Signal) bool {
+	if s != unix.SIGINT && s != unix.SIGQUIT {
+		return false
+	}
+	tty, err := os.Open("/dev/tty")
+	if err != nil {
+		return false
+	}
+	defer tty.Close()
+	foreground, err := unix.IoctlGetUint32(int(tty.Fd()), unix.TIOCGPGRP)
+	return err == nil && int(foreground) == unix.Getpgrp()
+}

@@ -1,0 +1,84 @@
+package signing
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+// copyEvery is the time after which an unchanged copy is reported again.
+const copyEvery = cluster.CopyLife / 4
+
+// pendingCopies holds the copies of a client that this node has not reported yet.
+type pendingCopies struct {
+	mu   sync.Mutex
+	byID map[string]cluster.ClientCopy
+}
+
+func (p *pendingCopies) add(k cluster.ClientCopy) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byID == nil {
+		p.byID = map[string]cluster.ClientCopy{}
+	}
+	if known, has := p.byID[k.ID]; has && !known.Stopped || !has && len(p.byID) < cluster.MaxCopies {
+		p.byID[k.ID] = k
+	}
+}
+
+// take empties the list. What cannot be reported is dropped, because copies announce themselves again.
+func (p *pendingCopies) take() []cluster.ClientCopy {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	defer clear(p.byID)
+	return slices.Collect(maps.Values(p.byID))
+}
+
+// announce needs no majority: it only notes the copy for the next report.
+func (s *Signing) announce(ctx context.Context, c p11client.Caller, r p11client.Announce) (p11client.Welcome, error) {
+	now := s.h.Now()
+	k, err := s.authenticate(c, now)
+	if err == nil {
+		err = k.query(now)
+	}
+	if err == nil {
+		host, _, _ := net.SplitHostPort(c.Address)
+		err = k.noteCopy(cluster.ClientCopy{ID: r.ID, Name: sanitize(r.Name, cluster.MaxMachineName), Address: sanitize(host, 64),
+			Certificate: cluster.CertificateHash(c.Certificate), Seen: stamp(now), Stopped: r.Stopped})
+	}
+	if err != nil {
+		return p11client.Welcome{}, s.refusal(k.Name, err)
+	}
+	return s.welcome(ctx, k.SigningClient), nil
+}
+
+func (k *clientEntry) noteCopy(news cluster.ClientCopy) error {
+	if !k.Replicas {
+		return notForReplicas(k.SigningClient)
+	}
+	if err := news.Check(); err != nil {
+		return invalid("%s", err)
+	}
+	if news.Stopped || !slices.ContainsFunc(k.Copies, func(known cluster.ClientCopy) bool {
+		return known.ID == news.ID && known.Certificate == news.Certificate && news.Seen.Sub(known.Seen) < copyEvery
+	}) {
+		k.copies.add(news)
+	}
+	return nil
+}
+
+func (s *Signing) reportCopies(ctx context.Context) {
+	for name, k := range s.registry.of(s.h.State(), s.h.Now()).byName {
+		if copies := k.copies.take(); len(copies) > 0 {
+			if _, err := s.h.Cluster.Apply(ctx, &cluster.ReportCopies{Client: name, Copies: copies}, s.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+				s.h.Log.Debug("the copies of a client were not reported", "client", name, "error", err)
+			}
+		}
+	}
+}
