@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libssl-dev libnss3
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-state test-raft test-explore explore test-client examples test-s3 test-suites test-devices deps-devices race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca bench-cluster bench-console bench-planned bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-state test-raft test-explore explore test-client examples test-s3 test-suites test-devices deps-devices race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca test-servers bench-cluster bench-console bench-planned bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -127,6 +127,10 @@ bin/step-ca:
 	GOBIN=$(CURDIR)/bin $(GO) install -tags noyubikey github.com/smallstep/certificates/cmd/step-ca@v0.31.0
 test-step-ca: deps-test $(STEP_CA) ## step-ca issues certificates through a PKCS#11 client while nodes fail; STEP_CA names a build with PKCS#11
 	KEYFERRY_STEP_CA=$(abspath $(STEP_CA)) $(GO) test -run '^TestStepCA$$' -count=1 -v ./cmd/keyferry
+
+test-servers: deps-test ## Apache serves TLS and Knot signs a zone through a PKCS#11 client while nodes fail
+	@.ci/install apache2-bin knot knot-dnssecutils
+	KEYFERRY_SERVERS=1 $(GO) test -run '^TestServers$$' -count=1 -v ./cmd/keyferry
 
 # MinIO is not in Debian, so make test leaves this out.
 MINIO ?= bin/minio/bin/minio

@@ -49,7 +49,7 @@ func TestProgramsOutliveNodes(t *testing.T) {
 
 	load := m.startCrypto11(t)
 	web := m.startNginx(t)
-	programs := []func(*testing.T){load.progress, web.check, m.startSSHAgent(t), m.signWithOpenSSL}
+	programs := []func(*testing.T){load.progress, web.check, m.startSSHAgent(t), m.signWithOpenSSL, m.startJavaServers(t)}
 	d.harass(t, m, func(t *testing.T, fault string) {
 		for _, use := range programs {
 			use(t)
