@@ -43,7 +43,7 @@ type target struct {
 var actions []action
 
 func init() {
-	actions = slices.Concat(keyActions, programActions, clientActions, grantActions(), purposeActions(), slotActions,
+	actions = slices.Concat(keyActions, programActions, clientActions, replicaActions, grantActions(), purposeActions(), slotActions,
 		peopleActions, teamActions, tokenActions, backupActions, nodeActions(), machineActions(), domainActions, wholeActions())
 }
 

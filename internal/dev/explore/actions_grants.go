@@ -67,6 +67,7 @@ type terms struct {
 	name       string // the label or fingerprint of a key; empty for all keys
 	key        int    // the key that had the name when the terms were written
 	later      []int  // the keys that have got the name since they are in force
+	replicas   bool   // for a client that is added
 }
 
 func termsOf(t target) terms {
@@ -129,6 +130,9 @@ func (w *world) granting(name string, to terms) (act string, args []string) {
 		flags = append(flags, "--pkcs11", "--rights", "sign,create-single,certificates,rename,delete")
 	default:
 		flags = append(flags, "--per-minute", "60000")
+	}
+	if to.replicas {
+		flags = append(flags, "--replicas")
 	}
 	if to.name != "" {
 		flags = append(flags, "--key", to.name)

@@ -52,7 +52,7 @@ func (w *world) keep(owner, printed string) (c *credential, err error) {
 		return nil, fmt.Errorf("no credential for %s is in %q", owner, printed)
 	}
 	if strings.HasPrefix(c.token, "kfc_") {
-		if c.agent, err = w.startAgent(owner, c.token); err != nil {
+		if c.agent, err = w.startAgent(owner, c.token, strings.Contains(printed, "keyferry-client credential")); err != nil {
 			return nil, err
 		}
 	}
@@ -65,6 +65,8 @@ type agent struct {
 	*process
 	socket, pin string
 	nodes       []*machine // those that it may have heard of
+	file        string     // the credential of replicas
+	replaced    bool       // the file has its second credential
 }
 
 // knows reports whether the agent may have heard of one of some nodes.
@@ -72,32 +74,50 @@ func (a *agent) knows(nodes []*machine) bool {
 	return a.running() && slices.ContainsFunc(nodes, func(m *machine) bool { return slices.Contains(a.nodes, m) })
 }
 
-func (w *world) startAgent(name, code string) (*agent, error) {
+func (w *world) startAgent(name, code string, replicas bool) (*agent, error) {
 	dir, err := os.MkdirTemp(w.dir, name+"-")
 	if err != nil {
 		return nil, err
 	}
-	w.note("%s$ keyferry-client enroll", name)
-	program := w.program.beside("keyferry-client")
-	cmd := exec.Command(program, "enroll", "--dir", dir, "--json")
+	a, args := &agent{nodes: slices.Clone(w.members)}, []string{"enroll", "--dir", dir}
+	if replicas {
+		a.file = filepath.Join(dir, "credential.json")
+		args = []string{"credential", "create", a.file, "--end-current"}
+	}
+	if a.pin, err = w.redeem(name, code, args...); err != nil {
+		return nil, err
+	}
+	return a, w.runAgent(a, dir)
+}
+
+// redeem gives an enrollment code to a command of keyferry-client, and returns the PIN that it shows.
+func (w *world) redeem(name, code string, args ...string) (pin string, err error) {
+	w.note("%s$ keyferry-client %s", name, strings.Join(args, " "))
+	cmd := exec.Command(w.program.beside("keyferry-client"), append(args, "--json")...)
 	cmd.Stdin = strings.NewReader(code + "\n")
 	printed, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return nil, fmt.Errorf("enrolling %s: %s", filepath.Base(dir), exit.Stderr)
+		return "", fmt.Errorf("enrolling %s: %s", name, exit.Stderr)
 	}
 	var enrolled struct{ PIN string }
-	if err := errors.Join(err, json.Unmarshal(printed, &enrolled)); err != nil {
-		return nil, err
+	err = errors.Join(err, json.Unmarshal(printed, &enrolled))
+	return enrolled.PIN, err
+}
+
+// runAgent starts the process of an agent, with its socket and its log beside dir.
+func (w *world) runAgent(a *agent, dir string) (err error) {
+	source := "--dir=" + dir
+	if a.file != "" {
+		source = "--credential=" + a.file
 	}
-	a := &agent{socket: dir + ".sock", pin: enrolled.PIN, nodes: slices.Clone(w.members)}
-	if a.process, err = startProcess(dir+".log", program, "agent", "--dir", dir, "--socket", a.socket); err != nil {
-		return nil, err
+	a.socket = dir + ".sock"
+	if a.process, err = startProcess(dir+".log", w.program.beside("keyferry-client"), "agent", source, "--socket", a.socket); err != nil {
+		return err
 	}
-	if err := w.eventually(func() error { _, err := os.Stat(a.socket); return err }); err != nil {
+	if err = w.eventually(func() error { _, err := os.Stat(a.socket); return err }); err != nil {
 		a.kill()
-		return nil, err
 	}
-	return a, nil
+	return err
 }
 
 // stopAgents switches off the machines of all clients. They trust only the nodes and the owner that they know.

@@ -292,6 +292,9 @@ func (w *world) noAlertsBut(v *view, excused ...string) error {
 	if w.alarmed {
 		excused = append(slices.Clone(excused), "security_alerts")
 	}
+	if w.hasReplicas() { // their credential may name nodes that were replaced since
+		excused = append(slices.Clone(excused), "client_credential_due")
+	}
 	if w.drilled && w.find(func(k *key) bool { return k.expected() && k.kind != fixed && !k.tested }) != nil || w.drillMissed {
 		excused = append(slices.Clone(excused), "drill_failed", "drill_due")
 	}
