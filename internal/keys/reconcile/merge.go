@@ -58,6 +58,14 @@ func Merge(copies ...Copy) Goal {
 	return g
 }
 
+// WasReplaced reports whether a copy has replaced a certificate since it was last added, even if the successor is gone too.
+func (g Goal) WasReplaced(digest string) bool {
+	return slices.ContainsFunc(g.copies, func(c Copy) bool {
+		o := c.Object(digest)
+		return o.Replaced && o.Removed >= g.Object(digest).Added
+	})
+}
+
 // Aside marks the digest of a label that a certificate has lost to a later one.
 const Aside = "~"
 

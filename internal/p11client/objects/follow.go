@@ -190,6 +190,8 @@ func (o *Objects) steps(slot string, objects hsm.Objects, ref string, order clus
 	}
 	for _, c := range objects.Certificates {
 		switch {
+		case len(order.DER) == 0 && o.replaced(slot, order.Key, c):
+			remove = append(remove, c)
 		case keyforms.Digest(c.DER) != ref:
 		case add && c.Label == string(order.Label) && bytes.Equal(c.ID, order.ID):
 			add = false
@@ -198,6 +200,16 @@ func (o *Objects) steps(slot string, objects hsm.Objects, ref string, order clus
 		}
 	}
 	return add, remove
+}
+
+// replaced reports whether a certificate is a key's own, and was replaced on other nodes. It goes with its successor, because
+// synchronization never takes a key's last certificate.
+func (o *Objects) replaced(slot, key string, c hsm.Certificate) bool {
+	if key == "" || keyforms.Certified(c) != key {
+		return false
+	}
+	s := o.h.State()
+	return entries.In(s, s.Slots[slot], o.h.Now()).Goal(o.h.Name(), key).WasReplaced(entries.Digest(c.DER))
 }
 
 // superseded reports whether a key's certificate was replaced or added again after an order, as can happen while a node is offline.
