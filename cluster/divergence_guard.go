@@ -37,7 +37,7 @@ func (t *gatekeeper) filter() {
 			select {
 			case t.passed <- rpc:
 			case <-t.closed:
-				rpc.Respond(nil, raft.ErrTransportShutdown)
+				respondWithError(rpc, raft.ErrTransportShutdown)
 			}
 		case <-t.closed:
 			return
@@ -81,9 +81,18 @@ func (t *gatekeeper) refuses(rpc raft.RPC) bool {
 		err = ErrDiverged
 	}
 	if err != nil {
-		rpc.Respond(nil, err)
+		respondWithError(rpc, err)
 	}
 	return err != nil || c.refuseVote(rpc)
+}
+
+// respondWithError gives entries a response besides the error, because Raft's pipeline in memory panics without one.
+func respondWithError(rpc raft.RPC, err error) {
+	if _, entries := rpc.Command.(*raft.AppendEntriesRequest); entries {
+		rpc.Respond(&raft.AppendEntriesResponse{}, err)
+		return
+	}
+	rpc.Respond(nil, err)
 }
 
 // replacesApplied reports whether a leader sends other entries than this node has applied. One of an earlier term may do that,
