@@ -1,5 +1,10 @@
 package p11client
 
+import "time"
+
+// CredentialWarning is the time before the end of a credential in which the console and the agent ask for a new one.
+const CredentialWarning = 20 * 24 * time.Hour
+
 // Operations of a client for replicas. Its copies share one credential, and cannot renew it.
 var (
 	OpCreateCredential  = Op[CreateCredential, Welcome]{"credential.create"}   // like OpEnroll

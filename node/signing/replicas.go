@@ -73,16 +73,13 @@ func CredentialCommand(c cluster.SigningClient, now time.Time) string {
 	return "keyferry-client credential create credential.json"
 }
 
-// credentialWarning is the time before the end of a credential for replicas in which people are asked to replace it.
-const credentialWarning = 20 * 24 * time.Hour
-
 // CredentialAdvice says why copies of a client for replicas will soon fail or already do, and what to do. It is empty if all is well.
 func CredentialAdvice(s *cluster.State, c cluster.SigningClient, now time.Time) string {
 	if !c.Replicas || !c.Enrolled() || c.Suspended || !now.Before(c.Until) {
 		return ""
 	}
 	const replace = `Create a new enrollment code, run "keyferry-client credential replace", and update the secret.`
-	soon := func(end time.Time) bool { return end.Before(c.Until) && end.Sub(now) < credentialWarning }
+	soon := func(end time.Time) bool { return end.Before(c.Until) && end.Sub(now) < p11client.CredentialWarning }
 	switch m, known := c.Machine, s.KnownNodes(c); {
 	case !now.Before(m.Certificate.Until):
 		return `The credential has expired, so no copy can use keys. Create a new enrollment code and run "keyferry-client credential create", or revoke the client.`

@@ -76,7 +76,7 @@ func TestReplicas(t *testing.T) {
 	answered(t, "replacing anyway", replace(second, third, code, true), "", "")
 	answered(t, "the oldest credential", signs(first), p11client.UnknownClient, "")
 
-	answered(t, "starting anew", create(fresh, newCode("pods"), true), "", "")
+	answered(t, "starting again", create(fresh, newCode("pods"), true), "", "")
 	answered(t, "the credential before", signs(third), p11client.UnknownClient, "")
 	answered(t, "the one before that", signs(second), p11client.UnknownClient, "")
 	answered(t, "the fresh one", signs(fresh), "", "")

@@ -65,9 +65,6 @@ func (c *client) announce(self p11client.Announce) error {
 	return err
 }
 
-// credentialWarning is the remaining lifetime of a credential below which the status warns, as the console does.
-const credentialWarning = 20 * 24 * time.Hour
-
 // adviseReplica replaces the advice that is meant for an enrolled machine.
 func (r *Report) adviseReplica(now time.Time) {
 	const create = `get a new code from the console, run "keyferry-client credential create", and update the secret`
@@ -83,7 +80,7 @@ func (r *Report) adviseReplica(now time.Time) {
 			r.Problems[i].Message = "The PIN is wrong. If it is lost, " + create + "."
 		}
 	}
-	if left := r.CertificateExpires.Sub(now); left > 0 && left < credentialWarning && r.CertificateExpires.Before(r.Expires) {
+	if left := r.CertificateExpires.Sub(now); left > 0 && left < p11client.CredentialWarning && r.CertificateExpires.Before(r.Expires) {
 		r.warn("credential_expires", `The credential expires on %s. Get a new code, run "keyferry-client credential replace", and update the secret.`, expires)
 	}
 }
