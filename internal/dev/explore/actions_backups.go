@@ -187,6 +187,8 @@ type contents struct {
 	keys []string
 }
 
+var errBackupDeleted error = refusal("a node has just deleted the backup")
+
 func (w *world) open(path string) (contents, error) {
 	c, known := w.opened[path]
 	if known {
@@ -217,6 +219,9 @@ func (w *world) open(path string) (contents, error) {
 		w.opened[path] = c
 		return c, nil
 	}
+	if _, gone := os.Stat(path); gone != nil {
+		return c, errBackupDeleted
+	}
 	return c, fmt.Errorf("%s cannot be opened: %v", path, err)
 }
 
@@ -230,7 +235,9 @@ func (w *world) fileWith(k *key) (string, error) {
 	}
 	for _, name := range stored {
 		path := filepath.Join(w.nas, name)
-		if c, err := w.open(path); err != nil || slices.Contains(c.keys, k.fingerprint) {
+		if c, err := w.open(path); errors.Is(err, errBackupDeleted) { // a later one has replaced it
+			return w.fileWith(k)
+		} else if err != nil || slices.Contains(c.keys, k.fingerprint) {
 			return path, err
 		}
 	}
