@@ -88,10 +88,14 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 	}
 }
 
-// KeyRestored reports whether a node has listed a key on its token since the restore, or its destruction was ordered.
+// KeyRestored reports whether a node has listed a key on its token since the restore, or a person has ended it: by an order to
+// destroy it, or by removing its last copy after the restore.
 func (s *State) KeyRestored(slot, fp string) bool {
 	for _, inv := range s.Keys[slot] {
 		if _, has := inv.Keys[fp]; has && !inv.Reported.IsZero() {
+			return true
+		}
+		if g := inv.Gone[fp]; g.Confirmed && s.Backup.After != nil && g.At.After(s.Backup.After.Time) {
 			return true
 		}
 	}

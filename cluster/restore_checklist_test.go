@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"time"
 )
 
 // checklistAll sets the fields of the checklist.
@@ -89,5 +90,25 @@ func TestRestoredKeysAreListedAgain(t *testing.T) {
 	}
 	if s = play(t, s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Complete: true}}); !s.KeyRestored("payments", "key-1") {
 		t.Error("a key that was listed again does not count")
+	}
+}
+
+// The checklist can stay open for long. A key that a person ends meanwhile must not become missing again.
+func TestRestoredKeyIsRemoved(t *testing.T) {
+	for name, c := range map[string]struct {
+		steps    []step
+		restore  time.Time
+		restored bool
+	}{
+		"by a person":        {[]step{removesLast(true), deletes("node2", "root")}, epoch, true},
+		"by another program": {[]step{deletes("node2", "root")}, epoch, false},
+		"before the restore": {[]step{removesLast(true), deletes("node2", "root")}, epoch.Add(time.Hour), false},
+	} {
+		s := lonely(t)
+		s.Backup.After = &Restored{Time: c.restore, Backup: "backup-1", Nodes: []string{"node1"},
+			Slots: map[string]LostSlot{"zones": {Label: "zones", Keys: map[string]LostKey{"root": {Label: "ca-2026"}}}}}
+		if got := play(t, s, c.steps...).KeyRestored("zones", "root"); got != c.restored {
+			t.Errorf("%s: it counts as restored: %t", name, got)
+		}
 	}
 }
