@@ -48,7 +48,15 @@ type Act struct {
 
 	Unabridged bool   // approvers must be able to read all of Detail, and the audit log gets more than one line of it
 	Outcome    string // the detail of the success record; unlike Detail, approvals do not cover it
+
+	OutcomeOf func() string // replaces an Outcome that is known only after the success
 }
+
+// KeyCreated returns the outcome of an act that has created a key. Its names do not identify it.
+func KeyCreated(fingerprint string) string { return KeyCreatedPrefix + Short(fingerprint) }
+
+// KeyCreatedPrefix begins the result of KeyCreated.
+const KeyCreatedPrefix = "the new key has the fingerprint "
 
 // slot returns the label of the act's slot, or "".
 func (a Act) slot() string {
@@ -98,7 +106,11 @@ func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
 	if act.Unabridged && len(act.Detail) > maxDetail && a.needsApproval(act) {
 		return Refuse("nothing was done: describing this takes %d bytes, and approvers can be shown %d. Use fewer or shorter names", len(act.Detail), maxDetail)
 	}
-	return a.run(ctx, act.Actor, act.Begin(""), act.Outcome, f)
+	outcome := act.OutcomeOf
+	if outcome == nil {
+		outcome = func() string { return act.Outcome }
+	}
+	return a.DoWithOutcome(ctx, act.Actor, act.Begin(""), outcome, f)
 }
 
 // needsApproval reports whether an act needs approval, under its own policy or because of its effects.
@@ -110,10 +122,11 @@ func (a *Recorder) needsApproval(act Act) bool {
 
 // DoAs is Do for an act with a prepared first record. Fields that a member's program does not know are omitted.
 func (a *Recorder) DoAs(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, f func() error) error {
-	return a.run(ctx, actor, begin, "", f)
+	return a.DoWithOutcome(ctx, actor, begin, func() string { return "" }, f)
 }
 
-func (a *Recorder) run(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, outcome string, f func() error) error {
+// DoWithOutcome is DoAs for an act whose success record has a detail. outcome is called once f has succeeded.
+func (a *Recorder) DoWithOutcome(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, outcome func() string, f func() error) error {
 	if err := a.h.Member(); err != nil {
 		return err
 	}
@@ -131,9 +144,12 @@ func (a *Recorder) run(ctx context.Context, actor cluster.Actor, begin *cluster.
 		a.ended(id, "", err) // the first record may be in the log anyway
 		return err
 	}
-	err := f()
-	a.end(id, actor, outcome, err)
-	return err
+	if err := f(); err != nil {
+		a.end(id, actor, "", err)
+		return err
+	}
+	a.end(id, actor, outcome(), nil)
+	return nil
 }
 
 // begin registers a running act and returns its ID.

@@ -146,6 +146,7 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 		return Created{}, err
 	}
 	var key hsm.Key
+	act.OutcomeOf = func() string { return acts.KeyCreated(keyforms.Fingerprint(key)) }
 	err = i.change(ctx, slot, "a key was created", act, func(ctx context.Context) error {
 		if key, err = token.Generate(ctx, spec); errors.Is(err, hsm.BadInput) {
 			return acts.Refusing(err)

@@ -42,17 +42,27 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 	return list[:min(len(list), limit)]
 }
 
-// entryMatcher selects the audit entries that name a key. Its creation cannot have the fingerprint, so that is found by label and ID, or
-// by label and time where the entry has no ID.
+// entryMatcher selects the audit entries that name a key, and gets the newest first. The end of a creation has the fingerprint. Where
+// it has none, as from an older program, the creation is the last one with the key's names that began before the key was seen.
 func entryMatcher(k *coverage.KeyCoverage) func(cluster.Entry) bool {
 	slot, short, label := "slot/"+k.Slot, acts.Short(k.Key.Fingerprint), fmt.Sprintf(" key %q, ", k.Key.Label)
+	found, unidentified := false, map[string]bool{} // the latter by act
 	return func(e cluster.Entry) bool {
 		switch {
 		case e.Object == slot && e.Act == "key.create":
-			if strings.Contains(e.Detail, label+"ID ") {
-				return strings.Contains(e.Detail, label+"ID "+k.Key.ID+",")
+			switch {
+			case found:
+				return false
+			case e.Result != cluster.Started && e.ActID != "":
+				found = e.Detail == acts.KeyCreated(k.Key.Fingerprint)
+				unidentified[e.ActID] = e.Result == cluster.Done && !strings.HasPrefix(e.Detail, acts.KeyCreatedPrefix)
+			case e.ActID != "" && !unidentified[e.ActID] || e.Time.After(k.Since):
+			case strings.Contains(e.Detail, label+"ID "):
+				found = strings.Contains(e.Detail, label+"ID "+k.Key.ID+",")
+			default:
+				found = strings.Contains(e.Detail, label) && k.Since.Sub(e.Time) < time.Hour
 			}
-			return strings.Contains(e.Detail, label) && k.Since.Sub(e.Time).Abs() < time.Hour
+			return found
 		case e.Object == slot, e.Act == "certificate.issue": // a CA also signs for keys in other slots
 			return strings.Contains(e.Detail, short)
 		}

@@ -63,7 +63,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 		acts.AwaitState(ctx, o.h.Cluster, claimTimeout, func(s *cluster.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
 		var objects []p11client.Object
 		ran := false
-		err = o.record(ctx, client, p.acts, p.claims, func(act string) error {
+		err = o.record(ctx, client, p.acts, p.claims, func() string { return outcomeOf(p.acts, objects) }, func(act string) error {
 			now, err := p, error(nil)
 			if len(p.claims) > 0 { // only now is it certain that no other node changes the inputs of the guards
 				now, err = c.confirm(ctx, p, act, planner)
@@ -101,8 +101,9 @@ func (c *change) confirm(ctx context.Context, p plan, act string, planner func(*
 	return now, err
 }
 
-// record runs f within the listed acts of a client. The last act holds the claims.
-func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list actList, claims []string, f func(act string) error) error {
+// record runs f within the listed acts of a client. The last act holds the claims, and has the outcome.
+func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list actList, claims []string, outcome func() string,
+	f func(act string) error) error {
 	if len(list) == 0 {
 		return f("")
 	}
@@ -110,10 +111,18 @@ func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list
 	act.Permission, act.Object = cluster.MayManageKeys, "slot/"+client.Slot
 	begin := act.Begin("")
 	if len(list) > 1 {
-		return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return o.record(ctx, client, list[1:], claims, f) })
+		return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return o.record(ctx, client, list[1:], claims, outcome, f) })
 	}
 	begin.Claims = cluster.ListOf(claims...)
-	return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return f(begin.ID) })
+	return o.h.Acts.DoWithOutcome(ctx, client.Actor(), begin, outcome, func() error { return f(begin.ID) })
+}
+
+// outcomeOf returns the detail of the success record of a change that has returned objects.
+func outcomeOf(list actList, objects []p11client.Object) string {
+	if list[len(list)-1].Name != "key.create" || len(objects) == 0 {
+		return ""
+	}
+	return acts.KeyCreated(objects[0].Ref)
 }
 
 // begin lists the token again, because its references are stale after a restart of its module.
