@@ -103,7 +103,8 @@ func (s *State) keyAccessAdded(slot Slot, fp string, before, after keyFacts, lim
 	return changes
 }
 
-// returningKeyAccess returns the signing clients that get keys of a slot because a backup or escrow has them under earlier names.
+// returningKeyAccess returns the signing clients that get keys of a slot because a backup or escrow has them under earlier names,
+// or under a label that another key has now.
 func (c *BeginAct) returningKeyAccess(s *State, slot Slot) (changes []access.Change) {
 	if s.Protocol() < ProtocolPurposes || c.Act != backupRestore && c.Act != escrowRecover {
 		return nil
@@ -115,8 +116,26 @@ func (c *BeginAct) returningKeyAccess(s *State, slot Slot) (changes []access.Cha
 		}
 		before := s.keyFacts(slot, k.Fingerprint)
 		before.names = append(before.names, last.Label, last.ID)
+		if absent && s.hasLabel(slot.Label, k.Label) { // clients with that label may have been approved for the other key only
+			before.names = slices.DeleteFunc(before.names, func(name string) bool { return name == k.Label })
+		}
 		after := keyFacts{append(slices.Clip(before.names), k.Label, k.ID), before.kinds}
 		changes = append(changes, s.keyAccessAdded(slot, k.Fingerprint, before, after)...)
 	}
 	return changes
+}
+
+// hasLabel reports whether a key of a slot has a label, and is not being destroyed.
+func (s *State) hasLabel(slot, label string) bool {
+	for _, inv := range s.Keys[slot] {
+		for fp, h := range inv.Keys {
+			if h.Label != label {
+				continue
+			}
+			if _, ordered := s.Destruction(slot, fp); !ordered {
+				return true
+			}
+		}
+	}
+	return false
 }

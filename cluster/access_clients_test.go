@@ -72,6 +72,15 @@ func TestRestoreUnderEarlierName(t *testing.T) {
 	}
 }
 
+func TestRestoreUnderSharedLabel(t *testing.T) {
+	add := clientFor("release")
+	successor := Held{Fingerprint: "key-9", Class: PrivateKey, Type: "EC P-256", Label: "release", ID: "09"}
+	s := play(t, guardedClients(t), step{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"key-2"}, Put: []Held{successor}}},
+		asks("request", "node1", anna, add), approves("vera", "request", "node1", anna, add))
+	restore := keyAct(backupRestore, ActKey{Fingerprint: "key-2", Label: "release"}, func(c *BeginAct) { c.Permission = MaySynchronize })
+	wantReason(t, "beside the key that the client was approved for", s, restore, "needs-approval")
+}
+
 // clientsAll sets the fields about clients and their keys that history leaves empty.
 func clientsAll(s *State) {
 	c := s.SigningClients["app"]

@@ -96,6 +96,18 @@ const (
 	SecretKey  = "secret"
 )
 
+// MayShareLabel reports whether a key of a class can have the label of another such key. Programs tell key pairs apart by their IDs,
+// but look for a secret key by its label alone. id is hexadecimal.
+func MayShareLabel(class, id string) bool { return class == PrivateKey && id != "" }
+
+// MayShareLabel reports whether the key can have the label of another key that may share its own.
+func (h Held) MayShareLabel() bool { return MayShareLabel(h.Class, h.ID) }
+
+// LabelClashes reports whether two different keys have a label that they may not share.
+func (h Held) LabelClashes(other Held) bool {
+	return h.Label != "" && h.Label == other.Label && !(h.MayShareLabel() && other.MayShareLabel())
+}
+
 func (h *Held) validate() error {
 	if err := check(checkToken("key fingerprint", h.Fingerprint), checkOneOf("key class", h.Class, PrivateKey, SecretKey),
 		checkLine("key type", h.Type, maxKeyType), checkID("key id", h.ID, maxKeyID), checkBlob("key label", h.Label, maxKeyLabel), checkBlob("obstacle", h.Obstacle, maxText),

@@ -58,7 +58,7 @@ type Receipt struct {
 	Imported  int       `json:"imported"`
 	Present   int       `json:"present"` // were there already
 	Failed    int       `json:"failed"`
-	Conflicts int       `json:"conflicts"`                  // another key has the same id or label
+	Conflicts int       `json:"conflicts"`                  // another key has the same ID, or a label that they may not share
 	Why       string    `json:"why,omitempty" since:"2"`    // the first of the keys that failed did
 	Unkept    string    `json:"unkept,omitempty" since:"2"` // attributes in which the imported keys are not on the token as the package names them, for people
 	Statement string    `json:"statement"`                  // signed by the node's identity key (JWS), carried unread; empty where it is too long for that

@@ -32,6 +32,7 @@ type LatestCopy struct {
 	Editions string `json:"editions,omitempty"` // its checksums in package catalog
 	Backup   string `json:"backup,omitempty"`   // the ID of a backup that is known to have it like that
 	Outdated bool   `json:"outdated,omitempty"` // the uploaded backup has only an earlier edition
+	Secret   bool   `json:"secret,omitempty"`   // it is a secret key, so no other key may have its label
 }
 
 // recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node.

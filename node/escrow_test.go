@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -87,12 +88,12 @@ func TestEscrow(t *testing.T) {
 	newSlot(t, members, "pki", cluster.Generated)
 	newSlot(t, []*Member{b}, "vault", cluster.Manual)
 	newSlot(t, []*Member{a}, "old", cluster.Generated)
-	newKey(t, a, "old", ecKey("root-2026"))
+	newKey(t, a, "old", ecKey("earlier"))
 	ctx := t.Context()
 	sofie, carl := newPerson(t, a, "sofie", cluster.SecurityOfficer), newPerson(t, a, "carl", cluster.CryptoOfficer)
 	vera, otto := newPerson(t, a, "vera", cluster.Auditor), newPerson(t, a, "otto", cluster.Auditor)
 
-	kept := issuing.NewKey{Label: "root-2026", Uncertified: true, Escrow: true}
+	kept := issuing.NewKey{Label: "root-2026", ID: fmt.Sprintf("%x", "earlier"), Uncertified: true, Escrow: true}
 	refused := func(what string, err error, says string) {
 		t.Helper()
 		if err == nil || !strings.Contains(err.Error(), says) {
@@ -145,7 +146,7 @@ func TestEscrow(t *testing.T) {
 	_, err = recovered(t, a, carl, back, vera)
 	refused("a recovery that one has approved", err, "needs the approval of 1 person")
 	_, err = a.Escrow.Recover(ctx, carl, escrow.Recovery{Key: "root-2026", Slot: "old"})
-	refused("a slot that has another key with the label", err, "Rename or remove that key, or choose another slot")
+	refused("a slot that has another key with the ID", err, "Rename or remove that key, or choose another slot")
 	atTheSameTime := make(chan error)
 	go func() {
 		_, err := recovered(t, a, carl, back, otto)

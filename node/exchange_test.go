@@ -332,11 +332,11 @@ func TestImport(t *testing.T) {
 		if err == nil || done.Report == nil {
 			t.Fatalf("an import with conflicts: %v, %+v", err, done)
 		}
-		if r := done.Report; r.Imported != 1 || r.Conflicts != 2 || r.Failed != 0 {
+		if r := done.Report; r.Imported != 2 || r.Conflicts != 1 || r.Failed != 0 {
 			t.Errorf("report: %+v", r)
 		}
 		after, _ := b.Sync.Here(t.Context(), "demo")
-		if len(after.Keys) != len(before.Keys)+1 {
+		if len(after.Keys) != len(before.Keys)+2 {
 			t.Errorf("%d keys before, %d after", len(before.Keys), len(after.Keys))
 		}
 	})

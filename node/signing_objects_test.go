@@ -286,12 +286,12 @@ func TestClientObjects(t *testing.T) {
 		}
 	})
 
-	t.Run("two nodes do not give one name to two keys", func(t *testing.T) {
+	t.Run("two nodes do not give one ID to two keys", func(t *testing.T) {
 		var created atomic.Int32
 		var racing sync.WaitGroup
 		for _, m := range members {
 			racing.Go(func() {
-				if _, err := request(all.in(t).on(m), p11client.OpGenerate, p256("raced", "")); err == nil {
+				if _, err := request(all.in(t).on(m), p11client.OpGenerate, p256("raced", "raced")); err == nil {
 					created.Add(1)
 				} else if p11client.CodeOf(err) != p11client.Conflict {
 					t.Error(err)
@@ -301,6 +301,35 @@ func TestClientObjects(t *testing.T) {
 		if racing.Wait(); created.Load() != 1 {
 			t.Errorf("%d keys were created", created.Load())
 		}
+	})
+
+	t.Run("key pairs share a label", func(t *testing.T) {
+		var racing sync.WaitGroup
+		for i, m := range members {
+			racing.Go(func() {
+				p, id := all.in(t).on(m), fmt.Sprint("krill-", i)
+				key := granted(p, p11client.OpGenerate, p256("Krill", id))[0]
+				granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, id, id, false), "Krill", id))
+			})
+		}
+		racing.Wait()
+		for _, m := range members {
+			nodetest.Eventually(t, "all keys and certificates with the label on "+m.Name(), func() bool {
+				objects := all.in(t).on(m).list().Objects
+				return len(slices.DeleteFunc(objects, func(o p11client.Object) bool { return o.Label != "Krill" })) == 3*len(members)
+			})
+		}
+	})
+
+	t.Run("a half finished key does not block the next", func(t *testing.T) {
+		p, fabric := all.in(t), p256("BCPRV1", "BCPRV1")
+		fabric.PublicLabel, fabric.PublicID = "BCPUB1", []byte("BCPUB1")
+		left, next := granted(p, p11client.OpGenerate, fabric)[0], granted(p, p11client.OpGenerate, fabric)[0]
+		if string(left.ID) != "BCPRV1" || len(next.ID) == 0 || string(next.ID) == "BCPRV1" || next.Label != "BCPRV1" {
+			t.Errorf("the IDs are %q and %q", left.ID, next.ID)
+		}
+		p.signs(granted(p, p11client.OpRename, renaming(next, "736b69", "ski"))[0])
+		denied(p, p11client.Conflict, "has the ID", p11client.OpGenerate, p256("BCPRV1", "BCPRV1"))
 	})
 
 	t.Run("guards", func(t *testing.T) {
@@ -346,7 +375,8 @@ func TestClientObjects(t *testing.T) {
 
 		denied(p, p11client.Conflict, "another key", p11client.OpGenerate, p256("server", ""))
 		denied(p, p11client.Conflict, "another key", p11client.OpGenerate, p256("", "secret"))
-		denied(p, p11client.Conflict, "another key", p11client.OpGenerate, p256(fmt.Sprintf("%x", "root"), ""))
+		denied(p, p11client.Conflict, "has the label", p11client.OpGenerate, p256("secret", ""))
+		denied(tls, p11client.Conflict, "has the label", p11client.OpGenerate, p256("root", ""))
 		denied(named, p11client.Conflict, "another key", p11client.OpGenerate, p256("root", ""))
 		denied(named, p11client.KeyDenied, "limited to named keys", p11client.OpGenerate, p256("", ""))
 		denied(named, p11client.KeyDenied, "would lose", p11client.OpRename, renaming(server, "lost", "server"))

@@ -50,17 +50,23 @@ func newClientView(s *cluster.State, c cluster.SigningClient, keys clientKeys, n
 	if len(c.Keys) > 0 {
 		all := keys.Keys(c.Slot)
 		for _, name := range c.Keys {
-			v.Named = append(v.Named, keyNamed(all, name))
+			v.Named = append(v.Named, keysNamed(all, name)...)
 		}
 	}
 	return v
 }
 
-func keyNamed(keys []signing.Key, name string) signing.Key {
-	if i := slices.IndexFunc(keys, func(k signing.Key) bool { return k.HasName(name) }); i >= 0 {
-		return keys[i]
+// keysNamed returns the keys with a name, or else one that has only that label.
+func keysNamed(keys []signing.Key, name string) (named []signing.Key) {
+	for _, k := range keys {
+		if k.HasName(name) {
+			named = append(named, k)
+		}
 	}
-	return signing.Key{Held: cluster.Held{Label: name}}
+	if named == nil {
+		return []signing.Key{{Held: cluster.Held{Label: name}}}
+	}
+	return named
 }
 
 // Followed returns the labels and IDs by which the client names keys.

@@ -49,7 +49,12 @@ func clientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 		all, named := keys.Keys(label), f.Values["keys-"+label]
 		slot := clientSlot{Label: label}
 		for _, name := range named {
-			slot.Keys = append(slot.Keys, choice{name, clientKeyWords(keyNamed(all, name)), true})
+			keys := keysNamed(all, name)
+			words := clientKeyWords(keys[0])
+			if len(keys) > 1 {
+				words = fmt.Sprintf("%d keys called %s", len(keys), name)
+			}
+			slot.Keys = append(slot.Keys, choice{name, words, true})
 		}
 		all = slices.DeleteFunc(all, func(k signing.Key) bool {
 			return k.Purpose == cluster.UseEscrow || slices.ContainsFunc(named, k.HasName)

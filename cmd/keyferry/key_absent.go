@@ -54,7 +54,7 @@ To restore from a file of your choice, use "keyferry backup restore".`,
 			}
 			fmt.Fprintf(a.err, "Backup %s in %s\n", printable(k.Backup.File), k.Backup.Target)
 			if k.NameTaken {
-				fmt.Fprintln(a.err, `Warning: another key of the slot has its label or ID. Rename that key first, with "keyferry keys rename".`)
+				fmt.Fprintln(a.err, `Warning: another key of the slot has its ID, or a label that they may not share. Rename that key first, with "keyferry keys rename".`)
 			}
 			if k.Outdated {
 				fmt.Fprintln(a.err, "Warning: it has the key with earlier names or certificates. No stored backup has the last ones.")

@@ -52,7 +52,7 @@ const (
 	KeyUnusable   Code = "key_unusable"   // The attributes of the key do not allow it.
 	BadCiphertext Code = "bad_ciphertext" // The ciphertext cannot be decrypted with this key and mechanism.
 	NoKey         Code = "no_key"         // There is no such key.
-	AmbiguousKey  Code = "ambiguous_key"  // Several keys have this name. Use the fingerprint.
+	AmbiguousKey  Code = "ambiguous_key"  // Several keys have this name. Use the ID or the fingerprint.
 	SlotClosed    Code = "slot_closed"    // The slot is not active on any node that has the key.
 	Busy          Code = "busy"           // The HSM has too many requests. Try again.
 )

@@ -12,7 +12,7 @@ type ImportReport struct {
 	Slot      string              `json:"slot"`
 	Imported  int                 `json:"imported"`      // the number of keys that were imported
 	There     int                 `json:"already_there"` // the number of keys that the token already had
-	Conflicts int                 `json:"conflicts"`     // the number of keys whose ID or label another key has
+	Conflicts int                 `json:"conflicts"`     // the number of keys whose ID another key has, or a label that they may not share
 	Failed    int                 `json:"failed"`        // the number of keys that could not be imported for other reasons
 	Keys      []syncpkg.KeyResult `json:"keys"`
 	Unkept    string              `json:"unkept,omitempty"` // attributes that the token has stored differently than the package says

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// A KeyConflict is two keys of a slot on different nodes with the same label or ID, so that neither can be copied to the other's node.
+// A KeyConflict is two keys of a slot on different nodes with the same ID, or a label that they may not share, so that neither can be
+// copied to the other's node.
 type KeyConflict struct {
 	Keys     [2]KeyDetails `json:"keys"`               // in the same order whichever is asked for first
 	Label    string        `json:"label,omitempty"`    // that both have; empty: none
@@ -26,7 +27,7 @@ func CompareKeys(a, b KeyDetails) KeyConflict {
 			if x.Node == y.Node {
 				c.Together = x.Node
 			}
-			if x.Label == y.Label {
+			if x.LabelClashes(y.Held) || x.Label == y.Label && x.ID == y.ID {
 				c.Label = x.Label
 			}
 			if x.ID == y.ID {

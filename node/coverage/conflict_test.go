@@ -17,6 +17,9 @@ func TestCompareKeys(t *testing.T) {
 		return d
 	}
 	on := func(node, label, id string) KeyCopy { return KeyCopy{node, cluster.Held{Label: label, ID: id}} }
+	pair := func(node, label, id string) KeyCopy {
+		return KeyCopy{node, cluster.Held{Class: cluster.PrivateKey, Label: label, ID: id}}
+	}
 	for _, c := range []struct {
 		name                string
 		a, b                KeyDetails
@@ -25,6 +28,8 @@ func TestCompareKeys(t *testing.T) {
 	}{
 		{"both names", key("f1", on("node1", "ca", "01")), key("f0", on("node2", "ca", "01")), "ca", "01", "", false},
 		{"the ID alone", key("f1", on("node1", "ca", "01")), key("f2", on("node2", "x", "01")), "", "01", "", false},
+		{"pairs share a label", key("f1", pair("node1", "ca", "01")), key("f2", pair("node2", "ca", "02")), "", "", "", true},
+		{"a pair without an ID does not", key("f1", pair("node1", "ca", "01")), key("f2", pair("node2", "ca", "")), "ca", "", "", false},
 		{"nothing", key("f1", on("node1", "ca", "01")), key("f2", on("node2", "x", "02")), "", "", "", true},
 		{"no label at all", key("f1", on("node1", "", "01")), key("f2", on("node2", "", "02")), "", "", "", true},
 		{"renamed on one of two nodes", key("f1", on("node1", "ca", "01")), key("f2", on("node2", "x", "02"), on("node3", "ca", "03")), "ca", "", "", false},

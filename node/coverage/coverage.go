@@ -21,7 +21,7 @@ const (
 	Present        Presence = "present"
 	Incomplete     Presence = "incomplete" // the key is there, without its current names, public key object or certificates
 	Missing        Presence = "missing"
-	Differs        Presence = "differs"         // another key has its ID or its label there
+	Differs        Presence = "differs"         // another key there has its ID, or a label that they may not share
 	NotExtractable Presence = "not extractable" // it is missing there, and cannot be copied
 	SlotDown       Presence = "slot down"       // the slot is closed there, or not there at all
 	Unknown        Presence = "unknown"         // the node does not answer, or has not listed its keys yet
@@ -161,6 +161,7 @@ func compareSlot(s *cluster.State, slot cluster.Slot, answers map[string]acts.Se
 type conflictQuery struct {
 	name
 	node, holders string
+	shareable     bool // the name is the label of a key that may share it
 }
 
 func slotCoverage(s *cluster.State, slot cluster.Slot, answers map[string]acts.Seen, now time.Time) []KeyCoverage {

@@ -17,16 +17,19 @@ import (
 // TestOneKey: the coverage of one key is the one that it has among all.
 func TestOneKey(t *testing.T) {
 	s := heldBy(map[string][]string{
-		"node1": {"ca 01 f1", "both 02 f2", "both 03 f3", "twin 05 f5", "alone 06 f9"},
-		"node2": {"ca 01 f1", "twin 04 f6", "x 05 f7"},
+		"node1": {"ca 01 f1", "both 02 f2", "both 03 f3", "twin 05 f5", "alone 06 f9", "seal 07 fa"},
+		"node2": {"ca 01 f1", "twin 04 f6", "x 05 f7", "seal 08 fb"},
 		"node3": {"both 03 f3"},
 	})
 	s.Trust["node3"] = nil
+	secret := s.Keys["ca"]["node1"].Keys["fa"]
+	secret.Class = cluster.SecretKey
+	s.Keys["ca"]["node1"].Keys["fa"] = secret
 	want := map[string]string{
 		"f1": "present present missing", "f2": "present missing missing", "f3": "present missing present", "f5": "present differs missing", "f9": "present missing missing",
-		"f6": "differs present missing", "f7": "differs present missing",
+		"f6": "missing present missing", "f7": "differs present missing", "fa": "present differs missing", "fb": "differs present missing",
 	}
-	others := map[string]string{"f5": "f7", "f6": "f5", "f7": "f5"}
+	others := map[string]string{"f5": "f7", "f7": "f5", "fa": "fb", "fb": "fa"}
 	list := Of(s, allAnswer, time.Now())
 	if len(list) != len(want) {
 		t.Errorf("%d keys", len(list))

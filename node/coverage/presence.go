@@ -119,8 +119,8 @@ func (c *comparison) unlisted(k *KeyCoverage, node, other string) (Presence, str
 // scans, and the delay of most devices that copy keys themselves.
 const unlistedGrace = 10 * time.Minute
 
-// conflict finds a key on a node that has the ID or the label of a key which is not there. Two keys that some
-// node holds side by side are no conflict, because that is taken as intended.
+// conflict finds a key on a node that has the ID of a key which is not there, or a label that they may not share. Two keys that
+// some node holds side by side are no conflict, because that is taken as intended.
 func (c *comparison) conflict(k *KeyCoverage, node string) (fingerprint, what string) {
 	for _, n := range []name{{"ID", k.Key.ID}, {"label", k.Key.Label}} {
 		if other := c.otherKey(n, k, node); other != "" && !mayBeOne(c.held[node].Keys[other], c.held[k.Holders[0]].Keys[k.Key.Fingerprint]) {
@@ -130,20 +130,20 @@ func (c *comparison) conflict(k *KeyCoverage, node string) (fingerprint, what st
 	return "", ""
 }
 
-// otherKey returns the first key with a name on a node that no holder of k has. The result is cached by name and
-// holders, because thousands of keys may have one label.
+// otherKey returns the first key on a node that has a name, may not share it with k, and that no holder of k has. The result is
+// cached by name and holders, because thousands of keys may have one label.
 func (c *comparison) otherKey(n name, k *KeyCoverage, node string) (first string) {
 	list := c.names[n]
 	if len(list) == 0 || len(list) == 1 && list[0] == k.Key.Fingerprint {
 		return ""
 	}
-	asked := conflictQuery{n, node, strings.Join(k.Holders, "\x00")}
+	asked := conflictQuery{n, node, strings.Join(k.Holders, "\x00"), n.what == "label" && cluster.MayShareLabel(k.Key.Class, k.Key.ID)}
 	if known, ok := c.found[asked]; ok {
 		return known
 	}
 	for _, other := range list {
 		h, there := c.held[node].Keys[other]
-		if names := namesOf(h); !there || first != "" && other >= first || !slices.Contains(names[:], n) {
+		if names := namesOf(h); !there || first != "" && other >= first || !slices.Contains(names[:], n) || asked.shareable && h.MayShareLabel() {
 			continue
 		}
 		if !slices.ContainsFunc(k.Holders, func(h string) bool { _, ok := c.held[h].Keys[other]; return ok }) {

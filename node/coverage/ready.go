@@ -183,6 +183,6 @@ func onlyKey(slot string, found map[string]cluster.Held) (string, error) {
 	if len(fps) > limit {
 		list = append(list, fmt.Sprintf("%d more", len(fps)-limit))
 	}
-	return "", refuse(cluster.Conflict, "%d keys of slot %q have this name: %s. Use both label and ID, or rename one if both are the same",
+	return "", refuse(cluster.Conflict, "%d keys of slot %q have this name: %s. Use the ID or the fingerprint of the one you mean",
 		len(fps), slot, strings.Join(list, ", "))
 }

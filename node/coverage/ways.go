@@ -206,7 +206,7 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 		slices.SortStableFunc(way.Senders, func(a, b string) int { return originFirst(w.held[a].Keys[fp], w.held[b].Keys[fp]) })
 	}
 	h := w.held[way.Senders[0]].Keys[fp]
-	key := KeyCoverage{Key: KeyName{ID: h.ID, Label: h.Label, Fingerprint: fp}, Holders: w.keys[fp].nodes}
+	key := KeyCoverage{Key: KeyName{ID: h.ID, Label: h.Label, Class: h.Class, Fingerprint: fp}, Holders: w.keys[fp].nodes}
 	other, what := w.compare.conflict(&key, node)
 	if has {
 		other, what = w.reports.Conflict(way.Senders[0], node, fp)

@@ -174,7 +174,8 @@ func (k *Keys) localKey(s *cluster.State, slot, fingerprint string) (cluster.Hel
 	return h, err
 }
 
-// checkNamesFree refuses names that would conflict with another key of the slot, on any node.
+// checkNamesFree refuses new names that another key of the slot has, on any node. Unlike programs, people get no shared labels:
+// they name keys by them.
 func checkNamesFree(held map[string]cluster.Inventory, h cluster.Held, n NewNames) error {
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		for fp, other := range held[node].Keys {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -149,7 +150,8 @@ func (y *Importer) sourceHolds(p *syncpkg.Package) map[string]cluster.Held {
 	return y.h.State().Keys[h.Slot][h.Source].Keys
 }
 
-// ActionFor compares a key with the token. Another key with the same ID or label is a conflict, unless the source holds both.
+// ActionFor compares a key with the token. Another key with the same ID, or with a label that they may not share, is a conflict,
+// unless the source holds both.
 func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (action, why string) {
 	id, label, _ := keyforms.Names(k.ID, k.Label, k.Exact) // checked when the package was opened
 	if label == "" {
@@ -162,9 +164,12 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (ac
 		}
 		return ActionRefuse, "the package contains only names and certificates for it, but the key is not on the token"
 	}
-	action = ActionImport
+	action, shareable := ActionImport, cluster.MayShareLabel(k.Class, k.ID)
 	for _, have := range o.Keys {
 		sameID, sameLabel := len(id) > 0 && bytes.Equal(have.ID, id), label != "" && cmp.Or(have.Label, have.Alias) == label
+		if sameLabel && shareable && cluster.MayShareLabel(string(have.Class), hex.EncodeToString(have.ID)) {
+			sameLabel = false
+		}
 		if identity.IsOwn(have.ID) || !sameID && !sameLabel && !bytes.Equal(have.Public, k.Public) { // avoids computing thousands of fingerprints
 			continue
 		}

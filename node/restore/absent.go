@@ -25,7 +25,7 @@ type AbsentKey struct {
 
 	Backup    catalog.File `json:"backup,omitzero"`      // the best stored backup that has it
 	Outdated  bool         `json:"outdated,omitempty"`   // that has earlier names or certificates
-	NameTaken bool         `json:"name_taken,omitempty"` // another key has its label or ID, and must be renamed first
+	NameTaken bool         `json:"name_taken,omitempty"` // another key has its ID, or a label that they may not share, and must be renamed first
 	Escrow    bool         `json:"in_escrow"`            // it can be recovered from escrow
 	Stored    string       `json:"stored,omitempty"`     // the name by which this node opens that backup
 	Problem   string       `json:"problem,omitempty"`    // why this node cannot, and what to do instead

@@ -24,7 +24,7 @@ func followPlan(s *cluster.State, m backup.Manifest, then func() (*cluster.State
 	if !planned {
 		return nil
 	}
-	taken := namesInUse(s, lost)
+	taken := catalog.NamesInLost(s, lost)
 	for i := range slot.Keys {
 		k := &slot.Keys[i]
 		if !k.Chosen() {
@@ -34,8 +34,8 @@ func followPlan(s *cluster.State, m backup.Manifest, then func() (*cluster.State
 		want, expected := lost.Keys[fp]
 		_, vanished := s.VanishedKey(slot.Slot, fp)
 		switch {
-		case vanished && (taken["label "+k.Key.Label] || taken["id "+k.Key.ID]):
-			k.Deleted = "it had vanished before the cluster was lost, and another key has its label or ID"
+		case vanished && taken.Other(cluster.Held{Class: k.Key.Class, Label: k.Key.Label, ID: k.Key.ID}):
+			k.Deleted = "it had vanished before the cluster was lost, and another key has its ID, or a label that they may not share"
 		case !expected && !vanished && m.Created.Before(s.Backup.After.Made):
 			k.Deleted = "the cluster no longer had it at " + s.Backup.After.Made.UTC().Format(time.RFC3339)
 		case expected:
@@ -49,17 +49,6 @@ func followPlan(s *cluster.State, m backup.Manifest, then func() (*cluster.State
 		}
 	}
 	return nil
-}
-
-// namesInUse returns the labels and IDs of the keys that a lost slot had on its tokens.
-func namesInUse(s *cluster.State, lost cluster.LostSlot) map[string]bool {
-	taken := map[string]bool{}
-	for fp, k := range lost.Keys {
-		if _, vanished := s.VanishedKey(lost.Label, fp); !vanished && !k.Dismissed {
-			taken["label "+k.Label], taken["id "+k.Latest.ID] = k.Label != "", k.Latest.ID != ""
-		}
-	}
-	return taken
 }
 
 // whereLatest completes a sentence with the backup that has the current names and certificates of a key, if that is known.

@@ -95,7 +95,7 @@ func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (cluste
 			which = append(which, k.Fingerprint)
 		}
 		slices.Sort(which)
-		return cluster.Held{}, fail(409, "ambiguous_key", "%d keys of slot %q are called %q: send a fingerprint instead (%s)",
+		return cluster.Held{}, fail(409, "ambiguous_key", "%d keys of slot %q are called %q: send the ID or the fingerprint instead (%s)",
 			len(keys), c.Slot, acts.Clipped(name), strings.Join(which, ", "))
 	}
 	return keys[0], mayUse(state, c, keys[0], name)

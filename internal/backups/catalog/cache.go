@@ -57,7 +57,8 @@ func sameInputs(a, b *cluster.State) bool {
 type keySummary struct {
 	fingerprint string
 	mark        keyID
-	label, id   string       // of the copy that was changed last
+	label, id   string // of the copy that was changed last
+	secret      bool
 	listed      time.Time    // when the first copy was listed
 	latest      storedForm   // of that copy
 	forms       []storedForm // of all copies, until finish
@@ -94,7 +95,7 @@ func summarize(state *cluster.State, slot, fp string) *keySummary {
 
 func (s *keySummary) add(_ string, h cluster.Held) {
 	if len(s.forms) == 0 || h.Since.Before(s.listed) {
-		s.listed = h.Since
+		s.listed, s.secret = h.Since, h.Class == cluster.SecretKey
 	}
 	f := storedForm{h.Stored, h.Use, h.Certs, h.StoredSince}
 	if len(s.forms) == 0 || f.since.After(s.latest.since) {

@@ -79,7 +79,7 @@ func cardObstacle(c cluster.BackupCards) string {
 // Latest describes a key that a cluster has or expects, for the time when that cluster is lost. from is the node whose backup has s.
 func Latest(s *cluster.State, k Key, from string) cluster.LatestCopy {
 	summary := summarize(s, k.Slot, k.Fingerprint)
-	l := cluster.LatestCopy{ID: summary.id}
+	l := cluster.LatestCopy{ID: summary.id, Secret: summary.secret}
 	for _, e := range summary.current {
 		l.Editions += hex.EncodeToString(e[:])
 	}
@@ -159,7 +159,10 @@ func Gone(s *cluster.State, node string, m backup.Manifest, counts map[string]in
 }
 
 // Names holds the labels and IDs of the keys in a slot.
-type Names struct{ labels, ids map[string]bool }
+type Names struct {
+	labels map[string]bool // true if all keys with it may share it
+	ids    map[string]bool
+}
 
 // NamesIn returns the names of the keys that nodes have in a slot, except those that are being destroyed.
 func NamesIn(s *cluster.State, slot string) Names {
@@ -167,14 +170,36 @@ func NamesIn(s *cluster.State, slot string) Names {
 	for _, inv := range s.Keys[slot] {
 		for fp, h := range inv.Keys {
 			if _, ordered := s.Destruction(slot, fp); !ordered {
-				n.labels[h.Label], n.ids[h.ID] = true, true
+				n.add(h)
 			}
 		}
 	}
 	return n
 }
 
-// Other reports whether another key has the label or ID of an absent one, so that a restore would refuse it.
+// NamesInLost returns the names of the keys that a slot had on its tokens when its cluster was lost.
+func NamesInLost(s *cluster.State, lost cluster.LostSlot) Names {
+	n := Names{map[string]bool{}, map[string]bool{}}
+	for fp, k := range lost.Keys {
+		if _, vanished := s.VanishedKey(lost.Label, fp); vanished || k.Dismissed {
+			continue
+		}
+		h := cluster.Held{Class: cluster.PrivateKey, Label: k.Label, ID: k.Latest.ID}
+		if k.Latest.Secret {
+			h.Class = cluster.SecretKey
+		}
+		n.add(h)
+	}
+	return n
+}
+
+func (n Names) add(h cluster.Held) {
+	shareable, used := n.labels[h.Label]
+	n.labels[h.Label], n.ids[h.ID] = h.MayShareLabel() && (shareable || !used), true
+}
+
+// Other reports whether another key has the ID of an absent one, or a label that they may not share, so that a restore would refuse it.
 func (n Names) Other(h cluster.Held) bool {
-	return h.Label != "" && n.labels[h.Label] || h.ID != "" && n.ids[h.ID]
+	shareable, used := n.labels[h.Label]
+	return h.Label != "" && used && !(shareable && h.MayShareLabel()) || h.ID != "" && n.ids[h.ID]
 }

@@ -63,6 +63,31 @@ func TestOnlyPeopleFreeTheLastBackup(t *testing.T) {
 	}
 }
 
+func TestNamesOfAbsentKeys(t *testing.T) {
+	pair := func(label, id string) cluster.Held {
+		return cluster.Held{Class: cluster.PrivateKey, Label: label, ID: id}
+	}
+	secret := func(label, id string) cluster.Held {
+		return cluster.Held{Class: cluster.SecretKey, Label: label, ID: id}
+	}
+	s := &cluster.State{Keys: map[string]map[string]cluster.Inventory{"s": {"node1": {Keys: map[string]cluster.Held{
+		"a": pair("Krill", "01"), "b": secret("seal", "02"), "c": pair("seal", "03")}}}}}
+	lost := cluster.LostSlot{Label: "s", Keys: map[string]cluster.LostKey{}}
+	for fp, h := range s.Keys["s"]["node1"].Keys {
+		lost.Keys[fp] = cluster.LostKey{Label: h.Label, Latest: Latest(s, Key{Slot: "s", Fingerprint: fp}, "node1")}
+	}
+	for _, names := range []Names{NamesIn(s, "s"), NamesInLost(s, lost)} {
+		for h, taken := range map[cluster.Held]bool{
+			pair("Krill", "09"): false, pair("Krill", ""): true, pair("other", "01"): true, pair("seal", "09"): true,
+			secret("Krill", "09"): true, secret("other", "09"): false,
+		} {
+			if names.Other(h) != taken {
+				t.Errorf("%s key %q with ID %q: taken is %t", h.Class, h.Label, h.ID, !taken)
+			}
+		}
+	}
+}
+
 func TestVanishedKeyStaysInThePlan(t *testing.T) {
 	w := withRoot()
 	w.s.Vanished = map[string]cluster.Vanished{"ca root": {Slot: "root", Key: w.s.Keys["root"]["node1"].Keys["ca"]}}

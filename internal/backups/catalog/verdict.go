@@ -43,7 +43,7 @@ const (
 	NoDomain  Cause = "domain-locked" // its key domain opens only with an earlier recovery code or other smart cards
 	NoCards   Cause = "too-few-cards" // too many of the smart cards that open backups were reported lost
 	Vanished  Cause = "vanished"      // no token has it any more
-	NameTaken Cause = "name-taken"    // it has vanished, and another key has its label or ID
+	NameTaken Cause = "name-taken"    // it has vanished, and another key has its ID, or a label that they may not share
 )
 
 // Causes lists them.

@@ -10,14 +10,17 @@ import (
 func namesOf(h cluster.Held) [2][2]string { return [2][2]string{{"ID", h.ID}, {"label", h.Label}} }
 
 // Conflict returns another key on a node that has a name which a key would get from a sender, and whether that is the "ID" or the
-// "label". It is no conflict if both keys have that name on the sender, or if the other key is about to be renamed.
+// "label". It is no conflict if they may share that label, if both have the name on the sender, or if the other key is about to be renamed.
 func (s *Slot) Conflict(from, to, fp string) (other, what string) {
-	mine := namesOf(s.held[to].Keys[fp])
-	for i, name := range namesOf(s.held[from].Keys[fp]) {
+	mine, sent := namesOf(s.held[to].Keys[fp]), s.held[from].Keys[fp]
+	for i, name := range namesOf(sent) {
 		if name == mine[i] || name[1] == "" || !s.renames(to, fp) {
 			continue
 		}
 		for _, other := range s.named(to, name) {
+			if name[0] == "label" && !sent.LabelClashes(s.held[to].Keys[other]) {
+				continue
+			}
 			if namesOf(s.held[from].Keys[other])[i] != name && !s.renames(to, other) {
 				return other, name[0]
 			}

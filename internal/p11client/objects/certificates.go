@@ -162,11 +162,13 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 			}
 		}
 	}
-	was := cluster.Held{}
+	want, was := n.held(""), cluster.Held{}
 	if own != nil {
 		order.Key, was = own.fingerprint, own.held()
+	} else {
+		want.Class = "" // without a key it may share no label
 	}
-	if err := c.checkNamesFree(n, was); store && err != nil { // programs would mistake it for another key's certificate
+	if err := c.checkNamesFree(want, was); store && err != nil { // programs would mistake it for another key's certificate
 		return plan{}, err
 	}
 	list := actList{act}

@@ -46,7 +46,7 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 		if r.Temporary {
 			return c.planTemporary(spec, n)
 		}
-		return c.planKey(spec, n, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
+		return c.planKey(spec, c.withoutRepeatedID(n, r.PublicID), func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
 			spec.Label, spec.ID = n.label, n.id
 			k, err := c.token.Generate(ctx, spec)
 			if err != nil {
@@ -109,18 +109,13 @@ func (v *view) purposeOfNew() (string, error) {
 }
 
 // checkNewNames returns an error if the client may not give these names to a new key.
-func (v *view) checkNewNames(n names) error {
+func (v *view) checkNewNames(n names, class string) error {
 	if !listsKey(v.client, n.held("")) {
 		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, so it could not use a key %s: "+
 			"create it with a label or ID from that list", v.client.Name, n)
 	}
-	if err := v.checkNamesFree(n, cluster.Held{}); err != nil {
+	if err := cmp.Or(v.checkNamesFree(n.newKey(class), cluster.Held{}), v.checkNotGiven(n.held(""))); err != nil {
 		return err
-	}
-	for _, other := range v.state.SigningClients { // instances that list the same name may create its key
-		if len(v.client.Keys) == 0 && other.Slot == v.client.Slot && len(other.Keys) > 0 && listsKey(other, n.held("")) {
-			return errGivesKey
-		}
 	}
 	for _, c := range v.certs {
 		if len(n.id) > 0 && string(c.ID) == string(n.id) {
@@ -136,10 +131,10 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context
 	if err != nil {
 		return plan{}, err
 	}
-	if err := c.checkNewNames(n.names); err != nil {
+	like := cluster.Held{Class: cluster.PrivateKey, Type: spec.Kind(), Extractable: spec.Extractable}
+	if err := c.checkNewNames(n.names, like.Class); err != nil {
 		return plan{}, err
 	}
-	like := cluster.Held{Class: cluster.PrivateKey, Type: spec.Kind(), Extractable: spec.Extractable}
 	if !spec.Extractable {
 		like.Obstacle = coverage.ObstacleExtractable
 	}
@@ -148,7 +143,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context
 		return plan{}, err
 	}
 	act := acts.Act{Name: "key.create", Kinds: []string{purpose}, Detail: fmt.Sprintf("%s key %s, on node/%s", spec.Kind(), n.names, c.node)}
-	return plan{actList{act}, n.claims(), func(ctx context.Context, act string) ([]p11client.Object, error) {
+	return plan{actList{act}, c.claimsOfNew(n.names, like.Class), func(ctx context.Context, act string) ([]p11client.Object, error) {
 		if len(n.id) == 0 { // programs find the public key and the certificates by it
 			n.id = make([]byte, 8)
 			rand.Read(n.id)

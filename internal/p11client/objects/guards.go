@@ -69,39 +69,135 @@ func listsKey(c cluster.SigningClient, h cluster.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, signing.Key{Held: h}.HasName)
 }
 
-// checkNamesFree refuses names that another key has on any node, because such a conflict would keep keys from being copied. Names that
-// the key was already has are not checked.
-func (v *view) checkNamesFree(to names, was cluster.Held) error {
-	want := to.held("")
-	taken := func(other cluster.Held) string {
-		for _, name := range []string{want.Label, want.ID} {
-			if other.Fingerprint != was.Fingerprint && hasName(other, name) && !hasName(was, name) && !v.destroyed(other.Fingerprint) {
-				return name
-			}
+// listed reports whether the key list of any client of the slot has a name.
+func (v *view) listed(name string) bool {
+	for _, c := range v.state.SigningClients {
+		if c.Slot == v.client.Slot && slices.Contains(c.Keys, name) {
+			return true
 		}
-		return ""
 	}
-	conflict := func(name string) error {
-		return p11client.Errorf(p11client.Conflict, "another key of slot %q has the label or ID %q: choose another one", v.client.Slot, name)
+	return false
+}
+
+// clash returns a name of want that it may not have beside another key, and why. Names that the object had as was are not checked.
+func (v *view) clash(want, was, other cluster.Held) (name, why string) {
+	label, id := want.Label, want.ID
+	if label == was.Label {
+		label = ""
 	}
-	for _, k := range v.keys {
-		if name := taken(k.held()); name != "" {
-			return conflict(name)
+	if id == was.ID {
+		id = ""
+	}
+	switch {
+	case id != "" && id == other.ID:
+		return id, "has the ID"
+	case label != "" && label == other.Label && (want.LabelClashes(other) || !v.mayShareWith(other)):
+		return label, "has the label"
+	}
+	for _, name := range []string{label, id} {
+		switch {
+		case !hasName(other, name) || hasName(was, name):
+		case name == other.Fingerprint:
+			return name, "has the fingerprint"
+		case v.listed(name): // its clients would get both keys, and could not tell which one is meant
+			return name, "is listed for a client by the name"
+		}
+	}
+	return "", ""
+}
+
+// mayShareWith reports whether the client may give another key the label of a key pair. Otherwise it could confuse the programs that
+// look for a key which it may not use.
+func (v *view) mayShareWith(other cluster.Held) bool {
+	h, reported := v.reported(other.Fingerprint)
+	return len(v.client.Keys) == 0 && (!reported || v.allows(h))
+}
+
+// checkNamesFree refuses names that an object may not have beside the keys of the slot, on any node. IDs are unique. Key pairs may
+// share a label, unless a client's list has it.
+func (v *view) checkNamesFree(want, was cluster.Held) error {
+	conflict := func(other cluster.Held) (name string, err error) {
+		name, why := v.clash(want, was, other)
+		if name == "" || other.Fingerprint == was.Fingerprint || v.destroyed(other.Fingerprint) {
+			return "", nil
+		}
+		return name, p11client.Errorf(p11client.Conflict, "another key of slot %q %s %q: choose another one", v.client.Slot, why, name)
+	}
+	for other := range v.onToken {
+		if _, err := conflict(other); err != nil {
+			return err
 		}
 	}
 	var later error
 	for node, inv := range v.inventories() {
 		for fp, other := range inv.Keys {
-			switch name := taken(other); {
-			case name == "":
+			switch name, err := conflict(other); {
+			case err == nil:
 			case !v.renamedElsewhere(node, fp):
-				return conflict(name)
+				return err
 			case was.Fingerprint != "": // two keys that have swapped names would wait for each other there; a new key only waits
 				later = p11client.Errorf(p11client.Unavailable, "the name %q is free once %s has followed the renaming of another key", name, node)
 			}
 		}
 	}
 	return later
+}
+
+// checkNotGiven refuses names for a new key that only other clients list. Clients that list the same name may each create its key.
+func (v *view) checkNotGiven(h cluster.Held) error {
+	for _, name := range []string{h.Label, h.ID} {
+		if name != "" && v.listed(name) && !slices.Contains(v.client.Keys, name) {
+			return errGivesKey
+		}
+	}
+	return nil
+}
+
+// newKey returns the names of a key that does not exist yet.
+func (n names) newKey(class string) cluster.Held {
+	h := n.held("")
+	if h.Class = class; h.ID == "" {
+		h.ID = randomID
+	}
+	return h
+}
+
+// randomID stands for the ID that a new key gets if its program gives none. No key has it, because it is not hexadecimal.
+const randomID = "\x00"
+
+// claimsOfNew returns the claims of a new key. A label that is shared already needs none, so that such keys are created in parallel.
+func (v *view) claimsOfNew(n names, class string) []string {
+	label := hsm.Shown(n.label)
+	for other := range v.onToken {
+		if class == cluster.PrivateKey && other.Label == label && other.MayShareLabel() && !v.destroyed(other.Fingerprint) {
+			return names{id: n.id}.claims()
+		}
+	}
+	return n.claims()
+}
+
+// withoutRepeatedID drops a provisional ID that another pair with the label has, so that the new key gets a random one. An ID is
+// provisional if the public key is to get another one, because no program finds a pair like that. Fabric starts with "BCPRV1" and
+// "BCPUB1" in each process, and renames both halves at once, unless it crashes.
+func (v *view) withoutRepeatedID(n pairNames, publicID []byte) pairNames {
+	if len(publicID) == 0 || bytes.Equal(publicID, n.id) {
+		return n
+	}
+	want := n.held("")
+	repeats := func(other cluster.Held) bool { return other.ID == want.ID && other.Label == want.Label }
+	for other := range v.onToken {
+		if repeats(other) {
+			n.id = nil
+		}
+	}
+	for _, inv := range v.inventories() {
+		for _, other := range inv.Keys {
+			if repeats(other) {
+				n.id = nil
+			}
+		}
+	}
+	return n
 }
 
 func (v *view) renamedElsewhere(node, fingerprint string) bool {
@@ -172,7 +268,7 @@ func (v *view) checkNames(e effect) error {
 			return errGivesKey
 		}
 	}
-	return v.checkNamesFree(names{e.after.Label, e.key.ID}, e.before)
+	return v.checkNamesFree(e.after, e.before)
 }
 
 func (v *view) checkPurpose(e effect) error {

@@ -92,6 +92,23 @@ func (k *key) held() cluster.Held {
 	return cluster.Held{Fingerprint: k.fingerprint, Class: cluster.PrivateKey, ID: hex.EncodeToString(k.ID), Label: hsm.Shown(label)}
 }
 
+// onToken yields the names of the private and secret keys, also of those that the node has not reported yet.
+func (s *objectIndex) onToken(yield func(cluster.Held) bool) {
+	for _, k := range s.keys {
+		if k.Class == hsm.PrivateKey && !yield(k.held()) {
+			return
+		}
+	}
+	for _, k := range s.objects.Keys {
+		if k.Class != hsm.SecretKey || identity.IsOwn(k.ID) {
+			continue
+		}
+		if !yield(cluster.Held{Fingerprint: keyforms.Fingerprint(k), Class: cluster.SecretKey, ID: hex.EncodeToString(k.ID), Label: hsm.Shown(k.Label)}) {
+			return
+		}
+	}
+}
+
 // pair returns the objects that a client sees for a key. They include a public key even if the token has no such object,
 // because ssh-agent and crypto11 use it to find the key.
 func pair(k hsm.Key, fingerprint string) []p11client.Object {

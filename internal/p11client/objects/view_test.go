@@ -157,10 +157,10 @@ func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
 	s, listed := agreed(o), cluster.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
 	s.SigningClients = map[string]cluster.SigningClient{listed.Name: listed}
 	next := names{"next", []byte("id")}
-	if err := node1.view(s, program, newObjectIndex(o)).checkNewNames(next); p11client.CodeOf(err) != p11client.KeyDenied {
+	if err := node1.view(s, program, newObjectIndex(o)).checkNewNames(next, cluster.PrivateKey); p11client.CodeOf(err) != p11client.KeyDenied {
 		t.Errorf("a client of all keys gets %v", err)
 	}
-	if err := node1.view(s, listed, newObjectIndex(o)).checkNewNames(next); err != nil {
+	if err := node1.view(s, listed, newObjectIndex(o)).checkNewNames(next, cluster.PrivateKey); err != nil {
 		t.Errorf("the client with that name gets %v", err)
 	}
 }
