@@ -15,6 +15,8 @@ var clientActions = []action{
 	{name: "client-create", weight: 3, takes: aSlot | aNumber,
 		when: func(w *world, t target) bool { return w.serves(t.slot) && w.fewKeys() },
 		run:  func(w *world, t target) error { return w.clientCreate(t, newKey(t, plain)) }},
+	{name: "client-share-label", weight: 5, takes: aKey | aNumber, run: (*world).clientShareLabel,
+		when: func(w *world, t target) bool { return clientSees(w, t) && t.k.alias == "" && w.fewKeys() }},
 	{name: "client-rename", weight: 2, takes: aKey | aNumber, hows: []string{"label"}, run: (*world).clientRename,
 		when: func(w *world, t target) bool { return clientSees(w, t) && !t.k.hasIssuerID() }},
 	{name: "client-certify", weight: 2, takes: aKey, hows: profiles, run: (*world).clientCertify,
@@ -107,6 +109,13 @@ func (w *world) clientCreate(t target, k *key) error {
 	return w.addCreated(k, a)
 }
 
+// clientShareLabel creates a key with the label of another, as Teleport does. A client that is limited to that label must not get it.
+func (w *world) clientShareLabel(t target) error {
+	k := newKey(t, plain)
+	k.label, k.shares = t.k.label, stems.FindString(t.k.label)
+	return w.clientCreate(t, k)
+}
+
 func (w *world) clientRename(t target) error {
 	e := renamed(t)
 	_, err := w.asClient(t, "", renaming(t.k.entry, e))
@@ -157,7 +166,7 @@ func (w *world) clientRotate(t target) error {
 		return err
 	}
 	k := newKey(t, plain)
-	k.stem, k.alias, k.label, k.id = t.k.stem, t.k.alias, t.k.label, t.k.id
+	k.stem, k.alias, k.shares, k.label, k.id = t.k.stem, t.k.alias, t.k.shares, t.k.label, t.k.id
 	if err := w.clientCreate(t, k); err != nil {
 		return err
 	}

@@ -26,9 +26,9 @@ var (
 func grantActions() []action {
 	return []action{
 		{name: "grant-slot", weight: 6, takes: aSeat | aClient, hows: purposes, ops: "AddSigningClient ChangeSigningClient", when: grantable,
-			run: func(w *world, t target) error { return w.grant(t.m, t.client, termsOf(t)) }},
+			run: func(w *world, t target) error { return w.grant(t.m, t.client, w.termsOf(t)) }},
 		{name: "grant-key", weight: 3, takes: seatOfKey | aClient, hows: keyNames, when: grantable,
-			run: func(w *world, t target) error { return w.grant(t.m, t.client, termsOf(t)) }},
+			run: func(w *world, t target) error { return w.grant(t.m, t.client, w.termsOf(t)) }},
 		{name: "request-slot", weight: 1, takes: aSeat | aClient, hows: purposes, when: requestable, run: (*world).requestGrant},
 		{name: "request-key", weight: 4, takes: seatOfKey | aClient, hows: keyNames, when: requestable, run: (*world).requestGrant},
 		{name: "approve-grant", weight: 12, takes: aNode | aClient, when: grantWaits, run: (*world).approveGrant},
@@ -66,14 +66,20 @@ type terms struct {
 	slot, uses string
 	name       string // the label or fingerprint of a key; empty for all keys
 	key        int    // the key that had the name when the terms were written
-	later      []int  // the keys that have got the name since they are in force
+	later      []int  // the keys that shared the name then, or have got it since the terms are in force
 	replicas   bool   // for a client that is added
 }
 
-func termsOf(t target) terms {
+func (w *world) termsOf(t target) terms {
 	switch t.how {
 	case "label":
-		return terms{slot: t.slot, uses: "ca,other", name: t.k.label, key: t.key}
+		named := terms{slot: t.slot, uses: "ca,other", name: t.k.label, key: t.key}
+		for _, k := range w.keys {
+			if k.shares == stems.FindString(t.k.label) {
+				named.later = append(named.later, k.number)
+			}
+		}
+		return named
 	case "fingerprint":
 		return terms{slot: t.slot, uses: "ca,other", name: t.k.fingerprint, key: t.key}
 	}
@@ -165,14 +171,14 @@ func (w *world) requestGrant(t target) error {
 		}
 	}
 	c, exists := w.clients[t.client]
-	_, args := w.granting(t.client, termsOf(t))
+	_, args := w.granting(t.client, w.termsOf(t))
 	out, err := w.typed(t.m, "", args...)
 	if err == nil {
-		c.terms = termsOf(t)
+		c.terms = w.termsOf(t)
 	} else if requests, failed := w.newRequests(t.m); failed != nil || len(requests) == 0 {
 		return cmp.Or(failed, err)
 	} else {
-		c.request, c.asked = requests[0].ID, termsOf(t)
+		c.request, c.asked = requests[0].ID, w.termsOf(t)
 	}
 	if !exists {
 		if c.credential, err = w.keep(t.client, out); err != nil {

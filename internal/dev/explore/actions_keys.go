@@ -164,7 +164,11 @@ func (w *world) renameKey(t target) error {
 }
 
 func (w *world) certify(t target) error {
-	args := []string{"keys", "certify", t.slot, t.k.label, "--name", t.k.stem, "--use", "ca"}
+	name := t.k.label
+	if w.find(func(k *key) bool { return k != t.k && k.label == name }) != nil {
+		name = t.k.id
+	}
+	args := []string{"keys", "certify", t.slot, name, "--name", t.k.stem, "--use", "ca"}
 	if t.k.certs != "" {
 		args = append(args[:4], "--replace", "--self-signed")
 	}

@@ -127,7 +127,7 @@ func (p problem) names(k *key) bool { return mentions(p.Text+" "+p.Remedy, k) }
 var stems = regexp.MustCompile(`\bkey\d+\b`)
 
 func mentions(text string, k *key) bool {
-	return slices.ContainsFunc(stems.FindAllString(text, -1), k.hasStem)
+	return slices.ContainsFunc(stems.FindAllString(text, -1), k.isCalled)
 }
 
 // checkOrders: an order to destroy a key holds until the key is restored or the order is withdrawn, and only then is there one.

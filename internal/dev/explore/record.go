@@ -78,6 +78,7 @@ type key struct {
 	kind        string
 	stem        string // each of its labels begins with this
 	alias       string // the stem of a label that it has taken over
+	shares      string // the stem of a label that it was created with while another key had it
 	use         string // its purpose; empty if nobody has decided it
 	wasCA       bool   // a person has loosened that, so a backup may have the stricter one
 	public      []byte // in PKIX form
@@ -105,6 +106,9 @@ func (k *key) String() string {
 }
 
 func (k *key) hasStem(stem string) bool { return stem != "" && (stem == k.stem || stem == k.alias) }
+
+// isCalled reports whether one of the key's labels may have a stem.
+func (k *key) isCalled(stem string) bool { return k.hasStem(stem) || stem != "" && stem == k.shares }
 
 // expected reports whether Keyferry is responsible for the key.
 func (k *key) expected() bool { return k.listed && k.end == notEnded }
