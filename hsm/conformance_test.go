@@ -80,6 +80,22 @@ func objects(t *testing.T, tok *hsm.Token) hsm.Objects {
 	return o
 }
 
+// TestOfferedCurves: each curve that a module offers can be created.
+func TestOfferedCurves(t *testing.T) {
+	each(t, func(t *testing.T, _ *hsm.Module, tok *hsm.Token) {
+		kinds, err := tok.Creates(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, spec := range slices.DeleteFunc(kinds, func(k hsm.KeySpec) bool { return k.Type != "EC" }) {
+			spec.ID, spec.Label, spec.Usage = []byte(spec.Curve), spec.Curve, hsm.UseSign
+			if k, err := tok.Generate(t.Context(), spec); err != nil || k.Curve != spec.Curve || len(k.Public) == 0 {
+				t.Errorf("%s: %+v, %v", spec.Curve, k, err)
+			}
+		}
+	})
+}
+
 func TestSelfTest(t *testing.T) {
 	for _, mod := range modules {
 		t.Run(mod.name, func(t *testing.T) {
@@ -87,7 +103,7 @@ func TestSelfTest(t *testing.T) {
 			tok := hsmtest.NewToken(t, m, "self-test")
 			kinds, err := tok.Creates(t.Context())
 			kinds = slices.DeleteFunc(kinds, func(k hsm.KeySpec) bool { return k.Type != "RSA" && k.Type != "EC" }) // the others depend on the version
-			if err != nil || len(kinds) != 6 {
+			if err != nil || len(kinds) != map[string]int{"SoftHSM": 13, "NSS": 6}[mod.name] {
 				t.Errorf("it creates %+v, %v", kinds, err)
 			}
 			abilities, err := tok.SelfTest(t.Context())

@@ -73,6 +73,8 @@ type Quirks struct {
 	RSADecrypts bool
 	// NoP521 is true where the module creates keys on P-521, and cannot read their public point.
 	NoP521 bool
+	// NISTCurves is true where the module has neither secp256k1 nor the Brainpool curves. PKCS#11 has no way to ask for curves.
+	NISTCurves bool
 	// KeepsLoaded is true where the device has room for few keys at a time, and the module unloads none.
 	KeepsLoaded bool
 	// Creation is the way in which the module creates key pairs.

@@ -26,7 +26,7 @@ var profiles = []Profile{
 		Source: "tested with the version in Debian", keywords: []string{"mozilla"},
 		Complete: true, cache: neverCaches,
 		Quirks: Quirks{KWP: keyWrapKWP, ECPoint: nssDatabase, NoUsages: true, NoMechanisms: true,
-			NoSeal: true, NoData: true, NoEdwards: true, OneToken: "NSS Certificate DB"},
+			NoSeal: true, NoData: true, NoEdwards: true, NISTCurves: true, OneToken: "NSS Certificate DB"},
 	},
 	{
 		Maker: Maker{Name: "Thales ProtectServer", Guide: "other-devices",
@@ -126,7 +126,7 @@ var profiles = []Profile{
 		Maker:  Maker{Name: "TPM 2.0", Measured: true, Guide: "tpm"},
 		Source: "tested with tpm2-pkcs11 1.9 on a software TPM", keywords: []string{"tpm2"},
 		KeysStay: true, cache: caches,
-		Quirks: Quirks{NoOwnKeys: true, SharedUsages: true, RSADecrypts: true, NoP521: true, KeepsLoaded: true},
+		Quirks: Quirks{NoOwnKeys: true, SharedUsages: true, RSADecrypts: true, NoP521: true, NISTCurves: true, KeepsLoaded: true},
 		advice: map[uint]string{
 			rvGeneralError: "The TPM may have no room for more objects. " +
 				"Use its resource manager (TPM2_PKCS11_TCTI=device:/dev/tpmrm0), and restart the machine to free the room",

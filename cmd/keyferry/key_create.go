@@ -30,7 +30,8 @@ func (a *app) keysCreate() *cobra.Command {
 		Short: "Create a key",
 		Long: `Create a key pair in the HSM of this node. The other nodes get it as the slot's synchronization says,
 and it can be backed up. Types are those that the HSM offers: ec-p256, ec-p384, ec-p521, rsa-2048,
-rsa-3072, rsa-4096, ed25519, ml-dsa-44, ml-dsa-65 or ml-dsa-87.
+rsa-3072, rsa-4096, ed25519, ml-dsa-44, ml-dsa-65, ml-dsa-87, ec-secp256k1, and the Brainpool curves
+from ec-brainpoolp256r1 to ec-brainpoolp512t1.
 
 With --not-extractable, the key can be neither copied nor backed up. A TPM, a YubiKey and Cloud KMS
 create only such keys. On a YubiKey, give --piv-slot instead of --label. Its management key is read

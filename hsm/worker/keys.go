@@ -157,6 +157,9 @@ func (w *worker) generateIn(s pkcs11.SessionHandle, spec hsm.KeySpec, token bool
 	if spec.Type == pubkey.Ed25519 && (isPermanent(err) || err == pkcs11.Error(pkcs11.CKR_CURVE_NOT_SUPPORTED) || err == pkcs11.Error(pkcs11.CKR_DOMAIN_PARAMS_INVALID)) {
 		return w.ctx.GenerateKeyPair(s, mechanism(generator, nil), append(common, attr(pkcs11.CKA_EC_PARAMS, edwardsOID)), private)
 	}
+	if spec.Type == pubkey.EC && (err == pkcs11.Error(pkcs11.CKR_CURVE_NOT_SUPPORTED) || err == pkcs11.Error(pkcs11.CKR_DOMAIN_PARAMS_INVALID)) {
+		return 0, 0, &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("the HSM does not have the curve %s (%v)", spec.Curve, err)}
+	}
 	return public, key, err
 }
 

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/miekg/pkcs11"
 
@@ -46,6 +47,10 @@ var offeredKeys = []struct {
 	{2048, hsm.KeySpec{Type: pubkey.RSA, Bits: 2048}}, {3072, hsm.KeySpec{Type: pubkey.RSA, Bits: 3072}}, {4096, hsm.KeySpec{Type: pubkey.RSA, Bits: 4096}},
 	{0, hsm.KeySpec{Type: pubkey.Ed25519}},
 	{0, hsm.KeySpec{Type: pubkey.MLDSA44}}, {0, hsm.KeySpec{Type: pubkey.MLDSA65}}, {0, hsm.KeySpec{Type: pubkey.MLDSA87}},
+	{256, hsm.KeySpec{Type: pubkey.EC, Curve: "secp256k1"}},
+	{256, hsm.KeySpec{Type: pubkey.EC, Curve: "brainpoolP256r1"}}, {256, hsm.KeySpec{Type: pubkey.EC, Curve: "brainpoolP256t1"}},
+	{384, hsm.KeySpec{Type: pubkey.EC, Curve: "brainpoolP384r1"}}, {384, hsm.KeySpec{Type: pubkey.EC, Curve: "brainpoolP384t1"}},
+	{512, hsm.KeySpec{Type: pubkey.EC, Curve: "brainpoolP512r1"}}, {512, hsm.KeySpec{Type: pubkey.EC, Curve: "brainpoolP512t1"}},
 }
 
 // creates asks the module which key pairs it can create on a token.
@@ -82,6 +87,9 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 
 // deviceCreates reports whether the device creates a kind of key for which its module lists a mechanism.
 func (w *worker) deviceCreates(token pkcs11.TokenInfo, spec hsm.KeySpec) bool {
+	if spec.Type == pubkey.EC && !strings.HasPrefix(spec.Curve, "P-") && (w.profile.NISTCurves || w.profile.Creation == hsm.InPIVSlot) {
+		return false
+	}
 	switch w.profile.Creation {
 	case hsm.InPIVSlot:
 		return hsm.PIVCreates(version(token.FirmwareVersion), spec)
