@@ -150,7 +150,7 @@ func ProfileNamed(name string) Profile {
 // advise adds what is known about an error of this device.
 func (p Profile) advise(err error) error {
 	if e, ok := errors.AsType[*Error](err); ok {
-		e.Advice = p.advice[e.RV]
+		e.Advice = cmp.Or(p.advice[e.RV], e.Advice)
 	}
 	return err
 }
