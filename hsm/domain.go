@@ -68,7 +68,7 @@ func (t *Token) In(domain string) *Token {
 }
 
 // ProveDomain tries to take a test key out of the token's domain in each known way, and checks that no other trusted key could.
-// It fails with NoDomainKey or Unprotected. Without a domain, it tests whether the token could be in one.
+// It fails with NoDomainKey, Unmarked or Unprotected. Without a domain, it tests whether the token could be in one.
 func (t *Token) ProveDomain(ctx context.Context) error {
 	_, err := once[Empty](ctx, t.module, OpProveDomain, DomainArgs{t.Serial, t.domain}, selfDeadline)
 	return err
@@ -99,7 +99,7 @@ func (e *Export) Convert(ctx context.Context, domain string, keys []Incoming) ([
 	return r.Keys, err
 }
 
-// A Ceremony is a login of a token's security officer. It has a child of its own, because a process has one login for each token.
+// A Ceremony gives a token a domain key.
 type Ceremony struct {
 	Public []byte // a transport key of Scheme, which ends with the ceremony
 
@@ -109,7 +109,18 @@ type Ceremony struct {
 	end     func()
 }
 
-// Ceremony logs in as the token's security officer. The code is tried once. Close the result.
+// UserCeremony begins a ceremony with the user's login. The key that it stores is not trusted until the security officer marks it
+// with the HSM's own tool. Close the result.
+func (t *Token) UserCeremony(ctx context.Context) (*Ceremony, error) {
+	r, err := t.Relay(ctx, Scheme)
+	if err != nil {
+		return nil, err
+	}
+	return &Ceremony{r.Public, t.Serial, r.lease, r.session, r.Close}, nil
+}
+
+// Ceremony logs in as the token's security officer, in a child of its own, because a process has one login for each token. The code
+// is tried once. Close the result.
 func (t *Token) Ceremony(ctx context.Context, officerCode []byte) (*Ceremony, error) {
 	if err := checkCode(t.name(), officerCode); err != nil {
 		return nil, err
@@ -137,15 +148,20 @@ func (c *Ceremony) Generate(ctx context.Context) (*Export, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Export{r.Ephemeral, c.lease, r.Session}, nil
+	key, end := &Export{r.Ephemeral, c.lease, r.Session}, c.end
+	if !c.lease.free { // that child outlives the ceremony
+		c.end = func() { key.Close(); end() }
+	}
+	return key, nil
 }
 
-// Store unwraps a domain key that is addressed to Public as a trusted key on the token, unless it has another check value.
+// Store unwraps a domain key that is addressed to Public onto the token, unless it has another check value. It is trusted if the
+// security officer is logged in.
 func (c *Ceremony) Store(ctx context.Context, domain string, e Envelope) error {
 	args := StoreDomainArgs{HandOnArgs{c.session, e.Ephemeral, e.Context, e.PackageKey}, domain}
 	_, err := call[Empty](ctx, c.lease, OpOfficerStore, args, keyDeadline)
 	return err
 }
 
-// Close ends the child, and with it the login and all temporary keys.
+// Close destroys all temporary keys, and ends the security officer's login.
 func (c *Ceremony) Close() { c.end() }

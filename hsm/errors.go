@@ -45,6 +45,7 @@ const (
 
 	NoDomainKey Code = 29 // the token has not joined the domain, or has lost its key
 	Unprotected Code = 30 // a user could take a key out of the domain
+	Unmarked    Code = 31 // the token has the key of the domain, but its security officer has not marked it
 )
 
 var codeTexts = map[Code]string{
@@ -81,6 +82,7 @@ var codeTexts = map[Code]string{
 
 	NoDomainKey: "the token has not joined that key domain, or has lost its key",
 	Unprotected: "the token does not keep keys in a domain",
+	Unmarked:    "its domain key is not marked as trusted",
 }
 
 func (c Code) String() string {

@@ -206,16 +206,7 @@ func TestDomainOfAnExistingSlot(t *testing.T) {
 	members := newCluster(t, 2)
 	a, b := members[0], members[1]
 	code := recoveryCode(t, a)
-	for _, m := range members {
-		made, err := m.node.modules[0].InitToken(t.Context(), vault, []byte(hsmtest.OfficerCode), []byte(manualCode))
-		if err == nil {
-			nodetest.CatchUp(t, a, m)
-			err = m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: cluster.Manual, Serial: made.Serial, Code: []byte(manualCode)})
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	ownTokens(t, a, b)
 	earlier, pin := newKey(t, a, vault, ecKey("earlier")), withOfficer(hsmtest.OfficerCode)
 	waitFor(t, a, "earlier", "node2", coverage.Present)
 	for _, wrong := range []string{"", manualCode} {

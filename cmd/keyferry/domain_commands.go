@@ -18,7 +18,10 @@ private keys, but cannot take them out of the HSMs. The recovery code or the sma
 
 Create a new slot with "keyferry slots create LABEL --domain" on each node, within 15 minutes.
 The other commands hold a ceremony on this node, whose slot must be active. They ask for the recovery
-code first, if they need it, and then for the SO PIN of a token that Keyferry has not created.`,
+code first, if they need it, and then for the SO PIN of a token that Keyferry has not created.
+
+If the HSM's security officer cannot log in through PKCS#11, add --mark. Then mark the key as trusted
+with the HSM's tool, and run "keyferry domains join SLOT", which verifies it.`,
 	}
 	c.AddCommand(
 		a.dataFlag(&cobra.Command{
@@ -61,6 +64,9 @@ func (a *app) ceremonyCommand(step, short string) *cobra.Command {
 	if step == domains.Create || step == domains.Replace {
 		c.Flags().BoolVar(&q.Confirm, "yes", false, "do not ask for confirmation")
 	}
+	if step != domains.Relock {
+		c.Flags().BoolVar(&q.Mark, "mark", false, "ask for no SO PIN: you mark the key as trusted with the HSM's tool, and then run \"keyferry domains join\"")
+	}
 	c.Flags().BoolVar(&reader, "reader", false, "read the smart cards that open the domain in readers of this machine")
 	cards.library(c)
 	return a.dataFlag(c)
@@ -72,7 +78,10 @@ func (a *app) askForCeremony(ctx context.Context, q *api.CeremonyRequest) error 
 	if err != nil {
 		return err
 	}
-	needs := v.Needs[q.Step]
+	needs, possible := v.Needs[q.Step]
+	if possible && q.Mark {
+		needs = needs.Marking(q.Step)
+	}
 	for _, secret := range []struct {
 		needed bool
 		prompt string

@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -79,7 +80,10 @@ func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
 		}
 		defer w.ctx.DestroyObject(s, kek)
 		open := func(where ...*pkcs11.Attribute) (pkcs11.ObjectHandle, error) {
-			t, free := w.domainTemplate(s, append(where, attr(pkcs11.CKA_TRUSTED, true))...)
+			if w.ctx.officer {
+				where = append(where, attr(pkcs11.CKA_TRUSTED, true))
+			}
+			t, free := w.domainTemplate(s, where...)
 			defer free()
 			return w.ctx.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, a.PackageKey, t)
 		}
@@ -91,9 +95,24 @@ func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
 		if err := w.checkDomain(s, trial, a.Domain); err != nil {
 			return err
 		}
+		if err := w.dropUnmarked(s); err != nil {
+			return err
+		}
 		_, err = open(attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(a.Domain)), attr(pkcs11.CKA_LABEL, hsm.DomainKey))
 		return err
 	}))
+}
+
+// dropUnmarked destroys the domain keys that nobody has marked, so that the security officer finds only the next one. The caller holds
+// the lock for writing.
+func (w *worker) dropUnmarked(s pkcs11.SessionHandle) error {
+	found, err := w.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_LABEL, hsm.DomainKey), attr(pkcs11.CKA_TRUSTED, false)})
+	for _, h := range found {
+		if err == nil && w.read(s, h).isDomainKey() {
+			err = w.ctx.DestroyObject(s, h)
+		}
+	}
+	return err
 }
 
 // checkDomain compares the check value of a key. The caller holds the lock for writing.
@@ -151,17 +170,37 @@ func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []p
 	return others, err
 }
 
+// whyNoKey tells a token that lacks the key of a domain from one whose key waits for its mark. The caller holds the lock.
+func (w *worker) whyNoKey(s pkcs11.SessionHandle, domain string) error {
+	found, err := w.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain))})
+	switch {
+	case err != nil:
+		return err
+	case len(found) == 0:
+		return &hsm.Error{Code: hsm.NoDomainKey}
+	}
+	return &hsm.Error{Code: hsm.Unmarked,
+		Advice: fmt.Sprintf("Mark the key with the ID %s as trusted with the HSM's tool, and let the token join again", domainID(domain))}
+}
+
 // inDomain runs f with the key of a domain, under the lock for writing.
 func (w *worker) inDomain(a hsm.DomainArgs, f func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error) (hsm.Empty, error) {
 	return hsm.Empty{}, failure("token "+a.Serial, w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
 		return w.writing(func() error {
 			key, err := w.domainKey(s, a.Domain)
+			if errors.Is(err, hsm.NoDomainKey) {
+				return w.whyNoKey(s, a.Domain)
+			}
 			if err != nil {
 				return err
 			}
 			others, err := w.otherTrusted(s, a.Domain)
 			if err == nil {
 				err = w.checkDomain(s, key, a.Domain)
+			}
+			if errors.Is(err, hsm.NoDomainKey) { // a user may have exchanged the key before it was marked
+				return &hsm.Error{Code: hsm.Unprotected, Detail: "the trusted key with the ID of the domain key is another key, so it could wrap every key",
+					Advice: "Remove that key with the HSM's tools"}
 			}
 			if err != nil {
 				return err

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -23,6 +24,7 @@ type ceremony struct {
 	slot    cluster.Slot   // as it was when the ceremony began
 	backup  cluster.Backup // likewise, so that the lock that was verified is the one that is used
 	officer []byte         // the SO PIN
+	mark    bool           // there is none: a person marks the key afterwards
 	opening *hsm.Opening   // the backup key; nil where none was opened
 	voucher domainkey.Voucher
 }
@@ -39,7 +41,7 @@ func sealedFor(b cluster.Backup) cluster.SealedDomain {
 	return cluster.SealedDomain{Lock: b.KeyLock(), Cards: b.Cards.Need > 0, Code: b.Code.Digest()}
 }
 
-// begin tests the token, and logs its security officer in.
+// begin tests the token, and logs its security officer in if it has the SO PIN.
 func (c ceremony) begin(ctx context.Context) (*hsm.Token, *hsm.Ceremony, error) {
 	token, err := c.around.Slots.Token(c.slot.Label)
 	if err != nil {
@@ -47,6 +49,10 @@ func (c ceremony) begin(ctx context.Context) (*hsm.Token, *hsm.Ceremony, error) 
 	}
 	if err := token.In("").ProveDomain(ctx); err != nil {
 		return nil, nil, acts.Refuse("this HSM cannot be in a key domain: %w", err)
+	}
+	if c.mark {
+		session, err := token.UserCeremony(ctx)
+		return token, session, err
 	}
 	session, err := token.Ceremony(ctx, c.officer)
 	return token, session, explain(err)
@@ -100,7 +106,7 @@ func (c ceremony) create(ctx context.Context) error {
 	if err := c.trustLock(set.Sealed); err != nil {
 		return err
 	}
-	return c.finish(ctx, token, set.ID)
+	return c.stored(ctx, token, set.ID)
 }
 
 // join gives this node's token the key of the slot's domain: from the open backup key, or else from the node that has just created it.
@@ -121,7 +127,7 @@ func (c ceremony) join(ctx context.Context) error {
 	if err := c.trustLock(d.Sealed); err != nil {
 		return err
 	}
-	return c.finish(ctx, token, d.ID)
+	return c.stored(ctx, token, d.ID)
 }
 
 func (c ceremony) fetch(ctx context.Context, transport []byte) ([]byte, error) {
@@ -139,6 +145,27 @@ func (c ceremony) fetch(ctx context.Context, transport []byte) ([]byte, error) {
 // reportTimeout bounds the wait for the cluster to learn that a token has joined.
 const reportTimeout = 10 * time.Second
 
+// stored ends a ceremony that has stored the key of a domain. If that waits for its mark, the token stays outside and reports why.
+func (c ceremony) stored(ctx context.Context, token *hsm.Token, domain string) error {
+	if !c.mark {
+		return c.finish(ctx, token, domain)
+	}
+	label := c.slot.Label
+	mod, err := c.around.Slots.Module(label)
+	if err != nil {
+		return err
+	}
+	if err := c.joined(token.Serial, domain); err != nil { // now, because any later test of the token can find the mark
+		return err
+	}
+	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool { return s.Slots[label].Domain.ID == domain })
+	c.around.Slots.Reattest(mod.Name())
+	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool {
+		return strings.Contains(s.Slots[label].Seats[c.h.Name()].NoDomain, domain)
+	})
+	return c.around.Keys.Look(ctx, label)
+}
+
 // finish removes earlier domain keys from a token that has the current one, and proves that it keeps keys in.
 func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) error {
 	label, token := c.slot.Label, token.In(domain)
@@ -146,7 +173,8 @@ func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) e
 	if err != nil {
 		return err
 	}
-	if err = token.DropOtherDomains(ctx); errors.Is(err, hsm.NoDomainKey) && mod.Restart(ctx) == nil { // some modules see new objects only then
+	err = token.DropOtherDomains(ctx)
+	if (errors.Is(err, hsm.NoDomainKey) || errors.Is(err, hsm.Unmarked)) && mod.Restart(ctx) == nil { // some modules see changes only then
 		err = token.DropOtherDomains(ctx)
 	}
 	if err == nil {

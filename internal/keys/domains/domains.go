@@ -99,6 +99,13 @@ type Needs struct {
 	Previous bool `json:"previous_code"`
 }
 
+// Marking returns what a step needs if a person marks the key. A new domain then needs the recovery code, because its key is not kept
+// for the other nodes: it would wait in the session that also serves clients.
+func (n Needs) Marking(step string) Needs {
+	n.Officer, n.Code = false, n.Code || step == Create
+	return n
+}
+
 // ViewOf describes the domain of a slot, without Needs.
 func ViewOf(s *cluster.State, label string) View {
 	slot := s.Slots[label]
@@ -145,7 +152,9 @@ func (d *Domains) View(s *cluster.State, label string) (View, error) {
 	case domain.ID == "":
 		v.Needs[Create] = Needs{Officer: !kept, Code: kept}
 	case slot.OutsideDomain(me) && v.Opens:
-		v.Needs[Join] = Needs{Officer: !kept, Code: kept || !d.mayTake(domain)}
+		if v.Needs[Join] = (Needs{Officer: !kept, Code: kept || !d.mayTake(domain)}); d.hasKey(label, domain.ID) {
+			v.Needs[Join] = Needs{} // it is only verified
+		}
 		fallthrough
 	default:
 		v.Needs[Replace] = Needs{Officer: !kept && !earlier, Code: true}
@@ -158,7 +167,7 @@ func explain(err error) error {
 	switch {
 	case errors.Is(err, hsm.WrongCode):
 		return acts.Refusing(WrongOfficer{errors.New("the token has refused this SO PIN; it was tried once")})
-	case errors.Is(err, hsm.Unprotected), errors.Is(err, hsm.CodeLocked), errors.Is(err, hsm.CodeLength):
+	case errors.Is(err, hsm.Unprotected), errors.Is(err, hsm.Unmarked), errors.Is(err, hsm.CodeLocked), errors.Is(err, hsm.CodeLength):
 		return acts.Refusing(err)
 	}
 	return err

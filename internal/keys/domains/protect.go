@@ -26,7 +26,7 @@ const (
 
 // A listing holds what a token had when it last changed.
 type listing struct {
-	trusted string    // the IDs of its domain keys
+	trusted string    // the IDs of its domain keys, also of those that wait for their mark
 	exposed []hsm.Ref // its keys that need protection
 	due     time.Time // when to protect keys; zero if none needs it
 }
@@ -62,6 +62,13 @@ func (d *Domains) Saw(label string, o hsm.Objects) {
 	if mod, err := d.around.Slots.Module(label); err == nil && known && last.trusted != next.trusted {
 		d.around.Slots.Reattest(mod.Name())
 	}
+}
+
+// hasKey reports whether the token of a slot was last seen with the key of a domain.
+func (d *Domains) hasKey(label, domain string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return strings.Contains(d.seen[label].trusted, domain)
 }
 
 // Watch protects the keys of other programs, and ends all offers when ctx does.

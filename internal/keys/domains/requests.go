@@ -32,6 +32,10 @@ type Request struct {
 	Code     []byte `json:"recovery_code,omitempty"` // the current recovery code
 	Previous []byte `json:"previous_code,omitempty"` // for "relock": the recovery code before it was replaced
 	Confirm  bool   `json:"confirm,omitempty"`       // confirms "create" or "replace"
+
+	// Mark stores the domain key without the SO PIN. The token stays outside the domain until its security officer has marked that
+	// key as trusted with the HSM's tool, and a further "join" has verified that. "create" then needs the recovery code.
+	Mark bool `json:"mark,omitempty"`
 }
 
 // Run holds a ceremony for the open token of a slot, and clears the secrets of the request. If it needs smart cards, it returns with
@@ -46,7 +50,7 @@ func (d *Domains) Run(ctx context.Context, actor cluster.Actor, label string, q 
 	if err != nil && q.Step != Relock { // that changes no token
 		return View{}, err
 	}
-	c := ceremony{Domains: d, actor: actor, slot: s.Slots[label], backup: s.Backup, officer: bytes.Clone(q.Officer)}
+	c := ceremony{Domains: d, actor: actor, slot: s.Slots[label], backup: s.Backup, officer: bytes.Clone(q.Officer), mark: q.Mark}
 	var waits *restore.Opened
 	defer func() {
 		if waits == nil { // otherwise the last card needs it
@@ -88,7 +92,10 @@ func actOf(step string) acts.Act {
 }
 
 func (c ceremony) detail(step string, token *hsm.Token) string {
-	const risk = "; root on this node can take all keys of the slot during the ceremony"
+	risk := "; root on this node can take all keys of the slot during the ceremony"
+	if c.mark {
+		risk = ", to be marked with the HSM's tool" + risk
+	}
 	switch step {
 	case Create:
 		return "token " + token.Serial + risk
@@ -112,12 +119,19 @@ func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token
 	switch {
 	case !slices.Contains([]string{Create, Join, Replace, Relock}, q.Step):
 		return step{}, acts.Refuse("the step is %q, %q, %q or %q, not %q", Create, Join, Replace, Relock, acts.Clipped(q.Step))
+	case q.Mark && q.Step == Relock:
+		return step{}, acts.Refuse("relocking changes no token, so there is no key to mark")
+	case q.Mark && len(q.Officer) > 0:
+		return step{}, acts.Refuse("either give the SO PIN, or mark the key with the HSM's tool")
 	case q.Step == Create && d.ID != "":
 		return step{}, acts.Refuse("slot %q already has a key domain: let this node join it, or replace it", label)
 	case q.Step == Create:
-		ask.Unless(q.Confirm, "confirm", "The private keys of slot "+label+" could then go only to tokens in its domain, and that cannot be undone. "+
-			"Each token needs its SO PIN to join")
-		return step{do: ceremony.create, officer: true}, ask.Refusal()
+		joining := "Each token needs its SO PIN to join"
+		if q.Mark {
+			joining = "The token would neither get nor create keys until its domain key is marked, so try the HSM's tool on another slot first"
+		}
+		ask.Unless(q.Confirm, "confirm", "The private keys of slot "+label+" could then go only to tokens in its domain, and that cannot be undone. "+joining)
+		return step{do: ceremony.create, officer: true, vouches: q.Mark}, ask.Refusal()
 	case d.ID == "":
 		return step{}, acts.Refuse("slot %q has no key domain: create one first", label)
 	case q.Step == Replace:
@@ -128,7 +142,7 @@ func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token
 	case q.Step == Relock:
 		return step{do: ceremony.relock, opened: true, vouches: true}, nil
 	}
-	if err := token.ProveDomain(ctx); !errors.Is(err, hsm.NoDomainKey) { // it has the key, and at most earlier ones are left to remove
+	if err := token.ProveDomain(ctx); !errors.Is(err, hsm.NoDomainKey) { // it has the key: what is left is to verify it, and remove earlier ones
 		return step{do: func(c ceremony, ctx context.Context) error { return explain(c.finish(ctx, token, d.ID)) }}, nil
 	}
 	if !d.Opens(s.Backup) {
@@ -148,7 +162,7 @@ func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *c
 		by = c.slot.Domain.Sealed
 	}
 	_, kept := c.slot.OfficerOf(c.h.Name(), by.Lock)
-	opensOfficer := step.officer && len(c.officer) == 0
+	opensOfficer := step.officer && !c.mark && len(c.officer) == 0
 	if opensOfficer && !kept {
 		return nil, c.noOfficer()
 	}
