@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libssl-dev libnss3
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-state test-raft test-explore explore test-client examples test-s3 test-suites test-devices deps-devices race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca test-servers bench-cluster bench-console bench-planned bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-state test-raft test-explore explore test-client examples test-s3 test-suites test-devices deps-devices race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca test-servers bench-cluster bench-console bench-planned bench-sizes bench-beside bench-domain sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -242,6 +242,9 @@ bench-sizes: deps-demo ## detection, import and synchronization with 100 to 15,0
 
 bench-backup: deps-demo ## backups and a drill with 5,000 keys: to bench/RESULTS.md, in 2 minutes
 	$(GO) test -run '^$$' -bench 'Backup$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+
+bench-domain: deps-demo ## from a new key to its first signature on another node, in a key domain beside an ordinary slot: to bench/RESULTS.md, in 2 minutes
+	$(GO) test -run '^$$' -bench 'Domain$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
 bench-beside: deps-demo ## new keys and export as in bench-sizes, with the code of commit OLD and with this one; in 4 minutes
 	@test -n "$(OLD)" || { echo "say which commit: make bench-beside OLD=b7f3075"; exit 2; }

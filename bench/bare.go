@@ -81,6 +81,8 @@ type Token struct {
 	bare *Bare
 	s    pkcs11.SessionHandle
 	kek  pkcs11.ObjectHandle
+
+	Protect bool // its new EC keys have CKA_WRAP_WITH_TRUSTED
 }
 
 func attr(t uint, v any) *pkcs11.Attribute { return pkcs11.NewAttribute(t, v) }
@@ -106,7 +108,7 @@ func (b *Bare) Open(label, pin string) (*Token, error) {
 			attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES), attr(pkcs11.CKA_TOKEN, false),
 			attr(pkcs11.CKA_VALUE, []byte("a wrapping key for benchmarks 32")), attr(pkcs11.CKA_WRAP, true), attr(pkcs11.CKA_UNWRAP, true),
 		})
-		return &Token{b, s, kek}, err
+		return &Token{bare: b, s: s, kek: kek}, err
 	}
 	return nil, fmt.Errorf("no token %q", label)
 }
@@ -180,9 +182,13 @@ func (t *Token) store(objects ...pkcs11.ObjectHandle) (last pkcs11.ObjectHandle,
 }
 
 func (t *Token) generate(token bool, id []byte, label string) (public, private pkcs11.ObjectHandle, err error) {
+	template := privateTemplate(pkcs11.CKK_EC, token, id, label)[2:]
+	if t.Protect {
+		template = append(template, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true))
+	}
 	return t.bare.ctx.GenerateKeyPair(t.s, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_EC_KEY_PAIR_GEN, nil)},
 		[]*pkcs11.Attribute{attr(pkcs11.CKA_TOKEN, token), attr(pkcs11.CKA_EC_PARAMS, p256), attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_LABEL, label), attr(pkcs11.CKA_VERIFY, true)},
-		privateTemplate(pkcs11.CKK_EC, token, id, label)[2:])
+		template)
 }
 
 // Point is the public key of a P-256 key: 65 bytes.

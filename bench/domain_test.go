@@ -1,0 +1,60 @@
+package bench
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/nodetest"
+)
+
+// BenchmarkDomain is BenchmarkTravel in a slot with a key domain and in an ordinary one. They take turns, so both have the same load.
+func BenchmarkDomain(b *testing.B) {
+	const keys = 50
+	results := newTable("Key domains", "`make bench-domain`: three nodes with SoftHSM in one process, and two slots. A program creates a P-256 key on node1, "+
+		"and another tries every 5 ms to sign with it on node3. The slots take turns, after random pauses of up to 0.7 s. "+
+		"In the domain, the program sets `CKA_WRAP_WITH_TRUSTED`. The floor is the median of the ordinary slot.")
+	c := newCluster(b, 3)
+	recovery, err := c.nodes[0].Backups.NewCode(console, false)
+	if err == nil {
+		err = c.nodes[0].Backups.ConfirmCode(b.Context(), console, recovery)
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+	labels := []string{"ordinary", "domain"}
+	for _, label := range labels {
+		for _, m := range c.nodes {
+			nodetest.CatchUp(b, c.nodes[0], m)
+			slot := node.NewSlot{Label: label, Mode: cluster.Manual, Code: []byte(code), Sync: cluster.Automatic, Domain: label == "domain"}
+			if err := m.Slots.Create(b.Context(), console, slot); err != nil {
+				b.Fatal(err)
+			}
+		}
+		c.settle(b, label, 0)
+	}
+	c.reopen(b)
+	makers, users, took := map[string]*Token{}, map[string]*Token{}, map[string][]time.Duration{}
+	for _, label := range labels {
+		makers[label], users[label] = c.token(b, 0, label), c.token(b, 2, label)
+	}
+	makers["domain"].Protect = true
+	for i := range keys {
+		for _, label := range labels {
+			time.Sleep(rand.N(700 * time.Millisecond))
+			took[label] = append(took[label], travel(b, makers[label], users[label], fmt.Appendf(nil, "key %d", i)))
+		}
+	}
+	for _, h := range c.nodes[2].State().Keys["domain"]["node3"].Keys {
+		if !h.Protected {
+			b.Fatalf("the key %q is not protected", h.Label)
+		}
+	}
+	slices.Sort(took["ordinary"])
+	results.beside("from a new key to its first signature on another node", took["domain"], "ordinary slot", took["ordinary"][keys/2])
+	results.save(b)
+}
