@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"time"
 )
 
@@ -22,6 +23,30 @@ type Domain struct {
 
 // Check returns the check value as people compare it, or "" if there is no domain.
 func (d Domain) Check() string { return CheckValue(d.ID) }
+
+// DomainOffer bounds the time for which the members of a cluster can join a new domain without the recovery code.
+const DomainOffer = 15 * time.Minute
+
+// OfferedUntil returns the time after which joining needs the recovery code. It is zero if that was always so.
+func (d Domain) OfferedUntil() time.Time {
+	if d.ID == "" || len(d.Sealed.Vouch) > 0 {
+		return time.Time{}
+	}
+	return d.Created.Add(DomainOffer)
+}
+
+// DomainOfferWords says until when the members that are not in the domain of a slot can join without the recovery code, or "".
+func (s *State) DomainOfferWords(label string, now time.Time) string {
+	slot := s.Slots[label]
+	until := slot.Domain.OfferedUntil()
+	outside := slices.DeleteFunc(sorted(s.Nodes), func(node string) bool {
+		return node == slot.Domain.Node || slot.Seats[node].Domain == slot.Domain.ID
+	})
+	if len(outside) == 0 || !now.Before(until) {
+		return ""
+	}
+	return "After " + until.UTC().Format("15:04 UTC") + ", a token needs the recovery code to join."
+}
 
 // SealedDomain holds what a ceremony needs. None of it is secret.
 type SealedDomain struct {

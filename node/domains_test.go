@@ -219,7 +219,12 @@ func TestDomainOfAnExistingSlot(t *testing.T) {
 		t.Errorf("while a token is outside: %+v", p)
 	}
 	nodetest.CatchUp(t, a, b)
-	hold(t, b, domains.Join, "", pin)
+	if until := first.Domain.Created.Add(domains.OfferLife); !strings.Contains(first.Offer, until.UTC().Format("15:04")) || a.State().DomainOfferWords(vault, until) != "" {
+		t.Errorf("the time for joining: %q", first.Offer)
+	}
+	if v := hold(t, b, domains.Join, "", pin); v.Offer != "" {
+		t.Errorf("after all have joined: %q", v.Offer)
+	}
 	foreign, err := tokenIn(t, b, vault).In("").Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{7}, Label: "foreign", Usage: hsm.UseSign, Extractable: true})
 	if err != nil {
 		t.Fatal(err)
@@ -249,6 +254,12 @@ func TestDomainOfAnExistingSlot(t *testing.T) {
 	}
 	if _, err := ceremony(t, a, domains.Relock, next); !acts.IsRefusal(err) {
 		t.Errorf("without the previous code: %v", err)
+	}
+	for _, wrong := range []string{next, code[:9]} {
+		_, err := ceremony(t, a, domains.Relock, next, func(q *domains.Request) { q.Previous = []byte(wrong) })
+		if _, is := errors.AsType[domains.WrongPrevious](err); !is || !acts.IsRefusal(err) {
+			t.Errorf("a wrong previous code: %v", err)
+		}
 	}
 	previous := func(q *domains.Request) { q.Previous = []byte(code) }
 	nodetest.CatchUp(t, a, b)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -228,7 +229,7 @@ func newSlotNote(c *call, n slots.NewSlot) string {
 	if resumed := slots.Resumed(c.m.State(), n.Label, c.m.Name()); resumed != "" {
 		note += " " + resumed
 	}
-	if domain := slots.InDomain(c.m.State(), n.Label, c.m.Name()); domain != "" {
+	if domain := slots.InDomain(c.m.State(), n.Label, c.m.Name(), time.Now()); domain != "" {
 		note += " " + domain
 	}
 	if n.Serial != "" && c.m.Keys.Look(c.Request().Context(), n.Label) == nil {

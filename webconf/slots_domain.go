@@ -94,6 +94,9 @@ func holdCeremony(c *call) error {
 
 // ceremonyField returns the field that an error is about, or "".
 func ceremonyField(err error) string {
+	if _, is := errors.AsType[domains.WrongPrevious](err); is {
+		return "previous"
+	}
 	if _, is := errors.AsType[restore.WrongCode](err); is {
 		return "recovery"
 	}

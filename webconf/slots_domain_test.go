@@ -15,6 +15,7 @@ func domainPages(v *situation.Situation, text string) (list []page) {
 		}
 		if step != domains.Create {
 			d.Check, d.Domain = "0123 4567 89ab cdef", cluster.Domain{Created: v.Now, By: "account/alice", Node: v.Node}
+			d.Offer = "After 12:15 UTC, a token needs the recovery code to join."
 			d.Tokens = []domains.Seat{{Node: "node1", Joined: true, Check: d.Check}, {Node: "node2", Joined: true, Exposed: 2}, {Node: "node3", Problem: text}}
 		}
 		list = append(list, newDomainView(v, d, step).page(newForm("domain", nil)))

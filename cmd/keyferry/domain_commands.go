@@ -113,5 +113,8 @@ func (a *app) showDomain(v domains.View, err error) error {
 		for _, t := range v.Tokens {
 			row(t.Node, t.Words())
 		}
+		if v.Offer != "" {
+			row("Joining", v.Offer)
+		}
 	})
 }

@@ -22,11 +22,13 @@ type Protection struct {
 	Born      bool      `json:"from_creation"`         // it was created with its protection
 	Secret    bool      `json:"secret,omitempty"`      // it is a secret key, which no domain protects
 	Exposed   []string  `json:"exposed_on,omitempty"`  // nodes on which it is not protected
+	Stuck     bool      `json:"not_wrapped,omitempty"` // the HSMs of these nodes do not wrap it for Keyferry
 	Unproved  []string  `json:"unproved_on,omitempty"` // nodes whose token is not proved to enforce that
 	Files     []string  `json:"files_on,omitempty"`    // nodes whose module keeps it in files, where nothing protects it
 }
 
-// ProtectionOf returns the protection of a key, or nil if the slot has no domain, or no token has an extractable copy.
+// ProtectionOf returns the protection of a key, or nil if the slot has no domain, or the key is neither extractable nor was
+// sealed with its protection.
 func ProtectionOf(s *cluster.State, label, fingerprint string) *Protection {
 	slot, p, copies := s.Slots[label], Protection{Born: true}, 0
 	if slot.Domain.ID == "" {
@@ -34,14 +36,16 @@ func ProtectionOf(s *cluster.State, label, fingerprint string) *Protection {
 	}
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[label])) {
 		h, has := s.Keys[label][node].Keys[fingerprint]
-		if !has || !h.Extractable && h.Sensitive {
+		if !has || !h.Extractable && h.Sensitive && !h.Protected {
 			continue
 		}
 		copies++
 		switch p.Secret = h.Class == cluster.SecretKey; {
 		case !h.Protected:
+			why := ObstacleCode(h.Obstacle)
+			p.Stuck = (p.Stuck || len(p.Exposed) == 0) && h.Sensitive && (why == ObstacleType || why == ObstacleWithheld)
 			p.Exposed = append(p.Exposed, node)
-		case slot.OutsideDomain(node):
+		case h.Extractable && slot.OutsideDomain(node):
 			p.Unproved = append(p.Unproved, node)
 		case slot.Seats[node].Software:
 			p.Files = append(p.Files, node)
@@ -62,6 +66,9 @@ func (p Protection) Words() string {
 	switch {
 	case p.Secret:
 		return "Not protected: a key domain protects only private keys. Anyone with the slot's code can take a copy."
+	case p.Stuck:
+		return fmt.Sprintf("Not protected on %s: the HSM does not wrap this key for Keyferry, so it can neither be copied nor join the domain. "+
+			"That does not prove that the slot's code cannot take it in another way.", ListOf(p.Exposed))
 	case len(p.Exposed) > 0:
 		return fmt.Sprintf("Not protected on %s: anyone with the slot's code there can take a copy.", ListOf(p.Exposed))
 	case len(p.Unproved) > 0:

@@ -28,7 +28,7 @@ type KeyDetails struct {
 	Escrowed   time.Time  `json:"in_escrow_since,omitzero"` // zero if it is not in escrow; see InEscrowSince
 	EscrowCopy EscrowCopy `json:"escrow_copy,omitzero"`     // the state of its copy in escrow; zero if there is none
 
-	Protection *Protection `json:"protection,omitempty"` // by the key domain of its slot; missing without one, and for a key that is not extractable
+	Protection *Protection `json:"protection,omitempty"` // by the key domain of its slot; missing without one, and for a key that was never extractable in it
 }
 
 // A KeyCopy is a key on one node, as that node has reported it.

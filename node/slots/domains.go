@@ -3,6 +3,8 @@ package slots
 import (
 	"context"
 	"errors"
+	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
@@ -65,13 +67,13 @@ func (s *opener) proveDomain(ctx context.Context, label string, token *hsm.Token
 }
 
 // InDomain says whether a node's new token is in the key domain of its slot, or "" if that has none.
-func InDomain(s *cluster.State, label, node string) string {
+func InDomain(s *cluster.State, label, node string, now time.Time) string {
 	switch slot := s.Slots[label]; {
 	case slot.Domain.ID == "":
 		return ""
 	case slot.OutsideDomain(node):
 		return "The token gets no keys until it has joined the key domain, with the recovery code (\"keyferry domains join\")."
 	default:
-		return "The token is in the key domain with the check value " + cluster.CheckValue(slot.Domain.ID) + "."
+		return strings.TrimSpace("The token is in the key domain with the check value " + slot.Domain.Check() + ". " + s.DomainOfferWords(label, now))
 	}
 }

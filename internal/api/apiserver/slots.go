@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
@@ -83,7 +84,7 @@ func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {
 		return api.CreateSlotResponse{}, err
 	}
 	return api.CreateSlotResponse{View: v, Resumed: slots.Resumed(c.m.State(), n.Label, c.m.Name()),
-		Domain: slots.InDomain(c.m.State(), n.Label, c.m.Name())}, nil
+		Domain: slots.InDomain(c.m.State(), n.Label, c.m.Name(), time.Now())}, nil
 }
 
 // slotAfter returns a slot of this node after an action on it, or the error of that action.

@@ -64,6 +64,7 @@ type View struct {
 
 	Domain cluster.Domain   `json:"domain,omitzero"`
 	Needs  map[string]Needs `json:"needs,omitempty"` // by the steps that are possible on this node
+	Offer  string           `json:"offer,omitempty"` // until when tokens can join without the recovery code, as a sentence
 	Cards  *restore.Opened  `json:"cards,omitempty"` // the ceremony waits for smart cards: give their answers to this opened backup
 }
 
@@ -140,7 +141,7 @@ func (d *Domains) View(s *cluster.State, label string) (View, error) {
 		return View{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", acts.Clipped(label))})
 	}
 	v, me, domain := ViewOf(s, label), d.h.Name(), slot.Domain
-	v.Needs = map[string]Needs{}
+	v.Needs, v.Offer = map[string]Needs{}, s.DomainOfferWords(label, d.h.Now())
 	if domain.ID != "" && !v.Opens {
 		v.Needs[Relock] = Needs{Code: true, Previous: domain.Sealed.Code != s.Backup.Code.Digest()}
 	}
@@ -172,6 +173,11 @@ func explain(err error) error {
 	}
 	return err
 }
+
+// WrongPrevious marks an error about the entered previous recovery code.
+type WrongPrevious struct{ error }
+
+func (w WrongPrevious) Unwrap() error { return w.error }
 
 // WrongOfficer marks an error about the entered SO PIN.
 type WrongOfficer struct{ error }

@@ -19,7 +19,7 @@ import (
 // it as a session object for that, until each of them has taken it once, or for OfferLife.
 
 // OfferLife bounds the time for which a new domain key can be taken.
-const OfferLife = 15 * time.Minute
+const OfferLife = cluster.DomainOffer
 
 // Path is the route at which a node takes a new domain key.
 const Path = "/node/v1/domain"
@@ -37,7 +37,7 @@ type offer struct {
 func (d *Domains) mayTake(domain cluster.Domain) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(domain.Sealed.Vouch) == 0 && domain.Node != d.h.Name() && !d.missed[domain.ID] && d.h.Now().Before(domain.Created.Add(OfferLife))
+	return domain.Node != d.h.Name() && !d.missed[domain.ID] && d.h.Now().Before(domain.OfferedUntil())
 }
 
 // offer takes over a ceremony, and ends it when no node needs its key any more.

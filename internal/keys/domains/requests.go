@@ -219,7 +219,7 @@ func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
 	if err == nil && q.Step == Relock && len(q.Previous) > 0 {
 		code.Clear()
 		if code, digest, err = c.parse(q.Previous, "previous recovery code"); err != nil {
-			return nil, err
+			return nil, WrongPrevious{err}
 		}
 		confirms, err = domainkey.NewVoucher(code, c.slot.Label)
 	}
@@ -231,7 +231,11 @@ func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
 			"smart cards were chosen, or first do that again here")
 	case q.Step == Replace:
 	case digest != sealed.Code:
-		err = c.around.Restores.WrongCode(c.actor, c.slot.Label, "the previous recovery code is needed too: the one with the check value "+cluster.CheckValue(sealed.Code))
+		why := "the previous recovery code is needed too: the one with the check value " + cluster.CheckValue(sealed.Code)
+		if len(q.Previous) > 0 {
+			why = "this is not the previous recovery code, which has the check value " + cluster.CheckValue(sealed.Code)
+		}
+		err = WrongPrevious{c.around.Restores.WrongCode(c.actor, c.slot.Label, why)}
 	case len(sealed.Vouch) > 0 && !confirmed:
 		err = acts.Refusing(domainkey.ErrNotVouched)
 	}

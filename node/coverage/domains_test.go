@@ -1,0 +1,33 @@
+package coverage
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+func TestProtectionWords(t *testing.T) {
+	open := cluster.Held{Class: cluster.PrivateKey, Sensitive: true, Extractable: true}
+	stuck, sealed, fixed := open, open, open
+	stuck.Obstacle = ObstacleType
+	sealed.Extractable, sealed.Protected, sealed.Born = false, true, true
+	fixed.Extractable = false
+	for name, c := range map[string]struct {
+		one, other cluster.Held
+		want       string // empty: the page has no line on the domain
+	}{
+		"exposed":               {open, open, "can take a copy"},
+		"no HSM wraps it":       {stuck, stuck, "does not wrap this key"},
+		"only one HSM wraps it": {open, stuck, "can take a copy"},
+		"sealed":                {sealed, sealed, "Protected since its creation"},
+		"never extractable":     {fixed, fixed, ""},
+	} {
+		s := &cluster.State{Slots: map[string]cluster.Slot{"vault": {Domain: cluster.Domain{ID: "01"}}},
+			Keys: map[string]map[string]cluster.Inventory{"vault": {
+				"node1": {Keys: map[string]cluster.Held{"key": c.one}}, "node2": {Keys: map[string]cluster.Held{"key": c.other}}}}}
+		if p := ProtectionOf(s, "vault", "key"); (p == nil) != (c.want == "") || p != nil && !strings.Contains(p.Words(), c.want) {
+			t.Errorf("%s: %+v, want %q", name, p, c.want)
+		}
+	}
+}
