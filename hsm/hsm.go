@@ -275,13 +275,14 @@ type PublicKey struct {
 
 // KeySpec says which key to generate.
 type KeySpec struct {
-	Type        string // "AES", or a type of package pubkey
-	Bits        int    // RSA: 2048 to 4096; AES: 128, 192, 256
+	Type        string // AES, Generic, or a type of package pubkey
+	Bits        int    // RSA: 2048 to 4096; AES: 128, 192, 256; Generic: 256, 384, 512
 	Curve       string // EC: P-256, P-384, P-521
 	ID          []byte
 	Label       string
 	Usage       Usage
 	Extractable bool
+	Subject     []byte // of a private key, in DER
 }
 
 // Kind is that of the key, as Key.Kind has it.

@@ -29,6 +29,8 @@ const (
 	OpAdapt     = "adapt"      // AdaptArgs -> KeysReply
 	OpSign      = "sign"       // SignArgs -> BytesReply
 	OpDecrypt   = "decrypt"    // DecryptArgs -> BytesReply
+	OpSecret    = "secret"     // SecretArgs -> BytesReply
+	OpCatalog   = "catalog"    // TokenArgs -> Catalog
 	OpRandom    = "random"     // RandomArgs -> BytesReply
 	OpAgree     = "agree"      // AgreeArgs -> BytesReply
 	OpStore     = "store"      // StoreArgs -> Empty: certificate objects
@@ -141,8 +143,9 @@ type (
 		Ref       Ref
 		Mechanism Mechanism
 		Data      []byte
-		Hash      crypto.Hash // this and Salt as in Method
+		Hash      crypto.Hash // this and the following as in Method
 		Salt      int
+		Hashes    crypto.Hash
 	}
 	DecryptArgs struct {
 		Serial  string

@@ -23,6 +23,7 @@ type Method struct {
 	Salt      int         // RSAPSS: its length in bytes
 	MGFHash   crypto.Hash // RSAOAEP
 	Label     []byte      // RSAOAEP
+	Hashes    crypto.Hash // for a signature: the data is the message, and the token hashes it with this function
 }
 
 // mechanismNumbers are those of PKCS#11.
@@ -30,7 +31,27 @@ var mechanismNumbers = map[Mechanism]uint32{RSAPKCS1: 0x01, RSAOAEP: 0x09, RSAPS
 
 // Allows reports whether the key's CKA_ALLOWED_MECHANISMS, if it has any, include the mechanism of a Method.
 func (k Key) Allows(m Mechanism) bool {
-	return len(k.Mechanisms) == 0 || slices.Contains(k.Mechanisms, mechanismNumbers[m])
+	return k.AllowsNumber(mechanismNumbers[m])
+}
+
+// hashingNumbers are the mechanisms that hash a message and sign it.
+var hashingNumbers = map[Mechanism]map[crypto.Hash]uint32{
+	RSAPKCS1: {crypto.SHA1: 0x06, crypto.SHA224: 0x46, crypto.SHA256: 0x40, crypto.SHA384: 0x41, crypto.SHA512: 0x42},
+	RSAPSS:   {crypto.SHA1: 0x0E, crypto.SHA224: 0x47, crypto.SHA256: 0x43, crypto.SHA384: 0x44, crypto.SHA512: 0x45},
+	ECDSA:    {crypto.SHA1: 0x1042, crypto.SHA224: 0x1043, crypto.SHA256: 0x1044, crypto.SHA384: 0x1045, crypto.SHA512: 0x1046},
+}
+
+// Number returns the mechanism's number in PKCS#11, or 0 if there is none.
+func (m Method) Number() uint32 {
+	if m.Hashes != 0 {
+		return hashingNumbers[m.Mechanism][m.Hashes]
+	}
+	return mechanismNumbers[m.Mechanism]
+}
+
+// AllowsNumber is Allows for the number of a mechanism.
+func (k Key) AllowsNumber(number uint32) bool {
+	return len(k.Mechanisms) == 0 || slices.Contains(k.Mechanisms, number)
 }
 
 // Module returns the module of the token.
@@ -49,7 +70,7 @@ func (t *Token) sign(ctx context.Context, key Ref, m Method, data []byte) ([]byt
 	if len(data) == 0 || len(data) > MaxSign {
 		return nil, &Error{Code: BadInput, Object: t.name(), Detail: "nothing to sign, or too much"}
 	}
-	r, err := once[BytesReply](ctx, t.module, OpSign, SignArgs{t.Serial, key, m.Mechanism, data, m.Hash, m.Salt}, keyDeadline)
+	r, err := once[BytesReply](ctx, t.module, OpSign, SignArgs{t.Serial, key, m.Mechanism, data, m.Hash, m.Salt, m.Hashes}, keyDeadline)
 	return r.Bytes, err
 }
 

@@ -13,6 +13,7 @@ typedef struct { ulong_t mechanism; void *parameter; ulong_t len; } mech_t;
 typedef struct { unsigned char iv[16]; void *data; ulong_t len; } cbc_data_t;
 typedef struct { ulong_t hash, mgf, source; void *label; ulong_t len; } oaep_t;
 typedef struct { ulong_t bits; oaep_t *oaep; } rsa_aes_t;
+typedef struct { void *iv; ulong_t iv_len, iv_bits; void *aad; ulong_t aad_len, tag_bits; } gcm_t;
 typedef struct { unsigned char major, minor; void *call[68]; } list_t;
 
 static oaep_t oaep = { 0x250, 2, 1, NULL, 0 }; // CKM_SHA256, CKG_MGF1_SHA256, CKZ_DATA_SPECIFIED
@@ -20,7 +21,7 @@ static rsa_aes_t rsa_aes = { 256, &oaep };
 static rsa_aes_t *whole(void) { return &rsa_aes; }
 
 // Positions in CK_FUNCTION_LIST.
-enum { INIT_PIN = 10, SET_PIN = 11, LOGIN = 18, COPY_OBJECT = 21, GET_ATTRIBUTES = 24, SET_ATTRIBUTES = 25, DECRYPT_INIT = 33, DECRYPT = 34, SIGN_INIT = 42, SIGN = 43, WRAP_KEY = 60, UNWRAP_KEY = 61, DERIVE_KEY = 62 };
+enum { INIT_PIN = 10, SET_PIN = 11, LOGIN = 18, COPY_OBJECT = 21, GET_ATTRIBUTES = 24, SET_ATTRIBUTES = 25, ENCRYPT_INIT = 29, DECRYPT_INIT = 33, DECRYPT = 34, SIGN_INIT = 42, SIGN = 43, WRAP_KEY = 60, UNWRAP_KEY = 61, DERIVE_KEY = 62 };
 
 static list_t *functions(const char *path) {
 	void *h = dlopen(path, RTLD_NOW | RTLD_NOLOAD); // loaded already
@@ -52,6 +53,17 @@ static ulong_t decrypt(list_t *l, ulong_t s, ulong_t m, ulong_t hash, ulong_t mg
 	if (rv != 0) return rv;
 	*begun = 1;
 	return ((ulong_t (*)(ulong_t, void *, ulong_t, void *, ulong_t *))l->call[DECRYPT])(s, in, in_len, out, out_len);
+}
+// secret calls the function at init, and the next one.
+static ulong_t secret(list_t *l, int init, ulong_t s, ulong_t m, void *iv, ulong_t iv_len, void *aad, ulong_t aad_len, ulong_t tag_bits,
+		ulong_t key, void *in, ulong_t in_len, void *out, ulong_t *out_len, int *begun) {
+	gcm_t gcm = { iv, iv_len, 8 * iv_len, aad_len ? aad : NULL, aad_len, tag_bits };
+	mech_t mech = { m, iv_len ? iv : NULL, iv_len };
+	if (m == 0x1087) mech.parameter = &gcm, mech.len = sizeof gcm; // CKM_AES_GCM
+	ulong_t rv = ((ulong_t (*)(ulong_t, mech_t *, ulong_t))l->call[init])(s, &mech, key);
+	if (rv != 0) return rv;
+	*begun = 1;
+	return ((ulong_t (*)(ulong_t, void *, ulong_t, void *, ulong_t *))l->call[init + 1])(s, in_len ? in : out, in_len, out, out_len);
 }
 static ulong_t get_attributes(list_t *l, ulong_t s, ulong_t o, attr_t *a, ulong_t n) {
 	return ((ulong_t (*)(ulong_t, ulong_t, attr_t *, ulong_t))l->call[GET_ATTRIBUTES])(s, o, a, n);
@@ -91,6 +103,7 @@ import (
 	"maps"
 	"unsafe"
 
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
 )
 
@@ -163,6 +176,28 @@ func (c *cryptoki) decrypt(s pkcs11.SessionHandle, p padding, key pkcs11.ObjectH
 		C.ulong_t(key), ptr(ciphertext), C.ulong_t(len(ciphertext)), ptr(out), &n, &started))
 	if err == nil && n > C.ulong_t(len(out)) {
 		err = pkcs11.Error(pkcs11.CKR_BUFFER_TOO_SMALL)
+	}
+	if err != nil {
+		clear(out)
+		return nil, started != 0, err
+	}
+	clear(out[n:])
+	return out[:n], true, nil
+}
+
+// secret encrypts, decrypts or computes a MAC, into memory that can be wiped. begun reports whether the first call succeeded.
+func (c *cryptoki) secret(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, op hsm.SecretOp) (result []byte, begun bool, err error) {
+	init := map[hsm.Usage]C.int{hsm.UseSign: C.SIGN_INIT, hsm.UseEncrypt: C.ENCRYPT_INIT, hsm.UseDecrypt: C.DECRYPT_INIT}[op.Usage()]
+	iv, out := bytes.Clone(op.IV), make([]byte, len(op.Data)+128)
+	n, started := C.ulong_t(len(out)), C.int(0)
+	err = rv(C.secret(c.list, init, C.ulong_t(s), C.ulong_t(op.Number()), ptr(iv), C.ulong_t(len(iv)), ptr(op.AAD), C.ulong_t(len(op.AAD)),
+		C.ulong_t(8*op.Tag), C.ulong_t(key), ptr(op.Data), C.ulong_t(len(op.Data)), ptr(out), &n, &started))
+	switch {
+	case err != nil:
+	case n > C.ulong_t(len(out)):
+		err = pkcs11.Error(pkcs11.CKR_BUFFER_TOO_SMALL)
+	case !bytes.Equal(iv, op.IV): // some HSMs choose the IV of GCM themselves, and the caller could never decrypt
+		err = pkcs11.Error(pkcs11.CKR_MECHANISM_PARAM_INVALID)
 	}
 	if err != nil {
 		clear(out)

@@ -69,7 +69,7 @@ func (w *worker) generateOnToken(s pkcs11.SessionHandle, spec hsm.KeySpec, domai
 		switch {
 		case w.profile.Creation == hsm.InCloudKMS:
 			key, err = w.generateInKMS(s, spec)
-		case domain != "" && spec.Extractable && spec.Type != "AES":
+		case domain != "" && spec.Extractable && !spec.Secret():
 			public, key, err = w.generateProtected(s, spec, domain)
 		default:
 			public, key, err = w.generateIn(s, spec, !w.profile.Copies)
@@ -133,14 +133,12 @@ func (w *worker) generateIn(s pkcs11.SessionHandle, spec hsm.KeySpec, token bool
 		common = append(common, attr(pkcs11.CKA_LABEL, spec.Label))
 	}
 	private := append(attributes{attr(pkcs11.CKA_PRIVATE, true), attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_EXTRACTABLE, spec.Extractable)}, common...)
-	if spec.Type == "AES" {
-		if spec.Bits != 128 && spec.Bits != 192 && spec.Bits != 256 {
-			return 0, 0, &hsm.Error{Code: hsm.BadInput, Detail: "AES keys have 128, 192 or 256 bits"}
-		}
-		private = append(private, attr(pkcs11.CKA_VALUE_LEN, spec.Bits/8))
-		private = append(private, usageOf(pkcs11.CKO_SECRET_KEY, spec.Usage)...)
-		key, err = w.ctx.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), private)
+	if spec.Secret() {
+		key, err = w.generateSecret(s, spec, private)
 		return 0, key, err
+	}
+	if len(spec.Subject) > 0 {
+		private = append(private, attr(pkcs11.CKA_SUBJECT, spec.Subject))
 	}
 	generator, shape, err := shapeOf(spec)
 	if err != nil {

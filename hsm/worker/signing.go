@@ -14,7 +14,7 @@ func (w *worker) sign(a hsm.SignArgs) (hsm.BytesReply, error) {
 	}
 	var signature []byte
 	err = w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) (err error) {
-		signature, err = w.signBy(s, key, hsm.Method{Mechanism: a.Mechanism, Hash: a.Hash, Salt: a.Salt}, a.Data)
+		signature, err = w.signBy(s, key, hsm.Method{Mechanism: a.Mechanism, Hash: a.Hash, Salt: a.Salt, Hashes: a.Hashes}, a.Data)
 		return err
 	})
 	return hsm.BytesReply{Bytes: signature}, err
@@ -32,6 +32,11 @@ func (w *worker) signBy(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, m hsm.M
 	ckm, err := signMechanism(m)
 	if err != nil {
 		return nil, err
+	}
+	if m.Hashes != 0 {
+		if ckm.Mechanism = uint(m.Number()); ckm.Mechanism == 0 {
+			return nil, &hsm.Error{Code: hsm.Unsupported, Detail: "hashing and signing with " + string(m.Mechanism)}
+		}
 	}
 	signature, begun, err := w.direct.sign(s, ckm, key, data)
 	if !begun || isOneOf(err, lacksParameters) {

@@ -90,6 +90,8 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpRename:    operation((*worker).rename),
 	hsm.OpAdapt:     operation((*worker).adapt),
 	hsm.OpSign:      operation((*worker).sign),
+	hsm.OpSecret:    operation((*worker).useSecret),
+	hsm.OpCatalog:   operation((*worker).catalog),
 	hsm.OpDecrypt:   operation((*worker).decrypt),
 	hsm.OpRandom:    operation((*worker).random),
 	hsm.OpAgree:     operation((*worker).agree),

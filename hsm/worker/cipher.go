@@ -1,0 +1,111 @@
+package worker
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// useSecret implements hsm.Token.UseSecret.
+func (w *worker) useSecret(a hsm.SecretArgs) (hsm.BytesReply, error) {
+	defer clear(a.Op.Data)
+	key, err := w.check(a.Ref)
+	if err != nil {
+		return hsm.BytesReply{}, failure("token "+a.Serial, err)
+	}
+	var result []byte
+	var bad bool // not returned as an error, which would close the session and repeat the call
+	err = w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) error {
+		out, begun, err := w.direct.secret(s, key, a.Op)
+		result = out
+		switch {
+		case err == pkcs11.Error(pkcs11.CKR_KEY_SIZE_RANGE):
+			return &hsm.Error{Code: hsm.Unsupported, Detail: "the key is too short for this mechanism"}
+		case !begun || isOneOf(err, lacksParameters):
+			return unsupported(err)
+		case err == nil && len(out) != a.Op.Size():
+			return &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("the result has %d bytes instead of %d", len(out), a.Op.Size())}
+		case err != nil && (!a.Op.Decrypt || isOneOf(err, notByCiphertext)):
+			return err
+		}
+		bad = err != nil
+		return w.checkSecret(s, key, a)
+	})
+	if err == nil && bad {
+		err = &hsm.Error{Code: hsm.BadCiphertext}
+	}
+	if err != nil {
+		clear(result)
+		return hsm.BytesReply{}, err
+	}
+	return hsm.BytesReply{Bytes: result}, nil
+}
+
+// checkSecret runs after a key was used, because a result cannot be verified: another program may have replaced or changed the key.
+func (w *worker) checkSecret(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, a hsm.SecretArgs) error {
+	types := []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_WRAP, pkcs11.CKA_UNWRAP, pkcs11.CKA_DERIVE}
+	values, err := w.direct.attributes(s, key, types)
+	switch o := (object{values: values}); {
+	case err != nil:
+		return err
+	case !bytes.Equal(values[pkcs11.CKA_ID], a.ID) || label(o) != a.Label:
+		return &hsm.Error{Code: hsm.NoKey, Detail: "the object does not have the names of the key"}
+	case usage(o)&hsm.ProtectsKeys != 0:
+		return &hsm.Error{Code: hsm.NoKey, Detail: "the key may now wrap, unwrap or derive keys"}
+	}
+	return nil
+}
+
+// secretKinds are the secret keys that users can choose.
+var secretKinds = []hsm.KeySpec{
+	{Type: hsm.AES, Bits: 128}, {Type: hsm.AES, Bits: 192}, {Type: hsm.AES, Bits: 256},
+	{Type: hsm.Generic, Bits: 256}, {Type: hsm.Generic, Bits: 384}, {Type: hsm.Generic, Bits: 512},
+}
+
+var secretGenerators = map[string]uint{hsm.AES: pkcs11.CKM_AES_KEY_GEN, hsm.Generic: pkcs11.CKM_GENERIC_SECRET_KEY_GEN}
+
+// generateSecret adds size and usages to a template, and creates the key. The caller holds the lock.
+func (w *worker) generateSecret(s pkcs11.SessionHandle, spec hsm.KeySpec, template attributes) (pkcs11.ObjectHandle, error) {
+	if !slices.ContainsFunc(secretKinds, func(k hsm.KeySpec) bool { return k.Kind() == spec.Kind() }) {
+		return 0, &hsm.Error{Code: hsm.BadInput, Detail: "AES keys have 128, 192 or 256 bits, and generic secrets 256, 384 or 512"}
+	}
+	template = slices.Concat(template, attributes{attr(pkcs11.CKA_VALUE_LEN, spec.Bits/8)}, usageOf(pkcs11.CKO_SECRET_KEY, spec.Usage))
+	return w.ctx.GenerateKey(s, mechanism(secretGenerators[spec.Type], nil), template)
+}
+
+var rsaMechanisms = []uint{pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, pkcs11.CKM_RSA_PKCS, pkcs11.CKM_RSA_PKCS_PSS, pkcs11.CKM_RSA_PKCS_OAEP}
+
+// catalog leaves out the mechanisms that create keys if the device ignores templates.
+func (w *worker) catalog(a hsm.TokenArgs) (hsm.Catalog, error) {
+	var c hsm.Catalog
+	err := w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) error {
+		session, err := w.ctx.GetSessionInfo(s)
+		if err != nil {
+			return err
+		}
+		list, err := w.ctx.GetMechanismList(session.SlotID)
+		c = hsm.Catalog{}
+		for i, m := range list {
+			info, _ := w.ctx.GetMechanismInfo(session.SlotID, list[i:i+1]) // without it, the sizes are unknown
+			if info.Flags&(pkcs11.CKF_GENERATE|pkcs11.CKF_GENERATE_KEY_PAIR) != 0 && w.profile.Creation != hsm.ByTemplate {
+				continue
+			}
+			if !slices.Contains(rsaMechanisms, m.Mechanism) {
+				info = pkcs11.MechanismInfo{}
+			}
+			c.Mechanisms = append(c.Mechanisms, hsm.MechanismInfo{Number: m.Mechanism, Min: info.MinKeySize, Max: info.MaxKeySize})
+		}
+		return err
+	})
+	for _, spec := range secretKinds {
+		listed := slices.ContainsFunc(c.Mechanisms, func(m hsm.MechanismInfo) bool { return m.Number == secretGenerators[spec.Type] })
+		if listed && w.profile.Creation == hsm.ByTemplate {
+			spec.Extractable, spec.Usage = !w.profile.KeysStay, hsm.SecretUsage(spec.Type)
+			c.Secrets = append(c.Secrets, spec)
+		}
+	}
+	return c, err
+}
