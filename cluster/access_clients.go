@@ -14,15 +14,19 @@ import (
 type keyFacts struct {
 	names []string // by which a client can be limited to it, on any node
 	kinds []string // its purposes; several if an act does not specify one
+	like  Held     // its class and type, if they are known
 }
 
 func (s *State) keyFacts(slot Slot, fp string) keyFacts {
 	if !s.isCurrent(slot) {
-		return keyFacts{[]string{fp, slot.Former.Keys[fp].Label}, []string{kindOfUse(s.useIn(slot, fp))}}
+		return keyFacts{names: []string{fp, slot.Former.Keys[fp].Label}, kinds: []string{kindOfUse(s.useIn(slot, fp))}}
 	}
-	k := keyFacts{[]string{fp, slot.Former.Keys[fp].Label}, []string{s.KeyKind(slot.Label, fp)}}
+	k := keyFacts{names: []string{fp, slot.Former.Keys[fp].Label}, kinds: []string{s.KeyKind(slot.Label, fp)}}
 	for _, inv := range s.Keys[slot.Label] {
 		k.names = append(k.names, inv.Keys[fp].Label, inv.Keys[fp].ID)
+		if h := inv.Keys[fp]; h.Class == SecretKey && s.Protocol() >= ProtocolSecrets {
+			k.like = h // all nodes report the same family
+		}
 	}
 	return k
 }
@@ -32,7 +36,7 @@ func (s *State) keyFacts(slot Slot, fp string) keyFacts {
 func (s *State) withRunningActs(k keyFacts, slot, fp string) keyFacts {
 	for _, act := range s.Acts {
 		if c := act.Changes; c.Key == fp && act.Object == "slot/"+slot {
-			k = keyFacts{append(slices.Clip(k.names), c.Names.Label, c.Names.ID), append(slices.Clip(k.kinds), c.Use)}
+			k.names, k.kinds = append(slices.Clip(k.names), c.Names.Label, c.Names.ID), append(slices.Clip(k.kinds), c.Use)
 		}
 	}
 	return k
@@ -41,7 +45,7 @@ func (s *State) withRunningActs(k keyFacts, slot, fp string) keyFacts {
 // signsFor reports whether a signing client of a slot may use the key. A key without names matches any name.
 func (k keyFacts) signsFor(c SigningClient, slot Slot) bool {
 	named := len(c.Keys) == 0 || len(k.names) == 0 || slices.ContainsFunc(c.Keys, func(name string) bool { return slices.Contains(k.names, name) })
-	return named && slices.ContainsFunc(k.kinds, func(kind string) bool {
+	return named && c.SeesType(k.like) && slices.ContainsFunc(k.kinds, func(kind string) bool {
 		return slices.Contains(c.Uses, kind) && slot.Refuses(Actor{}, UsesOfKey(kind)...) == nil
 	})
 }
@@ -52,10 +56,10 @@ func (s *State) withClientKeys(g access.Grant) access.Grant {
 	if g.Way != access.Client || !there {
 		return g
 	}
-	client, reaches := SigningClient{Keys: g.KeyNames, Uses: g.Uses}, map[string]bool{}
+	client, reaches := SigningClient{Keys: g.KeyNames, Uses: g.Uses, Rights: g.Rights}, map[string]bool{}
 	for _, inv := range s.Keys[g.Slot] {
 		for fp, h := range inv.Keys {
-			if _, seen := reaches[fp]; !seen && h.Class == PrivateKey {
+			if _, seen := reaches[fp]; !seen && client.SeesType(h) {
 				reaches[fp] = s.withRunningActs(s.keyFacts(slot, fp), g.Slot, fp).signsFor(client, slot)
 			}
 		}
@@ -119,7 +123,7 @@ func (c *BeginAct) returningKeyAccess(s *State, slot Slot) (changes []access.Cha
 		if absent && s.hasLabel(slot.Label, k.Label) { // clients with that label may have been approved for the other key only
 			before.names = slices.DeleteFunc(before.names, func(name string) bool { return name == k.Label })
 		}
-		after := keyFacts{append(slices.Clip(before.names), k.Label, k.ID), before.kinds}
+		after := keyFacts{append(slices.Clip(before.names), k.Label, k.ID), before.kinds, before.like}
 		changes = append(changes, s.keyAccessAdded(slot, k.Fingerprint, before, after)...)
 	}
 	return changes

@@ -168,7 +168,7 @@ func (c *SetPurpose) apply(s *State, m Meta) error {
 func (c *SetPurpose) addedAccess(s *State) []access.Change {
 	slot := s.Slots[c.Slot]
 	before := s.keyFacts(slot, c.Key)
-	return s.keyAccessAdded(slot, c.Key, before, keyFacts{before.names, []string{c.Use}}, purposeLimit(c.Slot, c.Use))
+	return s.keyAccessAdded(slot, c.Key, before, keyFacts{before.names, []string{c.Use}, before.like}, purposeLimit(c.Slot, c.Use))
 }
 
 // NewKeyPurpose returns the purpose of the keys that a client creates in its slot. That is the strictest one that both allow, unless

@@ -79,6 +79,14 @@ func protocol(cmd Command) int {
 		if asked, err := c.command(); err == nil {
 			need = max(need, protocol(asked))
 		}
+	case *AddSigningClient:
+		if slices.ContainsFunc(c.Client.Rights, isSecretRight) {
+			need = max(need, ProtocolSecrets)
+		}
+	case *ChangeSigningClient:
+		if slices.ContainsFunc(c.Rights, isSecretRight) {
+			need = max(need, ProtocolSecrets)
+		}
 	case *SetSync:
 		if c.Sync.Mode == ByDevice {
 			need = max(need, protocolByDevice)

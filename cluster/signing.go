@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -289,7 +290,15 @@ type ReportSigned struct {
 	Keys   []SignedKey `json:"keys"`
 
 	Decrypted bool `json:"decrypted,omitempty" since:"4"` // it counts decryptions, not signatures
+
+	Operation string `json:"operation,omitempty" since:"5"` // or else it counts Encryptions or MACs
 }
+
+// The values of ReportSigned.Operation.
+const (
+	Encryptions = "encryption"
+	MACs        = "MAC"
+)
 
 // SignedKey counts the signatures of one key.
 type SignedKey struct {
@@ -315,13 +324,14 @@ func (c *ReportSigned) validate() error {
 			return err
 		}
 	}
-	return check(checkName("name of the signing client", c.Client), checkTime("the beginning", c.Since))
+	return check(checkName("name of the signing client", c.Client), checkTime("the beginning", c.Since),
+		checkOneOf("operation", c.Operation, "", Encryptions, MACs))
 }
 
 // apply also records signatures for a client that was revoked in the meantime.
 func (c *ReportSigned) apply(s *State, m Meta) error {
 	object, _ := c.describe()
-	count, what := 0, "signature"
+	count, what := 0, cmp.Or(c.Operation, "signature")
 	if c.Decrypted {
 		what = "decryption"
 	}
@@ -335,7 +345,7 @@ func (c *ReportSigned) apply(s *State, m Meta) error {
 			Detail: clipTo(fmt.Sprintf("%s with %s since %s", plural(k.Count, what), key, c.Since.UTC().Format(time.RFC3339)), maxText-10)})
 	}
 	p, ok := s.SigningClients[c.Client]
-	if !ok || c.Decrypted {
+	if !ok || c.Decrypted || c.Operation != "" {
 		return nil
 	}
 	p.Signed = with(p.Signed, m.Node, Signed{Count: p.Signed[m.Node].Count + count, Last: m.Time})

@@ -9,16 +9,18 @@ import (
 const (
 	RightSign         = "sign"
 	RightDecrypt      = "decrypt"
-	RightCreate       = "create"        // key pairs
+	RightAES          = "aes"           // see AES keys, and encrypt and decrypt with them
+	RightHMAC         = "hmac"          // see HMAC keys, and compute MACs with them
+	RightCreate       = "create"        // key pairs, and the secret keys that it has the right for
 	RightSingleCopies = "create-single" // with RightCreate: also where keys are not copied automatically
 	RightCertificates = "certificates"  // store and remove certificates and public key objects
 	RightRename       = "rename"        // change labels and IDs
-	RightDelete       = "delete"        // destroy private keys
+	RightDelete       = "delete"        // destroy keys
 )
 
 // ClientRights lists the rights in display order.
 func ClientRights() []string {
-	return []string{RightSign, RightDecrypt, RightCreate, RightSingleCopies, RightCertificates, RightRename, RightDelete}
+	return []string{RightSign, RightDecrypt, RightAES, RightHMAC, RightCreate, RightSingleCopies, RightCertificates, RightRename, RightDelete}
 }
 
 // Granted returns the rights of a client.
@@ -32,8 +34,32 @@ func (c SigningClient) Granted() []string {
 // May reports whether the client has a right.
 func (c SigningClient) May(right string) bool { return slices.Contains(c.Granted(), right) }
 
-// ChangesSlot reports whether a right lets a client change its slot. Only PKCS#11 clients have such rights.
-func ChangesSlot(right string) bool { return right != RightSign && right != RightDecrypt }
+// NeedsModule reports whether only PKCS#11 clients can have a right.
+func NeedsModule(right string) bool { return right != RightSign && right != RightDecrypt }
+
+// ChangesSlot reports whether a right lets a client change its slot.
+func ChangesSlot(right string) bool { return NeedsModule(right) && !isSecretRight(right) }
+
+func isSecretRight(right string) bool { return right == RightAES || right == RightHMAC }
+
+// ProtocolSecrets is the first protocol whose clients use secret keys.
+const ProtocolSecrets = 5
+
+// SecretRight returns the right for secret keys of a type, such as "AES 256". It is empty if no client can use them.
+func SecretRight(keyType string) string {
+	switch family, _, _ := strings.Cut(keyType, " "); family {
+	case "AES":
+		return RightAES
+	case "generic", "HMAC-SHA224", "HMAC-SHA256", "HMAC-SHA384", "HMAC-SHA512":
+		return RightHMAC
+	}
+	return ""
+}
+
+// SeesType reports whether the client's rights cover keys of the class and type of h. Every client sees private keys.
+func (c SigningClient) SeesType(h Held) bool {
+	return h.Class != SecretKey || c.May(SecretRight(h.Type))
+}
 
 func checkRights(rights []string) error {
 	for i, right := range rights {
@@ -53,7 +79,7 @@ func checkRights(rights []string) error {
 // mayGrant refuses rights that a client cannot have, and new ones that nobody has in its slot. Anyone who may add a client has all
 // others.
 func (s *State) mayGrant(p, before SigningClient) error {
-	if i := slices.IndexFunc(p.Rights, ChangesSlot); i >= 0 && !p.PKCS11 {
+	if i := slices.IndexFunc(p.Rights, NeedsModule); i >= 0 && !p.PKCS11 {
 		return refuse("client-right-kind", p.Rights[i])
 	}
 	had := before.May(RightCreate) && before.Slot == p.Slot

@@ -15,17 +15,32 @@ static void put_template(call *c, const CK_ATTRIBUTE *attributes, CK_ULONG count
 		call_put(c, attributes[i].type, attributes[i].pValue, values ? attributes[i].ulValueLen : 0);
 }
 
-// The label of OAEP is the only pointer in a parameter that is followed.
+// The only pointers in parameters that are followed are the label of OAEP, and the IV and the additional data of GCM.
 static void put_mechanism(call *c, const CK_MECHANISM *m)
 {
 	call_require(c, m, CKR_ARGUMENTS_BAD);
 	if (c->rv)
 		return;
+	size_t len = m->pParameter ? m->ulParameterLen : 0;
+	call_put(c, m->mechanism, m->pParameter, len);
+	if (m->mechanism == CKM_AES_GCM) {
+		// CK_GCM_PARAMS has five or six words: the text of PKCS#11 2.40 lacks ulIvBits, and its header has it.
+		struct {
+			void *data;
+			CK_ULONG len;
+		} iv = {0}, aad = {0};
+		if (len == 5 * sizeof(CK_ULONG) || len == 6 * sizeof(CK_ULONG)) {
+			memcpy(&iv, m->pParameter, sizeof iv);
+			memcpy(&aad, (const char *)m->pParameter + len - 3 * sizeof(CK_ULONG), sizeof aad);
+		}
+		call_put(c, 1, iv.data, iv.len);
+		call_put(c, 0, aad.data, aad.len);
+		return;
+	}
 	CK_RSA_PKCS_OAEP_PARAMS oaep = {0};
-	if (m->mechanism == CKM_RSA_PKCS_OAEP && m->pParameter && m->ulParameterLen == sizeof oaep)
+	if (m->mechanism == CKM_RSA_PKCS_OAEP && len == sizeof oaep)
 		memcpy(&oaep, m->pParameter, sizeof oaep);
-	call_put(c, m->mechanism, m->pParameter, m->pParameter ? m->ulParameterLen : 0);
-	call_put(c, 0, oaep.pSourceData, oaep.ulSourceDataLen);
+	call_put(c, 1, oaep.pSourceData, oaep.ulSourceDataLen);
 }
 
 // Copies a result whose number is its size, by the rules of PKCS#11 for buffers. The room and the count are in units.
@@ -316,6 +331,15 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_A
 	return call_end(&c);
 }
 
+CK_RV C_GenerateKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *attributes, CK_ULONG count, CK_OBJECT_HANDLE *key)
+{
+	BEGIN(CHANGE, session, 0);
+	put_number(&c, c.fresh);
+	put_mechanism(&c, mechanism);
+	put_template(&c, attributes, count, true);
+	return finish(&c, key, sizeof *key);
+}
+
 // Operations
 
 static CK_RV start(const char *function, CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
@@ -335,13 +359,13 @@ static CK_RV feed(const char *function, CK_SESSION_HANDLE session, const CK_BYTE
 	return finish(&c, NULL, 0);
 }
 
-// A step with a result. Its length does not depend on the data, so a query for it goes without, and is the same each time.
+// A step with a result. A query for its length goes without the data, and has one more than their length.
 static CK_RV produce(const char *function, CK_SESSION_HANDLE session, const CK_BYTE *data, CK_ULONG len, CK_BYTE *result, CK_ULONG *result_len)
 {
 	call c = call_begin(function, STEP, session, 0);
 	call_require(&c, result_len && (data || !len), CKR_ARGUMENTS_BAD);
 	call_put(&c, result && result_len ? *result_len : 0, data, result ? len : 0);
-	put_number(&c, !result);
+	put_number(&c, result ? 0 : len + 1 ? len + 1 : len);
 	if (call_run(&c) && !c.rv)
 		c.rv = copy_out(field_next(&c.results), result, result_len, 1);
 	return call_end(&c);
@@ -367,7 +391,9 @@ typedef struct {
 
 static CK_RV produce_whole(family f, CK_SESSION_HANDLE session, const CK_BYTE *data, CK_ULONG len, CK_BYTE *result, CK_ULONG *result_len)
 {
-	if (len <= LARGE || !data || !result || !result_len)
+	if (data && !result)
+		len = 0; // the length of the result does not depend on it, so the query is the same each time
+	if (len <= LARGE || !data || !result_len)
 		return produce(f.single, session, data, len, result, result_len);
 	// The program repeats a call that had too little room, so no part may be sent before that is known.
 	CK_ULONG size;
@@ -464,7 +490,6 @@ REFUSE(C_DigestEncryptUpdate, 0, IN, OUT)
 REFUSE(C_DecryptDigestUpdate, 0, IN, OUT)
 REFUSE(C_SignEncryptUpdate, 0, IN, OUT)
 REFUSE(C_DecryptVerifyUpdate, 0, IN, OUT)
-REFUSE(C_GenerateKey, 0, CK_MECHANISM *, TEMPLATE, CK_OBJECT_HANDLE *)
 REFUSE(C_WrapKey, 0, CK_MECHANISM *, CK_OBJECT_HANDLE, CK_OBJECT_HANDLE, OUT)
 REFUSE(C_UnwrapKey, 0, CK_MECHANISM *, CK_OBJECT_HANDLE, IN, TEMPLATE, CK_OBJECT_HANDLE *)
 REFUSE(C_DeriveKey, 0, CK_MECHANISM *, CK_OBJECT_HANDLE, TEMPLATE, CK_OBJECT_HANDLE *)

@@ -92,6 +92,9 @@ func createKey(c *call) error {
 	c.patience(createTime)
 	n := issuing.NewKey{Type: f.text("type"), Label: f.text("label"), ID: f.text("id"), Kind: f.text("use"),
 		Decrypt: f.text("decrypt") != "", Uncertified: f.text("certificate") == "", Escrow: f.text("escrow") != ""}
+	if issuing.IsSecret(n.Type) { // the form says so; its purpose has a default that is for key pairs
+		n.Kind = ""
+	}
 	d := issuing.OnDevice{NotExtractable: f.text("not_extractable") != "", PIVSlot: f.text("piv_slot"),
 		Replaces: f.text("replaces"), ManagementKey: f.secret("management_key")}
 	made, err := c.m.Issuing.CreateWith(c.Request().Context(), c.actor, slot, n, d)
@@ -106,7 +109,7 @@ func createKey(c *call) error {
 		c.warnOfEscrow(made.Fingerprint)
 		note = strings.TrimSpace(note + " " + newKeySyncNote(c.m.State(), made))
 	}
-	if n.Uncertified {
+	if n.Uncertified || issuing.IsSecret(n.Type) {
 		return c.done(paths.Key(slot, made.Fingerprint), note)
 	}
 	return c.done(paths.Certificate(slot, made.Fingerprint), note)

@@ -69,7 +69,7 @@ func clientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 	}
 	for _, right := range cluster.ClientRights() {
 		words := clientRightWords[right]
-		r := rightChoice{choice: choice{right, strings.ToUpper(words[:1]) + words[1:], f.Has("rights", right)}, Module: cluster.ChangesSlot(right)}
+		r := rightChoice{choice: choice{right, strings.ToUpper(words[:1]) + words[1:], f.Has("rights", right)}, Module: cluster.NeedsModule(right)}
 		switch {
 		case right == cluster.RightSingleCopies:
 			r.Note = "Also where keys are not copied automatically."
@@ -141,7 +141,7 @@ func readClient(f *form) signing.NewClient {
 	n.Replicas = f.text("kind") == byReplicas
 	n.PKCS11, n.Rights = n.Replicas || f.text("kind") == byModule, slices.Clone(f.Values["rights"])
 	if f.text("kind") == byHTTPS { // the form hides the others, which may still be selected
-		n.Rights = slices.DeleteFunc(n.Rights, cluster.ChangesSlot)
+		n.Rights = slices.DeleteFunc(n.Rights, cluster.NeedsModule)
 	}
 	if slices.Contains(n.Rights, cluster.RightCreate) || slices.Contains(n.Rights, cluster.RightSingleCopies) {
 		n.NewKeys = f.text("new_keys")

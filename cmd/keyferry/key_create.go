@@ -28,16 +28,18 @@ func (a *app) keysCreate() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create SLOT --label NAME",
 		Short: "Create a key",
-		Long: `Create a key pair in the HSM of this node. The other nodes get it as the slot's synchronization says,
+		Long: `Create a key in the HSM of this node. The other nodes get it as the slot's synchronization says,
 and it can be backed up. Types are those that the HSM offers: ec-p256, ec-p384, ec-p521, rsa-2048,
 rsa-3072, rsa-4096, ed25519, ml-dsa-44, ml-dsa-65, ml-dsa-87, ec-secp256k1, and the Brainpool curves
-from ec-brainpoolp256r1 to ec-brainpoolp512t1.
+from ec-brainpoolp256r1 to ec-brainpoolp512t1. Secret keys are aes-128, aes-192, aes-256, hmac-256,
+hmac-384 or hmac-512.
 
 With --not-extractable, the key can be neither copied nor backed up. A TPM, a YubiKey and Cloud KMS
 create only such keys. On a YubiKey, give --piv-slot instead of --label. Its management key is read
 from the terminal or from standard input, and is not stored.`,
 		Example: `  keyferry keys create IssuingCA --type ec-p384 --label issuing-ca-2026
   keyferry keys create deploy --type rsa-3072 --label ssh --no-certificate
+  keyferry keys create vault --type aes-256 --label unseal
   keyferry keys create yubikey --piv-slot 9a --not-extractable`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -73,7 +73,11 @@ func runCrypto11(module string) error {
 		return err
 	}
 	failed := make(chan error)
-	for name, step := range map[string]func() error{"search": search, "sign": sign, "decrypt": decrypt} {
+	steps := map[string]func() error{"search": search, "sign": sign, "decrypt": decrypt}
+	if label := os.Getenv("AES_KEY"); label != "" {
+		steps["encrypt"] = func() error { return sealAndUnseal(token, label) }
+	}
+	for name, step := range steps {
 		go func() {
 			for ; ; time.Sleep(pause) {
 				began := time.Now()
@@ -85,6 +89,37 @@ func runCrypto11(module string) error {
 		}()
 	}
 	return <-failed
+}
+
+// sealAndUnseal makes the calls of OpenBao's seal and of the KMS plugins for Kubernetes: it finds an AES key by its label, and uses
+// GCM with an IV from the token. The agent spreads them over the nodes, so one node decrypts what another has encrypted.
+func sealAndUnseal(token *crypto11.Context, label string) (err error) {
+	defer func() {
+		if failure := recover(); failure != nil { // Seal has no other way to fail
+			err = fmt.Errorf("%v", failure)
+		}
+	}()
+	key, err := token.FindKey(nil, []byte(label))
+	if key == nil {
+		return cmp.Or(err, fmt.Errorf("the key %q is not found", label))
+	}
+	gcm, err := key.NewGCM()
+	if err != nil {
+		return err
+	}
+	random, err := token.NewRandomReader()
+	if err != nil {
+		return err
+	}
+	iv, rootKey := make([]byte, gcm.NonceSize()), []byte(rand.Text())
+	if _, err := io.ReadFull(random, iv); err != nil {
+		return err
+	}
+	plain, err := gcm.Open(nil, iv, gcm.Seal(nil, iv, rootKey, nil), nil)
+	if err == nil && !bytes.Equal(plain, rootKey) {
+		err = errors.New("the plain text is wrong")
+	}
+	return err
 }
 
 // A crypto11Load follows a process of runCrypto11.

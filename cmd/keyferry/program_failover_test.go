@@ -45,6 +45,9 @@ func TestProgramsOutliveNodes(t *testing.T) {
 		t.Fatalf("the other client still sees a destroyed key:\n%s", listed)
 	}
 
+	m.recipe(t, "-genseckey")
+	d.waitCoverage(t, 0, "data", coverage.Present, "node1", "node2", "node3")
+
 	d.useSecondSlot(t, m)
 
 	load := m.startCrypto11(t)
@@ -146,7 +149,7 @@ func startWithClient(t *testing.T) (*testDemo, *machine) {
 	m := newMachine(t, demo.ReadyClient{Module: module, PIN: pin, Env: map[string]string{"KEYFERRY_CLIENT_SOCKET": filepath.Join(sockets, "agent.sock")}})
 	m.program = program
 	m.startAgent(t)
-	added := d.must(t, 0, "", "signing", "add", "server", "--slot", demoCA, "--pkcs11", "--use", "ca,other", "--rights", "sign,decrypt,create,certificates,rename,delete")
+	added := d.must(t, 0, "", "signing", "add", "server", "--slot", demoCA, "--pkcs11", "--use", "ca,other", "--rights", "sign,decrypt,aes,create,certificates,rename,delete")
 	enroll := m.command(program, "enroll", "--dir", m.file("state"), "--pin-file", m.file("pin"))
 	enroll.Stdin = strings.NewReader(enrollmentCode.FindString(added))
 	m.output(t, enroll)

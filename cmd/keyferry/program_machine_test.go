@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -55,10 +56,11 @@ func (m *machine) write(t *testing.T, name, text string) {
 func (m *machine) block(t *testing.T, with string) string {
 	t.Helper()
 	guide, err := os.ReadFile("../../docs/guides/pkcs11-programs.md")
-	if err != nil {
+	secrets, other := os.ReadFile("../../docs/guides/secret-keys.md")
+	if err := errors.Join(err, other); err != nil {
 		t.Fatal(err)
 	}
-	for i, block := range strings.Split(string(guide), "```") {
+	for i, block := range strings.Split(string(guide)+string(secrets), "```") {
 		if i%2 == 1 && strings.Contains(block, with) {
 			return strings.NewReplacer("/usr/lib/keyferry/keyferry-pkcs11.so", m.Module, "/etc/keyferry-pin", m.file("pin")).Replace(block)
 		}

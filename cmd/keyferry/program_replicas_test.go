@@ -20,7 +20,7 @@ import (
 // replicaPause keeps five programs from using up the machine.
 const replicaPause = "50ms"
 
-// TestReplicasOutliveNodes has five copies of a program sign and decrypt while nodes are killed and their credential is replaced.
+// TestReplicasOutliveNodes has five copies of a program sign, encrypt and decrypt while nodes are killed and their credential is replaced.
 // None of their calls may fail.
 func TestReplicasOutliveNodes(t *testing.T) {
 	t.Parallel()
@@ -29,6 +29,8 @@ func TestReplicasOutliveNodes(t *testing.T) {
 	admin.tool(t, "--keypairgen", "--key-type", "rsa:2048", "--label", "mail", "--id", "12")
 	d.waitCoverage(t, 0, "web", coverage.Present, "node1", "node2", "node3")
 	d.waitCoverage(t, 0, "mail", coverage.Present, "node1", "node2", "node3")
+	d.must(t, 1, "", "keys", "create", demoCA, "--type", "aes-256", "--label", "unseal")
+	d.waitCoverage(t, 0, "unseal", coverage.Present, "node1", "node2", "node3")
 	secret := t.TempDir()
 	redeem := func(printed string, args ...string) {
 		cmd := admin.command(admin.program, append([]string{"credential"}, args...)...)
@@ -36,11 +38,11 @@ func TestReplicasOutliveNodes(t *testing.T) {
 		admin.output(t, cmd)
 		publishSecret(t, admin.file("credential.json"), secret)
 	}
-	redeem(d.must(t, 0, "", "signing", "add", "pods", "--slot", demoCA, "--replicas", "--use", "ca,other", "--rights", "sign,decrypt"),
+	redeem(d.must(t, 0, "", "signing", "add", "pods", "--slot", demoCA, "--replicas", "--use", "ca,other", "--rights", "sign,decrypt,aes"),
 		"create", "credential.json", "--pin-file", "pin")
 
 	sockets := filepath.Dir(admin.Env["KEYFERRY_CLIENT_SOCKET"])
-	job := newMachine(t, demo.ReadyClient{Module: admin.Module, PIN: admin.PIN, Env: map[string]string{"TMPDIR": sockets, "PAUSE": replicaPause}})
+	job := newMachine(t, demo.ReadyClient{Module: admin.Module, PIN: admin.PIN, Env: map[string]string{"TMPDIR": sockets, "PAUSE": replicaPause, "AES_KEY": "unseal"}})
 	run := []string{admin.program, "run", "--credential", filepath.Join(secret, "credential.json"), "--"}
 	loads := []*crypto11Load{startPod(t, admin, secret)}
 	for range 4 {
@@ -92,6 +94,7 @@ func TestReplicasOutliveNodes(t *testing.T) {
 	kill(0)
 	kill(1)
 	job.output(t, job.command(run[0], append(run[1:], admin.program, "status", "--pin-file", "pin", "--sign", "web")...)) // starts without a majority
+	job.output(t, job.command(run[0], append(run[1:], admin.program, "status", "--pin-file", "pin", "--sign", "unseal")...))
 	late := job.command(run[0], append(run[1:], "sh", "-c", "exit 42")...)
 	if out, _ := late.CombinedOutput(); late.ProcessState.ExitCode() != 42 {
 		t.Errorf("%v: %s", late.ProcessState, out)
@@ -143,5 +146,5 @@ func startPod(t *testing.T, m *machine, secret string) *crypto11Load {
 	startCommand(t, agent[0], agent[1:]...)
 	await.Until(t, 30*time.Second, "the startup probe succeeds", func() bool { return m.command(probe[0], probe[1:]...).Run() == nil })
 	return newMachine(t, demo.ReadyClient{Module: filepath.Join(volume, "keyferry-pkcs11.so"), PIN: m.PIN,
-		Env: map[string]string{"KEYFERRY_CLIENT_SOCKET": filepath.Join(volume, "agent.sock"), "PAUSE": replicaPause}}).startCrypto11(t)
+		Env: map[string]string{"KEYFERRY_CLIENT_SOCKET": filepath.Join(volume, "agent.sock"), "PAUSE": replicaPause, "AES_KEY": "unseal"}}).startCrypto11(t)
 }

@@ -60,11 +60,13 @@ type Right string
 const (
 	RightSign         Right = "sign"
 	RightDecrypt      Right = "decrypt"
-	RightCreate       Right = "create"        // key pairs
-	RightSingleCopies Right = "create-single" // key pairs, also where they are not copied automatically
+	RightAES          Right = "aes"           // see and use AES keys
+	RightHMAC         Right = "hmac"          // see and use HMAC keys
+	RightCreate       Right = "create"        // keys
+	RightSingleCopies Right = "create-single" // keys, also where they are not copied automatically
 	RightCertificates Right = "certificates"  // store and remove certificates and public key objects
 	RightRename       Right = "rename"        // change labels and IDs
-	RightDelete       Right = "delete"        // destroy private keys
+	RightDelete       Right = "delete"        // destroy keys
 )
 
 // A Welcome describes a client and its cluster, as one node knows them.
@@ -81,6 +83,27 @@ type Welcome struct {
 
 	// Problem says why this node cannot use the slot now. It is empty if it can.
 	Problem string `cbor:"10,keyasint,omitempty"`
+
+	Abilities *Abilities `cbor:"11,keyasint,omitempty"` // of this node's HSM; nil if the slot is closed, and from earlier releases
+}
+
+// Abilities say what the HSMs of a slot can do.
+type Abilities struct {
+	Mechanisms map[uint64]Sizes `cbor:"1,keyasint"` // by their numbers in PKCS#11
+	Domain     bool             `cbor:"2,keyasint"` // only trusted keys may wrap its new private keys
+}
+
+// Sizes are the smallest and the largest key of a mechanism, in the unit of PKCS#11. They are zero if they are not known.
+type Sizes [2]uint64
+
+// Or returns the range that includes both.
+func (s Sizes) Or(other Sizes) Sizes {
+	if s == (Sizes{}) {
+		return other
+	} else if other == (Sizes{}) {
+		return s
+	}
+	return Sizes{min(s[0], other[0]), max(s[1], other[1])}
 }
 
 // May reports whether the client has a right.

@@ -18,38 +18,71 @@ const (
 	PrivateKey Class = iota + 1
 	PublicKey
 	Certificate
+	SecretKey
 )
 
-// Usage is a set of permitted key operations. A client's keys never wrap, unwrap or derive.
+// Hidden reports whether objects of the class need the PIN.
+func (c Class) Hidden() bool { return c == PrivateKey || c == SecretKey }
+
+// The types of secret keys that clients create. Other programs may have given HMAC keys a type such as "HMAC-SHA256".
+const (
+	AES     = "AES"
+	Generic = "generic"
+)
+
+// Usage is a set of permitted key operations. Clients never wrap, unwrap or derive, whatever a key permits.
 type Usage uint8
 
 // The usage flags.
 const (
 	UseSign    Usage = 1 << iota // for a public key: verify
 	UseDecrypt                   // for a public key: encrypt
+	UseVerify                    // of a secret key, as the next
+	UseEncrypt
+	UseWrap
+	UseUnwrap
+	UseDerive
 )
+
+// Details are further attributes of a key. Nodes of earlier releases leave them out.
+type Details struct {
+	Type        string `cbor:"1,keyasint,omitempty"` // of a secret key
+	Bits        int    `cbor:"2,keyasint,omitempty"` // of a secret key, if an HSM tells
+	Extractable bool   `cbor:"3,keyasint,omitempty"`
+	WrapTrusted bool   `cbor:"4,keyasint,omitempty"`
+	AlwaysAuth  bool   `cbor:"5,keyasint,omitempty"`
+	Fixed       bool   `cbor:"6,keyasint,omitempty"` // it cannot be modified
+	Lasting     bool   `cbor:"7,keyasint,omitempty"` // it cannot be destroyed
+	Start       string `cbor:"8,keyasint,omitempty"` // eight digits, as the next
+	End         string `cbor:"9,keyasint,omitempty"`
+}
 
 // An Object is a key or certificate as a client sees it.
 type Object struct {
 	Class Class `cbor:"1,keyasint"`
 
 	// Ref identifies the object within its class. It is the same on all nodes, and does not change with the object's names.
-	// For a private key it is the fingerprint.
+	// For a key it is the fingerprint.
 	Ref string `cbor:"2,keyasint"`
 
 	Label   string `cbor:"3,keyasint,omitempty"`
 	ID      []byte `cbor:"4,keyasint,omitempty"`
 	Subject []byte `cbor:"5,keyasint,omitempty"` // CKA_SUBJECT of a key
-	Value   []byte `cbor:"6,keyasint"`           // the certificate, or the SubjectPublicKeyInfo of a key
+	Value   []byte `cbor:"6,keyasint"`           // the certificate, or the SubjectPublicKeyInfo of a key pair
 	Usage   Usage  `cbor:"7,keyasint,omitempty"`
 
 	// Temporary marks a key that exists on one node only, until it is kept or destroyed: a session object of PKCS#11.
 	Temporary bool `cbor:"8,keyasint,omitempty"`
+
+	Details    Details  `cbor:"9,keyasint,omitzero"`
+	Mechanisms []uint32 `cbor:"10,keyasint,omitempty"` // CKA_ALLOWED_MECHANISMS
 }
 
 // List requests the objects that the client may see.
 type List struct {
 	Known string `cbor:"1,keyasint,omitempty"` // the Version of an earlier listing
+
+	Secrets bool `cbor:"2,keyasint,omitempty"` // the agent knows secret keys
 }
 
 // A Listing holds the objects of one node.
@@ -66,10 +99,10 @@ type Listing struct {
 // A RequestID lets a node recognize a change that it has already made, when the request is sent again after a lost reply.
 type RequestID [16]byte
 
-// Generate creates a key pair. The node decides all other attributes.
+// Generate creates a key pair or a secret key. The node decides all other attributes.
 type Generate struct {
 	Request     RequestID `cbor:"1,keyasint"`
-	Type        string    `cbor:"2,keyasint"` // see package pubkey
+	Type        string    `cbor:"2,keyasint"` // AES, Generic, or a type of package pubkey
 	Bits        int       `cbor:"3,keyasint,omitempty"`
 	Curve       string    `cbor:"4,keyasint,omitempty"`
 	Usage       Usage     `cbor:"5,keyasint"`
@@ -78,6 +111,7 @@ type Generate struct {
 	PublicLabel string    `cbor:"8,keyasint,omitempty"`
 	PublicID    []byte    `cbor:"9,keyasint,omitempty"`
 	Temporary   bool      `cbor:"10,keyasint,omitempty"`
+	Subject     []byte    `cbor:"11,keyasint,omitempty"`
 }
 
 // Keep makes a temporary key of the same client permanent.

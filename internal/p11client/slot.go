@@ -7,6 +7,9 @@ type Slot interface {
 	// Welcome returns the cached description of the client, without asking a node.
 	Welcome() Welcome
 
+	// Abilities returns what at least one HSM of the slot can do, or nil if no node has told.
+	Abilities(ctx context.Context) *Abilities
+
 	// Refused records for "keyferry-client status" why the agent has refused a call without asking a node.
 	Refused(ctx context.Context, function, reason string)
 
@@ -23,6 +26,8 @@ type Slot interface {
 
 	Sign(ctx context.Context, p Proof, r Sign) ([]byte, error)
 	Decrypt(ctx context.Context, p Proof, r Decrypt) ([]byte, error)
+	TryDecrypt(ctx context.Context, r Decrypt) error
+	Secret(ctx context.Context, p Proof, r Secret) ([]byte, error)
 	Random(ctx context.Context, length int) ([]byte, error)
 
 	// These set the RequestID, and return Changed.Objects.

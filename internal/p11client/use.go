@@ -1,18 +1,26 @@
 package p11client
 
-import "crypto"
+import (
+	"crypto"
+	"crypto/aes"
+)
 
-// Operations that use the HSM and change nothing. Sign and decrypt need the proof.
+// Operations that use the HSM and change nothing. All but the last two need the proof.
 var (
 	OpSign    = Op[Sign, Data]{"sign"}
 	OpDecrypt = Op[Decrypt, Data]{"decrypt"}
+	OpSecret  = Op[Secret, Data]{"secret"}
 	OpRandom  = Op[Random, Data]{"random"}
+
+	// OpTryDecrypt fails with Unsupported if the HSM cannot decrypt with the key and the parameters. It ignores Decrypt.Data.
+	OpTryDecrypt = Op[Decrypt, None]{"try-decrypt"}
 )
 
 // Limits, in bytes.
 const (
 	MaxMessage = 32 << 10 // of a message that is signed without hashing it first
 	MaxRandom  = 32 << 10
+	MaxSecret  = 64 << 10 // of the plain text or message for a secret key
 )
 
 // A Scheme is a signature or encryption scheme.
@@ -26,6 +34,10 @@ const (
 	ECDSA    Scheme = "ecdsa"     // a digest of any length; the signature is r and s, as in PKCS#11
 	EdDSA    Scheme = "eddsa"     // the message
 	MLDSA    Scheme = "ml-dsa"    // the message; the context is empty
+
+	AESGCM Scheme = "aes-gcm" // these are for Secret
+	AESCBC Scheme = "aes-cbc" // without padding
+	HMAC   Scheme = "hmac"
 )
 
 // Sign requests a signature.
@@ -35,6 +47,50 @@ type Sign struct {
 	Data   []byte      `cbor:"3,keyasint"`
 	Hash   crypto.Hash `cbor:"4,keyasint,omitempty"` // with RSAPSS: of the digest, and for MGF1
 	Salt   int         `cbor:"5,keyasint,omitempty"` // with RSAPSS: its length in bytes
+
+	// Message is what Data was computed from with MessageHash. It is for keys that allow only mechanisms that hash.
+	Message     []byte      `cbor:"6,keyasint,omitempty"`
+	MessageHash crypto.Hash `cbor:"7,keyasint,omitempty"`
+}
+
+// Secret requests an encryption, a decryption or a MAC with a secret key. It has the IV and the whole input, so the same request
+// to another node has the same result, and never uses an IV for a second message.
+type Secret struct {
+	Key     string      `cbor:"1,keyasint"`
+	Scheme  Scheme      `cbor:"2,keyasint"`
+	Data    []byte      `cbor:"3,keyasint"`
+	Decrypt bool        `cbor:"4,keyasint,omitempty"`
+	Hash    crypto.Hash `cbor:"5,keyasint,omitempty"` // with HMAC
+	IV      []byte      `cbor:"6,keyasint,omitempty"`
+	AAD     []byte      `cbor:"7,keyasint,omitempty"` // with AESGCM, at most MaxMessage bytes
+	Tag     int         `cbor:"8,keyasint,omitempty"` // with AESGCM: bytes at the end of the ciphertext
+}
+
+// Check returns an error if the parameters or the data do not fit the scheme.
+func (r Secret) Check() error {
+	size := len(r.Data)
+	if r.Decrypt {
+		size -= r.Tag
+	}
+	switch gcm := r.Scheme == AESGCM; {
+	case gcm && (len(r.IV) < 8 || len(r.IV) > 128):
+		return Errorf(Invalid, "the IV of AES-GCM has %d bytes: the program must supply 8 to 128, usually 12", len(r.IV))
+	case gcm && (r.Tag < 12 || r.Tag > aes.BlockSize):
+		return Errorf(Invalid, "the tag of AES-GCM must have 96 to 128 bits")
+	case len(r.AAD) > MaxMessage:
+		return Errorf(Invalid, "the additional data has %d bytes, and the limit is %d", len(r.AAD), MaxMessage)
+	case !gcm && r.Tag|len(r.AAD) != 0:
+		return Errorf(Invalid, "only AES-GCM has a tag and additional data")
+	case r.Scheme == AESCBC && (len(r.IV) != aes.BlockSize || size%aes.BlockSize != 0):
+		return Errorf(Invalid, "AES-CBC needs an IV of 16 bytes, and whole blocks")
+	case r.Scheme == HMAC && (r.Decrypt || len(r.IV) > 0 || r.Hash < crypto.SHA224 || r.Hash > crypto.SHA512):
+		return Errorf(Invalid, "HMAC takes only SHA-224, SHA-256, SHA-384 or SHA-512")
+	case !gcm && r.Scheme != AESCBC && r.Scheme != HMAC:
+		return Errorf(Invalid, "secret keys are not used with %.20q", r.Scheme)
+	case size < 0 || size > MaxSecret:
+		return Errorf(Invalid, "the data has %d bytes: it must have 0 to %d, besides a tag", size, MaxSecret)
+	}
+	return nil
 }
 
 // Decrypt requests the plain text of an RSA ciphertext.
@@ -52,7 +108,7 @@ type Random struct {
 	Length int `cbor:"1,keyasint"`
 }
 
-// Data is a signature, a plain text or random bytes.
+// Data is the result of an operation.
 type Data struct {
 	Bytes []byte `cbor:"1,keyasint"`
 }

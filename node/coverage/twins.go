@@ -56,11 +56,27 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 }
 
 // Undestroyable reports whether a copy of a key has CKA_DESTROYABLE set to false.
-func Undestroyable(h cluster.Held) bool {
-	return slices.ContainsFunc(strings.Fields(h.Traits), func(trait string) bool {
-		bits, _ := strconv.ParseUint(trait[1:], 16, 8)
-		return trait[0] == 'r' && hsm.Rules(bits)&hsm.NotDestroyable != 0
-	})
+func Undestroyable(h cluster.Held) bool { return hsm.Rules(traitBits(h, "r"))&hsm.NotDestroyable != 0 }
+
+// ProtectsKeys reports whether a secret key may wrap, unwrap or derive keys on any node of a slot. No client may use it then.
+func ProtectsKeys(s *cluster.State, slot, fingerprint string) bool {
+	for _, inv := range s.Keys[slot] {
+		if h := inv.Keys[fingerprint]; h.Class == cluster.SecretKey && hsm.Usage(traitBits(h, "u"))&hsm.ProtectsKeys != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// traitBits returns the value of an attribute that Traits has encoded as bits.
+func traitBits(h cluster.Held, letter string) uint64 {
+	for trait := range strings.FieldsSeq(h.Traits) {
+		if value, found := strings.CutPrefix(trait, letter); found {
+			bits, _ := strconv.ParseUint(value, 16, 16)
+			return bits
+		}
+	}
+	return 0
 }
 
 // publicNames returns the ID and label of the public key object, if they differ from the key's.

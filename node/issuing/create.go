@@ -31,7 +31,7 @@ type NewKey struct {
 	// Uncertified is true if the key gets no certificate in Keyferry, because the program that uses it has its own, or needs none.
 	Uncertified bool `json:"uncertified,omitempty"`
 	// Kind is the purpose of the key: cluster.UseCA, cluster.UseOCSP or cluster.UseOther. The default is the first of these that the
-	// slot allows.
+	// slot allows. AES and HMAC keys have only the last.
 	Kind string `json:"use,omitempty"`
 	// Escrow also puts the key into escrow. If that is not possible, no key is stored.
 	Escrow bool `json:"escrow,omitempty"`
@@ -55,7 +55,7 @@ type Created struct {
 	Fingerprint string `json:"fingerprint"` // identifies the key on all nodes
 }
 
-// Create creates a key pair on this node's token. It can be copied to other nodes and into backups, but leaves the token only
+// Create creates a key pair or a secret key on this node's token. It can be copied to other nodes and into backups, but leaves the token only
 // wrapped. Programs find it by label or ID, which its public key has, too.
 func (i *Issuing) Create(ctx context.Context, actor cluster.Actor, slot string, n NewKey) (Created, error) {
 	return i.CreateWith(ctx, actor, slot, n, OnDevice{})
@@ -70,6 +70,9 @@ func (i *Issuing) CreateWith(ctx context.Context, actor cluster.Actor, slot stri
 	spec, err := spec(ctx, token, slot, n, d)
 	if err != nil {
 		return made, err
+	}
+	if spec.Secret() {
+		n.Kind, n.Uncertified = cluster.UseOther, true
 	}
 	what, err := i.resolvePurpose(slot, n.Kind, cluster.NewKeyUse)
 	if err != nil {
@@ -87,7 +90,7 @@ func (i *Issuing) CreateWith(ctx context.Context, actor cluster.Actor, slot stri
 	}
 	then := func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
 		i.slots.Intend(keyforms.Fingerprint(key), what)
-		if n.Kind != "" {
+		if n.Kind != "" && !spec.Secret() {
 			i.recordPurpose(ctx, slot, keyforms.Fingerprint(key))
 		}
 		if !n.Uncertified {
@@ -128,7 +131,7 @@ func (i *Issuing) accept(ctx context.Context, actor cluster.Actor, made Created)
 	}
 }
 
-// Generate creates a key pair as an act, under names that no other key of the slot has. A key for which then fails is destroyed again.
+// Generate creates a key as an act, under names that no other key of the slot has. A key for which then fails is destroyed again.
 func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec hsm.KeySpec, then afterCreation) (Created, error) {
 	if spec.Label == "" {
 		return Created{}, invalid("enter a label: programs find the key by it")

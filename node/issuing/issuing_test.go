@@ -34,12 +34,39 @@ func newIssuing(t *testing.T) (*Issuing, *hsm.Token) {
 	return New(nodetest.Host(t), oneSlot{token}), token
 }
 
+// TestCreateSecret creates keys that clients can use: they never wrap, and can be copied.
+func TestCreateSecret(t *testing.T) {
+	t.Parallel()
+	i, token := newIssuing(t)
+	want := map[string]hsm.Usage{"AES-256": hsm.UseEncrypt | hsm.UseDecrypt, "hmac-384": hsm.UseSign | hsm.UseVerify}
+	for name := range want {
+		if _, err := i.Create(t.Context(), nodetest.Console, "CA", NewKey{Label: name, Type: name}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for field, n := range map[string]NewKey{"use": {Type: "aes-128", Kind: "ca"}, "type": {Type: "aes-128", Escrow: true}, "decrypt": {Type: "hmac-256", Decrypt: true}} {
+		n.Label = field
+		if _, err := i.Create(t.Context(), nodetest.Console, "CA", n); Field(err) != field {
+			t.Errorf("%+v: %v", n, err)
+		}
+	}
+	o, err := token.Objects(t.Context(), 0, true)
+	if err != nil || len(o.Keys) != len(want) {
+		t.Fatalf("%d keys, %v", len(o.Keys), err)
+	}
+	for _, k := range o.Keys {
+		if k.Class != hsm.SecretKey || k.Usage != want[k.Label] || !k.Sensitive || keyforms.Obstacle(k) != "" {
+			t.Errorf("%+v", k)
+		}
+	}
+}
+
 // TestCreate creates a key as other programs need it, and refuses what would not work.
 func TestCreate(t *testing.T) {
 	t.Parallel()
 	i, token := newIssuing(t)
 	types, err := i.Types(t.Context(), "CA")
-	if err != nil || len(types) != 7 || types[6].Name != "ed25519" || types[0].Stays || types[0].Name != DefaultType || types[4].Name != "rsa-3072" || types[4].Words != "RSA 3072" {
+	if err != nil || types[len(types)-1].Name != "hmac-512" || types[6].Name != "ed25519" || types[0].Stays || types[0].Name != DefaultType || types[4].Name != "rsa-3072" || types[4].Words != "RSA 3072" {
 		t.Fatalf("types: %+v, %v", types, err)
 	}
 	made, err := i.Create(t.Context(), nodetest.Console, "CA", NewKey{Label: `=Größe, "1"`})

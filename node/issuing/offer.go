@@ -1,12 +1,14 @@
 package issuing
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/pubkey"
@@ -61,12 +63,26 @@ func typesOf(ctx context.Context, token *hsm.Token) ([]KeyType, error) {
 	if err != nil {
 		return nil, err
 	}
-	types := make([]KeyType, 0, len(specs))
+	catalog, err := token.Catalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	types := []KeyType{}
 	for _, s := range specs {
 		name := strings.ToLower(strings.NewReplacer(" P-", "-p", " ", "-").Replace(s.Kind()))
 		types = append(types, KeyType{name, s.Kind(), !s.Extractable, s})
 	}
+	for _, s := range catalog.Secrets {
+		words := strings.Replace(s.Kind(), hsm.Generic, "HMAC", 1)
+		types = append(types, KeyType{strings.ToLower(strings.Replace(words, " ", "-", 1)), words, !s.Extractable, s})
+	}
 	return types, nil
+}
+
+// IsSecret reports whether the name of a type, such as "aes-256", is that of secret keys.
+func IsSecret(typeName string) bool {
+	family, _, _ := strings.Cut(strings.ToLower(typeName), "-")
+	return family == "aes" || family == "hmac"
 }
 
 // OnDevice holds the options, in addition to NewKey, for a key that stays on its device.
@@ -89,7 +105,7 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		return hsm.KeySpec{}, err
 	}
 	s, profile := t.spec, token.Profile()
-	s.Label, s.Extractable, s.Usage = n.Label, !d.NotExtractable, hsm.UseSign
+	s.Label, s.Extractable, s.Usage = n.Label, !d.NotExtractable, cmp.Or(s.Usage, hsm.UseSign)
 	switch preset := profile.Creation != hsm.ByTemplate; {
 	case profile.Creation != hsm.InPIVSlot && d.PIVSlot+d.Replaces+d.ManagementKey != "":
 		return s, fieldError{"piv_slot", invalid("the device of slot %q has neither PIV slots nor a management key", slot)}
@@ -99,7 +115,13 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		return s, invalid("a label in Cloud KMS has at most 63 letters, digits, hyphens and underscores")
 	case preset && n.ID != "":
 		return s, idError{invalid("the device of slot %q chooses the ID: leave it out", slot)}
-	case n.Decrypt && (preset || s.Type != pubkey.RSA && s.Type != pubkey.EC):
+	case s.Secret() && n.Kind != "" && n.Kind != cluster.UseOther:
+		return s, fieldError{"use", invalid("%s keys cannot sign certificates or OCSP responses: choose the purpose %q", t.Words, cluster.UseOther)}
+	case s.Secret() && n.Escrow:
+		return s, fieldError{"type", invalid("escrow takes only private keys: backups have %s keys", t.Words)}
+	case s.Type == hsm.Generic && n.Decrypt:
+		return s, fieldError{"decrypt", invalid("%s keys only compute MACs: to decrypt, choose AES", t.Words)}
+	case !s.Secret() && n.Decrypt && (preset || s.Type != pubkey.RSA && s.Type != pubkey.EC):
 		return s, fieldError{"decrypt", invalid("%s keys in slot %q are created for signing only", t.Words, slot)}
 	case d.NotExtractable && profile.NoSeal && !t.Stays:
 		return s, fieldError{"not_extractable", invalid("the module of slot %q does not enforce CKA_EXTRACTABLE, "+
@@ -111,7 +133,7 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 			return s, err
 		}
 	}
-	if n.Decrypt {
+	if n.Decrypt && !s.Secret() {
 		s.Usage |= decryptUsage(s.Type)
 	}
 	var u acts.Unconfirmed

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// The audit log summarizes signatures and decryptions: one entry for each program, key, node and hour.
+// The audit log summarizes the use of keys: one entry for each program, key, node and hour.
 
 const (
 	reportEvery = time.Hour
@@ -29,7 +29,8 @@ type counts struct {
 // tallyKey identifies a tally.
 type tallyKey struct {
 	client    string
-	decrypted bool // and not signed
+	decrypted bool   // and not signed
+	operation string // see cluster.ReportSigned
 }
 
 // A tally counts the operations of one client.
@@ -77,7 +78,7 @@ func (s *Signing) Counts() (signed map[string]int, refused map[Refused]int) {
 	defer s.counts.mu.Unlock()
 	signed = map[string]int{}
 	for what, t := range s.counts.clients {
-		if !what.decrypted {
+		if what == (tallyKey{client: what.client}) {
 			signed[what.client] = t.total
 		}
 	}
@@ -92,7 +93,7 @@ func (c *counts) due(now time.Time, all bool) (reports []*cluster.ReportSigned) 
 		if t.keys == nil || !all && now.Sub(t.reported) < reportEvery {
 			continue
 		}
-		reports = append(reports, &cluster.ReportSigned{Client: what.client, Decrypted: what.decrypted,
+		reports = append(reports, &cluster.ReportSigned{Client: what.client, Decrypted: what.decrypted, Operation: what.operation,
 			Since: t.since.UTC().Truncate(time.Second), Keys: summary(t.keys)})
 		t.reported, t.keys = now, nil
 	}
@@ -116,7 +117,7 @@ func summary(keys map[string]cluster.SignedKey) []cluster.SignedKey {
 func (c *counts) requeue(r *cluster.ReportSigned) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := c.clients[tallyKey{r.Client, r.Decrypted}]
+	t := c.clients[tallyKey{r.Client, r.Decrypted, r.Operation}]
 	if t.keys == nil {
 		t.keys = map[string]cluster.SignedKey{}
 	}

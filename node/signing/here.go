@@ -24,7 +24,10 @@ func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t targe
 			return fail(403, "right_denied", "the signing client %s may sign only digests with the key %s, because it may not decrypt with it", c.Name, k.Name())
 		}
 		signature, err = s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) {
-			return token.Sign(ctx, *k.Key, hsm.Method{Mechanism: hsm.Mechanism(r.Scheme), Hash: r.Hash, Salt: r.Salt}, k.input(r))
+			if m := k.method(r); m.Hashes != 0 {
+				return token.Sign(ctx, *k.Key, m, r.Message)
+			}
+			return token.Sign(ctx, *k.Key, k.method(r), k.input(r))
 		})
 		if err == nil {
 			signature, err = k.verified(r, signature)
@@ -47,9 +50,7 @@ func (s *Signing) decryptHere(ctx context.Context, c cluster.SigningClient, t ta
 		if s.mayBeMaster(c.Slot, token) {
 			return &hsm.Error{Code: hsm.Unsupported, Detail: "it lets all RSA keys decrypt, so none is used for that in a slot for key escrow"}
 		}
-		plain, err = s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) {
-			return token.Decrypt(ctx, *k.Key, hsm.Method{Mechanism: hsm.Mechanism(r.Scheme), Hash: r.Hash, MGFHash: r.MGFHash, Label: r.Label}, r.Data)
-		})
+		plain, err = s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) { return k.decrypt(ctx, token, r) })
 		if errors.Is(err, hsm.BadCiphertext) {
 			return errCiphertext
 		}
@@ -58,8 +59,12 @@ func (s *Signing) decryptHere(ctx context.Context, c cluster.SigningClient, t ta
 	if err != nil {
 		return nil, err
 	}
-	s.counts.used(tallyKey{c.Name, true}, t.Held, s.h.Now())
+	s.counts.used(tallyKey{client: c.Name, decrypted: true}, t.Held, s.h.Now())
 	return plain, nil
+}
+
+func (k *key) decrypt(ctx context.Context, token *hsm.Token, r p11client.Decrypt) ([]byte, error) {
+	return token.Decrypt(ctx, *k.Key, hsm.Method{Mechanism: hsm.Mechanism(r.Scheme), Hash: r.Hash, MGFHash: r.MGFHash, Label: r.Label}, r.Data)
 }
 
 // mayBeMaster reports whether a key that decrypts could be a master escrow key that this node does not know as one. Those lack

@@ -52,6 +52,8 @@ func unusable(format string, args ...any) *Error { return fail(403, "key_unusabl
 func (k *key) checkUsable(use hsm.Usage) error {
 	const instead = "use another key, or a program that uses the token directly"
 	switch {
+	case k.Class == hsm.SecretKey:
+		return invalid("the key %s is a secret key, which only the PKCS#11 module can use, with AES or HMAC", k.Name())
 	case k.AlwaysAuth:
 		return unusable("the key %s asks for its code before each use: %s", k.Name(), instead)
 	case use == hsm.UseSign && k.Usage&use == 0:
@@ -127,7 +129,19 @@ func (k *key) checkSign(r p11client.Sign) error {
 	if !k.fitsAlgorithm(r) { // the module would refuse with an error that looks like a failure
 		return invalid("this key signs only with %s, which was chosen when it was created", k.Algorithm.Of(k.Type))
 	}
+	if k.method(r).Hashes != 0 {
+		return nil
+	}
 	return k.checkMechanism(r.Scheme)
+}
+
+// method returns how the HSM signs. It gets the message if the key allows only a mechanism that hashes.
+func (k *key) method(r p11client.Sign) hsm.Method {
+	m := hsm.Method{Mechanism: hsm.Mechanism(r.Scheme), Hash: r.Hash, Salt: r.Salt, Hashes: r.MessageHash}
+	if k.Allows(m.Mechanism) || m.Number() == 0 || !k.AllowsNumber(m.Number()) || len(r.Message) == 0 || len(r.Message) > maxMessage {
+		m.Hashes = 0
+	}
+	return m
 }
 
 // maxSalt returns the longest salt that RFC 8017, section 9.1.1, allows.

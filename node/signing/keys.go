@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// keyIndex indexes the private keys of slots by label, ID and fingerprint. It uses only the replicated state, so all nodes agree.
+// keyIndex indexes the keys of slots by label, ID and fingerprint. It uses only the replicated state, so all nodes agree.
 type keyIndex struct {
 	mu    sync.Mutex
 	slots map[string]slotIndex
@@ -54,7 +54,7 @@ func (n slotIndex) fill() {
 	seen := map[string]bool{}
 	for _, node := range slices.Sorted(maps.Keys(n.from)) {
 		for fp, h := range n.from[node].Keys {
-			if seen[fp] || h.Class != cluster.PrivateKey {
+			if seen[fp] || h.Class == cluster.SecretKey && cluster.SecretRight(h.Type) == "" {
 				continue
 			}
 			seen[fp] = true
@@ -86,6 +86,9 @@ func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (cluste
 	}
 	state := s.h.State()
 	keys := s.names.find(state, c.Slot, name)
+	if slices.ContainsFunc(keys, c.SeesType) { // a secret key does not make the name of a private key ambiguous for others
+		keys = slices.DeleteFunc(slices.Clone(keys), func(h cluster.Held) bool { return !c.SeesType(h) })
+	}
 	switch {
 	case len(keys) == 0:
 		return cluster.Held{}, fail(404, "no_key", "slot %q has no private key %q", c.Slot, acts.Clipped(name))
@@ -101,15 +104,19 @@ func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (cluste
 	return keys[0], mayUse(state, c, keys[0], name)
 }
 
-// MayUse refuses a key of the client's slot that the client may neither use nor see. It does not look at the client's rights.
+// MayUse refuses a key of the client's slot that the client may neither use nor see. Rights count only for secret keys.
 func MayUse(state *cluster.State, c cluster.SigningClient, key cluster.Held) error {
 	return mayUse(state, c, key, key.Fingerprint)
 }
 
 // mayUse is MayUse for a key that the client has called by some name.
 func mayUse(state *cluster.State, c cluster.SigningClient, key cluster.Held, name string) error {
-	if key.Class != cluster.PrivateKey || !hasKey(c, key) {
+	if !hasKey(c, key) {
 		return fail(403, "key_denied", "the signing client %s may not use the key %q", c.Name, acts.Clipped(name))
+	}
+	if !c.SeesType(key) {
+		return fail(403, "key_denied", "the signing client %s may not use the secret key %q: that needs a PKCS#11 client with the right %q",
+			c.Name, cmp.Or(key.Label, acts.Clipped(name)), cmp.Or(cluster.SecretRight(key.Type), "for its type"))
 	}
 	if d, ordered := state.Destruction(c.Slot, key.Fingerprint); ordered && d.DeletedOn == "" { // a token may be unable to destroy it
 		return fail(404, "no_key", "the key %q is being destroyed", acts.Clipped(name))
@@ -134,7 +141,7 @@ type target struct {
 // byFingerprint resolves and authorizes the key of a PKCS#11 client. Labels and IDs do not count, because programs choose them.
 func (s *Signing) byFingerprint(c cluster.SigningClient, fingerprint string) (target, error) {
 	state := s.h.State()
-	if own, has := state.Keys[c.Slot][s.h.Name()].Keys[fingerprint]; has && own.Class == cluster.PrivateKey { // an offline node may have outdated names
+	if own, has := state.Keys[c.Slot][s.h.Name()].Keys[fingerprint]; has { // an offline node may have outdated names
 		return target{Held: own}, MayUse(state, c, own)
 	}
 	for _, h := range s.names.find(state, c.Slot, fingerprint) {
@@ -147,10 +154,10 @@ func (s *Signing) byFingerprint(c cluster.SigningClient, fingerprint string) (ta
 			return target{cluster.Held{Fingerprint: fingerprint, Label: "of a session"}, &k}, nil
 		}
 	}
-	return target{}, fail(404, "no_key", "slot %q has no private key %q on %s", c.Slot, acts.Clipped(fingerprint), s.h.Name())
+	return target{}, fail(404, "no_key", "slot %q has no key %q on %s", c.Slot, acts.Clipped(fingerprint), s.h.Name())
 }
 
-// A Key is a private key of a slot.
+// A Key is a key of a slot.
 type Key struct {
 	cluster.Held
 	Purpose string // one of cluster.KeyKinds, or cluster.UseEscrow
@@ -159,7 +166,7 @@ type Key struct {
 // HasName reports whether a client can name the key in this way.
 func (k Key) HasName(name string) bool { return slices.Contains(namesOf(k.Held), name) }
 
-// Keys returns the private keys of a slot on all nodes, ordered by label.
+// Keys returns the keys of a slot that clients can use, on all nodes, ordered by label.
 func (s *Signing) Keys(slot string) (list []Key) {
 	state := s.h.State()
 	for name, keys := range s.names.of(state, slot) {
@@ -198,12 +205,12 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 // ClientsOf returns the names of the signing clients that may use a key, in order.
 func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names []string) {
 	h, err := coverage.HeldIn(s, slot, fingerprint)
-	if err != nil || h.Class != cluster.PrivateKey {
+	if err != nil {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
 		c := s.SigningClients[name]
-		if c.Slot == slot && !c.Suspended && now.Before(c.Until) && hasKey(c, h) && slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
+		if c.Slot == slot && !c.Suspended && now.Before(c.Until) && hasKey(c, h) && c.SeesType(h) && slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
 			names = append(names, name)
 		}
 	}

@@ -19,6 +19,8 @@ type keyCaches struct {
 type keyCache struct {
 	current atomic.Pointer[tokenListing] // nil: the token has to be listed
 	listing sync.Mutex                   // held while it is
+
+	mechanisms atomic.Pointer[knownMechanisms]
 }
 
 // A tokenListing is one listing of a token. If it is outdated, or the slot has another token now, a request fails and lists again.
@@ -50,7 +52,6 @@ func newListing(listed []hsm.Key) *tokenListing {
 		var own []string
 		for i, k := range listed {
 			switch {
-			case k.Class != hsm.PrivateKey:
 			case identity.IsOwn(k.ID):
 				own = append(own, keyforms.Fingerprint(k))
 			default:

@@ -122,6 +122,9 @@ func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
 		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q does not copy keys to a second HSM automatically: "+
 			"change that, or grant the right to create single copies", c.Name, c.Slot))
 	}
+	if (c.May(cluster.RightAES) || c.May(cluster.RightHMAC)) && !slices.Contains(c.Uses, cluster.UseOther) {
+		list = append(list, fmt.Sprintf("the client %s cannot use secret keys: they have the purpose %q, which it lacks", c.Name, cluster.UseOther))
+	}
 	if c.May(cluster.RightDelete) && s.GuardsDestructionIn(c.Slot) {
 		list = append(list, fmt.Sprintf("the client %s cannot destroy keys: a policy requires approval for that, which a program cannot request", c.Name))
 	}

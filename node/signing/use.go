@@ -13,6 +13,8 @@ import (
 func (s *Signing) handleUse(m *p11client.Mux) {
 	p11client.OpSign.Handle(m, s.signForAgent)
 	p11client.OpDecrypt.Handle(m, s.decryptForAgent)
+	p11client.OpTryDecrypt.Handle(m, s.tryDecrypt)
+	p11client.OpSecret.Handle(m, s.secretForAgent)
 	p11client.OpRandom.Handle(m, s.randomForAgent)
 }
 

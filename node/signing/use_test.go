@@ -238,7 +238,7 @@ func TestAgents(t *testing.T) {
 	t.Run("Keys", func(t *testing.T) {
 		with := func(key string) p11client.Sign { r := good; r.Key = key; return r }
 		for _, name := range []string{"", "p256", ref[identity.TransportID]} {
-			refusedWith(t, p11client.NoKey, "no private key")(signs.sign(with(name)))
+			refusedWith(t, p11client.NoKey, "has no key")(signs.sign(with(name)))
 		}
 		s.Temporary = func(c cluster.SigningClient, fingerprint string) (hsm.Key, bool) {
 			key := keys["p256"]

@@ -63,7 +63,7 @@ static CK_SESSION_HANDLE open_session(void)
 static CK_OBJECT_HANDLE generate(CK_MECHANISM_TYPE type, CK_BBOOL permanent, CK_OBJECT_HANDLE *public)
 {
 	CK_BYTE p256[] = {6, 8, 42, 134, 72, 206, 61, 3, 1, 7};
-	CK_ATTRIBUTE t[] = {{CKA_TOKEN, &permanent, 1}, {CKA_EC_PARAMS, p256, sizeof p256}, {CKA_MODULUS_BITS, &(CK_ULONG){1024}, sizeof(CK_ULONG)}};
+	CK_ATTRIBUTE t[] = {{CKA_TOKEN, &permanent, 1}, {CKA_EC_PARAMS, p256, sizeof p256}, {CKA_MODULUS_BITS, &(CK_ULONG){2048}, sizeof(CK_ULONG)}};
 	CK_OBJECT_HANDLE private;
 	OK(C_GenerateKeyPair(session, &(CK_MECHANISM){type, NULL, 0}, t, 3, t, 1, public, &private));
 	return private;
@@ -102,7 +102,7 @@ static void no_token(void)
 
 static void buffers(void)
 {
-	CK_BYTE small[63], right[128], plain[32];
+	CK_BYTE small[63], right[256], plain[32];
 	CK_ULONG n = 0;
 	OK(C_SignInit(session, &ecdsa, key));
 	OK(C_Sign(session, digest, sizeof digest, NULL, &n));
@@ -127,7 +127,7 @@ static void buffers(void)
 	CK_KEY_TYPE type;
 	CK_ATTRIBUTE t[] = {{CKA_MODULUS, small, sizeof small}, {CKA_PRIME_1, right, sizeof right}, {CKA_MODULUS, NULL, 0}, {CKA_KEY_TYPE, &type, sizeof type}};
 	CHECK(p->C_GetAttributeValue(session, private, t, 4) == CKR_ATTRIBUTE_SENSITIVE);
-	CHECK(t[0].ulValueLen == CK_UNAVAILABLE_INFORMATION && t[1].ulValueLen == CK_UNAVAILABLE_INFORMATION && t[2].ulValueLen == 128 && type == CKK_RSA);
+	CHECK(t[0].ulValueLen == CK_UNAVAILABLE_INFORMATION && t[1].ulValueLen == CK_UNAVAILABLE_INFORMATION && t[2].ulValueLen == 256 && type == CKK_RSA);
 	t[0].ulValueLen = sizeof small;
 	CHECK(p->C_GetAttributeValue(session, private, t, 1) == CKR_BUFFER_TOO_SMALL);
 }

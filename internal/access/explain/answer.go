@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // An Answer says who can use or obtain a key, or the keys of a slot.
@@ -104,14 +105,38 @@ func (m Snapshot) holds(label, fp string) bool {
 	return false
 }
 
+// clientRightsFor reduces the grants of signing clients to the rights that apply to a key's class and type.
+func (m Snapshot) clientRightsFor(key copies, fp string, grants []access.Grant) (left []access.Grant) {
+	others := []string{cluster.RightAES, cluster.RightHMAC}
+	if key.secret {
+		others = append(slices.DeleteFunc(others, func(r string) bool { return r == key.right }), cluster.RightSign, cluster.RightDecrypt, cluster.RightCertificates)
+	}
+	for _, g := range grants {
+		if g.Way != access.Client {
+			left = append(left, g)
+			continue
+		}
+		had := len(g.Rights)
+		g.Rights = slices.DeleteFunc(slices.Clone(g.Rights), func(r string) bool { return slices.Contains(others, r) })
+		if key.secret && !slices.Contains(g.Rights, key.right) {
+			continue
+		}
+		if coverage.ProtectsKeys(m.State, g.Slot, fp) {
+			g.Rights = slices.DeleteFunc(g.Rights, func(r string) bool { return r == key.right })
+		}
+		if had == 0 || len(g.Rights) > 0 {
+			left = append(left, g)
+		}
+	}
+	return left
+}
+
 // Key answers for one key. The slot with the label comes first; others that have or had the key follow.
 func (m Snapshot) Key(label, fp string) Answer {
 	copies := copiesOf(m.State, fp)
 	grants := m.State.KeyAccess(fp, m.Now)
 	_, master := m.State.Escrow.Masters[fp]
-	if copies.secret { // only private keys sign
-		grants = slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Way == access.Client })
-	}
+	grants = m.clientRightsFor(copies, fp, grants)
 	notes := map[heading]string{lacking: "These tokens did not have the key when their nodes last looked."}
 	if copies.nonExtractable() {
 		notes[lacking] += " It could come only from an earlier copy, or through the HSM's own tools."

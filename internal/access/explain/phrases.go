@@ -135,6 +135,7 @@ func clientRights(rights []string) string {
 
 var rightWords = map[string]string{
 	cluster.RightSign: "have anything signed", cluster.RightDecrypt: "have anything decrypted", cluster.RightCreate: "create keys",
+	cluster.RightAES: "encrypt and decrypt with AES", cluster.RightHMAC: "have any HMAC computed",
 	cluster.RightCertificates: "replace certificates", cluster.RightRename: "rename keys", cluster.RightDelete: "destroy keys (unless a policy covers that)",
 }
 

@@ -60,6 +60,7 @@ func enforcementWarning(s *cluster.State) string {
 // copies summarizes the nodes' reports on a key, in all slots.
 type copies struct {
 	secret      bool
+	right       string   // that clients need for it, if it is a secret key
 	holders     []string // nodes, in order
 	extractable []string
 	readable    []string // its value is not sensitive
@@ -74,7 +75,7 @@ func copiesOf(s *cluster.State, fp string) (c copies) {
 			if !has {
 				continue
 			}
-			c.secret, c.holders = h.Class == cluster.SecretKey, append(c.holders, node)
+			c.secret, c.right, c.holders = h.Class == cluster.SecretKey, cluster.SecretRight(h.Type), append(c.holders, node)
 			if h.Extractable {
 				c.extractable = append(c.extractable, node)
 			}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto"
@@ -77,7 +78,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 		return o.Label == check.Sign || len(check.Sign) >= shortFingerprint && strings.HasPrefix(o.Ref, check.Sign)
 	})
 	if i < 0 {
-		r.problem("no_such_key", "This client has no private key %q. %s", check.Sign, keyVisibilityHint)
+		r.problem("no_such_key", "This client has no key %q. %s", check.Sign, keyVisibilityHint)
 	} else if err := testSignature(ctx, c.slot, proof, keys[i]); err != nil {
 		r.problem("no_signature", "The test signature with %q has failed: %v.", check.Sign, err)
 	} else {
@@ -88,7 +89,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 // shortFingerprint is the number of digits that "keyferry coverage" shows.
 const shortFingerprint = 16
 
-// namedKeys returns the private keys. A key without a label gets its certificate's label, as in Java and in the console.
+// namedKeys returns the private and secret keys. A key without a label gets its certificate's label, as in Java and in the console.
 func namedKeys(all []p11client.Object) (keys []p11client.Object) {
 	aliases := map[string]string{}
 	for _, o := range all {
@@ -97,7 +98,7 @@ func namedKeys(all []p11client.Object) (keys []p11client.Object) {
 		}
 	}
 	for _, o := range all {
-		if o.Class == p11client.PrivateKey {
+		if o.Class.Hidden() {
 			o.Label = cmp.Or(o.Label, aliases[string(o.ID)])
 			keys = append(keys, o)
 		}
@@ -205,12 +206,13 @@ func (r *Report) checkKeys(w p11client.Welcome, keys []p11client.Object) {
 	usable := false
 	for _, k := range keys {
 		r.Keys = append(r.Keys, cmp.Or(k.Label, k.Ref))
-		usable = usable || k.Usage&p11client.UseSign != 0 && w.May(p11client.RightSign) || k.Usage&p11client.UseDecrypt != 0 && w.May(p11client.RightDecrypt)
+		usable = usable || k.Class == p11client.SecretKey && k.Usage&(p11client.UseWrap|p11client.UseUnwrap|p11client.UseDerive) == 0 ||
+			k.Class == p11client.PrivateKey && (k.Usage&p11client.UseSign != 0 && w.May(p11client.RightSign) || k.Usage&p11client.UseDecrypt != 0 && w.May(p11client.RightDecrypt))
 	}
 	slices.Sort(r.Keys)
 	switch {
 	case usable:
-	case !w.May(p11client.RightSign) && !w.May(p11client.RightDecrypt):
+	case !slices.ContainsFunc([]p11client.Right{p11client.RightSign, p11client.RightDecrypt, p11client.RightAES, p11client.RightHMAC}, w.May):
 		r.problem("no_right", "This client may neither sign nor decrypt. A crypto officer can grant that.")
 	case w.May(p11client.RightCreate) || w.May(p11client.RightSingleCopies):
 		r.warn("no_key", "This client has no key that it can use yet. It may create one.")
@@ -224,6 +226,9 @@ const sha256Prefix = "\x30\x31\x30\x0d\x06\x09\x60\x86\x48\x01\x65\x03\x04\x02\x
 
 // testSignature signs a text that has no other use, and verifies the result.
 func testSignature(ctx context.Context, slot p11client.Slot, proof p11client.Proof, key p11client.Object) error {
+	if key.Class == p11client.SecretKey {
+		return testSecret(ctx, slot, proof, key)
+	}
 	message := []byte("Test signature of keyferry-client status " + rand.Text())
 	digest := sha256.Sum256(message)
 	request := p11client.Sign{Key: key.Ref}
@@ -247,6 +252,27 @@ func testSignature(ctx context.Context, slot p11client.Slot, proof p11client.Pro
 	signature, err := slot.Sign(ctx, proof, request)
 	if err == nil && !valid(signature) {
 		return errors.New("the signature does not match the public key")
+	}
+	return err
+}
+
+// testSecret computes a MAC of a text that has no other use, or encrypts it and decrypts it again.
+func testSecret(ctx context.Context, slot p11client.Slot, proof p11client.Proof, key p11client.Object) error {
+	text := []byte("keyferry-client status " + rand.Text())
+	if key.Details.Type != p11client.AES {
+		_, err := slot.Secret(ctx, proof, p11client.Secret{Key: key.Ref, Scheme: p11client.HMAC, Hash: crypto.SHA256, Data: text})
+		return err
+	}
+	r := p11client.Secret{Key: key.Ref, Scheme: p11client.AESGCM, Data: text, IV: make([]byte, 12), Tag: 16}
+	rand.Read(r.IV)
+	ciphertext, err := slot.Secret(ctx, proof, r)
+	if err != nil {
+		return err
+	}
+	r.Data, r.Decrypt = ciphertext, true
+	plain, err := slot.Secret(ctx, proof, r)
+	if err == nil && !bytes.Equal(plain, text) {
+		err = errors.New("the decrypted text is not the encrypted one")
 	}
 	return err
 }

@@ -75,6 +75,7 @@ var classes = map[p11client.Class][]byte{
 	p11client.PrivateKey:  ulongs(pkcs11.CKO_PRIVATE_KEY),
 	p11client.PublicKey:   ulongs(pkcs11.CKO_PUBLIC_KEY),
 	p11client.Certificate: ulongs(pkcs11.CKO_CERTIFICATE),
+	p11client.SecretKey:   ulongs(pkcs11.CKO_SECRET_KEY),
 }
 
 func keyType(k *pubkey.Key) uint64 {
@@ -99,51 +100,84 @@ func (o *object) attribute(typ uint64) ([]byte, bool) {
 	case pkcs11.CKA_TOKEN:
 		return boolean(o.onToken()), true
 	case pkcs11.CKA_PRIVATE:
-		return boolean(o.Class == p11client.PrivateKey), true
-	case pkcs11.CKA_MODIFIABLE, pkcs11.CKA_DESTROYABLE:
-		return yes, true
+		return boolean(o.Class.Hidden()), true
+	case pkcs11.CKA_MODIFIABLE:
+		return boolean(!o.Details.Fixed), true
+	case pkcs11.CKA_DESTROYABLE:
+		return boolean(!o.Details.Lasting), true
 	case pkcs11.CKA_COPYABLE:
 		return boolean(!o.onToken()), true
 	case pkcs11.CKA_LABEL:
 		return []byte(o.Label), true
 	case pkcs11.CKA_ID:
 		return o.ID, true
-	case pkcs11.CKA_START_DATE, pkcs11.CKA_END_DATE:
-		return nil, true
+	case pkcs11.CKA_START_DATE:
+		return []byte(o.Details.Start), true
+	case pkcs11.CKA_END_DATE:
+		return []byte(o.Details.End), true
 	}
 	if o.Class == p11client.Certificate {
 		return o.certificateAttribute(typ)
 	}
-	private := o.Class == p11client.PrivateKey
+	if usage, isUsage := usageAttributes[typ]; isUsage {
+		return o.usageAttribute(typ, usage)
+	}
+	private, hidden := o.Class == p11client.PrivateKey, o.Class.Hidden()
 	switch typ {
 	case pkcs11.CKA_SUBJECT:
-		return o.Subject, true
+		return o.Subject, o.Class != p11client.SecretKey
 	case pkcs11.CKA_PUBLIC_KEY_INFO:
-		return o.Value, true
+		return o.Value, o.Class != p11client.SecretKey
 	case pkcs11.CKA_KEY_GEN_MECHANISM:
 		return ulongs(unavailable), true
-	case pkcs11.CKA_DERIVE, pkcs11.CKA_LOCAL:
+	case pkcs11.CKA_LOCAL:
 		return no, true
+	case pkcs11.CKA_ALLOWED_MECHANISMS:
+		var list []byte
+		for _, m := range o.Mechanisms {
+			list = appendWords(list, uint64(m))
+		}
+		return list, true
 
-	case pkcs11.CKA_SIGN:
-		return boolean(o.Usage&p11client.UseSign != 0), private
-	case pkcs11.CKA_DECRYPT:
-		return boolean(o.Usage&p11client.UseDecrypt != 0), private
-	case pkcs11.CKA_SENSITIVE:
-		return yes, private
-	case pkcs11.CKA_EXTRACTABLE, pkcs11.CKA_UNWRAP, pkcs11.CKA_SIGN_RECOVER, pkcs11.CKA_WRAP_WITH_TRUSTED, pkcs11.CKA_ALWAYS_AUTHENTICATE:
-		return no, private
+	case pkcs11.CKA_SENSITIVE: // no node reveals a value, whatever its HSM would allow
+		return yes, hidden
+	case pkcs11.CKA_EXTRACTABLE:
+		return boolean(o.Details.Extractable), hidden
+	case pkcs11.CKA_WRAP_WITH_TRUSTED:
+		return boolean(o.Details.WrapTrusted), hidden
+	case pkcs11.CKA_ALWAYS_AUTHENTICATE:
+		return boolean(o.Details.AlwaysAuth), private
 	case pkcs11.CKA_ALWAYS_SENSITIVE, pkcs11.CKA_NEVER_EXTRACTABLE: // keys are copied between HSMs, and may have come from a file
+		return no, hidden
+	case pkcs11.CKA_SIGN_RECOVER:
 		return no, private
-
-	case pkcs11.CKA_VERIFY:
-		return boolean(o.Usage&p11client.UseSign != 0), !private
-	case pkcs11.CKA_ENCRYPT:
-		return boolean(o.Usage&p11client.UseDecrypt != 0), !private
-	case pkcs11.CKA_WRAP, pkcs11.CKA_VERIFY_RECOVER, pkcs11.CKA_TRUSTED:
+	case pkcs11.CKA_VERIFY_RECOVER:
+		return no, !hidden
+	case pkcs11.CKA_TRUSTED:
 		return no, !private
 	}
-	return o.keyAttribute(typ)
+	switch {
+	case o.Class != p11client.SecretKey:
+		return o.keyAttribute(typ)
+	case typ == pkcs11.CKA_KEY_TYPE:
+		return ulongs(secretTypes[o.Details.Type]), true
+	}
+	return ulongs(uint64(o.Details.Bits / 8)), typ == pkcs11.CKA_VALUE_LEN
+}
+
+var usageAttributes = map[uint64]p11client.Usage{pkcs11.CKA_SIGN: p11client.UseSign, pkcs11.CKA_VERIFY: p11client.UseVerify,
+	pkcs11.CKA_DECRYPT: p11client.UseDecrypt, pkcs11.CKA_ENCRYPT: p11client.UseEncrypt,
+	pkcs11.CKA_UNWRAP: p11client.UseUnwrap, pkcs11.CKA_WRAP: p11client.UseWrap, pkcs11.CKA_DERIVE: p11client.UseDerive}
+
+// ofPrivateHalf maps the usages of a public key to those that its Object has: the ones of the private key.
+var ofPrivateHalf = map[uint64]p11client.Usage{pkcs11.CKA_VERIFY: p11client.UseSign, pkcs11.CKA_ENCRYPT: p11client.UseDecrypt, pkcs11.CKA_WRAP: p11client.UseUnwrap}
+
+func (o *object) usageAttribute(typ uint64, usage p11client.Usage) ([]byte, bool) {
+	counterpart, public := ofPrivateHalf[typ]
+	if o.Class == p11client.PublicKey && public {
+		usage = counterpart
+	}
+	return boolean(o.Usage&usage != 0), o.Class == p11client.SecretKey || typ == pkcs11.CKA_DERIVE || public == (o.Class == p11client.PublicKey)
 }
 
 func (o *object) certificateAttribute(typ uint64) ([]byte, bool) {
@@ -226,7 +260,7 @@ func (c *call) attributes() error {
 			continue
 		}
 		c.results = append(c.results, field{number: unavailable})
-		if o.Class == p11client.PrivateKey && slices.Contains(secretParts, a.number) {
+		if o.Class.Hidden() && slices.Contains(secretParts, a.number) {
 			err = status(pkcs11.CKR_ATTRIBUTE_SENSITIVE)
 		} else if err == nil {
 			err = status(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID)

@@ -2,6 +2,7 @@ package cryptoki
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/miekg/pkcs11"
@@ -40,11 +41,11 @@ func (c *call) createdInSession(o p11client.Object, handle uint64) {
 	c.result(ulongs(handle))
 }
 
-func usageOf(t template, sign, decrypt uint64, typ string) (u p11client.Usage) {
-	if t.flag(sign, true) {
+func usageOfPublic(t template, typ string) (u p11client.Usage) {
+	if t.flag(pkcs11.CKA_VERIFY, true) {
 		u |= p11client.UseSign
 	}
-	if t.flag(decrypt, true) && typ == pubkey.RSA {
+	if t.flag(pkcs11.CKA_ENCRYPT, true) && typ == pubkey.RSA {
 		u |= p11client.UseDecrypt
 	}
 	return u
@@ -57,17 +58,17 @@ func mldsaType(t template) string {
 	return ""
 }
 
-// keyToGenerate reads the attributes that a program may choose. It ignores the others, which the node sets.
+// keyToGenerate reads the attributes that a program may choose. checkTemplate judges the others.
 func keyToGenerate(typ uint64, public, private template) (g p11client.Generate, err error) {
 	both := slices.Concat(public, private)
 	params, hasParams := both.get(pkcs11.CKA_EC_PARAMS)
 	switch typ {
 	case pkcs11.CKK_RSA:
-		bits, sizes := both.number(pkcs11.CKA_MODULUS_BITS), keySizes[typ]
+		bits, sizes := both.number(pkcs11.CKA_MODULUS_BITS), newKeySizes[typ]
 		if bits == unavailable {
 			return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an RSA key needs CKA_MODULUS_BITS")
 		} else if bits < sizes[0] || bits > sizes[1] {
-			return g, refusal(pkcs11.CKR_KEY_SIZE_RANGE, "an RSA key cannot have %d bits", bits)
+			return g, refusal(pkcs11.CKR_KEY_SIZE_RANGE, "new RSA keys have 2048, 3072 or 4096 bits, not %d", bits)
 		}
 		g.Type, g.Bits = pubkey.RSA, int(bits)
 	case pkcs11.CKK_EC:
@@ -87,7 +88,10 @@ func keyToGenerate(typ uint64, public, private template) (g p11client.Generate, 
 			return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an ML-DSA key needs CKA_PARAMETER_SET, from 1 to 3")
 		}
 	}
-	g.Usage = usageOf(private, pkcs11.CKA_SIGN, pkcs11.CKA_DECRYPT, g.Type)
+	if g.Usage, err = usageOfPair(public, private, g.Type == pubkey.RSA); err != nil {
+		return g, err
+	}
+	g.Subject = private.bytes(pkcs11.CKA_SUBJECT, public.bytes(pkcs11.CKA_SUBJECT, nil))
 	g.Label, g.ID = private.label(""), private.bytes(pkcs11.CKA_ID, nil)
 	g.PublicLabel, g.PublicID = public.label(""), public.bytes(pkcs11.CKA_ID, nil)
 	g.Temporary = !private.flag(pkcs11.CKA_TOKEN, false)
@@ -104,15 +108,10 @@ func (c *call) generate() error {
 	if err != nil {
 		return err
 	}
-	if g.Temporary {
-		err = c.requireLogin()
-	} else {
-		err = c.requireWritable()
-	}
-	if err != nil {
+	if err := cmp.Or(c.checkTemplate(public, p11client.PublicKey, a.keyType), c.checkTemplate(private, p11client.PrivateKey, a.keyType)); err != nil {
 		return err
 	}
-	objects, err := c.slot.Generate(c.ctx, c.proof, g)
+	objects, err := c.generateOnNode(g)
 	if err != nil {
 		return err
 	}
@@ -123,14 +122,31 @@ func (c *call) generate() error {
 	if stored, err := ofClass(objects, p11client.PublicKey); err == nil && !g.Temporary && public.flag(pkcs11.CKA_TOKEN, false) {
 		c.result(ulongs(handleOf(stored)))
 	} else {
-		c.createdInSession(p11client.Object{Class: p11client.PublicKey, Label: g.PublicLabel, ID: g.PublicID, Value: key.Value, Usage: key.Usage}, fresh)
+		c.createdInSession(p11client.Object{Class: p11client.PublicKey, Ref: key.Ref, Label: g.PublicLabel, ID: g.PublicID, Subject: g.Subject,
+			Value: key.Value, Usage: key.Usage}, fresh)
 	}
+	return c.createdKey(objects, p11client.PrivateKey, g.Temporary, fresh+1)
+}
+
+func (c *call) generateOnNode(g p11client.Generate) ([]p11client.Object, error) {
+	require := c.requireWritable
 	if g.Temporary {
-		key.Temporary = true
-		c.createdInSession(key, fresh+1)
-	} else {
-		c.result(ulongs(handleOf(key)))
+		require = c.requireLogin
 	}
+	if err := require(); err != nil {
+		return nil, err
+	}
+	return c.slot.Generate(c.ctx, c.proof, g)
+}
+
+// createdKey replies with the handle of a new private or secret key. A temporary one gets the fresh handle.
+func (c *call) createdKey(objects []p11client.Object, class p11client.Class, temporary bool, fresh uint64) error {
+	key, err := ofClass(objects, class)
+	if err != nil || !temporary {
+		return c.created(objects, class)
+	}
+	key.Temporary = true
+	c.createdInSession(key, fresh)
 	return nil
 }
 
@@ -166,10 +182,10 @@ func objectToCreate(t template) (o p11client.Object, err error) {
 			return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "the public key cannot be read: %v", err)
 		}
 		o.Class, o.Value, o.Subject = p11client.PublicKey, k.DER(), t.bytes(pkcs11.CKA_SUBJECT, nil)
-		o.Usage = usageOf(t, pkcs11.CKA_VERIFY, pkcs11.CKA_ENCRYPT, k.Type)
+		o.Usage = usageOfPublic(t, k.Type)
 	case pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY:
-		return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "clients cannot import private or secret keys: import the key in the console, "+
-			"or generate it on the token (with keytool, add -providername)")
+		return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "clients cannot import private or secret keys: import a private key in the console, "+
+			"or generate the key on the token (with keytool, add -providername)")
 	case unavailable:
 		return o, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an object needs CKA_CLASS")
 	default:
@@ -188,7 +204,7 @@ func (c *call) create() error {
 		c.createdInSession(o, fresh)
 		return nil
 	}
-	if err := c.requireWritable(); err != nil {
+	if err := cmp.Or(c.checkRestrictions(t, o.Class), c.requireWritable()); err != nil {
 		return err
 	}
 	return c.store(o)
@@ -245,15 +261,23 @@ func (c *call) copy() error {
 	if err != nil {
 		return err
 	}
-	if o.onToken() || !t.flag(pkcs11.CKA_TOKEN, false) || o.Class == p11client.PrivateKey && !o.Temporary {
+	if err := c.checkRestrictions(t, o.Class); err != nil {
+		return err
+	}
+	if o.onToken() || !t.flag(pkcs11.CKA_TOKEN, false) || o.Class.Hidden() && !o.Temporary {
 		return refusal(pkcs11.CKR_ACTION_PROHIBITED, "clients can copy only a session object, once, to make it permanent")
 	}
 	if err := c.requireWritable(); err != nil {
 		return err
 	}
 	named := o.named(t)
-	if o.Class != p11client.PrivateKey {
+	if !o.Class.Hidden() {
 		return c.store(named)
+	}
+	for attribute := range usageAttributes {
+		if has, _ := o.attribute(attribute); bytes.Equal(has, yes) && !t.flag(attribute, true) {
+			return refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "a key keeps the usages that it was created with: clear attribute %#x when it is created", attribute)
+		}
 	}
 	objects, err := c.slot.Keep(c.ctx, c.proof, p11client.Keep{Key: o.Ref, Label: named.Label, ID: named.ID})
 	if err != nil {
@@ -262,7 +286,7 @@ func (c *call) copy() error {
 	original := o.Object
 	original.Temporary = false // it still works, and destroying it leaves the key alone
 	storeRecord(c, handle, &original)
-	return c.created(objects, p11client.PrivateKey)
+	return c.created(objects, o.Class)
 }
 
 func (c *call) destroy() error {

@@ -23,6 +23,7 @@ var functions = map[string]function{
 	"C_GetObjectSize":     {run: (*call).objectSize, arguments: "f"},
 
 	"C_GenerateKeyPair":   {run: (*call).generate, arguments: "fmtt", change: true},
+	"C_GenerateKey":       {run: (*call).generateSecret, arguments: "fmt", change: true},
 	"C_CreateObject":      {run: (*call).create, arguments: "ft", change: true},
 	"C_SetAttributeValue": {run: (*call).rename, arguments: "ft", change: true},
 	"C_CopyObject":        {run: (*call).copy, arguments: "ft", change: true},
@@ -61,7 +62,6 @@ var functions = map[string]function{
 	"C_InitToken":         unsupported("clients cannot initialize a token: slots are managed in the console"),
 	"C_InitPIN":           unsupported("the PIN is set when the client enrolls"),
 	"C_SetPIN":            unsupported("the PIN is set when the client enrolls"),
-	"C_GenerateKey":       refused(pkcs11.CKR_MECHANISM_INVALID, "clients have no secret keys, only key pairs"),
 	"C_SeedRandom":        refused(pkcs11.CKR_RANDOM_SEED_NOT_SUPPORTED, "the HSMs take no seed from clients, and need none"),
 	"C_GetFunctionStatus": refused(pkcs11.CKR_FUNCTION_NOT_PARALLEL, ""),
 	"C_CancelFunction":    refused(pkcs11.CKR_FUNCTION_NOT_PARALLEL, ""),

@@ -37,6 +37,7 @@ func handleOf(o p11client.Object) uint64 {
 	return tokenBit | binary.BigEndian.Uint64(sum[:])>>4<<2 | uint64(o.Class&3)
 }
 
+// classOf returns the class of a token object, and 0 for a secret key.
 func classOf(handle uint64) p11client.Class { return p11client.Class(handle & 3) }
 
 // sessionObject returns nil for a record that the agent did not write.
@@ -128,7 +129,7 @@ func (c *call) object(handle, invalid uint64) (*object, error) {
 	if o == nil {
 		return nil, refusal(invalid, "the object does not exist, or the client may no longer see it")
 	}
-	if o.Class == p11client.PrivateKey {
+	if o.Class.Hidden() {
 		if err := c.requireLogin(); err != nil {
 			return nil, err
 		}
@@ -150,7 +151,7 @@ func (c *call) find() error {
 	}
 	var found []byte
 	consider := func(o *object) {
-		if o != nil && (private || o.Class != p11client.PrivateKey) && o.matches(t) {
+		if o != nil && (private || !o.Class.Hidden()) && o.matches(t) {
 			found = appendWords(found, o.handle)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	_ "crypto/sha1" // for crypto.Hash, as the next two
 	_ "crypto/sha256"
 	_ "crypto/sha512"
-	"maps"
 	"slices"
 
 	"github.com/miekg/pkcs11"
@@ -18,8 +17,11 @@ type algorithm struct {
 	flags   uint64
 	keyType uint64
 	scheme  p11client.Scheme
-	hash    crypto.Hash // applied to the input by the agent
+	hash    crypto.Hash // applied to the input by the agent, except for HMAC
 }
+
+// secret reports whether the mechanism is for secret keys.
+func (a algorithm) secret() bool { return secretRights[a.keyType] != "" }
 
 // A hashFamily is a hash function with the mechanisms that use it.
 type hashFamily struct {
@@ -47,8 +49,7 @@ func findHashFamily(match func(hashFamily) bool) hashFamily {
 	return hashFamily{}
 }
 
-// algorithms holds all mechanisms of the token. It does not depend on the nodes: a node whose HSM lacks a mechanism returns an
-// error when it is used.
+// algorithms holds all mechanisms that the agent knows. The token lists those that are offered.
 var algorithms = func() map[uint64]algorithm {
 	const (
 		signs    = pkcs11.CKF_HW | pkcs11.CKF_SIGN | pkcs11.CKF_VERIFY
@@ -67,6 +68,16 @@ var algorithms = func() map[uint64]algorithm {
 		ckmEdDSA:                         {signs, ckkEdwards, p11client.EdDSA, 0},
 		ckmMLDSAGen:                      {creates, ckkMLDSA, "", 0},
 		ckmMLDSA:                         {signs, ckkMLDSA, p11client.MLDSA, 0},
+
+		pkcs11.CKM_AES_KEY_GEN:            {pkcs11.CKF_HW | pkcs11.CKF_GENERATE, pkcs11.CKK_AES, "", 0},
+		pkcs11.CKM_AES_GCM:                {decrypts, pkcs11.CKK_AES, p11client.AESGCM, 0},
+		pkcs11.CKM_AES_CBC:                {decrypts, pkcs11.CKK_AES, p11client.AESCBC, 0},
+		pkcs11.CKM_AES_CBC_PAD:            {decrypts, pkcs11.CKK_AES, p11client.AESCBC, 0},
+		pkcs11.CKM_GENERIC_SECRET_KEY_GEN: {pkcs11.CKF_HW | pkcs11.CKF_GENERATE, pkcs11.CKK_GENERIC_SECRET, "", 0},
+		pkcs11.CKM_SHA224_HMAC:            {signs, pkcs11.CKK_GENERIC_SECRET, p11client.HMAC, crypto.SHA224},
+		pkcs11.CKM_SHA256_HMAC:            {signs, pkcs11.CKK_GENERIC_SECRET, p11client.HMAC, crypto.SHA256},
+		pkcs11.CKM_SHA384_HMAC:            {signs, pkcs11.CKK_GENERIC_SECRET, p11client.HMAC, crypto.SHA384},
+		pkcs11.CKM_SHA512_HMAC:            {signs, pkcs11.CKK_GENERIC_SECRET, p11client.HMAC, crypto.SHA512},
 	}
 	for _, h := range hashFamilies {
 		all[h.digest] = algorithm{pkcs11.CKF_DIGEST, unavailable, "", h.hash}
@@ -76,23 +87,6 @@ var algorithms = func() map[uint64]algorithm {
 	}
 	return all
 }()
-
-// keySizes are the smallest and largest keys: in bits, and for ML-DSA in bytes of the public key.
-var keySizes = map[uint64][2]uint64{pkcs11.CKK_RSA: {1024, 16384}, pkcs11.CKK_EC: {224, 521}, ckkEdwards: {255, 256}, ckkMLDSA: {1312, 2592}}
-
-func (c *call) mechanismList() error {
-	c.result(ulongs(slices.Sorted(maps.Keys(algorithms))...))
-	return nil
-}
-
-func (c *call) mechanismInfo() error {
-	a, ok := algorithms[c.arguments.next().number]
-	if !ok {
-		return status(pkcs11.CKR_MECHANISM_INVALID)
-	}
-	c.result(ulongs(keySizes[a.keyType][0], keySizes[a.keyType][1], a.flags))
-	return nil
-}
 
 // algorithm returns the mechanism's description, or an error if it has none of the flags.
 func (m mechanism) algorithm(flags uint64) (algorithm, error) {
@@ -149,6 +143,8 @@ func (op *operation) readParameter(m mechanism, a algorithm) (err error) {
 		if op.Label = m.label; len(m.label) > p11client.MaxMessage {
 			return invalid("the label of OAEP is too long")
 		}
+	case p11client.AESGCM, p11client.AESCBC:
+		return op.readIV(m)
 	case p11client.EdDSA: // CK_EDDSA_PARAMS
 		if p := m.words(3); len(m.parameter) > 0 && (p == nil || m.parameter[0] != 0 || p[1] != 0) {
 			return invalid("only pure Ed25519 without a context is offered")

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/pubkey"
@@ -29,6 +30,8 @@ type memorySlot struct {
 	requests map[string]int
 	refusals lockedBuffer
 	fault    func(ctx context.Context, request string) error
+
+	abilities atomic.Pointer[p11client.Abilities]
 }
 
 func newMemorySlot() *memorySlot {
@@ -70,7 +73,17 @@ func (s *memorySlot) ask(ctx context.Context, request string, p p11client.Proof)
 var rightProof = p11client.NewProof(nil, []byte(pin))
 
 func (s *memorySlot) Welcome() p11client.Welcome {
-	return p11client.Welcome{Cluster: "test", Slot: "memory"}
+	return p11client.Welcome{Cluster: "test", Slot: "memory", Rights: []p11client.Right{p11client.RightAES}}
+}
+
+func (s *memorySlot) Abilities(context.Context) *p11client.Abilities { return s.abilities.Load() }
+
+// TryDecrypt has only SHA-1, as SoftHSM 2.6.
+func (s *memorySlot) TryDecrypt(_ context.Context, r p11client.Decrypt) error {
+	if r.Hash > crypto.SHA1 {
+		return p11client.Errorf(p11client.Unsupported, "the stand-in has no such hash")
+	}
+	return nil
 }
 
 func (s *memorySlot) Login(ctx context.Context, pin []byte) (p11client.Proof, error) {
@@ -179,6 +192,13 @@ func (s *memorySlot) Generate(ctx context.Context, p p11client.Proof, r p11clien
 	var key crypto.Signer
 	switch {
 	case err != nil:
+	case r.Type == p11client.AES || r.Type == p11client.Generic:
+		o := p11client.Object{Class: p11client.SecretKey, Ref: rand.Text(), Label: r.Label, ID: r.ID, Value: []byte{}, Usage: r.Usage,
+			Details: p11client.Details{Type: r.Type, Bits: r.Bits}}
+		if r.Temporary {
+			return []p11client.Object{o}, nil
+		}
+		return s.put(o), nil
 	case r.Type == pubkey.RSA && r.Bits <= 2048:
 		key, err = rsa.GenerateKey(rand.Reader, r.Bits)
 	case r.Curve == "P-256":

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/miekg/pkcs11"
 )
 
 // These are also in pkcs11/module.h. Running programs keep their module when the agent is upgraded, so a later agent must still
@@ -97,12 +99,18 @@ func (r *fields) template() (t template) {
 type mechanism struct {
 	typ       uint64
 	parameter []byte
-	label     []byte // of OAEP
+	label     []byte // of OAEP, or the IV of GCM
+	aad       []byte // of GCM
+	complete  bool   // the first module follows no pointers of GCM, and does not tell the size of input when it asks for that of output
 }
 
 func (r *fields) mechanism() mechanism {
-	f := r.next()
-	return mechanism{f.number, f.data, r.next().data}
+	f, first := r.next(), r.next()
+	m := mechanism{typ: f.number, parameter: f.data, label: first.data, complete: first.number != 0}
+	if m.complete && m.typ == pkcs11.CKM_AES_GCM {
+		m.aad = r.next().data
+	}
+	return m
 }
 
 // A reply is the answer to one call.

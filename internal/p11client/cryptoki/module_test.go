@@ -129,7 +129,7 @@ func TestModule(t *testing.T) {
 		{"round trips", testRoundTrips}, {"attributes", testAttributes}, {"token objects", testTokenObjects},
 		{"session objects", testSessionObjects}, {"refusals", testRefusals}, {"failures", testFailures},
 		{"restart", testRestart}, {"many", testMany}, {"saved state", testSavedState}, {"large calls", testLargeCalls},
-		{"slots", testSlots},
+		{"slots", testSlots}, {"ciphers", testCiphers}, {"secret keys", testSecretKeys}, {"templates", testTemplates}, {"offered", testOffered},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := program{T: t, Ctx: pkcs11.New(library), agent: newAgent(t)}
@@ -187,7 +187,7 @@ func testToken(p program) {
 		}
 	}
 	random, err := p.GenerateRandom(p.session, 2*p11client.MaxRandom+64)
-	if p.ok(err); len(list) != len(algorithms) || bytes.HasSuffix(random, make([]byte, 32)) || p.agent.slot.count("random") != 3 {
+	if p.ok(err); len(list) < 30 || bytes.HasSuffix(random, make([]byte, 32)) || p.agent.slot.count("random") != 3 {
 		p.Errorf("%d mechanisms, %d requests for random bytes", len(list), p.agent.slot.count("random"))
 	}
 	large := bytes.Repeat(message, 100_000)
@@ -470,7 +470,7 @@ func testRefusals(p program) {
 		p.InitToken(0, pin, "label"), p.InitPIN(p.session, pin), p.SetPIN(p.session, pin, pin)} {
 		p.want(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, err)
 	}
-	p.want(pkcs11.CKR_MECHANISM_INVALID, second(p.GenerateKey(p.session, mech(pkcs11.CKM_AES_KEY_GEN), nil)))
+	p.want(pkcs11.CKR_MECHANISM_INVALID, second(p.GenerateKey(p.session, mech(pkcs11.CKM_DES3_KEY_GEN), nil)))
 	for _, class := range []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_DATA} {
 		p.want(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, second(p.CreateObject(p.session, attributes{attr(pkcs11.CKA_CLASS, class), onToken, attr(pkcs11.CKA_VALUE, message)})))
 	}

@@ -2,6 +2,7 @@ package cryptoki
 
 import (
 	"crypto"
+	"crypto/aes"
 	"crypto/ed25519"
 	"crypto/x509/pkix"
 	"encoding"
@@ -34,7 +35,7 @@ type operation struct {
 	Kind      kind        `cbor:"1,keyasint"`
 	Mechanism uint64      `cbor:"2,keyasint"`
 	Size      int         `cbor:"3,keyasint"`           // of the result; for plain text, the upper limit
-	Key       string      `cbor:"4,keyasint,omitempty"` // the Ref of a private key
+	Key       string      `cbor:"4,keyasint,omitempty"` // the Ref of a private or secret key
 	Public    []byte      `cbor:"5,keyasint,omitempty"` // or a public key
 	Hash      crypto.Hash `cbor:"6,keyasint,omitempty"` // this and the next three come from the parameter
 	MGF       crypto.Hash `cbor:"7,keyasint,omitempty"`
@@ -42,6 +43,13 @@ type operation struct {
 	Label     []byte      `cbor:"9,keyasint,omitempty"`
 	Updated   bool        `cbor:"10,keyasint,omitempty"`
 	Input     []byte      `cbor:"11,keyasint,omitempty"` // the input so far, or the state of its hash
+
+	IV  []byte `cbor:"12,keyasint,omitempty"` // with CBC, for the next block
+	AAD []byte `cbor:"13,keyasint,omitempty"`
+	Tag int    `cbor:"14,keyasint,omitempty"` // in bytes
+
+	Unhashed bool   `cbor:"15,keyasint,omitempty"` // the key allows only a mechanism that hashes, so the node needs the message
+	Message  []byte `cbor:"16,keyasint,omitempty"`
 }
 
 // resultSize returns the size of a key's signatures and ciphertexts.
@@ -67,23 +75,30 @@ func (c *call) start(k kind) error {
 		return err
 	}
 	op := &operation{Kind: k, Mechanism: m.typ}
+	var key *object
 	if k == digesting {
 		op.Size = a.hash.Size()
-	} else if err := c.chooseKey(op, a, handle); err != nil {
+	} else if key, err = c.object(handle, pkcs11.CKR_KEY_HANDLE_INVALID); err != nil {
+		return err
+	} else if err := op.chooseKey(key, a); err != nil {
 		return err
 	}
 	if err := op.readParameter(m, a); err != nil {
 		return err
 	}
+	if k == encrypting && !a.secret() {
+		if err := c.checkDecryptable(op, key); err != nil {
+			return err
+		}
+	}
 	storeRecord(c, recordOperation, op)
-	c.reusable = true // the node checks the key and the login when they are used
+	c.reusable = op.IV == nil // the node checks the key and the login when they are used; an IV does not come again
 	return nil
 }
 
-func (c *call) chooseKey(op *operation, a algorithm, handle uint64) error {
-	o, err := c.object(handle, pkcs11.CKR_KEY_HANDLE_INVALID)
-	if err != nil {
-		return err
+func (op *operation) chooseKey(o *object, a algorithm) error {
+	if a.secret() {
+		return op.chooseSecret(o, a)
 	}
 	class, usage := p11client.PublicKey, p11client.UseSign
 	if op.Kind.private() {
@@ -102,6 +117,7 @@ func (c *call) chooseKey(op *operation, a algorithm, handle uint64) error {
 	}
 	if op.Size = resultSize(o.key()); op.Kind.private() {
 		op.Key = o.Ref
+		op.Unhashed = a.hash != 0 && slices.Contains(o.Mechanisms, uint32(op.Mechanism)) && !slices.Contains(o.Mechanisms, uint32(onHSM[a.scheme]))
 	} else {
 		op.Public = o.Value
 	}
@@ -117,7 +133,7 @@ func (c *call) resume(k kind) (*operation, error) {
 	if op.Kind != k {
 		return nil, status(pkcs11.CKR_OPERATION_NOT_INITIALIZED)
 	}
-	if algorithms[op.Mechanism].flags&uint64(k) == 0 || op.Size < 0 {
+	if algorithms[op.Mechanism].flags&uint64(k) == 0 || op.Size < 0 || op.Tag < 0 || op.Tag > aes.BlockSize {
 		return nil, errMalformed
 	}
 	return &op, nil
@@ -125,11 +141,11 @@ func (c *call) resume(k kind) (*operation, error) {
 
 // hasher returns the hash of the input so far, and nil if the mechanism takes the input as it is.
 func (op *operation) hasher() (hash.Hash, error) {
-	with := algorithms[op.Mechanism].hash
-	if with == 0 {
+	a := algorithms[op.Mechanism]
+	if a.hash == 0 || a.secret() {
 		return nil, nil
 	}
-	h := with.New()
+	h := a.hash.New()
 	if op.Updated && h.(encoding.BinaryUnmarshaler).UnmarshalBinary(op.Input) != nil {
 		return nil, errMalformed
 	}
@@ -144,10 +160,19 @@ func (op *operation) add(data []byte, last bool) error {
 	}
 	op.Updated = true
 	if h == nil {
-		if op.Input = slices.Concat(op.Input, data); len(op.Input) > p11client.MaxMessage && (op.Kind != verifying || !last) {
-			return refusal(pkcs11.CKR_DATA_LEN_RANGE, "this mechanism takes at most %d bytes", p11client.MaxMessage)
+		limit := p11client.MaxMessage
+		if algorithms[op.Mechanism].secret() {
+			limit = p11client.MaxSecret
+		}
+		if op.Input = slices.Concat(op.Input, data); len(op.Input) > limit && (op.Public == nil || op.Kind != verifying || !last) {
+			return refusal(pkcs11.CKR_DATA_LEN_RANGE, "this mechanism takes at most %d bytes", limit)
 		}
 		return nil
+	}
+	if op.Unhashed {
+		if op.Message = slices.Concat(op.Message, data); len(op.Message) > p11client.MaxMessage {
+			return refusal(pkcs11.CKR_DATA_LEN_RANGE, "the key allows only a mechanism that hashes, so it signs at most %d bytes", p11client.MaxMessage)
+		}
 	}
 	h.Write(data)
 	if !last {
@@ -168,6 +193,9 @@ func (c *call) update(k kind) error {
 	op, err := c.resume(k)
 	if err != nil {
 		return err
+	}
+	if algorithms[op.Mechanism].keyType == pkcs11.CKK_AES {
+		return c.cipher(op, false)
 	}
 	if err := op.add(c.arguments.next().data, false); err != nil {
 		return err
@@ -200,11 +228,18 @@ func (c *call) final(k kind) error {
 
 // finish ends an operation, unless the program only asks for the size of the result or has too little room for it.
 func (c *call) finish(op *operation) error {
+	a := algorithms[op.Mechanism]
+	if a.keyType == pkcs11.CKK_AES {
+		return c.cipher(op, true)
+	}
 	input, second := c.arguments.next(), c.arguments.next()
 	if op.Kind == verifying {
 		c.removeRecord(recordOperation)
 		if err := op.add(input.data, true); err != nil {
 			return err
+		}
+		if a.secret() {
+			return c.verifyMAC(op, second.data)
 		}
 		return op.verify(second.data)
 	}
@@ -239,10 +274,17 @@ func (c *call) compute(op *operation) ([]byte, error) {
 	scheme := algorithms[op.Mechanism].scheme
 	switch op.Kind {
 	case signing:
+		if scheme == p11client.HMAC {
+			return c.ask(op, op.Input, op.Size)
+		}
 		if err := op.checkSigned(); err != nil {
 			return nil, err
 		}
-		return c.slot.Sign(c.ctx, c.proof, p11client.Sign{Key: op.Key, Scheme: scheme, Data: op.Input, Hash: op.Hash, Salt: op.Salt})
+		r := p11client.Sign{Key: op.Key, Scheme: scheme, Data: op.Input, Hash: op.Hash, Salt: op.Salt}
+		if op.Unhashed {
+			r.Message, r.MessageHash = op.Message, algorithms[op.Mechanism].hash
+		}
+		return c.slot.Sign(c.ctx, c.proof, r)
 	case decrypting:
 		if len(op.Input) != op.Size {
 			return nil, refusal(pkcs11.CKR_ENCRYPTED_DATA_LEN_RANGE, "the ciphertext has %d bytes, and the key needs %d", len(op.Input), op.Size)

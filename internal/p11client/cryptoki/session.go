@@ -83,10 +83,10 @@ func (c *call) logout() error {
 	return nil
 }
 
-// release destroys the private keys among the session objects of the call.
+// release destroys the private and secret keys among the session objects of the call.
 func (c *call) release() (failed error) {
 	for _, record := range c.objects {
-		if o := sessionObject(record); o != nil && o.Class == p11client.PrivateKey {
+		if o := sessionObject(record); o != nil && o.Class.Hidden() {
 			if err := c.discard(o); err != nil {
 				failed = err
 			}

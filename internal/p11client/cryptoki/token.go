@@ -44,6 +44,8 @@ type Token struct {
 	indexing sync.Mutex
 	index    atomic.Pointer[index]
 
+	decryptable sync.Map // see checkDecryptable
+
 	logging *rate.Limiter
 	recent  recentFailures
 }
@@ -164,6 +166,9 @@ func (c *call) run(ctx context.Context) error {
 		default:
 			c.objects = append(c.objects, r)
 		}
+	}
+	if c.function == "C_GenerateKey" && len(c.arguments.rest) == 0 {
+		return errFirstModule
 	}
 	if err := c.arguments.check(f.arguments); err != nil {
 		return err

@@ -225,7 +225,7 @@ func (s *Slot) recordChange(n *node, c p11client.Changed) {
 		if o.Temporary {
 			h.until = now.Add(temporaryKeyTTL)
 		}
-		if o.Class == p11client.PrivateKey { // its public key has the same Ref
+		if o.Class.Hidden() { // a public key has the same Ref
 			s.origins[o.Ref] = h
 		}
 	}

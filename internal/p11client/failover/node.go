@@ -31,14 +31,16 @@ type node struct {
 	wake     chan struct{} // for watch
 
 	// Guarded by slot.mu.
-	routes      []p11client.Node // the ways to reach it
-	address     string           // the address that worked last
-	idle        []*conn          // the most recently used one last
-	unknown     *tls.Certificate // a certificate of the client that the node does not know
-	down        time.Time        // when it became unreachable; zero if it is reachable
-	problem     string           // why it cannot use the slot, as it last reported
-	waiting     int              // requests without an answer
-	silentSince time.Time        // when it last answered, or when the wait began
+	routes      []p11client.Node     // the ways to reach it
+	address     string               // the address that worked last
+	idle        []*conn              // the most recently used one last
+	unknown     *tls.Certificate     // a certificate of the client that the node does not know
+	down        time.Time            // when it became unreachable; zero if it is reachable
+	problem     string               // why it cannot use the slot, as it last reported
+	greeted     bool                 // it has answered a hello
+	abilities   *p11client.Abilities // as it last told them
+	waiting     int                  // requests without an answer
+	silentSince time.Time            // when it last answered, or when the wait began
 	stats       map[requestKind]*latencyStats
 }
 

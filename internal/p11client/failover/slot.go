@@ -131,6 +131,18 @@ func (s *Slot) Decrypt(ctx context.Context, p p11client.Proof, r p11client.Decry
 	return data.Bytes, err
 }
 
+// TryDecrypt implements p11client.Slot.
+func (s *Slot) TryDecrypt(ctx context.Context, r p11client.Decrypt) error {
+	_, err := call(ctx, s, p11client.OpTryDecrypt, r.Key, nil, r)
+	return err
+}
+
+// Secret implements p11client.Slot.
+func (s *Slot) Secret(ctx context.Context, p p11client.Proof, r p11client.Secret) ([]byte, error) {
+	data, err := call(ctx, s, p11client.OpSecret, r.Key, p, r)
+	return data.Bytes, err
+}
+
 // Random implements p11client.Slot.
 func (s *Slot) Random(ctx context.Context, length int) ([]byte, error) {
 	data, err := call(ctx, s, p11client.OpRandom, "", nil, p11client.Random{Length: length})

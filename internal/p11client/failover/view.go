@@ -52,7 +52,7 @@ type ownChange struct {
 }
 
 func equal(a, b p11client.Object) bool {
-	return identify(a) == identify(b) && a.Label == b.Label && a.Usage == b.Usage &&
+	return identify(a) == identify(b) && a.Label == b.Label && a.Usage == b.Usage && a.Details == b.Details && slices.Equal(a.Mechanisms, b.Mechanisms) &&
 		bytes.Equal(a.ID, b.ID) && bytes.Equal(a.Subject, b.Subject) && bytes.Equal(a.Value, b.Value)
 }
 
@@ -247,7 +247,7 @@ func (s *Slot) refresh(ctx context.Context) error {
 	q := query[p11client.List, p11client.Listing]{slot: s, op: p11client.OpList, nodes: holders, frames: map[*node][]byte{}, once: s.Known() != nil}
 	last := map[*node]p11client.Listing{}
 	for _, n := range holders {
-		frame, err := p11client.OpList.Encode(nil, p11client.List{Known: v.last[n].Version})
+		frame, err := p11client.OpList.Encode(nil, p11client.List{Known: v.last[n].Version, Secrets: true})
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -31,7 +32,7 @@ func (n *node) hello(ctx context.Context, limit time.Duration) (p11client.Welcom
 		w, err := complete(ctx, p11client.OpHello, &exchange{node: n, frame: helloFrame})
 		if answered(err) {
 			n.slot.mu.Lock()
-			n.problem = w.Problem
+			n.problem, n.greeted, n.abilities = w.Problem, true, cmp.Or(w.Abilities, n.abilities)
 			n.slot.mu.Unlock()
 		}
 		results <- result[p11client.Welcome]{reply: w, err: err}

@@ -21,7 +21,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 	}
 	if r.Temporary {
 		client, err := o.deps.Clients.Admit(caller, p11client.RightCreate)
-		if err == nil && r.Class == p11client.PrivateKey {
+		if err == nil && r.Class.Hidden() {
 			o.destroyTemporary(client, r.Ref)
 		}
 		return p11client.Changed{}, err
@@ -31,7 +31,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 		return p11client.Changed{}, err
 	}
 	right := p11client.RightCertificates
-	if r.Class == p11client.PrivateKey || client.May(cluster.RightDelete) { // the objects that it destroys after the key must not fail
+	if r.Class.Hidden() || client.May(cluster.RightDelete) { // the objects that it destroys after the key must not fail
 		right = p11client.RightDelete
 	}
 	if client, err = o.deps.Clients.Admit(caller, right); err != nil {

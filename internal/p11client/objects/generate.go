@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,6 +29,9 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 	n := pairNames{names{r.Label, r.ID}, r.PublicLabel}
 	if err := (names{r.PublicLabel, r.PublicID}).check(); err != nil {
 		return p11client.Changed{}, err
+	}
+	if len(r.Subject) > hsm.MaxName {
+		return p11client.Changed{}, p11client.Errorf(p11client.Invalid, "a subject has at most %d bytes", hsm.MaxName)
 	}
 	if len(n.id) == 0 {
 		n.id = r.PublicID
@@ -69,12 +73,15 @@ func notCreated(err error) error {
 	return refusalIfUnwritten(err)
 }
 
-// template takes only the type and two usages from a request. The key is sensitive and private like all that the node creates, and
+// template takes only the type, the subject and two usages from a request. The key is sensitive and private like all that the node creates, and
 // extractable wherever the device allows that: the slot's policy seals it once it is copied.
 func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
 	if c.token.Profile().Creation != hsm.ByTemplate {
 		return hsm.KeySpec{}, p11client.Errorf(p11client.Unsupported,
 			"the device of slot %q on %s chooses the names of its keys: create them in the console", c.client.Slot, c.node)
+	}
+	if (hsm.KeySpec{Type: r.Type}).Secret() {
+		return c.secretTemplate(ctx, r)
 	}
 	offered, err := c.token.Creates(ctx)
 	if err != nil {
@@ -92,6 +99,7 @@ func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpe
 		if r.Usage&p11client.UseSign != 0 || spec.Usage == 0 {
 			spec.Usage |= hsm.UseSign
 		}
+		spec.Subject = r.Subject
 		return spec, nil
 	}
 	asked := hsm.KeySpec{Type: r.Type, Bits: r.Bits, Curve: r.Curve}
@@ -99,8 +107,41 @@ func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpe
 		c.node, acts.Clipped(asked.Kind()), c.client.Slot, strings.Join(kinds, ", "))
 }
 
+// secretTemplate is template for a secret key, which never wraps, unwraps or derives.
+func (c *change) secretTemplate(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
+	if right := cluster.SecretRight(r.Type); !c.client.May(right) {
+		return hsm.KeySpec{}, p11client.Errorf(p11client.RightDenied,
+			"the client %s could not use this secret key without the right %q: a crypto officer can grant it", c.client.Name, right)
+	}
+	catalog, err := c.token.Catalog(ctx)
+	if err != nil {
+		return hsm.KeySpec{}, err
+	}
+	var kinds []string
+	for _, spec := range catalog.Secrets {
+		if kinds = append(kinds, spec.Kind()); spec.Type != r.Type || spec.Bits != r.Bits {
+			continue
+		}
+		for theirs, ours := range usages {
+			if r.Usage&ours == 0 {
+				spec.Usage &^= theirs
+			}
+		}
+		return spec, nil
+	}
+	return hsm.KeySpec{}, p11client.Errorf(p11client.Unsupported, "%s creates no %s keys of %d bits in slot %q, only %s",
+		c.node, r.Type, r.Bits, c.client.Slot, cmp.Or(strings.Join(kinds, ", "), "key pairs"))
+}
+
 // purposeOfNew returns the purpose of the client's next key.
-func (v *view) purposeOfNew() (string, error) {
+func (v *view) purposeOfNew(spec hsm.KeySpec) (string, error) {
+	if spec.Secret() {
+		if !slices.Contains(v.client.Uses, cluster.UseOther) || !v.slot.AllowsNew([]string{cluster.UseOther}) {
+			return "", p11client.Errorf(p11client.UseDenied, "secret keys have the purpose %q, which both the client %s and slot %q must allow",
+				cluster.UseOther, v.client.Name, v.client.Slot)
+		}
+		return cluster.UseOther, nil
+	}
 	if kind, allowed := v.state.NewKeyPurpose(v.client); allowed {
 		return kind, nil
 	}
@@ -127,11 +168,14 @@ func (v *view) checkNewNames(n names, class string) error {
 
 // planKey plans a permanent key, which put places on the token. If put fails, it must still return the key if one exists.
 func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context, pairNames, string) (hsm.Key, error)) (plan, error) {
-	purpose, err := c.purposeOfNew()
+	purpose, err := c.purposeOfNew(spec)
 	if err != nil {
 		return plan{}, err
 	}
 	like := cluster.Held{Class: cluster.PrivateKey, Type: spec.Kind(), Extractable: spec.Extractable}
+	if spec.Secret() {
+		like.Class = cluster.SecretKey
+	}
 	if err := c.checkNewNames(n.names, like.Class); err != nil {
 		return plan{}, err
 	}
@@ -167,7 +211,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context
 			return nil, c.abandon(ctx, act, fingerprint, n.names, err)
 		}
 		c.o.deps.Changed(c.client.Slot, "a key was created")
-		return pair(after.keys[fingerprint].Key, fingerprint), nil
+		return objectsOf(after.keys[fingerprint].Key, fingerprint), nil
 	}}, nil
 }
 

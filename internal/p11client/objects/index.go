@@ -5,16 +5,19 @@ import (
 	"cmp"
 	"encoding/hex"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// An objectIndex indexes the private keys and certificates of a token, except Keyferry's own. It is immutable.
+// An objectIndex indexes the keys and certificates of a token, except Keyferry's own. It is immutable.
 type objectIndex struct {
 	objects hsm.Objects
 	keys    map[string]*key         // by fingerprint
@@ -40,7 +43,7 @@ type certificate struct {
 func newObjectIndex(o hsm.Objects) *objectIndex {
 	s := &objectIndex{objects: o, keys: make(map[string]*key, len(o.Keys)), certs: make(map[string]*certificate, len(o.Certificates))}
 	for _, k := range o.Keys {
-		if k.Class != hsm.PrivateKey || identity.IsOwn(k.ID) {
+		if identity.IsOwn(k.ID) {
 			continue
 		}
 		if fp := keyforms.Fingerprint(k); s.keys[fp] == nil || keyforms.Obstacle(s.keys[fp].Key) != "" { // as the inventory chooses
@@ -89,7 +92,7 @@ func (k *key) held() cluster.Held {
 			label = c.Label
 		}
 	}
-	return cluster.Held{Fingerprint: k.fingerprint, Class: cluster.PrivateKey, ID: hex.EncodeToString(k.ID), Label: hsm.Shown(label)}
+	return cluster.Held{Fingerprint: k.fingerprint, Class: string(k.Class), Type: k.Kind(), ID: hex.EncodeToString(k.ID), Label: hsm.Shown(label)}
 }
 
 // onToken yields the names of the private and secret keys, also of those that the node has not reported yet.
@@ -109,22 +112,35 @@ func (s *objectIndex) onToken(yield func(cluster.Held) bool) {
 	}
 }
 
-// pair returns the objects that a client sees for a key. They include a public key even if the token has no such object,
-// because ssh-agent and crypto11 use it to find the key.
-func pair(k hsm.Key, fingerprint string) []p11client.Object {
-	private := p11client.Object{Class: p11client.PrivateKey, Ref: fingerprint, Label: k.Label, ID: k.ID, Subject: k.Subject, Value: k.Public}
-	if k.Usage&hsm.UseSign != 0 {
-		private.Usage |= p11client.UseSign
+// objectsOf returns the objects that a client sees for a key. For a private key they include a public key even if the token has no
+// such object, because ssh-agent and crypto11 use it to find the key.
+func objectsOf(k hsm.Key, fingerprint string) []p11client.Object {
+	own := p11client.Object{Class: p11client.PrivateKey, Ref: fingerprint, Label: k.Label, ID: k.ID, Subject: k.Subject, Value: k.Public, Mechanisms: k.Mechanisms}
+	for theirs, ours := range usages {
+		if k.Usage&theirs != 0 {
+			own.Usage |= ours
+		}
 	}
-	if k.Usage&hsm.UseDecrypt != 0 {
-		private.Usage |= p11client.UseDecrypt
+	public := own
+	own.Details = details(k.Rules, k.Start, k.End)
+	own.Details.Extractable, own.Details.WrapTrusted, own.Details.AlwaysAuth = k.Extractable, k.WrapTrusted, k.AlwaysAuth
+	if k.Class == hsm.SecretKey {
+		own.Class, own.Details.Type, own.Details.Bits = p11client.SecretKey, k.Type, k.Bits
+		return []p11client.Object{own}
 	}
-	public := private
-	public.Class = p11client.PublicKey
-	if k.PublicObject {
-		public.Label, public.Subject = k.PublicStored.Label, k.PublicStored.Subject
+	public.Class, public.Mechanisms = p11client.PublicKey, nil
+	if p := k.PublicStored; k.PublicObject {
+		public.Label, public.Subject, public.Details = p.Label, p.Subject, details(p.Rules, p.Start, p.End)
 	}
-	return []p11client.Object{private, public}
+	return []p11client.Object{own, public}
+}
+
+var usages = map[hsm.Usage]p11client.Usage{hsm.UseSign: p11client.UseSign, hsm.UseVerify: p11client.UseVerify, hsm.UseDecrypt: p11client.UseDecrypt,
+	hsm.UseEncrypt: p11client.UseEncrypt, hsm.UseWrap: p11client.UseWrap, hsm.UseUnwrap: p11client.UseUnwrap, hsm.UseDerive: p11client.UseDerive}
+
+func details(r hsm.Rules, start, end time.Time) p11client.Details {
+	digits := func(t time.Time) string { return strings.ReplaceAll(coverage.Day(t), "-", "") }
+	return p11client.Details{Fixed: r&hsm.NotModifiable != 0, Lasting: r&hsm.NotDestroyable != 0, Start: digits(start), End: digits(end)}
 }
 
 func (c *certificate) object() p11client.Object {

@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -31,6 +33,8 @@ func (o *Objects) list(ctx context.Context, c p11client.Caller, r p11client.List
 	l.Complete = l.Complete && caughtUp
 	if l.Version == r.Known {
 		l.Objects = nil
+	} else if !r.Secrets {
+		l.Objects = slices.DeleteFunc(slices.Clone(l.Objects), func(o p11client.Object) bool { return o.Class == p11client.SecretKey })
 	}
 	return l, nil
 }
@@ -76,7 +80,7 @@ func version(list []p11client.Object) string {
 		for _, field := range []string{o.Ref, o.Label, string(o.ID), string(o.Subject)} {
 			b = append(binary.AppendUvarint(b, uint64(len(field))), field...)
 		}
-		h.Write(b)
+		h.Write(fmt.Append(b, o.Details, o.Mechanisms))
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }

@@ -23,14 +23,18 @@ type pairNames struct {
 func (n pairNames) with(class p11client.Class, to names) pairNames {
 	if n.id = to.id; class == p11client.PublicKey {
 		n.public = to.label
-	} else {
-		n.label = to.label
+	} else if n.label = to.label; class == p11client.SecretKey {
+		n.public = to.label
 	}
 	return n
 }
 
 func (k *key) names() pairNames {
-	return pairNames{names{k.Label, k.ID}, pair(k.Key, k.fingerprint)[1].Label}
+	n := pairNames{names{k.Label, k.ID}, k.Label}
+	if k.PublicObject {
+		n.public = k.PublicStored.Label
+	}
+	return n
 }
 
 func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11client.Rename) (p11client.Changed, error) {
@@ -48,13 +52,16 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 			return plan{}, err
 		}
 		n := k.names().with(r.Class, to)
-		return c.planNames(k, n, acts.Act{Name: "key.rename", Key: k.named(), Renamed: cluster.KeyNames{Label: n.held("").Label, ID: n.held("").ID},
-			Detail: fmt.Sprintf("%s becomes %s, with the public key %q", k, n.names, hsm.Shown(n.public))})
+		detail := fmt.Sprintf("%s becomes %s", k, n.names)
+		if k.Class == hsm.PrivateKey {
+			detail += fmt.Sprintf(", with the public key %q", hsm.Shown(n.public))
+		}
+		return c.planNames(k, n, acts.Act{Name: "key.rename", Key: k.named(), Renamed: cluster.KeyNames{Label: n.held("").Label, ID: n.held("").ID}, Detail: detail})
 	})
 }
 
 func checkClass(c p11client.Class) error {
-	if c < p11client.PrivateKey || c > p11client.Certificate {
+	if c < p11client.PrivateKey || c > p11client.SecretKey {
 		return p11client.Errorf(p11client.Invalid, "there are no objects of class %d", c)
 	}
 	return nil
@@ -63,7 +70,7 @@ func checkClass(c p11client.Class) error {
 // planNames plans to rename a pair on this node. The other nodes follow as they do when a local program renames it.
 func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 	if was := k.names(); was.label == n.label && was.public == n.public && bytes.Equal(was.id, n.id) {
-		return unchanged(pair(k.Key, k.fingerprint)...), nil
+		return unchanged(objectsOf(k.Key, k.fingerprint)...), nil
 	}
 	if len(n.id) == 0 && len(k.ID) > 0 {
 		return plan{}, p11client.Errorf(p11client.Invalid, "the key %s needs an ID: its public key and its certificates are found by it", k.Name())
@@ -104,7 +111,7 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 		if err := c.awaitKey(ctx, k.fingerprint, need); err != nil {
 			return nil, fmt.Errorf("the key was renamed on %s, but %v. The other nodes follow as soon as possible", c.node, err)
 		}
-		objects := pair(now.Key, k.fingerprint)
+		objects := objectsOf(now.Key, k.fingerprint)
 		for _, cert := range now.certs {
 			if bytes.Equal(cert.ID, now.ID) {
 				objects = append(objects, cert.object())
@@ -118,7 +125,7 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 func (c *change) setNames(ctx context.Context, k hsm.Key, n pairNames) error {
 	a := hsm.Adaptation{Key: k, Like: hsm.Incoming{Key: k}}
 	a.Like.ID, a.Like.Label, a.Like.PublicStored.ID, a.Like.PublicStored.Label = n.id, n.label, n.id, n.public
-	if !k.PublicObject && n.public != n.label { // the label needs an object
+	if k.Class == hsm.PrivateKey && !k.PublicObject && n.public != n.label { // the label needs an object
 		a.Like.PublicObject, a.Like.PublicUsage = true, hsm.UseVerify
 	}
 	for _, cert := range c.actual.Certificates {

@@ -46,8 +46,10 @@ func (t temporary) of(c cluster.SigningClient) bool {
 func (t temporary) objects() []p11client.Object {
 	k := t.key
 	k.Label, k.ID, k.PublicStored.Label = t.names.label, t.names.id, t.names.public
-	list := pair(k, t.ref)
-	list[0].Temporary, list[1].Temporary = true, true
+	list := objectsOf(k, t.ref)
+	for i := range list {
+		list[i].Temporary = true
+	}
 	return list
 }
 
@@ -150,7 +152,7 @@ func (ts *temporaries) observe(slot string, o hsm.Objects) {
 		ts.slots[slot] = true
 		if t := ts.byID[string(k.ID)]; t == nil {
 			ts.wakeSweeper()
-		} else if bytes.Equal(t.key.Public, k.Public) {
+		} else if t.ref == keyforms.Fingerprint(k) {
 			t.key.Ref = k.Ref
 		}
 	}
@@ -227,7 +229,7 @@ func (o *Objects) sweep(ctx context.Context, slot string) error {
 }
 
 func (c *change) planTemporary(spec hsm.KeySpec, n pairNames) (plan, error) {
-	purpose, err := c.purposeOfNew()
+	purpose, err := c.purposeOfNew(spec)
 	if err != nil {
 		return plan{}, err
 	}

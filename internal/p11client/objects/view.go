@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -33,7 +34,7 @@ func (o *Objects) view(s *cluster.State, client cluster.SigningClient, st *objec
 // valid reports whether the view is the same in another state. States share the maps that did not change.
 func (v *view) valid(s *cluster.State, c cluster.SigningClient) bool {
 	was := v.state
-	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) &&
+	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
 		sameMap(s.Keys[c.Slot], was.Keys[c.Slot]) && sameMap(s.Slots, was.Slots) && sameMap(s.Trust, was.Trust) &&
 		sameMap(s.Destroyed, was.Destroyed) && sameMap(s.Escrow.Masters, was.Escrow.Masters)
 }
@@ -72,7 +73,7 @@ func (v *view) allows(h cluster.Held) bool {
 // sees reports whether the client may use a key. One that is not reported yet has no known purpose, and stays hidden.
 func (v *view) sees(k *key) bool {
 	h, found := v.reported(k.fingerprint)
-	return found && len(k.Public) > 0 && v.allows(h)
+	return found && len(k.Public)+len(k.Check) > 0 && v.allows(h)
 }
 
 // seesCertificate reports whether a certificate belongs to a key of the client, or to no key.
@@ -91,7 +92,7 @@ func (v *view) seesCertificate(c *certificate) bool {
 func (v *view) list() (list []p11client.Object) {
 	for _, k := range v.keys {
 		if v.sees(k) {
-			list = append(list, pair(k.Key, k.fingerprint)...)
+			list = append(list, objectsOf(v.withSize(k), k.fingerprint)...)
 		}
 	}
 	for _, c := range v.certs {
@@ -103,6 +104,17 @@ func (v *view) list() (list []p11client.Object) {
 		return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(a.Ref, b.Ref))
 	})
 	return list
+}
+
+// withSize returns a key with the size that any node has reported for it. SoftHSM tells that of a secret key only where it was created.
+func (v *view) withSize(k *key) hsm.Key {
+	sized := k.Key
+	for _, inv := range v.inventories() {
+		if sized.Class == hsm.SecretKey && sized.Bits == 0 {
+			sized.Bits, _ = strconv.Atoi(strings.TrimPrefix(inv.Keys[k.fingerprint].Type, k.Type+" "))
+		}
+	}
+	return sized
 }
 
 // current reports whether a node has a key with its latest names and certificates.
