@@ -143,7 +143,7 @@ func (w *world) checkServed(uses []use) error {
 		}
 		for _, k := range w.keys {
 			for _, m := range w.running() {
-				if c.names(k) && k.use != "" && strings.Contains(c.uses, k.use) && w.current(m, k) && !slices.Contains(uses, use{c.credential, k, m}) {
+				if c.names(k) && k.kind != symmetric && k.use != "" && strings.Contains(c.uses, k.use) && w.current(m, k) && !slices.Contains(uses, use{c.credential, k, m}) {
 					return w.broken(clientWrong, "%s cannot sign on %s with %s, which is for %s. It was granted %s", name, m.name, k, k.use, c.terms)
 				}
 			}

@@ -63,7 +63,7 @@ func (w *world) resolve(s step) (target, bool) {
 	if t.k != nil {
 		t.slot = t.k.slot
 	}
-	return t, a.when == nil || a.when(w, t)
+	return t, w.fits(t) && (a.when == nil || a.when(w, t))
 }
 
 var errSkipped = errors.New("the step is not possible now")

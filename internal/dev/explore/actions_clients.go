@@ -12,11 +12,11 @@ var clientActions = []action{
 		when: func(w *world, t target) bool { return !w.clients[appOf(t.slot)].inForce() && w.serves(t.slot) },
 		run:  (*world).enroll},
 	{name: "client-sign", weight: 3, takes: aKey, when: clientSees, run: (*world).clientSign},
-	{name: "client-create", weight: 3, takes: aSlot | aNumber,
+	{name: "client-create", weight: 3, takes: aSlot | aNumber, hows: []string{"", "", symmetric},
 		when: func(w *world, t target) bool { return w.serves(t.slot) && w.fewKeys() },
-		run:  func(w *world, t target) error { return w.clientCreate(t, newKey(t, plain)) }},
+		run:  func(w *world, t target) error { return w.clientCreate(t, newKey(t, cmp.Or(t.how, plain))) }},
 	{name: "client-share-label", weight: 5, takes: aKey | aNumber, run: (*world).clientShareLabel,
-		when: func(w *world, t target) bool { return clientSees(w, t) && t.k.alias == "" && w.fewKeys() }},
+		when: func(w *world, t target) bool { return clientSees(w, t) && t.k.alias == "" && t.k.kind != symmetric && w.fewKeys() }},
 	{name: "client-rename", weight: 2, takes: aKey | aNumber, hows: []string{"label"}, run: (*world).clientRename,
 		when: func(w *world, t target) bool { return clientSees(w, t) && !t.k.hasIssuerID() }},
 	{name: "client-certify", weight: 2, takes: aKey, hows: profiles, run: (*world).clientCertify,
@@ -101,7 +101,9 @@ func (w *world) clientSign(t target) error {
 }
 
 func (w *world) clientCreate(t target, k *key) error {
-	k.use = "ca" // the strictest purpose of the client
+	if k.use = "ca"; k.kind == symmetric { // the strictest purpose of the client, or the only one
+		k.use = "other"
+	}
 	a, err := w.asClient(t, "key.create", creation(k))
 	if err != nil {
 		return err

@@ -89,7 +89,7 @@ func (w *world) checkDomain(v *view) error {
 	for at, t := range v.tokens {
 		for _, k := range w.keys {
 			switch h, has := t[k.fingerprint]; {
-			case !has || k.slot != at.slot:
+			case !has || k.slot != at.slot || k.kind == symmetric: // domains do not protect it
 			case w.inDomain(k.slot) && h.taken:
 				return w.broken(keyTaken, "%s on %s", k, at.node)
 			case !w.inDomain(k.slot) && k.kind != fixed && !h.taken:

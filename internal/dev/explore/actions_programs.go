@@ -9,7 +9,7 @@ import (
 
 // programActions are what other programs do on the tokens, without telling Keyferry. They create and delete keys also where it cannot see that.
 var programActions = []action{
-	{name: "program-create", weight: 4, takes: anyNode | aSlot | aNumber, hows: []string{plain, plain, plain, fixed, protected}, run: (*world).programCreate,
+	{name: "program-create", weight: 4, takes: anyNode | aSlot | aNumber, hows: []string{plain, plain, plain, fixed, protected, symmetric}, run: (*world).programCreate,
 		when: func(w *world, t target) bool { // SoftHSM protects a key only by replacing it
 			return t.m != nil && t.m.seats[t.slot] != nil && w.fewKeys() && (t.how != protected || !w.inDomain(t.slot))
 		}},
@@ -35,6 +35,9 @@ func (c call) describe() string {
 	id := fmt.Sprintf("--id %x", c.ID)
 	switch c.Do {
 	case create:
+		if c.Kind == symmetric {
+			return "--keygen --key-type AES:32 --extractable --label " + c.Label + " " + id
+		}
 		kind := map[string]string{plain: " --extractable", protected: " --extractable --undestroyable"}[c.Kind]
 		return "--keypairgen --key-type EC:prime256v1 --label " + c.Label + " " + id + kind
 	case rename:

@@ -70,6 +70,7 @@ const (
 	plain     = "plain"
 	fixed     = "fixed"     // not extractable
 	protected = "protected" // not destroyable
+	symmetric = "aes"
 )
 
 type key struct {

@@ -133,7 +133,7 @@ func logIn(p *pkcs11.Ctx, c call) (s session, err error) {
 var attribute = pkcs11.NewAttribute
 
 func (s session) do(c call) ([]foundKey, error) {
-	all := []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE}
+	all, certificates := []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE}, []uint{pkcs11.CKO_CERTIFICATE}
 	remove := func(o pkcs11.ObjectHandle) error { return s.p.DestroyObject(s.h, o) }
 	switch c.Do {
 	case create:
@@ -148,9 +148,9 @@ func (s session) do(c call) ([]foundKey, error) {
 		}
 		return nil, s.each(c.ID, all, nil, func(o pkcs11.ObjectHandle) error { return s.p.SetAttributeValue(s.h, o, names) })
 	case certify:
-		return nil, s.each(c.ID, all[2:], func() error { return s.store(c) }, remove)
+		return nil, s.each(c.ID, certificates, func() error { return s.store(c) }, remove)
 	case uncertify:
-		return nil, s.each(c.ID, all[2:], nil, remove)
+		return nil, s.each(c.ID, certificates, nil, remove)
 	case destroy:
 		return nil, s.each(c.ID, all, nil, remove)
 	case distrust:
@@ -204,13 +204,13 @@ func (s session) value(o pkcs11.ObjectHandle, of uint) ([]byte, error) {
 	return values[0].Value, nil
 }
 
-// list returns the private keys, except those that Keyferry has for itself.
+// list returns the keys, except those that Keyferry has for itself.
 func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
-	private, err := s.find(pkcs11.CKO_PRIVATE_KEY, with...)
+	found, private, err := s.keys(with...)
 	if err != nil {
 		return nil, err
 	}
-	for _, o := range private {
+	for i, o := range found {
 		label, err := s.value(o, pkcs11.CKA_LABEL)
 		id, other := s.value(o, pkcs11.CKA_ID)
 		if err := errors.Join(err, other); err != nil {
@@ -220,7 +220,10 @@ func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
 			continue
 		}
 		k := foundKey{Label: string(label), ID: id, Taken: s.takes(o)}
-		if s.p.SignInit(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}, o) == nil {
+		if i >= private {
+			k.Public = s.proof(o)
+			k.Signature = k.Public
+		} else if s.p.SignInit(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}, o) == nil {
 			k.Signature, _ = s.p.Sign(s.h, challenge[:])
 		}
 		if err := s.complete(&k); err != nil {
@@ -269,6 +272,9 @@ func (s session) values(class uint, id []byte, of uint) (values [][]byte, err er
 }
 
 func (s session) create(c call) error {
+	if c.Kind == symmetric {
+		return s.createSecret(c)
+	}
 	p256 := []byte{6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7}
 	both := []*pkcs11.Attribute{attribute(pkcs11.CKA_TOKEN, true), attribute(pkcs11.CKA_LABEL, c.Label), attribute(pkcs11.CKA_ID, c.ID)}
 	public := append(slices.Clone(both), attribute(pkcs11.CKA_PRIVATE, false), attribute(pkcs11.CKA_EC_PARAMS, p256), attribute(pkcs11.CKA_VERIFY, true))

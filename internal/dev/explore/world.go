@@ -47,6 +47,9 @@ func loadProgram(path string) (program, error) {
 // has reports whether "keyferry keys" has a command. Earlier releases lack some.
 func (p program) has(command string) bool { return strings.Contains(p.keysHelp, "\n  "+command+" ") }
 
+// hasSecrets reports whether people and clients can create AES keys. That came after "keys purpose", with the same release.
+func (p program) hasSecrets() bool { return p.has("purpose") }
+
 func (p program) beside(name string) string { return filepath.Join(filepath.Dir(p.path), name) }
 
 // conditions are what a history runs under.

@@ -98,15 +98,7 @@ func (k *key) held() cluster.Held {
 // onToken yields the names of the private and secret keys, also of those that the node has not reported yet.
 func (s *objectIndex) onToken(yield func(cluster.Held) bool) {
 	for _, k := range s.keys {
-		if k.Class == hsm.PrivateKey && !yield(k.held()) {
-			return
-		}
-	}
-	for _, k := range s.objects.Keys {
-		if k.Class != hsm.SecretKey || identity.IsOwn(k.ID) {
-			continue
-		}
-		if !yield(cluster.Held{Fingerprint: keyforms.Fingerprint(k), Class: cluster.SecretKey, ID: hex.EncodeToString(k.ID), Label: hsm.Shown(k.Label)}) {
+		if !yield(k.held()) {
 			return
 		}
 	}

@@ -82,7 +82,9 @@ func (h *history) step() string {
 			s = model.WithKey(s, label, node, model.Named(key, pick(h, "key-0001", "a", "z"), reconcile.Version(h.IntN(3))))
 		},
 		"same label": func() {
-			s = model.WithKey(s, label, node, model.Named(model.Key(label, 100+h.IntN(3), h.now), pick(h, "a", "z"), 0))
+			key = model.Named(model.Key(label, 100+h.IntN(3), h.now), pick(h, "a", "z"), 0)
+			key.Class = pick(h, cluster.SecretKey, cluster.SecretKey, cluster.PrivateKey) // only key pairs may share it
+			s = model.WithKey(s, label, node, key)
 		},
 		"key lost": func() { inventory(func(i *cluster.Inventory) { i.Keys = model.Without(i.Keys, fp) }) },
 		"key deleted": func() {
