@@ -23,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/agent"
 	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
+	"github.com/miekg/pkcs11"
 )
 
 // A releasedCall is a request of the released module or agent, and the reply that it got.
@@ -30,6 +31,23 @@ type releasedCall struct {
 	To             string // "agent" or "node"
 	Name           string
 	Request, Reply []byte
+}
+
+// corrected returns what a reply must say where the released one was wrong. The mechanism or attribute ends the request.
+func (c releasedCall) corrected() (fact string, found bool) {
+	if c.To != "agent" {
+		return "", false
+	}
+	number := binary.LittleEndian.Uint64(c.Request[len(c.Request)-16:])
+	switch {
+	case c.Name == "C_GetMechanismInfo" && (number == 0x1c || number == 0x1d): // SoftHSM has no ML-DSA
+		return fmt.Sprintf("returns %#x", pkcs11.CKR_MECHANISM_INVALID), true
+	case c.Name == "C_GetAttributeValue" && number == pkcs11.CKA_EXTRACTABLE:
+		return "result 0 = 1, 01", true
+	case c.Name == "C_GetAttributeValue" && number == pkcs11.CKA_ALLOWED_MECHANISMS: // the key has no limit
+		return "result 0 = 0, ", true
+	}
+	return "", false
 }
 
 // releasedCalls returns the calls that only use keys, and those that change something, with the searches that lead to them.
@@ -152,7 +170,11 @@ func (n *releasedNode) replay(calls []releasedCall, dir string, around func(runA
 		if err != nil {
 			n.t.Fatalf("call %d, %s to the %s: %v", i+1, c.Name, c.To, err)
 		}
-		if lost := without(facts(c.Name, c.Reply), facts(c.Name, reply)); len(lost) > 0 {
+		if want, found := c.corrected(); found {
+			if !slices.Contains(facts(c.Name, reply), want) {
+				n.t.Errorf("call %d, %s: %q, want %s", i+1, c.Name, facts(c.Name, reply), want)
+			}
+		} else if lost := without(facts(c.Name, c.Reply), facts(c.Name, reply)); len(lost) > 0 {
 			n.t.Errorf("call %d, %s to the %s: no longer true:\n\t%s\nreply: %.1500q", i+1, c.Name, c.To, strings.Join(lost, "\n\t"), reply)
 		}
 	}
