@@ -163,6 +163,8 @@ var free = map[string]string{
 	"key.destroy-here":    "a node obeys an order that was approved", "key.seal": "a node follows the policy of the slot", "data.take": "public data, as the policy of the slot says",
 	"key.protect":      "it takes something away",
 	"certs.take":       "likewise",
+	keyFreeze:          "it takes something away, and only from a new key",
+	"key.freeze-here":  "a node obeys an order of a client",
 	"certs.obey":       "a node obeys an order of a client",
 	certificateChange:  "keys stay where they are, and another purpose takes certificate.import",
 	"identity.request": "nothing is replaced yet", "identity.rekey": "node.identity follows", "identity.renew": "the key stays", "identity.code": "it takes the present code", "owner.make": "owner.replace follows",

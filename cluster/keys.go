@@ -26,6 +26,8 @@ type Inventory struct {
 
 	Orders map[string]CertificateOrder `json:"orders,omitempty" since:"4"` // by SHA-256: certificates that the node has yet to store or remove
 
+	Freezing map[string]uint64 `json:"freezing,omitempty" since:"5"` // by fingerprint: indexes of orders to make a key pair unmodifiable
+
 	Bared map[string]time.Time `json:"certs_deleted,omitempty" since:"3"` // by fingerprint: keys whose certificates another program has deleted here, and when the others follow
 
 	Baring map[string]Pending `json:"certs_pending,omitempty" since:"4"` // those of Bared that are not confirmed yet; their time there is in the far future

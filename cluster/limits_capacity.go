@@ -59,7 +59,7 @@ func (s *State) Capacities() []Capacity {
 		const forget = `A security officer can forget them with "keyferry slots forget".`
 		list = append(list,
 			Capacity{"keys-full", label, "keys", keys, maxKeys, "Destroy the keys that are no longer used, or create new keys in another slot."},
-			Capacity{"orders-full", label, "KiB of waiting changes to certificates", changes, maxOrderBytes >> 10, "Activate the slot on all its nodes."},
+			Capacity{"orders-full", label, "KiB of waiting changes to certificates and keys", changes, maxOrderBytes >> 10, "Activate the slot on all its nodes."},
 			Capacity{"former-full", label, "removed tokens", len(former.Tokens), maxFormerTokens, forget},
 			Capacity{"former-full", label, "keys of removed tokens", len(former.Keys), maxFormerKeys, forget})
 	}

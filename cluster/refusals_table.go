@@ -269,7 +269,7 @@ var refusals = map[string]refusal{
 	"key-history-full": {Full, "the history of the key %s in slot %q has no room for another certificate that a client removes: " +
 		"have a crypto officer replace the certificate"},
 	"orders-full": {Full,
-		"too many changes of certificates in slot %[2]q are waiting for node %[1]q: activate the slot there, or remove the node from it"},
+		"too many changes of certificates and keys in slot %[2]q are waiting for node %[1]q: activate the slot there, or remove the node from it"},
 	"claimed":            {Changed, "another action is changing this key or name in slot %q: try again"},
 	"not-ordered":        {NotFound, "nobody has ordered to destroy the key %s of slot %q"},
 	"not-followed":       {NotFound, "no other node is to follow the deletion of the key %s of slot %q on node %q"},

@@ -35,13 +35,14 @@ var otherActs = []struct {
 	names string
 }{
 	{MayManageKeys, "key.create key.import key.try-management"}, // of other keys: nobody has the guarded ones in a file
+	{MayManageKeys, "key.freeze"},                               // it changes no name
 	{MayManageKeys, "certificate.change"},                       // it changes no purpose
 	{MayManageSlots, "module.register module.change module.remove module.reload slot.test"},
 	{MayManageSlots, "domain.create domain.join domain.replace domain.relock"}, // the search lets each token's code take its keys anyway
 	{MayActivate, "slot.activate slot.deactivate slot.prepare node.unseal"},    // the search takes every slot to be open
 	{MayTendCodes, "slot.try-code"},
 	{MayManageCodes, "custody.request node.protect"},
-	{MaySynchronize, "key.destroy-here key.seal key.protect data.take certs.take certs.obey"},
+	{MaySynchronize, "key.destroy-here key.seal key.protect key.freeze-here data.take certs.take certs.obey"},
 	{MayRestartApps, "app.restart app.deliver"},
 	{MayMakeBackups, "backup.create backup.test audit.prune"}, // settle creates backups
 	{MayDrill, "backup.drill backup.ask-cards backup.read-card"},

@@ -7,6 +7,7 @@ import "slices"
 // rightsFor has the acts and commands of clients, each with the right that it needs.
 var rightsFor = map[string]string{
 	keyCreate:         RightCreate,
+	keyFreeze:         RightRename,
 	keyRename:         RightRename,
 	certificateImport: RightCertificates,
 	certificateChange: RightCertificates,

@@ -89,16 +89,10 @@ func (c *OrderCertificate) apply(s *State, m Meta) error {
 		order.Client, order.Node = act.Actor.Name, m.Node
 	}
 	for _, node := range c.Nodes {
-		slot, _, err := s.seat(c.Slot, node)
-		switch {
-		case err != nil:
+		inv, err := s.inventoryToOrder(c.Slot, node, m)
+		if err != nil {
 			return err
-		case !slot.Takes(node) || !slot.Takes(m.Node):
-			return refuse("left-out", node, c.Slot)
-		case node != m.Node && !s.Trusts(node, m.Node):
-			return refuse("no-trust-now", node, m.Node)
 		}
-		inv := s.Keys[c.Slot][node]
 		inv.Orders = with(inv.Orders, c.SHA256, order)
 		if inv.orderBytes() > maxOrderBytes {
 			return refuse("orders-full", node, c.Slot)
@@ -106,6 +100,19 @@ func (c *OrderCertificate) apply(s *State, m Meta) error {
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 	}
 	return nil
+}
+
+// inventoryToOrder returns the inventory of a node, if that takes orders from the sending node.
+func (s *State) inventoryToOrder(label, node string, m Meta) (Inventory, error) {
+	slot, _, err := s.seat(label, node)
+	switch {
+	case err != nil:
+	case !slot.Takes(node) || !slot.Takes(m.Node):
+		err = refuse("left-out", node, label)
+	case node != m.Node && !s.Trusts(node, m.Node):
+		err = refuse("no-trust-now", node, m.Node)
+	}
+	return s.Keys[label][node], err
 }
 
 // runningAct returns the sending node's running act in a slot, if its kind is one of names.
@@ -145,10 +152,11 @@ func (c *ReportOrders) validate() error {
 
 func (c *ReportOrders) apply(s *State, m Meta) error {
 	inv := s.Keys[c.Slot][m.Node]
-	if len(inv.Orders) == 0 {
+	if len(inv.Orders)+len(inv.Freezing) == 0 {
 		return nil
 	}
 	orders := inv.Orders
+	inv = inv.withoutFreezing(c.Done)
 	inv.Orders = maps.Clone(inv.Orders)
 	maps.DeleteFunc(inv.Orders, func(_ string, o CertificateOrder) bool { return slices.Contains(c.Done, o.Index) || c.refusal(o) != "" })
 	if len(inv.Orders) == 0 {
@@ -192,7 +200,7 @@ func (i Inventory) orderBytes() (size int) {
 	for _, o := range i.Orders {
 		size += orderOverhead + len(o.DER)
 	}
-	return size
+	return size + freezeBytes*len(i.Freezing)
 }
 
 // AbandonKey orders every node to destroy a key whose creation has failed, so that a copy on its way does not survive. It needs no

@@ -28,6 +28,28 @@ func ordersAll(s *State) {
 	s.Acts["act-2"] = act
 }
 
+func TestFreezeOrders(t *testing.T) {
+	s := play(t, new(State), append(founding(), admission("node2", 2)...)...)
+	s = play(t, s,
+		step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}},
+		step{"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("200")}},
+		step{"node1", anna, &SetTrust{Trusting: "node2", Trusted: "node1", Trust: true}},
+		step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("new")}, Complete: true}},
+		step{"node1", anna, keysAct("change", certificateChange)},
+		step{"node1", anna, keysAct("freeze", keyFreeze)})
+	_, err := try(t, s, step{"node1", daemon1, &FreezeKey{"change", "payments", []string{"node2"}, "new"}})
+	wantCode(t, err, NotFound)
+	wantCode(t, s.CheckFreeze("payments", "new", s.Keys["payments"]["node1"].Keys["new"].Since.Add(FreezeWithin+1)), Conflict)
+
+	s = play(t, s, step{"node1", daemon1, &FreezeKey{"freeze", "payments", []string{"node1", "node2"}, "new"}})
+	index := s.Index
+	s = play(t, s, step{"node2", daemon2, &ReportKeys{Slot: "payments", Put: []Held{testHeld("new")}, Complete: true}},
+		step{"node1", daemon1, &ReportOrders{Slot: "payments", Done: []uint64{index}}})
+	if held := s.Keys["payments"]; held["node1"].Freezing != nil || held["node2"].Freezing["new"] != index {
+		t.Errorf("orders of node1: %v; of node2: %v", held["node1"].Freezing, held["node2"].Freezing)
+	}
+}
+
 func TestOrders(t *testing.T) {
 	base := play(t, new(State), append(founding(), admission("node2", 2)...)...)
 	base = play(t, base,

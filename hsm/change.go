@@ -27,6 +27,11 @@ func (t *Token) Seal(ctx context.Context, keys []Key) ([]Changed, error) {
 	return t.change(ctx, OpSeal, keys)
 }
 
+// Freeze replaces at most MaxBatch key pairs by copies with CKA_MODIFIABLE=false. Programs have to find them again.
+func (t *Token) Freeze(ctx context.Context, keys []Key) ([]Changed, error) {
+	return t.change(ctx, OpFreeze, keys)
+}
+
 func (t *Token) change(ctx context.Context, op string, keys []Key) ([]Changed, error) {
 	if len(keys) > MaxBatch {
 		return nil, &Error{Code: BadInput, Object: t.name(), Detail: "too many keys in one batch"}

@@ -25,6 +25,7 @@ const (
 	OpDestroy   = "destroy"    // RefArgs -> Empty
 	OpRemove    = "remove"     // KeysArgs -> KeysReply: keys with what stands beside them
 	OpSeal      = "seal"       // KeysArgs -> KeysReply
+	OpFreeze    = "freeze"     // KeysArgs -> KeysReply
 	OpRename    = "rename"     // RenameArgs -> KeysReply
 	OpAdapt     = "adapt"      // AdaptArgs -> KeysReply
 	OpSign      = "sign"       // SignArgs -> BytesReply

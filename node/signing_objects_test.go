@@ -431,6 +431,35 @@ func TestClientObjects(t *testing.T) {
 		p.finds(members, "late", "private:late public:late")
 	})
 
+	t.Run("a frozen key", func(t *testing.T) {
+		p, closed := all.in(t), members[2]
+		key := p.create("draft")
+		p.finds(members, "draft", "private:draft public:draft")
+		if err := closed.Slots.Deactivate(t.Context(), console, objectSlot); err != nil {
+			t.Fatal(err)
+		}
+		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != cluster.Active })
+		granted(p, p11client.OpRename, renaming(key, "final", "final"))
+		pair := granted(p, p11client.OpFreeze, p11client.Freeze{Key: key.Ref})
+		if len(pair) != 2 || !pair[0].Details.Fixed || !pair[1].Details.Fixed {
+			t.Fatalf("the frozen pair: %+v", pair)
+		}
+		denied(p, p11client.KeyUnusable, "CKA_MODIFIABLE", p11client.OpRename, renaming(key, "other", "other"))
+		if err := closed.Slots.Activate(t.Context(), console, objectSlot, []byte(manualCode)); err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range members {
+			nodetest.Eventually(t, m.Name()+" has one frozen pair with the new names", func() bool {
+				inv := m.State().Keys[objectSlot][m.Name()]
+				found := slices.DeleteFunc(p.on(m).list().Objects, func(o p11client.Object) bool {
+					return o.Ref != key.Ref || !o.Details.Fixed || string(o.ID) != "final"
+				})
+				return len(found) == 2 && len(inv.Freezing) == 0 && inv.Keys[key.Ref].Extra == 0 && len(inv.Gone) == 0
+			})
+			p.on(m).signs(pair[0])
+		}
+	})
+
 	t.Run("a closed slot", func(t *testing.T) {
 		p, closed := all.in(t), members[2]
 		key := p.create("kept")

@@ -87,6 +87,7 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpDestroy:   operation((*worker).destroy),
 	hsm.OpRemove:    operation((*worker).remove),
 	hsm.OpSeal:      operation((*worker).seal),
+	hsm.OpFreeze:    operation((*worker).freeze),
 	hsm.OpRename:    operation((*worker).rename),
 	hsm.OpAdapt:     operation((*worker).adapt),
 	hsm.OpSign:      operation((*worker).sign),

@@ -7,6 +7,7 @@ var (
 	OpKeep     = Op[Keep, Changed]{"keep"}
 	OpStore    = Op[Store, Changed]{"store"}
 	OpRename   = Op[Rename, Changed]{"rename"}
+	OpFreeze   = Op[Freeze, Changed]{"freeze"}
 	OpDestroy  = Op[Destroy, Changed]{"destroy"}
 )
 
@@ -135,6 +136,12 @@ type Rename struct {
 	Ref     string    `cbor:"3,keyasint"`
 	Label   string    `cbor:"4,keyasint,omitempty"`
 	ID      []byte    `cbor:"5,keyasint,omitempty"`
+}
+
+// Freeze gives both halves of a key pair CKA_MODIFIABLE=false, on all nodes.
+type Freeze struct {
+	Request RequestID `cbor:"1,keyasint"`
+	Key     string    `cbor:"2,keyasint"`
 }
 
 // Destroy removes an object from all nodes.

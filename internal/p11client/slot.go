@@ -35,6 +35,7 @@ type Slot interface {
 	Keep(ctx context.Context, p Proof, r Keep) ([]Object, error)
 	Store(ctx context.Context, p Proof, r Store) ([]Object, error)
 	Rename(ctx context.Context, p Proof, r Rename) ([]Object, error)
+	Freeze(ctx context.Context, p Proof, r Freeze) ([]Object, error)
 	Destroy(ctx context.Context, p Proof, r Destroy) error
 }
 

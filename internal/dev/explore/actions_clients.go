@@ -12,11 +12,13 @@ var clientActions = []action{
 		when: func(w *world, t target) bool { return !w.clients[appOf(t.slot)].inForce() && w.serves(t.slot) },
 		run:  (*world).enroll},
 	{name: "client-sign", weight: 3, takes: aKey, when: clientSees, run: (*world).clientSign},
-	{name: "client-create", weight: 3, takes: aSlot | aNumber, hows: []string{"", "", symmetric},
+	{name: "client-create", weight: 3, takes: aSlot | aNumber, hows: []string{"", "", "", symmetric, symmetric, frozen},
 		when: func(w *world, t target) bool { return w.serves(t.slot) && w.fewKeys() },
 		run:  func(w *world, t target) error { return w.clientCreate(t, newKey(t, cmp.Or(t.how, plain))) }},
 	{name: "client-share-label", weight: 5, takes: aKey | aNumber, run: (*world).clientShareLabel,
-		when: func(w *world, t target) bool { return clientSees(w, t) && t.k.alias == "" && t.k.kind != symmetric && w.fewKeys() }},
+		when: func(w *world, t target) bool {
+			return clientSees(w, t) && t.k.alias == "" && t.k.kind != symmetric && w.fewKeys()
+		}},
 	{name: "client-rename", weight: 2, takes: aKey | aNumber, hows: []string{"label"}, run: (*world).clientRename,
 		when: func(w *world, t target) bool { return clientSees(w, t) && !t.k.hasIssuerID() }},
 	{name: "client-certify", weight: 2, takes: aKey, hows: profiles, run: (*world).clientCertify,
@@ -108,7 +110,10 @@ func (w *world) clientCreate(t target, k *key) error {
 	if err != nil {
 		return err
 	}
-	return w.addCreated(k, a)
+	if err = w.addCreated(k, a); err == nil && k.kind == frozen {
+		_, err = w.asClient(t, "key.freeze", call{Do: freeze, ID: unhex(k.id)})
+	}
+	return err
 }
 
 // clientShareLabel creates a key with the label of another, as Teleport does. A client that is limited to that label must not get it.

@@ -53,7 +53,7 @@ func (w *world) withLabel(label string) *key {
 func labelMovable(w *world, t target) bool {
 	label := w.wantedLabel(t.client, t.slot)
 	owner := w.withLabel(label)
-	return label != "" && isCurrent(w, t) && t.k.alias == "" && stems.FindString(label) != t.k.stem && (owner == nil || w.current(t.m, owner))
+	return label != "" && isCurrent(w, t) && t.k.alias == "" && stems.FindString(label) != t.k.stem && (owner == nil || w.current(t.m, owner) && owner.kind != frozen)
 }
 
 // moveLabel gives a key the label that a client uses, as when a new key takes over. A key that has the label gets another one first.

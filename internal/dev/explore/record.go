@@ -71,6 +71,7 @@ const (
 	fixed     = "fixed"     // not extractable
 	protected = "protected" // not destroyable
 	symmetric = "aes"
+	frozen    = "frozen" // not modifiable
 )
 
 type key struct {

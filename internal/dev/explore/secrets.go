@@ -15,16 +15,19 @@ import (
 
 const proofPrefix = "keyferry-secretAES"
 
-// forPairs are the actions that need a key pair. HTTPS clients, and the one that is limited to a key, have no right for AES.
-var forPairs = []string{"certify", "import-certificate", "program-certify", "client-certify", "set-purpose", "take-issuer-id", "move-label",
-	"grant-key", "request-key", "replace-credential"}
+// unfit has the actions that are not for a kind of key. HTTPS clients, and the one that is limited to a key, have no right for AES.
+var unfit = map[string][]string{
+	symmetric: {"certify", "import-certificate", "program-certify", "client-certify", "set-purpose", "take-issuer-id", "move-label",
+		"grant-key", "request-key", "replace-credential"},
+	frozen: {"rename-key", "client-rename", "program-rename", "take-issuer-id", "move-label"},
+}
 
 // fits reports whether an action is for the kind of key that a step has or creates.
 func (w *world) fits(t target) bool {
-	if t.how == symmetric {
+	if t.how == symmetric || t.how == frozen {
 		return w.program.hasSecrets()
 	}
-	return t.k == nil || t.k.kind != symmetric || !slices.Contains(forPairs, t.action)
+	return t.k == nil || !slices.Contains(unfit[t.k.kind], t.action)
 }
 
 func isProof(public []byte) bool { return strings.HasPrefix(string(public), proofPrefix) }

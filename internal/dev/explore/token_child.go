@@ -39,6 +39,7 @@ type verb string
 const (
 	create    verb = "create"
 	rename    verb = "rename"
+	freeze    verb = "freeze"  // replace both halves by unmodifiable copies
 	certify   verb = "certify" // store a certificate, and delete the earlier ones
 	uncertify verb = "uncertify"
 	destroy   verb = "destroy"
@@ -147,6 +148,13 @@ func (s session) do(c call) ([]foundKey, error) {
 			names = append(names, attribute(pkcs11.CKA_ID, c.NewID))
 		}
 		return nil, s.each(c.ID, all, nil, func(o pkcs11.ObjectHandle) error { return s.p.SetAttributeValue(s.h, o, names) })
+	case freeze:
+		return nil, s.each(c.ID, []uint{pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_PRIVATE_KEY}, nil, func(o pkcs11.ObjectHandle) error {
+			if _, err := s.p.CopyObject(s.h, o, []*pkcs11.Attribute{attribute(pkcs11.CKA_MODIFIABLE, false)}); err != nil {
+				return err
+			}
+			return remove(o)
+		})
 	case certify:
 		return nil, s.each(c.ID, certificates, func() error { return s.store(c) }, remove)
 	case uncertify:

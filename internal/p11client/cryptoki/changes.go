@@ -261,11 +261,18 @@ func (c *call) copy() error {
 	if err != nil {
 		return err
 	}
+	if o.onToken() && !t.flag(pkcs11.CKA_MODIFIABLE, true) {
+		if o.Details.Fixed && handle == o.handle { // the copy would have the same handle, and be destroyed in place of the original
+			return refusal(pkcs11.CKR_ACTION_PROHIBITED, "the key has CKA_MODIFIABLE=false already")
+		}
+		return c.freeze(o, t)
+	}
 	if err := c.checkRestrictions(t, o.Class); err != nil {
 		return err
 	}
 	if o.onToken() || !t.flag(pkcs11.CKA_TOKEN, false) || o.Class.Hidden() && !o.Temporary {
-		return refusal(pkcs11.CKR_ACTION_PROHIBITED, "clients can copy only a session object, once, to make it permanent")
+		return refusal(pkcs11.CKR_ACTION_PROHIBITED, "clients can copy a session object once, to make it permanent, "+
+			"and a key pair on the token only to set CKA_MODIFIABLE=false")
 	}
 	if err := c.requireWritable(); err != nil {
 		return err
@@ -289,6 +296,27 @@ func (c *call) copy() error {
 	return c.created(objects, o.Class)
 }
 
+// freeze serves Fabric, which copies each half of a new pair with CKA_MODIFIABLE=false, and destroys the original. The nodes replace
+// the whole pair at the first call. It gets new handles, and destroying the earlier ones does nothing.
+func (c *call) freeze(o *object, t template) error {
+	if o.Class != p11client.PrivateKey && o.Class != p11client.PublicKey {
+		return refusal(pkcs11.CKR_ACTION_PROHIBITED, "clients can set CKA_MODIFIABLE=false only for key pairs")
+	}
+	for _, a := range t {
+		if a.number != pkcs11.CKA_MODIFIABLE && !o.has(a) {
+			return refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "a copy on the token can differ only in CKA_MODIFIABLE, not in attribute %#x", a.number)
+		}
+	}
+	if err := c.requireWritable(); err != nil {
+		return err
+	}
+	objects, err := c.slot.Freeze(c.ctx, c.proof, p11client.Freeze{Key: o.Ref})
+	if err != nil {
+		return err
+	}
+	return c.created(objects, o.Class)
+}
+
 func (c *call) destroy() error {
 	handle := c.arguments.next().number
 	o, err := c.object(handle, pkcs11.CKR_OBJECT_HANDLE_INVALID)
@@ -301,7 +329,7 @@ func (c *call) destroy() error {
 		return err
 	}
 	if o.onToken() {
-		if err := c.requireWritable(); err != nil {
+		if err := c.requireWritable(); err != nil || o.Details.Fixed && handle != o.handle { // the nodes have destroyed this original
 			return err
 		}
 		return c.slot.Destroy(c.ctx, c.proof, p11client.Destroy{Class: o.Class, Ref: o.Ref})

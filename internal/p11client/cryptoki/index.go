@@ -15,6 +15,9 @@ import (
 // tokenBit is set in the handles of token objects. The module assigns low numbers to session objects.
 const tokenBit = 1 << 62
 
+// copyBit distinguishes the handle of an unmodifiable key from the one that it had before: see freeze. Both lead to the key.
+const copyBit = 1 << 2
+
 // An object is a token object or a session object. It is immutable.
 type object struct {
 	p11client.Object
@@ -34,7 +37,11 @@ func (o *object) onToken() bool { return o.handle&tokenBit != 0 }
 // handleOf returns the handle of a token object, which is the same with every agent and node. It is positive as a Java long.
 func handleOf(o p11client.Object) uint64 {
 	sum := sha256.Sum256([]byte(o.Ref))
-	return tokenBit | binary.BigEndian.Uint64(sum[:])>>4<<2 | uint64(o.Class&3)
+	handle := tokenBit | binary.BigEndian.Uint64(sum[:])>>4<<2 | uint64(o.Class&3)
+	if o.Details.Fixed {
+		handle ^= copyBit
+	}
+	return handle
 }
 
 // classOf returns the class of a token object, and 0 for a secret key.
@@ -73,7 +80,7 @@ func (t *Token) indexOf(objects *p11client.Objects) *index {
 	} else if old.of == objects {
 		return old
 	}
-	x := &index{of: objects, byHandle: make(map[uint64]*object, len(objects.All)), byID: map[string][]*object{}, byLabel: map[string][]*object{}}
+	x := &index{of: objects, byHandle: make(map[uint64]*object, 2*len(objects.All)), byID: map[string][]*object{}, byLabel: map[string][]*object{}}
 	for _, listed := range objects.All {
 		o := &object{Object: listed, handle: handleOf(listed)}
 		if before := old.byHandle[o.handle]; before != nil && bytes.Equal(before.Value, o.Value) {
@@ -82,7 +89,7 @@ func (t *Token) indexOf(objects *p11client.Objects) *index {
 			o = newObject(listed, o.handle)
 		}
 		x.all = append(x.all, o)
-		x.byHandle[o.handle] = o
+		x.byHandle[o.handle], x.byHandle[o.handle^copyBit] = o, o
 		x.byID[string(o.ID)] = append(x.byID[string(o.ID)], o)
 		x.byLabel[o.Label] = append(x.byLabel[o.Label], o)
 	}

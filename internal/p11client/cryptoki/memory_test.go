@@ -253,6 +253,19 @@ func (s *memorySlot) Rename(ctx context.Context, p p11client.Proof, r p11client.
 	return nil, p11client.Errorf(p11client.NoKey, "no such object")
 }
 
+func (s *memorySlot) Freeze(ctx context.Context, p p11client.Proof, r p11client.Freeze) (pair []p11client.Object, err error) {
+	if err := s.ask(ctx, "freeze", p); err != nil {
+		return nil, err
+	}
+	for _, o := range s.Known().All {
+		if o.Ref == r.Key {
+			o.Details.Fixed = true
+			pair = append(pair, s.put(o)...)
+		}
+	}
+	return pair, nil
+}
+
 func (s *memorySlot) Destroy(ctx context.Context, p p11client.Proof, r p11client.Destroy) error {
 	if err := s.ask(ctx, "destroy", p); err != nil {
 		return err

@@ -127,7 +127,7 @@ func TestModule(t *testing.T) {
 	}{
 		{"token", testToken}, {"login", testLogin}, {"signatures", testSignatures}, {"decryption", testDecryption},
 		{"round trips", testRoundTrips}, {"attributes", testAttributes}, {"token objects", testTokenObjects},
-		{"session objects", testSessionObjects}, {"refusals", testRefusals}, {"failures", testFailures},
+		{"session objects", testSessionObjects}, {"freeze", testFreeze}, {"refusals", testRefusals}, {"failures", testFailures},
 		{"restart", testRestart}, {"many", testMany}, {"saved state", testSavedState}, {"large calls", testLargeCalls},
 		{"slots", testSlots}, {"ciphers", testCiphers}, {"secret keys", testSecretKeys}, {"templates", testTemplates}, {"offered", testOffered},
 	} {
@@ -461,6 +461,26 @@ func testSessionObjects(p program) {
 	if n := p.agent.slot.count("store"); n != 0 {
 		p.Errorf("%d objects were stored", n)
 	}
+}
+
+// As Fabric does it with "Immutable: true".
+func testFreeze(p program) {
+	k, fixed := p.ec(onToken, attr(pkcs11.CKA_ID, "peer")), attr(pkcs11.CKA_MODIFIABLE, false)
+	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, second(p.CopyObject(p.session, k.private, attributes{fixed, attr(pkcs11.CKA_ID, "other")})))
+	var copies []pkcs11.ObjectHandle
+	for _, original := range []pkcs11.ObjectHandle{k.public, k.private} {
+		copied, err := p.CopyObject(p.session, original, attributes{fixed})
+		p.ok(err)
+		p.ok(p.DestroyObject(p.session, original))
+		copies = append(copies, copied)
+	}
+	if found := p.find(attr(pkcs11.CKA_ID, "peer"), fixed); len(found) != 2 || !slices.Contains(found, copies[1]) || p.agent.slot.count("destroy") > 0 {
+		p.Errorf("the token has %v, and the copies are %v", found, copies)
+	}
+	p.ok(p.sign(copies[1]))
+	p.want(pkcs11.CKR_ACTION_PROHIBITED, second(p.CopyObject(p.session, copies[1], attributes{fixed})))
+	p.ok(p.DestroyObject(p.session, copies[1]))
+	p.want(pkcs11.CKR_KEY_HANDLE_INVALID, p.sign(copies[1]))
 }
 
 func testRefusals(p program) {

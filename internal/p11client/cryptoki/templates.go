@@ -20,7 +20,7 @@ type restriction struct {
 }
 
 var restrictions = []restriction{
-	{pkcs11.CKA_MODIFIABLE, false, "CKA_MODIFIABLE=false: withhold the right \"rename\" from the client instead"},
+	{pkcs11.CKA_MODIFIABLE, false, "CKA_MODIFIABLE=false: set it with C_CopyObject once a key pair is on the token"},
 	{pkcs11.CKA_DESTROYABLE, false, "CKA_DESTROYABLE=false: withhold the right \"delete\" from the client instead"},
 	{pkcs11.CKA_ALWAYS_AUTHENTICATE, true, "CKA_ALWAYS_AUTHENTICATE: nodes cannot use such keys"},
 	{pkcs11.CKA_ALLOWED_MECHANISMS, true, "CKA_ALLOWED_MECHANISMS: create such a key on a node, with the HSM's own module"},

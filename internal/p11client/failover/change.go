@@ -71,6 +71,13 @@ func (s *Slot) Rename(ctx context.Context, p p11client.Proof, r p11client.Rename
 	return changed.Objects, err
 }
 
+// Freeze implements p11client.Slot.
+func (s *Slot) Freeze(ctx context.Context, p p11client.Proof, r p11client.Freeze) ([]p11client.Object, error) {
+	r.Request = newRequestID()
+	changed, err := change(ctx, s, p11client.OpFreeze, r.Key, p, r)
+	return changed.Objects, err
+}
+
 // Destroy implements p11client.Slot.
 func (s *Slot) Destroy(ctx context.Context, p p11client.Proof, r p11client.Destroy) error {
 	r.Request = newRequestID()

@@ -27,7 +27,7 @@ const (
 	maxFollowPause = 30 * time.Minute
 )
 
-// Follow carries out this node's orders for certificates, until ctx ends. Slots are followed separately, so that a slow module
+// Follow carries out this node's orders for certificates and keys, until ctx ends. Slots are followed separately, so that a slow module
 // delays no other.
 func (o *Objects) Follow(ctx context.Context) {
 	var followers sync.WaitGroup
@@ -36,7 +36,7 @@ func (o *Objects) Follow(ctx context.Context) {
 	for {
 		s, changed := o.h.Cluster.Watch()
 		for slot, held := range s.Keys {
-			if len(held[o.h.Name()].Orders) == 0 || running[slot] {
+			if lastOrder(held[o.h.Name()]) == 0 || running[slot] {
 				continue
 			}
 			running[slot] = true
@@ -58,26 +58,35 @@ func (o *Objects) Follow(ctx context.Context) {
 	}
 }
 
+// lastOrder returns the index of the latest order that waits for a node, or 0.
+func lastOrder(inv cluster.Inventory) (index uint64) {
+	for _, o := range inv.Orders {
+		index = max(index, o.Index)
+	}
+	for _, i := range inv.Freezing {
+		index = max(index, i)
+	}
+	return index
+}
+
 // follow carries out the orders of a slot until none are left.
 func (o *Objects) follow(ctx context.Context, slot string) {
-	orders := func(s *cluster.State) map[string]cluster.CertificateOrder { return s.Keys[slot][o.h.Name()].Orders }
+	last := func(s *cluster.State) uint64 { return lastOrder(s.Keys[slot][o.h.Name()]) }
 	backoff := retry.Backoff{First: followPause, Most: maxFollowPause}
 	for ctx.Err() == nil {
 		s := o.h.State()
-		if len(orders(s)) == 0 {
+		if last(s) == 0 {
 			return
 		}
 		token, err := o.deps.Slots.Token(slot)
-		due := o.due(s, slot)
-		if err != nil || len(due) == 0 || !o.h.Cluster.Status().Quorum {
+		due, freezes := o.due(s, slot), o.dueFreezes(s, slot)
+		if err != nil || len(due)+len(freezes) == 0 || !o.h.Cluster.Status().Quorum {
 			acts.AwaitState(ctx, o.h.Cluster, followPause, func(now *cluster.State) bool { return now != s })
 			continue
 		}
-		if err := o.applyOrders(ctx, slot, token, due); err != nil && ctx.Err() == nil {
-			o.h.Log.Warn("certificates were not changed as ordered", "slot", slot, "error", err)
-			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *cluster.State) bool {
-				return slices.ContainsFunc(slices.Collect(maps.Values(orders(now))), func(o cluster.CertificateOrder) bool { return o.Index > s.Index })
-			})
+		if err := errors.Join(o.applyOrders(ctx, slot, token, due), o.applyFreezes(ctx, slot, token, freezes)); err != nil && ctx.Err() == nil {
+			o.h.Log.Warn("objects were not changed as ordered", "slot", slot, "error", err)
+			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *cluster.State) bool { return last(now) > s.Index })
 		}
 	}
 }
@@ -90,12 +99,17 @@ func (o *Objects) due(s *cluster.State, slot string) map[string]cluster.Certific
 		_, has := s.Keys[slot][o.h.Name()].Keys[order.Key]
 		return order.Key != "" && !has && s.Trips(slot, []string{order.Key}, o.h.Now()).To(o.h.Name(), order.Key, time.Time{}).Package != ""
 	})
-	for _, other := range coverage.SameTokens(s.Slots[slot]).Others(o.h.Name()) {
-		if other < o.h.Name() && o.deps.Answers(other) && s.Slots[slot].Seats[other].State == cluster.Active {
-			maps.DeleteFunc(due, func(ref string, _ cluster.CertificateOrder) bool { return s.Keys[slot][other].Orders[ref].Index != 0 })
-		}
+	for _, other := range o.goFirst(s, slot) {
+		maps.DeleteFunc(due, func(ref string, _ cluster.CertificateOrder) bool { return s.Keys[slot][other].Orders[ref].Index != 0 })
 	}
 	return due
+}
+
+// goFirst returns the nodes with the same token that carry out an order before this one.
+func (o *Objects) goFirst(s *cluster.State, slot string) []string {
+	return slices.DeleteFunc(slices.Clone(coverage.SameTokens(s.Slots[slot]).Others(o.h.Name())), func(other string) bool {
+		return other > o.h.Name() || !o.deps.Answers(other) || s.Slots[slot].Seats[other].State != cluster.Active
+	})
 }
 
 // applyOrders changes the token, and reports the orders that a new listing shows to be done.
@@ -110,26 +124,36 @@ func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: SHA-256 %s", acts.Plural(len(refs), "certificate"), strings.Join(refs, " "))}
 	return o.h.Acts.Do(ctx, act, func() error {
 		failed := o.write(ctx, slot, token, refs, orders)
-		if err := o.deps.Keys.Look(ctx, slot); err != nil {
-			return errors.Join(failed, err)
-		}
-		_, listed, err := o.open(slot)
-		if err != nil {
-			return errors.Join(failed, err)
-		}
-		done := &cluster.ReportOrders{Slot: slot}
-		for _, ref := range refs {
-			if add, remove := o.steps(slot, listed.objects, ref, orders[ref]); !add && len(remove) == 0 {
-				done.Done = append(done.Done, orders[ref].Index)
-			} else if failed == nil {
-				failed = fmt.Errorf("the token does not show the change of the certificate %s", acts.Short(ref))
+		return o.reportDone(ctx, slot, failed, func(listed hsm.Objects) (done []uint64, left string) {
+			for _, ref := range refs {
+				if add, remove := o.steps(slot, listed, ref, orders[ref]); !add && len(remove) == 0 {
+					done = append(done, orders[ref].Index)
+				} else {
+					left = "certificate " + acts.Short(ref)
+				}
 			}
-		}
-		if len(done.Done) > 0 {
-			_, err = o.h.Cluster.Apply(ctx, done, o.h.Self())
-		}
-		return errors.Join(failed, err)
+			return done, left
+		})
 	})
+}
+
+// reportDone lists the token again, and reports the orders that judge finds done. left names an object whose order is not.
+func (o *Objects) reportDone(ctx context.Context, slot string, failed error, judge func(hsm.Objects) (done []uint64, left string)) error {
+	if err := o.deps.Keys.Look(ctx, slot); err != nil {
+		return errors.Join(failed, err)
+	}
+	_, listed, err := o.open(slot)
+	if err != nil {
+		return errors.Join(failed, err)
+	}
+	done, left := judge(listed.objects)
+	if left != "" && failed == nil {
+		failed = fmt.Errorf("the token does not show the change of the %s", left)
+	}
+	if len(done) > 0 {
+		_, err = o.h.Cluster.Apply(ctx, &cluster.ReportOrders{Slot: slot, Done: done}, o.h.Self())
+	}
+	return errors.Join(failed, err)
 }
 
 // refuseOrders reports the orders that this node must not carry out, and removes them from the map.

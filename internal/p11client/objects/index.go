@@ -120,7 +120,7 @@ func objectsOf(k hsm.Key, fingerprint string) []p11client.Object {
 		own.Class, own.Details.Type, own.Details.Bits = p11client.SecretKey, k.Type, k.Bits
 		return []p11client.Object{own}
 	}
-	public.Class, public.Mechanisms = p11client.PublicKey, nil
+	public.Class, public.Mechanisms, public.Details.Fixed = p11client.PublicKey, nil, own.Details.Fixed
 	if p := k.PublicStored; k.PublicObject {
 		public.Label, public.Subject, public.Details = p.Label, p.Subject, details(p.Rules, p.Start, p.End)
 	}

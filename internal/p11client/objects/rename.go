@@ -75,7 +75,7 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 	if len(n.id) == 0 && len(k.ID) > 0 {
 		return plan{}, p11client.Errorf(p11client.Invalid, "the key %s needs an ID: its public key and its certificates are found by it", k.Name())
 	}
-	if k.Rules&hsm.NotModifiable != 0 {
+	if k.Rules&hsm.NotModifiable != 0 || c.freezes(c.node, k.fingerprint) {
 		return plan{}, p11client.Errorf(p11client.KeyUnusable, "the key %s cannot be renamed, because CKA_MODIFIABLE is false", k.Name())
 	}
 	effects, err := c.checkEffects(newObjectIndex(withRename(c.objects, k.Key, n.names)))

@@ -1,0 +1,73 @@
+package worker
+
+import (
+	"bytes"
+
+	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/hsm"
+)
+
+// freeze implements hsm.Token.Freeze.
+func (w *worker) freeze(a hsm.KeysArgs) (hsm.KeysReply, error) {
+	return w.changing(a, func(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, k hsm.Key) (done hsm.Changed) {
+		there, err := w.still(s, view, h, k)
+		if done.Gone = !there; there && err == nil {
+			err = w.freezePair(s, view, h, k)
+		}
+		done.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
+		return done
+	})
+}
+
+func (w *worker) freezePair(s pkcs11.SessionHandle, view tokenView, key pkcs11.ObjectHandle, k hsm.Key) error {
+	if err := w.mayDestroy(); err != nil {
+		return err
+	}
+	if err := w.freezeObject(s, view, key, k); err != nil {
+		return err
+	}
+	for _, h := range view.companions(k) {
+		if view[h].class == pkcs11.CKO_PUBLIC_KEY {
+			if err := w.freezeObject(s, view, h, k); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// freezeObject replaces one half of a pair by a copy, because only C_CopyObject may change CKA_MODIFIABLE. The original goes only
+// once a copy has proved to be the same key.
+func (w *worker) freezeObject(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, k hsm.Key) error {
+	original := view[h]
+	if rulesOf(original)&hsm.NotModifiable != 0 {
+		return nil
+	}
+	replaces := func(other pkcs11.ObjectHandle) bool {
+		o := view[other]
+		if o.class != original.class || rulesOf(o)&hsm.NotModifiable == 0 || !bytes.Equal(o.values[pkcs11.CKA_ID], k.ID) || label(o) != label(original) {
+			return false
+		}
+		if o.class == pkcs11.CKO_PUBLIC_KEY {
+			return bytes.Equal(o.public, k.Public)
+		}
+		_, err := w.still(s, view, other, k)
+		return err == nil
+	}
+	for other := range view { // the worker has ended between both steps
+		if replaces(other) {
+			return w.removeObject(s, view, h)
+		}
+	}
+	copied, err := w.ctx.CopyObject(s, h, rules(hsm.NotModifiable))
+	if err != nil {
+		return err
+	}
+	view[copied] = w.read(s, copied)
+	if !replaces(copied) {
+		w.removeObject(s, view, copied)
+		return &hsm.Error{Code: hsm.Unsupported, Detail: "the module's copy is not the same key with CKA_MODIFIABLE=false; the key stays as it was"}
+	}
+	return w.removeObject(s, view, h) // if this fails, the next attempt finds the copy
+}
