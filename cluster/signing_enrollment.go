@@ -45,7 +45,7 @@ type Machine struct {
 	Previous    MachineCertificate `json:"previous,omitzero"`  // works until the next renewal
 	Renewals    []time.Time        `json:"renewals,omitempty"` // the last one, and those of the day before it
 
-	NodeKeys []string `json:"node_keys,omitempty" since:"5"` // the identity keys of the nodes that a credential for replicas names
+	NodeKeys []string `json:"node_keys,omitempty" since:"5"` // "key@address" of the nodes that a credential for replicas names
 }
 
 // A MachineCertificate is a TLS certificate of a PKCS#11 client.

@@ -55,10 +55,13 @@ func (m Machine) Which(hash string) string {
 	return "ended"
 }
 
-// nodeKeys returns the identity keys of all nodes. A credential for replicas names them when it is written.
+// keyAndAddress returns what a credential for replicas knows of a node.
+func (n Node) keyAndAddress() string { return n.Key + "@" + cmp.Or(n.ClientAddress, n.WebURL) }
+
+// nodeKeys returns the identity keys and addresses of all nodes. A credential for replicas names them when it is written.
 func (s *State) nodeKeys() (keys []string) {
 	for _, name := range sorted(s.Nodes) {
-		keys = append(keys, s.Nodes[name].Key)
+		keys = append(keys, s.Nodes[name].keyAndAddress())
 	}
 	return keys
 }
@@ -66,7 +69,7 @@ func (s *State) nodeKeys() (keys []string) {
 // KnownNodes counts the nodes through which a starting copy of a client for replicas can find the cluster.
 func (s *State) KnownNodes(c SigningClient) (known int) {
 	for _, n := range s.Nodes {
-		if slices.Contains(c.Machine.NodeKeys, n.Key) {
+		if slices.Contains(c.Machine.NodeKeys, n.keyAndAddress()) {
 			known++
 		}
 	}

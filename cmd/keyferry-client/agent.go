@@ -70,7 +70,6 @@ type agentOptions struct {
 func (o *agentOptions) flags(c *cobra.Command) {
 	dirFlag(c, &o.Dir)
 	c.Flags().StringVar(&o.Credential, "credential", "", "the `file` of a client for replicas, instead of --dir")
-	c.MarkFlagsMutuallyExclusive("dir", "credential")
 	c.Flags().StringSliceVar(&o.users, "allow-user", nil, "serve only these `users`, those of --allow-group, and root")
 	c.Flags().StringSliceVar(&o.groups, "allow-group", nil, "serve only the members of these `groups`, those of --allow-user, and root")
 	c.Flags().StringToStringVar(&o.Addresses, "address", nil, "reach a node at another address than it advertises: `NODE=HOST:PORT`")
@@ -82,6 +81,9 @@ func (o *agentOptions) config(c *cobra.Command, level slog.Level) (config agent.
 	config = o.Config
 	if c.Flags().Changed("credential") && config.Credential == "" {
 		return config, errors.New("--credential is empty: name the file of a client for replicas")
+	}
+	if c.Flags().Changed("credential") && c.Flags().Changed("dir") {
+		return config, errors.New("give either --dir, for an enrolled machine, or --credential, for one of several replicas")
 	}
 	if config.Allowed, err = agent.ParseAllowed(o.users, o.groups); err != nil {
 		return config, err

@@ -73,6 +73,9 @@ func runWithAgent(ctx context.Context, config agent.Config, args []string) (stat
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
+	if len(config.Allowed.Users)+len(config.Allowed.Groups) == 0 { // nobody else can enter the directory
+		config.Allowed.Users = []uint32{uint32(os.Geteuid())}
+	}
 	ready, stopped := make(chan struct{}), make(chan error, 1)
 	config.Socket, config.Ready = filepath.Join(dir, "agent.sock"), func() { close(ready) }
 	ctx, stop := context.WithCancel(ctx)

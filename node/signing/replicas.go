@@ -88,7 +88,7 @@ func CredentialAdvice(s *cluster.State, c cluster.SigningClient, now time.Time) 
 	case c.UsesPrevious(now) && soon(m.Previous.Until):
 		return fmt.Sprintf("Copies still use the previous credential, which is valid until %s. Put the new file into the secret.", formatMinute(m.Previous.Until))
 	case known < min(2, len(s.Nodes)):
-		return fmt.Sprintf("The credential names %d of the %d nodes that the cluster has now, and a starting copy must reach one that it names. %s",
+		return fmt.Sprintf("The credential names %d of the %d nodes with their current addresses, and a starting copy must reach one that it names. %s",
 			known, len(s.Nodes), replace)
 	}
 	return ""

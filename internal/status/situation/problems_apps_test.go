@@ -40,12 +40,13 @@ func TestCredentialOfReplicas(t *testing.T) {
 		current, previous int    // days left
 		inUse, keys, says string // the certificate of a copy, and the nodes that the credential names
 	}{
-		{60, 10, "new", "a b", ""},
-		{60, 30, "old", "a b c", ""},
-		{19, 0, "new", "a b c", "The credential expires on"},
-		{-1, -9, "new", "a b c", "has expired"},
-		{80, 10, "old", "a b c", "still use the previous"},
-		{80, 10, "new", "a x y", "names 1 of the 3 nodes"},
+		{60, 10, "new", "a@ b@", ""},
+		{60, 30, "old", "a@ b@ c@", ""},
+		{19, 0, "new", "a@ b@ c@", "The credential expires on"},
+		{-1, -9, "new", "a@ b@ c@", "has expired"},
+		{80, 10, "old", "a@ b@ c@", "still use the previous"},
+		{80, 10, "new", "a@ x@ y@", "names 1 of the 3 nodes"},
+		{80, 10, "new", "a@old:443 b@old:443 c@old:443", "names 0 of the 3 nodes"},
 	} {
 		v := &Situation{Now: now, State: &cluster.State{Nodes: map[string]cluster.Node{"1": {Key: "a"}, "2": {Key: "b"}, "3": {Key: "c"}},
 			SigningClients: map[string]cluster.SigningClient{"pods": {Replicas: true, Until: now.AddDate(1, 0, 0),
