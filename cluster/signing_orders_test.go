@@ -20,6 +20,7 @@ func ordersAll(s *State) {
 	inv, order := s.Keys["payments"]["node1"], testOrder("", []byte{0x30})
 	order.Order.Index, order.Order.ByClient = 7, true
 	inv.Orders = map[string]CertificateOrder{order.SHA256: order.Order}
+	inv.Freezing = map[string]uint64{"key-1": 8}
 	h := inv.Keys["key-1"]
 	h.FromClients, s.Certificates[0].Label, s.Certificates[0].Evictable = h.Certs, []byte("ca"), true
 	inv.Keys["key-1"], s.Keys["payments"]["node1"] = h, inv
