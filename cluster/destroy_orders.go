@@ -175,6 +175,7 @@ func (c *WithdrawDestruction) apply(s *State, _ Meta) error {
 		}
 	}
 	s.Destroyed = without(s.Destroyed, d.Name())
+	s.keepCopies(c.Slot, c.Key)
 	return nil
 }
 

@@ -34,6 +34,8 @@ type Inventory struct {
 
 	Ending map[string]time.Time `json:"ending,omitempty" since:"5"` // by fingerprint: last copies that a person is removing, and until when
 
+	Kept map[string]bool `json:"kept,omitempty" since:"5"` // by fingerprint: keys that were to stay, and that the node has not reported since; see keepCopies
+
 	Left string `json:"left,omitempty" since:"3"` // serial of the token, where the node has left the slot: Gone is remembered in case it comes back
 }
 
@@ -218,6 +220,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 		}
 		held.Keys = keys
 		s.recordDeletions(c, &held, m)
+		held.forgetKept(c)
 	}
 	if c.Complete {
 		held.Reported, held.Loose = m.Time, c.Loose

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -77,6 +78,9 @@ func (s *State) recordDeletions(c *ReportKeys, held *Inventory, m Meta) {
 	due := m.Time.Add(slot.Sync.Delay())
 	var names []string
 	for _, fp := range c.Deleted {
+		if held.Kept[fp] {
+			continue
+		}
 		if h, has := held.Keys[fp]; has && h.Certs == "" && h.CertsSince.Equal(m.Time) && slot.followsDeletion(m.Node, h) {
 			held.markCertsDeleted(fp, due, s.Protocol())
 			names = append(names, "certificates of "+h.Label+" ("+fp+")")
@@ -141,6 +145,42 @@ func (i *Inventory) cancelDeletion(fp string) {
 	}
 }
 
+// keepCopies notes a decision that keys stay. A closed token may have lost one before that, and its node finds out only later. So
+// no deletion on a token is followed until its node has seen the key there again.
+func (s *State) keepCopies(slot string, keys ...string) {
+	if s.Protocol() < ProtocolExpected {
+		return
+	}
+	for _, node := range sorted(s.Keys[slot]) {
+		inv, kept := s.Keys[slot][node], map[string]bool{}
+		for _, fp := range keys {
+			if _, has := inv.Keys[fp]; has {
+				kept[fp] = true
+			}
+		}
+		if len(kept) > 0 {
+			maps.Copy(kept, inv.Kept)
+			inv.Kept = kept
+			s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
+		}
+	}
+}
+
+// forgetKept ends keepCopies for the keys in a report.
+func (i *Inventory) forgetKept(c *ReportKeys) {
+	if len(i.Kept) == 0 {
+		return
+	}
+	kept := maps.Clone(i.Kept)
+	for _, fp := range c.Remove {
+		delete(kept, fp)
+	}
+	for _, h := range c.Put {
+		delete(kept, h.Fingerprint)
+	}
+	i.Kept = orNil(kept)
+}
+
 // pruneDeletions cancels the pending deletions that the slot's policy no longer calls for.
 func (s *State) pruneDeletions(label string) {
 	slot := s.Slots[label]
@@ -194,6 +234,7 @@ func (s *State) handleNewKey(slot, fp string, m Meta) {
 		inv.cancelDeletion(fp)
 		s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
 	}
+	s.keepCopies(slot, fp)
 	s.record(m, Entry{Act: keysKeep, Object: "slot/" + slot, Result: Done,
 		Detail: "key " + fp + " was created again on node/" + m.Node + ", so its deletion is not followed"})
 }
@@ -340,6 +381,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 			return refuse("no-deletion", clip(fp), c.Slot)
 		}
 	}
+	s.keepCopies(c.Slot, c.Keys...)
 	return nil
 }
 

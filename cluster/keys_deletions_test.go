@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -263,6 +264,37 @@ func TestCheckDeletions(t *testing.T) {
 		err := CheckSync(c.policy)
 		if (err == nil) != (c.want != "") || c.want != "" && c.policy.DeletionWords() != c.want {
 			t.Errorf("%+v: %v, %q, want %q", c.policy, err, c.policy.DeletionWords(), c.want)
+		}
+	}
+}
+
+// A closed token may have lost a key before somebody decided that it stays. That deletion must not undo the decision.
+func TestEarlierDeletionIsNotFollowed(t *testing.T) {
+	deleted := play(t, zones(t, "ksk", "zsk"), deletes("node1", "ksk"))
+	followed := play(t, later(t, deleted, 10), follows("node1", "ksk"))
+	p := restoredPackage()
+	p.Slot, p.Keys = "zones", []string{"ksk"}
+	for name, s := range map[string]*State{
+		"order withdrawn": play(t, followed, step{"node1", anna, &WithdrawDestruction{Slot: "zones", Key: "ksk"}}),
+		"created again":   play(t, followed, lists("node1", "ksk")),
+		"kept":            play(t, deleted, step{"node1", anna, &KeepKeys{Slot: "zones", Keys: p.Keys}}),
+		"copied back":     play(t, deleted, step{"node1", anna, &RestoreKeys{Slot: "zones", Node: "node1", Keys: p.Keys}}),
+		"restored":        play(t, deleted, step{"node1", anna, &RecordPackage{Package: p}}),
+	} {
+		gone := play(t, s, deletes("node2", "ksk"), deletes("node3", "ksk"))
+		if _, vanished := gone.VanishedKey("zones", "ksk"); gone.aboutToFollow("zones", "ksk") || vanished == gone.listsKey("zones", "ksk") {
+			t.Errorf("%s: vanished %t, %+v", name, vanished, gone.Keys["zones"]["node2"].Gone)
+		}
+		found := maps.Values(s.Keys["zones"]["node2"].Keys)
+		reports, _ := s.Report("zones", "node2", found, nil, 0)
+		for _, r := range reports {
+			s = play(t, s, step{"node2", daemon2, r})
+		}
+		if again, _ := s.Report("zones", "node2", found, nil, 0); len(again) > 0 {
+			t.Errorf("%s: the node keeps reporting", name)
+		}
+		if !play(t, s, deletes("node2", "ksk")).aboutToFollow("zones", "ksk") {
+			t.Errorf("%s: a deletion is not followed, although the node has seen the key since", name)
 		}
 	}
 }

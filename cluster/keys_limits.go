@@ -35,13 +35,13 @@ func (s *State) Report(slot, node string, found iter.Seq[Held], gone []string, l
 			after.Use = s.purposeAfterReport(slot, h, old)
 			return after
 		}
-		if listed && old == applied() {
+		if listed && old == applied() && !known.Kept[h.Fingerprint] {
 			continue
 		}
 		switch s.fitToLimits(&h); {
 		case !listed:
 			fresh = append(fresh, h)
-		case old != applied():
+		case old != applied() || known.Kept[h.Fingerprint]:
 			put = append(put, h)
 		}
 	}

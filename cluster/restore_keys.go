@@ -40,6 +40,7 @@ func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 			s.Keys = with(s.Keys, p.Slot, with(s.Keys[p.Slot], node, inv))
 		}
 	}
+	s.keepCopies(p.Slot, p.Keys...)
 	return nil
 }
 

@@ -135,6 +135,7 @@ func (c *RestoreKeys) apply(s *State, m Meta) error {
 	}
 	inv.Released = merged(inv.Released, c.Keys, m.Time)
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], c.Node, inv))
+	s.keepCopies(c.Slot, c.Keys...)
 	return nil
 }
 
