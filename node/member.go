@@ -387,7 +387,7 @@ func (m *Member) connectLoop(ctx context.Context) {
 		s, changed := m.Cluster.Watch()
 		n, here := s.Nodes[m.Name()]
 		switch {
-		case here && n.Status == cluster.Connected:
+		case m.Identity.connectedIn(s):
 			if m.toldSelf(ctx, n) {
 				return
 			}
