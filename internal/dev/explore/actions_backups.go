@@ -282,11 +282,7 @@ func (w *world) drill(t target) error {
 		w.drilled, w.drillMissed = true, false
 	}
 	for _, r := range result.Keys {
-		w.drillMissed = w.drillMissed || r.Result != "proved"
-		if k := w.find(func(k *key) bool { return k.fingerprint == r.Fingerprint }); k != nil {
-			k.tested = k.tested || r.Result == "proved"
-			k.missed = k.missed || r.Result == "missing" && k.kind != fixed
-		}
+		w.recordDrilled(r.Fingerprint, r.Result)
 	}
 	if k := w.find(func(k *key) bool { return k.usable() && k.kind != fixed }); refused(failed) && t.how == "all" && b.Coverage.Survives && k != nil {
 		return w.broken(drillWrong, "%v", failed)
@@ -295,6 +291,18 @@ func (w *world) drill(t target) error {
 		return failed
 	}
 	return w.checkLastDrill(t.m)
+}
+
+// recordDrilled records the result of a key in a drill. An "unknown" key has proved itself too: the backup was created before its
+// node had listed it.
+func (w *world) recordDrilled(fingerprint, result string) {
+	w.note("    %.16s: %s", fingerprint, result)
+	verified := result == "proved" || result == "unknown"
+	w.drillMissed = w.drillMissed || !verified
+	if k := w.find(func(k *key) bool { return k.fingerprint == fingerprint }); k != nil {
+		k.tested = k.tested || verified
+		k.missed = k.missed || result == "missing" && k.kind != fixed
+	}
 }
 
 // checkLastDrill: the console says "Passed" only if drills with the current code have verified the keys that had a backup before.

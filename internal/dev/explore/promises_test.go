@@ -15,3 +15,14 @@ func TestDeletionOfLastCopyEndsWithItsOrder(t *testing.T) {
 		t.Errorf("after the order: %v, ended by %d", w.checkExpected(v), k.end)
 	}
 }
+
+func TestDrillAlertEndsWithProof(t *testing.T) {
+	for result, ends := range map[string]bool{"proved": true, "unknown": true, "missing": false, "failed": false} {
+		w := &world{record: &record{keys: []*key{{fingerprint: "0a", listed: true}}}}
+		w.recordDrilled("0a", "missing")
+		w.recordDrilled("0a", result)
+		if err := w.checkDrillAlert(new(view)); (err == nil) != ends {
+			t.Errorf("no alert after %q: %v", result, err)
+		}
+	}
+}
