@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
@@ -301,6 +302,11 @@ func (w *world) noAlertsBut(v *view, excused ...string) error {
 	for node, s := range v.statuses {
 		for _, p := range s.alerts() {
 			if !slices.Contains(excused, p.Kind) && p.Kind != "swap" { // that is a property of this machine
+				if p.Kind == "security_alerts" { // its cause may be many steps back
+					var entries json.RawMessage
+					_ = w.member(node).get("/audit?alerts=true", &entries) // only for the report
+					p.Remedy = string(entries)
+				}
 				if err := w.broken(falseAlert(p.Kind), "%s says: %s %s", node, p.Text, p.Remedy); err != nil {
 					return err
 				}
