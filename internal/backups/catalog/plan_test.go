@@ -39,9 +39,10 @@ func TestOnlyPeopleFreeTheLastBackup(t *testing.T) {
 		pending bool
 		kept    bool
 	}{
-		{ender: cluster.EndedByPerson},
-		{ender: cluster.EndedByPerson, pending: true, kept: true},
-		{ender: cluster.EndedByLoss},
+		{ender: cluster.EndedByPerson, age: KeepDestroyed - time.Hour, kept: true},
+		{ender: cluster.EndedByPerson, age: KeepDestroyed},
+		{ender: cluster.EndedByPerson, age: KeepDestroyed, pending: true, kept: true},
+		{ender: cluster.EndedByLoss, age: KeepDestroyed},
 		{ender: cluster.EndedByClient, age: KeepDeleted - time.Hour, kept: true},
 		{ender: cluster.EndedByClient, age: KeepDeleted},
 		{ender: cluster.EndedByAPIToken, kept: true},

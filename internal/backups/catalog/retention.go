@@ -19,6 +19,9 @@ const (
 // KeepDeleted is how long the last backup of a key stays after a program has deleted the key. A root key may be used only once a year.
 const KeepDeleted = 400 * 24 * time.Hour
 
+// KeepDestroyed is how long it stays after a person has ended the key, since the confirmation names it as the way back.
+const KeepDestroyed = keepDays * 24 * time.Hour
+
 // Spare returns the records of one destination that are no longer needed. Each kind of backup displaces only its own kind.
 func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 	needed := c.needed(s)
@@ -56,7 +59,8 @@ func (c Catalog) needed(s *cluster.State) []bool {
 	destroyed, now := map[key]bool{}, c.now(s)
 	for _, d := range s.Destroyed {
 		// A program may have deleted the key by mistake, and an order that no node has carried out can be withdrawn.
-		destroyed[key{d.Slot, cluster.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && (d.Ender().Confirmed() || now.Sub(d.Time) > KeepDeleted)
+		age := now.Sub(d.Time)
+		destroyed[key{d.Slot, cluster.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && (d.Ender().Confirmed() && age > KeepDestroyed || age > KeepDeleted)
 	}
 	needed, opens := make([]bool, len(c)), Opens(s)
 	for _, counts := range []func(Record) bool{
