@@ -107,6 +107,8 @@ func (v clientView) Mark() words.Mark {
 		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "No contact"}
 	case clientStateWords[v.State] != "":
 		return warn(clientStateWords[v.State])
+	case len(v.Warnings) > 0 && v.PKCS11: // it may also get more keys than intended
+		return warn("Check its keys")
 	case len(v.Warnings) > 0:
 		return warn("Cannot use a key")
 	case len(v.Blocked) > 0:

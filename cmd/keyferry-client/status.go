@@ -82,7 +82,7 @@ also with warnings.`,
 	dirFlag(c, &dir)
 	socketFlag(c, &socket)
 	c.Flags().Var(&slot, "slot-id", "check only the slot with this `number`")
-	c.Flags().StringVar(&check.Sign, "sign", "", "make a test signature with the `key` that has this label or fingerprint")
+	c.Flags().StringVar(&check.Sign, "sign", "", "make a test signature with the `key` that has this label, ID or fingerprint")
 	c.Flags().StringVar(&pinFile, "pin-file", "", "check the PIN in a `file`; - is the terminal or standard input")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c

@@ -45,7 +45,7 @@ func TestProgramsOutliveNodes(t *testing.T) {
 		t.Fatalf("the other client still sees a destroyed key:\n%s", listed)
 	}
 
-	m.recipe(t, "-genseckey")
+	m.recipe(t, "NewKey.java")
 	d.waitCoverage(t, 0, "data", coverage.Present, "node1", "node2", "node3")
 
 	d.useSecondSlot(t, m)

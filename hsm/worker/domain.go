@@ -180,7 +180,7 @@ func (w *worker) whyNoKey(s pkcs11.SessionHandle, domain string) error {
 		return &hsm.Error{Code: hsm.NoDomainKey}
 	}
 	return &hsm.Error{Code: hsm.Unmarked,
-		Advice: fmt.Sprintf("Mark the key with the ID %s as trusted with the HSM's tool, and let the token join again", domainID(domain))}
+		Advice: fmt.Sprintf("Mark the key with the ID %s (%[1]x) as trusted with the HSM's tool, and let the token join again", domainID(domain))}
 }
 
 // inDomain runs f with the key of a domain, under the lock for writing.

@@ -186,8 +186,16 @@ func (s *Signing) Keys(slot string) (list []Key) {
 // keys and the client can use none.
 func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 	for _, name := range c.Keys {
-		if _, err := s.resolveKey(c, "", name); err != nil {
+		state := s.h.State()
+		named := slices.DeleteFunc(slices.Clone(s.names.find(state, c.Slot, name)), func(h cluster.Held) bool { return MayUse(state, c, h) != nil })
+		switch h, err := s.resolveKey(c, "", name); {
+		case c.PKCS11 && len(named) > 1:
+			list = append(list, fmt.Sprintf("%d keys of slot %q are called %q, and the client can use all of them: "+
+				"list a fingerprint instead, or rename the others", len(named), c.Slot, name))
+		case err != nil:
 			list = append(list, err.Error())
+		case refusesSecret(state, c.Slot, h):
+			list = append(list, fmt.Sprintf("no client can use the key %q, because it may wrap, unwrap or derive keys: create another one in Keyferry", name))
 		}
 	}
 	all := s.names.of(s.h.State(), c.Slot)
@@ -202,10 +210,14 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 	return []string{fmt.Sprintf("the signing client %s can use no key of slot %q: none has a purpose that both the client and the slot allow", c.Name, c.Slot)}
 }
 
+func refusesSecret(s *cluster.State, slot string, h cluster.Held) bool {
+	return h.Class == cluster.SecretKey && coverage.ProtectsKeys(s, slot, h.Fingerprint)
+}
+
 // ClientsOf returns the names of the signing clients that may use a key, in order.
 func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names []string) {
 	h, err := coverage.HeldIn(s, slot, fingerprint)
-	if err != nil {
+	if err != nil || refusesSecret(s, slot, h) {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {

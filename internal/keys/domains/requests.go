@@ -128,7 +128,8 @@ func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token
 	case q.Step == Create:
 		joining := "Each token needs its SO PIN to join"
 		if q.Mark {
-			joining = "The token would neither get nor create keys until its domain key is marked, so try the HSM's tool on another slot first"
+			joining = "The token would neither get, restore nor create private keys until its domain key is marked, so try the HSM's tool on another slot first. " +
+				"If Keyferry has created the token, nobody can log in as its security officer to mark the key"
 		}
 		ask.Unless(q.Confirm, "confirm", "The private keys of slot "+label+" could then go only to tokens in its domain, and that cannot be undone. "+joining)
 		return step{do: ceremony.create, officer: true, vouches: q.Mark}, ask.Refusal()

@@ -5,27 +5,28 @@ import (
 	"cmp"
 	"context"
 	"crypto"
-	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/x509"
+	"encoding/hex"
 	"errors"
 	"maps"
-	"math/big"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/failover"
+	"github.com/keyferry/keyferry/pubkey"
 )
 
 // expiryWarning is the remaining lifetime of a client below which the status warns.
 const expiryWarning = 30 * 24 * time.Hour
 
-const keyVisibilityHint = "A client sees only the keys and purposes (ca, ocsp, other) that a crypto officer has given it."
+const keyVisibilityHint = "A client sees only the keys and purposes (ca, ocsp, other) that a crypto officer has given it, " +
+	`and secret keys only with the right "aes" or "hmac".`
 
 // diagnose fills a report. It stops at the first step that fails, since later ones would only repeat that.
 func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
@@ -74,12 +75,16 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	if r.PINAccepted = err == nil; !r.PINAccepted || check.Sign == "" {
 		return
 	}
-	i := slices.IndexFunc(keys, func(o p11client.Object) bool {
-		return o.Label == check.Sign || len(check.Sign) >= shortFingerprint && strings.HasPrefix(o.Ref, check.Sign)
+	keys = slices.DeleteFunc(keys, func(o p11client.Object) bool {
+		return o.Label != check.Sign && hex.EncodeToString(o.ID) != check.Sign && (len(check.Sign) < shortFingerprint || !strings.HasPrefix(o.Ref, check.Sign))
 	})
-	if i < 0 {
+	if len(keys) > 1 {
+		r.warn("several_keys", "%d keys are called %q, and only the one with the ID %x was tried. Give an ID or a fingerprint to try another.",
+			len(keys), check.Sign, keys[0].ID)
+	}
+	if len(keys) == 0 {
 		r.problem("no_such_key", "This client has no key %q. %s", check.Sign, keyVisibilityHint)
-	} else if err := testSignature(ctx, c.slot, proof, keys[i]); err != nil {
+	} else if err := testSignature(ctx, c.slot, proof, keys[0]); err != nil {
 		r.problem("no_signature", "The test signature with %q has failed: %v.", check.Sign, err)
 	} else {
 		r.Works = true
@@ -238,16 +243,16 @@ func testSignature(ctx context.Context, slot p11client.Slot, proof p11client.Pro
 	case *rsa.PublicKey:
 		request.Scheme, request.Data = p11client.RSAPKCS1, append([]byte(sha256Prefix), digest[:]...)
 		valid = func(s []byte) bool { return rsa.VerifyPKCS1v15(public, crypto.SHA256, digest[:], s) == nil }
-	case *ecdsa.PublicKey:
-		request.Scheme, request.Data = p11client.ECDSA, digest[:]
-		valid = func(s []byte) bool {
-			return ecdsa.Verify(public, digest[:], new(big.Int).SetBytes(s[:len(s)/2]), new(big.Int).SetBytes(s[len(s)/2:]))
-		}
 	case ed25519.PublicKey:
 		request.Scheme, request.Data = p11client.EdDSA, message
 		valid = func(s []byte) bool { return ed25519.Verify(public, message, s) }
 	default:
-		return errors.New("this command can only verify RSA, Ed25519 and ECDSA on NIST curves")
+		k, err := pubkey.Parse(key.Value) // it has more curves
+		if err != nil || k.Type != pubkey.EC {
+			return errors.New("this command tries only RSA, EC and Ed25519 keys: test this one with its program")
+		}
+		request.Scheme, request.Data = p11client.ECDSA, digest[:]
+		valid = func(s []byte) bool { return k.VerifyDigest(digest[:], s) }
 	}
 	signature, err := slot.Sign(ctx, proof, request)
 	if err == nil && !valid(signature) {

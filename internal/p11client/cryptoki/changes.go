@@ -185,7 +185,7 @@ func objectToCreate(t template) (o p11client.Object, err error) {
 		o.Usage = usageOfPublic(t, k.Type)
 	case pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY:
 		return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "clients cannot import private or secret keys: import a private key in the console, "+
-			"or generate the key on the token (with keytool, add -providername)")
+			"or generate the key on the token (with keytool -genkeypair, add -providername; -genseckey cannot do that)")
 	case unavailable:
 		return o, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an object needs CKA_CLASS")
 	default:

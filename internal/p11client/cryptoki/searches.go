@@ -18,6 +18,8 @@ func (c *call) explainSearch(t template, found []byte) {
 	case class != pkcs11.CKO_PRIVATE_KEY && class != pkcs11.CKO_SECRET_KEY && (class != unavailable || label == ""):
 	case len(c.proof) == 0:
 		c.explain("no key was found: the program has not logged in with the client's PIN")
+	case class == pkcs11.CKO_SECRET_KEY && (label != "" || byID) && client.May(p11client.RightAES) != client.May(p11client.RightHMAC):
+		c.explain("no such secret key was found: the client has only one of the rights %q and %q, and %s", p11client.RightAES, p11client.RightHMAC, hint)
 	case class == pkcs11.CKO_SECRET_KEY && (label != "" || byID) && !client.May(p11client.RightAES) && !client.May(p11client.RightHMAC):
 		c.explain("no secret key was found: that needs the right %q or %q, which a crypto officer can grant", p11client.RightAES, p11client.RightHMAC)
 	case label != "":
