@@ -159,7 +159,7 @@ func (h tokenKey) store(ctx context.Context, chain []*certs.Certificate) error {
 		a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: h.issuerID(c), Label: clipped(c.Subject.CommonName(), maxCommonName), DER: c.Raw})
 	}
 	a.Like.Certificates = append(a.Like.Certificates, own)
-	if lacks, _ := h.token.Lacks(ctx, "C_SetAttributeValue"); !lacks { // programs do without the subject there
+	if lacks, _ := h.token.Lacks(ctx, "C_SetAttributeValue"); !lacks && h.key.PublicStored.Rules&hsm.NotModifiable == 0 { // programs do without the subject there
 		a.Like.PublicStored.Subject = chain[0].Subject
 	}
 	if h.objects.Unkept.Certificates {
