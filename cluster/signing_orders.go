@@ -195,6 +195,16 @@ func (s *State) refuseOrder(slot, sha256 string, o CertificateOrder, key string,
 	s.record(m, Entry{Act: actOrderRefused, Object: "slot/" + slot, Result: Refused, Detail: detail, Alert: AlertDenied})
 }
 
+// Loses returns the short digests of the certificates that the node has yet to remove from a key by order.
+func (i Inventory) Loses(fingerprint string) (digests []string) {
+	for sha256, o := range i.Orders {
+		if o.Key == fingerprint && len(o.DER) == 0 {
+			digests = append(digests, sha256[:CertDigest])
+		}
+	}
+	return digests
+}
+
 // orderBytes returns the size of the orders that wait for a node.
 func (i Inventory) orderBytes() (size int) {
 	for _, o := range i.Orders {

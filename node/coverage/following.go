@@ -72,7 +72,9 @@ func DeletionOf(s *cluster.State, label, fp string) *Deletion {
 		return nil
 	}
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[label])) {
-		if h, has := s.Keys[label][node].Keys[fp]; has && node != first.Node && slot.Takes(node) && (!first.Certs || h.Certs != "") {
+		inv := s.Keys[label][node]
+		keeps := inv.Keys[fp].Certs != "" && len(inv.Loses(fp)) == 0 // an order removes them whatever is decided about the deletion
+		if _, has := inv.Keys[fp]; has && node != first.Node && slot.Takes(node) && (!first.Certs || keeps) {
 			first.On = append(first.On, node)
 		}
 	}

@@ -156,7 +156,7 @@ func (s *Slot) owned(node, id, digest string) bool {
 // Helps reports whether a package from one node would change the copy on another.
 func (s *Slot) Helps(from, to, fp string) bool {
 	asked := comparisonKey{fp, s.held[to].Keys[fp].Entry, s.held[from].Keys[fp].Entry, strings.Join(s.excludedIssuers(to, fp, s.all(fp)), " ")}
-	if asked.mine.IsZero() || asked.offered.IsZero() || from == to {
+	if asked.mine.IsZero() || asked.offered.IsZero() || from == to || len(s.held[from].Loses(fp)) > 0 { // it first carries out its orders
 		return false
 	}
 	usual := s.slot.Takes(from) && s.slot.Takes(to) && s.trustsAll(to)
@@ -197,7 +197,11 @@ func (s *Slot) copies(fp string, counts func(node string) bool) (list []reconcil
 	})
 	listed := map[reconcile.Encoded]bool{}
 	for _, node := range nodes {
-		if c, _ := s.Copy(node, fp); c.Bare || !listed[s.held[node].Keys[fp].Entry] {
+		c, _ := s.Copy(node, fp)
+		if lost := s.held[node].Loses(fp); len(lost) > 0 { // no other node should get them, also none that has joined since the order
+			c.Objects = slices.DeleteFunc(slices.Clone(c.Objects), func(o reconcile.Object) bool { return o.Held() && slices.Contains(lost, o.Digest) })
+			list = append(list, c)
+		} else if c.Bare || !listed[s.held[node].Keys[fp].Entry] {
 			list, listed[s.held[node].Keys[fp].Entry] = append(list, c), true
 		}
 	}

@@ -1,0 +1,34 @@
+package entries_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/dev/statetest"
+	"github.com/keyferry/keyferry/internal/keys/entries"
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
+)
+
+// A node that has yet to remove a certificate by order does not pass it on to one that has joined since.
+func TestOrderedRemovalIsNoGoal(t *testing.T) {
+	now, slot, closed, joined := time.Now(), statetest.Slot(0), statetest.Node(0), statetest.Node(1)
+	s, key := statetest.New(2, 1, 1, now), statetest.Key(slot, 0, now)
+	bare := key
+	bare.Certs = ""
+	s = statetest.WithKey(s, slot, joined, statetest.Named(bare, key.Label, 0))
+	wanted := func() (differences []reconcile.Difference, sent bool) {
+		reports := entries.In(s, s.Slots[slot], now)
+		return reports.Differences(joined, key.Fingerprint), reports.Helps(closed, joined, key.Fingerprint)
+	}
+	if differences, sent := wanted(); len(differences) == 0 || !sent {
+		t.Fatalf("without an order: %v, sent %t", differences, sent)
+	}
+	s = statetest.WithInventory(s, slot, closed, func(i *cluster.Inventory) {
+		i.Orders = map[string]cluster.CertificateOrder{string(key.Certs) + strings.Repeat("0", 64-cluster.CertDigest): {Key: key.Fingerprint}}
+	})
+	if differences, sent := wanted(); len(differences) > 0 || sent {
+		t.Errorf("with an order: %v, sent %t", differences, sent)
+	}
+}
