@@ -49,6 +49,7 @@ type Act struct {
 	Unabridged bool   // approvers must be able to read all of Detail, and the audit log gets more than one line of it
 	Outcome    string // the detail of the success record; unlike Detail, approvals do not cover it
 
+	Claims    []string      // see cluster.BeginAct
 	OutcomeOf func() string // replaces an Outcome that is known only after the success
 }
 
@@ -87,7 +88,8 @@ func (a *Recorder) AskFor(ctx context.Context, actor cluster.Actor, begin *clust
 // Begin returns the first record of an act.
 func (a Act) Begin(id string) *cluster.BeginAct {
 	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(),
-		Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed, Last: a.Last, Package: a.Package}
+		Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed, Last: a.Last, Package: a.Package,
+		Claims: cluster.ListOf(a.Claims...)}
 	if a.Key.Fingerprint != "" {
 		begin.Keys = cluster.ListOf(a.Key)
 	}

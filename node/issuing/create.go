@@ -150,7 +150,11 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 	}
 	var key hsm.Key
 	act.OutcomeOf = func() string { return acts.KeyCreated(keyforms.Fingerprint(key)) }
+	act.Claims = []string{keyforms.Claim(hsm.Shown(spec.Label))} // a script may repeat its request on another node
 	err = i.change(ctx, slot, "a key was created", act, func(ctx context.Context) error {
+		if err := i.checkNamesFree(ctx, token, slot, spec); err != nil { // another node may have had the claim until now
+			return err
+		}
 		if key, err = token.Generate(ctx, spec); errors.Is(err, hsm.BadInput) {
 			return acts.Refusing(err)
 		} else if err != nil {

@@ -53,7 +53,7 @@ func (n names) held(fingerprint string) cluster.Held {
 func (n names) claims(refs ...string) (claims []string) {
 	for _, name := range append(refs, n.held("").Label, n.held("").ID) {
 		if name != "" {
-			claims = append(claims, keyforms.Digest([]byte(name))[:32])
+			claims = append(claims, keyforms.Claim(name))
 		}
 	}
 	return claims
