@@ -299,7 +299,7 @@ func testSignatures(p program) {
 	}
 	p.want(pkcs11.CKR_KEY_TYPE_INCONSISTENT, start(pkcs11.CKM_ECDSA, nil, r.private))
 	p.want(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, start(pkcs11.CKM_ECDSA, nil, e.public))
-	p.want(pkcs11.CKR_KEY_HANDLE_INVALID, start(pkcs11.CKM_ECDSA, nil, e.private+4))
+	p.want(pkcs11.CKR_KEY_HANDLE_INVALID, start(pkcs11.CKM_ECDSA, nil, e.private^copyBit<<1))
 	p.want(pkcs11.CKR_MECHANISM_INVALID, start(pkcs11.CKM_VENDOR_DEFINED+1, nil, e.private))
 	p.want(pkcs11.CKR_MECHANISM_PARAM_INVALID, start(pkcs11.CKM_RSA_PKCS_PSS, nil, r.private))
 	p.want(pkcs11.CKR_MECHANISM_PARAM_INVALID, start(pkcs11.CKM_RSA_PKCS_PSS, pkcs11.NewPSSParams(pkcs11.CKM_SHA256, pkcs11.CKG_MGF1_SHA1, 32), r.private))
