@@ -160,6 +160,8 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 	switch {
 	case len(r.Problems) > 0:
 		fmt.Fprintln(w, "Cannot sign:")
+	case r.Works && r.Secret:
+		fmt.Fprintf(w, "The key works: a node has used %q on a test message.\n", signed)
 	case r.Works:
 		fmt.Fprintf(w, "Signing works: a test signature with %q was made and verified.\n", signed)
 	case len(r.Keys) == 0:

@@ -87,7 +87,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	} else if err := testSignature(ctx, c.slot, proof, keys[0]); err != nil {
 		r.problem("no_signature", "The test signature with %q has failed: %v.", check.Sign, err)
 	} else {
-		r.Works = true
+		r.Works, r.Secret = true, keys[0].Class == p11client.SecretKey
 	}
 }
 

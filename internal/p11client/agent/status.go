@@ -26,8 +26,9 @@ type Check struct {
 
 // A Report is the state of a client.
 type Report struct {
-	Works    bool      `json:"works"`    // a test signature was created and verified
-	Problems []Finding `json:"problems"` // problems that keep programs from signing, in the order in which to fix them
+	Works    bool      `json:"works"`                // a test signature was created and verified, or a secret key was used
+	Secret   bool      `json:"secret_key,omitempty"` // the test used a secret key
+	Problems []Finding `json:"problems"`             // problems that keep programs from signing, in the order in which to fix them
 	Warnings []Finding `json:"warnings"`
 
 	Client             string            `json:"client,omitempty"`

@@ -45,8 +45,8 @@ func (c *call) checkRestrictions(t template, class p11client.Class) error {
 	return nil
 }
 
-// understood are the other attributes that a template for a new key may have. No client can copy a key, or wrap or unwrap with one,
-// so CKA_COPYABLE and the templates for those always hold.
+// understood are the other attributes that a template for a new key may have. No client can wrap or unwrap with a key, so the
+// templates for that always hold. Nor can it get a second copy: the one that freezes a pair replaces the original.
 var understood = []uint64{pkcs11.CKA_TOKEN, pkcs11.CKA_PRIVATE, pkcs11.CKA_LABEL, pkcs11.CKA_ID, pkcs11.CKA_SUBJECT,
 	pkcs11.CKA_SENSITIVE, pkcs11.CKA_EXTRACTABLE, pkcs11.CKA_WRAP_WITH_TRUSTED, pkcs11.CKA_COPYABLE, pkcs11.CKA_WRAP_TEMPLATE, pkcs11.CKA_UNWRAP_TEMPLATE,
 	pkcs11.CKA_SIGN_RECOVER, pkcs11.CKA_VERIFY_RECOVER, pkcs11.CKA_MODULUS_BITS, pkcs11.CKA_EC_PARAMS, pkcs11.CKA_VALUE_LEN, ckaParameterSet}
