@@ -42,6 +42,7 @@ func ways() map[string]way {
 	admitting := testSplit(2, 2, "frida", "greta")
 	admitting.Nodes = []string{"node1", "node3"}
 	travel := []string{slotSync, syncRelease, syncBuild}
+	listActs := []string{certificateRevoke, certificateIssue}
 	leaving := []string{seatRemove, keyRemoveHere, keyDestroy, custodyRemove}
 	base := testSplit(1, 2, "frida", "greta").ID
 	return map[string]way{
@@ -96,6 +97,11 @@ func ways() map[string]way {
 		"a key imported":                      {"node1", anna, act(keyImport, keys), nil},
 		"the end of escrow":                   {"node1", anna, &DropEscrowed{Key: "key-2", Label: "key-2"}, []string{keyDestroy, keyRemoveHere}},
 		"a certificate":                       {"node1", anna, act(certificateIssue, keys), []string{certificateIssue}},
+		"revocation lists":                    {"node1", anna, listsOn(testList, true), listActs},
+		"a revocation":                        {"node1", anna, revokes("1f", 1).cmd, listActs},
+		"a revocation list":                   {"node1", anna, act(ActSignCRL, keys), listActs},
+		"an earlier revocation list":          {"node1", anna, act(ActImportCRL, keys), listActs},
+		"no later revocation list":            {"node1", anna, &ConfirmCRL{Of: testList}, listActs},
 		"a copy removed":                      {"node2", anna, act(keyRemoveHere, keys), []string{keyRemoveHere, keyDestroy}},
 		"a key destroyed everywhere":          {"node1", anna, &DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}, []string{keyDestroy, keyRemoveHere}},
 		"a slot removed":                      {"node1", anna, act(seatRemove, nil), leaving},
@@ -191,6 +197,8 @@ func TestNoWayAroundPolicies(t *testing.T) {
 	suspend(base, "old", "payments", UseOther)
 	register(base, "active", "payments")
 	registerPKCS11(base, "module", "payments", UseOther)
+	withList(base, testList, true)
+	base.Cluster.Generation = ""
 	known, asked, open := map[string]bool{}, 0, 0
 	for name, w := range ways() {
 		known[actName(w.cmd)] = true
@@ -276,7 +284,7 @@ func begunActs(t *testing.T) []string {
 			source.Write(b)
 		}
 	}
-	constants := map[string]string{}
+	constants := map[string]string{"ActSignCRL": ActSignCRL, "ActImportCRL": ActImportCRL}
 	for _, m := range regexp.MustCompile(`(?m)^\s*(?:const )?(\w+)\s*=\s*("[a-z.-]+")`).FindAllStringSubmatch(source.String(), -1) {
 		constants[m[1]] = m[2]
 	}

@@ -238,6 +238,9 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 			if err := s.checkMasterUnused(k.Fingerprint); err != nil {
 				return err
 			}
+			if err := s.checkListed(c.Slot, k.Fingerprint); err != nil && c.Last {
+				return err
+			}
 		}
 	}
 	return nil

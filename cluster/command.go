@@ -128,6 +128,14 @@ var kinds = map[string]kind{
 	"notices.record":      {func() Command { return new(RecordNotices) }, 4, MayReport, true},
 	"note":                {func() Command { return new(RecordNote) }, 1, MayReport, true},
 
+	certificateRevoke:    {func() Command { return new(RevokeCertificate) }, 5, MayManageKeys, false},
+	"certificate.record": {func() Command { return new(RecordIssued) }, 5, MayReport, true},
+	crlSet:               {func() Command { return new(SetCRL) }, 5, MayManageKeys, false},
+	crlConfirm:           {func() Command { return new(ConfirmCRL) }, 5, MayManageKeys, false},
+	"crl.reserve":        {func() Command { return new(ReserveCRL) }, 5, MayReport, true},
+	"crl.store":          {func() Command { return new(StoreCRL) }, 5, MayReport, true},
+	"crl.merge":          {func() Command { return new(ImportCRL) }, 5, MayReport, true},
+
 	recoveryCode:       {func() Command { return new(SetRecoveryCode) }, 3, MayManageBackups, false},
 	"backup.plan":      {func() Command { return new(SetBackupPlan) }, 3, MayManageBackups, false},
 	"backup.report":    {func() Command { return new(ReportBackups) }, 3, MayReport, true},

@@ -249,6 +249,14 @@ func TestAuthorization(t *testing.T) {
 		"destructions.forget":  {&ForgetDestroyed{Before: epoch}, operators},
 		"backup.tested":        {&ReportTested{Slot: "payments", Opens: strings.Repeat("1", 64), Result: TestVerified, Keys: []string{"key-1"}}, nodes},
 
+		certificateRevoke:    {revokes("1f", 1).cmd, operators},
+		"certificate.record": {&RecordIssued{IssuedCertificate{Slot: "payments", Key: "key-1", Issuer: "name", Serial: "1f"}}, nodes},
+		crlSet:               {listsOn(testList, false), operators},
+		crlConfirm:           {&ConfirmCRL{Of: testList}, operators},
+		"crl.reserve":        {reserves(base, "node1", "1").cmd, nodes},
+		"crl.store":          {stores(base, "node1", "1").cmd, nodes},
+		"crl.merge":          {&ImportCRL{Of: testList, Act: "act-2", List: SignedCRL{DER: []byte{1}, Issuer: "name"}}, nodes},
+
 		restoreDismiss: {&DismissItem{Item: ItemNodes, Reason: "one is enough"}, operators},
 		restoreFinish:  {&FinishRestore{}, nodes},
 

@@ -76,7 +76,7 @@ func (c *DestroyKey) allowed(s *State, m Meta) error {
 	if m.Actor.Kind == ByNode {
 		return refuse("destroy-by-node")
 	}
-	return check(s.checkMasterUnused(c.Key), s.destroyable(c.Slot, c.Key))
+	return check(s.checkMasterUnused(c.Key), s.checkListed(c.Slot, c.Key), s.destroyable(c.Slot, c.Key))
 }
 
 // destroyable refuses an order that no node with the key can carry out. It would stay open for good, and remove the key's certificates.

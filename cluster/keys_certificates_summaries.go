@@ -14,9 +14,11 @@ const (
 // A CertificateSummary has the fields of a certificate that alerts and lists need while no node can read it from a token.
 type CertificateSummary struct {
 	SHA256     string    `json:"sha256"`
-	Subject    string    `json:"subject,omitempty"`     // shortened if it is too long
-	Name       string    `json:"common_name,omitempty"` // of the subject
-	Serial     string    `json:"serial,omitempty"`      // hexadecimal
+	Subject    string    `json:"subject,omitempty"`       // shortened if it is too long
+	Name       string    `json:"common_name,omitempty"`   // of the subject
+	Serial     string    `json:"serial,omitempty"`        // hexadecimal
+	Issuer     string    `json:"issuer_digest,omitempty"` // of its name, by which a revocation is found
+	CAName     string    `json:"ca_digest,omitempty"`     // of the subject of a CA, which its lists must name
 	From       time.Time `json:"not_before,omitzero"`
 	Until      time.Time `json:"not_after,omitzero"`
 	CA         bool      `json:"ca,omitempty"`
@@ -39,7 +41,8 @@ func (c CertificateSummary) use() string {
 func checkSummaries(list []CertificateSummary) error {
 	for _, c := range list {
 		if err := check(checkHash("SHA-256 of a certificate", c.SHA256), checkText("subject of a certificate", c.Subject, maxText),
-			checkText("common name", c.Name, maxText), checkText("serial number", c.Serial, MaxSerial)); err != nil {
+			checkText("common name", c.Name, maxText), checkText("serial number", c.Serial, MaxSerial),
+			checkText("digests of the names", c.Issuer+c.CAName, maxText)); err != nil {
 			return err
 		}
 	}

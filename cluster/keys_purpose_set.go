@@ -72,7 +72,7 @@ func (s *State) setPurposes(slot string, uses map[string]string) {
 	}
 }
 
-// A KeyChange holds the names or the purpose that a running act was authorized to give a key.
+// A KeyChange holds the names or the purpose that a running act was authorized to give a key. An act on a revocation list gives neither.
 type KeyChange struct {
 	Key   string   `json:"key"` // fingerprint
 	Names KeyNames `json:"names,omitzero"`
@@ -84,6 +84,8 @@ func (c *BeginAct) keyChange() KeyChange {
 	keys, kinds := c.Keys.Items(), c.Kinds.Items()
 	switch {
 	case len(keys) != 1:
+	case c.Act == ActSignCRL || c.Act == ActImportCRL:
+		return KeyChange{Key: keys[0].Fingerprint}
 	case c.Act == keyRename:
 		return KeyChange{Key: keys[0].Fingerprint, Names: c.Renamed}
 	case (c.Act == certificateImport || c.Act == certificateIssue) && len(kinds) == 1 && kinds[0] != UseEscrow:

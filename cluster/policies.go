@@ -40,6 +40,7 @@ var policyActs = []PolicyAct{
 	{backupRestore, "Restore keys from a backup"},
 	{escrowRecover, "Recover a key from escrow"},
 	{certificateIssue, "Create a certificate, signed with a key of a slot"},
+	{certificateRevoke, "Revoke a certificate, or sign or change a revocation list"},
 	{signingAdd, "Let a program have digests signed with keys of a slot"},
 	{keyRemoveHere, "Remove a key from one node's token"},
 	{keyDestroy, "Destroy a key on every node"},
@@ -70,7 +71,8 @@ var policyActs = []PolicyAct{
 }
 
 // actsSince says of those acts that came later which Protocol knows policies about them.
-var actsSince = map[string]int{slotCreate: protocolGuards, seatAdmit: protocolGuards, seatLevel: protocolGuards, slotPartition: protocolGuards, certificateIssue: protocolGuards, signingAdd: protocolGuards, factorPasskey: protocolGuards, recoveryCode: protocolGuards, backupCards: protocolGuards, backupRestore: protocolGuards, escrowRecover: protocolGuards}
+var actsSince = map[string]int{slotCreate: protocolGuards, seatAdmit: protocolGuards, seatLevel: protocolGuards, slotPartition: protocolGuards, certificateIssue: protocolGuards, signingAdd: protocolGuards, factorPasskey: protocolGuards, recoveryCode: protocolGuards, backupCards: protocolGuards, backupRestore: protocolGuards, escrowRecover: protocolGuards,
+	certificateRevoke: ProtocolCRLs}
 
 const (
 	policySet   = "policy.set" // also for removing one

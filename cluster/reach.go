@@ -45,6 +45,11 @@ func ownActs(cmd Command) []string {
 		if c.Act == keyRemoveHere { // done on each node, it destroys the key
 			return []string{c.Act, keyDestroy}
 		}
+		if c.Act == ActSignCRL || c.Act == ActImportCRL {
+			return []string{certificateRevoke, certificateIssue}
+		}
+	case *RevokeCertificate, *SetCRL, *ConfirmCRL: // they decide what the key signs
+		return []string{certificateRevoke, certificateIssue}
 	case *SetPolicy:
 		return policyChangeActs(c.Slot, c.Act)
 	case *RemovePolicy:

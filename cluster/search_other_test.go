@@ -37,6 +37,7 @@ var otherActs = []struct {
 	{MayManageKeys, "key.create key.import key.try-management"}, // of other keys: nobody has the guarded ones in a file
 	{MayManageKeys, "key.freeze"},                               // it changes no name
 	{MayManageKeys, "certificate.change"},                       // it changes no purpose
+	{MayManageKeys, "crl.sign crl.import"},                      // a list gives nobody a signature of their choice
 	{MayManageSlots, "module.register module.change module.remove module.reload slot.test"},
 	{MayManageSlots, "domain.create domain.join domain.replace domain.relock"}, // the search lets each token's code take its keys anyway
 	{MayActivate, "slot.activate slot.deactivate slot.prepare node.unseal"},    // the search takes every slot to be open
@@ -55,7 +56,7 @@ var otherActs = []struct {
 
 func otherCommands(w *world) []Command {
 	me, key, identity := w.logins[0], []string{prints[root]}, fixedIdentity("next")
-	totp := SampleTOTP()
+	list, totp := CRLRef{Slot: ca, Key: prints[root]}, SampleTOTP()
 	totp.Name = me
 	split, _ := w.s.Slots[ca].Newest()
 	return []Command{
@@ -73,6 +74,9 @@ func otherCommands(w *world) []Command {
 		&SetRotation{Slot: ca, Days: 1},
 		&AcceptKey{Slot: ca, Key: prints[root], Label: "root", Reason: "on purpose"},
 		&ReportKeyAgain{Slot: ca, Key: prints[root]},
+		&SetCRL{Of: list, Settings: CRLSettings{On: true, Days: 1, Automatic: true}, Issuer: "name", PublicKey: []byte{1}},
+		&RevokeCertificate{Of: list, Entry: Revocation{Serial: "1f"}},
+		&ConfirmCRL{Of: list},
 		&KeepKeys{Slot: ca, Keys: key},
 		&ConfirmDeletions{Slot: ca, Keys: key},
 		&ConfirmLoss{Slot: ca, Keys: key, Reason: "not needed"},

@@ -9,7 +9,7 @@ import (
 
 // slotActs are the acts that a slot can have a policy on.
 var slotActs = []string{slotCreate, seatAdmit, seatLevel, slotPartition, syncBuild, slotSync, syncRelease, keysRestore, backupRestore,
-	escrowRecover, certificateIssue, signingAdd, keyRemoveHere, keyDestroy, slotSetMode, slotChangeCode, slotRotate, "slot.rotation",
+	escrowRecover, certificateIssue, certificateRevoke, signingAdd, keyRemoveHere, keyDestroy, slotSetMode, slotChangeCode, slotRotate, "slot.rotation",
 	seatRemove, custodyPut, "custody.request", custodyRemove}
 
 // SlotPolicyActs lists the kinds of acts that a slot can have a policy on.

@@ -12,6 +12,7 @@ var usesOf = map[string]func(kind string) []string{
 	certificateIssue:   UsesOfKey,
 	certificateRequest: UsesOfKey,
 	certificateImport:  UsesOfKey,
+	ActSignCRL:         UsesOfKey,
 	syncBuild:          UsesOfKey,
 	syncRelease:        UsesOfKey,
 	syncImport:         UsesOfKey,

@@ -13,6 +13,8 @@ const slotRules = `
 	works     certificate.issue certificate.request certificate.import sync.build sync.import sync.release package.record keys.restore backup.restore signing.add signing.change signing.resume signing.code
 	accounts  key.rename certificate.change key.try-management key.remove-here key.destroy key.accept key.report-again keys.keep deletions.confirm keys.confirm-loss destruction.withdraw slot.sync slot.create seat.remove slot.change-code receipt.bring backup.open backup.ask-cards backup.read-card module.reload slot.test signing.revoke escrow.put escrow.take
 	accounts  domain.create domain.join domain.replace domain.relock
+	works     crl.set crl.sign
+	accounts  certificate.revoke crl.import crl.confirm
 	escrows   escrow.create escrow.master
 
 	decides   slot.partition slot.isolate policy.set policy.remove seat.admit seat.level slot.set-mode custody.request slot.rotation
@@ -105,6 +107,11 @@ func slotOps(kind string) map[string]Command {
 	ops["escrow.put"] = escrowed
 	other := map[string]string{UseCA: UseOther, UseOCSP: UseCA, UseOther: UseOCSP}[kind]
 	ops["key.purpose"] = &SetPurpose{Slot: "rootca", Key: "key-" + other, Label: "ca-2026", Use: kind}
+	list := CRLRef{"rootca", "key-" + kind}
+	ops["certificate.revoke"], ops["crl.confirm"] = &RevokeCertificate{list, Revocation{Serial: "1f"}}, &ConfirmCRL{Of: list}
+	if kind == UseCA {
+		ops["crl.set"] = listsOn(list, true)
+	}
 	ops["key.accept"] = &AcceptKey{Slot: "rootca", Key: "key-" + kind, Label: "ca-2026"}
 	ops["key.report-again"] = &ReportKeyAgain{Slot: "rootca", Key: "key-" + kind}
 	ops["keys.keep"] = &KeepKeys{Slot: "rootca", Keys: []string{"key-" + kind}}
@@ -137,6 +144,7 @@ func TestSlotsAreObeyed(t *testing.T) {
 	for _, kind := range KeyKinds() {
 		suspend(base, "old-"+kind, "rootca", kind)
 		registerPKCS11(base, "module-"+kind, "rootca", kind)
+		withList(base, CRLRef{"rootca", "key-" + kind}, true)
 	}
 	register(base, "active", "rootca")
 	allowed := [][]string{{}, Uses()}

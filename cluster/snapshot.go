@@ -120,6 +120,17 @@ func (s *State) encode(to io.Writer) error {
 	for _, r := range s.Certificates {
 		w.put(record{Type: "certificate", Value: r})
 	}
+	for _, c := range s.Issued {
+		w.put(record{Type: "issued", Value: c})
+	}
+	for _, fp := range sorted(s.CRLs) {
+		l := s.CRLs[fp]
+		l.Revocations = nil
+		w.put(record{Type: "crl", Key: fp, Value: l})
+		for _, r := range s.CRLs[fp].Revocations {
+			w.put(record{Type: "revocation", Key: fp, Value: r})
+		}
+	}
 	s.encodeLost(w)
 	s.encodeBackup(w)
 	s.encodeNotices(w)
@@ -271,6 +282,12 @@ func (r *reader) record(n int, line []byte) error {
 		return add(&s.Forced, raw.Value, nil)
 	case "certificate":
 		return add((*[]CertificateRecord)(&s.Certificates), raw.Value, nil)
+	case "issued":
+		return add(&s.Issued, raw.Value, nil)
+	case "crl":
+		return set(&s.CRLs, raw.Key, raw.Value)
+	case "revocation":
+		return within(s.CRLs, raw.Key, func(l *CRL) error { return add(&l.Revocations, raw.Value, nil) })
 	case "accepted":
 		return set(&s.Accepted, raw.Key, raw.Value)
 	case "vanished":

@@ -49,6 +49,9 @@ type State struct {
 
 	Certificates CertificateRecords `json:"certificates,omitempty" since:"4"` // what tokens do not keep about the certificates of keys
 
+	Issued []IssuedCertificate `json:"issued,omitempty" since:"5"` // oldest first
+	CRLs   map[string]CRL      `json:"crls,omitempty" since:"5"`   // by fingerprint of the CA key
+
 	SigningClients map[string]SigningClient `json:"signing_clients,omitempty" since:"3"` // by name: programs that have digests signed
 
 	Notices Notices `json:"notices,omitzero" since:"4"`

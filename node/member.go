@@ -54,6 +54,7 @@ type Member struct {
 	Sync       *keysync.Sync
 	Apps       *apps.Apps
 	Issuing    *issuing.Issuing
+	CRLs       issuing.CRLs
 	Signing    *signing.Signing
 	Escrow     *escrow.Escrow
 	Accounts   *people.Accounts
@@ -138,6 +139,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Apps = apps.New(m.host, m.Slots, apps.Config{CodesDir: n.cfg.CodesDir, RestartDir: current.RestartDir, Units: current.Units,
 		Kubernetes: current.Kubernetes, Webhooks: current.Webhooks, Signer: id.Signer, Answers: m.Peers.Answers})
 	m.Issuing = issuing.New(m.host, openSlots{m})
+	m.CRLs = issuing.CRLs{Issuing: m.Issuing}
 	m.Issuing.Changed, m.Keys.Changed = m.Apps.KeysChanged, m.Apps.KeysChanged
 	m.Signing = signing.New(m.host, m.Slots, m.Issuing, m.Peers)
 	m.Keys.Saw = func(slot string, o hsm.Objects) {
@@ -348,6 +350,7 @@ func (m *Member) run() {
 		m.Sync.Travel,        // packages that are sent automatically
 		m.Escrow.Follow,      // keys from escrow whose import has not begun
 		m.Escrow.Verify,      // copies in escrow that no other node has verified
+		m.CRLs.Renew,         // revocation lists that are signed automatically
 		m.host.Acts.Flush,    // audit entries from a time without quorum
 		m.Backups.Watch,      // by schedule
 		m.Restores.Finish,    // the checklist after a restore

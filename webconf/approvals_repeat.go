@@ -132,6 +132,8 @@ func actPagePath(a approvals.View) string {
 		return paths.Slot(name) + "/import-key"
 	case strings.HasPrefix(a.Act, "key."), a.Act == "escrow.take":
 		return situation.KeyFilter{Slot: name}.Path("/coverage")
+	case strings.HasPrefix(a.Act, "crl.") && len(a.Keys) == 1:
+		return paths.CRL(name, a.Keys[0].Fingerprint)
 	case a.Act == "slot.set-mode":
 		return paths.Slot(name) + "/mode"
 	case kind == "slot":

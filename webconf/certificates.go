@@ -64,7 +64,7 @@ func newCertificatesPage(s *situation.Situation, r keyRequest) page {
 func newCertificateRow(s *situation.Situation, c keylist.Certificate) certificateRow {
 	row := certificateRow{Certificate: c}
 	if c.Brief != nil && !c.Renewed {
-		row.Expiry = keylist.ExpiryMark(c.Brief, s.Now)
+		row.Expiry = keylist.ExpiryMark(s, c.Brief)
 	}
 	if k := c.Keyless; k != nil {
 		for node, why := range k.Reasons {

@@ -48,7 +48,7 @@ func contentOf(f *form) issuing.Wanted {
 	w := issuing.Wanted{
 		Use: f.text("use"), Name: f.text("common_name"), Organization: f.text("organization"), Unit: f.text("organizational_unit"),
 		Locality: f.text("locality"), State: f.text("state"), Country: f.text("country"), Hosts: names("alternative_names"),
-		Terms: issuing.Terms{Permitted: names("permitted_names"), Excluded: names("excluded_names"), Policies: names("policies"),
+		Terms: issuing.Terms{ShortLived: true, Permitted: names("permitted_names"), Excluded: names("excluded_names"), Policies: names("policies"),
 			CRLs: lines("crl_urls"), IssuerURLs: lines("issuer_urls"), OCSPURLs: lines("ocsp_urls")},
 	}
 	if f.text("days") != "" {

@@ -37,6 +37,8 @@ var forwardable = []string{
 	"POST /coverage/:label/:fingerprint/certificate/import", "POST /coverage/:label/:fingerprint/certificate/put-back",
 	"POST /coverage/:label/:fingerprint/certificate/sign", "POST /coverage/:label/:fingerprint/certificate/sign/preview",
 	"GET /coverage/:label/:fingerprint/certificate/:file", "GET /coverage/:label/:fingerprint/certificate/kept/:file",
+	"GET " + crlRoute, "POST " + crlRoute, "GET " + crlRoute + "/revoke", "POST " + crlRoute + "/revoke", "GET " + crlRoute + "/sign", "POST " + crlRoute + "/sign",
+	"POST " + crlRoute + "/import", "POST " + crlRoute + "/confirm", "GET " + crlRoute + "/list.crl", "GET " + crlRoute + "/list.pem",
 	"GET /coverage/:label/:fingerprint/conflict/:other", "POST /coverage/:label/:fingerprint/conflict/:other/rename",
 	"POST /coverage/:label/:fingerprint/conflict/:other/remove",
 

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/keys/p11uri"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -36,6 +37,9 @@ type keyView struct {
 
 	BackedUp catalog.Fallback
 	Sealing  string // what it waits for before it is sealed
+
+	Revoked *issuing.Revoked   // of its current certificate
+	CRL     *issuing.CRLStatus // nil unless it is the key of a CA
 
 	Purposes []choice // that it can be given
 
@@ -87,6 +91,9 @@ func showKey(c *call, f *form) error {
 		status, err := c.m.Issuing.Status(ctx, d.Slot, d.Key.Fingerprint)
 		v.NotOnToken = err == nil && status.NotOnToken
 	}
+	if list, err := c.m.CRLs.Status(d.Slot, d.Key.Fingerprint); err == nil && (list.Settings.On || v.Cert.Current() != nil && v.Cert.Current().CA) {
+		v.CRL = &list
+	}
 	underway := len(d.Ways) > 0 // otherwise it does not update itself, because each update reads the token
 	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/keys", Live: underway, Form: f, Data: v})
 }
@@ -95,6 +102,7 @@ func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 	v := keyView{Key: newCoverageRow(s, keyRowStart{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}, false), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
 	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), activeOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
 	v.BackedUp, v.Sealing = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
+	v.Revoked = s.RevokedKey(d.Slot, d.Key.Fingerprint)
 	v.Closed = slices.Contains(d.Holders, s.Node) && !slices.Contains(openSlots(s), d.Slot)
 	v.Access, v.Purposes = s.WhoCan().Key(d.Slot, d.Key.Fingerprint), otherPurposes(s.State, d.Slot, d.Key.Class, d.Key.Fingerprint)
 	for _, copy := range d.Copies {
@@ -104,6 +112,9 @@ func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 	}
 	return v
 }
+
+// CRLMark returns the state of the key's revocation list.
+func (v keyView) CRLMark() words.Mark { return crlMark(*v.CRL) }
 
 // Copy is what a node holds; zero where it has not the key.
 func (v keyView) Copy(name string) coverage.KeyCopy {

@@ -118,7 +118,7 @@ func newKeysPage(s *situation.Situation, r keyRequest) page {
 	t := newKeyTable(s, r, list, list.Columns(), func(k keyRowStart) keyRow {
 		row := keyRow{keyRowStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: catalog.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
 		if b := row.Cert.Current(); b != nil {
-			row.Expiry = keylist.ExpiryMark(b, s.Now)
+			row.Expiry = keylist.ExpiryMark(s, b)
 		} else if row.Cert.Unknown && !row.Cert.Unreadable {
 			row.Reader = keylist.Certificate{Slot: k.Slot, Key: k.KeyCoverage}.Reader(s)
 		}

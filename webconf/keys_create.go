@@ -43,14 +43,22 @@ func showNewKey(c *call, f *form) error {
 	}, func(k keyForm) page { return newKeyForm(c.m.State(), k, all, f) })
 }
 
+// caKeyType is proposed for a CA, whose key has to last for decades.
+const caKeyType = "ec-p384"
+
 func newKeyForm(s *cluster.State, k keyForm, offer issuing.Offer, f *form) page {
 	v := createKeyView{keyForm: k, Offer: offer}
 	v.Kinds = k.kinds(s, func(slot cluster.Slot) []choice { return keyKinds(slot, cluster.NewKeyUse, f.Value("use")) })
+	proposed := issuing.DefaultType
+	if slices.ContainsFunc(v.Kinds, func(c choice) bool { return c.Chosen && c.Value == cluster.UseCA }) &&
+		slices.ContainsFunc(offer.Types, func(t issuing.KeyType) bool { return t.Name == caKeyType }) {
+		proposed = caKeyType
+	}
 	for _, t := range offer.Types {
 		if t.Stays && !offer.KeysStay {
 			t.Words += " (cannot be copied or backed up)"
 		}
-		v.Types = addChoice(v.Types, choice{Value: t.Name, Words: t.Words, Chosen: t.Name == issuing.DefaultType})
+		v.Types = addChoice(v.Types, choice{Value: t.Name, Words: t.Words, Chosen: t.Name == proposed})
 	}
 	free := slices.IndexFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return s.Replaces == "" })
 	for i, s := range offer.PIVSlots {

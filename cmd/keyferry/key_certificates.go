@@ -59,7 +59,8 @@ func (a *app) keysCertificateHistory() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "certificate-history SLOT KEY",
 		Short: "List or save earlier and issued certificates",
-		Long:  "List the pending request of a key, its earlier certificates, and the last ones that it has signed for requests.",
+		Long: "List the pending request of a key, its earlier certificates, and the last ones that it has signed.\n" +
+			`"keyferry keys crl show" lists all that it has signed.`,
 		Example: "  keyferry keys certificate-history RootCA root-2026 --save 5f3a9c01 >earlier.pem\n" +
 			"  keyferry keys certificate-history web tls --save request >www.csr",
 		Args: cobra.ExactArgs(2),
@@ -119,6 +120,9 @@ func historyRows(s issuing.Status, row func(...any)) {
 func recordRows(s issuing.Status, row func(...any)) {
 	if len(s.Chain) > 0 && s.Chain[0].Expired {
 		row("Expired", `renew it with "keyferry keys certify --replace" or "keyferry keys request"`)
+	}
+	if len(s.Chain) > 0 && s.Chain[0].Revoked != nil {
+		row("Revoked", s.Chain[0].Revoked.Time.Format(time.DateOnly)+", "+s.Chain[0].Revoked.Reason)
 	}
 	if s.Problem != "" {
 		row("Check the chain", s.Problem)

@@ -71,10 +71,10 @@ func contentFlags(c *cobra.Command, w *issuing.Wanted) {
 	c.Flags().StringVar(&w.Country, "country", "", "`country`, two letters (C)")
 }
 
-// previewFlags adds the flags of the commands that sign a certificate.
-func previewFlags(c *cobra.Command, dryRun *bool, planned *string) {
-	c.Flags().BoolVar(dryRun, "dry-run", false, "show the certificate, and sign nothing")
-	c.Flags().StringVar(planned, "planned", "", "sign only the certificate with this `digest` from --dry-run")
+// previewFlags adds the flags of the commands that sign a certificate or a list.
+func previewFlags(c *cobra.Command, what string, dryRun *bool, planned *string) {
+	c.Flags().BoolVar(dryRun, "dry-run", false, "show the "+what+", and sign nothing")
+	c.Flags().StringVar(planned, "planned", "", "sign only the "+what+" with this `digest` from --dry-run")
 	c.PreRunE = func(*cobra.Command, []string) error {
 		if c.Flags().Changed("planned") && *planned == "" {
 			return errors.New("--planned is empty: give the digest that --dry-run shows")
@@ -149,7 +149,7 @@ empty value, such as --unit "", removes a field.`,
 		},
 	}
 	contentFlags(c, &o.Wanted)
-	previewFlags(c, &dryRun, &o.Planned)
+	previewFlags(c, "certificate", &dryRun, &o.Planned)
 	c.Flags().IntVar(&o.Days, "days", 0, "`days` for which it is valid")
 	c.Flags().StringVar(&o.IssuerKey, "ca", "", "CA `key` that signs it; in a renewal by default the same as before")
 	c.Flags().StringVar(&o.IssuerSlot, "ca-slot", "", "`slot` of the CA key, if it is another one")
@@ -234,7 +234,7 @@ decides these, and may get a CA certificate: look at a request from someone else
 		},
 	}
 	termsFlags(c, &s.Use, &s.Hosts, &s.Terms)
-	previewFlags(c, &dryRun, &s.Planned)
+	previewFlags(c, "certificate", &dryRun, &s.Planned)
 	c.Flags().BoolVar(&s.Copy, "copy-extensions", false, "start from all extensions of the request, for example to renew another CA")
 	c.Flags().IntVar(&s.Days, "days", 0, "`days` for which the certificate is valid")
 	return a.dataFlag(c)

@@ -149,7 +149,7 @@ label, its ID (hexadecimal), or at least 8 characters of its fingerprint. If sev
 slot match, they are listed and nothing is changed.`,
 	}
 	c.AddCommand(a.keysCreate(), a.keysImport(), a.keysCertify(), a.keysRequest(), a.keysSignRequest(), a.keysImportCertificate(), a.keysCertificate(), a.keysCertificateHistory(), a.keysPutBack(), a.keysWriteCertificate(), a.keysShow(), a.keysAccess(), a.keysRename(), a.keysRemove(), a.keysDestroy(), a.keysDestroyed(), a.keysAccept())
-	c.AddCommand(a.keysPurpose(), a.keysVanished(), a.keysRestore(), a.keysConfirmLoss(), a.keysWithdrawDestruction(), a.keysForgetDestroyed())
+	c.AddCommand(a.keysCRL(), a.keysPurpose(), a.keysVanished(), a.keysRestore(), a.keysConfirmLoss(), a.keysWithdrawDestruction(), a.keysForgetDestroyed())
 	return c
 }
 
@@ -304,6 +304,9 @@ func keyTable(d api.GetKeyResponse, row func(...any)) {
 	}
 	for _, u := range d.Unlike {
 		row("Difference", u.String())
+	}
+	if r := d.Revoked; r != nil {
+		row("Certificate revoked", r.Time.Format("2006-01-02")+", "+r.Reason)
 	}
 	for _, c := range d.Beside {
 		row("")

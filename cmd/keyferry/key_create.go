@@ -160,7 +160,11 @@ func (a *app) certificateOf(ctx context.Context, args []string) (issuing.Status,
 
 // readCertificateFile reads a file or standard input, and refuses input that is too large for a certificate.
 func readCertificateFile(path string) ([]byte, error) {
-	const most = 128 << 10
+	return readPublicFile(path, "a file with certificates", 128<<10)
+}
+
+// readPublicFile reads a file of a kind that has no private key, or standard input.
+func readPublicFile(path, kind string, most int) ([]byte, error) {
 	in := io.Reader(os.Stdin)
 	if path != "-" {
 		f, err := os.Open(path)
@@ -170,9 +174,9 @@ func readCertificateFile(path string) ([]byte, error) {
 		defer f.Close()
 		in = f
 	}
-	b, err := io.ReadAll(io.LimitReader(in, most+1))
+	b, err := io.ReadAll(io.LimitReader(in, int64(most)+1))
 	if err == nil && len(b) > most {
-		err = fmt.Errorf("%s is too large for a file with certificates", path)
+		err = fmt.Errorf("%s is too large for %s: the limit is %d KiB", path, kind, most>>10)
 	}
 	if err == nil && bytes.Contains(identity.PEM(b), []byte("PRIVATE KEY-----")) { // a private key must not reach the daemon
 		err = fmt.Errorf("%s contains a private key: use a copy without it, or \"keyferry keys import\" to import the key", path)

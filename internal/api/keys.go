@@ -24,6 +24,8 @@ type GetKeyResponse struct {
 	Clients  []string         `json:"signing_clients,omitempty"` // The signing clients that may use the key.
 
 	Use string `json:"use"` // The purpose of the key: "ca", "ocsp", "other", or "escrow" for a master escrow key.
+
+	Revoked *issuing.Revoked `json:"certificate_revoked,omitempty"` // Set if a CA key of this cluster has revoked the key's current certificate.
 }
 
 // GetKeyAccess returns who can use or obtain a key, and how. The key may be one that is only in

@@ -62,6 +62,12 @@ func requestedKeys(s *cluster.State, a cluster.Approval) []Key {
 		names(c.Slot, c.Key)
 	case *cluster.SetPurpose:
 		names(c.Slot, c.Key)
+	case *cluster.SetCRL:
+		names(c.Of.Slot, c.Of.Key)
+	case *cluster.RevokeCertificate:
+		names(c.Of.Slot, c.Of.Key)
+	case *cluster.ConfirmCRL:
+		names(c.Of.Slot, c.Of.Key)
 	case *cluster.DestroyKey:
 		names(c.Slot, c.Key)
 		list[0].Label = c.Label

@@ -74,6 +74,10 @@ func privilegeNotes(a cluster.Approval) []string {
 		return []string{"The requester chooses the new code, and can tell it to anyone."}
 	case "certificate.issue":
 		return []string{"The key signs this one certificate."}
+	case "certificate.revoke":
+		return []string{"A revocation cannot be undone. The key that is named here is that of the CA, and stays usable."}
+	case "crl.confirm":
+		return []string{"If the key has signed a later list, the next one lacks its revocations."}
 	case "account.reset":
 		return []string{"The requester knows the temporary password, and could log in with all rights of the account."}
 	case "factor.certificate", "factor.passkey":

@@ -110,6 +110,24 @@ func staysClosed(s *cluster.State, slot cluster.Slot, seat cluster.Seat, seen ac
 	return ""
 }
 
+// WhoOpens says who has to activate a token that is closed.
+func WhoOpens(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string {
+	if seat.Mode == cluster.Shared {
+		return sharedCodeReason(s, slot, seat)
+	}
+	people := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Accounts)), func(name string) bool {
+		return cluster.Authorize(s, cluster.Actor{Kind: cluster.ByAccount, Name: name}, seat.Node, cluster.MayActivate, slot.Label) != nil
+	})
+	who := "somebody has to activate it on " + seat.Node
+	if seat.Mode == cluster.Manual && !seat.Kept {
+		who = "somebody who knows its code has to enter it on " + seat.Node
+	}
+	if len(people) > 0 {
+		who += ". That is allowed for " + ListOf(people)
+	}
+	return who
+}
+
 // sharedCodeReason names the custodians who must open a slot with a shared code.
 func sharedCodeReason(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string {
 	p, _ := slot.Generation(seat.Generation)

@@ -15,6 +15,7 @@ type Brief struct {
 	Subject string
 	Name    string    // the common name, if the subject has one
 	Serial  string    // hexadecimal
+	Issuer  string    // digest of its name
 	Due     time.Time // when renewal becomes due
 	Ends    time.Time
 	CA      bool
@@ -27,7 +28,7 @@ func briefOf(der []byte) *Brief {
 		return nil
 	}
 	return BriefOf(fingerprintIn(c), cluster.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
-		Serial: c.Serial.Text(16), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA()})
+		Serial: c.Serial.Text(16), Issuer: c.Issuer.Digest(), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA()})
 }
 
 // BriefOf converts the summary of a certificate for the key with a fingerprint.
@@ -36,7 +37,7 @@ func BriefOf(fingerprint string, c cluster.CertificateSummary) *Brief {
 	if c.CA {
 		before = renewCA
 	}
-	return &Brief{SHA256: c.SHA256, Key: fingerprint, Subject: c.Subject, Name: c.Name, Serial: c.Serial,
+	return &Brief{SHA256: c.SHA256, Key: fingerprint, Subject: c.Subject, Name: c.Name, Serial: c.Serial, Issuer: c.Issuer,
 		Due: c.Until.Add(-min(before, c.Until.Sub(c.From)/3)), Ends: c.Until, CA: c.CA}
 }
 

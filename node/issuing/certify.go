@@ -65,6 +65,11 @@ func (i *Issuing) Certify(ctx context.Context, actor cluster.Actor, slot, finger
 		if err != nil {
 			return err
 		}
+		if !d.self {
+			if err := i.keepIssued(ctx, d.signingKey, chain[0]); err != nil {
+				return fmt.Errorf("the certificate was discarded, because it could not be recorded: %w", err)
+			}
+		}
 		if err := h.store(ctx, chain); err != nil {
 			return fmt.Errorf("%w; it was signed with %s", err, act.Outcome)
 		}

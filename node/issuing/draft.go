@@ -110,6 +110,9 @@ func (d *draft) complete(w Wanted, now time.Time) (err error) {
 	if d.days, err = w.lifetime(useOf(c), d.old); err != nil {
 		return err
 	}
+	if w.ShortLived && w.Days == 0 && c.IsCA() && !d.self && (d.old == nil || !d.old.IsCA()) {
+		d.days = max(1, min(d.days, wantedBy(d.issuer()).Days)/2)
+	}
 	now = now.UTC().Truncate(time.Second)
 	c.NotBefore, c.NotAfter = now.Add(-backdate), slices.MinFunc([]time.Time{now.AddDate(0, 0, d.days), noEnd}, time.Time.Compare)
 	if !d.keptSerial {

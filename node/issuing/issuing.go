@@ -51,6 +51,10 @@ func invalid(format string, args ...any) error {
 	return acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf(format, args...)})
 }
 
+func notFound(format string, args ...any) error {
+	return acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf(format, args...)})
+}
+
 // change is do for an act that changes what applications find on the token.
 func (i *Issuing) change(ctx context.Context, slot, what string, act acts.Act, f func(context.Context) error) error {
 	return i.do(ctx, slot, act, func(ctx context.Context) error {

@@ -26,6 +26,12 @@ func (d *draft) checkLimits(w Wanted, now time.Time) error {
 	if d.signingKey.missing != "" {
 		d.warn("The certificate of %s is not on the token, so its limits were not checked.", d.signingKey.missing)
 	}
+	if d.cert.IsCA() && !d.cert.SelfIssued() && !d.cert.Extensions.Has(certs.CRLDistribution) {
+		d.warn("This CA certificate has no CRL address, so most programs would not learn of its revocation.")
+	}
+	if err := d.checkRevoked(); err != nil {
+		return err
+	}
 	between := 0 // CAs between the draft and ca that count towards a path length
 	for _, ca := range d.signingKey.chain {
 		if ca.NotAfter.Before(d.cert.NotAfter) {
@@ -39,6 +45,25 @@ func (d *draft) checkLimits(w Wanted, now time.Time) error {
 		}
 		if !ca.SelfIssued() {
 			between++
+		}
+	}
+	return nil
+}
+
+// checkRevoked refuses a draft that a revocation already covers, and warns of revoked certificates before and above it.
+func (d *draft) checkRevoked() error {
+	i := d.signingKey.node
+	if r := i.revocationOf(d.cert); r != nil {
+		return fieldError{"serial", invalid("the certificate with this serial number was revoked on %s: use a new serial number", day(r.Time))}
+	}
+	for _, ca := range d.signingKey.chain {
+		if r := i.revocationOf(ca); r != nil {
+			d.warn("The certificate of %s was revoked on %s. Programs that check revocations reject this certificate too.", ca.Subject, day(r.Time))
+		}
+	}
+	if d.old != nil {
+		if r := i.revocationOf(d.old); r != nil && strings.HasSuffix(r.Reason, "-compromise") {
+			d.warn("The current certificate was revoked because this key was compromised. Create a new key instead.")
 		}
 	}
 	return nil

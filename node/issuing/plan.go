@@ -124,7 +124,7 @@ func (d *draft) plan() Plan {
 		parts = markChanges(parts, partsWithIssuer(d.old, d.old.SelfSigned(), "until "+formatMinute(d.old.NotAfter), d.old.Serial.Text(16)))
 	}
 	key := keyforms.Fingerprint(d.signingKey.key)
-	signer := fmt.Sprintf("key %q in slot %q", hsm.Shown(cmp.Or(d.signingKey.key.Label, d.signingKey.key.Alias)), d.signingKey.slot)
+	signer := keyInSlot(hsm.Shown(cmp.Or(d.signingKey.key.Label, d.signingKey.key.Alias)), d.signingKey.slot)
 	parts = append(parts, Part{Name: "Signed with", Values: []string{signer, "fingerprint " + key}})
 	digest := sha256.Sum256(fmt.Appendf(nil, "%x %q %q %q %q", c.Content(), validity, serial, d.signingKey.slot, key))
 	return Plan{fmt.Sprintf("%x", digest), useOf(c), c.Subject.String(), c.NotAfter, d.old != nil, parts, Remarks{d.notes, d.warnings}}
@@ -179,9 +179,9 @@ func detail(about string, parts []Part) string {
 	return strings.Join(texts, separator)
 }
 
-// PartsIn splits the detail of an act that signs or imports a certificate, or signs a request. Other acts have no parts.
+// PartsIn splits the detail of an act that signs or imports a certificate, a request or a revocation list. Other acts have no parts.
 func PartsIn(act, detail string) (about string, parts []Part) {
-	if act != "certificate.issue" && act != "certificate.request" && act != "certificate.import" {
+	if !slices.Contains([]string{"certificate.issue", "certificate.request", "certificate.import", cluster.ActSignCRL, cluster.ActImportCRL}, act) {
 		return detail, nil
 	}
 	texts := strings.Split(detail, separator)

@@ -140,9 +140,16 @@ func (h tokenKey) notOnToken() bool {
 	return h.objects.Unkept.Certificates && len(h.chain) > 0 && !bytes.Equal(h.chain[0].Raw, h.onToken)
 }
 
-// keepIssued records a certificate that a CA key has signed for a request.
+// keepIssued records a certificate that a CA key has signed for another key: the last ones whole, and all by their serial numbers.
+// The certificate must not be stored or handed out if this fails.
 func (i *Issuing) keepIssued(ctx context.Context, by tokenKey, c *certs.Certificate) error {
-	return i.keep(ctx, by.record(cluster.KeptIssued, withIssuers(c.Raw, by.chain)...))
+	r := by.record(cluster.KeptIssued, withIssuers(c.Raw, by.chain)...)
+	if i.h.State().Protocol() >= cluster.ProtocolCRLs {
+		if err := (CRLs{i}).report(ctx, &cluster.RecordIssued{Certificate: issuedRecord(r.Slot, r.Key, c, time.Time{})}); err != nil {
+			return err
+		}
+	}
+	return i.keep(ctx, r)
 }
 
 // keepRequest records the request of a key in place of the one before. A key that has asked for a CA certificate is a CA key.

@@ -24,6 +24,7 @@ type Certificate struct {
 	Hosts   []string  `json:"alternative_names,omitempty"`
 	PEM     string    `json:"pem"`
 	Expired bool      `json:"expired,omitempty"`
+	Revoked *Revoked  `json:"revoked,omitempty"` // set only if a CA key of this cluster has revoked it
 }
 
 // Status is the certificate of a key, with its pending request and its history.
@@ -49,7 +50,7 @@ type Status struct {
 	Problem string          `json:"chain_problem,omitempty"` // what is wrong with the issuers or signatures of its chain
 	Request *PendingRequest `json:"request,omitempty"`
 	Earlier []Kept          `json:"earlier,omitempty"` // its replaced and removed certificates, the latest first
-	Issued  []Kept          `json:"issued,omitempty"`  // the last ones that it has signed for requests, the latest first
+	Issued  []Kept          `json:"issued,omitempty"`  // the last ones that it has signed for other keys, the latest first
 }
 
 // ChainPEM returns the certificate and its issuers, as TLS servers need them. It omits expired issuers of a valid certificate,
@@ -116,6 +117,11 @@ func (h tokenKey) problem() string {
 			return fmt.Sprintf("the certificate of the issuer %s expired on %s: renew it, or import its new one", c.Subject, day(c.NotAfter))
 		}
 	}
+	for _, c := range h.chain[1:] {
+		if r := h.node.revocationOf(c); r != nil {
+			return fmt.Sprintf("the certificate of the issuer %s was revoked on %s: get a new certificate from another CA", c.Subject, day(r.Time))
+		}
+	}
 	if problem := chainLimitProblem(h.chain); problem != "" {
 		return problem
 	}
@@ -130,6 +136,10 @@ func (h tokenKey) problem() string {
 	return ""
 }
 
+func (i *Issuing) revocationOf(c *certs.Certificate) *Revoked {
+	return RevokedIn(i.h.State(), c.Issuer.Digest(), c.Serial.Text(16))
+}
+
 func describe(c *certs.Certificate) Certificate {
 	return Certificate{Subject: c.Subject.String(), Issuer: c.Issuer.String(), Serial: c.Serial.Text(16), From: c.NotBefore, Until: c.NotAfter, SHA256: c.SHA256(),
 		CA: c.IsCA(), Hosts: append(certs.Hosts.Get(c.Extensions), c.Extensions.NamesNotListed()...), PEM: c.PEM()}
@@ -137,6 +147,6 @@ func describe(c *certs.Certificate) Certificate {
 
 func (i *Issuing) describeNow(c *certs.Certificate) Certificate {
 	d := describe(c)
-	d.Expired = c.Expired(i.h.Now())
+	d.Expired, d.Revoked = c.Expired(i.h.Now()), i.revocationOf(c)
 	return d
 }

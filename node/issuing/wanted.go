@@ -37,6 +37,9 @@ type Terms struct {
 	IssuerURLs []string `json:"issuer_urls,omitempty"`     // URLs of the issuer's certificate
 	OCSPURLs   []string `json:"ocsp_urls,omitempty"`       // URLs of OCSP responders
 	Remove     []string `json:"remove,omitempty"`          // parts of the subject and lists to leave empty, such as "country" or "crl_urls"
+
+	// ShortLived gives a new intermediate CA half the lifetime of its issuer by default, and at most 10 years. Only the console sets it.
+	ShortLived bool `json:"-"`
 }
 
 // NoLimit is the path length of a CA that may have any number of CAs below it.

@@ -44,7 +44,12 @@ func summary(key hsm.Key, der []byte) cluster.CertificateSummary {
 		return cluster.CertificateSummary{SHA256: Digest(der), Unreadable: true}
 	}
 	use, _ := pubkey.UseOfCertificate(der)
+	caName := ""
+	if c.IsCA() {
+		caName = c.Subject.Digest()
+	}
 	return cluster.CertificateSummary{SHA256: Digest(der), Subject: acts.Line(c.Subject.String()), Name: acts.Line(c.Subject.CommonName()),
+		Issuer: c.Issuer.Digest(), CAName: caName,
 		Serial: text.Clip(c.Serial.Text(16), cluster.MaxSerial-len("…"), "…"), From: c.NotBefore.UTC(), Until: c.NotAfter.UTC(), CA: c.IsCA(),
 		OCSP: use.OCSP, Foreign: len(key.Public) > 0 && parse(der).public != string(key.Public)}
 }

@@ -30,6 +30,9 @@ func Key(label, fingerprint string) string {
 
 func Certificate(slot, fingerprint string) string { return Key(slot, fingerprint) + "/certificate" }
 
+// CRL is the page of a CA key's revocation list.
+func CRL(slot, fingerprint string) string { return Key(slot, fingerprint) + "/crl" }
+
 // Conflict is the page of two keys of a slot that have a name in common.
 func Conflict(slot, fingerprint, other string) string {
 	return Key(slot, fingerprint) + "/conflict/" + other

@@ -62,6 +62,7 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 		BackedUp:   catalog.FallbackOf(s, q.Slot, fp),
 		Sealing:    keysync.SealWaits(s, q.Slot, fp),
 		Clients:    signing.ClientsOf(s, q.Slot, fp, time.Now()),
+		Revoked:    c.situation().RevokedKey(q.Slot, fp),
 	}, err
 }
 

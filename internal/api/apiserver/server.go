@@ -64,7 +64,7 @@ func New(cfg Config) *Server {
 
 func allRoutes() []route {
 	return slices.Concat(
-		applicationRoutes(), approvalRoutes(), auditRoutes(), backupRoutes(), cardRoutes(), certificateRoutes(),
+		applicationRoutes(), approvalRoutes(), auditRoutes(), backupRoutes(), cardRoutes(), certificateRoutes(), crlRoutes(),
 		clusterRoutes(), codeRoutes(), coverageRoutes(), custodyRoutes(), domainRoutes(), drillRoutes(), escrowRoutes(),
 		hsmRoutes(), identityRoutes(), isolationRoutes(), jobRoutes(), keyRoutes(), notificationRoutes(), openAPIRoutes(),
 		packageRoutes(), peopleRoutes(), restoreRoutes(), settingsRoutes(), setupRoutes(), signingClientRoutes(),

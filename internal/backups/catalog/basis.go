@@ -118,6 +118,9 @@ func guardDigests(s *cluster.State) (access, all string) {
 	if len(s.Accepted) > 0 && s.Protocol() >= cluster.ProtocolExpected { // no backup has these keys, so only its state can name them after a restore
 		d.line("accepted %q", slices.Sorted(maps.Keys(s.Accepted)))
 	}
+	for fp, l := range sortedEntries(s.CRLs) { // not its number, which a daily renewal changes
+		d.line("revocations %q %v %d", fp, l.Settings, l.Version)
+	}
 	return access, d.String()
 }
 

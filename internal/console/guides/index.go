@@ -14,7 +14,7 @@ var topics = []struct {
 	{"Nodes", []string{"settings", "reload", "systemd", "console-certificate"}},
 	{"On call", []string{"notifications", "notification-recipients", "monitoring"}},
 	{"Slots", []string{"slots-and-codes", "m-of-n", "key-domains", "applications", "pkcs11-clients", "pkcs11-programs", "secret-keys", "pkcs11-replicas", "signing-requests", "ejbca"}},
-	{"Keys", []string{"keys-and-certificates", "import-a-key", "import-a-key-in-the-browser", "import-certificates", "post-quantum",
+	{"Keys", []string{"keys-and-certificates", "revocation-lists", "import-a-key", "import-a-key-in-the-browser", "import-certificates", "post-quantum",
 		"how-keys-travel", "key-coverage", "escrow", "synchronize-keys", "verify-a-package"}},
 	{"Automation", []string{"api", "api-tokens", "api/README"}},
 	{"Backups", []string{"backups", "backup-destinations", "smart-cards"}},

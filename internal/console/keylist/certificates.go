@@ -53,9 +53,11 @@ func (c Certified) urgency() int64 {
 	return math.MaxInt64
 }
 
-// ExpiryMark warns that a certificate has expired or soon will. Otherwise it is zero, because nothing else was checked.
-func ExpiryMark(b *issuing.Brief, now time.Time) words.Mark {
-	switch {
+// ExpiryMark warns that a certificate was revoked, has expired or soon will. Otherwise it is zero, because nothing else was checked.
+func ExpiryMark(s *situation.Situation, b *issuing.Brief) words.Mark {
+	switch now := s.Now; {
+	case s.Revoked(b) != nil:
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Revoked"}
 	case now.After(b.Ends):
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Expired"}
 	case now.After(b.Due):

@@ -1,0 +1,105 @@
+package api
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/issuing"
+)
+
+// CRLType is the media type of a revocation list in DER (RFC 2585).
+const CRLType = "application/pkix-crl"
+
+// MaxCRLFile limits a file with a revocation list, in bytes. In Base64, it fits into MaxKeyList.
+const MaxCRLFile = 380 << 10
+
+// GetCRL returns the settings and the state of a CA key's revocation list, with the certificates
+// that the key has signed or revoked. It works on every node, also while the slot is closed.
+var GetCRL = declare[issuing.CRLStatus](Spec{
+	Name: "GetCRL", Summary: "Get the revocation list of a key",
+	Method: get, Path: "/slots/:slot/key/:key/crl", May: cluster.MayView, Reach: Network,
+}, exampleKey)
+
+// SetCRL switches the revocation lists of a CA key on or off, or changes their settings. Switching
+// them on needs the key on this node, in an active slot.
+var SetCRL = declare[issuing.CRLStatus](Spec{
+	Name: "SetCRL", Summary: "Change the settings of a revocation list",
+	Method: put, Path: "/slots/:slot/key/:key/crl", May: cluster.MayManageKeys, Reach: Network,
+}, SetCRLRequest{exampleKey, issuing.CRLChange{On: new(true), Public: new(true)}})
+
+// SetCRLRequest is the request of SetCRL.
+type SetCRLRequest struct {
+	KeyRef
+	issuing.CRLChange
+}
+
+// RevokeCertificate revokes a certificate that the CA key in the path has signed. This cannot be
+// undone. Programs learn of it from the next list: see SignCRL.
+var RevokeCertificate = declare[CRLResult](Spec{
+	Name: "RevokeCertificate", Summary: "Revoke a certificate",
+	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: cluster.MayManageKeys, Reach: Network,
+}, exampleRevoking)
+
+// PreviewRevocation returns what RevokeCertificate would do, and changes nothing.
+var PreviewRevocation = declare[issuing.Review](Spec{
+	Name: "PreviewRevocation", Summary: "Preview a revocation",
+	Method: post, Path: "/slots/:slot/key/:key/crl/revoke/preview", May: cluster.MayManageKeys, Reach: Network,
+}, exampleRevoking)
+
+// RevokeCertificateRequest is the request of RevokeCertificate and PreviewRevocation.
+type RevokeCertificateRequest struct {
+	KeyRef
+	issuing.Revoking
+}
+
+var exampleRevoking = RevokeCertificateRequest{exampleKey, issuing.Revoking{Serial: "5f3a9c01", Reason: "superseded", Unrecorded: true}}
+
+// A CRLResult describes an action on a revocation list, and the list afterwards.
+type CRLResult struct {
+	issuing.Review
+	Number string            `json:"number,omitempty"` // The number of the list that was signed. Another node may have signed a later one since.
+	CRL    issuing.CRLStatus `json:"crl"`
+}
+
+// SignCRL signs a list with all revocations of a key, and makes it the current one. It needs the
+// key on this node, in an active slot.
+var SignCRL = declare[CRLResult](Spec{
+	Name: "SignCRL", Summary: "Sign a revocation list",
+	Method: post, Path: "/slots/:slot/key/:key/crl/sign", May: cluster.MayManageKeys, Reach: Network,
+}, SignCRLRequest{KeyRef: exampleKey})
+
+// SignCRLRequest is the request of SignCRL.
+type SignCRLRequest struct {
+	KeyRef
+	Planned string `json:"planned,omitempty"` // The digest from PreviewCRL, so that nothing else is signed.
+}
+
+// PreviewCRL returns what SignCRL would sign, and signs nothing.
+var PreviewCRL = declare[issuing.CRLPlan](Spec{
+	Name: "PreviewCRL", Summary: "Preview a revocation list",
+	Method: get, Path: "/slots/:slot/key/:key/crl/preview", May: cluster.MayManageKeys, Reach: Network,
+}, exampleKey)
+
+// ImportCRL continues a list that the key has signed earlier: later lists have its entries, and
+// higher numbers. It never removes an entry.
+var ImportCRL = declare[CRLResult](Spec{
+	Name: "ImportCRL", Summary: "Import a revocation list",
+	Method: post, Path: "/slots/:slot/key/:key/crl/import", May: cluster.MayManageKeys, Reach: Network, MaxBody: MaxKeyList,
+}, ImportCRLRequest{exampleKey, []byte("-----BEGIN X509 CRL-----\n...")})
+
+// ImportCRLRequest is the request of ImportCRL.
+type ImportCRLRequest struct {
+	KeyRef
+	File []byte `json:"file"` // The list, in PEM or DER.
+}
+
+// ConfirmCRL states that a key has signed no later list than the one that the cluster knows. It is
+// for an unconfirmed list whose last published file cannot be imported.
+var ConfirmCRL = declare[issuing.CRLStatus](Spec{
+	Name: "ConfirmCRL", Summary: "Confirm that no later revocation list exists",
+	Method: post, Path: "/slots/:slot/key/:key/crl/confirm", May: cluster.MayManageKeys, Reach: Network,
+}, exampleKey)
+
+// DownloadCRL returns the current list of a key. It refuses while the list is unconfirmed.
+var DownloadCRL = declare[File](Spec{
+	Name: "DownloadCRL", Summary: "Download a revocation list",
+	Method: get, Path: "/slots/:slot/key/:key/crl/file", May: cluster.MayView, Reach: Network, Produces: CRLType,
+}, exampleKey)

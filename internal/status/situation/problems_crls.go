@@ -1,0 +1,140 @@
+package situation
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+var (
+	crlUnconfirmed = define(Kind{Code: "crl_unconfirmed", severity: Bad,
+		Says:   "A CA key in slot {subject} may have signed revocation lists that the cluster does not know.",
+		remedy: "Until that is settled, no list is signed or served. Import the last published list, or confirm that there is no later one."})
+	crlIncomplete = define(Kind{Code: "crl_lacks_revocation", severity: Warn,
+		Says:   "The revocation list of a CA key in slot {subject} lacks a revocation.",
+		remedy: "Programs accept a revoked certificate until they get a list with it. Sign a new list, and publish it."})
+	crlExpires = define(Kind{Code: "crl_expires", severity: Warn,
+		Says:   "The revocation list of a CA key in slot {subject} is missing or outdated, or expires soon.",
+		remedy: "Without a valid list, programs that check it reject all certificates of this CA. Sign a new list, and publish it."})
+	crlFills = define(Kind{Code: "crl_full", severity: Warn,
+		Says:   "The revocation list of a CA key in slot {subject} is nearly full.",
+		remedy: "Let a CA program continue the list, and switch it off in Keyferry."})
+	certificateRevoked = define(Kind{Code: "certificate_revoked", severity: Warn,
+		Says:   "The certificate of a key in slot {subject} was revoked.",
+		plural: "{count} keys have a certificate that was revoked.",
+		remedy: "Programs that check the list reject it. Give the key a new certificate, or destroy the key. Never certify a compromised key again."})
+)
+
+const (
+	listWithin  = 24 * time.Hour // after a revocation: CA/Browser Forum, Baseline Requirements, 4.9.7
+	fillWarning = cluster.MaxRevocations * 9 / 10
+)
+
+// crlProblems reports what people have to do for the revocation lists. It needs no open slot.
+func (v *Situation) crlProblems() (list []Problem) {
+	for _, l := range v.State.ActiveCRLs() {
+		label, _ := issuing.KeyLabel(v.State, l.Slot, l.Key)
+		key := fmt.Sprintf("key %s in slot %s", label, l.Slot)
+		about := func(k *Kind) Problem {
+			return k.problem("", l.Slot, l.Key).withLink(paths.CRL(l.Slot, l.Key), "Show revocation list")
+		}
+		if len(l.Revocations) >= fillWarning {
+			list = append(list, about(crlFills).withText("The revocation list of %s has %d of %d entries.", key, len(l.Revocations), cluster.MaxRevocations))
+		}
+		if v.State.Unconfirmed(l) {
+			list = append(list, about(crlUnconfirmed).withText("The %s may have signed revocation lists that the cluster does not know.", key))
+			continue
+		}
+		var toSign []Problem
+		if unlisted := l.Unlisted(); len(unlisted) > 0 {
+			p := about(crlIncomplete).withText("The revocation list of %s lacks %s.", key, words.Plural(len(unlisted), "revocation"))
+			if slices.ContainsFunc(unlisted, func(r cluster.Revocation) bool { return v.Now.Sub(r.Time) > listWithin }) {
+				p.Severity = Bad
+			}
+			toSign = append(toSign, p)
+		}
+		switch c := l.Current; {
+		case len(c.DER) == 0 && len(toSign) > 0:
+		case len(c.DER) == 0:
+			toSign = append(toSign, about(crlExpires).withText("The %s has not signed a revocation list yet.", key))
+		case v.State.Renamed(l):
+			toSign = append(toSign, about(crlExpires).withText("The revocation list of %s has an earlier name of the CA.", key))
+		case c.NextUpdate.IsZero():
+			toSign = append(toSign, about(crlExpires).withText("The revocation list of %s does not say when the next one is due.", key))
+		case issuing.CRLDue(c, v.Now):
+			toSign = append(toSign, v.expiry(about(crlExpires), "The revocation list of "+key, c.NextUpdate, v.Now.After(c.NextUpdate)))
+		}
+		for _, p := range toSign {
+			if who := v.WhoOpens(l.Slot, l.Key); who != "" {
+				p = p.addRemedy("%s", who)
+			}
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+// WhoOpens says who must activate a slot before a key can sign. It is empty if the key can sign on some node now.
+func (v *Situation) WhoOpens(label, fingerprint string) string {
+	slot := v.State.Slots[label]
+	var closed []cluster.Seat
+	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
+		if _, has := v.State.Keys[label][node].Keys[fingerprint]; !has || node != v.Node && !v.Seen[node].Answers {
+			continue
+		}
+		if slot.Seats[node].State == cluster.Active {
+			return ""
+		}
+		closed = append(closed, slot.Seats[node])
+	}
+	if len(closed) == 0 {
+		return "No node that has the key is online."
+	}
+	return fmt.Sprintf("Slot %s is closed, and %s.", label, coverage.WhoOpens(v.State, slot, closed[0]))
+}
+
+// Revoked returns the revocation of a certificate, or nil.
+func (v *Situation) Revoked(b *issuing.Brief) *issuing.Revoked {
+	return issuing.RevokedIn(v.State, b.Issuer, b.Serial)
+}
+
+// RevokedKey returns the revocation of a key's current certificate, or nil.
+func (v *Situation) RevokedKey(slot, fingerprint string) *issuing.Revoked {
+	if c, _ := v.CertificatesOf(slot, fingerprint); len(c.Own) > 0 {
+		return v.Revoked(c.Own[0])
+	}
+	return nil
+}
+
+// revokedProblems reports the keys whose current certificate was revoked, until it expires.
+func (v *Situation) revokedProblems() (list []Problem) {
+	if len(v.State.Whole().CRLs) == 0 {
+		return nil
+	}
+	for _, slot := range slices.Sorted(maps.Keys(v.State.Slots)) {
+		for _, k := range v.certified[slot] {
+			own := k.certificates(v.Catalogs[slot]).Own
+			if _, destroyed := v.State.Destruction(slot, k.fingerprint); destroyed || len(own) == 0 || v.Now.After(own[0].Ends) {
+				continue
+			}
+			r := v.Revoked(own[0])
+			if r == nil {
+				continue
+			}
+			p := certificateRevoked.problem("", slot, k.fingerprint).withLink(paths.Key(slot, k.fingerprint), "Show key").
+				withText("The certificate of key %s in slot %s was revoked %s (%s).", k.label, slot, v.relative(r.Time), r.Reason)
+			if r.Reason == "superseded" || r.Reason == "cessation-of-operation" { // such a key may be kept on purpose
+				p.Severity = Info
+			}
+			list = append(list, p)
+		}
+	}
+	return list
+}

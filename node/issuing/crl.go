@@ -1,0 +1,250 @@
+package issuing
+
+import (
+	"cmp"
+	"context"
+	"encoding/pem"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// CRLs manages the revocation lists of CA keys. Only switching them on and signing need the key's token.
+type CRLs struct{ *Issuing }
+
+// DefaultCRLDays is the longest validity that the CA/Browser Forum allows for the list of a root.
+const DefaultCRLDays = 365
+
+// A CRLStatus describes the revocation list of a key, and the certificates that it has signed.
+type CRLStatus struct {
+	Slot        string              `json:"slot"`
+	Label       string              `json:"label"`
+	Fingerprint string              `json:"fingerprint"`
+	Settings    cluster.CRLSettings `json:"settings"`
+
+	// Unconfirmed is true after a restore, a forced recovery or a time without lists. Until the last published list is imported, or a person
+	// confirms that there is no later one, no list is signed or served.
+	Unconfirmed bool        `json:"unconfirmed"`
+	Current     *CurrentCRL `json:"current,omitempty"`
+	Unlisted    int         `json:"unlisted"`       // how many revocations the current list lacks
+	Path        string      `json:"path,omitempty"` // at which each node serves the list without a login
+
+	Certificates []Issued `json:"certificates"` // those that it has signed or revoked, the latest first
+}
+
+// A CurrentCRL describes the latest list of a key.
+type CurrentCRL struct {
+	Number     string    `json:"number,omitempty"` // decimal
+	ThisUpdate time.Time `json:"this_update"`
+	NextUpdate time.Time `json:"next_update,omitzero"`
+	Expired    bool      `json:"expired"`
+	Due        bool      `json:"due"` // it expires soon or has expired, or the CA has got another name since
+	Entries    int       `json:"entries"`
+	By         string    `json:"by"`
+	Imported   bool      `json:"imported,omitempty"`
+}
+
+// Issued is a certificate that a CA key has signed. Of one from an imported list, only the serial number is known.
+type Issued struct {
+	Serial  string    `json:"serial"` // hexadecimal
+	Subject string    `json:"subject,omitempty"`
+	Signed  time.Time `json:"signed,omitzero"`
+	Until   time.Time `json:"not_after,omitzero"`
+	CA      bool      `json:"ca,omitempty"`
+	Revoked *Revoked  `json:"revoked,omitempty"`
+	Listed  bool      `json:"listed,omitempty"` // the current list has its revocation
+
+	issuer string // digest of the name
+}
+
+// Revoked says when and why a certificate was revoked.
+type Revoked struct {
+	Time   time.Time `json:"time"`
+	Reason string    `json:"reason"` // such as "key-compromise"
+}
+
+// RevokedIn returns the revocation of the certificate with a serial number and the digest of an issuer's name, or nil.
+func RevokedIn(s *cluster.State, issuer, serial string) *Revoked {
+	if r, revoked := s.RevocationOf(issuer, serial); revoked {
+		return &Revoked{r.Time, cluster.RevocationReasons[r.Reason]}
+	}
+	return nil
+}
+
+// CRLPath returns the address of a public list on a node.
+func CRLPath(fingerprint string) string { return "/crl/" + fingerprint + ".crl" }
+
+// CRLDue reports whether a list is in the last third of its validity, and expires within 60 days. That leaves time to gather custodians.
+func CRLDue(l cluster.SignedCRL, now time.Time) bool {
+	const earliest = 60 * 24 * time.Hour
+	return !now.Before(l.NextUpdate.Add(-min(earliest, l.NextUpdate.Sub(l.ThisUpdate)/3))) || l.NextUpdate.IsZero()
+}
+
+// KeyLabel returns the label of a key as the cluster lists it, or else the beginning of its fingerprint.
+func KeyLabel(s *cluster.State, slot, fingerprint string) (label string, listed bool) {
+	var latest cluster.Held
+	for _, inventory := range s.Keys[slot] {
+		if h, has := inventory.Keys[fingerprint]; has && (!listed || h.Label > latest.Label) { // the same on all nodes
+			latest, listed = h, true
+		}
+	}
+	return cmp.Or(latest.Label, acts.Short(fingerprint)), listed
+}
+
+// Status returns what the cluster knows. It works on every node, and while the slot is closed.
+func (c CRLs) Status(slot, fingerprint string) (CRLStatus, error) {
+	s, now := c.h.State(), c.h.Now()
+	label, listed := KeyLabel(s, slot, fingerprint)
+	if !listed && s.CRLs[fingerprint].Slot != slot {
+		return CRLStatus{}, notFound("no node has this key in slot %q", slot)
+	}
+	l, err := s.CRLOf(slot, fingerprint)
+	if err != nil {
+		return CRLStatus{}, err
+	}
+	v := CRLStatus{Slot: slot, Label: label, Fingerprint: fingerprint, Settings: l.Settings, Unconfirmed: l.Settings.On && s.Unconfirmed(l),
+		Unlisted: len(l.Unlisted()), Certificates: certificatesOf(s, l)}
+	if list := l.Current; len(list.DER) > 0 {
+		v.Current = &CurrentCRL{Number: list.Number, ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate, By: list.By, Imported: list.Imported,
+			Expired: !list.NextUpdate.IsZero() && now.After(list.NextUpdate), Due: CRLDue(list, now) || s.Renamed(l),
+			Entries: len(l.Revocations) - v.Unlisted}
+	}
+	if l.Settings.On && l.Settings.Public {
+		v.Path = CRLPath(fingerprint)
+	}
+	return v, nil
+}
+
+// certificatesOf merges the records of a key's certificates with its revocations.
+func certificatesOf(s *cluster.State, l cluster.CRL) []Issued {
+	list, at := []Issued{}, map[string]int{}
+	entry := func(serial string) *Issued {
+		if _, known := at[serial]; !known {
+			at[serial], list = len(list), append(list, Issued{Serial: serial})
+		}
+		return &list[at[serial]]
+	}
+	for _, r := range s.Certificates.Of(l.Slot, l.Key, cluster.KeptIssued) { // earlier releases wrote only these
+		if c, err := certs.Parse(r.DER[0]); err == nil {
+			*entry(c.Serial.Text(16)) = fromRecord(issuedRecord(l.Slot, l.Key, c, r.Time))
+		}
+	}
+	for _, r := range s.Issued {
+		if r.Key == l.Key && (r.Slot == l.Slot || !s.Slots[r.Slot].Isolated) {
+			*entry(r.Serial) = fromRecord(r)
+		}
+	}
+	for _, r := range l.Revocations {
+		e := entry(r.Serial)
+		e.Subject, e.issuer = cmp.Or(e.Subject, r.Subject), r.Issuer
+		e.Revoked, e.Listed = &Revoked{r.Time, cluster.RevocationReasons[r.Reason]}, l.Lists(r)
+	}
+	last := func(e Issued) time.Time {
+		if e.Revoked != nil {
+			return e.Revoked.Time
+		}
+		return e.Signed
+	}
+	slices.SortStableFunc(list, func(a, b Issued) int { return last(b).Compare(last(a)) })
+	return list
+}
+
+func issuedRecord(slot, fingerprint string, c *certs.Certificate, signed time.Time) cluster.IssuedCertificate {
+	return cluster.IssuedCertificate{Slot: slot, Key: fingerprint, Issuer: c.Issuer.Digest(), Serial: c.Serial.Text(16),
+		Subject: acts.Line(c.Subject.String()), Until: c.NotAfter, CA: c.IsCA(), Time: signed}
+}
+
+func fromRecord(r cluster.IssuedCertificate) Issued {
+	return Issued{Serial: r.Serial, Subject: r.Subject, Signed: r.Time, Until: r.Until, CA: r.CA, issuer: r.Issuer}
+}
+
+// A CRLChange changes the settings of a list. Fields that are absent stay as they are.
+type CRLChange struct {
+	On        *bool `json:"on,omitempty"`        // Keyferry signs the lists of this key
+	Days      *int  `json:"days,omitempty"`      // for which a list is valid: 1 to 3650, at first 365
+	Public    *bool `json:"public,omitempty"`    // each node serves the current list without a login
+	Automatic *bool `json:"automatic,omitempty"` // nodes sign a new list after a revocation and at half of its validity, without approval
+}
+
+// Change switches the lists of a key on or off, or changes their settings.
+func (c CRLs) Change(ctx context.Context, actor cluster.Actor, slot, fingerprint string, change CRLChange) error {
+	l, err := c.h.State().CRLOf(slot, fingerprint)
+	if err != nil {
+		return err
+	}
+	was := l.Settings
+	set := &cluster.SetCRL{Of: cluster.CRLRef{Slot: slot, Key: fingerprint}, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: cluster.CRLSettings{
+		On: *cmp.Or(change.On, &was.On), Days: *cmp.Or(change.Days, new(cmp.Or(was.Days, DefaultCRLDays))),
+		Public: *cmp.Or(change.Public, &was.Public), Automatic: *cmp.Or(change.Automatic, &was.Automatic)}}
+	if set.Settings.On && !was.On {
+		h, err := c.signingKey(ctx, actor, slot, fingerprint)
+		if err != nil {
+			return err
+		}
+		set.Issuer, set.PublicKey = h.chain[0].Subject.Digest(), h.chain[0].PublicKey
+	}
+	_, err = c.h.Cluster.Apply(ctx, set, actor)
+	return err
+}
+
+// signingKey finds a key whose certificate lets it sign lists.
+func (c CRLs) signingKey(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (tokenKey, error) {
+	if err := cluster.Authorize(c.h.State(), actor, c.h.Name(), signPermission(actor), slot); err != nil {
+		return tokenKey{}, err
+	}
+	h, err := c.find(ctx, slot, fingerprint)
+	if err != nil {
+		return h, err
+	}
+	if len(h.chain) == 0 || !h.chain[0].IsCA() {
+		return h, acts.Refuse("the key %s has no CA certificate, so it cannot sign revocation lists", h.key.Name())
+	}
+	if usage, limited := h.chain[0].Extensions.KeyUsage(); limited && usage&certs.CRLSign == 0 {
+		return h, acts.Refuse("programs would reject the lists of the key %s, because the key usage in its certificate lacks cRLSign: "+
+			"import a certificate that has it", h.key.Name())
+	}
+	return h, nil
+}
+
+// Confirm records that a key has signed no later list than the one that the cluster knows.
+func (c CRLs) Confirm(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
+	confirm := &cluster.ConfirmCRL{Of: cluster.CRLRef{Slot: slot, Key: fingerprint}, Generation: c.h.State().Cluster.Generation}
+	_, err := c.h.Cluster.Apply(ctx, confirm, actor)
+	return err
+}
+
+// Current returns the current list of a key. It refuses one that may be outdated, since publishing that would undo revocations.
+func (c CRLs) Current(slot, fingerprint string) (cluster.SignedCRL, error) {
+	s := c.h.State()
+	l, err := s.ActiveCRL(slot, fingerprint)
+	if err != nil {
+		return cluster.SignedCRL{}, err
+	}
+	return current(s, l)
+}
+
+// Public is Current for anyone. It does not say whether the key exists, and also serves the last list of a destroyed key.
+func (c CRLs) Public(fingerprint string) (cluster.SignedCRL, error) {
+	s := c.h.State()
+	l := s.CRLs[fingerprint]
+	if !l.Settings.On || !l.Settings.Public || c.h.Member() != nil {
+		return cluster.SignedCRL{}, notFound("there is no public revocation list at this address")
+	}
+	return current(s, l)
+}
+
+func current(s *cluster.State, l cluster.CRL) (cluster.SignedCRL, error) {
+	switch {
+	case s.Unconfirmed(l):
+		return cluster.SignedCRL{}, &cluster.Error{Code: cluster.Conflict, Message: cluster.Sentence("crl-unconfirmed", "")}
+	case len(l.Current.DER) == 0:
+		return cluster.SignedCRL{}, notFound("this key has not signed a revocation list yet")
+	}
+	return l.Current, nil
+}
+
+// CRLPEM returns a list as text.
+func CRLPEM(der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der}) }

@@ -1,0 +1,244 @@
+package issuing
+
+import (
+	"cmp"
+	"context"
+	"crypto"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"math/big"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+// A CRLPlan shows a revocation list before it is signed.
+type CRLPlan struct {
+	Digest string `json:"digest"` // of the signing key and all content except the number and the times
+	Number string `json:"number"` // decimal; another node may take it first
+	Review
+}
+
+// A crlDraft is a list that is not signed yet. Previews, approvals and the signature all come from it.
+type crlDraft struct {
+	record    cluster.CRL
+	key       tokenKey
+	signer    crypto.Signer
+	algorithm []byte
+}
+
+// signPermission returns the permission with which an actor signs a list. Nodes may not manage keys.
+func signPermission(actor cluster.Actor) cluster.Permission {
+	if actor.Kind == cluster.ByNode {
+		return cluster.MaySynchronize
+	}
+	return cluster.MayManageKeys
+}
+
+func (c CRLs) draft(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (d crlDraft, err error) {
+	if d.record, err = c.h.State().SignableCRL(slot, fingerprint, actor); err != nil {
+		return d, err
+	}
+	if d.key, err = c.signingKey(ctx, actor, slot, fingerprint); err != nil {
+		return d, err
+	}
+	if d.signer, err = keyforms.CertificateSigner(d.key.token, d.key.key); err != nil {
+		return d, err
+	}
+	var like []byte // as for certificates
+	if ca := d.key.chain[0]; ca.SelfIssued() {
+		like = ca.Algorithm
+	}
+	if d.algorithm, err = d.key.algorithm(d.key.chain[0].PublicKey, like); err != nil {
+		return d, acts.Refuse("the key %s cannot sign revocation lists: %v", d.key.key.Name(), err)
+	}
+	return d, nil
+}
+
+// plan describes the draft. Nothing in its parts depends on the time or the number, so that an approval holds the next day.
+func (d crlDraft) plan(now time.Time) (p CRLPlan) {
+	const named = 20
+	l, ca, digest := d.record, d.key.chain[0], sha256.New()
+	fmt.Fprintf(digest, "%q %q %x %x %x %d\n", l.Slot, l.Key, ca.Subject, ca.Extensions.KeyID(), d.algorithm, l.Settings.Days)
+	renamed, name := 0, ca.Subject.Digest()
+	for _, r := range l.Revocations {
+		fmt.Fprintln(digest, r.Serial, r.Reason, r.Time.Unix(), r.InvalidSince.Unix())
+		if r.Issuer != name {
+			renamed++
+		}
+	}
+	p.Digest, p.Number = fmt.Sprintf("%x", digest.Sum(nil)), l.NextNumber().String()
+	p.add("Issuer", ca.Subject.String())
+	p.add("Validity", acts.Plural(l.Settings.Days, "day")+" from signing")
+	p.add("Entries", strconv.Itoa(len(l.Revocations)))
+	unlisted := l.Unlisted()
+	for _, r := range unlisted[:min(len(unlisted), named)] {
+		p.add("New entry", fmt.Sprintf("%s, serial number %s, %s", cmp.Or(r.Subject, "subject not known"), r.Serial, cluster.RevocationReasons[r.Reason]))
+	}
+	if len(unlisted) > named {
+		p.add("More new entries", strconv.Itoa(len(unlisted)-named))
+	}
+	p.add("Signature algorithm", certs.AlgorithmName(d.algorithm))
+	p.add("Signed with", keyInSlot(d.key.actKey().Label, l.Slot))
+	if len(l.Current.DER) == 0 {
+		p.Warnings = append(p.Warnings, "This is the first list that Keyferry knows for this key. "+
+			"If the key has signed lists elsewhere, import the last one, or its revocations are lost.")
+	}
+	if renamed > 0 {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("The name of the CA has changed. Programs do not apply this list to the %s that it issued under another name.",
+			acts.Plural(renamed, "revoked certificate")))
+	}
+	if ca.Expired(now) {
+		p.Warnings = append(p.Warnings, "The certificate of the CA expired on "+day(ca.NotAfter)+", so most programs reject its lists.")
+	}
+	return p
+}
+
+func keyInSlot(label, slot string) string { return fmt.Sprintf("key %q in slot %q", label, slot) }
+
+// list returns the content. It is backdated as a certificate is, but not to before the last list or a revocation.
+func (d crlDraft) list(number *big.Int, now time.Time) *certs.CRL {
+	now = now.UTC().Truncate(time.Second)
+	list, starts := &certs.CRL{Issuer: d.key.chain[0].Subject, Number: number}, []time.Time{now.Add(-backdate), d.record.Current.ThisUpdate.Add(time.Second)}
+	for _, r := range d.record.Revocations {
+		serial, _ := new(big.Int).SetString(r.Serial, 16) // the cluster has validated it
+		list.Entries, starts = append(list.Entries, certs.CRLEntry{Serial: serial, Time: r.Time, Reason: r.Reason, InvalidSince: r.InvalidSince}), append(starts, r.Time)
+	}
+	if list.ThisUpdate = slices.MaxFunc(starts, time.Time.Compare); list.ThisUpdate.After(now) {
+		list.ThisUpdate = now
+	}
+	list.NextUpdate = list.ThisUpdate.AddDate(0, 0, d.record.Settings.Days)
+	return list
+}
+
+// Preview returns what Sign would sign.
+func (c CRLs) Preview(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (CRLPlan, error) {
+	d, err := c.draft(ctx, actor, slot, fingerprint)
+	if err != nil {
+		return CRLPlan{}, err
+	}
+	return d.plan(c.h.Now()), nil
+}
+
+// Sign signs a list with all revocations of a key, and makes it the current one. planned is the digest of a preview, or "".
+func (c CRLs) Sign(ctx context.Context, actor cluster.Actor, slot, fingerprint, planned string) (CRLPlan, error) {
+	d, err := c.draft(ctx, actor, slot, fingerprint)
+	if err != nil {
+		return CRLPlan{}, err
+	}
+	p := d.plan(c.h.Now())
+	if planned != "" && planned != p.Digest {
+		return CRLPlan{}, acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was signed: the list would differ from its preview, " +
+			"because its entries, its settings or the CA's certificate have changed. Preview it again"})
+	}
+	begin := acts.Act{Permission: signPermission(actor), Name: cluster.ActSignCRL, Object: "slot/" + slot, Kinds: []string{cluster.UseCA},
+		Key: d.key.actKey(), Unabridged: true,
+		Detail: detail("with key "+acts.Short(fingerprint), append(slices.Clip(p.Parts), Part{Name: "Digest", Values: []string{p.Digest}}))}.Begin("")
+	var signed cluster.SignedCRL
+	outcome := func() string {
+		return fmt.Sprintf("number %s of key %s, valid until %s, SHA-256 %s",
+			signed.Number, acts.Short(fingerprint), signed.NextUpdate.Format(time.RFC3339), keyforms.SHA256(signed.DER))
+	}
+	err = c.h.Acts.DoWithOutcome(ctx, actor, begin, outcome, func() error {
+		signed, err = c.sign(ctx, d, begin.ID, actor.Kind != cluster.ByNode)
+		return err
+	})
+	p.Number = signed.Number
+	return p, err
+}
+
+// sign takes a number, signs, and stores the list. If another node takes the number first, a person's act takes the next one, since
+// it may have used up an approval.
+func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (signed cluster.SignedCRL, err error) {
+	const attempts = 10
+	of, number := cluster.CRLRef{Slot: d.record.Slot, Key: d.record.Key}, d.record.NextNumber()
+	for n := 1; ; n++ {
+		if err = c.report(ctx, &cluster.ReserveCRL{Of: of, Act: act, Number: number.String(), Version: d.record.Version}); err == nil {
+			break
+		}
+		now := c.h.State().CRLs[of.Key]
+		if !errors.Is(err, cluster.Changed) || !insist || n == attempts || now.Version != d.record.Version {
+			return signed, acts.Refusing(fmt.Errorf("nothing was signed: %w", err))
+		}
+		number, d.record.Current = now.NextNumber(), now.Current
+	}
+	c.h.Fault("crl: numbered")
+	list := d.list(number, c.h.Now())
+	der, err := list.Sign(d.key.chain[0], d.algorithm, d.signer)
+	if err != nil {
+		return signed, fmt.Errorf("the list was not signed: %w", err)
+	}
+	c.h.Fault("crl: signed")
+	signed = signedCRL(list, der)
+	signed.Covers = d.record.Version
+	if err := c.report(ctx, &cluster.StoreCRL{Of: of, Act: act, List: signed}); err != nil {
+		return signed, fmt.Errorf("the list with the number %s was signed, but may not have become the current one: %w", number, err)
+	}
+	return signed, nil
+}
+
+// Pauses of automatic renewal.
+const (
+	renewEvery = time.Minute      // between checks while nothing changes
+	renewTurn  = 5 * time.Second  // that a node leaves to each one before it
+	renewRetry = 10 * time.Minute // after a failure, which the audit log records
+)
+
+// Renew signs the lists that are renewed automatically, until ctx ends. Nodes take turns in the order of their names.
+func (c CRLs) Renew(ctx context.Context) {
+	type dueList struct {
+		key, number string
+		version     uint64
+	}
+	turns := map[dueList]time.Time{}
+	for ctx.Err() == nil {
+		s, changed := c.h.Cluster.Watch()
+		wait, next := renewEvery, map[dueList]time.Time{}
+		for _, l := range s.ActiveCRLs() {
+			place, due := c.placeToRenew(s, l)
+			if !due {
+				continue
+			}
+			id := dueList{l.Key, l.Current.Number, l.Version}
+			turn := cmp.Or(turns[id], time.Now().Add(time.Duration(place)*renewTurn))
+			if !time.Now().Before(turn) {
+				_, err := c.Sign(ctx, c.h.Self(), l.Slot, l.Key, "")
+				if turn = time.Now().Add(renewTurn); err != nil && !errors.Is(err, cluster.Changed) && !errors.Is(err, cluster.NoLeader) {
+					turn = time.Now().Add(renewRetry)
+					c.h.Log.Warn("a revocation list was not renewed", "slot", l.Slot, "key", l.Key, "error", err)
+				}
+			}
+			next[id], wait = turn, min(wait, time.Until(turn))
+		}
+		turns = next
+		select {
+		case <-changed:
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// placeToRenew reports whether this node should renew a list, and how many others may do it first.
+func (c CRLs) placeToRenew(s *cluster.State, l cluster.CRL) (place int, due bool) {
+	if _, err := s.SignableCRL(l.Slot, l.Key, c.h.Self()); err != nil {
+		return 0, false
+	}
+	half := l.Current.ThisUpdate.Add(l.Current.NextUpdate.Sub(l.Current.ThisUpdate) / 2)
+	if !l.Current.NextUpdate.IsZero() && c.h.Now().Before(half) && len(l.Unlisted()) == 0 && !s.Renamed(l) {
+		return 0, false
+	}
+	able := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[l.Slot])), func(node string) bool {
+		_, has := s.Keys[l.Slot][node].Keys[l.Key]
+		return !has || s.Slots[l.Slot].Seats[node].State != cluster.Active
+	})
+	place = slices.Index(able, c.h.Name())
+	return place, place >= 0
+}

@@ -1,0 +1,311 @@
+package webconf
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+const crlRoute = "/coverage/:label/:fingerprint/crl"
+
+func crlRoutes() []route {
+	return []route{
+		{get, crlRoute, cluster.MayView, crlPage, none},
+		{post, crlRoute, cluster.MayManageKeys, changeCRL, small},
+		{get, crlRoute + "/revoke", cluster.MayManageKeys, revokePage, none},
+		{post, crlRoute + "/revoke", cluster.MayManageKeys, revokeCertificate, small},
+		{get, crlRoute + "/sign", cluster.MayManageKeys, signCRLPage, none},
+		{post, crlRoute + "/sign", cluster.MayManageKeys, signCRL, small},
+		{post, crlRoute + "/import", cluster.MayManageKeys, importCRL, chosen},
+		{post, crlRoute + "/confirm", cluster.MayManageKeys, confirmCRL, small},
+		{get, crlRoute + "/list.crl", cluster.MayView, downloadCRL, none},
+		{get, crlRoute + "/list.pem", cluster.MayView, downloadCRL, none},
+		{get, "/crl/:file", public, publicCRL, none},
+		{head, "/crl/:file", public, publicCRL, none},
+	}
+}
+
+type crlView struct {
+	issuing.CRLStatus
+	Path     string // of the page
+	Signer   string // the page on a node where the key can sign; empty if there is none
+	WhoOpens string
+	URL      string // of the public list on this node
+	Values   *form  // of the settings
+	Issued   listing.List[issuing.Issued]
+}
+
+// Mark returns the state of the list. It is good only if the list is known to be the latest, valid and complete.
+func (v crlView) Mark() words.Mark { return crlMark(v.CRLStatus) }
+
+func crlMark(s issuing.CRLStatus) words.Mark {
+	switch {
+	case !s.Settings.On:
+		return words.Mark{}
+	case s.Unconfirmed:
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "May be outdated"}
+	case s.Current == nil:
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "No list yet"}
+	case s.Current.Expired:
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Expired"}
+	case s.Unlisted > 0:
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Lacks " + words.Plural(s.Unlisted, "revocation")}
+	case s.Current.Due:
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "New list due"}
+	}
+	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Current"}
+}
+
+func crlPage(c *call) error { return showCRL(c, nil) }
+
+func showCRL(c *call, f *form) error {
+	slot, fp := c.theKey()
+	st, err := c.m.CRLs.Status(slot, fp)
+	if err != nil {
+		return err
+	}
+	s := c.look()
+	v := crlView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp), Values: f.Of("settings")}
+	r, err := c.listing(v.Path)
+	if err != nil {
+		return err
+	}
+	v.Issued = listing.New(r, st.Certificates, coverageRows)
+	var holders []string
+	for _, node := range s.Names() {
+		if _, has := s.State.Keys[slot][node].Keys[fp]; has {
+			holders = append(holders, node)
+		}
+	}
+	if node := activeOn(s, slot, holders); node != "" {
+		v.Signer = pathOn(s.Node, node, v.Path)
+	}
+	if st.Path != "" {
+		v.URL = strings.TrimSuffix(c.srv.node.WebURL(), "/") + st.Path
+	}
+	if v.Values == nil {
+		v.Values = newForm("settings", map[string]string{"days": strconv.Itoa(cmp.Or(st.Settings.Days, issuing.DefaultCRLDays))})
+		for field, set := range map[string]bool{"public": st.Settings.Public, "automatic": st.Settings.Automatic} {
+			if set {
+				v.Values.Values.Set(field, "yes")
+			}
+		}
+	}
+	return c.show(page{Name: "crl", Title: "Revocation list of " + st.Label, Nav: "/keys", Guide: "revocation-lists", Crumbs: crlCrumbs(st)[:1], Form: f, Data: v})
+}
+
+func crlCrumbs(st issuing.CRLStatus) []crumb {
+	return []crumb{{"Key " + st.Label, paths.Key(st.Slot, st.Fingerprint)}, {"Revocation list", paths.CRL(st.Slot, st.Fingerprint)}}
+}
+
+// crlDone returns to the page of the list with a sentence, and what else people should know.
+func (c *call) crlDone(said string, remarks ...string) error {
+	return c.done(paths.CRL(c.theKey()), acts.Line(strings.Join(append([]string{said}, remarks...), " "))) // shortened to fit into a cookie
+}
+
+func changeCRL(c *call) error {
+	f := c.readForm("settings")
+	slot, fp := c.theKey()
+	change, said := issuing.CRLChange{On: new(false)}, "Keyferry no longer signs or serves the lists of this key."
+	if !f.Values.Has("off") {
+		days, err := strconv.Atoi(f.text("days"))
+		if err != nil {
+			f.fail("days", "Enter a number of days.")
+			return showCRL(c, f)
+		}
+		change = issuing.CRLChange{On: new(true), Days: &days, Public: new(f.text("public") != ""), Automatic: new(f.text("automatic") != "")}
+		said = "The settings were saved."
+	}
+	if err := c.m.CRLs.Change(c.Request().Context(), c.actor, slot, fp, change); err != nil {
+		return c.again(f, cluster.FieldOf(err), err, showCRL)
+	}
+	return c.crlDone(said)
+}
+
+// readFileForm reads a form with a file, or with its text in the field "text". It leaves the content there in PEM, so that a preview or an
+// approval can send it again.
+func (c *call) readFileForm(name string) (*form, []byte, error) {
+	r := c.Request()
+	if err := r.ParseMultipartForm(maxKeyList); err != nil && !errors.Is(err, http.ErrNotMultipart) {
+		return nil, nil, httperr.Invalid("the form data is malformed")
+	}
+	f := c.readForm(name)
+	content := []byte(f.text("text"))
+	if file, _, err := r.FormFile("file"); err == nil {
+		defer file.Close()
+		if content, err = io.ReadAll(file); err != nil {
+			return nil, nil, err
+		}
+	}
+	f.Values.Set("text", string(identity.PEM(content)))
+	if f.dropPrivateKey("text"); !strings.HasPrefix(f.text("text"), "-----BEGIN") {
+		f.Values.Del("text")
+	}
+	return f, content, nil
+}
+
+type revokeView struct {
+	issuing.CRLStatus
+	Path    string
+	Reasons []choice
+	Target  *issuing.Issued // that the address names
+	Review  *issuing.Review // nil until the form is complete
+}
+
+func revokePage(c *call) error {
+	return c.showRevoke(newForm("revoke", map[string]string{"serial": c.QueryParam("serial")}), nil)
+}
+
+func (c *call) showRevoke(f *form, review *issuing.Review) error {
+	st, err := c.m.CRLs.Status(c.theKey())
+	if err != nil {
+		return err
+	}
+	v := revokeView{CRLStatus: st, Path: paths.CRL(st.Slot, st.Fingerprint), Review: review, Reasons: []choice{{Words: "Choose"}}}
+	for _, r := range issuing.Reasons {
+		v.Reasons = append(v.Reasons, choice{Value: r.Name, Words: fmt.Sprintf("%s (%s)", r.Words, r.Name)})
+	}
+	if at := slices.IndexFunc(st.Certificates, func(i issuing.Issued) bool { return i.Serial == f.text("serial") }); at >= 0 {
+		v.Target = &st.Certificates[at]
+	}
+	return c.show(page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Guide: "revocation-lists", Crumbs: crlCrumbs(st), Form: f, Data: v})
+}
+
+// revokeCertificate shows a revocation for review, and carries it out when that page is sent.
+func revokeCertificate(c *call) error {
+	f, file, err := c.readFileForm("revoke")
+	if err != nil {
+		return err
+	}
+	slot, fp := c.theKey()
+	r := issuing.Revoking{Serial: f.text("serial"), File: file, Reason: f.text("reason")}
+	if r.Serial == "" && len(file) == 0 {
+		f.fail("file", "Choose the file of the certificate, or paste its text.")
+		return c.showRevoke(f, nil)
+	}
+	review, err := c.m.CRLs.PreviewRevoke(c.Request().Context(), slot, fp, r)
+	if err == nil && f.text("reviewed") == "" {
+		return c.showRevoke(f, &review)
+	}
+	if err == nil {
+		_, err = c.m.CRLs.Revoke(c.Request().Context(), c.actor, slot, fp, r)
+	}
+	if err != nil {
+		return c.again(f, strings.TrimPrefix(issuing.Field(err), "serial"), err, func(c *call, f *form) error { return c.showRevoke(f, nil) })
+	}
+	return c.crlDone("The certificate was revoked. Programs learn of it from the next list.")
+}
+
+type signCRLView struct {
+	issuing.CRLPlan
+	Path string
+}
+
+func signCRLPage(c *call) error {
+	slot, fp := c.theKey()
+	st, err := c.m.CRLs.Status(slot, fp)
+	if err != nil {
+		return err
+	}
+	plan, err := c.m.CRLs.Preview(c.Request().Context(), c.actor, slot, fp)
+	if err != nil {
+		return c.again(&form{Name: "sign", status: http.StatusConflict}, "", err, showCRL)
+	}
+	return c.show(page{Name: "crlsign", Title: "Review revocation list", Nav: "/keys", Guide: "revocation-lists", Crumbs: crlCrumbs(st),
+		Data: signCRLView{plan, paths.CRL(slot, fp)}})
+}
+
+func signCRL(c *call) error {
+	f := c.readForm("sign")
+	slot, fp := c.theKey()
+	plan, err := c.m.CRLs.Sign(c.Request().Context(), c.actor, slot, fp, f.text("planned"))
+	if err != nil {
+		return c.again(f, "", err, showCRL)
+	}
+	return c.crlDone("The list with the number " + plan.Number + " was signed. Replace the copies that you publish elsewhere.")
+}
+
+func importCRL(c *call) error {
+	f, file, err := c.readFileForm("import")
+	if err != nil {
+		return err
+	}
+	slot, fp := c.theKey()
+	review, err := c.m.CRLs.Import(c.Request().Context(), c.actor, slot, fp, file)
+	if err != nil {
+		return c.again(f, "file", err, showCRL)
+	}
+	return c.crlDone("The list was imported.", slices.Concat(review.Warnings, review.Notes)...)
+}
+
+func confirmCRL(c *call) error {
+	f := c.readForm("confirm")
+	if f.text("last") == "" {
+		f.fail("last", "Confirm that there is no later list, or import it.")
+		return showCRL(c, f)
+	}
+	slot, fp := c.theKey()
+	if err := c.m.CRLs.Confirm(c.Request().Context(), c.actor, slot, fp); err != nil {
+		return c.again(f, "", err, showCRL)
+	}
+	return c.crlDone("The key can sign lists again.")
+}
+
+func downloadCRL(c *call) error {
+	slot, fp := c.theKey()
+	list, err := c.m.CRLs.Current(slot, fp)
+	if err != nil {
+		return err
+	}
+	label, _ := issuing.KeyLabel(c.m.State(), slot, fp)
+	if strings.HasSuffix(c.Path(), ".pem") {
+		httpserve.Attach(c, fileName(label)+".crl.pem")
+		return c.Blob(http.StatusOK, "application/x-pem-file", issuing.CRLPEM(list.DER))
+	}
+	httpserve.Attach(c, fileName(label)+".crl")
+	return c.Blob(http.StatusOK, api.CRLType, list.DER)
+}
+
+// publicCRL serves FINGERPRINT.crl and FINGERPRINT.pem to anyone. Its errors are fixed words.
+func publicCRL(c *call) error {
+	fp, ending, _ := strings.Cut(c.Param("file"), ".")
+	if c.m == nil {
+		return c.String(http.StatusServiceUnavailable, "this node is not ready\n")
+	}
+	list, err := c.m.CRLs.Public(fp)
+	if errors.Is(err, cluster.NotFound) || ending != "crl" && ending != "pem" {
+		return c.String(http.StatusNotFound, "there is no revocation list at this address\n")
+	}
+	if err != nil || c.look().CatchingUp {
+		return c.String(http.StatusServiceUnavailable, "this node does not know the current revocation list\n")
+	}
+	content, kind := list.DER, api.CRLType
+	if ending == "pem" {
+		content, kind = issuing.CRLPEM(content), "application/x-pem-file"
+	}
+	h := c.Response().Header()
+	h.Set("Content-Type", kind)
+	h.Set("Cache-Control", "no-cache")
+	h.Set("ETag", strconv.Quote(keyforms.SHA256(content)))
+	http.ServeContent(c.Response(), c.Request(), "", time.Time{}, bytes.NewReader(content))
+	return nil
+}

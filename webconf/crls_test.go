@@ -1,0 +1,121 @@
+package webconf
+
+import (
+	"crypto/x509"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// TestRevokeInTheConsole follows an intermediate CA from its form to a published list, under a policy with two people.
+func TestRevokeInTheConsole(t *testing.T) {
+	t.Parallel()
+	a, ca := withRoot(t)
+	alice, bob, anyone := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer}), a.browser(t)
+	if r := alice.get("/slots/CA/new-key"); !strings.Contains(r.body, `value="ec-p384" selected`) {
+		t.Error("the form does not propose P-384 for a CA key")
+	}
+	sub, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "sub"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	certify := paths.Certificate("CA", sub.Fingerprint)
+	preview := alice.post(certify+"/preview", "signer", ca, "use", "ca", "common_name", "Issuing <CA>", "days", "")
+	preview.wants(t, http.StatusOK, "1825 days from signing", "no CRL address")
+	alice.follow(alice.post(certify, hiddenIn(preview)...)).wants(t, http.StatusOK, "The certificate was created")
+	chain := alice.get(certify + "/chain.pem").body
+
+	page, public := paths.CRL("CA", ca), issuing.CRLPath(ca)
+	if r := alice.get(page); !strings.Contains(r.body, `CN=Issuing \&lt;CA\&gt;`) || !strings.Contains(r.text(), "Keyferry signs no lists with this key") {
+		t.Errorf("before lists are switched on: %s", r.text())
+	}
+	alice.post(page, "days", "4000").wants(t, http.StatusUnprocessableEntity, "between 1 and 3650")
+	alice.follow(alice.post(page, "days", "30")).wants(t, http.StatusOK, "No list yet")
+	alice.follow(alice.post(page+"/sign", hiddenIn(alice.get(page+"/sign"))...)).wants(t, http.StatusOK, "The list with the number 1 was signed")
+	anyone.get(public).wants(t, http.StatusNotFound)
+	alice.follow(alice.post(page, "days", "30", "public", "yes")).wants(t, http.StatusOK, public)
+	first := anyone.get(public)
+	anyone.get(public, "If-None-Match", first.header.Get("ETag")).wants(t, http.StatusNotModified)
+	alice.upload(page+"/import", "file", "a.crl", chain).wants(t, http.StatusUnprocessableEntity, "has no revocation list")
+
+	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.revoke", 1, cluster.SecurityOfficer, nil); err != nil {
+		t.Fatal(err)
+	}
+	alice.upload(page+"/revoke", "file", "chain.pem", chain).wants(t, http.StatusUnprocessableEntity, "Choose the reason", "BEGIN CERTIFICATE")
+	review := alice.post(page+"/revoke", "text", chain, "reason", "key-compromise")
+	review.wants(t, http.StatusOK, "Nothing is revoked yet", "reject all certificates below it")
+	approval := alice.post(page+"/revoke", hiddenIn(review)...).location()
+	bob.get(approval).wants(t, http.StatusOK, "Issuing", "key-compromise", "cannot be undone")
+	bob.approves(approval)
+	alice.get(page).wants(t, http.StatusOK, "Lacks 1 revocation", "in no list yet")
+	alice.get(paths.Alerts).wants(t, http.StatusOK, "The revocation list of key root in slot CA lacks 1 revocation", "The certificate of key sub in slot CA was revoked")
+	for _, path := range []string{paths.Key("CA", sub.Fingerprint), certify} {
+		alice.get(path).wants(t, http.StatusOK, "The certificate of this key was revoked")
+	}
+	alice.get("/certificates").wants(t, http.StatusOK, "Revoked")
+
+	approval = alice.post(page+"/sign", hiddenIn(alice.get(page+"/sign"))...).location()
+	bob.get(approval).wants(t, http.StatusOK, "New entry", "Issuing")
+	bob.approves(approval)
+	if got := anyone.get(public).body; got != first.body {
+		t.Error("the list has changed before it was signed")
+	}
+	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "The list with the number 2 was signed", "Current")
+	list, err := x509.ParseRevocationList([]byte(anyone.get(public).body))
+	if err != nil || len(list.RevokedCertificateEntries) != 1 || list.RevokedCertificateEntries[0].SerialNumber.Cmp(certificateIn(t, chain).SerialNumber) != 0 {
+		t.Fatalf("%+v, %v", list, err)
+	}
+	if got := alice.get(page + "/list.crl").body; got != string(list.Raw) {
+		t.Error("the download differs from the public list")
+	}
+}
+
+// TestNodesSignListsAtOnce: each list gets its own number, and the highest one becomes the current one.
+func TestNodesSignListsAtOnce(t *testing.T) {
+	t.Parallel()
+	const rounds = 5
+	nodes := newCluster(t, 2)
+	for _, a := range nodes {
+		a.slot(t, "CA", cluster.Generated)
+	}
+	a := nodes[0]
+	_, err := a.Cluster.Apply(t.Context(), &cluster.SetSync{Slot: "CA", Sync: cluster.SyncPolicy{Mode: cluster.Automatic}}, root)
+	key, other := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root"})
+	if err != nil || other != nil {
+		t.Fatal(err, other)
+	}
+	if err := a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := a.CRLs.Change(t.Context(), root, "CA", key.Fingerprint, issuing.CRLChange{On: new(true)}); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "both nodes can sign", func() bool {
+		_, err := nodes[1].CRLs.Preview(t.Context(), root, "CA", key.Fingerprint)
+		return err == nil
+	})
+	var numbers sync.Map
+	var signing sync.WaitGroup
+	for _, a := range nodes {
+		signing.Go(func() {
+			for range rounds {
+				plan, err := a.CRLs.Sign(t.Context(), root, "CA", key.Fingerprint, "")
+				if _, twice := numbers.Swap(plan.Number, true); err != nil || twice {
+					t.Errorf("number %q on %s: %v", plan.Number, a.Name(), err)
+				}
+			}
+		})
+	}
+	signing.Wait()
+	nodetest.CatchUp(t, nodes[1].Member, a.Member)
+	if list, err := a.CRLs.Current("CA", key.Fingerprint); err != nil || list.Number != fmt.Sprint(2*rounds) {
+		t.Errorf("the current list has the number %s: %v", list.Number, err)
+	}
+}
