@@ -238,6 +238,7 @@ func (w *world) forceRecovery(t target) error {
 		return fmt.Errorf("%s was not forced to continue: %v", t.node, err)
 	}
 	w.suspend()
+	w.doubtLists()
 	return w.awaitMember(t.m)
 }
 

@@ -25,7 +25,8 @@ var peopleActions = []action{
 			return w.changePassword(t.m, "anna", w.people["anna"].password, newPassword(t.fresh))
 		}},
 	{name: "set-policy", weight: 2, takes: aNode, ops: "SetPolicy", run: (*world).setPolicy,
-		hows: []string{"key.destroy", "key.destroy", "certificate.issue", "backup.restore", "keys.restore", "account.put", "slot.set-mode", "slot.sync",
+		hows: []string{"key.destroy", "key.destroy", "certificate.issue", "certificate.revoke",
+			"backup.restore", "keys.restore", "account.put", "slot.set-mode", "slot.sync",
 			"signing.add"},
 		when: func(w *world, t target) bool { return !w.policies[policy{Act: t.how}] }},
 	{name: "remove-policy", weight: 2, takes: aNode | aNumber, ops: "RemovePolicy RemoveSlotPolicy", run: (*world).removePolicy,

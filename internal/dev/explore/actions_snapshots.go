@@ -17,6 +17,8 @@ type snapshot struct {
 	owner   *machine
 	seats   map[place]seat
 	working []*credential
+
+	listsChanged bool // a person has done something with a revocation list since
 }
 
 // disk names what a snapshot of a machine has.
@@ -34,7 +36,7 @@ func copyDisk(from, to string) error {
 // takeSnapshots copies each running machine while its daemon is paused, as a hypervisor does.
 func (w *world) takeSnapshots(target) error {
 	w.note("Each machine gets a snapshot.")
-	w.snapshot = &snapshot{w.clone(), slices.Clone(w.members), w.owner, map[place]seat{}, w.working()}
+	w.snapshot = &snapshot{w.clone(), slices.Clone(w.members), w.owner, map[place]seat{}, w.working(), false}
 	for _, m := range w.members {
 		for slot, s := range m.seats {
 			w.snapshot.seats[place{m.name, slot}] = *s
@@ -69,7 +71,7 @@ func (w *world) canRollBack(machines ...*machine) bool {
 func (w *world) onlyKeysChanged() bool {
 	was := w.snapshot
 	return maps.Equal(was.slots, w.slots) && maps.Equal(was.people, w.people) && maps.Equal(was.policies, w.policies) && was.code == w.code &&
-		reflect.DeepEqual(was.clients, w.clients) && slices.Equal(was.working, w.working())
+		reflect.DeepEqual(was.clients, w.clients) && slices.Equal(was.working, w.working()) && !was.listsChanged
 }
 
 // restoreSnapshots returns machines to the snapshot, and starts them.

@@ -11,7 +11,7 @@ import (
 
 // unexplored gives the reason for each operation of the API that may change something, but that no action calls.
 var unexplored = map[string]string{
-	"It changes nothing": "PreviewCertificate PreviewCSR InspectPackage VerifyReceipt ExportAudit TestSlot TestDestinations TestNotifications " +
+	"It changes nothing": "PreviewCertificate PreviewCSR PreviewRevocation InspectPackage VerifyReceipt ExportAudit TestSlot TestDestinations TestNotifications " +
 		"Sign Decrypt CreateIdentityRequest PreviewBackupKeys CompareBackup",
 	"It needs smart cards, which the explorer does not have yet": "AddCard UseCards SetCardHolder RemoveCard CreateCardRequest AnswerDrillCard " +
 		"AnswerBackupCard HandOverCard CreateHandOverRequest RemoveCustodianCard AddCustodianCard CreateCustodianCardRequest " +
@@ -31,7 +31,7 @@ var unexplored = map[string]string{
 	"It has an effect only after hours":                     "SetBackupPlan SetRotation",
 	"All tokens are in SoftHSM, which has one level":        "SetLevel",
 	"Lost nodes do not come back, and all members can vote": "LeaveCluster StayInCluster SetVote",
-	"It changes a record, and no token":                     "SignCSR ReportKeyAgain UploadReceipt",
+	"It changes a record, and no token":                     "ReportKeyAgain UploadReceipt",
 	"An action has the same effect by another operation":    "ActivateSlots PutCertificateBack",
 }
 

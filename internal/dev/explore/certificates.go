@@ -35,7 +35,7 @@ func (w *world) issueChain(k *key, public []byte, profile string) (der []byte, i
 	}
 	c := &x509.Certificate{Subject: pkix.Name{CommonName: fmt.Sprint(outsideCA, " ", len(w.expiring))},
 		NotBefore: time.Now().AddDate(-10, 0, 0), NotAfter: time.Now().AddDate(10, 0, 0),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature}
+		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign | x509.KeyUsageDigitalSignature}
 	if der, err = x509.CreateCertificate(rand.Reader, c, c, signer.Public(), signer); err != nil {
 		return nil, nil, err
 	}

@@ -73,6 +73,8 @@ func (w *world) keyRemedy(v *view, k *key) (action, how string) {
 		return "decide-deletion", "keep"
 	case k.kind != fixed && holders < len(w.members):
 		return "decide-deletion", "restore"
+	case w.crls[k.fingerprint] != nil && w.crls[k.fingerprint].due:
+		return "sign-list", ""
 	}
 	return "", ""
 }

@@ -65,7 +65,8 @@ func (w *world) broken(k kind, format string, args ...any) error {
 // promises are checked after each step. Those about a single action are checked there.
 var promises = []func(*world, *view) error{
 	(*world).checkCopies, (*world).checkPresent, (*world).checkExpected, (*world).checkOrders, (*world).checkLastBackups,
-	(*world).checkExpiry, (*world).checkDrillAlert, (*world).checkAudit, (*world).checkSettings, (*world).checkDomain, (*world).checkAlerts,
+	(*world).checkExpiry, (*world).checkDrillAlert, (*world).checkAudit, (*world).checkSettings, (*world).checkDomain, (*world).checkLists,
+	(*world).checkAlerts,
 }
 
 // checkPresent: a key that is "present" signs there, with its current names and certificates.

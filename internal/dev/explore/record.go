@@ -94,6 +94,8 @@ type key struct {
 
 	lostCerts string // its certificates before it became unsure; a client's order may still bring them to a closed token
 
+	lost, fallback entry // its latest entry that no token has kept, and the earlier one that became current instead
+
 	end     ending
 	mayEnd  ending // if an order to destroy it appears, this explains it
 	ordered bool   // an order to destroy it is in force

@@ -36,6 +36,7 @@ func (w *world) restoreCluster(t target) error {
 		w.endRequest(name, false)
 	}
 	w.suspend()
+	w.doubtLists()
 	if err := w.restoreState(m, files[0]); refused(err) {
 		return w.broken(restoreFails, "%v", err)
 	} else if err != nil {
@@ -235,6 +236,8 @@ func (w *world) checkRestored(m *machine, messages []string) error {
 		case !k.expected() || k.kind == fixed || w.twin(k) != nil:
 		case !back:
 			return w.broken(restoreLacks, "%s, which had vanished: %t; the commands said %q", k, k.vanished, messages)
+		case h.entry != k.entry && k.entry == k.fallback && h.label == k.lost.label && h.id == k.lost.id: // a backup still had what the tokens have lost
+			k.unsure = true
 		case h.entry != k.entry && !k.unsure:
 			return w.broken(restoreStale, "%s has %s instead of %s", k, h.entry, k.entry)
 		}

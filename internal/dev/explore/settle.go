@@ -70,7 +70,10 @@ func (w *world) conclude(v *view) {
 			k.vanished = true
 		case k.unsure:
 			k.lostCerts = k.certs
-			k.entry, k.unsure = holders[0].seats[k.slot].seen[k.fingerprint].entry, false
+			if kept := holders[0].seats[k.slot].seen[k.fingerprint].entry; kept != k.entry {
+				k.lost, k.fallback, k.entry = k.entry, kept, kept
+			}
+			k.unsure = false
 			w.doubt(k)
 		}
 	}

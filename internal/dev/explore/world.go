@@ -79,6 +79,8 @@ type world struct {
 	abandoned   []string          // requests that may still wait, but that nobody approves
 	issuers     map[string]string // the ID of the newest issuer's certificate, by slot
 
+	crls map[string]*crlRecord // by fingerprint
+
 	expiring map[string]bool     // certificates, by SHA-256
 	opened   map[string]contents // backups, by path
 	stored   map[string]bool     // the names of all files that the destination has had
@@ -97,7 +99,7 @@ type world struct {
 // newWorld prepares directories. Codes for applications need a file system in memory, and backups count only on another one.
 func newWorld(c conditions) (*world, error) {
 	w := &world{conditions: c, host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)), port: 10000 + rand.IntN(9000),
-		issuers: map[string]string{}, expiring: map[string]bool{}, opened: map[string]contents{}, stored: map[string]bool{},
+		crls: map[string]*crlRecord{}, issuers: map[string]string{}, expiring: map[string]bool{}, opened: map[string]contents{}, stored: map[string]bool{},
 		record: &record{slots: map[string]slotSettings{}, people: map[string]person{}, policies: map[policy]bool{}, clients: map[string]client{}}}
 	var err, other error
 	w.dir, err = os.MkdirTemp("/dev/shm", "explore")
