@@ -14,10 +14,10 @@ import (
 // ProtocolCRLs is the first protocol with revocation lists.
 const ProtocolCRLs = 5
 
-// Limits of revocation lists. Imports leave room for revocations by people.
+// Limits of revocation lists. Imports leave room for revocations by people. A full list with its entries must fit into a log entry.
 const (
-	MaxRevocations = 5000 // of one key
-	MaxImported    = 4000
+	MaxRevocations = 4000 // of one key
+	MaxImported    = 3000
 	MaxCRLDays     = 3650
 	maxCRLs        = 200 // that are switched on
 )

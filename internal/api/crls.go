@@ -8,8 +8,8 @@ import (
 // CRLType is the media type of a revocation list in DER (RFC 2585).
 const CRLType = "application/pkix-crl"
 
-// MaxCRLFile limits a file with a revocation list, in bytes. In Base64, it fits into MaxKeyList.
-const MaxCRLFile = 380 << 10
+// MaxCRLFile limits a file with a revocation list, in bytes. The longest list fits, also in PEM.
+const MaxCRLFile = 500 << 10
 
 // GetCRL returns the settings and the state of a CA key's revocation list, with the certificates
 // that the key has signed or revoked. It works on every node, also while the slot is closed.
@@ -82,7 +82,7 @@ var PreviewCRL = declare[issuing.CRLPlan](Spec{
 // higher numbers. It never removes an entry.
 var ImportCRL = declare[CRLResult](Spec{
 	Name: "ImportCRL", Summary: "Import a revocation list",
-	Method: post, Path: "/slots/:slot/key/:key/crl/import", May: cluster.MayManageKeys, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/slots/:slot/key/:key/crl/import", May: cluster.MayManageKeys, Reach: Network, MaxBody: 2 * MaxCRLFile,
 }, ImportCRLRequest{exampleKey, []byte("-----BEGIN X509 CRL-----\n...")})
 
 // ImportCRLRequest is the request of ImportCRL.

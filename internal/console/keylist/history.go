@@ -32,6 +32,8 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 		event := Event{Time: e.Time, What: words.ActWord(e.Act) + " on " + e.Node, Path: paths.AuditEntry(e.Seq), By: e.Actor.String()}
 		if subject, _ := issuing.PartsIn(e.Act, e.Detail); e.Act == "certificate.issue" && !strings.Contains(subject, "fingerprint "+acts.Short(k.Key.Fingerprint)) {
 			event.What = "Certificate of another key signed on " + e.Node
+		} else if e.Act == "certificate.revoke" { // it names the key of the CA
+			event.What = "Certificate of another key revoked on " + e.Node
 		}
 		if e.Result != cluster.Done {
 			event.Result = e.Result

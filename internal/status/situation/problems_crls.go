@@ -29,7 +29,7 @@ var (
 	certificateRevoked = define(Kind{Code: "certificate_revoked", severity: Warn,
 		Says:   "The certificate of a key in slot {subject} was revoked.",
 		plural: "{count} keys have a certificate that was revoked.",
-		remedy: "Programs that check the list reject it. Give the key a new certificate, or destroy the key. Never certify a compromised key again."})
+		remedy: "Programs reject it once they have the list. Give the key a new certificate, or destroy the key. Never certify a compromised key again."})
 )
 
 const (
