@@ -91,65 +91,57 @@ on the terminal or read from standard input, one per line.`,
 		a.unsealCommand(),
 	)
 	group(root, "keys",
-		a.slotsCommand(),
+		listing(a.slotsCommand()),
 		a.domainsCommand(),
 		a.custodyCommand(),
 		a.forecastCommand(),
-		a.custodiansCommand(),
+		listing(a.custodiansCommand()),
 		a.coverageCommand(),
 		a.keysCommand(),
 		a.escrowCommand(),
 		a.waitCommand(),
 		a.syncCommand(),
-		a.appsCommand(),
-		a.signingCommand(),
+		listing(a.appsCommand()),
+		listing(a.signingCommand()),
 	)
 	group(root, "people",
 		a.peopleCommand(),
 		a.tokensCommand(),
-		a.approvalsCommand(),
+		listing(a.approvalsCommand()),
 		a.policiesCommand(),
 	)
 	group(root, "more",
-		a.jobsCommand(),
+		listing(a.jobsCommand()),
 		a.auditCommand(),
 		a.backupCommand(),
 		a.cardCommand(),
 		a.supportCommand(),
 		a.demoCommand(),
+		a.versionCommand(),
 	)
 	root.AddCommand(a.checkWorkerCommand(), workerCommand(), cardWorkerCommand())
 	for _, command := range buildCommands {
 		root.AddCommand(command())
 	}
-	explainArgs(root)
+	checkArgs(root)
 	return root
 }
 
 // buildCommands are commands that exist under a build tag only.
 var buildCommands []func() *cobra.Command
 
-// explainArgs adds the usage of a command to errors that only count its arguments.
-func explainArgs(c *cobra.Command) {
-	if check := c.Args; check != nil {
-		c.Args = func(c *cobra.Command, args []string) error {
-			err := check(c, args)
-			if err != nil && strings.Contains(err.Error(), "arg(s)") {
-				return fmt.Errorf("%w. Usage: %s", err, strings.TrimSuffix(c.UseLine(), " [flags]"))
-			}
-			return err
-		}
-	}
-	for _, sub := range c.Commands() {
-		explainArgs(sub)
-	}
-}
-
 func group(root *cobra.Command, id string, commands ...*cobra.Command) {
 	for _, c := range commands {
 		c.GroupID = id
 		root.AddCommand(c)
 	}
+}
+
+func (a *app) versionCommand() *cobra.Command {
+	return &cobra.Command{Use: "version", Short: "Show the version of this program", RunE: func(*cobra.Command, []string) error {
+		_, err := fmt.Fprintln(a.out, "keyferry version", version())
+		return err
+	}}
 }
 
 // workerCommand is the child that holds a PKCS#11 module. Only the daemon starts it.

@@ -149,7 +149,24 @@ label, its ID (hexadecimal), or at least 8 characters of its fingerprint. If sev
 slot match, they are listed and nothing is changed.`,
 	}
 	c.AddCommand(a.keysCreate(), a.keysImport(), a.keysCertify(), a.keysRequest(), a.keysSignRequest(), a.keysImportCertificate(), a.keysCertificate(), a.keysCertificateHistory(), a.keysPutBack(), a.keysWriteCertificate(), a.keysShow(), a.keysAccess(), a.keysRename(), a.keysRemove(), a.keysDestroy(), a.keysDestroyed(), a.keysAccept())
-	c.AddCommand(a.keysCRL(), a.keysPurpose(), a.keysVanished(), a.keysRestore(), a.keysConfirmLoss(), a.keysWithdrawDestruction(), a.keysForgetDestroyed())
+	c.AddCommand(a.keysList(), a.keysCRL(), a.keysPurpose(), a.keysVanished(), a.keysRestore(), a.keysConfirmLoss(), a.keysWithdrawDestruction(), a.keysForgetDestroyed())
+	return c
+}
+
+// keysList is "keyferry coverage" under the name that people try first.
+func (a *app) keysList() *cobra.Command {
+	c := a.coverageCommand()
+	c.Use, c.Short = "list [SLOT]", "List keys, and the nodes that hold them"
+	c.Example, c.Args = strings.ReplaceAll(c.Example, "coverage", "keys list"), cobra.MaximumNArgs(1)
+	c.PreRunE = func(c *cobra.Command, args []string) error {
+		switch {
+		case len(args) == 0:
+			return nil
+		case c.Flags().Changed("slot"):
+			return errors.New("name the slot once: as the argument, or with --slot")
+		}
+		return c.Flags().Set("slot", args[0])
+	}
 	return c
 }
 

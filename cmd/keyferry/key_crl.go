@@ -22,8 +22,6 @@ func (a *app) keysCRL() *cobra.Command {
 		Short: "Revoke certificates, and sign the revocation lists of a CA key",
 		Long: `Revoke the certificates that a CA key has signed, and sign its revocation list (CRL). SLOT and KEY always
 name the key of the CA. Only "enable" and "sign" need its slot to be active.`,
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(a.crlShow(), a.crlEnable(), a.crlDisable(), a.crlRevoke(), a.crlSign(), a.crlDownload(), a.crlImport(), a.crlConfirm())
 	return c

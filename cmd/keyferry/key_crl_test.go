@@ -241,6 +241,11 @@ func TestRevocationLists(t *testing.T) {
 
 	b.run("keys crl disable" + root)
 	b.run("keys crl enable"+root, "the key may have signed lists that the cluster does not know")
+	if _, err := b.n.keyferry("", "status", "--check"); exitStatus(err) != 3 {
+		t.Errorf("status --check: %v", err)
+	}
+	b.run("keys list CA", "ec-p384-sub")
+	b.run("slots list -o json", `"label": "CA"`)
 	b.n.refuses("import the last published list", "", b.args("keys crl download --pem"+root)...)
 	b.run("keys crl confirm"+root, "Number 7")
 }

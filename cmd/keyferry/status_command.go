@@ -2,7 +2,9 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,16 +54,33 @@ func clockText(c api.NodeClock) string {
 }
 
 func (a *app) statusCommand() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	var check bool
+	c := a.dataFlag(&cobra.Command{
 		Use:   "status",
 		Short: "Show the state of this node and its cluster, with problems and what to do",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			s, err := api.GetStatus.Call(c.Context(), a.client(), api.None{})
 			out := statusOutput{s, s.Cluster, s.WebConf, s.Fingerprint, s.Leader, s.Role}
-			return a.show(out, err, func(row func(...any)) { statusTable(s, row) })
+			if err := a.show(out, err, func(row func(...any)) { statusTable(s, row) }); err != nil || !check {
+				return err
+			}
+			return checkStatus(s)
 		},
 	})
+	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if there is a problem")
+	return c
+}
+
+// checkStatus fails unless the node is a member without problems. Notes do not count.
+func checkStatus(s api.Status) error {
+	switch {
+	case !s.Member:
+		return &exitError{3, errors.New("this node does not take part in a cluster")}
+	case slices.ContainsFunc(s.Problems, func(p situation.Problem) bool { return p.Severity != situation.Info }):
+		return &exitError{3, errors.New("this node reports a problem")}
+	}
+	return nil
 }
 
 func statusTable(s api.Status, row func(...any)) {
