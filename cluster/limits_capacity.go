@@ -32,7 +32,9 @@ func (s *State) Capacities() []Capacity {
 			requests++
 		}
 	}
+	crls := s.ActiveCRLs()
 	list := []Capacity{
+		{"crls-full", "", "keys with revocation lists", len(crls), maxCRLs, "Switch off the lists that are no longer used."},
 		{"destroyed-full", "", "destroyed keys", orders, maxDestroyed, `Activate the slots on the nodes that have yet to destroy keys. ` +
 			`A security officer can forget old orders with "keyferry keys forget-destroyed".`},
 		{"", "", "vanished keys", len(s.Vanished), maxVanished, "Restore them, or confirm their loss."},
@@ -55,11 +57,19 @@ func (s *State) Capacities() []Capacity {
 		for _, inv := range s.Keys[label] {
 			keys, changes = max(keys, len(inv.Keys)), max(changes, inv.orderBytes()>>10)
 		}
+		revocations := 0
+		for _, l := range crls {
+			if l.Slot == label {
+				revocations = max(revocations, len(l.Revocations))
+			}
+		}
 		former := s.Slots[label].Former
 		const forget = `A security officer can forget them with "keyferry slots forget".`
 		list = append(list,
 			Capacity{"keys-full", label, "keys", keys, maxKeys, "Destroy the keys that are no longer used, or create new keys in another slot."},
 			Capacity{"orders-full", label, "KiB of waiting changes to certificates and keys", changes, maxOrderBytes >> 10, "Activate the slot on all its nodes."},
+			Capacity{"revocations-full", label, "certificates that one CA key has revoked", revocations, MaxRevocations,
+				"Let a CA program continue that revocation list, and switch it off in Keyferry."},
 			Capacity{"former-full", label, "removed tokens", len(former.Tokens), maxFormerTokens, forget},
 			Capacity{"former-full", label, "keys of removed tokens", len(former.Keys), maxFormerKeys, forget})
 	}

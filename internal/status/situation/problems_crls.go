@@ -23,19 +23,13 @@ var (
 	crlExpires = define(Kind{Code: "crl_expires", severity: Warn,
 		Says:   "The revocation list of a CA key in slot {subject} is missing or outdated, or expires soon.",
 		remedy: "Without a valid list, programs that check it reject all certificates of this CA. Sign a new list, and publish it."})
-	crlFills = define(Kind{Code: "crl_full", severity: Warn,
-		Says:   "The revocation list of a CA key in slot {subject} is nearly full.",
-		remedy: "Let a CA program continue the list, and switch it off in Keyferry."})
 	certificateRevoked = define(Kind{Code: "certificate_revoked", severity: Warn,
 		Says:   "The certificate of a key in slot {subject} was revoked.",
 		plural: "{count} keys have a certificate that was revoked.",
 		remedy: "Programs reject it once they have the list. Give the key a new certificate, or destroy the key. Never certify a compromised key again."})
 )
 
-const (
-	listWithin  = 24 * time.Hour // after a revocation: CA/Browser Forum, Baseline Requirements, 4.9.7
-	fillWarning = cluster.MaxRevocations * 9 / 10
-)
+const listWithin = 24 * time.Hour // after a revocation: CA/Browser Forum, Baseline Requirements, 4.9.7
 
 // crlProblems reports what people have to do for the revocation lists. It needs no open slot.
 func (v *Situation) crlProblems() (list []Problem) {
@@ -44,9 +38,6 @@ func (v *Situation) crlProblems() (list []Problem) {
 		key := fmt.Sprintf("key %s in slot %s", label, l.Slot)
 		about := func(k *Kind) Problem {
 			return k.problem("", l.Slot, l.Key).withLink(paths.CRL(l.Slot, l.Key), "Show revocation list")
-		}
-		if len(l.Revocations) >= fillWarning {
-			list = append(list, about(crlFills).withText("The revocation list of %s has %d of %d entries.", key, len(l.Revocations), cluster.MaxRevocations))
 		}
 		if v.State.Unconfirmed(l) {
 			list = append(list, about(crlUnconfirmed).withText("The %s may have signed revocation lists that the cluster does not know.", key))
