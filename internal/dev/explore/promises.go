@@ -115,7 +115,7 @@ func (w *world) checkExpected(v *view) error {
 				return w.broken(lossUnnoticed, "%s; the alerts of %s are %+v", k, node, s.alerts())
 			}
 		}
-		if k.deleted && !k.vanished && w.mark.Seq > 0 && !slices.ContainsFunc(v.since(w.mark), func(e auditEntry) bool {
+		if k.deleted && !k.vanished && !k.unlisted && w.mark.Seq > 0 && !slices.ContainsFunc(v.since(w.mark), func(e auditEntry) bool {
 			return strings.Contains(e.Detail, k.fingerprint[:16]) || mentions(e.Detail, k)
 		}) {
 			return w.broken(lossUnaudited, "%s", k)

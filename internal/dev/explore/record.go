@@ -91,6 +91,7 @@ type key struct {
 	unsure   bool // its latest entry may be lost, so another one may become the current one
 	vanished bool // its last copy is gone, and nobody has decided that
 	deleted  bool // another program has deleted a copy
+	unlisted bool // Keyferry did not list it when the cluster last settled, although a closed token may have it
 
 	lostCerts string // its certificates before it became unsure; a client's order may still bring them to a closed token
 

@@ -64,6 +64,8 @@ func (w *world) conclude(v *view) {
 	w.last, w.mark, w.changes = v, v.audit[0], nil
 	for _, k := range w.keys {
 		w.tighten(k)
+		_, listed := v.row(k)
+		k.unlisted = !listed
 		switch holders := w.holders(k); {
 		case !k.expected():
 		case len(holders) == 0:
