@@ -46,7 +46,8 @@ func fill(path string) string {
 
 // openRoutes are what anybody may ask for. Whoever adds one has to add it here too.
 var openRoutes = []string{"GET /static/:hash/:file", "POST /theme", "GET /setup", "POST /setup", "GET /login", "POST /login",
-	"GET /login/code", "POST /login/code", "GET /login/passkey", "POST /login/passkey", "POST /login/certificate", "GET /guides", "GET /guides/*"}
+	"GET /login/code", "POST /login/code", "GET /login/passkey", "POST /login/passkey", "POST /login/certificate", "GET /guides", "GET /guides/*",
+	"GET /crl/:file", "HEAD /crl/:file"}
 
 // withoutSession asks every route without a session: nothing is done, and nothing is told.
 func withoutSession(t *testing.T, a *appliance) {
