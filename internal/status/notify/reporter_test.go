@@ -54,6 +54,17 @@ func TestCrashBeforeTheDeliveryIsRecorded(t *testing.T) {
 	})
 }
 
+func TestOneSlowCheckDelaysNothing(t *testing.T) {
+	play(t, 1, func(w *world) {
+		w.add(ops)
+		w.after(minute, "ops")
+		w.stall.Store(10)
+		w.after(30*time.Second, "ops")
+		w.begin("a", "node1", "bad")
+		w.after(150*time.Second, "ops", "+a")
+	})
+}
+
 func TestOneAddressIsRefused(t *testing.T) {
 	play(t, 3, func(w *world) {
 		w.add(Recipient{Name: "ops", Severity: "warn", Where: partlyRefused})

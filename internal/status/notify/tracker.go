@@ -19,6 +19,7 @@ type tracker struct {
 	absentSince map[string]time.Time // see ledger.updateNotices
 	found       map[string]Problem   // by ID, from the last check
 	nextCheck   time.Time
+	lastTook    time.Duration        // of the last check
 	repeated    map[string]time.Time // by recipient
 	retries     retries
 	busy        map[string]bool // recipients with an attempt whose result is not in the ledger yet
@@ -28,6 +29,7 @@ type tracker struct {
 
 const (
 	// Checking 100,000 keys is slow, so the pause after a check is checkPauseFactor times its duration, up to maxPause.
+	// Of the last two checks the shorter one counts, so that a single delay does not hold back notifications for minutes.
 	checkPauseFactor = 30
 	maxPause         = 5 * time.Minute
 
@@ -197,7 +199,8 @@ func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[str
 	own := b.r.outletReport()
 	own.Observation = b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node])
 	reports[b.r.node] = own
-	b.nextCheck = began.Add(min(checkPauseFactor*time.Since(began), maxPause))
+	took := time.Since(began)
+	b.nextCheck, b.lastTook = began.Add(min(checkPauseFactor*min(took, b.lastTook), maxPause)), took
 
 	o := clusterReport{now: now(), outlets: map[string][]Outlet{}, resolved: map[string]bool{},
 		gone: func(node string) bool { return node != "" && s.Members != nil && !slices.Contains(s.Members, node) }}

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +20,8 @@ import (
 
 // A world is a model of a cluster in virtual time. Its reporters are real; Raft, the network, problems and recipients are stand-ins.
 type world struct {
+	stall atomic.Int64 // how long the next check takes, in seconds
+
 	t *testing.T
 
 	mu       sync.Mutex
@@ -298,6 +301,7 @@ func (p *process) Standing() NodeState {
 
 // Look calls everything over that it does not find, so it is up to the reporter to ask the right node.
 func (p *process) Look(all bool, open []cluster.Notice) (s Observation) {
+	time.Sleep(time.Duration(p.stall.Swap(0)) * time.Second)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.looks++
