@@ -301,7 +301,7 @@ func (w *world) recordDrilled(fingerprint, result string) {
 	w.drillMissed = w.drillMissed || !verified
 	if k := w.find(func(k *key) bool { return k.fingerprint == fingerprint }); k != nil {
 		k.tested = k.tested || verified
-		k.missed = k.missed || result == "missing" && k.kind != fixed
+		k.missed = k.missed || result == "missing" && k.kind != fixed && k.expected() // a destroyed key needs no backup
 	}
 }
 
