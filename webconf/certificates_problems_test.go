@@ -40,7 +40,7 @@ func issuingPages(v *situation.Situation, text string) []page {
 	taken.cause = &issuing.ReplaceError{PIVSlot: yubiKey.PIVSlots[0]}
 	taken.fail("piv_slot", "%s", text)
 	kept.NotOnToken, kept.Writable = true, true
-	return append(recordPages(v.Now, text), []page{
+	return append(append(recordPages(v.Now, text), crlPages(v.Now, text)...), []page{
 		newKeyForm(v.State, here, issuing.Offer{Types: types}, newForm("key", map[string]string{"certificate": "yes"})),
 		newKeyForm(v.State, both, issuing.Offer{}, failed("key", text)), newKeyForm(v.State, keyForm{}, issuing.Offer{}, newForm("key", nil)),
 		newKeyForm(v.State, here, yubiKey, taken), newCertifyPage(kept, nil, nil, false),

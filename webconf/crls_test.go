@@ -7,12 +7,37 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
+
+// crlPages returns the pages of a list in each state, for TestEveryPage.
+func crlPages(now time.Time, text string) (list []page) {
+	issued := []issuing.Issued{{Serial: "1f", Subject: text, Until: now, CA: true}, {Serial: "2f", Revoked: &issuing.Revoked{Time: now, Reason: "superseded"}}}
+	off := issuing.CRLStatus{Slot: "Slot01", Label: text, Fingerprint: "0a"}
+	empty := off
+	empty.Settings = cluster.CRLSettings{On: true, Days: 7}
+	signed := empty
+	signed.Current, signed.Unlisted, signed.Certificates = &issuing.CurrentCRL{Number: "7", ThisUpdate: now, NextUpdate: now, By: text}, 1, issued
+	doubted := signed
+	doubted.Unconfirmed = true
+	for _, st := range []issuing.CRLStatus{off, empty, signed, doubted} {
+		v := crlView{CRLStatus: st, Path: "/crl", Signer: "/crl", WhoOpens: text, URL: text, Values: newForm("settings", nil),
+			Issued: listing.New(listing.Request{}, st.Certificates, 5)}
+		list = append(list, page{Name: "crl", Title: "Revocation list", Nav: "/keys", Data: v})
+	}
+	review := issuing.Review{Parts: []issuing.Part{{Name: "Subject", Values: []string{text}}}, Remarks: issuing.Remarks{Warnings: []string{text}}}
+	for _, v := range []revokeView{{}, {Target: &issued[0]}, {Review: &review}} {
+		v.CRLStatus, v.Path, v.Reasons = signed, "/crl", choices([]string{"superseded"})
+		list = append(list, page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Form: failed("revoke", text), Data: v})
+	}
+	return append(list, page{Name: "crlsign", Title: "Review revocation list", Nav: "/keys", Data: signCRLView{issuing.CRLPlan{Number: "8", Review: review}, "/crl"}})
+}
 
 // TestRevokeInTheConsole follows an intermediate CA from its form to a published list, under a policy with two people.
 func TestRevokeInTheConsole(t *testing.T) {
