@@ -114,6 +114,11 @@ func (s *State) Unconfirmed(l CRL) bool { return l.Paused || l.Generation != s.C
 
 // Renamed reports whether the CA has another name than the issuer of its current list, which then does not cover new certificates.
 func (s *State) Renamed(l CRL) bool {
+	return len(l.Current.DER) > 0 && s.OutdatedName(l, l.Current.Issuer)
+}
+
+// OutdatedName reports whether the latest certificate of a list's CA is known to have another name than the one with a digest.
+func (s *State) OutdatedName(l CRL, digest string) bool {
 	var latest Held
 	for _, node := range s.holdersOf(l.Slot, l.Key) {
 		if h := s.Keys[l.Slot][node].Keys[l.Key]; latest.Fingerprint == "" || h.StoredSince.After(latest.StoredSince) {
@@ -121,7 +126,7 @@ func (s *State) Renamed(l CRL) bool {
 		}
 	}
 	names := slices.DeleteFunc(latest.Summaries.Items(), func(c CertificateSummary) bool { return c.CAName == "" || c.Foreign })
-	return len(l.Current.DER) > 0 && len(names) > 0 && !slices.ContainsFunc(names, func(c CertificateSummary) bool { return c.CAName == l.Current.Issuer })
+	return len(names) > 0 && !slices.ContainsFunc(names, func(c CertificateSummary) bool { return c.CAName == digest })
 }
 
 // checkListed refuses to end a key whose list lacks a revocation, since no other key can sign that list.

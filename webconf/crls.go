@@ -295,7 +295,7 @@ func publicCRL(c *call) error {
 	if errors.Is(err, cluster.NotFound) || ending != "crl" && ending != "pem" {
 		return c.String(http.StatusNotFound, "there is no revocation list at this address\n")
 	}
-	if err != nil || c.look().CatchingUp {
+	if _, behind := c.m.Rejoining(); err != nil || behind {
 		return c.String(http.StatusServiceUnavailable, "this node does not know the current revocation list\n")
 	}
 	content, kind := list.DER, api.CRLType

@@ -143,4 +143,22 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	if list, err := a.CRLs.Current("CA", key.Fingerprint); err != nil || list.Number != fmt.Sprint(2*rounds) {
 		t.Errorf("the current list has the number %s: %v", list.Number, err)
 	}
+
+	// A node that lacks the CA's new name signs nothing. With automatic renewal, it would otherwise never stop.
+	_, err = a.Cluster.Apply(t.Context(), &cluster.SetSync{Slot: "CA", Sync: cluster.SyncPolicy{Mode: cluster.ByHand}}, root)
+	st, other := a.Issuing.Status(t.Context(), "CA", key.Fingerprint)
+	if err != nil || other != nil {
+		t.Fatal(err, other)
+	}
+	renamed := issuing.Order{Wanted: issuing.Wanted{Name: "Renamed"}, Replaces: st.Chain[0].SHA256}
+	if err := a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, renamed); err != nil {
+		t.Fatal(err)
+	}
+	nodetest.CatchUp(t, a.Member, nodes[1].Member)
+	if _, err := nodes[1].CRLs.Sign(t.Context(), root, "CA", key.Fingerprint, ""); err == nil || !strings.Contains(err.Error(), "another name") {
+		t.Errorf("with the earlier name: %v", err)
+	}
+	if _, err := a.CRLs.Sign(t.Context(), root, "CA", key.Fingerprint, ""); err != nil {
+		t.Errorf("with the new name: %v", err)
+	}
 }
