@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"fmt"
+	"math/big"
 	"slices"
 	"strings"
 	"time"
@@ -112,57 +113,72 @@ func (l CRL) Unlisted() (list []Revocation) {
 // majority, or the list was switched off. No list is signed or served until a person imports the last one, or confirms that there is none.
 func (s *State) Unconfirmed(l CRL) bool { return l.Paused || l.Generation != s.Cluster.Generation }
 
-// Renamed reports whether the CA has another name than the issuer of its current list, which then does not cover new certificates.
-func (s *State) Renamed(l CRL) bool {
-	return len(l.Current.DER) > 0 && s.OutdatedName(l, l.Current.Issuer)
-}
-
-// OutdatedName reports whether the latest certificate of a list's CA is known to have another name than the one with a digest.
-func (s *State) OutdatedName(l CRL, digest string) bool {
+// CAName returns the digest of the name that the CA of a list has in its latest certificate, also while the slot is closed.
+func (s *State) CAName(l CRL) string {
 	var latest Held
 	for _, node := range s.holdersOf(l.Slot, l.Key) {
 		if h := s.Keys[l.Slot][node].Keys[l.Key]; latest.Fingerprint == "" || h.StoredSince.After(latest.StoredSince) {
 			latest = h
 		}
 	}
-	names := slices.DeleteFunc(latest.Summaries.Items(), func(c CertificateSummary) bool { return c.CAName == "" || c.Foreign })
-	return len(names) > 0 && !slices.ContainsFunc(names, func(c CertificateSummary) bool { return c.CAName == digest })
+	var own CertificateSummary
+	for _, c := range latest.Summaries.Items() {
+		if c.CAName != "" && !c.Foreign && (own.CAName == "" || c.Until.After(own.Until)) {
+			own = c
+		}
+	}
+	return cmp.Or(own.CAName, l.Issuer)
 }
+
+// Renamed reports whether the CA has another name than the issuer of its current list, which then does not cover new certificates.
+func (s *State) Renamed(l CRL) bool { return len(l.Current.DER) > 0 && s.CAName(l) != l.Current.Issuer }
 
 // checkListed refuses to end a key whose list lacks a revocation, since no other key can sign that list.
 func (s *State) checkListed(slot, fp string) error {
-	if l, err := s.ActiveCRL(slot, fp); err == nil && len(l.Unlisted()) > 0 {
+	if l, err := s.ActiveCRL(slot, fp); err == nil && len(l.Unlisted()) > 0 && s.listsKey(slot, fp) {
 		return refuse("crl-incomplete")
 	}
 	return nil
 }
 
-// RevocationOf returns the revocation of the certificate with a serial number and the digest of an issuer's name. A view also finds
-// those of hidden issuers, since they are meant to be published.
-func (s *State) RevocationOf(issuer, serial string) (found Revocation, revoked bool) {
+// RevocationOf returns the revocation of a certificate, whose issuer is given by the digest of its name. Two CAs can have one name, so
+// the subject must match too where it is known. A view also finds those of hidden issuers, since they are meant to be published.
+func (s *State) RevocationOf(issuer, serial, subject string) (found Revocation, revoked bool) {
 	for _, l := range s.Whole().CRLs {
-		if r, has := l.Revocation(serial); has && r.Issuer == issuer && (!revoked || r.Time.Before(found.Time)) {
+		r, has := l.Revocation(serial)
+		if has && r.Issuer == issuer && cmp.Or(r.Subject, subject) == subject && (!revoked || r.Time.Before(found.Time)) {
 			found, revoked = Revocation{Issuer: issuer, Serial: serial, Reason: r.Reason, Time: r.Time}, true
 		}
 	}
 	return found, revoked
 }
 
-// CRLOf returns the record of a key in a slot, which is empty if it never had a list. A key that is in several slots has one list,
-// in the slot where that was switched on. If the key has left that slot, the list follows it.
+// CRLOf returns the record of a key in a slot, which is empty if it never had a list. A key that is in several slots has one list.
+// Another slot can take that over once it is off, or the key has left. It gets the entries and the number, but not the settings,
+// which its own policies have not approved, and no names.
 func (s *State) CRLOf(slot, fp string) (CRL, error) {
 	l, known := s.Whole().CRLs[fp]
-	if known && l.Slot != slot && s.Whole().listsKey(l.Slot, fp) {
-		if s.Whole().isIsolated(l.Slot) {
-			return CRL{}, refuse("crl-hidden")
+	switch {
+	case !known || l.Slot == slot:
+	case !l.Settings.On || !s.Whole().listsKey(l.Slot, fp):
+		l.Settings, l.Paused, l.Current.By, l.Revocations = CRLSettings{}, l.Paused || l.started(), "", slices.Clone(l.Revocations)
+		for i := range l.Revocations {
+			l.Revocations[i].Subject, l.Revocations[i].By = "", ""
 		}
+	case s.Whole().isIsolated(l.Slot):
+		return CRL{}, refuse("crl-hidden")
+	default:
 		return CRL{}, refuse("crl-elsewhere", l.Slot)
 	}
 	l.Slot, l.Key = slot, fp
 	return l, nil
 }
 
-// ActiveCRLs returns the lists that are switched on for keys that a slot has, ordered by fingerprint.
+// started reports whether the key is known to have signed a list.
+func (l CRL) started() bool { return l.Number != "" || len(l.Current.DER) > 0 }
+
+// ActiveCRLs returns the lists that are switched on for keys that a slot has, ordered by fingerprint. That of a key that has moved to
+// another slot is returned for that slot, where it is off.
 func (s *State) ActiveCRLs() (list []CRL) {
 	for _, fp := range sorted(s.CRLs) {
 		for _, slot := range append([]string{s.CRLs[fp].Slot}, sorted(s.Slots)...) {
@@ -177,14 +193,10 @@ func (s *State) ActiveCRLs() (list []CRL) {
 	return list
 }
 
-// ActiveCRL is CRLOf for a list that must be switched on.
+// ActiveCRL is CRLOf for a list that must be switched on. Its key may be gone.
 func (s *State) ActiveCRL(slot, fp string) (CRL, error) {
 	l, err := s.CRLOf(slot, fp)
-	switch {
-	case err != nil:
-	case !s.listsKey(slot, fp):
-		err = refuse("no-key", clip(fp), slot)
-	case !l.Settings.On:
+	if err == nil && !l.Settings.On {
 		err = refuse("crl-off")
 	}
 	return l, err
@@ -248,7 +260,7 @@ func (c *SetCRL) allowed(s *State, m Meta) error {
 		return err
 	case !listed && (c.Settings.On || s.CRLs[l.Key].Slot != l.Slot): // the list of a key that is gone can only be switched off
 		return refuse("no-key", clip(l.Key), l.Slot)
-	case !c.Settings.On && !l.Settings.On:
+	case !c.Settings.On && !s.CRLs[l.Key].Settings.On:
 		return refuse("crl-off")
 	case !c.Settings.On:
 		return nil
@@ -266,7 +278,7 @@ func (c *SetCRL) apply(s *State, _ Meta) error {
 	if c.Settings.On {
 		l.Settings, l.Issuer, l.PublicKey = c.Settings, c.Issuer, c.PublicKey
 	} else {
-		l.Settings.On, l.Paused = false, l.Paused || l.Number != ""
+		l.Settings.On, l.Paused = false, l.Paused || l.started()
 	}
 	s.CRLs = with(s.CRLs, l.Key, l)
 	return nil
@@ -296,6 +308,8 @@ func (c *RevokeCertificate) Check(s *State) error {
 	switch r, revoked := l.Revocation(c.Entry.Serial); {
 	case err != nil:
 		return err
+	case !s.listsKey(l.Slot, l.Key):
+		return refuse("no-key", clip(l.Key), l.Slot)
 	case revoked && r.Reason == c.Entry.Reason:
 		return refuse("revoked-already", r.Serial, r.Time.Format(time.DateOnly))
 	case !revoked && len(l.Revocations) >= MaxRevocations:
@@ -361,10 +375,14 @@ func (c *ConfirmCRL) apply(s *State, m Meta) error {
 }
 
 // confirmed returns a record that counts as complete. After a restore or a forced recovery, its numbers continue from the Unix time:
-// the person may not know the last list, and lists are signed less often than once a second.
+// the person may not know the last list, and lists are signed less often than once a second. A higher number grows by that time.
 func (s *State) confirmed(l CRL, now time.Time) CRL {
 	if l.Generation != s.Cluster.Generation {
-		l.Number = highest(l.Number, fmt.Sprint(now.Unix()))
+		n := big.NewInt(now.Unix())
+		if next := l.NextNumber(); next.Cmp(n) > 0 {
+			n.Add(n, next)
+		}
+		l.Number = n.String()
 	}
 	l.Generation, l.Paused = s.Cluster.Generation, false
 	return l

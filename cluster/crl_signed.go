@@ -180,7 +180,8 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 	if err != nil {
 		return old, err
 	}
-	l, file, latest := old, CRL{Revocations: c.Entries}, old.Current.Precedes(c.List)
+	l, file := old, CRL{Revocations: c.Entries}
+	latest := old.Current.Precedes(c.List) || s.Unconfirmed(old) && c.List.ThisUpdate.After(old.Current.ThisUpdate) // a CA program may count anew
 	if !latest && s.Unconfirmed(old) {
 		return l, refuse("crl-older", cmp.Or(old.Current.Number, "none"), old.Current.ThisUpdate.Format(time.DateOnly))
 	}
@@ -213,7 +214,7 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 	if latest {
 		l = s.confirmed(l, now)
 		l.Current = c.List
-		l.Current.Covers, l.Current.Imported = 0, true
+		l.Current.Covers, l.Current.Imported, l.Current.By = 0, true, ""
 	}
 	return l, nil
 }
@@ -227,9 +228,7 @@ func (c *ImportCRL) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if s.CRLs[l.Key].Current.Precedes(c.List) {
-		l.Current.By = act.Actor.String()
-	}
+	l.Current.By = cmp.Or(l.Current.By, act.Actor.String())
 	s.CRLs = with(s.CRLs, l.Key, l)
 	return nil
 }

@@ -50,7 +50,7 @@ func stores(s *State, node, number string) step {
 
 func imports(t *testing.T, s *State, number string, made time.Time, serials ...string) (*State, error) {
 	t.Helper()
-	c := &ImportCRL{Of: testList, Act: "import", List: SignedCRL{DER: []byte(number), Issuer: "name", Number: number, ThisUpdate: made}}
+	c := &ImportCRL{Of: testList, Act: "import", List: SignedCRL{DER: []byte("list " + number), Issuer: "name", Number: number, ThisUpdate: made}}
 	for _, serial := range serials {
 		c.Entries = append(c.Entries, Revocation{Serial: serial, Reason: 1, Time: made})
 	}
@@ -147,6 +147,41 @@ func TestLostListsAreAskedFor(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestListsOfOtherPrograms(t *testing.T) {
+	off, on := step{"node1", anna, &SetCRL{Of: testList}}, step{"node1", anna, listsOn(testList, false)}
+	s, _ := imports(t, listed(t), "", epoch)
+	if s = play(t, s, off, on); !s.Unconfirmed(s.CRLs["key-1"]) {
+		t.Error("a list without a number is not asked for")
+	}
+	s, _ = imports(t, s, "2026010101", epoch)
+	s = play(t, s, step{"node1", anna, &ForceRule{Generation: "g"}})
+	s, err := imports(t, s, "1", epoch.Add(time.Hour), "a")
+	if l := s.CRLs["key-1"]; err != nil || l.Current.Number != "1" || s.Unconfirmed(l) || l.NextNumber().Int64() < 2026010101+epoch.Unix() {
+		t.Errorf("a later list with a lower number: %+v, %v", l, err)
+	}
+}
+
+func TestListMovesWithoutItsSettings(t *testing.T) {
+	revoke := &RevokeCertificate{testList, Revocation{Issuer: "name", Serial: "a", Subject: "CN=secret"}}
+	s, _ := imports(t, listed(t, step{"node1", anna, listsOn(testList, true)}, step{"node1", anna, revoke}), "5", epoch)
+	if _, revoked := s.RevocationOf("name", "a", "CN=other"); revoked {
+		t.Error("the certificate of another CA with that name counts as revoked")
+	}
+	s = play(t, s, step{"node1", anna, &PutSeat{Slot: "other", Seat: testSeat("900")}},
+		step{"node1", daemon1, &ReportKeys{Slot: "other", Put: []Held{testHeld("key-1")}, Complete: true}})
+	there := step{"node1", anna, listsOn(CRLRef{"other", "key-1"}, false)}
+	wantReason(t, "while the first slot signs", s, there, "crl-elsewhere")
+	play(t, s, step{"node1", anna, &SetCRL{Of: testList}}, there)
+
+	s.Keys = without(s.Keys, "payments")
+	if _, err := s.SignableCRL("other", "key-1", daemon1); err == nil || len(s.ActiveCRLs()) != 1 || s.ActiveCRLs()[0].Settings.On {
+		t.Errorf("after the key has moved: %+v, %v", s.ActiveCRLs(), err)
+	}
+	if l := play(t, s, there).CRLs["key-1"]; !l.Paused || l.Number != "5" || l.Revocations[0].Subject != "" || s.CRLs["key-1"].Revocations[0].Subject == "" {
+		t.Errorf("in the other slot: %+v", l)
 	}
 }
 

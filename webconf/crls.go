@@ -202,7 +202,7 @@ func revokeCertificate(c *call) error {
 		f.fail("file", "Choose the file of the certificate, or paste its text.")
 		return c.showRevoke(f, nil)
 	}
-	review, err := c.m.CRLs.PreviewRevoke(c.Request().Context(), slot, fp, r)
+	review, err := c.m.CRLs.PreviewRevoke(slot, fp, r)
 	if err == nil && f.text("reviewed") == "" {
 		return c.showRevoke(f, &review)
 	}

@@ -107,7 +107,7 @@ on the terminal or read from standard input, one per line.`,
 	group(root, "people",
 		a.peopleCommand(),
 		a.tokensCommand(),
-		listing(a.approvalsCommand()),
+		a.approvalsCommand(),
 		a.policiesCommand(),
 	)
 	group(root, "more",

@@ -14,6 +14,9 @@ func TestMistypedCommandsFail(t *testing.T) {
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
 		for _, sub := range c.Commands() {
+			if found, _, _ := c.Find([]string{sub.Name()}); found != sub {
+				t.Errorf("there are two commands %q", sub.CommandPath())
+			}
 			walk(sub)
 		}
 		if c.HasParent() && c.Use == c.Name() && (!c.Runnable() || c.ValidateArgs([]string{"mistyped"}) == nil) {

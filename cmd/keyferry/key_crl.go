@@ -56,6 +56,9 @@ func issuedRows(list []issuing.Issued, row func(...any)) {
 				revoked += ", in no list yet"
 			}
 		}
+		if c.Uncovered {
+			revoked += "; not covered, because the CA had another name then"
+		}
 		row(c.Serial, until, revoked, cmp.Or(c.Subject, "-"))
 	}
 }

@@ -239,6 +239,8 @@ func TestRevocationLists(t *testing.T) {
 	b.run("keys certify" + root + " --replace --name Renamed")
 	b.n.wait("a list with the new name", func() bool { _, list := b.list("ec-p384"); return list.Issuer.CommonName() == "Renamed" })
 
+	b.run("keys crl show"+root, "not covered")
+
 	b.run("keys crl disable" + root)
 	b.run("keys crl enable"+root, "the key may have signed lists that the cluster does not know")
 	if _, err := b.n.keyferry("", "status", "--check"); exitStatus(err) != 3 {

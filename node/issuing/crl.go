@@ -57,6 +57,9 @@ type Issued struct {
 	Revoked *Revoked  `json:"revoked,omitempty"`
 	Listed  bool      `json:"listed,omitempty"` // the current list has its revocation
 
+	// Uncovered is true if it was issued under an earlier name of the CA, so that programs do not apply the current list to it.
+	Uncovered bool `json:"uncovered,omitempty"`
+
 	issuer string // digest of the name
 }
 
@@ -66,9 +69,9 @@ type Revoked struct {
 	Reason string    `json:"reason"` // such as "key-compromise"
 }
 
-// RevokedIn returns the revocation of the certificate with a serial number and the digest of an issuer's name, or nil.
-func RevokedIn(s *cluster.State, issuer, serial string) *Revoked {
-	if r, revoked := s.RevocationOf(issuer, serial); revoked {
+// RevokedIn returns the revocation of a certificate, or nil. issuer is the digest of a name.
+func RevokedIn(s *cluster.State, issuer, serial, subject string) *Revoked {
+	if r, revoked := s.RevocationOf(issuer, serial, acts.Line(subject)); revoked {
 		return &Revoked{r.Time, cluster.RevocationReasons[r.Reason]}
 	}
 	return nil
@@ -120,7 +123,7 @@ func (c CRLs) Status(slot, fingerprint string) (CRLStatus, error) {
 
 // certificatesOf merges the records of a key's certificates with its revocations.
 func certificatesOf(s *cluster.State, l cluster.CRL) []Issued {
-	list, at := []Issued{}, map[string]int{}
+	list, at, name := []Issued{}, map[string]int{}, s.CAName(l)
 	entry := func(serial string) *Issued {
 		if _, known := at[serial]; !known {
 			at[serial], list = len(list), append(list, Issued{Serial: serial})
@@ -133,7 +136,7 @@ func certificatesOf(s *cluster.State, l cluster.CRL) []Issued {
 		}
 	}
 	for _, r := range s.Issued {
-		if r.Key == l.Key && (r.Slot == l.Slot || !s.Slots[r.Slot].Isolated) {
+		if r.Key == l.Key && r.Slot == l.Slot {
 			*entry(r.Serial) = fromRecord(r)
 		}
 	}
@@ -141,6 +144,9 @@ func certificatesOf(s *cluster.State, l cluster.CRL) []Issued {
 		e := entry(r.Serial)
 		e.Subject, e.issuer = cmp.Or(e.Subject, r.Subject), r.Issuer
 		e.Revoked, e.Listed = &Revoked{r.Time, cluster.RevocationReasons[r.Reason]}, l.Lists(r)
+	}
+	for i, e := range list {
+		list[i].Uncovered = len(l.Current.DER) > 0 && e.issuer != l.Current.Issuer && e.issuer != name
 	}
 	last := func(e Issued) time.Time {
 		if e.Revoked != nil {

@@ -26,7 +26,7 @@ func (c CRLs) Import(ctx context.Context, actor cluster.Actor, slot, fingerprint
 	if err != nil {
 		return Review{}, err
 	}
-	l.Issuer = c.currentName(ctx, l)
+	l.Issuer = s.CAName(l)
 	list, der, err := crlIn(file, l)
 	if err != nil {
 		return Review{}, fieldError{"file", err}
@@ -145,7 +145,7 @@ func reviewImport(list *certs.CRL, before, after cluster.CRL) (v Review) {
 	v.add("Signed", formatMinute(list.ThisUpdate))
 	v.add("Entries", strconv.Itoa(len(list.Entries)))
 	v.Notes = []string{fmt.Sprintf("New revocations: %d.", len(after.Revocations)-len(before.Revocations))}
-	if !before.Current.Precedes(signed) {
+	if after.Current.Number != signed.Number || !after.Current.ThisUpdate.Equal(signed.ThisUpdate) {
 		v.Notes = append(v.Notes, "The current list is a later one, and stays.")
 	}
 	if list.Scoped {

@@ -63,27 +63,27 @@ func (r *Review) add(name, value string) {
 }
 
 // PreviewRevoke returns what Revoke would do.
-func (c CRLs) PreviewRevoke(ctx context.Context, slot, fingerprint string, r Revoking) (Review, error) {
-	_, review, err := c.draftRevocation(ctx, slot, fingerprint, r)
+func (c CRLs) PreviewRevoke(slot, fingerprint string, r Revoking) (Review, error) {
+	_, review, err := c.draftRevocation(slot, fingerprint, r)
 	return review, err
 }
 
 // Revoke adds a certificate to all later lists of a key, or changes the reason of its revocation.
 func (c CRLs) Revoke(ctx context.Context, actor cluster.Actor, slot, fingerprint string, r Revoking) (Review, error) {
-	cmd, review, err := c.draftRevocation(ctx, slot, fingerprint, r)
+	cmd, review, err := c.draftRevocation(slot, fingerprint, r)
 	if err == nil {
 		_, err = c.h.Cluster.Apply(ctx, cmd, actor)
 	}
 	return review, err
 }
 
-func (c CRLs) draftRevocation(ctx context.Context, slot, fingerprint string, r Revoking) (*cluster.RevokeCertificate, Review, error) {
+func (c CRLs) draftRevocation(slot, fingerprint string, r Revoking) (*cluster.RevokeCertificate, Review, error) {
 	s, v := c.h.State(), Review{}
 	l, err := s.ActiveCRL(slot, fingerprint)
 	if err != nil {
 		return nil, v, err
 	}
-	l.Issuer = c.currentName(ctx, l)
+	l.Issuer = s.CAName(l)
 	target, err := r.find(s, l)
 	if err != nil {
 		return nil, v, err
@@ -123,16 +123,6 @@ func (c CRLs) draftRevocation(ctx context.Context, slot, fingerprint string, r R
 		v.Notes = append(v.Notes, "The certificate has expired.")
 	}
 	return cmd, v, nil
-}
-
-// currentName returns the digest of the CA's name: from its certificate if the slot is open here, and otherwise as of its last list.
-func (c CRLs) currentName(ctx context.Context, l cluster.CRL) string {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // a revocation does not wait for an HSM
-	defer cancel()
-	if h, err := c.find(ctx, l.Slot, l.Key); err == nil && len(h.chain) > 0 {
-		return h.chain[0].Subject.Digest()
-	}
-	return l.Issuer
 }
 
 // find returns the certificate that r names.

@@ -49,7 +49,7 @@ func (c CRLs) draft(ctx context.Context, actor cluster.Actor, slot, fingerprint 
 	if d.key, err = c.signingKey(ctx, actor, slot, fingerprint); err != nil {
 		return d, err
 	}
-	if c.h.State().OutdatedName(d.record, d.key.chain[0].Subject.Digest()) { // the list would be due again at once
+	if c.h.State().CAName(d.record) != d.key.chain[0].Subject.Digest() { // the list would be due again at once
 		return d, acts.Refuse("the CA has a newer certificate with another name on another node: sign the list there, or import that certificate here")
 	}
 	if d.signer, err = keyforms.CertificateSigner(d.key.token, d.key.key); err != nil {

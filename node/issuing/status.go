@@ -137,7 +137,7 @@ func (h tokenKey) problem() string {
 }
 
 func (i *Issuing) revocationOf(c *certs.Certificate) *Revoked {
-	return RevokedIn(i.h.State(), c.Issuer.Digest(), c.Serial.Text(16))
+	return RevokedIn(i.h.State(), c.Issuer.Digest(), c.Serial.Text(16), c.Subject.String())
 }
 
 func describe(c *certs.Certificate) Certificate {

@@ -77,7 +77,7 @@ func previewRevocation(c *call, q api.RevokeCertificateRequest) (issuing.Review,
 	if err != nil {
 		return issuing.Review{}, err
 	}
-	return c.m.CRLs.PreviewRevoke(c.ctx, q.Slot, fp, q.Revoking)
+	return c.m.CRLs.PreviewRevoke(q.Slot, fp, q.Revoking)
 }
 
 func previewCRL(c *call, q api.KeyRef) (issuing.CRLPlan, error) {
@@ -89,7 +89,7 @@ func previewCRL(c *call, q api.KeyRef) (issuing.CRLPlan, error) {
 }
 
 func downloadCRL(c *call, q api.KeyRef) error {
-	fp, err := c.findKey(q)
+	fp, err := c.findKeyOrAbsent(q)
 	if err != nil {
 		return err
 	}

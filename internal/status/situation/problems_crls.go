@@ -39,6 +39,11 @@ func (v *Situation) crlProblems() (list []Problem) {
 		about := func(k *Kind) Problem {
 			return k.problem("", l.Slot, l.Key).withLink(paths.CRL(l.Slot, l.Key), "Show revocation list")
 		}
+		if !l.Settings.On {
+			p := about(crlExpires).withText("The %s had its revocation list in another slot, and signs none now.", key)
+			list = append(list, p.addRemedy(`Switch lists on in this slot first, or end them with "keyferry keys crl disable".`))
+			continue
+		}
 		if v.State.Unconfirmed(l) {
 			list = append(list, about(crlUnconfirmed).withText("The %s may have signed revocation lists that the cluster does not know.", key))
 			continue
@@ -93,7 +98,7 @@ func (v *Situation) WhoOpens(label, fingerprint string) string {
 
 // Revoked returns the revocation of a certificate, or nil.
 func (v *Situation) Revoked(b *issuing.Brief) *issuing.Revoked {
-	return issuing.RevokedIn(v.State, b.Issuer, b.Serial)
+	return issuing.RevokedIn(v.State, b.Issuer, b.Serial, b.Subject)
 }
 
 // RevokedKey returns the revocation of a key's current certificate, or nil.
