@@ -204,7 +204,8 @@ func TestIssuedCertificatesAreBounded(t *testing.T) {
 	}
 	record := &RecordIssued{IssuedCertificate{Slot: "payments", Key: "key-1", Issuer: "name", Serial: "f"}}
 	wantReason(t, t.Name(), s, step{"node2", daemon2, record}, "record-without-action")
-	if got := play(t, s, step{"node1", daemon1, record}).Issued; len(got) != MaxIssued || got[0].Serial != "0" || got[1].Serial != "2" || got[MaxIssued-1].Serial != "f" {
+	got := play(t, s, step{"node1", daemon1, record}).Issued
+	if len(got) != MaxIssued || got[0].Serial != "0" || got[1].Serial != "2" || got[MaxIssued-1].Serial != "f" {
 		t.Errorf("%d records, beginning with %+v", len(got), got[:2])
 	}
 }

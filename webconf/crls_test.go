@@ -36,7 +36,8 @@ func crlPages(now time.Time, text string) (list []page) {
 		v.CRLStatus, v.Path, v.Reasons = signed, "/crl", choices([]string{"superseded"})
 		list = append(list, page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Form: failed("revoke", text), Data: v})
 	}
-	return append(list, page{Name: "crlsign", Title: "Review revocation list", Nav: "/keys", Data: signCRLView{issuing.CRLPlan{Number: "8", Review: review}, "/crl"}})
+	return append(list, page{Name: "crlsign", Title: "Review revocation list", Nav: "/keys",
+		Data: signCRLView{issuing.CRLPlan{Number: "8", Review: review}, "/crl"}})
 }
 
 // TestRevokeInTheConsole follows an intermediate CA from its form to a published list, under a policy with two people.
@@ -80,7 +81,8 @@ func TestRevokeInTheConsole(t *testing.T) {
 	bob.get(approval).wants(t, http.StatusOK, "Issuing", "key-compromise", "cannot be undone")
 	bob.approves(approval)
 	alice.get(page).wants(t, http.StatusOK, "Lacks 1 revocation", "in no list yet")
-	alice.get(paths.Alerts).wants(t, http.StatusOK, "The revocation list of key root in slot CA lacks 1 revocation", "The certificate of key sub in slot CA was revoked")
+	alice.get(paths.Alerts).wants(t, http.StatusOK, "The revocation list of key root in slot CA lacks 1 revocation",
+		"The certificate of key sub in slot CA was revoked")
 	for _, path := range []string{paths.Key("CA", sub.Fingerprint), certify} {
 		alice.get(path).wants(t, http.StatusOK, "The certificate of this key was revoked")
 	}

@@ -50,7 +50,9 @@ func checkArgs(c *cobra.Command) {
 }
 
 // synonyms are verbs that other programs use for the same thing.
-var synonyms = [][]string{{"create", "add", "new", "invite"}, {"remove", "delete", "rm", "destroy", "revoke"}, {"list", "ls"}, {"show", "get", "describe", "status"}}
+var synonyms = [][]string{
+	{"create", "add", "new", "invite"}, {"remove", "delete", "rm", "destroy", "revoke"}, {"list", "ls"}, {"show", "get", "describe", "status"},
+}
 
 // suggestion returns a sentence on what somebody may have meant by a word after a command.
 func suggestion(c *cobra.Command, word string) string {

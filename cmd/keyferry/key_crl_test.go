@@ -173,7 +173,8 @@ func (b crlBench) revokeIntermediate(root string, all bool) {
 	if !all {
 		return
 	}
-	if out, _ := b.try("java", b.args("-XX:TieredStopAtLevel=1 testdata/VerifyRevoked.java @root.pem @chain.pem @before.pem @after.pem")...); !strings.HasSuffix(out, "valid\nREVOKED\n") {
+	out, _ := b.try("java", b.args("-XX:TieredStopAtLevel=1 testdata/VerifyRevoked.java @root.pem @chain.pem @before.pem @after.pem")...)
+	if !strings.HasSuffix(out, "valid\nREVOKED\n") {
 		b.Errorf("Java says %q", out)
 	}
 	b.lint(after)

@@ -112,7 +112,8 @@ func (d crlDraft) list(number *big.Int, now time.Time) *certs.CRL {
 	list, starts := &certs.CRL{Issuer: d.key.chain[0].Subject, Number: number}, []time.Time{now.Add(-backdate), d.record.Current.ThisUpdate.Add(time.Second)}
 	for _, r := range d.record.Revocations {
 		serial, _ := new(big.Int).SetString(r.Serial, 16) // the cluster has validated it
-		list.Entries, starts = append(list.Entries, certs.CRLEntry{Serial: serial, Time: r.Time, Reason: r.Reason, InvalidSince: r.InvalidSince}), append(starts, r.Time)
+		list.Entries = append(list.Entries, certs.CRLEntry{Serial: serial, Time: r.Time, Reason: r.Reason, InvalidSince: r.InvalidSince})
+		starts = append(starts, r.Time)
 	}
 	if list.ThisUpdate = slices.MaxFunc(starts, time.Time.Compare); list.ThisUpdate.After(now) {
 		list.ThisUpdate = now
