@@ -35,6 +35,7 @@ type clientView struct {
 	Overlap   bool   // the previous credential of replicas still works
 	Command   string // that takes an enrollment code for replicas
 	URL       string // to which it sends requests
+	Usage     *usageView
 }
 
 func newClientView(s *cluster.State, c cluster.SigningClient, keys clientKeys, now time.Time) clientView {
@@ -195,7 +196,7 @@ func signingClientPage(c *call) error {
 		return err
 	}
 	v := newClientView(c.m.State(), client, c.m.Signing, time.Now())
-	v.URL = c.signURL()
+	v.URL, v.Usage = c.signURL(), c.usageOf(client)
 	return c.show(clientPageOf(v))
 }
 

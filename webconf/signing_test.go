@@ -47,7 +47,10 @@ func signingPages(v *situation.Situation, text string) []page {
 	replicas := module
 	replicas.Replicas, replicas.Machine.Previous = true, cluster.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
 	replicas.Copies = []cluster.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
+	used := newClientView(s, c, keys, v.Now)
+	used.Usage = newUsageView("Use", someUse(v.Now, text))
 	return []page{
+		clientPageOf(used),
 		clientPageOf(newClientView(s, replicas, keys, v.Now)), clientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
 		clientsPageOf(listing.Request{}, s, []cluster.SigningClient{c, old, module, waiting, replicas}, keys, v.Now), clientsPageOf(listing.Request{}, s, nil, keys, v.Now),
 		clientPageOf(newClientView(s, c, keys, v.Now)), clientPageOf(newClientView(s, old, keys, v.Now)),
@@ -142,6 +145,9 @@ func TestSigning(t *testing.T) {
 
 	one.administrator(t)
 	b := one.loggedIn(t)
+	eventually(t, "node2, which has signed, answers", func() bool { return one.Peers.Answers("node2") })
+	one.Signing.CollectUsage(t.Context())
+	b.get("/signing-clients/build").wants(t, http.StatusOK, `<b>Signatures</b> <span class="figure">2</span>`, `<b>Errors</b> <span class="figure">0</span>`)
 	b.get("/signing-clients").wants(t, http.StatusOK, "nightly", "release 2026")
 	b.post("/signing-clients", "name", "Two Words", "slot", "code", "uses", "other", "days", "1", "per_minute", "x").wants(t, http.StatusUnprocessableEntity, "Enter a number of at least 1.")
 	b.post("/signing-clients", "name", "build", "slot", "code", "uses", "other", "days", "1", "per_minute", "1").wants(t, http.StatusUnprocessableEntity, "There is already a signing client")

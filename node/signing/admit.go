@@ -192,13 +192,13 @@ func requireRight(c cluster.SigningClient, right string) error {
 	return fail(403, string(p11client.RightDenied), "the signing client %s does not have the right %q: a crypto officer can grant it", c.Name, right)
 }
 
-// refusal counts an error for the metrics, and converts it for the agent.
+// refusal counts an error, and converts it for the agent.
 func (s *Signing) refusal(client string, err error) error {
 	if err == nil {
 		return nil
 	}
 	err = ForAgent(err)
-	s.counts.refused(client, string(p11client.CodeOf(err)))
+	s.failed(client, string(p11client.CodeOf(err)))
 	return err
 }
 

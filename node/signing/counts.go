@@ -128,8 +128,11 @@ func (c *counts) requeue(r *cluster.ReportSigned) {
 	t.since, t.reported = r.Since, time.Time{}
 }
 
-// Report periodically reports use and contacts to the cluster, until ctx is done.
+// Report periodically reports use and contacts to the cluster, and collects the usage of other nodes, until ctx is done.
 func (s *Signing) Report(ctx context.Context) {
+	var collecting sync.WaitGroup
+	defer collecting.Wait()
+	collecting.Go(func() { s.collectUsage(ctx) })
 	tick := time.NewTicker(reportTick)
 	defer tick.Stop()
 	for {

@@ -15,6 +15,7 @@ import (
 // These functions use this node's token, for the HTTPS API and for PKCS#11 clients. The error is tryElsewhereError where another node may succeed.
 
 func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t target, r p11client.Sign) (signature []byte, err error) {
+	began := time.Now()
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkSign(r) })
 		if err != nil {
@@ -37,11 +38,12 @@ func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t targe
 	if err != nil {
 		return nil, err
 	}
-	s.counts.used(tallyKey{client: c.Name}, t.Held, s.h.Now())
+	s.succeeded(c, tallyKey{}, t.Held, began)
 	return signature, nil
 }
 
 func (s *Signing) decryptHere(ctx context.Context, c cluster.SigningClient, t target, r p11client.Decrypt) (plain []byte, err error) {
+	began := time.Now()
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkDecrypt(r) })
 		if err != nil {
@@ -59,7 +61,7 @@ func (s *Signing) decryptHere(ctx context.Context, c cluster.SigningClient, t ta
 	if err != nil {
 		return nil, err
 	}
-	s.counts.used(tallyKey{client: c.Name, decrypted: true}, t.Held, s.h.Now())
+	s.succeeded(c, tallyKey{decrypted: true}, t.Held, began)
 	return plain, nil
 }
 

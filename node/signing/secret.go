@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
@@ -33,6 +34,7 @@ func (s *Signing) secretForAgent(ctx context.Context, caller p11client.Caller, r
 	}
 	op := hsm.SecretOp{Mechanism: hsm.Mechanism(r.Scheme), Decrypt: r.Decrypt, Hash: r.Hash, IV: r.IV, AAD: r.AAD, Tag: r.Tag, Data: r.Data}
 	var result []byte
+	began := time.Now()
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkSecret(op, string(right)) })
 		if err != nil {
@@ -52,8 +54,7 @@ func (s *Signing) secretForAgent(ctx context.Context, caller p11client.Caller, r
 	if err != nil {
 		return s.refuse(c, err)
 	}
-	tally.client = c.Name
-	s.counts.used(tally, t.Held, s.h.Now())
+	s.succeeded(c, tally, t.Held, began)
 	return p11client.Data{Bytes: result}, nil
 }
 

@@ -26,6 +26,7 @@ type Signing struct {
 	scheduler scheduler
 	registry  clientRegistry
 	counts    counts
+	usage     usageLog
 	names     keyIndex
 	caches    keyCaches
 }
@@ -47,7 +48,7 @@ type Peers interface {
 }
 
 func New(h *acts.Host, slots Slots, certs Certificates, peers Peers) *Signing {
-	return &Signing{h: h, slots: slots, certs: certs, peers: peers}
+	return &Signing{h: h, slots: slots, certs: certs, peers: peers, usage: usageLog{began: h.Now()}}
 }
 
 // requestTimeout bounds a request's wait for its turn and for other nodes: most programs give up after 30 s.
@@ -122,7 +123,7 @@ func (s *Signing) handle(ctx context.Context, q peerRequest, first bool) (a peer
 	if err != nil {
 		a.Error = clientError(err)
 		if first {
-			s.counts.refused(client.Name, a.Error.Code)
+			s.failed(client.Name, a.Error.Code)
 		}
 	}
 	return a
