@@ -147,7 +147,7 @@ func TestSigning(t *testing.T) {
 	b := one.loggedIn(t)
 	eventually(t, "node2, which has signed, answers", func() bool { return one.Peers.Answers("node2") })
 	one.Signing.CollectUsage(t.Context())
-	b.get("/signing-clients/build").wants(t, http.StatusOK, `<b>Signatures</b> <span class="figure">2</span>`, `<b>Errors</b> <span class="figure">0</span>`)
+	b.get("/signing-clients/build").wants(t, http.StatusOK, "Signatures 2 Highest hour: 2", "Errors 0")
 	b.get("/signing-clients").wants(t, http.StatusOK, "nightly", "release 2026")
 	b.post("/signing-clients", "name", "Two Words", "slot", "code", "uses", "other", "days", "1", "per_minute", "x").wants(t, http.StatusUnprocessableEntity, "Enter a number of at least 1.")
 	b.post("/signing-clients", "name", "build", "slot", "code", "uses", "other", "days", "1", "per_minute", "1").wants(t, http.StatusUnprocessableEntity, "There is already a signing client")
