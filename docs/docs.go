@@ -6,5 +6,5 @@ import "embed"
 
 // Files holds the guides, their pictures, and the reference pages that they link to.
 //
-//go:embed guides images api settings.md limits.md prometheus-alerts.yaml
+//go:embed guides images api settings.md limits.md prometheus-alerts.yaml grafana-dashboard.json
 var Files embed.FS

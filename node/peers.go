@@ -97,6 +97,7 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("GET "+keysync.DataPath+"{slot}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServeData(w, r) })
 	mux.HandleFunc("GET "+keysync.CertificatesPath+"{slot}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServeCertificates(w, r) })
 	mux.HandleFunc("POST "+signing.Path, func(w http.ResponseWriter, r *http.Request) { p.m.Signing.Serve(w, r) })
+	mux.HandleFunc("POST "+signing.UsagePath, func(w http.ResponseWriter, r *http.Request) { p.m.Signing.ServeUsage(w, r) })
 	mux.HandleFunc("POST "+custody.ActivatePath, func(w http.ResponseWriter, r *http.Request) { p.m.Custody.ServeActivate(w, r) })
 	mux.HandleFunc("POST "+domains.Path, p.serveDomain)
 	mux.HandleFunc("POST "+escrow.Path, func(w http.ResponseWriter, r *http.Request) { p.m.Escrow.Serve(w, r) })

@@ -47,7 +47,7 @@ type File struct {
 	Content fs.File
 }
 
-var fileTypes = map[string]string{".png": "image/png", ".yaml": "text/plain; charset=utf-8"}
+var fileTypes = map[string]string{".png": "image/png", ".yaml": "text/plain; charset=utf-8", ".json": "application/json"}
 
 // A page is a Markdown file whose outline and guide are computed on first use.
 type page struct {

@@ -34,6 +34,7 @@ func TestContents(t *testing.T) {
 		`drwxr-xr-x root/root .* \./etc/keyferry/restart.d/`,
 		`systemd/system/keyferry.service`, `man1/keyferry.1.gz`, `man1/keyferry-slots-create.1.gz`,
 		`completions/keyferry`, `_keyferry`, `keyferry.fish`, `keyferry/guides/install.md`, `keyferry/prometheus-alerts.yaml`,
+		`keyferry/grafana-dashboard.json`,
 	} {
 		if !regexp.MustCompile(want + "\n").MatchString(files) {
 			t.Errorf("no file matches %s", want)
