@@ -122,6 +122,7 @@ type Node struct {
 	started   time.Time
 	reporter  atomic.Pointer[notify.Reporter]
 	console   atomic.Pointer[http.Handler] // for forwarded requests
+	api       atomic.Pointer[http.Handler] // for forwarded calls
 	findings  atomic.Pointer[func(*Member) *acts.Findings]
 	registry  *modules.Registry
 	entrance  *Entrance

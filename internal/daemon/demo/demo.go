@@ -30,6 +30,7 @@ type Options struct {
 	Story     bool      // create a CA key on the first node; in a new demo with automatic synchronization, also a small PKI and backups
 	Cards     bool      // add software cards, a reader for them and accounts for their holders; they stay in later runs
 	Out       io.Writer // receives the messages for the user
+	OnReady   func()    // called when the cluster is ready; may be nil
 
 	// ClientModule is the path of keyferry-pkcs11.so. If it is empty, the demo has no PKCS#11 client.
 	ClientModule string
@@ -66,6 +67,9 @@ func Run(ctx context.Context, opts Options) error {
 	}
 	if err := c.writeReady(); err != nil {
 		return err
+	}
+	if opts.OnReady != nil {
+		opts.OnReady()
 	}
 	c.printWelcome(ctx)
 	<-ctx.Done()

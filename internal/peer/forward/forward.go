@@ -1,5 +1,5 @@
 // Package forward carries a request to the console from the node where a user is logged in to another node, the target, and brings the
-// answer back.
+// answer back. It does the same for some calls of the API.
 //
 // The node of the login vouches for who is logged in, and for nothing else: the target checks the login and the permission against its
 // own state. The node of the login in turn trusts nothing in the answer: see Confinement.
@@ -9,10 +9,12 @@ import (
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/hpke"
+	"encoding/json"
 	"net/http"
 	"sync"
 	"sync/atomic"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/peer/replay"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -36,6 +38,7 @@ type Deps struct {
 	PeerOf  func(*http.Request) string // returns the node that has connected
 	Seen    func(node string) acts.Seen
 	Console *atomic.Pointer[http.Handler] // runs requests; see Received
+	API     *atomic.Pointer[http.Handler] // runs those that have a Caller
 	Refuses func() bool                   // the configuration forbids forwarded requests
 
 	Sealing     func() (hpke.PrivateKey, error)
@@ -52,9 +55,12 @@ type Request struct {
 	URI         string `json:"uri"`    // path and query
 	ContentType string `json:"content_type,omitempty"`
 	Login       Login  `json:"login"`
+
+	// Caller makes it a call of the API, in place of Login: by an API token, or by a user of the sender's socket.
+	Caller *cluster.Actor `json:"caller,omitempty"`
 }
 
-// A Login is a session of an account. Only sessions can forward requests: API tokens and root cannot.
+// A Login is a session of an account.
 type Login struct {
 	Account string `json:"account"`
 	Hash    string `json:"hash"`   // as in authn.Login
@@ -82,6 +88,8 @@ type Answer struct {
 	Warnings []string `json:"warnings,omitempty"`
 	Page     *Page    `json:"page,omitempty"`
 	Error    string   `json:"error,omitempty"` // in place of a page
+
+	JSON json.RawMessage `json:"json,omitempty"` // the response of the API; "null" if it has no body
 
 	Approval  string `json:"approval,omitempty"`   // ID of the request for which the action waits
 	WrongCode bool   `json:"wrong_code,omitempty"` // a token has counted a failed attempt

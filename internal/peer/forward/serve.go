@@ -18,6 +18,7 @@ import (
 type Incoming struct {
 	From   string // the node of the login
 	Login  Login
+	Caller *cluster.Actor // of the API
 	Answer Answer
 }
 
@@ -35,6 +36,9 @@ func (p *Peer) Serve(w http.ResponseWriter, r *http.Request) {
 	drain := func() { _, _ = io.Copy(io.Discard, r.Body) }
 	req, err := p.receive(r)
 	console := p.deps.Console.Load()
+	if err == nil && Received(req).Caller != nil {
+		console = p.deps.API.Load()
+	}
 	if err == nil && console == nil {
 		err = fmt.Errorf("the console of %s is not running yet: try again in a moment", p.h.Name())
 	}
@@ -95,7 +99,7 @@ func (p *Peer) receive(r *http.Request) (*http.Request, error) {
 			return nil, err
 		}
 	}
-	ctx := context.WithValue(r.Context(), incomingKey{}, &Incoming{From: h.From, Login: h.Login})
+	ctx := context.WithValue(r.Context(), incomingKey{}, &Incoming{From: h.From, Login: h.Login, Caller: h.Caller})
 	req, err := http.NewRequestWithContext(ctx, h.Method, "https://"+h.To+h.URI, body)
 	if err != nil {
 		return nil, errors.New("the address is not well-formed")
@@ -121,14 +125,17 @@ func (p *Peer) unseal(h head, raw []byte, frames io.Reader) (io.Reader, error) {
 	return body, p.seen.Add(h.From, h.Stamp, time.Now())
 }
 
-// Record writes to the audit log through which node a user has sent the form r. It comes before the entries of the action.
+// Record writes to the audit log through which node a user has sent the form or call r. It comes before the entries of the action.
 func (p *Peer) Record(r *http.Request) error {
 	in, act := Received(r), cluster.NoteForwarded
 	if p.h.State().Follows(&cluster.RecordNote{Act: act}) != nil { // during an upgrade
 		act = cluster.NoteLogin
 	}
-	return p.h.Acts.Note(r.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: in.Login.Account}, act, "node/"+in.From, cluster.Done,
-		fmt.Sprintf("through %s: form %s, from %s", in.From, r.URL.Path, in.Login.Origin))
+	actor, detail := cluster.Actor{Kind: cluster.ByAccount, Name: in.Login.Account}, fmt.Sprintf("form %s, from %s", r.URL.Path, in.Login.Origin)
+	if in.Caller != nil {
+		actor, detail = *in.Caller, "call "+r.URL.Path
+	}
+	return p.h.Acts.Note(r.Context(), actor, act, "node/"+in.From, cluster.Done, "through "+in.From+": "+detail)
 }
 
 // A fileWriter passes a download on to the other node, and nothing else that the console writes.
