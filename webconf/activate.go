@@ -227,9 +227,9 @@ func openingMark(result string) words.Mark {
 	case acts.Opened:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Active"}
 	case acts.Changed:
-		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Changed"}
 	case acts.Waits:
-		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Waiting for others"}
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Waiting for custodians"}
 	case acts.Unreachable:
 		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Offline"}
 	}
@@ -240,11 +240,11 @@ func openingMark(result string) words.Mark {
 func purposeWord(purpose string) string {
 	switch purpose {
 	case acts.ForSwitching:
-		return "Set the shared code on the token"
+		return "Set the shared authentication code on the token"
 	case acts.ForReplacing:
 		return "Change custodians"
 	case acts.ForLeaving:
-		return "Change mode"
+		return "Change the authentication mode"
 	}
 	return "Activate"
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -18,6 +19,8 @@ type coverageView struct {
 	keyTable[coverageRow]
 	Wide bool     // there are too many nodes for a column each
 	Same []string // sentences about tokens that several nodes see
+
+	Spread *overview.Spread // set while some nodes cannot confirm their keys
 }
 
 // A coverageRow is one key. It has a cell for each node in the order of the heads or, where these are too many,
@@ -48,6 +51,9 @@ func newCoveragePage(s *situation.Situation, r keyRequest) page {
 		}
 		return newCoverageRow(s, k, v.Wide)
 	})
+	if spread, known := overview.SpreadOf(s); known {
+		v.Spread = &spread
+	}
 	nodes := []string{"Not on"}
 	if !v.Wide {
 		nodes = s.Names()

@@ -3,6 +3,7 @@ package webconf
 import (
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/console/overview"
@@ -53,13 +54,27 @@ func (c *call) alerts() []situation.Alert {
 	for _, a := range list {
 		for _, problems := range [][]situation.Problem{a.Causes, a.Effects} {
 			for i, p := range problems {
-				if link, err := url.Parse(p.Path); err != nil || !c.may(c.srv.routeOf(get, link.EscapedPath()).permission, cluster.AnySlot) {
+				if !c.mayOpen(p.Path) {
 					problems[i].Path = ""
 				}
 			}
 		}
 	}
 	return list
+}
+
+// mayOpen reports whether the user may open a page, also one of another node.
+func (c *call) mayOpen(address string) bool {
+	link, err := url.Parse(address)
+	if err != nil {
+		return false
+	}
+	path := link.EscapedPath()
+	if rest, relayed := strings.CutPrefix(path, "/on/"); relayed {
+		_, rest, _ = strings.Cut(rest, "/")
+		path = "/" + rest
+	}
+	return c.may(c.srv.routeOf(get, path).permission, cluster.AnySlot)
 }
 
 type alertsView struct {

@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 
@@ -18,6 +19,7 @@ type frame struct {
 	Theme   string // "light", "dark" or "" for the system setting
 	Back    string // the path of this page
 	Nodes   []nodeLink
+	Others  []crumb   // WebConf on other nodes
 	Menu    []section // nil for users who may not view the cluster
 	Notes   []string
 	Undone  []string // warnings about what the last action left undone
@@ -76,4 +78,5 @@ func (f *frame) addClusterData(v *situation.Situation, p page, counterpart strin
 		f.Stale = nil
 	}
 	f.Nodes = nodeLinks(v, v.NodeMarks(alerts), f.On, counterpart)
+	f.Others = otherWebConfs(v, cmp.Or(f.On, v.Node))
 }

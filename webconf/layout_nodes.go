@@ -3,6 +3,7 @@ package webconf
 import (
 	"cmp"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -28,6 +29,19 @@ func nodeLinks(v *situation.Situation, marks map[string]words.Mark, on, path str
 			link.URL = v.PageOn(name, path)
 		}
 		list = append(list, link)
+	}
+	return list
+}
+
+// otherWebConfs returns the own addresses of some nodes besides one, for when that one is lost. Nodes that are online come first.
+func otherWebConfs(v *situation.Situation, besides string) (list []crumb) {
+	const most = 5
+	names := v.Names()
+	slices.SortStableFunc(names, func(a, b string) int { return falseFirst(!v.Seen[a].Answers, !v.Seen[b].Answers) })
+	for _, name := range names {
+		if address := v.State.Nodes[name].WebURL; name != besides && address != "" && len(list) < most {
+			list = append(list, crumb{name, address + "/"})
+		}
 	}
 	return list
 }

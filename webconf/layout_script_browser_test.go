@@ -44,7 +44,8 @@ func TestScriptInABrowser(t *testing.T) {
 		if cookie, err := r.Cookie(zoneCookie); err == nil {
 			zone.Store(cookie.Value)
 		}
-		d, err := views.renderLayout(renderedPage{page: page{Title: "Keys", Live: true, Refresh: 1, frame: frame{Account: "alice", Menu: menu}}, Content: content.Load().(template.HTML)})
+		d, err := views.renderLayout(renderedPage{page: page{Title: "Keys", Live: true, Refresh: 1,
+			frame: frame{Node: "node1", Account: "alice", Menu: menu, Others: []crumb{{"node2", "https://node2.example/"}}}}, Content: content.Load().(template.HTML)})
 		if err != nil || down.Load() {
 			http.Error(w, fmt.Sprint(err), http.StatusBadGateway)
 			return
@@ -84,8 +85,14 @@ func TestScriptInABrowser(t *testing.T) {
 	until(`state.textContent == "third" && ` + status + `.includes("while you are using it") && ` + ticked + ` == "b,c,d"`)
 
 	down.Store(true)
-	until(status + `.includes("no longer up to date")`)
+	const gray, link = `getComputedStyle(page).filter == "grayscale(1)"`, `document.querySelector("#others a").checkVisibility()`
+	until(status + `.includes("node1 does not respond") && ` + gray + ` && ` + link)
 	down.Store(false)
+	until(`!(` + gray + `) && !` + link)
+
+	// A form that was sent without leaving the page, as for a download, is updated again.
+	evaluate[chromedp.Void](c, `document.querySelector("main form").dispatchEvent(new Event("submit", {bubbles: true})); undefined`)
+	until(status + ` == "" && document.querySelector("[name=key]").value == "a"`)
 
 	show("fourth", `<input type="password">`)
 	until(`state.textContent == "fourth" && document.scripts.length == 0`)

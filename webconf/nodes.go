@@ -27,6 +27,7 @@ type clusterView struct {
 	Invites []inviteRow
 	Older   []string // nodes that an upgrade has not come to yet
 	Stolen  bool     // a node was declared stolen
+	Slots   bool     // the cluster has some
 }
 
 // A nodeRow is one node of the cluster.
@@ -84,6 +85,7 @@ func showCluster(c *call, f *form) error {
 
 func newClusterView(s *situation.Situation, r listing.Request) clusterView {
 	v := clusterView{Quorum: s.Status.Quorum, Votes: s.Votes(), Older: s.State.Older(), Stolen: len(s.State.Stolen) > 0}
+	v.Slots = len(s.State.Slots) > 0
 	var rows []nodeRow
 	marks := s.NodeMarks(s.Alerts())
 	for _, name := range s.Names() {
@@ -182,10 +184,10 @@ func invitationPage(made node.Invitation, err error) page {
 	if made.Expires.IsZero() {
 		valid += " once it is approved"
 	}
-	v := secretView{Text: "Open WebConf on the new node, and enter the setup code that “keyferry first-code” prints there. To join, it asks for these values:",
+	v := secretView{Text: "Open WebConf on the new node, and enter the setup code that “keyferry first-code” prints there. " +
+		"To join, it asks for the values below. Do not send the invitation code the same way as the fingerprint: tell it by telephone, for example.",
 		Facts:    []secretFact{{"Address", made.Address, "copy"}, {"Fingerprint", made.Fingerprint, "block"}, {"Invitation code", made.Code, "code"}, {"Valid for", valid, ""}},
-		Notes:    []string{"Do not send the invitation code the same way as the fingerprint. Tell it by telephone, for example."},
-		Commands: []given{{"Without a browser, run this on the new node:", made.Command()}}, Links: []crumb{{"Back to nodes", "/cluster"}}}
+		Commands: []given{{"Without a browser, run this on the new node:", made.Command()}}, Links: []crumb{{"Back to overview", "/"}}}
 	if made.Certified {
 		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry ident gen-csr” there.")
 	}

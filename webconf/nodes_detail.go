@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -22,6 +23,7 @@ type nodeView struct {
 	Base     string      // before the paths of the pages that the node itself shows
 	Alerts   []alertView // the reasons for its mark
 	Alone    bool        // it is the only node
+	Lacks    int         // slots that other nodes have
 
 	Fingerprint string // of its TLS certificate; known only for this node
 }
@@ -69,6 +71,7 @@ func nodePage(c *call) error {
 // newNodeView shows the state of modules only if the report is current, and that of applications only if the node is online.
 func newNodeView(s *situation.Situation, name string, report hsms.Report, current bool) nodeView {
 	v := nodeView{nodeRow: newNodeRow(s, s.State.Nodes[name]), Reported: report.Time, Base: s.PageOn(name, ""), Alone: len(s.State.Nodes) == 1}
+	v.Lacks = len(overview.LackedSlots(s, name))
 	alerts := s.Alerts()
 	v.Health = s.NodeMarks(alerts)[name]
 	for _, a := range s.AlertsOf(name, alerts) {

@@ -214,8 +214,8 @@ func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
 
 // storedCodes says who can open the slots of a machine, by what protects the codes that it has stored.
 var storedCodes = map[string]string{
-	cluster.ByTPM:        "Its stored codes are sealed to its TPM. Anyone who has the whole machine may be able to activate slots in generated mode.",
-	cluster.ByPassphrase: "Its stored codes are protected by a passphrase. Anyone who has only the machine cannot open them, unless it was running.",
+	cluster.ByTPM:        "Its stored authentication codes are protected by its TPM. Anyone who has the whole machine may be able to activate slots in generated mode.",
+	cluster.ByPassphrase: "Its stored authentication codes are protected by a passphrase. Anyone who has only the machine cannot open them, unless it was running.",
 }
 
 func guideStolen(s *situation.Situation, v *nodeRemovalView) {
@@ -235,8 +235,8 @@ func guideStolen(s *situation.Situation, v *nodeRemovalView) {
 		"and people who are logged in on it cannot change anything.",
 		"No node accepts packages from it, and its receiver keys are removed.", packages, invites,
 		"All API tokens are revoked, because their secrets may have been seen on " + v.Node + ".",
-		"The tokens of signing clients and all enrollment codes end, too. Those programs cannot sign until you add them again.",
-		"Its identity keys and tokens are blocked, whatever name they use.", "Codes of its tokens that custodians share can no longer be used.",
+		"All client secrets and enrollment codes end, too. Those programs cannot sign until you add them again.",
+		"Its identity keys and tokens are blocked, whatever name they use.", "Authentication codes of its tokens that custodians share can no longer be used.",
 		"The list of its keys is kept until each key is marked as resolved."}
 	codes, known := storedCodes[v.Protector]
 	if !known {
@@ -246,7 +246,7 @@ func guideStolen(s *situation.Situation, v *nodeRemovalView) {
 		{Do: "Can its slots be activated?", Text: codes},
 		{Do: "Replace the keys", Text: "in these slots and revoke their certificates."},
 		{Do: "Change codes and passwords", Text: "that people entered there: authentication codes of manual slots, passwords of accounts."},
-		{Do: "Change the codes of applications:", Text: "applications on that machine may have stored codes that are also used on other nodes."},
+		{Do: "Change the authentication codes of applications:", Text: "applications on that machine may have stored codes that are also used on other nodes."},
 		{Do: "If it held the owner key,", Text: "replace the owner of the cluster after this.", Link: "Identity keys", Path: "/identity/keys", Manages: true},
 	}
 }

@@ -90,7 +90,13 @@ func TestPagesGiveReasons(t *testing.T) {
 			for _, runs := range v.State.Backup.Runs {
 				runs[0].Codes, runs[0].Guards = "old", "old"
 			}
-		}, front, []string{"Not backed up: current codes and latest changes to accounts"}, []string{"Incomplete"}},
+		}, front, []string{"Not backed up: current authentication codes and latest changes to accounts"}, []string{"Incomplete"}},
+		"a node is away": {func(v sit) { takeOffline(v, "node3") }, front,
+			[]string{"4 <small>keys on 2 of 3 nodes", "Not confirmed on node3"}, []string{"of 4 complete"}},
+		"all slots are closed": {func(v sit) { closeEverywhere(v, "Slot01", ""); closeEverywhere(v, "Slot02", "") }, front,
+			[]string{"4 <small>keys</small>", "4 not confirmed"}, []string{"of 4 complete"}},
+		"a node without slots": {func(v sit) { withoutSlot(v, "Slot01", "node3"); withoutSlot(v, "Slot02", "node3") }, front,
+			[]string{"No slots: node3", "None on node3", `href="/on/node3/add-slots"`}, []string{"All healthy", "On all their nodes"}},
 		"a slot on one node": {onlyOnNode1, front,
 			[]string{"1 not created on every node", "not on node2 and node3", `href="/new-slot?label=Slot01&on=node2&on=node3"`, `"toned mute" title="Active on the nodes that have it"`}, nil},
 		"different modes":               {func(v sit) { v.Slots[0].Mode = cluster.Manual }, front, []string{"1 with different modes", "Differs by node"}, []string{"On all nodes"}},

@@ -230,11 +230,12 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	alice, auditor := a.loggedIn(t), a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor})
 	links := func(b *browser, path string) bool { return strings.Contains(b.get("/").body, `href="`+path+`"`) }
 
-	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "Next steps", "Done: Add nodes", "Create a slot")
+	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "First steps", "0 of 8 done", "2 so far", "Create slot")
 	if !links(alice, "/new-slot") || links(auditor, "/new-slot") {
 		t.Error("the next step is not offered to exactly those who may take it")
 	}
-	eventually(t, "node2 has reported", func() bool { return strings.Contains(alice.get("/").text(), "All healthy") })
+	eventually(t, "node2 has reported", func() bool { return strings.Contains(alice.get("/").text(), "Healthy, but neither may fail") })
+	dismissesSteps(t, alice, auditor)
 
 	a.slot(t, "CA", cluster.Manual)
 	generate(t, a.application(t, "CA"), ecKey("root"))
@@ -250,6 +251,11 @@ func TestOverviewOfARealCluster(t *testing.T) {
 		if text := auditor.get("/").text(); strings.Contains(text, "Change the authentication mode") || strings.Contains(text, "Download") {
 			t.Errorf("an auditor is offered a task: %s", text)
 		}
+	})
+
+	t.Run("a node without slots is offered all", func(t *testing.T) {
+		a.slot(t, "Web", cluster.Generated)
+		addsSlots(t, alice, nodes[1])
 	})
 
 	t.Run("alerts lead to pages", func(t *testing.T) {

@@ -160,11 +160,12 @@ func moduleChoices(s *situation.Situation, here []string, several bool, chosen s
 func (v slotFormView) ModeChoices(f *form) []modeChoice {
 	list := []modeChoice{{Mode: cluster.Generated}, {Mode: cluster.Manual}}
 	if v.Serial != "" {
-		generated := modeChoice{Mode: cluster.Generated, Note: "the code is replaced", Off: v.Fixed}
+		const stays = "the authentication code stays"
+		generated := modeChoice{Mode: cluster.Generated, Note: "the authentication code is replaced", Off: v.Fixed}
 		if v.Fixed {
-			generated.Note = "only the HSM’s own tools can change the code"
+			generated.Note = "only the HSM’s own tools can change the authentication code"
 		}
-		list = []modeChoice{{Mode: cluster.Manual, Note: "the code stays"}, {Mode: slots.Kept, Note: "the code stays"}, generated}
+		list = []modeChoice{{Mode: cluster.Manual, Note: stays}, {Mode: slots.Kept, Note: stays}, generated}
 	}
 	for i := range list {
 		list[i].Checked = f.Value("mode") == list[i].Mode && !list[i].Off
@@ -182,7 +183,7 @@ func (v slotFormView) LostNotes() (notes []string) {
 		}
 	}
 	if slices.ContainsFunc(v.Lost, func(lost cluster.Vacancy) bool { return lost.Mode == cluster.Shared }) {
-		notes = append(notes, "Choose manual mode and a temporary code, which its custodians then replace.")
+		notes = append(notes, "Choose manual mode and a temporary authentication code, which its custodians then replace.")
 	}
 	if len(notes) == 0 {
 		return nil

@@ -222,7 +222,7 @@ func enterStart(c *call) error {
 		return c.redirect("/")
 	}
 	if err := c.srv.node.Entrance().CheckCode(f.secret("code")); err != nil {
-		c.srv.log.Warn("the one-time code of the first start was refused", "from", c.RealIP())
+		c.srv.log.Warn("the setup code was refused", "from", c.RealIP())
 		return c.again(f, "code", err, showStart)
 	}
 	c.start.Data.entered = true

@@ -54,6 +54,15 @@
   const edited = new WeakSet(); // forms
   document.addEventListener("input", ({ target }) => { if (target.form?.method === "post") edited.add(target.form); });
 
+  // A link or button that has started a download keeps the focus, but is no longer in use.
+  let spent;
+  document.addEventListener("click", ({ target }) => { spent = target.closest("a[href]"); });
+  document.addEventListener("submit", ({ target, defaultPrevented }) => {
+    if (defaultPrevented) return;
+    spent = document.activeElement;
+    edited.delete(target);
+  });
+
   const selected = (node) => getSelection().type === "Range" && getSelection().containsNode(node, true);
   const sameKind = (a, b) => a.nodeName === b.nodeName && a.id === b.id;
 
@@ -87,30 +96,50 @@
     return x.isEqualNode(y);
   }
 
+  // update patches the live parts of the page, and reports whether all are current.
+  function update(next) {
+    const all = () => [...document.querySelectorAll("[data-live][id]")].map((part) => {
+      const fresh = next.getElementById(part.id);
+      return !fresh || patch(part, fresh.cloneNode(true));
+    }).every(Boolean);
+    if (all()) return true;
+    if (spent !== document.activeElement) return false;
+    document.getElementById("main").focus({ preventScroll: true });
+    return all();
+  }
+
   async function follow() {
     const status = document.getElementById("live-status");
-    const say = (text) => { if (status.textContent !== text) status.textContent = text; };
+    // A page that is outdated turns gray. One whose node is lost also links to the other nodes.
+    const say = (text, { outdated = false, lost = false } = {}) => {
+      if (status.textContent !== text) status.textContent = text;
+      document.body.classList.toggle("outdated", outdated);
+      document.getElementById("live-others").hidden = !lost;
+    };
+    const sayLost = () => say(`This page is no longer up to date: ${status.dataset.node} does not respond.`, { outdated: true, lost: true });
     let pause = document.body.dataset.poll * 1000;
     for (;;) {
       await new Promise((wake) => setTimeout(wake, pause));
       if (document.hidden) await new Promise((wake) => document.addEventListener("visibilitychange", wake, { once: true }));
       const began = performance.now();
+      const slow = setTimeout(sayLost, 8000); // a machine that is switched off refuses no connection
       let next;
       try {
         const response = await fetch(location.href, { headers: { "Keyferry-Live": "1" }, redirect: "manual", signal: AbortSignal.timeout(20000) });
         if (response.type === "opaqueredirect" || (response.status >= 400 && response.status < 500)) {
-          return say("This page is no longer up to date. Reload it.");
+          return say("This page is no longer up to date. Reload it.", { outdated: true });
         }
         if (!response.ok) throw new Error(response.statusText);
         next = new DOMParser().parseFromString(await response.text(), "text/html");
       } catch {
-        say("This page is no longer up to date: the node does not respond.");
+        sayLost();
         continue;
+      } finally {
+        clearTimeout(slow);
       }
       if (!next.body.dataset.poll) return location.reload(); // it may take a code now, which this script must not see
       enhance(next);
-      const current = [...document.querySelectorAll("[data-live][id]")].map((part) => !next.getElementById(part.id) || patch(part, next.getElementById(part.id)));
-      say(current.every(Boolean) ? "" : "Part of this page has changed while you are using it. Reload the page to see it.");
+      say(update(next) ? "" : "Part of this page has changed while you are using it. Reload the page to see it.");
       // A slow node gets most of its time for other work.
       pause = Math.max(next.body.dataset.poll * 1000, Math.min(10 * (performance.now() - began), 15000));
     }

@@ -38,13 +38,15 @@ type Overview struct {
 	Slots   []Slot // likewise
 	Keys    int
 	Backups bool // are set up
+
+	survey *survey
 }
 
 // A Tile is one figure of the cluster.
 type Tile struct {
 	Title, Path string
-	Count, Of   int
-	Unit        string     // what is counted; empty if there is nothing to count
+	Count       int
+	Unit        string     // follows the count, such as "of 3 online"; empty if there is nothing to count
 	Mark        words.Mark // its word qualifies the figure
 }
 
@@ -54,6 +56,7 @@ type Node struct {
 	Mark          words.Mark
 	Online        bool
 	Active, Slots int
+	AddSlots      string // where it gets the slots of the others, if it has none
 }
 
 // A Slot is a row of the table of slots.
@@ -95,7 +98,8 @@ func Of(v *situation.Situation, alerts []situation.Alert) Overview {
 	s.readSeats()
 	s.countKeys()
 	o := Overview{Verdict: s.verdict(alerts), Nodes: s.nodeRows(alerts), Slots: s.slotRows(), Keys: s.keys.all, Backups: s.backups.Code != nil}
-	o.Tiles = []Tile{nodeTile(o.Nodes), s.slotTile(o.Slots), s.keyTile(), s.backupTile()}
+	o.survey = s
+	o.Tiles = []Tile{s.nodeTile(o.Nodes), s.slotTile(o.Slots), s.keyTile(), s.backupTile()}
 	if !v.Current() {
 		for i := 1; i < len(o.Tiles); i++ {
 			if o.Tiles[i].Mark.Tone == ok {
@@ -122,10 +126,16 @@ func (s *survey) cell(m words.Mark, meaning string) Cell {
 }
 
 func (s *survey) nodeRows(alerts []situation.Alert) (list []Node) {
-	marks := s.NodeMarks(alerts)
+	marks, bare := s.NodeMarks(alerts), s.withoutSlots()
 	for _, name := range s.Names() {
 		n := Node{Name: name, Mark: marks[name], Online: s.Seen[name].Answers}
 		n.Active, n.Slots = s.Seats(name)
+		if slices.Contains(bare, name) {
+			n.AddSlots = AddSlotsPath(s.Situation, name)
+			if n.Mark.Tone == ok { // it works, but cannot take over from the others
+				n.Mark = neutral("no slots")
+			}
+		}
 		list = append(list, n)
 	}
 	slices.SortStableFunc(list, func(a, b Node) int { return severity(b.Mark.Tone) - severity(a.Mark.Tone) })

@@ -129,7 +129,7 @@ func (s *survey) backupVerdict() words.Mark {
 func (s *survey) stateWithoutBackup() (list []string) {
 	c := s.backups.Coverage
 	if len(c.Codes) > 0 {
-		list = append(list, "current codes")
+		list = append(list, "current authentication codes")
 	}
 	if c.Guards != catalog.Good && c.Guards != catalog.Local {
 		list = append(list, "latest changes to accounts, policies or slots")
@@ -137,9 +137,11 @@ func (s *survey) stateWithoutBackup() (list []string) {
 	return list
 }
 
+func of(total int, what string) string { return fmt.Sprintf("of %d %s", total, what) }
+
 // nodeTile expects the nodes in the order of severity, the worst first.
-func nodeTile(nodes []Node) Tile {
-	t := Tile{Title: "Nodes", Path: "/cluster", Of: len(nodes), Unit: "online", Mark: mark(ok, "All healthy")}
+func (s *survey) nodeTile(nodes []Node) Tile {
+	t := Tile{Title: "Nodes", Path: "/cluster", Unit: of(len(nodes), "online"), Mark: mark(ok, "All healthy")}
 	like := 0
 	for _, n := range nodes {
 		if n.Online {
@@ -153,6 +155,8 @@ func nodeTile(nodes []Node) Tile {
 	case like == 0: // a removed node may know of none
 	case nodes[0].Mark.Tone == ok && like == 1:
 		t.Mark = neutral("No second node")
+	case nodes[0].Mark.Tone == ok && like == 2 && len(s.Status.Voters) == 2:
+		t.Mark = neutral("Healthy, but neither may fail")
 	case nodes[0].Mark.Tone == ok:
 	default:
 		worst, which := nodes[0].Mark, nodes[0].Name
@@ -166,7 +170,7 @@ func nodeTile(nodes []Node) Tile {
 }
 
 func (s *survey) slotTile(slots []Slot) Tile {
-	t := Tile{Title: "Slots", Path: "/slots", Of: len(slots), Unit: "active"}
+	t := Tile{Title: "Slots", Path: "/slots", Unit: of(len(slots), "active")}
 	count, partial, mixed := map[string]int{}, 0, 0
 	for _, row := range slots {
 		if row.activeOn > 0 {
@@ -209,11 +213,19 @@ func formatCounts(shares []stateCount) string {
 
 func (s *survey) keyTile() Tile {
 	k := s.keys
-	t := Tile{Title: "Key coverage", Path: "/coverage", Count: k.verified, Of: k.all, Unit: "complete"}
+	t := Tile{Title: "Key coverage", Path: "/coverage", Count: k.verified, Unit: of(k.all, "complete")}
 	rest := formatCounts(append(k.faults(), nonEmpty(stateCount{k.unchecked, "in deactivated slots"}, stateCount{k.accepted, "accepted with gaps"})...))
-	switch {
+	if k.unconfirmed > 0 && k.missing+k.incomplete+k.vanished == 0 { // an unknown copy is not a missing one
+		noun := map[bool]string{true: "key", false: "keys"}[k.all == 1]
+		if spread, known := SpreadOf(s.Situation); known {
+			t.Count, t.Unit, rest = k.all, noun+" "+spread.Where(), "Not confirmed on "+spread.Unknown.String()
+		} else if k.verified == 0 {
+			t.Count, t.Unit = k.all, noun
+		}
+	}
+	switch bare := situation.SomeNodes(s.withoutSlots()); {
 	case k.vanished > 0:
-		t.Of, t.Path, t.Mark = t.Of+k.vanished, paths.Vanished, mark(bad, fmt.Sprintf("%d vanished", k.vanished))
+		t.Unit, t.Path, t.Mark = of(k.all+k.vanished, "complete"), paths.Vanished, mark(bad, fmt.Sprintf("%d vanished", k.vanished))
 	case k.all == 0:
 		t.Unit, t.Mark = "", neutral("No keys")
 	case k.missing+k.incomplete > 0:
@@ -224,6 +236,8 @@ func (s *survey) keyTile() Tile {
 		t.Mark = mark(mute, rest)
 	case k.accepted > 0:
 		t.Mark = neutral(rest)
+	case len(bare) > 0:
+		t.Mark = neutral("None on " + bare.String())
 	case k.fewest == 1 && k.hidden == 0:
 		t.Mark = neutral("No second copy of some")
 	default:
@@ -234,10 +248,9 @@ func (s *survey) keyTile() Tile {
 
 func (s *survey) backupTile() Tile {
 	n := s.keys.backups
-	t := Tile{Title: "Backup coverage", Path: paths.Backups, Count: n[catalog.Good] + n[catalog.Local], Of: s.keys.backupTotal(),
-		Unit: "backed up", Mark: s.backups.Verdict()}
-	if t.Of == 0 || !s.backups.Coverage.Known {
-		t.Unit = ""
+	t := Tile{Title: "Backup coverage", Path: paths.Backups, Count: n[catalog.Good] + n[catalog.Local], Mark: s.backups.Verdict()}
+	if all := s.keys.backupTotal(); all > 0 && s.backups.Coverage.Known {
+		t.Unit = of(all, "backed up")
 	}
 	switch {
 	case s.backups.Coverage.Restoring:

@@ -103,7 +103,7 @@ func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 
 var custodianTasks = map[string]string{
 	acts.ForOpening:   "Activate slot",
-	acts.ForSwitching: "Set the shared code",
+	acts.ForSwitching: "Set the shared authentication code",
 	acts.ForReplacing: "Agree to other custodians",
 	acts.ForLeaving:   "Agree to another mode",
 }

@@ -1,0 +1,258 @@
+package overview
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// A StepState says how far one of the first steps is.
+type StepState string
+
+// States of a step. One that is unconfirmed was taken, and cannot be verified now. That is a matter for alerts, so it does not bring
+// the list back: otherwise each restart of a node would.
+const (
+	Open        StepState = "open"
+	Unconfirmed StepState = "unconfirmed"
+	Done        StepState = "done"
+)
+
+// A Step is one thing that a cluster needs to be safe.
+type Step struct {
+	Title  string
+	State  StepState
+	Detail string // what was verified, what is lacking, or why it matters
+	Action string // the text of the link
+	Path   string // of the page for the next action; empty if there is none yet
+}
+
+// Steps are the first steps, in the order in which they can be taken.
+type Steps []Step
+
+// Count returns the number of steps in a state.
+func (l Steps) Count(state StepState) (n int) {
+	for _, step := range l {
+		if step.State == state {
+			n++
+		}
+	}
+	return n
+}
+
+// FirstSteps returns the first steps as an account sees them. It returns none if the state may be outdated, or while the checklist of a
+// restore takes their place.
+func (o Overview) FirstSteps(account string) Steps {
+	s := o.survey
+	if !s.Current() || s.Diverged() || s.State.Unfinished() {
+		return nil
+	}
+	return Steps{
+		s.nodesStep().titled("Three nodes"), s.slotStep().titled("A slot"), s.keyStep().titled("A key"),
+		s.backupStep().titled("A backup on another machine"), s.drillStep().titled("A drill"), s.recipientStep().titled("A recipient for alerts"),
+		s.officerStep().titled("A second security officer"), s.factorStep(account).titled("A second factor"),
+	}
+}
+
+func (s Step) titled(title string) Step {
+	s.Title = title
+	return s
+}
+
+func done(detail string) Step { return Step{State: Done, Detail: detail} }
+
+func open(detail, action, path string) Step {
+	return Step{State: Open, Detail: detail, Action: action, Path: path}
+}
+
+func unconfirmed(detail, action, path string) Step {
+	return Step{State: Unconfirmed, Detail: detail, Action: action, Path: path}
+}
+
+func (s *survey) nodesStep() Step {
+	const enough = 3
+	var joined, online int
+	for name, n := range s.State.Nodes {
+		if n.Status == cluster.Connected {
+			joined++
+			if s.Seen[name].Answers {
+				online++
+			}
+		}
+	}
+	switch {
+	case joined < enough:
+		return open(fmt.Sprintf("%d so far. With three, one can fail.", joined), "Add node", "/cluster/invitations")
+	case online < enough:
+		return unconfirmed(fmt.Sprintf("Only %d of %d %s online.", online, joined, words.Are(online)), "Show nodes", "/cluster")
+	case !s.survivesLoss():
+		return unconfirmed("Too few of them vote, so none may fail.", "Show nodes", "/cluster")
+	}
+	return done(fmt.Sprintf("%d nodes are online.", online))
+}
+
+// survivesLoss reports whether the cluster keeps its majority without any one node.
+func (s *survey) survivesLoss() bool {
+	voting := slices.DeleteFunc(slices.Clone(s.Status.Voters), func(name string) bool { return !s.Seen[name].Votes() })
+	return len(voting)-1 > len(s.Status.Voters)/2
+}
+
+func (s *survey) slotStep() Step {
+	var activeSlots int
+	for _, row := range s.slotRows() {
+		if row.activeOn > 0 {
+			activeSlots++
+		}
+	}
+	switch bare := situation.SomeNodes(s.withoutSlots()); {
+	case s.firstSlot() == "":
+		return open("It holds the keys of a program.", "Create slot", "/new-slot")
+	case len(bare) > 0:
+		return open(fmt.Sprintf("There is none on %s.", bare), "Add slots to "+bare[0], AddSlotsPath(s.Situation, bare[0]))
+	case activeSlots == 0:
+		return unconfirmed("No slot is active now.", "Show slots", "/slots")
+	}
+	return done(fmt.Sprintf("%s %s active.", words.Plural(activeSlots, "slot"), words.Are(activeSlots)))
+}
+
+// firstSlot returns a slot that a node has, or "".
+func (s *survey) firstSlot() string {
+	for _, label := range s.SlotLabels() {
+		if len(s.seats[label]) > 0 {
+			return label
+		}
+	}
+	return ""
+}
+
+func (s *survey) keyStep() Step {
+	switch usable := s.keys.all - s.keys.unusable - s.keys.deactivated; {
+	case usable > 0:
+		return done(keysAre(usable) + " usable.")
+	case s.keys.all > 0:
+		return unconfirmed("No key is usable now.", "Show keys", "/keys")
+	}
+	for _, label := range s.SlotLabels() {
+		if s.seats[label][s.Node] == active {
+			return open("Create one, or import it.", "Create key", "/new-key")
+		}
+	}
+	for _, label := range s.SlotLabels() {
+		if nodes := s.Tokens(label).Where(situation.Token.Active).Nodes(); len(nodes) > 0 {
+			return open("Create one, or import it.", "Create key", s.PageOn(nodes[0], paths.Slot(label)+"/new-key"))
+		}
+	}
+	return open("It needs an active slot first.", "", "")
+}
+
+func (s *survey) backupStep() Step {
+	b := s.backups
+	stored := slices.IndexFunc(b.Rows, func(r situation.BackupRow) bool { return !r.Local && !r.Good.IsZero() })
+	working := slices.IndexFunc(b.Rows, func(r situation.BackupRow) bool { return !r.Local && !r.Good.IsZero() && r.Mark.Tone == mute })
+	switch {
+	case b.Code == nil:
+		return open("It begins with a recovery code on paper.", "Create recovery code", paths.Backups)
+	case !b.Coverage.Remote:
+		return open("Backups on a node are lost with it.", "Add destination", "/backups/new-destination")
+	case stored < 0:
+		return open("None has been stored there yet.", "Show backups", paths.Backups)
+	case working < 0 || !b.Coverage.Elsewhere:
+		return unconfirmed("It is not known to restore everything.", "Show backups", paths.Backups)
+	}
+	return done("Stored in " + b.Rows[working].Target + ".")
+}
+
+func (s *survey) drillStep() Step {
+	b := s.backups
+	passed, keys := b.Drilled(), b.Coverage.Drilled
+	tested := keys.Verified > 0 || !keys.Known && passed != nil && passed.Proved > 0 // a drill of an empty backup shows nothing about keys
+	switch {
+	case b.Newest.IsZero() || s.keys.all == 0:
+		return open("It needs a backup with a key first.", "", "")
+	case passed == nil && len(b.Drills) > 0 && b.IsCurrent(b.Drills[0]):
+		return open("No drill has restored all keys yet.", "Run a drill", paths.Drills)
+	case passed == nil || passed.Proved == 0 && !tested:
+		return open("It shows that a backup can be restored.", "Run a drill", paths.Drills)
+	case !b.Drills[0].Good() || len(keys.Failed) > 0:
+		return unconfirmed("A later drill has failed.", "Run a drill", paths.Drills)
+	case !tested || s.Now.Sub(passed.Time).Abs() >= catalog.DrillInterval:
+		return unconfirmed("No recent drill has verified these keys.", "Run a drill", paths.Drills)
+	}
+	return done("Passed " + words.Relative(passed.Time, s.Now) + ".")
+}
+
+func (s *survey) recipientStep() Step {
+	reached, failing := map[string]bool{}, map[string]bool{}
+	var names []string
+	for _, r := range s.State.Notices.Recipients {
+		names, reached[r.Name], failing[r.Name] = append(names, r.Name), !r.Delivered.IsZero(), r.Failures > 0
+	}
+	for _, o := range s.Outlets { // newer than the ledger
+		names = append(names, o.Name)
+		reached[o.Name] = reached[o.Name] || !o.Delivered.IsZero()
+		failing[o.Name] = failing[o.Name] || o.Failed.After(s.lastDelivery(o))
+	}
+	works := slices.IndexFunc(names, func(name string) bool { return reached[name] && !failing[name] })
+	switch {
+	case len(names) == 0:
+		return open("Until then, problems are reported to nobody.", "Add recipient", paths.Notifications+"/new")
+	case works >= 0:
+		return done("A message has reached " + names[works] + ".")
+	case slices.ContainsFunc(names, func(name string) bool { return reached[name] }):
+		return unconfirmed("The last message was not delivered.", "Show notifications", paths.Notifications)
+	}
+	return open("No message has reached one yet.", "Send a test", paths.Notifications)
+}
+
+// lastDelivery returns when a recipient last accepted a message from any node.
+func (s *survey) lastDelivery(o notify.Outlet) time.Time {
+	for _, r := range s.State.Notices.Recipients {
+		if r.Name == o.Name && r.Delivered.After(o.Delivered) {
+			return r.Delivered
+		}
+	}
+	return o.Delivered
+}
+
+// officers returns the enabled accounts of security officers.
+func (s *survey) officers() (list []cluster.Account) {
+	for _, a := range s.State.Accounts {
+		if a.Has(cluster.SecurityOfficer) && !a.Disabled {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// officerStep counts only those who have logged in and chosen a password: until then, the account is that of who created it.
+func (s *survey) officerStep() Step {
+	all := s.officers()
+	own := slices.DeleteFunc(slices.Clone(all), func(a cluster.Account) bool { return a.MustChange || a.Given.By != "" && a.Given.Replaced.IsZero() })
+	switch {
+	case len(all) < 2:
+		return open("One alone can be locked out, and has nobody to approve.", "Add person", "/new-person?role="+cluster.SecurityOfficer)
+	case len(own) < 2:
+		return open("They still have to log in and choose a password.", "Show people", "/people")
+	}
+	return done(fmt.Sprintf("There are %d.", len(own)))
+}
+
+// factorStep counts only authenticator apps, because the password alone still logs in to an account with a passkey or certificate.
+func (s *survey) factorStep(account string) Step {
+	all := s.officers()
+	lacking := slices.DeleteFunc(slices.Clone(all), func(a cluster.Account) bool { return len(a.TOTP.Sealed) > 0 })
+	switch {
+	case slices.ContainsFunc(lacking, func(a cluster.Account) bool { return a.Name == account }):
+		return open("Your password alone should not be enough to log in.", "Add authenticator app", "/account/totp")
+	case len(lacking) > 0 || len(all) == 0:
+		return open(fmt.Sprintf("%d of %s can log in with a password alone. Each adds it under “Your account”.",
+			len(lacking), words.Plural(len(all), "security officer")), "Show people", "/people")
+	}
+	return done("Every security officer has one.")
+}

@@ -1,0 +1,207 @@
+package webconf
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/console/overview"
+	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// safeSituation is a cluster that has taken all first steps.
+func safeSituation() *situation.Situation {
+	v := plainSituation(3, 1, 1)
+	for _, name := range []string{"officer", "second"} {
+		v.State.Accounts[name] = cluster.Account{Name: name, Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}},
+			Factors: cluster.Factors{TOTP: cluster.TOTP{Sealed: []byte{1}}}}
+	}
+	v.State.Backup.Drills = []cluster.Drill{{ID: "d", Time: v.Now.Add(-time.Hour), Proved: 1, Opens: catalog.Opens(v.State)}}
+	v.State.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops", Delivered: v.Now.Add(-time.Hour)}}
+	return v
+}
+
+// overviewWithSteps returns the overview as a user with every permission sees it.
+func overviewWithSteps(v *situation.Situation, hidden bool) page {
+	o := newOverviewView(v, v.Alerts())
+	o.setSteps("officer", func(string) bool { return true })
+	o.StepsHidden, o.Usage = hidden, newUsageView("Use", someUse(v.Now, "node2"))
+	return page{Name: "overview", Title: "Overview", Nav: "/", Data: o}
+}
+
+// TestFirstSteps takes one thing away from a safe cluster, and checks which steps are no longer done.
+func TestFirstSteps(t *testing.T) {
+	type sit = *situation.Situation
+	account := func(name string, change func(*cluster.Account)) func(sit) {
+		return func(v sit) {
+			a := v.State.Accounts[name]
+			change(&a)
+			v.State.Accounts[name] = a
+		}
+	}
+	runs := func(change func(*cluster.BackupRun)) func(sit) {
+		return func(v sit) {
+			for _, runs := range v.State.Backup.Runs {
+				change(&runs[0])
+			}
+		}
+	}
+	untested := func(v sit) { v.State.Notices.Recipients[0].Delivered = time.Time{} }
+	for name, c := range map[string]struct {
+		change func(sit)
+		want   string // number, state and link of the steps that are not done
+	}{
+		"safe":               {func(sit) {}, ""},
+		"two nodes":          {func(v sit) { withoutSlot(v, "Slot01", "node3"); delete(v.State.Nodes, "node3") }, "1 open /cluster/invitations"},
+		"a node is offline":  {func(v sit) { takeOffline(v, "node3") }, "1 unconfirmed /cluster"},
+		"a node has no vote": {func(v sit) { v.Status.Voters = v.Status.Voters[:2] }, "1 unconfirmed /cluster"},
+		"a node has no slot": {func(v sit) { withoutSlot(v, "Slot01", "node3") }, "2 open /on/node3/add-slots"},
+		"no slot":            {func(v sit) { v.State.Slots, v.Slots, v.Coverage = nil, nil, nil }, "2 open /new-slot, 3 open , 5 open "},
+		"no key":             {func(v sit) { v.Coverage = nil }, "3 open /new-key, 5 open "},
+		"the slot is closed": {func(v sit) { closeEverywhere(v, "Slot01", "") }, "2 unconfirmed /slots, 3 unconfirmed /keys"},
+
+		"no recovery code":       {func(v sit) { v.State.Backup = cluster.Backup{} }, "4 open /backups, 5 open "},
+		"backups on the nodes":   {runs(func(r *cluster.BackupRun) { r.Local = true }), "4 open /backups/new-destination"},
+		"nothing was written":    {runs(func(r *cluster.BackupRun) { r.Good, r.Error = time.Time{}, "refused" }), "4 open /backups, 5 open "},
+		"the destination is off": {runs(func(r *cluster.BackupRun) { r.Unlisted = "refused" }), "4 unconfirmed /backups"},
+		"no drill":               {func(v sit) { v.State.Backup.Drills = nil }, "5 open /backups/drills"},
+		"a drill of no keys":     {func(v sit) { v.State.Backup.Drills[0].Proved = 0 }, "5 open /backups/drills"},
+		"a failed drill":         {func(v sit) { v.State.Backup.Drills[0].Failed = 1 }, "5 open /backups/drills"},
+		"a drill of an old code": {func(v sit) { v.State.Backup.Drills[0].Opens = "old" }, "5 open /backups/drills"},
+		"a later drill failed": {func(v sit) {
+			v.State.Backup.Drills = append(v.State.Backup.Drills, cluster.Drill{Time: v.Now, Failed: 1, Opens: catalog.Opens(v.State)})
+		}, "5 unconfirmed /backups/drills"},
+
+		"no recipient":          {func(v sit) { v.State.Notices.Recipients = nil }, "6 open /notifications/new"},
+		"an untested recipient": {untested, "6 open /notifications"},
+		"a test has arrived":    {func(v sit) { untested(v); v.Outlets = []notify.Outlet{{Name: "ops", Delivered: v.Now}} }, ""},
+		"a test has failed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Failed: v.Now}} }, "6 unconfirmed /notifications"},
+		"the recipient fails":   {func(v sit) { v.State.Notices.Recipients[0].Failures = 1 }, "6 unconfirmed /notifications"},
+
+		"a disabled officer":   {account("second", func(a *cluster.Account) { a.Disabled = true }), "7 open /new-person?role=" + cluster.SecurityOfficer},
+		"a temporary password": {account("second", func(a *cluster.Account) { a.MustChange = true }), "7 open /people"},
+		"only a passkey": {account("officer", func(a *cluster.Account) { a.Factors = cluster.Factors{Passkeys: []cluster.Passkey{{}}} }),
+			"8 open /account/totp"},
+		"the other has no factor": {account("second", func(a *cluster.Account) { a.Factors = cluster.Factors{} }), "8 open /people"},
+	} {
+		v := safeSituation()
+		c.change(v)
+		v.Summary = coverage.Summarize(v.Coverage)
+		backUp(v.State)
+		var got []string
+		for i, step := range overview.Of(v, v.Alerts()).FirstSteps("officer") {
+			if step.State != overview.Done {
+				got = append(got, fmt.Sprintf("%d %s %s", i+1, step.State, step.Path))
+			}
+		}
+		if strings.Join(got, ", ") != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+		if shown := overviewWithSteps(v, false).Data.(overviewView).Steps != nil; shown != strings.Contains(c.want, "open") {
+			t.Errorf("%s: the list is shown: %v", name, shown)
+		}
+	}
+	v := safeSituation()
+	v.Status.Quorum = false
+	if steps := overview.Of(v, v.Alerts()).FirstSteps("officer"); steps != nil {
+		t.Errorf("steps from an outdated state: %+v", steps)
+	}
+}
+
+func TestSlotOffers(t *testing.T) {
+	seats := func(change func(*cluster.Seat)) func(*cluster.Slot) {
+		return func(slot *cluster.Slot) {
+			for name, seat := range slot.Seats {
+				change(&seat)
+				slot.Seats[name] = seat
+			}
+		}
+	}
+	mode := func(mode string) func(*cluster.Slot) { return seats(func(s *cluster.Seat) { s.Mode = mode }) }
+	for name, c := range map[string]struct {
+		change  func(*cluster.Slot)
+		modules string
+		want    string // mode and module, or the link
+		note    string
+	}{
+		"generated":         {mode(cluster.Generated), "luna softhsm", "generated softhsm", ""},
+		"another module":    {mode(cluster.Generated), "luna", "generated luna", ""},
+		"unknown modules":   {mode(cluster.Generated), "luna nss", "/new-slot?label=Slot01", "several modules"},
+		"manual":            {mode(cluster.Manual), "softhsm", "manual softhsm", ""},
+		"shared":            {mode(cluster.Shared), "softhsm", "manual softhsm", "set the custodians"},
+		"a key domain":      {func(s *cluster.Slot) { s.Domain.ID = "d" }, "softhsm", "generated softhsm", "key domain"},
+		"by package file":   {func(s *cluster.Slot) { s.Sync.Mode = cluster.ByHand }, "softhsm", "generated softhsm", "not copied until"},
+		"one token for all": {seats(func(s *cluster.Seat) { s.Serial = "1" }), "softhsm", "/hsm", "take over"},
+		"after a restore":   {func(s *cluster.Slot) { s.Vacant = append(s.Vacant, cluster.Vacancy{Node: "node1"}) }, "softhsm", "/new-slot?label=Slot01", "lost"},
+	} {
+		v := plainSituation(3, 1, 0)
+		slot := v.State.Slots["Slot01"]
+		delete(slot.Seats, "node1")
+		slot.Sync.Mode = cluster.Automatic
+		seats(func(s *cluster.Seat) { s.Serial = s.Node })(&slot)
+		c.change(&slot)
+		v.State.Slots["Slot01"] = slot
+		o := newSlotOffer(v, "Slot01", strings.Fields(c.modules), slots.Return{})
+		got, notes := o.Link.Path, strings.Join(o.Notes, " ")
+		if got == "" {
+			got = o.Mode + " " + o.Module
+		}
+		if got != c.want || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
+			t.Errorf("%s: %s, %q", name, got, notes)
+		}
+	}
+}
+
+// firstStepsPages returns the pages of the first steps in each of their states.
+func firstStepsPages(v *situation.Situation, text string) []page {
+	offers := addSlotsView{Node: v.Node}
+	offers.add(slotOffer{Slot: text, Mode: cluster.Manual, Module: text, Notes: []string{text}})
+	offers.add(slotOffer{Slot: "b", Mode: cluster.Generated, Module: text})
+	offers.add(slotOffer{Slot: text, Notes: []string{text}, Link: crumb{"Show tokens", "/hsm"}})
+	return []page{overviewWithSteps(v, false), overviewWithSteps(v, true),
+		addSlotsPageOf(offers, newForm("add", nil)), addSlotsPageOf(addSlotsView{Node: v.Node}, newForm("add", nil))}
+}
+
+// dismissesSteps hides the first steps in one browser, and brings them back.
+func dismissesSteps(t *testing.T, b, other *browser) {
+	shows := func(b *browser) bool { return strings.Contains(b.get("/").text(), "A recipient for alerts") }
+	b.follow(b.post("/first-steps", "steps", "hide")).wants(t, http.StatusOK, "First steps: ")
+	if shows(b) || !shows(other) {
+		t.Error("the steps are not hidden in exactly the browser that has dismissed them")
+	}
+	if b.post("/first-steps", "steps", "show"); !shows(b) {
+		t.Error("the steps do not come back")
+	}
+}
+
+// addsSlots gives node2 the slots that only the node of b has: "CA" in manual mode, and "Web" in generated mode.
+func addsSlots(t *testing.T, b *browser, node2 *appliance) {
+	const path, code = "/on/node2/add-slots", "a code for node2"
+	ca, web := slotOffer{Slot: "CA"}.Field(), slotOffer{Slot: "Web"}.Field()
+	eventually(t, "the overview offers the slots", func() bool {
+		front := b.get("/")
+		return strings.Contains(front.text(), "No slots: node2") && strings.Contains(front.body, `href="`+path+`"`)
+	})
+	eventually(t, "node2 knows the slots", func() bool { return len(node2.State().Slots) == 2 })
+	b.get(path).wants(t, http.StatusOK, "CA manual mode", "Web generated mode")
+	b.post(path).wants(t, http.StatusUnprocessableEntity, "Select at least one slot.")
+	b.post(path, "slots", web, "slots", "00").wants(t, http.StatusUnprocessableEntity, "nothing was created")
+	b.post(path, "slots", ca, "slots", web, "code-"+ca, code, "again-"+ca, code+"!").wants(t, http.StatusUnprocessableEntity, "authentication code of CA differ")
+	b.follow(b.post(path, "slots", ca, "slots", web, "code-"+ca, code, "again-"+ca, code)).wants(t, http.StatusOK, "Created 2 slots on node2: CA and Web.")
+	var got []string
+	for _, slot := range node2.Slots.Here() {
+		got = append(got, fmt.Sprint(slot.Label, " ", slot.Mode, " ", slot.State))
+	}
+	if !slices.Equal(got, []string{"CA manual active", "Web generated active"}) {
+		t.Errorf("node2 has %q", got)
+	}
+	b.get(path).wants(t, http.StatusOK, "There is no slot to add")
+}
