@@ -18,7 +18,7 @@ const (
 )
 
 // ErrAuditCode means that a file of the audit log was sealed for another recovery code.
-var ErrAuditCode = errors.New("it was sealed for another recovery code")
+var ErrAuditCode = errors.New("it was encrypted for another recovery code")
 
 func auditHead(public []byte) []byte { return []byte(auditFormat + "\n" + Digest(public) + "\n") }
 
@@ -46,7 +46,7 @@ func IsSealedAudit(file []byte) bool { return bytes.HasPrefix(file, []byte(audit
 // OpenAudit decrypts a file of SealAudit. Anyone can seal a file, so verify the result.
 func OpenAudit(sealed []byte, c *Code) ([]byte, error) {
 	if !IsSealedAudit(sealed) {
-		return nil, errors.New("it is not a sealed file of the audit log")
+		return nil, errors.New("it is not an encrypted file of the audit log")
 	}
 	public, err := c.Public()
 	if err != nil {

@@ -166,7 +166,7 @@ func (f *File) Open(p Part, c *Code) (io.Reader, error) {
 		return nil, err
 	}
 	if !p.sealed() {
-		return nil, fmt.Errorf("part %s of the backup is not sealed with the recovery code", p.Name)
+		return nil, fmt.Errorf("part %s of the backup is not encrypted with the recovery code", p.Name)
 	}
 	key, err := c.Key()
 	if err != nil {

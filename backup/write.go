@@ -150,7 +150,7 @@ func readme(m Manifest) []byte {
 	if m.Level == LevelNone {
 		b.WriteString("\nThis backup contains no keys of HSMs.\n")
 	} else {
-		b.WriteString("\nHow to restore keys, on a node whose slots exist and are open\n")
+		b.WriteString("\nHow to restore keys, on a node whose slots exist and are active\n")
 		b.WriteString("    keyferry backup restore FILE --all-slots\n")
 	}
 	return []byte(b.String())

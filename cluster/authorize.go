@@ -55,7 +55,7 @@ func (a Actor) validate() error {
 	case ByNode:
 		return checkName("node name", a.Name)
 	case ByClient:
-		return checkName("name of the signing client", a.Name)
+		return checkName("name of the client", a.Name)
 	}
 	return check(checkOneOf("kind of actor", a.Kind, ByAccount, ByConsole, ByNode), checkLine("actor name", a.Name, 64))
 }

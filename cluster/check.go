@@ -140,9 +140,9 @@ func checkWebURL(s string) error {
 	}
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil || len(s) > maxURL {
-		return errorf(Invalid, "the address of the console, %q, is not an https URL", clip(s))
+		return errorf(Invalid, "the address of WebConf, %q, is not an https URL", clip(s))
 	}
-	return checkText("the address of the console", s, maxURL)
+	return checkText("the address of WebConf", s, maxURL)
 }
 
 // checkNames wants a list of node names without repetition.

@@ -39,15 +39,15 @@ func NormalizeCode(typed string) (string, error) {
 			r = '1'
 		}
 		if !strings.ContainsRune(codeAlphabet, r) {
-			return "", errorf(Invalid, "a one-time code does not contain the character %q", r)
+			return "", errorf(Invalid, "an invitation code does not contain the character %q", r)
 		}
 		if symbols.Len() == codeLength {
-			return "", errorf(Invalid, "a one-time code has %d letters and digits; this one has more", codeLength)
+			return "", errorf(Invalid, "an invitation code has %d letters and digits; this one has more", codeLength)
 		}
 		symbols.WriteRune(r)
 	}
 	if n := symbols.Len(); n < codeLength {
-		return "", errorf(Invalid, "a one-time code has %d letters and digits; this one has %d", codeLength, n)
+		return "", errorf(Invalid, "an invitation code has %d letters and digits; this one has %d", codeLength, n)
 	}
 	return formatCode(symbols.String()), nil
 }

@@ -22,7 +22,7 @@ const (
 	Sessions        Credential = "sessions"
 	SecondFactors   Credential = "second factors"
 	APITokens       Credential = "API tokens"
-	SigningTokens   Credential = "signing tokens"
+	SigningTokens   Credential = "client secrets"
 	SigningCerts    Credential = "certificates of HTTPS clients"
 	Enrollments     Credential = "PKCS#11 enrollments"
 	EnrollmentCodes Credential = "enrollment codes"
@@ -112,10 +112,11 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 		SigningTokens: {Ends, "The node may have seen them. Add each client again.", protocolCredentials, suspendClients(SigningTokens)},
 		SigningCerts:  stay("Their private keys never reach a node."),
 		Enrollments: stay("Their private keys never reach a node. If somebody has controlled the node, " +
-			"create new codes for the clients that enrolled or renewed there."),
+			"create new enrollment codes for the clients that enrolled or renewed there."),
 		EnrollmentCodes: {Ends, "The node may have shown or received them.", protocolCredentials, endEnrollmentCodes},
 		Invitations:     {Ends, "The node may have shown them.", 1, endInvitations},
-		PendingRequests: {Ends, "Those that were made there, name the node, or would create a token or enrollment code. Its votes no longer count.",
+		PendingRequests: {Ends, "Those that were made there, name the node, or would create an API token, a client secret or an enrollment code. " +
+			"Its votes no longer count.",
 			1, endRequestsOfThief},
 	},
 	ForcedRecovery: {
@@ -152,7 +153,7 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 		SigningTokens:   stay(ofTheCluster),
 		SigningCerts:    stay(ofTheCluster),
 		Enrollments:     stay(ofTheCluster),
-		EnrollmentCodes: stay("A code leads to the node that created it, so create another one for those of that node."),
+		EnrollmentCodes: stay("An invitation code leads to the node that created it, so create another one for those of that node."),
 		Invitations:     {Ends, "The one with which it joined, so that it cannot join again.", protocolReusedNames, endInvitationOfNode},
 		PendingRequests: {Ends, "Those that were made there or name the node, since another machine can get its name. Its votes no longer count.",
 			protocolReusedNames, endRequestsAboutNode},

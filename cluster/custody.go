@@ -163,7 +163,7 @@ func (c *PutCustodian) describe() (string, string) {
 
 func (c *PutCustodian) validate() error {
 	if len(c.Sealed) > maxSealedKey || !sealedPattern.MatchString(c.Sealed) { // it may be anything: not for a message
-		return errorf(Invalid, "the custodian key of %q is not sealed in the form that is known", clip(c.Account))
+		return errorf(Invalid, "the custodian key of %q is not encrypted in a known format", clip(c.Account))
 	}
 	if len(c.Public) > maxCustodianKey {
 		return errorf(Invalid, "the public custodian key is too long: %d bytes, at most %d are allowed", len(c.Public), maxCustodianKey)
@@ -227,7 +227,7 @@ func (c *PutSplit) validate() error {
 		return errorf(Invalid, "a slot that requires smart cards needs at least one custodian, and a card for each")
 	}
 	if p.Threshold < least {
-		return errorf(Invalid, "a threshold of %d: at least 2 custodians must be needed, otherwise one person alone opens the slot; use manual mode for that", p.Threshold)
+		return errorf(Invalid, "with a threshold of %d, one person alone could activate the slot: choose at least 2, or use manual mode", p.Threshold)
 	}
 	if p.Threshold > len(p.Shares) {
 		return errorf(Invalid, "%d of %d custodians cannot be required: choose a threshold that is not larger than the number of custodians", p.Threshold, len(p.Shares))
@@ -283,7 +283,7 @@ func (share Share) checkSealed() error {
 		return checkCardShares(share.Cards)
 	}
 	if len(share.Sealed) == 0 || len(share.Sealed) > maxSealedShare {
-		return errorf(Invalid, "the sealed share of %q has %d bytes; it must have 1 to %d", clip(share.Account), len(share.Sealed), maxSealedShare)
+		return errorf(Invalid, "the encrypted share of %q has %d bytes; it must have 1 to %d", clip(share.Account), len(share.Sealed), maxSealedShare)
 	}
 	return checkToken("key id", share.Key)
 }

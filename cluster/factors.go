@@ -113,7 +113,7 @@ func (c *SetTOTP) validate() error {
 
 func checkSealed(salt, sealed []byte) error {
 	return check(checkRange("the size of a salt", len(salt), minSalt, maxSalt),
-		checkRange("the size of a sealed secret", len(sealed), minSealed, maxSealed))
+		checkRange("the size of an encrypted secret", len(sealed), minSealed, maxSealed))
 }
 
 func (c *SetTOTP) apply(s *State, m Meta) error {

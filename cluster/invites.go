@@ -53,7 +53,8 @@ func (c *AddInvite) validate() error {
 			return err
 		}
 	}
-	return check(checkHash("hash of the one-time code", c.Hash), checkRange("the life of the one-time code in seconds", c.Seconds, 1, int(maxInviteLife/time.Second)))
+	return check(checkHash("hash of the invitation code", c.Hash), checkRange("the life of the invitation code in seconds", c.Seconds, 1,
+		int(maxInviteLife/time.Second)))
 }
 
 func (c *AddInvite) apply(s *State, m Meta) error {
@@ -85,7 +86,7 @@ type RemoveInvite struct {
 
 func (c *RemoveInvite) Kind() string               { return "invite.remove" }
 func (c *RemoveInvite) describe() (string, string) { return inviteName(c.Hash), "" }
-func (c *RemoveInvite) validate() error            { return checkHash("hash of the one-time code", c.Hash) }
+func (c *RemoveInvite) validate() error            { return checkHash("hash of the invitation code", c.Hash) }
 
 func (c *RemoveInvite) apply(s *State, m Meta) error {
 	if _, ok := s.Invites[c.Hash]; !ok {
@@ -106,7 +107,7 @@ func (c *AdmitNode) Kind() string               { return "node.admit" }
 func (c *AdmitNode) describe() (string, string) { return "node/" + c.Node.Name, c.Node.PeerAddress }
 
 func (c *AdmitNode) validate() error {
-	return check(checkHash("hash of the one-time code", c.Invite), c.Node.validate())
+	return check(checkHash("hash of the invitation code", c.Invite), c.Node.validate())
 }
 
 func (c *AdmitNode) apply(s *State, m Meta) error {

@@ -48,7 +48,7 @@ func (s *State) Capacities() []Capacity {
 		{"api-tokens-full", "", "API tokens", tokens, maxAPITokens, "Revoke the API tokens that are no longer used."},
 		{"requests-full", "", "open requests for approval", requests, maxApprovals, "Approve, reject or withdraw them."},
 		{"apps-full", "", "applications", len(s.Apps), maxApps, "Remove the applications that are no longer used."},
-		{"signing-full", "", "signing clients", len(s.SigningClients), maxClients, "Revoke the clients that are no longer used."},
+		{"signing-full", "", "clients", len(s.SigningClients), maxClients, "Revoke the clients that are no longer used."},
 		{"cards-full", "", "smart cards for backups", len(s.Backup.Cards.Known), maxBackupCards, "Remove the cards that are no longer used."},
 		{"actions-full", "", "running actions", len(s.Acts), maxActs, "Start the nodes that have stopped during actions, or remove them."},
 	}

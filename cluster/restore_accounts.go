@@ -174,7 +174,7 @@ func (s *State) restoreSteps() []restoreStep {
 		}
 	}
 	for _, name := range sorted(s.SigningClients) {
-		steps = append(steps, restoreStep{"resuming the signing client " + name, &ResumeSigningClient{Name: name, Slot: s.SigningClients[name].Slot}})
+		steps = append(steps, restoreStep{"resuming the client " + name, &ResumeSigningClient{Name: name, Slot: s.SigningClients[name].Slot}})
 	}
 	return steps
 }

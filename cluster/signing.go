@@ -115,10 +115,10 @@ func (c *AddSigningClient) validate() error {
 		return check(p.checkTerms(), checkHash("hash of the code", p.Code.Hash))
 	}
 	if p.Replicas {
-		return errorf(Invalid, "only a PKCS#11 client can be for replicas: programs that use HTTPS can share a token")
+		return errorf(Invalid, "only a PKCS#11 client can be for replicas: programs that use HTTPS can share a client secret")
 	}
 	if (p.Token == "") == (p.Certificate == "") || p.Code.Hash != "" {
-		return errorf(Invalid, "a signing client has either an access token or a client certificate")
+		return errorf(Invalid, "a client has either a client secret or a client certificate")
 	}
 	if p.Certificate != "" && (len(p.Issuer) == 0 || len(p.Issuer) > maxIssuer) {
 		return errorf(Invalid, "the issuer of the certificate has %d bytes; 1 to %d are allowed", len(p.Issuer), maxIssuer)
@@ -144,7 +144,7 @@ func (c SigningClient) checkTerms() error {
 			return err
 		}
 		if slices.Contains(c.Uses[:i], use) {
-			return errorf(Invalid, "the use %q is named twice", use)
+			return errorf(Invalid, "the purpose %q is named twice", use)
 		}
 	}
 	if c.NewKeys != "" && !c.May(RightCreate) {
@@ -153,7 +153,7 @@ func (c SigningClient) checkTerms() error {
 	if c.NewKeys != "" && !slices.Contains(c.Uses, c.NewKeys) {
 		return About("new_keys", errorf(Invalid, "the purpose of new keys must be one that the client may use: %s", strings.Join(c.Uses, ", ")))
 	}
-	return check(About("name", checkName("name of the signing client", c.Name)), checkLabel(c.Slot), checkTime("the end", c.Until),
+	return check(About("name", checkName("name of the client", c.Name)), checkLabel(c.Slot), checkTime("the end", c.Until),
 		About("rights", checkRights(c.Rights)), About("per_minute", checkRange("the number of requests per minute", c.PerMinute, 1, maxPerMinute)))
 }
 
@@ -225,7 +225,7 @@ func (c *ResumeSigningClient) describe() (string, string) {
 }
 
 func (c *ResumeSigningClient) validate() error {
-	return check(checkName("name of the signing client", c.Name), checkLabel(c.Slot))
+	return check(checkName("name of the client", c.Name), checkLabel(c.Slot))
 }
 
 // allowed runs before policies are checked, so that nobody approves a command that would be refused.
@@ -261,7 +261,7 @@ func (c *RevokeSigningClient) slot() string               { return c.Slot }
 func (c *RevokeSigningClient) Kind() string               { return "signing.revoke" }
 func (c *RevokeSigningClient) describe() (string, string) { return "signing-client/" + c.Name, "" }
 func (c *RevokeSigningClient) validate() error {
-	return check(checkName("name of the signing client", c.Name), checkLabel(c.Slot))
+	return check(checkName("name of the client", c.Name), checkLabel(c.Slot))
 }
 
 func (c *RevokeSigningClient) apply(s *State, _ Meta) error {
@@ -324,7 +324,7 @@ func (c *ReportSigned) validate() error {
 			return err
 		}
 	}
-	return check(checkName("name of the signing client", c.Client), checkTime("the beginning", c.Since),
+	return check(checkName("name of the client", c.Client), checkTime("the beginning", c.Since),
 		checkOneOf("operation", c.Operation, "", Encryptions, MACs))
 }
 

@@ -53,7 +53,7 @@ func (c *ReportContacts) describe() (string, string) { return "signing-clients",
 
 func (c *ReportContacts) validate() error {
 	for _, r := range c.Clients {
-		if err := check(checkName("name of the signing client", r.Client), checkRange("the number of wrong PINs", r.Contact.WrongPINs, 0, 1<<40)); err != nil {
+		if err := check(checkName("name of the client", r.Client), checkRange("the number of wrong PINs", r.Contact.WrongPINs, 0, 1<<40)); err != nil {
 			return err
 		}
 	}

@@ -122,7 +122,7 @@ func (c *EnrollClient) describe() (string, string) {
 }
 
 func (c *EnrollClient) validate() error {
-	return check(checkName("name of the signing client", c.Name), checkHash("hash of the code", c.Code), checkHash("hash of the PIN", c.PIN),
+	return check(checkName("name of the client", c.Name), checkHash("hash of the code", c.Code), checkHash("hash of the PIN", c.PIN),
 		checkLine("name of the machine", c.Machine, MaxMachineName), checkLine("address of the machine", c.Address, 64), c.Certificate.validate())
 }
 
@@ -159,7 +159,7 @@ func (c *RenewClient) describe() (string, string) {
 }
 
 func (c *RenewClient) validate() error {
-	return check(checkName("name of the signing client", c.Name), checkHash("hash of the earlier certificate", c.From), c.Certificate.validate())
+	return check(checkName("name of the client", c.Name), checkHash("hash of the earlier certificate", c.From), c.Certificate.validate())
 }
 
 func (c *RenewClient) apply(s *State, m Meta) error {
@@ -202,7 +202,7 @@ func (c *IssueClientCode) describe() (string, string) {
 }
 
 func (c *IssueClientCode) validate() error {
-	return check(checkName("name of the signing client", c.Name), checkLabel(c.Slot), checkHash("hash of the code", c.Code))
+	return check(checkName("name of the client", c.Name), checkLabel(c.Slot), checkHash("hash of the code", c.Code))
 }
 
 func (c *IssueClientCode) versions(s *State) (*uint64, uint64) {

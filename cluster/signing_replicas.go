@@ -91,7 +91,7 @@ func (c *ReportCopies) validate() error {
 			return err
 		}
 	}
-	return check(checkName("name of the signing client", c.Client), checkRange("the number of copies", len(c.Copies), 1, MaxCopies))
+	return check(checkName("name of the client", c.Client), checkRange("the number of copies", len(c.Copies), 1, MaxCopies))
 }
 
 // Check refuses a copy that cannot be reported.

@@ -163,7 +163,7 @@ func (c *SetPartition) validate() error {
 			return err
 		}
 		if slices.Contains(c.Uses[:i], use) {
-			return errorf(Invalid, "the use %q is there twice", use)
+			return errorf(Invalid, "the purpose %q is named twice", use)
 		}
 	}
 	if (c.Accounts == SelectedAccounts) != (len(c.Selected) > 0) {

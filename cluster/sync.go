@@ -105,10 +105,11 @@ func CheckSync(p SyncPolicy) error {
 		}
 	}
 	if p.Seal && !p.ByItself() {
-		return errorf(Invalid, "keys can be sealed only where they are synchronized automatically or after release: otherwise nobody knows when the last node has them")
+		return errorf(Invalid, "keys can be made non-extractable only where they are synchronized automatically or after release: "+
+			"otherwise nobody knows when the last node has them")
 	}
 	if p.BackupFirst && !p.Seal {
-		return errorf(Invalid, "keys wait for a backup only where they are sealed: switch sealing on, too")
+		return errorf(Invalid, "keys wait for a backup only before they are made non-extractable: switch that on, too")
 	}
 	if p.Data && p.Mode != Automatic {
 		return errorf(Invalid, "data objects are copied only where keys are synchronized automatically (%s): switch them off", Automatic)
@@ -117,7 +118,7 @@ func CheckSync(p SyncPolicy) error {
 		return errorf(Invalid, "certificates without a key are copied only in mode %s: choose that mode, or switch them off", Automatic)
 	}
 	if len(p.Nodes) > 0 {
-		if err := checkNames("the policy", p.Nodes, maxNodes); err != nil {
+		if err := checkNames("the synchronization settings", p.Nodes, maxNodes); err != nil {
 			return err
 		}
 	}

@@ -46,7 +46,7 @@ groups:
       - alert: KeysNotListed
         expr: max without (instance, what) (keyferry_overdue_seconds{what="keys"}) > 60
         labels: { severity: critical }
-        annotations: { summary: "{{ $labels.node }} cannot list the keys of slot {{ $labels.name }}. Its console says why." }
+        annotations: { summary: "{{ $labels.node }} cannot list the keys of slot {{ $labels.name }}. WebConf on that node says why." }
 
   - name: keyferry-backups
     rules:
@@ -72,7 +72,7 @@ groups:
         expr: min without (instance, where) (keyferry_backup_complete{where="anywhere"}) == 0
         for: 15m
         labels: { severity: warning }
-        annotations: { summary: "A key, a guard or a code is in no backup that can be restored. The page Backups says which." }
+        annotations: { summary: "A key, a setting or an authentication code is in no backup that can be restored. The page Backups says which." }
       - alert: BackupOnNodesOnly
         expr: |
           min without (instance, where) (
@@ -96,7 +96,7 @@ groups:
           or min without (instance) (keyferry_certificate_expiry_timestamp_seconds{kind="tls"}) - time() < 10 * 86400
         for: 15m
         labels: { severity: warning }
-        annotations: { summary: "The {{ $labels.kind }} certificate of {{ or $labels.node \"the cluster\" }} is due for renewal. The console says what to do." }
+        annotations: { summary: "The {{ $labels.kind }} certificate of {{ or $labels.node \"the cluster\" }} is due for renewal. WebConf says what to do." }
       - alert: ClusterCertificateExpiring
         expr: min without (instance) (keyferry_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
         for: 15m
@@ -109,16 +109,16 @@ groups:
           and on (job, instance) keyferry_problem{kind="console_certificate_expires"}
         for: 15m
         labels: { severity: warning }
-        annotations: { summary: "The console's certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}." }
+        annotations: { summary: "The certificate of WebConf on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}." }
       - alert: ConsoleCertificateExpired
         expr: keyferry_console_certificate_expiry_timestamp_seconds <= time()
         labels: { severity: critical }
-        annotations: { summary: "The console's certificate on {{ $labels.instance }} has expired." }
+        annotations: { summary: "The certificate of WebConf on {{ $labels.instance }} has expired." }
       - alert: SlotCertificateRenewalDue
         expr: max without (instance, state) (keyferry_slot_certificates{state="expiring"}) > 0
         for: 15m
         labels: { severity: warning }
-        annotations: { summary: "Certificates in slot {{ $labels.slot }} that are due for renewal: {{ $value }}. The console names their keys." }
+        annotations: { summary: "Certificates in slot {{ $labels.slot }} that are due for renewal: {{ $value }}. WebConf names their keys." }
       - alert: CACertificateExpiring
         expr: |
           min without (instance) (
@@ -131,7 +131,7 @@ groups:
       - alert: SlotCertificateExpired
         expr: max without (instance, state) (keyferry_slot_certificates{state="expired"}) > 0
         labels: { severity: critical }
-        annotations: { summary: "Certificates in slot {{ $labels.slot }} that have expired: {{ $value }}. The console names their keys." }
+        annotations: { summary: "Certificates in slot {{ $labels.slot }} that have expired: {{ $value }}. WebConf names their keys." }
 
   # Everything else under Alerts, such as a full disk, a failed restart or notifications that cannot be delivered.
   # The kinds that are left out have a rule above. guides/notifications.md lists all kinds.
@@ -143,11 +143,11 @@ groups:
             kind!~"no_majority|module_down|slot_closed|owner_expires|identity_expires|console_certificate_expires|certificate_expires"}) > 0
         for: 5m
         labels: { severity: critical }
-        annotations: { summary: "Problem {{ $labels.kind }} on {{ or $labels.node \"the cluster\" }}. The console says what to do." }
+        annotations: { summary: "Problem {{ $labels.kind }} on {{ or $labels.node \"the cluster\" }}. WebConf says what to do." }
       - alert: StatusWarning
         expr: |
           max without (instance, severity) (keyferry_problem{severity="warn",
             kind!~"node_offline|slot_closed|no_backups|drill_due|owner_expires|identity_expires|tls_certificate_expires|console_certificate_expires|certificate_expires"}) > 0
         for: 1h
         labels: { severity: warning }
-        annotations: { summary: "Warning {{ $labels.kind }} on {{ or $labels.node \"the cluster\" }}. The console says what to do." }
+        annotations: { summary: "Warning {{ $labels.kind }} on {{ or $labels.node \"the cluster\" }}. WebConf says what to do." }

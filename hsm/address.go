@@ -57,9 +57,9 @@ func (i Info) Find(address, label string) (TokenInfo, error) {
 	case len(found) > 1:
 		err.Code, err.Detail = NotUnique,
 			fmt.Sprintf("several tokens have this serial number and the label %q: "+
-				"no code is tried on either until one of them has another label, or is removed", found[0].Label)
+				"no authentication code is tried on either until one of them has another label, or is removed", found[0].Label)
 	case len(others) > 0:
-		err.Detail = fmt.Sprintf("its label was %q, but the token with its serial number is called %s now, so no code is tried there. "+
+		err.Detail = fmt.Sprintf("its label was %q, but the token with its serial number is called %s now, so no authentication code is tried there. "+
 			"If it is the same token, restore its label with the HSM's own tool", label, strings.Join(others, " and "))
 	default:
 		err.Detail = "the module does not show it; is the device connected?"

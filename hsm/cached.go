@@ -92,7 +92,7 @@ func (m *Module) Unnoticed() string {
 
 const cardAdvice = "The module reads the card once. After another program has changed keys, " + restartAdvice + "."
 
-const restartAdvice = "deactivate the slot and enter its code again, or restart Keyferry"
+const restartAdvice = "deactivate the slot and enter its authentication code again, or restart Keyferry"
 
 // A comparison records what was compared, and when the next one may follow.
 type comparison struct {
@@ -188,8 +188,8 @@ func (m *Module) recordStale(err error, hides bool) {
 	why := fmt.Sprintf("The module shows changes by other programs only after a restart, which is not possible now: %v. "+
 		"Keyferry tries again. If this remains, %s.", err, restartAdvice)
 	if refused(err) {
-		why = fmt.Sprintf("The module shows changes by other programs only after a restart, and a slot would not open again: %v. "+
-			"Deactivate that slot, and enter its new code.", err)
+		why = fmt.Sprintf("The module shows changes by other programs only after a restart, and a slot could not be activated again: %v. "+
+			"Deactivate that slot, and enter its new authentication code.", err)
 	}
 	if before := m.cache.staleReason.Swap(&why); before == nil || *before != why {
 		m.cfg.Log.Warn("changes by other programs may not be listed", "error", err)

@@ -186,7 +186,7 @@ func (m *Module) restartIfIdle(ctx context.Context) error {
 	}
 	for _, t := range info.Tokens {
 		if held, _ := m.holds(t.Serial, nil); t.LoggedIn && !held {
-			return fmt.Errorf("token %q would not open again, because its code has changed", t.Label)
+			return fmt.Errorf("token %q could not be activated again, because its authentication code has changed", t.Label)
 		}
 	}
 	working := func() bool { return time.Since(time.Unix(0, m.cache.worked.Load())) < compareQuiet }

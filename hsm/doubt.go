@@ -27,7 +27,7 @@ const useTools = "; rename or remove it with the tools of your HSM"
 var doubtTexts = map[DoubtCode]string{
 	DoubtPublic: "no public key on its token belongs to it: put its public key or its certificate there",
 	DoubtUnable: "it may neither sign nor agree on secrets, so it cannot prove which public key belongs to it" + useTools,
-	DoubtAsks:   "it asks for its code at each use (CKA_ALWAYS_AUTHENTICATE), so it cannot prove which public key belongs to it" + useTools,
+	DoubtAsks:   "it asks for its authentication code at each use (CKA_ALWAYS_AUTHENTICATE), so it cannot prove which public key belongs to it" + useTools,
 	DoubtFailed: "its HSM failed when the key was to prove which public key belongs to it; it is tried again",
 	DoubtLater:  "it has not proved yet which public key belongs to it, because its token has many keys; wait a minute",
 	DoubtNames:  "only its ID and label tell which key it is, and another node may have another key with the same ones: remove it on each node",

@@ -57,7 +57,7 @@ var codeTexts = map[Code]string{
 	NoKey:           "there is no such object on the token",
 	Stale:           "the PKCS#11 module was restarted meanwhile; try again",
 	WrongCode:       "the authentication code is wrong; it was tried once",
-	CodeLocked:      "the token is locked after too many wrong codes",
+	CodeLocked:      "the token is locked after too many wrong authentication codes",
 	CodeLength:      "the token does not allow a code of that length",
 	CodeNotSet:      "the token has no authentication code yet",
 	NotLoggedIn:     "the slot is not activated",

@@ -36,11 +36,11 @@ var profiles = []Profile{
 	{
 		Maker: Maker{Name: "Thales Luna", Guide: "thales-luna",
 			Tokens: "The HSM's officer creates partitions.",
-			Code:   "The first code of a partition has to be changed before anything else works.",
+			Code:   "The initial password of a partition has to be changed before anything else works.",
 			Send: "New partitions let private keys go to other Luna HSMs only. To have Keyferry copy keys from here, " +
 				"switch partition policy 1 (private key wrapping) on and 0 (private key cloning) off. " +
-				"This ends HA groups and backups to a Luna Backup HSM. " +
-				"Check in the maker's documentation first which of these changes delete the keys in the partition.",
+				"This ends HA groups and backups to a Luna Backup HSM, and may delete the keys in the partition: " +
+				"check the maker's documentation first.",
 			Receive: "Partition policies 2 and 6 (unwrapping of private and secret keys) must be on.",
 			Own:     "An HA group copies keys between Luna HSMs."},
 		Source: "the manual of Luna 7, and the samples in ThalesGroup/luna-samples", keywords: []string{"chrystoki", "luna"},
@@ -59,7 +59,7 @@ var profiles = []Profile{
 	},
 	{
 		Maker: Maker{Name: "Securosys Primus", Guide: "securosys-primus",
-			Tokens:  "The partition's officer creates it, and sets the code.",
+			Tokens:  "The partition's officer creates it, and sets the authentication code.",
 			Code:    "At most 32 characters.",
 			Send:    "The partition must allow session objects, key export and key extraction. The maker advises to keep export and extraction off in secure operation.",
 			Receive: "The partition must allow session objects and key import.",
@@ -101,7 +101,7 @@ var profiles = []Profile{
 	{
 		Maker: Maker{Name: "SmartCard-HSM or Nitrokey HSM 2", Guide: "smartcard-hsm-and-nitrokey-hsm-2",
 			Tokens: "sc-hsm-tool initializes the card.",
-			Code:   "6 to 15 characters. Three wrong codes lock the card.",
+			Code:   "6 to 15 characters. Three wrong authentication codes lock the card.",
 			Own:    "sc-hsm-tool copies keys between cards that have the same DKEK."},
 		Source:   "the sources of CardContact/sc-hsm-embedded and OpenSC",
 		keywords: []string{"smartcard-hsm", "cardcontact", "pol henarejos"}, // the last one makes the Pico HSM, which imitates it
@@ -117,7 +117,7 @@ var profiles = []Profile{
 	{
 		Maker: Maker{Name: "Google Cloud KMS", Guide: "google-cloud-kms",
 			Tokens: "Each key ring in the configuration of the module is a token.",
-			Code:   "The module ignores the code, and uses the credentials of the machine."},
+			Code:   "The module ignores the authentication code, and uses the credentials of the machine."},
 		Source: "the source of libkmsp11 1.9 in GoogleCloudPlatform/kms-integrations", keywords: []string{"google"},
 		KeysStay: true, cache: caches,
 		Quirks: Quirks{Creation: InCloudKMS, NoOwnKeys: true, NoCertificates: true, NoData: true, Placeholder: "cloud-kms-pkcs11-"},
@@ -130,7 +130,7 @@ var profiles = []Profile{
 		advice: map[uint]string{
 			rvGeneralError: "The TPM may have no room for more objects. " +
 				"Use its resource manager (TPM2_PKCS11_TCTI=device:/dev/tpmrm0), and restart the machine to free the room",
-			rvPINLocked: "A TPM goes into lockout after wrong codes or power cuts. " +
+			rvPINLocked: "A TPM goes into lockout after wrong authentication codes or power cuts. " +
 				"Wait until that ends, or clear it with tpm2_dictionarylockout, then try the code again",
 		},
 	},

@@ -146,7 +146,7 @@ func (m *Module) findShut(ctx context.Context) {
 	for serial := range held {
 		why := &Error{Code: NoToken, Object: "token " + serial, Detail: "its device was disconnected, or has closed its sessions; it is opened again automatically"}
 		if !there[serial] {
-			why.Detail = "the module does not show it: check that the device is connected. It is then opened automatically"
+			why.Detail = "the module does not show it: check that the device is connected. It is then activated automatically"
 		}
 		m.cfg.Log.Error("token is not open any more", "serial", serial, "error", why)
 		m.rest(serial, why)

@@ -132,7 +132,7 @@ func (t *Token) LoginSince(ctx context.Context, code []byte, entered time.Time) 
 func (t *Token) openWith(code []byte) (open bool, err error) {
 	open, same := t.module.holds(t.Serial, code)
 	if open && !same {
-		err = &Error{Code: WrongCode, Object: t.name(), Detail: "it is open already, with another code"}
+		err = &Error{Code: WrongCode, Object: t.name(), Detail: "it is open already, with another authentication code"}
 	}
 	return open, err
 }
@@ -274,7 +274,7 @@ func (t *Token) SetCode(ctx context.Context, old, code []byte) error {
 
 func checkCode(object string, code []byte) error {
 	if len(code) == 0 || len(code) > MaxCode {
-		return &Error{Code: CodeLength, Object: object, Detail: fmt.Sprintf("a code has 1 to %d bytes", MaxCode)}
+		return &Error{Code: CodeLength, Object: object, Detail: fmt.Sprintf("an authentication code has 1 to %d bytes", MaxCode)}
 	}
 	return nil
 }

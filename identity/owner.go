@@ -50,7 +50,7 @@ func (d *Device) MakeOwner(ctx context.Context, name string, now time.Time) (*x5
 }
 
 // ErrPOCPending refuses a CA that has not certified itself.
-var ErrPOCPending = errors.New("its owner certificate is POC-Pending: it has to certify its own device first")
+var ErrPOCPending = errors.New("its owner certificate is only a placeholder: it has to certify its own device first")
 
 // CheckCA tells whether the device can certify others, or, with itself, at least itself.
 func (d *Device) CheckCA(ctx context.Context, itself bool, now time.Time) error {

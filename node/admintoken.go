@@ -68,7 +68,7 @@ func (n *Node) openAdmin(ctx context.Context, rec *identityRecord) (*hsm.Token, 
 	}
 	t, err := n.loginAdmin(ctx, rec)
 	if tokens.Refused(err) {
-		return nil, fmt.Errorf("%w. Give its current code with --admin-token %s, or delete that token with the HSM's own tool", err, rec.adminLabel())
+		return nil, fmt.Errorf("%w. Give its current authentication code with --admin-token %s, or delete that token with the HSM's own tool", err, rec.adminLabel())
 	}
 	return t, err
 }
@@ -128,7 +128,8 @@ func (n *Node) makeAdmin(ctx context.Context, m *hsm.Module, code []byte) (hsm.T
 	}
 	made, err := m.InitToken(ctx, identity.AdminLabel, acts.NewCode(tokens.MaxGenerated), append([]byte(nil), code...))
 	if errors.Is(err, hsm.NoFreeSlot) {
-		err = fmt.Errorf("the token %q, which this node needs for its identity, needs an empty slot: add one to module %s with the HSM's own tool, create a token there and name it with --admin-token, or name another module as admin_module in the configuration: %w",
+		err = fmt.Errorf("the admin token %q needs an empty slot in module %s (%w). Add one with the HSM's own tool, "+
+			"or create a token there and name it with --admin-token. You can also name another module as admin_module in the configuration",
 			identity.AdminLabel, m.Name(), err)
 	}
 	return made, err

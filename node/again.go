@@ -52,6 +52,6 @@ func (n *Node) startOver(rec *identityRecord) error {
 		}
 	}
 	*rec = identityRecord{Module: rec.Module, Serial: rec.Serial, Label: rec.Label, Code: rec.Code, IdentityKey: rec.IdentityKey, MLKEM: rec.MLKEM}
-	n.log.Info("this node has left its cluster, and keeps the codes of its slots")
+	n.log.Info("this node has left its cluster, and keeps the authentication codes of its slots")
 	return n.saveIdentity(rec)
 }

@@ -239,7 +239,7 @@ func TestTokenStaysAway(t *testing.T) {
 	newSlot(t, []*Member{m}, "demo", cluster.Generated)
 	faulty.Set(t, hsmtest.Fault{Call: "C_GetTokenInfo", Slot: slotID(t, m, "demo"), Do: hsmtest.Return, Value: pkcs11.CKR_TOKEN_NOT_PRESENT})
 	var tries atomic.Int32
-	m.node.cfg.Log = slog.New(counting{m.node.cfg.Log.Handler(), "slot does not open", &tries})
+	m.node.cfg.Log = slog.New(counting{m.node.cfg.Log.Handler(), "slot cannot be activated", &tries})
 	m = reopen(t, m)
 	state(t, m, "demo", cluster.Down)
 	seen, since := int32(0), time.Now()

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
@@ -177,7 +178,10 @@ func (e *Entrance) Look(ctx context.Context, address string) (string, error) {
 	}
 	f, err := cluster.FetchFingerprint(ctx, address)
 	if _, dialed := errors.AsType[*cluster.DialError](err); dialed {
-		return "", acts.Refuse("%w; check that it runs, and that this is the address from the invitation, not that of its console", err)
+		if errors.Is(err, link.ErrWebPort) {
+			return "", acts.Refuse("%w", err)
+		}
+		return "", acts.Refuse("%w. Check that it runs, and that this is the address from the invitation", err)
 	}
 	return f, err
 }
@@ -211,7 +215,8 @@ func (e *Entrance) found(name, account, password string, found func(context.Cont
 		}
 		e.reach(cluster.Connecting)
 		if err := m.Accounts.CreateFirst(ctx, f.Code, account, password); err != nil {
-			return fmt.Errorf("the cluster was created, but its first administrator was not (%w): get another code with \"keyferry first-code\" on the node's console", err)
+			return fmt.Errorf("the cluster was created, but its first administrator was not (%w): "+
+				`run "keyferry first-code" on the node for another setup code`, err)
 		}
 		return nil
 	})
@@ -301,7 +306,7 @@ func (e *Entrance) end() {
 		e.n.log.Error("the key of the first start is not removed", "error", err)
 	}
 	if err := e.n.store.Drop(store.Start, startKey); err != nil {
-		e.n.log.Error("the one-time code of the first start is not removed", "error", err)
+		e.n.log.Error("the setup code of the first start is not removed", "error", err)
 	}
 }
 

@@ -203,7 +203,7 @@ func joinByMistakes(t *testing.T, m *Member) {
 	t.Cleanup(goOn)
 	for address, want := range map[string]string{
 		"": "address", "node1": "address", "https://node1:7443": "address",
-		elsewhere.Listener.Addr().String(): "not that of its console", silent: "check that it runs",
+		elsewhere.Listener.Addr().String(): "looks like the port of WebConf", silent: "Check that it runs",
 	} {
 		if _, err := two.Entrance().Look(t.Context(), address); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("looking at %q: %v", address, err)

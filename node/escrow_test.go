@@ -125,7 +125,7 @@ func TestEscrow(t *testing.T) {
 	other := kept
 	other.Label = "never"
 	_, err = a.Issuing.Create(ctx, carl, "pki", other)
-	refused("a key while the master escrow key is out of reach", err, `slot "vault" must be open on node2`)
+	refused("a key while the master escrow key is out of reach", err, `slot "vault" must be active on node2`)
 	if err := b.Slots.Activate(ctx, console, "vault", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}

@@ -418,7 +418,7 @@ func TestSlots(t *testing.T) {
 	if err := s.SetMode(ctx, console, "manual", cluster.Generated, []byte("battery staple"), nil); err != nil {
 		t.Fatal(err)
 	}
-	refused("entering a generated code", s.Activate(ctx, console, "manual", []byte("battery staple")), "already open")
+	refused("entering a generated code", s.Activate(ctx, console, "manual", []byte("battery staple")), "already active")
 	refused("closing a generated slot", s.Deactivate(ctx, console, "manual"), "generated")
 	if err := s.SetMode(ctx, console, "manual", cluster.Manual, nil, []byte("third code 3")); err != nil {
 		t.Fatal(err)

@@ -102,7 +102,7 @@ type Identity struct {
 }
 
 // errAdminClosed says that what needs the node's identity key cannot be done now.
-var errAdminClosed = errors.New("the admin token of this node is not open, so the node cannot sign: see HSMs")
+var errAdminClosed = errors.New("the admin token of this node is closed, so the node cannot sign: see HSMs")
 
 func (n *Node) saveIdentity(rec *identityRecord) error {
 	return n.store.Put(store.Identity, store.Single, rec)

@@ -106,7 +106,7 @@ func inviteHash(s *cluster.State, name string, q certifyRequest) (string, error)
 	case q.Code != "":
 		return cluster.HashCode(q.Code)
 	case s.Protocol() >= protocolCodes:
-		return "", errors.New("the one-time code is missing")
+		return "", errors.New("the invitation code is missing")
 	}
 	for _, signer := range s.Signers {
 		if signer.Node == name {

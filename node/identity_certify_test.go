@@ -39,8 +39,8 @@ func TestCertifyNobodyTwice(t *testing.T) {
 		want string // in the refusal
 	}{
 		{"in the name of a member, with the code", certifyRequest{Code: inv.Code, Request: requestFor(t, "node1", newP521(t))}, "with another identity key"},
-		{"in the name of a member, with the hash", certifyRequest{Invite: hash, Request: requestFor(t, "node1", newP521(t))}, "the one-time code is missing"},
-		{"for a new node, with the hash", certifyRequest{Invite: hash, Request: requestFor(t, "node3", newP521(t))}, "the one-time code is missing"},
+		{"in the name of a member, with the hash", certifyRequest{Invite: hash, Request: requestFor(t, "node1", newP521(t))}, "the invitation code is missing"},
+		{"for a new node, with the hash", certifyRequest{Invite: hash, Request: requestFor(t, "node3", newP521(t))}, "the invitation code is missing"},
 		{"for a new node, with another code", certifyRequest{Code: strings.Repeat("2", 20), Request: requestFor(t, "node3", newP521(t))}, "not known"},
 		{"for a new node, with the code", certifyRequest{Code: inv.Code, Request: requestFor(t, "node3", newP521(t))}, ""},
 	} {

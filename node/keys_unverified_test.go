@@ -42,7 +42,7 @@ func TestKeysInDoubt(t *testing.T) {
 	other.Create(hsmtest.Object{pkcs11.CKA_CLASS: hsmtest.Number(pkcs11.CKO_SECRET_KEY), pkcs11.CKA_KEY_TYPE: hsmtest.Number(pkcs11.CKK_GENERIC_SECRET),
 		pkcs11.CKA_ID: "short", pkcs11.CKA_LABEL: "short", pkcs11.CKA_VALUE: "short"}) // too short for a check value
 	asks, short := appears("asks"), appears("short")
-	if says := coverage.ObstacleWords(asks.Obstacle); !strings.Contains(says, "asks for its code") || !strings.Contains(says, "tools of your HSM") {
+	if says := coverage.ObstacleWords(asks.Obstacle); !strings.Contains(says, "asks for its authentication code") || !strings.Contains(says, "tools of your HSM") {
 		t.Errorf("what is in the way of a key in doubt: %q", says)
 	}
 	ctx := t.Context()
@@ -50,9 +50,9 @@ func TestKeysInDoubt(t *testing.T) {
 		err  error
 		says string
 	}{
-		"destroy":          {m.Keys.Destroy(ctx, console, "pki", asks.Fingerprint, "asks", ""), "asks for its code"},
-		"remove":           {m.Keys.RemoveHere(ctx, console, "pki", asks.Fingerprint, "asks", true), "asks for its code"},
-		"rename":           {m.Keys.Rename(ctx, console, "pki", asks.Fingerprint, inventory.NewNames{Label: "new"}), "asks for its code"},
+		"destroy":          {m.Keys.Destroy(ctx, console, "pki", asks.Fingerprint, "asks", ""), "asks for its authentication code"},
+		"remove":           {m.Keys.RemoveHere(ctx, console, "pki", asks.Fingerprint, "asks", true), "asks for its authentication code"},
+		"rename":           {m.Keys.Rename(ctx, console, "pki", asks.Fingerprint, inventory.NewNames{Label: "new"}), "asks for its authentication code"},
 		"destroy by names": {m.Keys.Destroy(ctx, console, "pki", short.Fingerprint, "short", ""), "remove it on each node"},
 	} {
 		if c.err == nil || !acts.IsRefusal(c.err) || !strings.Contains(c.err.Error(), c.says) {
@@ -91,7 +91,8 @@ func testDoomedInDoubt(t *testing.T, m *Member, other *hsmtest.Foreign, appears 
 		return d.Nodes[m.Name()]
 	}
 	nodetest.Eventually(t, "the node says what became of the order", func() bool { return word() != cluster.Destroyed{} })
-	if w := word(); !w.Time.IsZero() || !strings.Contains(w.Problem, hex.EncodeToString([]byte("doomed"))) || !strings.Contains(w.Problem, "asks for its code") {
+	if w := word(); !w.Time.IsZero() || !strings.Contains(w.Problem, hex.EncodeToString([]byte("doomed"))) || !strings.Contains(w.Problem,
+		"asks for its authentication code") {
 		t.Errorf("of a key that is still there: %+v", w)
 	}
 	if len(other.Objects()) < 2 {

@@ -111,7 +111,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 		if id.leaf == nil {
 			return err
 		}
-		n.log.Error("the admin token does not open; this node goes on without signing", "error", err)
+		n.log.Error("the admin token cannot be activated; this node goes on without signing", "error", err)
 	}
 	if err := id.renewLeaf(n.cfg.Now()); err != nil && id.leaf == nil {
 		return err
@@ -457,7 +457,7 @@ func (m *Member) maintain(ctx context.Context) {
 	for {
 		if !m.Identity.Open() {
 			if err := m.Identity.open(ctx); err != nil {
-				m.log.Error("the admin token does not open", "error", err)
+				m.log.Error("the admin token cannot be activated", "error", err)
 			}
 			m.Slots.Nudge() // they can receive packages now
 		}

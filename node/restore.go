@@ -169,7 +169,8 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 	m.Know(old.Serial, cmp.Or(old.Label, identity.AdminLabel))
 	if err := admin.Login(ctx, bytes.Clone(old.Code), false); err != nil {
 		if tokens.Refused(err) {
-			return nil, acts.Refuse("the admin token of this HSM does not take the code in the backup: it was changed since. Use a newer backup (%w)", err)
+			return nil, acts.Refuse("the admin token of this HSM does not take the authentication code in the backup: it was changed since. "+
+				"Use a newer backup (%w)", err)
 		}
 		return nil, err
 	}

@@ -89,7 +89,7 @@ func TestKeptCode(t *testing.T) {
 				t.Fatal(err)
 			}
 			m = again
-			nodetest.Eventually(t, "the slot opens after a restart", func() bool {
+			nodetest.Eventually(t, "the slot after a restart", func() bool {
 				v, err := m.Slots.One("ManagementCA")
 				return err == nil && v.State == cluster.Active && v.Kept
 			})

@@ -160,7 +160,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	}
 	lockedOut := func(what string, err error) {
 		t.Helper()
-		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "and a code that only") {
+		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "and an authentication code that only") {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -201,7 +201,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	}
 	nodetest.Eventually(t, "node2 asks for the new code", func() bool {
 		seat := a.State().Slots["demo"].Seats["node2"]
-		return seat.State == cluster.Down && seat.Reason == "the code of this token was changed on node1: enter the new one here"
+		return seat.State == cluster.Down && seat.Reason == "the authentication code of this token was changed on node1: enter the new one here"
 	})
 	if err := b.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)

@@ -133,7 +133,7 @@ func (t *Trust) sealingKeyOf(name string) (hpke.PublicKey, error) {
 	if _, ok := s.Nodes[name]; !ok {
 		return nil, fmt.Errorf("node %q is not a member of this cluster", name)
 	}
-	err := acts.Refuse("node %s has not yet sent the key with which codes for it are encrypted: open one of its slots there", name)
+	err := acts.Refuse("node %s has not yet sent the key with which authentication codes for it are encrypted: activate one of its slots there", name)
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		seat := s.Slots[label].Seats[name]
 		if seat.Receiver == "" {
@@ -141,7 +141,7 @@ func (t *Trust) sealingKeyOf(name string) (hpke.PublicKey, error) {
 		}
 		stated, serr := syncpkg.VerifyReceiverKeys(seat.Receiver, trust, now)
 		if serr != nil {
-			err = fmt.Errorf("the sealing key of node %s is not trusted: %w", name, serr)
+			err = fmt.Errorf("the package encryption key of node %s is not trusted: %w", name, serr)
 			continue
 		}
 		return stated.Seal.PublicKey()

@@ -8,13 +8,13 @@ priority: optional
 maintainer: ${DEB_MAINTAINER}
 homepage: https://github.com/keyferry/keyferry
 description: |
-  console that copies keys between the HSMs of a cluster
+  daemon that copies keys between the HSMs of a cluster
   Keyferry runs on every node of a cluster of hardware security modules. It
   shows which node has which key, copies keys from HSM to HSM through PKCS#11,
   and backs them up. No key ever leaves an HSM in plaintext.
 
-  This package has the daemon with its web console, and the command line. The
-  PKCS#11 module comes from the vendor of the HSM.
+  This package has the daemon with its web pages (WebConf), and the command
+  line. The PKCS#11 module comes from the vendor of the HSM.
 depends:
   - ${DEB_LIBC}
 recommends:

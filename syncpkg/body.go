@@ -42,7 +42,7 @@ func sealBody(h Header, plaintext []byte, to []Recipient) ([]byte, error) {
 	for _, r := range to {
 		sealed, err := hpke.Seal(r.Key, hpke.HKDFSHA512(), hpke.AES256GCM(), h.sealInfo(r.Node), key)
 		if err != nil {
-			return nil, fmt.Errorf("sealing package %s to %s: %w", h.ID, r.Node, err)
+			return nil, fmt.Errorf("encrypting package %s for %s: %w", h.ID, r.Node, err)
 		}
 		seals = append(seals, seal{r.Node, r.Key.KEM().ID(), sealed})
 	}
@@ -94,21 +94,21 @@ func openSeal(h Header, mine seal, o Opener) ([]byte, error) {
 	size, ok := sealSize(mine.KEM)
 	switch {
 	case !ok:
-		return nil, h.fail(ErrUnsupported, "it is sealed to %s with KEM %#04x, unknown to this Keyferry: "+
+		return nil, h.fail(ErrUnsupported, "it is encrypted for %s with KEM %#04x, unknown to this Keyferry: "+
 			"update this node first",
 			o.Receiver, mine.KEM)
 	case len(mine.Seal) != size:
-		return nil, h.fail(ErrContent, "the seal for %s has %d bytes and must have %d",
+		return nil, h.fail(ErrContent, "the encrypted key for %s has %d bytes and must have %d",
 			o.Receiver, len(mine.Seal), size)
 	case o.Private == nil:
 		return nil, h.fail(ErrUnseal, "there is no private key to open it with")
 	case o.Private.KEM().ID() != mine.KEM:
-		return nil, h.fail(ErrUnseal, "it is sealed with KEM %#04x, and the sealing key of %s is for KEM %#04x: "+
+		return nil, h.fail(ErrUnseal, "it is encrypted with KEM %#04x, and the package encryption key of %s is for KEM %#04x: "+
 			"that key was replaced, let %s make a new package", mine.KEM, o.Receiver, o.Private.KEM().ID(), h.Source)
 	}
 	key, err := hpke.Open(o.Private, hpke.HKDFSHA512(), hpke.AES256GCM(), h.sealInfo(o.Receiver), mine.Seal)
 	if err != nil {
-		return nil, h.fail(ErrUnseal, "the sealing key of %s does not open it; "+
+		return nil, h.fail(ErrUnseal, "the package encryption key of %s does not open it; "+
 			"if that key was replaced, let %s make a new package: %w", o.Receiver, h.Source, err)
 	}
 	return key, nil // of contentKey bytes: the size of the seal leaves no other length
@@ -119,18 +119,18 @@ func openSeal(h Header, mine seal, o Opener) ([]byte, error) {
 func splitBody(h Header, body []byte, receiver string) (mine seal, ciphertext []byte, err error) {
 	end := bytes.IndexByte(body[:min(len(body), MaxSeals)], '\n') + 1
 	if end == 0 {
-		return seal{}, nil, h.fail(ErrContent, "its body has no line of seals")
+		return seal{}, nil, h.fail(ErrContent, "its body has no line of encrypted keys")
 	}
 	var seals []seal
 	if err := decodeJSON(body[:end], &seals, ""); err != nil {
-		return seal{}, nil, h.fail(kindOf(err, ErrContent), "its seals: %w", err)
+		return seal{}, nil, h.fail(kindOf(err, ErrContent), "its encrypted keys: %w", err)
 	}
 	if len(seals) != len(h.Receivers) {
-		return seal{}, nil, h.fail(ErrContent, "it has %d seals for %d receivers", len(seals), len(h.Receivers))
+		return seal{}, nil, h.fail(ErrContent, "it has %d encrypted keys for %d receivers", len(seals), len(h.Receivers))
 	}
 	for i, s := range seals {
 		if s.Receiver != h.Receivers[i] {
-			return seal{}, nil, h.fail(ErrContent, "seal %d is for %.80q and must be for %q",
+			return seal{}, nil, h.fail(ErrContent, "encrypted key %d is for %.80q and must be for %q",
 				i+1, s.Receiver, h.Receivers[i])
 		}
 		if s.Receiver == receiver {

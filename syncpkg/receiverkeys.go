@@ -36,16 +36,16 @@ func NewSealKey(key hpke.PublicKey) SealKey {
 // PublicKey returns the key for sealing. The error is of the kind ErrUnsupported or ErrContent.
 func (k SealKey) PublicKey() (hpke.PublicKey, error) {
 	if _, ok := sealSize(k.KEM); !ok {
-		return nil, fail(ErrUnsupported, "the sealing key is for KEM %#04x, unknown to this Keyferry: update this node first",
+		return nil, fail(ErrUnsupported, "the package encryption key is for KEM %#04x, unknown to this Keyferry: update this node first",
 			k.KEM)
 	}
 	kem, err := hpke.NewKEM(k.KEM)
 	if err != nil {
-		return nil, fail(ErrUnsupported, "the sealing key is for KEM %#04x: %w", k.KEM, err)
+		return nil, fail(ErrUnsupported, "the package encryption key is for KEM %#04x: %w", k.KEM, err)
 	}
 	key, err := kem.NewPublicKey(k.Public)
 	if err != nil {
-		return nil, fail(ErrContent, "the sealing key is not a public key of KEM %#04x: %w", k.KEM, err)
+		return nil, fail(ErrContent, "the package encryption key is not a public key of KEM %#04x: %w", k.KEM, err)
 	}
 	return key, nil
 }

@@ -35,10 +35,10 @@ func Seal(h Header, c Content, to []Recipient, signer crypto.Signer) ([]byte, er
 	h.Receivers = make([]string, 0, len(to))
 	for _, r := range to {
 		if r.Key == nil {
-			return nil, fail(ErrContent, "there is no sealing key for %s: it has not offered one", r.Node)
+			return nil, fail(ErrContent, "there is no package encryption key for %s: it has not offered one", r.Node)
 		}
 		if _, ok := sealSize(r.Key.KEM().ID()); !ok {
-			return nil, fail(ErrUnsupported, "the sealing key of %s is for KEM %#04x, unknown to this Keyferry",
+			return nil, fail(ErrUnsupported, "the package encryption key of %s is for KEM %#04x, unknown to this Keyferry",
 				r.Node, r.Key.KEM().ID())
 		}
 		h.Receivers = append(h.Receivers, r.Node)

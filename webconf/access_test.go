@@ -113,7 +113,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	apply(&cluster.SetPartition{Slot: "CA", Uses: []string{cluster.UseNewCA}, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}})
 
 	apply(&cluster.PutApp{App: cluster.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartNone}}})
-	alice.follow(alice.post("/applications/ejbca/remove", "name", "ejbca")).wants(t, http.StatusOK, "keeps any code that it got for slot CA")
+	alice.follow(alice.post("/applications/ejbca/remove", "name", "ejbca")).wants(t, http.StatusOK, "keeps any authentication code that it got for slot CA")
 
 	left, err := a.Slots.Remove(t.Context(), root, "CA", true)
 	must(err)
@@ -138,7 +138,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	// A request is approved, and then somebody else would gain access by it.
 	must(a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, cluster.SecurityOfficer, nil))
 	request := carl.post(page+"/recover", "slot", "spare").location()
-	alice.get(request).wants(t, http.StatusOK, "Slot spare takes over the uses and accounts", "to be put into slot spare")
+	alice.get(request).wants(t, http.StatusOK, "Slot spare takes over the purposes and accounts", "to be put into slot spare")
 	alice.approves(request)
 	apply(&cluster.PutApp{App: cluster.App{Name: "reader", Slots: []string{"spare"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartNone}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}})
 	for name, b := range map[string]*browser{"alice": alice, "carl": carl} {
@@ -157,7 +157,7 @@ func TestWhatStaysBehind(t *testing.T) {
 		t.Errorf("in the API: %+v", v)
 	}
 	alice.approves(carl.post(page+"/recover", "slot", "spare").location())
-	carl.follow(carl.post(page+"/recover", "slot", "spare")).wants(t, http.StatusOK, "Slot spare takes over the uses and accounts", "Accounts: carl.")
+	carl.follow(carl.post(page+"/recover", "slot", "spare")).wants(t, http.StatusOK, "Slot spare takes over the purposes and accounts", "Accounts: carl.")
 
 	must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "moved", Serial: left.Serial, Mode: cluster.Manual, Code: []byte(testCode)}))
 	if r := alice.get("/slots"); !strings.Contains(r.body, `now in slot <a href="/slots/moved">`) || strings.Contains(r.text(), "Take back on node1 : slot CA") {
@@ -169,5 +169,5 @@ func TestWhatStaysBehind(t *testing.T) {
 
 	must(a.Approvals.SetPolicy(t.Context(), root, "slot.partition", 1, cluster.SecurityOfficer, nil))
 	request = alice.post("/slots/CA/forget", "name", "CA").location()
-	alice.get(request).wants(t, http.StatusOK, "Given up: the uses and accounts", "Escrow still has the key root.")
+	alice.get(request).wants(t, http.StatusOK, "Given up: the purposes and accounts", "Escrow still has the key root.")
 }

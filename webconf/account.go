@@ -47,7 +47,7 @@ func showAccount(c *call, f *form) error {
 			d.Text, d.Warning = nil, "Your password is temporary. Somebody else knows it, so choose your own to continue."
 		}
 	case "totp":
-		d.Title, d.Button, d.Fields = "Set up one-time passwords", "Show secret", []input{ownPassword}
+		d.Title, d.Button, d.Fields = "Set up authenticator codes", "Show secret", []input{ownPassword}
 		d.Text = []string{"You then log in with your password and six digits from your phone."}
 	case "passkeys":
 		d.Title, d.Button, d.Text = "Add a passkey", "Continue", []string{"A passkey in your phone, computer or security key cannot be guessed or entered on a fake page."}

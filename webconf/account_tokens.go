@@ -71,11 +71,11 @@ func showTokenForm(c *call, f *form) error {
 
 // createdTokenPage returns the only page that shows the secret of a token. ownerCA is as in ownerIssuesURL.
 func createdTokenPage(t tokenRow, secret, url string, ownerCA bool, err error) page {
-	v := secretView{Text: "Save the token as " + t.Name + ".token, readable only by you. It is not stored.",
+	v := secretView{Text: "Save the API token as " + t.Name + ".token, readable only by you. It is not stored.",
 		Links: []crumb{{"Back to your account", "/account#tokens"}},
-		Facts: []secretFact{{"Token", secret, "code"}, {"ID in the audit log", t.ID, "copy"},
+		Facts: []secretFact{{"API token", secret, "code"}, {"ID in the audit log", t.ID, "copy"},
 			{"Roles", words.And(t.RoleWords), ""}, {"Valid until", t.Expires.UTC().Format(time.DateOnly), ""}}}
-	ca, cacert, try := "", "", "Try it. If the machine does not trust the CA of this console’s certificate, add --ca-file or --cacert:"
+	ca, cacert, try := "", "", "Try it. If the machine does not trust the CA of this page’s certificate, add --ca-file or --cacert:"
 	if ownerCA {
 		ca, cacert, try = " --ca-file owner.pem", " --cacert owner.pem", "Download owner.pem to the same folder, and try it:"
 		v.Links = append([]crumb{{"Download owner.pem", "/identity/owner.pem"}}, v.Links...)

@@ -32,7 +32,7 @@ func beginTOTP(c *call) error {
 }
 
 func showEnrol(c *call, f *form, e *people.Enrolment) error {
-	return c.show(page{Name: "totp", Title: "Set up one-time passwords", Nav: "/account", Form: f,
+	return c.show(page{Name: "totp", Title: "Set up authenticator codes", Nav: "/account", Form: f,
 		Data: enrolView{drawQR(e.Matrix), e.Secret, e.URI}})
 }
 
@@ -58,7 +58,7 @@ func finishTOTP(c *call) error {
 		return showEnrol(c, f, e)
 	}
 	c.srv.pending.Enrolments.Take(c.session.ID())
-	return c.done("/account", "One-time passwords are set up. Every login with a password now needs one.")
+	return c.done("/account", "Authenticator codes are set up. Every login with a password now needs one.")
 }
 
 // done says what was done on the next page.

@@ -243,7 +243,7 @@ func TestApprovedIsDone(t *testing.T) {
 	if a, b := alice.decisions(), bob.decisions(); a != "1" || b != "0" {
 		t.Errorf("the header counts %s for the requester, and %s for the approver", a, b)
 	}
-	alice.follow(alice.submits(request, "now")).wants(t, http.StatusOK, "The code of slot CA has been replaced on node1")
+	alice.follow(alice.submits(request, "now")).wants(t, http.StatusOK, "The authentication code of slot CA has been replaced on node1")
 	if !slot().CodeSince.After(before) {
 		t.Error("the code is the one from before")
 	}

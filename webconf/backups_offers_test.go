@@ -125,8 +125,8 @@ func TestSealAfterBackup(t *testing.T) {
 		n.slot(t, "ca", cluster.Manual)
 	}
 	form := []string{"sync", "automatic", "type", "EC", "seal", "yes", "backup_first", "yes"}
-	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "are they backed up first?")
-	alice.post("/slots/ca/sync", form...).wants(t, http.StatusOK, "is the last one of a key", "No key is sealed until")
+	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "backed up before they are made non-extractable?")
+	alice.post("/slots/ca/sync", form...).wants(t, http.StatusOK, "gets no further backup", "No key is made non-extractable until")
 	alice.post("/slots/ca/sync", append(form, "step", "set", "confirm", "ca")...).wants(t, http.StatusSeeOther)
 	generate(t, a.application(t, "ca"), ecKey("root"))
 	fp := a.verdictOn(t, "root", catalog.Missing).Fingerprint
@@ -134,9 +134,10 @@ func TestSealAfterBackup(t *testing.T) {
 		p, _ := a.Sync.Policy("ca")
 		return p.AwaitBackup == 1
 	})
-	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "1 key is not sealed yet")
+	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "1 key is still extractable")
 	alice.get(paths.Key("ca", fp)).wants(t, http.StatusOK, "Not yet: it waits for a backup")
-	alice.post("/slots/ca/sync", append(form[:6:6], "step", "set")...).wants(t, http.StatusUnprocessableEntity, "1 existing key is sealed without a current backup", "type the label")
+	alice.post("/slots/ca/sync", append(form[:6:6], "step", "set")...).wants(t, http.StatusUnprocessableEntity,
+		"1 existing key is made non-extractable without a current backup", "type the label")
 
 	for _, n := range nodes {
 		if err := n.Slots.Deactivate(t.Context(), root, "ca"); err != nil {

@@ -67,7 +67,8 @@ func handOverDialog(s *cluster.State, k custody.Card) (dialog, error) {
 		d.Text = append(d.Text, "The card takes its shares with it, so its new holder becomes a custodian of "+words.And(slots)+".")
 	}
 	if len(k.Slots) > 0 && len(s.Custodians[k.Custodian].Cards) > 1 {
-		d.Warning = k.Custodian + " has another card with these shares. It no longer counts in Keyferry afterwards, but the slots need a new code to make it useless."
+		d.Warning = k.Custodian + " has another card with these shares. " +
+			"It no longer counts in Keyferry afterwards, but the slots need a new authentication code to make it useless."
 	}
 	isOther := func(b cluster.BackupCard) bool { return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check }
 	if k.Backups && slices.ContainsFunc(s.Backup.Cards.Known, isOther) {
@@ -111,7 +112,7 @@ func removeCardDialog(s *cluster.State, k custody.Card) (dialog, error) {
 	d := dialog{Title: "Remove a lost card", Guide: "smart-cards#replace-a-lost-card", Button: "Remove card", Danger: true,
 		Text: []string{fmt.Sprintf("The card no longer gives the shares of %s. If it is found, %[1]s can register it again.", k.Custodian)}}
 	if len(k.Slots) > 0 {
-		d.Text = append(d.Text, "A security officer then has to give "+words.And(k.Slots)+" a new code, which makes the card useless.")
+		d.Text = append(d.Text, "A security officer then has to give "+words.And(k.Slots)+" a new authentication code, which makes the card useless.")
 	}
 	if k.Backups {
 		d.Text = append(d.Text, "The card also opens the keys in backups until a security officer replaces it there.")

@@ -110,12 +110,12 @@ func TestCardsInTheReader(t *testing.T) {
 	r.uses(bert, begun, berts).wants(t, http.StatusSeeOther)
 
 	officer.follow(officer.post("/slots/CA/custody", "what", "code", "cards", "yes", "threshold", "2", "holder", "anna", "holder", "bert")).
-		wants(t, http.StatusOK, "Smart cards are required", "Still opens without smart cards")
+		wants(t, http.StatusOK, "Smart cards are required", "Can still be activated without smart cards")
 	r.result(r.uses(bert, activate(bert), berts))
 	if o := r.result(r.uses(anna, activate(anna), annas)); o.Result != acts.Changed {
 		t.Fatalf("%+v", o)
 	}
-	officer.get("/slots/CA/custody").wants(t, http.StatusOK, "Only smart cards open it")
+	officer.get("/slots/CA/custody").wants(t, http.StatusOK, "Only smart cards activate it")
 	anna.follow(r.uses(anna, r.uses(anna, register(anna), spare), annas)).wants(t, http.StatusOK, checkOf(spare)+" is registered")
 	if err := a.Slots.Deactivate(t.Context(), root, "CA"); err != nil {
 		t.Fatal(err)

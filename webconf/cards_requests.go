@@ -135,7 +135,7 @@ func registerOwnCard(c *call) error {
 func ownCardDialog(k cluster.Custodian) dialog {
 	d := dialog{Title: "Register a smart card", Nav: "/account", Guide: "m-of-n#smart-cards", Action: "/account/cards",
 		Button: "Continue", Fields: []input{ownPassword},
-		Text: []string{"You then give your shares with the card and its PIN, in every slot whose custodians are set from now on."}}
+		Text: []string{"This card replaces your passphrase for new shares."}}
 	if custody.NeedsPassphrase(k) {
 		d.Fields = append(d.Fields, input{Name: "passphrase", Label: "Your custodian passphrase",
 			Hint: "It still opens the shares that you have now.", Type: "password"})
@@ -151,7 +151,7 @@ func ownCardDialog(k cluster.Custodian) dialog {
 func activateWithCard(c *call) error {
 	f := c.readForm("open", "passphrase", codePrefix+"*")
 	if slices.ContainsFunc(slices.Collect(maps.Keys(f.secrets)), func(field string) bool { return f.secret(field) != "" }) {
-		f.fail("", "Nothing was activated. Send codes and passphrases with “Activate slots”, and use your card before or after that.")
+		f.fail("", "Nothing was activated. Send authentication codes and passphrases with “Activate slots”, and use your card before or after that.")
 		return showActivate(c, f)
 	}
 	a, err := c.m.Custody.AskCard(c.Request().Context(), c.actor, custody.Activation{Requests: f.Values["request"]})

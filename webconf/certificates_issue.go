@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -271,7 +272,7 @@ type splitDetail struct {
 }
 
 func detailParts(act, detail string) splitDetail {
-	about, parts := issuing.PartsIn(act, detail)
+	about, parts := issuing.PartsIn(act, words.Detail(act, detail))
 	return splitDetail{about, parts}
 }
 

@@ -42,7 +42,7 @@ func TestKeylessPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"CN=partner", "does not copy certificates without a key", "add the certificate on node2", "1 to 100 of 102"} {
+	for _, want := range []string{"CN=partner", "is not set to copy certificates without a key", "add the certificate on node2", "1 to 100 of 102"} {
 		if !strings.Contains(string(html), want) {
 			t.Errorf("the page does not say %q", want)
 		}

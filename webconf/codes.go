@@ -66,7 +66,7 @@ func deactivateSlot(c *call) error {
 			c.patience(uploadTime)
 		}
 		u, err := c.m.Deactivate(ctx, c.actor, label, backUp)
-		done := fmt.Sprintf("Slot %s has been deactivated on %s. It stays closed until somebody enters its code.", label, c.m.Name())
+		done := fmt.Sprintf("Slot %s has been deactivated on %s. It stays closed until somebody enters its authentication code.", label, c.m.Name())
 		switch {
 		case len(u.Keys) > 0:
 			done += " " + u.String() + "."

@@ -210,19 +210,20 @@ func setCustody(c *call) error {
 		n := custody.NewCustody{Slot: label, Threshold: threshold, Holders: f.Values["holder"], Cards: f.text("cards") != ""}
 		if f.text("what") == "replace" {
 			if p, _ := c.m.State().Slots[label].Newest(); p.Cards && !n.Cards {
-				f.fail("cards", "To stop requiring smart cards, change the code, too.")
+				f.fail("cards", "To stop requiring smart cards, change the authentication code, too.")
 				return "", nil
 			}
 			_, err := c.m.Custody.Replace(ctx, c.actor, n)
 			return "The current custodians have been asked. The change takes effect once enough of them have agreed on the Activation page, within an hour.", err
 		}
-		return "The custodians have been set. Each token gets its new code once enough of them have taken part on the Activation page.", c.m.Custody.Publish(ctx, c.actor, n)
+		return "The custodians have been set. Each token gets its new authentication code once enough of them have taken part on the Activation page.",
+			c.m.Custody.Publish(ctx, c.actor, n)
 	}, "threshold")
 }
 
 func withdrawCustody(c *call) error {
 	return custodyForm(c, "withdraw", nil, func(ctx context.Context, label string, _ *form) (string, error) {
-		return "The custodians have been removed. All tokens keep their current codes.", c.m.Custody.Withdraw(ctx, c.actor, label)
+		return "The custodians have been removed. All tokens keep their current authentication codes.", c.m.Custody.Withdraw(ctx, c.actor, label)
 	}, "")
 }
 
@@ -241,7 +242,8 @@ func leaveCustody(c *call) error {
 
 func prepareCode(c *call) error {
 	return custodyForm(c, "prepare", []string{"code"}, func(ctx context.Context, label string, f *form) (string, error) {
-		return fmt.Sprintf("The current code is correct. %s keeps it in memory for an hour, until the custodians take part.", c.m.Name()), c.m.Slots.Prepare(ctx, c.actor, label, f.code("code"))
+		return fmt.Sprintf("The current authentication code is correct. "+
+			"%s keeps it in memory for an hour, until the custodians take part.", c.m.Name()), c.m.Slots.Prepare(ctx, c.actor, label, f.code("code"))
 	}, "code")
 }
 

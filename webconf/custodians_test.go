@@ -61,11 +61,11 @@ func TestCustodianForms(t *testing.T) {
 	b.get("/slots/nowhere/custody").wants(t, http.StatusNotFound, "no slot")
 
 	b.get("/activate").wants(t, http.StatusOK, "No slot needs activation")
-	refused("/activate", "Enter a code, or your custodian passphrase")
+	refused("/activate", "Enter an authentication code, or your custodian passphrase")
 	refused("/activate", "is not closed on any", codeField("CA", ""), testCode)
 	refused("/activate", "here is no slot", codeField(evil, ""), testCode)
 	refused("/activate", "passphrase is wrong", "passphrase", testPassphrase)
-	refused("/activate", "Enter a code", "code.!!!.node1", testCode) // no field of this page
+	refused("/activate", "Enter an authentication code", "code.!!!.node1", testCode) // no field of this page
 	if err := a.Slots.Deactivate(t.Context(), root, "CA"); err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +154,7 @@ func TestCustodianAtTheConsole(t *testing.T) {
 	b := a.loggedIn(t)
 	secret := secretOf(t, b.post("/account/totp", "password", testPassword))
 	b.post("/account/totp/finish", "code", codeAt(t, secret, time.Now())).wants(t, http.StatusSeeOther)
-	if r := set(testPassword); r.status != http.StatusConflict || !strings.Contains(r.body, "one-time password") {
+	if r := set(testPassword); r.status != http.StatusConflict || !strings.Contains(r.body, "authenticator code") {
 		t.Errorf("with one-time passwords: %d %s", r.status, r.body)
 	}
 }

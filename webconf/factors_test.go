@@ -62,13 +62,14 @@ func TestOneTimePasswords(t *testing.T) {
 		t.Error("there is no QR code")
 	}
 	secret := secretOf(t, page)
-	b.post("/account/totp/finish", "code", "000000x").wants(t, http.StatusUnprocessableEntity, "The one-time password is wrong")
+	b.post("/account/totp/finish", "code", "000000x").wants(t, http.StatusUnprocessableEntity, "The authenticator code is wrong")
 	if len(a.State().Accounts[testAccount].TOTP.Sealed) > 0 {
 		t.Fatal("a wrong code has put one-time passwords into use")
 	}
 	now := time.Now()
-	b.follow(b.post("/account/totp/finish", "code", codeAt(t, secret, now))).wants(t, http.StatusOK, "One-time passwords are set up.", "Password with one-time password")
-	b.post("/account/totp", "password", testPassword).wants(t, http.StatusUnprocessableEntity, "already has one-time passwords")
+	b.follow(b.post("/account/totp/finish", "code", codeAt(t, secret, now))).wants(t, http.StatusOK, "Authenticator codes are set up.",
+		"Password with authenticator code")
+	b.post("/account/totp", "password", testPassword).wants(t, http.StatusUnprocessableEntity, "already has authenticator codes")
 
 	a.unhurried()
 	other := a.browser(t)
@@ -77,7 +78,7 @@ func TestOneTimePasswords(t *testing.T) {
 		t.Fatalf("after the password: %d to %s", asks.status, asks.location())
 	}
 	other.get("/slots").wants(t, http.StatusSeeOther)
-	other.follow(asks).wants(t, http.StatusOK, "One-time password", "six digits")
+	other.follow(asks).wants(t, http.StatusOK, "Authenticator code", "six digits")
 	other.post("/login/code", "code", codeAt(t, secret, now)).wants(t, http.StatusUnauthorized, "wrong or was already used")
 	for _, wrong := range []string{"", "\xff\xfe", strings.Repeat("1", 5000)} {
 		other.post("/login/code", "code", wrong).wants(t, http.StatusUnauthorized, "wrong or was already used")
@@ -99,7 +100,7 @@ func TestOneTimePasswords(t *testing.T) {
 	remove := b.get("/account/remove/totp/-")
 	remove.wants(t, http.StatusOK, "password alone is enough to log in")
 	b.post("/account/remove/totp/-", "password", testPassword).wants(t, http.StatusUnprocessableEntity, "The current password is wrong.")
-	b.follow(b.post("/account/remove/totp/-", "password", better)).wants(t, http.StatusOK, "Removed the one-time passwords of your account")
+	b.follow(b.post("/account/remove/totp/-", "password", better)).wants(t, http.StatusOK, "Removed the authenticator codes of your account")
 	b.get("/account/remove/totp/-").wants(t, http.StatusNotFound)
 	if r := third.post("/login", "name", testAccount, "password", better); r.location() != "/" {
 		t.Errorf("without one-time passwords: %d to %s", r.status, r.location())

@@ -32,7 +32,7 @@ func newRestartView(v *situation.Situation, r listing.Request) listing.List[node
 func forecastMark(f coverage.Forecast) words.Mark {
 	switch {
 	case f.Waits != "" || len(f.Stopped()) > 0:
-		return words.Mark{Tone: words.Bad, Icon: "alert", Word: "Manual action needed"}
+		return words.Mark{Tone: words.Bad, Icon: "alert", Word: "Needs a person"}
 	case len(f.Closed()) > 0:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Slots stay closed"}
 	case f.Doubt != "":
@@ -53,7 +53,7 @@ func newCustodyView(v *situation.Situation, r listing.Request) listing.List[cust
 	return listing.New(r, custody.CustodyMap(v.State), slotRows, []listing.Column[custody.HeldCode]{
 		{Title: "Slot", Key: "slot", Compare: func(a, b custody.HeldCode) int { return cmp.Compare(a.Slot, b.Slot) }},
 		{Title: "Node", Key: "node", Compare: func(a, b custody.HeldCode) int { return cmp.Compare(a.Node, b.Node) }},
-		{Title: "Who holds the code"},
+		{Title: "Who holds the authentication code"},
 		{Title: "Code set", Class: "extra", Key: "set", Compare: func(a, b custody.HeldCode) int { return a.CodeSince.Compare(b.CodeSince) }},
 		{Title: "Next replacement", Class: "extra"},
 		{Title: "Last activated", Class: "extra", Key: "activated", Compare: func(a, b custody.HeldCode) int { return a.Opened.Compare(b.Opened) }},

@@ -111,7 +111,7 @@ func (c *call) doomedFactor(account cluster.Account, base string) (doomed, error
 	case cluster.FactorTOTP:
 		d.id = ""
 		if len(account.TOTP.Sealed) > 0 {
-			d.what = "one-time passwords"
+			d.what = "authenticator codes"
 		}
 	case cluster.FactorPasskey:
 		for _, p := range account.Passkeys {

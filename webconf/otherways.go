@@ -24,7 +24,7 @@ func codePage(c *call) error {
 }
 
 func showCode(c *call, f *form) error {
-	return c.show(page{Name: "code", Title: "Enter the one-time password", Form: f, Data: codeView{localPath(f.Value("next"))}})
+	return c.show(page{Name: "code", Title: "Enter the authenticator code", Form: f, Data: codeView{localPath(f.Value("next"))}})
 }
 
 // loginCode completes a login. Somebody who took too long begins again, with that said.
@@ -38,7 +38,7 @@ func loginCode(c *call) error {
 		return loginAgain(c, f.Value("next"), people.ErrTooLate)
 	}
 	if err := c.m.Accounts.Code(c.Request().Context(), l, f.secret("code")); err != nil {
-		c.srv.log.Warn("one-time password refused", "from", c.RealIP())
+		c.srv.log.Warn("authenticator code refused", "from", c.RealIP())
 		httpserve.SetRetryAfter(c, httperr.Classify(err).RetryAfter)
 		if err == people.ErrTooLate {
 			return loginAgain(c, f.Value("next"), err)

@@ -33,7 +33,7 @@ func (r personRow) Ways() string {
 	for _, f := range r.Factors {
 		switch f {
 		case cluster.FactorTOTP:
-			ways[0] = "password with one-time password"
+			ways[0] = "password with authenticator code"
 		case cluster.FactorPasskey:
 			ways = append(ways, "passkey")
 		case cluster.FactorCertificate:
@@ -98,7 +98,7 @@ type roleBox struct {
 
 // roleWhats say what a role is for, where roles are given.
 var roleWhats = map[string]string{
-	cluster.SecurityOfficer: "Manages people, roles, policies, nodes and trust, and decides who holds the code of a slot.",
+	cluster.SecurityOfficer: "Manages people, roles, policies, nodes and trust, and decides who holds the authentication code of a slot.",
 	cluster.CryptoOfficer:   "Manages slots, keys, packages and applications. Activates and deactivates slots.",
 	cluster.CryptoUser:      "Activates and deactivates slots, and restarts applications.",
 	cluster.Auditor:         "Views everything and exports the audit log, but cannot change anything.",
@@ -186,7 +186,8 @@ func showPerson(c *call, p people.Person, f *form) error {
 		return c.show(personFormOf(c.look(), &p, c.actor.Name, f))
 	case "password":
 		d.Title, d.Button = "Set temporary password for "+p.Name, "Set temporary password"
-		d.Text = []string{"The current password and one-time passwords stop working, and all sessions and API tokens of the account end now. The new password is shown to you once."}
+		d.Text = []string{"The current password and authenticator codes stop working, and all sessions and API tokens of the account end now. " +
+			"The new password is shown to you once."}
 	case "enable":
 		d.Title, d.Button = "Enable "+p.Name, "Enable account"
 		d.Text = []string{"The person can log in again, with the same password and roles as before."}

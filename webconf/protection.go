@@ -84,5 +84,5 @@ func protect(c *call) error {
 		}
 		return c.again(f, field, err, showProtection)
 	}
-	return c.done("/protection", fmt.Sprintf("The stored codes of %s are now sealed by %s.", c.m.Name(), c.m.Node().Sealing().Where))
+	return c.done("/protection", fmt.Sprintf("The stored codes of %s are now protected by %s.", c.m.Name(), c.m.Node().Sealing().Where))
 }

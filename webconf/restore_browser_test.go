@@ -305,7 +305,7 @@ func (v visit) finishChecklist(a *appliance) {
 	v.do(chromedp.Click(chromedp.CSS(`input[value="carl"]`)))
 	v.press("main", "Enable selected accounts")
 	v.open(paths.Checklist)
-	v.press(item("clients"), "Show signing clients")
+	v.press(item("clients"), "Show clients")
 	v.press("main", "Resume")
 
 	_, second := newAppliance(t, "node9", storingIn(t.TempDir()))

@@ -60,7 +60,7 @@ func TestRestoreUnderPolicies(t *testing.T) {
 
 	b.get("/signing-clients").wants(t, http.StatusOK, "Suspended by the restore of the cluster", "Resume build")
 	asked := b.post("/signing-clients/resume", "name", "build")
-	b.follow(asked).wants(t, http.StatusOK, "Resume signing client")
+	b.follow(asked).wants(t, http.StatusOK, "Resume client")
 	ute := fresh.browser(t)
 	ute.post("/login", "name", "ute", "password", testPassword).wants(t, http.StatusSeeOther)
 	ute.approves(asked.location()).wants(t, http.StatusSeeOther)

@@ -18,7 +18,7 @@ var tasks = []struct {
 	text, path, words string
 	needs             cluster.Permission
 }{
-	{"Change the authentication mode of a slot", "/slots", "PIN code generated manual kept shared", cluster.MayManageCodes},
+	{"Change the authentication mode of a slot", "/slots", "PIN code generated manual stored kept shared", cluster.MayManageCodes},
 	{"Download a key synchronization package", "/sync", "create export copy keys file", cluster.MaySynchronize},
 	{"Upload a key synchronization package", "/sync", "import copy keys file", cluster.MaySynchronize},
 	{"Download a protected backup", paths.Backups, "create export file", cluster.MayView},
@@ -29,7 +29,7 @@ var tasks = []struct {
 	{"Activate slots", "/activate", "open unlock closed enter PIN code", cluster.MayActivate},
 	{"Add a node", "/cluster", "new invite invitation join", cluster.MayManageNodes},
 	{"Add a person", "/new-person", "new create user account", cluster.MayManageAccounts},
-	{"Change your password", "/account", "passkey one-time API token", loggedIn},
+	{"Change your password", "/account", "passkey one-time authenticator API token", loggedIn},
 }
 
 type searchView struct {

@@ -30,7 +30,7 @@ var slotActions = map[string]slotAction{
 	"deactivate": {"Deactivate slot", "slotcodes", "slots-and-codes#deactivate-a-slot", offerDeactivate},
 	"code":       {"Change authentication code", "slotcodes", "slots-and-codes#change-the-code-or-the-mode", offerCode},
 	"rotate":     {"Stored code", "slotcodes", "slots-and-codes#if-another-program-changed-the-code", offerRotate},
-	"uses":       {"Name, uses and accounts", "slotsettings", "slots-and-codes#name-a-slot-and-limit-what-it-is-used-for", nil},
+	"uses":       {"Name, purposes and accounts", "slotsettings", "slots-and-codes#name-a-slot-and-limit-what-it-is-used-for", nil},
 	"level":      {"Security level", "slotsettings", "slots-and-codes#keep-keys-of-hsms-out-of-software", nil},
 	"test":       {"HSM test", "slotsettings", "which-hsms", offerTest},
 	"remove":     {"Remove slot", "slotremove", "slots-and-codes#remove-a-slot-from-a-node", offerRemove},

@@ -20,7 +20,7 @@ func admitSlot(c *call) error {
 
 // waitReason explains why a token waits for admission.
 func waitReason(g slots.Guest) string {
-	code := "people enter its code there"
+	code := "people enter its authentication code there"
 	if g.Mode == cluster.Generated {
 		code = g.Node + " activates it without people"
 	}
@@ -34,12 +34,12 @@ func waitReason(g slots.Guest) string {
 	if len(g.Guards) == 0 {
 		return fmt.Sprintf("%s created it, and %s.", words.ByWord(g.By), code)
 	}
-	return fmt.Sprintf("%s created it, and %s; on %s, people guard the code.", words.ByWord(g.By), code, words.And(g.Guards))
+	return fmt.Sprintf("%s created it, and %s; on %s, only people have the code.", words.ByWord(g.By), code, words.And(g.Guards))
 }
 
 // describeLostToken describes the guards of the lost token that a new one replaces after a restore.
 func describeLostToken(v cluster.Vacancy) string {
-	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeOf(v.Mode, cluster.CodeFacts{Kept: v.Kept}))
+	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeName(slots.ModeOf(v.Mode, cluster.CodeFacts{Kept: v.Kept})))
 	if v.Level > cluster.LevelSoftware {
 		was += fmt.Sprintf(", with security level %d in module %s", v.Level, v.Module)
 	}

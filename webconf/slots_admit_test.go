@@ -23,7 +23,8 @@ func TestLetTokenTakePart(t *testing.T) {
 	}
 	eventually(t, "node1 knows the token of node2", func() bool { return one.State().Slots["rootca"].Seats["node2"].Waits })
 	page := carl.get("/slots/rootca")
-	page.wants(t, http.StatusOK, "A token is waiting to join this slot", "carl created it, and people enter its code there; on node1, people guard the code.")
+	page.wants(t, http.StatusOK, "A token is waiting to join this slot",
+		"carl created it, and people enter its authentication code there; on node1, only people have the code.")
 	if strings.Contains(page.body, "Admit node2") {
 		t.Error("a crypto officer is offered what he may not do")
 	}

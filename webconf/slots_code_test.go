@@ -40,5 +40,6 @@ func TestNamedCode(t *testing.T) {
 	b.get("/slots/hard/activate").wants(t, http.StatusOK, "Number of the authentication key")
 	b.get("/activate").wants(t, http.StatusOK, "Number of the authentication key for hard", "Password for hard")
 	b.follow(b.post("/slots/hard/activate", "named-code", "key", "name-code", "0x0001", "code", password)).wants(t, http.StatusOK, "Slot hard is active on node1.")
-	b.follow(b.post("/slots/hard/mode", "mode", slots.Kept, "named-old", "key", "name-old", "1", "old", password)).wants(t, http.StatusOK, "node1 now stores the code of slot hard")
+	b.follow(b.post("/slots/hard/mode", "mode", slots.Kept, "named-old", "key", "name-old", "1", "old", password)).wants(t, http.StatusOK,
+		"node1 now stores the authentication code of slot hard")
 }

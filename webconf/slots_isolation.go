@@ -61,11 +61,11 @@ func isolationDialog(slot cluster.Slot, a cluster.Audience) dialog {
 	}
 	d.Title, d.Button, d.Hidden = "Isolate slot "+slot.Label, "Isolate slot", []given{{"isolated", "yes"}}
 	d.Text = []string{"Only security officers, auditors and people whose role names this slot will see it, with its keys, certificates, " +
-		"clients, requests, jobs and audit entries. Applications and signing clients keep working."}
+		"clients, requests, jobs and audit entries. Applications and clients keep working."}
 	if len(a.Members) > 0 {
 		d.Text = append(d.Text, "These accounts have a role that names it: "+words.And(a.Members)+".")
 	} else {
-		d.Warning = "No role names this slot yet, so nobody can activate it or work with its keys in the console until you give somebody one. "
+		d.Warning = "No role names this slot yet, so nobody can activate it or work with its keys in WebConf until you give somebody one. "
 	}
 	if len(a.Excluded) > 0 {
 		d.Text = append(d.Text, "A role for all slots will no longer include it. These accounts and their API tokens can then no longer work with it: "+

@@ -63,9 +63,9 @@ func obstacleTo(mode string, t situation.Token) string {
 	case mode == slots.Kept && t.Generated():
 		return "switch to manual mode first"
 	case mode == cluster.Generated && t.Fixed:
-		return "only the HSM’s own tools can change the code"
+		return "only the HSM’s own tools can change the authentication code"
 	case mode == cluster.Generated && len(t.Same.Items()) > 0:
-		return fmt.Sprintf("%s the same token, and would be locked out by a code that only %s has", sees(t.Same.Items()), t.Node)
+		return fmt.Sprintf("%s the same token, and would be locked out by an authentication code that only %s has", sees(t.Same.Items()), t.Node)
 	}
 	return ""
 }
@@ -86,17 +86,17 @@ func setMode(c *call) error {
 			return "", err
 		}
 		mode, old := f.text("mode"), f.fullCode("old")
-		done := fmt.Sprintf("Node %s now stores the code of slot %s and activates the slot automatically after every restart.", c.m.Name(), label)
+		done := fmt.Sprintf("Node %s now stores the authentication code of slot %s and activates the slot automatically after every restart.", c.m.Name(), label)
 		switch mode {
 		case "":
 			f.fail("mode", "Choose an authentication mode.")
 		case cluster.Generated:
-			done = fmt.Sprintf("Slot %s is now in generated mode on %s. The old code has been replaced and no longer works. "+
+			done = fmt.Sprintf("Slot %s is now in generated mode on %s. The old authentication code has been replaced and no longer works. "+
 				"Only the node has the new code, and it activates the slot automatically after every restart.", label, c.m.Name())
 		case cluster.Manual:
-			done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted the old code.", label, c.m.Name())
+			done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted the old authentication code.", label, c.m.Name())
 			if here.Kept && f.secret("new") == "" {
-				done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted its copy of the code.", label, c.m.Name())
+				done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted its copy of the authentication code.", label, c.m.Name())
 			}
 			f.twice("new", "again", "new code")
 			if (situation.Token{View: here}).StoredCodeWorks() { // that code is for another node, and would count as a wrong attempt here
@@ -106,9 +106,9 @@ func setMode(c *call) error {
 		if !f.ok() {
 			return "", nil
 		}
-		unchanged := fmt.Sprintf("Slot %s was already in %s mode on %s. The node keeps its own code.", label, mode, c.m.Name())
+		unchanged := fmt.Sprintf("Slot %s was already in %s mode on %s. The node keeps its own authentication code.", label, slots.ModeName(mode), c.m.Name())
 		if mode == cluster.Manual && f.secret("new") != "" {
-			unchanged += " The new code that you entered was not set there."
+			unchanged += " The new authentication code that you entered was not set there."
 		}
 		err = c.m.Slots.SetMode(ctx, c.actor, label, mode, old, f.code("new"))
 		if same, _ := errors.AsType[slots.SameModeError](err); same.Settled && c.answer != nil {

@@ -92,7 +92,7 @@ func partitionWords(p cluster.Partition) []string {
 			accounts = cluster.NoAccounts
 		}
 	}
-	return []string{"Uses: " + uses, "Accounts: " + accounts}
+	return []string{"Purposes: " + uses, "Accounts: " + accounts}
 }
 
 // TokenGuards names the mode and the security level of a removed token.
@@ -127,10 +127,10 @@ func showForget(c *call, f *form) error {
 
 func forgetSlot(c *call) error {
 	label := c.Param("label")
-	return c.typed("forget", label, "To forget the guards, type the label of the slot: %s.", showForget, func(*form) error {
+	return c.typed("forget", label, "To forget the protections, type the label of the slot: %s.", showForget, func(*form) error {
 		if _, err := c.m.Slots.Forget(c.Request().Context(), c.actor, label, true); err != nil {
 			return err
 		}
-		return c.done("/slots", fmt.Sprintf("The guards of the removed tokens of slot %s are forgotten.", label))
+		return c.done("/slots", fmt.Sprintf("The protections of the removed tokens of slot %s are forgotten.", label))
 	})
 }

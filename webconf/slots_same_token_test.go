@@ -56,7 +56,7 @@ func TestOneToken(t *testing.T) {
 		{conflict, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell. No other token has this key. Once removed, it cannot be restored from a stored backup or from escrow.", "<b>node2 sees the same token</b>, so the key is also removed there.", "so the key is also renamed there"}},
 		{slotToken(v, "Slot01", nil), []string{"node2 sees the same token</b>"}},
 		{slotFormPage(v, "Slot01", "code", nil), []string{"node1 and node2 see the same token.", "until somebody enters the new code there"}},
-		{slotFormPage(v, "Slot01", "mode", nil), []string{"would be locked out by a code that only node1 has"}},
+		{slotFormPage(v, "Slot01", "mode", nil), []string{"would be locked out by an authentication code that only node1 has"}},
 		{matrixOf(cloud), []string{"node1 and node2 see the same token, and its HSM copies the keys itself."}},
 		{page{Name: "key", Nav: "/coverage", Data: newKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})}, []string{"The HSMs copy this key themselves.", "only the HSMs know how many copies there are"}},
 		{slotMain(cloud, "Slot01"), []string{"The HSMs copy keys themselves."}},

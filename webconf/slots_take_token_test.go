@@ -75,16 +75,17 @@ func TestTakeToken(t *testing.T) {
 	}
 
 	b.post("/slots/legacy/remove").wants(t, http.StatusUnprocessableEntity, "Keys that no other node has: root-of-legacy")
-	b.follow(b.post("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "Slot legacy was removed from node1.", token.Serial, "Anyone who knows its code can use it in a slot again.", "No slots yet")
+	b.follow(b.post("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "Slot legacy was removed from node1.", token.Serial,
+		"Anyone who knows its authentication code can use it in a slot again.", "No slots yet")
 	b.get("/slots/legacy").wants(t, http.StatusNotFound)
 	b.get("/audit?text=legacy").wants(t, http.StatusOK, "Slot removed from a node", "alice")
 	b.follow(b.post("/new-slot", fields("generated", testCode, "replace_code", "yes")...)).wants(t, http.StatusOK, "Slot legacy is ready on node1.")
 	if err := token.TryCode(t.Context(), []byte(testCode)); err == nil {
 		t.Error("the code was to be replaced")
 	}
-	b.follow(b.post("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "node1 has kept its code")
+	b.follow(b.post("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "node1 still stores its authentication code")
 	again := b.get(takeLink(t, b, token.Serial))
-	again.wants(t, http.StatusOK, "Create slot", "node1 has kept its code")
+	again.wants(t, http.StatusOK, "Create slot", "node1 still stores its authentication code")
 	b.follow(b.post("/new-slot", "label", "legacy", "mode", "generated", "sync", "manual")).wants(t, http.StatusOK, token.Serial)
 }
 
@@ -103,12 +104,13 @@ func TestRemovedSlotPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	alice.follow(alice.post("/slots/ca/uses", "version", "0", "use", "new-ca", "accounts", "selected", "account", "carl")).wants(t, http.StatusOK, "has been saved")
-	const guards = "generated mode, uses (new-ca), accounts (carl) and synchronization (approval)"
+	const guards = "generated mode, purposes (new-ca), accounts (carl) and synchronization (approval)"
 	remove := func() {
 		t.Helper()
-		carl.follow(carl.post("/slots/ca/remove", "confirm", "yes")).wants(t, http.StatusOK, "Removed slots and tokens", "Uses: new CA keys", "Accounts: carl", "1 key", "Take back")
+		carl.follow(carl.post("/slots/ca/remove", "confirm", "yes")).wants(t, http.StatusOK, "Removed slots and tokens", "Purposes: new CA keys",
+			"Accounts: carl", "1 key", "Take back")
 	}
-	carl.get("/slots/ca/remove").wants(t, http.StatusOK, "The cluster remembers these guards", guards)
+	carl.get("/slots/ca/remove").wants(t, http.StatusOK, "The cluster remembers these protections", guards)
 	remove()
 	form := carl.get("/new-slot?label=ca")
 	form.wants(t, http.StatusOK, "gets its earlier token", guards, "is as it was before the slot was removed")
@@ -116,11 +118,12 @@ func TestRemovedSlotPages(t *testing.T) {
 		t.Error("the form proposes another mode than the token had")
 	}
 	// A form that was opened without a label proposes automatic synchronization.
-	carl.follow(carl.post("/new-slot", "label", "ca", "mode", "generated", "sync", "automatic")).wants(t, http.StatusOK, "Its guards are now "+guards)
+	carl.follow(carl.post("/new-slot", "label", "ca", "mode", "generated", "sync", "automatic")).wants(t, http.StatusOK, "Its protections are now "+guards)
 
 	remove()
 	own := []string{"label", "ca", "mode", "manual", "code", testCode, "again", testCode}
-	carl.follow(carl.post("/new-slot", own...)).wants(t, http.StatusOK, "needs the approval of 1 person with the role security-officer", "whose code only the node has kept")
+	carl.follow(carl.post("/new-slot", own...)).wants(t, http.StatusOK, "needs the approval of 1 person with the role security-officer",
+		"whose authentication code only the node has stored")
 	carl.post("/slots/ca/forget", "name", "ca").wants(t, http.StatusForbidden)
 	alice.get("/slots/ca/forget").wants(t, http.StatusOK, "Accounts: carl", "This cannot be undone")
 	alice.post("/slots/ca/forget", "name", "other").wants(t, http.StatusUnprocessableEntity, "type the label of the slot")

@@ -226,7 +226,7 @@ func TestSlotOnAllNodes(t *testing.T) {
 	send("code", slot+"/code", "old", testCode, "new", "another code", "again", "another code").wants(t, http.StatusOK, done)
 	send("mode", slot+"/mode", "mode", slots.Kept, "old", "another code").wants(t, http.StatusOK, done)
 	b.post(slot+"/mode", "mode", cluster.Manual, "new", testCode, "again", "mistyped").wants(t, http.StatusUnprocessableEntity, "The two entries")
-	b.get("/on/node2"+slot+"/token").wants(t, http.StatusOK, "Node node2", "Kept: people have it")
+	b.get("/on/node2"+slot+"/token").wants(t, http.StatusOK, "Node node2", "Stored: people have it")
 
 	// Another program changes the code on node2, which is repaired through node1.
 	here, err := two.Slots.One("ca")
@@ -245,7 +245,7 @@ func TestSlotOnAllNodes(t *testing.T) {
 		return b.post("/on/node2"+slot+"/mode", "repair", "yes", "mode", slots.Kept, "old", code)
 	}
 	repair("a typing error").wants(t, http.StatusUnprocessableEntity, "is wrong", "Store code on node2")
-	b.follow(repair(testCode)).wants(t, http.StatusOK, "node2 now stores the code")
+	b.follow(repair(testCode)).wants(t, http.StatusOK, "node2 now stores the authentication code")
 
 	const last = "Keys that no other node has: root"
 	if r := b.get(slot + "/remove?on=node2"); strings.Contains(r.text(), last) || !strings.Contains(r.text(), "The other nodes keep it") {

@@ -19,7 +19,7 @@ func TestSlotUses(t *testing.T) {
 	one.slot(t, "ca", cluster.Generated)
 	carl.get("/slots/ca").wants(t, http.StatusOK, "Create key", "All except key escrow")
 	carl.get("/slots/ca/uses").wants(t, http.StatusForbidden)
-	anna.get("/slots/ca/uses").wants(t, http.StatusOK, "Save uses and accounts", "Not affected: programs that use the token directly")
+	anna.get("/slots/ca/uses").wants(t, http.StatusOK, "Save purposes and accounts", "Not affected: programs that use the token directly")
 
 	const name = `="Süd", Köln`
 	saved := anna.post("/slots/ca/uses", "version", "0", "name", name, "use", "new-ca", "use", "ca", "accounts", "selected", "account", "anna")
@@ -66,5 +66,5 @@ func TestSlotUses(t *testing.T) {
 	s.ask("POST", "/slots/ca/keys", map[string]any{"label": "x", "use": "ocsp"}, http.StatusConflict, nil)
 	anna.post("/slots/ca/new-key", "label", "x").wants(t, http.StatusForbidden, "is not one of those that may use slot")
 	s.ask("POST", "/slots/ca/keys", map[string]any{"label": "x"}, http.StatusOK, nil)
-	anna.get("/audit").wants(t, http.StatusOK, "Allowed uses and accounts of a slot set")
+	anna.get("/audit").wants(t, http.StatusOK, "Allowed purposes and accounts of a slot set")
 }

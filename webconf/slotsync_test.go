@@ -223,7 +223,7 @@ func TestPolicyByPages(t *testing.T) {
 		{"could never be ready", []string{"sync", "automatic", "ready", "3"}},
 		{"is not known: it must be one of RSA", []string{"sync", "automatic", "type", "DSA"}},
 		{"Data objects are copied only where keys are synchronized", []string{"sync", "manual", "data", "yes"}},
-		{"sealed only where they are synchronized", []string{"sync", "manual", "seal", "yes"}},
+		{"made non-extractable only where they are synchronized", []string{"sync", "manual", "seal", "yes"}},
 		{"Deletions can be followed only where keys are synchronized", []string{"sync", "manual", "deletions", "follow", "delay", "24h"}},
 		{"Enter a time such as 30s", []string{"sync", "automatic", "deletions", "follow", "delay", "soon"}},
 		{"Deletions follow after 5 seconds at the earliest", []string{"sync", "automatic", "deletions", "follow", "delay", "1s"}},

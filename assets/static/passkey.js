@@ -11,7 +11,7 @@ for (const form of document.querySelectorAll("form[data-ceremony]")) {
   const reasons = {
     NotAllowedError: "Canceled or timed out. Try again.",
     InvalidStateError: "This device already has a passkey for your account.",
-    SecurityError: "The browser refused: the address of this console does not match its passkey domain, or its certificate is not trusted.",
+    SecurityError: "The browser refused: the address of this page does not match its passkey domain, or its certificate is not trusted.",
     NotSupportedError: "This device cannot create a passkey that asks for your fingerprint or PIN.",
     ConstraintError: "This device cannot create a passkey that asks for your fingerprint or PIN.",
   };

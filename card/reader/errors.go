@@ -88,8 +88,8 @@ func (c Card) removed(cause error) *Error {
 // Interrupted returns the error for a change of the PIN whose result is unknown. The advice is safe because a change begins with a
 // login, which restores all tries.
 func (c Card) Interrupted() *Error {
-	return Errorf(Uncertain, "the change was interrupted, so card %s has either its old PIN or the new one. Keep both. "+
-		"Insert the card again and use it once with the new PIN: if that is wrong, the old one is still valid. The last try is never used", c.Name())
+	return Errorf(Uncertain, "the change was interrupted, so card %s has either its old PIN or the new one. "+
+		"Keep both, insert the card again, and try the new PIN once. If it is wrong, the old one is still valid (the last try is never used)", c.Name())
 }
 
 // Unanswered returns the error for a card that does not answer in time when its key is used.

@@ -11,9 +11,10 @@ import (
 const openSCPIV = "piv_II"
 
 // pivAdvice warns first, because ykman replaces a key without asking.
-const pivAdvice = `A PIV card needs an EC key in slot 9d, with a certificate. Check with "ykman piv info" that a YubiKey has no key there, ` +
+const pivAdvice = `A PIV card needs an EC key in slot 9d, with a certificate (see docs/guides/smart-cards.md). ` +
+	`Check with "ykman piv info" that a YubiKey has no key there, ` +
 	`because it would be replaced. Then run "ykman piv keys generate --algorithm ECCP384 9d public.pem" and ` +
-	`"ykman piv certificates generate --subject CN=Keyferry 9d public.pem". For other cases, see docs/guides/smart-cards.md`
+	`"ykman piv certificates generate --subject CN=Keyferry 9d public.pem"`
 
 const touchAdvice = "If it blinks, it waits for a touch: try again, and touch it each time that it blinks"
 

@@ -224,10 +224,13 @@ func DialMember(ctx context.Context, address string, verify func([sha256.Size]by
 	return c, nil
 }
 
+// ErrWebPort is the cause of a DialError if a TLS server answers that is not the port for other nodes.
+var ErrWebPort = errors.New("this looks like the port of WebConf")
+
 // explainPort replaces the error of a handshake with a TLS server that is not the port for other nodes.
 func explainPort(err error, right string) error {
 	if strings.Contains(err.Error(), "no application protocol") { // crypto/tls has no type for it
-		return fmt.Errorf("this is not the port for other nodes, and may be that of the console: use %s, usually with port 7443", right)
+		return fmt.Errorf("%w. Use %s, usually with port 7443", ErrWebPort, right)
 	}
 	return err
 }

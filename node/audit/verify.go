@@ -350,9 +350,9 @@ func (v *verifier) addNotes() {
 		note("the entries after %d are vouched for by the end line of %s alone", v.lastSigned, cmp.Or(v.Exporter, "nobody"))
 	}
 	if v.reworded > 0 {
-		note("this program says in other words why something was refused, for the first time in entry %d: "+
-			"the file is from another version, or the words were changed; "+
-			"the nodes have signed the code and the values, and not the words", v.reworded)
+		note("this program words a refusal differently, for the first time in entry %d. "+
+			"The file is from another version, or the words were changed. "+
+			"The nodes sign the reason and its values, not the words", v.reworded)
 	}
 	for _, name := range v.signers.nodes() {
 		if v.signed[name] == nil && v.claimed[name] == nil {

@@ -43,7 +43,7 @@ func New(dir, node string, write func(place string, write func() error) error) *
 const ownerMark = ".keyferry"
 
 // ErrNoDir is the error of a node without such a directory.
-var ErrNoDir = errors.New("the configuration of this node has no directory for codes (codes_dir)")
+var ErrNoDir = errors.New("the configuration of this node has no directory for authentication codes (codes_dir)")
 
 const noLink = unix.O_NOFOLLOW | unix.O_CLOEXEC
 
@@ -174,7 +174,8 @@ func (c *Files) inMemory(fd int) error {
 		return fmt.Errorf("%s: %w", c.Dir, err)
 	}
 	if t := uint32(st.Type); t != unix.TMPFS_MAGIC && t != unix.RAMFS_MAGIC {
-		return fmt.Errorf("%s is on a disk, where deleted codes could be recovered: set codes_dir to a directory on a tmpfs or ramfs, such as one below /run", c.Dir)
+		return fmt.Errorf("%s is on a disk, where deleted authentication codes could be recovered: "+
+			"set codes_dir to a directory on a tmpfs or ramfs, such as one below /run", c.Dir)
 	}
 	return nil
 }
@@ -222,7 +223,7 @@ func (c *Files) Put(app, slot string, code []byte, d cluster.Delivery, write fun
 	}
 	mode, err := strconv.ParseUint(d.Mode, 8, 32)
 	if err != nil || mode&^0o440 != 0 {
-		return fmt.Errorf("the mode %q would let others read the code", d.Mode)
+		return fmt.Errorf("the mode %q would let others read the authentication code", d.Mode)
 	}
 	fd, err := c.open(true)
 	if err != nil {

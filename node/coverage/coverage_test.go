@@ -69,8 +69,8 @@ func TestGapsByPolicy(t *testing.T) {
 		{"by hand", cluster.SyncPolicy{}, nil, Missing, "", "create a package for node3"},
 		{"by itself", cluster.SyncPolicy{Mode: cluster.Automatic}, nil, Missing, WayDue, "node1 sends it"},
 		{"to be released", cluster.SyncPolicy{Mode: cluster.OnApproval}, nil, Missing, WayReleases, "must be released for node3"},
-		{"another kind", cluster.SyncPolicy{Mode: cluster.Automatic, Types: []string{"RSA"}}, nil, Missing, WayBlocked, "does not copy EC P-256 keys"},
-		{"left out", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node2"}}, nil, LeftOut, "", "does not participate"},
+		{"another kind", cluster.SyncPolicy{Mode: cluster.Automatic, Types: []string{"RSA"}}, nil, Missing, WayBlocked, "is not set to copy EC P-256 keys"},
+		{"left out", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node2"}}, nil, LeftOut, "", "is left out"},
 		{"an HSM that wraps keys in another way", cluster.SyncPolicy{Mode: cluster.Automatic}, func(s *cluster.State) {
 			seat := s.Slots["ca"].Seats["node3"]
 			seat.Sends, seat.Opens, seat.ReceiverRSA = hsm.SchemeRSA, hsm.SchemeRSA, "jws"

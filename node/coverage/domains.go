@@ -65,18 +65,19 @@ func ProtectionOf(s *cluster.State, label, fingerprint string) *Protection {
 func (p Protection) Words() string {
 	switch {
 	case p.Secret:
-		return "Not protected: a key domain protects only private keys. Anyone with the slot's code can take a copy."
+		return "Not protected: a key domain protects only private keys. Anyone with the slot's authentication code can take a copy."
 	case p.Stuck:
 		return fmt.Sprintf("Not protected on %s: the HSM does not wrap this key for Keyferry, so it can neither be copied nor join the domain. "+
-			"That does not prove that the slot's code cannot take it in another way.", ListOf(p.Exposed))
+			"That does not prove that the slot's authentication code cannot take it in another way.", ListOf(p.Exposed))
 	case len(p.Exposed) > 0:
-		return fmt.Sprintf("Not protected on %s: anyone with the slot's code there can take a copy.", ListOf(p.Exposed))
+		return fmt.Sprintf("Not protected on %s: anyone with the slot's authentication code there can take a copy.", ListOf(p.Exposed))
 	case len(p.Unproved) > 0:
 		return fmt.Sprintf("Not verified: the token on %s is not in the key domain.", ListOf(p.Unproved))
 	}
-	words := []string{"Protected since its creation: the slot's code can use the key, but cannot take it."}
+	words := []string{"Protected since its creation: the slot's authentication code can use the key, but cannot take it."}
 	if !p.Born {
-		words = []string{fmt.Sprintf("Protected since %s: the slot's code can use the key, but can no longer take it.", p.Since.UTC().Format("2006-01-02 15:04 UTC")),
+		words = []string{fmt.Sprintf("Protected since %s: "+
+			"the slot's authentication code can use the key, but can no longer take it.", p.Since.UTC().Format("2006-01-02 15:04 UTC")),
 			"It could have been copied before."}
 	}
 	if len(p.Files) > 0 {

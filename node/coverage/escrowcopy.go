@@ -94,7 +94,7 @@ func verifierNeeded(s *cluster.State, e cluster.Escrowed) string {
 	case len(nodes) == 0:
 		return fmt.Sprintf("the master escrow key %s must get to another node, whose HSM supports %s", master.Label, needs)
 	}
-	return fmt.Sprintf("%s must be online, with slot %s open", strings.Join(nodes, " or "), master.Slot)
+	return fmt.Sprintf("%s must be online, with slot %s active", strings.Join(nodes, " or "), master.Slot)
 }
 
 // Failed reports whether a node has found the copy to be useless.

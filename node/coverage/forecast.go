@@ -25,7 +25,7 @@ type Forecast struct {
 type SlotForecast struct {
 	Slot  string   `json:"slot"`
 	Mode  string   `json:"mode"`
-	Opens bool     `json:"opens"`         // whether it opens automatically
+	Opens bool     `json:"opens"`         // whether it is activated automatically
 	Why   string   `json:"why,omitempty"` // why it does not, and who must open it
 	Apps  []string `json:"applications"`  // the applications that use it on the node
 }
@@ -83,7 +83,7 @@ func NewForecast(s *cluster.State, node string, around Surroundings) Forecast {
 		}
 		slot := SlotForecast{Slot: label, Mode: seat.Mode, Why: staysClosed(s, s.Slots[label], seat, seen), Apps: []string{}}
 		if slot.Why == "" && f.Waits != "" {
-			slot.Why = "it opens automatically when the passphrase of the node key has been entered"
+			slot.Why = "it is activated automatically when the passphrase of the node key has been entered"
 		}
 		slot.Opens = slot.Why == ""
 		f.Slots = append(f.Slots, slot)
@@ -97,7 +97,7 @@ func NewForecast(s *cluster.State, node string, around Surroundings) Forecast {
 func staysClosed(s *cluster.State, slot cluster.Slot, seat cluster.Seat, seen acts.Seen) string {
 	switch {
 	case seat.Mode == cluster.Manual && !seat.Kept:
-		return fmt.Sprintf("somebody who knows its code has to enter it on %s", seat.Node)
+		return fmt.Sprintf("somebody who knows its authentication code has to enter it on %s", seat.Node)
 	case seat.Mode == cluster.Shared:
 		return sharedCodeReason(s, slot, seat)
 	case seat.CodeRefused:
@@ -120,7 +120,7 @@ func WhoOpens(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string {
 	})
 	who := "somebody has to activate it on " + seat.Node
 	if seat.Mode == cluster.Manual && !seat.Kept {
-		who = "somebody who knows its code has to enter it on " + seat.Node
+		who = "somebody who knows its authentication code has to enter it on " + seat.Node
 	}
 	if len(people) > 0 {
 		who += ". That is allowed for " + ListOf(people)
@@ -133,7 +133,7 @@ func sharedCodeReason(s *cluster.State, slot cluster.Slot, seat cluster.Seat) st
 	p, _ := slot.Generation(seat.Generation)
 	who := neededCustodians(s, slot.Label, p)
 	if next, changing := slot.Generation(seat.Next); changing {
-		who += ". A change of its code is not finished, so the new code is needed as well. For that, " + neededCustodians(s, slot.Label, next)
+		who += ". A change of its authentication code is not finished, so the new code is needed as well. For that, " + neededCustodians(s, slot.Label, next)
 	}
 	return who
 }
@@ -142,14 +142,14 @@ func sharedCodeReason(s *cluster.State, slot cluster.Slot, seat cluster.Seat) st
 func neededCustodians(s *cluster.State, label string, p cluster.Split) string {
 	threshold, holders := p.Threshold, p.Holders()
 	if threshold == 0 {
-		return "its custodians have to open it together"
+		return "its custodians have to activate it together"
 	}
-	who := fmt.Sprintf("%d of its %d custodians have to open it together", threshold, len(holders))
+	who := fmt.Sprintf("%d of its %d custodians have to activate it together", threshold, len(holders))
 	switch {
 	case len(holders) == 1:
-		who = "its custodian has to open it"
+		who = "its custodian has to activate it"
 	case threshold == 1:
-		who = fmt.Sprintf("one of its %d custodians has to open it", len(holders))
+		who = fmt.Sprintf("one of its %d custodians has to activate it", len(holders))
 	}
 	for i, share := range p.Shares {
 		switch {
@@ -161,7 +161,7 @@ func neededCustodians(s *cluster.State, label string, p cluster.Split) string {
 	}
 	who += ": " + strings.Join(holders, ", ")
 	if s.Live(label, p) < threshold {
-		who += ". Too few can take part, so it cannot be opened again"
+		who += ". Too few can take part, so it cannot be activated again"
 	}
 	return who
 }
@@ -219,9 +219,9 @@ func (f *Forecast) sentence() string {
 	case len(f.Slots) == 0:
 		return begin + "nobody is needed: it has no slots."
 	case len(closed) == 0 && len(f.Slots) == 1:
-		return begin + "its slot opens automatically: nobody is needed."
+		return begin + "its slot is activated automatically: nobody is needed."
 	case len(closed) == 0:
-		return begin + fmt.Sprintf("all %d slots open automatically: nobody is needed.", len(f.Slots))
+		return begin + fmt.Sprintf("all %d slots are activated automatically: nobody is needed.", len(f.Slots))
 	case len(closed) == 1:
 		return begin + fmt.Sprintf("slot %s stays closed%s.", closed[0], apps)
 	}

@@ -44,7 +44,7 @@ func TestForecast(t *testing.T) {
 		{"as it is", func(*cluster.State, *Surroundings) {}, "hand", "ca va", []string{"slot hand stays closed, and 2 applications stop (ca, va).", "has to enter it on node1", "after ca, which stops", "it is waiting for slot hand"}},
 		{"all generated", func(s *cluster.State, _ *Surroundings) {
 			seat(s, "hand", func(v *cluster.Seat) { v.Mode = cluster.Generated })
-		}, "", "", []string{"all 2 slots open automatically: nobody is needed."}},
+		}, "", "", []string{"all 2 slots are activated automatically: nobody is needed."}},
 		{"refused", func(s *cluster.State, _ *Surroundings) {
 			seat(s, "auto", func(v *cluster.Seat) { v.CodeRefused = true })
 		}, "auto hand", "ca va web", []string{"2 of 2 slots stay closed (auto, hand)", "another program"}},
@@ -59,7 +59,7 @@ func TestForecast(t *testing.T) {
 			slot := s.Slots["auto"]
 			slot.Custody = []cluster.Split{{Generation: 2, Threshold: 2, Shares: []cluster.Share{{Account: "anna"}, {Account: "berta"}, {Account: "clara"}}}}
 			s.Slots["auto"] = slot
-		}, "auto hand", "ca va web", []string{"2 of its 3 custodians have to open it together: anna (cannot take part), berta (cannot take part), clara", "cannot be opened again"}}, // none has an account
+		}, "auto hand", "ca va web", []string{"2 of its 3 custodians have to activate it together: anna (cannot take part), berta (cannot take part), clara", "cannot be activated again"}}, // none has an account
 		{"passphrase", func(s *cluster.State, _ *Surroundings) {
 			s.Nodes["node1"] = cluster.Node{Protector: cluster.ByPassphrase}
 		}, "auto hand", "ca va web", []string{"stays sealed", "when the passphrase", "unseal"}},
@@ -70,7 +70,7 @@ func TestForecast(t *testing.T) {
 		{"another voter is away", func(_ *cluster.State, a *Surroundings) { a.Seen["node2"] = acts.Seen{} }, "hand", "ca va", []string{"1 of 3 voting nodes answers. Nothing can be changed until 2 do"}},
 		{"one of two", func(_ *cluster.State, a *Surroundings) { a.Voters = []string{"node1", "node2"} }, "hand", "ca va", []string{"1 of 2 voting nodes answers", "keyferry cluster vote node1 off"}},
 		{"no slots", func(s *cluster.State, _ *Surroundings) { s.Slots, s.Apps = nil, nil }, "", "", []string{"it has no slot"}},
-		{"one slot", func(s *cluster.State, _ *Surroundings) { delete(s.Slots, "hand"); s.Apps = nil }, "", "", []string{"its slot opens automatically"}},
+		{"one slot", func(s *cluster.State, _ *Surroundings) { delete(s.Slots, "hand"); s.Apps = nil }, "", "", []string{"its slot is activated automatically"}},
 		{"a circle", func(s *cluster.State, _ *Surroundings) {
 			a := s.Apps["ca"]
 			a.After = []string{"va"}

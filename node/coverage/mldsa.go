@@ -47,7 +47,7 @@ func Unable(s *cluster.State, slot, node, typ string) bool {
 func notSent(s *cluster.State, slot, node, typ string) string {
 	why := CannotReceive(s, slot, node, typ)
 	if Unable(s, slot, node, typ) && s.Slots[slot].Sync.Moves(cluster.Held{Type: typ}) {
-		why += ", or leave ML-DSA out of the key types in the slot's policy"
+		why += ", or leave ML-DSA out of the key types in the slot's synchronization settings"
 	}
 	return why
 }

@@ -26,7 +26,7 @@ func TestWayOfMLDSA(t *testing.T) {
 		{name: "only received", typ: pubkey.MLDSA87, takes: tested, only: []string{"ML-DSA"}, want: WayDue, says: "node1 sends it"},
 		{name: "only sent", typ: pubkey.MLDSA44, takes: tested, want: WayBlocked, says: "node2 cannot take ML-DSA-44 keys"},
 		{name: "no ML-DSA", typ: pubkey.MLDSA65, want: WayBlocked, says: "use an HSM with ML-DSA"},
-		{name: "by policy", typ: pubkey.MLDSA65, takes: tested, only: []string{"RSA"}, want: WayBlocked, says: "does not copy ML-DSA-65 keys"},
+		{name: "by policy", typ: pubkey.MLDSA65, takes: tested, only: []string{"RSA"}, want: WayBlocked, says: "is not set to copy ML-DSA-65 keys"},
 		{name: "listed by name", typ: pubkey.MLDSA65, namesake: hsm.NumberedMLDSA, want: WayBlocked, says: "cannot take"},
 		{name: "another key", typ: pubkey.MLDSA65, takes: tested, namesake: pubkey.MLDSA65, says: "another key"},
 	} {

@@ -60,7 +60,7 @@ var obstacles = map[string]obstacleText{
 			"Make one whose length is a multiple of 8 bytes"},
 	ObstacleTemplate: {permanent: true,
 		text: "a template limits what it may wrap, unwrap or derive (CKA_UNWRAP_TEMPLATE or a similar attribute): " +
-			"a copy would not have it, and would give out what this key guards",
+			"a copy would not have it, and would give out what this key protects",
 		legacy: "what it may wrap, unwrap or derive has to fit a template (CKA_UNWRAP_TEMPLATE or one of its siblings), " +
 			"which a copy would not have: it would give out elsewhere what it guards here"},
 	ObstacleCurve: {permanent: true, text: "Keyferry does not know its elliptic curve", legacy: "it is on a curve that Keyferry does not know"},
@@ -71,7 +71,7 @@ var obstacles = map[string]obstacleText{
 		text:   "only keys that the security officer of the HSM has marked as trusted may wrap it (CKA_WRAP_WITH_TRUSTED)",
 		legacy: "it may be wrapped only by keys that the device's officer has marked as trusted (CKA_WRAP_WITH_TRUSTED)"},
 	ObstacleAlways: {permanent: true,
-		text:   "it asks for its code each time it is used (CKA_ALWAYS_AUTHENTICATE), so no other node could test it",
+		text:   "it asks for its authentication code each time it is used (CKA_ALWAYS_AUTHENTICATE), so no other node could test it",
 		legacy: "it asks for its code at each use (CKA_ALWAYS_AUTHENTICATE), so it could not be proved elsewhere"},
 	ObstacleDestroyed: {text: "somebody has ordered this key to be destroyed on all nodes", legacy: "it is destroyed everywhere, by order"},
 	ObstacleType: {permanent: true,

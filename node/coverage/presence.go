@@ -71,11 +71,12 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 		return LeftOut, cluster.Outside(c.slot.Label, node)
 	}
 	if !c.slot.Sync.Takes(node) {
-		return LeftOut, fmt.Sprintf("%s does not participate, by the policy of slot %q", node, c.slot.Label)
+		return LeftOut, fmt.Sprintf("%s is left out by the synchronization settings of slot %q", node, c.slot.Label)
 	}
 	unable := Unable(c.state, c.slot.Label, node, k.Key.Type)
 	if unable && !c.slot.Sync.Moves(cluster.Held{Type: k.Key.Type}) {
-		return LeftOut, fmt.Sprintf("the HSM of %s cannot take %s keys, and the policy of slot %q leaves that type out", node, k.Key.Type, c.slot.Label)
+		return LeftOut, fmt.Sprintf("the HSM of %s cannot take %s keys, and the synchronization settings of slot %q leave that type out", node, k.Key.Type,
+			c.slot.Label)
 	}
 	if other, what := c.conflict(k, node); other != "" {
 		if k.Others == nil {

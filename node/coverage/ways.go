@@ -235,7 +235,7 @@ func (w *wayfinder) blocker(fp, node string, h cluster.Held) (WayState, string) 
 	case seat.Receiver == "" && seat.Opens == noScheme:
 		return WayWaits, fmt.Sprintf("the HSM of %s receives no packages", node)
 	case seat.Receiver == "":
-		return WayWaits, fmt.Sprintf("the slot has never been open on %s, so it has no key to receive packages with: activate it there", node)
+		return WayWaits, fmt.Sprintf("the slot has never been active on %s, so it has no key to receive packages with: activate it there", node)
 	case seat.State != cluster.Active:
 		return WayWaits, fmt.Sprintf("the slot is closed on %s: %s", node, cmp.Or(seat.Reason, string(seat.State)))
 	case seat.Reason != "":
@@ -251,7 +251,7 @@ func (w *wayfinder) blocker(fp, node string, h cluster.Held) (WayState, string) 
 	case !w.policy.ByItself():
 		return WayByHand, fmt.Sprintf("create a package for %s", node)
 	case !w.policy.Moves(h):
-		return WayBlocked, fmt.Sprintf("the policy of the slot does not copy %s keys automatically: create a package", h.Type)
+		return WayBlocked, fmt.Sprintf("the slot is not set to copy %s keys automatically: create a package", h.Type)
 	case w.policy.Mode == cluster.OnApproval && !released && !has:
 		return WayReleases, fmt.Sprintf("it must be released for %s", node)
 	case w.waiting[node] >= MaxWaiting:
@@ -318,7 +318,7 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 	case high != "":
 		return nil, w.slot.TooLow(high, to)
 	case trusted:
-		return nil, fmt.Sprintf("%s, which has the key, does not participate by the policy of the slot", strings.Join(holders, " or "))
+		return nil, fmt.Sprintf("%s, which has the key, is left out by the synchronization settings of the slot", strings.Join(holders, " or "))
 	case why != "":
 		return nil, why
 	}

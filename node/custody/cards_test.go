@@ -100,7 +100,7 @@ func TestCardsOpen(t *testing.T) {
 	wantError(t, "a custodian without a card", w.Publish(t.Context(), nodetest.Console, all), "clara has no smart card")
 	clara := w.register("clara", nil)
 	_, err = w.Replace(t.Context(), nodetest.Console, all)
-	wantError(t, "cards for the same code", err, "needs a new code")
+	wantError(t, "cards for the same code", err, "needs a new authentication code")
 	w.share(2, true, all.Holders...)
 	if state, _ := json.Marshal(w.split); bytes.Contains(state, []byte(`"key":"`+w.h.State().Custodians["anna"].Key)) {
 		t.Error("a share is for a passphrase")

@@ -66,7 +66,7 @@ func (c *Custody) checkTokens(slot cluster.Slot, nodes []string) error {
 			return acts.Refuse("node %q has no token in slot %q", name, slot.Label)
 		}
 		if v, err := c.deps.Slots.One(slot.Label); err == nil && name == c.h.Name() && v.Fixed {
-			return acts.Refuse("slot %q cannot have custodians on node %s: only the HSM's own tools can change the code of its token", slot.Label, name)
+			return acts.Refuse("slot %q cannot have custodians on node %s: only the HSM's own tools can change the authentication code of its token", slot.Label, name)
 		}
 		if _, err := tokens.CodeSize(seat.MinCode, seat.MaxCode); err != nil {
 			return acts.Refuse("the token of node %s accepts at most %d characters, which is too short for a shared code", name, seat.MaxCode)
@@ -101,7 +101,7 @@ func (c *Custody) holders(n NewCustody) ([]holder, error) {
 	case len(names) < least:
 		return nil, acts.Refuse("name at least two custodians, or require smart cards")
 	case n.Threshold < least:
-		return nil, acts.Refuse("at least 2 custodians must be needed to open the slot. If one person is enough, require smart cards or use manual mode")
+		return nil, acts.Refuse("at least 2 custodians must be needed to activate the slot. If one person is enough, require smart cards or use manual mode")
 	case n.Threshold > len(names):
 		return nil, acts.Refuse("%d of %d custodians is not possible", n.Threshold, len(names))
 	}
@@ -234,7 +234,8 @@ func (c *Custody) Replace(ctx context.Context, actor cluster.Actor, n NewCustody
 		return "", acts.Refuse("slot %q has no custodians yet", n.Slot)
 	}
 	if n.Cards && !p.Cards {
-		return "", acts.Refuse("slot %q needs a new code to require smart cards: its current code could still be found by guessing passphrases", n.Slot)
+		return "", acts.Refuse("slot %q needs a new authentication code to require smart cards: "+
+			"its current code could still be found by guessing passphrases", n.Slot)
 	}
 	n.Nodes, n.Cards = p.Nodes, p.Cards
 	slices.Sort(n.Holders)

@@ -292,7 +292,7 @@ func (c *Custody) acceptOne(ctx context.Context, actor cluster.Actor, n acts.Sha
 func describePurpose(purpose string) string {
 	switch purpose {
 	case acts.ForOpening:
-		return "open it"
+		return "activate it"
 	case acts.ForSwitching:
 		return "give its token the new code"
 	case acts.ForReplacing:

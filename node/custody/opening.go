@@ -66,7 +66,7 @@ func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activatio
 		return nil, err
 	}
 	if len(targets) == 0 && keys == nil {
-		return nil, acts.Refuse("enter a code, or your custodian passphrase")
+		return nil, acts.Refuse("enter an authentication code, or your custodian passphrase")
 	}
 	entered := tokens.JustNow()
 	return c.h.Jobs.Start("activate", "cluster/"+acts.Line(c.deps.ClusterName()), actor, func(ctx context.Context, pr *acts.Progress) error {
@@ -213,7 +213,7 @@ func (r *openings) err() error {
 	}
 	switch {
 	case failed > 0:
-		return acts.Refuse("%d of %d did not open: see the table. Nothing is tried again automatically", failed, len(r.list))
+		return acts.Refuse("%d of %d could not be activated: see the table. Nothing is tried again automatically", failed, len(r.list))
 	case len(r.list) == 0:
 		return acts.Refuse("no slot is waiting for you")
 	}

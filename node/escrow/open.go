@@ -69,7 +69,7 @@ func unavailableError(s *cluster.State, master string) error {
 	if len(nodes) == 0 {
 		return acts.Refuse("no node has the master escrow key %q any more: restore it from a backup", m.Label)
 	}
-	return acts.Refuse("the master escrow key %q cannot be used now: slot %q must be open on %s", m.Label, m.Slot, strings.Join(nodes, " or "))
+	return acts.Refuse("the master escrow key %q cannot be used now: slot %q must be active on %s", m.Label, m.Slot, strings.Join(nodes, " or "))
 }
 
 // send sends a request to the nodes with the master escrow key until one succeeds: their HSMs may differ.

@@ -170,7 +170,7 @@ func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, k
 	p.Keys = []syncpkg.Key{w.Key}
 	file, err := syncpkg.Seal(h, rewrap.Join(me, []rewrap.Parcel{p}), []syncpkg.Recipient{{Node: me, Key: sealing.PublicKey()}}, pik)
 	if err != nil {
-		return "", fmt.Errorf("sealing the package: %w", err)
+		return "", fmt.Errorf("encrypting the package: %w", err)
 	}
 	staged, err := e.deps.Imports.KeepFile(file, false)
 	if err != nil {

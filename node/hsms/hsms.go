@@ -93,7 +93,7 @@ var texts = map[string]string{
 	SelfTest:    "Run the self-test",
 	Insert:      "Insert the device",
 	EnterCode:   "Enter the authentication code",
-	Custodians:  "Ask the custodians to open it",
+	Custodians:  "Ask the custodians to activate it",
 	MendCode:    "Enter the current code",
 	Admit:       "Admit the token to the slot",
 	Mend:        "Find out what is wrong",

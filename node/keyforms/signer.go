@@ -44,7 +44,7 @@ func CertificateSigner(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
 func checkCanSign(key hsm.Key) error {
 	switch {
 	case key.AlwaysAuth:
-		return acts.Refuse("the key %s asks for its code before each signature: %s", key.Name(), signInstead)
+		return acts.Refuse("the key %s asks for its authentication code before each signature: %s", key.Name(), signInstead)
 	case key.Usage&hsm.UseSign == 0:
 		return acts.Refuse("the key %s is not for signatures, because its attribute CKA_SIGN is not set: use another key", key.Name())
 	}

@@ -17,10 +17,10 @@ func TestSignerNamesTheCause(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, key := range map[string]hsm.Key{
-		"asks for its code": {Usage: hsm.UseSign, AlwaysAuth: true},
-		"CKA_SIGN":          {Usage: hsm.UseDecrypt},
-		"public exponent":   {Usage: hsm.UseSign, Type: "RSA", Public: large},
-		"brainpoolP256r1":   {Usage: hsm.UseSign, Type: "EC", Curve: "brainpoolP256r1", Public: []byte("not known to Go")},
+		"asks for its authentication code": {Usage: hsm.UseSign, AlwaysAuth: true},
+		"CKA_SIGN":                         {Usage: hsm.UseDecrypt},
+		"public exponent":                  {Usage: hsm.UseSign, Type: "RSA", Public: large},
+		"brainpoolP256r1":                  {Usage: hsm.UseSign, Type: "EC", Curve: "brainpoolP256r1", Public: []byte("not known to Go")},
 	} {
 		if _, err := Signer(nil, key); !acts.IsRefusal(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

@@ -160,7 +160,7 @@ func (y *Builder) build(ctx context.Context, actor cluster.Actor, o buildRequest
 	}
 	file, err := syncpkg.Seal(h, content, to, pik)
 	if err != nil {
-		return fmt.Errorf("sealing the package: %w", err)
+		return fmt.Errorf("encrypting the package: %w", err)
 	}
 	staged, err := y.files.KeepFile(file, o.auto)
 	if err != nil {

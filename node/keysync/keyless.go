@@ -122,7 +122,7 @@ func (o *slotObject) certificateStatus(s *cluster.State, slot cluster.Slot, node
 		}
 	}
 	if !slot.Sync.Certificates {
-		return missing("the policy of the slot does not copy certificates without a key: change the policy, or add the certificate on %s", node)
+		return missing("the slot is not set to copy certificates without a key: change its synchronization settings, or add the certificate on %s", node)
 	}
 	for _, source := range place.from {
 		if why := o.nameConflict(held, node, source); why != "" {

@@ -118,7 +118,7 @@ func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 // sealHere makes keys on this node's token not extractable.
 func (y *engine) sealHere(ctx context.Context, label string, prints []string) error {
 	seal := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
-		Detail: "by the policy of the slot: " + acts.ListKeys(prints)}
+		Detail: "by the synchronization settings of the slot: " + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, seal, prints, (*hsm.Token).Seal)
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func SealWaits(s *cluster.State, label, fingerprint string) string {
 	case !slot.Sync.Seal || !open:
 		return ""
 	case len(dueToSeal(s, slot, []string{fingerprint})) == 1:
-		return "each node seals it once all participating nodes have it, on at least two tokens, and its slot is active"
+		return "each node makes it non-extractable once all participating nodes have it, on at least two tokens, and its slot is active"
 	case catalog.OfKey(s, label, fingerprint).Restorable():
 		return "it waits for a backup on another machine"
 	}

@@ -80,7 +80,8 @@ func (y *Decisions) normalizePolicy(label string, p cluster.SyncPolicy) (cluster
 		return p, acts.Refuse("%w", err)
 	}
 	if p.Seal && !slot.Sync.Seal && y.around.Slots.FixedKeys(label) {
-		return p, acts.Refuse("keys of slot %q cannot be sealed: the HSM of node %s does not let keys be changed (its module has no C_SetAttributeValue)",
+		return p, acts.Refuse("keys of slot %q cannot be made non-extractable: "+
+			"the HSM of node %s does not let keys be changed (its module has no C_SetAttributeValue)",
 			label, y.h.Name())
 	}
 	for _, name := range p.Nodes {
@@ -92,7 +93,7 @@ func (y *Decisions) normalizePolicy(label string, p cluster.SyncPolicy) (cluster
 		return p, acts.Refuse("a key could never be ready: it must be on %s, but only %d participate", acts.Plural(p.Ready, "node"), n)
 	}
 	if n := len(slot.Seats); len(p.Nodes) == 0 && p.Ready > n {
-		return p, acts.Refuse("a key could never be ready: it must be on %s, but only %s a token in slot %q: create the slot on more nodes first",
+		return p, acts.Refuse("a key could never be ready: it must be on %s, but only %s a token in slot %q. Create the slot on more nodes first",
 			acts.Plural(p.Ready, "node"), nodesHavePhrase(n), label)
 	}
 	return p, nil
@@ -207,7 +208,7 @@ func allWays(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time
 	for _, w := range coverage.Ways(s, label, everywhere, now) {
 		if !p.Takes(w.Node) {
 			list = append(list, coverage.Way{Key: w.Key, Node: w.Node, State: WayOutside, Certs: w.Certs,
-				Reason: fmt.Sprintf("%s does not take part by the policy of the slot", w.Node)})
+				Reason: fmt.Sprintf("%s is left out by the synchronization settings of the slot", w.Node)})
 		}
 	}
 	return list

@@ -61,9 +61,11 @@ func TestWays(t *testing.T) {
 		{"by hand", cluster.SyncPolicy{}, func(*cluster.State) {}, coverage.WayByHand, "create a package", "node1"},
 		{"not released", cluster.SyncPolicy{Mode: cluster.OnApproval}, func(*cluster.State) {}, coverage.WayReleases, "must be released for node2", "node1"},
 		{"released", cluster.SyncPolicy{Mode: cluster.OnApproval}, func(s *cluster.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, coverage.WayDue, "", "node1"},
-		{"another kind", cluster.SyncPolicy{Mode: cluster.Automatic, Types: []string{"EC"}}, func(*cluster.State) {}, coverage.WayBlocked, "does not copy RSA", "node1"},
+		{"another kind", cluster.SyncPolicy{Mode: cluster.Automatic, Types: []string{"EC"}}, func(*cluster.State) {}, coverage.WayBlocked,
+			"is not set to copy RSA", "node1"},
 		{"the receiver does not take part", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node3"}}, func(*cluster.State) {}, "", "", ""},
-		{"the sender does not take part", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node2", "node3"}}, func(*cluster.State) {}, coverage.WayBlocked, "does not participate", ""},
+		{"the sender does not take part", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node2", "node3"}}, func(*cluster.State) {},
+			coverage.WayBlocked, "is left out", ""},
 		{"removed there", auto, func(s *cluster.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = cluster.Gone{At: syncNow} }, coverage.WayRemoved, "removed on node2", ""},
 		{"destroyed by order", auto, func(s *cluster.State) {
 			d := cluster.Destruction{Slot: "CA", Key: s.Keys["CA"]["node1"].Keys[syncKey(0)], By: "root"}
@@ -72,7 +74,8 @@ func TestWays(t *testing.T) {
 		{"closed at the receiver", auto, func(s *cluster.State) {
 			seat(s, "node2", func(x *cluster.Seat) { x.State, x.Reason = cluster.Down, "no code" })
 		}, coverage.WayWaits, "no code", "node1"},
-		{"never open at the receiver", auto, func(s *cluster.State) { seat(s, "node2", func(x *cluster.Seat) { x.Receiver = "" }) }, coverage.WayWaits, "has never been open", "node1"},
+		{"never open at the receiver", auto, func(s *cluster.State) { seat(s, "node2", func(x *cluster.Seat) { x.Receiver = "" }) }, coverage.WayWaits,
+			"has never been active", "node1"},
 		{"closed at the sender", auto, func(s *cluster.State) { seat(s, "node1", func(x *cluster.Seat) { x.State = cluster.Down }) }, coverage.WayBlocked, "closed on node1", ""},
 		{"not listed yet", auto, func(s *cluster.State) {
 			inv := s.Keys["CA"]["node2"]

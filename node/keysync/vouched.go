@@ -82,7 +82,7 @@ func (y *trustChecker) receiver(s *cluster.State, slot, name string, certs bool)
 	case seat.Receiver == "" && seat.Opens == coverage.TellSchemes(nil):
 		return syncpkg.ReceiverKeys{}, "its HSM receives no packages"
 	case seat.Receiver == "":
-		return syncpkg.ReceiverKeys{}, "its slot has never been open, so it has no key to receive packages with: activate it there"
+		return syncpkg.ReceiverKeys{}, "its slot has never been active, so it has no key to receive packages with: activate it there"
 	case !s.Trusts(name, y.h.Name()):
 		return syncpkg.ReceiverKeys{}, fmt.Sprintf("it does not trust %s: see \"Cluster\", \"Trust\"", y.h.Name())
 	}

@@ -284,7 +284,7 @@ func (m *Modules) checkRegistration(r registration) error {
 		return acts.Refuse("%d modules are registered on node %s, which is the most: remove one first", maxRegistered, m.h.Name())
 	}
 	if m.around.Slots.KeepsCodesOf(r.Name) { // another service could be sent these codes
-		return acts.Refuse("node %s still has codes of tokens of an earlier module %q: choose another name", m.h.Name(), r.Name)
+		return acts.Refuse("node %s still has authentication codes of tokens of an earlier module %q: choose another name", m.h.Name(), r.Name)
 	}
 	return nil
 }
@@ -408,8 +408,8 @@ func (m *Modules) Remove(ctx context.Context, actor cluster.Actor, name string) 
 			return acts.Refuse("slots on node %s use module %s: %s. Remove them from this node first, or disable the module", m.h.Name(), name, strings.Join(used, ", "))
 		}
 		if m.around.Slots.KeepsCodesOf(name) {
-			return acts.Refuse("only node %s knows the codes of tokens in module %s whose slots were removed, "+
-				"and nobody could open them any more: disable the module instead", m.h.Name(), name)
+			return acts.Refuse("only node %s knows the authentication codes of tokens in module %s whose slots were removed, "+
+				"and nobody could use them any more: disable the module instead", m.h.Name(), name)
 		}
 		if err := m.h.Store.Drop(store.Registered, name); err != nil {
 			return err

@@ -188,7 +188,7 @@ func (m *Modules) TestSlot(ctx context.Context, actor cluster.Actor, label strin
 		return SlotTest{}, err
 	}
 	if here.State != cluster.Active {
-		return SlotTest{}, acts.Refuse("slot %q is closed, and only an open token can be tested: activate the slot first", label)
+		return SlotTest{}, acts.Refuse("slot %q is closed, and only an active token can be tested: activate the slot first", label)
 	}
 	mod, err := m.around.Module(here.Module)
 	if err != nil {

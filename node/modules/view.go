@@ -123,14 +123,14 @@ func (m *Modules) tokenView(module string, t hsm.TokenInfo, here []slots.View) T
 	}
 	switch {
 	case t.Twin:
-		v.Problem = "another token has the same serial number and label, so no code is tried on either: " +
+		v.Problem = "another token has the same serial number and label, so no authentication code is tried on either: " +
 			"remove one of them, or change its label, with the HSM's own tool"
 	case t.CodeLocked:
-		v.Problem = "it is locked after too many wrong codes: unlock it with the SO PIN"
+		v.Problem = "it is locked after too many wrong authentication codes: unlock it with the SO PIN"
 	case t.CodeFinalTry:
-		v.Problem = "one more wrong code locks it"
+		v.Problem = "one more wrong authentication code locks it"
 	case t.CodeCountLow && v.Problem == "":
-		v.Problem = "a wrong code was tried since the last login"
+		v.Problem = "a wrong authentication code was tried since the last login"
 	}
 	return v
 }

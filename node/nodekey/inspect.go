@@ -40,7 +40,7 @@ func Inspect(dir, name string, sample []byte) (path string, err error) {
 	plain, err := k.Open(name, sample)
 	clear(plain)
 	if err != nil {
-		return path, errors.New("does not decrypt the codes in node.db: it is damaged, or the two files are not of the same node")
+		return path, errors.New("does not decrypt the authentication codes in node.db: it is damaged, or the two files are not of the same node")
 	}
 	return path, nil
 }

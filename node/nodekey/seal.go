@@ -99,8 +99,8 @@ func Misses(s *store.Store, dir string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the node key is missing, and nothing else can decrypt the codes of this node: restore %s or %s in %s from a backup; "+
-		"if it is lost for good, remove the node from the cluster, clear that directory, and let the node join again", keyFile, sealedFile, dir)
+	return fmt.Errorf("the node key is missing, and nothing else can decrypt the authentication codes of this node: restore %s or %s in %s from a backup. "+
+		"If it is lost for good, remove the node from the cluster, clear that directory, and let the node join again", keyFile, sealedFile, dir)
 }
 
 // sweep wipes the remains of an interrupted Protect: a partly written key, and a plain key whose replacement was verified.
@@ -214,18 +214,18 @@ func (k *Key) Where() Sealing {
 	switch {
 	case k.by == cluster.ByTPM:
 		s.Where = "a node key that the TPM of this machine protects"
-		s.Risk = "Anyone who has only the disk or a copy of it cannot open the slots. Anyone who has the whole machine, or is root on it, may be able to."
+		s.Risk = "Anyone who has only the disk or a copy of it cannot activate the slots. Anyone who has the whole machine, or is root on it, may be able to."
 	case k.by == cluster.ByPassphrase && !k.interactive:
 		s.Protector = cluster.ByCredential
 		s.Where = "a node key that is protected by the passphrase in the file " + k.cfg.PassphraseFile
-		s.Risk = "It is as safe as that file: anyone who has both, or is root on the machine, may be able to open the slots."
+		s.Risk = "It is as safe as that file: anyone who has both, or is root on the machine, may be able to activate the slots."
 	case k.by == cluster.ByPassphrase:
 		s.Where = "a node key that is protected by a passphrase, which somebody enters after each start"
-		s.Risk = "Anyone who steals the machine while it is off cannot open the slots. " +
+		s.Risk = "Anyone who steals the machine while it is off cannot activate the slots. " +
 			"But after each start all slots of the node stay closed until somebody enters the passphrase."
 	default:
 		s.Where = "a key in the file " + k.path(keyFile)
-		s.Risk = "Anyone who gets hold of this machine or its disk may be able to open the slots, because the key is stored with the codes. " +
+		s.Risk = "Anyone who gets hold of this machine or its disk may be able to activate the slots, because the key is stored with the authentication codes. " +
 			"A passphrase or a TPM can protect it better."
 	}
 	if k.sealedReason != nil {

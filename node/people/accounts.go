@@ -217,7 +217,7 @@ const FirstStart = "first start"
 // NewFirstCode creates the one-time code for the first administrator. It fails once an account exists.
 func (a *Accounts) NewFirstCode() (string, error) {
 	if len(a.h.State().Accounts) > 0 {
-		return "", acts.Refuse("there is an administrator already, so there is no code for the first one")
+		return "", acts.Refuse("there is an administrator already, so there is no setup code")
 	}
 	return a.around.NewCode()
 }

@@ -78,7 +78,7 @@ func (a *Accounts) recordFailure(name, from string) {
 		a.h.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 			defer cancel()
-			a.h.Acts.Note(ctx, a.h.Self(), cluster.NoteLoginRefused, "account/"+name, cluster.Refused, "wrong password or one-time password from "+from)
+			a.h.Acts.Note(ctx, a.h.Self(), cluster.NoteLoginRefused, "account/"+name, cluster.Refused, "wrong password or authenticator code from "+from)
 		})
 	case f.count >= lockAfter:
 		a.h.Go(func() { a.reportLock(name, f, from) })

@@ -47,7 +47,7 @@ const LoginTime = 5 * time.Minute
 // Login errors. They do not reveal which accounts exist.
 var (
 	ErrLogin   = errors.New("the account name or the password is wrong")
-	ErrCode    = errors.New("the one-time password is wrong or was already used")
+	ErrCode    = errors.New("the authenticator code is wrong or was already used")
 	ErrTooLate = errors.New("the login took too long or was started in another window: start again")
 )
 
@@ -143,7 +143,7 @@ func (a *Accounts) Code(ctx context.Context, l *Login, code string) error {
 		return err
 	}
 	clear(l.secret)
-	l.secret, l.Method = nil, "password and one-time password"
+	l.secret, l.Method = nil, "password and authenticator code"
 	a.resetFailures(l.Account)
 	return a.recordLogin(ctx, l)
 }
@@ -182,7 +182,7 @@ func (a *Accounts) confirm(ctx context.Context, actor cluster.Actor, password st
 // Prove checks a password without a login, for one act at a node's console. It refuses accounts with one-time passwords unchecked.
 func (a *Accounts) Prove(ctx context.Context, name, password, from string) error {
 	if len(a.h.State().Accounts[name].TOTP.Sealed) > 0 {
-		return acts.Refuse("the account %q also needs a one-time password: use WebConf", name)
+		return acts.Refuse("the account %q also needs an authenticator code: use WebConf", name)
 	}
 	_, err := a.checkPassword(ctx, name, password, from)
 	if err == nil {

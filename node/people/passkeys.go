@@ -38,7 +38,7 @@ func CheckPasskeyDomain(domain, consoleURL string) error {
 	case net.ParseIP(domain) != nil:
 		return fmt.Errorf("the passkey domain %q is an IP address: browsers have passkeys for names only", domain)
 	case host != domain && !strings.HasSuffix(host, "."+domain):
-		return fmt.Errorf("the passkey domain %q must be the domain of this console, %q, or a parent of it", domain, host)
+		return fmt.Errorf("the passkey domain %q must be the domain of WebConf, %q, or a parent of it", domain, host)
 	}
 	return nil
 }
@@ -49,7 +49,7 @@ func NewPasskeys(h *acts.Host, accounts *Accounts, domain, console string) *Pass
 	if domain == "" {
 		p.unavailable = acts.Refuse("passkeys are not set up: set passkey_domain in the configuration of this node")
 		if u, err := url.Parse(console); err == nil && net.ParseIP(u.Hostname()) != nil {
-			p.unavailable = acts.Refuse("passkeys need a name: open this console by its host name, not by an IP address")
+			p.unavailable = acts.Refuse("passkeys need a name: open WebConf by its host name, not by an IP address")
 		}
 		return p
 	}
@@ -230,7 +230,7 @@ func (p *Passkeys) FinishRegister(ctx context.Context, actor cluster.Actor, c *C
 	made, err := p.web.CreateCredential(p.person(actor.Name), c.session, parsed)
 	if err != nil {
 		p.h.Log.Warn("a new passkey was refused", "account", actor.Name, "error", detailOf(err))
-		return acts.Refuse("the passkey was refused: it is not for this console, or your device did not ask for your fingerprint or PIN")
+		return acts.Refuse("the passkey was refused: it is not for this address, or your device did not ask for your fingerprint or PIN")
 	}
 	key := cluster.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
 	_, err = p.h.Cluster.Apply(ctx, &cluster.AddPasskey{Name: actor.Name, Passkey: key}, actor)

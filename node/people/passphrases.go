@@ -14,7 +14,7 @@ import (
 )
 
 // ErrSealedUnder reports a wrong passphrase.
-var ErrSealedUnder = errors.New("it is sealed under another passphrase")
+var ErrSealedUnder = errors.New("it is encrypted with another passphrase")
 
 // Guess runs one attempt at the secret called name. Attempts are serialized and throttled like passwords; success resets the count.
 func (a *Accounts) Guess(ctx context.Context, name string, try func() (wrong bool, err error)) error {

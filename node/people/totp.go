@@ -60,7 +60,7 @@ func (a *Accounts) unseal(ctx context.Context, account cluster.Account, password
 	}
 	secret, err := aead.Open(nil, nil, account.TOTP.Sealed, sealLabel(account.Name))
 	if err != nil {
-		return nil, errors.New("the sealed secret of the one-time passwords does not open with the account's password")
+		return nil, errors.New("the secret of the authenticator codes cannot be decrypted with the account's password")
 	}
 	return secret, nil
 }
@@ -139,7 +139,7 @@ func (a *Accounts) BeginTOTP(ctx context.Context, actor cluster.Actor, password 
 		return nil, err
 	}
 	if len(account.TOTP.Sealed) > 0 {
-		return nil, acts.Refuse("this account already has one-time passwords: remove them first")
+		return nil, acts.Refuse("this account already has authenticator codes: remove them first")
 	}
 	e := &Enrolment{account: account.Name, hash: account.Hash, secret: make([]byte, totpSecret), until: time.Now().Add(2 * LoginTime)}
 	rand.Read(e.secret)
@@ -149,7 +149,7 @@ func (a *Accounts) BeginTOTP(ctx context.Context, actor cluster.Actor, password 
 	key, err := totp.Generate(totp.GenerateOpts{Issuer: "Keyferry " + a.h.State().Cluster.Name, AccountName: account.Name,
 		Secret: e.secret, Period: totpPeriod, Digits: totpDigits, Algorithm: otp.AlgorithmSHA1})
 	if err != nil {
-		return nil, fmt.Errorf("one-time passwords: %w", err)
+		return nil, fmt.Errorf("authenticator codes: %w", err)
 	}
 	e.URI, e.Secret = key.URL(), grouped(key.Secret())
 	e.Matrix, err = qrMatrix(e.URI)
@@ -159,11 +159,11 @@ func (a *Accounts) BeginTOTP(ctx context.Context, actor cluster.Actor, password 
 // FinishTOTP activates an Enrolment if code is correct.
 func (a *Accounts) FinishTOTP(ctx context.Context, actor cluster.Actor, e *Enrolment, code string) error {
 	if e == nil || e.account != actor.Name || time.Now().After(e.until) || a.h.State().Accounts[actor.Name].Hash != e.hash {
-		return acts.Refuse("setting up one-time passwords took too long: start again")
+		return acts.Refuse("setting up authenticator codes took too long: start again")
 	}
 	step, right := findStep(e.secret, code, time.Now())
 	if !right {
-		return acts.Refuse("the one-time password is wrong: check the clock of your device, and enter the code that it shows now")
+		return acts.Refuse("the authenticator code is wrong: check the clock of your device, and enter the code that it shows now")
 	}
 	_, err := a.h.Cluster.Apply(ctx, &cluster.SetTOTP{Name: actor.Name, Salt: e.salt, Sealed: e.sealed, Step: step}, actor)
 	if err == nil {

@@ -278,7 +278,7 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 		return nil, nil, blocked
 	case len(wanted) == 0:
 		return nil, nil, acts.Refuse("there is nothing to restore: the tokens have all keys of the backup, " +
-			"except those that were deleted, destroyed or changed later; these come back only if you select them. " +
+			"except those that were deleted, destroyed or changed later. These come back only if you select them. " +
 			"A key that is not in this backup may be in an older one")
 	case len(names) == 0:
 		return wanted, nil, nil
@@ -341,7 +341,7 @@ func (rs *Restores) packRestored(ctx context.Context, actor cluster.Actor, from 
 		h.Expires = h.Created.Add(rs.around.PackageLife())
 		file, err := syncpkg.Seal(h, content, []syncpkg.Recipient{{Node: rs.h.Name(), Key: sealing.PublicKey()}}, pik)
 		if err != nil {
-			return fmt.Errorf("sealing the package: %w", err)
+			return fmt.Errorf("encrypting the package: %w", err)
 		}
 		staged, err := rs.around.Sync.KeepFile(file, false)
 		if err != nil {

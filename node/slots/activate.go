@@ -33,13 +33,13 @@ func (s *opener) ActivateSince(ctx context.Context, actor cluster.Actor, label s
 	rec, state := t.rec, t.state
 	s.mu.Unlock()
 	if state == cluster.Active {
-		return acts.Refuse("slot %q is already open on node %s", label, s.h.Name())
+		return acts.Refuse("slot %q is already active on node %s", label, s.h.Name())
 	}
 	switch {
 	case rec.Mode == cluster.Generated:
-		return acts.Refuse("slot %q has a generated code, which only the node knows: it opens automatically", label)
+		return acts.Refuse("slot %q has a generated code, which only the node knows: it is activated automatically", label)
 	case rec.Mode == cluster.Shared && !rec.Leaving:
-		return acts.Refuse("the code of slot %q is split among custodians: they open the slot together", label)
+		return acts.Refuse("the authentication code of slot %q is split among custodians: they activate the slot together", label)
 	}
 	if len(code) == 0 {
 		return acts.Refuse("enter the authentication code of slot %q", label)
@@ -85,10 +85,10 @@ func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label stri
 	defer unlock()
 	rec := s.recordOf(t)
 	if rec.Mode == cluster.Generated {
-		return acts.Refuse("slot %q has a generated code, so the node would open it again at once: switch it to manual mode first", label)
+		return acts.Refuse("slot %q has a generated code, so the node would activate it again at once: switch it to manual mode first", label)
 	}
 	if rec.isKept() {
-		return acts.Refuse("the node keeps the code of slot %q, so it would open it again at once; switch it to manual mode first", label)
+		return acts.Refuse("the node stores the authentication code of slot %q, so it would activate it again at once: switch it to manual mode first", label)
 	}
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {

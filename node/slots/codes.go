@@ -128,7 +128,7 @@ func codeError(slot string, err error) error {
 		text = fmt.Sprintf("the authentication code for slot %q is wrong; it was tried once, because tokens may lock after a few wrong ones", slot)
 	case errors.Is(err, hsm.CodeLocked):
 		err = acts.Because(acts.CodeLocked, err)
-		text = fmt.Sprintf("the token of slot %q is locked after too many wrong codes: unlock it with the SO PIN and the HSM's own tool", slot)
+		text = fmt.Sprintf("the token of slot %q is locked after too many wrong authentication codes: unlock it with the SO PIN and the HSM's own tool", slot)
 		if e, ok := errors.AsType[*hsm.Error](err); ok && e.Advice != "" {
 			text = fmt.Sprintf("the token of slot %q is locked. %s", slot, e.Advice)
 		}

@@ -22,6 +22,14 @@ func ModeOf(mode string, f cluster.CodeFacts) string {
 	return mode
 }
 
+// ModeName returns the name of a mode in a sentence. The value of Kept is released, and differs from it.
+func ModeName(mode string) string {
+	if mode == Kept {
+		return "stored"
+	}
+	return mode
+}
+
 // clusterMode is the reverse of ModeOf.
 func clusterMode(mode string) (_ string, kept bool) {
 	if mode == Kept {
@@ -41,7 +49,7 @@ func (s *changer) setKept(ctx context.Context, actor cluster.Actor, t *seat, cod
 	rec := s.recordOf(t)
 	switch {
 	case rec.Mode != cluster.Manual:
-		return acts.Refuse("slot %q is in %s mode, so nobody else has its code: switch it to manual mode first", rec.Slot, rec.Mode)
+		return acts.Refuse("slot %q is in %s mode, so nobody else has its authentication code: switch it to manual mode first", rec.Slot, rec.Mode)
 	case len(code) == 0:
 		return acts.Refuse("enter the current code of slot %q", rec.Slot)
 	}
@@ -109,8 +117,8 @@ func checkCanChangeCode(ctx context.Context, mod *hsm.Module) error {
 	if err != nil || !lacks {
 		return err
 	}
-	return acts.Refuse("only the HSM's own tools can change the codes of its tokens: module %s has no C_SetPIN. "+
-		"Keyferry can keep the current code, so that the slot opens after a restart (mode %q)", mod.Name(), Kept)
+	return acts.Refuse("only the HSM's own tools can change the authentication codes of its tokens: module %s has no C_SetPIN. "+
+		"In stored mode, Keyferry stores the current code, and activates the slot after a restart", mod.Name())
 }
 
 // FixedCodes reports whether only the HSM's own tools can change the codes of a module's tokens.

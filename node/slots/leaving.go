@@ -128,10 +128,11 @@ func (s *Slots) deleteCommand(rec seatRecord) string {
 func (l Leaving) Losses() (list []string) {
 	if l.Mode == cluster.Generated && !l.Keeps && len(l.Alone) > 0 {
 		list = append(list, "The node forgets the stored code, which the token has refused. "+
-			"If the token was only locked, nobody can open it after that: try the stored code again first")
+			"If the token was only locked, nobody can use it after that: try the stored code again first")
 	}
 	if len(l.Apps) > 0 {
-		list = append(list, fmt.Sprintf("Applications that use the slot on %s: %s. They no longer get the code from Keyferry", l.Node, strings.Join(l.Apps, ", ")))
+		list = append(list, fmt.Sprintf("Applications that use the slot on %s: %s. "+
+			"They no longer get the authentication code from Keyferry", l.Node, strings.Join(l.Apps, ", ")))
 	}
 	if len(l.Alone) > 0 {
 		list = append(list, "Keys that no other node has: "+someKeys(l.Alone))
@@ -143,7 +144,7 @@ func (l Leaving) Losses() (list []string) {
 		list = append(list, "It is not known which keys are on the token")
 	}
 	if l.Lost {
-		list = append(list, "Only its custodians can open the token, with data that the cluster now deletes, so the keys on it are lost for good. "+
+		list = append(list, "Only its custodians can activate the token, with data that the cluster now deletes, so the keys on it are lost for good. "+
 			"Let the slot leave shared mode first")
 	}
 	return list
@@ -155,12 +156,12 @@ func (l Leaving) Fallbacks() []string { return catalog.Sentences(l.BackedUp) }
 
 // WayBack explains how to use the token in a slot again, and how to delete it.
 func (l Leaving) WayBack() string {
-	text := "Anyone who knows its code can use it in a slot again."
+	text := "Anyone who knows its authentication code can use it in a slot again."
 	switch {
 	case l.Keeps:
-		text = fmt.Sprintf("%s has kept its code: to use the token again, create slot %s again.", l.Node, l.Slot)
+		text = fmt.Sprintf("%s still stores its authentication code: to use the token again, create slot %s again.", l.Node, l.Slot)
 	case l.Lost:
-		text = "Nobody can open it any more."
+		text = "Nobody can use it any more."
 	}
 	if len(l.Same) > 0 {
 		return text + " " + coverage.SeeWord(l.Same,

@@ -212,10 +212,11 @@ func (s *Slots) checkTakeBack(actor cluster.Actor, kept seatRecord, n NewSlot) e
 	case n.Mode == cluster.Generated:
 		return nil
 	case n.Serial != "":
-		return acts.Refuse("only node %s knows the code of token %s, from its earlier slot: leave out the serial number, or choose generated mode", me, n.Serial)
+		return acts.Refuse("only node %s knows the authentication code of token %s, from its earlier slot: "+
+			"leave out the serial number, or choose generated mode", me, n.Serial)
 	case state.Protocol() >= protocolMemory:
 	case cluster.Authorize(state, actor, me, cluster.MayManageCodes, n.Label) != nil, state.CoveredAct("slot.set-mode"), state.CoveredAct("slot.change-code"):
-		return acts.Refuse("only node %s knows the code of token %s, which slot %q had before: create the slot in generated mode. "+
+		return acts.Refuse("only node %s knows the authentication code of token %s, which slot %q had before: create the slot in generated mode. "+
 			"A security officer can then switch it to %s mode", me, kept.Serial, n.Label, n.Mode)
 	}
 	return tokens.CheckCode(n.Code, kept.MinCode, kept.MaxCode)
@@ -261,7 +262,7 @@ func (s *Slots) openKept(ctx context.Context, token *hsm.Token, kept seatRecord)
 			return nil, nil, codeError(kept.Slot, err)
 		}
 	}
-	text := fmt.Sprintf("the token %q (serial %s) still exists, but refuses the code that node %s has kept: another program has changed it. "+
+	text := fmt.Sprintf("the token %q (serial %s) still exists, but refuses the authentication code that node %s has stored: another program has changed it. "+
 		"Use the token with its serial number and its current code", kept.Slot, kept.Serial, s.h.Name())
 	refused := acts.Refusing(explainedError{text, err})
 	return nil, nil, errors.Join(refused, s.forgetLeft(kept))

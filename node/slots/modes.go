@@ -21,11 +21,11 @@ func (s *changer) ChangeCode(ctx context.Context, actor cluster.Actor, label str
 	defer unlock()
 	rec := s.recordOf(t)
 	if rec.isKept() {
-		return acts.Refuse("node %s keeps the code of slot %q and does not change it: "+
-			"change it with the HSM's own tool and enter the new one here (mode %q), or switch the slot to manual mode first", s.h.Name(), label, Kept)
+		return acts.Refuse("node %s stores the authentication code of slot %q and does not change it: "+
+			"change it with the HSM's own tool and enter the new one here in stored mode, or switch the slot to manual mode first", s.h.Name(), label)
 	}
 	if rec.Mode != cluster.Manual {
-		return acts.Refuse("the code of slot %q is generated: to choose one, switch the slot to manual mode", label)
+		return acts.Refuse("the authentication code of slot %q is generated: to choose one, switch the slot to manual mode", label)
 	}
 	if err := tokens.CheckCode(code, rec.MinCode, rec.MaxCode); err != nil {
 		return err
@@ -69,7 +69,7 @@ type SameModeError struct {
 }
 
 func (e SameModeError) Error() string {
-	return fmt.Sprintf("slot %q is already in %s mode", e.Slot, e.Mode)
+	return fmt.Sprintf("slot %q is already in %s mode", e.Slot, ModeName(e.Mode))
 }
 
 // SetMode changes who holds the code of a slot. The token checks old, the current code, once.
@@ -103,7 +103,7 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 	}
 	if rec.Mode == cluster.Shared && len(old) == 0 {
 		return acts.Refuse("slot %q is shared: its custodians have to agree to another mode. "+
-			"If another program has changed the code of the token, enter its current code", label)
+			"If another program has changed the authentication code of the token, enter its current code", label)
 	}
 	if rec.Mode == mode && !rec.isKept() && !(mode == cluster.Generated && rec.Refused) {
 		return acts.Refusing(SameModeError{Slot: label, Mode: mode, Settled: rec.Pending == nil})
@@ -150,7 +150,7 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 	}
 	if rec.Pending != nil { // the token may have that one, and nobody else knows it
 		s.Nudge()
-		return acts.Refuse("it is not known yet whether slot %q has the code that was set last: try again in a moment", rec.Slot)
+		return acts.Refuse("it is not known yet whether slot %q has the authentication code that was set last: try again in a moment", rec.Slot)
 	}
 	code, err := tokens.NewCode(rec.MinCode, rec.MaxCode)
 	if err != nil {

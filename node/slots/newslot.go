@@ -70,11 +70,11 @@ func checkMode(n NewSlot) error {
 		if n.Serial != "" {
 			return nil
 		}
-		return acts.Refuse("mode %q is for tokens that exist and have a code: name one by its serial number, or choose %q", Kept, cluster.Generated)
+		return acts.Refuse("stored mode is for tokens that exist and have an authentication code: name one by its serial number, or choose generated mode")
 	case cluster.Shared:
-		return acts.Refuse("slot %q is shared by custodians, who cannot open a new token yet: "+
-			"create it in manual mode, with a code that you choose. "+
-			"Then set the custodians of the slot again, so that they can open this token, too", acts.Clipped(label))
+		return acts.Refuse("slot %q is shared by custodians, who cannot activate a new token yet: "+
+			"create it in manual mode, with an authentication code that you choose. "+
+			"Then set the custodians of the slot again, so that they can activate this token, too", acts.Clipped(label))
 	}
 	return acts.Refuse("a slot's mode is %q, %q or %q, not %q", cluster.Generated, cluster.Manual, Kept, acts.Clipped(mode))
 }
@@ -139,7 +139,7 @@ func createAct(rec seatRecord, back bool) *cluster.BeginAct {
 		detail += ", token " + rec.Serial
 	}
 	if back {
-		detail += ", whose code only the node has kept"
+		detail += ", whose authentication code only the node has stored"
 	}
 	create := acts.Act{Actor: rec.By, Permission: cluster.MayManageSlots, Name: "slot.create", Object: "slot/" + rec.Slot, Detail: detail}.Begin("")
 	create.Mode, create.Kept = clusterMode(rec.Mode)
@@ -204,7 +204,8 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 		return nil
 	}
 	if !same && (state.Covers(n.Label, "slot.set-mode") || n.Serial != "" && n.Mode == cluster.Generated && state.Covers(n.Label, "slot.change-code")) {
-		return acts.Refuse("a policy requires approval for who has the code of a slot: create slot %q in manual mode, then request %s mode", n.Label, n.Mode)
+		return acts.Refuse("a policy requires approval for who has the authentication code of a slot: "+
+			"create slot %q in manual mode, then request %s mode", n.Label, ModeName(n.Mode))
 	}
 	var u acts.Unconfirmed
 	if n.Serial != "" && n.Mode == cluster.Generated {
@@ -216,11 +217,12 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 			"and programs that use it would get CKR_PIN_INCORRECT. %s. In manual mode the code stays", n.Label, who))
 	}
 	if len(guards) > 0 {
-		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("People have the code of slot %s on %s. "+
-			"In %s mode %s would open the slot alone after every restart. In manual mode it waits for people, too", n.Label, coverage.ListOf(guards), n.Mode, me))
+		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("People have the authentication code of slot %s on %s. "+
+			"In %s mode %s would activate the slot alone after every restart. "+
+			"In manual mode it waits for people, too", n.Label, coverage.ListOf(guards), ModeName(n.Mode), me))
 	} else if v.Guarded() {
 		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("Slot %s was in %s mode before the restore. "+
-			"In %s mode %s would open it alone after every restart. In manual mode it waits for people", n.Label, v.Mode, n.Mode, me))
+			"In %s mode %s would activate it alone after every restart. In manual mode it waits for people", n.Label, v.Mode, ModeName(n.Mode), me))
 	}
 	return u.Refusal()
 }
@@ -320,7 +322,7 @@ func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, s
 	}
 	var u acts.Unconfirmed
 	u.Unless(n.SendKeys || going == 0, "send_keys", fmt.Sprintf("Keys of slot %s are synchronized automatically: "+
-		"%s of this token would be copied to %s at once. To release them one by one, set the policy of the slot to %q first",
+		"%s of this token would be copied to %s at once. To release them one by one, set the synchronization mode to %q first",
 		rec.Slot, which, coverage.ListOf(to), cluster.OnApproval))
 	return u.Refusal()
 }
@@ -366,22 +368,23 @@ func (s *Slots) checkSync(n NewSlot, remembered *cluster.SyncPolicy) error {
 		return nil
 	case cluster.Automatic, cluster.OnApproval, cluster.ByHand:
 	default:
-		return acts.Refuse("keys of a slot travel %q, %q or %q, not %q", cluster.Automatic, cluster.OnApproval, cluster.ByHand, acts.Clipped(n.Sync))
+		return acts.Refuse("the synchronization mode is %q, %q or %q, not %q", cluster.Automatic, cluster.OnApproval, cluster.ByHand, acts.Clipped(n.Sync))
 	}
 	state := s.h.State()
 	slot, there := state.Slots[n.Label]
 	switch is := cmp.Or(slot.Sync.Mode, cluster.ByHand); {
 	case there && is != n.Sync:
-		return acts.Refuse("slot %q already exists on other nodes, and the policy of its keys is %q: "+
-			"create it here without a policy, then change that for all nodes", n.Label, is)
+		return acts.Refuse("slot %q already exists on other nodes, with the synchronization mode %q: "+
+			"create it here without choosing one, then change that for all nodes", n.Label, is)
 	case there || !state.GuardsTravel():
 	case remembered != nil:
 		if was := cmp.Or(remembered.Mode, cluster.ByHand); was != n.Sync {
-			return acts.Refuse("slot %q comes back with the policy %q for its keys, and changing that requires approval: "+
-				"create it without a policy, then request another one", n.Label, was)
+			return acts.Refuse("slot %q comes back with the synchronization mode %q, and changing that requires approval: "+
+				"create it without choosing one, then request another one", n.Label, was)
 		}
 	case n.Sync != cluster.ByHand:
-		return acts.Refuse("a policy requires approval for automatic synchronization: create the slot with %q, then request another way", cluster.ByHand)
+		return acts.Refuse("a policy requires approval for automatic synchronization: " +
+			"create the slot with synchronization by package file, then request the change")
 	}
 	return nil
 }

@@ -101,8 +101,8 @@ func (s *Slots) Removed(label string) []Removed {
 // Forget drops and returns the memory of removed tokens and slots with a label. It requires confirmed.
 func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, confirmed bool) ([]Removed, error) {
 	list := s.Removed(label)
-	text := fmt.Sprintf("The guards of the removed tokens of slot %s would be forgotten. "+
-		"If such a token or one of its keys comes back, its earlier security level, uses and accounts do not come with it. "+
+	text := fmt.Sprintf("The protections of the removed tokens of slot %s would be forgotten. "+
+		"If such a token or one of its keys comes back, its earlier security level, allowed purposes and accounts do not come with it. "+
 		"Nor do the isolation and policies of a removed slot, or the purposes of keys without a certificate.", label)
 	var u acts.Unconfirmed
 	u.Unless(confirmed || len(list) == 0, "confirm", strings.TrimSuffix(strings.Join(append([]string{text}, Copies(list)...), " "), "."))
@@ -129,7 +129,7 @@ func Copies(list []Removed) (sentences []string) {
 
 // TokenGuards names the mode of a token, and its security level if that is set.
 func TokenGuards(t cluster.FormerToken) []string {
-	guards := []string{ModeOf(t.Mode, cluster.CodeFacts{Kept: t.Kept}) + " mode"}
+	guards := []string{ModeName(ModeOf(t.Mode, cluster.CodeFacts{Kept: t.Kept})) + " mode"}
 	if t.Level > cluster.LevelSoftware {
 		guards = append(guards, fmt.Sprintf("security level %d", t.Level))
 	}
@@ -139,12 +139,16 @@ func TokenGuards(t cluster.FormerToken) []string {
 // SlotGuards names the uses and accounts of a slot if they are set, and its synchronization mode.
 func SlotGuards(p cluster.Partition, sync cluster.SyncPolicy) (guards []string) {
 	if p.Version > 0 {
-		guards = append(guards, "uses ("+cmp.Or(strings.Join(p.Uses, ", "), "none")+")")
+		guards = append(guards, "purposes ("+cmp.Or(strings.Join(p.Uses, ", "), "none")+")")
 	}
 	if p.Accounts == cluster.SelectedAccounts || p.Accounts == cluster.NoAccounts {
 		guards = append(guards, "accounts ("+cmp.Or(strings.Join(p.Selected, ", "), "none")+")")
 	}
-	return append(guards, "synchronization ("+cmp.Or(sync.Mode, cluster.ByHand)+")")
+	mode := sync.Mode
+	if mode == "" || mode == cluster.ByHand {
+		mode = "by package file"
+	}
+	return append(guards, "synchronization ("+mode+")")
 }
 
 // A Return holds the remembered settings for a slot that is about to be created on this node.
@@ -192,7 +196,7 @@ func unopenable(s *cluster.State, me string, n NewSlot, deletion string) string 
 	if deletion != "" {
 		how += " (" + deletion + ")"
 	}
-	return fmt.Sprintf("token %s was removed from slot %s in shared mode, so nobody has its code, unless a new one was set with its SO PIN. "+
+	return fmt.Sprintf("token %s was removed from slot %s in shared mode, so nobody has its authentication code, unless a new one was set with its SO PIN. "+
 		"Delete the token with %s and create the slot again, or choose another label", n.Serial, slot.Label, how)
 }
 
@@ -217,11 +221,12 @@ func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 	}
 	switch {
 	case back:
-		r.Note = fmt.Sprintf("Slot %s gets its earlier token %s back with its keys, because %s has kept its code. These guards apply again", n.Label, n.Serial, me)
+		r.Note = fmt.Sprintf("Slot %s gets its earlier token %s back with its keys, because %s still stores its authentication code. "+
+			"These protections apply again", n.Label, n.Serial, me)
 	case slot.Label == n.Label:
-		r.Note = fmt.Sprintf("Token %s was in slot %s before. These guards apply again", n.Serial, slot.Label)
+		r.Note = fmt.Sprintf("Token %s was in slot %s before. These protections apply again", n.Serial, slot.Label)
 	default:
-		r.Note = fmt.Sprintf("Token %s was in slot %s before. If it still has keys of that slot, these guards apply again", n.Serial, slot.Label)
+		r.Note = fmt.Sprintf("Token %s was in slot %s before. If it still has keys of that slot, these protections apply again", n.Serial, slot.Label)
 	}
 	r.Note += ": " + coverage.ListOf(guards) + ". A mode that gives anybody new access needs a security officer."
 	return r
@@ -244,7 +249,7 @@ func removedNote(s *cluster.State, n NewSlot) string {
 	if there || !slices.ContainsFunc(slotsWithHistory(s), func(slot cluster.Slot) bool { return slot.Label == n.Label }) {
 		return ""
 	}
-	return fmt.Sprintf("An earlier slot %s was removed. Its guards apply again only if its keys come back: "+
+	return fmt.Sprintf("An earlier slot %s was removed. Its protections apply again only if its keys come back: "+
 		"on one of its tokens, from a backup or from escrow.", n.Label)
 }
 
@@ -271,7 +276,7 @@ func (l Leaving) Memory() string {
 	if len(l.Remembered) == 0 {
 		return ""
 	}
-	return "The cluster remembers these guards, and they apply again if the token or its keys come back: " + coverage.ListOf(l.Remembered) + "."
+	return "The cluster remembers these protections, and they apply again if the token or its keys come back: " + coverage.ListOf(l.Remembered) + "."
 }
 
 // Resumed describes the current guards of a slot if a node's token or its keys were in a slot before, or returns "".
@@ -282,5 +287,5 @@ func Resumed(s *cluster.State, label, node string) string {
 		return ""
 	}
 	guards := append(TokenGuards(cluster.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level}), SlotGuards(slot.Partition, slot.Sync)...)
-	return "The token or its keys were in a slot before. Its guards are now " + coverage.ListOf(guards) + "."
+	return "The token or its keys were in a slot before. Its protections are now " + coverage.ListOf(guards) + "."
 }

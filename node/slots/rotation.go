@@ -43,17 +43,17 @@ func (s *changer) checkCanRotate(t *seat) error {
 	s.mu.Unlock()
 	switch {
 	case rec.Mode != cluster.Generated:
-		return acts.Refuse("people have the code of slot %q: only they can change it", rec.Slot)
+		return acts.Refuse("people have the authentication code of slot %q: only they can change it", rec.Slot)
 	case rec.Refused:
 		return acts.Refuse("slot %q: %s", rec.Slot, refusedReason)
 	case state != cluster.Active:
-		return acts.Refuse("slot %q is not open on node %s, so its code cannot be changed now", rec.Slot, s.h.Name())
+		return acts.Refuse("slot %q is closed on node %s, so its authentication code cannot be changed now", rec.Slot, s.h.Name())
 	}
 	if err := s.checkCanGenerate(rec.Slot); err != nil {
 		return err
 	}
 	if j, busy := s.h.Jobs.On("slot/" + rec.Slot); busy {
-		return acts.Refuse("a job is running on slot %q (%s, started by %s): change the code when it has finished", rec.Slot, j.Work(), j.Actor)
+		return acts.Refuse("a job is running on slot %q (%s, started by %s): change the authentication code when it has finished", rec.Slot, j.Work(), j.Actor)
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func (s *changer) TryCode(ctx context.Context, actor cluster.Actor, label string
 	rec := s.recordOf(t)
 	switch {
 	case !rec.opensAutomatically():
-		return acts.Refuse("people have the code of slot %q, so there is no stored code to test", label)
+		return acts.Refuse("people have the authentication code of slot %q, so there is no stored code to test", label)
 	case rec.Refused:
 		return acts.Refuse("slot %q: %s", label, refusedReason)
 	}

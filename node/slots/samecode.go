@@ -41,7 +41,7 @@ func OwnCode(slot, node string, others []string) error {
 	if len(others) == 0 {
 		return nil
 	}
-	return acts.Refuse("%s the same token as %s in slot %q, and a code that only %s gets would lock %s out. "+
+	return acts.Refuse("%s the same token as %s in slot %q, and an authentication code that only %s gets would lock %s out. "+
 		"Use manual mode, and enter the code on each of these nodes",
 		coverage.SeeWord(others, "sees", "see"), node, slot, node, coverage.ListOf(others))
 }
@@ -113,5 +113,5 @@ func (s *opener) followChange(ctx context.Context, t *seat) {
 }
 
 func changedReason(node string) string {
-	return fmt.Sprintf("the code of this token was changed on %s: enter the new one here", node)
+	return fmt.Sprintf("the authentication code of this token was changed on %s: enter the new one here", node)
 }

@@ -33,7 +33,7 @@ func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label stri
 	rec, open := t.rec, t.open
 	s.mu.Unlock()
 	if open {
-		return acts.Refuse("slot %q is already open on node %s", label, s.h.Name())
+		return acts.Refuse("slot %q is already active on node %s", label, s.h.Name())
 	}
 	detail := fmt.Sprintf("node %s, by %d custodians", s.h.Name(), custodians)
 	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: detail}
@@ -263,10 +263,10 @@ func (s *sharer) Prepare(ctx context.Context, actor cluster.Actor, label string,
 	defer unlock()
 	rec := s.recordOf(t)
 	if rec.Mode != cluster.Manual {
-		return acts.Refuse("slot %q on node %s is in %s mode: the current code is not needed", label, s.h.Name(), rec.Mode)
+		return acts.Refuse("slot %q on node %s is in %s mode: the current authentication code is not needed", label, s.h.Name(), rec.Mode)
 	}
 	if !s.h.State().Slots[label].Due(s.h.Name()) {
-		return acts.Refuse("slot %q has no custodians who are waiting for its code on node %s", label, s.h.Name())
+		return acts.Refuse("slot %q has no custodians who are waiting for its authentication code on node %s", label, s.h.Name())
 	}
 	if len(code) == 0 {
 		return acts.Refuse("enter the current code of slot %q", label)
@@ -278,7 +278,7 @@ func (s *sharer) Prepare(ctx context.Context, actor cluster.Actor, label string,
 	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.prepare", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error {
 		if held, same := mod.Token(rec.Serial).Holds(code); held && !same {
-			return acts.Refuse("that is not the code with which slot %q was opened; it was not tried on the token", label)
+			return acts.Refuse("that is not the authentication code with which slot %q was activated; it was not tried on the token", label)
 		} else if !held {
 			if err := s.login(ctx, t, code, actor.String(), tokens.JustNow()); err != nil {
 				return err

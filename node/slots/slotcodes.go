@@ -16,9 +16,9 @@ func (s *table) Withheld(app cluster.App, label string) string {
 	case t == nil:
 		return "this node has no token in the slot"
 	case t.rec.Mode != cluster.Generated && !app.Delivery.Manual:
-		return "people have the code of this slot, and the application does not get such codes"
+		return "people have the authentication code of this slot, and the application does not get such codes"
 	case !t.open:
-		return "the slot is not open"
+		return "the slot is closed"
 	}
 	return ""
 }

@@ -129,13 +129,13 @@ func waitingReason(r seatRecord) string {
 	case r.ChangedOn != "":
 		return changedReason(r.ChangedOn)
 	case r.Changing:
-		return "waits for its code. The node stopped while it was being changed: try the new code first, then the old one"
+		return "waits for its authentication code. The node stopped while it was being changed: try the new code first, then the old one"
 	case r.Mode == cluster.Manual && !r.isKept():
-		return "waits for somebody to enter its code"
+		return "waits for somebody to enter its authentication code"
 	case r.Refused:
 		return refusedReason
 	}
-	return "opens as soon as its module runs"
+	return "is activated as soon as its module runs"
 }
 
 // Nudge wakes the loop that opens and reports slots.
@@ -262,7 +262,7 @@ func (s *table) lockCode(label string) (*seat, func(), error) {
 	s.mu.Unlock()
 	if changed {
 		unlock()
-		return nil, nil, acts.Refuse("somebody else has just changed the code of slot %q, so yours was not tried: reload the page first", label)
+		return nil, nil, acts.Refuse("somebody else has just changed the authentication code of slot %q, so yours was not tried: reload the page first", label)
 	}
 	return t, unlock, nil
 }
@@ -302,7 +302,8 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 		return nil, s.noSlotError(label)
 	}
 	if state == cluster.Down && s.Comes(label) {
-		return nil, acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s, which opens it automatically: try again in a moment", label, s.h.Name()))
+		return nil, acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s, which activates it automatically: "+
+			"try again in a moment", label, s.h.Name()))
 	}
 	if state != cluster.Active {
 		return nil, acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s: activate it first", label, s.h.Name()))
@@ -326,7 +327,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 				return acts.Refuse("module %s already has a token %q. The %s", mod.Name(), t.Label, why)
 			}
 			return acts.Refuse("module %s already has a token %q (serial %s): use that one, or choose another label. "+
-				"If nobody has its code, delete it with the HSM's own tool", mod.Name(), t.Label, t.Serial)
+				"If nobody has its authentication code, delete it with the HSM's own tool", mod.Name(), t.Label, t.Serial)
 		}
 	}
 	if n.Serial != "" {
@@ -340,12 +341,13 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 		rec.Serial, rec.Label, rec.MinCode, rec.MaxCode = t.Serial, t.Label, t.MinCode, t.MaxCode
 		if len(n.Code) == 0 {
 			if label, kept := s.leftBy(mod.Name(), t.Serial); kept {
-				return acts.Refuse("only node %s knows the code of token %s, from the removed slot %q: create the slot with that label", s.h.Name(), t.Serial, label)
+				return acts.Refuse("only node %s knows the authentication code of token %s, from the removed slot %q: "+
+					"create the slot with that label", s.h.Name(), t.Serial, label)
 			}
 			if why := s.unopenable(NewSlot{Label: n.Label, Module: mod.Name(), Serial: t.Serial}); why != "" {
 				return acts.Refuse("the %s", why)
 			}
-			return acts.Refuse("the token %q already exists: enter its code to use it", n.Label)
+			return acts.Refuse("the token %q already exists: enter its authentication code to use it", n.Label)
 		}
 		if maker := hsm.MakerOf(info); !maker.Takes(n.Code) {
 			return acts.Refusing(&hsm.Error{Code: hsm.CodeForm, Object: "token " + t.Serial, Detail: maker.Code})

@@ -89,7 +89,7 @@ func (s *opener) openStored(ctx context.Context, t *seat) {
 			if known == acts.Line(err.Error()) { // it is tried every few seconds
 				level = slog.LevelDebug
 			}
-			s.h.Log.Log(ctx, level, "slot does not open", "slot", rec.Slot, "error", err)
+			s.h.Log.Log(ctx, level, "slot cannot be activated", "slot", rec.Slot, "error", err)
 			return // the module may come back: try again later
 		}
 	}

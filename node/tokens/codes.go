@@ -54,7 +54,7 @@ func CodeSize(minCode, maxCode int) (int, error) {
 	}
 	if n = max(n, minCode); n < MinGenerated {
 		return 0, acts.Refuse("this token accepts at most %d characters, which is too short for a generated code: "+
-			"use manual mode, or kept mode for a token that has a code", maxCode)
+			"use manual mode, or stored mode for a token that has a code", maxCode)
 	}
 	return n, nil
 }

@@ -39,7 +39,7 @@ type Snapshot struct {
 
 var (
 	people   = heading{0, "People"}
-	codes    = heading{1, "Holders of codes"}
+	codes    = heading{1, "Holders of authentication codes"}
 	programs = heading{2, "Programs"}
 	machines = heading{3, "Nodes"}
 	lacking  = heading{5, "If the key is copied to the other tokens"}
@@ -66,7 +66,7 @@ func (m Snapshot) Slot(label string) Answer {
 	grants = append(grants, m.escrowOf(label)...)
 	notes := map[heading]string{inEscrow: "This applies only to the keys that are in escrow."}
 	if has(grants, access.Client) {
-		notes[programs] = "A signing client may be limited to some of the keys."
+		notes[programs] = "A client may be limited to some of the keys."
 	}
 	a := m.answer(label, keyTraits{keys: "the keys"}, grants, notes)
 	taking := "Anyone who can log in to a token can also take a copy of its extractable keys. "
@@ -183,7 +183,8 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 			p.how = "Can bring " + w.keys + " back into a slot, with the approvals that this needs."
 		case g.Removed:
 		case g.Way == access.Code && m.State.Slots[g.Slot].Seats[g.Node].Adopted:
-			p.who, p.how = "The people who brought the token on %s", "May still have its SO PIN or an open session, although the node has replaced the code."
+			p.who, p.how = "The people who brought the token on %s",
+				"May still have its SO PIN or an open session, although the node has replaced the authentication code."
 		case g.Node != "":
 			p.how += w.takes(g) + m.tokenNote(g)
 		case g.Way == access.Custodians:
@@ -193,7 +194,7 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 		}
 		s.add(h, p, names...)
 	}
-	s.add(codes, phrase{who: "Programs and people who had a code earlier",
+	s.add(codes, phrase{who: "Programs and people who had an authentication code earlier",
 		how: "Keep it until it is replaced, even if the application or account was removed." + m.replacementNote(grants)})
 	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. " +
 		"By taking the node over, root can also act and approve as any account, unless approvals are signed with passkeys."})
@@ -278,10 +279,10 @@ func (m Snapshot) sharedOn(g access.Grant) string {
 		}
 	}
 	if len(on) == 0 {
-		return "No token has this code now."
+		return "No token has this authentication code now."
 	}
 	slices.Sort(on)
-	return "It opens the slot on " + some(on, "node") + "."
+	return "It activates the slot on " + some(on, "node") + "."
 }
 
 // strayCards names the cards that have a share of a code, although they are no longer its custodians'.

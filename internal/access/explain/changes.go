@@ -91,7 +91,7 @@ func describeChange(c access.Change) (phrase, []string) {
 	}
 	p, names := w.describe(c.Grant)
 	if c.Way == access.Use { // the others stay allowed
-		p.who, p.how = "Additional uses: %s", "Keyferry has refused these uses of "+w.keys+" so far."
+		p.who, p.how = "Additional purposes: %s", "Keyferry has refused these purposes of "+w.keys+" so far."
 	}
 	if c.Was == nil || c.Was.Barred || c.Was.Removed && !c.Removed {
 		return p, names

@@ -105,7 +105,8 @@ func TestKey(t *testing.T) {
 		{name: "plain", change: func(*cluster.State) {}, want: []string{
 			"People | As crypto officer: carl | Can work with the key through Keyferry. Signing a certificate needs no approval.", "People | As security officer: sofie",
 			"Nodes | Root on node1, node2 and node3 | Can use the key at any time", "Root on any node of the cluster", "is extractable on node1, node2 and node3", "before an import",
-			"Keyferry has never replaced the code of slot ca on node1.", "!whenever the slot is open", "!Until all nodes", "!Backups |", "!Who was told"}},
+			"Keyferry has never replaced the authentication code of slot ca on node1.", "!whenever the slot is active", "!Until all nodes", "!Backups |",
+			"!Who was told"}},
 		{name: "accounts", change: func(s *cluster.State) {
 			addAccount(s, "barred", cluster.CryptoOfficer)
 			addAccount(s, "elsewhere", cluster.CryptoOfficer, "test")
@@ -115,33 +116,37 @@ func TestKey(t *testing.T) {
 				slot.Partition = cluster.Partition{Version: 1, Uses: []string{cluster.UseNewCA}, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}}
 			})
 			s.Policies["certificate.issue"] = cluster.Policy{Needs: 2}
-		}, want: []string{"Signing a certificate needs 2 approvals", "Accounts: carl |", "Allowed uses: new CA keys |", "!barred", "!elsewhere", "!disabled"}},
+		}, want: []string{"Signing a certificate needs 2 approvals", "Accounts: carl |", "Allowed purposes: new CA keys |", "!barred", "!elsewhere", "!disabled"}},
 		{name: "closed and offline", offline: []string{"node3"}, change: func(s *cluster.State) {
 			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.State = cluster.Manual, cluster.Down })
 			edit(s.Slots["ca"].Seats, "node2", func(seat *cluster.Seat) { seat.Mode, seat.Kept = cluster.Manual, true })
-		}, want: []string{"Anyone who knows the code on node1 and node2 |", "Root on node1 | Can use the key whenever the slot is open there, and could keep the code for later. The slot is closed there now.",
-			"Root on node2 | Can use the key at any time, because the node stores the code. |", "Root on node3 | Can use the key at any time, because the node stores the code. Offline now",
-			"Who was told a code", "tokens of node1 and node3 since"}},
+		}, want: []string{"Anyone who knows the authentication code on node1 and node2 |",
+			"Root on node1 | Can use the key whenever the slot is active there, and could keep the authentication code for later. The slot is closed there now.",
+			"Root on node2 | Can use the key at any time, because the node stores the authentication code. |",
+			"Root on node3 | Can use the key at any time, because the node stores the authentication code. Offline now",
+			"Who was told an authentication code", "tokens of node1 and node3 since"}},
 		{name: "brought token", change: func(s *cluster.State) {
 			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Adopted = true })
 		},
-			want: []string{"Holders of codes | The people who brought the token on node1 |", "!Anyone who knows the code"}},
+			want: []string{"Holders of authentication codes | The people who brought the token on node1 |", "!Anyone who knows the authentication code"}},
 		{name: "custodians", change: func(s *cluster.State) {
 			edit(s.Slots, "ca", func(slot *cluster.Slot) {
 				slot.Custody = []cluster.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1"}, Shares: []cluster.Share{{Account: "a"}, {Account: "b"}, {Account: "c"}}},
 					{Generation: 2, Threshold: 2, Shares: []cluster.Share{{Account: "d"}, {Account: "e"}}}}
 			})
 			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.Generation = cluster.Shared, 1 })
-		}, want: []string{"Holders of codes | Any 2 of a, b and c |", "It opens the slot on node1.", "All of d and e", "No token has this code now."}},
+		}, want: []string{"Holders of authentication codes | Any 2 of a, b and c |", "It activates the slot on node1.", "All of d and e",
+			"No token has this authentication code now."}},
 		{name: "programs", change: func(s *cluster.State) {
 			addClients(s)
 			edit(s.SigningClients, "ci", func(c *cluster.SigningClient) { c.Rights = []string{cluster.RightDecrypt, cluster.RightRename} })
 			s.Apps = map[string]cluster.App{"ejbca": {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile, Manual: true}}, "no-code": {Slots: []string{"ca"}}}
-		}, want: []string{"As signing client: ci (until 2031-01-01) | Can have anything decrypted and rename keys,", "As application: ejbca | Gets the code on node1, even one that people enter", "!if it is a generated one", "!suspended", "!expired", "!tls-only", "!no-code"}},
+		}, want: []string{"As client: ci (until 2031-01-01) | Can have anything decrypted and rename keys,", "As application: ejbca | Gets the authentication " +
+			"code on node1, even one that people enter", "!if it is a generated one", "!suspended", "!expired", "!tls-only", "!no-code"}},
 		{name: "secret", change: func(s *cluster.State) {
 			addClients(s)
 			editKey(s, func(h *cluster.Held) { h.Class, h.Sensitive = cluster.SecretKey, false })
-		}, want: []string{"in plaintext", "!signing client", "!Signing a certificate"}},
+		}, want: []string{"in plaintext", "!client", "!Signing a certificate"}},
 		{name: "sealed", change: func(s *cluster.State) {
 			editKey(s, func(h *cluster.Held) { h.Extractable = false })
 			delete(s.Keys["ca"]["node3"].Keys, root)
@@ -151,7 +156,7 @@ func TestKey(t *testing.T) {
 		{name: "cards", change: func(s *cluster.State) {
 			s.Backup.Code.Public = []byte{1}
 			s.Backup.Cards = cluster.BackupCards{Need: 2, Known: []cluster.BackupCard{{Holder: "ann", Share: 1}, {Holder: "ben", Share: 2}, {Holder: "spare"}}}
-		}, want: []string{"Any 2 of the smart cards of ann and ben", "Can read the codes that nodes store", "!backup alone", "!spare"}},
+		}, want: []string{"Any 2 of the smart cards of ann and ben", "Can read the authentication codes that nodes store", "!backup alone", "!spare"}},
 		{name: "other slot", change: func(s *cluster.State) {
 			addSlot(s, "test", root, "node1")
 			addAccount(s, "tess", cluster.CryptoOfficer, "test")
@@ -159,7 +164,8 @@ func TestKey(t *testing.T) {
 		{name: "removed", change: func(s *cluster.State) {
 			s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Former: cluster.Former{Keys: map[string]cluster.FormerKey{root: {}},
 				Tokens: []cluster.FormerToken{{Node: "node8", Serial: "08", Mode: cluster.Manual}, {Node: "node9", Serial: "09", Mode: cluster.Generated}}}}}
-		}, want: []string{"Removed tokens | Anyone who knows the code on node8 (token 08)", "!Root on node8", "Root on node9 (token 09) | Can use the key if it is still on the token. The node may still store the code."}},
+		}, want: []string{"Removed tokens | Anyone who knows the authentication code on node8 (token 08)", "!Root on node8",
+			"Root on node9 (token 09) | Can use the key if it is still on the token. The node may still store the authentication code."}},
 		{name: "escrow without a policy", change: addEscrow, want: []string{"Nobody can request a recovery yet", "Escrow | Root on node2 | Can open the copy in escrow at any time"}},
 		{name: "escrow", change: func(s *cluster.State) {
 			addEscrow(s)
@@ -169,7 +175,8 @@ func TestKey(t *testing.T) {
 			for i, node := range []string{"node3", "node2", "node1"} {
 				edit(s.Slots["ca"].Seats, node, func(seat *cluster.Seat) { seat.CodeSince = now.AddDate(0, i-3, 0) })
 			}
-		}, want: []string{"had a code earlier | Keep it until it is replaced", "The code of slot ca on node3 was last set on 2029-10-01 00:00 UTC, and the others since then."}},
+		}, want: []string{"had an authentication code earlier | Keep it until it is replaced",
+			"The code of slot ca on node3 was last set on 2029-10-01 00:00 UTC, and the others since then."}},
 		{name: "forgotten", change: func(s *cluster.State) {
 			addEscrow(s)
 			delete(s.Slots, "ca")
@@ -179,7 +186,7 @@ func TestKey(t *testing.T) {
 		{name: "restored", change: func(s *cluster.State) {
 			edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Vacant = []cluster.Vacancy{{Node: "node7", Mode: cluster.Manual}} })
 			s.Backup.After = &cluster.Restored{Time: now, Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{root: {}}}}}
-		}, want: []string{"Tokens from before the restore | Anyone who knows the code on node7 (lost token)", "before the restore on 2030-01-01"}},
+		}, want: []string{"Tokens from before the restore | Anyone who knows the authentication code on node7 (lost token)", "before the restore on 2030-01-01"}},
 		{name: "created after a restore", change: func(s *cluster.State) {
 			edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Vacant = []cluster.Vacancy{{Node: "node7", Mode: cluster.Manual}} })
 			s.Backup.After = &cluster.Restored{Time: now, Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{"other": {}}}}}
@@ -250,11 +257,12 @@ func TestRequest(t *testing.T) {
 			[]string{"Keys in slot vault | As crypto officer: nina |", "!all slots"}},
 		{"policy", &cluster.RemovePolicy{Act: "certificate.issue"}, []string{"needs no approval. | Can work with the keys through Keyferry. Signing a certificate needs 1 approval."}},
 		{"another owner of a file", &cluster.PutApp{App: cluster.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile, Owner: "carl"}}},
-			[]string{"Keys in slot ca | As application: ejbca | Gets the code on every node", "other settings"}},
-		{"mode", &cluster.BeginAct{Act: "slot.set-mode", Slot: "ca", Mode: cluster.Manual}, []string{"Keys in slot ca | Anyone who knows the code on node1 |"}},
+			[]string{"Keys in slot ca | As application: ejbca | Gets the authentication code on every node", "other settings"}},
+		{"mode", &cluster.BeginAct{Act: "slot.set-mode", Slot: "ca", Mode: cluster.Manual},
+			[]string{"Keys in slot ca | Anyone who knows the authentication code on node1 |"}},
 		{"release", &cluster.ReleaseKeys{Slot: "ca", Keys: []string{root}, Nodes: []string{"node2"}}, []string{"Keys of this request, in slot ca | Root on node2 | Can use the keys at any time", "!node1"}},
 		{"rename", &cluster.BeginAct{Act: "key.rename", Slot: "ca", Keys: cluster.ListOf(cluster.ActKey{Fingerprint: root, Label: "root"}), Renamed: cluster.KeyNames{Label: "tls"}},
-			[]string{"Key root in slot ca | As signing client: tls-only (until 2031-01-01) |"}},
+			[]string{"Key root in slot ca | As client: tls-only (until 2031-01-01) |"}},
 		{"card", &cluster.PutBackupCard{Point: []byte{2}, Holder: "carl"}, []string{"Keys in all slots | Any 2 of the smart cards of ann and carl |", "| Any 2 of the smart cards of ann and ben."}},
 		{"recovery", &cluster.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: cluster.ListOf(cluster.ActKey{Fingerprint: root, Label: "root"})},
 			[]string{"Keys from slot ca, in slot vault | As crypto officer: vera |", "!carl"}},
@@ -293,12 +301,14 @@ func TestRemovedSlot(t *testing.T) {
 		Former: cluster.Former{Keys: map[string]cluster.FormerKey{root: {Label: "root", Use: cluster.UseCA}},
 			Tokens: []cluster.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: cluster.Manual}, {Node: "node9", Serial: "09", Mode: cluster.Manual, Level: 3}}}}}
 	m := Snapshot{State: s, Now: now}
-	says(t, m.Slot("old").text(), "This slot was removed", "The token on node1 (ca-node1) | Is now in slot ca", "knows the code on node9 (token 09) |")
+	says(t, m.Slot("old").text(), "This slot was removed", "The token on node1 (ca-node1) | Is now in slot ca",
+		"knows the authentication code on node9 (token 09) |")
 	says(t, m.Key("old", root).text(), "Is now in slot ca")
 	says(t, m.Key("ca", root).text(), "node9 (token 09)", "!ca-node1")
 
 	o := Request(s, request(t, "", &cluster.ForgetSlot{Slot: "old"}))
-	says(t, render(o.Sections, o.Summary), "Uses: new CA keys. Accounts: carl.", "node9 | It was in manual mode, with security level 3.", "the purpose of root | The purpose was CA.", "!Nobody is added")
+	says(t, render(o.Sections, o.Summary), "Purposes: new CA keys. Accounts: carl.", "node9 | It was in manual mode, with security level 3.",
+		"the purpose of root | The purpose was CA.", "!Nobody is added")
 }
 
 // A recovery into a slot with other limits lists what they add, and the role holders whom only the list of accounts keeps out.
@@ -320,7 +330,7 @@ func TestRecoveryUnderOtherLimits(t *testing.T) {
 
 	s.Keys["vault"] = keys
 	limit("vault", cluster.UseNewCA, cluster.UseNewOther)
-	says(t, render(Request(s, a).Sections), "once the slot admits them: vera |", "Additional uses: other new keys |", "!refuses other uses")
+	says(t, render(Request(s, a).Sections), "once the slot admits them: vera |", "Additional purposes: other new keys |", "!refuses other purposes")
 }
 
 func TestKeepsCodes(t *testing.T) {

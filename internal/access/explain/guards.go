@@ -20,10 +20,11 @@ func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a cluster.Approval
 		return
 	}
 	h := heading{title: "Keys that come back from slot " + c.Slot}
-	sh.add(h, phrase{who: "Any crypto officer who brings them back", how: "Can put the removed tokens or their keys into a slot without the following guards."})
+	sh.add(h, phrase{who: "Any crypto officer who brings them back",
+		how: "Can put the removed tokens or their keys into a slot without the following protections."})
 	for _, slot := range slotsWithLabel(s, c.Slot) {
 		if slot.Partition.Version > 0 && slot.ID() != s.Slots[c.Slot].ID() {
-			sh.add(h, phrase{who: "Given up: the uses and accounts of the removed slot", how: describePartition(slot.Partition)})
+			sh.add(h, phrase{who: "Given up: the purposes and accounts of the removed slot", how: describePartition(slot.Partition)})
 		}
 		if _, current := s.Slots[c.Slot]; slot.Isolated && !current {
 			sh.add(h, phrase{who: "Given up: the isolation of the removed slot",
@@ -35,12 +36,12 @@ func addForgottenGuards(sh *sectionBuilder, s *cluster.State, a cluster.Approval
 		for _, t := range slot.Former.Tokens {
 			how := "It was in " + t.Mode + " mode"
 			if t.Kept {
-				how = "It was in kept mode"
+				how = "It was in stored mode"
 			}
 			if t.Level > cluster.LevelSoftware {
 				how += fmt.Sprintf(", with security level %d", t.Level)
 			}
-			sh.add(h, phrase{who: "Given up: the guards of the token on %s", noun: "node", how: how + "."}, t.Node)
+			sh.add(h, phrase{who: "Given up: the protections of the token on %s", noun: "node", how: how + "."}, t.Node)
 		}
 		for _, fp := range slices.Sorted(maps.Keys(slot.Former.Keys)) {
 			if k := slot.Former.Keys[fp]; k.Use != "" {
@@ -70,7 +71,7 @@ func describePartition(p cluster.Partition) string {
 	if p.Accounts == cluster.SelectedAccounts || p.Accounts == cluster.NoAccounts {
 		accounts = cmp.Or(text.And(p.Selected), "none")
 	}
-	return "Uses: " + cmp.Or(text.And(uses), "none") + ". Accounts: " + accounts + "."
+	return "Purposes: " + cmp.Or(text.And(uses), "none") + ". Accounts: " + accounts + "."
 }
 
 // TakesOver returns a sentence if a slot inherits the uses and accounts of the slot that keys come from, and otherwise "".
@@ -78,7 +79,7 @@ func TakesOver(before, after cluster.Slot) string {
 	if before.Partition.Version > 0 || after.Partition.Version == 0 {
 		return ""
 	}
-	text := "Slot " + after.Label + " takes over the uses and accounts of the slot that the keys come from. " + describePartition(after.Partition)
+	text := "Slot " + after.Label + " takes over the purposes and accounts of the slot that the keys come from. " + describePartition(after.Partition)
 	if a := after.Partition.Accounts; a == cluster.SelectedAccounts || a == cluster.NoAccounts {
 		text += " Other crypto officers can no longer work in it, unless a security officer changes that."
 	}
@@ -98,6 +99,6 @@ func KeepsCodes(before, after cluster.App) string {
 	if len(slots) == 1 {
 		which, label = "slot "+slots[0], slots[0]
 	}
-	return fmt.Sprintf("Application %s keeps any code that it got for %s, and can use the keys until the code is replaced. "+
+	return fmt.Sprintf("Application %s keeps any authentication code that it got for %s, and can use the keys until the code is replaced. "+
 		"Do that on each node where it ran: replace a generated code (keyferry slots rotate %s), or change a code that people have.", before.Name, which, label)
 }

@@ -75,19 +75,21 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 		return phrase{who: "As crypto officer: %s", noun: "account", how: how}, name
 	case access.Officer:
 		return phrase{who: "As security officer: %s", noun: "account",
-			how: "Can give themselves access by changing roles, codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, name
+			how: "Can give themselves access by changing roles, authentication codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, name
 	case access.APIRole, access.APIOfficer:
 		return w.apiToken(g)
 	case access.Node:
-		return phrase{who: "Root on %s", noun: "node", how: "Can " + use + " whenever the slot is open there, and could keep the code for later."}, node
+		return phrase{who: "Root on %s", noun: "node",
+			how: "Can " + use + " whenever the slot is active there, and could keep the authentication code for later."}, node
 	case access.Unattended:
-		return phrase{who: "Root on %s", noun: "node", how: "Can " + use + " at any time, because the node stores the code."}, node
+		return phrase{who: "Root on %s", noun: "node", how: "Can " + use + " at any time, because the node stores the authentication code."}, node
 	case access.Code:
-		return phrase{who: "Anyone who knows the code on %s", noun: "node",
+		return phrase{who: "Anyone who knows the authentication code on %s", noun: "node",
 			how: "Can " + use + " alone with any program that reaches the token, even while the slot is closed."}, node
 	case access.Custodians:
 		if g.Token != "" {
-			return phrase{who: "The custodians of the code on %s", noun: "node", how: "Can " + use + " together. Keyferry does not know who they are."}, node
+			return phrase{who: "The custodians of the authentication code on %s", noun: "node", how: "Can " + use + " together. " +
+				"Keyferry does not know who they are."}, node
 		}
 		return phrase{who: describeQuorum(g), noun: "custodian", how: "Can rebuild the shared code" + describeRebuild(g) + ", and " + use + " with it."}, g.Members
 	case access.Copy:
@@ -95,24 +97,24 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 			how: "Keys that can leave their HSM are copied there automatically from " + nodes(g.Members) + "."}, node
 	case access.App:
 		return phrase{who: "As application: %s", noun: "application",
-			how: "Gets the code on " + nodes(g.Members) + " if it is a generated one, and can " + use + " with it."}, name
+			how: "Gets the authentication code on " + nodes(g.Members) + " if it is a generated one, and can " + use + " with it."}, name
 	case access.AppManual:
 		return phrase{who: "As application: %s", noun: "application",
-			how: "Gets the code on " + nodes(g.Members) + ", even one that people enter, and can " + use + " with it."}, name
+			how: "Gets the authentication code on " + nodes(g.Members) + ", even one that people enter, and can " + use + " with it."}, name
 	case access.Client:
 		if g.Replicas {
 			return phrase{who: "Everyone who can read the secret of the replicas: %s", noun: "client",
-					how: "With its credential and PIN, can " + clientRights(g.Rights) + " from any machine, without approval, on nodes where the slot is open."},
+					how: "With its credential and PIN, can " + clientRights(g.Rights) + " from any machine, without approval, on nodes where the slot is active."},
 				[]string{g.Name + " (until " + g.Until.UTC().Format(time.DateOnly) + ")"}
 		}
-		return phrase{who: "As signing client: %s", noun: "client", how: "Can " + clientRights(g.Rights) + ", without approval, on nodes where the slot is open."},
+		return phrase{who: "As client: %s", noun: "client", how: "Can " + clientRights(g.Rights) + ", without approval, on nodes where the slot is active."},
 			[]string{g.Name + " (until " + g.Until.UTC().Format(time.DateOnly) + ")"}
 	case access.RecoveryCode:
 		return phrase{who: "Anyone with the recovery code (check value %s)",
-			how: "Can read the codes that nodes store from a backup, and " + use + " on those tokens."}, name
+			how: "Can read the authentication codes that nodes store from a backup, and " + use + " on those tokens."}, name
 	case access.BackupKey:
 		return phrase{who: "Anyone with the recovery code (check value %s)",
-			how: restore + " alone and on any HSM. Can read the codes that nodes store from any backup."}, name
+			how: restore + " alone and on any HSM. Can read the authentication codes that nodes store from any backup."}, name
 	case access.Cards:
 		return phrase{who: fmt.Sprintf("Any %d of the smart cards of %%s", g.Together), noun: "holder",
 			how: restore + " on any HSM, together with the recovery code. " +
@@ -144,7 +146,7 @@ func (w keyTraits) apiToken(g access.Grant) (phrase, []string) {
 	names := []string{fmt.Sprintf("%s (of %s, until %s)", g.Name, text.And(g.Members), g.Until.UTC().Format(time.DateOnly))}
 	if g.Way == access.APIOfficer {
 		return phrase{who: "With an API token, as security officer: %s", noun: "token",
-			how: "Can give access by changing roles, codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, names
+			how: "Can give access by changing roles, authentication codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, names
 	}
 	g.Way = access.Role
 	p, _ := w.describeGrant(g, "")
@@ -188,7 +190,8 @@ func describeEscrow(g access.Grant) (phrase, []string) {
 // describeRemovedToken describes the state in which a token left its slot, since Keyferry no longer sees it.
 func describeRemovedToken(g access.Grant, use string) (phrase, []string) {
 	if g.NowIn != "" {
-		return phrase{who: "The token on %s", noun: "node", how: "Is now in slot " + g.NowIn + ", whose guards apply to it."}, []string{g.Node + " (" + g.Token + ")"}
+		return phrase{who: "The token on %s", noun: "node", how: "Is now in slot " + g.NowIn + ", whose protections apply to it."},
+			[]string{g.Node + " (" + g.Token + ")"}
 	}
 	p := phrase{noun: "token", how: "Can " + use + " if it is still on the token."}
 	if use == "use the keys" {
@@ -196,11 +199,11 @@ func describeRemovedToken(g access.Grant, use string) (phrase, []string) {
 	}
 	switch g.Way {
 	case access.Code:
-		p.who = "Anyone who knows the code on %s"
+		p.who = "Anyone who knows the authentication code on %s"
 	case access.Custodians:
-		p.who = "The former custodians of the code on %s"
+		p.who = "The former custodians of the authentication code on %s"
 	default:
-		p.who, p.how = "Root on %s", p.how+" The node may still store the code."
+		p.who, p.how = "Root on %s", p.how+" The node may still store the authentication code."
 	}
 	if g.Lost {
 		return p, []string{g.Node + " (lost token)"}
@@ -228,13 +231,13 @@ func describeLimit(g access.Grant) (phrase, []string) {
 		}
 		return phrase{who: "Accounts: %s", noun: "account", how: "The slot admits only these as crypto officers."}, g.Members
 	case access.Use:
-		return phrase{who: "Allowed uses: %s", how: "Keyferry refuses other uses. Programs that have the code are not limited."},
+		return phrase{who: "Allowed purposes: %s", how: "Keyferry refuses other purposes. Programs that have the authentication code are not limited."},
 			[]string{cmp.Or(useWords[g.Name], g.Name)}
 	case access.Travel:
 		return phrase{who: "Copied automatically: %s keys",
 			how: "Between the tokens of the slot on " + nodes(g.Members) + ", without approval, if they can leave their HSM."}, []string{g.Name}
 	case access.Purpose:
-		return phrase{who: "Purpose: %s", how: "Signing clients for this purpose can be given the key."}, []string{cmp.Or(purposeWords[g.Name], g.Name)}
+		return phrase{who: "Purpose: %s", how: "Clients for this purpose can be given the key."}, []string{cmp.Or(purposeWords[g.Name], g.Name)}
 	case access.Level:
 		p := phrase{who: "Security level " + g.Name, how: "Keys can be copied from there to tokens of this level or a higher one."}
 		if g.Name == "0" {

@@ -14,10 +14,10 @@ import (
 func (m Snapshot) unknown(grants []access.Grant) []string {
 	var list []string
 	if has(grants, access.Code) {
-		list = append(list, "Who was told a code that people enter.")
+		list = append(list, "Who was told an authentication code that people enter.")
 	}
 	if has(grants, access.App) || has(grants, access.Client) {
-		list = append(list, "Who controls a program, or has copied its code or credential.")
+		list = append(list, "Who controls a program, or has copied its authentication code or credential.")
 	}
 	if slices.ContainsFunc(grants, func(g access.Grant) bool { return g.Replicas }) {
 		list = append(list, "Who can read a secret of replicas. That includes the administrators of its Kubernetes cluster or CI system, "+
@@ -107,7 +107,8 @@ func (c copies) summary() string {
 	case len(c.holders) == 0:
 		return "No token of a current slot is known to have this key."
 	case c.nonExtractable():
-		return "The key is not extractable, so its tokens let people use it, but not copy it. Copies from before it was sealed or imported are not affected."
+		return "The key is not extractable, so its tokens let people use it, but not copy it. " +
+			"Copies from before it was made non-extractable or imported are not affected."
 	case len(c.readable) > 0:
 		return "The key is not marked sensitive on " + some(c.readable, "node") + ", so anyone who can log in to the token there can read it in plaintext."
 	case len(c.exposed) == 0:

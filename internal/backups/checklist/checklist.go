@@ -84,7 +84,7 @@ var rules = []rule{
 	{cluster.ItemSlots, "Slots", "Every slot has a token.", inputs.slots},
 	{cluster.ItemKeys, "Keys", "No key of the lost cluster is missing.", inputs.keys},
 	{cluster.ItemAccounts, "Accounts", "No account is disabled because of the restore.", inputs.accounts},
-	{cluster.ItemClients, "Signing clients", "No signing client is suspended.", inputs.clients},
+	{cluster.ItemClients, "Clients", "No client is suspended.", inputs.clients},
 	{cluster.ItemNodes, "Other nodes", "The cluster has as many nodes as before.", inputs.nodes},
 	{cluster.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", inputs.owner},
 	{cluster.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", inputs.backup},

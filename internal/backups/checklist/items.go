@@ -65,7 +65,7 @@ func (f inputs) slots() (tasks []Task, summary string) {
 		case !f.listed(lost.Label):
 			t.Need, t.Text = OpenSlot, "Its token has not been read since the restore. Activate the slot if it is closed."
 		case lost.Mode == cluster.Shared && !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == cluster.Shared }):
-			t.Need, t.Text = ShareCode, "Custodians shared its code. Give them the code of the new token."
+			t.Need, t.Text = ShareCode, "Custodians shared its authentication code. Give them the code of the new token."
 		default:
 			continue
 		}
@@ -133,7 +133,7 @@ func (f inputs) clients() (tasks []Task, summary string) {
 		}
 		tasks = append(tasks, Task{Name: name, Slot: c.Slot, Need: Resume, Text: text})
 	}
-	return tasks, summarize(tasks, "signing client", "suspended")
+	return tasks, summarize(tasks, "client", "suspended")
 }
 
 // nodes counts members, because new machines may have other names. A slot is to have as many tokens as before.
@@ -167,7 +167,7 @@ func (f inputs) owner() (tasks []Task, summary string) {
 	}
 	add := func(name, text string) { tasks = append(tasks, Task{Name: name, Need: Distribute, Text: text}) }
 	if clients := slices.Sorted(maps.Keys(f.s.SigningClients)); len(clients) > 0 {
-		add(fmt.Sprintf("Signing clients (%s)", some(clients)), "They verify the nodes with it.")
+		add(fmt.Sprintf("Clients (%s)", some(clients)), "They verify the nodes with it.")
 	}
 	add("Browsers and monitoring", "They verify WebConf and the metrics with it.")
 	add("Auditors and backup operators", "They verify new audit logs, backups, packages and receipts with it. Older files still need the old certificate.")
@@ -205,7 +205,7 @@ func (f inputs) backup() (tasks []Task, summary string) {
 		tasks = append(tasks, Task{Name: "Accounts and settings", Need: BackUp, Text: "No stored backup has them as they are now."})
 	}
 	for _, node := range c.Codes {
-		tasks = append(tasks, Task{Name: node, Need: BackUp, Text: "No stored backup has the current codes of this node."})
+		tasks = append(tasks, Task{Name: node, Need: BackUp, Text: "No stored backup has the current authentication codes of this node."})
 	}
 	for _, k := range c.With(catalog.Missing, catalog.Outdated) {
 		t := Task{Name: cmp.Or(k.Label, acts.Short(k.Fingerprint)), Slot: k.Slot, Fingerprint: k.Fingerprint,

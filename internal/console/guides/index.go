@@ -10,7 +10,7 @@ var topics = []struct {
 	title string
 	names []string
 }{
-	{"Cluster", []string{"which-hsms", "install", "set-up-a-cluster", "console", "cluster-settings", "upgrade", "limits"}},
+	{"Cluster", []string{"glossary", "which-hsms", "install", "set-up-a-cluster", "console", "cluster-settings", "upgrade", "limits"}},
 	{"Nodes", []string{"settings", "reload", "systemd", "console-certificate"}},
 	{"On call", []string{"notifications", "notification-recipients", "monitoring"}},
 	{"Slots", []string{"slots-and-codes", "m-of-n", "key-domains", "applications", "pkcs11-clients", "pkcs11-programs", "secret-keys", "pkcs11-replicas", "signing-requests", "ejbca"}},

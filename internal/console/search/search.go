@@ -67,7 +67,7 @@ func Find(s *situation.Situation, q keylist.Query, pages []Page) ([]Group, error
 			return Hit{Title: name, Note: a.FullName, Path: paths.Person(name)}
 		})),
 		group("Applications", "/applications", named(q, state.Apps, func(name string, _ cluster.App) Hit { return Hit{Title: name, Path: paths.Application(name)} })),
-		group("Signing clients", "/signing-clients", named(q, state.SigningClients, func(name string, _ cluster.SigningClient) Hit {
+		group("Clients", "/signing-clients", named(q, state.SigningClients, func(name string, _ cluster.SigningClient) Hit {
 			return Hit{Title: name, Path: paths.SigningClient(name)}
 		})),
 		group("Guides", guides.Root, guideHits(q)),

@@ -33,7 +33,7 @@ type File struct {
 	Socket     string   `toml:"socket" comment:"Unix socket for the command line; default: /run/keyferry/keyferry.sock"`
 	RestartDir string   `toml:"restart_dir,omitempty" reload:"true" comment:"directory with commands that restart applications, which only root may change; an empty string allows no commands; default: /etc/keyferry/restart.d"`
 	Units      []string `toml:"restart_units,omitempty" reload:"true" comment:"systemd units that Keyferry may restart, such as wildfly.service"`
-	CodesDir   string   `toml:"codes_dir,omitempty" comment:"directory for files with the codes of applications, on a tmpfs or ramfs and for this node only; default: /run/keyferry/codes"`
+	CodesDir   string   `toml:"codes_dir,omitempty" comment:"directory for files with the authentication codes of applications, on a tmpfs or ramfs and for this node only; default: /run/keyferry/codes"`
 	ClockLimit string   `toml:"clock_limit,omitempty" comment:"how far clocks may differ before no certificates are issued, from 1s to 5m; default: 30s"`
 	LogLevel   string   `toml:"log_level,omitempty" reload:"true" comment:"debug, info, warn or error; default: info"`
 
@@ -41,7 +41,7 @@ type File struct {
 		Listen  string `toml:"listen" comment:"host:port to listen on for other nodes; without a host, all IPv4 and IPv6 addresses; default: :7443, or the port of address"`
 		Address string `toml:"address" comment:"host:port that other nodes connect to; default: the host name and the port of listen"`
 	} `toml:"peer" comment:"connections between nodes"`
-	WebConf WebConf `toml:"webconf" comment:"the console and its API, for browsers and programs"`
+	WebConf WebConf `toml:"webconf" comment:"WebConf and its API, for browsers and programs"`
 	Seal    struct {
 		PassphraseFile string `toml:"passphrase_file,omitempty" comment:"file with the passphrase of the node key, such as a systemd credential; without it, somebody has to run keyferry unseal after each start"`
 		TPM            string `toml:"tpm,omitempty" comment:"TPM 2.0 that can protect the node key, usually /dev/tpmrm0"`
@@ -50,7 +50,7 @@ type File struct {
 	Syslog      *Syslog      `toml:"syslog,omitempty" comment:"syslog server for entries of the audit log"`
 	Metrics     *Metrics     `toml:"metrics,omitempty" reload:"true" comment:"metrics for Prometheus; off if missing"`
 	Modules     []Module     `toml:"module" comment:"a PKCS#11 module of this node; at least one is required"`
-	Libraries   []Library    `toml:"library,omitempty" comment:"a library that people may register as a module in the console, besides those in the usual places"`
+	Libraries   []Library    `toml:"library,omitempty" comment:"a library that people may register as a module in WebConf, besides those in the usual places"`
 	Cards       *Cards       `toml:"cards,omitempty" reload:"true" comment:"smart card readers on this node; off if missing"`
 	Kubernetes  []Kubernetes `toml:"kubernetes,omitempty" reload:"true" comment:"a Kubernetes cluster in which applications may be restarted"`
 	Webhooks    []Webhook    `toml:"webhook,omitempty" reload:"true" comment:"an address that is called to restart an application"`

@@ -12,7 +12,7 @@ import (
 // and with the token.
 type Metrics struct {
 	Listen    string `toml:"listen" comment:"host:port to listen on for Prometheus; other addresses than 127.0.0.1 use TLS and need token_file"`
-	TokenFile string `toml:"token_file,omitempty" comment:"file with the bearer token, of at least 20 characters"`
+	TokenFile string `toml:"token_file,omitempty" comment:"file with the metrics secret, which Prometheus sends as a bearer token, of at least 20 characters"`
 }
 
 // minToken is the minimum length of a token, since guesses are not rate limited.
@@ -44,7 +44,7 @@ func (c *Metrics) Token() (string, error) {
 		return "", fmt.Errorf("metrics.token_file: %w", err)
 	}
 	if len(token) < minToken {
-		return "", fmt.Errorf("metrics.token_file: the token in %s has %d characters; it needs at least %d", c.TokenFile, len(token), minToken)
+		return "", fmt.Errorf("metrics.token_file: the metrics secret in %s has %d characters; it needs at least %d", c.TokenFile, len(token), minToken)
 	}
 	return token, nil
 }

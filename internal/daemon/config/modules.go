@@ -15,7 +15,7 @@ import (
 
 // Module is a PKCS#11 module of the node.
 type Module struct {
-	Name     string            `toml:"name" comment:"name that the console shows: a-z, digits and hyphens"`
+	Name     string            `toml:"name" comment:"name that WebConf shows: a-z, digits and hyphens"`
 	Path     string            `toml:"path" comment:"absolute path of the PKCS#11 library"`
 	Env      map[string]string `toml:"env,omitempty" comment:"environment variables for the library"`
 	InitArgs string            `toml:"init_args,omitempty" comment:"text for C_Initialize, which NSS needs"`
@@ -36,7 +36,7 @@ func ModuleName(path string) string {
 
 // Library is a library that users may register as a module in the console, besides those in the usual places.
 type Library struct {
-	Name     string            `toml:"name" comment:"name that the console shows"`
+	Name     string            `toml:"name" comment:"name that WebConf shows"`
 	Path     string            `toml:"path" comment:"absolute path of the PKCS#11 library, which only root may change"`
 	Env      map[string]string `toml:"env,omitempty" comment:"environment variables for the library"`
 	InitArgs string            `toml:"init_args,omitempty" comment:"text for C_Initialize, which NSS needs"`

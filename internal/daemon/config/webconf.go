@@ -25,7 +25,7 @@ type WebConf struct {
 
 	RefuseForwarded bool `toml:"refuse_forwarded,omitempty" reload:"true" comment:"refuse pages and forms for people who are logged in on another node; default: false"`
 
-	Certificate    string   `toml:"certificate,omitempty" reload:"true" comment:"file with a TLS certificate for the console and its issuers, read again when it changes; default: the node's own certificate"`
+	Certificate    string   `toml:"certificate,omitempty" reload:"true" comment:"file with a TLS certificate for WebConf and its issuers, read again when it changes; default: the node's own certificate"`
 	Key            string   `toml:"key,omitempty" reload:"true" comment:"file with the unencrypted key of that certificate; default: the file of the certificate"`
 	TrustedProxies []string `toml:"trusted_proxies,omitempty" reload:"true" comment:"IP addresses and networks of reverse proxies whose X-Forwarded-For is used; default: none"`
 }

@@ -138,7 +138,7 @@ func (c *change) chooseModule(wanted string, add bool) error {
 		c.note("SoftHSM uses only the token directory that %s names.", c.softHSM.conf)
 	}
 	if o.needsSetup {
-		c.note("Module %s needs a configuration file of its own: see its manual, and name that file in env of the [[module]].", o.Name)
+		c.note("Module %s needs a configuration file of its own: see its documentation, and name that file in env of the [[module]].", o.Name)
 	}
 	c.AddModule(m)
 	return nil

@@ -53,7 +53,7 @@ func (c *Cluster) createExamples(ctx context.Context) error {
 		}
 	}
 	if err := c.addUsersOfKeys(ctx); err != nil {
-		return fmt.Errorf("adding an application and a signing client: %w", err)
+		return fmt.Errorf("adding an application and a client: %w", err)
 	}
 	if err := c.awaitCopies(ctx, len(exampleKeys)); err != nil {
 		return err

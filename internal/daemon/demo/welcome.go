@@ -25,7 +25,7 @@ as an authority, or compare the fingerprint in the browser with the one that "ke
 `, n[0].Config.WebConf.URL, n[1].Config.WebConf.URL, n[2].Config.WebConf.URL, AdminUser, c.saved.Password, c.caFile())
 	switch {
 	case c.codeChanged:
-		fmt.Fprintf(c.opts.Out, "\nThe slot %q has another authentication mode now, so its first code is no longer valid.\n", ManualSlot)
+		fmt.Fprintf(c.opts.Out, "\nThe slot %q has another authentication mode now, so its original authentication code is no longer valid.\n", ManualSlot)
 		if c.saved.RecoveryCode != "" {
 			fmt.Fprintf(c.opts.Out, "The recovery code is %s.\n", c.saved.RecoveryCode)
 		}
@@ -34,7 +34,7 @@ as an authority, or compare the fingerprint in the browser with the one that "ke
 		c.printSuggestions()
 	default:
 		c.printRootCA()
-		fmt.Fprintf(c.opts.Out, "\nCreate a key on node1, in the slot %q with the code %s:\n\n%s\n", ManualSlot, c.saved.PIN, c.keyCommand())
+		fmt.Fprintf(c.opts.Out, "\nCreate a key on node1, in the slot %q with the authentication code %s:\n\n%s\n", ManualSlot, c.saved.PIN, c.keyCommand())
 	}
 	c.printClient()
 	c.printCards()
@@ -96,7 +96,7 @@ Three things to try:
 
 %[1]s
 
-2. Open "Overview", pause node3, and see what the console says. Then let it continue:
+2. Open "Overview", pause node3, and see what WebConf says. Then let it continue:
 
     kill -STOP %[2]d
     kill -CONT %[2]d

@@ -41,7 +41,8 @@ func evaluateSwap(root fs.FS, locked bool) Finding {
 	const remedy = "run \"swapoff -a\" and remove it from /etc/fstab, or encrypt it with a new key at each start"
 	switch {
 	case plain != nil && locked:
-		return Finding{"swap", Warning, "the daemon locks its memory, but the codes that applications hold can be written to " + strings.Join(plain, ", "), remedy}
+		return Finding{"swap", Warning, "the daemon locks its memory, but the authentication codes that applications hold can be written to " +
+			strings.Join(plain, ", "), remedy}
 	case plain != nil:
 		return Finding{"swap", Warning, "authentication codes in memory can be written to " + strings.Join(plain, ", "), remedy}
 	case encrypted != nil:

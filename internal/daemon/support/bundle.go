@@ -93,7 +93,7 @@ func (b *Bundle) readme() string {
 	}
 	s.WriteString(`
 Left out
-  The data directory, and all files with keys, codes, passwords or tokens.
+  The data directory, and all files with keys, codes, passwords or other secrets.
   Settings and directives of the unit that could be secret, and the paths of URLs: "` + hidden + `" stands in their place.
 `)
 	if b.Filter.ModuleOutput {

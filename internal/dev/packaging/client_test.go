@@ -70,5 +70,5 @@ func TestClientDpkg(t *testing.T) {
 	if os.Getuid() != 0 {
 		args = append([]string{"sudo"}, args...)
 	}
-	contains(t, run(t, ".", args[0], args[1:]...), `run "keyferry-client enroll"`, "Revoke it in the console")
+	contains(t, run(t, ".", args[0], args[1:]...), `run "keyferry-client enroll"`, "Revoke it in Keyferry's WebConf")
 }

@@ -40,7 +40,7 @@ func (r release) addCopyright() error {
 		return err
 	}
 	for _, path := range embedded {
-		files["In the web console: "+strings.TrimSuffix(filepath.Base(path), ".LICENSE.txt")] = path
+		files["In WebConf: "+strings.TrimSuffix(filepath.Base(path), ".LICENSE.txt")] = path
 	}
 	text := []byte(copyrightHead)
 	for _, title := range slices.Sorted(maps.Keys(files)) {

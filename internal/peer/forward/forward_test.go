@@ -274,7 +274,7 @@ func TestEach(t *testing.T) {
 		{"done differ", "done refused", ""},
 		{"differ unsure", "refused unknown", ""},
 		{"done wrong done", "done refused skipped", ""},
-		{"wrong done", "refused skipped", "wrong: Wrong.|The code was not tried on the other nodes, so that their tokens count no failed attempt."},
+		{"wrong done", "refused skipped", "wrong: Wrong.|The authentication code was not tried on the other nodes, so that their tokens count no failed attempt."},
 		{"unsure done", "unknown skipped", ""},
 		{"off off", "offline offline", ""},
 	} {

@@ -139,7 +139,7 @@ func Rejection(results []Result) (form string, list []FieldError) {
 		}
 	}
 	if slices.ContainsFunc(results, func(r Result) bool { return r.Outcome == Skipped }) {
-		list = append(list, FieldError{Text: "The code was not tried on the other nodes, so that their tokens count no failed attempt."})
+		list = append(list, FieldError{Text: "The authentication code was not tried on the other nodes, so that their tokens count no failed attempt."})
 	}
 	return form, list
 }

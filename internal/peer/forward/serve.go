@@ -40,7 +40,7 @@ func (p *Peer) Serve(w http.ResponseWriter, r *http.Request) {
 		console = p.deps.API.Load()
 	}
 	if err == nil && console == nil {
-		err = fmt.Errorf("the console of %s is not running yet: try again in a moment", p.h.Name())
+		err = fmt.Errorf("WebConf on %s is not running yet: try again in a moment", p.h.Name())
 	}
 	if err != nil {
 		drain()

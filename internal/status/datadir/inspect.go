@@ -105,7 +105,7 @@ func (in *inspector) store() {
 	case in.rec == nil && wasMember:
 		in.loseIdentity(path, errors.New("is that of a new node, but the other files are those of a member"))
 	case err != nil:
-		in.add(path, err, Mended, "The node starts with it. Check that its slots open, and check the disk.", "")
+		in.add(path, err, Mended, "The node starts with it. Check that its slots can be activated, and check the disk.", "")
 	}
 }
 

@@ -66,6 +66,6 @@ func restoreIdentity(name string) string {
 
 func restoreState(dir string) string {
 	return "This node knows no other node that has the cluster's data: restore " + dir + " from a copy. " +
-		"Without one, accounts, settings and the audit log since the last backup are lost; the keys in the HSM and their stored codes are not. " +
-		`Then run "keyferry repair --start-over", and restore a backup.`
+		`Without a copy, run "keyferry repair --start-over", and restore a backup. ` +
+		"Accounts, settings and the audit log since that backup are then lost, but not the keys in the HSM or their stored codes."
 }

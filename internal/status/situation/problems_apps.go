@@ -69,7 +69,7 @@ func (v *Situation) restartProblems() (list []Problem) {
 
 var restartPostponed = define(Kind{Code: "restart_postponed", severity: Warn,
 	Says:    "The restart of application {subject} is postponed.",
-	remedy:  "During this time it may not see new keys, certificates or codes.",
+	remedy:  "During this time it may not see new keys, certificates or authentication codes.",
 	visible: func(v *Situation, _ Identity) bool { return len(v.Silent()) == 0 }})
 
 // postponedRestarts reports the applications whose restart is postponed until something is fixed, with one problem for each cause.
@@ -94,12 +94,12 @@ func (v *Situation) postponedRestarts() (list []Problem) {
 }
 
 var (
-	clientExpires = define(Kind{Code: "signing_client_expires", severity: Warn, Plain: true, link: link{"/signing-clients", "Show signing clients"},
-		Says:    "The signing client {subject} expires soon.",
+	clientExpires = define(Kind{Code: "signing_client_expires", severity: Warn, Plain: true, link: link{"/signing-clients", "Show clients"},
+		Says:    "The client {subject} expires soon.",
 		remedy:  "Afterwards, the program gets no signatures. Extend the client, or add another one for the program.",
 		visible: clientNotExpired})
-	clientSuspended = define(Kind{Code: "signing_client_suspended", severity: Warn, Plain: true, link: link{"/signing-clients", "Show signing clients"},
-		Says: "The signing client {subject} cannot use keys."})
+	clientSuspended = define(Kind{Code: "signing_client_suspended", severity: Warn, Plain: true, link: link{"/signing-clients", "Show clients"},
+		Says: "The client {subject} cannot use keys."})
 	clientNotRenewed = define(Kind{Code: "client_certificate_not_renewed", severity: Warn, Plain: true,
 		Says: "The PKCS#11 client {subject} has not renewed its certificate."})
 	credentialDue = define(Kind{Code: "client_credential_due", severity: Warn, Plain: true,
@@ -121,7 +121,7 @@ func (v *Situation) signingProblems() (list []Problem) {
 			list = append(list, clientSuspended.problem("", name).addRemedy("That is %s.", signing.Suspension(c)))
 		}
 		if !c.Suspended && left > 0 && left < clientWarning && v.Now.Sub(c.Contact().Used) < clientInUse {
-			list = append(list, clientExpires.problem("", name).withText("The signing client %s expires %s.", name, v.relative(c.Until)))
+			list = append(list, clientExpires.problem("", name).withText("The client %s expires %s.", name, v.relative(c.Until)))
 		}
 		if advice := signing.CredentialAdvice(v.State, c, v.Now); advice != "" {
 			list = append(list, credentialDue.problem("", name).addRemedy("%s", advice).withLink(paths.SigningClient(name), "Show client"))

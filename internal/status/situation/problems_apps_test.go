@@ -18,7 +18,7 @@ func TestSigningProblems(t *testing.T) {
 	v := &Situation{Now: now, State: &cluster.State{SigningClients: map[string]cluster.SigningClient{
 		"soon": client(3*24*time.Hour, time.Hour), "later": client(30*24*time.Hour, time.Hour), "replaced": client(3*24*time.Hour, 8*24*time.Hour), "over": client(-time.Hour, 2*time.Hour), "unused": {Until: now.Add(time.Hour)},
 	}}}
-	if got := v.signingProblems(); len(got) != 1 || !strings.HasPrefix(got[0].Text, "The signing client soon expires in 3 days") {
+	if got := v.signingProblems(); len(got) != 1 || !strings.HasPrefix(got[0].Text, "The client soon expires in 3 days") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -26,7 +26,7 @@ var (
 	auditNotArchived = define(Kind{Code: "audit_not_archived", severity: Bad, Local: true, link: auditFilesLink,
 		Says:   "{node} cannot write its files of the audit log.",
 		plural: "{nodes} cannot write their files of the audit log.",
-		remedy: "Check the disk, the permissions of the directory, and that the admin token is open. The node tries again automatically. " +
+		remedy: "Check the disk, the permissions of the directory, and that the admin token is active. The node tries again automatically. " +
 			"An entry is lost if no node has written it before 90,000 more follow."})
 	auditNotBackedUp = define(Kind{Code: "audit_not_backed_up", severity: Warn, Local: true, link: auditFilesLink,
 		Says:   "The files of the audit log on {node} are not stored with its backups.",

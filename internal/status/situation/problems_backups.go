@@ -164,7 +164,7 @@ var (
 		Says:   "The latest changes to accounts, policies or slots lack a backup.",
 		remedy: words.BackupAdvice(catalog.Pending)})
 	codesNotBackedUp = define(Kind{Code: "codes_not_backed_up", severity: Warn, Plain: true, link: showPending, visible: backupStored, causes: codeBackupCauses,
-		Says:   "The current codes of some nodes are in no backup.",
+		Says:   "The current authentication codes of some nodes are in no backup.",
 		remedy: words.BackupAdvice(catalog.Pending)})
 )
 
@@ -196,7 +196,7 @@ func (b Backups) stateProblems() (list []Problem) {
 		list = append(list, p.withText("The latest changes to accounts, policies or slots are in no backup on another machine."))
 	}
 	if len(c.Codes) > 0 && b.Code.Confirmed && c.Guards != catalog.Missing {
-		list = append(list, codesNotBackedUp.problem("", "").withText("The current codes of %s are in no backup.", words.And(c.Codes)))
+		list = append(list, codesNotBackedUp.problem("", "").withText("The current authentication codes of %s are in no backup.", words.And(c.Codes)))
 	}
 	return list
 }

@@ -83,7 +83,8 @@ func TestCopyProblems(t *testing.T) {
 		checks map[string]cluster.EscrowCheck
 	}{
 		"": {time.Second, nil},
-		"Escrow is not verified for 1 key. To verify the copies, node2 must be online, with slot vault open.": {time.Hour, map[string]cluster.EscrowCheck{"node1": {}}},
+		"Escrow is not verified for 1 key. To verify the copies, node2 must be online, with slot vault active.": {time.Hour,
+			map[string]cluster.EscrowCheck{"node1": {}}},
 		"The copy of the key root in escrow failed its check on node2: it is damaged. Do not rely on it. Add the key to escrow again, on a node that has it.": {
 			time.Second, map[string]cluster.EscrowCheck{"node1": {}, "node2": {Problem: "it is damaged"}}},
 	} {

@@ -165,15 +165,15 @@ func (v *Situation) identityProblems() (list []Problem) {
 var (
 	showConsole    = link{"/identity#console", "Show certificate"}
 	consoleRefused = define(Kind{Code: "console_certificate_unusable", severity: Bad, Local: true, link: showConsole,
-		Says: "The certificate files of the console of {node} cannot be used."})
+		Says: "The certificate files of WebConf on {node} cannot be used."})
 	consoleExpires = define(Kind{Code: "console_certificate_expires", severity: Warn, Local: true, link: showConsole, visible: consoleLoaded,
-		Says:   "The certificate of the console of {node} expires soon or has expired.",
-		plural: "The console certificates of {nodes} expire soon or have expired."})
+		Says:   "The certificate of WebConf on {node} expires soon or has expired.",
+		plural: "The certificates of WebConf on {nodes} expire soon or have expired."})
 	consoleUnnamed = define(Kind{Code: "console_certificate_lacks_name", severity: Warn, Local: true, link: showConsole, visible: consoleLoaded,
-		Says:   "The certificate of the console of {node} is not valid for the host in its URL.",
+		Says:   "The certificate of WebConf on {node} is not valid for the host in its URL.",
 		remedy: "At that host, browsers get the node's own certificate. Get a certificate that includes the host, or change webconf.url."})
 	consoleNoIssuer = define(Kind{Code: "console_certificate_lacks_issuer", severity: Info, Local: true, link: showConsole, visible: consoleLoaded,
-		Says:   "The certificate file of the console of {node} lacks the issuer's certificate.",
+		Says:   "The certificate file of WebConf on {node} lacks the issuer's certificate.",
 		remedy: "Unless the issuer is a root CA, some clients cannot verify it."})
 )
 
@@ -184,20 +184,20 @@ func consoleLoaded(v *Situation, _ Identity) bool {
 
 // consoleProblems checks the certificate that this node's console loads from files.
 func (v *Situation) consoleProblems() (list []Problem) {
-	const fallback = "The console shows the node's own certificate, which browsers may reject."
+	const fallback = "WebConf shows the node's own certificate, which browsers may reject."
 	c, serves := v.Console.Certificate, v.Console.Serves(v.Now)
 	if e := v.Console.Refused; e != nil {
 		p, meanwhile := consoleRefused.problem(v.Node, ""), fallback
 		if serves {
-			p.Severity, meanwhile = Warn, "The console keeps the previous certificate until that expires or the daemon restarts."
+			p.Severity, meanwhile = Warn, "WebConf keeps the previous certificate until that expires or the daemon restarts."
 		}
-		list = append(list, p.withText("The certificate files of the console of %s cannot be used: %s", v.Node, quote(v.Node, e.Cause+".")).
+		list = append(list, p.withText("The certificate files of WebConf on %s cannot be used: %s", v.Node, quote(v.Node, e.Cause+".")).
 			addRemedy("%s %s", quote(v.Node, e.Remedy), meanwhile))
 	}
 	if c == nil {
 		return list
 	}
-	certificate := "The certificate of the console of " + v.Node
+	certificate := "The certificate of WebConf on " + v.Node
 	switch p := v.expiry(consoleExpires.problem(v.Node, ""), certificate, c.Expires, !serves).
 		addRemedy("Renew the certificate in %s. If a program should do that, check its log.", v.Console.File); {
 	case !serves:

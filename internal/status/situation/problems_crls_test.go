@@ -46,7 +46,7 @@ func TestCRLProblems(t *testing.T) {
 		case c.says == "" && len(got) == 0:
 		case len(got) != 1 || got[0].Severity != c.severity || !strings.Contains(got[0].Text, c.says):
 			t.Errorf("%s: %+v", name, got)
-		case got[0].Kind != crlUnconfirmed.Code && !strings.Contains(got[0].Remedy, "2 of its 2 custodians have to open it together: frida"):
+		case got[0].Kind != crlUnconfirmed.Code && !strings.Contains(got[0].Remedy, "2 of its 2 custodians have to activate it together: frida"):
 			t.Errorf("%s: the remedy is %q", name, got[0].Remedy)
 		}
 	}

@@ -23,17 +23,17 @@ var (
 		Says:   "The PKCS#11 module {subject} is not running on {node}.",
 		plural: "PKCS#11 modules are not running on {nodes}."})
 	adminClosed = define(Kind{Code: "admin_token_closed", severity: Bad, Plain: true, Local: true, link: showHSMs, visible: adminOpen,
-		Says:   "The admin token of {node} is not open.",
-		plural: "The admin tokens of {nodes} are not open.",
+		Says:   "The admin token of {node} is closed.",
+		plural: "The admin tokens of {nodes} are closed.",
 		causes: onSameNode(moduleStopped)})
 	swapping = define(Kind{Code: "swap", severity: Warn, Local: true, link: showHSMs,
-		Says:   "Codes in the memory of {node} may be written to disk by swapping.",
-		plural: "Codes in the memory of {nodes} may be written to disk by swapping.",
+		Says:   "Authentication codes in the memory of {node} may be written to disk by swapping.",
+		plural: "Authentication codes in the memory of {nodes} may be written to disk by swapping.",
 		remedy: "Allow the daemon to lock its memory, or turn swap off. Then restart the daemon."})
 	tlsExpires = define(Kind{Code: "tls_certificate_expires", severity: Warn, Plain: true, Local: true, link: showHSMs, visible: adminOpen,
 		Says:   "The TLS certificate of {node} expires soon or has expired.",
 		plural: "The TLS certificates of {nodes} expire soon or have expired.",
-		remedy: "The node renews it automatically as soon as its admin token is open.",
+		remedy: "The node renews it automatically as soon as its admin token is active.",
 		causes: onSameNode(adminClosed)})
 )
 
@@ -55,25 +55,25 @@ func (v *Situation) tokenProblems() (list []Problem) {
 	switch allModulesUp := len(list) == 0; {
 	case v.AdminRefused != nil:
 		list = append(list, adminClosed.problem(v.Node, "").
-			withText("The admin token of %s rejects the code that the node has stored, so the node cannot sign.", v.Node).
-			addRemedy("Another program has changed its code, or the token is locked. Run keyferry hsm admin-code %s and enter the current code, "+
+			withText("The admin token of %s rejects the authentication code that the node has stored, so the node cannot sign.", v.Node).
+			addRemedy("Another program has changed its authentication code, or the token is locked. Run keyferry hsm admin-code %s and enter the current code, "+
 				"or unlock the token and add --stored.", v.here()).
-			addRemedy("If nobody knows the code, or the token was initialized again, %s", v.rejoin()))
+			addRemedy("If nobody knows the authentication code, or the token was initialized again, %s", v.rejoin()))
 	case !v.AdminOpen && errors.Is(v.AdminTrouble, hsm.NoToken):
 		list = append(list, adminClosed.problem(v.Node, "").withText("The HSM of %s does not show the admin token, so the node cannot sign.", v.Node).
-			addRemedy("Check that the right HSM is connected: the node then opens the token automatically.").
+			addRemedy("Check that the right HSM is connected: the node then activates the token automatically.").
 			addRemedy("If the HSM was replaced, %s", v.rejoin()))
 	case errors.Is(v.AdminTrouble, node.ErrOtherIdentity):
 		list = append(list, adminClosed.problem(v.Node, "").withText("The admin token of %s lacks the node’s identity key, so the node cannot sign.", v.Node).
 			addRemedy("The token was emptied, or returned to an older state. If you have a current backup of it, restore that.").
 			addRemedy("Otherwise %s", v.rejoin()))
 	case !v.AdminOpen && allModulesUp:
-		list = append(list, adminClosed.problem(v.Node, "").withText("The admin token of %s is not open, so the node cannot sign.", v.Node).
+		list = append(list, adminClosed.problem(v.Node, "").withText("The admin token of %s is closed, so the node cannot sign.", v.Node).
 			addRemedy("The node tries again every minute. Until it succeeds, packages cannot be created or imported %s.", v.here()))
 	}
 	if v.Swappable != "" {
 		list = append(list, swapping.problem(v.Node, "").
-			withText("Codes in the memory of %s may be written to disk by swapping: %s", v.Node, quote(v.Node, v.Swappable+".")))
+			withText("Authentication codes in the memory of %s may be written to disk by swapping: %s", v.Node, quote(v.Node, v.Swappable+".")))
 	}
 	if ends := v.CertificateEnds; !ends.IsZero() && ends.Sub(v.Now) < tlsWarning {
 		list = append(list, tlsExpires.problem(v.Node, "").withText("The TLS certificate of %s expires %s.", v.Node, v.relative(ends)).

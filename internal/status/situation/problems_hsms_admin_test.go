@@ -16,7 +16,7 @@ func TestAdminTokenCauses(t *testing.T) {
 		v             Situation
 		cause, remedy string
 	}{
-		{Situation{AdminRefused: hsm.WrongCode}, "rejects the code", "keyferry hsm admin-code"},
+		{Situation{AdminRefused: hsm.WrongCode}, "rejects the authentication code", "keyferry hsm admin-code"},
 		{Situation{AdminTrouble: fmt.Errorf("admin token: %w", hsm.NoToken)}, "does not show the admin token", "is connected"},
 		{Situation{AdminTrouble: node.ErrOtherIdentity}, "identity key", "restore that"},
 	} {

@@ -51,7 +51,7 @@ func (v *Situation) missingKeyProblems() []Problem {
 		}
 	}
 	why := fmt.Sprintf("ML-DSA keys are not copied to %s, where the HSM cannot take them. "+
-		"Use an HSM with ML-DSA there, or leave ML-DSA out of the key types in the slot’s policy.", words.And(slices.Sorted(maps.Keys(unable))))
+		"Use an HSM with ML-DSA there, or leave ML-DSA out of the key types in the slot’s synchronization settings.", words.And(slices.Sorted(maps.Keys(unable))))
 	switch {
 	case len(unable) == 0:
 		return []Problem{p.addRemedy("%s", v.gapRemedy())}

@@ -28,7 +28,7 @@ func Sealed(node string) Problem { return nodeSealed.problem(node, "") }
 func (v *Situation) excluded() bool { return v.Left != nil || !v.Removed.IsZero() }
 
 func (v *Situation) exclusionProblem() Problem {
-	effect := phrasef("%s shows old data. Its HSM and the keys in it were not changed.", phrase{"this console", "the console of " + v.Node})
+	effect := phrasef("%s shows old data. Its HSM and the keys in it were not changed.", phrase{"WebConf here", "WebConf on " + v.Node})
 	if l := v.Left; l != nil {
 		return leftBehind.problem(v.Node, "").
 			withText("%s is no longer part of the cluster: %s was forced to continue without it, %s.", v.Node, l.Node, v.relative(l.Time)).

@@ -27,7 +27,7 @@ var (
 		Says: "The cluster has not recorded the new address of {node}."})
 	nodeCloned = define(Kind{Code: "node_cloned", severity: Bad, link: showNodes,
 		Says: "Two machines claim to be {node}.",
-		remedy: "The cluster keeps working with the first one. Switch off the clone, which has the keys and codes of {node}. " +
+		remedy: "The cluster keeps working with the first one. Switch off the clone, which has the keys and authentication codes of {node}. " +
 			"If you do not know who created it, declare {node} stolen."})
 
 	obstacles = []*Kind{dataDiffers, clockWrong, certificateInvalid, nodeUnreachable, addressChanged}
@@ -89,7 +89,7 @@ func (v *Situation) validityProblems() (list []Problem) {
 	for _, name := range v.obstructed(acts.InvalidCertificate) {
 		list = append(list, certificateInvalid.problem(name, "").
 			withText("%s and %s cannot connect, although their clocks agree: %s.", v.Node, name, v.Seen[name].Error).
-			addRemedy("A node renews its TLS certificate within a minute, if its admin token is open. For an identity certificate: %s",
+			addRemedy("A node renews its TLS certificate within a minute, if its admin token is active. For an identity certificate: %s",
 				node.EndedRemedy("the node that has it")))
 	}
 	if len(list) > 0 || v.Status.Quorum {

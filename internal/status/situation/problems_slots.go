@@ -67,7 +67,7 @@ func (v *Situation) ClosedSeats() (closed, onPurpose int) {
 var (
 	codeRefused = define(Kind{Code: "stored_code_rejected", severity: Bad, Plain: true, visible: slotOpen,
 		Says: "The token of slot {subject} on {node} rejects the stored code.",
-		remedy: "Another program has changed the code, or the token is locked. The slot works until the next restart. " +
+		remedy: "Another program has changed the authentication code, or the token is locked. The slot works until the next restart. " +
 			"Enter the current code, or unlock the token and try the stored code again."})
 	slotBroken = define(Kind{Code: "slot_broken", severity: Bad, visible: slotOpen, causes: brokenSlotCauses,
 		Says:   "Slot {subject} is not working on {node}.",
@@ -209,8 +209,8 @@ var (
 		remedy: "Its keys are lost once it closes. Give the custodians back their accounts and roles, or have them register their smart cards again. " +
 			"Otherwise copy the keys to a node that has the slot in another mode."})
 	cardStray = define(Kind{Code: "card_not_held", severity: Warn, Plain: true,
-		Says:   "A lost or left-over smart card has a share of the code of slot {subject}.",
-		remedy: "With its PIN and the disk of a node, such a card still counts as one custodian. Give the slot a new code on all its nodes."})
+		Says:   "A lost or left-over smart card has a share of the authentication code of slot {subject}.",
+		remedy: "With its PIN and the disk of a node, such a card still counts as one custodian. Give the slot a new authentication code on all its nodes."})
 	cardLost = define(Kind{Code: "backup_card_lost", severity: Warn,
 		Says:   "The lost smart card {subject} still opens the keys in new backups.",
 		remedy: "A security officer has to replace it for backups, too."})
@@ -258,7 +258,7 @@ func (v *Situation) admissionProblems() (list []Problem) {
 					addRemedy("It gets no keys until they have taken part under Activation, which gives the new token their shared code.")
 			} else {
 				p = p.withText("%s has not been admitted to slot %s yet.", g.Node, label).withLink(paths.Slot(label)+"#guests", "Show slot").
-					addRemedy("The keys of this slot are guarded. They are copied there only after a security officer has admitted the node, " +
+					addRemedy("The keys of this slot are copied there only after a security officer has admitted the node, " +
 						"on the slot’s page or with keyferry slots admit.")
 			}
 			list = append(list, p)

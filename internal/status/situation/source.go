@@ -235,7 +235,7 @@ func (v *Situation) problemsOf(name string) (list []Problem) {
 	h := v.Seen[name].Health
 	if h.Findings == nil { // every version reports these
 		add := func(p Problem) {
-			list = append(list, p.addRemedy("The console of that node has the details.").withLink(paths.Node(name), "Show node"))
+			list = append(list, p.addRemedy("WebConf on that node has the details.").withLink(paths.Node(name), "Show node"))
 		}
 		for _, module := range h.Modules {
 			add(moduleStopped.problem(name, module))

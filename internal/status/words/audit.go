@@ -19,7 +19,7 @@ var actWords = map[string]string{
 	"backup.card-gone":     "Smart card for backups removed",
 	"backup.cards":         "Smart cards chosen that open the keys in backups",
 	"backup.plan":          "Schedule of backups changed",
-	"certificate.keep":     "Certificate or request kept",
+	"certificate.keep":     "Certificate or request stored",
 	"backup.keys":          "Keys in backups reported",
 	"backup.report":        "Backups reported",
 	"backup.create":        "Backup created",
@@ -32,7 +32,7 @@ var actWords = map[string]string{
 	"node.connect":         "Node connected",
 	"identity.renew":       "Identity certificate of a node renewed",
 	"identity.request":     "Certificate requested for a new identity key",
-	"identity.code":        "Code of the admin token entered",
+	"identity.code":        "Authentication code of the admin token entered",
 	"identity.rekey":       "New identity key for a node",
 	"node.stolen":          "Node declared stolen",
 	"stolen.settle":        "Key of a stolen node resolved",
@@ -62,9 +62,9 @@ var actWords = map[string]string{
 	"domain.join":          "Token joined a key domain",
 	"domain.replace":       "Key domain replaced",
 	"domain.relock":        "Key domain relocked",
-	"slot.forget":          "Guards of removed tokens forgotten",
+	"slot.forget":          "Protections of removed tokens forgotten",
 	"slot.isolate":         "Isolation of a slot changed",
-	"slot.partition":       "Allowed uses and accounts of a slot set",
+	"slot.partition":       "Allowed purposes and accounts of a slot set",
 	"keys.report":          "Keys reported",
 	"data.report":          "Data objects reported",
 	"package.record":       "Package recorded",
@@ -85,12 +85,12 @@ var actWords = map[string]string{
 	"app.run":              "Application restarted",
 	"app.turn":             "Turn to restart an application requested",
 	"app.restart":          "Application restart requested",
-	"app.deliver":          "Code delivered to an application",
-	"signing.add":          "Signing client added",
-	"signing.change":       "Signing client changed",
-	"signing.suspend":      "Signing client suspended",
-	"signing.resume":       "Signing client resumed",
-	"signing.revoke":       "Signing client revoked",
+	"app.deliver":          "Authentication code delivered to an application",
+	"signing.add":          "Client added",
+	"signing.change":       "Client changed",
+	"signing.suspend":      "Client suspended",
+	"signing.resume":       "Client resumed",
+	"signing.revoke":       "Client revoked",
 	"signing.code":         "New enrollment code for a client",
 	"signing.enroll":       "Machine of a client enrolled",
 	"signing.renew":        "Certificate of a client renewed",
@@ -108,7 +108,7 @@ var actWords = map[string]string{
 	"slot.create":          "Slot created",
 	"slot.activate":        "Slot activated",
 	"slot.deactivate":      "Slot deactivated",
-	"slot.change-code":     "Code of a slot changed",
+	"slot.change-code":     "Authentication code changed",
 	"slot.share":           "Shared code set on a token",
 	"slot.prepare":         "Current code entered for custodians",
 	"custodian.card":       "Custodian’s smart card registered",
@@ -143,7 +143,7 @@ var actWords = map[string]string{
 	"session.end":          "Session ended",
 	"session.refused":      "Login refused",
 	"account.locked":       "Account locked",
-	"slot.code-differs":    "Code of a token changed by another program",
+	"slot.code-differs":    "Authentication code changed by another program",
 	"node.configure":       "Configuration reloaded",
 	"node.protect":         "Protection of stored codes changed",
 	"notices.record":       "Notifications recorded",
@@ -208,7 +208,7 @@ var actWords = map[string]string{
 	"key.remove-here":  "Key removed from a node",
 	"key.destroy-here": "Key destroyed on a node",
 	"key.protect":      "Key protected by its domain",
-	"key.seal":         "Key sealed on a node",
+	"key.seal":         "Key made non-extractable on a node",
 	"data.take":        "Data objects copied from another node",
 	"certs.take":       "Certificates without a key copied from another node",
 
@@ -219,7 +219,7 @@ var actWords = map[string]string{
 	"api-token.revoke":     "API token revoked",
 	"account.unlock":       "Account unlocked",
 	"account.end-sessions": "All sessions ended",
-	"factor.totp":          "One-time passwords set up",
+	"factor.totp":          "Authenticator codes set up",
 	"factor.passkey":       "Passkey added",
 	"factor.certificate":   "Certificate registered",
 	"factor.remove":        "Login method removed",
@@ -244,7 +244,7 @@ func ActWord(act string) string { return cmp.Or(actWords[act], act) }
 func actorWord(a cluster.Actor) string {
 	switch a.Kind {
 	case cluster.ByConsole:
-		return a.Name + " (console)"
+		return a.Name + " (command line)"
 	case cluster.ByClient:
 		return a.Name + " (PKCS#11 client)"
 	case cluster.ByNode:

@@ -64,7 +64,7 @@ var modeWords = map[string]string{
 	cluster.Generated: "Generated",
 	cluster.Manual:    "Manual",
 	cluster.Shared:    "Shared",
-	"kept":            "Kept",
+	"kept":            "Stored",
 }
 
 // TravelWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package cluster
@@ -98,9 +98,9 @@ func TravelWords(p cluster.SyncPolicy) string {
 		words = append(words, p.DeletionWords())
 	}
 	if p.BackupFirst {
-		words = append(words, "sealed once all nodes have them and they are backed up")
+		words = append(words, "made non-extractable once all nodes have them and they are backed up")
 	} else if p.Seal {
-		words = append(words, "sealed once all nodes have them")
+		words = append(words, "made non-extractable once all nodes have them")
 	}
 	if p.Ready > 0 {
 		words = append(words, "ready when on "+Plural(p.Ready, "node"))
@@ -273,7 +273,7 @@ func tokenMark(t modules.TokenView) Mark {
 	case t.Use == modules.UseFree:
 		return Mark{Mute, "free", "Free"}
 	case t.LoggedIn:
-		return Mark{OK, "ok", "Open"}
+		return Mark{OK, "ok", "Active"}
 	case t.Use == modules.UseNone:
 		return Mark{Mute, "free", "Not used"}
 	}

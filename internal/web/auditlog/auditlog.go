@@ -92,7 +92,8 @@ func (f Filter) Matches(e cluster.Entry, extra string) bool {
 	case f.Text == "", f.transfers.include(e, extra):
 		return true
 	}
-	all := strings.Join([]string{e.Act, words.ActWord(e.Act), e.Object, e.Detail, extra, e.Node, e.Actor.String(), e.Actor.Token}, "\n")
+	all := strings.Join([]string{e.Act, words.ActWord(e.Act), e.Object, e.Detail, words.Detail(e.Act, e.Detail), extra,
+		e.Node, e.Actor.String(), e.Actor.Token}, "\n")
 	return strings.Contains(strings.ToLower(all), strings.ToLower(f.Text))
 }
 

@@ -33,7 +33,7 @@ const (
 // Errors of Authenticate. None repeats the secret, and only the holder of a secret learns that it has expired.
 var (
 	ErrTokenMalformed = errors.New("this is not an API token: a token starts with " + TokenPrefix + " and is shown once, when it is created")
-	ErrSigningToken   = errors.New("this is the access token of a signing client, which only has digests signed: create an API token for this API")
+	ErrSigningToken   = errors.New("this is the client secret of an HTTPS client, which can only request signatures: create an API token for this API")
 	ErrTokenUnknown   = errors.New("the API token is not valid: it is wrong, was revoked, expired long ago, or still waits for approval")
 	ErrTokenExpired   = errors.New("the API token has expired")
 )
@@ -164,7 +164,7 @@ func withTokenField(err error) error {
 // refuseSecret refuses a secret where a name belongs, before a message can repeat it.
 func refuseSecret(name string) error {
 	if strings.Contains(name, TokenPrefix) || strings.Contains(name, signingPrefix) {
-		return &cluster.Error{Code: cluster.Invalid, Message: "this looks like the secret of a token: give the ID of the token instead"}
+		return &cluster.Error{Code: cluster.Invalid, Message: "this looks like the API token itself: give its ID instead"}
 	}
 	return nil
 }

@@ -98,7 +98,7 @@ func recoverPanics(next echo.HandlerFunc) echo.HandlerFunc {
 }
 
 var errCrossOrigin = httperr.New(http.StatusForbidden, api.Denied,
-	"this request came from a page of another site, so nothing was done: open the console of this node and try again there")
+	"this request came from a page of another site, so nothing was done: open WebConf on this node and try again there")
 
 // sameOrigin treats the other nodes of the cluster as other sites.
 func sameOrigin(webURL string) echo.MiddlewareFunc {

@@ -89,7 +89,7 @@ func (c *contents) add(path string) *Error {
 				return refuse("Copy the file again.", "a certificate in %s is damaged", path)
 			}
 			if c.certificates = append(c.certificates, cert); len(c.certificates) > maxCertificates {
-				return refuse("Keep only the certificate of the console and its issuers.", "there are more than %d certificates in %s", maxCertificates, path)
+				return refuse("Keep only the certificate of WebConf and its issuers.", "there are more than %d certificates in %s", maxCertificates, path)
 			}
 		case strings.HasSuffix(b.Type, "PRIVATE KEY"):
 			key, err := parseKey(path, b)

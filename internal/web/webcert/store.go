@@ -95,10 +95,10 @@ func (s *Store) set(next *state) {
 	case next.refused != nil:
 		next.pair = old.pair
 		if old.refused == nil || *old.refused != *next.refused {
-			s.log.Warn("the certificate files of the console cannot be used", "error", next.refused)
+			s.log.Warn("the certificate files of WebConf cannot be used", "error", next.refused)
 		}
 	case next.pair != nil && (old.pair == nil || old.refused != nil || old.pair.Fingerprint != next.pair.Fingerprint):
-		s.log.Info("the console uses the certificate from its files", "names", next.pair.Names, "expires", next.pair.Expires, "fingerprint", next.pair.Fingerprint)
+		s.log.Info("WebConf uses the certificate from its files", "names", next.pair.Names, "expires", next.pair.Expires, "fingerprint", next.pair.Fingerprint)
 	}
 	s.state.Store(next)
 }

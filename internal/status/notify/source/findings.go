@@ -46,7 +46,7 @@ func observe(v *situation.Situation, all bool, open []cluster.Notice) (s notify.
 }
 
 // genericRemedy replaces a remedy that could name a key.
-const genericRemedy = "The console shows the details and what to do."
+const genericRemedy = "WebConf shows the details and what to do."
 
 // convert converts a problem that a node has found. Its text reaches all recipients only if its kind is declared free of key labels.
 func convert(p situation.Problem, node, console string) notify.Problem {

@@ -215,7 +215,7 @@ func TestNoMessageSaysThisNode(t *testing.T) {
 		{"admin_token_closed", "imported on node1.", adminShut},
 		{"admin_token_closed", "remove node1 from the cluster", func(v *situation.Situation) { v.AdminRefused = errors.New("refused") }},
 		{"tls_certificate_expires", "connections from node1", func(v *situation.Situation) { v.CertificateEnds = v.Now.Add(time.Hour) }},
-		{"node_removed", "the console of node1 shows", func(v *situation.Situation) { v.Removed = v.Now }},
+		{"node_removed", "WebConf on node1 shows", func(v *situation.Situation) { v.Removed = v.Now }},
 		{"two_clusters", "To keep the one with node1, remove node2 on node1.", func(v *situation.Situation) { v.Apart = &node.LeftBehind{Node: "node2"} }},
 		{"audit_damaged", "node1: An entry is missing", func(v *situation.Situation) { v.Audit.Damage = "an entry is missing" }},
 		{"slot_broken", "node2 has no token", func(v *situation.Situation) {
