@@ -302,7 +302,7 @@ func pagesToSee(t *testing.T, first *appliance, made string) []seen {
 		at(first, "job-build", paths.Job(lastJob(t, first))), at(first, "account", "/account"), at(first, "notifications", "/notifications"), at(first, "notfound", "/nowhere"),
 		at(first, "key", paths.Key("ManagementCA", fingerprintOf(t, first, "mgmtca-g3-sign"))),
 		at(first, "crl", paths.CRL("ManagementCA", fingerprintOf(t, first, "mgmtca-g3-sign"))),
-		at(first, "guide", "/guides/backups"), at(first, "slot-domain", "/slots/ManagementCA/domain"),
+		at(first, "add-slots", "/add-slots"), at(first, "guide", "/guides/backups"), at(first, "slot-domain", "/slots/ManagementCA/domain"),
 		at(first, "isolate", "/slots/ManagementCA/isolation"), at(first, "slot-policy", "/new-policy?slot=ManagementCA"),
 		at(first, "conflict", paths.Conflict("ManagementCA", mine, theirs)),
 	}

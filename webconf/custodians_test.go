@@ -69,7 +69,7 @@ func TestCustodianForms(t *testing.T) {
 	if err := a.Slots.Deactivate(t.Context(), root, "CA"); err != nil {
 		t.Fatal(err)
 	}
-	b.get("/activate").wants(t, http.StatusOK, "Code of CA")
+	b.get("/activate").wants(t, http.StatusOK, "Authentication code of CA")
 	a.slot(t, "tls", cluster.Generated)
 	auditor, other := a.colleague(t, "dora", cluster.RoleGrant{Role: cluster.Auditor}), a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.CryptoUser, Slots: []string{"tls"}})
 	auditor.get("/activate").wants(t, http.StatusOK, "A crypto officer or a crypto user can activate them")

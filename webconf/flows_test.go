@@ -58,7 +58,7 @@ func TestFirstStart(t *testing.T) {
 			t.Errorf("%+v: secrets are shown again, or the name is not", c)
 		}
 	}
-	b.follow(b.post("/setup", "code", strings.ToLower(code), "name", "alice", "password", testPassword, "again", testPassword)).wants(t, http.StatusOK, "Next steps", "alice")
+	b.follow(b.post("/setup", "code", strings.ToLower(code), "name", "alice", "password", testPassword, "again", testPassword)).wants(t, http.StatusOK, "First steps", "alice")
 	if r := b.get("/setup"); r.status != http.StatusSeeOther || r.location() != "/login" {
 		t.Errorf("setup is still there: %d", r.status)
 	}

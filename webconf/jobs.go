@@ -69,6 +69,21 @@ func jobPage(c *call) error {
 	return c.show(p)
 }
 
+// jobOutcome returns the state of a job. An activation that has ended is done only if it has left no slot closed.
+func jobOutcome(j acts.Job) words.Mark {
+	has := func(results ...string) bool {
+		return slices.ContainsFunc(j.Openings, func(o acts.Opening) bool { return slices.Contains(results, o.Result) })
+	}
+	switch {
+	case j.State != acts.JobDone:
+	case has(acts.NotOpened, acts.Unreachable):
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Not all activated"}
+	case has(acts.Waits):
+		return openingMark(acts.Waits)
+	}
+	return words.JobMark(j.State)
+}
+
 type jobView struct {
 	Job      acts.Job
 	Slot     string

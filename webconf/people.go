@@ -158,7 +158,9 @@ func personPage(c *call) error {
 	return c.show(page{Name: "person", Title: "Account " + p.Name, Nav: "/people", Live: true, Data: newPersonRow(p, c.actor.Name)})
 }
 
-func newPersonPage(c *call) error { return showNewPerson(c, newForm("person", nil)) }
+func newPersonPage(c *call) error {
+	return showNewPerson(c, newForm("person", map[string]string{"role": c.QueryParam("role")}))
+}
 
 func showNewPerson(c *call, f *form) error {
 	return c.show(personFormOf(c.look(), nil, c.actor.Name, f))

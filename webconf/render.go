@@ -29,7 +29,7 @@ func functions(files *static) template.FuncMap {
 		"minPassphrase": func() int { return nodekey.MinPassphrase },
 		"minPassword":   func() int { return people.MinPassword },
 
-		"openingMark": openingMark, "purposeWord": purposeWord, "shareWord": shareWord,
+		"jobOutcome": jobOutcome, "openingMark": openingMark, "purposeWord": purposeWord, "shareWord": shareWord,
 
 		"runMark":   runMark,
 		"levelWord": levelWord, "protectorWord": protectorWord, "guestWords": waitReason,

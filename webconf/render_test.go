@@ -100,6 +100,7 @@ func plainPages(v *situation.Situation, text string) []page {
 		{Node: "node2", Member: true, Answers: true}, {Node: "node9"}} {
 		list = append(list, replacingRemoval.pageOf(v, coverage.Theft{Losses: l}, newForm("replace", nil)))
 	}
+	list = append(list, firstStepsPages(v, text)...)
 	list = append(list, nodePages(v, text)...)
 	list = append(list, stolenPages(v, text)...)
 	list = append(list, recoverPages(v, text)...)

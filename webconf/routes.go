@@ -87,6 +87,7 @@ func loginRoutes() []route {
 func slotRoutes() []route {
 	return []route{
 		{get, "/", cluster.MayView, overviewPage, none},
+		{post, "/first-steps", cluster.MayView, dismissSteps, small},
 		{get, paths.Alerts, cluster.MayView, alertsPage, none},
 		{get, "/hsm", cluster.MayView, hsmPage, none},
 		{post, "/hsm/reload", cluster.MayManageSlots, reloadModule, small},
@@ -138,6 +139,8 @@ func slotRoutes() []route {
 		{get, "/slots", cluster.MayView, slotsPage, none},
 		{get, "/new-slot", cluster.MayManageSlots, newSlotPage, none}, // not below /slots/, where it could be a label
 		{post, "/new-slot", cluster.MayManageSlots, newSlot, small},
+		{get, "/add-slots", cluster.MayManageSlots, addSlotsPage, none},
+		{post, "/add-slots", cluster.MayManageSlots, addSlots, small},
 		{get, "/slots/:label", cluster.MayView, slotPage, none},
 		{get, "/slots/:label/token", cluster.MayView, slotTokenPage, none},
 		{get, "/slots/:label/activate", cluster.MayActivate, slotActionPage("activate"), none},

@@ -56,7 +56,7 @@ func TestTakeToken(t *testing.T) {
 	b := a.loggedIn(t)
 	b.post("/hsm/reload", "module", "luna").wants(t, http.StatusNotFound)
 	form := b.get(takeLink(t, b, token.Serial))
-	form.wants(t, http.StatusOK, "Take over token", "Current code of the token", "get CKR_PIN_INCORRECT", "the token shows 1 public key")
+	form.wants(t, http.StatusOK, "Take over token", "Current authentication code of the token", "get CKR_PIN_INCORRECT", "the token shows 1 public key")
 	if !checked(form, "mode", cluster.Manual) || !checked(form, "sync", cluster.ByHand) {
 		t.Errorf("the form does not propose to leave things as they are: %s", form.body)
 	}

@@ -81,7 +81,7 @@ func powerCut(all, t *testing.T, d *testDemo) {
 	a.reloadUntil("demo-ca node3 Active")
 	a.screenshot("power-2-codes")
 	b.contribute(d.Nodes[1].WebConf, people["bert"])
-	b.reloadUntil("Waiting for others")
+	b.reloadUntil("Waiting for custodians")
 	b.screenshot("power-3-first")
 	c.contribute(d.Nodes[2].WebConf, people["cleo"])
 	c.reloadUntil("vault node3 Active")

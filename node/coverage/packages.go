@@ -174,6 +174,8 @@ func (v PackageView) overallState(now time.Time) (PackageState, string) {
 		return PackageWithdrawn, "all its receivers have left the cluster"
 	case len(v.On) == 0 && !now.Before(v.Expires):
 		return PackageExpired, "the cluster has no record of it"
+	case len(v.On) == 0 && now.Sub(v.Created).Abs() < time.Minute: // the file is stored before it is recorded
+		return PackageWaiting, "it was just created"
 	case len(v.On) == 0:
 		return PackageWaiting, "the cluster has no record of it"
 	case len(on[PackageFailed]) > 0:

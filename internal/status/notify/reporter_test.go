@@ -288,6 +288,23 @@ func TestRepeatCostsNoWrites(t *testing.T) {
 	})
 }
 
+// The ledger records that a test has reached a recipient, so that all nodes know it, also after a restart.
+func TestFirstDeliveryIsRecorded(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(Recipient{Name: "ops", Severity: "warn"})
+		time.Sleep(minute)
+		p := w.nodes["node3"].process
+		if r := p.Shared().Recipients[0]; !r.Delivered.IsZero() {
+			t.Errorf("before the test: %+v", r)
+		}
+		p.reporter.Test(w.t.Context(), p.reporter.Overview(w.t.Context()).Recipients, cluster.Actor{}, "")
+		time.Sleep(minute)
+		if r := p.Shared().Recipients[0]; r.Delivered.IsZero() || r.By != "node3" {
+			t.Errorf("after the test: %+v", r)
+		}
+	})
+}
+
 func TestNoRecipientNoWork(t *testing.T) {
 	play(t, 3, func(w *world) {
 		w.begin("a", "node2", "bad")

@@ -28,7 +28,7 @@ var Functions = template.FuncMap{
 	"jobNoun":         jobNoun,
 	"seatMark":        SeatMark,
 	"resultMark":      resultMark,
-	"jobMark":         jobMark,
+	"jobMark":         JobMark,
 	"keyMark":         keyMark,
 	"previewMark":     previewMark,
 	"packageMark":     packageMark,

@@ -214,7 +214,8 @@ func wayWord(auto bool) string {
 	return "by package file"
 }
 
-func jobMark(state string) Mark {
+// JobMark returns the state of a job.
+func JobMark(state string) Mark {
 	switch state {
 	case acts.JobRunning:
 		return Mark{Mute, "wait", "Running"}
