@@ -55,7 +55,7 @@ func (p *part) leader() string {
 func (p *part) noLeader() *Error {
 	voters := p.named(raft.Voter)
 	if len(voters) == 0 {
-		return errorf(NoLeader, "nothing was done, because the cluster has not reached this node yet: check that the other nodes are up and can reach it")
+		return errorf(NoLeader, "not done: the cluster has not reached this node yet. Check that the other nodes are up and can reach it")
 	}
 	return errorf(NoLeader, "not done: no leader answers; %d of the nodes %s must be up and reach one another before anything can be changed (everything can still be read)",
 		len(voters)/2+1, strings.Join(voters, ", "))

@@ -95,7 +95,7 @@ func TestCachingModuleWithChangedCode(t *testing.T) {
 	m := hsmtest.Start(t, cfg)
 	tok := hsmtest.NewToken(t, m, "ca")
 	pkcs11Tool(t, tpm, "ca", "--change-pin", "--new-pin", "another code")
-	await.Until(t, time.Minute, "the module says why keys may be missing", func() bool { return strings.Contains(m.Unnoticed(), "new code") })
+	await.Until(t, time.Minute, "the module says why keys may be missing", func() bool { return strings.Contains(m.Unnoticed(), "new authentication code") })
 	logins := counted.Logins(t)
 	objects(t, tok) // still open
 	pkcs11Tool(t, tpm, "ca", "--pin", "another code", "--keypairgen", "--key-type", "rsa:1024", "--label", "late")

@@ -45,7 +45,7 @@ func TestKeptCode(t *testing.T) {
 				n.Code = []byte(device.Code)
 				return m.Slots.Create(t.Context(), console, n)
 			}
-			if err := create(); !acts.IsRefusal(err) || !strings.Contains(err.Error(), reason) || !strings.Contains(err.Error(), slots.Kept) {
+			if err := create(); !acts.IsRefusal(err) || !strings.Contains(err.Error(), reason) || !strings.Contains(err.Error(), "stored mode") {
 				t.Fatalf("a generated code: %v", err)
 			}
 			n.Mode = slots.Kept

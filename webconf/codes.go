@@ -94,7 +94,8 @@ func changeCode(c *call) error {
 		if f.twice("new", "again", "new code"); !f.ok() {
 			return "", nil
 		}
-		return fmt.Sprintf("The code of slot %s has been changed on %s.", label, c.m.Name()), c.m.Slots.ChangeCode(ctx, c.actor, label, f.code("old"), f.code("new"))
+		return fmt.Sprintf("The authentication code of slot %s has been changed on %s.", label, c.m.Name()), c.m.Slots.ChangeCode(ctx, c.actor, label,
+			f.code("old"), f.code("new"))
 	})
 }
 
@@ -112,7 +113,7 @@ func offerRotate(t situation.Token, _ situation.Tokens) nodeOffer {
 
 func rotateCode(c *call) error {
 	return slotForm{name: "rotate"}.run(c, func(ctx context.Context, label string, _ *form) (string, error) {
-		return fmt.Sprintf("The code of slot %s has been replaced on %s.", label, c.m.Name()), c.m.Slots.Rotate(ctx, c.actor, label)
+		return fmt.Sprintf("The authentication code of slot %s has been replaced on %s.", label, c.m.Name()), c.m.Slots.Rotate(ctx, c.actor, label)
 	})
 }
 

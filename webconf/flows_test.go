@@ -137,7 +137,7 @@ func TestSlotForms(t *testing.T) {
 	b.post(slot+"/mode", "mode", "manual", "new", "short", "again", "short").wants(t, http.StatusUnprocessableEntity, "needs at least 8")
 	b.follow(b.post(slot+"/mode", "mode", "manual", "new", testCode, "again", testCode)).wants(t, http.StatusOK,
 		"The node has deleted the old authentication code")
-	b.post(slot+"/rotate").wants(t, http.StatusUnprocessableEntity, "People have the code")
+	b.post(slot+"/rotate").wants(t, http.StatusUnprocessableEntity, "People have the authentication code")
 	b.post(slot+"/try").wants(t, http.StatusUnprocessableEntity, "no stored code to test")
 	b.post(slot+"/mode", "mode", "kept", "old", "wrong code").wants(t, http.StatusUnprocessableEntity, "is wrong; it was tried once")
 	b.follow(b.post(slot+"/mode", "mode", "kept", "old", testCode)).wants(t, http.StatusOK, "node1 now stores the authentication code of slot CA")

@@ -54,7 +54,7 @@ func newCustodyView(v *situation.Situation, r listing.Request) listing.List[cust
 		{Title: "Slot", Key: "slot", Compare: func(a, b custody.HeldCode) int { return cmp.Compare(a.Slot, b.Slot) }},
 		{Title: "Node", Key: "node", Compare: func(a, b custody.HeldCode) int { return cmp.Compare(a.Node, b.Node) }},
 		{Title: "Who holds the authentication code"},
-		{Title: "Code set", Class: "extra", Key: "set", Compare: func(a, b custody.HeldCode) int { return a.CodeSince.Compare(b.CodeSince) }},
+		{Title: "Last changed", Class: "extra", Key: "set", Compare: func(a, b custody.HeldCode) int { return a.CodeSince.Compare(b.CodeSince) }},
 		{Title: "Next replacement", Class: "extra"},
 		{Title: "Last activated", Class: "extra", Key: "activated", Compare: func(a, b custody.HeldCode) int { return a.Opened.Compare(b.Opened) }},
 	}...)

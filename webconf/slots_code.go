@@ -23,7 +23,7 @@ const (
 func newCodeInput(named string, f *form, formName, field, label string, options ...any) (c codeInput, err error) {
 	if name, known := hsm.CodeNames[named]; known {
 		of := "" // which slot, where a page asks for several codes
-		if slot, several := strings.CutPrefix(label, "Code of "); several {
+		if slot, several := strings.CutPrefix(label, "Authentication code of "); several {
 			of = " for " + slot
 		}
 		c.Named, label = named, "Password"+of

@@ -51,7 +51,7 @@ func (s *changer) setKept(ctx context.Context, actor cluster.Actor, t *seat, cod
 	case rec.Mode != cluster.Manual:
 		return acts.Refuse("slot %q is in %s mode, so nobody else has its authentication code: switch it to manual mode first", rec.Slot, rec.Mode)
 	case len(code) == 0:
-		return acts.Refuse("enter the current code of slot %q", rec.Slot)
+		return acts.Refuse("enter the current authentication code of slot %q", rec.Slot)
 	}
 	return s.switchMode(ctx, actor, rec.Slot, Kept, "", func() error {
 		mod, err := s.around.Module(rec.Module)

@@ -31,7 +31,7 @@ func (s *changer) ChangeCode(ctx context.Context, actor cluster.Actor, label str
 		return err
 	}
 	if len(old) == 0 {
-		return acts.Refuse("enter the current code of slot %q", label)
+		return acts.Refuse("enter the current authentication code of slot %q", label)
 	}
 	if err := s.checkSlotCanChangeCode(rec); err != nil {
 		return err
@@ -114,7 +114,7 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 		}
 	}
 	if len(old) == 0 && (mode == cluster.Generated || rec.Refused) {
-		return acts.Refuse("enter the current code of slot %q", label)
+		return acts.Refuse("enter the current authentication code of slot %q", label)
 	}
 	if mode == cluster.Generated {
 		if err := s.checkCanGenerate(rec.Slot); err != nil {

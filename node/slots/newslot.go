@@ -213,7 +213,7 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 		if apps := AppsOf(state, n.Label, me); len(apps) > 0 {
 			who = "Applications that use the slot here: " + strings.Join(apps, ", ")
 		}
-		u.Unless(n.ReplaceCode, "replace_code", fmt.Sprintf("The current code of token %s would be replaced by a generated one, "+
+		u.Unless(n.ReplaceCode, "replace_code", fmt.Sprintf("The current authentication code of token %s would be replaced by a generated one, "+
 			"and programs that use it would get CKR_PIN_INCORRECT. %s. In manual mode the code stays", n.Label, who))
 	}
 	if len(guards) > 0 {

@@ -102,7 +102,7 @@ func (s *sharer) SwitchShared(ctx context.Context, actor cluster.Actor, label st
 	}
 	defer clear(old)
 	if len(old) == 0 {
-		return acts.Refuse("the current code of slot %q on node %s is missing: enter it there first", label, s.h.Name())
+		return acts.Refuse("the current authentication code of slot %q on node %s is missing: enter it there first", label, s.h.Name())
 	}
 	code, err := codes[0].of(rec)
 	if err != nil {
@@ -269,7 +269,7 @@ func (s *sharer) Prepare(ctx context.Context, actor cluster.Actor, label string,
 		return acts.Refuse("slot %q has no custodians who are waiting for its authentication code on node %s", label, s.h.Name())
 	}
 	if len(code) == 0 {
-		return acts.Refuse("enter the current code of slot %q", label)
+		return acts.Refuse("enter the current authentication code of slot %q", label)
 	}
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {

@@ -232,7 +232,8 @@ func (v *Situation) custodyProblems() (list []Problem) {
 		slices.Sort(stray)
 		if stray = slices.Compact(stray); len(stray) > 0 {
 			list = append(list, cardStray.problem("", label).withLink(paths.Custody(label), "Show custodians").
-				withText("The code of slot %s has a share on %s that its custodian no longer has: %s.", label, words.Plural(len(stray), "smart card"), some(stray)))
+				withText("The authentication code of slot %s has a share on %s that its custodian no longer has: "+
+					"%s.", label, words.Plural(len(stray), "smart card"), some(stray)))
 		}
 	}
 	for _, k := range s.Backup.Cards.Known {

@@ -110,7 +110,7 @@ var actWords = map[string]string{
 	"slot.deactivate":      "Slot deactivated",
 	"slot.change-code":     "Authentication code changed",
 	"slot.share":           "Shared code set on a token",
-	"slot.prepare":         "Current code entered for custodians",
+	"slot.prepare":         "Current authentication code entered for custodians",
 	"custodian.card":       "Custodian’s smart card registered",
 	"custodian.card-gone":  "Custodian’s smart card removed",
 	"custodian.hand-over":  "Hand-over of a smart card",

@@ -33,7 +33,7 @@ func DrillVerdict(v backups.View) (Mark, *cluster.Drill) {
 	case !keys.Known || !last.Good():
 		return DrillMark(*last), last
 	case v.Coverage.Restoring || keys.Verified+keys.Untested == 0:
-		return Mark{Tone: Mute, Icon: "wait", Word: "Of earlier keys"}, last
+		return Mark{Tone: Mute, Icon: "wait", Word: "None with the current keys"}, last
 	case keys.Untested == 0:
 		return Mark{Tone: OK, Icon: "ok", Word: "Passed"}, last
 	}

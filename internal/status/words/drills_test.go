@@ -15,7 +15,7 @@ func TestDrillVerdict(t *testing.T) {
 	}{
 		"Passed":                       {"code", catalog.Drilled{Known: true, Verified: 2}},
 		"1 of 2 keys verified":         {"code", catalog.Drilled{Known: true, Verified: 1, Untested: 1}},
-		"Of earlier keys":              {"code", catalog.Drilled{Known: true}},
+		"None with the current keys":   {"code", catalog.Drilled{Known: true}},
 		"None with this recovery code": {"old code", catalog.Drilled{Known: true, Untested: 2}},
 	} {
 		v := backups.View{Opens: "code", Drills: []cluster.Drill{{Proved: 1, Opens: c.opens}}, Coverage: backups.Coverage{Drilled: c.keys}}
