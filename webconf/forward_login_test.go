@@ -154,7 +154,7 @@ func (o oneLogin) mixedModes(t *testing.T) {
 	send("mode", cluster.Manual, "new", "x", "again", "x").wants(t, http.StatusUnprocessableEntity, "node2: ")
 	results := o.alice.follow(send("mode", cluster.Manual, "new", testCode, "again", testCode))
 	results.wants(t, http.StatusOK, "Done on 1 of 3 nodes (2 needed no change)", "node1 No change needed", "node2 Done", "node3 No change needed",
-		"keeps its own code. The new code that you entered was not set there.")
+		"keeps its own authentication code. The new authentication code that you entered was not set there.")
 	if againLink.MatchString(results.body) {
 		t.Error("a node that needs no change counts as remaining")
 	}

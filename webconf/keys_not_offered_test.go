@@ -30,9 +30,9 @@ func TestNotOffered(t *testing.T) {
 			offered string
 			why     string
 		}{
-			{slotFormPage(v, "Slot01", "code", nil), "Change code of Slot01", "Only the HSM’s own tools can change the code"},
-			{slotFormPage(v, "Slot01", "mode", nil), `value="generated" required`, "only the HSM’s own tools can change the code"},
-			{slotMain(v, "Slot01"), "/slots/Slot01/code", "None, because only the HSM’s own tools can change the code"},
+			{slotFormPage(v, "Slot01", "code", nil), "Change code of Slot01", "Only the HSM’s own tools can change the authentication code"},
+			{slotFormPage(v, "Slot01", "mode", nil), `value="generated" required`, "only the HSM’s own tools can change the authentication code"},
+			{slotMain(v, "Slot01"), "/slots/Slot01/code", "None, because only the HSM’s own tools can change the authentication code"},
 			{page{Name: "custodians", Data: custodians}, `action="/slots/Slot01/custody"`, "This slot cannot have custodians."},
 			{page{Name: "slotsync", Data: newSlotSyncView(v, keysync.SlotSync{Slot: "Slot01"}, nil, nil)}, `name="seal" value="yes">`, "does not let keys be changed"},
 		} {

@@ -150,7 +150,8 @@ func TestSigning(t *testing.T) {
 	b.get("/signing-clients/build").wants(t, http.StatusOK, "Signatures 2 Highest hour: 2", "Errors 0")
 	b.get("/signing-clients").wants(t, http.StatusOK, "nightly", "release 2026")
 	b.post("/signing-clients", "name", "Two Words", "slot", "code", "uses", "other", "days", "1", "per_minute", "x").wants(t, http.StatusUnprocessableEntity, "Enter a number of at least 1.")
-	b.post("/signing-clients", "name", "build", "slot", "code", "uses", "other", "days", "1", "per_minute", "1").wants(t, http.StatusUnprocessableEntity, "There is already a signing client")
+	b.post("/signing-clients", "name", "build", "slot", "code", "uses", "other", "days", "1", "per_minute", "1").wants(t, http.StatusUnprocessableEntity,
+		"There is already a client")
 	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "a, b").wants(t, http.StatusUnprocessableEntity, "has no private key &#34;a, b&#34;")
 	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "release 2026\r\n\r\n "+made.ID+" ").wants(t, http.StatusOK, "Access token of by-hand", "kfs_")
 	if keys := one.State().SigningClients["by-hand"].Keys; !slices.Equal(keys, []string{"release 2026", made.ID}) {

@@ -108,8 +108,8 @@ func TestStartByPages(t *testing.T) {
 	if strings.Contains(r.body, testAccount) {
 		t.Error("a stranger is told who the first administrator is")
 	}
-	stranger.get("/leave").wants(t, http.StatusOK, "The console opens")
-	b.get("/leave").wants(t, http.StatusOK, "The console opens")
+	stranger.get("/leave").wants(t, http.StatusOK, "WebConf opens")
+	b.get("/leave").wants(t, http.StatusOK, "WebConf opens")
 	eventually(t, "the browser has a new connection", func() bool { return b.get("/").location() == "/login" })
 	a.loggedIn(t).get("/cluster").wants(t, http.StatusOK, "node1")
 	for _, secret := range []string{testPassword} {
@@ -134,7 +134,8 @@ func joinByPages(t *testing.T, first *appliance) {
 	b.get("/join").wants(t, http.StatusOK, "Address of a node of the cluster")
 	elsewhere := httptest.NewTLSServer(http.NotFoundHandler())
 	defer elsewhere.Close()
-	for address, want := range map[string]string{"": "ddress", "https://node1": "ddress", "127.0.0.1:1": "check that it runs", elsewhere.Listener.Addr().String(): "not that of its console"} {
+	for address, want := range map[string]string{"": "ddress", "https://node1": "ddress", "127.0.0.1:1": "Check that it runs",
+		elsewhere.Listener.Addr().String(): "looks like the port of WebConf"} {
 		b.post("/join/look", "address", address).wants(t, http.StatusUnprocessableEntity, want)
 	}
 	if r := b.post("/join", "end", "00000000", "code", inv.Code); r.location() != "/join" {
@@ -148,7 +149,7 @@ func joinByPages(t *testing.T, first *appliance) {
 	}
 	for _, c := range []struct{ end, code, want string }{
 		{"00:00:00:00", inv.Code, "not the last digits of the fingerprint of"}, {"", inv.Code, "not the last digits of the fingerprint of"},
-		{end[6:], inv.Code, "not the last digits of the fingerprint of"}, {end, "abc", "ne-time code"}, {end, "", "ne-time code"},
+		{end[6:], inv.Code, "not the last digits of the fingerprint of"}, {end, "abc", "nvitation code"}, {end, "", "nvitation code"},
 	} {
 		r := b.post("/join", "end", c.end, "code", c.code)
 		r.wants(t, http.StatusUnprocessableEntity, c.want, "Is this your cluster?")

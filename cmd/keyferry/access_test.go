@@ -12,8 +12,9 @@ import (
 // accessByCommand asks who can use the key that pkcs11-tool has created, and the keys of a slot.
 func accessByCommand(t *testing.T, d *testDemo) {
 	for args, want := range map[string][]string{
-		"keys access " + demoCA + " foreign": {"As crypto officer: admin", "Anyone who knows the code on node1", "Who was told a code"},
-		"slots access " + demoAuto:           {"Root on node1, node2 and node3", "at any time"},
+		"keys access " + demoCA + " foreign": {"As crypto officer: admin", "Anyone who knows the authentication code on node1",
+			"Who was told an authentication code"},
+		"slots access " + demoAuto: {"Root on node1, node2 and node3", "at any time"},
 	} {
 		out := d.must(t, 0, "", strings.Fields(args)...)
 		for _, text := range want {

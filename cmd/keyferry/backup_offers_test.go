@@ -57,7 +57,7 @@ func TestOffersByCommand(t *testing.T) {
 	says(script, true, `"status": "local"`, "keys", "show", "ca", "next", "-o", "json")
 	n.must(caCode+"\n", "slots", "activate", "ca")
 
-	says(script, false, "switch sealing on", "slots", "policy", "ca", "--backup-first")
+	says(script, false, "switch that on", "slots", "policy", "ca", "--backup-first")
 	says(script, true, "will be in no backup", "slots", "policy", "ca", "--sync", "automatic", "--seal")
 	n.must("", "slots", "policy", "ca", "--seal=false")
 	says(typing("y\n"), true, `"backup_first": true`, "slots", "policy", "ca", "--seal", "-o", "json")

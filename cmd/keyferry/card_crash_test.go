@@ -189,7 +189,7 @@ func (c *cardCluster) differentClaims(at *cardNode, slot string, nodes []string)
 			differ = append(differ, "the forecast for "+n.name+" is: "+why)
 		}
 		rows := regexp.MustCompile(`(?s)<th scope="row">`+n.name+`</th>.*?</tr>`).FindAllString(page[strings.Index(page, `id="tokens"`):], -1)
-		if len(rows) != 1 || strings.Contains(rows[0], "Only smart cards open it") != cards || strings.Contains(rows[0], "without smart cards") == cards {
+		if len(rows) != 1 || strings.Contains(rows[0], "Only smart cards activate it") != cards || strings.Contains(rows[0], "without smart cards") == cards {
 			differ = append(differ, fmt.Sprintf("the custodians' page has for %s: %q", n.name, rows))
 		}
 	}

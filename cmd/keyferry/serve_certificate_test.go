@@ -338,7 +338,7 @@ func printed[T any](n *companyNode, args ...string) (v T) {
 // problems returns those that concern the console's certificate.
 func (n *companyNode) problems() (text string) {
 	for _, p := range printed[api.Status](n, "status").Problems {
-		if strings.Contains(p.Text, "of the console") {
+		if strings.Contains(p.Text, "of WebConf") {
 			text += p.Text
 		}
 	}

@@ -76,7 +76,8 @@ func slotsByCommand(t *testing.T, d *testDemo) {
 		t.Errorf("answered yes: %v\n%s", err, out)
 	}
 	// By now the slot is on node2, where people guard it, and to which keys go at once.
-	if out, err := typed(code+"\ny\ny\n", append(take, "--mode", cluster.Generated)...); err != nil || !strings.Contains(out, "People have the code") || !strings.Contains(out, "1 key of this token would be copied to node2 at once") {
+	if out, err := typed(code+"\ny\ny\n", append(take, "--mode", cluster.Generated)...); err != nil || !strings.Contains(out,
+		"People have the authentication code") || !strings.Contains(out, "1 key of this token would be copied to node2 at once") {
 		t.Errorf("answered yes twice: %v\n%s", err, out)
 	}
 	d.must(t, 0, "", "slots", "remove", "legacy", "--yes")

@@ -103,7 +103,7 @@ func TestTokenCommands(t *testing.T) {
 	n.must(password+"\n"+code+"\n", create("second")...)
 	fails("wrong or was already used", password+"\n"+code+"\n", create("third")...)
 
-	fails("looks like the secret", "", "tokens", "revoke", strings.TrimSpace(printed))
+	fails("looks like the API token itself", "", "tokens", "revoke", strings.TrimSpace(printed))
 	n.must("", "tokens", "revoke", "ci")
 	if _, err := remote("", "tokens", "revoke", made.ID); err != nil {
 		t.Errorf("a token revokes itself: %v", err)
@@ -117,7 +117,7 @@ func TestTokenCommands(t *testing.T) {
 		t.Errorf("left: %+v", left)
 	}
 	log := n.must("", "audit")
-	if !strings.Contains(log, "by password and one-time password from the node's console") || strings.Contains(log, authn.TokenPrefix) {
+	if !strings.Contains(log, "by password and authenticator code from the node's console") || strings.Contains(log, authn.TokenPrefix) {
 		t.Errorf("the audit log:\n%s", log)
 	}
 }

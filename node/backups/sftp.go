@@ -49,7 +49,7 @@ func newServer(s Target) (*sftpServer, error) {
 	}
 	host, _, _, _, err := ssh.ParseAuthorizedKey([]byte(s.HostKey)) // also with the name of the host before it, as ssh-keyscan writes it
 	if err != nil {
-		return nil, errors.New("host_key must be the public key of the SFTP server, such as \"ssh-ed25519 AAAA…\"; " +
+		return nil, errors.New("host_key must be the public key of the SFTP server, such as \"ssh-ed25519 AAAA…\". " +
 			"\"ssh-keyscan\" shows it: compare it with the one on the server")
 	}
 	dir := u.Path

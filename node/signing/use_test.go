@@ -335,7 +335,7 @@ func TestKeyAttributes(t *testing.T) {
 		r    p11client.Sign
 		says string // empty: it signs
 	}{
-		{hsm.Key{AlwaysAuth: true}, pss, "asks for its code"},
+		{hsm.Key{AlwaysAuth: true}, pss, "asks for its authentication code"},
 		{hsm.Key{Doubt: hsm.Doubt{Code: hsm.DoubtFailed}}, pss, "was to prove"},
 		{hsm.Key{Mechanisms: []uint32{onlyPSS}}, pss, ""},
 		{hsm.Key{Mechanisms: []uint32{onlyPSS}}, pkcs1, "CKA_ALLOWED_MECHANISMS"},

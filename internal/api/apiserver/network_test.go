@@ -25,7 +25,7 @@ func (f *fixture) testAuthentication(t *testing.T) {
 	for header, want := range map[string]string{
 		"Bearer " + token: "", "bearer  " + token + " ": "",
 		"": "needs an API token", token: "needs an API token", "Basic " + token: "needs an API token",
-		"Bearer " + token + "A": "is not valid", "Bearer " + secret: "is not an API token", "Bearer kfs_" + secret: "signing client",
+		"Bearer " + token + "A": "is not valid", "Bearer " + secret: "is not an API token", "Bearer kfs_" + secret: "client secret",
 	} {
 		w := caller{handler: network}.send(t, http.MethodGet, "/status", nil, "Authorization", header)
 		e := errorOf(w)

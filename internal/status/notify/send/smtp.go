@@ -190,8 +190,8 @@ var loginAdvice = map[string]string{
 	"5.7.9":  "the account's own password is not enough: put an app password into password_file, as Gmail requires, or use a relay",
 	"5.7.11": `it accepts a login only with encryption: remove tls = "none"`,
 	"5.7.14": "the account must log in with a browser first, or needs an app password in password_file",
-	"5.7.139": "Microsoft 365 answers so if logins with a password are turned off: allow SMTP AUTH for the mailbox, or use a relay; " +
-		"if they are on, check user and password_file",
+	"5.7.139": "Microsoft 365 answers so if logins with a password are turned off: allow SMTP AUTH for the mailbox, or use a relay. " +
+		"If they are on, check user and password_file",
 }
 
 // loginRefused shows only the codes of the reply, because its text can repeat the encoded password.
