@@ -77,7 +77,7 @@ set_up_a_cluster() {
 	typed node1 'keyferry init'
 	for node in node2 node3; do
 		invitation=$(typed node1 'keyferry cluster invite' $node)
-		sed -n 's/^One-time code *//p' <<<"$invitation" |
+		sed -n 's/^Invitation code *//p' <<<"$invitation" |
 			typed $node 'keyferry join' "$(sed -n 's/.*keyferry join//p' <<<"$invitation")"
 	done
 	await on node3 "keyferry status -o json | jq -e '[.nodes[] | select(.answers and .voter)] | length == 3'"
