@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
-	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -51,23 +49,6 @@ func newApplicationRow(v *situation.Situation, a cluster.App) applicationRow {
 	return applicationRow{App: a, Runs: v.AppStates(a)}
 }
 
-var applicationColumns = []listing.Column[string]{{Title: "Application", Key: "name", Compare: strings.Compare}, {Title: "State"}, {Title: "Slots"},
-	{Title: "Restart method", Class: "extra"}, {Title: "Codes", Class: "extra"}}
-
-func applicationsPage(c *call) error {
-	r, err := c.listing("/applications")
-	if err != nil {
-		return err
-	}
-	return c.show(applicationsPageOf(c.look(), r))
-}
-
-func applicationsPageOf(s *situation.Situation, r listing.Request) page {
-	names := listing.New(r, slices.Sorted(maps.Keys(s.State.Apps)), objectRows, applicationColumns...)
-	return page{Name: "applications", Title: "Applications", Nav: "/applications", Live: true,
-		Data: listing.Map(names, func(name string) applicationRow { return newApplicationRow(s, s.State.Apps[name]) })}
-}
-
 // An applicationView is an application, with what only this node knows of it.
 type applicationView struct {
 	applicationRow
@@ -81,7 +62,7 @@ func applicationPageOf(s *situation.Situation, a cluster.App, files []apps.CodeF
 	for _, r := range v.Runs {
 		v.Online[r.Node] = s.Seen[r.Node].Answers
 	}
-	return page{Name: "application", Title: "Application " + a.Name, Nav: "/applications", Live: true, Data: v}
+	return page{Name: "application", Title: "Application " + a.Name, Nav: programsPath, Live: true, Data: v}
 }
 
 // An applicationFormView is the form that adds or changes an application.
@@ -99,7 +80,8 @@ func (applicationFormView) FileModes() []choice {
 }
 
 func newApplicationPage(c *call) error {
-	f := newForm("app", map[string]string{"kind": cluster.RestartCommand, "delivery": cluster.DeliverNone, "filemode": cluster.ModeOwner})
+	f := newForm("app", map[string]string{"kind": cluster.RestartCommand, "delivery": cluster.DeliverNone, "filemode": cluster.ModeOwner,
+		"slots": c.QueryParam("slot")})
 	return showApplicationForm(c, nil, f)
 }
 
@@ -147,7 +129,7 @@ func showApplicationForm(c *call, a *cluster.App, f *form) error {
 
 func applicationFormOf(s *situation.Situation, a *cluster.App, targets node.RestartTargets, f *form) page {
 	v := applicationFormView{App: a, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(), Others: slices.Sorted(maps.Keys(s.State.Apps)), Targets: targets}
-	p := page{Name: "applicationform", Title: "Add application", Nav: "/applications", Form: f}
+	p := page{Name: "applicationform", Title: "Add application", Nav: programsPath, Form: f}
 	if a != nil {
 		v.Slots, v.Nodes = union(v.Slots, a.Slots), union(v.Nodes, a.Nodes)
 		v.Others = slices.DeleteFunc(v.Others, func(name string) bool { return name == a.Name })
@@ -235,7 +217,7 @@ func putApplication(c *call, a cluster.App, old *cluster.App, f *form, replaces 
 	return showApplicationForm(c, old, f)
 }
 
-// warnOfCodes says which codes an application keeps although it no longer gets them.
+// warnOfCodes says which authentication codes an application keeps although it no longer gets them.
 func (c *call) warnOfCodes(before, after cluster.App) {
 	if text := explain.KeepsCodes(before, after); text != "" {
 		c.warn(text)
@@ -244,11 +226,11 @@ func (c *call) warnOfCodes(before, after cluster.App) {
 
 func removeApplicationDialog(a cluster.App) dialog {
 	path := paths.Application(a.Name)
-	d := dialog{Title: "Remove " + a.Name, Nav: "/applications", Crumbs: []crumb{{a.Name, path}}, Back: path,
+	d := dialog{Title: "Remove " + a.Name, Nav: programsPath, Crumbs: []crumb{{a.Name, path}}, Back: path,
 		Text:   []string{"Keyferry no longer restarts the application. The program itself, its keys and its slots are not changed."},
 		Fields: []input{confirmNameInput(a.Name)}, Action: path + "/remove", Button: "Remove application", Danger: true}
 	if a.Delivery.Delivers() {
-		d.Warning = "The program keeps any code that it got, and can use the keys until you replace that code on the page of each slot."
+		d.Warning = "The program keeps any authentication code that it got, and can use the keys until you replace that code on the page of each slot."
 	}
 	return d
 }
@@ -273,7 +255,7 @@ func removeApplication(c *call) error {
 			return err
 		}
 		c.warnOfCodes(a, cluster.App{})
-		return c.done("/applications", fmt.Sprintf("Application %s has been removed. The program itself was not changed.", a.Name))
+		return c.done(programsPath, fmt.Sprintf("Application %s has been removed. The program itself was not changed.", a.Name))
 	})
 }
 
@@ -321,7 +303,7 @@ func runMark(r situation.AppState) words.Mark {
 	case r.Waits != "" || r.Hold.Cause != "":
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Waiting"}
 	case r.Time.IsZero():
-		return words.Mark{Tone: words.Mute, Icon: "free", Word: "Never restarted"}
+		return words.Mark{Tone: words.Mute, Icon: "free", Word: "No restart yet"}
 	}
 	return words.RestartMark(r.OK)
 }

@@ -378,7 +378,7 @@ func TestApplicationForms(t *testing.T) {
 	b.follow(b.post("/applications/new", "kind", "none", "target", "ignored", "slots", "CA")).wants(t, http.StatusOK)
 	b.post("/applications/new/restart").wants(t, http.StatusUnprocessableEntity, "It is not set how")
 	b.post("/applications/new/remove", "name", "nwe").wants(t, http.StatusUnprocessableEntity, "To remove the application, type its name: new.")
-	b.follow(b.post("/applications/new/remove", "name", "new")).wants(t, http.StatusOK, "Application new has been removed.", "No applications yet")
+	b.follow(b.post("/applications/new/remove", "name", "new")).wants(t, http.StatusOK, "Application new has been removed.", "No programs yet")
 	b.post("/applications/new/remove", "name", "new").wants(t, http.StatusNotFound)
 }
 

@@ -40,6 +40,7 @@ var forwardable = []string{
 	"GET /coverage/:label/:fingerprint/certificate/:file", "GET /coverage/:label/:fingerprint/certificate/kept/:file",
 	"GET " + crlRoute, "POST " + crlRoute, "GET " + crlRoute + "/revoke", "POST " + crlRoute + "/revoke", "GET " + crlRoute + "/sign", "POST " + crlRoute + "/sign",
 	"POST " + crlRoute + "/import", "POST " + crlRoute + "/confirm", "GET " + crlRoute + "/list.crl", "GET " + crlRoute + "/list.pem",
+	"GET /coverage/:label/:fingerprint/rename", "POST /coverage/:label/:fingerprint/rename",
 	"GET /coverage/:label/:fingerprint/conflict/:other", "POST /coverage/:label/:fingerprint/conflict/:other/rename",
 	"POST /coverage/:label/:fingerprint/conflict/:other/remove",
 

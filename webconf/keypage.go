@@ -36,17 +36,18 @@ type keyView struct {
 	NotOnToken bool // applications do not find its certificate on this node's token
 
 	BackedUp catalog.Fallback
-	Sealing  string // what it waits for before it is sealed
+	Sealing  string // what it waits for before it is made non-extractable
 
 	Revoked *issuing.Revoked   // of its current certificate
 	CRL     *issuing.CRLStatus // nil unless it is the key of a CA
 
 	Purposes []choice // that it can be given
 
-	Access  explain.Answer
-	History []keylist.Event
-	URI     string // empty if this node does not know the names on the token
-	NoLabel bool   // the URI lacks the label, because the token cannot be read
+	Programs programTable
+	Access   explain.Answer
+	History  []keylist.Event
+	URI      string // empty if this node does not know the names on the token
+	NoLabel  bool   // the URI lacks the label, because the token cannot be read
 }
 
 // Acceptable reports whether a person can accept that the key stays in its HSM.
@@ -77,6 +78,7 @@ func showKey(c *call, f *form) error {
 		return err
 	}
 	v := newKeyView(c.look(), d)
+	v.Programs = newProgramTable(c.look(), d.Slot, programsOfKey(c.look(), d.Slot, d.Key.Fingerprint), c.m.Signing)
 	if v.Closed {
 		d.OwnLabel = c.m.Issuing.Label(d.Slot, d.Key.Fingerprint)
 	}
@@ -111,6 +113,13 @@ func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 		v.Named = v.Named || copy.Label != d.Key.Label || copy.ID != d.Key.ID
 	}
 	return v
+}
+
+// Confirmed returns the nodes that have the key now, without those whose copy matches by name only.
+func (v keyView) Confirmed() situation.SomeNodes {
+	return slices.DeleteFunc(slices.Clone(v.Key.Holders), func(node string) bool {
+		return v.Key.Nodes[node] != coverage.Present || slices.Contains(v.Key.Unverified, node)
+	})
 }
 
 // CRLMark returns the state of the key's revocation list.

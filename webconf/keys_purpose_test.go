@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"net/http"
+	"regexp"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -11,14 +12,14 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// A key gets another purpose on its page, and a request for a client lists it only then.
+// A key gets another name and purpose on its page, and a request for a client lists it only then.
 func TestPurposeAndRequestedKeys(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	a.slot(t, "ca", cluster.Generated)
 	alice := a.loggedIn(t)
-	a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
+	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
 	page := map[string]string{}
 	for _, label := range []string{"test-key", "root-key"} {
 		key, err := a.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: label})
@@ -27,6 +28,19 @@ func TestPurposeAndRequestedKeys(t *testing.T) {
 		}
 		page[label] = paths.Key("ca", key.Fingerprint)
 	}
+	rename := page["root-key"] + "/rename"
+	alice.get(page["root-key"]).has(t, `href="`+rename+`"`)
+	alice.get(rename).has(t, `value="root-key"`)
+	vera.post(rename, "label", "mine").wants(t, http.StatusForbidden)
+	alice.post(rename, "label", "root-key").wants(t, http.StatusUnprocessableEntity, "Enter another label or ID")
+	alice.post(rename, "label", "test-key").wants(t, http.StatusUnprocessableEntity, "test-key")
+	alice.post(rename, "label", "root-key", "id", "xy").has(t, `id="rename-id-error"`)
+	shown := alice.follow(alice.post(rename, "label", "root-2027"))
+	shown.wants(t, http.StatusOK, "Key root-2027", "has been renamed on node1", "Key renamed on node1", "Present on node1.", "In no backup")
+	if !regexp.MustCompile(`(?s)Is it safe\?.*Who can use this key.*History.*Destroy key everywhere`).MatchString(shown.text()) {
+		t.Errorf("the order of the page: %s", shown.text())
+	}
+
 	alice.post(page["test-key"]+"/purpose").wants(t, http.StatusUnprocessableEntity, "Select a purpose")
 	alice.follow(alice.post(page["test-key"]+"/purpose", "use", cluster.UseOther)).wants(t, http.StatusOK, "is now for other purposes")
 

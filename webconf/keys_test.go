@@ -233,7 +233,7 @@ func TestKeyPages(t *testing.T) {
 	if err := one.Sync.SetPolicy(t.Context(), root, "Root CA", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
-	shows(key, "2 of 2", "First seen on node2", "Package from node1 imported on node2", "Key created on node1", "Certificate created on node1", "Certificate of another key signed on node1")
+	shows(key, "2 of 2", "First seen on node2", "Package from node1 imported on node2", "Key created on node1", "Certificate created on node1", "Certificate for CN=Example Issuing signed on node1")
 	shows("/audit?text="+url.QueryEscape("Süd"), "1 key imported", "Package imported")
 	plain := b.post("/new-key", "slot", "Root CA", "label", "plain").location()
 	if err := one.Slots.Deactivate(t.Context(), root, "Root CA"); err != nil {

@@ -41,7 +41,7 @@ func adminPages(v *situation.Situation, text string) []page {
 }
 
 func applicationPages(v *situation.Situation, text string) []page {
-	list := []page{applicationsPageOf(v, listing.Request{}), applicationFormOf(v, nil, node.RestartTargets{}, newForm("app", nil)), applicationFormOf(v, nil, node.RestartTargets{}, failed("app", text))}
+	list := []page{programsPageOf(v, listing.Request{}, "", fixedKeys{}), applicationFormOf(v, nil, node.RestartTargets{}, newForm("app", nil)), applicationFormOf(v, nil, node.RestartTargets{}, failed("app", text))}
 	for _, name := range slices.Sorted(maps.Keys(v.State.Apps))[:min(1, len(v.State.Apps))] {
 		a := v.State.Apps[name]
 		files := []apps.CodeFile{{Slot: text, Path: text, URI: text, There: true}, {Slot: "b", URI: text, Problem: text}}

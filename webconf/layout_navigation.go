@@ -37,9 +37,8 @@ var menu = []section{
 		{"Activation", "/activate", "activate", "after-a-power-cut", cluster.MayView},
 		{"Code holders", "/custody", "custody", "m-of-n", cluster.MayView},
 	}},
-	{"Applications", "apps", []tab{
-		{"Applications", "/applications", "applications", "applications", cluster.MayView},
-		{"Signing clients", signingPath, "signing", "signing-requests", cluster.MayView},
+	{"Programs", "apps", []tab{
+		{"Programs", programsPath, "programs", "applications", cluster.MayView},
 	}},
 	{"Backups", "package", []tab{
 		{"Backups", paths.Backups, "backups", "backups", cluster.MayView},

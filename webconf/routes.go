@@ -118,6 +118,8 @@ func slotRoutes() []route {
 		{post, "/coverage/:label/:fingerprint/accept", cluster.MayManageKeys, acceptKey, small},
 		{post, "/coverage/:label/:fingerprint/report-again", cluster.MayManageKeys, reportKeyAgain, small},
 		{post, "/coverage/:label/:fingerprint/purpose", cluster.MayManageKeys, setKeyPurpose, small},
+		{get, "/coverage/:label/:fingerprint/rename", cluster.MayManageKeys, renameKeyPage, none},
+		{post, "/coverage/:label/:fingerprint/rename", cluster.MayManageKeys, renameKey, small},
 		{get, "/coverage/:label/:fingerprint", cluster.MayView, keyPage, none},
 		{get, "/coverage/:label/:fingerprint/certificate", cluster.MayView, certifyPage, none},
 		{post, "/coverage/:label/:fingerprint/certificate", cluster.MayManageKeys, certifyKey, small},
@@ -220,7 +222,8 @@ func keyRoutes() []route {
 		{get, "/sync/receipts/:package/:node", cluster.MayView, receiptPage, none},
 		{get, "/sync/receipts/:package/:node/jws", cluster.MayView, fileOf(api.DownloadReceipt), none},
 
-		{get, "/applications", cluster.MayView, applicationsPage, none},
+		{get, "/applications", cluster.MayView, programsPage, none},
+		{get, connectPath, cluster.MayView, connectPage, none},
 		{get, "/new-application", cluster.MayManageApps, newApplicationPage, none},
 		{post, "/new-application", cluster.MayManageApps, newApplication, small},
 		{get, "/applications/:name", cluster.MayView, applicationPage, none},
@@ -230,7 +233,7 @@ func keyRoutes() []route {
 		{post, "/applications/:name/remove", cluster.MayManageApps, removeApplication, small},
 		{post, "/applications/:name/restart", cluster.MayRestartApps, restartApplication, small},
 
-		{get, signingPath, cluster.MayView, signingClientsPage, none},
+		{get, signingPath, cluster.MayView, programsPage, none},
 		{get, "/new-signing-client", cluster.MayManageKeys, newClientPage, none},
 		{post, signingPath, cluster.MayManageKeys, addSigningClient, small},
 		{get, signingPath + "/:name", cluster.MayView, signingClientPage, none},

@@ -1,14 +1,12 @@
 package webconf
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -99,7 +97,7 @@ func (v clientView) Mark() words.Mark {
 	case v.State == signing.AwaitsEnrollment:
 		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Waiting for enrollment"}
 	case v.State == signing.ClientSuspended && v.Ended():
-		return warn("Token ended")
+		return warn("Secret ended")
 	case v.State == signing.CodeExpired && v.Code.Until.IsZero():
 		return warn("Code ended")
 	case v.CredentialAdvice != "":
@@ -128,17 +126,17 @@ func (v clientView) Advice() string {
 	switch v.State {
 	case signing.CodeExpired:
 		if v.Code.Until.IsZero() {
-			return "The code has ended, because the cluster was restored or recovered, a node was stolen, or the account that created it was disabled. " +
-				"Create a new code."
+			return "The enrollment code has ended, because the cluster was restored or recovered, a node was stolen, or the account that created it was disabled. " +
+				"Create a new one."
 		}
-		return "No machine has enrolled while the code was valid. Create a new code."
+		return "No machine has enrolled while the enrollment code was valid. Create a new one."
 	case signing.CertificateExpired:
-		return fmt.Sprintf("The machine %s has not renewed its certificate in time. Create a new code, and enroll it again.", v.Machine.Name)
+		return fmt.Sprintf("The machine %s has not renewed its certificate in time. Create a new enrollment code, and enroll it again.", v.Machine.Name)
 	case signing.NoContact:
 		return fmt.Sprintf("No node has heard from %s recently. Check that the service keyferry-client runs there.", v.Machine.Name)
 	case signing.PartContact:
 		return fmt.Sprintf("Not every node of the slot has heard from %s recently, so the program may not be able to fail over. "+
-			"Check that those nodes run, and that the machine reaches their console port.", v.Machine.Name)
+			"Check that those nodes run, and that the machine reaches their WebConf port.", v.Machine.Name)
 	}
 	return ""
 }
@@ -146,41 +144,13 @@ func (v clientView) Advice() string {
 func (v clientView) replicasAdvice() string {
 	if v.CredentialAdvice == "" && v.State == signing.PartContact && len(v.Copies) > 0 {
 		return "Not every node of the slot has heard from a copy recently, so the program may not be able to fail over. " +
-			"Check that those nodes run, and that the copies reach their console port."
+			"Check that those nodes run, and that the copies reach their WebConf port."
 	}
 	return v.CredentialAdvice
 }
 
-var clientColumns = []listing.Column[cluster.SigningClient]{
-	{Title: "Client", Key: "name", Compare: func(a, b cluster.SigningClient) int { return cmp.Compare(a.Name, b.Name) }},
-	{Title: "State"},
-	{Title: "Slot", Key: "slot", Compare: func(a, b cluster.SigningClient) int { return cmp.Compare(a.Slot, b.Slot) }},
-	{Title: "Keys", Class: "extra"},
-	{Title: "Valid until", Class: "extra", Key: "until", Compare: func(a, b cluster.SigningClient) int { return a.Until.Compare(b.Until) }},
-	{Title: "Last use", Key: "used", Class: "extra", Compare: func(a, b cluster.SigningClient) int { return a.Contact().Used.Compare(b.Contact().Used) }},
-	{Title: "Signatures", Class: "num extra", Key: "signatures",
-		Compare: func(a, b cluster.SigningClient) int { return cmp.Compare(a.Total().Count, b.Total().Count) }},
-}
-
-func clientsPageOf(r listing.Request, s *cluster.State, clients []cluster.SigningClient, keys clientKeys, now time.Time) page {
-	list := listing.Map(listing.New(r, clients, objectRows, clientColumns...), func(c cluster.SigningClient) clientView { return newClientView(s, c, keys, now) })
-	return page{Name: "signing", Title: "Signing clients", Nav: signingPath, Live: true, Data: list}
-}
-
-func signingClientsPage(c *call) error { return showSigningClients(c, nil) }
-
-func showSigningClients(c *call, f *form) error {
-	r, err := c.listing(signingPath)
-	if err != nil {
-		return err
-	}
-	p := clientsPageOf(r, c.m.State(), shown(c, c.m.Signing.Clients()), c.m.Signing, time.Now())
-	p.Form = f
-	return c.show(p)
-}
-
 func clientPageOf(v clientView) page {
-	p := page{Name: "client", Title: "Signing client " + v.Name, Nav: signingPath, Live: true, Data: v}
+	p := page{Name: "client", Title: "Signing client " + v.Name, Nav: programsPath, Guide: httpsGuide, Live: true, Data: v}
 	if v.PKCS11 {
 		p.Guide = pkcs11Guide
 	}
@@ -217,7 +187,7 @@ func revokeClientPage(c *call) error {
 		return err
 	}
 	path := paths.SigningClient(client.Name)
-	return c.show(dialog{Title: "Revoke " + client.Name, Nav: signingPath, Crumbs: []crumb{{client.Name, path}}, Back: path,
+	return c.show(dialog{Title: "Revoke " + client.Name, Nav: programsPath, Crumbs: []crumb{{client.Name, path}}, Back: path,
 		Text:   []string{"The program can no longer use keys on any node. This cannot be undone."},
 		Hidden: []given{{"name", client.Name}}, Action: signingPath + "/revoke", Button: "Revoke signing client", Danger: true}.page(newForm("revoke", nil)))
 }
@@ -226,16 +196,16 @@ func revokeSigningClient(c *call) error {
 	f := c.readForm("revoke")
 	name := f.text("name")
 	if err := c.m.Signing.Revoke(c.Request().Context(), c.actor, name); err != nil {
-		return c.again(f, "", err, showSigningClients)
+		return c.again(f, "", err, showPrograms)
 	}
-	return c.done(signingPath, fmt.Sprintf("The signing client %s has been revoked on all nodes.", name))
+	return c.done(programsPath, fmt.Sprintf("The signing client %s has been revoked on all nodes.", name))
 }
 
 func resumeSigningClient(c *call) error {
 	f := c.readForm("resume")
 	name := f.text("name")
 	if err := c.m.Signing.Resume(c.Request().Context(), c.actor, name); err != nil {
-		return c.again(f, "", err, showSigningClients)
+		return c.again(f, "", err, showPrograms)
 	}
-	return c.done(signingPath, fmt.Sprintf("The signing client %s has been resumed.", name))
+	return c.done(programsPath, fmt.Sprintf("The signing client %s has been resumed.", name))
 }

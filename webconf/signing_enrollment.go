@@ -12,6 +12,7 @@ import (
 )
 
 const (
+	httpsGuide    = "signing-requests"
 	pkcs11Guide   = "pkcs11-clients"
 	replicasGuide = "pkcs11-replicas"
 )
@@ -20,9 +21,9 @@ const (
 func clientCodePage(made signing.Added, warnings []string, err error) page {
 	from, next := "", crumb{"Show client", paths.SigningClient(made.Name)}
 	if err != nil {
-		from, next = " from its approval", crumb{"Back to signing clients", signingPath}
+		from, next = " from its approval", crumb{"Back to programs", programsPath}
 	}
-	v := secretView{Text: fmt.Sprintf("This code is valid for %.0f hours%s, and works once. It is not stored.", cluster.CodeLife.Hours(), from),
+	v := secretView{Text: fmt.Sprintf("This enrollment code is valid for %.0f hours%s, and works once. It is not stored.", cluster.CodeLife.Hours(), from),
 		Facts: []secretFact{{"Enrollment code", made.EnrollmentCode, "block"}}, Links: []crumb{next},
 		Commands: []given{
 			{"1. On the machine of the program, install the client:", "sudo apt install ./keyferry-client_*.deb"},
@@ -40,7 +41,7 @@ func clientCodePage(made signing.Added, warnings []string, err error) page {
 	for _, w := range warnings {
 		v.Notes = append(v.Notes, words.Sentence(w))
 	}
-	p := v.page("Enrollment code of "+made.Name, signingPath, err)
+	p := v.page("Enrollment code of "+made.Name, programsPath, err)
 	p.Guide = guide
 	return p
 }
@@ -66,7 +67,7 @@ func showNewCode(c *call, f *form) error {
 		effect = fmt.Sprintf("The machine %s keeps its access until the code is used. If it was stolen, revoke the client instead.", client.Machine.Name)
 	}
 	path := paths.SigningClient(client.Name)
-	return c.show(dialog{Title: "New enrollment code for " + client.Name, Nav: signingPath, Crumbs: []crumb{{client.Name, path}}, Back: path,
+	return c.show(dialog{Title: "New enrollment code for " + client.Name, Nav: programsPath, Crumbs: []crumb{{client.Name, path}}, Back: path,
 		Guide:  guide,
 		Text:   []string{use, effect},
 		Action: path + "/code", Button: "Create code"}.page(f))

@@ -21,7 +21,8 @@ type clientFormView struct {
 	Slots  []clientSlot           // that the user manages
 	Kinds  []choice
 	Rights []rightChoice
-	More   bool // keys can be typed, because a slot has more than are offered
+	More   bool     // keys can be typed, because a slot has more than are offered
+	Keeps  []string // the purposes of a client with named keys, in words, if they are not simply those of its keys
 }
 
 type rightChoice struct {
@@ -35,6 +36,12 @@ const (
 	byModule   = "pkcs11"
 	byReplicas = "replicas"
 	byHTTPS    = "https"
+)
+
+// The answers to "Which keys".
+const (
+	theseKeys = "keys"
+	allKeys   = "all"
 )
 
 // A clientSlot is a slot with the keys that can be selected in it.
@@ -64,6 +71,11 @@ func clientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 		}
 		v.Slots, v.More = append(v.Slots, slot), v.More || len(all) > offeredKeys
 	}
+	if client != nil && hasOwnPurposes(*client, keys.Keys(client.Slot)) {
+		for _, kind := range client.Uses {
+			v.Keeps = append(v.Keeps, purposeWords[kind])
+		}
+	}
 	for _, kind := range cluster.KeyKinds() {
 		v.Kinds = append(v.Kinds, choice{kind, kindWords[kind], f.Has("uses", kind)})
 	}
@@ -72,7 +84,7 @@ func clientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 		r := rightChoice{choice: choice{right, strings.ToUpper(words[:1]) + words[1:], f.Has("rights", right)}, Module: cluster.NeedsModule(right)}
 		switch {
 		case right == cluster.RightSingleCopies:
-			r.Note = "Also where keys are not copied automatically."
+			r.Note = "Keys that stay in one HSM, because the slot does not copy them automatically."
 		case right == cluster.RightDelete && s.GuardsDestruction():
 			r.Note = "Refused for as long as a policy requires approval for this."
 		case right == cluster.RightDelete:
@@ -82,11 +94,25 @@ func clientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 			v.Rights = append(v.Rights, r)
 		}
 	}
-	p := page{Name: "clientform", Title: "Add signing client", Nav: signingPath, Form: f, Data: v}
+	p := page{Name: "clientform", Title: "Add signing client", Nav: programsPath, Guide: pkcs11Guide, Form: f, Data: v}
+	if f.Has("kind", byHTTPS) || client != nil && !client.PKCS11 {
+		p.Guide = httpsGuide
+	}
 	if client != nil {
 		p.Title, p.Crumbs = "Edit "+client.Name, []crumb{{client.Name, paths.SigningClient(client.Name)}}
 	}
 	return p
+}
+
+// hasOwnPurposes reports whether a client names keys, and has other purposes than those. Saving it must not change them unnoticed.
+func hasOwnPurposes(c cluster.SigningClient, keys []signing.Key) bool {
+	var purposes []string
+	for _, k := range keys {
+		if slices.ContainsFunc(c.Keys, k.HasName) {
+			purposes = append(purposes, k.Purpose)
+		}
+	}
+	return len(c.Keys) > 0 && !slices.Equal(union(purposes, nil), union(c.Uses, nil))
 }
 
 func clientKeyWords(k signing.Key) string {
@@ -105,12 +131,16 @@ func showClientForm(c *call, client *cluster.SigningClient, f *form) error {
 }
 
 func newClientPage(c *call) error {
-	return showClientForm(c, nil, newForm("client", map[string]string{"slot": c.QueryParam("slot"), "kind": byModule, "rights": cluster.RightSign, "days": "365"}))
+	return showClientForm(c, nil, newForm("client", map[string]string{"slot": c.QueryParam("slot"), "kind": cmp.Or(c.QueryParam("kind"), byModule),
+		"which": theseKeys, "rights": cluster.RightSign, "days": "365"}))
 }
 
 func clientValues(c cluster.SigningClient) *form {
 	f := newForm("client", map[string]string{"slot": c.Slot, "per_minute": strconv.Itoa(c.PerMinute), "version": versionText(c.Version),
-		"new_keys": c.NewKeys})
+		"new_keys": c.NewKeys, "which": theseKeys, "keep_uses": "yes"})
+	if len(c.Keys) == 0 {
+		f.Values.Set("which", allKeys)
+	}
 	f.Values["uses"], f.Values["keys-"+c.Slot], f.Values["rights"] = c.Uses, c.Keys, c.Granted()
 	return f
 }
@@ -135,8 +165,19 @@ func readClient(f *form) signing.NewClient {
 			n.Keys = append(n.Keys, key)
 		}
 	}
-	if len(n.Uses)+len(n.Keys) == 0 {
-		f.fail("", "Select keys, or the purposes for which all keys of the slot may be used.")
+	switch f.text("which") { // the fields of the other answer are hidden, and may still be filled in
+	case allKeys:
+		if n.Keys = nil; len(n.Uses) == 0 {
+			f.fail("uses", "Select at least one purpose.")
+		}
+	case theseKeys:
+		if n.Uses = nil; len(n.Keys) == 0 {
+			f.fail("slot", "Select at least one key, or choose all keys for some purposes.")
+		}
+	default: // released forms do not ask
+		if len(n.Uses)+len(n.Keys) == 0 {
+			f.fail("which", "Select keys, or the purposes for which all keys of the slot may be used.")
+		}
 	}
 	n.Replicas = f.text("kind") == byReplicas
 	n.PKCS11, n.Rights = n.Replicas || f.text("kind") == byModule, slices.Clone(f.Values["rights"])
@@ -180,7 +221,7 @@ func addSigningClient(c *call) error {
 	shows := err == nil || httperr.Approval(err) != "" // a secret is shown now or never
 	switch {
 	case made.Token != "" && shows:
-		return c.show(clientTokenPage(made, c.signURL(), c.m.Signing.Warnings(made.SigningClient), err))
+		return c.show(clientSecretPage(made, c.signURL(), c.m.Signing.Warnings(made.SigningClient), err))
 	case made.EnrollmentCode != "" && shows:
 		return c.show(clientCodePage(made, c.m.Signing.AllWarnings(made.SigningClient), err))
 	case err != nil:
@@ -189,14 +230,14 @@ func addSigningClient(c *call) error {
 	return c.done(paths.SigningClient(made.Name), fmt.Sprintf("The signing client %s has been added.", made.Name))
 }
 
-func clientTokenPage(made signing.Added, url string, warnings []string, err error) page {
-	v := secretView{Text: "Copy the token to the program now. It is not stored.",
-		Facts: []secretFact{{"Access token", made.Token, "code"}, {"Address", url, "copy"}},
-		Links: []crumb{{"Back to signing clients", signingPath}}}
+func clientSecretPage(made signing.Added, url string, warnings []string, err error) page {
+	v := secretView{Text: "Copy the client secret to the program now. It is not stored.",
+		Facts: []secretFact{{"Client secret", made.Token, "code"}, {"Address", url, "copy"}},
+		Links: []crumb{{"Back to programs", programsPath}}}
 	for _, w := range warnings {
-		v.Notes = append(v.Notes, words.Sentence(w)+" You can edit the client and keep this token.")
+		v.Notes = append(v.Notes, words.Sentence(w)+" You can edit the client and keep this secret.")
 	}
-	return v.page("Access token of "+made.Name, signingPath, err)
+	return v.page("Client secret of "+made.Name, programsPath, err)
 }
 
 func changeSigningClient(c *call) error {
@@ -211,9 +252,11 @@ func changeSigningClient(c *call) error {
 	}
 	show := func(c *call, f *form) error { return showClientForm(c, &client, f) }
 	n := readClient(f)
-	if f.ok() && len(client.Keys) > 0 && len(n.Keys) == 0 && f.text("all_keys") == "" {
-		f.fail("all_keys", "Without a selected key, the client may use all keys of the slot with these purposes. "+
-			"Select keys, or confirm this. To end its access, revoke it.")
+	if f.ok() && len(client.Keys) > 0 && len(n.Keys) == 0 && f.text("which")+f.text("all_keys") == "" {
+		f.fail("which", "Choose whether the client may use all keys with these purposes. To end its access, revoke it.")
+	}
+	if f.text("which") == theseKeys && f.text("keep_uses") != "" {
+		n.Uses = client.Uses
 	}
 	if !f.ok() {
 		return show(c, f)

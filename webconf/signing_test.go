@@ -47,17 +47,19 @@ func signingPages(v *situation.Situation, text string) []page {
 	replicas := module
 	replicas.Replicas, replicas.Machine.Previous = true, cluster.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
 	replicas.Copies = []cluster.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
+	connected, state := *v, *s
+	connected.State, state.SigningClients = &state, map[string]cluster.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
 	used := newClientView(s, c, keys, v.Now)
 	used.Usage = newUsageView("Use", someUse(v.Now, text))
 	return []page{
 		clientPageOf(used),
 		clientPageOf(newClientView(s, replicas, keys, v.Now)), clientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
-		clientsPageOf(listing.Request{}, s, []cluster.SigningClient{c, old, module, waiting, replicas}, keys, v.Now), clientsPageOf(listing.Request{}, s, nil, keys, v.Now),
+		programsPageOf(&connected, listing.Request{}, "", keys), programsPageOf(&connected, listing.Request{}, text, keys), connectPageOf(""), connectPageOf(text),
 		clientPageOf(newClientView(s, c, keys, v.Now)), clientPageOf(newClientView(s, old, keys, v.Now)),
 		clientPageOf(newClientView(s, module, keys, v.Now)), clientPageOf(newClientView(s, waiting, keys, v.Now)),
 		clientFormOf(s, nil, []string{text, "other"}, keys, failed("client", text)), clientFormOf(s, &c, []string{text}, keys, clientValues(c)), clientFormOf(s, nil, nil, keys, newForm("client", nil)),
 		clientFormOf(s, &module, []string{text}, keys, clientValues(module)), clientCodePage(signing.Added{SigningClient: waiting, EnrollmentCode: text}, []string{text}, waitsFor(text)),
-		clientTokenPage(signing.Added{SigningClient: c, Token: text}, text, []string{text}, waitsFor(text)),
+		clientSecretPage(signing.Added{SigningClient: c, Token: text}, text, []string{text}, waitsFor(text)),
 	}
 }
 
@@ -153,11 +155,12 @@ func TestSigning(t *testing.T) {
 	b.post("/signing-clients", "name", "build", "slot", "code", "uses", "other", "days", "1", "per_minute", "1").wants(t, http.StatusUnprocessableEntity,
 		"There is already a client")
 	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "a, b").wants(t, http.StatusUnprocessableEntity, "has no private key &#34;a, b&#34;")
-	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "release 2026\r\n\r\n "+made.ID+" ").wants(t, http.StatusOK, "Access token of by-hand", "kfs_")
+	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "release 2026\r\n\r\n "+made.ID+" ").wants(t, http.StatusOK, "Client secret of by-hand", "kfs_")
 	if keys := one.State().SigningClients["by-hand"].Keys; !slices.Equal(keys, []string{"release 2026", made.ID}) {
 		t.Errorf("keys %q", keys)
 	}
 	editSigningClient(t, one, b, made.Fingerprint)
+	connectPrograms(t, one, b, made.Fingerprint)
 	enrollClient(t, one, b)
 	addReplicas(t, one, b)
 	b.post("/signing-clients/revoke", "name", "nobody").wants(t, http.StatusUnprocessableEntity, "There is no signing client")
@@ -215,7 +218,7 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 		t.Errorf("after the change: %+v", c)
 	}
 	b.post(path+"/edit", change...).wants(t, http.StatusConflict, testAccount)
-	b.post(path+"/edit", "slot", "code", "uses", cluster.UseOther, "per_minute", "2").wants(t, http.StatusUnprocessableEntity, "may use all keys", "Allow all keys")
+	b.post(path+"/edit", "slot", "code", "uses", cluster.UseOther, "per_minute", "2").wants(t, http.StatusUnprocessableEntity, "Choose whether the client may use all keys")
 	var changed api.ChangeSigningClientResponse
 	newSocket(t, a.web).ask(put, path, signing.ClientChange{Keys: &[]string{}, Uses: []string{cluster.UseOCSP}}, http.StatusOK, &changed)
 	if len(changed.Keys) > 0 || changed.PerMinute != 2 || changed.Token != "" || len(changed.Warnings) != 1 {

@@ -18,10 +18,11 @@ type slotsView struct {
 
 // A slotRow is one slot of the cluster.
 type slotRow struct {
-	Label   string
-	Tokens  situation.Tokens
-	Lacking situation.SomeNodes // that have no token in it
-	Apps    []string
+	Label    string
+	Tokens   situation.Tokens
+	Lacking  situation.SomeNodes // that have no token in it
+	Apps     []string
+	Programs []program
 	keyCount
 }
 
@@ -38,7 +39,7 @@ func (n *keyCount) add(s *situation.Situation, k *coverage.KeyCoverage) {
 }
 
 func newSlotRow(s *situation.Situation, label string) slotRow {
-	r := slotRow{Label: label, Tokens: s.Tokens(label)}
+	r := slotRow{Label: label, Tokens: s.Tokens(label), Programs: programsOf(s.State, label)}
 	nodes := r.Tokens.Nodes()
 	r.Lacking = slices.DeleteFunc(s.Names(), func(name string) bool { return slices.Contains(nodes, name) })
 	for _, name := range slices.Sorted(maps.Keys(s.State.Apps)) {
@@ -96,7 +97,7 @@ func newSlotsView(s *situation.Situation, r listing.Request) slotsView {
 		{Title: "State", Key: "state", Compare: func(a, b slotRow) int { return a.active() - b.active() }},
 		{Title: "Authentication mode", Class: "extra"},
 		{Title: "Keys", Class: "num extra", Key: "keys", Compare: func(a, b slotRow) int { return a.Keys - b.Keys }},
-		{Title: "Applications", Class: "extra"},
+		{Title: "Programs", Class: "extra"},
 		{Title: "Actions", Class: "acts extra"},
 	}...)}
 }

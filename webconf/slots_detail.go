@@ -93,6 +93,7 @@ type slotView struct {
 	Waiting  int           // keys that wait for a person
 	Guests   []slots.Guest // tokens that wait to take part
 	Tasks    []issuing.Task
+	Programs programTable
 	Access   explain.Answer
 }
 
@@ -125,6 +126,7 @@ func showSlot(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
+	v.Programs = newProgramTable(c.look(), label, programsOf(c.look().State, label), c.m.Signing)
 	return c.show(page{Name: "slot", Title: "Slot " + cmp.Or(v.Slot.Title(), label), Nav: "/slots", Live: true, Form: f, Data: v})
 }
 

@@ -29,11 +29,10 @@ type Event struct {
 func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 	list := slices.Concat(copyEvents(s, k), packageEvents(s, k))
 	for _, e := range auditlog.Last(s, limit, entryMatcher(k)) {
-		event := Event{Time: e.Time, What: words.ActWord(e.Act) + " on " + e.Node, Path: paths.AuditEntry(e.Seq), By: e.Actor.String()}
-		if subject, _ := issuing.PartsIn(e.Act, e.Detail); e.Act == "certificate.issue" && !strings.Contains(subject, "fingerprint "+acts.Short(k.Key.Fingerprint)) {
-			event.What = "Certificate of another key signed on " + e.Node
-		} else if e.Act == "certificate.revoke" { // it names the key of the CA
-			event.What = "Certificate of another key revoked on " + e.Node
+		event := Event{Time: e.Time, What: strings.TrimSuffix(words.ActWord(e.Act), " on a node") + " on " + e.Node,
+			Path: paths.AuditEntry(e.Seq), By: e.Actor.String()}
+		if what := signedWords(e, k); what != "" {
+			event.What = what + " on " + e.Node
 		}
 		if e.Result != cluster.Done {
 			event.Result = e.Result
@@ -42,6 +41,28 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 	}
 	slices.SortStableFunc(list, func(a, b Event) int { return b.Time.Compare(a.Time) })
 	return list[:min(len(list), limit)]
+}
+
+// signedWords names the certificate that a CA key has signed or revoked for another key. It is empty for other entries.
+func signedWords(e cluster.Entry, k *coverage.KeyCoverage) string {
+	about, parts := issuing.PartsIn(e.Act, e.Detail)
+	name := func(subject, verb string) string {
+		if subject == "" || subject == "empty" || subject == "not known" {
+			return "Certificate of another key " + verb
+		}
+		return "Certificate for " + subject + " " + verb
+	}
+	switch {
+	case e.Act == "certificate.revoke": // it names the key of the CA
+		_, subject, _ := strings.Cut(e.Detail, ", subject ")
+		return name(subject, "revoked")
+	case e.Act != "certificate.issue" || strings.Contains(about, "fingerprint "+acts.Short(k.Key.Fingerprint)):
+		return ""
+	}
+	if i := slices.IndexFunc(parts, func(p issuing.Part) bool { return p.Name == "Subject" }); i >= 0 {
+		return name(parts[i].Values[0], "signed")
+	}
+	return name("", "signed")
 }
 
 // entryMatcher selects the audit entries that name a key, and gets the newest first. The end of a creation has the fingerprint. Where

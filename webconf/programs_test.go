@@ -1,0 +1,52 @@
+package webconf
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// connectPrograms connects an application and a client to the slot "code", and finds both on the pages of the slot and its key.
+func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
+	b.get("/new-program?slot=code").has(t, `href="/new-application?slot=code"`, `href="/new-signing-client?kind=https&amp;slot=code"`)
+	b.get("/new-application?slot=code").has(t, `name="slots" value="code" checked`)
+	b.get("/new-signing-client?kind=https&slot=code").has(t, `value="https" checked`, `value="code" required checked`, `value="keys" required checked`)
+	b.post("/new-application", "name", "local", "kind", "none", "slots", "code").wants(t, http.StatusSeeOther)
+
+	form := func(more ...string) []string {
+		return append([]string{"name", "remote", "kind", byModule, "slot", "code", "rights", "sign", "rights", "delete", "per_minute", "9"}, more...)
+	}
+	saved := func(what, purpose string, keys ...string) {
+		t.Helper()
+		if c := a.State().SigningClients["remote"]; !slices.Equal(c.Keys, keys) || !slices.Equal(c.Uses, []string{purpose}) {
+			t.Errorf("%s: keys %q for %q", what, c.Keys, c.Uses)
+		}
+	}
+	const edit = "/signing-clients/remote/edit"
+	b.post(signingPath, form("which", theseKeys, "uses", "other")...).wants(t, http.StatusUnprocessableEntity, "Select at least one key")
+	b.post(signingPath, form("which", allKeys, "keys-code", key)...).wants(t, http.StatusUnprocessableEntity, "Select at least one purpose")
+	b.post(signingPath, form("which", theseKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusOK, "Enrollment code of remote")
+	saved("these keys, with a hidden purpose", cluster.UseOther, key)
+	for _, path := range []string{programsPath, signingPath, programsPath + "?slot=code", paths.Slot("code"), paths.Key("code", key)} {
+		b.get(path).wants(t, http.StatusOK, "local Application on all nodes", "remote PKCS#11 client", "Sign and destroy keys Only release 2026")
+	}
+	b.get(paths.Key("code", key)+"/rename").wants(t, http.StatusOK, "The other nodes follow", "lose it if that changes: build and by-hand")
+	b.get(programsPath+"?slot=tls").wants(t, http.StatusOK, "No programs yet")
+
+	b.post(edit, form("which", allKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusSeeOther)
+	saved("all keys, with a hidden key", cluster.UseCA)
+	if strings.Contains(b.get(paths.Key("code", key)).text(), "remote PKCS#11 client") {
+		t.Error("the key lists a client for another purpose")
+	}
+	b.post(edit, form("keys-code", key, "uses", "ca")...).wants(t, http.StatusSeeOther) // as the command line can
+	b.get(edit).wants(t, http.StatusOK, "Keep it limited to keys for")
+	b.post(edit, form("which", theseKeys, "keys-code", key, "keep_uses", "yes")...).wants(t, http.StatusSeeOther)
+	saved("saved as it was shown", cluster.UseCA, key)
+
+	b.post("/signing-clients/revoke", "name", "remote").wants(t, http.StatusSeeOther)
+	b.post("/applications/local/remove", "name", "local").wants(t, http.StatusSeeOther)
+}
