@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // safeSituation is a cluster that has taken all first steps.
@@ -183,7 +184,7 @@ func dismissesSteps(t *testing.T, b, other *browser) {
 }
 
 // addsSlots gives node2 the slots that only the node of b has: "CA" in manual mode, and "Web" in generated mode.
-func addsSlots(t *testing.T, b *browser, node2 *appliance) {
+func addsSlots(t *testing.T, b, approver *browser, node2 *appliance) {
 	const path, code = "/on/node2/add-slots", "a code for node2"
 	ca, web := slotOffer{Slot: "CA"}.Field(), slotOffer{Slot: "Web"}.Field()
 	eventually(t, "the overview offers the slots", func() bool {
@@ -195,7 +196,16 @@ func addsSlots(t *testing.T, b *browser, node2 *appliance) {
 	b.post(path).wants(t, http.StatusUnprocessableEntity, "Select at least one slot.")
 	b.post(path, "slots", web, "slots", "00").wants(t, http.StatusUnprocessableEntity, "nothing was created")
 	b.post(path, "slots", ca, "slots", web, "code-"+ca, code, "again-"+ca, code+"!").wants(t, http.StatusUnprocessableEntity, "authentication code of CA differ")
-	b.follow(b.post(path, "slots", ca, "slots", web, "code-"+ca, code, "again-"+ca, code)).wants(t, http.StatusOK, "Created 2 slots on node2: CA and Web.")
+
+	// A slot that needs approval does not hold up the others.
+	b.follow(b.post("/policies", "act", "slot.create", "slot", "CA", "needs", "1")).wants(t, http.StatusOK, "now needs approval")
+	b.post(path, "slots", ca, "slots", web, "code-"+ca, code, "again-"+ca, code).
+		wants(t, http.StatusUnprocessableEntity, "Created 1 slot on node2: Web.", "Slot CA waits for approval")
+	for id := range node2.State().Approvals {
+		eventually(t, "node1 has the request", func() bool { return approver.get(paths.Approval(id)).status == http.StatusOK })
+		approver.follow(approver.approves(paths.Approval(id))).wants(t, http.StatusOK, "Your approval has been recorded.")
+	}
+	b.follow(b.post(path, "slots", ca, "code-"+ca, code, "again-"+ca, code)).wants(t, http.StatusOK, "Created 1 slot on node2: CA.")
 	var got []string
 	for _, slot := range node2.Slots.Here() {
 		got = append(got, fmt.Sprint(slot.Label, " ", slot.Mode, " ", slot.State))

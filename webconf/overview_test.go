@@ -255,7 +255,7 @@ func TestOverviewOfARealCluster(t *testing.T) {
 
 	t.Run("a node without slots is offered all", func(t *testing.T) {
 		a.slot(t, "Web", cluster.Generated)
-		addsSlots(t, alice, nodes[1])
+		addsSlots(t, alice, a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"CA"}}), nodes[1])
 	})
 
 	t.Run("alerts lead to pages", func(t *testing.T) {

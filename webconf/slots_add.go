@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/console/overview"
@@ -13,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -161,6 +163,7 @@ func addSlots(c *call) error {
 		}
 	}
 	if f.ok() {
+		c.awaitKeys(created)
 		return c.redirect("/")
 	}
 	c.now = nil // the slots have changed
@@ -179,6 +182,21 @@ func (o slotOffer) checkCode(f *form) {
 		f.fail(code, "Slot %s: %s", o.Slot, words.Sentence(err.Error()))
 	}
 	f.twice(code, "again-"+o.Field(), "authentication code of "+o.Slot)
+}
+
+// awaitKeys gives the keys that are copied automatically a moment to arrive, so that the next page does not report them as missing.
+func (c *call) awaitKeys(created []string) {
+	const limit, step = 5 * time.Second, 100 * time.Millisecond
+	me := c.m.Name()
+	underway := func(k coverage.KeyCoverage) bool {
+		return slices.Contains(created, k.Slot) && c.m.State().Slots[k.Slot].Sync.Mode == cluster.Automatic &&
+			slices.Contains([]coverage.Presence{coverage.Missing, coverage.Unknown, coverage.SlotDown}, k.Nodes[me])
+	}
+	for end := time.Now().Add(limit); time.Now().Before(end) && c.Request().Context().Err() == nil; time.Sleep(step) {
+		if keys, _, _ := c.srv.now.Coverage(c.m); !slices.ContainsFunc(keys, underway) {
+			return
+		}
+	}
 }
 
 // warnOfUnfinished says on the next page what the new tokens of some slots still need.

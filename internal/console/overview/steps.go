@@ -92,7 +92,7 @@ func (s *survey) nodesStep() Step {
 	case online < enough:
 		return unconfirmed(fmt.Sprintf("Only %d of %d %s online.", online, joined, words.Are(online)), "Show nodes", "/cluster")
 	case !s.survivesLoss():
-		return unconfirmed("Too few of them vote, so none may fail.", "Show nodes", "/cluster")
+		return unconfirmed("Too few nodes with a vote are online for one more to fail.", "Show nodes", "/cluster")
 	}
 	return done(fmt.Sprintf("%d nodes are online.", online))
 }
@@ -249,9 +249,9 @@ func (s *survey) factorStep(account string) Step {
 	lacking := slices.DeleteFunc(slices.Clone(all), func(a cluster.Account) bool { return len(a.TOTP.Sealed) > 0 })
 	switch {
 	case slices.ContainsFunc(lacking, func(a cluster.Account) bool { return a.Name == account }):
-		return open("Your password alone should not be enough to log in.", "Add authenticator app", "/account/totp")
+		return open("Your password alone should not be enough to log in.", "Set up authenticator codes", "/account/totp")
 	case len(lacking) > 0 || len(all) == 0:
-		return open(fmt.Sprintf("%d of %s can log in with a password alone. Each adds it under “Your account”.",
+		return open(fmt.Sprintf("%d of %s can log in with a password alone. Each sets it up under “Your account”.",
 			len(lacking), words.Plural(len(all), "security officer")), "Show people", "/people")
 	}
 	return done("Every security officer has one.")

@@ -215,9 +215,9 @@ func (s *survey) keyTile() Tile {
 	k := s.keys
 	t := Tile{Title: "Key coverage", Path: "/coverage", Count: k.verified, Unit: of(k.all, "complete")}
 	rest := formatCounts(append(k.faults(), nonEmpty(stateCount{k.unchecked, "in deactivated slots"}, stateCount{k.accepted, "accepted with gaps"})...))
-	if k.unconfirmed > 0 && k.missing+k.incomplete+k.vanished == 0 { // an unknown copy is not a missing one
+	if k.unconfirmed > 0 { // an unknown copy is not a missing one
 		noun := map[bool]string{true: "key", false: "keys"}[k.all == 1]
-		if spread, known := SpreadOf(s.Situation); known {
+		if spread, known := SpreadOf(s.Situation); known && k.missing+k.incomplete == 0 {
 			t.Count, t.Unit, rest = k.all, noun+" "+spread.Where(), "Not confirmed on "+spread.Unknown.String()
 		} else if k.verified == 0 {
 			t.Count, t.Unit = k.all, noun
