@@ -105,7 +105,7 @@ func TestKey(t *testing.T) {
 		{name: "plain", change: func(*cluster.State) {}, want: []string{
 			"People | As crypto officer: carl | Can work with the key through Keyferry. Signing a certificate needs no approval.", "People | As security officer: sofie",
 			"Nodes | Root on node1, node2 and node3 | Can use the key at any time", "Root on any node of the cluster", "is extractable on node1, node2 and node3", "before an import",
-			"Keyferry has never replaced the authentication code of slot ca on node1.", "!whenever the slot is active", "!Until all nodes", "!Backups |",
+			"Keyferry has never replaced the code of slot ca on node1.", "!whenever the slot is active", "!Until all nodes", "!Backups |",
 			"!Who was told"}},
 		{name: "accounts", change: func(s *cluster.State) {
 			addAccount(s, "barred", cluster.CryptoOfficer)
