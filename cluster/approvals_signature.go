@@ -19,7 +19,7 @@ import (
 // checks it, so no node can approve in the name of a person.
 type Signature struct {
 	Passkey       []byte `json:"passkey"`       // the ID of the passkey
-	Client        []byte `json:"client"`        // the client data in JSON, with the challenge and the console where it was signed
+	Client        []byte `json:"client"`        // the client data in JSON, with the challenge and the address where it was signed
 	Authenticator []byte `json:"authenticator"` // the authenticator data
 	Signature     []byte `json:"signature"`
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Actor is who acts: a person with an account, a person at the node's own console, a PKCS#11 client, or the node itself.
+// Actor is who acts: a person with an account, root on the node's command line, a PKCS#11 client, or the node itself.
 // The web layer of the node where the person is logged in vouches for the name.
 type Actor struct {
 	Kind string `json:"kind"` // ByAccount, ByConsole, ByClient or ByNode

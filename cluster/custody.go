@@ -23,7 +23,7 @@ type Custodian struct {
 // HasPassphrase reports whether the custodian has a key under a passphrase.
 func (c Custodian) HasPassphrase() bool { return c.Key != "" }
 
-// A Split is the secret of a generation of a slot's codes, in shares: Threshold of its holders together
+// A Split is the secret of a generation of authentication codes, in shares: Threshold of its holders together
 // rebuild it, and each node derives the code of its token from it. Nobody else ever has it.
 type Split struct {
 	ID         string    `json:"id"` // of this splitting; other holders of the same secret make another

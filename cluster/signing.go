@@ -15,7 +15,7 @@ type SigningClient struct {
 	Keys []string `json:"keys,omitempty"` // labels, IDs or fingerprints; if empty, all keys of the slot that Uses allows
 	Uses []string `json:"uses"`           // what the keys may be for: UseCA, UseOCSP or UseOther
 
-	Token       string `json:"token,omitempty"`       // SHA-256 of its access token; not in responses
+	Token       string `json:"token,omitempty"`       // SHA-256 of its client secret; not in responses
 	Certificate string `json:"certificate,omitempty"` // SHA-256 of its client certificate, if it has one instead of a token
 	Issuer      []byte `json:"issuer,omitempty"`      // the issuer of that certificate in DER, for the TLS handshake; not in responses
 
@@ -50,7 +50,7 @@ func (c SigningClient) expired() error {
 	return refuse("signing-expired", c.Name, c.Until.UTC().Format(time.DateOnly))
 }
 
-// Signed counts the signatures that a node has created for a signing client.
+// Signed counts the signatures that a node has created for a client.
 type Signed struct {
 	Count int       `json:"count"`
 	Last  time.Time `json:"last"`

@@ -2,7 +2,7 @@ package cluster
 
 import "time"
 
-// A Contact records a signing client's requests to one node. Nodes report it with a delay.
+// A Contact records a client's requests to one node. Nodes report it with a delay.
 type Contact struct {
 	Seen         time.Time `json:"seen,omitzero"`           // its last request
 	Used         time.Time `json:"used,omitzero"`           // its last request to use or change a key

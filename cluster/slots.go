@@ -69,7 +69,7 @@ type CodeFacts struct {
 	Opened      time.Time `json:"opened,omitzero"`               // when the slot was last activated
 	OpenedBy    string    `json:"opened_by,omitempty"`           // who last activated it
 	ClosedBy    string    `json:"closed_by,omitempty" since:"3"` // who has deactivated the slot; empty if it is open, or closed for another reason
-	Kept        bool      `json:"kept,omitempty" since:"3"`      // in manual mode: the node has stored the code that people know, and opens the slot with it
+	Kept        bool      `json:"kept,omitempty" since:"3"`      // stored mode: the node has stored the code that people know, and activates the slot with it
 }
 
 // Wrapping is how a token exchanges keys with others, where that is not by ECDH alone. The cluster carries it unread.

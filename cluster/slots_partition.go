@@ -10,7 +10,7 @@ import (
 // A Partition is the display name of a slot, what it may be used for, and by which accounts.
 type Partition struct {
 	Name     string    `json:"name,omitempty"`     // the display name; if empty, the label is shown
-	Uses     []string  `json:"uses,omitempty"`     // the allowed uses, such as UseNewCA or UseOther, in a fixed order; see Uses
+	Uses     []string  `json:"uses,omitempty"`     // the allowed purposes, such as UseNewCA or UseOther, in a fixed order; see Uses
 	Accounts string    `json:"accounts,omitempty"` // which accounts may work with the keys: AllAccounts, SelectedAccounts or NoAccounts
 	Selected []string  `json:"selected,omitempty"` // the names of the accounts, with SelectedAccounts
 	Set      time.Time `json:"set,omitzero"`       // when it was last changed

@@ -28,7 +28,7 @@ type FormerToken struct {
 	Kept    bool      `json:"kept,omitempty"`    // the node had stored the code that people know
 	Adopted bool      `json:"adopted,omitempty"` // a user had brought the token, and no security officer had accepted it
 	Level   int       `json:"level,omitempty"`
-	Waited  bool      `json:"waited,omitempty"` // it was never admitted, so its guards were never approved
+	Waited  bool      `json:"waited,omitempty"` // it was never admitted, so its protections were never approved
 	Keys    int       `json:"keys"`             // how many it had
 	Listed  bool      `json:"listed,omitempty"` // its node had reported all of them
 	Time    time.Time `json:"time"`             // when it left

@@ -20,7 +20,7 @@ type SyncPolicy struct {
 
 	Certificates bool `json:"certificates,omitempty" since:"4"` // certificates that belong to no key are copied, too; only with Automatic
 
-	BackupFirst bool `json:"backup_first,omitempty" since:"4"` // a key is sealed only once a stored backup restores it
+	BackupFirst bool `json:"backup_first,omitempty" since:"4"` // a key is made non-extractable only once a stored backup restores it
 
 	Deletions int `json:"deletions_after,omitempty" since:"3"` // seconds after which the other nodes delete a key that a program has deleted on one; 0 for never
 

@@ -40,7 +40,7 @@ type TokenInfo struct {
 	CodeCountLow bool   // a wrong code was tried since the last right one
 	CodeFinalTry bool   // the next wrong code locks the token
 	CodeLocked   bool
-	CodeToChange bool // nothing works before the first code was changed
+	CodeToChange bool // nothing works before the initial authentication code was changed
 	MinCode      int  // bytes
 	MaxCode      int  // bytes
 	LoggedIn     bool

@@ -10,13 +10,13 @@ import (
 	"github.com/keyferry/keyferry/identity"
 )
 
-// Founded is what the person at the console needs after a cluster was founded.
+// Founded is what the person on the command line needs after a cluster was founded.
 type Founded struct {
 	Cluster     string `json:"cluster"`
 	Node        string `json:"node"`
 	WebURL      string `json:"webconf"`
 	Fingerprint string `json:"fingerprint"` // of the TLS certificate that the browser will show
-	Code        string `json:"code"`        // one-time code of the first administrator
+	Code        string `json:"code"`        // the setup code for the first administrator
 }
 
 // Found makes this node the first of a new cluster: owner key and certificate, the node's identity, its

@@ -12,7 +12,7 @@ type Way string
 const (
 	Role       Way = "role"       // the account Name works with the keys through Keyferry
 	Officer    Way = "officer"    // the account Name decides about roles, codes and nodes, so it can give itself access
-	Node       Way = "node"       // root on Node uses the keys of Token while it is open
+	Node       Way = "node"       // root on Node uses the keys of Token while it is active
 	Unattended Way = "unattended" // Node keeps the code of Token, so root there can open it at any time
 	Code       Way = "code"       // people know the code of Token
 	Custodians Way = "custodians" // Together of Members rebuild the codes of generation Name. With a Token: who they are is not known
@@ -23,7 +23,7 @@ const (
 
 	App          Way = "application"        // the application Name gets the codes that the nodes in Members keep
 	AppManual    Way = "application-manual" // it also gets the codes that people enter there
-	Client       Way = "signing-client"     // the signing client Name uses the keys, with Rights
+	Client       Way = "signing-client"     // the client Name uses the keys, with Rights
 	RecoveryCode Way = "recovery-code"      // the code with the check value Name opens backups, with the codes that nodes keep
 	BackupKey    Way = "backup-key"         // the recovery code also opens the keys in backups
 	Cards        Way = "cards"              // Together of the card holders in Members open the keys in backups, with the recovery code
@@ -60,11 +60,11 @@ type Grant struct {
 	Approvals int       `json:"approvals,omitempty"` // other people who must approve, on the route that needs fewest
 	Until     time.Time `json:"until,omitzero"`
 
-	Rights []string `json:"rights,omitempty"` // of a signing client; if empty, it may only sign
+	Rights []string `json:"rights,omitempty"` // of a client; if empty, it may only sign
 
-	Replicas bool `json:"replicas,omitempty"` // the signing client is for replicas: everyone who can read its credential and its PIN has its access
+	Replicas bool `json:"replicas,omitempty"` // the client is for replicas: everyone who can read its credential and its PIN has its access
 
-	Uses     []string `json:"uses,omitempty"`      // of a signing client: the purposes of the keys that it may use
+	Uses     []string `json:"uses,omitempty"`      // of a client: the purposes of the keys that it may use
 	KeyNames []string `json:"key_names,omitempty"` // the labels, IDs or fingerprints to which it is limited; if empty, it has all keys
 	Keys     []string `json:"keys,omitempty"`      // fingerprints of the keys that it reaches now; only in requests, and for a slot if it has key names
 

@@ -25,7 +25,7 @@ type Decisions struct {
 // Waiting lists the keys of one slot that wait for a decision.
 type Waiting struct {
 	Slot     string       `json:"slot"`
-	Mode     string       `json:"mode"`     // the mode of the slot's synchronization policy
+	Mode     string       `json:"mode"`     // the slot's synchronization mode
 	Releases []WaitingKey `json:"releases"` // keys that are copied once they are released
 	Removed  []WaitingKey `json:"removed"`  // keys that were removed on nodes, and that others still hold
 

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// SlotSync is the synchronization policy of a slot, with the number of keys that nodes still lack.
+// SlotSync is the synchronization mode and settings of a slot, with the number of keys that nodes still lack.
 type SlotSync struct {
 	Slot string `json:"slot"`
 	cluster.SyncPolicy
@@ -25,7 +25,7 @@ type SlotSync struct {
 
 	Objects []DataObject `json:"data_objects,omitempty"` // the public data objects, if they are copied
 
-	AwaitBackup int `json:"awaiting_backup,omitempty"` // keys that are sealed once they are backed up
+	AwaitBackup int `json:"awaiting_backup,omitempty"` // keys that are made non-extractable once they are backed up
 }
 
 // Policy returns the synchronization policy of a slot.
@@ -126,7 +126,7 @@ type Foresight struct {
 	More    int                       `json:"more"`    // how many more are not listed
 
 	SealedUnsaved int `json:"sealed_without_backup,omitempty"` // of Sealed: no stored backup restores them as they are
-	AwaitBackup   int `json:"awaiting_backup,omitempty"`       // keys that would be sealed once they are backed up
+	AwaitBackup   int `json:"awaiting_backup,omitempty"`       // keys that would be made non-extractable once they are backed up
 }
 
 // ForeseenWay is a key that a node lacks, with its state under the current and the new policy.

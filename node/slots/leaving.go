@@ -36,7 +36,7 @@ type Leaving struct {
 
 	BackedUp []catalog.Fallback `json:"backed_up,omitempty"` // what can restore the keys in Alone
 
-	Remembered []string `json:"remembered,omitempty"` // guards that apply again if the token or its keys come back
+	Remembered []string `json:"remembered,omitempty"` // protections that apply again if the token or its keys come back
 }
 
 // Leaving previews the removal of a slot from this node.

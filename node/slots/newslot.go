@@ -38,7 +38,7 @@ type NewSlot struct {
 	// Confirmations that may be required: see acts.Unconfirmed.
 
 	ReplaceCode bool `json:"replace_code,omitempty"` // confirms that the token gets a new code, which programs that use it do not know
-	OpenAlone   bool `json:"open_alone,omitempty"`   // confirms that this node opens the slot automatically, although users have its code on others
+	OpenAlone   bool `json:"open_alone,omitempty"`   // confirms that this node activates the slot automatically, although users have its code on others
 	SendKeys    bool `json:"send_keys,omitempty"`    // confirms that the keys of the token are copied to other nodes immediately
 }
 

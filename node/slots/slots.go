@@ -155,7 +155,7 @@ type View struct {
 	Mode   string            `json:"mode"`   // who has the code: the node (cluster.Generated), users (cluster.Manual) or custodians (cluster.Shared)
 	State  cluster.SeatState `json:"state"`
 	Reason string            `json:"reason,omitempty"`    // why it is in this state
-	Since  time.Time         `json:"since"`               // when the slot was opened, if it is open
+	Since  time.Time         `json:"since"`               // when the slot was activated, if it is active
 	By     string            `json:"by,omitempty"`        // who opened it
 	Keys   int               `json:"keys"`                // the number of keys on the token, as of Listed
 	Loose  int               `json:"loose,omitempty"`     // the number of incomplete objects on the token

@@ -32,8 +32,8 @@ type Cause string
 
 // The causes.
 const (
-	Pending Cause = "pending"          // its slot is open, so the next backup has it
-	Closed  Cause = "slot-closed"      // the next backup after its slot is opened has it
+	Pending Cause = "pending"          // its slot is active, so the next backup has it
+	Closed  Cause = "slot-closed"      // the next backup after its slot is activated has it
 	NoCode  Cause = "no-recovery-code" // there is none, or it has not confirmed the owner
 	Stays   Cause = "cannot-leave"     // its HSM does not export it
 	NoWrap  Cause = "no-wrapping"      // its HSM wraps keys in no way that Keyferry can use

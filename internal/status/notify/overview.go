@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// An Overview is the state of notifications, for the console and the API.
+// An Overview is the state of notifications, for WebConf and the API.
 type Overview struct {
 	Recipients []RecipientView `json:"recipients"`
 	Notices    []NoticeView    `json:"notices"` // oldest first

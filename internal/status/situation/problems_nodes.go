@@ -46,7 +46,7 @@ var (
 	noMajority = define(Kind{Code: "no_majority", severity: Bad, Plain: true, Local: true, link: showNodes, causes: obstacleKeys,
 		Says:   "{node} cannot reach a majority of the cluster.",
 		plural: "{nodes} cannot reach a majority of the cluster, so nothing can be changed.",
-		remedy: "You can still view everything and activate slots, and applications can use their keys. " +
+		remedy: "You can still view everything and activate slots, and programs can use their keys. " +
 			"Package files can be imported. New packages, codes and accounts have to wait."})
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
-// Certificate describes the console's certificate.
+// Certificate describes the certificate of WebConf.
 type Certificate struct {
 	Names       []string  `json:"names"` // hosts, wildcards and IP addresses
 	Issuer      string    `json:"issuer"`

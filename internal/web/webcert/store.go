@@ -117,10 +117,10 @@ func (s *Store) For(serverName string) *tls.Certificate {
 	return nil
 }
 
-// Status is the state of the console's certificate files. It is empty if there are none.
+// Status is the state of the certificate files of WebConf. It is empty if there are none.
 type Status struct {
 	File        string       `json:"file"`
-	Host        string       `json:"host"`                  // the host in the console's URL
+	Host        string       `json:"host"`                  // the host in the URL of WebConf
 	Certificate *Certificate `json:"certificate,omitempty"` // the last good one, also after it has expired
 	Refused     *Error       `json:"refused,omitempty"`     // why the files are not used as they are now
 }
