@@ -63,7 +63,8 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 	}
 	if o.Mode == cluster.Shared {
 		o.Mode = cluster.Manual
-		o.Notes = append(o.Notes, "Choose a temporary authentication code. Then set the custodians of the slot again, who replace it.")
+		o.Notes = append(o.Notes, "Custodians share the authentication code on other nodes. Choose a temporary one, and then set the custodians again. "+
+			"Until they have replaced it, it alone activates this token.")
 	}
 	if slot.Domain.ID != "" {
 		o.Notes = append(o.Notes, "It gets keys once it has joined the key domain, which may need the recovery code.")
@@ -218,7 +219,7 @@ func (c *call) warnOfUnfinished(created []string) {
 		labels []string
 		text   string
 	}{
-		{custodians, "Set the custodians of %s again, on the page of the slot. Until then, %s has the temporary authentication code."},
+		{custodians, "Set the custodians of %s again, on the page of the slot. Until then, the temporary authentication code alone activates it on %s."},
 		{admission, "No keys of %s are copied to %s until a security officer admits it, under “Approvals”."},
 		{domain, "No keys of %s are copied to %s until it has joined the key domain, on the page of the slot."},
 	} {
