@@ -6,7 +6,7 @@ import (
 )
 
 // ListApprovals returns the waiting and recent requests for approval, the newest first. Users approve
-// and reject them in the console; the API cannot.
+// and reject them in WebConf; the API cannot.
 var ListApprovals = declare[[]approvals.View](Spec{
 	Name: "ListApprovals", Summary: "List requests for approval",
 	Method: get, Path: "/approvals", May: cluster.MayView, Reach: Network,

@@ -54,7 +54,7 @@ func FailingClient(err error) *Client { return &Client{err: err} }
 // Check returns the error that a call of o is certain to get, so that the user is not asked for a code in vain.
 func (c *Client) Check(o *Operation) error {
 	if c.token != "" && o.Reach == SocketOnly {
-		return &Error{Code: NotOnNetwork, Message: "an API token cannot do this: use the console, or run the command on the node, without --url and KEYFERRY_URL"}
+		return &Error{Code: NotOnNetwork, Message: "an API token cannot do this: use WebConf, or run the command on the node, without --url and KEYFERRY_URL"}
 	}
 	return c.err
 }

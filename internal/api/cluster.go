@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/node/recovery"
 )
 
-// InviteNode creates a one-time code with which one new node can join the cluster.
+// InviteNode creates an invitation code with which one new node can join the cluster.
 var InviteNode = declare[Invitation](Spec{
 	Name: "InviteNode", Summary: "Invite a new node",
 	Method: post, Path: "/cluster/invitations", May: cluster.MayManageNodes,
@@ -143,7 +143,7 @@ var GetRemains = declare[recovery.Remains](Spec{
 
 // ForceRecovery makes this node continue alone after a permanent loss of the majority. The other
 // nodes are left behind and have to join again. Make sure that they are off, or there may be two
-// clusters. If a policy applies to removing nodes, approvers must first agree in this node's console.
+// clusters. If a policy applies to removing nodes, approvers must first agree in WebConf on this node.
 var ForceRecovery = declare[cluster.Forced](Spec{
 	Name: "ForceRecovery", Summary: "Continue with this node alone",
 	Method: post, Path: "/cluster/recover", May: cluster.MayManageNodes,

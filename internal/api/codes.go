@@ -9,10 +9,10 @@ import (
 
 var exampleCode = []byte("example-code")
 
-// ActivateSlot opens a slot on this node with its code, which is tried once. It also works while the
+// ActivateSlot activates a slot on this node with its authentication code, which is tried once. It also works while the
 // cluster has no majority.
 var ActivateSlot = declare[slots.View](Spec{
-	Name: "ActivateSlot", Summary: "Open a slot on this node",
+	Name: "ActivateSlot", Summary: "Activate a slot on this node",
 	Method: post, Path: "/slots/:slot/activate", May: cluster.MayActivate, Reach: Network,
 }, CodeRequest{SlotRef: exampleSlot, Code: exampleCode})
 
@@ -22,20 +22,20 @@ type CodeRequest struct {
 	Code []byte `json:"code"` // The current authentication code of this node's token.
 }
 
-// ActivateSlots opens slots on several nodes. The job has a result for each slot and node. Each code is
+// ActivateSlots activates slots on several nodes. The job has a result for each slot and node. Each code is
 // sent to the nodes encrypted, and tried once on each token.
 //
 // Shared slots are opened with a custodian's passphrase, or with the answer of a smart card to
 // CreateShareRequest. Only the node's Unix socket accepts these.
 var ActivateSlots = declare[StartedJob](Spec{
-	Name: "ActivateSlots", Summary: "Open slots on several nodes",
+	Name: "ActivateSlots", Summary: "Activate slots on several nodes",
 	Method: post, Path: "/activate", May: cluster.MayActivate, Reach: Network, MaxBody: MaxKeyList,
 }, ActivateSlotsRequest{Codes: []SlotCode{{Slot: "payments", Code: exampleCode}}})
 
 // ActivateSlotsRequest is the request of ActivateSlots.
 type ActivateSlotsRequest struct {
 	Codes      []SlotCode `json:"codes,omitzero"`      // The codes of manual slots. They cannot be combined with account.
-	Nodes      []string   `json:"nodes,omitzero"`      // The nodes on which to open slots. The default is all.
+	Nodes      []string   `json:"nodes,omitzero"`      // The nodes on which to activate slots. The default is all.
 	Account    string     `json:"account,omitzero"`    // The account of a custodian.
 	Passphrase []byte     `json:"passphrase,omitzero"` // The custodian passphrase of that account.
 	Answer     string     `json:"answer,omitzero"`     // Instead of the passphrase: the answer of its smart card. Its request decides nodes and requests.
@@ -66,7 +66,7 @@ var DeactivateSlot = declare[DeactivateSlotResponse](Spec{
 // DeactivateSlotRequest is the request of DeactivateSlot.
 type DeactivateSlotRequest struct {
 	SlotRef
-	Backup bool `json:"backup,omitzero"` // First back up keys that have no current backup. If that fails, the slot stays open.
+	Backup bool `json:"backup,omitzero"` // First back up keys that have no current backup. If that fails, the slot stays active.
 }
 
 // DeactivateSlotResponse is the response of DeactivateSlot.
@@ -124,7 +124,7 @@ var TryCode = declare[slots.View](Spec{
 // TryCodeRequest is the request of TryCode.
 type TryCodeRequest struct {
 	SlotRef
-	// Also try a code that the token has refused, and open the slot if it is accepted. That can use up an attempt, and needs the
+	// Also try a code that the token has refused, and activate the slot if it is accepted. That can use up an attempt, and needs the
 	// permission codes.manage.
 	Again bool `json:"again,omitempty"`
 }

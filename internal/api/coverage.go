@@ -51,7 +51,7 @@ type WaitForKeysRequest struct {
 	SlotRef
 	Labels []string `query:"label" json:"-"` // The label of each key, for up to 100 keys.
 	IDs    []string `query:"id" json:"-"`    // The ID of each key, in lowercase hexadecimal. If labels are given too, they form pairs in order.
-	Nodes  uint64   `query:"nodes" json:"-"` // How many nodes must have the keys. By default the policy of the slot decides, or else all.
+	Nodes  uint64   `query:"nodes" json:"-"` // How many nodes must have the keys. By default the synchronization settings decide, or else all.
 	Wait   uint64   `query:"wait" json:"-"`  // Seconds to wait, up to 60. The default is not to wait.
 }
 

@@ -81,14 +81,14 @@ var HandOverCard = declare[custody.Card](Spec{
 // CreateShareRequest asks a custodian's smart card for the shares that nodes are waiting for. Give the text in
 // "request" to "keyferry card answer", and send the answer to ActivateSlots on this node within 15 minutes.
 var CreateShareRequest = declare[backups.CardRequest](Spec{
-	Name: "CreateShareRequest", Summary: "Begin to open slots with a smart card",
+	Name: "CreateShareRequest", Summary: "Begin to activate slots with a smart card",
 	Method: post, Path: "/activate/request", May: cluster.MayActivate,
 }, ShareRequest{Account: "alice"})
 
 // ShareRequest is the request of CreateShareRequest.
 type ShareRequest struct {
 	Account  string   `json:"account"`           // The account of the custodian.
-	Nodes    []string `json:"nodes,omitzero"`    // The nodes on which to open slots. The default is all.
+	Nodes    []string `json:"nodes,omitzero"`    // The nodes on which to activate slots. The default is all.
 	Requests []string `json:"requests,omitzero"` // The IDs of changes that the custodian agrees to, from ListCustodianNeeds.
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/node/custody"
 )
 
-// ListHeldCodes returns who has the code of each token, how old it is, and when it was last used to open the slot.
+// ListHeldCodes returns who has the code of each token, how old it is, and when it was last used to activate the slot.
 var ListHeldCodes = declare[[]custody.HeldCode](Spec{
 	Name: "ListHeldCodes", Summary: "Show who has which code",
 	Method: get, Path: "/custody", May: cluster.MayView, Reach: Network,
@@ -22,7 +22,7 @@ var GetCustody = declare[Custody](Spec{
 type Custody struct {
 	Slot         string   `json:"slot"`                    // The label of the slot.
 	Generation   int      `json:"generation"`              // Increases with each new code. It is 0 if the slot has no custodians.
-	Threshold    int      `json:"threshold"`               // How many custodians are needed to open the slot.
+	Threshold    int      `json:"threshold"`               // How many custodians are needed to activate the slot.
 	Holders      []string `json:"holders"`                 // The accounts of the custodians.
 	Cards        bool     `json:"cards,omitempty"`         // Whether each of them needs a smart card.
 	Live         int      `json:"live"`                    // How many of them can still use their share.
@@ -41,7 +41,7 @@ var SetCustody = declare[Custody](Spec{
 // SetCustodyRequest is the request of SetCustody.
 type SetCustodyRequest struct {
 	SlotRef
-	Threshold int      `json:"threshold"`        // How many custodians are needed to open the slot.
+	Threshold int      `json:"threshold"`        // How many custodians are needed to activate the slot.
 	Holders   []string `json:"holders"`          // The accounts of the custodians. Each must have a smart card or a custodian passphrase. A card is preferred.
 	Nodes     []string `json:"nodes,omitzero"`   // The nodes whose tokens take the new code. The default is all that have the slot.
 	Cards     *bool    `json:"cards,omitzero"`   // Whether each custodian needs a smart card. Then one can be enough. The default is to keep that as it is.

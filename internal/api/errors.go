@@ -33,21 +33,22 @@ const (
 	Uncertain       Code = "uncertain"       // It is not known whether the change was made. Check before you repeat it.
 	Behind          Code = "behind"          // The node has not received recent changes yet. Try again, or ask another node.
 	Unavailable     Code = "unavailable"     // An HSM or another node does not answer. Try again.
+	Offline         Code = "offline"         // The node that the path names is offline. Nothing was done there.
 	DiskFull        Code = "disk_full"       // The disk of the node is full.
 	DiskError       Code = "disk_error"      // The disk of the node has failed to write.
 	Internal        Code = "internal"        // An unexpected error. The message has a reference to the node's log.
 
-	NeedsOneTimePassword Code = "needs_one_time_password" // The password is correct, but the account also needs a one-time password.
+	NeedsOneTimePassword Code = "needs_one_time_password" // The password is correct, but the account also needs an authenticator code.
 )
 
-// Error codes that only signing clients get.
+// Error codes that only clients get.
 const (
-	NoCredential  Code = "no_credential"  // The request has neither an access token nor a client certificate.
-	UnknownClient Code = "unknown_client" // No signing client has this credential.
-	Suspended     Code = "suspended"      // The signing client is suspended.
-	RightDenied   Code = "right_denied"   // The signing client does not have the right to sign, or to decrypt.
-	SlotDenied    Code = "slot_denied"    // The key is not in the slot of the signing client.
-	KeyDenied     Code = "key_denied"     // The signing client may not use this key.
+	NoCredential  Code = "no_credential"  // The request has neither a client secret nor a client certificate.
+	UnknownClient Code = "unknown_client" // No client has this credential.
+	Suspended     Code = "suspended"      // The client is suspended.
+	RightDenied   Code = "right_denied"   // The client does not have the right to sign, or to decrypt.
+	SlotDenied    Code = "slot_denied"    // The key is not in the slot of the client.
+	KeyDenied     Code = "key_denied"     // The client may not use this key.
 	UseDenied     Code = "use_denied"     // The purpose of the key or of its slot does not allow it.
 	KeyUnusable   Code = "key_unusable"   // The attributes of the key do not allow it.
 	BadCiphertext Code = "bad_ciphertext" // The ciphertext cannot be decrypted with this key and mechanism.

@@ -20,8 +20,8 @@ var GetKey = declare[GetKeyResponse](Spec{
 type GetKeyResponse struct {
 	coverage.KeyDetails
 	BackedUp catalog.Fallback `json:"backed_up"`                 // The source that would restore the key if it were lost.
-	Sealing  string           `json:"sealing,omitempty"`         // The condition that the key waits for before it is sealed.
-	Clients  []string         `json:"signing_clients,omitempty"` // The signing clients that may use the key.
+	Sealing  string           `json:"sealing,omitempty"`         // The condition that the key waits for before it is made non-extractable.
+	Clients  []string         `json:"signing_clients,omitempty"` // The clients that may use the key.
 
 	Use string `json:"use"` // The purpose of the key: "ca", "ocsp", "other", or "escrow" for a master escrow key.
 
@@ -50,7 +50,7 @@ var GetKeyOffer = declare[issuing.Offer](Spec{
 }, exampleSlot)
 
 // CreateKey creates a key pair on this node's token. A slow HSM can take minutes, and continues if
-// the caller disconnects. Other nodes get the key as the policy of the slot says: use WaitForKeys
+// the caller disconnects. Other nodes get the key as the slot synchronizes keys: use WaitForKeys
 // before you rely on it.
 var CreateKey = declare[issuing.Created](Spec{
 	Name: "CreateKey", Summary: "Create a key",
@@ -150,7 +150,7 @@ var ListDestroyedKeys = declare[[]cluster.Destruction](Spec{
 	Method: get, Path: "/keys/destroyed", May: cluster.MayView, Reach: Network, NullIfEmpty: true,
 }, Page{})
 
-// SetKeyPurpose changes what a key is for, and so which signing clients may use it. It needs the same
+// SetKeyPurpose changes what a key is for, and so which clients may use it. It needs the same
 // approvals as adding a client. A key cannot get a less strict purpose than its certificate states.
 var SetKeyPurpose = declare[SetKeyPurposeResponse](Spec{
 	Name: "SetKeyPurpose", Summary: "Change the purpose of a key",
@@ -167,6 +167,6 @@ type SetKeyPurposeRequest struct {
 type SetKeyPurposeResponse struct {
 	Fingerprint string   `json:"fingerprint"`
 	Use         string   `json:"use"`                       // The purpose that the key has now.
-	Clients     []string `json:"signing_clients,omitempty"` // The signing clients that may use the key.
-	Lost        []string `json:"lost_by,omitempty"`         // The signing clients that could use it before, and no longer can.
+	Clients     []string `json:"signing_clients,omitempty"` // The clients that may use the key.
+	Lost        []string `json:"lost_by,omitempty"`         // The clients that could use it before, and no longer can.
 }

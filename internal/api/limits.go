@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Limits of request bodies, in bytes. The console's forms have the same limits.
+// Limits of request bodies, in bytes. The forms of WebConf have the same limits.
 const (
 	// MaxJSON is enough for an application with 1,000 slots, which takes 40 KiB.
 	MaxJSON = 64 << 10

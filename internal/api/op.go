@@ -30,7 +30,7 @@ const (
 	SocketOnly Reach = iota
 	// Network operations are also served over HTTPS, to callers with an API token.
 	Network
-	// SigningClients operations are served only over HTTPS, to signing clients.
+	// SigningClients operations are served only over HTTPS, to clients.
 	SigningClients
 	// Public operations are served on the socket and over HTTPS, without authentication.
 	Public

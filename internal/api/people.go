@@ -60,7 +60,7 @@ type ChangePersonRequest struct {
 	Disabled *bool                `json:"disabled,omitzero"`  // Disabling an account ends its sessions and API tokens.
 }
 
-// ResetPassword gives an account a temporary password. Its current password, one-time passwords,
+// ResetPassword gives an account a temporary password. Its current password, authenticator app,
 // sessions and API tokens end.
 var ResetPassword = declare[TemporaryPassword](Spec{
 	Name: "ResetPassword", Summary: "Set a temporary password",

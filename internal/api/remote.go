@@ -16,7 +16,7 @@ import (
 
 // A Remote is a node that is reached over HTTPS.
 type Remote struct {
-	URL     string         // of its console
+	URL     string         // of its WebConf
 	Token   string         // an API token
 	RootCAs *x509.CertPool // nil for those of the system
 	OnStale func()         // if not nil, called for each response of a node that cannot reach the leader
@@ -47,7 +47,7 @@ func NewRemoteClient(r Remote) (*Client, error) {
 	}, nil
 }
 
-// parseOrigin accepts a host, or the URL of a console or of its API. Its errors do not quote the
+// parseOrigin accepts a host, or the URL of WebConf or of its API. Its errors do not quote the
 // text, which may contain a password.
 func parseOrigin(text string) (string, error) {
 	if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
@@ -75,13 +75,13 @@ func explainRemote(origin string, err error) error {
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return fmt.Errorf("the certificate of %s is not from a trusted CA: "+
-			"give --ca-file the cluster's owner.pem, or the certificate of the CA that has issued the console's", origin)
+			"give --ca-file the cluster's owner.pem, or the certificate of the CA that has issued that of WebConf", origin)
 	}
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("the certificate of %s cannot be used: %w", origin, bad.Err)
 	}
 	if errors.Is(err, http.ErrSchemeMismatch) {
-		return fmt.Errorf("%s does not speak HTTPS: check that this is the port of the console", origin)
+		return fmt.Errorf("%s does not speak HTTPS: check that this is the port of WebConf", origin)
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && (op.Op == "dial" || op.Op == "proxyconnect") {
 		return fmt.Errorf("%s cannot be reached: %w. Check the URL, and that the node is running and not sealed", origin, err)

@@ -5,8 +5,8 @@ import (
 	"github.com/keyferry/keyferry/node"
 )
 
-// InitCluster creates a cluster with this new node as its first. The response has a one-time code
-// for creating the first administrator in the console. After an interruption, repeat the call.
+// InitCluster creates a cluster with this new node as its first. The response has a setup code
+// for creating the first administrator in WebConf. After an interruption, repeat the call.
 var InitCluster = declare[node.Founded](Spec{
 	Name: "InitCluster", Summary: "Create a cluster",
 	Method: post, Path: "/cluster/init", May: cluster.MayCreateCluster, Always: true,
@@ -49,7 +49,7 @@ var JoinCluster = declare[Membership](Spec{
 type JoinClusterRequest struct {
 	Address     string `json:"address"`     // The host and port from the invitation.
 	Fingerprint string `json:"fingerprint"` // The fingerprint from the invitation.
-	Code        string `json:"code"`        // The one-time code from the invitation.
+	Code        string `json:"code"`        // The invitation code.
 	NewIdentity
 }
 
@@ -57,23 +57,23 @@ type JoinClusterRequest struct {
 type Membership struct {
 	Cluster     string `json:"cluster"`     // The name of the cluster.
 	Node        string `json:"node"`        // The name of this node.
-	WebConf     string `json:"webconf"`     // The URL of its console.
+	WebConf     string `json:"webconf"`     // The URL of its WebConf.
 	Fingerprint string `json:"fingerprint"` // The SHA-256 fingerprint of its own TLS certificate.
 }
 
-// CreateFirstCode creates a one-time code for setting up this node in a browser. On a new node, the
+// CreateFirstCode creates a setup code for setting up this node in a browser. On a new node, the
 // code allows creating or joining a cluster. In a cluster without accounts, it allows creating the
 // first administrator. It is valid for 24 hours and replaces the previous one.
 var CreateFirstCode = declare[FirstCode](Spec{
-	Name: "CreateFirstCode", Summary: "Create a one-time code for the setup in a browser",
+	Name: "CreateFirstCode", Summary: "Create a setup code for the setup in a browser",
 	Method: post, Path: "/first-code", May: cluster.MayManageAccounts, Always: true,
 }, None{})
 
 // FirstCode is the response of CreateFirstCode.
 type FirstCode struct {
-	Code        string `json:"code"`            // The one-time code.
+	Code        string `json:"code"`            // The setup code.
 	Fingerprint string `json:"fingerprint"`     // The SHA-256 fingerprint of the certificate that the browser should show.
-	WebConf     string `json:"webconf"`         // The URL of the console.
+	WebConf     string `json:"webconf"`         // The URL of WebConf.
 	For         string `json:"for"`             // The object that the code sets up: node or administrator.
 	Proxy       bool   `json:"proxy,omitempty"` // Whether the browser may show the certificate of a reverse proxy instead.
 }

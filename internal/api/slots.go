@@ -68,14 +68,14 @@ type RemoveSlotRequest struct {
 // ForgetSlot deletes what the cluster remembers of the removed slots and tokens with a label, and
 // returns it. No token and no key is deleted.
 var ForgetSlot = declare[[]slots.Removed](Spec{
-	Name: "ForgetSlot", Summary: "Forget the guards of removed tokens",
+	Name: "ForgetSlot", Summary: "Forget the protections of removed tokens",
 	Method: post, Path: "/slots/:slot/forget", May: cluster.MayManageCodes, Reach: Network,
 }, ForgetSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
 // ForgetSlotRequest is the request of ForgetSlot.
 type ForgetSlotRequest struct {
 	SlotRef
-	Confirm bool `json:"confirm,omitzero"` // Accept that tokens and keys can come back without their security level, uses and accounts.
+	Confirm bool `json:"confirm,omitzero"` // Accept that tokens and keys can come back without their security level, allowed purposes and accounts.
 }
 
 // AdmitToken admits a node's token to a slot whose code people have on other nodes. Until then, no
@@ -119,14 +119,14 @@ var GetSlotAccess = declare[explain.Answer](Spec{
 
 // GetSlotUses returns what a slot may be used for, and by which accounts.
 var GetSlotUses = declare[cluster.Partition](Spec{
-	Name: "GetSlotUses", Summary: "Get the uses of a slot",
+	Name: "GetSlotUses", Summary: "Get the allowed purposes of a slot",
 	Method: get, Path: "/slots/:slot/uses", May: cluster.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSlotUses changes what a slot may be used for, and by which accounts. Fields that are left out
 // stay as they are. Programs that use the token through PKCS#11 are not restricted.
 var SetSlotUses = declare[cluster.Partition](Spec{
-	Name: "SetSlotUses", Summary: "Change the uses of a slot",
+	Name: "SetSlotUses", Summary: "Change the allowed purposes of a slot",
 	Method: put, Path: "/slots/:slot/uses", May: cluster.MayManageCodes, Reach: Network,
 }, SetSlotUsesRequest{SlotRef: exampleSlot, Name: new("Payments 2026"), Uses: &[]string{"new-other", "other"}})
 
@@ -134,7 +134,7 @@ var SetSlotUses = declare[cluster.Partition](Spec{
 type SetSlotUsesRequest struct {
 	SlotRef
 	Name     *string   `json:"name,omitzero"`     // The display name.
-	Uses     *[]string `json:"uses,omitzero"`     // All allowed uses, of new-ca, new-ocsp, new-other, ca, ocsp, other and escrow.
+	Uses     *[]string `json:"uses,omitzero"`     // All allowed purposes, of new-ca, new-ocsp, new-other, ca, ocsp, other and escrow.
 	Accounts *string   `json:"accounts,omitzero"` // Which accounts may work with the keys: "all", "selected" or "none".
 	Selected *[]string `json:"selected,omitzero"` // The names of the accounts, with "selected".
 	Version  *uint64   `json:"version,omitzero"`  // Make the change only if the settings still have this version.
@@ -142,14 +142,14 @@ type SetSlotUsesRequest struct {
 
 // GetSyncPolicy returns how the keys of a slot are synchronized, and how many are missing on nodes.
 var GetSyncPolicy = declare[keysync.SlotSync](Spec{
-	Name: "GetSyncPolicy", Summary: "Get the synchronization policy of a slot",
+	Name: "GetSyncPolicy", Summary: "Get the synchronization settings of a slot",
 	Method: get, Path: "/slots/:slot/sync", May: cluster.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSyncPolicy changes how the keys of a slot are synchronized, and returns the same as GetSyncPolicy.
 // Fields that are left out stay as they are. A dry run returns what would happen to the keys instead.
 var SetSyncPolicy = declare[SetSyncPolicyResponse](Spec{
-	Name: "SetSyncPolicy", Summary: "Change the synchronization policy of a slot",
+	Name: "SetSyncPolicy", Summary: "Change the synchronization settings of a slot",
 	Method: put, Path: "/slots/:slot/sync", May: cluster.MayManageSlots, Reach: Network,
 }, SetSyncPolicyRequest{SlotRef: exampleSlot, Mode: new(cluster.Automatic), Most: new(50)})
 
@@ -160,16 +160,16 @@ type SetSyncPolicyRequest struct {
 	Nodes        *[]string `json:"nodes,omitzero"`        // The participating nodes. An empty list means all that have a token in the slot.
 	Types        *[]string `json:"types,omitzero"`        // The types of keys that are copied automatically, such as "RSA". An empty list means all.
 	Most         *int      `json:"most,omitzero"`         // If a node lacks more keys than this, they wait for release. With 0 there is no limit.
-	Seal         *bool     `json:"seal,omitzero"`         // Make a key not extractable once all participating nodes have it. That cannot be undone.
-	BackupFirst  *bool     `json:"backup_first,omitzero"` // Seal a key only once a stored backup restores it.
+	Seal         *bool     `json:"seal,omitzero"`         // Make a key non-extractable once all participating nodes have it. That cannot be undone.
+	BackupFirst  *bool     `json:"backup_first,omitzero"` // Make a key non-extractable only once a stored backup restores it.
 	Ready        *int      `json:"ready,omitzero"`        // How many nodes must have a key before it counts as ready. With 0, all participating nodes must.
 	Data         *bool     `json:"data,omitzero"`         // Also copy public data objects, in automatic mode.
 	Certificates *bool     `json:"certificates,omitzero"` // Also copy certificates that belong to no key, in automatic mode.
 	// Seconds after which the other nodes delete a key that a program has deleted on one. With 0 they keep it.
 	DeletionsAfter *int    `json:"deletions_after,omitzero"`
-	Version        *uint64 `json:"version,omitzero"` // Make the change only if the policy still has this version.
+	Version        *uint64 `json:"version,omitzero"` // Make the change only if the settings still have this version.
 	DryRun         bool    `json:"dry_run,omitzero"` // Change nothing, and return what would happen.
 }
 
-// SetSyncPolicyResponse is the new policy, or the result of a dry run.
+// SetSyncPolicyResponse is the new settings, or the result of a dry run.
 type SetSyncPolicyResponse = Either[keysync.SlotSync, keysync.Foresight]

@@ -27,10 +27,10 @@ type Status struct {
 	// about the cluster are empty.
 	Member      bool                `json:"member"`
 	Cluster     ClusterName         `json:"cluster,omitzero"`
-	WebConf     string              `json:"webconf,omitempty"`            // The URL of this node's console.
+	WebConf     string              `json:"webconf,omitempty"`            // The URL of WebConf on this node.
 	Fingerprint string              `json:"fingerprint,omitempty"`        // The SHA-256 fingerprint of the node's own TLS certificate.
 	Reloaded    node.Reloaded       `json:"last_reload,omitzero"`         // The result of the last reload of the configuration.
-	Console     webcert.Status      `json:"console_certificate,omitzero"` // The console's certificate, if the configuration names one.
+	Console     webcert.Status      `json:"console_certificate,omitzero"` // The certificate of WebConf, if the configuration names one.
 	Removed     time.Time           `json:"removed,omitzero"`             // When the node learned that it was removed from the cluster.
 	Left        *node.LeftBehind    `json:"left,omitempty"`               // Set if another node was forced to continue without this one.
 	Quorum      bool                `json:"quorum"`                       // Whether the cluster has a majority. Without one, nothing can be changed.
@@ -56,7 +56,7 @@ type NodeStatus struct {
 	Status  string     `json:"status"`
 	Answers bool       `json:"answers"`                  // Whether it is online.
 	Runs    bool       `json:"runs,omitempty"`           // Whether its daemon is known to run. If it is not online, a problem says why.
-	WebConf string     `json:"webconf"`                  // The URL of its console.
+	WebConf string     `json:"webconf"`                  // The URL of its WebConf.
 	Version string     `json:"version"`                  // The version of its program.
 	Older   bool       `json:"older,omitempty"`          // Whether it must be upgraded, because other nodes have a newer program.
 	Voter   bool       `json:"voter"`                    // Whether it has a vote.
@@ -77,6 +77,12 @@ type SlotCount struct {
 	Active int `json:"active"` // The slots that are active.
 	Total  int `json:"total"`  // All slots.
 }
+
+// ListAlerts returns the problems of all nodes that are online, the most urgent first. The status has only those that this node detects.
+var ListAlerts = declare[[]situation.Problem](Spec{
+	Name: "ListAlerts", Summary: "List the alerts of the cluster",
+	Method: get, Path: "/alerts", May: cluster.MayView, Reach: Network,
+}, None{})
 
 // GetLog returns the last lines of the daemon's log, which it keeps in memory.
 var GetLog = declare[Log](Spec{

@@ -39,7 +39,7 @@ var CreateToken = declare[CreateTokenResponse](Spec{
 type Credentials struct {
 	Account         string `json:"account"`                    // The name of the account.
 	Password        string `json:"password"`                   // Its current password.
-	OneTimePassword string `json:"one_time_password,omitzero"` // Required if the account has one-time passwords.
+	OneTimePassword string `json:"one_time_password,omitzero"` // Required if the account has an authenticator app.
 }
 
 var exampleCredentials = Credentials{Account: "alice", Password: "correct horse battery staple"}

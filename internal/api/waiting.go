@@ -38,7 +38,7 @@ var KeepKeys = declare[keysync.Decided](Spec{
 }, exampleKeyChoice)
 
 // FollowDeletions makes all nodes delete keys that a program has deleted on one, without the delay
-// in the policy of the slot. Give either keys or all.
+// in the synchronization settings of the slot. Give either keys or all.
 var FollowDeletions = declare[keysync.Decided](Spec{
 	Name: "FollowDeletions", Summary: "Delete keys on all nodes that were deleted on one",
 	Method: post, Path: "/sync/follow", May: cluster.MayManageKeys, Reach: Network, MaxBody: MaxKeyList,

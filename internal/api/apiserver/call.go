@@ -29,7 +29,7 @@ type call struct {
 	notMember error        // why m is nil: the node is new or sealed
 
 	stale    bool // the node could not catch up with a leader
-	fromPage bool // the body is a form of the console, not the operation's
+	fromPage bool // the body is a form of WebConf, not the operation's
 }
 
 // authorize checks a permission. A handler calls it if the path does not name the slot that a request is about.

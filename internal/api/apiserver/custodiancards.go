@@ -31,7 +31,7 @@ func listCards(c *call, _ api.None) ([]custody.Card, error) {
 // createCustodianCardRequest acts as the account once its password is proved, so it must stay on the socket.
 func createCustodianCardRequest(c *call, q api.CustodianPassword) (backups.CardRequest, error) {
 	defer clear(q.Password)
-	if err := c.m.Accounts.Prove(c.ctx, q.Account, string(q.Password), "the node's console"); err != nil {
+	if err := c.m.Accounts.Prove(c.ctx, q.Account, string(q.Password), "the node's command line"); err != nil {
 		return backups.CardRequest{}, err
 	}
 	return cardRequest(c.m.Custody.Cards.Register(c.ctx, cluster.Actor{Kind: cluster.ByAccount, Name: q.Account}, q.Passphrase))

@@ -123,7 +123,7 @@ func setCustodianPassphrase(c *call, q api.SetCustodianPassphraseRequest) (api.S
 	if len(q.Old) > 0 {
 		return r, c.m.Custody.Change(c.ctx, c.actor, q.Account, q.Old, q.New)
 	}
-	if err := c.m.Accounts.Prove(c.ctx, q.Account, string(q.Password), "the node's console"); err != nil {
+	if err := c.m.Accounts.Prove(c.ctx, q.Account, string(q.Password), "the node's command line"); err != nil {
 		return r, err
 	}
 	return r, c.m.Custody.SetUp(c.ctx, cluster.Actor{Kind: cluster.ByAccount, Name: q.Account}, q.New, q.Replace)

@@ -12,9 +12,9 @@ import (
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 )
 
-// NetworkHandler returns the API for HTTPS. It accepts no cookie, and no caller is the node's console.
+// NetworkHandler returns the API for HTTPS. It accepts no cookie, and no caller acts as the node's command line.
 func (s *Server) NetworkHandler() http.Handler {
-	router := s.newRouter(s.admitRemote, func(api.Reach) bool { return true })
+	router := s.newRouter(s.admitRemote, func(*api.Operation) bool { return true })
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
@@ -23,7 +23,7 @@ func (s *Server) NetworkHandler() http.Handler {
 }
 
 var errSocketOnly = httperr.New(http.StatusForbidden, api.NotOnNetwork,
-	"an API token cannot do this: use the console, or the command line on the node")
+	"an API token cannot do this: use WebConf, or the command line on the node")
 
 func (s *Server) admitRemote(c *call, op *api.Operation) error {
 	switch {
@@ -40,6 +40,11 @@ func (s *Server) admitRemote(c *call, op *api.Operation) error {
 	if op.Reach != api.Network {
 		return errSocketOnly
 	}
+	return c.admitActor(op)
+}
+
+// admitActor hides isolated slots from a caller who is not on the socket, and authorizes the operation.
+func (c *call) admitActor(op *api.Operation) error {
 	c.m = httpserve.View(c.http, c.m, c.actor)
 	if err := httpserve.CheckVisible(c.http, c.m); err != nil {
 		return err
@@ -47,7 +52,7 @@ func (s *Server) admitRemote(c *call, op *api.Operation) error {
 	return c.authorizeOperation(op)
 }
 
-var errNoToken = errors.New(`this request needs an API token in the header "Authorization: Bearer TOKEN": create one on your account page in the console`)
+var errNoToken = errors.New(`this request needs an API token in the header "Authorization: Bearer TOKEN": create one on your account page in WebConf`)
 
 // authenticate sets the actor of a call from its API token.
 //

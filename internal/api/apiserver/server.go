@@ -35,7 +35,7 @@ type Config struct {
 	Situation *situation.Source // shared with the pages, so that keys are compared once
 	Running   context.Context   // ends requests that wait when the node stops
 
-	Certificate       *webcert.Store                        // of the console
+	Certificate       *webcert.Store                        // of WebConf
 	Fingerprint       func() (string, error)                // of the certificate that a browser gets at the node's URL
 	BehindProxy       func() bool                           // reports whether reverse proxies are configured
 	ClientCertificate func(*http.Request) *x509.Certificate // nil if there is none, or it is a proxy's
@@ -57,9 +57,11 @@ type Server struct {
 	failures *authn.Throttle // of API tokens
 }
 
-// New returns a server for all operations.
+// New returns a server for all operations. It also serves the calls that other nodes pass on to cfg.Node.
 func New(cfg Config) *Server {
-	return &Server{cfg: cfg, routes: allRoutes(), failures: authn.NewThrottle()}
+	s := &Server{cfg: cfg, routes: allRoutes(), failures: authn.NewThrottle()}
+	cfg.Node.ServeForwardedCalls(s.forwardedHandler())
+	return s
 }
 
 func allRoutes() []route {
@@ -73,13 +75,10 @@ func allRoutes() []route {
 }
 
 // newRouter returns a router for the routes that serves selects. admit authenticates and authorizes each call.
-func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(api.Reach) bool) *echo.Echo {
+func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(*api.Operation) bool) *echo.Echo {
 	e := httpserve.NewRouter(httpserve.Config{Log: s.cfg.Log, WebURL: s.cfg.Node.WebURL(), ClientAddress: s.cfg.ClientAddress}, s.sendError)
-	for _, r := range s.routes {
-		if !serves(r.op.Reach) {
-			continue
-		}
-		e.Add(r.op.Method, api.Prefix+r.op.Path, func(ec echo.Context) error {
+	add := func(prefix string, r route) {
+		e.Add(r.op.Method, prefix+r.op.Path, func(ec echo.Context) error {
 			httpserve.LimitBody(ec, r.op.MaxBody)
 			c, err := s.newCall(ec)
 			if err != nil {
@@ -101,6 +100,14 @@ func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(
 			return r.serve(c)
 		})
 	}
+	for _, r := range s.routes {
+		if serves(r.op) {
+			add(api.Prefix, r)
+		}
+		if serves(r.op) && r.op.Forwards() {
+			add(api.Prefix+api.OnPrefix+":"+onParam, route{r.op, relay})
+		}
+	}
 	return e
 }
 
@@ -112,7 +119,7 @@ func (s *Server) newCall(ec echo.Context) (*call, error) {
 	return &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, notMember: err}, httpserve.UnescapeParams(ec)
 }
 
-// ServeFile lets a page of the console send the file of an operation to a logged-in user.
+// ServeFile lets a page of WebConf send the file of an operation to a logged-in user.
 // The page's path must have the parameters of the operation's.
 func (s *Server) ServeFile(ec echo.Context, m *node.Member, actor cluster.Actor, op *api.Operation) error {
 	c := &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, actor: actor, fromPage: true}

@@ -28,7 +28,7 @@ func getSigningKey(c *call, q api.GetSigningKeyRequest) (signing.PublicKey, erro
 	return c.m.Signing.Public(c.ctx, c.signingCredential(), q.Key)
 }
 
-// signingCredential returns the access token of the request, or else its client certificate.
+// signingCredential returns the client secret of the request, or else its client certificate.
 func (c *call) signingCredential() signing.Credential {
 	if token, ok := bearerToken(c.http.Request()); ok {
 		return signing.Credential{Token: token}

@@ -14,9 +14,9 @@ import (
 )
 
 // SocketHandler returns the API for the Unix socket, whose file permissions decide who may use it.
-// Each caller acts as the node's console. The http.Server needs ConnContext.
+// Each caller acts as the node's command line. The http.Server needs ConnContext.
 func (s *Server) SocketHandler() http.Handler {
-	return s.newRouter(admitLocal, func(r api.Reach) bool { return r != api.SigningClients })
+	return s.newRouter(admitLocal, func(op *api.Operation) bool { return op.Reach != api.SigningClients })
 }
 
 func admitLocal(c *call, op *api.Operation) (err error) {

@@ -16,6 +16,7 @@ import (
 func statusRoutes() []route {
 	return []route{
 		handle(api.GetStatus, getStatus),
+		handle(api.ListAlerts, listAlerts),
 		handle(api.GetLog, getLog),
 		handle(api.Reload, reload),
 		handle(api.SetProtection, setProtection),
@@ -60,6 +61,14 @@ func nodeStatus(v *situation.Situation, name string) api.NodeStatus {
 		s.Clock = &api.NodeClock{Ahead: c.Ahead.Seconds(), Within: c.Within.Seconds(), Past: c.Past(v.ClockLimit)}
 	}
 	return s
+}
+
+func listAlerts(c *call, _ api.None) ([]situation.Problem, error) {
+	list := []situation.Problem{}
+	for _, alert := range c.situation().Alerts() {
+		list = append(list, alert.Problems()...)
+	}
+	return list, nil
 }
 
 func getLog(c *call, _ api.None) (api.Log, error) {

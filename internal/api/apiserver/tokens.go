@@ -55,14 +55,14 @@ type socketLogins struct {
 
 const socketAddress = "" // a Throttle counts everything that is not an IP address together
 
-var errOneTimePassword = httperr.New(http.StatusUnauthorized, api.NeedsOneTimePassword, "this account also needs a one-time password")
+var errOneTimePassword = httperr.New(http.StatusUnauthorized, api.NeedsOneTimePassword, "this account also needs an authenticator code")
 
-// logIn checks all factors of a password login. It is recorded, and can lock the account, as in the console.
+// logIn checks all factors of a password login. It is recorded, and can lock the account, as in WebConf.
 func (l socketLogins) logIn(c *call, q api.Credentials) (cluster.Actor, error) {
 	if l.failures.Exceeded(socketAddress) {
 		return cluster.Actor{}, httperr.TooManyAttempts(authn.TryInterval)
 	}
-	login, err := c.m.Accounts.Login(c.ctx, q.Account, q.Password, "the node's console, user "+c.actor.Name)
+	login, err := c.m.Accounts.Login(c.ctx, q.Account, q.Password, "the node's command line, user "+c.actor.Name)
 	if err == nil && login.NeedsCode() {
 		if q.OneTimePassword == "" {
 			return cluster.Actor{}, errOneTimePassword
@@ -86,7 +86,7 @@ func (l socketLogins) createToken(c *call, q api.CreateTokenRequest) (api.Create
 	}
 	if c.m.State().Accounts[person.Name].MustChange {
 		return r, httperr.New(http.StatusForbidden, api.Denied,
-			`the password of %s is temporary: change it first, in the console or with "keyferry people change-password %[1]s"`, person.Name)
+			`the password of %s is temporary: change it first, in WebConf or with "keyferry people change-password %[1]s"`, person.Name)
 	}
 	r.Token, r.Secret, err = authn.CreateToken(c.ctx, c.m.Cluster, person, q.TokenRequest, time.Now())
 	r.Pending, err = pending(err)
@@ -94,7 +94,7 @@ func (l socketLogins) createToken(c *call, q api.CreateTokenRequest) (api.Create
 }
 
 func (l socketLogins) changePassword(c *call, q api.ChangePasswordRequest) (api.None, error) {
-	if err := people.CheckPassword(q.NewPassword); err != nil { // before a one-time password is used up
+	if err := people.CheckPassword(q.NewPassword); err != nil { // before an authenticator code is used up
 		return api.None{}, httperr.Invalid("%w", err)
 	}
 	person, err := l.logIn(c, q.Credentials)

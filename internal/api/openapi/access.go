@@ -16,7 +16,7 @@ func securitySchemes() openapi3.SecuritySchemes {
 	}
 	return openapi3.SecuritySchemes{
 		"apiToken":     bearer("An API token of an account."),
-		"signingToken": bearer("The access token of a signing client. A client with a certificate uses mutual TLS instead."),
+		"signingToken": bearer("The client secret of a client. A client with a certificate uses mutual TLS instead."),
 	}
 }
 
@@ -46,7 +46,7 @@ func accessText(op *api.Operation) string {
 	case api.SocketOnly:
 		return "**Only on the node's Unix socket.** An API token cannot call it."
 	case api.SigningClients:
-		return "**Only for signing clients,** over HTTPS."
+		return "**Only for clients,** over HTTPS."
 	case api.Public:
 		return "**Needs no token.**"
 	}

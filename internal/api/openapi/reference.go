@@ -41,7 +41,7 @@ func Reference(doc *openapi3.T) map[string]string {
 }
 
 // tagTitles has the titles that are more than the tag with a capital letter.
-var tagTitles = map[string]string{"hsms": "HSMs", "openapi": "OpenAPI", "signingclients": "Signing clients", "tokens": "API tokens", "waiting": "Waiting keys"}
+var tagTitles = map[string]string{"hsms": "HSMs", "openapi": "OpenAPI", "signingclients": "Clients", "tokens": "API tokens", "waiting": "Waiting keys"}
 
 func tagTitle(tag string) string {
 	return cmp.Or(tagTitles[tag], strings.ToUpper(tag[:1])+tag[1:])
