@@ -31,6 +31,7 @@ For a web server, name the user of its workers.
 
 With --credential, the agent is one of the replicas of a client. It only reads
 that file, and switches to a new credential when the file changes.`,
+		Example: "  keyferry-client agent --allow-user www-data",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return fmt.Errorf("%q is not an option: separate several users or groups with commas, and give a comment in %s its own line", args[0], optionsFile)

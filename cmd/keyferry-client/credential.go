@@ -20,8 +20,9 @@ func credentialCommand() *cobra.Command {
 		Long: `A client for replicas has one credential: a file for a Kubernetes or CI secret.
 Any number of agents can use it with --credential. Everyone who can read the file
 and the PIN can use the client's keys.`,
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+		Example: "  keyferry-client credential create credential.json",
+		Args:    cobra.NoArgs,
+		RunE:    func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(createCredentialCommand(), replaceCredentialCommand())
 	return c
@@ -32,15 +33,16 @@ func createCredentialCommand() *cobra.Command {
 	var pinFile string
 	c := o.command(&cobra.Command{
 		Use:   "create FILE",
-		Short: "Write the credential of a client for replicas, with a one-time code",
-		Long: `Reads the code from the terminal or from standard input, writes the credential to
-a new file, and shows the PIN that programs log in with. The PIN is shown only
+		Short: "Write the credential of a client for replicas, with an enrollment code",
+		Long: `Reads the enrollment code from the terminal or from standard input, writes the
+credential to a new file, and shows the PIN that programs log in with. The PIN is shown only
 once, and is not in the file.
 
 If the command is interrupted, repeat it with the same code.`,
+		Example: "  keyferry-client credential create credential.json",
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			if pinFile == "-" {
-				return errors.New("standard input is for the code: give the PIN in a file")
+				return errors.New("standard input is for the enrollment code: give the PIN in a file")
 			} else if c.Flags().Changed("pin-file") {
 				if o.PIN, _, err = readPIN(c, pinFile); err != nil {
 					return err
@@ -58,13 +60,14 @@ func replaceCredentialCommand() *cobra.Command {
 	var o credentialOptions
 	c := o.command(&cobra.Command{
 		Use:   "replace FILE",
-		Short: "Replace the credential in a file, with a new one-time code",
-		Long: `Reads the code from the terminal or from standard input, and writes a new
+		Short: "Replace the credential in a file, with a new enrollment code",
+		Long: `Reads the enrollment code from the terminal or from standard input, and writes a new
 credential to the file. The PIN stays. The credential that was in the file works
 until it expires or until the next replacement, and running agents switch to the
 new one when their file changes. So no copy fails.
 
 If the command is interrupted, repeat it with the same code.`,
+		Example: "  keyferry-client credential replace credential.json",
 		RunE: func(c *cobra.Command, _ []string) error {
 			return o.run(c, o.CheckReplace, o.Replace, "Put it into the secret of the replicas. The PIN stays, and the previous credential still works.")
 		},
@@ -82,13 +85,13 @@ type credentialOptions struct {
 func (o *credentialOptions) command(c *cobra.Command) *cobra.Command {
 	c.Args = func(_ *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" || codePattern.MatchString(args[0]) {
-			return errors.New("name one file, such as credential.json; the code is not an argument, because other users can see those: paste it when asked")
+			return errors.New("name one file, such as credential.json; the enrollment code is not an argument, because other users can see those: paste it when asked")
 		}
 		o.Path = args[0]
 		return nil
 	}
-	c.Flags().StringVar(&o.Address, "node", "", "reach the node that created the code at `HOST:PORT`, instead of the address in the code")
-	c.Flags().BoolVar(&o.asJSON, "json", false, "print JSON")
+	c.Flags().StringVar(&o.Address, "node", "", "reach the node that created the enrollment code at `HOST:PORT`, instead of the address in the code")
+	formatFlag(c, &o.asJSON)
 	return c
 }
 

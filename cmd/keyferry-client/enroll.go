@@ -20,23 +20,24 @@ func enrollCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "enroll",
-		Short: "Make this machine a client, with a one-time code from the console",
-		Long: `Reads the code from the terminal or from standard input, and shows the PIN that
-programs log in with. The PIN is shown only once. A running agent uses the
+		Short: "Make this machine a client, with an enrollment code from WebConf",
+		Long: `Reads the enrollment code from the terminal or from standard input, and shows the
+PIN that programs log in with. The PIN is shown only once. A running agent uses the
 enrollment at once. The code can be pasted in several lines.
 
 To use a further slot on this machine, enroll another client with --slot-id.
 
 If the command is interrupted, repeat it with the same code.`,
+		Example: "  sudo keyferry-client enroll",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return errors.New("the code is not an argument, because other users can see those: run the command without it, and paste the code")
+				return errors.New("the enrollment code is not an argument, because other users can see those: run the command without it, and paste the code")
 			}
 			return nil
 		},
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			if pinFile == "-" {
-				return errors.New("standard input is for the code: give the PIN in a file")
+				return errors.New("standard input is for the enrollment code: give the PIN in a file")
 			} else if c.Flags().Changed("pin-file") {
 				var padded string
 				if o.PIN, padded, err = readPIN(c, pinFile); err != nil {
@@ -64,11 +65,11 @@ If the command is interrupted, repeat it with the same code.`,
 	}
 	dirFlag(c, &o.Dir)
 	c.Flags().Var(&slot, "slot-id", "the `number` by which programs know the slot; it is added to the default directory, after a dot")
-	c.Flags().StringVar(&o.Address, "node", "", "reach the node that created the code at `HOST:PORT`, instead of the address in the code")
+	c.Flags().StringVar(&o.Address, "node", "", "reach the node that created the enrollment code at `HOST:PORT`, instead of the address in the code")
 	c.Flags().StringVar(&pinFile, "pin-file", "",
 		fmt.Sprintf("take the PIN (%d to %d characters) from a `file`, for machines that need the same one", agent.MinPIN, agent.MaxPIN))
 	c.Flags().BoolVar(&o.Replace, "replace", false, "replace the enrollment that this machine has")
-	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	formatFlag(c, &asJSON)
 	return c
 }
 
@@ -94,7 +95,7 @@ func (e enrollResult) print(w io.Writer, dir string) error {
 		fmt.Fprintf(&b, "First start its agent: keyferry-client agent --slot-id %d --dir %q\n", e.SlotID, dir)
 	}
 	if e.Replaced != "" && e.Replaced != e.Client {
-		fmt.Fprintf(&b, "It was the client %s before. Revoke that one in the console.\n", e.Replaced)
+		fmt.Fprintf(&b, "It was the client %s before. Revoke that one in WebConf.\n", e.Replaced)
 	}
 	if e.PIN != "" {
 		fmt.Fprintf(&b, "Store the PIN now: it is not shown again.\n\nPIN:     %s", e.PIN)

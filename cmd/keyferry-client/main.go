@@ -49,13 +49,13 @@ func newRoot() *cobra.Command {
 		Long: `Programs load the module keyferry-pkcs11.so, which talks to the agent on this
 machine. The agent sends each request to a node that works.
 
-To set it up, add a PKCS#11 client in the console, run "keyferry-client enroll"
-with its code, and give the module and the PIN to the program.`,
+To set it up, add a PKCS#11 client in WebConf, run "keyferry-client enroll"
+with its enrollment code, and give the module and the PIN to the program.`,
 		Version:       version(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(enrollCommand(), credentialCommand(), agentCommand(), runCommand(), statusCommand())
+	root.AddCommand(enrollCommand(), credentialCommand(), agentCommand(), runCommand(), statusCommand(), versionCommand())
 	for _, command := range buildCommands {
 		root.AddCommand(command())
 	}
@@ -71,6 +71,18 @@ func socketFlag(c *cobra.Command, socket *string) {
 		"the `path` of the agent's socket; KEYFERRY_CLIENT_SOCKET sets it for the module too")
 }
 
+// formatFlag adds -o, and its released form --json.
+func formatFlag(c *cobra.Command, asJSON *bool) {
+	c.Flags().FuncP("output", "o", "output `format`: table (default) or json", func(format string) error {
+		if *asJSON = format == "json"; !*asJSON && format != "table" {
+			return errors.New("use table or json")
+		}
+		return nil
+	})
+	c.Flags().BoolVar(asJSON, "json", false, "the same as -o json")
+	c.Flags().Lookup("json").Hidden = true
+}
+
 func printJSON[T any](w io.Writer, v T) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
@@ -80,6 +92,16 @@ func printJSON[T any](w io.Writer, v T) error {
 
 // built is set by the Makefile, from packaging/version.
 var built string
+
+func versionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "version", Short: "Show the version of this program", Example: "  keyferry-client version", Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			_, err := fmt.Fprintln(c.OutOrStdout(), "keyferry-client version", version())
+			return err
+		},
+	}
+}
 
 func version() string {
 	if info, ok := debug.ReadBuildInfo(); ok && built == "" && info.Main.Version != "(devel)" {

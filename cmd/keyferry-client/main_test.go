@@ -33,7 +33,7 @@ func TestBadInput(t *testing.T) {
 		{"", "enroll", "not an enrollment code"},
 		{code[:len(code)-3], "enroll", "copy it again"},
 		{code, "enroll --node hsm1", "not an address"},
-		{code, "enroll --pin-file -", "standard input is for the code"},
+		{code, "enroll --pin-file -", "standard input is for the enrollment code"},
 		{code, "enroll --pin-file=", "cannot be read"},
 		{"", "agent --allow-user no-such-user", "has no user"},
 		{"", "agent --allow-user root # only root", "its own line"},

@@ -38,7 +38,8 @@ the agent has refused itself are shown only to their user and to root.
 
 The exit status is 1 if something keeps programs from signing, and 0 otherwise,
 also with warnings.`,
-		Args: cobra.NoArgs,
+		Example: "  keyferry-client status\n  keyferry-client status --sign www -o json",
+		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var pin, padded string
 			var err error
@@ -84,7 +85,7 @@ also with warnings.`,
 	c.Flags().Var(&slot, "slot-id", "check only the slot with this `number`")
 	c.Flags().StringVar(&check.Sign, "sign", "", "make a test signature with the `key` that has this label, ID or fingerprint")
 	c.Flags().StringVar(&pinFile, "pin-file", "", "check the PIN in a `file`; - is the terminal or standard input")
-	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	formatFlag(c, &asJSON)
 	return c
 }
 

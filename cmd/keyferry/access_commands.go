@@ -9,24 +9,23 @@ import (
 )
 
 func (a *app) keysAccess() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "access SLOT KEY",
 		Short: "Show who can use or obtain a key",
 		Long: `Show who can use or obtain a key: in this slot, in other slots that have it, on removed tokens, from
 backups and from escrow. The key may be one that is only in escrow or on removed tokens.`,
-		Example: "  keyferry keys access RootCA root-2026",
-		Args:    cobra.ExactArgs(2),
-		RunE:    call(a, api.GetKeyAccess, keyArgs, accessTable),
-	})
+		Args: cobra.ExactArgs(2),
+		RunE: call(a, api.GetKeyAccess, keyArgs, accessTable),
+	}
 }
 
 func (a *app) slotAccess() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "access SLOT",
 		Short: "Show who can use or obtain the keys of a slot",
 		Args:  cobra.ExactArgs(1),
 		RunE:  call(a, api.GetSlotAccess, slotArg, accessTable),
-	})
+	}
 }
 
 func accessTable(a explain.Answer, row func(...any)) {

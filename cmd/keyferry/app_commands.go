@@ -15,12 +15,13 @@ import (
 )
 
 func (a *app) appsCommand() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
-		Use:   "apps",
-		Short: "List applications; add, show, remove and restart them",
-		Long: `Applications are programs that use slots, such as EJBCA, SignServer or nginx. Keyferry restarts
-them on a node when all their slots are open again after a restart, when Keyferry has changed keys,
-names or certificates in one of their slots, and when a code that they get from Keyferry has changed.
+	c := &cobra.Command{
+		Use:     "applications",
+		Aliases: []string{"apps"},
+		Short:   "List the programs on nodes that load the HSM's own module; create, restart and remove them",
+		Long: `An application is a program on a node that loads the HSM's own module, such as EJBCA or nginx. Keyferry
+restarts it on a node when all its slots are active again after a restart, when Keyferry has changed keys,
+names or certificates in one of them, and when an authentication code that it gets from Keyferry has changed.
 
 Nodes restart an application one after the other. A failed restart is repeated three times, and the
 other nodes wait until it has succeeded.`,
@@ -35,8 +36,8 @@ other nodes wait until it has succeeded.`,
 				row(app.Name, orDash(strings.Join(app.Slots, ",")), nodes, app.Delivery.Kind, strings.TrimSpace(app.Restart.Kind+" "+app.Restart.Target), lastRuns(app))
 			}
 		}),
-	})
-	c.AddCommand(a.appAdd(), a.appShow(), a.appRemove(), a.appRestart())
+	}
+	c.AddCommand(a.appAdd(), a.appShow(), a.appRemove(), a.onNodes(a.appRestart()))
 	return c
 }
 
@@ -58,9 +59,9 @@ func lastRuns(app cluster.App) string {
 }
 
 func (a *app) appShow() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "show NAME",
-		Short: "Show an application: its state on each node, and where its codes are",
+	return &cobra.Command{
+		Use:   "show APPLICATION",
+		Short: "Show an application: its state on each node, and where its authentication codes are",
 		Args:  cobra.ExactArgs(1),
 		RunE: call(a, api.GetApplication, fromArgs(appRef), func(s api.GetApplicationResponse, row func(...any)) {
 			row("Application", s.Name)
@@ -75,7 +76,7 @@ func (a *app) appShow() *cobra.Command {
 				row("Slot "+f.Slot, f.URI, map[bool]string{true: "exists", false: "missing: " + f.Problem}[f.There])
 			}
 		}),
-	})
+	}
 }
 
 func deliveryText(d cluster.Delivery) string {
@@ -115,8 +116,9 @@ func (a *app) appAdd() *cobra.Command {
 	var app cluster.App
 	targets := map[string]*string{cluster.RestartCommand: new(string), cluster.RestartSystemd: new(string), cluster.RestartKubernetes: new(string), cluster.RestartWebhook: new(string)}
 	c := &cobra.Command{
-		Use:   "add NAME --slot LABEL [--command FILE | --unit UNIT | --kubernetes WORKLOAD | --webhook NAME]",
-		Short: "Add an application, or change one",
+		Use:     "create NAME --slot SLOT [--command FILE | --unit UNIT | --kubernetes WORKLOAD | --webhook NAME]",
+		Aliases: []string{"add"},
+		Short:   "Add an application, or change one",
 		Long: `Add an application, or change one. When you change one, give all settings: those that you leave
 out get their defaults.
 
@@ -127,16 +129,14 @@ How it is restarted:
                 is deployment, statefulset or daemonset
   --webhook     a webhook from the node's configuration
 
-How it gets the codes of its open slots:
-  --codes file   from files in memory, for --owner and --group. "keyferry apps show" prints their URIs (RFC 7512)
+How it gets the authentication codes of its active slots:
+  --codes file   from files in memory, for --owner and --group. "keyferry applications show" prints their URIs (RFC 7512)
   --codes stdin  on standard input of the restart command: lines with label, tab and code
   --codes none   not from Keyferry (default)
 
 --manual-codes also delivers codes of manual and shared slots, from activation until the slot is
 closed or Keyferry restarts. The application can then use the slot without the people who have
 the code.`,
-		Example: `  keyferry apps add nginx --slot web --unit nginx.service --codes file --owner www-data
-  keyferry apps add ejbca --slot ManagementCA,IssuingCA --unit wildfly.service --after database`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			app.Name = args[0]
@@ -153,15 +153,16 @@ the code.`,
 	f.StringSliceVar(&app.Slots, "slot", nil, "`labels` of its slots")
 	f.StringSliceVar(&app.Nodes, "node", nil, "`nodes` where it runs (default: all)")
 	f.StringSliceVar(&app.After, "after", nil, "`applications` that must be restarted before it")
-	f.StringVar(targets[cluster.RestartCommand], "command", "", "`file` in the restart directory")
+	f.StringVar(targets[cluster.RestartCommand], "command", "", "`name` of a file in the restart directory")
 	f.StringVar(targets[cluster.RestartSystemd], "unit", "", "systemd `unit`")
 	f.StringVar(targets[cluster.RestartKubernetes], "kubernetes", "", "`workload` in Kubernetes")
 	f.StringVar(targets[cluster.RestartWebhook], "webhook", "", "`name` of a webhook")
-	f.StringVar(&app.Delivery.Kind, "codes", cluster.DeliverNone, "`how` it gets the codes of its slots: none, file or stdin")
+	f.StringVar(&app.Delivery.Kind, "codes", cluster.DeliverNone, "`how` it gets the authentication codes of its slots: none, file or stdin")
 	f.StringVar(&app.Delivery.Owner, "owner", "", "`user` who owns the files (default: the daemon's)")
 	f.StringVar(&app.Delivery.Group, "group", "", "`group` of the files (default: the owner's)")
 	f.StringVar(&app.Delivery.Mode, "mode", "", "`mode` of the files: 0400 (default) or 0440")
-	f.BoolVar(&app.Delivery.Manual, "manual-codes", false, "also deliver codes of manual and shared slots, while they are open")
+	f.BoolVar(&app.Delivery.Manual, "manual-codes", false, "also deliver codes of manual and shared slots, while they are active")
+	choices(c, "codes", cluster.DeliverNone, cluster.DeliverFile, cluster.DeliverStdin)
 	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("command", "unit", "kubernetes", "webhook")
 	return c
@@ -169,7 +170,7 @@ the code.`,
 
 func (a *app) appRemove() *cobra.Command {
 	return &cobra.Command{
-		Use:   "remove NAME",
+		Use:   "remove APPLICATION",
 		Short: "Remove an application from Keyferry; the program itself is not changed",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -184,9 +185,11 @@ func changeApp[Q, A any](ctx context.Context, a *app, op api.Op[Q, A], q Q, name
 	if err != nil {
 		return err
 	}
-	if _, err := op.Call(ctx, a.client(), q); err != nil {
+	done, err := op.Call(ctx, a.client(), q)
+	if err != nil {
 		return err
 	}
+	a.result = done
 	if i := slices.IndexFunc(list, func(app cluster.App) bool { return app.Name == name }); i >= 0 {
 		a.note(explain.KeepsCodes(list[i], after))
 	}
@@ -201,9 +204,9 @@ func (a *app) note(text string) {
 }
 
 func (a *app) appRestart() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "restart NAME",
-		Short: "Restart an application on this node now, without waiting for other nodes",
+	return &cobra.Command{
+		Use:   "restart APPLICATION",
+		Short: "Restart an application now, without waiting for other nodes",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			r, err := api.RestartApplication.Call(c.Context(), a.client(), appRef(args))
@@ -219,5 +222,5 @@ func (a *app) appRestart() *cobra.Command {
 			}
 			return a.print(r, func(row func(...any)) { row("Restarted", r.App) })
 		},
-	})
+	}
 }

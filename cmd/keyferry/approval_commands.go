@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) approvalsCommand() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "approvals",
 		Short: "List requests for approval; show and withdraw them",
 		Long: `An action waits until other people have approved it if a policy requires that, or if it widens
@@ -22,11 +22,11 @@ access to keys in a way that only security officers decide. The request is creat
 the action. People approve in WebConf; this is not possible on the command line.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.ListApprovals, nil, approvalsTable),
-	})
+	}
 	c.AddCommand(
-		a.dataFlag(&cobra.Command{Use: "list", Short: "List requests", Args: cobra.NoArgs, RunE: call(a, api.ListApprovals, nil, approvalsTable)}),
-		a.dataFlag(&cobra.Command{Use: "show ID", Short: "Show one request: why it needs approval, who would gain access, and who has approved it", Args: cobra.ExactArgs(1), RunE: call(a, api.GetApproval, approvalArg, approvalTable)}),
-		a.dataFlag(&cobra.Command{Use: "withdraw ID", Short: "Withdraw a request that was made on this command line", Args: cobra.ExactArgs(1), RunE: call(a, api.WithdrawApproval, approvalArg, approvalTable)}))
+		&cobra.Command{Use: "list", Short: "List requests", Args: cobra.NoArgs, RunE: call(a, api.ListApprovals, nil, approvalsTable)},
+		&cobra.Command{Use: "show REQUEST", Short: "Show one request: why it needs approval, who would gain access, and who has approved it", Args: cobra.ExactArgs(1), RunE: call(a, api.GetApproval, approvalArg, approvalTable)},
+		&cobra.Command{Use: "withdraw REQUEST", Aliases: []string{"remove"}, Short: "Withdraw a request that was made on this command line", Args: cobra.ExactArgs(1), RunE: call(a, api.WithdrawApproval, approvalArg, approvalTable)})
 	return c
 }
 
@@ -139,12 +139,12 @@ func (a *app) policiesCommand() *cobra.Command {
 	}
 	c := a.policyList(&cobra.Command{
 		Use:   "policies",
-		Short: "List policies, which say what needs approval; set and remove them",
+		Short: "List policies, which say how many people must approve an action; set and remove them",
 		Long: acts + "\nChanging or removing a policy needs the approvals that it requires itself.\n\n" +
 			"With --slot, a slot has its own policies on the actions with *. They add to those of the cluster, and\n" +
 			"are approved by the crypto officers whose role names the slot.",
 	})
-	c.AddCommand(a.policyList(&cobra.Command{Use: "list", Short: "List policies"}), a.policySet(), a.policyRemove())
+	c.AddCommand(a.policyList(&cobra.Command{Use: "list [SLOT]", Short: "List the policies of the cluster, or of a slot"}), a.policySet(), a.policyRemove())
 	return c
 }
 
@@ -169,12 +169,12 @@ func (a *app) policyList(c *cobra.Command) *cobra.Command {
 			row("The cluster has no policies. --slot shows those of a slot.")
 		}
 	})
-	return a.dataFlag(orOfSlot(c, &slot.Slot, call(a, api.ListSlotPolicies, fromArgs(func([]string) api.SlotRef { return slot }), policiesTable)))
+	return orOfSlot(c, &slot.Slot, call(a, api.ListSlotPolicies, fromArgs(func([]string) api.SlotRef { return slot }), policiesTable))
 }
 
 func (a *app) policyRemove() *cobra.Command {
 	var slot api.SlotRef
-	c := &cobra.Command{Use: "remove ACT", Short: "Remove a policy, so that the action needs no approval", Args: cobra.ExactArgs(1),
+	c := &cobra.Command{Use: "remove ACTION", Short: "Remove a policy, so that the action needs no approval", Args: cobra.ExactArgs(1),
 		RunE: call(a, api.RemovePolicy, fromArgs(func(args []string) api.PolicyRef { return api.PolicyRef{Act: args[0]} }), nil)}
 	return orOfSlot(c, &slot.Slot, call(a, api.RemoveSlotPolicy, fromArgs(func(args []string) api.SlotPolicyRef {
 		return api.SlotPolicyRef{SlotRef: slot, Act: args[0]}
@@ -197,9 +197,10 @@ func (a *app) policySet() *cobra.Command {
 	var role string
 	var signed bool
 	c := &cobra.Command{
-		Use:   "set ACT --needs N",
-		Short: "Set how many people, in addition to the requester, must approve an action",
-		Args:  cobra.ExactArgs(1),
+		Use:     "set ACTION --needs N",
+		Aliases: []string{"create"},
+		Short:   "Set how many people, in addition to the requester, must approve an action",
+		Args:    cobra.ExactArgs(1),
 		RunE: call(a, api.SetPolicy, func(c *cobra.Command, args []string) (api.SetPolicyRequest, error) {
 			q := api.SetPolicyRequest{PolicyRef: api.PolicyRef{Act: args[0]}, Needs: needs, Role: role}
 			if c.Flags().Changed("signed") {

@@ -23,11 +23,11 @@ func (a *app) auditCommand() *cobra.Command {
 	var filter api.AuditFilter
 	c := &cobra.Command{
 		Use:   "audit",
-		Short: "Show the audit log, newest entries last; export and verify it",
+		Short: "List the audit log, newest entries last; export and verify it",
 		Args:  cobra.NoArgs,
 		RunE: call(a, api.ListAuditEntries, func(*cobra.Command, []string) (q api.ListAuditEntriesRequest, err error) {
 			if limit < 1 {
-				return q, fmt.Errorf("limit must be a number from 1 to %d", api.MaxPage)
+				return q, usageError("--limit must be a number from 1 to %d", api.MaxPage)
 			}
 			if alerts {
 				filter.Alerts = "1"
@@ -44,21 +44,24 @@ func (a *app) auditCommand() *cobra.Command {
 	c.Flags().StringVar(&filter.Text, "text", "", "only entries with this `text`")
 	c.Flags().StringVar(&filter.Who, "who", "", "only entries by the person, node or API token with this `name` or ID")
 	c.Flags().StringVar(&filter.Node, "node", "", "only entries of this `node`")
-	c.Flags().StringVar(&filter.Act, "act", "", "only this `action`, as in the list")
+	c.Flags().StringVar(&filter.Act, "action", "", "only this `action`, as in the list")
 	c.Flags().StringVar(&filter.Result, "result", "", "only with this `result`: started, done, refused or failed")
 	c.Flags().StringVar(&filter.Since, "since", "", "only since this `day` or RFC 3339 time (UTC)")
 	c.Flags().StringVar(&filter.Until, "until", "", "only until this `day` or RFC 3339 time (UTC)")
+	choices(c, "result", "started", "done", "refused", "failed")
+	choices(c, "action", cluster.TrailActs()...)
 	c.Flags().BoolVar(&alerts, "alerts", false, "only security alerts")
 	c.Flags().IntVar(&limit, "limit", 100, "maximum number of `entries`")
 	c.AddCommand(a.auditStatus(), a.auditExport(), a.auditVerify(), a.auditImport(), a.auditDecrypt(), a.auditAcceptGap())
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) auditStatus() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "status",
-		Short: "Show how far the audit log is checked and signed",
-		Args:  cobra.NoArgs,
+	return &cobra.Command{
+		Use:     "status",
+		Aliases: []string{"show"},
+		Short:   "Show how far the audit log is checked and signed",
+		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			s, err := api.GetAuditStatus.Call(c.Context(), a.client(), api.None{})
 			if err != nil {
@@ -78,7 +81,7 @@ func (a *app) auditStatus() *cobra.Command {
 			}
 			return nil
 		},
-	})
+	}
 }
 
 func auditStatusTable(s audit.AuditStatus, row func(...any)) {
@@ -109,10 +112,18 @@ func auditStatusTable(s audit.AuditStatus, row func(...any)) {
 	}
 }
 
+// An exportedAudit is the JSON of "keyferry audit export".
+type exportedAudit struct {
+	File    string `json:"file"`
+	Entries int    `json:"entries"`
+	First   uint64 `json:"first"`
+	Last    uint64 `json:"last"`
+}
+
 func (a *app) auditExport() *cobra.Command {
 	var file, since, until string
 	c := &cobra.Command{
-		Use:   "export -o FILE",
+		Use:   "export --file FILE",
 		Short: "Export the audit log to a file that can be verified offline",
 		Long: `Export the audit log to a file: JSON lines with the entries and the signatures of the nodes.
 "keyferry audit verify" checks it on any machine, without a daemon. It includes the old entries
@@ -137,22 +148,22 @@ log.`,
 				}
 				if err == nil {
 					fmt.Fprintf(a.out, "%s: %s of cluster %s\n", file, fmt.Sprintf("%d audit entries", v.Entries), printable(v.Name))
+					a.result = exportedAudit{file, v.Entries, v.First, v.Last}
 					a.noteLackingEntries(c.Context(), v.First)
 				}
 				return err
 			})
 		},
 	}
-	c.Flags().StringVarP(&file, "output", "o", "", "`file` to write")
+	a.fileFlag(c, &file)
 	c.Flags().StringVar(&since, "since", "", "only since this `day` or RFC 3339 time (UTC)")
 	c.Flags().StringVar(&until, "until", "", "only until this `day` or RFC 3339 time (UTC)")
-	c.MarkFlagRequired("output")
 	return c
 }
 
 // errNotAnchored is how verifying ends when no owner certificate was given: status 3, so that a script
 // does not take it for a proof.
-var errNotAnchored = &exitError{3, errors.New("the audit log is complete, but it is not proved whose it is: compare the fingerprint above with the cluster's, or give its owner certificate with --owner")}
+var errNotAnchored = &exitError{exitNo, errors.New("the audit log is complete, but it is not proved whose it is: compare the fingerprint above with the cluster's, or give its owner certificate with --owner")}
 
 func (a *app) auditVerify() *cobra.Command {
 	var owners []string
@@ -211,7 +222,7 @@ Exit status:
 		},
 	}
 	c.Flags().StringArrayVar(&owners, "owner", nil, "`file` with the cluster's owner certificate; repeat for each earlier owner")
-	return a.dataFlag(c)
+	return c
 }
 
 func auditVerdictTable(v *audit.Verdict, row func(...any)) {

@@ -56,13 +56,19 @@ func (a *app) noteUnlistedEntries(ctx context.Context, filter api.AuditFilter) {
 	}
 }
 
+// auditFiles is the JSON of the commands that read files of the audit log.
+type auditFiles struct {
+	Files   int `json:"files"`
+	Skipped int `json:"skipped"`
+}
+
 func (a *app) auditImport() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "import FILE|DIRECTORY...",
 		Short: "Bring old files of the audit log back to this node",
 		Long: `Bring old files of the audit log back to this node, for example after a restore. Give the files that
 end in .sealed from a destination of the backups, those that end in .jsonl.gz from the directory
-"audit" of any node, or a directory with such files. For sealed files it asks for the recovery code.
+"audit" of any node, or a directory with such files. For the encrypted ones it asks for the recovery code.
 
 Each file is verified, and one that the node has is skipped. The other nodes get the files from
 this one. The exit status is 0 only if no entries are missing afterwards.`,
@@ -88,16 +94,17 @@ this one. The exit status is 0 only if no entries are missing afterwards.`,
 			case used == 0:
 				return errors.New("no file was imported")
 			}
+			a.result = auditFiles{used, skipped}
 			fmt.Fprintf(a.out, "%s accepted, %d skipped. This node has the audit log from entry %d on.\n", count(used, "file"), skipped, s.Archive.First)
 			return nil
 		},
-	})
+	}
 }
 
 func (a *app) auditDecrypt() *cobra.Command {
 	var dir string
 	c := &cobra.Command{
-		Use:   "decrypt --to DIRECTORY FILE|DIRECTORY...",
+		Use:   "decrypt FILE|DIRECTORY... --to DIRECTORY",
 		Short: "Decrypt the files of the audit log that are stored with backups, offline",
 		Long: `Decrypt the files that end in .sealed at a destination of the backups, without a daemon. It asks for
 the recovery code. Each result is an export, compressed with gzip: check it with "keyferry audit
@@ -120,6 +127,7 @@ verify", and read it with zcat.`,
 			if skipped > 0 {
 				return fmt.Errorf("%s written to %s, and %d skipped", count(used, "file"), dir, skipped)
 			}
+			a.result = auditFiles{used, skipped}
 			fmt.Fprintf(a.out, "%s written to %s.\n", count(used, "file"), dir)
 			return nil
 		},
@@ -235,5 +243,5 @@ audit import" can still close the gap.`,
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	return a.dataFlag(c)
+	return c
 }

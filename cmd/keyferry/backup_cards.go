@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/keyferry/keyferry/internal/api"
@@ -10,12 +9,12 @@ import (
 )
 
 func (a *app) backupCards() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "cards",
-		Short: "Show, register and choose the smart cards that protect the keys in backups",
+		Short: "List the smart cards that protect the keys in backups; add, choose and remove them",
 		Args:  cobra.NoArgs,
 		RunE:  call(a, api.GetBackupStatus, nil, func(v backups.View, row func(...any)) { cardsTable(v.Cards, row) }),
-	})
+	}
 	c.AddCommand(a.cardsAdd(), a.cardsUse(), a.cardsHolder(), a.cardsRemove())
 	return c
 }
@@ -50,13 +49,12 @@ func yesNo(b bool) string {
 
 func (a *app) cardsAdd() *cobra.Command {
 	var q cardSourceFlags
-	c := a.dataFlag(q.flags(&cobra.Command{
+	c := q.flags(&cobra.Command{
 		Use:   "add HOLDER",
 		Short: "Register the card of a person",
 		Long: `Register the card of a person. The holder lets it answer a request with "keyferry card answer", on any
 machine. With --reader, use a card in a reader of this machine.`,
-		Example: "  keyferry backup cards add \"Anna Berg\"",
-		Args:    cobra.ExactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.client()
 			r, err := api.CreateCardRequest.Call(c.Context(), cl, api.CardHolder{Holder: args[0]})
@@ -69,7 +67,7 @@ machine. With --reader, use a card in a reader of this machine.`,
 			}
 			return a.showCards(api.AddCard.Call(c.Context(), cl, api.CardAnswer{Answer: answer}))
 		},
-	}))
+	})
 	c.Flags().StringVar(&q.key, "key", "", "`ID` of the key, if the card has several (with --reader)")
 	return c
 }
@@ -77,23 +75,22 @@ machine. With --reader, use a card in a reader of this machine.`,
 func (a *app) cardsUse() *cobra.Command {
 	var need int
 	var yes bool
-	c := a.dataFlag(&cobra.Command{
-		Use:   "use --need NUMBER CARD...",
+	c := &cobra.Command{
+		Use:   "use CARD... --need NUMBER",
 		Short: "Choose the cards that open the keys in backups",
 		Long: `Choose the cards that open the keys in backups, together with the recovery code. Name each by its holder
 or its check value. A new backup key is created for them, and the cards need not be present.
 
 This cannot be undone: the recovery code alone never again opens the keys in new backups. You can
 choose other cards later, for example when one is lost. Several cards of one person count as one. Older backups still need the cards of their time.`,
-		Example: "  keyferry backup cards use --need 2 \"Anna Berg\" Bob Carla",
-		Args:    cobra.MinimumNArgs(1),
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.client()
 			if err := cl.Check(api.UseCards.Operation); err != nil {
 				return err
 			}
 			if need < 1 {
-				return errors.New("say with --need how many of the cards are needed")
+				return usageError("say with --need how many of the cards are needed")
 			}
 			if need > len(args) {
 				return fmt.Errorf("%s cannot be needed, because only %d is named: name more cards, or choose a lower --need", count(need, "card"), len(args))
@@ -105,14 +102,14 @@ choose other cards later, for example when one is lost. Several cards of one per
 			}
 			return a.showCards(api.UseCards.Call(c.Context(), cl, api.UseCardsRequest{Need: need, Cards: args}))
 		},
-	})
+	}
 	c.Flags().IntVar(&need, "need", 0, "how many of the cards are needed (`number`)")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
 }
 
 func (a *app) cardsHolder() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "holder CARD NAME",
 		Short: "Record that another person has a card now",
 		Long: `Record that another person has a card now. Before that, let both change its PIN with "keyferry card pin",
@@ -121,16 +118,16 @@ so that the old holder cannot use it.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.showCards(api.SetCardHolder.Call(c.Context(), a.client(), api.SetCardHolderRequest{Card: args[0], Holder: args[1]}))
 		},
-	})
+	}
 }
 
 func (a *app) cardsRemove() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "remove CARD",
 		Short: "Remove a card that does not open the keys in backups",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.showCards(api.RemoveCard.Call(c.Context(), a.client(), api.RemoveCardRequest{Card: args[0]}))
 		},
-	})
+	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -11,15 +10,15 @@ import (
 )
 
 func (a *app) backupChecklist() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "checklist",
 		Short: "Show what is left to do after the cluster was restored",
-		Long: `Show the checklist of the last restore: modules, slots, keys, accounts, signing clients, other nodes,
+		Long: `Show the checklist of the last restore: modules, slots, keys, accounts, clients, other nodes,
 the owner certificate and a fresh backup. The status has a problem until each item is done or dismissed.
 More in docs/guides/after-a-restore.md.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.GetChecklist, nil, checklistTable),
-	})
+	}
 	c.AddCommand(a.dismissItem())
 	return c
 }
@@ -68,14 +67,12 @@ has the new owner certificate.
 
 For keys, name them with --key, or give only --slot for all missing keys of that slot. The item stays
 open while other keys are missing.`,
-		Example: "  keyferry backup checklist dismiss nodes --reason \"two nodes are enough\"\n" +
-			"  keyferry backup checklist dismiss keys --key test-2025 --reason \"no longer used\"",
 		Args: cobra.ExactArgs(1),
 		RunE: call(a, api.DismissChecklistItem, func(_ *cobra.Command, args []string) (checklist.Dismissal, error) {
 			d := checklist.Dismissal{Item: args[0], Reason: reason}
 			for _, name := range keys {
 				if name == "" { // an empty variable in a script must not select the whole slot
-					return d, errors.New("--key is empty: give the label or fingerprint of a key")
+					return d, usageError("--key is empty: give the label or fingerprint of a key")
 				}
 				d.Keys = append(d.Keys, checklist.Key{Slot: slot, Name: name})
 			}
@@ -88,5 +85,5 @@ open while other keys are missing.`,
 	c.Flags().StringVar(&reason, "reason", "", "`text` that says why, for the audit log")
 	c.Flags().StringArrayVar(&keys, "key", nil, "`label` or fingerprint of a missing key; can be repeated")
 	c.Flags().StringVar(&slot, "slot", "", "`label` of the slot of the keys")
-	return a.dataFlag(c)
+	return c
 }

@@ -99,7 +99,7 @@ func restorePreview(v restore.ClusterView) []string {
 		lines = append(lines, "The cluster had too few approvers for one step: "+step+". Add an approver or change the policy after the restore.")
 	}
 	if len(v.Clients) > 0 {
-		lines = append(lines, "Signing clients that will be suspended: "+strings.Join(v.Clients, ", ")+".")
+		lines = append(lines, "Clients that will be suspended: "+strings.Join(v.Clients, ", ")+".")
 	}
 	return lines
 }

@@ -17,19 +17,20 @@ import (
 )
 
 func (a *app) backupCommand() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "backup",
-		Short: "Show the backups of all nodes, create and verify backups, restore a cluster",
+		Short: "Show the state of backups; list, create, verify and restore them",
 		Long: `Show what the stored backups restore, and how each destination works. A backup contains the state
-of the cluster, and the keys and codes of its node. Only the recovery code opens it. Nodes create
+of the cluster, and the keys and authentication codes of its node. Only the recovery code opens it. Nodes create
 backups by schedule and after changes, and store them in the destinations that [[backup]] names in
 their configuration, or else in their data directory.
 More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.GetBackupStatus, nil, backupsTable),
-	})
-	c.AddCommand(a.backupCode(), a.backupNow(), a.backupList(), a.backupCoverage(), a.backupTest(), a.backupVerify(),
+	}
+	c.AddCommand(a.backupCode(), a.backupCreate(), a.backupList(), a.backupCoverage(), a.backupTest(), a.backupVerify(),
 		a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards())
+	addVerb(c, "show", "Show what the stored backups restore, and how each destination works")
 	return c
 }
 
@@ -91,7 +92,7 @@ Without it nobody can open a backup, and it is stored nowhere else. Backups star
 typed back.
 
 With --again, enter the current recovery code. This is needed after the owner of the cluster was
-replaced. With --replace, create another code. Older backups still need the old one, so keep both.
+replaced. With --replace, create another one. Older backups still need the old one, so keep both.
 A key domain needs it until you have run "keyferry domains relock".`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -104,7 +105,14 @@ A key domain needs it until you have run "keyferry domains relock".`,
 				if err != nil {
 					return err
 				}
-				fmt.Fprintf(a.out, "%s\n", made.Code)
+				if a.format == formatJSON { // now, because it has to be typed back
+					err = a.printJSON(made)
+				} else {
+					_, err = fmt.Fprintln(a.out, made.Code)
+				}
+				if err != nil {
+					return err
+				}
 				fmt.Fprintln(a.err, "Write this recovery code on paper, and keep it where a fire or a thief does not get it together with the backups.")
 			}
 			typed, err := a.secrets("Recovery code, as it is on the paper")
@@ -117,6 +125,7 @@ A key domain needs it until you have run "keyferry domains relock".`,
 			if err != nil {
 				return err
 			}
+			a.result = v.Code
 			fmt.Fprintf(a.out, "The recovery code is correct. Its check value is %s: write it on the paper, too.\n", v.Code.Check)
 			return nil
 		},
@@ -127,11 +136,12 @@ A key domain needs it until you have run "keyferry domains relock".`,
 	return c
 }
 
-func (a *app) backupNow() *cobra.Command {
+func (a *app) backupCreate() *cobra.Command {
 	var file string
 	c := &cobra.Command{
-		Use:   "now",
-		Short: "Create a backup of this node now",
+		Use:     "create",
+		Aliases: []string{"now"},
+		Short:   "Create a backup now",
 		Long: `Create a backup and store it in each destination of this node. With --file, write it to a file on
 this machine instead; such a file does not count as a stored backup. An existing backup in that
 file is replaced only if the new one has all its keys.`,
@@ -151,11 +161,13 @@ file is replaced only if the new one has all its keys.`,
 				}
 				fmt.Fprintf(a.out, "%s: %s, %s\n", r.Target, r.File, formatSize(r.Size))
 			}
+			a.result = n
 			a.printLeftOut(n.LeftOut)
 			return nil
 		},
 	}
 	c.Flags().StringVar(&file, "file", "", "write the backup to this `file`")
+	a.onNodes(c).MarkFlagsMutuallyExclusive("file", "node")
 	return c
 }
 
@@ -216,7 +228,7 @@ The exit status is 0 only if nothing is wrong.`,
 		},
 	}
 	c.Flags().StringVar(&owner, "owner", "", "`file` with the owner certificate of the cluster")
-	return a.dataFlag(c)
+	return c
 }
 
 func verifyBackup(path, owner string) (v backupVerification, err error) {
@@ -260,13 +272,12 @@ func (a *app) backupPlan() *cobra.Command {
 		Short: "Change when nodes create backups",
 		Long: `Change when nodes create backups: every so many hours, counted from an hour of the day in UTC. Each
 node adds some minutes of its own, so that not all write at the same time.`,
-		Example: "  keyferry backup plan --every 12 --at 1",
-		Args:    cobra.NoArgs,
-		RunE:    call(a, api.SetBackupPlan, fromArgs(func([]string) api.SetBackupPlanRequest { return q }), backupsTable),
+		Args: cobra.NoArgs,
+		RunE: call(a, api.SetBackupPlan, fromArgs(func([]string) api.SetBackupPlanRequest { return q }), backupsTable),
 	}
 	c.Flags().IntVar(&q.Every, "every", 24, "`hours` between two backups, up to 168")
 	c.Flags().IntVar(&q.At, "at", 0, "`hour` of the day, UTC, from 0 to 23")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) backupRestore() *cobra.Command {
@@ -274,10 +285,10 @@ func (a *app) backupRestore() *cobra.Command {
 	var yes bool
 	var keys restoreFlags
 	c := &cobra.Command{
-		Use:   "restore (FILE | --uploaded) (--slot LABEL | --all-slots | --as ACCOUNT)",
+		Use:   "restore (FILE | --uploaded) (--slot SLOT | --all-slots | --as ACCOUNT)",
 		Short: "Restore keys from a backup, or a lost cluster on this new node",
-		Long: `With --slot or --all-slots, restore keys to the tokens of this node. The slots must exist and be
-open. It asks for the recovery code. Existing keys are skipped, and nothing is overwritten, so you can
+		Long: `With --slot or --all-slots, restore keys to the slots of this node. The slots must exist and be
+active. It asks for the recovery code. Existing keys are skipped, and nothing is overwritten, so you can
 repeat it. Keys that somebody has deleted on this node are restored only with --key or --deleted, and
 keys that were destroyed on every node only with --destroyed. After the restore of a cluster, keys of
 which another backup has later names or certificates need --key or --outdated. A slot that is closed or
@@ -288,9 +299,7 @@ yet. It asks for the recovery code and for the password of each account that --a
 when the backup was created. At least one of them must be a security officer, and policies can require
 their approvers: --dry-run shows who has to take part.
 
-All other accounts are disabled until a security officer enables them, and signing clients are suspended.`,
-		Example: "  keyferry backup restore keyferry-pki-node1-20261218T020000Z.tar --slot IssuingCA --key ca-2027\n" +
-			"  keyferry backup restore keyferry-pki-node1-20261218T020000Z.tar --as anna",
+All other accounts are disabled until a security officer enables them, and clients are suspended.`,
 		Args: keys.args,
 		RunE: func(c *cobra.Command, args []string) error {
 			from, err := keys.source(args)
@@ -302,7 +311,7 @@ All other accounts are disabled until a security officer enables them, and signi
 				return a.restoreKeysFrom(c.Context(), from, keys)
 			}
 			if len(people) == 0 && !keys.dryRun {
-				return errors.New("say what to restore: keys, with --slot or --all-slots, or a lost cluster, with --as and at least one of its security officers")
+				return usageError("say what to restore: keys, with --slot or --all-slots, or a lost cluster, with --as and at least one of its security officers")
 			}
 			return a.restoreCluster(c.Context(), from, people, yes, keys.dryRun)
 		},
@@ -310,5 +319,5 @@ All other accounts are disabled until a security officer enables them, and signi
 	c.Flags().StringSliceVar(&people, "as", nil, "`account` whose owner restores; give several if a policy asks for more people")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	keys.flags(c)
-	return a.dataFlag(c)
+	return c
 }

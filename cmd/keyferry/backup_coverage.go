@@ -15,7 +15,7 @@ import (
 func (a *app) backupCoverage() *cobra.Command {
 	var q api.ListBackupCoverageRequest
 	c := &cobra.Command{
-		Use:   "coverage",
+		Use:   "coverage [SLOT]",
 		Short: "Show for each key the newest stored backup that restores it",
 		Long: `Show for each key the newest stored backup that restores it, or why there is none. A backup counts
 if its node has read it from the destination, still finds it there, and the current recovery code and
@@ -30,7 +30,7 @@ smart cards open it. Downloads do not count.`,
 		}),
 	}
 	c.Flags().StringVar(&q.Slot, "slot", "", "only keys of the slot with this `label`")
-	return a.dataFlag(c)
+	return c
 }
 
 func storedWords(f catalog.File) string {

@@ -8,11 +8,20 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
+
+// A downloadedBackup is the JSON of "keyferry backup create --file".
+type downloadedBackup struct {
+	File    string           `json:"file"`
+	Node    string           `json:"node"`
+	Created time.Time        `json:"created"`
+	LeftOut []backup.LeftOut `json:"left_out,omitempty"`
+}
 
 // backupTo downloads a new backup to a file.
 func (a *app) backupTo(ctx context.Context, file string) error {
@@ -31,6 +40,7 @@ func (a *app) backupTo(ctx context.Context, file string) error {
 		return err
 	}
 	fmt.Fprintf(a.out, "%s: backup of cluster %s, created by %s\n", file, printable(m.Cluster.Name), m.Node)
+	a.result = downloadedBackup{file, m.Node, m.Created, m.LeftOut}
 	a.printLeftOut(m.LeftOut)
 	if len(m.Vouch) == 0 {
 		fmt.Fprintf(a.err, "%s: %v\n", file, errOwnerUnconfirmed)

@@ -64,8 +64,7 @@ Without FILE, the newest backup with keys is used that this node finds in its de
 
 The exit status is 0 only if all keys in the backup can be restored. Keys that are not in the backup make
 the drill incomplete; they are listed with the reason, and with the backup that contains them.`,
-		Example: "  keyferry backup drill\n  keyferry backup drill keyferry-pki-node1-20261218T020000Z.tar --result drill.jws",
-		Args:    cobra.MaximumNArgs(1),
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.client()
 			source, err := a.drillSource(c.Context(), cl, args, place, slots)
@@ -101,8 +100,8 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 	c.Flags().StringArrayVar(&slots, "slot", nil, "only keys of the slot with this `label`; can be repeated")
 	c.Flags().BoolVar(&here, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	cards.library(c)
-	c.Flags().StringVar(&result, "result", "", "write the signed result to this `file`")
-	return a.dataFlag(c)
+	c.Flags().StringVar(&result, "result-file", "", "write the signed result to this `file`")
+	return c
 }
 
 // awaitDrill waits for a drill and shows its result. If a key cannot be restored, the job fails but still has a result.

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 )
 
 // printCardRequest prints the purpose of a request before the holder enters a PIN.
@@ -107,8 +104,7 @@ func (a *app) awaitAnswer(q cardFlags, asked card.Asked, read map[string]bool) (
 		if !errors.Is(err, errNoCard) || !a.isTerminal() {
 			return text, err
 		}
-		fmt.Fprintf(a.err, "%v. Then press Enter. ", err)
-		if _, err := bufio.NewReader(a.in).ReadString('\n'); err != nil {
+		if _, err := a.ask(fmt.Sprintf("%v. Then press Enter. ", err)); err != nil {
 			return "", err
 		}
 	}
@@ -225,10 +221,4 @@ func (a *app) nextAnswer(q cardFlags, asked card.Asked, open restore.Opened, her
 		read[k.Check] = k.Read
 	}
 	return a.awaitAnswer(q, asked, read)
-}
-
-// isTerminal reports whether the command can prompt a user.
-func (a *app) isTerminal() bool {
-	f, ok := a.in.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
 }

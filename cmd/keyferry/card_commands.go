@@ -13,9 +13,9 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
-	"golang.org/x/term"
 )
 
 // cardFlags holds the flags that select a card.
@@ -81,7 +81,7 @@ func (q cardFlags) withCard(f func(*reader.Reader, reader.Card) error) error {
 
 func (a *app) cardList() *cobra.Command {
 	var q cardFlags
-	return a.dataFlag(q.all(&cobra.Command{
+	return q.all(&cobra.Command{
 		Use:   "list",
 		Short: "List the cards in the readers, and their keys",
 		Args:  cobra.NoArgs,
@@ -100,13 +100,13 @@ func (a *app) cardList() *cobra.Command {
 				})
 			})
 		},
-	}))
+	})
 }
 
 func (a *app) cardPrepare() *cobra.Command {
 	var q cardFlags
 	var another bool
-	c := a.dataFlag(q.all(&cobra.Command{
+	c := q.all(&cobra.Command{
 		Use:   "prepare",
 		Short: "Prepare a card, and show what identifies it",
 		Long: `Prepare a card for slots and backups. If it has a suitable key, nothing on the card is changed, so a card that
@@ -143,7 +143,7 @@ of its manufacturer can create the key; this command then says how.`,
 				})
 			})
 		},
-	}))
+	})
 	c.Flags().BoolVar(&another, "new-key", false, "create another key, even if the card has one")
 	return c
 }
@@ -152,7 +152,7 @@ func (a *app) cardAnswer() *cobra.Command {
 	var q cardFlags
 	c := q.all(&cobra.Command{
 		Use:   "answer [FILE]",
-		Short: "Let a card answer a request of the console",
+		Short: "Let a card answer a request of WebConf or of a command",
 		Long: `Let a card answer a request that WebConf or another command shows. Paste the request, or name a file
 with it. You see what it is for before you enter the PIN. Paste the answer where the request was shown.
 It is valid for that request only.`,
@@ -174,7 +174,9 @@ It is valid for that request only.`,
 			if err != nil {
 				return err
 			}
-			_, err = io.WriteString(a.out, answer)
+			if a.result = (api.CardAnswer{Answer: answer}); a.format != formatJSON {
+				_, err = io.WriteString(a.out, answer)
+			}
 			return err
 		},
 	})
@@ -254,7 +256,8 @@ func (a *app) readPasted(what string, file []string) ([]byte, error) {
 	if !ok {
 		r = bufio.NewReader(a.in)
 	}
-	if f, is := a.in.(*os.File); is && term.IsTerminal(int(f.Fd())) {
+	if f := terminalOf(a.in); f != nil {
+		defer a.progress.pause()()
 		fmt.Fprintf(a.err, "Paste %s:\n", what) // a terminal gives one line at a time, so nothing is read too early
 		defer discardPasted(f)
 	} else {

@@ -12,12 +12,12 @@ import (
 )
 
 func (a *app) custodianCards() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "cards",
-		Short: "List, register, remove and hand over the smart cards of custodians",
+		Short: "List the smart cards of custodians; add, remove and hand them over",
 		Args:  cobra.NoArgs,
 		RunE:  call(a, api.ListCards, nil, custodianCardsTable),
-	})
+	}
 	c.AddCommand(a.custodianCardAdd(), a.custodianCardRemove(), a.custodianCardHandOver())
 	return c
 }
@@ -27,7 +27,7 @@ func custodianCardsTable(list []custody.Card, row func(...any)) {
 	for _, k := range list {
 		note := ""
 		if len(k.Stray) > 0 {
-			note = "needs a new code: " + strings.Join(k.Stray, ", ")
+			note = "needs a new authentication code: " + strings.Join(k.Stray, ", ")
 		} else if k.Software {
 			note = "software card"
 		}
@@ -41,7 +41,7 @@ func (a *app) showCustodianCard(k custody.Card, err error) error {
 
 func (a *app) custodianCardAdd() *cobra.Command {
 	var q cardSourceFlags
-	c := a.dataFlag(q.flags(&cobra.Command{
+	c := q.flags(&cobra.Command{
 		Use:   "add ACCOUNT",
 		Short: "Register a smart card for an account (also asks for its password)",
 		Long: `Register a smart card for an account. In slots whose custodians are set from now on, the account
@@ -49,7 +49,6 @@ gives its share with the card instead of a passphrase. If it has a passphrase, e
 
 If the account has a card already, the new one is a spare. One of the registered cards then has to
 answer a second request, which copies its shares to the spare.`,
-		Example: "  keyferry custodians cards add anna --reader",
 		Args:    cobra.ExactArgs(1),
 		PreRunE: a.requires(api.AddCustodianCard.Operation),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -60,7 +59,7 @@ answer a second request, which copies its shares to the spare.`,
 			r, err := a.addCustodianCard(c.Context(), q, who)
 			return a.show(r, err, func(row func(...any)) { row("Registered", r.Card+"   write it on the card") })
 		},
-	}))
+	})
 	c.Flags().StringVar(&q.key, "key", "", "`ID` of the key, if the card has several (with --reader)")
 	return c
 }
@@ -100,11 +99,11 @@ func (a *app) addCustodianCard(ctx context.Context, q cardSourceFlags, who api.C
 
 func (a *app) custodianCardRemove() *cobra.Command {
 	var yes bool
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "remove CHECK-VALUE",
 		Short: "Remove a lost smart card of a custodian",
 		Long: `Remove a smart card of a custodian, so that it gives no more shares. Slots of which it has a share
-need a new code afterwards. If the card is found, registering it again undoes this.`,
+need a new authentication code afterwards. If the card is found, registering it again undoes this.`,
 		Args:    cobra.MinimumNArgs(1),
 		PreRunE: a.requires(api.RemoveCustodianCard.Operation),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -115,7 +114,7 @@ need a new code afterwards. If the card is found, registering it again undoes th
 			}
 			return a.showCustodianCard(api.RemoveCustodianCard.Call(c.Context(), a.client(), api.CardRef{Card: check}))
 		},
-	})
+	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
 }
@@ -123,7 +122,7 @@ need a new code afterwards. If the card is found, registering it again undoes th
 func (a *app) custodianCardHandOver() *cobra.Command {
 	var q cardSourceFlags
 	var to api.HandOverRequest
-	c := a.dataFlag(q.flags(&cobra.Command{
+	c := q.flags(&cobra.Command{
 		Use:   "hand-over CHECK-VALUE --to ACCOUNT",
 		Short: "Give a custodian's smart card, with its shares, to another person",
 		Long: `Give a custodian's smart card to another person, who becomes the custodian of its shares. The card
@@ -147,7 +146,7 @@ answers a request with its current PIN. Once the hand-over is done, both people 
 			}
 			return a.showCustodianCard(k, err)
 		},
-	}))
+	})
 	c.Flags().StringVar(&to.Account, "to", "", "`account` of the new holder")
 	c.Flags().StringVar(&to.Holder, "holder", "", "`name` of the new holder, if the card is registered for backups, too")
 	return c

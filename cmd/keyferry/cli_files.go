@@ -9,7 +9,62 @@ import (
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/spf13/cobra"
 )
+
+// A savedFile is the JSON of a command whose result is a file.
+type savedFile struct {
+	File string `json:"file"`
+}
+
+// fileFlag adds --file to a command that always writes a file. Such commands were released with -o for that, so -o also takes a file
+// whose name is not a format.
+func (a *app) fileFlag(c *cobra.Command, file *string) {
+	c.Flags().StringVar(file, "file", "", "`file` to write")
+	output := c.Flags().StringP("output", "o", "", "output `format`: table or json")
+	check := c.Args
+	c.Args = func(c *cobra.Command, args []string) error {
+		switch {
+		case *file == "-":
+			return errors.New("this command cannot write to standard output: name a file with --file")
+		case *file == "" && *output != "" && !isFormat(*output):
+			*file = *output
+		case *file == "":
+			return errors.New("name the file to write with --file")
+		case *output != "":
+			a.format = *output
+		}
+		return check(c, args)
+	}
+}
+
+// publicFileFlag adds --file to a command that otherwise prints a certificate or a request.
+func publicFileFlag(c *cobra.Command, file *string) {
+	c.Flags().StringVar(file, "file", "", "write it to this `file` instead of standard output")
+}
+
+// savePublic writes content that has no secret to a file. Without one, it writes to standard output, even with -o json.
+func (a *app) savePublic(file string, content []byte) error {
+	if file == "" || file == "-" {
+		a.answered = true
+		_, err := a.stdout.Write(content)
+		return err
+	}
+	if err := writePublic(file, content); err != nil {
+		return err
+	}
+	a.result = savedFile{file}
+	return nil
+}
+
+// download writes the file that an operation returns to path, as the result of the command.
+func download[Q any](ctx context.Context, a *app, op api.Op[Q, api.File], q Q, path string) error {
+	err := saveFile(ctx, a.client(), op, q, path)
+	if err == nil {
+		a.result = savedFile{path}
+	}
+	return err
+}
 
 // saveFile writes the file that an operation returns to path, atomically.
 func saveFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File], q Q, path string) error {

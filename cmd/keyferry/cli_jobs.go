@@ -44,9 +44,9 @@ func runJob[Q any](ctx context.Context, a *app, op api.Op[Q, api.StartedJob], q 
 }
 
 func (a *app) jobsCommand() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "jobs",
-		Short: "List running and finished jobs: packages created and imported, slots opened",
+		Short: "List running and finished jobs: packages created and imported, slots activated",
 		Args:  cobra.NoArgs,
 		RunE: call(a, api.ListJobs, nil, func(jobs []acts.Job, row func(...any)) {
 			row("JOB", "KIND", "OBJECT", "STATE", "KEYS", "STARTED", "")
@@ -54,5 +54,26 @@ func (a *app) jobsCommand() *cobra.Command {
 				row(j.ID, j.Work(), j.Object, j.State, fmt.Sprintf("%d/%d", j.Done, j.Total), ago(j.Began), j.Error)
 			}
 		}),
+	}
+	c.AddCommand(&cobra.Command{
+		Use:   "show JOB",
+		Short: "Show a job with its messages",
+		Args:  cobra.ExactArgs(1),
+		RunE:  call(a, api.GetJob, fromArgs(func(args []string) api.GetJobRequest { return api.GetJobRequest{ID: args[0]} }), jobRows),
 	})
+	return c
+}
+
+func jobRows(j acts.Job, row func(...any)) {
+	row("Job", j.ID)
+	row("Kind", j.Work())
+	row("Object", j.Object)
+	row("Started", ago(j.Began)+" by "+j.Actor.String())
+	row("State", fmt.Sprintf("%s, %d of %d", j.State, j.Done, j.Total))
+	for _, line := range j.Log {
+		row("", line.Text)
+	}
+	if j.Error != "" {
+		row("Error", j.Error)
+	}
 }

@@ -25,7 +25,7 @@ type remoteFlags struct {
 func (r *remoteFlags) register(root *cobra.Command) {
 	f := root.PersistentFlags()
 	f.StringVar(&r.url, "url", "", "`URL` of a node, to use its API over HTTPS (or KEYFERRY_URL)")
-	f.StringVar(&r.tokenFile, "token-file", "", "`file` with the API token for --url (or KEYFERRY_TOKEN_FILE, or the token in KEYFERRY_TOKEN)")
+	f.StringVar(&r.tokenFile, "token-file", "", "`file` with the API token for --url (or KEYFERRY_TOKEN_FILE, or the API token in KEYFERRY_TOKEN)")
 	f.StringVar(&r.caFile, "ca-file", "", "`file` with the CA certificates for --url, such as owner.pem (or KEYFERRY_CA_FILE)")
 }
 
@@ -35,9 +35,9 @@ func (a *app) chooseNode(c *cobra.Command, _ []string) error {
 	r, flags := &a.remote, c.Flags()
 	switch {
 	case flags.Changed("url") && flags.Changed("socket"):
-		return errors.New("use either --url or --socket, not both")
+		return usageError("use either --url or --socket, not both")
 	case flags.Changed("url") && r.url == "":
-		return errors.New("--url is empty")
+		return usageError("--url is empty")
 	case !flags.Changed("url") && !flags.Changed("socket"):
 		r.url = os.Getenv("KEYFERRY_URL")
 		if r.url != "" && os.Getenv("KEYFERRY_SOCKET") != "" {
@@ -47,7 +47,7 @@ func (a *app) chooseNode(c *cobra.Command, _ []string) error {
 	}
 	if r.url == "" {
 		if r.tokenFile != "" || r.caFile != "" {
-			return errors.New("--token-file and --ca-file need --url or KEYFERRY_URL")
+			return usageError("--token-file and --ca-file need --url or KEYFERRY_URL")
 		}
 		a.node = api.NewSocketClient(a.socket)
 		return nil
@@ -82,20 +82,20 @@ func (r *remoteFlags) token() (string, error) {
 	file, text := cmp.Or(r.tokenFile, os.Getenv("KEYFERRY_TOKEN_FILE")), os.Getenv("KEYFERRY_TOKEN")
 	switch {
 	case file == "" && text == "":
-		return "", errors.New(`a node's URL needs an API token: give --token-file, or set KEYFERRY_TOKEN. Create one on your account page in the console`)
+		return "", errors.New(`a node's URL needs an API token: give --token-file, or set KEYFERRY_TOKEN. Create one on your account page in WebConf`)
 	case file == "":
 		return findToken([]byte(text), "KEYFERRY_TOKEN")
 	}
 	f, err := os.Open(file)
 	if err != nil && strings.Contains(file, authn.TokenPrefix) {
-		return "", errors.New("the token file does not exist: give the name of a file, not the token itself")
+		return "", errors.New("the file of the API token does not exist: give the name of a file, not the API token itself")
 	} else if err != nil {
-		return "", fmt.Errorf("the token file: %w", err)
+		return "", fmt.Errorf("the file of the API token: %w", err)
 	}
 	defer f.Close()
 	content, err := io.ReadAll(io.LimitReader(f, 64<<10))
 	if err != nil {
-		return "", fmt.Errorf("the token file: %w", err)
+		return "", fmt.Errorf("the file of the API token: %w", err)
 	}
 	return findToken(content, file)
 }
@@ -103,14 +103,14 @@ func (r *remoteFlags) token() (string, error) {
 var tokenPattern = regexp.MustCompile(`\bkf[a-z]_[0-9A-Za-z_-]+`)
 
 // findToken returns the one token in a text, such as a line of a shell script or the JSON of
-// "keyferry tokens create". A token is ASCII, so removing zero bytes converts it from UTF-16.
+// "keyferry api-tokens create". A token is ASCII, so removing zero bytes converts it from UTF-16.
 func findToken(text []byte, source string) (string, error) {
 	tokens := slices.Compact(tokenPattern.FindAllString(strings.ReplaceAll(string(text), "\x00", ""), -1))
 	switch len(tokens) {
 	case 0:
-		return "", fmt.Errorf("%s contains no API token: a token starts with %s", source, authn.TokenPrefix)
+		return "", fmt.Errorf("%s contains no API token: one starts with %s", source, authn.TokenPrefix)
 	case 1:
 		return tokens[0], nil
 	}
-	return "", fmt.Errorf("%s contains several tokens: keep only one", source)
+	return "", fmt.Errorf("%s contains several API tokens: keep only one", source)
 }

@@ -96,7 +96,10 @@ func TestRemote(t *testing.T) {
 	t.Run("reasons", w.testReasons)
 	t.Run("own writes", w.testOwnWrites)
 	t.Run("only on the node", w.testOnlyOnNode)
+	t.Run("other nodes", w.testOtherNodes)
+	t.Run("nouns", w.testNouns)
 	t.Run("without a majority", w.testWithoutMajority)
+	t.Run("offline nodes", w.testOfflineNodes)
 }
 
 func (w workstation) testGuide(t *testing.T) {
@@ -256,7 +259,7 @@ func TestRemoteMistakes(t *testing.T) {
 		{"", "status --url " + older.URL, "needs an API token"},
 		{"", "status --token-file x", "need --url"},
 		{"", "status --url " + older.URL + " --socket x", "not both"},
-		{"", "status --url " + older.URL + " --token-file " + secret, "not the token itself"},
+		{"", "status --url " + older.URL + " --token-file " + secret, "not the API token itself"},
 		{"", "status --url " + older.URL + " --token-file " + ca, "contains no API token"},
 		{"KEYFERRY_URL=" + older.URL, "status", "needs an API token"},
 		{"KEYFERRY_URL=" + older.URL, "status --socket /nonexistent/socket", "no daemon answers"},

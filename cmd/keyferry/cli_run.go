@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"slices"
+
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
@@ -11,7 +14,7 @@ type runFunc = func(c *cobra.Command, args []string) error
 type requestFunc[Q any] = func(c *cobra.Command, args []string) (Q, error)
 
 // call returns a runFunc that performs one operation and prints its response. With a nil request it
-// sends the zero value, and with a nil table it prints nothing.
+// sends the zero value, and with a nil table it prints only JSON.
 func call[Q, A any](a *app, op api.Op[Q, A], request requestFunc[Q], table func(v A, row func(...any))) runFunc {
 	return func(c *cobra.Command, args []string) (err error) {
 		if err := a.client().Check(op.Operation); err != nil {
@@ -24,18 +27,39 @@ func call[Q, A any](a *app, op api.Op[Q, A], request requestFunc[Q], table func(
 			}
 		}
 		v, err := op.Call(c.Context(), a.client(), q)
-		if err != nil || table == nil {
+		return a.show(v, err, func(row func(...any)) {
+			if table != nil {
+				table(v, row)
+			}
+		})
+	}
+}
+
+// showOne returns a runFunc that prints the item of a list that the argument names.
+func showOne[Q, T any](a *app, op api.Op[Q, []T], noun string, name func(T) string, table func(v T, row func(...any))) runFunc {
+	return func(c *cobra.Command, args []string) error {
+		list, err := op.Call(c.Context(), a.client(), *new(Q))
+		if err != nil {
 			return err
 		}
-		return a.print(v, func(row func(...any)) { table(v, row) })
+		i := slices.IndexFunc(list, func(item T) bool { return name(item) == args[0] })
+		if i < 0 {
+			return notListed(c, noun, args[0])
+		}
+		return a.print(list[i], func(row func(...any)) { table(list[i], row) })
 	}
+}
+
+// notListed is the error of the verb "show" for an unknown name.
+func notListed(show *cobra.Command, noun, name string) error {
+	return fmt.Errorf("there is no %s %q. See \"%s list\"", noun, name, show.Parent().CommandPath())
 }
 
 func fromArgs[Q any](request func(args []string) Q) requestFunc[Q] {
 	return func(_ *cobra.Command, args []string) (Q, error) { return request(args), nil }
 }
 
-// slotRef returns the slot that the argument LABEL names.
+// slotRef returns the slot that the argument SLOT names.
 func slotRef(args []string) api.SlotRef { return api.SlotRef{Slot: args[0]} }
 
 // ifChanged returns the value of a flag if it was given, and nil otherwise.

@@ -16,10 +16,10 @@ func (a *app) slotRotate() *cobra.Command {
 	rotate := func(ctx context.Context, slot api.SlotRef) (slots.View, error) {
 		return api.RotateCode.Call(ctx, a.client(), slot)
 	}
-	return a.forGenerated(rotate, "rotate", "Replace the generated code of a slot on this node",
-		`Replace the generated code of a slot on this node. Nobody sees the old or the new code.
+	return a.forGenerated(rotate, "rotate-code", "rotate", "Replace the generated authentication code of a slot",
+		`Replace the generated authentication code of a slot on this node. Nobody sees the old or the new one.
 Applications that get the code from Keyferry get the new one; open sessions of others may break.
-To do this regularly, use "slots rotation".`)
+To do this regularly, use "slots schedule-rotation".`)
 }
 
 func (a *app) slotTry() *cobra.Command {
@@ -27,7 +27,7 @@ func (a *app) slotTry() *cobra.Command {
 	try := func(ctx context.Context, slot api.SlotRef) (slots.View, error) {
 		q := api.TryCodeRequest{SlotRef: slot, Again: again}
 		if refused, _ := a.isRefused(ctx, slot.Slot); refused && !again { // if that is not known, the node says why
-			question := fmt.Sprintf("The token of slot %s refuses the stored code. Another attempt can lock it if the code is wrong. Try once more?", slot.Slot)
+			question := fmt.Sprintf("The token of slot %s refuses the stored authentication code. Another attempt can lock it if the code is wrong. Try once more?", slot.Slot)
 			if err := a.agree(question, "--again"); err != nil {
 				return slots.View{}, err
 			}
@@ -35,14 +35,14 @@ func (a *app) slotTry() *cobra.Command {
 		}
 		return api.TryCode.Call(ctx, a.client(), q)
 	}
-	c := a.forGenerated(try, "try", "Check that a token accepts the stored code",
-		`Check that a token accepts the code that this node has stored for it. The node logs in once, as
+	c := a.forGenerated(try, "check-code", "try", "Check that a token accepts the stored authentication code",
+		`Check that a token accepts the authentication code that this node stores. The node logs in once, as
 after a restart, so you find out before the next restart whether another program has changed the
 code. The node also does this automatically once a day.
 
 A refused code is tried again only if you confirm it, because that can use up one of the token's
 attempts. Do so if the token was locked, as a TPM can be after power cuts. If the code was changed,
-give the node the current one with "slots mode LABEL generated"; the node then replaces it.`)
+give the node the current one with "slots mode SLOT generated"; the node then replaces it.`)
 	c.Flags().BoolVar(&again, "again", false, "try a refused code once more without asking")
 	return c
 }
@@ -60,16 +60,17 @@ func (a *app) isKept(ctx context.Context, label string) (bool, error) {
 }
 
 // forGenerated is a command about one generated slot of this node, or all of them.
-func (a *app) forGenerated(act func(context.Context, api.SlotRef) (slots.View, error), verb, short, long string) *cobra.Command {
+func (a *app) forGenerated(act func(context.Context, api.SlotRef) (slots.View, error), verb, released, short, long string) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
-		Use:   verb + " [LABEL]",
-		Short: short,
-		Long:  long,
-		Args:  cobra.MaximumNArgs(1),
+		Use:     verb + " [SLOT]",
+		Aliases: []string{released},
+		Short:   short,
+		Long:    long,
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if all == (len(args) == 1) {
-				return errors.New("name one slot, or use --all for all generated slots of this node")
+				return usageError("name one slot, or use --all for all generated slots of this node")
 			}
 			one := func(label string) (slots.View, error) {
 				return act(c.Context(), api.SlotRef{Slot: label})
@@ -102,17 +103,18 @@ func (a *app) forGenerated(act func(context.Context, api.SlotRef) (slots.View, e
 			return errors.Join(failed...)
 		},
 	}
-	c.Flags().BoolVar(&all, "all", false, "all generated slots of this node")
-	return a.dataFlag(c)
+	c.Flags().BoolVar(&all, "all", false, "all generated slots of the node")
+	return a.onTokens(c)
 }
 
 func (a *app) slotRotation() *cobra.Command {
 	var days int
 	c := &cobra.Command{
-		Use:   "rotation LABEL --days N",
-		Short: "Replace the generated codes of a slot regularly, on all nodes",
-		Long: `Replace the generated codes of a slot automatically, on all nodes, at least every N days (0:
-never). Each node does it at a different time, up to a tenth of N early but no more than a day,
+		Use:     "schedule-rotation SLOT --days N",
+		Aliases: []string{"rotation"},
+		Short:   "Replace the generated authentication codes of a slot regularly, on all nodes",
+		Long: `Replace the generated authentication codes of a slot automatically, on all nodes, at least every N days
+(0: never). Each node does it at a different time, up to a tenth of N early but no more than a day,
 so that applications do not all restart together. Changes wait while the slot is closed or a
 package is created or imported.`,
 		Args: cobra.ExactArgs(1),
@@ -125,5 +127,5 @@ package is created or imported.`,
 	}
 	c.Flags().IntVar(&days, "days", 0, "maximum age of a code in `days`; 0: no limit")
 	c.MarkFlagRequired("days")
-	return a.dataFlag(c)
+	return c
 }

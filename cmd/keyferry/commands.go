@@ -3,12 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/hsm/worker"
 	"github.com/keyferry/keyferry/internal/api"
@@ -21,47 +18,62 @@ import (
 // An app is the program with the streams it talks to; end-to-end tests make their own.
 type app struct {
 	in       io.Reader
-	out, err io.Writer
+	out, err io.Writer // for people; with -o json, both are standard error
+	stdout   io.Writer
 
 	socket string // of the daemon
 	remote remoteFlags
 	node   *api.Client // chosen by these
-	format string      // "table" or "json"
+
+	format   string // formatTable or formatJSON
+	result   any    // what -o json prints when the command ends
+	answered bool   // the command has written its result to stdout itself
+
+	progress *progress
+	entered  map[string][]byte // secrets by their prompt, while a command runs on several nodes
 
 	adjustNode func(*node.Config) // set only by tests: see daemon.Options
 }
 
-func newApp(in io.Reader, out, err io.Writer) *app { return &app{in: in, out: out, err: err} }
+func newApp(in io.Reader, out, err io.Writer) *app {
+	return &app{in: in, out: out, err: err, stdout: out, format: formatTable}
+}
 
 func (a *app) run(ctx context.Context, args []string) error {
 	if slices.Equal(args, []string{workerCommand().Use}) { // a worker would keep the table of commands in its memory
 		return worker.Main()
 	}
 	root := a.root()
-	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
-	if m := exclusiveFlags.FindStringSubmatch(fmt.Sprint(err)); m != nil {
-		return fmt.Errorf("--%s cannot be used together", strings.ReplaceAll(m[1], " ", " and --"))
-	}
-	return err
+	root.SetArgs(nounFirst(root, args))
+	return root.ExecuteContext(ctx)
 }
-
-// exclusiveFlags matches the error of cobra for flags that exclude each other, which has no type.
-var exclusiveFlags = regexp.MustCompile(`^if any flags in the group .*; \[(.+)\] were all set$`)
 
 func envOr(name, other string) string { return cmp.Or(os.Getenv(name), other) }
 
-// root is the command table: every command of the program, in the order of the help text.
+// firstScreen lists the commands that "keyferry help" shows, by task.
+var firstScreen = []struct {
+	title    string
+	commands []string
+}{
+	{"See how the cluster is doing:", []string{"status", "alerts", "audit", "notifications"}},
+	{"Work with keys:", []string{"slots", "keys", "sync", "backup"}},
+	{"Give access:", []string{"clients", "applications", "people", "api-tokens", "approvals", "policies"}},
+	{"Set up and manage nodes:", []string{"configure", "init", "join", "nodes", "hsm", "cluster"}},
+}
+
+// root is the command table: every command of the program.
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "keyferry",
 		Short: "Copy keys between the HSMs of a cluster, and show which node has which key",
-		Long: `Keyferry runs on every node of a cluster of HSMs. It shows which node has which key, and copies
-keys from HSM to HSM. No key ever leaves an HSM in plaintext.
+		Long: `Keyferry copies keys between the HSMs of a cluster, and shows which node has which key.
 
-Commands talk to the daemon on this node through a Unix socket. Anyone who can open the socket
-can use them. From another machine, use --url with an API token. Codes and passwords are entered
-on the terminal or read from standard input, one per line.`,
+Commands have the form "keyferry NOUN VERB [NAME]", with the verbs list, show, create and remove.
+A key is named by its slot and its label. -o json prints JSON, and --file names a file. Commands
+act on this node, or with --url on another one. They ask for codes and passwords.`,
+		Example: `  keyferry slots create ca --node all
+  keyferry keys create ca root-2026 --type ec-p384
+  keyferry keys list -o json`,
 		SilenceUsage:      true,
 		SilenceErrors:     true,
 		PersistentPreRunE: a.chooseNode,
@@ -70,77 +82,46 @@ on the terminal or read from standard input, one per line.`,
 	root.SetIn(a.in)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
-	root.PersistentFlags().StringVar(&a.socket, "socket", envOr("KEYFERRY_SOCKET", config.DefaultSocket), "`path` of the daemon's Unix socket (or KEYFERRY_SOCKET)")
+	root.SetFlagErrorFunc(flagError)
+	root.PersistentFlags().StringVar(&a.socket, "socket", envOr("KEYFERRY_SOCKET", config.DefaultSocket),
+		"`path` of the daemon's Unix socket (or KEYFERRY_SOCKET)")
 	a.remote.register(root)
-	root.AddGroup(&cobra.Group{ID: "node", Title: "This node:"}, &cobra.Group{ID: "keys", Title: "Slots and keys:"}, &cobra.Group{ID: "people", Title: "People:"},
-		&cobra.Group{ID: "more", Title: "More:"})
-	group(root, "node",
-		a.configureCommand(),
-		a.serveCommand(),
-		a.reloadCommand(),
-		a.repairCommand(),
-		a.initCommand(),
-		a.joinCommand(),
-		a.statusCommand(),
-		a.notificationsCommand(),
-		a.hsmCommand(),
-		a.clusterCommand(),
-		a.identCommand(),
-		a.firstCodeCommand(),
-		a.protectCommand(),
-		a.unsealCommand(),
+	root.AddCommand(
+		a.statusCommand(), a.alertsCommand(), a.auditCommand(), a.notificationsCommand(), a.forecastCommand(), a.jobsCommand(),
+		a.slotsCommand(), a.keysCommand(), a.coverageCommand(), a.waitCommand(), a.syncCommand(), a.domainsCommand(),
+		a.backupCommand(), a.escrowCommand(), a.custodiansCommand(), a.cardCommand(),
+		a.programsCommand(), a.signingCommand(), a.appsCommand(), a.peopleCommand(), a.tokensCommand(), a.approvalsCommand(), a.policiesCommand(),
+		a.configureCommand(), a.serveCommand(), a.reloadCommand(), a.repairCommand(), a.initCommand(), a.joinCommand(), a.setupCodeCommand(),
+		a.nodesCommand(), a.hsmCommand(), a.clusterCommand(), a.identCommand(), a.protectCommand(), a.unsealCommand(),
+		a.supportCommand(), a.demoCommand(), a.versionCommand(),
+		formerly("custody", a.slotCodes()),
 	)
-	group(root, "keys",
-		listing(a.slotsCommand()),
-		a.domainsCommand(),
-		a.custodyCommand(),
-		a.forecastCommand(),
-		listing(a.custodiansCommand()),
-		a.coverageCommand(),
-		a.keysCommand(),
-		a.escrowCommand(),
-		a.waitCommand(),
-		a.syncCommand(),
-		listing(a.appsCommand()),
-		listing(a.signingCommand()),
-	)
-	group(root, "people",
-		a.peopleCommand(),
-		a.tokensCommand(),
-		a.approvalsCommand(),
-		a.policiesCommand(),
-	)
-	group(root, "more",
-		listing(a.jobsCommand()),
-		a.auditCommand(),
-		a.backupCommand(),
-		a.cardCommand(),
-		a.supportCommand(),
-		a.demoCommand(),
-		a.versionCommand(),
-	)
+	setHelp(root)
+	root.InitDefaultCompletionCmd()
+	for _, shell := range subcommand(root, "completion").Commands() {
+		plain(shell)
+	}
+	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
+	a.applyRules(root)
+	addExamples(root)
+
 	root.AddCommand(a.checkWorkerCommand(), workerCommand(), cardWorkerCommand())
 	for _, command := range buildCommands {
 		root.AddCommand(command())
 	}
-	checkArgs(root)
 	return root
 }
 
 // buildCommands are commands that exist under a build tag only.
 var buildCommands []func() *cobra.Command
 
-func group(root *cobra.Command, id string, commands ...*cobra.Command) {
-	for _, c := range commands {
-		c.GroupID = id
-		root.AddCommand(c)
-	}
+type versionOutput struct {
+	Version string `json:"version"`
 }
 
 func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{Use: "version", Short: "Show the version of this program", RunE: func(*cobra.Command, []string) error {
-		_, err := fmt.Fprintln(a.out, "keyferry version", version())
-		return err
+		return a.print(versionOutput{version()}, func(row func(...any)) { row("keyferry version " + version()) })
 	}}
 }
 
@@ -152,10 +133,4 @@ func workerCommand() *cobra.Command {
 // cardWorkerCommand is the child that holds the PKCS#11 module for smart cards.
 func cardWorkerCommand() *cobra.Command {
 	return &cobra.Command{Use: cardworker.Command, Hidden: true, Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error { return cardworker.Main() }}
-}
-
-// dataFlag gives a command that prints data its -o flag.
-func (a *app) dataFlag(c *cobra.Command) *cobra.Command {
-	c.Flags().StringVarP(&a.format, "output", "o", "table", "output `format`: table or json")
-	return c
 }

@@ -1,74 +1,256 @@
 package main
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
-// This file has the rules that all commands follow.
-
-// listing returns a noun that lists its objects when it has no verb, and gives it the verb "list" for the same.
-func listing(noun *cobra.Command) *cobra.Command {
-	list := &cobra.Command{Use: "list", Short: strings.Split(noun.Short, ";")[0], Args: noun.Args, PreRunE: noun.PreRunE, RunE: noun.RunE}
-	list.Flags().AddFlagSet(noun.Flags())
-	noun.AddCommand(list)
-	return noun
+// applyRules gives a command and those below it what all commands have in common, so that none has to ask for it.
+// TestCommandsFollowTheRules checks what cannot be added automatically.
+func (a *app) applyRules(c *cobra.Command) {
+	addList(c)
+	for _, sub := range c.Commands() {
+		a.applyRules(sub)
+	}
+	addAliases(c)
+	if !c.Runnable() {
+		// Without this, cobra prints the help of a group for a mistyped verb, and reports success.
+		plain(c).RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
+	}
+	if !isPlain(c) {
+		a.dataFlag(c).RunE = a.withOutput(c.RunE)
+	}
+	acceptOldFlags(c)
+	a.checkUsage(c)
+	a.addCompletion(c)
 }
 
-// checkArgs makes a command and those below it fail on an argument that they do not know, and say what they expect.
-// Without that, cobra prints the help of a group for a mistyped verb, and reports success.
-func checkArgs(c *cobra.Command) {
+const plainNote = "plain"
+
+// plain marks a command without a result. It gets neither -o nor progress.
+func plain(c *cobra.Command) *cobra.Command {
+	c.Annotations = map[string]string{plainNote: "true"}
+	return c
+}
+
+func isPlain(c *cobra.Command) bool { return c.Annotations[plainNote] != "" }
+
+// addList gives the verb "list" to a noun that lists its objects without a verb.
+func addList(noun *cobra.Command) {
+	if noun.Runnable() && noun.HasSubCommands() && subcommand(noun, "list") == nil {
+		addVerb(noun, "list", strings.Split(noun.Short, ";")[0])
+	}
+}
+
+// addVerb adds a verb that does the same as its noun alone.
+func addVerb(noun *cobra.Command, verb, short string) {
+	c := &cobra.Command{Use: verb, Short: short, Args: noun.Args, PreRunE: noun.PreRunE, RunE: noun.RunE, PostRun: noun.PostRun}
+	c.Flags().AddFlagSet(noun.Flags())
+	noun.AddCommand(c)
+}
+
+// formerly returns a command for the place where it was released. It works there, but help does not show it.
+func formerly(name string, c *cobra.Command) *cobra.Command {
+	c.Use, c.Hidden = name+strings.TrimPrefix(c.Use, c.Name()), true
+	return c
+}
+
+// subcommand returns the command below c with a name or alias, or nil.
+func subcommand(c *cobra.Command, name string) *cobra.Command {
 	for _, sub := range c.Commands() {
-		checkArgs(sub)
+		if sub.Name() == name || sub.HasAlias(name) {
+			return sub
+		}
 	}
-	if !c.HasParent() { // cobra checks the first word itself
-		return
+	return nil
+}
+
+// synonyms are the words that other programs use. A command that has the first of a line also answers to the others.
+var synonyms = [][]string{
+	{"list", "ls"}, {"show", "get", "describe", "view", "info", "status"}, {"create", "add", "new"}, {"add", "create", "new"},
+	{"remove", "delete", "rm"}, {"change", "set", "update", "edit"}, {"people", "person", "users", "user", "accounts", "account"},
+}
+
+// addAliases lets the commands below c answer to synonyms, and to their singular or plural, unless another command has that name.
+func addAliases(c *cobra.Command) {
+	for _, sub := range c.Commands() {
+		names := append([]string{sub.Name()}, sub.Aliases...)
+		var more []string
+		for _, words := range synonyms {
+			ambiguous := words[0] == "remove" && subcommand(c, "destroy") != nil
+			if slices.Contains(names, words[0]) && !ambiguous {
+				more = append(more, words[1:]...)
+			}
+		}
+		for _, name := range names {
+			if sub.HasSubCommands() {
+				more = append(more, otherNumber(name))
+			}
+		}
+		for _, name := range more {
+			if subcommand(c, name) == nil {
+				sub.Aliases = append(sub.Aliases, name)
+			}
+		}
 	}
-	if !c.Runnable() {
-		c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
+}
+
+// otherNumber returns the singular of a plural noun, and the plural of any other.
+func otherNumber(noun string) string {
+	if stem, ok := strings.CutSuffix(noun, "ies"); ok {
+		return stem + "y"
 	}
-	check := c.Args
-	if check == nil && c.Use != c.Name() {
-		return
-	} else if check == nil {
+	if stem, ok := strings.CutSuffix(noun, "s"); ok {
+		return stem
+	}
+	if stem, ok := strings.CutSuffix(noun, "y"); ok {
+		return stem + "ies"
+	}
+	return noun + "s"
+}
+
+// nounFirst accepts the order of kubectl: it turns "create slot ca" into "slot create ca", and "get nodes" into "nodes list".
+func nounFirst(root *cobra.Command, args []string) []string {
+	if len(args) < 2 || subcommand(root, args[0]) != nil {
+		return args
+	}
+	verb, noun := args[0], subcommand(root, args[1])
+	if noun == nil {
+		return args
+	}
+	if verb == "get" && (len(args) == 2 || strings.HasPrefix(args[2], "-")) && subcommand(noun, "list") != nil {
+		verb = "list"
+	}
+	if subcommand(noun, verb) == nil {
+		return args
+	}
+	return slices.Concat([]string{args[1], verb}, args[2:])
+}
+
+// oldFlags maps the released names of flags to the current ones.
+var oldFlags = map[string]string{
+	"act": "action", "not-extractable": "non-extractable", "result": "result-file", "seal": "non-extractable", "use": "purpose",
+	"uses-of-keys": "purposes-of-keys",
+}
+
+func acceptOldFlags(c *cobra.Command) {
+	current := map[string]string{}
+	for old, name := range oldFlags {
+		if c.Flags().Lookup(name) != nil && c.Flags().Lookup(old) == nil {
+			current[old] = name
+		}
+	}
+	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		if now, renamed := current[name]; renamed {
+			name = now
+		}
+		return pflag.NormalizedName(name)
+	})
+}
+
+// checkUsage makes a command refuse wrong arguments and flags before it does anything, and say what it expects.
+func (a *app) checkUsage(c *cobra.Command) {
+	check, bind := c.Args, bindArguments(c)
+	if check == nil {
 		check = cobra.NoArgs
 	}
 	c.Args = func(c *cobra.Command, args []string) error {
-		err := check(c, args)
+		args, err := bind(args)
+		if err == nil {
+			err = explainArguments(c, args, check(c, args))
+		}
+		if err == nil {
+			err = a.checkFlags(c)
+		}
+		if err != nil {
+			return &exitError{exitUsage, err}
+		}
+		return nil
+	}
+}
+
+// explainArguments replaces the errors of cobra for arguments, which have no type.
+func explainArguments(c *cobra.Command, args []string, err error) error {
+	switch {
+	case err == nil:
+	case strings.HasPrefix(err.Error(), "unknown command") && c.HasSubCommands():
+		return unknownCommand(c, args[0])
+	case strings.HasPrefix(err.Error(), "unknown command"):
+		return fmt.Errorf("the argument %q is not expected. %s", args[0], usageLine(c))
+	case strings.Contains(err.Error(), "arg(s)"):
+		return fmt.Errorf("wrong number of arguments. %s", usageLine(c))
+	}
+	return err
+}
+
+// exclusiveFlags matches the error of cobra for flags that exclude each other, which has no type.
+var exclusiveFlags = regexp.MustCompile(`^if any flags in the group .*; \[(.+)\] were all set$`)
+
+func (a *app) checkFlags(c *cobra.Command) error {
+	var err error
+	c.Flags().VisitAll(func(f *pflag.Flag) {
 		switch {
-		case err == nil:
-		case strings.HasPrefix(err.Error(), "unknown command"):
-			return fmt.Errorf("%w. %s", err, suggestion(c, args[0]))
-		case strings.Contains(err.Error(), "arg(s)"):
-			return fmt.Errorf("%w. Usage: %s", err, strings.TrimSuffix(c.UseLine(), " [flags]"))
+		case f.Changed || f.Annotations[cobra.BashCompOneRequiredFlag] == nil:
+		case slices.ContainsFunc(placeholders(c), func(p placeholder) bool { return strings.EqualFold(p.name, f.Name) }):
+			err = fmt.Errorf("name the %s. %s", f.Name, usageLine(c))
+		default:
+			err = fmt.Errorf("--%s is missing. %s", f.Name, usageLine(c))
 		}
-		return err
+	})
+	err = cmp.Or(err, c.ValidateFlagGroups())
+	if m := exclusiveFlags.FindStringSubmatch(fmt.Sprint(err)); m != nil {
+		return fmt.Errorf("--%s cannot be used together", strings.ReplaceAll(m[1], " ", " and --"))
 	}
+	if err == nil && !isFormat(a.format) {
+		return fmt.Errorf("-o must be table or json, not %q", a.format)
+	}
+	return err
 }
 
-// synonyms are verbs that other programs use for the same thing.
-var synonyms = [][]string{
-	{"create", "add", "new", "invite"}, {"remove", "delete", "rm", "destroy", "revoke"}, {"list", "ls"}, {"show", "get", "describe", "status"},
+// flagError explains a flag that cannot be parsed. After a mistyped verb, the verb is the cause.
+func flagError(c *cobra.Command, err error) error {
+	if before := c.Flags().Args(); len(before) > 0 && c.HasSubCommands() {
+		return &exitError{exitUsage, unknownCommand(c, before[0])}
+	}
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedName() == "json" {
+		return usageError("%w. For JSON, use -o json", err)
+	}
+	return usageError("%w. See \"%s --help\"", err, c.CommandPath())
 }
 
-// suggestion returns a sentence on what somebody may have meant by a word after a command.
-func suggestion(c *cobra.Command, word string) string {
-	c.SuggestionsMinimumDistance = 2
-	var meant []string
+func usageLine(c *cobra.Command) string {
+	return "Usage: " + strings.TrimSuffix(c.UseLine(), " [flags]")
+}
+
+func unknownCommand(c *cobra.Command, word string) error {
+	meant := suggestions(c, word)
+	if len(meant) == 0 {
+		return fmt.Errorf("unknown command %q for %q. See \"%[2]s --help\"", word, c.CommandPath())
+	}
+	return fmt.Errorf("unknown command %q for %q. Did you mean \"%s\"?", word, c.CommandPath(), strings.Join(meant, `" or "`))
+}
+
+// suggestions returns what somebody may have meant by a word after a command: the same word further down, or a similar one.
+func suggestions(c *cobra.Command, word string) (meant []string) {
+	if c.SuggestionsMinimumDistance = 2; word == "" {
+		return nil
+	}
 	for _, sub := range c.Commands() {
-		same := func(verbs []string) bool { return slices.Contains(verbs, word) && slices.Contains(verbs, sub.Name()) }
-		if slices.ContainsFunc(synonyms, same) && !sub.Hidden {
+		if slices.Contains(sub.SuggestFor, word) {
 			meant = append(meant, sub.Name())
+		} else if below := subcommand(sub, word); below != nil && !sub.Hidden && !below.Hidden {
+			meant = append(meant, sub.Name()+" "+below.Name())
 		}
 	}
-	if len(meant) == 0 {
-		meant = c.SuggestionsFor(word)
+	if len(meant) == 0 || len(meant) > 3 {
+		return c.SuggestionsFor(word)
 	}
-	if len(meant) == 0 {
-		return fmt.Sprintf("See \"%s --help\"", c.CommandPath())
-	}
-	return fmt.Sprintf("Did you mean \"%s\"?", strings.Join(meant, `" or "`))
+	return meant
 }

@@ -1,46 +1,322 @@
 package main
 
 import (
+	"bytes"
+	"errors"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
-// TestMistypedCommandsFail walks all commands. None may accept more words than its usage has, so a script never takes help for success.
-func TestMistypedCommandsFail(t *testing.T) {
-	t.Parallel()
-	var walk func(c *cobra.Command)
-	walk = func(c *cobra.Command) {
-		for _, sub := range c.Commands() {
-			if found, _, _ := c.Find([]string{sub.Name()}); found != sub {
-				t.Errorf("there are two commands %q", sub.CommandPath())
-			}
-			walk(sub)
-		}
-		if c.HasParent() && c.Use == c.Name() && (!c.Runnable() || c.ValidateArgs([]string{"mistyped"}) == nil) {
-			t.Errorf("%q accepts an unknown word", c.CommandPath())
-		}
-		if c.HasParent() && c.Args == nil {
-			t.Errorf("%q does not check its arguments", c.CommandPath())
-		}
-		if list, _, err := c.Find([]string{"list"}); strings.HasPrefix(c.Short, "List ") && c.HasSubCommands() && (err != nil || list == c) {
-			t.Errorf("%q has no verb \"list\"", c.CommandPath())
+// walk calls f for each command that users can call.
+func walk(c *cobra.Command, f func(*cobra.Command)) {
+	for _, sub := range c.Commands() {
+		if !strings.HasSuffix(sub.Name(), "-worker") {
+			f(sub)
+			walk(sub, f)
 		}
 	}
-	walk(newApp(nil, nil, nil).root())
+}
 
-	for command, says := range map[string]string{
-		"cluster remvoe node3":   `Did you mean "remove"?`,
-		"sync improt x.keyferry": `Did you mean "import"?`,
-		"keys delete ca root":    `Did you mean "destroy" or "remove"?`,
-		"slots add ca":           `Did you mean "create"?`,
-		"keys crl frobnicate":    `See "keyferry keys crl --help"`,
-		"stauts":                 "status",
+// parse does everything with a command line but run it.
+func parse(line ...string) (called *cobra.Command, a *app, err error) {
+	a = newApp(nil, io.Discard, io.Discard)
+	root := a.root()
+	stop := errors.New("parsed")
+	root.PersistentPreRunE = func(*cobra.Command, []string) error { return stop }
+	root.SetArgs(nounFirst(root, line))
+	if called, err = root.ExecuteC(); err == stop {
+		err = nil
+	}
+	return called, a, err
+}
+
+// shellWords splits a command line as a shell does, up to a redirection or the next command.
+func shellWords(t *testing.T, line string) []string {
+	t.Helper()
+	var words []string
+	for _, word := range regexp.MustCompile(`"[^"]*"|\S+`).FindAllString(line, -1) {
+		if strings.ContainsAny(word[:1], "<>|&#") {
+			break
+		}
+		words = append(words, strings.Trim(word, `"`))
+	}
+	if len(words) == 0 || words[0] != "keyferry" {
+		t.Fatalf("%q does not call keyferry", line)
+	}
+	return words[1:]
+}
+
+// Verbs that a noun lacks, because they do not apply to it.
+var lackedVerbs = map[string]string{
+	"alerts": "show create remove", "approvals": "create", "audit": "create remove", "backup": "remove", "backup cards": "show",
+	"backup checklist": "show create remove", "card": "show create remove", "custodians": "show remove", "custodians cards": "show",
+	"escrow": "show", "hsm": "create remove", "hsm modules": "show", "identity": "show create", "jobs": "create remove",
+	"policies": "show", "programs": "create", "sync": "remove",
+	"notifications": "show create remove", "backup destinations": "show",
+}
+
+// TestCommandsFollowTheRules checks each command against docs/guides/command-line.md.
+func TestCommandsFollowTheRules(t *testing.T) {
+	t.Parallel()
+	walk(newApp(nil, nil, nil).root(), func(c *cobra.Command) {
+		path := strings.TrimPrefix(c.CommandPath(), "keyferry ")
+		for _, name := range append([]string{c.Name()}, c.Aliases...) {
+			if subcommand(c.Parent(), name) != c {
+				t.Errorf("%s: another command is also called %q", path, name)
+			}
+		}
+		if c.Hidden {
+			return
+		}
+		if slices.Contains([]string{"ls", "get", "new", "delete", "rm"}, c.Name()) {
+			t.Errorf("%s: the verbs are list, show, create and remove", path)
+		}
+		for _, verb := range []string{"show", "create", "remove"} {
+			if subcommand(c, "list") != nil && subcommand(c, verb) == nil && !strings.Contains(lackedVerbs[path], verb) {
+				t.Errorf("%s: add the verb %q, or list it in lackedVerbs", path, verb)
+			}
+		}
+		if c.Example == "" {
+			t.Errorf("%s: add an example to examples.txt", path)
+		}
+		if f := c.Flag("output"); isPlain(c) && !c.HasSubCommands() && !regexp.MustCompile(`^(serve|demo|help|completion .*)$`).MatchString(path) ||
+			!isPlain(c) && (f == nil || f.Shorthand != "o" || !strings.Contains(f.Usage, "table or json")) {
+			t.Errorf("%s: -o must be the format of its result", path)
+		}
+		checkArguments(t, path, c)
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) { checkFlag(t, path, f) })
+	})
+}
+
+func checkArguments(t *testing.T, path string, c *cobra.Command) {
+	names := each(placeholders(c), func(p placeholder) string { return p.name })
+	if i := slices.Index(names, "SLOT"); i > 0 || i == 0 && slices.Index(names, "KEY") > 1 {
+		t.Errorf("%s: SLOT must be the first argument, and KEY the second", path)
+	}
+	if slot := c.Flag("slot"); slot != nil && slot.Annotations[cobra.BashCompOneRequiredFlag] != nil && len(names) == 0 {
+		t.Errorf("%s: a command about a slot takes it as the argument SLOT", path)
+	}
+	for _, name := range names {
+		if name == "NAME" && !slices.Contains([]string{"create", "test", "holder", "remove"}, c.Name()) || name == "ID" {
+			t.Errorf("%s: name the argument %s after what it is, so that the shell can complete it", path, name)
+		}
+	}
+	if path == "help" || slices.ContainsFunc(placeholders(c), func(p placeholder) bool { return p.repeats }) || strings.HasSuffix(c.Use, "...") ||
+		slices.Contains(names, "CHECK-VALUE") { // it has spaces
+		return
+	}
+	if err := c.ValidateArgs(slices.Repeat([]string{"mistyped"}, len(names)+1)); err == nil || exitStatus(err) != exitUsage {
+		t.Errorf("%s: one more word than its usage has: %v", path, err)
+	}
+}
+
+func checkFlag(t *testing.T, path string, f *pflag.Flag) {
+	value, _ := pflag.UnquoteUsage(f)
+	switch {
+	case f.Shorthand != "" && f.Name != "output" && f.Name != "help":
+		t.Errorf("%s: only -o and -h are short", path)
+	case f.Name == "file" && value != "file", slices.Contains([]string{"out", "path", "filename"}, f.Name):
+		t.Errorf("%s: --%s: a file is named with --file", path, f.Name)
+	case f.Name == "node" && value == "nodes" && !strings.Contains(f.Usage, "all"):
+		t.Errorf("%s: --node must accept all", path)
+	case oldFlags[f.Name] != "" && f.Name != "result":
+		t.Errorf("%s: --%s is now --%s", path, f.Name, oldFlags[f.Name])
+	}
+}
+
+func TestExamplesParse(t *testing.T) {
+	t.Parallel()
+	root := newApp(nil, nil, nil).root()
+	checked := map[string]bool{}
+	check := func(c *cobra.Command) {
+		own := c.Hidden
+		for line := range strings.Lines(c.Example) {
+			words := shellWords(t, line)
+			meant, rest := find(root, words)
+			own = own || strings.HasPrefix(meant.CommandPath(), c.CommandPath())
+			if checked[line] {
+				continue
+			}
+			checked[line] = true
+			if _, _, err := parse(words...); err != nil {
+				t.Errorf("%s: %v", line, err)
+			}
+			if typed := strings.Join(words[:len(words)-len(rest)], " "); meant.Hidden || "keyferry "+typed != meant.CommandPath() {
+				t.Errorf("%s: use the name that help shows", line)
+			}
+			for _, word := range rest {
+				if name, isFlag := strings.CutPrefix(word, "--"); isFlag && meant.Flag(name) != nil && meant.Flag(name).Name != name {
+					t.Errorf("%s: use --%s", line, meant.Flag(name).Name)
+				}
+			}
+		}
+		if !own {
+			t.Errorf("no example of %q calls it", c.CommandPath())
+		}
+	}
+	check(root)
+	walk(root, check)
+}
+
+// TestHelpNamesCommands checks that each command that a help text names exists under that name.
+func TestHelpNamesCommands(t *testing.T) {
+	t.Parallel()
+	root := newApp(nil, nil, nil).root()
+	walk(root, func(c *cobra.Command) {
+		for _, m := range regexp.MustCompile(`"keyferry\s([a-z\s-]+)`).FindAllStringSubmatch(c.Long+c.LocalFlags().FlagUsages(), -1) {
+			words := strings.Fields(m[1])
+			meant, rest := find(root, words)
+			unknown := meant.HasSubCommands() && len(rest) > 0 && !strings.HasPrefix(rest[0], "-")
+			if unknown || meant.Hidden || meant.CommandPath() != "keyferry "+strings.Join(words[:len(words)-len(rest)], " ") {
+				t.Errorf("the help of %q names %q", c.CommandPath(), m[0])
+			}
+		}
+	})
+}
+
+func TestHelp(t *testing.T) {
+	t.Parallel()
+	help := func(args ...string) string {
+		var out bytes.Buffer
+		if err := newApp(nil, &out, io.Discard).run(t.Context(), args); err != nil {
+			t.Fatal(err)
+		}
+		return out.String()
+	}
+	first := help("help")
+	if entries := regexp.MustCompile(`(?m)^  \S+  +\S`).FindAllString(first, -1); len(entries) == 0 || len(entries) > 20 || help("--help") != first {
+		t.Errorf("the first screen has %d entries:\n%s", len(entries), first)
+	}
+	all := help("help", "--all")
+	walk(newApp(nil, nil, nil).root(), func(c *cobra.Command) {
+		if strings.Contains(all, "\n  "+strings.TrimPrefix(c.CommandPath(), "keyferry ")+"  ") == c.Hidden {
+			t.Errorf("%q is hidden: %t, and help --all disagrees", c.CommandPath(), c.Hidden)
+		}
+	})
+	if text := help("signing", "add", "--help"); !strings.Contains(text, "keyferry clients create") || strings.Contains(text, "Aliases") {
+		t.Errorf("the help of a released name:\n%s", text)
+	}
+}
+
+func TestOtherSpellings(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"slot ls": "slots list", "get nodes -o json": "nodes list", "get node node2": "nodes show", "describe slot ca": "slots show",
+		"create slot ca": "slots create", "users add anna": "people create", "backups create": "backup create", "node add": "nodes invite",
+		"client delete ci": "clients remove", "token revoke ci": "api-tokens remove", "policy ls": "policies list", "cluster status": "cluster show",
+		"escrow add ca root": "escrow add", "escrow create vault --label m": "escrow create-master-key",
+		"keys show --slot ca --key root": "keys show", "keys show ca --key root": "keys show", "sync import --file x": "sync import",
+		"slots policy ca --seal": "slots sync", "keys create ca --label k --not-extractable --use ca": "keys create",
 	} {
-		if err := newApp(nil, io.Discard, io.Discard).run(t.Context(), strings.Fields(command)); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: %v", command, err)
+		if c, _, err := parse(strings.Fields(line)...); err != nil || c.CommandPath() != "keyferry "+want {
+			t.Errorf("%s: %s, %v", line, c.CommandPath(), err)
+		}
+	}
+}
+
+func TestArgumentsAndFlagsAreBound(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"a b c":                    "a b | c",
+		"--slot a --key b c":       "a b | c",
+		"b --slot a --label c":     "a b | c",
+		"--label c --key b a":      "a b | c",
+		"a b":                      "a b | ",
+		"a b c --label d":          "refused",
+		"a b --slot c --label d":   "refused",
+		"--slot a --slot b c":      "refused",
+		"--key b":                  "refused",
+		"a --key b --label c more": "refused",
+	} {
+		got, label := "refused", ""
+		c := &cobra.Command{Use: "rename SLOT KEY [LABEL]", Args: cobra.ExactArgs(2), RunE: func(_ *cobra.Command, args []string) error {
+			got = strings.Join(args, " ") + " | " + label
+			return nil
+		}}
+		c.Flags().StringVar(&label, "label", "", "")
+		newApp(nil, nil, nil).checkUsage(c)
+		c.SetArgs(strings.Fields(line))
+		c.SetOut(io.Discard)
+		c.SetErr(io.Discard)
+		if err := c.Execute(); got != want {
+			t.Errorf("%s: %q, %v", line, got, err)
+		}
+	}
+}
+
+func TestOutputNamesAFormatOrAReleasedFile(t *testing.T) {
+	t.Parallel()
+	for flags, want := range map[string]string{
+		"-o out/a.jsonl": "out/a.jsonl table", "--output a": "a table", "--file a": "a table", "--file a -o json": "a json", "--file json": "json table",
+		"-o json": "", "-o table": "", "": "", "--file a -o b": "", "--file -": "",
+	} {
+		for _, command := range []string{"audit export", "sync build --slot ca", "sync export 01", "sync receipt export 01"} {
+			c, a, err := parse(strings.Fields(command + " " + flags)...)
+			if got := c.Flag("file").Value.String() + " " + a.format; (err == nil) != (want != "") || err == nil && got != want {
+				t.Errorf("%s %s: %q, %v", command, flags, got, err)
+			}
+		}
+	}
+}
+
+func TestWrongUsage(t *testing.T) {
+	t.Parallel()
+	for command, says := range map[string]string{
+		"nodes remvoe node3":         `Did you mean "remove"?`,
+		"nodes remvoe node3 --yes":   `Did you mean "remove"?`,
+		"sync improt x.keyferry":     `Did you mean "import"?`,
+		"keys delete ca root":        `Did you mean "destroy" or "remove"?`,
+		"keys crl frobnicate":        `See "keyferry keys crl --help"`,
+		"stauts":                     `Did you mean "status"?`,
+		"whoami":                     `Did you mean "api-tokens whoami"?`,
+		"help stauts":                `Did you mean "status"?`,
+		"completion tcsh":            "unknown command",
+		"status now":                 `"now" is not expected`,
+		"slots show":                 "Usage: keyferry slots show SLOT",
+		"sync release --all":         "name the slot",
+		"clients create ci":          "--slot is missing",
+		"keys list --json":           "use -o json",
+		"people remove anna -o yaml": "table or json",
+		"slots create ca --node ,":   "--node is empty",
+		"slots mode ca sometimes":    "generated, manual or stored",
+	} {
+		var out bytes.Buffer
+		err := newApp(nil, &out, io.Discard).run(t.Context(), strings.Fields(command))
+		if err == nil || exitStatus(err) != exitUsage || !strings.Contains(err.Error(), says) || out.Len() > 0 {
+			t.Errorf("%s: %v\n%s", command, err, &out)
+		}
+	}
+	if _, err := commandLine(t.TempDir()+"/none", "", "status"); err == nil || exitStatus(err) != exitFailed {
+		t.Errorf("without a daemon: %v", err)
+	}
+}
+
+func TestJSONIsAloneOnStandardOutput(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		run  func(*app) error
+		want string
+	}{
+		"no result":             {func(*app) error { return nil }, "{}\n"},
+		"two results":           {func(a *app) error { return errors.Join(a.print(1, nil), a.print(2, nil)) }, "2\n"},
+		"an error":              {func(*app) error { return io.EOF }, ""},
+		"a result and an error": {func(a *app) error { return errors.Join(a.print(1, nil), io.EOF) }, "1\n"},
+	} {
+		var out, errs bytes.Buffer
+		a := newApp(nil, &out, &errs)
+		a.format = formatJSON
+		err := a.withOutput(func(*cobra.Command, []string) error {
+			io.WriteString(a.out, "a sentence")
+			return c.run(a)
+		})(nil, nil)
+		if out.String() != c.want || errs.String() != "a sentence" || (err != nil) != strings.Contains(name, "error") {
+			t.Errorf("%s: %q and %q, %v", name, &out, &errs, err)
 		}
 	}
 }

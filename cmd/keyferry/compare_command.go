@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) clusterCompare() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "compare",
 		Short: "Check that all nodes have the same data",
 		Long: `Check that all nodes have the same data: slots, keys, packages, accounts and audit log. Each
@@ -46,7 +46,7 @@ and keys that only this node's side has.`,
 			})
 			return cmp.Or(err, disagreement(found))
 		},
-	})
+	}
 }
 
 // splitRows lists what only one side of the cluster has.
@@ -85,8 +85,8 @@ func disagreement(a node.Agreement) error {
 			return errors.New("the nodes could not be compared, because the cluster was changing all the time. Try again when less is going on")
 		}
 	}
-	return errors.New("the data of the nodes differs, because of an error in Keyferry or on a disk. Keep a copy of the data directory of the node that differs, and report the problem. " +
-		"Then remove that node from the cluster and let it join again")
+	return errors.New("the data of the nodes differs, because of an error in Keyferry or on a disk. " +
+		"Keep a copy of the data directory of the node that differs, and report the problem. Then remove that node from the cluster and let it join again")
 }
 
 func (a *app) clusterRejoin() *cobra.Command {
@@ -101,15 +101,14 @@ the data of the others when its daemon restarts.
 Its tokens stay as they are, and their keys are then copied as usual. Other changes, such as a
 removed account, must be repeated. If you give up the data of several nodes, run this on all of
 them before you restart any. More in docs/guides/machines.md.`,
-		Example: "  keyferry cluster rejoin",
-		Args:    cobra.NoArgs,
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			found, err := api.CompareNodes.Call(c.Context(), a.client(), api.None{})
 			if err != nil {
 				return err
 			}
 			if s := found.Split; s != nil {
-				if err := a.print(s, func(row func(...any)) { splitRows(s, row) }); err != nil {
+				if err := a.printTable(func(row func(...any)) { splitRows(s, row) }); err != nil {
 					return err
 				}
 				if err := a.confirm(yes, fmt.Sprintf("Replace the data of %s with that of %s?", s.Node, words.And(s.Others))); err != nil {
@@ -122,6 +121,7 @@ them before you restart any. More in docs/guides/machines.md.`,
 			if err != nil {
 				return err
 			}
+			a.result = done
 			fmt.Fprintf(a.out, "\nThe audit log of this node is saved in %s. Keep it with your audit records.\n", done.AuditFile)
 			if len(done.Pending) > 0 {
 				fmt.Fprintf(a.out, "Do not restart the daemon yet. First run this command on %s.\n", words.And(done.Pending))

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// activate has the daemon open slots, waits for the end, and shows what became of each.
+// activate has the daemon activate slots, waits for the end, and shows what became of each.
 func (a *app) activate(ctx context.Context, q api.ActivateSlotsRequest) error {
 	c := a.client()
 	started, err := api.ActivateSlots.Call(ctx, c, q)
@@ -30,7 +30,7 @@ func (a *app) activate(ctx context.Context, q api.ActivateSlotsRequest) error {
 	err = a.print(job.Openings, func(row func(...any)) {
 		row("SLOT", "NODE", "RESULT", "")
 		for _, o := range job.Openings {
-			row(o.Slot, o.Node, o.Result, o.Detail)
+			row(o.Slot, o.Node, strings.Replace(o.Result, acts.Opened, "activated", 1), o.Detail)
 		}
 	})
 	if err == nil && job.State != acts.JobDone {
@@ -41,7 +41,7 @@ func (a *app) activate(ctx context.Context, q api.ActivateSlotsRequest) error {
 
 // nodeList reads the value of --node: names, or "all".
 func nodeList(s string) []string {
-	if s == "all" {
+	if s == allNodes {
 		return nil
 	}
 	return strings.Split(s, ",")
@@ -52,11 +52,11 @@ func (a *app) slotContribute() *cobra.Command {
 	var agree []string
 	var q cardSourceFlags
 	var desk bool
-	c := a.dataFlag(q.flags(&cobra.Command{
+	c := q.flags(&cobra.Command{
 		Use:   "contribute --as ACCOUNT",
-		Short: "Open shared slots with your custodian passphrase or smart card",
-		Long: `Open shared slots, and approve new codes, with the custodian passphrase of ACCOUNT. Your shares
-go to all nodes that need them. The slots open as soon as enough custodians have done this
+		Short: "Activate shared slots with your custodian passphrase or smart card",
+		Long: `Activate shared slots, and approve new authentication codes, with the custodian passphrase of ACCOUNT.
+Your shares go to all nodes that need them. The slots become active as soon as enough custodians have done this
 within 15 minutes, on any node.
 
 To use a smart card instead, add --reader for a reader of this machine, or --desk to get a request
@@ -68,10 +68,10 @@ custodians needs" shows their ids.`,
 		PreRunE: a.requires(api.SetCustodianPassphrase.Operation), // passphrases are accepted only on the socket
 		RunE: func(c *cobra.Command, _ []string) error {
 			if as == "" {
-				return errors.New("name your account with --as")
+				return usageError("name your account with --as")
 			}
 			if q.here && desk {
-				return errors.New("choose either --reader or --desk")
+				return usageError("choose either --reader or --desk")
 			}
 			if q.here || desk {
 				return a.contributeByCard(c.Context(), q, api.ShareRequest{Account: as, Nodes: nodeList(nodes), Requests: agree})
@@ -82,10 +82,10 @@ custodians needs" shows their ids.`,
 			}
 			return a.activate(c.Context(), api.ActivateSlotsRequest{Account: as, Passphrase: s[0], Nodes: nodeList(nodes), Requests: agree})
 		},
-	}))
+	})
 	c.Flags().BoolVar(&desk, "desk", false, "use a card in a reader of another machine")
 	c.Flags().StringVar(&as, "as", "", "`account` of the custodian")
-	c.Flags().StringVar(&nodes, "node", "all", "`nodes` to open slots on: all, or names separated by commas")
+	c.Flags().StringVar(&nodes, "node", "all", "`nodes` on which to activate slots: all, or names separated by commas")
 	c.Flags().StringSliceVar(&agree, "agree", nil, "`ids` of changes that you agree to")
 	return c
 }
@@ -100,11 +100,11 @@ func (a *app) showCustody(v api.Custody, err error) error {
 		row("Custodians", fmt.Sprintf("%d of %s", v.Threshold, strings.Join(v.Holders, ", ")))
 		if v.Cards {
 			row("Smart cards", "required")
-			row("Nodes that open without them", cmp.Or(strings.Join(v.WithoutCards, ", "), "none"))
+			row("Nodes that activate without them", cmp.Or(strings.Join(v.WithoutCards, ", "), "none"))
 		}
 		row("Able to take part", fmt.Sprintf("%d", v.Live))
 		row("Generation", v.Generation)
-		row("Nodes without the new code", cmp.Or(strings.Join(v.Due, ", "), "none"))
+		row("Nodes without the new authentication code", cmp.Or(strings.Join(v.Due, ", "), "none"))
 		if v.Request != "" {
 			row("Request", v.Request)
 		}
@@ -114,14 +114,15 @@ func (a *app) showCustody(v api.Custody, err error) error {
 func (a *app) slotCustody() *cobra.Command {
 	var q api.SetCustodyRequest
 	var withdraw, cards bool
-	c := a.dataFlag(&cobra.Command{
-		Use:   "custody LABEL",
-		Short: "Show or set the custodians of a slot",
+	c := &cobra.Command{
+		Use:     "custodians SLOT",
+		Aliases: []string{"custody"},
+		Short:   "Show or set the custodians of a slot",
 		Long: `Show the custodians of a slot or, with --holders, set them: any --threshold of them together can
-open the slot, and fewer can do nothing. The slot gets a new code, which is split among them.
+activate the slot, and fewer can do nothing. The slot gets a new authentication code, which is split among them.
 Each token takes it as soon as enough custodians have taken part, with "keyferry
 slots contribute" or under "Activation" in WebConf. For a slot in manual mode, first enter the
-current code on each node: "keyferry slots prepare LABEL".
+current code on each node: "keyferry slots prepare SLOT".
 
 --cards requires a smart card of each custodian; then one custodian can be enough.
 --replace keeps the code: the current custodians have to agree that these people replace them.
@@ -139,7 +140,7 @@ current code on each node: "keyferry slots prepare LABEL".
 			}
 			return a.showCustody(api.SetCustody.Call(c.Context(), a.client(), q))
 		},
-	})
+	}
 	c.Flags().IntVar(&q.Threshold, "threshold", 2, "how `many` of them are needed")
 	c.Flags().StringSliceVar(&q.Holders, "holders", nil, "`accounts` of the custodians, separated by commas")
 	c.Flags().StringSliceVar(&q.Nodes, "node", nil, "only these `nodes` get the new code (default: all with the slot)")
@@ -150,25 +151,26 @@ current code on each node: "keyferry slots prepare LABEL".
 }
 
 func (a *app) slotPrepare() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "prepare LABEL",
-		Short: "Enter the current code of a manual slot for its new custodians; the node keeps it in memory for an hour",
+	return &cobra.Command{
+		Use:   "prepare SLOT",
+		Short: "Enter the authentication code of a manual slot for its new custodians",
+		Long:  "Enter the current authentication code of a manual slot for its new custodians. The node keeps it in memory for an hour.",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := a.secrets("Current code")
+			s, err := a.secrets("Current authentication code")
 			if err != nil {
 				return err
 			}
 			return a.showCustody(api.PrepareCustody.Call(c.Context(), a.client(), api.CodeRequest{SlotRef: slotRef(args), Code: s[0]}))
 		},
-	})
+	}
 }
 
 // leaveShared asks the custodians of a slot to let it have a code of its own again.
 func (a *app) leaveShared(ctx context.Context, label, mode string) (err error) {
 	q := api.LeaveCustodyRequest{SlotRef: api.SlotRef{Slot: label}, Mode: mode}
 	if mode == cluster.Manual {
-		if q.New, err = a.newSecret("New code"); err != nil {
+		if q.New, err = a.newSecret("New authentication code"); err != nil {
 			return err
 		}
 	}
@@ -177,7 +179,7 @@ func (a *app) leaveShared(ctx context.Context, label, mode string) (err error) {
 
 // custodiansCommand is the people who can hold shares.
 func (a *app) custodiansCommand() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "custodians",
 		Short: "List custodians; set a custodian passphrase or register a smart card",
 		Args:  cobra.NoArgs,
@@ -187,17 +189,18 @@ func (a *app) custodiansCommand() *cobra.Command {
 				row(k.Account, k.Created, orDash(k.Changed), strings.Join(k.Slots, ", "), strings.Join(k.Cards, ", "))
 			}
 		}),
-	})
+	}
 	c.AddCommand(a.custodianSetup(), a.custodianChange(), a.custodianNeeds(), a.custodianCards())
 	return c
 }
 
 func (a *app) custodianSetup() *cobra.Command {
 	var replace bool
-	c := a.dataFlag(&cobra.Command{
-		Use:   "setup ACCOUNT",
-		Short: "Set the first custodian passphrase of an account (also asks for its password)",
-		Long: `Set the custodian passphrase of an account, so that it can share the codes of slots. The
+	c := &cobra.Command{
+		Use:     "setup ACCOUNT",
+		Aliases: []string{"create"},
+		Short:   "Set the first custodian passphrase of an account (also asks for its password)",
+		Long: `Set the custodian passphrase of an account, so that it can share authentication codes. The
 password of the account proves who you are. Nobody can reset the passphrase: if it is forgotten,
 --replace sets another one, and the account loses its shares of all slots.`,
 		Args:    cobra.ExactArgs(1),
@@ -213,13 +216,13 @@ password of the account proves who you are. Nobody can reset the passphrase: if 
 			}
 			return a.setPassphrase(c.Context(), api.SetCustodianPassphraseRequest{Account: args[0], Password: password[0], New: code, Replace: replace})
 		},
-	})
+	}
 	c.Flags().BoolVar(&replace, "replace", false, "replace a forgotten passphrase; the account loses all its shares")
 	return c
 }
 
 func (a *app) custodianChange() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:     "change ACCOUNT",
 		Short:   "Change a custodian passphrase (asks for the current one, then the new one)",
 		Args:    cobra.ExactArgs(1),
@@ -235,7 +238,7 @@ func (a *app) custodianChange() *cobra.Command {
 			}
 			return a.setPassphrase(c.Context(), api.SetCustodianPassphraseRequest{Account: args[0], Old: old[0], New: code})
 		},
-	})
+	}
 }
 
 func (a *app) setPassphrase(ctx context.Context, q api.SetCustodianPassphraseRequest) error {
@@ -244,7 +247,7 @@ func (a *app) setPassphrase(ctx context.Context, q api.SetCustodianPassphraseReq
 }
 
 func (a *app) custodianNeeds() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "needs",
 		Short: "Show what is waiting for custodians, and how many have taken part",
 		Args:  cobra.NoArgs,
@@ -261,7 +264,7 @@ func (a *app) custodianNeeds() *cobra.Command {
 				}
 			})
 		},
-	})
+	}
 }
 
 // isShared tells whether custodians hold the code of this node's token in a slot.

@@ -12,7 +12,7 @@ import (
 )
 
 func (a *app) demoCommand() *cobra.Command {
-	opts := demo.Options{Out: a.out}
+	opts := demo.Options{}
 	c := &cobra.Command{
 		Use:   "demo --dir DIR",
 		Short: "Run a demo cluster of three nodes with SoftHSM2 on this machine",
@@ -20,11 +20,11 @@ func (a *app) demoCommand() *cobra.Command {
 Everything is stored in one directory; run the command again to continue with it. When the
 cluster is ready, the file named by --ready is written, with addresses and passwords as JSON.`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
+		RunE: func(c *cobra.Command, _ []string) (err error) {
 			if opts.PortBase < 1024 || opts.PortBase+demo.PortCount > 65535 {
-				return fmt.Errorf("--port-base must be between 1024 and %d, not %d", 65535-demo.PortCount, opts.PortBase)
+				return usageError("--port-base must be between 1024 and %d, not %d", 65535-demo.PortCount, opts.PortBase)
 			}
-			if err := checkSync(opts.Sync); err != nil {
+			if opts.Sync, err = readSync(opts.Sync); err != nil {
 				return err
 			}
 			if opts.ClientModule == "" {
@@ -35,15 +35,19 @@ cluster is ready, the file named by --ready is written, with addresses and passw
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
 			unsetTokenEnv()
+			a.startProgress()
+			defer a.progress.stop()
+			opts.Out, opts.OnReady = a.out, a.progress.stop
 			return demo.Run(ctx, opts)
 		},
 	}
 	c.Flags().StringVar(&opts.Dir, "dir", "demo", "`directory` for all data")
 	c.Flags().IntVar(&opts.PortBase, "port-base", 8440, "first of six `ports`: three for WebConf, three for connections between nodes")
 	c.Flags().StringVar(&opts.ReadyFile, "ready", "", "`file` to write when the cluster is ready")
-	c.Flags().StringVar(&opts.Sync, "sync", cluster.Automatic, "how keys of new slots are synchronized: automatic, approval or manual")
+	c.Flags().StringVar(&opts.Sync, "sync", cluster.Automatic, "how keys of new slots are synchronized: automatic, approval or files")
+	choices(c, "sync", cluster.Automatic, cluster.OnApproval, syncByFiles)
 	c.Flags().BoolVar(&opts.Story, "story", false, "start with example keys, certificates and backups; with another --sync than automatic, with one key on node1")
 	c.Flags().BoolVar(&opts.Cards, "cards", false, "add software cards and accounts for their holders, to practice without smart cards")
 	c.Flags().StringVar(&opts.ClientModule, "client-module", "", "`file` of the PKCS#11 client's module, if it is neither next to this program nor installed")
-	return c
+	return plain(c)
 }

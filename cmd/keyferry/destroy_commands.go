@@ -14,8 +14,9 @@ import (
 func (a *app) keysDestroy() *cobra.Command {
 	var label, reason string
 	c := &cobra.Command{
-		Use:   "destroy SLOT KEY --confirm LABEL",
-		Short: "Destroy a key on every node",
+		Use:        "destroy SLOT KEY --confirm LABEL",
+		Short:      "Destroy a key on every node",
+		SuggestFor: []string{"delete", "rm"},
 		Long: `Destroy a key on every node, with its public key and the certificates that have its ID. A node
 that is offline or whose slot is closed does so later, and copies that turn up are destroyed, too.
 Confirm by repeating the label with --confirm; for a key without a label, use --confirm "".
@@ -32,11 +33,11 @@ then on. Without --confirm, the command says which of them has the key, and dest
 			if err != nil {
 				return err
 			}
-			if len(d.Nodes) == 0 {
+			if a.result = d; len(d.Nodes) == 0 {
 				_, err = fmt.Fprintf(a.out, "No node has the key %s (%s). A copy that appears later is destroyed.\n", printable(d.Key.Label), d.Key.Fingerprint)
 				return err
 			}
-			_, err = fmt.Fprintf(a.out, "The key %[2]s (%[3]s) is destroyed on %[1]s as soon as the slot is open there. \"keyferry keys destroyed\" shows the progress.%[4]s\n",
+			_, err = fmt.Fprintf(a.out, "The key %[2]s (%[3]s) is destroyed on %[1]s as soon as the slot is active there. \"keyferry keys destroyed\" shows the progress.%[4]s\n",
 				strings.Join(slices.Sorted(maps.Keys(d.Nodes)), ", "), d.Key.Label, d.Key.Fingerprint, means)
 			return err
 		},
@@ -47,7 +48,7 @@ then on. Without --confirm, the command says which of them has the key, and dest
 }
 
 func (a *app) keysDestroyed() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "destroyed",
 		Short: "List destroyed keys, and the progress on each node",
 		Args:  cobra.NoArgs,
@@ -67,5 +68,5 @@ func (a *app) keysDestroyed() *cobra.Command {
 				}
 			}
 		}),
-	})
+	}
 }

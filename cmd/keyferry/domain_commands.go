@@ -12,11 +12,11 @@ import (
 func (a *app) domainsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "domains",
-		Short: "Keep the keys of a slot in its HSMs, even from those who have its code",
-		Long: `In a slot with a key domain, keys are still copied and backed up. The slot's code can use its
+		Short: "Keep the keys of a slot in its HSMs, even from those who have its authentication code",
+		Long: `In a slot with a key domain, keys are still copied and backed up. Its authentication code can use the
 private keys, but cannot take them out of the HSMs. The recovery code or the smart cards open the domain.
 
-Create a new slot with "keyferry slots create LABEL --domain" on each node, within 15 minutes.
+Create a new slot with "keyferry slots create SLOT --domain --node all", or on each node within 15 minutes.
 The other commands hold a ceremony on this node, whose slot must be active. They ask for the recovery
 code first, if they need it, and then for the SO PIN of a token that Keyferry has not created.
 
@@ -24,12 +24,12 @@ If the HSM's security officer cannot log in through PKCS#11, add --mark. Then ma
 with the HSM's tool, and run "keyferry domains join SLOT", which verifies it.`,
 	}
 	c.AddCommand(
-		a.dataFlag(&cobra.Command{
+		&cobra.Command{
 			Use: "show SLOT", Short: "Show the key domain of a slot, and which tokens are in it", Args: cobra.ExactArgs(1),
 			RunE: func(c *cobra.Command, args []string) error {
 				return a.showDomain(api.GetDomain.Call(c.Context(), a.client(), slotRef(args)))
 			},
-		}),
+		},
 		a.ceremonyCommand(domains.Create, "Give an existing slot a key domain"),
 		a.ceremonyCommand(domains.Join, "Let this node's token join the key domain of its slot"),
 		a.ceremonyCommand(domains.Relock, "Let a new recovery code or new smart cards open a key domain"),
@@ -69,7 +69,7 @@ func (a *app) ceremonyCommand(step, short string) *cobra.Command {
 	}
 	c.Flags().BoolVar(&reader, "reader", false, "read the smart cards that open the domain in readers of this machine")
 	cards.library(c)
-	return a.dataFlag(c)
+	return c
 }
 
 // askForCeremony asks for the secrets that the node needs.
@@ -102,7 +102,7 @@ func (a *app) askForCeremony(ctx context.Context, q *api.CeremonyRequest) error 
 func (a *app) showDomain(v domains.View, err error) error {
 	return a.show(v, err, func(row func(...any)) {
 		if v.Check == "" {
-			row("Key domain", "none: anyone with the code of slot "+v.Slot+" can take its extractable keys")
+			row("Key domain", "none: anyone with the authentication code of slot "+v.Slot+" can take its extractable keys")
 			return
 		}
 		row("Key domain", v.Check)

@@ -17,14 +17,12 @@ import (
 func (a *app) escrowCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "escrow",
-		Short: "Keep keys in escrow, and recover them",
+		Short: "List the keys in escrow; add, recover and remove them",
 		Long: `Show the keys in escrow and the master escrow keys. A key with a verified copy can be recovered after all
 tokens have lost it, if several people approve.`,
-		Example: "  keyferry escrow\n  keyferry keys create RootCA --label root-2026 --escrow",
-		Args:    cobra.NoArgs,
-		RunE:    call(a, api.GetEscrow, nil, escrowTable),
+		Args: cobra.NoArgs,
+		RunE: call(a, api.GetEscrow, nil, escrowTable),
 	}
-	a.dataFlag(c)
 	named := fromArgs(func(args []string) api.EscrowKeyRef { return api.EscrowKeyRef{Key: args[0]} })
 	c.AddCommand(a.escrowCreate(), a.escrowRecover(),
 		&cobra.Command{
@@ -46,12 +44,13 @@ its tokens need the highest security level that other slots have.`,
 			Use:   "add SLOT KEY",
 			Short: "Keep an existing key in escrow",
 			Long: `Take a key on this node into escrow. If it is there already, what is kept is replaced: with the certificates
-that the key has now, and for the master escrow key that is active now. Where a policy guards keys from
+that the key has now, and for the master escrow key that is active now. Where a policy protects keys from
 being destroyed, only a copy that has failed its check can be replaced.`,
 			Args: cobra.ExactArgs(2),
 			RunE: func(c *cobra.Command, args []string) error {
-				_, err := api.EscrowKey.Call(c.Context(), a.client(), keyRef(args))
+				kept, err := api.EscrowKey.Call(c.Context(), a.client(), keyRef(args))
 				if err == nil {
+					a.result = kept
 					a.warnOfEscrow(c.Context(), args[0], args[1])
 				}
 				return err
@@ -106,12 +105,12 @@ func (a *app) warnOfEscrow(ctx context.Context, slot, key string) {
 func (a *app) escrowCreate() *cobra.Command {
 	var n api.CreateMasterKeyRequest
 	c := &cobra.Command{
-		Use:   "create SLOT --label NAME",
-		Short: "Create a master escrow key",
+		Use:     "create-master-key SLOT LABEL",
+		Aliases: []string{"create"},
+		Short:   "Create a master escrow key",
 		Long: `Create a master escrow key in the HSM of this node. The slot must allow key escrow. The key is synchronized
 and backed up like any key of its slot. The first one of a slot is active.`,
-		Example: "  keyferry escrow create vault --label escrow-2026",
-		Args:    cobra.ExactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: call(a, api.CreateMasterKey, fromArgs(func(args []string) api.CreateMasterKeyRequest {
 			n.Slot = args[0]
 			return n
@@ -120,7 +119,7 @@ and backed up like any key of its slot. The first one of a slot is active.`,
 	c.Flags().StringVar(&n.Label, "label", "", "`name` of the key (CKA_LABEL)")
 	c.MarkFlagRequired("label")
 	c.Flags().BoolVar(&n.Active, "activate", false, "use it for new keys from now on")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) escrowRecover() *cobra.Command {
@@ -130,8 +129,7 @@ func (a *app) escrowRecover() *cobra.Command {
 		Short: "Recover a key from escrow",
 		Long: `Recover a key from escrow to a slot of this node. Others must approve it first: the policy "escrow.recover"
 says how many. Run the command once to ask for the approval, and again when it is there.`,
-		Example: "  keyferry policies set escrow.recover --needs 2\n  keyferry escrow recover root-2026",
-		Args:    cobra.ExactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.Key = args[0]
 			cl := a.client()
@@ -148,9 +146,11 @@ says how many. Run the command once to ask for the approval, and again when it i
 				return err
 			}
 			a.note(explain.TakesOver(before[job.Object], after[job.Object]))
-			if _, err := a.wait(c.Context(), cl, job.Job); err != nil {
+			done, err := a.wait(c.Context(), cl, job.Job)
+			if err != nil {
 				return err
 			}
+			a.result = done
 			_, err = fmt.Fprintf(a.out, "The key %s has been recovered.\n", printable(r.Key))
 			return err
 		},

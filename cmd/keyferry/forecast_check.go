@@ -55,7 +55,7 @@ func (a *app) checkRestart(ctx context.Context, socket, configPath string) error
 		}
 	})
 	if err == nil && !r.Harmless {
-		return &exitError{3, errors.New("somebody should attend a restart of this node")}
+		return &exitError{exitNo, errors.New("somebody should attend a restart of this node")}
 	}
 	return err
 }
@@ -97,7 +97,7 @@ func (f restartInputs) objections() []string {
 		object("The node has %s. Only a restart shows whether it still opens.", s.Where)
 	}
 	if e := f.status.Console.Refused; e != nil {
-		object("The console would show the node's own certificate: %v", e)
+		object("WebConf would show the node's own certificate: %v", e)
 	}
 	if !f.status.Member {
 		return list

@@ -17,14 +17,14 @@ func (a *app) forecastCommand() *cobra.Command {
 	var configPath string
 	var check bool
 	c := &cobra.Command{
-		Use:   "forecast",
+		Use:   "forecast [NODE]",
 		Short: "Show what would happen if a node restarted now",
-		Long: `Show what would happen if a node restarted now: which slots would stay closed and who must open
+		Long: `Show what would happen if a node restarted now: which slots would stay closed and who must activate
 them, and which applications would stop. Any node can show it for all others, from what they
 last reported.
 
 With --check, verify that nobody is needed to restart the daemon of this node with this program.
-That includes trying the stored codes. The package does this before it restarts a node.
+That includes trying the stored authentication codes. The package does this before it restarts a node.
 
 Exit status with --check:
   0  nobody is needed
@@ -40,7 +40,7 @@ Exit status with --check:
 					}
 				}
 				for _, s := range f.Slots {
-					row("  slot "+s.Slot, map[bool]string{true: "opens automatically", false: "stays closed: " + s.Why}[s.Opens])
+					row("  slot "+s.Slot, map[bool]string{true: "is activated automatically", false: "stays closed: " + s.Why}[s.Opens])
 				}
 				for _, s := range f.Apps {
 					row("  application "+s.App, map[bool]string{true: "stops: " + s.Why, false: "is restarted"}[s.Stops])
@@ -64,21 +64,21 @@ Exit status with --check:
 	c.Flags().BoolVar(&check, "check", false, "verify that a restart of this node needs nobody")
 	c.Flags().StringVar(&configPath, "config", config.DefaultPath, "with --check: `file` with the configuration")
 	c.MarkFlagsMutuallyExclusive("node", "check")
-	return a.dataFlag(c)
+	return c
 }
 
-func (a *app) custodyCommand() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "custody",
-		Short: "Show who has which code, how old it is, and when the slot was last opened",
+func (a *app) slotCodes() *cobra.Command {
+	return &cobra.Command{
+		Use:   "codes",
+		Short: "Show who has each authentication code, how old it is, and when the slot was last activated",
 		Args:  cobra.NoArgs,
 		RunE: call(a, api.ListHeldCodes, nil, func(list []custody.HeldCode, row func(...any)) {
 			row("SLOT", "NODE", "MODE", "HELD BY", "CODE SET", "REPLACED", "LAST ACTIVATED", "")
 			for _, s := range list {
-				row(s.Slot, s.Node, s.Mode, heldBy(s), ago(s.CodeSince), rotates(s), ago(s.Opened)+" "+s.OpenedBy, map[bool]string{true: "the token refuses the stored code"}[s.CodeRefused])
+				row(s.Slot, s.Node, modeWord(s.Mode), heldBy(s), ago(s.CodeSince), rotates(s), ago(s.Opened)+" "+s.OpenedBy, map[bool]string{true: "the token refuses the stored code"}[s.CodeRefused])
 			}
 		}),
-	})
+	}
 }
 
 func heldBy(s custody.HeldCode) string {

@@ -19,12 +19,12 @@ func (a *app) hsmList() *cobra.Command {
 	var q api.ListHSMsRequest
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "Show the HSMs of all nodes with their slots, and what each needs next",
+		Short: "List the HSMs of all nodes with their slots, and what each needs next",
 		Args:  cobra.NoArgs,
 		RunE:  call(a, api.ListHSMs, fromArgs(func([]string) api.ListHSMsRequest { return q }), hsmTable),
 	}
 	c.Flags().BoolVar(&q.Refresh, "refresh", false, "have all nodes ask their HSMs first")
-	return a.dataFlag(c)
+	return c
 }
 
 func hsmTable(o hsms.Overview, row func(...any)) {
@@ -55,7 +55,7 @@ func hsmTable(o hsms.Overview, row func(...any)) {
 			case h.Offline:
 				state = "unknown"
 			case t.Open:
-				state = "open"
+				state = "active"
 			case t.Connected:
 				state = "closed"
 			}
@@ -65,14 +65,14 @@ func hsmTable(o hsms.Overview, row func(...any)) {
 			row("", "", slot, t.Serial, state, todo(t.Next))
 		}
 	}
-	row(fmt.Sprintf("%d of %s connected, %d open", o.Connected, count(o.Slots, "slot"), o.Open))
+	row(fmt.Sprintf("%d of %s connected, %d active", o.Connected, count(o.Slots, "slot"), o.Open))
 }
 
 func (a *app) hsmAdminCode() *cobra.Command {
 	var stored bool
 	c := &cobra.Command{
 		Use:   "admin-code",
-		Short: "Give this node the current code of its admin token",
+		Short: "Give this node the current authentication code of its admin token",
 		Long: `Give this node the current authentication code of its admin token, after another program has
 changed it. The code is tried once, and stored if the token accepts it.
 
@@ -87,19 +87,19 @@ A locked token refuses the right code, too. Unlock it with the HSM's tools, and 
 				return q, err
 			}
 			if len(secret[0]) == 0 {
-				return q, errors.New("no code was entered: to try the stored one again, use --stored")
+				return q, errors.New("no authentication code was entered: to try the stored one again, use --stored")
 			}
 			return api.EnterAdminCodeRequest{Code: secret[0]}, nil
-		}, func(_ api.None, row func(...any)) { row("Admin token", "open") }),
+		}, func(_ api.None, row func(...any)) { row("Admin token", "active") }),
 	}
-	c.Flags().BoolVar(&stored, "stored", false, "try the stored code once more")
+	c.Flags().BoolVar(&stored, "stored", false, "try the stored authentication code once more")
 	return c
 }
 
 func (a *app) hsmModules() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "modules",
-		Short: "Show this node's PKCS#11 modules, and register more",
+		Short: "List this node's PKCS#11 modules; add, rename and remove them",
 		Args:  cobra.NoArgs,
 		RunE: call(a, api.ListModules, nil, func(l api.ListModulesResponse, row func(...any)) {
 			row("MODULE", "NICKNAME", "LIBRARY", "SLOTS", "STATE")
@@ -110,12 +110,12 @@ func (a *app) hsmModules() *cobra.Command {
 				row("-", "-", l.ID, "-", cmp.Or(l.Problem, "installed, can be registered"))
 			}
 		}),
-	})
+	}
 	change := func(use, short string, q func(args []string) modules.Changes, args cobra.PositionalArgs) *cobra.Command {
 		request := func(args []string) api.ChangeModuleRequest {
 			return api.ChangeModuleRequest{ModuleRef: moduleRef(args), Changes: q(args)}
 		}
-		return a.dataFlag(&cobra.Command{Use: use, Short: short, Args: args, RunE: call(a, api.ChangeModule, fromArgs(request), moduleRow)})
+		return &cobra.Command{Use: use, Short: short, Args: args, RunE: call(a, api.ChangeModule, fromArgs(request), moduleRow)}
 	}
 	disabled := func(yes bool) func([]string) modules.Changes {
 		return func([]string) modules.Changes { return modules.Changes{Disabled: &yes} }
@@ -125,8 +125,8 @@ func (a *app) hsmModules() *cobra.Command {
 			func(args []string) modules.Changes { return modules.Changes{Nickname: &args[1]} }, cobra.ExactArgs(2)),
 		change("disable MODULE", "Disable a module; its slots on this node close", disabled(true), cobra.ExactArgs(1)),
 		change("enable MODULE", "Enable a module again", disabled(false), cobra.ExactArgs(1)),
-		a.dataFlag(&cobra.Command{Use: "remove MODULE", Short: "Remove a module that no slot uses", Args: cobra.ExactArgs(1),
-			RunE: call(a, api.RemoveModule, fromArgs(moduleRef), nil)}))
+		&cobra.Command{Use: "remove MODULE", Short: "Remove a module that no slot uses", Args: cobra.ExactArgs(1),
+			RunE: call(a, api.RemoveModule, fromArgs(moduleRef), nil)})
 	return c
 }
 
@@ -154,8 +154,7 @@ has installed it, or named it in the configuration file as [[library]].
 
 The library is tried first. If it does not work, nothing is registered. Some libraries need settings,
 such as an address: give them with --set. The command asks for credentials.`,
-		Example: `  keyferry hsm modules add /opt/nfast/toolkits/pkcs11/libcknfast.so "nShield, rack 2"`,
-		Args:    cobra.ExactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Library, q.Nickname, q.Settings = args[0], args[1], map[string]string{}
 			l, err := api.ListModules.Call(c.Context(), a.client(), api.None{})
@@ -171,7 +170,7 @@ such as an address: give them with --set. The command asks for credentials.`,
 	}
 	c.Flags().StringVar(&q.Name, "name", "", "`name` by which slots know the module (default: from the nickname)")
 	c.Flags().StringArrayVar(&set, "set", nil, "a setting of the library, as `name=value`")
-	return a.dataFlag(c)
+	return c
 }
 
 // moduleSettings reads settings from the command line, and prompts for the secret ones.
@@ -184,7 +183,7 @@ func (a *app) moduleSettings(installed []libraries.Library, q *modules.NewEntry,
 	for _, s := range set {
 		name, value, ok := strings.Cut(s, "=")
 		if !ok {
-			return fmt.Errorf("--set needs name=value, not %q", s)
+			return usageError("--set needs name=value, not %q", s)
 		}
 		if slices.ContainsFunc(asks, func(a libraries.Setting) bool { return a.Name == name && a.Secret }) {
 			return errors.New("credentials are not taken from the command line, where others can see them: leave out --set " + name + ", and the command asks for it")

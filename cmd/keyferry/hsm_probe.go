@@ -24,18 +24,16 @@ func (a *app) hsmProbe() *cobra.Command {
 	var try, initArgs string
 	var asJSON bool
 	c := &cobra.Command{
-		Use:   "probe MODULE",
+		Use:   "probe LIBRARY",
 		Short: "Check what Keyferry can do with a PKCS#11 module",
-		Long: `Check what Keyferry can do with a PKCS#11 module: what works, what has to be switched on, and what that costs. MODULE is the path of the
-library. It gets the environment of this command, such as ChrystokiConfigurationPath.
+		Long: `Check what Keyferry can do with a PKCS#11 module: what works, what has to be switched on, and what that costs. LIBRARY is its
+path. It gets the environment of this command, such as ChrystokiConfigurationPath.
 
-No daemon is needed, and nothing is changed: no token is opened or created. With --try TOKEN, this opens one token, which must be
+No daemon is needed, and nothing is changed: no token is activated or created. With --try TOKEN, this activates one token, which must be
 empty, and tests there whether keys can leave and come. It asks for the token's authentication code (user PIN), and tries that once. The keys of
 the test are destroyed afterwards. On devices whose keys never leave, such as a SmartCard-HSM, none is created, and the token may hold keys.
 
 The report has no serial numbers, labels, paths or codes, so you can send it to others.`,
-		Example: `  keyferry hsm probe /usr/safenet/lunaclient/lib/libCryptoki2_64.so
-  keyferry hsm probe /usr/lib/softhsm/libsofthsm2.so --try test --json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			path, err := filepath.Abs(args[0])
@@ -43,7 +41,7 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 				return err
 			}
 			if asJSON {
-				a.format = "json"
+				a.format = formatJSON
 			}
 			m := hsm.Start(hsm.Config{Name: filepath.Base(path), Path: path, InitArgs: initArgs})
 			defer m.Close()
@@ -61,10 +59,11 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 			return a.print(r, r.table)
 		},
 	}
-	c.Flags().StringVar(&try, "try", "", "open the empty `token` with this label or serial number, and test there")
+	c.Flags().StringVar(&try, "try", "", "activate the empty `token` with this label or serial number, and test there")
 	c.Flags().StringVar(&initArgs, "init-args", "", "`text` for C_Initialize, which NSS needs")
 	c.Flags().BoolVar(&asJSON, "json", false, "print the whole report as JSON, like -o json")
-	return a.dataFlag(c)
+	c.Flags().MarkHidden("json")
+	return c
 }
 
 // selfTestToken runs the self-test on an empty token.
@@ -80,7 +79,7 @@ func (a *app) selfTestToken(ctx context.Context, m *hsm.Module, name string) ([]
 	case len(named) > 1:
 		return nil, fmt.Errorf("%d tokens are called %q: name one by its serial number", len(named), name)
 	case named[0].CodeToChange:
-		return nil, fmt.Errorf("the first code of token %q has to be changed before anything else works: change it with the HSM's own tool", name)
+		return nil, fmt.Errorf("the initial authentication code of token %q has to be changed before anything else works: change it with the HSM's own tool", name)
 	}
 	code, err := a.secrets("Authentication code of token " + name)
 	if err != nil {
@@ -110,7 +109,7 @@ func (r probeReport) table(row func(...any)) {
 	row("Module", fmt.Sprintf("%s %s, by %s (PKCS#11 %s)", r.Description, r.Version, r.Manufacturer, r.Cryptoki))
 	switch {
 	case r.Maker == nil:
-		row("HSM", "Keyferry does not know it: send this report with --json to the project")
+		row("HSM", "Keyferry does not know it: send this report with -o json to the project")
 	case r.Maker.Measured:
 		row("HSM", r.Maker.Name+": Keyferry is tested with it")
 		row("Source", r.Source)
@@ -152,7 +151,7 @@ func describeToken(t hsm.ProbedToken) string {
 		is   bool
 		text string
 	}{
-		{!t.CodeSet, "no code yet"}, {t.CodeToChange, "its first code has to be changed"}, {t.CodeLocked, "locked after wrong codes"},
+		{!t.CodeSet, "no authentication code yet"}, {t.CodeToChange, "its initial authentication code has to be changed"}, {t.CodeLocked, "locked after wrong codes"},
 		{t.SerialShared, "no serial number of its own"},
 	} {
 		if p.is {

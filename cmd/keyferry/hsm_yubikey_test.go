@@ -39,7 +39,7 @@ func TestCommandsForPIVSlots(t *testing.T) {
 	}
 	refuses("choose a PIV slot", "keys", "create", "yubikey", "--label", "root")
 	refuses("possibly a key that the module does not show", create...) // as on all firmware before 5.3
-	refuses("add --not-extractable", "keys", "create", "yubikey", "--piv-slot", "9a", "--replace")
+	refuses("add --non-extractable", "keys", "create", "yubikey", "--piv-slot", "9a", "--replace")
 	n.must(key, append(create, "--replace")...)
 	first := card.PublicKey(pivcard.Authentication).(*ecdsa.PublicKey)
 	if out := n.must("", "keys", "certify", "yubikey", "01", "--name", "Root"); !strings.Contains(out, "applications do not find it on the token") {

@@ -12,9 +12,10 @@ import (
 )
 
 func (a *app) identStorePOC(f *identFlags) *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "store-poc FILE DEVICES",
-		Short: "Store an owner certificate on devices",
+	return &cobra.Command{
+		Use:     "store-owner FILE DEVICES",
+		Aliases: []string{"store-poc"},
+		Short:   "Store an owner certificate on devices",
 		Long: `Store an owner certificate on devices and in the certificate store. They then accept identity
 certificates of this owner only. Compare its SHA-256 with the one on the owner's machine: all
 trust depends on it.`,
@@ -45,7 +46,7 @@ trust depends on it.`,
 				return o, t.store.PutOwner(poc) // once a device has taken it, and not before
 			})
 		}),
-	})
+	}
 }
 
 // believe asks before an owner is believed, and says whom it would replace.
@@ -71,9 +72,10 @@ func (t *identTool) believe(ctx context.Context, poc *x509.Certificate, devices 
 }
 
 func (a *app) identStorePIC(f *identFlags) *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "store-pic FILE DEVICE",
-		Short: "Store the identity certificate of a device",
+	return &cobra.Command{
+		Use:     "store-identity FILE DEVICE",
+		Aliases: []string{"store-pic"},
+		Short:   "Store the identity certificate of a device",
 		Long: `Store the certificate for a waiting identity key on its device and in the certificate store. It
 must be valid now, and signed for this device and key by the owner whose certificate the device
 has.`,
@@ -106,15 +108,15 @@ has.`,
 				return o, t.store.PutCertificate(d.Serial, pic)
 			})
 		}),
-	})
+	}
 }
 
 func (a *app) identFetchCerts(f *identFlags) *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "fetch-certs DEVICES",
 		Short: "Copy the certificates of devices into the certificate store",
 		Long: `Copy the certificates of devices, and of their owner, into the certificate store: with --module
-those of its devices, otherwise those of the cluster's nodes. No code is needed. Compare the
+those of its devices, otherwise those of the cluster's nodes. No authentication code is needed. Compare the
 SHA-256 of the owner certificate with the one on the owner's machine.`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.ident(f, needStore, func(ctx context.Context, t *identTool, args []string) error {
@@ -127,7 +129,7 @@ SHA-256 of the owner certificate with the one on the owner's machine.`,
 			}
 			return a.each(devices, func(d *identity.Device) (outcome, error) { return t.fetch(ctx, d) })
 		}),
-	})
+	}
 }
 
 func (t *identTool) fetch(ctx context.Context, d *identity.Device) (outcome, error) {

@@ -76,12 +76,12 @@ type edge struct {
 func (e edge) ref() api.TrustRef { return api.TrustRef{Trusting: e.Trusting, Trusted: e.Trusted} }
 
 func (a *app) identTrust() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "trust TRUSTED TRUSTING",
 		Short: "Let nodes accept packages from other nodes",
 		Long: `Let the nodes TRUSTING accept packages with keys from the nodes TRUSTED. Name nodes by number,
 name or sn:SERIAL, several separated by commas, or "all". Trust goes one way. With "keyferry
-ident trust all all", all nodes trust each other.`,
+identity trust all all", all nodes trust each other.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			edges, err := a.edges(c.Context(), args[1], args[0])
@@ -90,14 +90,15 @@ ident trust all all", all nodes trust each other.`,
 			}
 			return a.setEdges(c.Context(), edges, true)
 		},
-	})
+	}
 }
 
 func (a *app) identRemove(f *identFlags) *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "remove TRUSTING REMOVED",
-		Short: "Stop nodes from accepting packages from other nodes",
-		Long: `Stop the nodes TRUSTING from accepting packages from the nodes REMOVED. Name nodes by number,
+	return &cobra.Command{
+		Use:     "distrust TRUSTING TRUSTED",
+		Aliases: []string{"remove"},
+		Short:   "Stop nodes from accepting packages from other nodes",
+		Long: `Stop the nodes TRUSTING from accepting packages from the nodes TRUSTED. Name nodes by number,
 name or sn:SERIAL, several separated by commas, or "all". Pending packages are refused, and
 running imports stop. Keys that were copied earlier stay.`,
 		Args: cobra.ExactArgs(2),
@@ -125,7 +126,7 @@ running imports stop. Keys that were copied earlier stay.`,
 			}
 			return a.setEdges(c.Context(), edges, false)
 		},
-	})
+	}
 }
 
 // edges are the pairs of two lists. A node and itself are no pair; a list that holds nothing else is a mistake.

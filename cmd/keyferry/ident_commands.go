@@ -11,9 +11,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const identLong = `Manage the owner key and the identity keys of HSMs. The owner key (POK) certifies the identity
-key (PIK) of each HSM. The certificates are called POC and PIC. A device is an HSM with its
-admin token.
+const identLong = `Manage the owner key and the identity keys of HSMs. The owner key certifies the identity
+key of each HSM. A device is an HSM with its admin token.
 
 Without --module, the devices are the nodes of the cluster. With --module, they are the admin
 tokens of a PKCS#11 module, certificates are stored in the directory --store, and neither a
@@ -21,16 +20,16 @@ daemon nor a cluster is needed. So you can keep the owner key on a machine witho
 
   device:  gen-csr, then carry SERIAL.csr to the owner
   owner:   import-csr, sign, export, then carry owner.crt and SERIAL.crt back
-  device:  store-poc, store-pic
+  device:  store-owner, store-identity
 
 Name devices by their number in "list" or as sn:SERIAL, several separated by commas, or "all".
-Numbers can change when devices are connected or removed. The code of an admin token is entered
+Numbers can change when devices are connected or removed. The authentication code of an admin token is entered
 on the terminal or read from standard input, one per line, and tried once. Never use --module on
 a module that a daemon is using.`
 
 func (a *app) identCommand() *cobra.Command {
 	f := &identFlags{}
-	c := &cobra.Command{Use: "ident", Short: "Manage owner and identity keys and their certificates, also offline", Long: identLong}
+	c := &cobra.Command{Use: "identity", Aliases: []string{"ident"}, Short: "Manage owner and identity keys and their certificates, also offline", Long: identLong}
 	p := c.PersistentFlags()
 	p.StringVar(&f.module, "module", envOr("KEYFERRY_MODULE", ""), "`path` of a PKCS#11 library, to work without a daemon (or KEYFERRY_MODULE)")
 	p.StringVar(&f.initArgs, "module-args", "", "initialization `arguments` of the library; NSS needs them")
@@ -68,28 +67,28 @@ type identListing struct {
 }
 
 func (a *app) identList(f *identFlags) *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "list [DEVICES]",
-		Short: "Show devices, their keys, certificates and trust; with --store also the stored certificates",
-		Long: `Show the devices of --module, or the nodes of the cluster, with their owner key and certificate
-(POK, POC) and identity key and certificate (PIK, PIC). States:
+		Short: "List devices with their keys, certificates and trust",
+		Long: `Show the devices of --module, or the nodes of the cluster, with their owner key and identity key,
+and the certificates of both. The states of a certificate:
 
   none           does not exist
-  POC-Pending    the owner key has not certified its own device yet
-  PIK-Pending    the identity key is waiting for its certificate
+  pending        the owner key has not certified its own device yet, or the identity key is
+                 waiting for its certificate
   valid
   expiring       expires within 90 days
   expired
   not yet valid  the clock may be wrong
   invalid        the certificate is from another owner
 
-TRUSTS lists the nodes from which a node accepts packages. No code is needed.`,
+TRUSTS lists the nodes from which a node accepts packages. No authentication code is needed.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: a.ident(f, 0, func(ctx context.Context, t *identTool, args []string) error {
 			l, err := t.list(ctx, args)
 			return a.show(l, err, func(row func(...any)) { identTable(l, row) })
 		}),
-	})
+	}
 }
 
 // list shows the devices of the module, or else the nodes of the cluster. With no device there is still the store.
@@ -122,13 +121,13 @@ func (t *identTool) list(ctx context.Context, args []string) (l identListing, er
 }
 
 func identTable(l identListing, row func(...any)) {
-	row("DEVICE", "SERIAL", "NAME", "POK", "POC", "PIK", "PIC", "UNTIL", "TRUSTS", "")
+	row("DEVICE", "SERIAL", "NAME", "OWNER KEY", "CERTIFICATE", "IDENTITY KEY", "CERTIFICATE", "UNTIL", "TRUSTS", "")
 	yes := map[bool]string{true: "yes", false: "-"}
 	for _, v := range l.Devices {
-		row(v.Number, v.Serial, orDash(v.Name), yes[v.POK], v.POC.State, yes[v.PIK], picText(v), until(v.PIC), orDash(strings.Join(v.Trusts, ",")), v.Problem)
+		row(v.Number, v.Serial, orDash(v.Name), yes[v.POK], stateWord(v.POC.State), yes[v.PIK], picText(v), until(v.PIC), orDash(strings.Join(v.Trusts, ",")), v.Problem)
 	}
 	if len(l.Devices) == 0 {
-		row("", "no admin token: create one with \"keyferry ident init-token\"")
+		row("", "no admin token: create one with \"keyferry identity init-token\"")
 	}
 	if l.Next != nil {
 		row()
@@ -140,17 +139,24 @@ func identTable(l identListing, row func(...any)) {
 	}
 	row("") // the columns begin anew
 	row("IN STORE", "NAME", "CERTIFICATE", "UNTIL", "")
-	row("owner", orDash(l.Owner.Subject), l.Owner.State, until(*l.Owner))
+	row("owner", orDash(l.Owner.Subject), stateWord(l.Owner.State), until(*l.Owner))
 	for _, k := range l.Store {
-		row(k.Serial, orDash(k.Name), k.PIC.State, until(k.PIC), cmp.Or(k.Problem, map[bool]string{true: "a request is waiting to be signed"}[k.Requested]))
+		row(k.Serial, orDash(k.Name), stateWord(k.PIC.State), until(k.PIC), cmp.Or(k.Problem, map[bool]string{true: "a request is waiting to be signed"}[k.Requested]))
 	}
 }
 
 func picText(v identity.View) string {
 	if v.Renewing {
-		return string(v.PIC.State) + ", next " + string(identity.PIKPending)
+		return stateWord(v.PIC.State) + ", next pending"
 	}
-	return string(v.PIC.State)
+	return stateWord(v.PIC.State)
+}
+
+func stateWord(s identity.State) string {
+	if s == identity.POCPending || s == identity.PIKPending {
+		return "pending"
+	}
+	return string(s)
 }
 
 func until(c identity.Certified) string {

@@ -21,13 +21,13 @@ func (a *app) identGenCSR(f *identFlags) *cobra.Command {
 		Use:   "gen-csr [DEVICES]",
 		Short: "Create identity keys, and requests for the owner to sign",
 		Long: `Create an identity key on each device, and a certificate request for it in the certificate store
-(SERIAL.csr, PKCS #10). The key is PIK-Pending until you store its certificate with "store-pic".
+(SERIAL.csr, PKCS #10). The key is pending until you store its certificate with "store-identity".
 Until then the device keeps its current identity. If you run the command again, it uses the same
 key. The owner's administrator has to compare the SHA-256 of the key.
 
 Without --module, the request is for the node of this daemon. If the node does not belong to a
 cluster yet, use the certificate with "keyferry init" or "keyferry join", otherwise with
-"keyferry ident renew". --new-key requests a certificate for a new identity key. If the HSM
+"keyferry identity renew". --new-key requests a certificate for a new identity key. If the HSM
 cannot create a token for the node's keys, name an existing one with --admin-token.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: a.ident(f, needStore, func(ctx context.Context, t *identTool, args []string) error {
@@ -43,7 +43,7 @@ cannot create a token for the node's keys, name an existing one with --admin-tok
 			case under.adminToken != "":
 				return errors.New("--admin-token is for the node of the daemon: name the devices instead")
 			case len(args) == 0:
-				return errors.New("name the devices as \"keyferry ident list\" shows them, or use \"all\"")
+				return errors.New("name the devices as \"keyferry identity list\" shows them, or use \"all\"")
 			}
 			devices, err := t.chooseNamed(args[0], name)
 			if err != nil {
@@ -65,7 +65,7 @@ cannot create a token for the node's keys, name an existing one with --admin-tok
 	nameFlag(c, &name)
 	c.Flags().BoolVar(&newKey, "new-key", false, "for a node of a cluster: create a new identity key")
 	under.addToken(c)
-	return a.dataFlag(c)
+	return c
 }
 
 // requestOfNode keeps the request of this daemon's node.
@@ -85,7 +85,7 @@ func (t *identTool) requestOfNode(ctx context.Context, q api.IdentityCSROptions)
 }
 
 func (a *app) identImportCSR(f *identFlags) *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "import-csr FILE...",
 		Short: "Import certificate requests of other machines",
 		Long: `Check certificate requests, and import them into the certificate store to be signed. Compare the
@@ -119,7 +119,7 @@ imported.`,
 				return o, t.store.PutRequest(r)
 			})
 		}),
-	})
+	}
 }
 
 // checkClaims looks whether a serial number belongs to another key already: of a device here, or in the store.
@@ -150,7 +150,7 @@ func (t *identTool) checkClaims(ctx context.Context, r *x509.CertificateRequest)
 }
 
 func (a *app) identSign(f *identFlags) *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "sign CA DEVICES",
 		Short: "Sign imported requests with the owner key of a device",
 		Long: `Sign requests in the certificate store with the owner key on device CA. Name devices as
@@ -169,7 +169,7 @@ sn:SERIAL, several separated by commas, or "all".`,
 			}
 			return a.eachSerial(serials, func(serial string) (outcome, error) { return t.sign(ctx, ca, serial) })
 		}),
-	})
+	}
 }
 
 func (t *identTool) sign(ctx context.Context, ca *identity.Device, serial string) (outcome, error) {
@@ -254,5 +254,5 @@ func (a *app) identExport(f *identFlags) *cobra.Command {
 	}
 	c.Flags().StringVar(&to, "to", "", "`directory` to write to")
 	c.MarkFlagRequired("to")
-	return a.dataFlag(c)
+	return c
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func (a *app) identInitToken(f *identFlags) *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "init-token",
 		Short: "Create an admin token in an empty slot of the module",
 		Long: `Create an admin token in an empty slot of the module, and choose its authentication code. Keep
@@ -34,7 +34,7 @@ the code safe: nobody can reset it, and without it the owner key and the identit
 			}
 			return a.print(outcome{Serial: serial, Done: "created"}, func(row func(...any)) { row("Admin token", serial) })
 		}),
-	})
+	}
 }
 
 func (a *app) identGenOwner(f *identFlags) *cobra.Command {
@@ -43,8 +43,8 @@ func (a *app) identGenOwner(f *identFlags) *cobra.Command {
 		Use:   "gen-owner CA",
 		Short: "Create an owner key on a device",
 		Long: `Create an owner key (EC P-521, never leaves the device) with a self-signed certificate, which is
-also written to the certificate store as owner.crt. The certificate is POC-Pending until the key
-has certified its own device: "keyferry ident gen-key CA CA".`,
+also written to the certificate store as owner.crt. The certificate is pending until the key
+has certified its own device: "keyferry identity gen-key CA CA".`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.identCA(f, func(ctx context.Context, t *identTool, d *identity.Device, _ []string) error {
 			poc, err := t.genOwner(ctx, d, name)
@@ -58,13 +58,13 @@ has certified its own device: "keyferry ident gen-key CA CA".`,
 				row("SHA-256", shown.Fingerprint)
 				row("Valid until", until(shown))
 				if shown.State == identity.POCPending {
-					row("State", fmt.Sprintf("%s: now run \"keyferry ident gen-key %d %d\"", shown.State, d.Number, d.Number))
+					row("State", fmt.Sprintf("%s: now run \"keyferry identity gen-key %d %d\"", stateWord(shown.State), d.Number, d.Number))
 				}
 			})
 		}),
 	}
 	c.Flags().StringVar(&name, "name", "keyferry", "`name` of the owner")
-	return a.dataFlag(c)
+	return c
 }
 
 // genOwner makes an owner, or finishes what an interrupted run has begun.
@@ -115,7 +115,7 @@ func (a *app) identGenKey(f *identFlags) *cobra.Command {
 		Use:   "gen-key CA DEVICES",
 		Short: "Create identity keys, certified by the owner key on one of the devices",
 		Long: `Create an identity key on each device, and certify it with the owner key on device CA. If the
-owner certificate is POC-Pending, include CA in the devices: it certifies itself first.`,
+owner certificate is pending, include CA in the devices: it certifies itself first.`,
 		Args: cobra.ExactArgs(2),
 		RunE: a.identCA(f, func(ctx context.Context, t *identTool, ca *identity.Device, rest []string) error {
 			devices, err := t.chooseNamed(rest[0], name)
@@ -141,7 +141,7 @@ owner certificate is POC-Pending, include CA in the devices: it certifies itself
 		}),
 	}
 	nameFlag(c, &name)
-	return a.dataFlag(c)
+	return c
 }
 
 func nameFlag(c *cobra.Command, name *string) {
@@ -230,5 +230,5 @@ identity: everyone who should trust it must compare its fingerprint.`,
 		}),
 	}
 	nameFlag(c, &name)
-	return a.dataFlag(c)
+	return c
 }

@@ -16,7 +16,7 @@ func (a *app) identRenew(f *identFlags) *cobra.Command {
 trust stay valid. --new-key also replaces the key: what the old one has signed stays valid, and
 it is destroyed at the end.
 
-If the owner key is not on a node, run "keyferry ident gen-csr" on this node first (with
+If the owner key is not on a node, run "keyferry identity gen-csr" on this node first (with
 --new-key for a new key), have the request signed, and give the certificate with --identity.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.RenewIdentity, func(*cobra.Command, []string) (q api.RenewIdentityRequest, err error) {
@@ -31,7 +31,7 @@ If the owner key is not on a node, run "keyferry ident gen-csr" on this node fir
 	}
 	c.Flags().StringVar(&file, "identity", "", "`file` with the new certificate, if the owner key is not on a node")
 	c.Flags().BoolVar(&newKey, "new-key", false, "also replace the identity key")
-	return a.dataFlag(c)
+	return c
 }
 
 func identitiesTable(ids node.Identities, row func(...any)) {
@@ -49,8 +49,8 @@ func (a *app) identReplaceOwner(f *identFlags) *cobra.Command {
 		Long: `Replace the owner key of the running cluster by a new one on this node, or with --owner by one
 that is not on a node.
 
-A new owner key on a node certifies all nodes automatically. Otherwise run "keyferry ident
-gen-csr" on each node, have the request signed, and run "keyferry ident renew --identity FILE".
+A new owner key on a node certifies all nodes automatically. Otherwise run "keyferry identity
+gen-csr" on each node, have the request signed, and run "keyferry identity renew --identity FILE".
 
 Both owners are valid until the last node is certified. Until then no node can join, and no
 identity key can be replaced. You cannot cancel, but you can run the command again for another
@@ -65,5 +65,5 @@ Import the new owner.pem in browsers and programs.`,
 		}, identitiesTable),
 	}
 	c.Flags().StringVar(&file, "owner", "", "`file` with the certificate of the new owner, if its key is not on a node")
-	return a.dataFlag(c)
+	return c
 }

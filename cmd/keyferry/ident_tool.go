@@ -96,7 +96,7 @@ func (t *identTool) choose(list string) ([]*identity.Device, error) {
 		among = append(among, identity.Choice{Number: d.Number, Serial: d.Serial})
 	}
 	if len(among) == 0 {
-		return nil, fmt.Errorf("the module has no token %q: create one with \"keyferry ident init-token\", or give its label with --token", t.flags.label)
+		return nil, fmt.Errorf("the module has no token %q: create one with \"keyferry identity init-token\", or give its label with --token", t.flags.label)
 	}
 	indexes, err := identity.Choose(list, among)
 	var chosen []*identity.Device

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +15,7 @@ import (
 )
 
 func (a *app) keysVanished() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "vanished",
 		Short: "List the keys whose last copy is gone without a decision",
 		Long: `List the keys whose last copy is gone although nobody has decided that: another program has deleted
@@ -29,7 +28,7 @@ back ("keyferry keys restore") or its loss is confirmed ("keyferry keys confirm-
 				row(orDash(v.Key.Label), v.Slot, fmt.Sprintf("%.16s", v.Key.Fingerprint), ago(v.Time), v.Words())
 			}
 		}),
-	})
+	}
 }
 
 func (a *app) keysRestore() *cobra.Command {
@@ -38,10 +37,9 @@ func (a *app) keysRestore() *cobra.Command {
 		Use:   "restore SLOT KEY",
 		Short: "Restore a vanished or destroyed key from its backup",
 		Long: `Restore a key that no node has any more to this node's token, from the best stored backup that has
-it. It asks for the recovery code. Other nodes then get the key as the policy of the slot says.
+it. It asks for the recovery code. Other nodes then get the key as the slot synchronizes keys.
 To restore from a file of your choice, use "keyferry backup restore".`,
-		Example: "  keyferry keys restore IssuingCA ca-2027",
-		Args:    cobra.ExactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			k, err := api.GetAbsentKey.Call(c.Context(), a.client(), keyRef(args))
 			switch {
@@ -67,7 +65,7 @@ To restore from a file of your choice, use "keyferry backup restore".`,
 	c.Flags().BoolVar(&q.dryRun, "dry-run", false, "show what would be restored, and change nothing")
 	c.Flags().BoolVar(&q.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	q.cards.library(c)
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) keysConfirmLoss() *cobra.Command {
@@ -78,15 +76,14 @@ func (a *app) keysConfirmLoss() *cobra.Command {
 		Short: "Confirm that vanished keys are no longer needed",
 		Long: `Confirm that keys which have vanished are no longer needed. Their alert ends, they are listed with the
 destroyed keys, and their last backups may be deleted automatically from then on.`,
-		Example: `  keyferry keys confirm-loss Lab test-2025 --reason "the test has ended"`,
-		Args:    cobra.MinimumNArgs(1),
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			slot, keys := args[0], args[1:]
 			switch {
 			case all == (len(keys) > 0):
-				return errors.New("nothing was confirmed: either name the keys after the slot, or add --all")
+				return usageError("nothing was confirmed: either name the keys after the slot, or add --all")
 			case strings.TrimSpace(reason) == "":
-				return errors.New("nothing was confirmed: give the reason with --reason")
+				return usageError("nothing was confirmed: give the reason with --reason")
 			}
 			names := keys
 			if all {
@@ -97,11 +94,14 @@ destroyed keys, and their last backups may be deleted automatically from then on
 			if err := a.confirm(yes, "The last backups of "+printable(text.Some(names, 10))+" may then be deleted. Confirm the loss?"); err != nil {
 				return err
 			}
+			var confirmed []cluster.Vanished
 			for some := range slices.Chunk(keys, cluster.MaxConfirmedKeys) {
 				lost, err := api.ConfirmKeyLoss.Call(c.Context(), a.client(), api.ConfirmKeyLossRequest{SlotRef: slotRef(args), Keys: some, Reason: reason})
 				if err != nil {
 					return err
 				}
+				confirmed = append(confirmed, lost...)
+				a.result = confirmed
 				fmt.Fprintf(a.out, "The loss of %s in slot %s is confirmed.\n", count(len(lost), "key"), slot)
 			}
 			return nil
@@ -133,11 +133,11 @@ func (a *app) keysWithdrawDestruction() *cobra.Command {
 		Short: "Withdraw an order to destroy a key that no node has carried out",
 		Long: `Withdraw an order to destroy a key. This is possible until the first node has destroyed its copy,
 for example while the slot is closed. After that, use "keyferry keys restore".`,
-		Example: "  keyferry keys withdraw-destruction RootCA root",
-		Args:    cobra.ExactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			d, err := api.WithdrawDestruction.Call(c.Context(), a.client(), keyRef(args))
 			if err == nil {
+				a.result = d
 				_, err = fmt.Fprintf(a.out, "The order is withdrawn. The key %s (%s) stays.\n", printable(d.Key.Label), d.Key.Fingerprint)
 			}
 			return err
@@ -154,18 +154,18 @@ func (a *app) keysForgetDestroyed() *cobra.Command {
 		Long: `Forget the orders to destroy keys that were given before a day (UTC) and are carried out. Copies of
 these keys that appear later are no longer destroyed, and backups restore them without a confirmation.
 The audit log is not changed. This is needed only if an alert says that the list is almost full.`,
-		Example: "  keyferry keys forget-destroyed --before 2026-01-01",
-		Args:    cobra.NoArgs,
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			day, err := time.Parse(time.DateOnly, before)
 			if err != nil {
-				return fmt.Errorf("nothing was forgotten: --before needs a date such as 2026-01-01, not %q", before)
+				return usageError("nothing was forgotten: --before needs a date such as 2026-01-01, not %q", before)
 			}
 			if err := a.confirm(yes, "Keys that were destroyed before "+before+" can then come back. Forget their orders?"); err != nil {
 				return err
 			}
 			done, err := api.ForgetDestroyedKeys.Call(c.Context(), a.client(), api.ForgetDestroyedKeysRequest{Before: day})
 			if err == nil {
+				a.result = done
 				_, err = fmt.Fprintf(a.out, "Done. The cluster still has %s.\n", count(done.Left, "order"))
 			}
 			return err

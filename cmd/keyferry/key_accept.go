@@ -25,11 +25,10 @@ does a change: the key can be copied, appears on another token, or is gone.
 
 SLOT can be omitted if only one slot has a key with that name. "keyferry coverage --show stuck"
 lists such keys that nodes lack, and "keyferry backup coverage" those that backups lack.`,
-		Example: "  keyferry keys accept ca old-root --reason \"the root stays on node1, with a backup in the safe\"",
-		Args:    cobra.RangeArgs(1, 2),
+		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if withdraw == (strings.TrimSpace(reason) != "") {
-				return errors.New("nothing was changed: give the reason with --reason, or use --withdraw to have the key reported again")
+				return usageError("nothing was changed: give the reason with --reason, or use --withdraw to have the key reported again")
 			}
 			if len(args) == 1 {
 				slot, err := a.slotOfKey(c.Context(), args[0])
@@ -51,7 +50,7 @@ lists such keys that nodes lack, and "keyferry backup coverage" those that backu
 			if k == nil {
 				return errors.New("the decision was recorded, but no node has the key any more")
 			}
-			if withdraw {
+			if a.result = k; withdraw {
 				_, err = fmt.Fprintf(a.out, "The key with the fingerprint %s is reported again where nodes or backups lack it.\n", k.Key.Fingerprint)
 				return err
 			}

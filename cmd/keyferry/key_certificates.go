@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -34,7 +33,7 @@ changes what the key is for, or breaks what it has issued, needs --confirm.`,
 		},
 	}
 	confirmFlag(c, &q.Consent)
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) keysPutBack() *cobra.Command {
@@ -51,33 +50,35 @@ first 8 digits of the SHA-256 are enough. The certificate that it replaces is ke
 		},
 	}
 	confirmFlag(c, &q.Consent)
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) keysCertificateHistory() *cobra.Command {
-	save := ""
+	var save, file string
 	c := &cobra.Command{
 		Use:   "certificate-history SLOT KEY",
 		Short: "List or save earlier and issued certificates",
 		Long: "List the pending request of a key, its earlier certificates, and the last ones that it has signed.\n" +
 			`"keyferry keys crl show" lists all that it has signed.`,
-		Example: "  keyferry keys certificate-history RootCA root-2026 --save 5f3a9c01 >earlier.pem\n" +
-			"  keyferry keys certificate-history web tls --save request >www.csr",
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
+			if file != "" && save == "" {
+				return usageError("--file needs --save, which says what to write")
+			}
 			s, err := a.certificateOf(c.Context(), args)
 			if err != nil || save == "" {
 				return a.show(s, err, func(row func(...any)) { historyRows(s, row) })
 			}
 			text, err := storedPEM(s, save)
-			if err == nil {
-				_, err = io.WriteString(a.out, text)
+			if err != nil {
+				return err
 			}
-			return err
+			return a.savePublic(file, []byte(text))
 		},
 	}
 	c.Flags().StringVar(&save, "save", "", "write the certificate with this `SHA-256` and its chain, or the \"request\", to standard output")
-	return a.dataFlag(c)
+	publicFileFlag(c, &file)
+	return c
 }
 
 func storedPEM(s issuing.Status, name string) (string, error) {

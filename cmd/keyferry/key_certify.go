@@ -50,7 +50,8 @@ func (p pathLength) Set(text string) error {
 // termsFlags adds the flags that all commands for certificates and requests share.
 func termsFlags(c *cobra.Command, use *string, hosts *[]string, t *issuing.Terms) {
 	f := c.Flags()
-	f.StringVar(use, "use", "", "what it is for: `ca`, tls, ocsp or code-signing")
+	f.StringVar(use, "purpose", "", "its `purpose`: ca, tls, ocsp or code-signing")
+	choices(c, "purpose", "ca", "tls", "ocsp", "code-signing")
 	f.StringSliceVar(hosts, "host", nil, "host `name` or IP address of a server; may be repeated")
 	f.Var(pathLength{&t.PathLength}, "path-length", "`number` of CA levels that may follow below a CA, or \"none\" for no limit")
 	f.StringSliceVar(&t.Permitted, "permit", nil, "`name` that a CA may certify: example.com, 10.0.0.0/8, email:example.com; may be repeated")
@@ -77,7 +78,7 @@ func previewFlags(c *cobra.Command, what string, dryRun *bool, planned *string) 
 	c.Flags().StringVar(planned, "planned", "", "sign only the "+what+" with this `digest` from --dry-run")
 	c.PreRunE = func(*cobra.Command, []string) error {
 		if c.Flags().Changed("planned") && *planned == "" {
-			return errors.New("--planned is empty: give the digest that --dry-run shows")
+			return usageError("--planned is empty: give the digest that --dry-run shows")
 		}
 		return nil
 	}
@@ -112,10 +113,6 @@ on this node. --dry-run shows it without signing.
 
 To renew it, use --replace. The subject, the issuer and all extensions stay unless you change them. An
 empty value, such as --unit "", removes a field.`,
-		Example: "  keyferry keys certify RootCA root-2026 --name \"Example Root CA\" --country DE\n" +
-			"  keyferry keys certify IssuingCA issuing-2026 --name \"Example Issuing CA\" --ca root-2026 --ca-slot RootCA\n" +
-			"  keyferry keys certify web tls --use tls --host www.example.com --ca issuing-2026 --ca-slot IssuingCA\n" +
-			"  keyferry keys certify RootCA root-2026 --replace --dry-run",
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			before, err := a.certificateOf(c.Context(), args)
@@ -129,7 +126,7 @@ empty value, such as --unit "", removes a field.`,
 				o.Replaces = before.Chain[0].SHA256
 			}
 			if o.IssuerSlot != "" && o.IssuerKey == "" {
-				return errors.New("--ca-slot needs --ca, which names the CA key in that slot")
+				return usageError("--ca-slot needs --ca, which names the CA key in that slot")
 			}
 			if o.Wanted = withProposal(c, o.Wanted, before); keepSerial {
 				o.Serial = issuing.KeepSerial
@@ -141,7 +138,7 @@ empty value, such as --unit "", removes a field.`,
 				return a.showPlan(api.PreviewCertificate.Call(c.Context(), a.client(), q))
 			}
 			made, err := api.CreateCertificate.Call(c.Context(), a.client(), q)
-			if err != nil || a.format == "json" {
+			if err != nil || a.format == formatJSON {
 				return a.show(made, err, nil)
 			}
 			defer a.printRemarks(made.Remarks)
@@ -158,18 +155,18 @@ empty value, such as --unit "", removes a field.`,
 	c.Flags().BoolVar(&keepSerial, "keep-serial", false, "keep the serial number of a CA, because issued certificates name it")
 	c.Flags().BoolVar(&newSerial, "new-serial", false, "use a new serial number, even if issued certificates name the current one")
 	c.MarkFlagsMutuallyExclusive("keep-serial", "new-serial")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) keysRequest() *cobra.Command {
 	var w issuing.Wanted
+	var file string
 	c := &cobra.Command{
 		Use:   "request SLOT KEY",
 		Short: "Create a certificate request for another CA",
 		Long: `Create a certificate request (PKCS #10, PEM) that another CA signs. Then use "keyferry keys
 import-certificate". If the key has a certificate, the request has its subject and extensions.`,
-		Example: "  keyferry keys request web tls --use tls --host www.example.com >www.csr",
-		Args:    cobra.ExactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			before, err := a.certificateOf(c.Context(), args)
 			if err != nil {
@@ -187,11 +184,14 @@ import-certificate". If the key has a certificate, the request has its subject a
 				fmt.Fprintf(a.err, "Warning: Certificates that this CA has issued appear to name its serial number. Ask the issuer to keep it: %s.\n",
 					before.Chain[0].Serial)
 			}
-			_, err = io.WriteString(a.out, made.Request)
-			return err
+			if a.format == formatJSON && file == "" {
+				return a.print(made, nil)
+			}
+			return a.savePublic(file, []byte(made.Request))
 		},
 	}
 	contentFlags(c, &w)
+	publicFileFlag(c, &file)
 	return c
 }
 
@@ -209,10 +209,8 @@ func (a *app) keysSignRequest() *cobra.Command {
 		Long: `Sign a certificate request with a CA key on this node, for a key in another HSM or on another node. The
 certificate and its chain are written to standard output. Use - to read standard input.
 
-The subject and the key identifier are those of the request. Without --use and --host, the request also
+The subject and the key identifier are those of the request. Without --purpose and --host, the request also
 decides these, and may get a CA certificate: look at a request from someone else with --dry-run first.`,
-		Example: "  keyferry keys sign-request RootCA root-2026 issuing.csr --use ca --dry-run\n" +
-			"  keyferry keys sign-request RootCA root-2026 issuing.csr --use ca --permit example.com >issuing.pem",
 		Args: cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if s.Request, err = readCertificateFile(args[2]); err != nil {
@@ -223,10 +221,10 @@ decides these, and may get a CA certificate: look at a request from someone else
 				return a.showPlan(api.PreviewCSR.Call(c.Context(), a.client(), s))
 			}
 			made, err := api.SignCSR.Call(c.Context(), a.client(), s)
-			if err != nil || a.format == "json" {
+			if err != nil || a.format == formatJSON {
 				return a.show(made, err, nil)
 			}
-			fmt.Fprintf(a.err, "Signed a certificate for %s (use: %s), valid until %s.\n",
+			fmt.Fprintf(a.err, "Signed a certificate for %s (purpose: %s), valid until %s.\n",
 				printable(made.Plan.Subject), made.Plan.Use, made.Plan.Until.Format("2006-01-02"))
 			a.printRemarks(made.Plan.Remarks)
 			_, err = io.WriteString(a.out, made.Chain)
@@ -237,7 +235,7 @@ decides these, and may get a CA certificate: look at a request from someone else
 	previewFlags(c, "certificate", &dryRun, &s.Planned)
 	c.Flags().BoolVar(&s.Copy, "copy-extensions", false, "start from all extensions of the request, for example to renew another CA")
 	c.Flags().IntVar(&s.Days, "days", 0, "`days` for which the certificate is valid")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) showPlan(p issuing.Plan, err error) error {

@@ -20,7 +20,7 @@ func (a *app) coverageCommand() *cobra.Command {
 	var gaps, why, certificates bool
 	var slot, show, on, text string
 	c := &cobra.Command{
-		Use:   "coverage",
+		Use:   "coverage [SLOT]",
 		Short: "Show which node holds which key",
 		Long: `Show which node holds which key. --show selects keys by state, with --node on that node only:
 
@@ -35,18 +35,17 @@ func (a *app) coverageCommand() *cobra.Command {
 
 Certificates that belong to no key are listed after the keys. --certificates lists only those,
 also as JSON.`,
-		Example: "  keyferry coverage --show alone\n  keyferry coverage --slot ca --show missing --node node2 --why",
-		Args:    cobra.NoArgs,
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if gaps && show != "" && show != "gaps" {
-				return errors.New("--gaps and --show cannot be combined: --gaps means --show gaps")
+				return usageError("--gaps and --show cannot be combined: --gaps means --show gaps")
 			}
 			if gaps {
 				show = "gaps"
 			}
 			filtered := show+on+text != ""
 			if certificates && filtered {
-				return errors.New("--certificates can be combined only with --slot and --why: the other flags select keys")
+				return usageError("--certificates can be combined only with --slot and --why: the other flags select keys")
 			}
 			if certificates {
 				list, err := a.listKeyless(c.Context(), slot)
@@ -69,11 +68,13 @@ also as JSON.`,
 	c.Flags().BoolVar(&gaps, "gaps", false, "only keys that are not on every node")
 	c.Flags().StringVar(&slot, "slot", "", "only keys of the slot with this `label`")
 	c.Flags().StringVar(&show, "show", "", "only keys in this `state`")
+	choices(c, "show", "gaps", "alone", "stuck", "accepted", "certificates-differ", "present", "incomplete", "missing", "differs", "not-extractable",
+		"slot-down", "removed", "left-out", "unknown")
 	c.Flags().StringVar(&on, "node", "", "only keys on this `node`, or with --show in that state there")
 	c.Flags().StringVar(&text, "text", "", "only keys with this `text` in their label or ID, or at the start of their fingerprint")
 	c.Flags().BoolVar(&certificates, "certificates", false, "only certificates that belong to no key")
 	c.Flags().BoolVar(&why, "why", false, "show why a key is not on a node, and what to do")
-	return a.dataFlag(c)
+	return c
 }
 
 // sameTable says which nodes see the same token, slot by slot.
@@ -143,13 +144,16 @@ func coverageTable(list []coverage.KeyCoverage, row func(...any)) {
 func (a *app) keysCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "keys",
-		Short: "Create keys, certify them, and show, rename, remove or destroy them",
+		Short: "List, show, create, import, certify, rename and destroy keys",
 		Long: `Create a key and its certificate, rename or remove it on this node, or destroy it on every node. Name it by its
 label, its ID (hexadecimal), or at least 8 characters of its fingerprint. If several keys of the
 slot match, they are listed and nothing is changed.`,
 	}
-	c.AddCommand(a.keysCreate(), a.keysImport(), a.keysCertify(), a.keysRequest(), a.keysSignRequest(), a.keysImportCertificate(), a.keysCertificate(), a.keysCertificateHistory(), a.keysPutBack(), a.keysWriteCertificate(), a.keysShow(), a.keysAccess(), a.keysRename(), a.keysRemove(), a.keysDestroy(), a.keysDestroyed(), a.keysAccept())
-	c.AddCommand(a.keysList(), a.keysCRL(), a.keysPurpose(), a.keysVanished(), a.keysRestore(), a.keysConfirmLoss(), a.keysWithdrawDestruction(), a.keysForgetDestroyed())
+	c.AddCommand(a.keysCreate(), a.keysImport(), a.keysCertify(), a.keysRequest(), a.keysSignRequest(), a.keysImportCertificate(), a.keysCertificate(),
+		a.keysCertificateHistory(), a.keysPutBack(), a.keysWriteCertificate(), a.keysShow(), a.keysAccess(), a.keysRename(), a.keysRemove(),
+		a.keysDestroy(), a.keysDestroyed(), a.keysAccept())
+	c.AddCommand(a.keysList(), a.keysCRL(), a.keysPurpose(), a.keysVanished(), a.keysRestore(), a.keysConfirmLoss(),
+		a.keysWithdrawDestruction(), a.keysForgetDestroyed())
 	return c
 }
 
@@ -157,32 +161,22 @@ slot match, they are listed and nothing is changed.`,
 func (a *app) keysList() *cobra.Command {
 	c := a.coverageCommand()
 	c.Use, c.Short = "list [SLOT]", "List keys, and the nodes that hold them"
-	c.Example, c.Args = strings.ReplaceAll(c.Example, "coverage", "keys list"), cobra.MaximumNArgs(1)
-	c.PreRunE = func(c *cobra.Command, args []string) error {
-		switch {
-		case len(args) == 0:
-			return nil
-		case c.Flags().Changed("slot"):
-			return errors.New("name the slot once: as the argument, or with --slot")
-		}
-		return c.Flags().Set("slot", args[0])
-	}
 	return c
 }
 
 func (a *app) keysShow() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "show SLOT KEY",
 		Short: "Show a key: its nodes, its newest backup, and its certificates",
 		Args:  cobra.ExactArgs(2),
 		RunE:  call(a, api.GetKey, keyArgs, keyTable),
-	})
+	}
 }
 
 func (a *app) keysRename() *cobra.Command {
 	var n inventory.NewNames
 	c := &cobra.Command{
-		Use:   "rename SLOT KEY {--label TEXT | --id HEX}",
+		Use:   "rename SLOT KEY [LABEL] [--id HEX]",
 		Short: "Change the label or ID of a key",
 		Long: `Change the label or ID of a key on this node's token, and of its public key and certificates.
 Programs that look for the old names no longer find it. The other nodes follow if the keys of
@@ -190,12 +184,13 @@ the slot are copied automatically or after release. Otherwise they keep the old 
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if n.Label == "" && n.ID == "" {
-				return errors.New("give the new name with --label, --id or both")
+				return usageError("give the new label, or the new ID with --id, or both")
 			}
 			done, err := api.RenameKey.Call(c.Context(), a.client(), api.RenameKeyRequest{KeyRef: keyRef(args), NewNames: n})
 			if err != nil {
 				return err
 			}
+			a.result = done
 			fmt.Fprintf(a.out, "The key with the fingerprint %s was renamed on %s%s.\n", done.Fingerprint, done.Node, alsoOn(done.SameToken, "it was renamed there, too"))
 			return nil
 		},
@@ -209,8 +204,9 @@ func (a *app) keysRemove() *cobra.Command {
 	var confirm string
 	var last bool
 	c := &cobra.Command{
-		Use:   "remove SLOT KEY --confirm NAME",
-		Short: "Remove a key from this node's token",
+		Use:        "remove SLOT KEY --confirm NAME",
+		Short:      "Remove a key from this node's token",
+		SuggestFor: []string{"delete", "rm"},
 		Long: `Remove a key from this node's token, with its public key and certificates. Confirm by repeating
 its label, or its ID if it has no label, with --confirm.
 
@@ -230,6 +226,7 @@ only with --last-copy; without it, the command says whether a backup or escrow h
 			if err != nil {
 				return err
 			}
+			a.result = done
 			fmt.Fprintf(a.out, "The key with the fingerprint %s was removed from %s%s.\n", done.Fingerprint, done.Node, alsoOn(done.SameToken, "it was removed there, too"))
 			if before.BackedUp.Status != "" {
 				printFallbacks(a.out, []catalog.Fallback{before.BackedUp})
@@ -269,10 +266,10 @@ func keyTable(d api.GetKeyResponse, row func(...any)) {
 	row("First seen", ago(d.Since))
 	backupRows(d.BackedUp.Key, row)
 	if d.Sealing != "" {
-		row("Sealed", "not yet: "+d.Sealing)
+		row("Non-extractable", "not yet: "+d.Sealing)
 	}
 	if len(d.Clients) > 0 {
-		row("Signing clients", strings.Join(d.Clients, ", "))
+		row("Clients", strings.Join(d.Clients, ", "))
 	}
 	if d.Protection != nil {
 		row("Key domain", d.Protection.Words())

@@ -26,34 +26,31 @@ func (a *app) keysCreate() *cobra.Command {
 	var replace bool
 	n := &q.NewKey
 	c := &cobra.Command{
-		Use:   "create SLOT --label NAME",
-		Short: "Create a key",
+		Use:     "create SLOT LABEL",
+		Aliases: []string{"generate"},
+		Short:   "Create a key",
 		Long: `Create a key in the HSM of this node. The other nodes get it as the slot's synchronization says,
 and it can be backed up. Types are those that the HSM offers: ec-p256, ec-p384, ec-p521, rsa-2048,
 rsa-3072, rsa-4096, ed25519, ml-dsa-44, ml-dsa-65, ml-dsa-87, ec-secp256k1, and the Brainpool curves
 from ec-brainpoolp256r1 to ec-brainpoolp512t1. Secret keys are aes-128, aes-192, aes-256, hmac-256,
 hmac-384 or hmac-512.
 
-With --not-extractable, the key can be neither copied nor backed up. A TPM, a YubiKey and Cloud KMS
-create only such keys. On a YubiKey, give --piv-slot instead of --label. Its management key is read
+With --non-extractable, the key can be neither copied nor backed up. A TPM, a YubiKey and Cloud KMS
+create only such keys. On a YubiKey, give --piv-slot instead of a label. Its management key is read
 from the terminal or from standard input, and is not stored.`,
-		Example: `  keyferry keys create IssuingCA --type ec-p384 --label issuing-ca-2026
-  keyferry keys create deploy --type rsa-3072 --label ssh --no-certificate
-  keyferry keys create vault --type aes-256 --label unseal
-  keyferry keys create yubikey --piv-slot 9a --not-extractable`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if q.Slot = args[0]; n.Label == "" && q.PIVSlot == "" {
-				return errors.New("name the key with --label: programs find it by that")
+				return usageError("name the key after the slot, or with --label: programs find it by that")
 			}
 			if q.PIVSlot != "" {
 				if err := a.preparePIVSlot(c.Context(), &q, replace); err != nil {
 					return err
 				}
 			} else if replace {
-				return errors.New("--replace needs --piv-slot: other keys are never overwritten")
+				return usageError("--replace needs --piv-slot: other keys are never overwritten")
 			}
-			made, err := sendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "", func() (issuing.Created, error) {
+			made, err := sendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "--non-extractable", func() (issuing.Created, error) {
 				return api.CreateKey.Call(c.Context(), a.client(), q)
 			})
 			if err == nil && n.Escrow {
@@ -69,22 +66,22 @@ from the terminal or from standard input, and is not stored.`,
 				row("Fingerprint", made.Fingerprint)
 				row("Created on", made.Node)
 				if q.NotExtractable {
-					row("Not extractable", "it can be neither copied nor backed up")
+					row("Non-extractable", "it can be neither copied nor backed up")
 				}
 			})
 		},
 	}
 	c.Flags().StringVar(&n.Label, "label", "", "`name` of the key (CKA_LABEL)")
-	c.Flags().StringVar(&n.Kind, "use", "", "what it is for: `ca`, ocsp or other; by default the first that the slot allows")
+	c.Flags().StringVar(&n.Kind, "purpose", "", "its `purpose`: ca, ocsp or other; by default the first that the slot allows")
 	c.Flags().StringVar(&n.Type, "type", issuing.DefaultType, "`type` of the key")
 	c.Flags().StringVar(&n.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; random by default")
 	c.Flags().BoolVar(&n.Decrypt, "decrypt", false, "also use it for decryption")
 	c.Flags().BoolVar(&n.Uncertified, "no-certificate", false, "the key needs no certificate")
 	c.Flags().BoolVar(&n.Escrow, "escrow", false, "also keep the key in escrow, or create none")
-	c.Flags().BoolVar(&q.NotExtractable, "not-extractable", false, "the key stays on its device, without copies or backups")
+	c.Flags().BoolVar(&q.NotExtractable, "non-extractable", false, "the key stays on its device, without copies or backups")
 	c.Flags().StringVar(&q.PIVSlot, "piv-slot", "", "`place` of the key on a YubiKey: 9a, 9d, or 82 to 95")
 	c.Flags().BoolVar(&replace, "replace", false, "destroy what is in the PIV slot without asking")
-	return a.dataFlag(c)
+	return c
 }
 
 // warnOfBlocked names the nodes that a new key is not copied to, and why.
@@ -131,7 +128,7 @@ func (a *app) managementKey() (string, error) {
 }
 
 func (a *app) keysWriteCertificate() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "write-certificate SLOT KEY",
 		Short: "Write the certificate of a key to its YubiKey",
 		Long: `Write the certificate that Keyferry keeps for a key to its YubiKey, so that applications find it there.
@@ -151,7 +148,7 @@ The management key is read from the terminal or from standard input, and is not 
 			}
 			return a.showCertificate(api.WriteCertificate.Call(c.Context(), a.client(), api.WriteCertificateRequest{KeyRef: keyRef(args), ManagementKey: key}))
 		},
-	})
+	}
 }
 
 func (a *app) certificateOf(ctx context.Context, args []string) (issuing.Status, error) {
@@ -185,15 +182,18 @@ func readPublicFile(path, kind string, most int) ([]byte, error) {
 }
 
 func (a *app) keysCertificate() *cobra.Command {
-	form := ""
+	var form, file string
 	c := &cobra.Command{
 		Use:     "certificate SLOT KEY",
+		Aliases: []string{"cert"},
 		Short:   "Show or save the certificate of a key",
-		Example: "  keyferry keys certificate web tls --save chain >/etc/nginx/tls.pem",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
+			if file != "" && form == "" {
+				form = "pem"
+			}
 			if form != "" && !slices.Contains([]string{"pem", "der", "chain"}, form) {
-				return fmt.Errorf("--save must be pem, der or chain, not %q", form)
+				return usageError("--save must be pem, der or chain, not %q", form)
 			}
 			s, err := a.certificateOf(c.Context(), args)
 			if err != nil || form == "" {
@@ -210,12 +210,13 @@ func (a *app) keysCertificate() *cobra.Command {
 				block, _ := pem.Decode(content)
 				content = block.Bytes
 			}
-			_, err = a.out.Write(content)
-			return err
+			return a.savePublic(file, content)
 		},
 	}
-	c.Flags().StringVar(&form, "save", "", "write the certificate as `pem` or der, or the chain, to standard output")
-	return a.dataFlag(c)
+	c.Flags().StringVar(&form, "save", "", "write the certificate to standard output in this `form`: pem, der, or chain with its issuers")
+	choices(c, "save", "pem", "der", "chain")
+	publicFileFlag(c, &file)
+	return c
 }
 
 func (a *app) showCertificate(s issuing.Status, err error) error {

@@ -34,7 +34,7 @@ func destructionWarning(d api.GetKeyResponse) (text string) {
 		text += " Backups of a destroyed key may be deleted automatically: to keep this way back, copy that file."
 	}
 	if len(d.Clients) > 0 {
-		text += " Signing clients that lose the key: " + strings.Join(d.Clients, ", ") + "."
+		text += " Clients that lose the key: " + strings.Join(d.Clients, ", ") + "."
 	}
 	return printable(text)
 }

@@ -19,12 +19,19 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// An importedKey is the JSON of "keyferry keys import".
+type importedKey struct {
+	Slot        string `json:"slot"`
+	Label       string `json:"label"`
+	Fingerprint string `json:"fingerprint"`
+}
+
 func (a *app) keysImport() *cobra.Command {
 	var b issuing.BroughtKey
 	var choice string
 	var consent issuing.Consent
 	c := &cobra.Command{
-		Use:   "import SLOT FILE --label NAME",
+		Use:   "import SLOT FILE LABEL",
 		Short: "Import a private key from a file",
 		Long: `Import an RSA, EC, Ed25519 or ML-DSA key with its certificates from PKCS #12 (.p12, .pfx), PEM, DER,
 OpenSSH or JWK.
@@ -32,11 +39,10 @@ Create a new key instead if you can: nobody knows who has copies of the file.
 
 This command encrypts the key for the HSM, so the daemon never has it in plaintext. Delete the file and
 its backups afterwards. If the file needs a password, it is read from the terminal or from standard input.`,
-		Example: "  keyferry keys import web server.p12 --label www\n  keyferry keys import RootCA keystore.p12 --key signKey --label root",
-		Args:    cobra.ExactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if b.Label == "" {
-				return errors.New("name the key with --label: programs find it by that")
+				return usageError("name the key after the file, or with --label: programs find it by that")
 			}
 			key, err := keyfile.Read(args[1], choice, func(prompt string) ([]byte, error) {
 				list, err := a.secrets(prompt)
@@ -55,20 +61,21 @@ its backups afterwards. If the file needs a password, it is read from the termin
 			if len(key.Own) > 0 {
 				kind := issuing.KindFor(key.Own[0], b.Kind)
 				if b.Kind = cmp.Or(b.Kind, kind); b.Kind != kind && slices.Contains(cluster.KeyKinds(), b.Kind) && !consent.Confirm {
-					return fmt.Errorf("nothing was imported: the certificate in the file is for the use %q, and the certificate decides. Leave out --use %s", kind, b.Kind)
+					return fmt.Errorf("nothing was imported: the certificate in the file is for the purpose %q, and the certificate decides. Leave out --purpose %s", kind, b.Kind)
 				}
 			}
 			fingerprint, err := a.importKey(c.Context(), args[0], b, key)
 			if err != nil {
 				return err
 			}
+			a.result = importedKey{args[0], b.Label, fingerprint}
 			return a.importCertificatesOf(c.Context(), api.KeyRef{Slot: args[0], Key: fingerprint}, key, consent)
 		},
 	}
 	c.Flags().BoolVar(&b.Escrow, "escrow", false, "also keep the key in escrow")
 	c.Flags().StringVar(&b.Label, "label", "", "`name` of the key (CKA_LABEL)")
 	c.Flags().StringVar(&choice, "key", "", "`name` or number of the key, if the file contains several")
-	c.Flags().StringVar(&b.Kind, "use", "", "what it is for: `ca`, ocsp or other; by default as its certificate says")
+	c.Flags().StringVar(&b.Kind, "purpose", "", "its `purpose`: ca, ocsp or other; by default as its certificate says")
 	c.Flags().StringVar(&b.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; random by default")
 	c.Flags().BoolVar(&b.Decrypt, "decrypt", false, "also use it for decryption")
 	c.Flags().BoolVar(&b.Uncertified, "no-certificate", false, "the key needs no certificate")

@@ -10,28 +10,27 @@ import (
 
 func (a *app) keysPurpose() *cobra.Command {
 	var use string
-	c := a.dataFlag(&cobra.Command{
-		Use:   "purpose SLOT KEY --use ca|ocsp|other",
-		Short: "Change what a key is for, and so which signing clients may use it",
-		Long: `Change what a key is for. Signing clients are limited to purposes, so this needs the same approvals as
+	c := &cobra.Command{
+		Use:   "purpose SLOT KEY --purpose ca|ocsp|other",
+		Short: "Change what a key is for, and so which clients may use it",
+		Long: `Change what a key is for. Clients are limited to purposes, so this needs the same approvals as
 adding a client, and clients for other purposes lose the key at once; "keyferry keys show" lists them.
 A key with the certificate of a CA or an OCSP responder keeps that purpose until you replace the
 certificate.`,
-		Example: "  keyferry keys purpose ca testKey --use other",
-		Args:    cobra.ExactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			k, err := api.SetKeyPurpose.Call(c.Context(), a.client(), api.SetKeyPurposeRequest{KeyRef: keyRef(args), Use: use})
 			return a.show(k, err, func(row func(...any)) {
 				row("Fingerprint", k.Fingerprint)
 				row("Purpose", k.Use)
-				row("Signing clients", cmp.Or(strings.Join(k.Clients, ", "), "none"))
+				row("Clients", cmp.Or(strings.Join(k.Clients, ", "), "none"))
 				if len(k.Lost) > 0 {
 					row("No longer usable by", strings.Join(k.Lost, ", "))
 				}
 			})
 		},
-	})
-	c.Flags().StringVar(&use, "use", "", "the new `purpose`: ca, ocsp or other")
-	c.MarkFlagRequired("use")
+	}
+	c.Flags().StringVar(&use, "purpose", "", "the new `purpose`: ca, ocsp or other")
+	c.MarkFlagRequired("purpose")
 	return c
 }

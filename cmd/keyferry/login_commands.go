@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -15,8 +14,8 @@ import (
 func (a *app) personSessions() *cobra.Command {
 	var id, on string
 	var all bool
-	c := a.dataFlag(&cobra.Command{
-		Use:   "sessions NAME [--end ID --node NODE | --end-all]",
+	c := &cobra.Command{
+		Use:   "sessions ACCOUNT [--end ID --node NODE | --end-all]",
 		Short: "List the sessions of a person, and end them",
 		Long: `List the sessions of a person on all nodes that are online. --end-all ends them on every node;
 on offline nodes, as soon as they are back.`,
@@ -24,9 +23,9 @@ on offline nodes, as soon as they are back.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
 			case all && id != "":
-				return errors.New("use either --end or --end-all")
+				return usageError("use either --end or --end-all")
 			case (id == "") != (on == ""):
-				return errors.New("--end needs --node, as the list shows them")
+				return usageError("--end needs --node, as the list shows them")
 			case all || id != "":
 				_, err := api.EndSessions.Call(c.Context(), a.client(), api.EndSessionsRequest{PersonRef: personRef(args), Node: on, ID: id})
 				return err
@@ -45,7 +44,7 @@ on offline nodes, as soon as they are back.`,
 				}
 			})
 		},
-	})
+	}
 	c.Flags().StringVar(&id, "end", "", "end the session with this `id`")
 	c.Flags().StringVar(&on, "node", "", "the `node` of the session to end")
 	c.Flags().BoolVar(&all, "end-all", false, "end all sessions of the person, on every node")
@@ -54,7 +53,7 @@ on offline nodes, as soon as they are back.`,
 
 func (a *app) personUnlock() *cobra.Command {
 	return &cobra.Command{
-		Use:   "unlock NAME",
+		Use:   "unlock ACCOUNT",
 		Short: "Unlock an account after too many wrong passwords",
 		Long: `Unlock an account on all nodes. After ten wrong passwords in a row, a node refuses passwords for
 an hour. First ask the person whether the attempts were theirs: if not, somebody is guessing.`,
@@ -66,7 +65,7 @@ an hour. First ask the person whether the attempts were theirs: if not, somebody
 func (a *app) personCertificate() *cobra.Command {
 	var name string
 	c := &cobra.Command{
-		Use:   "certificate NAME FILE [--name TEXT]",
+		Use:   "certificate ACCOUNT FILE [--name TEXT]",
 		Short: "Let a person log in with a TLS client certificate",
 		Long: `Let a person log in with this TLS client certificate. Only this exact certificate is accepted,
 no matter who issued it. FILE can be PEM, DER or PKCS #7 (.p7b), without the private key.`,
@@ -111,15 +110,15 @@ type factorOutput struct {
 
 func (a *app) personFactors() *cobra.Command {
 	var factor, id string
-	c := a.dataFlag(&cobra.Command{
-		Use:   "factors NAME [--remove totp|passkey|certificate [--id ID]]",
+	c := &cobra.Command{
+		Use:   "factors ACCOUNT [--remove totp|passkey|certificate [--id ID]]",
 		Short: "List how a person can log in; remove lost devices",
 		Long: `List how a person can log in, in addition to the password. Use --remove if the person has lost
-the device. Without one-time passwords, the password alone is enough.`,
+the device. Without an authenticator app, the password alone is enough.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if id != "" && factor == "" {
-				return errors.New("--id needs --remove")
+				return usageError("--id needs --remove")
 			}
 			if factor != "" {
 				_, err := api.RemoveFactor.Call(c.Context(), a.client(), api.RemoveFactorRequest{PersonRef: personRef(args), Factor: factor, ID: id})
@@ -147,8 +146,9 @@ the device. Without one-time passwords, the password alone is enough.`,
 				}
 			})
 		},
-	})
+	}
 	c.Flags().StringVar(&factor, "remove", "", "remove a `factor`: totp, passkey or certificate")
+	choices(c, "remove", "totp", "passkey", "certificate")
 	c.Flags().StringVar(&id, "id", "", "which one, if there are several")
 	return c
 }

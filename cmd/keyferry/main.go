@@ -17,11 +17,23 @@ func main() {
 	}
 }
 
-// exit ends the program with an error, which may repeat an argument that is a token.
+// exit ends the program with an error, which may repeat an argument that is an API token.
 func exit(err error) {
 	fmt.Fprintln(os.Stderr, "keyferry:", authn.Redact(err.Error()))
 	os.Exit(exitStatus(err))
 }
+
+// Exit statuses.
+const (
+	exitFailed = 1
+	exitUsage  = 2
+	exitNo     = 3
+)
+
+const exitStatuses = `  0  the command has done what it was asked to
+  1  it has failed, was refused, or waits for approval
+  2  a command, argument or flag is wrong or missing, and nothing was done
+  3  it has checked something, and the answer is no`
 
 // An exitError is an error with an exit status of its own.
 type exitError struct {
@@ -29,9 +41,13 @@ type exitError struct {
 	error
 }
 
+func usageError(format string, args ...any) error {
+	return &exitError{exitUsage, fmt.Errorf(format, args...)}
+}
+
 func exitStatus(err error) int {
 	if e, ok := errors.AsType[*exitError](err); ok {
 		return e.status
 	}
-	return 1
+	return exitFailed
 }

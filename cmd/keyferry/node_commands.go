@@ -23,13 +23,13 @@ func (a *app) initCommand() *cobra.Command {
 		Short: "Create a new cluster on this node",
 		Long: `Create a new cluster, with this node as its first. The node's HSM gets the owner key of the
 cluster and the identity key of the node. If you keep the owner key elsewhere, give the
-certificates that it issued with --owner and --identity (see "keyferry ident gen-csr"); each
+certificates that it issued with --owner and --identity (see "keyferry identity gen-csr"); each
 node that joins then needs its own.
 
 The keys are in a new token, "keyferry-admin". If only the HSM's own tools can create tokens,
 create one there and name it with --admin-token. The command asks for its authentication code.
 
-The command prints a one-time code for creating the first administrator in WebConf, and the
+The command prints a setup code for creating the first administrator in WebConf, and the
 fingerprint that the browser should show. After an interruption, run it again.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.InitCluster, func(*cobra.Command, []string) (api.InitClusterRequest, error) {
@@ -39,19 +39,20 @@ fingerprint that the browser should show. After an interruption, run it again.`,
 			row("Cluster", f.Cluster)
 			row("WebConf", f.WebURL)
 			row("TLS fingerprint", f.Fingerprint)
-			row("One-time code", f.Code)
+			row("Setup code", f.Code)
 		}),
 	}
 	c.Flags().StringVar(&name, "name", "keyferry", "`name` of the cluster")
 	under.add(c)
-	return a.dataFlag(c)
+	return c
 }
 
-func (a *app) firstCodeCommand() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "first-code",
-		Short: "Print a one-time code for setting up this node in a browser",
-		Long: `Print a one-time code for setting up this node in WebConf, and the fingerprint of the
+func (a *app) setupCodeCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "setup-code",
+		Aliases: []string{"first-code"},
+		Short:   "Print a setup code for setting up this node in a browser",
+		Long: `Print a setup code for setting up this node in WebConf, and the fingerprint of the
 certificate that the browser should show. On a new node, the code lets you create a cluster or
 join one. If the cluster has no account yet, it lets you create the first administrator. It is
 valid for 24 hours and replaces the previous one.`,
@@ -62,14 +63,14 @@ valid for 24 hours and replaces the previous one.`,
 			if f.Proxy {
 				row("Reverse proxy", "if it terminates TLS, the browser shows its certificate instead")
 			}
-			row("One-time code", f.Code)
+			row("Setup code", f.Code)
 			if f.For == "node" {
 				row("Valid for", "creating a cluster or joining one, in a browser")
 			} else {
 				row("Valid for", "creating the first administrator, in a browser")
 			}
 		}),
-	})
+	}
 }
 
 // certifiedFlags name the certificates of a node whose owner key is elsewhere, and the token for its identity.
@@ -129,17 +130,17 @@ func (a *app) joinCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "join --address HOST:PORT --fingerprint SHA256",
 		Short: "Join a cluster with this new node",
-		Long: `Join a cluster with this new node. First run "keyferry cluster invite" on a node of the cluster.
-It prints the address, the fingerprint to compare, and the one-time code that this command asks
+		Long: `Join a cluster with this new node. First run "keyferry nodes invite" on a node of the cluster.
+It prints the address, the fingerprint to compare, and the invitation code that this command asks
 for. If the owner key of the cluster is not on one of its nodes, give the certificates that it
-issued with --owner and --identity (see "keyferry ident gen-csr").`,
+issued with --owner and --identity (see "keyferry identity gen-csr").`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.JoinCluster, func(*cobra.Command, []string) (q api.JoinClusterRequest, err error) {
 			id, err := under.read(a)
 			if err != nil {
 				return q, err
 			}
-			code, err := a.secrets("One-time code")
+			code, err := a.secrets("Invitation code")
 			if err != nil {
 				return q, err
 			}
@@ -149,19 +150,20 @@ issued with --owner and --identity (see "keyferry ident gen-csr").`,
 			row("Node", m.Node)
 			row("WebConf", m.WebConf)
 		}),
+		PostRun: func(c *cobra.Command, _ []string) { a.noteLackingSlots(c.Context()) },
 	}
 	c.Flags().StringVar(&address, "address", "", "`host:port` from the invitation")
 	c.Flags().StringVar(&fingerprint, "fingerprint", "", "`SHA-256` fingerprint from the invitation")
 	c.MarkFlagRequired("address")
 	c.MarkFlagRequired("fingerprint")
 	under.add(c)
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) hsmCommand() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "hsm",
-		Short: "Show this node's PKCS#11 modules and tokens; check other modules",
+		Short: "Show this node's modules and tokens; list the HSMs of all nodes, add and probe modules",
 		Args:  cobra.NoArgs,
 		RunE: call(a, api.ListLocalHSMs, nil, func(modules []modules.View, row func(...any)) {
 			for _, m := range modules {
@@ -178,18 +180,35 @@ func (a *app) hsmCommand() *cobra.Command {
 				}
 			}
 		}),
-	})
+	}
 	c.AddCommand(a.hsmList(), a.hsmModules(), a.hsmProbe(), a.hsmAdminCode())
+	addVerb(c, "show", "Show this node's PKCS#11 modules and tokens")
 	return c
 }
 
 func (a *app) clusterCommand() *cobra.Command {
-	c := &cobra.Command{Use: "cluster", Short: "Invite, replace and remove nodes; change settings of the cluster"}
+	c := &cobra.Command{Use: "cluster", Short: "Show and set the settings of the cluster; compare its nodes, recover from a lost majority"}
+	show := a.statusCommand()
+	show.Use = "show"
+	c.AddCommand(show, a.clusterSettings(), a.clusterSet(), a.clusterCompare(), a.clusterRejoin(), a.clusterRecover(), a.clusterLeave(), a.clusterStay())
+	for _, verb := range a.nodeVerbs() {
+		verb.Aliases, verb.Hidden = nil, true // they were released here
+		c.AddCommand(verb)
+	}
+	return c
+}
+
+func (a *app) nodeVerbs() []*cobra.Command {
+	return []*cobra.Command{a.nodeInvite(), a.nodeRemove(), a.nodeReplace(), a.nodeLosses(), a.nodeVote(), a.nodeLocate(), a.nodeStolen()}
+}
+
+func (a *app) nodeInvite() *cobra.Command {
 	var hours int
-	invite := &cobra.Command{
-		Use:   "invite [NODE]",
-		Short: "Create an invitation for a new node",
-		Args:  cobra.MaximumNArgs(1),
+	c := &cobra.Command{
+		Use:     "invite [NODE]",
+		Aliases: []string{"create"},
+		Short:   "Create an invitation for a new node",
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q := api.InviteNodeRequest{Hours: float64(hours)}
 			if len(args) == 1 {
@@ -198,9 +217,7 @@ func (a *app) clusterCommand() *cobra.Command {
 			return a.showInvitation(api.InviteNode.Call(c.Context(), a.client(), q))
 		},
 	}
-	invite.Flags().IntVar(&hours, "hours", 1, "how many `hours` the invitation is valid")
-	c.AddCommand(a.dataFlag(invite), a.clusterLosses(), a.clusterCompare(), a.clusterRejoin(), a.clusterLocate(),
-		a.clusterRecover(), a.clusterLeave(), a.clusterStay(), a.clusterVote(), a.clusterRemove(), a.clusterReplace(), a.clusterStolen(), a.clusterSettings(), a.clusterSet())
+	c.Flags().IntVar(&hours, "hours", 1, "how many `hours` the invitation is valid")
 	return c
 }
 
@@ -211,9 +228,9 @@ func (a *app) showInvitation(i api.Invitation, err error) error {
 	err = a.print(i, func(row func(...any)) {
 		row("Run on the new node", i.Command())
 		if i.Certified {
-			row("First", "run \"keyferry ident gen-csr\" on it and have the owner sign the request, because no node with the owner key is online")
+			row("First", "run \"keyferry identity gen-csr\" on it and have the owner sign the request, because no node with the owner key is online")
 		}
-		row("One-time code", i.Code)
+		row("Invitation code", i.Code)
 		until := "until " + i.Expires.UTC().Format(time.RFC3339)
 		if i.Waits != "" {
 			until = fmt.Sprintf("for %s once it is approved", time.Duration(i.Seconds)*time.Second)
@@ -226,16 +243,16 @@ func (a *app) showInvitation(i api.Invitation, err error) error {
 	return err
 }
 
-func (a *app) clusterReplace() *cobra.Command {
+func (a *app) nodeReplace() *cobra.Command {
 	var giveUp, yes bool
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "replace NODE",
 		Short: "Replace a broken node by a new machine with the same name",
 		Long: `Replace a broken node: remove it from the cluster, and invite a new machine with the same name.
-First see what is lost with it: "keyferry cluster losses NODE".
+First see what is lost with it: "keyferry nodes losses NODE".
 
-Then let the new machine join and create its slots. Keys are copied there according to the
-policy of each slot.`,
+Then let the new machine join and create its slots. Keys are copied there as each slot
+synchronizes them.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := a.confirm(yes, fmt.Sprintf("%s will be removed from the cluster.", args[0])); err != nil {
@@ -244,18 +261,18 @@ policy of each slot.`,
 			q := api.ReplaceNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, GiveUp: giveUp}
 			return a.showInvitation(api.ReplaceNode.Call(c.Context(), a.client(), q))
 		},
-	})
-	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share codes of its tokens: the keys in them are lost")
+	}
+	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share authentication codes of its tokens: the keys in them are lost")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
 }
 
-func (a *app) clusterLosses() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+func (a *app) nodeLosses() *cobra.Command {
+	return &cobra.Command{
 		Use:   "losses NODE",
 		Short: "Show what is lost with a node",
 		Long: `Show what is lost if a node is removed or its HSM is destroyed: keys that no other node has,
-tokens whose codes custodians share, and applications that run only there. This is based on the
+tokens whose authentication codes custodians share, and applications that run only there. This is based on the
 node's last report.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -286,10 +303,10 @@ node's last report.`,
 				}
 			})
 		},
-	})
+	}
 }
 
-func (a *app) clusterVote() *cobra.Command {
+func (a *app) nodeVote() *cobra.Command {
 	return &cobra.Command{
 		Use:   "vote NODE on|off",
 		Short: "Allow or deny a node a vote",
@@ -300,38 +317,37 @@ another can take it.
 Remove the vote of a node if the cluster should not wait for it: a distant node, or one of two
 nodes before you switch it off, so that the other can continue alone. The node keeps its keys,
 and people can work on it.`,
-		Example: "  keyferry cluster vote node2 off",
-		Args:    cobra.ExactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: call(a, api.SetVote, func(_ *cobra.Command, args []string) (q api.SetVoteRequest, err error) {
 			may, known := map[string]bool{"on": true, "off": false}[args[1]]
 			if !known {
-				return q, fmt.Errorf("the vote must be on or off, not %q", args[1])
+				return q, usageError("the vote must be on or off, not %q", args[1])
 			}
 			return api.SetVoteRequest{NodeRef: api.NodeRef{Node: args[0]}, May: &may}, nil
 		}, nil),
 	}
 }
 
-func (a *app) clusterRemove() *cobra.Command {
+func (a *app) nodeRemove() *cobra.Command {
 	var giveUp, stolen, yes bool
 	c := &cobra.Command{
 		Use:   "remove NODE",
 		Short: "Remove another node from the cluster",
 		Long: `Remove another node from the cluster. It loses its vote, gets no more keys or changes, and
 people can change nothing on it. Its HSM is not changed. Keys that only it has are then missing
-in the cluster: see "keyferry cluster losses NODE". If it has the only owner key, no node can
+in the cluster: see "keyferry nodes losses NODE". If it has the only owner key, no node can
 join any more.
 
 To bring the node back, run "keyferry cluster leave" on it, restart its daemon, and let it join
 again.
 
-If custodians share codes of its tokens, first end shared mode there. --give-up removes the node
-anyway: nobody can ever open those tokens again, and the keys in them are lost.
+If custodians share authentication codes of its tokens, first end shared mode there. --give-up removes the node
+anyway: nobody can ever activate those tokens again, and the keys in them are lost.
 
 Use --stolen if the node is compromised. Its identity keys and tokens can never join again.
 Packages from it and for it, and all open invitations, are withdrawn. All API tokens are revoked.
-The tokens of signing clients and all enrollment codes end.
-"keyferry cluster stolen" lists the keys that it had, until you have dealt with them. This cannot be undone.`,
+All client secrets and enrollment codes end.
+"keyferry nodes stolen" lists the keys that it had, until you have dealt with them. This cannot be undone.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if l := a.lookupLosses(c.Context(), args[0]); len(l.BackedUp) > 0 {
@@ -340,7 +356,7 @@ The tokens of signing clients and all enrollment codes end.
 			}
 			if stolen {
 				if err := a.confirm(yes, args[0]+" will be declared stolen. Its HSM can never join again. "+
-					"All API tokens, tokens of signing clients and enrollment codes end at once."); err != nil {
+					"All API tokens, client secrets and enrollment codes end at once."); err != nil {
 					return err
 				}
 			}
@@ -348,25 +364,25 @@ The tokens of signing clients and all enrollment codes end.
 			return err
 		},
 	}
-	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share codes of its tokens: the keys in them are lost")
+	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share authentication codes of its tokens: the keys in them are lost")
 	c.Flags().BoolVar(&stolen, "stolen", false, "the node is compromised")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation with --stolen")
 	return c
 }
 
-func (a *app) clusterStolen() *cobra.Command {
+func (a *app) nodeStolen() *cobra.Command {
 	var settle, key string
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "stolen",
 		Short: "List the keys of stolen nodes, and mark those that you have dealt with",
 		Long: `List the keys of stolen nodes until you have dealt with them: replaced or revoked them, or they
 are no longer needed. --settle RECORD marks all keys of a node, with --key NAME only one. The
-list shows both names. To declare a node stolen, run "keyferry cluster remove NODE --stolen".`,
+list shows both names. To declare a node stolen, run "keyferry nodes remove NODE --stolen".`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
 			case settle == "" && key != "":
-				return errors.New("--key needs --settle RECORD, which names the stolen node")
+				return usageError("--key needs --settle RECORD, which names the stolen node")
 			case settle != "":
 				_, err := api.SettleTheft.Call(c.Context(), a.client(), api.SettleTheftRequest{Record: settle, Key: key})
 				return err
@@ -385,7 +401,7 @@ list shows both names. To declare a node stolen, run "keyferry cluster remove NO
 				}
 			})
 		},
-	})
+	}
 	c.Flags().StringVar(&settle, "settle", "", "`record` of the stolen node whose keys you have dealt with")
 	c.Flags().StringVar(&key, "key", "", "`name` of a single key")
 	return c

@@ -12,25 +12,25 @@ import (
 )
 
 func (a *app) peopleCommand() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "people",
-		Short: "List people; add and remove them, change roles and passwords",
+		Short: "List people; create and remove their accounts, change roles, reset passwords",
 		Long: `Each person has one account for WebConf on all nodes. Roles say what they may do:
 
-  security-officer  manage people, roles, policies, nodes and trust; decide who has the code of
-                    a slot
+  security-officer  manage people, roles, policies, nodes and trust; decide who has the
+                    authentication code of a slot
   crypto-officer    manage slots, keys, packages and applications
-  crypto-user       open slots, restart applications
+  crypto-user       activate slots, restart applications
   auditor           view everything, export the audit log
   backup-operator   view everything, create, verify and download backups, but not restore them
 
 crypto-officer and crypto-user can be limited to some slots: crypto-user=payments,tls`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.ListPeople, nil, peopleTable),
-	})
+	}
 	c.AddCommand(
-		a.dataFlag(&cobra.Command{Use: "list", Short: "List people and their roles", Args: cobra.NoArgs, RunE: call(a, api.ListPeople, nil, peopleTable)}),
-		a.personAdd(), a.personRoles(),
+		&cobra.Command{Use: "list", Short: "List people and their roles", Args: cobra.NoArgs, RunE: call(a, api.ListPeople, nil, peopleTable)},
+		a.personShow(), a.personAdd(), a.personRoles(),
 		a.personSet("disable", "Disable an account, and end its sessions", true),
 		a.personSet("enable", "Enable an account again", false),
 		a.personPassword(), a.personChangePassword(), a.personRemove(), a.personSessions(), a.personUnlock(), a.personFactors(), a.personCertificate())
@@ -48,6 +48,23 @@ func peopleTable(list []people.Person, row func(...any)) {
 			last = ago(p.LastLogin)
 		}
 		row(p.Name, orDash(p.FullName), rolesText(p.Roles), personState(p), strings.Join(append([]string{"password"}, p.Factors...), ","), last)
+	}
+}
+
+func (a *app) personShow() *cobra.Command {
+	return &cobra.Command{
+		Use:   "show ACCOUNT",
+		Short: "Show a person: roles, ways to log in, and last login",
+		Args:  cobra.ExactArgs(1),
+		RunE: showOne(a, api.ListPeople, "account", func(p people.Person) string { return p.Name }, func(p people.Person, row func(...any)) {
+			row("Account", p.Name)
+			row("Name", orDash(p.FullName))
+			row("Roles", rolesText(p.Roles))
+			row("State", personState(p))
+			row("Login with", strings.Join(append([]string{"password"}, p.Factors...), ", "))
+			row("Last login", ago(p.LastLogin))
+			row("Created", ago(p.Created)+" by "+p.By)
+		}),
 	}
 }
 
@@ -112,9 +129,10 @@ func (a *app) personAdd() *cobra.Command {
 	var roles []string
 	var n api.AddPersonRequest
 	c := &cobra.Command{
-		Use:   "add NAME --role ROLE",
-		Short: "Create an account, and print its temporary password",
-		Args:  cobra.ExactArgs(1),
+		Use:     "create NAME --role ROLE",
+		Aliases: []string{"add"},
+		Short:   "Create an account, and print its temporary password",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			n.Name = args[0]
 			if n.Roles, err = parseRoles(roles); err != nil {
@@ -125,19 +143,19 @@ func (a *app) personAdd() *cobra.Command {
 	}
 	c.Flags().StringVar(&n.FullName, "full-name", "", "the person's `name`")
 	c.Flags().StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) personRoles() *cobra.Command {
 	var roles []string
 	var none bool
 	c := &cobra.Command{
-		Use:   "roles NAME --role ROLE",
+		Use:   "roles ACCOUNT --role ROLE",
 		Short: "Set the roles of a person",
 		Args:  cobra.ExactArgs(1),
 		RunE: call(a, api.ChangePerson, func(_ *cobra.Command, args []string) (q api.ChangePersonRequest, err error) {
 			if none == (len(roles) > 0) {
-				return q, errors.New("give --role for each role that the person should have, or --none")
+				return q, usageError("give --role for each role that the person should have, or --none")
 			}
 			list, err := parseRoles(roles)
 			return api.ChangePersonRequest{PersonRef: personRef(args), Roles: &list}, err
@@ -149,28 +167,29 @@ func (a *app) personRoles() *cobra.Command {
 }
 
 func (a *app) personSet(name, short string, disabled bool) *cobra.Command {
-	return &cobra.Command{Use: name + " NAME", Short: short, Args: cobra.ExactArgs(1),
+	return &cobra.Command{Use: name + " ACCOUNT", Short: short, Args: cobra.ExactArgs(1),
 		RunE: call(a, api.ChangePerson, fromArgs(func(args []string) api.ChangePersonRequest {
 			return api.ChangePersonRequest{PersonRef: personRef(args), Disabled: &disabled}
 		}), nil)}
 }
 
 func (a *app) personPassword() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "password NAME",
-		Short: "Set a temporary password, and print it",
-		Long: `Set a temporary password. The current password, one-time passwords and all sessions end. The
+	return &cobra.Command{
+		Use:     "reset-password ACCOUNT",
+		Aliases: []string{"password"},
+		Short:   "Set a temporary password, and print it",
+		Long: `Set a temporary password. The current password, the authenticator app and all sessions end. The
 temporary one can only be used to choose a new password.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.showPassword(api.ResetPassword.Call(c.Context(), a.client(), personRef(args)))
 		},
-	})
+	}
 }
 
 func (a *app) personRemove() *cobra.Command {
 	return &cobra.Command{
-		Use:   "remove NAME",
+		Use:   "remove ACCOUNT",
 		Short: "Remove an account; its name stays in the audit log",
 		Args:  cobra.ExactArgs(1),
 		RunE:  call(a, api.RemovePerson, fromArgs(personRef), nil),

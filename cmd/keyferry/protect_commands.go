@@ -10,10 +10,10 @@ import (
 )
 
 func (a *app) protectCommand() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "protect file|passphrase|tpm",
-		Short: "Choose what protects the codes that this node stores",
-		Long: `Choose what protects the node key. It encrypts the codes of generated slots, the code of the
+		Short: "Choose what protects the authentication codes that this node stores",
+		Long: `Choose what protects the node key. It encrypts the authentication codes of generated slots and of the
 admin token, and the TLS key.
 
   file        the key is stored in a file (default). The node starts automatically. Anyone who
@@ -28,23 +28,22 @@ admin token, and the TLS key.
 The key itself does not change, and a crash in the middle does no harm. Older copies of the data
 directory can still be opened as before. To change the passphrase, run "keyferry protect
 passphrase" again.`,
-		Args:      cobra.ExactArgs(1),
-		ValidArgs: []string{cluster.ByFile, cluster.ByPassphrase, cluster.ByTPM},
+		Args: cobra.ExactArgs(1),
 		RunE: call(a, api.SetProtection, func(_ *cobra.Command, args []string) (q api.SetProtectionRequest, err error) {
 			if q.By = args[0]; q.By == cluster.ByPassphrase {
 				q.Passphrase, err = a.newSecret("New passphrase of the node key")
 			}
 			return q, err
 		}, sealingTable),
-	})
+	}
 }
 
 func (a *app) unsealCommand() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "unseal",
 		Short: "Unseal this node after a start",
 		Long: `Unseal this node after a start, with the passphrase of its node key. It then rejoins the cluster
-and opens its generated slots. If a TPM protects the key, no passphrase is needed: the node asks
+and activates its generated slots. If a TPM protects the key, no passphrase is needed: the node asks
 the TPM again.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.Unseal, func(c *cobra.Command, _ []string) (q api.UnsealRequest, err error) {
@@ -68,11 +67,11 @@ the TPM again.`,
 			}
 			sealingTable(s, row)
 		}),
-	})
+	}
 }
 
 // sealingTable prints what protects the node key.
 func sealingTable(s nodekey.Sealing, row func(...any)) {
-	row("Stored codes", "encrypted with "+s.Where)
+	row("Authentication codes", "encrypted with "+s.Where)
 	row("", s.Risk)
 }

@@ -23,11 +23,10 @@ a node that is offline for long, carry the receipt back as a file.`,
 func (a *app) receiptExport() *cobra.Command {
 	var of, file string
 	c := &cobra.Command{
-		Use:     "export PACKAGE -o FILE",
-		Short:   "Write the receipt of a package to a file",
-		Long:    "Write the receipt of a package to a file. Name the package by its id or the SHA-256 of its file. This also works while the node is not connected to the cluster.",
-		Example: "  keyferry sync receipt export 0123456789abcdef0123456789abcdef -o node3.jws",
-		Args:    cobra.ExactArgs(1),
+		Use:   "export PACKAGE --file FILE",
+		Short: "Write the receipt of a package to a file",
+		Long:  "Write the receipt of a package to a file. Name the package by its id or the SHA-256 of its file. This also works while the node is not connected to the cluster.",
+		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.client()
 			if of == "" {
@@ -37,17 +36,16 @@ func (a *app) receiptExport() *cobra.Command {
 				}
 				of = s.Node
 			}
-			return saveFile(c.Context(), cl, api.DownloadReceipt, api.DownloadReceiptRequest{Package: args[0], Node: of}, file)
+			return download(c.Context(), a, api.DownloadReceipt, api.DownloadReceiptRequest{Package: args[0], Node: of}, file)
 		},
 	}
 	c.Flags().StringVar(&of, "node", "", "`node` whose receipt you want (default: this one)")
-	c.Flags().StringVarP(&file, "output", "o", "", "`file` to write")
-	c.MarkFlagRequired("output")
+	a.fileFlag(c, &file)
 	return c
 }
 
 func (a *app) receiptImport() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "import FILE",
 		Short: "Import the receipt of another node",
 		Long: `Import a receipt that another node has signed. This node verifies the signature, and that the
@@ -63,7 +61,7 @@ it. Importing a receipt again changes nothing.`,
 			r, err := api.UploadReceipt.Call(c.Context(), a.client(), api.ReceiptFile{File: f})
 			return a.show(r, err, func(row func(...any)) { receiptTable(r, row) })
 		},
-	})
+	}
 }
 
 func receiptTable(r syncpkg.Receipt, row func(...any)) {

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
@@ -16,26 +15,28 @@ import (
 func TestRecordedFlags(t *testing.T) {
 	t.Setenv("KEYFERRY_SOCKET", "")
 	var lines []string
-	var walk func(c *cobra.Command)
-	walk = func(c *cobra.Command) {
+	describe := func(f *pflag.Flag) string {
+		text := fmt.Sprintf(" %s %q", f.Value.Type(), f.DefValue)
+		if f.Shorthand != "" {
+			text += " -" + f.Shorthand
+		}
+		return text
+	}
+	var record func(c *cobra.Command)
+	record = func(c *cobra.Command) {
 		lines = append(lines, c.CommandPath())
 		for _, alias := range c.Aliases {
-			lines = append(lines, c.CommandPath()+" alias "+alias)
+			lines = append(lines, c.Parent().CommandPath()+" "+alias)
 		}
-		describe := func(f *pflag.Flag) {
-			line := fmt.Sprintf("%s --%s %s %q", c.CommandPath(), f.Name, f.Value.Type(), f.DefValue)
-			if f.Shorthand != "" {
-				line += " -" + f.Shorthand
-			}
-			lines = append(lines, line)
-		}
-		c.LocalFlags().VisitAll(describe)
-		c.InheritedFlags().VisitAll(describe)
+		add := func(f *pflag.Flag) { lines = append(lines, c.CommandPath()+" --"+f.Name+describe(f)) }
+		c.LocalFlags().VisitAll(add)
+		c.InheritedFlags().VisitAll(add)
 		for _, sub := range c.Commands() {
-			walk(sub)
+			record(sub)
 		}
 	}
-	walk(newApp(nil, nil, nil).root())
+	root := newApp(nil, nil, nil).root()
+	record(root)
 
 	if path := os.Getenv("KEYFERRY_RECORD_FLAGS"); path != "" {
 		if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
@@ -54,7 +55,11 @@ func TestRecordedFlags(t *testing.T) {
 	// These flags can now be repeated, to wait for several keys.
 	widened := strings.NewReplacer(`wait --id string ""`, `wait --id stringArray "[]"`, `wait --label string ""`, `wait --label stringArray "[]"`)
 	for line := range strings.Lines(widened.Replace(string(recorded))) {
-		if !slices.Contains(lines, strings.TrimSpace(line)) {
+		line = strings.TrimSpace(line)
+		path, flag, hasFlag := strings.Cut(line, " --")
+		c, rest, err := root.Find(strings.Fields(path)[1:]) // also by a name that is an alias now
+		name, _, _ := strings.Cut(flag, " ")
+		if err != nil || len(rest) > 0 || hasFlag && (c.Flag(name) == nil || flag != name+describe(c.Flag(name))) {
 			t.Errorf("removed or changed: %s", line)
 		}
 	}

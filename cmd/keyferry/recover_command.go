@@ -1,23 +1,19 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
-	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/recovery"
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 )
 
 func (a *app) clusterRecover() *cobra.Command {
 	var force, behind bool
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "recover",
 		Short: "After a permanent loss of the majority: show what is left, and continue with this node alone",
 		Long: `Show what is left of a cluster that has permanently lost its majority: how current the data of
@@ -38,7 +34,7 @@ docs/guides/lost-quorum.md.`,
 				return err
 			}
 			if behind && !force {
-				return errors.New("--behind needs --force")
+				return usageError("--behind needs --force")
 			}
 			if !force {
 				return a.print(left, func(row func(...any)) { remainsRows(left, row) })
@@ -62,12 +58,12 @@ docs/guides/lost-quorum.md.`,
 				for _, l := range made.Left {
 					row("Left behind", l.Node)
 				}
-				row("Next", "invite new nodes soon, with \"keyferry cluster invite\"")
-				row("", "resume or revoke the signing clients, which are suspended: \"keyferry signing\"")
+				row("Next", "invite new nodes soon, with \"keyferry nodes invite\"")
+				row("", "resume or remove the clients, which are suspended: \"keyferry clients\"")
 				row("", "check the accounts, since this node may have missed changes: \"keyferry people\"")
 			})
 		},
-	})
+	}
 	c.Flags().BoolVar(&force, "force", false, "continue with this node, without the others")
 	c.Flags().BoolVar(&behind, "behind", false, "also if another node that is online has newer data, which may be lost")
 	return c
@@ -78,7 +74,7 @@ func (a *app) clusterLeave() *cobra.Command {
 		Use:   "leave",
 		Short: "Prepare a node that was removed or left behind to join again, with its slots",
 		Long: `Prepare this node, which was removed from its cluster or left behind, to join again. It forgets
-the cluster at its next start, but keeps its tokens and their codes. Then restart its daemon and
+the cluster at its next start, but keeps its tokens and their authentication codes. Then restart its daemon and
 join with a new invitation: "keyferry join".`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -97,13 +93,13 @@ func (a *app) clusterStay() *cobra.Command {
 		Short: "Continue with the nodes that were left behind, if the wrong node was forced to continue",
 		Long: `Use this if the wrong node was forced to continue without the others. Run it on each node that
 was left behind: they then continue together. Remove the node that was forced, with "keyferry
-cluster remove". What was changed there since then is lost.`,
+nodes remove". What was changed there since then is lost.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.StayInCluster, nil, nil),
 	}
 }
 
-func (a *app) clusterLocate() *cobra.Command {
+func (a *app) nodeLocate() *cobra.Command {
 	return &cobra.Command{
 		Use:   "locate NODE HOST:PORT",
 		Short: "Tell this node the new address of another, after all nodes have moved",
@@ -112,8 +108,7 @@ majority. After all nodes have moved, run it on one of them for each of the othe
 find each other, and the cluster records all addresses.
 
 A single node that moves is found automatically. More in docs/guides/machines.md.`,
-		Example: "  keyferry cluster locate node2 192.0.2.12:7443",
-		Args:    cobra.ExactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: call(a, api.LocateNode, func(_ *cobra.Command, args []string) (api.LocateNodeRequest, error) {
 			return api.LocateNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Address: args[1]}, nil
 		}, func(_ api.None, row func(...any)) {
@@ -167,10 +162,11 @@ func remainsRows(left recovery.Remains, row func(...any)) {
 
 // sentence has somebody type what they are about to do.
 func (a *app) sentence(want string) (string, error) {
-	if f, ok := a.in.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		fmt.Fprintf(a.err, "This cannot be undone. Type this sentence:\n%s\n", want)
+	prompt := ""
+	if a.isTerminal() {
+		prompt = "This cannot be undone. Type this sentence:\n" + want + "\n"
 	}
-	line, err := bufio.NewReader(a.in).ReadString('\n')
+	line, err := a.ask(prompt)
 	if err != nil && line == "" {
 		return "", fmt.Errorf("nothing was changed. To confirm, give this sentence on standard input: %q", want)
 	}

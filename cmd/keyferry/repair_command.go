@@ -41,6 +41,13 @@ changes nothing, and says what is lost and what to do.`,
 	return c
 }
 
+// repairOutput is the JSON of "keyferry repair".
+type repairOutput struct {
+	Moved     []string `json:"set_aside"`
+	Directory string   `json:"directory,omitempty"` // where they are now
+	DryRun    bool     `json:"dry_run,omitempty"`
+}
+
 func (a *app) repair(path string, scope datadir.Scope, dryRun bool) error {
 	if _, err := os.Stat(path); err != nil {
 		return err
@@ -61,7 +68,9 @@ func (a *app) repair(path string, scope datadir.Scope, dryRun bool) error {
 		return err
 	}
 	printFindings(a.out, report)
+	result := repairOutput{Moved: append([]string{}, plan.Move...), DryRun: dryRun}
 	if dryRun {
+		a.result = result
 		for _, path := range plan.Move {
 			fmt.Fprintln(a.out, "Would set aside:", path)
 		}
@@ -75,7 +84,8 @@ func (a *app) repair(path string, scope datadir.Scope, dryRun bool) error {
 	for _, path := range plan.Move {
 		fmt.Fprintln(a.out, "Set aside:", path)
 	}
-	if aside != "" {
+	result.Directory = aside
+	if a.result = result; aside != "" {
 		fmt.Fprintf(a.out, "Keep %s until the cluster is healthy again.\n", aside)
 	}
 	fmt.Fprintln(a.out, afterRepair(scope, plan))
@@ -92,11 +102,11 @@ func printFindings(w io.Writer, r datadir.Report) {
 }
 
 func afterRepair(scope datadir.Scope, p datadir.Plan) string {
-	const again = `If the cluster has other nodes, run "keyferry cluster replace" on one of them, and let this node join. ` +
+	const again = `If the cluster has other nodes, run "keyferry nodes replace" on one of them, and let this node join. ` +
 		`Otherwise restore a backup with "keyferry backup restore FILE --as ACCOUNT".`
 	switch {
 	case scope == datadir.StartOver && p.KeepsCodes:
-		return "Start the daemon: it is a new node that keeps the codes of its tokens. " + again
+		return "Start the daemon: it is a new node that keeps the authentication codes of its tokens. " + again
 	case scope == datadir.StartOver:
 		return "Start the daemon: it is a new node. " + again + " Before it joins, delete its token keyferry-admin; a restore uses that token."
 	case p.Rejoins:

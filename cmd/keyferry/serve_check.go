@@ -26,18 +26,18 @@ clock, and names the remedy for what is wrong. It changes nothing, and works whi
 Run it as root: it then checks with the user, groups and capabilities of the service. The exit
 status is 1 if a check fails, and 0 if there are only warnings or things that cannot be checked.`
 	check := serve.Flags().Bool("check", false, "test whether the daemon can run, and exit")
-	serve.Flags().StringVarP(&a.format, "output", "o", "table", "output `format` of --check: table or json")
+	serve.Flags().StringVarP(&a.format, "output", "o", formatTable, "output `format` of --check: table or json")
 	run := serve.RunE
 	serve.RunE = func(c *cobra.Command, args []string) error {
 		if *check {
-			return a.check(c.Context(), *path)
+			return a.withOutput(func(c *cobra.Command, _ []string) error { return a.check(c.Context(), *path) })(c, args)
 		}
 		if c.Flags().Changed("output") {
-			return errors.New("-o needs --check")
+			return usageError("-o needs --check")
 		}
 		return run(c, args)
 	}
-	return serve
+	return plain(serve)
 }
 
 func (a *app) check(ctx context.Context, path string) error {

@@ -19,8 +19,8 @@ func (a *app) serveCommand() *cobra.Command {
 		Short: "Run the daemon of this node",
 		Long: `Run the daemon of this node until it gets SIGTERM or SIGINT. SIGHUP reloads the configuration.
 
-A new node waits until it belongs to a cluster. To set it up in a browser, get a one-time code
-with "keyferry first-code". Or run "keyferry init" on the first node, and "keyferry join" on all
+A new node waits until it belongs to a cluster. To set it up in a browser, get a setup code
+with "keyferry setup-code". Or run "keyferry init" on the first node, and "keyferry join" on all
 others.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -35,11 +35,11 @@ others.`,
 }
 
 func (a *app) reloadCommand() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "reload",
 		Short: "Apply changes of the configuration file, without closing a slot",
 		Long: `Have the daemon read its configuration file again. It applies backup destinations, notifications,
-metrics, the ways to restart applications, the console's certificate and the log level, and names
+metrics, the ways to restart applications, the certificate of WebConf and the log level, and names
 the settings that need a restart. A wrong file changes nothing.
 
 "systemctl reload keyferry" and SIGHUP do the same, and write the result to the daemon's log.`,
@@ -59,5 +59,5 @@ the settings that need a restart. A wrong file changes nothing.
 			}
 			return err
 		},
-	})
+	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,7 +12,6 @@ import (
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/configure"
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 )
 
 func (a *app) configureCommand() *cobra.Command {
@@ -28,9 +26,6 @@ terminal, the command asks for the module if the file has none yet.
 It also writes down the node's name and addresses, which come from the host name unless you give
 --name or --host. Comments and other settings stay as they are. SoftHSM gets a token directory
 that belongs to the user of the daemon. The module of a member is never replaced.`,
-		Example: `  keyferry configure
-  keyferry configure --module softhsm
-  keyferry configure --module /opt/vendor/libpkcs11.so --name node1 --host node1.pki.example`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			path, err := filepath.Abs(path)
@@ -48,29 +43,25 @@ that belongs to the user of the daemon. The module of a member is never replaced
 	c.Flags().BoolVar(&choice.Add, "add", false, "add the module to those in the file, instead of replacing one")
 	c.Flags().StringVar(&choice.Name, "name", "", "`name` of this node in the cluster (default: from the host name)")
 	c.Flags().StringVar(&choice.Host, "host", "", "DNS name or IP `address` under which other nodes and browsers reach this node (default: the host name)")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) configure(c *cobra.Command, path string, choice configure.Choice) error {
-	if err := a.checkFormat(); err != nil {
-		return err
-	}
 	if choice.Module == "" {
 		draft, err := config.NewDraft(path)
 		if err != nil {
 			return err
 		}
 		offers := configure.Offers(draft.File)
-		in, isFile := a.in.(*os.File)
 		switch open := len(draft.File.Modules) == 0 || choice.Add; {
-		case len(offers) == 0 && a.format != "json":
+		case len(offers) == 0 && a.format != formatJSON:
 			return configure.ErrNoneInstalled
-		case open && a.format != "json" && isFile && term.IsTerminal(int(in.Fd())):
+		case open && a.format != formatJSON && a.isTerminal():
 			if choice.Module, err = a.askModule(offers); err != nil {
 				return err
 			}
 		case choice == configure.Choice{}:
-			if err := a.listModules(offers); err != nil || !open || a.format == "json" {
+			if err := a.listModules(offers); err != nil || !open || a.format == formatJSON {
 				return err
 			}
 			_, err := fmt.Fprintln(a.out, "\nTo choose one, run \"keyferry configure --module NAME\".")
@@ -102,17 +93,9 @@ func (a *app) configure(c *cobra.Command, path string, choice configure.Choice) 
 			row("  " + command)
 		}
 		if !r.Member {
-			row(`Then run "keyferry init" on the first node and "keyferry join" on all others, or "keyferry first-code" to use a browser.`)
+			row(`Then run "keyferry init" on the first node and "keyferry join" on all others, or "keyferry setup-code" to use a browser.`)
 		}
 	})
-}
-
-// checkFormat refuses a wrong -o before a command changes anything.
-func (a *app) checkFormat() error {
-	if a.format == "json" {
-		return nil
-	}
-	return a.print(nil, func(func(...any)) {})
 }
 
 func (a *app) listModules(offers []configure.Offer) error {
@@ -135,9 +118,8 @@ func (a *app) askModule(offers []configure.Offer) (string, error) {
 	if err := a.listModules(offers); err != nil {
 		return "", err
 	}
-	for in := bufio.NewReader(a.in); ; {
-		fmt.Fprint(a.err, "\nModule for this node (number, name or path): ")
-		line, err := in.ReadString('\n')
+	for {
+		line, err := a.ask("\nModule for this node (number, name or path): ")
 		if line = strings.TrimSpace(line); err != nil || line == "" {
 			return "", errors.New("nothing was changed")
 		}

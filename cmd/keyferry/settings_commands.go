@@ -11,12 +11,12 @@ import (
 )
 
 func (a *app) clusterSettings() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "settings",
 		Short: "Show the settings of the cluster, and who is changing them",
 		Args:  cobra.NoArgs,
 		RunE:  call(a, api.GetSettings, nil, settingsTable),
-	})
+	}
 }
 
 func settingsTable(v settings.View, row func(...any)) {
@@ -35,7 +35,7 @@ func settingsTable(v settings.View, row func(...any)) {
 func (a *app) clusterSet() *cobra.Command {
 	var over bool
 	c := &cobra.Command{
-		Use:   "set KEY VALUE [KEY VALUE]...",
+		Use:   "set SETTING VALUE [SETTING VALUE]...",
 		Short: "Change settings of the cluster",
 		Long: `Change settings that apply to all nodes. Settings that you do not name stay as they are. An
 empty VALUE ("") restores the default.
@@ -50,10 +50,9 @@ empty VALUE ("") restores the default.
 Only one person can change settings at a time. If somebody else is doing so, the command fails
 and names them. With --take-over you take their place: what they have not saved can no longer be
 saved. They are informed, and the audit log records it.`,
-		Example: "  keyferry cluster set clock_limit 10s session_idle 20m\n  keyferry cluster set notice \"For the staff of Example Ltd. only.\"",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args)%2 != 0 {
-				return fmt.Errorf("give one or more pairs of KEY and VALUE; the keys are %s", strings.Join(settings.Keys(), ", "))
+				return fmt.Errorf("give one or more pairs of SETTING and VALUE; the settings are %s", strings.Join(settings.Keys(), ", "))
 			}
 			return nil
 		},
@@ -61,7 +60,7 @@ saved. They are informed, and the audit log records it.`,
 			values := map[string]string{}
 			for i := 0; i < len(args); i += 2 {
 				if _, twice := values[args[i]]; twice {
-					return fmt.Errorf("%s is given twice", args[i])
+					return usageError("%s is given twice", args[i])
 				}
 				values[args[i]] = args[i+1]
 			}
@@ -70,5 +69,5 @@ saved. They are informed, and the audit log records it.`,
 		},
 	}
 	c.Flags().BoolVar(&over, "take-over", false, "take over from the person who is changing settings")
-	return a.dataFlag(c)
+	return c
 }

@@ -14,16 +14,17 @@ import (
 )
 
 func (a *app) signingCommand() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
-		Use:   "signing",
-		Short: "List programs that use keys over HTTPS or PKCS#11; add, change and revoke them",
-		Long: `Signing clients are programs that use the keys of one slot on any node, over HTTPS or with Keyferry's
-PKCS#11 module. They need no HSM and no authentication code.`,
+	c := &cobra.Command{
+		Use:     "clients",
+		Aliases: []string{"signing"},
+		Short:   "List the programs on other machines that use keys; create, change and remove them",
+		Long: `A client is a program on another machine that uses the keys of one slot, over HTTPS or with
+Keyferry's PKCS#11 module. It needs no HSM and no authentication code.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.ListSigningClients, nil, func(list []signing.Standing, row func(...any)) {
-			row("CLIENT", "SLOT", "KEYS", "USES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "RIGHTS", "NODES", "")
+			row("CLIENT", "SLOT", "KEYS", "PURPOSES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "RIGHTS", "NODES", "")
 			for _, c := range list {
-				keys, by, all, last := "all", "token", c.Total(), "-"
+				keys, by, all, last := "all", "secret", c.Total(), "-"
 				if len(c.Keys) > 0 {
 					keys = strings.Join(c.Keys, ",")
 				}
@@ -42,7 +43,7 @@ PKCS#11 module. They need no HSM and no authentication code.`,
 					strings.Join(c.Granted(), ","), cmp.Or(strings.Join(c.Reached(), ","), "-"), clientNote(c))
 			}
 		}),
-	})
+	}
 	c.AddCommand(a.signingShow(), a.signingAdd(), a.signingChange(), a.signingCode(), a.signingResume(), a.signingRevoke())
 	return c
 }
@@ -50,7 +51,7 @@ PKCS#11 module. They need no HSM and no authentication code.`,
 // clientNotes are for the states that need attention.
 var clientNotes = map[signing.ClientState]string{
 	signing.ClientExpired:      "expired",
-	signing.ClientSuspended:    "suspended: resume or revoke it",
+	signing.ClientSuspended:    "suspended: resume or remove it",
 	signing.AwaitsEnrollment:   "waiting for enrollment",
 	signing.CodeExpired:        "its enrollment code has expired or ended: create a new one",
 	signing.CertificateExpired: "its certificate has expired: enroll it again",
@@ -60,7 +61,7 @@ var clientNotes = map[signing.ClientState]string{
 
 func clientNote(c signing.Standing) string {
 	if c.State == signing.ClientSuspended && c.Ended() {
-		return "its token was exposed: revoke it, and add it again"
+		return "its client secret was exposed: remove it, and create it again"
 	}
 	if c.CredentialAdvice != "" {
 		return "its copies need a new credential"
@@ -69,9 +70,9 @@ func clientNote(c signing.Standing) string {
 }
 
 func (a *app) signingShow() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "show NAME",
-		Short: "Show a signing client with its machine or copies, its nodes and its last use",
+	return &cobra.Command{
+		Use:   "show CLIENT",
+		Short: "Show a client with its machine or copies, its nodes and its last use",
 		Args:  cobra.ExactArgs(1),
 		RunE: call(a, api.GetSigningClient, fromArgs(signingClientRef), func(c api.GetSigningClientResponse, row func(...any)) {
 			row("Client", c.Name)
@@ -82,7 +83,7 @@ func (a *app) signingShow() *cobra.Command {
 			}
 			row("Slot", c.Slot)
 			row("Keys", cmp.Or(strings.Join(c.Keys, ","), "all"))
-			row("Uses", strings.Join(c.Uses, ","))
+			row("Purposes", strings.Join(c.Uses, ","))
 			row("Rights", strings.Join(c.Granted(), ","))
 			if c.May(cluster.RightCreate) {
 				row("New keys", cmp.Or(c.NewKeys, strictest))
@@ -95,7 +96,7 @@ func (a *app) signingShow() *cobra.Command {
 				row("Certificate until", m.Certificate.Until.Local().Format(time.DateTime))
 			}
 			if c.Code.Works(time.Now()) {
-				row("Code until", c.Code.Until.Local().Format(time.DateTime))
+				row("Enrollment code until", c.Code.Until.Local().Format(time.DateTime))
 			}
 			for _, n := range c.Nodes {
 				row("Node "+n.Node, contactWords(n.Contact))
@@ -104,7 +105,7 @@ func (a *app) signingShow() *cobra.Command {
 				row("Warning", w)
 			}
 		}),
-	})
+	}
 }
 
 func showReplicas(c signing.Standing, row func(...any)) {
@@ -143,19 +144,16 @@ func contactWords(c cluster.Contact) string {
 func (a *app) signingAdd() *cobra.Command {
 	var n signing.NewClient
 	var file string
-	c := a.dataFlag(&cobra.Command{
-		Use:   "add NAME --slot LABEL [--key KEY] [--use other|ocsp|ca] [--certificate FILE | --pkcs11 | --replicas] [--rights RIGHTS]",
-		Short: "Let a program use keys of a slot; prints its access token or enrollment code once",
+	c := &cobra.Command{
+		Use:     "create NAME --slot SLOT [--key KEY] [--purpose other|ocsp|ca] [--certificate FILE | --pkcs11 | --replicas] [--rights RIGHTS]",
+		Aliases: []string{"add"},
+		Short:   "Let a program use keys of a slot; prints its client secret or enrollment code once",
 		Long: `Let a program use keys of a slot. With --pkcs11 it gets an enrollment code for its machine. Otherwise
-it uses the HTTPS API, with --certificate or with an access token. Codes and tokens are printed once
+it uses the HTTPS API, with --certificate or with a client secret. Both are printed once
 and not stored.
 
-With --replicas, the code creates a credential file that any number of copies of the program share,
+With --replicas, the enrollment code creates a credential file that any number of copies of the program share,
 as in Kubernetes or CI. Everyone who can read that file and the PIN can use the keys.`,
-		Example: `  keyferry signing add build-server --slot code --key "release 2026" --days 90
-  keyferry signing add ocsp --slot ocsp --use ocsp --certificate ocsp-client.pem --per-minute 6000
-  keyferry signing add ejbca --slot ca --pkcs11 --use ca,other --rights sign,create,certificates,rename
-  keyferry signing add issuer --slot ca --replicas --key "issuing 2026" --use ca`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			n.Name, n.NewKeys = args[0], newKeysValue(n.NewKeys)
@@ -163,7 +161,7 @@ as in Kubernetes or CI. Everyone who can read that file and the PIN can use the 
 				n.PerMinute = 0 // the default depends on the kind
 			}
 			if n.UsesOfKeys {
-				n.Uses = nil // instead of the default of --use
+				n.Uses = nil // instead of the default of --purpose
 			}
 			if file != "" {
 				var err error
@@ -174,12 +172,12 @@ as in Kubernetes or CI. Everyone who can read that file and the PIN can use the 
 			made, err := api.AddSigningClient.Call(c.Context(), a.client(), n)
 			return a.showCredential(made, err)
 		},
-	})
+	}
 	f := c.Flags()
 	f.StringVar(&n.Slot, "slot", "", "`label` of the slot")
 	f.StringArrayVar(&n.Keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for several (default: all keys)")
-	f.StringSliceVar(&n.Uses, "use", []string{cluster.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other")
-	f.StringVar(&file, "certificate", "", "`file` with the client certificate of the program, instead of an access token")
+	f.StringSliceVar(&n.Uses, "purpose", []string{cluster.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other")
+	f.StringVar(&file, "certificate", "", "`file` with the client certificate of the program, instead of a client secret")
 	f.IntVar(&n.Days, "days", 0, "how many `days` it is valid (default: a year, but not longer than the certificate)")
 	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute,
 		fmt.Sprintf("`requests` per minute that each node accepts; with --pkcs11 the default is %d", signing.DefaultPKCS11PerMinute))
@@ -195,8 +193,8 @@ as in Kubernetes or CI. Everyone who can read that file and the PIN can use the 
 }
 
 func usesOfKeysFlag(c *cobra.Command, value *bool) {
-	c.Flags().BoolVar(value, "uses-of-keys", false, "allow the purposes that the named keys have now")
-	c.MarkFlagsMutuallyExclusive("use", "uses-of-keys")
+	c.Flags().BoolVar(value, "purposes-of-keys", false, "allow the purposes that the named keys have now")
+	c.MarkFlagsMutuallyExclusive("purpose", "purposes-of-keys")
 }
 
 const (
@@ -220,7 +218,7 @@ func (a *app) showCredential(made api.AddSigningClientResponse, err error) error
 		row("Client", made.Name)
 		row("Valid until", made.Until.Local().Format(time.DateTime))
 		if made.Token != "" {
-			row("Access token", made.Token)
+			row("Client secret", made.Token)
 		}
 		if made.EnrollmentCode != "" {
 			row("Rights", strings.Join(made.Granted(), ","))
@@ -246,19 +244,19 @@ func codeCommand(c cluster.SigningClient) string {
 }
 
 func (a *app) signingCode() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "new-code NAME",
+	return &cobra.Command{
+		Use:   "new-code CLIENT",
 		Short: "Create a new enrollment code for a PKCS#11 client",
 		Long: `Create a new enrollment code for a PKCS#11 client: when its machine is replaced, its PIN is lost, its
 certificate has expired, or the cluster was restored. The current machine works until the code is
-used. This needs the same approvals as adding a client.
+used. This needs the same approvals as creating a client.
 
 For a client for replicas, the code replaces the credential that its copies share.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.showCredential(api.CreateEnrollmentCode.Call(c.Context(), a.client(), signingClientRef(args)))
 		},
-	})
+	}
 }
 
 func (a *app) signingChange() *cobra.Command {
@@ -266,13 +264,11 @@ func (a *app) signingChange() *cobra.Command {
 	var keys []string
 	var all bool
 	var newKeys string
-	c := a.dataFlag(&cobra.Command{
-		Use:   "change NAME [--slot LABEL] [--key KEY | --all-keys] [--use other|ocsp|ca] [--rights RIGHTS] [--days DAYS]",
-		Short: "Change the slot, keys, rights or limits of a signing client; its token stays",
-		Long: `Change what a signing client may sign. Its token or certificate stays, and so does everything that
-you leave out. A change that allows more needs the same approvals as adding a client.`,
-		Example: `  keyferry signing change build-server --key "release 2026" --key "release 2027"
-  keyferry signing change build-server --days 90`,
+	c := &cobra.Command{
+		Use:   "change CLIENT [--slot SLOT] [--key KEY | --all-keys] [--purpose other|ocsp|ca] [--rights RIGHTS] [--days DAYS]",
+		Short: "Change the slot, keys, rights or limits of a client",
+		Long: `Change what a client may sign. Its client secret or certificate stays, and so does everything that
+you leave out. A change that allows more needs the same approvals as creating a client.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Name = args[0]
@@ -287,7 +283,7 @@ you leave out. A change that allows more needs the same approvals as adding a cl
 				row("Client", now.Name)
 				row("Slot", now.Slot)
 				row("Keys", cmp.Or(strings.Join(now.Keys, ","), "all"))
-				row("Uses", strings.Join(now.Uses, ","))
+				row("Purposes", strings.Join(now.Uses, ","))
 				row("Rights", strings.Join(now.Granted(), ","))
 				if now.May(cluster.RightCreate) {
 					row("New keys", cmp.Or(now.NewKeys, strictest))
@@ -299,29 +295,29 @@ you leave out. A change that allows more needs the same approvals as adding a cl
 				}
 			})
 		},
-	})
+	}
 	f := c.Flags()
 	f.StringVar(&q.Slot, "slot", "", "`label` of the slot")
 	f.StringArrayVar(&keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for all that the client may use")
 	f.BoolVar(&all, "all-keys", false, "allow all keys of the slot")
-	f.StringSliceVar(&q.Uses, "use", nil, "`purposes` of keys that it may use: ca, ocsp or other")
+	f.StringSliceVar(&q.Uses, "purpose", nil, "`purposes` of keys that it may use: ca, ocsp or other")
 	f.StringSliceVar(&q.Rights, "rights", nil, "all "+rightsUsage)
 	f.IntVar(&q.Days, "days", 0, "how many `days` it is valid from now")
 	f.IntVar(&q.PerMinute, "per-minute", 0, "`requests` per minute that each node accepts")
 	f.StringVar(&newKeys, "new-keys", "", newKeysUsage)
 	c.MarkFlagsMutuallyExclusive("key", "all-keys")
 	usesOfKeysFlag(c, &q.UsesOfKeys)
-	c.MarkFlagsOneRequired("slot", "key", "all-keys", "use", "uses-of-keys", "rights", "days", "per-minute", "new-keys")
+	c.MarkFlagsOneRequired("slot", "key", "all-keys", "purpose", "purposes-of-keys", "rights", "days", "per-minute", "new-keys")
 	return c
 }
 
 func (a *app) signingResume() *cobra.Command {
 	return &cobra.Command{
-		Use:   "resume NAME",
-		Short: "Let a signing client sign again after a restore or a forced recovery",
-		Long: `A restore and a forced recovery suspend all signing clients, because the revocation of one may be lost.
-A resumed client signs with the same token or certificate as before. Resuming needs the same
-approvals as adding a client.`,
+		Use:   "resume CLIENT",
+		Short: "Let a client sign again after a restore or a forced recovery",
+		Long: `A restore and a forced recovery suspend all clients, because the revocation of one may be lost.
+A resumed client signs with the same client secret or certificate as before. Resuming needs the same
+approvals as creating a client.`,
 		Args: cobra.ExactArgs(1),
 		RunE: call(a, api.ResumeSigningClient, fromArgs(signingClientRef), nil),
 	}
@@ -329,10 +325,11 @@ approvals as adding a client.`,
 
 func (a *app) signingRevoke() *cobra.Command {
 	return &cobra.Command{
-		Use:   "revoke NAME",
-		Short: "Revoke a signing client on all nodes",
-		Args:  cobra.ExactArgs(1),
-		RunE:  call(a, api.RevokeSigningClient, fromArgs(signingClientRef), nil),
+		Use:     "remove CLIENT",
+		Aliases: []string{"revoke"},
+		Short:   "Revoke a client on all nodes, and remove it",
+		Args:    cobra.ExactArgs(1),
+		RunE:    call(a, api.RevokeSigningClient, fromArgs(signingClientRef), nil),
 	}
 }
 

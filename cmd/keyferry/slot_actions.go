@@ -15,9 +15,9 @@ import (
 func (a *app) slotAdmit() *cobra.Command {
 	var name string
 	c := &cobra.Command{
-		Use:   "admit LABEL --node NODE",
-		Short: "Admit a node's token to a slot whose code people have",
-		Long: `Admit a node's token to a slot. Anyone who has the code of a token can use all its keys. So a
+		Use:   "admit SLOT NODE",
+		Short: "Admit a node's token to a slot whose authentication code people have",
+		Long: `Admit a node's token to a slot. Anyone who has the authentication code of a token can use all its keys. So a
 new token in a slot whose code people have on other nodes gets and sends no keys until a
 security officer admits it.`,
 		Args: cobra.ExactArgs(1),
@@ -26,30 +26,31 @@ security officer admits it.`,
 			return a.show(seat, err, func(row func(...any)) {
 				row("Slot", fmt.Sprintf("%s is admitted to %s", name, args[0]))
 				row("Token", seat.Serial+" in module "+seat.Module)
-				row("Mode", seat.Mode)
+				row("Mode", modeWord(seat.Mode))
 			})
 		},
 	}
 	c.Flags().StringVar(&name, "node", "", "`name` of the node")
 	c.MarkFlagRequired("node")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) slotDeactivate() *cobra.Command {
-	var q api.DeactivateSlotRequest
-	c := a.dataFlag(&cobra.Command{
-		Use:   "deactivate LABEL",
-		Short: "Close a manual slot until its code is entered again",
-		Long: `Close a manual slot on this node until its code is entered again.
+	var backup bool
+	c := &cobra.Command{
+		Use:     "deactivate SLOT",
+		Aliases: []string{"close"},
+		Short:   "Close a manual slot until its authentication code is entered again",
+		Long: `Close a manual slot on this node until its authentication code is entered again.
 
 The keys of a closed slot cannot be backed up. If some have no current backup, the command offers
 one at a terminal. Without a terminal it closes the slot and names those keys.
 
---backup backs them up first. If that fails, the slot stays open and the command fails.
+--backup backs them up first. If that fails, the slot stays active and the command fails.
 --backup=false closes the slot without asking.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			q.SlotRef = slotRef(args)
+			q := api.DeactivateSlotRequest{SlotRef: slotRef(args), Backup: backup}
 			if !c.Flags().Changed("backup") && a.isTerminal() {
 				// An error here must not keep the slot open.
 				if u, err := api.GetUnsavedKeys.Call(c.Context(), a.client(), q.SlotRef); err == nil && len(u.Keys) > 0 && !u.NoCode {
@@ -68,20 +69,20 @@ one at a terminal. Without a terminal it closes the slot and names those keys.
 			}
 			return a.show(v, err, func(row func(...any)) { slotRows(v.View, row) })
 		},
-	})
-	c.Flags().BoolVar(&q.Backup, "backup", false, "first back up keys that have no current backup; if that fails, the slot stays open")
+	}
+	c.Flags().BoolVar(&backup, "backup", false, "first back up keys that have no current backup; if that fails, the slot stays active")
 	return c
 }
 
 func (a *app) slotTest() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "test LABEL",
+	return &cobra.Command{
+		Use:   "test SLOT",
 		Short: "Test again what the HSM allows for the keys of a slot",
 		Long: `Test again whether keys of a slot can be copied to this node and from it. Use this after you have
-changed a policy of the HSM: the node does not notice that immediately, and tests again only once a
+changed the settings of the HSM: the node does not notice that immediately, and tests again only once a
 day.
 
-The test leaves nothing on the token. The HSM's module restarts, and open slots stay open.`,
+The test leaves nothing on the token. The HSM's module restarts, and active slots stay active.`,
 		Args: cobra.ExactArgs(1),
 		RunE: call(a, api.TestSlot, slotArg, func(t modules.SlotTest, row func(...any)) {
 			can := map[string]string{hsm.OnlySend: "yes", hsm.OnlyReceive: "yes"}
@@ -96,7 +97,7 @@ The test leaves nothing on the token. The HSM's module restarts, and open slots 
 				row("Can "+b.Name, abilityWord(b))
 			}
 		}),
-	})
+	}
 }
 
 func abilityWord(b hsm.Ability) string {
@@ -109,11 +110,11 @@ func abilityWord(b hsm.Ability) string {
 func (a *app) slotForget() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
-		Use:   "forget LABEL",
-		Short: "Forget the guards of a slot's removed tokens",
+		Use:   "forget SLOT",
+		Short: "Forget the protections of a slot's removed tokens",
 		Long: `Forget what the cluster remembers of the removed slots and tokens with a label; "keyferry slots"
-lists them. If such a token or one of its keys comes back afterwards, its earlier security level, uses
-and accounts do not come with it. Nor do the isolation and policies of a removed slot, or the purposes
+lists them. If such a token or one of its keys comes back afterwards, its earlier security level, allowed
+purposes and accounts do not come with it. Nor do the isolation and policies of a removed slot, or the purposes
 of keys without a certificate. No token and no key is deleted.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -129,12 +130,12 @@ of keys without a certificate. No token and no key is deleted.`,
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "forget them without asking")
-	return a.dataFlag(c)
+	return c
 }
 
 // removedRows lists removed slots, each before its tokens.
 func removedRows(title string, list []slots.Removed, row func(...any)) {
-	row(title, "NODE", "TOKEN", "KEYS", "SINCE", "GUARDS")
+	row(title, "NODE", "TOKEN", "KEYS", "SINCE", "PROTECTIONS")
 	for _, r := range list {
 		if !r.Current {
 			row(r.Slot, "-", "-", r.Keys, "-", strings.Join(append(slots.SlotGuards(r.Partition, r.Sync), r.OwnRules()...), ", "))

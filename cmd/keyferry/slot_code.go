@@ -2,12 +2,9 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"os"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
-	"golang.org/x/term"
 )
 
 // promptCurrentCode prompts for the current code of a slot's token.
@@ -40,8 +37,7 @@ func (a *app) promptTokenCode(ctx context.Context, prompt, module string) ([]byt
 // whole code on one line.
 func (a *app) promptNamedCode(prompt string, named func() (string, error)) ([]byte, error) {
 	begins := ""
-	f, ok := a.in.(*os.File)
-	if ok = ok && term.IsTerminal(int(f.Fd())); ok {
+	if a.isTerminal() {
 		var err error
 		if begins, err = named(); err != nil {
 			return nil, err
@@ -55,8 +51,7 @@ func (a *app) promptNamedCode(prompt string, named func() (string, error)) ([]by
 		}
 		return code[0], nil
 	}
-	fmt.Fprintf(a.err, "%s: ", name.Label)
-	line, err := readLine(f)
+	line, err := a.ask(name.Label + ": ")
 	if err != nil {
 		return nil, err
 	}
@@ -69,17 +64,4 @@ func (a *app) promptNamedCode(prompt string, named func() (string, error)) ([]by
 	}
 	defer clear(password[0])
 	return hsm.NamedCode(begins, line, password[0])
-}
-
-// readLine reads one line without buffering, so that later reads get the rest.
-func readLine(f *os.File) (string, error) {
-	var line []byte
-	for one := make([]byte, 1); ; line = append(line, one[0]) {
-		if _, err := f.Read(one); err != nil {
-			return "", err
-		}
-		if one[0] == '\n' {
-			return string(line), nil
-		}
-	}
 }

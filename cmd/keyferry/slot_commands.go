@@ -14,19 +14,16 @@ import (
 )
 
 func (a *app) slotsCommand() *cobra.Command {
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "slots",
-		Short: "List slots; create, activate, change and remove them",
+		Short: "List slots; show, create, activate, deactivate and remove them",
 		Args:  cobra.NoArgs,
 		RunE: call(a, api.ListSlots, nil, func(list api.ListSlotsResponse, row func(...any)) {
 			row("SLOT", "NODE", "MODE", "STATE", "SINCE", "")
 			for _, s := range list.Slots {
 				for _, name := range slices.Sorted(maps.Keys(s.Seats)) {
 					seat := s.Seats[name]
-					if seat.Waits {
-						seat.Reason = strings.TrimPrefix(seat.Reason+"; not admitted yet", "; ")
-					}
-					row(s.Label, name, slots.ModeOf(seat.Mode, seat.CodeFacts), seat.State, ago(seat.Since), seat.Reason)
+					row(s.Label, name, tokenMode(seat), seat.State, ago(seat.Since), tokenNote(seat))
 				}
 				if v, vacant := s.Vacancy(list.Node); vacant && len(s.Seats) == 0 {
 					row(s.Label, "-", v.Mode, "no token", "-", "create it again after the restore")
@@ -37,12 +34,31 @@ func (a *app) slotsCommand() *cobra.Command {
 				removedRows("REMOVED", list.Removed, row)
 			}
 		}),
-	})
-	c.AddCommand(a.slotCreate(), a.slotRemove(), a.slotForget(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotIsolation(),
-		a.slotActivate(), a.slotDeactivate(), a.slotContribute(), a.slotCustody(), a.slotPrepare(), a.slotChangeCode(),
-		a.slotMode(), a.slotRotate(), a.slotTry(), a.slotTest(), a.slotRotation(), a.slotPolicy())
-	c.AddCommand(a.slotAccess())
+	}
+	c.AddCommand(a.slotShow(), a.slotCreate(), a.slotForget(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotIsolation(), a.slotAccess(), a.slotSync(),
+		a.slotActivate(), a.slotContribute(), a.slotCustody(), a.slotCodes(), a.slotRotate(), a.slotTry(), a.slotRotation())
+	for _, verb := range []*cobra.Command{a.slotRemove(), a.slotDeactivate(), a.slotChangeCode(), a.slotMode(), a.slotPrepare(), a.slotTest()} {
+		c.AddCommand(a.onTokens(verb))
+	}
 	return c
+}
+
+// storedMode is the name of the authentication mode that the API calls slots.Kept.
+const storedMode = "stored"
+
+// modeWord returns the name of an authentication mode for people, and modeValue that for the API.
+func modeWord(mode string) string {
+	if mode == slots.Kept {
+		return storedMode
+	}
+	return mode
+}
+
+func modeValue(word string) string {
+	if word == storedMode {
+		return slots.Kept
+	}
+	return word
 }
 
 // showSlot prints what became of a slot.
@@ -54,23 +70,23 @@ func slotRows(v slots.View, row func(...any)) {
 	row("Slot", v.Label)
 	row("Node", v.Node)
 	row("Token", v.Serial+" in module "+v.Module)
-	row("Mode", slots.ModeOf(v.Mode, v.CodeFacts))
+	row("Mode", modeWord(slots.ModeOf(v.Mode, v.CodeFacts)))
 	row("State", string(v.State)+" "+v.Reason)
 	if v.Custodians {
 		row("Keys", fmt.Sprintf("none are sent to or from %s until the custodians have taken over this token, within an hour: keyferry slots contribute --as ACCOUNT", v.Node))
 	} else if v.Waits {
-		row("Keys", fmt.Sprintf("none are sent to or from %s until a security officer admits this token: keyferry slots admit %s --node %s", v.Node, v.Label, v.Node))
+		row("Keys", fmt.Sprintf("none are sent to or from %s until a security officer admits this token: keyferry slots admit %s %s", v.Node, v.Label, v.Node))
 	}
 }
 
 func (a *app) slotActivate() *cobra.Command {
 	var nodes string
-	c := a.dataFlag(&cobra.Command{
-		Use:   "activate LABEL",
-		Short: "Open a manual slot with its code",
-		Long: `Open a manual slot with its authentication code, on this node or with --node on others. The code
+	c := &cobra.Command{
+		Use:   "activate SLOT",
+		Short: "Activate a manual slot with its authentication code",
+		Long: `Activate a manual slot with its authentication code, on this node or with --node on others. The code
 is sent to them encrypted and tried once on each token where the slot is closed. Slots that
-custodians share are opened with "keyferry slots contribute".`,
+custodians share are activated with "keyferry slots contribute".`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			code, err := a.promptCurrentCode(c.Context(), "Authentication code", args[0])
@@ -82,33 +98,33 @@ custodians share are opened with "keyferry slots contribute".`,
 			}
 			return a.showSlot(api.ActivateSlot.Call(c.Context(), a.client(), api.CodeRequest{SlotRef: slotRef(args), Code: code}))
 		},
-	})
-	c.Flags().StringVar(&nodes, "node", "", "`nodes` on which to open it: all, or names separated by commas (default: this node)")
+	}
+	c.Flags().StringVar(&nodes, "node", "", "`nodes` on which to activate it: all, or names separated by commas (default: this node)")
 	return c
 }
 
 func (a *app) slotChangeCode() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "change-code LABEL",
-		Short: "Change the code of a manual slot (asks for the current code, then the new one)",
-		Long: `Change the code of a manual slot. Open sessions of applications may break, so plan a restart of
+	return &cobra.Command{
+		Use:   "change-code SLOT",
+		Short: "Change the authentication code of a manual slot (asks for the current one, then the new one)",
+		Long: `Change the authentication code of a manual slot. Open sessions of applications may break, so plan a restart of
 those that use the slot. The current code is tried once.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := a.warnSharers(c.Context(), args[0]); err != nil {
 				return err
 			}
-			old, err := a.secrets("Current code")
+			old, err := a.secrets("Current authentication code")
 			if err != nil {
 				return err
 			}
-			code, err := a.newSecret("New code")
+			code, err := a.newSecret("New authentication code")
 			if err != nil {
 				return err
 			}
 			return a.showSlot(api.ChangeCode.Call(c.Context(), a.client(), api.ChangeCodeRequest{SlotRef: slotRef(args), Old: old[0], New: code}))
 		},
-	})
+	}
 }
 
 // warnSharers says before a code is changed which other nodes have to be given the new one.
@@ -116,7 +132,8 @@ func (a *app) warnSharers(ctx context.Context, label string) error {
 	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
 	for _, v := range list.Here {
 		if v.Label == label && len(v.Same.Items()) > 0 {
-			fmt.Fprintf(a.err, "%s. The change closes the slot there, too. Open it again with the new code: \"keyferry slots activate %s --node %s\"\n", sameTokenOn(v.Same.Items()), label, strings.Join(v.Same.Items(), ","))
+			fmt.Fprintf(a.err, "%s. The change closes the slot there, too. Activate it with the new authentication code: \"keyferry slots activate %s --node %s\"\n",
+				sameTokenOn(v.Same.Items()), label, strings.Join(v.Same.Items(), ","))
 		}
 	}
 	return err
@@ -124,16 +141,16 @@ func (a *app) warnSharers(ctx context.Context, label string) error {
 
 func (a *app) slotMode() *cobra.Command {
 	var present bool
-	c := a.dataFlag(&cobra.Command{
-		Use:   "mode LABEL generated|manual|kept",
-		Short: "Change who has the code of a slot",
-		Long: `Change who has the code of a slot on this node.
+	c := &cobra.Command{
+		Use:   "mode SLOT generated|manual|stored",
+		Short: "Change who has the authentication code of a slot",
+		Long: `Change who has the authentication code of a slot on this node.
 
-  generated  the node creates the code and stores it encrypted. The slot opens automatically
+  generated  the node creates the code and stores it encrypted. The slot becomes active automatically
              after a restart. Asks for the current code.
   manual     people have the code, and it is not stored. After a restart the slot stays closed
              until it is entered. Asks for the new code.
-  kept       people have the code, and the node stores it encrypted, too. The slot opens
+  stored     people have the code, and the node stores it encrypted, too. The slot becomes active
              automatically after a restart, and Keyferry never changes the code. Asks for the
              current code.
 
@@ -144,22 +161,22 @@ If another program has changed the code of a generated slot, both modes ask for 
 "generated" replaces it at once.
 
 For a shared slot, the custodians are asked to agree. If another program has changed the code of
-its token, they can no longer open it: --present-code asks for the current code instead, and no
+its token, they can no longer activate it: --present-code asks for the current code instead, and no
 custodian is needed.`,
-		Args:      cobra.ExactArgs(2),
-		ValidArgs: []string{cluster.Generated, cluster.Manual, slots.Kept},
+		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			switch args[1] { // before anybody types a code
+			mode := modeValue(args[1])
+			switch mode { // before anybody types a code
 			case cluster.Generated, cluster.Manual, slots.Kept:
 			case cluster.Shared:
-				return fmt.Errorf("to use shared mode, choose custodians: \"keyferry slots custody %s --holders …\"", args[0])
+				return fmt.Errorf("to use shared mode, choose custodians: \"keyferry slots custodians %s --holders …\"", args[0])
 			default:
-				return fmt.Errorf("the mode must be generated, manual or kept, not %q", args[1])
+				return usageError("the mode must be generated, manual or stored, not %q", args[1])
 			}
-			return a.changeMode(c.Context(), args[0], args[1], present)
+			return a.changeMode(c.Context(), args[0], mode, present)
 		},
-	})
-	c.Flags().BoolVar(&present, "present-code", false, "ask for the token's current code; needed for a shared slot whose code another program has changed")
+	}
+	c.Flags().BoolVar(&present, "present-code", false, "ask for the token's current authentication code; needed for a shared slot whose code another program has changed")
 	return c
 }
 
@@ -187,7 +204,7 @@ func (a *app) askForMode(ctx context.Context, q *api.SetModeRequest, present boo
 	case kept && mode == cluster.Manual: // people have the code already
 		return nil
 	case mode != cluster.Manual:
-		q.Old, err = a.promptCurrentCode(ctx, "Current code", label)
+		q.Old, err = a.promptCurrentCode(ctx, "Current authentication code", label)
 		return err
 	}
 	if err := a.warnSharers(ctx, label); err != nil {
@@ -198,12 +215,12 @@ func (a *app) askForMode(ctx context.Context, q *api.SetModeRequest, present boo
 		return err
 	}
 	if refused || present { // what the node has stored is not the current code
-		old, err := a.secrets("Current code")
+		old, err := a.secrets("Current authentication code")
 		if err != nil {
 			return err
 		}
 		q.Old = old[0]
 	}
-	q.New, err = a.newSecret("New code")
+	q.New, err = a.newSecret("New authentication code")
 	return err
 }

@@ -16,71 +16,162 @@ import (
 
 func (a *app) slotCreate() *cobra.Command {
 	var n slots.NewSlot
+	var all bool
 	c := &cobra.Command{
-		Use:   "create LABEL",
-		Short: "Create a slot on this node",
+		Use:   "create (SLOT | --all)",
+		Short: "Create a slot on this node, or with --node on others",
 		Long: `Create a slot on this node, with a new token or with an existing one (--serial). A slot is a
-name that all nodes share, with a token on each node.
+name that all nodes share, with a token on each node. --node all creates it on every node that lacks
+it, and asks for an authentication code only once. --all creates the slots that a new node lacks.
 
 --mode says who has the token's authentication code (user PIN):
-  generated  the node creates the code and stores it encrypted. The slot opens automatically
+  generated  the node creates the code and stores it encrypted. The slot becomes active automatically
              after a restart. A thief of the machine may be able to use the keys.
   manual     people choose the code, and it is not stored. After a restart the slot stays closed
              until it is entered.
-  kept       with --serial: the token keeps the code that people know, and the node stores it
-             encrypted. The slot opens automatically after a restart.
+  stored     with --serial: the token keeps the code that people know, and the node stores it
+             encrypted. The slot becomes active automatically after a restart.
 The default is the mode on the other nodes, or generated for a new slot. An existing token keeps
 its code (manual). After a restore, the token gets the mode and module of the lost one.
 
-A token that was removed from a slot comes back with its mode and security level, and with the uses,
-accounts and synchronization of that slot. If only this node knows its code, the label is enough.
+A token that was removed from a slot comes back with its mode and security level, and with the allowed
+purposes, accounts and synchronization of that slot. If only this node knows its code, the label is enough.
 
 --sync says how keys of a new slot get to the other nodes:
   automatic  automatically (default)
   approval   after release by a person
-  manual     in package files (default for an existing token with keys)
-Change it later with "keyferry slots policy".
+  files      in package files (default for an existing token with keys)
+Change it later with "keyferry slots sync".
 
 In manual mode, and with --serial, the command asks for the code. You have to confirm, on the
-terminal or with a flag, what would lock out programs, let this node alone open a slot whose
+terminal or with a flag, what would lock out programs, let this node alone activate a slot whose
 code people have elsewhere, or send the keys of an existing token to other nodes.`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			n.Label = strings.TrimSpace(args[0])
-			if err := checkSync(n.Sync); err != nil {
+		Args: func(c *cobra.Command, args []string) error {
+			if all {
+				return cobra.NoArgs(c, args)
+			}
+			return cobra.ExactArgs(1)(c, args)
+		},
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			n := n // each node starts from the flags
+			if n.Sync, err = readSync(n.Sync); err != nil {
 				return err
 			}
-			if err := a.codeOfNewSlot(c.Context(), &n); err != nil {
-				return err
+			if n.Mode = modeValue(n.Mode); all {
+				return a.createLackingSlots(c.Context(), n)
 			}
-			fields := map[string]*bool{"replace_code": &n.ReplaceCode, "open_alone": &n.OpenAlone, "send_keys": &n.SendKeys}
-			v, err := sendConfirmed(a, fields, "", func() (api.CreateSlotResponse, error) {
-				return api.CreateSlot.Call(c.Context(), a.client(), n)
-			})
-			err = a.show(v, err, func(row func(...any)) {
-				if slotRows(v.View, row); v.Resumed != "" {
-					row("", v.Resumed)
-				}
-				if v.Domain != "" {
-					row("Key domain", v.Domain)
-				}
-			})
-			if err != nil || n.Serial == "" {
-				return err
+			if n.Label = strings.TrimSpace(args[0]); c.Flags().Changed("node") {
+				return a.ensureSlot(c.Context(), n)
 			}
-			return a.printSyncMode(c.Context(), n.Label)
+			_, err = a.createSlot(c.Context(), n)
+			return err
 		},
 	}
-	c.Flags().StringVar(&n.Mode, "mode", "", "who has the code: `generated, manual or kept` (default: as on the other nodes)")
-	c.Flags().StringVar(&n.Sync, "sync", "", "how keys of a new slot are synchronized: `automatic, approval or manual`")
+	c.Flags().BoolVar(&all, "all", false, "create all slots of the cluster that the node lacks")
+	c.Flags().StringVar(&n.Mode, "mode", "", "who has the authentication code: `generated, manual or stored` (default: as on the other nodes)")
+	c.Flags().StringVar(&n.Sync, "sync", "", "how keys of a new slot are synchronized: `automatic, approval or files`")
 	c.Flags().StringVar(&n.Module, "module", "", "`name` of the PKCS#11 module (default: the first one)")
 	c.Flags().StringVar(&n.Serial, "serial", "", "use the existing token with this serial `number`")
-	c.Flags().BoolVar(&n.Domain, "domain", false, `give the slot a key domain, so that its code cannot take keys out of the HSMs: see "keyferry domains"`)
+	c.Flags().BoolVar(&n.Domain, "domain", false, `give the slot a key domain, whose keys stay in the HSMs: see "keyferry domains"`)
 	c.Flags().BoolVar(&n.ReplaceCode, "replace-code", false,
-		"with --serial and --mode generated: replace the current code, so that programs with it can no longer log in")
-	c.Flags().BoolVar(&n.OpenAlone, "open-alone", false, "with --mode generated: let this node alone open the slot, although people have its code on other nodes")
+		"with --serial and --mode generated: replace the authentication code, so that programs with it can no longer log in")
+	c.Flags().BoolVar(&n.OpenAlone, "open-alone", false, "with --mode generated: let this node alone activate the slot, although people have its code on other nodes")
 	c.Flags().BoolVar(&n.SendKeys, "send-keys", false, "with --serial: copy the keys of the token to the other nodes at once")
-	return a.dataFlag(c)
+	choices(c, "mode", cluster.Generated, cluster.Manual, storedMode)
+	choices(c, "sync", cluster.Automatic, cluster.OnApproval, syncByFiles)
+	for _, flag := range []string{"serial", "sync", "domain"} {
+		c.MarkFlagsMutuallyExclusive("all", flag)
+	}
+	return a.onNodes(c)
+}
+
+func (a *app) createSlot(ctx context.Context, n slots.NewSlot) (v api.CreateSlotResponse, err error) {
+	if err := a.codeOfNewSlot(ctx, &n); err != nil {
+		return v, err
+	}
+	fields := map[string]*bool{"replace_code": &n.ReplaceCode, "open_alone": &n.OpenAlone, "send_keys": &n.SendKeys}
+	v, err = sendConfirmed(a, fields, "", func() (api.CreateSlotResponse, error) { return api.CreateSlot.Call(ctx, a.client(), n) })
+	err = a.show(v, err, func(row func(...any)) {
+		if slotRows(v.View, row); v.Resumed != "" {
+			row("", v.Resumed)
+		}
+		if v.Domain != "" {
+			row("Key domain", v.Domain)
+		}
+	})
+	if err != nil || n.Serial == "" {
+		return v, err
+	}
+	return v, a.printSyncMode(ctx, n.Label)
+}
+
+// ensureSlot creates a slot unless the node has it as requested, so that a command for several nodes can be repeated.
+func (a *app) ensureSlot(ctx context.Context, n slots.NewSlot) error {
+	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
+	if err != nil {
+		return err
+	}
+	for _, v := range list.Here {
+		mode := slots.ModeOf(v.Mode, v.CodeFacts)
+		if v.Label != n.Label {
+			continue
+		}
+		slot := list.Slots[slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == n.Label })]
+		sync := cmp.Or(slot.Sync.Mode, cluster.ByHand)
+		if cmp.Or(n.Mode, mode) != mode || cmp.Or(n.Module, v.Module) != v.Module || cmp.Or(n.Serial, v.Serial) != v.Serial ||
+			cmp.Or(n.Sync, sync) != sync || n.Domain && slot.Domain.ID == "" {
+			return fmt.Errorf("the node already has the slot %q, with other settings. \"keyferry slots show %[1]s\" shows them", n.Label)
+		}
+		return a.print(v, func(row func(...any)) { row("The node already has the slot " + n.Label + ".") })
+	}
+	_, err = a.createSlot(ctx, n)
+	return err
+}
+
+// lackingSlots returns the labels of the slots in which a node has no token.
+func lackingSlots(list api.ListSlotsResponse) (labels []string) {
+	for _, s := range list.Slots {
+		if _, has := s.Seats[list.Node]; !has {
+			labels = append(labels, s.Label)
+		}
+	}
+	return labels
+}
+
+// createLackingSlots continues after a failure, because the slots do not depend on each other.
+func (a *app) createLackingSlots(ctx context.Context, n slots.NewSlot) error {
+	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
+	if err != nil {
+		return err
+	}
+	created := []api.CreateSlotResponse{}
+	var failed []error
+	for i, label := range lackingSlots(list) {
+		if n.Label = label; i > 0 {
+			fmt.Fprintln(a.out)
+		}
+		if v, err := a.createSlot(ctx, n); err != nil {
+			failed = append(failed, fmt.Errorf("slot %q was not created: %w", label, err))
+		} else {
+			created = append(created, v)
+		}
+	}
+	if a.result = created; len(created)+len(failed) == 0 {
+		fmt.Fprintf(a.out, "%s has all slots of the cluster.\n", list.Node)
+	}
+	return errors.Join(failed...)
+}
+
+// noteLackingSlots tells somebody whose node has joined what is left to do.
+func (a *app) noteLackingSlots(ctx context.Context) {
+	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
+	switch lacking := lackingSlots(list); {
+	case err != nil:
+		a.note(`A node gets keys only in its own slots. To create those that this one lacks, run "keyferry slots create --all".`)
+	case len(lacking) > 0:
+		a.note(fmt.Sprintf(`This node lacks %s, and gets no keys there: %s. To create them all, run "keyferry slots create --all".`,
+			count(len(lacking), "slot"), strings.Join(lacking, ", ")))
+	}
 }
 
 // codeOfNewSlot determines the mode of a new slot if none was chosen, and prompts for the code that it needs.
@@ -107,14 +198,14 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 		}
 		lost, _ = slot.Vacancy(list.Node)
 		if n.Mode = slots.ProposedMode(slot, list.Node, n.Serial != ""); n.Mode == cluster.Shared {
-			return fmt.Errorf("custodians share the code of slot %q on other nodes: create it here with \"--mode manual\" and a code that you choose, "+
-				"then set the custodians again with \"keyferry slots custody %s …\", so that they take over this token, too", n.Label, n.Label)
+			return fmt.Errorf("custodians share the authentication code of slot %q on other nodes: create it here with \"--mode manual\" and a code that you choose, "+
+				"then set the custodians again with \"keyferry slots custodians %s …\", so that they take over this token, too", n.Label, n.Label)
 		}
 	}
 	switch {
 	case back.KeepsCode && n.Mode == cluster.Generated && !n.ReplaceCode: // the node has its code
 	case n.Serial != "":
-		code, err := a.promptTokenCode(ctx, "Current code of the token", n.Module)
+		code, err := a.promptTokenCode(ctx, "Current authentication code of the token", n.Module)
 		if err != nil {
 			return err
 		}
@@ -122,13 +213,13 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 	case n.Mode == cluster.Manual:
 		switch {
 		case lost.Mode == cluster.Shared:
-			fmt.Fprintf(a.err, "Custodians shared the code of slot %s before the restore. Choose a temporary code, which they replace.\n", n.Label)
+			fmt.Fprintf(a.err, "Custodians shared the authentication code of slot %s before the restore. Choose a temporary code, which they replace.\n", n.Label)
 		case lost.Mode == cluster.Manual:
-			fmt.Fprintf(a.err, "Slot %s was in manual mode before the restore. Choose a code for this node.\n", n.Label)
+			fmt.Fprintf(a.err, "Slot %s was in manual mode before the restore. Choose an authentication code.\n", n.Label)
 		case chosen == "":
-			fmt.Fprintf(a.err, "People have the code of slot %s on other nodes, so it is created in manual mode. Choose a code for this node.\n", n.Label)
+			fmt.Fprintf(a.err, "People have the authentication code of slot %s on other nodes, so it is created in manual mode.\n", n.Label)
 		}
-		code, err := a.newSecret("Authentication code")
+		code, err := a.newSecret("Authentication code of slot " + n.Label)
 		if err != nil {
 			return err
 		}
@@ -143,7 +234,7 @@ func (a *app) printSyncMode(ctx context.Context, label string) error {
 	if err != nil || p.Mode == cluster.Automatic {
 		return err
 	}
-	_, err = fmt.Fprintf(a.err, "Its keys are not copied automatically (%s). To change that: \"keyferry slots policy %s --sync automatic\"\n", p.Mode, label)
+	_, err = fmt.Fprintf(a.err, "Its keys are not copied automatically (%s). To change that: \"keyferry slots sync %s --sync automatic\"\n", syncWord(p.Mode), label)
 	return err
 }
 
@@ -175,16 +266,17 @@ func sendConfirmed[T any](a *app, fields map[string]*bool, flag string, send fun
 func (a *app) slotRemove() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
-		Use:   "remove LABEL",
+		Use:   "remove SLOT",
 		Short: "Remove a slot from this node; its token stays in the HSM",
 		Long: `Remove a slot from this node. Its token stays in the HSM with its keys. To get it back, create
-the slot again: if only the node knows the code, it keeps it for that. The cluster remembers the
-guards of the token and the slot, until a security officer runs "keyferry slots forget".
+the slot again: if only the node knows the authentication code, it keeps it for that. The cluster remembers the
+protections of the token and the slot, until a security officer runs "keyferry slots forget".
 
 The command first says what is lost: applications that no longer get their code, and keys that
 no other node has, with the backups that restore them.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			yes := yes // each node asks for itself
 			l, err := sendConfirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() (slots.Leaving, error) {
 				return api.RemoveSlot.Call(c.Context(), a.client(), api.RemoveSlotRequest{SlotRef: slotRef(args), Confirm: yes})
 			})
@@ -202,5 +294,5 @@ no other node has, with the backups that restore them.`,
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "remove it without asking, whatever is lost")
-	return a.dataFlag(c)
+	return c
 }

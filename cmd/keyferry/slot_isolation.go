@@ -12,14 +12,13 @@ import (
 func (a *app) slotIsolation() *cobra.Command {
 	var on, off bool
 	c := &cobra.Command{
-		Use:   "isolation LABEL [--on | --off]",
+		Use:   "isolation SLOT [--on | --off]",
 		Short: "Show whether a slot is hidden from other teams, isolate it, or end that",
 		Long: `Only security officers, auditors and accounts whose role names the slot see an isolated slot and
 what belongs to it. A role for all slots does not include it.
 
 Without a flag, this shows whom isolation admits and excludes, and changes nothing.`,
-		Example: "  keyferry slots isolation payments\n  keyferry slots isolation payments --on",
-		Args:    cobra.ExactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			var v cluster.Audience
 			if on || off {
@@ -41,5 +40,5 @@ Without a flag, this shows whom isolation admits and excludes, and changes nothi
 	c.Flags().BoolVar(&on, "on", false, "isolate the slot")
 	c.Flags().BoolVar(&off, "off", false, "end its isolation")
 	c.MarkFlagsMutuallyExclusive("on", "off")
-	return a.dataFlag(c)
+	return c
 }

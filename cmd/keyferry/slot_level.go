@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +16,7 @@ import (
 func (a *app) slotLevel() *cobra.Command {
 	var nodes string
 	c := &cobra.Command{
-		Use:   "level LABEL [3|2|1|none]",
+		Use:   "level SLOT [3|2|1|none]",
 		Short: "Show or set the security levels of a slot's tokens",
 		Long: `Show the security levels of a slot's tokens, or set one. Keys are copied only to tokens with the
 same level or a higher one, also from package files and backups.
@@ -29,12 +28,11 @@ same level or a higher one, also from package files and backups.
   none  not known. Keys from tokens with level 2 or 3 are not copied there
 
 As long as no level is set, keys are copied to all tokens.`,
-		Example: "  keyferry slots level IssuingCA\n  keyferry slots level IssuingCA 3 --node node1,node2",
-		Args:    cobra.RangeArgs(1, 2),
+		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				if nodes != "" {
-					return errors.New("--node is for setting a level: add the level")
+					return usageError("--node is for setting a level: add the level")
 				}
 				return a.showLevels(c.Context(), args[0])
 			}
@@ -42,7 +40,13 @@ As long as no level is set, keys are copied to all tokens.`,
 			if err != nil {
 				return err
 			}
-			for _, name := range strings.Split(nodes, ",") { // without --node, one empty name, which means this node
+			names := []string{""} // this node
+			if nodes != "" {
+				if _, names, err = a.selectNodes(c.Context(), nodes, args[0]); err != nil {
+					return err
+				}
+			}
+			for _, name := range names {
 				q := api.SetLevelRequest{SlotRef: slotRef(args), Node: name, Level: level}
 				if _, err := api.SetLevel.Call(c.Context(), a.client(), q); err != nil {
 					return err
@@ -51,8 +55,8 @@ As long as no level is set, keys are copied to all tokens.`,
 			return a.showLevels(c.Context(), args[0])
 		},
 	}
-	c.Flags().StringVar(&nodes, "node", "", "`nodes` whose tokens have the level, separated by commas (default: this node)")
-	return a.dataFlag(c)
+	c.Flags().StringVar(&nodes, "node", "", "`nodes` whose tokens have the level: all, or names separated by commas (default: this node)")
+	return c
 }
 
 func readLevel(s string) (int, error) {
@@ -60,7 +64,7 @@ func readLevel(s string) (int, error) {
 	if i := slices.Index(levels, s); i >= 0 {
 		return i, nil
 	}
-	return 0, fmt.Errorf("the security level must be 3, 2, 1 or none, not %q", s)
+	return 0, usageError("the security level must be 3, 2, 1 or none, not %q", s)
 }
 
 func (a *app) showLevels(ctx context.Context, label string) error {

@@ -14,9 +14,10 @@ func (a *app) slotUses() *cobra.Command {
 	var name, uses, accounts string
 	var replaces uint64
 	c := &cobra.Command{
-		Use:   "uses LABEL",
-		Short: "Show or change what a slot may be used for, and by which accounts",
-		Long: `Show what a slot may be used for, or change it with flags. Settings without a flag stay as they are.
+		Use:     "purposes SLOT",
+		Aliases: []string{"uses"},
+		Short:   "Show or change the allowed purposes of a slot, and the accounts that may work with it",
+		Long: `Show the allowed purposes of a slot, or change them with flags. Settings without a flag stay as they are.
 
   new-ca, new-ocsp, new-other  keys for CAs, OCSP responders and other purposes can be created
   ca, ocsp, other              such keys can be imported from files and backups of other clusters
@@ -26,8 +27,7 @@ If either is allowed, keys of that kind can be certified, sign, be sent and be r
 use the token through PKCS#11 are not restricted.
 
 --accounts names the accounts that may work with the keys. They also need the role crypto officer.`,
-		Example: "  keyferry slots uses RootCA --name \"Root CA 2026\" --allow new-ca --accounts anna,bert\n  keyferry slots uses RootCA --accounts all",
-		Args:    cobra.ExactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			q := api.SetSlotUsesRequest{
 				SlotRef:  slotRef(args),
@@ -47,16 +47,16 @@ use the token through PKCS#11 are not restricted.
 			}
 			return a.show(p, err, func(row func(...any)) {
 				row("Display name", cmp.Or(p.Name, "none"))
-				row("Allowed uses", cmp.Or(strings.Join(p.Uses, ", "), "none"))
+				row("Allowed purposes", cmp.Or(strings.Join(p.Uses, ", "), "none"))
 				row("Accounts", cmp.Or(strings.Join(p.Selected, ", "), p.Accounts))
 			})
 		},
 	}
 	c.Flags().StringVar(&name, "name", "", "display `name`")
-	c.Flags().StringVar(&uses, "allow", "", "all allowed `uses`, separated by commas; none if empty")
+	c.Flags().StringVar(&uses, "allow", "", "all allowed `purposes`, separated by commas; none if empty")
 	c.Flags().StringVar(&accounts, "accounts", "", "all, none, or `names` separated by commas")
 	c.Flags().Uint64Var(&replaces, "replaces", 0, "change only this `version` of the settings, as in the JSON output")
-	return a.dataFlag(c)
+	return c
 }
 
 // splitList splits a comma-separated list, and drops empty items.

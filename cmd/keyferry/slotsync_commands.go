@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,11 +25,11 @@ stay as they are.
 
   automatic  keys are copied automatically, about a second after they are created
   approval   keys are copied after release by a person ("keyferry sync release", or WebConf)
-  manual     people create and import package files
+  files      people create and import package files
   device     the HSMs copy keys themselves, as in HA groups, security worlds and cloud clusters.
              Keyferry copies nothing, and shows which nodes have each key
 
-The policy applies to all nodes at once. Keys that a node already has stay there. --dry-run
+The settings apply to all nodes at once. Keys that a node already has stay there. --dry-run
 changes nothing: it lists which keys would be copied, which would wait, and which would stay and
 why.
 
@@ -48,27 +47,28 @@ program deletes on one node is deleted on the others after this time, unless som
 ("keyferry sync keep"). With "stay" the others keep it. Setting a time needs the same approvals
 as destroying and removing keys.
 
---seal cannot be undone. As soon as all participating nodes have a key, it is made not
-extractable on all of them. It can then never be copied again, not even to a new node or a backup.
+--non-extractable cannot be undone. As soon as all participating nodes have a key, it is made
+non-extractable on all of them. It can then never be copied again, not even to a new node or a backup.
 
-With --backup-first, a key is sealed only once a stored backup restores it: on another machine, if
+With --backup-first, that happens only once a stored backup restores it: on another machine, if
 a participating node has such a destination. That backup is its last: it lacks later certificates
 and names, and opens only with the recovery code and smart cards of that time. Without the flag,
---seal asks at a terminal; otherwise it does not wait, and new keys will usually be in no backup.`
+--non-extractable asks at a terminal; otherwise it does not wait, and new keys will usually be in no backup.`
 
-func (a *app) slotPolicy() *cobra.Command {
+func (a *app) slotSync() *cobra.Command {
 	var mode, nodes, types, deletions string
 	var most, ready int
 	var seal, backupFirst, dryRun bool
 	var replaces uint64
 	c := &cobra.Command{
-		Use:     "policy LABEL",
+		Use:     "sync SLOT",
+		Aliases: []string{"policy"},
 		Short:   "Show or change how the keys of a slot are synchronized",
 		Long:    policyHelp,
-		Example: "  keyferry slots policy IssuingCA --sync automatic --dry-run\n  keyferry slots policy RootCA --sync approval --nodes node1,node2 --ready 2\n  keyferry slots policy Tokens --sync automatic --most 50 --types RSA,EC\n  keyferry slots policy Zones --deletions 24h",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := checkSync(mode); err != nil {
+			mode, err := readSync(mode)
+			if err != nil {
 				return err
 			}
 			q := api.SetSyncPolicyRequest{
@@ -77,7 +77,7 @@ func (a *app) slotPolicy() *cobra.Command {
 				Nodes:       ifChanged(c, "nodes", allOr(nodes)),
 				Types:       ifChanged(c, "types", allOr(types)),
 				Most:        ifChanged(c, "most", most),
-				Seal:        ifChanged(c, "seal", seal),
+				Seal:        ifChanged(c, "non-extractable", seal),
 				BackupFirst: ifChanged(c, "backup-first", backupFirst),
 				Ready:       ifChanged(c, "ready", ready),
 				Version:     ifChanged(c, "replaces", replaces),
@@ -98,23 +98,27 @@ func (a *app) slotPolicy() *cobra.Command {
 			return a.setPolicy(c.Context(), q)
 		},
 	}
-	c.Flags().StringVar(&mode, "sync", "", "how keys are copied: `automatic, approval, manual or device`")
+	c.Flags().StringVar(&mode, "sync", "", "how keys are copied: `automatic, approval, files or device`")
+	choices(c, "sync", cluster.Automatic, cluster.OnApproval, syncByFiles, cluster.ByDevice)
 	c.Flags().StringVar(&nodes, "nodes", "", "participating `nodes`, separated by commas; all: every node with a token in the slot")
 	c.Flags().StringVar(&types, "types", "", "`types` of keys that are copied automatically, separated by commas: "+strings.Join(cluster.KeyFamilies(), ", ")+"; all")
 	c.Flags().IntVar(&most, "most", 0, "how many `keys` may be copied automatically to a node at once; if it lacks more, they wait for release; 0: no limit")
-	c.Flags().BoolVar(&seal, "seal", false, "make keys not extractable as soon as all participating nodes have them; cannot be undone")
-	c.Flags().BoolVar(&backupFirst, "backup-first", false, "seal a key only once a stored backup restores it")
+	c.Flags().BoolVar(&seal, "non-extractable", false, "make keys non-extractable as soon as all participating nodes have them; cannot be undone")
+	c.Flags().BoolVar(&backupFirst, "backup-first", false, "make a key non-extractable only once a stored backup restores it")
 	c.Flags().IntVar(&ready, "ready", 0, "on how many `nodes` a key must be to count as ready; 0: on all participating nodes")
 	c.Flags().String("data", "", "`on or off`: also copy public data objects, if keys are copied automatically")
 	c.Flags().String("certificates", "", "`on or off`: also copy certificates that belong to no key, if keys are copied automatically")
+	choices(c, "data", "on", "off")
+	choices(c, "certificates", "on", "off")
 	c.Flags().StringVar(&deletions, "deletions", "", "when a program deletes a key on one node: `stay` on the others, or delete it there after this time, such as 30s, 24h or 7d")
-	c.Flags().Uint64Var(&replaces, "replaces", 0, "only change the policy if its `version` is still this one")
+	c.Flags().Uint64Var(&replaces, "replaces", 0, "only change the settings if their `version` is still this one")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be copied, and change nothing")
-	return a.dataFlag(c)
+	return c
 }
 
 // lastBackup is what people must know of the backup of a sealed key.
-const lastBackup = "The backup before sealing is the last one of a key: it lacks later certificates and names, and opens only with the recovery code and smart cards of that time."
+const lastBackup = "The backup before a key is made non-extractable is its last: it lacks later certificates and names, " +
+	"and opens only with the recovery code and smart cards of that time."
 
 // askBackupFirst asks whether keys are backed up before they are sealed, unless the slot seals keys already.
 func (a *app) askBackupFirst(ctx context.Context, label string) (bool, error) {
@@ -122,8 +126,8 @@ func (a *app) askBackupFirst(ctx context.Context, label string) (bool, error) {
 	if err != nil || p.Seal {
 		return false, err
 	}
-	fmt.Fprintln(a.err, "No backup can be created of a sealed key. "+lastBackup)
-	return a.offer("Back up each key before it is sealed?")
+	fmt.Fprintln(a.err, "No backup can be created of a non-extractable key. "+lastBackup)
+	return a.offer("Back up each key before it is made non-extractable?")
 }
 
 // readDataRules adds what was said of data objects, certificates and deletions to a policy.
@@ -148,17 +152,30 @@ func readDataRules(c *cobra.Command, deletions string, q *api.SetSyncPolicyReque
 func onOrOff(c *cobra.Command, flag string) (*bool, error) {
 	value := c.Flag(flag).Value.String()
 	if c.Flags().Changed(flag) && value != "on" && value != "off" {
-		return nil, fmt.Errorf("--%s must be on or off, not %q", flag, value)
+		return nil, usageError("--%s must be on or off, not %q", flag, value)
 	}
 	return ifChanged(c, flag, value == "on"), nil
 }
 
-// checkSync refuses what is no way to synchronize keys; nothing is one that was not chosen.
-func checkSync(mode string) error {
-	if modes := []string{cluster.Automatic, cluster.OnApproval, cluster.ByHand, cluster.ByDevice}; mode != "" && !slices.Contains(modes, mode) {
-		return fmt.Errorf("--sync must be one of %s, not %q", strings.Join(modes, ", "), mode)
+// syncByFiles is the name of the synchronization mode that the API calls cluster.ByHand.
+const syncByFiles = "files"
+
+// readSync converts the value of --sync for the API. It is empty if no mode was chosen.
+func readSync(mode string) (string, error) {
+	switch mode {
+	case syncByFiles:
+		return cluster.ByHand, nil
+	case "", cluster.Automatic, cluster.OnApproval, cluster.ByHand, cluster.ByDevice:
+		return mode, nil
 	}
-	return nil
+	return "", usageError("--sync must be one of automatic, approval, files, device, not %q", mode)
+}
+
+func syncWord(mode string) string {
+	if mode == "" || mode == cluster.ByHand {
+		return syncByFiles
+	}
+	return mode
 }
 
 // allOr is a list with commas; all of them is the empty list.
@@ -184,7 +201,8 @@ func (a *app) setPolicy(ctx context.Context, q api.SetSyncPolicyRequest) error {
 	}
 	p := *r.First
 	if p.Seal && !p.BackupFirst && (q.BackupFirst != nil || q.Seal != nil) {
-		fmt.Fprintln(a.err, "Warning: keys are sealed without waiting for a backup, so those that no backup contains by then will be in no backup. To wait for one, use --backup-first.")
+		fmt.Fprintln(a.err, "Warning: keys are made non-extractable without waiting for a backup, so those that no backup contains by then will be in no backup. "+
+			"To wait for one, use --backup-first.")
 	}
 	return a.print(p, func(row func(...any)) { policyTable(p, row) })
 }
@@ -193,7 +211,7 @@ func policyTable(p keysync.SlotSync, row func(...any)) {
 	row("Slot", p.Slot)
 	policyRows(p.SyncPolicy, row)
 	if p.AwaitBackup > 0 {
-		row("Not sealed yet", count(p.AwaitBackup, "key")+`, waiting for a backup: see "keyferry backup coverage"`)
+		row("Still extractable", count(p.AwaitBackup, "key")+`, waiting for a backup: see "keyferry backup coverage"`)
 	}
 	row("Participating now", orDash(strings.Join(p.Takes, ", ")))
 	if len(p.Replicated) > 0 {
@@ -217,14 +235,14 @@ func policyTable(p keysync.SlotSync, row func(...any)) {
 
 // policyRows say what a policy says.
 func policyRows(p cluster.SyncPolicy, row func(...any)) {
-	row("Keys are copied", map[string]string{cluster.Automatic: "automatically", cluster.OnApproval: "after release by a person (approval)", cluster.ByHand: "manually, in package files", cluster.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, cluster.ByHand)])
+	row("Keys are copied", map[string]string{cluster.Automatic: "automatically", cluster.OnApproval: "after release by a person (approval)", cluster.ByHand: "in package files (files)", cluster.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, cluster.ByHand)])
 	row("Nodes", cmp.Or(strings.Join(p.Nodes, ", "), "all with a token in the slot"))
 	row("Key types", cmp.Or(strings.Join(p.Types, ", "), "all"))
 	row("At once", cmp.Or(map[bool]string{true: strconv.Itoa(p.Most) + " keys to a node; if it lacks more, they wait for release"}[p.Most > 0], "no limit"))
 	row("Data objects", map[bool]string{true: "public ones are copied, too", false: "not copied"}[p.Data])
 	row("Certificates", map[bool]string{true: "those without a key are copied, too", false: "those without a key are not copied"}[p.Certificates])
 	row("Deletions", cmp.Or(map[bool]string{true: "other nodes follow after " + p.Delay().String()}[p.Deletions > 0], "other nodes keep the key"))
-	row("Sealed", map[bool]string{true: "yes: keys that all participating nodes have can never be copied again", false: "no"}[p.Seal])
+	row("Made non-extractable", map[bool]string{true: "yes: keys that all participating nodes have can never be copied again", false: "no"}[p.Seal])
 	if p.Seal {
 		row("Backed up first", map[bool]string{true: "yes. " + lastBackup, false: "no"}[p.BackupFirst])
 	}
@@ -232,7 +250,7 @@ func policyRows(p cluster.SyncPolicy, row func(...any)) {
 }
 
 func foresightTable(f keysync.Foresight, row func(...any)) {
-	row("Nothing was changed. The policy of slot " + f.Slot + " would be:")
+	row("Nothing was changed. The synchronization settings of slot " + f.Slot + " would be:")
 	policyRows(f.Policy, row)
 	row("")
 	if len(f.Ways) == 0 {
@@ -242,13 +260,13 @@ func foresightTable(f keysync.Foresight, row func(...any)) {
 		row(fmt.Sprintf("%d %s", f.Then[state], state), fmt.Sprintf("now %d", f.Now[state]))
 	}
 	if f.Sealed > 0 {
-		row(count(f.Sealed, "key")+" sealed immediately", "cannot be undone")
+		row(count(f.Sealed, "key")+" made non-extractable immediately", "cannot be undone")
 	}
 	if f.SealedUnsaved > 0 {
-		row(count(f.SealedUnsaved, "key")+" sealed without a current backup", "--backup-first waits for one")
+		row(count(f.SealedUnsaved, "key")+" made non-extractable without a current backup", "--backup-first waits for one")
 	}
 	if f.AwaitBackup > 0 {
-		row(count(f.AwaitBackup, "key") + " sealed after a backup")
+		row(count(f.AwaitBackup, "key") + " made non-extractable after a backup")
 	}
 	if len(f.Ways) > 0 {
 		row("")
@@ -267,9 +285,9 @@ func keyText(k coverage.KeyName) string { return orDash(cmp.Or(k.Label, k.ID)) }
 func (a *app) syncWaiting() *cobra.Command {
 	var q api.ListWaitingKeysRequest
 	c := &cobra.Command{
-		Use:   "waiting",
+		Use:   "waiting [SLOT]",
 		Short: "List keys that wait for a decision by a person",
-		Long: `List keys that wait for a decision by a person: keys to be released because the policy of their
+		Long: `List keys that wait for a decision by a person: keys to be released because their
 slot requires it, and keys that were removed on one node while others still have them. Keys that
 a program has deleted on one node are listed with the time when the others delete them.`,
 		Args: cobra.NoArgs,
@@ -293,52 +311,48 @@ a program has deleted on one node are listed with the time when the others delet
 		}),
 	}
 	c.Flags().StringVar(&q.Slot, "slot", "", "only keys of the slot with this `label`")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) syncRelease() *cobra.Command {
 	return a.deciding(api.ReleaseKeys, "released for", &cobra.Command{
-		Use:   "release --slot LABEL {--key NAME... | --all}",
+		Use:   "release SLOT (KEY... | --all)",
 		Short: "Release keys, so that they are copied",
-		Long: `Release keys that wait for it: in slots with the policy "approval", and where a node lacks more
+		Long: `Release keys that wait for it: in slots with the synchronization mode "approval", and where a node lacks more
 keys than may be copied at once. They are copied as soon as a node that has them can send them.
 "keyferry sync waiting" lists them.`,
-		Example: "  keyferry sync release --slot RootCA --key signKey-2026 --to node2\n  keyferry sync release --slot Tokens --all",
 	})
 }
 
 func (a *app) syncRestore() *cobra.Command {
 	return a.deciding(api.RestoreRemovedKeys, "restored for", &cobra.Command{
-		Use:   "restore --slot LABEL {--key NAME... | --all}",
+		Use:   "restore SLOT (KEY... | --all)",
 		Short: "Restore keys on nodes where they were removed",
 		Long: `Restore keys on nodes where another program or a person has removed them. Without this they are
 not copied back. In automatic slots they are copied at once; otherwise the next package can
 include them.`,
-		Example: "  keyferry sync restore --slot IssuingCA --key signKey --to node3",
 	})
 }
 
 func (a *app) syncKeep() *cobra.Command {
 	return a.deciding(api.KeepKeys, "kept, and restored on", &cobra.Command{
-		Use:   "keep --slot LABEL {--key NAME... | --all}",
+		Use:   "keep SLOT (KEY... | --all)",
 		Short: "Keep keys that a program has deleted on one node",
 		Long: `Keep keys that a program has deleted on one node, and that the others would delete, too, because
-of the policy of their slot. They are copied back to the node where they were deleted, unless
+of the synchronization settings of their slot. They are copied back to the node where they were deleted, unless
 that needs approval. "keyferry sync waiting" lists them.`,
-		Example: "  keyferry sync keep --slot Zones --key ksk-2026",
 	})
 }
 
 func (a *app) syncFollow() *cobra.Command {
 	return a.deciding(api.FollowDeletions, "deleted on all nodes, after", &cobra.Command{
-		Use:   "follow --slot LABEL {--key NAME... | --all}",
+		Use:   "follow SLOT (KEY... | --all)",
 		Short: "Delete keys on all nodes that a program has deleted on one",
 		Long: `Delete keys on all nodes that a program has deleted on one, without waiting for the time in the
-policy of their slot. If a token has lost most of its keys at once, or its node was offline when
+synchronization settings of their slot. If a token has lost most of its keys at once, or its node was offline when
 the delay ended, the other nodes keep theirs until somebody runs this command.
 
 "keyferry sync waiting" says for each key whether a backup or escrow can bring it back.`,
-		Example: "  keyferry sync follow --slot Zones --all",
 	})
 }
 
@@ -348,7 +362,7 @@ func (a *app) deciding(op api.Op[keysync.Choice, keysync.Decided], done string, 
 	c.Args = cobra.NoArgs
 	c.RunE = call(a, op, func(*cobra.Command, []string) (keysync.Choice, error) {
 		if choice.All == (len(choice.Keys) > 0) {
-			return choice, errors.New("name the keys with --key (once for each), or use --all")
+			return choice, usageError("name the keys after the slot, or use --all")
 		}
 		return choice, nil
 	}, func(d keysync.Decided, row func(...any)) {
@@ -362,5 +376,5 @@ func (a *app) deciding(op api.Op[keysync.Choice, keysync.Decided], done string, 
 	c.Flags().BoolVar(&choice.All, "all", false, "all keys of the slot that are waiting now")
 	c.Flags().StringSliceVar(&choice.Nodes, "to", nil, "`nodes` that get them, separated by commas (default: all that they wait for)")
 	c.MarkFlagRequired("slot")
-	return a.dataFlag(c)
+	return c
 }

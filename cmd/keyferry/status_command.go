@@ -2,13 +2,14 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -55,19 +56,19 @@ func clockText(c api.NodeClock) string {
 
 func (a *app) statusCommand() *cobra.Command {
 	var check bool
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of this node and its cluster, with problems and what to do",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			s, err := api.GetStatus.Call(c.Context(), a.client(), api.None{})
 			out := statusOutput{s, s.Cluster, s.WebConf, s.Fingerprint, s.Leader, s.Role}
-			if err := a.show(out, err, func(row func(...any)) { statusTable(s, row) }); err != nil || !check {
+			if err := a.show(out, err, func(row func(...any)) { statusTable(s, a.keysIfUnknown(c.Context(), s), row) }); err != nil || !check {
 				return err
 			}
 			return checkStatus(s)
 		},
-	})
+	}
 	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if there is a problem")
 	return c
 }
@@ -76,14 +77,25 @@ func (a *app) statusCommand() *cobra.Command {
 func checkStatus(s api.Status) error {
 	switch {
 	case !s.Member:
-		return &exitError{3, errors.New("this node does not take part in a cluster")}
-	case slices.ContainsFunc(s.Problems, func(p situation.Problem) bool { return p.Severity != situation.Info }):
-		return &exitError{3, errors.New("this node reports a problem")}
+		return &exitError{exitNo, errors.New("this node does not take part in a cluster")}
+	case slices.ContainsFunc(s.Problems, needsAttention):
+		return &exitError{exitNo, errors.New("this node reports a problem")}
 	}
 	return nil
 }
 
-func statusTable(s api.Status, row func(...any)) {
+// keysIfUnknown returns the keys if a node is offline or a slot is closed. The status then lacks the number of nodes that have them.
+func (a *app) keysIfUnknown(ctx context.Context, s api.Status) []coverage.KeyCoverage {
+	if s.Keys.Unknown == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // the status is needed most when an HSM hangs
+	defer cancel()
+	keys, _ := api.ListKeys.Call(ctx, a.client(), api.ListKeysRequest{}) // without them, the status has its own counts
+	return keys
+}
+
+func statusTable(s api.Status, keys []coverage.KeyCoverage, row func(...any)) {
 	row("Node", s.Node+" ("+s.Version+")")
 	if s.Uptime > 0 { // a daemon of an older version does not report it
 		row("Uptime", words.Span(time.Duration(s.Uptime*float64(time.Second))))
@@ -93,22 +105,22 @@ func statusTable(s api.Status, row func(...any)) {
 		row("", "all slots are closed, and this node does not take part in the cluster. Run \"keyferry unseal\"")
 		return
 	}
-	row("Stored codes", "encrypted with "+s.Sealing.Where)
+	row("Authentication codes", "encrypted with "+s.Sealing.Where)
 	if c := s.Console.Certificate; s.Console.Serves(time.Now()) {
-		row("Console certificate", fmt.Sprintf("for %s, until %s, fingerprint %s", strings.Join(c.Names, ", "), c.Expires.UTC().Format("2006-01-02 15:04 UTC"), c.Fingerprint))
+		row("WebConf certificate", fmt.Sprintf("for %s, until %s, fingerprint %s", strings.Join(c.Names, ", "), c.Expires.UTC().Format("2006-01-02 15:04 UTC"), c.Fingerprint))
 	}
 	if e := s.Console.Refused; e != nil && !s.Member { // a member lists it as a problem
-		row("Console certificate", e.Error())
+		row("WebConf certificate", e.Error())
 	}
 	if !s.Member {
-		row("Cluster", "none. To set up this node in a browser, run \"keyferry first-code\". Or run \"keyferry init\" on the first node, and \"keyferry join\" on all others")
+		row("Cluster", "none. To set up this node in a browser, run \"keyferry setup-code\". Or run \"keyferry init\" on the first node, and \"keyferry join\" on all others")
 		return
 	}
-	memberTable(s, row)
+	memberTable(s, keys, row)
 }
 
 // memberTable prints what only a member of a cluster knows.
-func memberTable(s api.Status, row func(...any)) {
+func memberTable(s api.Status, keys []coverage.KeyCoverage, row func(...any)) {
 	row("Cluster", s.Cluster.Name)
 	row("WebConf", s.WebConf)
 	row("TLS fingerprint", s.Fingerprint)
@@ -118,46 +130,51 @@ func memberTable(s api.Status, row func(...any)) {
 	row("Votes", votesText(s))
 	row("Leader", orDash(s.Leader)+map[bool]string{false: " (no majority: nothing can be changed)"}[s.Quorum])
 	for _, n := range s.Nodes {
-		clock := ""
-		if n.Clock != nil && n.Answers && n.Name != s.Node {
-			clock = ", " + clockText(*n.Clock)
-		}
-		vote := ""
-		if !n.Voter && n.Status == string(cluster.Connected) {
-			vote = ", no vote"
-		}
-		program := ""
-		if n.Older {
-			program = ", to be upgraded from " + n.Version
-		} else if n.Version != s.Version {
-			program = ", runs " + n.Version
-		}
-		reach := ", offline"
-		if n.Blocked {
-			reach = ", online but takes no changes"
-		} else if n.Answers {
-			reach = ", online"
-		} else if n.Runs {
-			reach = ", running but cut off"
-		}
-		row("Node "+n.Name, n.Status+reach+vote+clock+program)
+		row("Node "+n.Name, nodeSummary(s, n))
 	}
 	row("Slots here", fmt.Sprintf("%d of %d active", s.Slots.Active, s.Slots.Total))
-	unknown := ""
-	if s.Keys.Unknown > 0 {
-		unknown = fmt.Sprintf("; %d unknown", s.Keys.Unknown)
-	}
-	if s.Keys.Incomplete > 0 {
-		unknown += fmt.Sprintf("; %d incomplete", s.Keys.Incomplete)
-	}
-	if s.Keys.Stuck > 0 {
-		unknown += fmt.Sprintf("; %d cannot be copied", s.Keys.Stuck)
-	}
-	if s.Keys.Accepted > 0 {
-		unknown += fmt.Sprintf("; %d accepted as they are", s.Keys.Accepted)
-	}
-	row("Keys", fmt.Sprintf("%d, of which %d on every node", s.Keys.Keys, s.Keys.Everywhere)+unknown)
+	row("Keys", keysText(s.Keys, keys))
 	for _, p := range s.Problems {
-		row(cmp.Or(map[string]string{situation.Bad: "Problem", situation.Warn: "Warning"}[p.Severity], "Note"), p.Text+" "+p.Remedy)
+		row(severityWord(p), p.Text+" "+p.Remedy)
 	}
+}
+
+func severityWord(p situation.Problem) string {
+	return cmp.Or(map[string]string{situation.Bad: "Problem", situation.Warn: "Warning"}[p.Severity], "Note")
+}
+
+// keysText says on how many nodes the keys are. keys is their list, if it was needed and could be read.
+func keysText(s coverage.Summary, keys []coverage.KeyCoverage) string {
+	type spread struct{ has, of int }
+	counts := map[spread]int{}
+	for _, k := range keys {
+		var on spread
+		for _, p := range k.Nodes {
+			if p != coverage.LeftOut {
+				on.of++
+			}
+			if p == coverage.Present {
+				on.has++
+			}
+		}
+		counts[on]++
+	}
+	var parts []string
+	for _, on := range slices.SortedFunc(maps.Keys(counts), func(a, b spread) int { return cmp.Or(b.has-a.has, b.of-a.of) }) {
+		parts = append(parts, fmt.Sprintf("%s on %d of %s", count(counts[on], "key"), on.has, count(on.of, "node")))
+	}
+	text := strings.Join(parts, ", ")
+	add := func(n int, what string) {
+		if n > 0 {
+			text += fmt.Sprintf("; %d %s", n, what)
+		}
+	}
+	if len(keys) == 0 {
+		text = fmt.Sprintf("%d, of which %d on every node", s.Keys, s.Everywhere)
+		add(s.Unknown, "unknown")
+	}
+	add(s.Incomplete, "incomplete")
+	add(s.Stuck, "cannot be copied")
+	add(s.Accepted, "accepted as they are")
+	return text
 }

@@ -35,7 +35,7 @@ func (a *app) supportCommand() *cobra.Command {
 a bug report. It also works if the daemon is not running. Run it as root, so that it can read
 the journal.
 
-The file contains no keys, codes, passwords or tokens. It does contain the names of nodes, slots,
+The file contains no keys, codes, passwords or other secrets. It does contain the names of nodes, slots,
 keys and people, so read it before you send it. Nothing is sent anywhere.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -74,6 +74,7 @@ func (a *app) writeBundle(ctx context.Context, o bundleOptions) error {
 	for _, gap := range b.Gaps() {
 		fmt.Fprintln(a.err, "Not collected, or incomplete:", gap)
 	}
+	a.result = savedFile{path}
 	fmt.Fprintf(a.out, "Created %s. It contains the names of nodes, slots, keys and people: read it before you send it.\n", path)
 	return nil
 }

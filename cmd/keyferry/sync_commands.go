@@ -21,27 +21,35 @@ import (
 func (a *app) syncCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "sync",
-		Short: "Create, check and import packages with keys; release waiting keys",
+		Short: "List, create and import key synchronization packages; release waiting keys",
 		Long: `A package carries keys from the HSM of one node to the HSMs of others. It contains only what the
 receivers lack. Only they can open it, and the sender's HSM signs it.`,
 	}
-	c.AddCommand(a.syncBuild(), a.syncInspect(), a.syncVerify(), a.syncExport(), a.syncImport(), a.syncList(), a.syncReceipt(), a.syncWaiting(), a.syncRelease(), a.syncRestore(), a.syncKeep(), a.syncFollow())
+	c.AddCommand(a.syncBuild(), a.syncInspect(), a.syncVerify(), a.syncExport(), a.syncImport(), a.syncList(), a.syncReceipt(),
+		a.syncWaiting(), a.syncRelease(), a.syncRestore(), a.syncKeep(), a.syncFollow())
 	return c
+}
+
+// A createdPackage is the JSON of "keyferry sync create".
+type createdPackage struct {
+	File   string         `json:"file"`
+	SHA256 string         `json:"sha256"`
+	Header syncpkg.Header `json:"header"`
 }
 
 func (a *app) syncBuild() *cobra.Command {
 	var q api.CreatePackageRequest
 	var file string
 	c := &cobra.Command{
-		Use:   "build --slot LABEL -o FILE",
-		Short: "Create a package with keys that other nodes lack",
+		Use:     "create SLOT [KEY...] --file FILE",
+		Aliases: []string{"build"},
+		Short:   "Create a package with keys that other nodes lack",
 		Long: `Create a package with the keys of a slot that other nodes lack: all that can be copied, or those
-selected with --key. If a selected key cannot be copied, you get the reason and no package.
+that you name. If a selected key cannot be copied, you get the reason and no package.
 
 --certificates includes only the names and certificates of keys that other nodes have incomplete,
 such as a renewed CA certificate. This also works for keys that cannot leave their token.`,
-		Example: "  keyferry sync build --slot IssuingCA -o issuing.keyferry\n  keyferry sync build --slot IssuingCA --to node3 --key ca-2027 --key 0a1b2c -o two-keys.keyferry\n  keyferry sync build --slot IssuingCA --certificates -o renewed.keyferry",
-		Args:    cobra.NoArgs,
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			job, err := runJob(c.Context(), a, api.CreatePackage, q)
 			if err != nil {
@@ -55,6 +63,7 @@ such as a renewed CA certificate. This also works for keys that cannot leave the
 			if err != nil {
 				return err
 			}
+			a.result = createdPackage{file, s.SHA256, s.Header}
 			what := count(s.Header.Keys, "key")
 			if q.Certificates {
 				what = "certificates of " + what
@@ -67,35 +76,33 @@ such as a renewed CA certificate. This also works for keys that cannot leave the
 	c.Flags().StringSliceVar(&q.To, "to", nil, "`nodes` that receive the package (default: all that lack a key)")
 	c.Flags().StringArrayVar(&q.Keys, "key", nil, "`label`, ID or fingerprint of a key; can be repeated (default: all that the receivers lack)")
 	c.Flags().BoolVar(&q.Certificates, "certificates", false, "only names and certificates, for nodes that have the keys")
-	c.Flags().StringVarP(&file, "output", "o", "", "`file` to write")
+	a.fileFlag(c, &file)
 	c.MarkFlagRequired("slot")
-	c.MarkFlagRequired("output")
 	return c
 }
 
 func (a *app) syncExport() *cobra.Command {
 	var file string
 	c := &cobra.Command{
-		Use:   "export PACKAGE -o FILE",
+		Use:   "export PACKAGE --file FILE",
 		Short: "Write a package that this node has to a file",
 		Long: `Write a package that this node has to a file. Name it by its id or the SHA-256 of its file.
 "keyferry sync list" shows the packages.`,
-		Example: "  keyferry sync export 0123456789abcdef0123456789abcdef -o issuing.keyferry",
-		Args:    cobra.ExactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return saveFile(c.Context(), a.client(), api.DownloadPackage, api.PackageRef{Package: args[0]}, file)
+			return download(c.Context(), a, api.DownloadPackage, api.PackageRef{Package: args[0]}, file)
 		},
 	}
-	c.Flags().StringVarP(&file, "output", "o", "", "`file` to write")
-	c.MarkFlagRequired("output")
+	a.fileFlag(c, &file)
 	return c
 }
 
 func (a *app) syncInspect() *cobra.Command {
 	var offline bool
 	c := &cobra.Command{
-		Use:   "inspect FILE",
-		Short: "Show the header of a package, and check its signature",
+		Use:     "show FILE",
+		Aliases: []string{"inspect"},
+		Short:   "Show the header of a package, and check its signature",
 		Long: `Show who created a package, for which nodes, and until when it can be imported. This node checks
 that the sender named in the package has signed it. With --offline no daemon is needed, and the
 signature is not checked.`,
@@ -118,7 +125,7 @@ signature is not checked.`,
 		},
 	}
 	c.Flags().BoolVar(&offline, "offline", false, "use no daemon, and do not check the signature")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) inspect(ctx context.Context, path string, offline bool) (keysync.Inspection, error) {
@@ -194,7 +201,7 @@ overwritten, so you can repeat an import.`,
 		},
 	}
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what the import would do, and change nothing")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) dryRun(ctx context.Context, ref api.PackageRef) error {
@@ -235,18 +242,19 @@ func reportTable(r *acts.ImportReport, row func(...any)) {
 func (a *app) syncList() *cobra.Command {
 	var q api.ListPackagesRequest
 	c := &cobra.Command{
-		Use:   "list",
+		Use:   "list [SLOT]",
 		Short: "List packages and their results",
 		Args:  cobra.NoArgs,
 		RunE: call(a, api.ListPackages, fromArgs(func([]string) api.ListPackagesRequest { return q }), func(list []coverage.PackageView, row func(...any)) {
 			row("PACKAGE", "SLOT", "FROM", "FOR", "KEYS", "SENT", "STATE", "", "EXPIRES", "FILE")
 			for _, v := range list {
-				row(v.ID, v.Slot, v.Source, strings.Join(v.Receivers, ","), v.Keys, map[bool]string{true: "automatically", false: "manually"}[v.Auto], v.State, v.Detail,
+				row(v.ID, v.Slot, v.Source, strings.Join(v.Receivers, ","), v.Keys, map[bool]string{true: "automatically", false: "by file"}[v.Auto], v.State, v.Detail,
 					v.Expires.UTC().Format(time.RFC3339), map[bool]string{true: "here", false: "-"}[v.Here])
 			}
 		}),
 	}
 	c.Flags().StringVar(&q.Slot, "slot", "", "only packages of the slot with this `label`")
 	c.Flags().StringVar(&q.State, "state", "", "only packages in this `state`: waiting, imported, failed, refused, expired, gone or withdrawn")
-	return a.dataFlag(c)
+	choices(c, "state", "waiting", "imported", "failed", "refused", "expired", "gone", "withdrawn")
+	return c
 }

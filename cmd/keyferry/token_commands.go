@@ -22,17 +22,18 @@ func (a *app) tokensCommand() *cobra.Command {
 			}
 		})
 	}
-	c := a.dataFlag(&cobra.Command{
-		Use:   "tokens",
-		Short: "List API tokens; create and revoke them",
-		Long: `An API token lets a program act for an account, on any node, over HTTPS. It has at most the
+	c := &cobra.Command{
+		Use:     "api-tokens",
+		Aliases: []string{"tokens"},
+		Short:   "List API tokens, with which scripts act for an account; create and remove them",
+		Long: `An API token lets a script act for an account, on any node, over HTTPS. It has at most the
 roles of that account. For the tokens of an HSM, see "keyferry slots".`,
 		Args: cobra.NoArgs,
 		RunE: list,
-	})
+	}
 	c.AddCommand(
-		a.dataFlag(&cobra.Command{Use: "list", Short: "List the API tokens that you may revoke", Args: cobra.NoArgs, RunE: list}),
-		a.tokenCreate(), a.tokenRevoke(), a.tokenWhoami())
+		&cobra.Command{Use: "list", Short: "List the API tokens that you may revoke", Args: cobra.NoArgs, RunE: list},
+		a.tokenShow(), a.tokenCreate(), a.tokenRevoke(), a.tokenWhoami())
 	return c
 }
 
@@ -51,15 +52,14 @@ func (a *app) tokenCreate() *cobra.Command {
 	var q api.CreateTokenRequest
 	var roles []string
 	var file string
-	c := a.dataFlag(&cobra.Command{
+	c := &cobra.Command{
 		Use:   "create NAME --account ACCOUNT [--role ROLE] [--file FILE]",
 		Short: "Log in to an account and create an API token; prints its secret once",
 		Long: `Create an API token. This works only on a node. It asks for the account's password and, if the
-account has them, a one-time password. To log in with a passkey or certificate, use WebConf.
+account has an authenticator app, an authenticator code. To log in with a passkey or certificate, use WebConf.
 
 The secret is printed once, alone on standard output, or written to --file. If a policy requires
 approval, the command fails after that, and the secret works once the request is approved.`,
-		Example: `  keyferry tokens create ansible --account alice --role crypto-officer=payments --file ansible.token`,
 		Args:    cobra.ExactArgs(1),
 		PreRunE: a.requires(api.CreateToken.Operation),
 		RunE: func(c *cobra.Command, args []string) (err error) {
@@ -68,10 +68,7 @@ approval, the command fails after that, and the secret works once the request is
 				return err
 			}
 			if q.Days < 1 || q.Days > authn.MaxTokenDays {
-				return fmt.Errorf("--days must be from 1 to %d", authn.MaxTokenDays)
-			}
-			if a.format != "table" && a.format != "json" { // checked first, or the secret would be lost
-				return fmt.Errorf("-o must be table or json, not %q", a.format)
+				return usageError("--days must be from 1 to %d", authn.MaxTokenDays)
 			}
 			made, err := a.createToken(c.Context(), q, file)
 			if err != nil {
@@ -79,9 +76,9 @@ approval, the command fails after that, and the secret works once the request is
 			}
 			return a.showNewToken(made)
 		},
-	})
+	}
 	f := c.Flags()
-	f.StringVar(&q.Account, "account", "", "`name` of the account that the token acts for")
+	f.StringVar(&q.Account, "account", "", "`name` of the account that the API token acts for")
 	f.StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated (default: all roles of the account)")
 	f.IntVar(&q.Days, "days", authn.DefaultTokenDays, "how many `days` it is valid")
 	f.StringVar(&file, "file", "", "write the secret to this `file`, which must not exist")
@@ -107,7 +104,7 @@ func (a *app) createToken(ctx context.Context, q api.CreateTokenRequest, path st
 	// The file is created first, so that there is no token whose secret has nowhere to go.
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return made, fmt.Errorf("no token was created: %w", err)
+		return made, fmt.Errorf("no API token was created: %w", err)
 	}
 	if err := create(); err != nil {
 		return made, errors.Join(err, file.Close(), os.Remove(path))
@@ -115,7 +112,7 @@ func (a *app) createToken(ctx context.Context, q api.CreateTokenRequest, path st
 	_, err = fmt.Fprintln(file, made.Secret)
 	if err := errors.Join(err, file.Close()); err != nil {
 		os.Remove(path)
-		return made, fmt.Errorf("the secret was not saved: %w. Revoke the token %s and create another", err, made.ID)
+		return made, fmt.Errorf("the secret was not saved: %w. Remove the API token %s and create another", err, made.ID)
 	}
 	made.Secret = ""
 	return made, nil
@@ -152,18 +149,41 @@ func (a *app) withOneTimePassword(login *api.Credentials, send func() error) err
 	if api.CodeOf(err) != api.NeedsOneTimePassword {
 		return err
 	}
-	if login.OneTimePassword, err = a.secretText("One-time password of " + login.Account); err != nil {
+	if login.OneTimePassword, err = a.secretText("Authenticator code of " + login.Account); err != nil {
 		return err
 	}
 	return send()
 }
 
+func (a *app) tokenShow() *cobra.Command {
+	show := showOne(a, api.ListTokens, "API token", func(t authn.Token) string { return t.ID }, func(t authn.Token, row func(...any)) {
+		row("API token", t.ID)
+		row("Account", t.Account)
+		row("Roles", rolesText(t.Current))
+		row("Created", ago(t.Created))
+		row("Valid until", tokenExpiry(t))
+	})
+	return &cobra.Command{
+		Use:   "show API-TOKEN",
+		Short: "Show the account, roles and expiry of an API token",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			id, err := a.tokenID(c.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return show(c, []string{id})
+		},
+	}
+}
+
 func (a *app) tokenRevoke() *cobra.Command {
 	return &cobra.Command{
-		Use:   "revoke ID",
-		Short: "Revoke an API token on all nodes",
-		Long:  `Revoke an API token on all nodes. Its name is enough if only one token has it.`,
-		Args:  cobra.ExactArgs(1),
+		Use:     "remove API-TOKEN",
+		Aliases: []string{"revoke"},
+		Short:   "Revoke an API token on all nodes, and remove it",
+		Long:    `Revoke an API token on all nodes. Its name is enough if only one API token has it.`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := a.tokenID(c.Context(), args[0])
 			if err != nil {
@@ -173,6 +193,7 @@ func (a *app) tokenRevoke() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			a.result = t
 			fmt.Fprintf(a.err, "Revoked the API token %s of %s.\n", t.ID, t.Account)
 			if len(t.Offline) > 0 {
 				fmt.Fprintf(a.err, "Warning: it still works on nodes that are cut off, until they are back. These do not answer: %s.\n", strings.Join(t.Offline, ", "))
@@ -201,7 +222,7 @@ func (a *app) tokenID(ctx context.Context, name string) (string, error) {
 }
 
 func (a *app) tokenWhoami() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	return &cobra.Command{
 		Use:   "whoami",
 		Short: "Show the account, roles and expiry of the API token in use",
 		Args:  cobra.NoArgs,
@@ -214,20 +235,20 @@ func (a *app) tokenWhoami() *cobra.Command {
 					row("Roles", rolesText(t.Current))
 					row("Valid until", tokenExpiry(*t))
 				} else {
-					row("User", caller.Name+", at the node's console")
+					row("User", caller.Name+", on the node's command line")
 				}
 				row("Node", caller.Node)
 			})
 		},
-	})
+	}
 }
 
 func (a *app) personChangePassword() *cobra.Command {
 	return &cobra.Command{
-		Use:   "change-password NAME",
+		Use:   "change-password ACCOUNT",
 		Short: "Log in to an account and change its password, also a temporary one",
 		Long: `Change the password of an account without a browser. This works only on a node. It asks for the
-current password, the new one and, if the account has them, a one-time password. The account's
+current password, the new one and, if the account has an authenticator app, an authenticator code. The account's
 sessions end; its API tokens stay valid.`,
 		Args:    cobra.ExactArgs(1),
 		PreRunE: a.requires(api.ChangePassword.Operation),

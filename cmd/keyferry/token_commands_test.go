@@ -66,8 +66,8 @@ func TestTokenCommands(t *testing.T) {
 	if made.Secret != "" || rolesText(made.Current) != "auditor" || made.Expires.Sub(made.Created).Round(time.Hour) != 7*24*time.Hour {
 		t.Errorf("created: %+v", made)
 	}
-	fails("no token was created", password, create("other", "--file", file)...)
-	fails("no token was created", password, create("other", "--file", filepath.Join(dir, "missing", "x"))...)
+	fails("no API token was created", password, create("other", "--file", file)...)
+	fails("no API token was created", password, create("other", "--file", filepath.Join(dir, "missing", "x"))...)
 	fails("-o must be", password, create("other", "-o", "yaml")...)
 	fails("--days must be", password, create("other", "--days", "0")...)
 
@@ -99,7 +99,7 @@ func TestTokenCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fails("One-time password of robot: nothing to read", password+"\n", create("second")...)
+	fails("Authenticator code of robot: nothing to read", password+"\n", create("second")...)
 	n.must(password+"\n"+code+"\n", create("second")...)
 	fails("wrong or was already used", password+"\n"+code+"\n", create("third")...)
 
@@ -117,7 +117,7 @@ func TestTokenCommands(t *testing.T) {
 		t.Errorf("left: %+v", left)
 	}
 	log := n.must("", "audit")
-	if !strings.Contains(log, "by password and authenticator code from the node's console") || strings.Contains(log, authn.TokenPrefix) {
+	if !strings.Contains(log, "by password and authenticator code from the node's command line") || strings.Contains(log, authn.TokenPrefix) {
 		t.Errorf("the audit log:\n%s", log)
 	}
 }

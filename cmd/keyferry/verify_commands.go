@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -29,11 +28,10 @@ in WebConf. Get them from someone you trust, not from where the file came. The o
 cannot be checked without the cluster.
 
 The exit status is 0 only if nothing is wrong.`,
-		Example: "  keyferry sync verify issuing.keyferry\n  keyferry sync verify --owner owner.pem --identity node1.pem issuing.keyferry",
-		Args:    cobra.ExactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if (owner == "") != (pic == "") {
-				return errors.New("give both --owner and --identity: without the owner certificate, anyone could have created the identity certificate")
+				return usageError("give both --owner and --identity: without the owner certificate, anyone could have created the identity certificate")
 			}
 			v, err := a.verifyFile(c.Context(), args[0], owner, pic)
 			if err != nil {
@@ -50,7 +48,7 @@ The exit status is 0 only if nothing is wrong.`,
 	}
 	c.Flags().StringVar(&owner, "owner", "", "`file` with the cluster's owner certificate")
 	c.Flags().StringVar(&pic, "identity", "", "`file` with the identity certificate of the node that signed")
-	return a.dataFlag(c)
+	return c
 }
 
 func (a *app) verifyFile(ctx context.Context, path, owner, pic string) (*keysync.FileVerdict, error) {

@@ -14,9 +14,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// notReady is the exit status of a wait that ended before the keys were on enough nodes.
-const notReady = 3
-
 // waitTurn is how long one request waits; the daemon takes up to a minute.
 const waitTurn = 30 * time.Second
 
@@ -26,20 +23,18 @@ func (a *app) waitCommand() *cobra.Command {
 	var nodes int
 	var timeout time.Duration
 	c := &cobra.Command{
-		Use:   "wait --slot LABEL {--label TEXT | --id HEX}...",
+		Use:   "wait SLOT (KEY... | --id HEX)",
 		Short: "Wait until keys can be used on several nodes",
-		Long: `Wait until keys are on enough nodes and their slot is open there. So an application does not use a
+		Long: `Wait until keys are on enough nodes and their slot is active there. So an application does not use a
 key that could be lost with a single node. The keys need not exist yet.
 
-For several keys, repeat --label or --id. If you give both, the first label belongs to the first ID,
+Name each key by its label, or with --id. If you give both, the first label belongs to the first ID,
 and so on. Only nodes that have all keys count.
 
 Exit status:
   0  the keys are ready
   3  the time is over; standard error says which nodes lack which key, and why
   1  the slot does not exist, or several keys have the same name`,
-		Example: `  keyferry wait --slot ca --label signKey --nodes 2 --timeout 30s && systemctl start ca
-  keyferry wait --slot ca --label signKey --label defaultKey --label testKey`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			for i := range ids {
@@ -50,13 +45,13 @@ Exit status:
 				return err
 			}
 			if slot == "" || slices.ContainsFunc(keys, func(w coverage.Wanted) bool { return w.Label == "" && w.ID == "" }) {
-				return errors.New("name the key with --slot, and --label or --id or both")
+				return usageError("name the slot and then the label of the key, or its ID with --id")
 			}
 			if nodes < 0 || c.Flags().Changed("nodes") && nodes == 0 {
-				return errors.New("--nodes must be 1 or more")
+				return usageError("--nodes must be 1 or more")
 			}
 			if timeout < 0 {
-				return errors.New("--timeout cannot be negative")
+				return usageError("--timeout cannot be negative")
 			}
 			q := api.WaitForKeysRequest{SlotRef: api.SlotRef{Slot: slot}, Labels: labels, IDs: ids, Nodes: uint64(nodes)}
 			one, all, err := a.waitForKeys(c.Context(), q, timeout)
@@ -71,10 +66,11 @@ Exit status:
 	}
 	c.Flags().StringVar(&slot, "slot", "", "`label` of the slot")
 	c.Flags().StringArrayVar(&labels, "label", nil, "`label` of a key (CKA_LABEL); can be repeated")
+	c.Flags().Var(c.Flag("label").Value, "key", "the same as --label")
 	c.Flags().StringArrayVar(&ids, "id", nil, "`ID` of a key (CKA_ID), hexadecimal; can be repeated")
-	c.Flags().IntVar(&nodes, "nodes", 0, "on how `many` nodes (default: as the policy of the slot says, or all)")
+	c.Flags().IntVar(&nodes, "nodes", 0, "on how `many` nodes (default: as the synchronization settings say, or all)")
 	c.Flags().DurationVar(&timeout, "timeout", time.Minute, "how `long` to wait; 0: check once")
-	return a.dataFlag(c)
+	return c
 }
 
 // waitForKeys repeats a request until the keys are ready or the time is over. It returns the last
@@ -101,7 +97,7 @@ func (a *app) reportKey(r coverage.Readiness, timeout time.Duration) error {
 	}); err != nil || r.Ready {
 		return err
 	}
-	return &exitError{notReady, errors.New(lackWords(r, timeout))}
+	return &exitError{exitNo, errors.New(lackWords(r, timeout))}
 }
 
 func (a *app) reportKeys(all coverage.Readinesses, keys []coverage.Wanted, timeout time.Duration) error {
@@ -127,7 +123,7 @@ func (a *app) reportKeys(all coverage.Readinesses, keys []coverage.Wanted, timeo
 			lacks = append(lacks, name(i)+" on "+l.Node+": "+l.Reason)
 		}
 	}
-	return &exitError{notReady, errors.New(printable(fmt.Sprintf("after %s, the %d keys are together on %d of the required %s. %s",
+	return &exitError{exitNo, errors.New(printable(fmt.Sprintf("after %s, the %d keys are together on %d of the required %s. %s",
 		timeout, len(keys), len(all.Nodes), count(all.Wanted, "node"), strings.Join(lacks, "; "))))}
 }
 
@@ -143,7 +139,7 @@ func readyRows(r coverage.Readiness, row func(...any)) {
 // lackWords is why a key is not ready: where it is, and where it is not and why.
 func lackWords(r coverage.Readiness, timeout time.Duration) string {
 	if r.Key.Fingerprint == "" {
-		return fmt.Sprintf("after %s, no node has reported such a key in slot %s. Was it created, and is the slot open on that node?", timeout, printable(r.Slot))
+		return fmt.Sprintf("after %s, no node has reported such a key in slot %s. Was it created, and is the slot active on that node?", timeout, printable(r.Slot))
 	}
 	var lacks []string
 	for _, l := range r.Missing {

@@ -1,0 +1,140 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+// allNodes is the value of --node for every node that a command applies to.
+const allNodes = "all"
+
+// A nodeResult is an item of the JSON of a command with --node.
+type nodeResult struct {
+	Node   string `json:"node"`
+	Result any    `json:"result,omitempty"` // as without --node
+	Error  string `json:"error,omitempty"`
+}
+
+// onNodes gives a command that acts on one node the flag --node, with which it runs on several. "all" means every node.
+func (a *app) onNodes(c *cobra.Command) *cobra.Command { return a.nodeFlag(c, false) }
+
+// onTokens is onNodes for a command whose argument is a slot. "all" means the nodes that have it.
+func (a *app) onTokens(c *cobra.Command) *cobra.Command { return a.nodeFlag(c, true) }
+
+func (a *app) nodeFlag(c *cobra.Command, ofSlot bool) *cobra.Command {
+	value := c.Flags().String("node", "", "`nodes` on which to do it: all, or names separated by commas (default: this node)")
+	run := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if !c.Flags().Changed("node") {
+			return run(c, args)
+		}
+		slot := ""
+		if ofSlot && len(args) > 0 {
+			slot = args[0]
+		}
+		here, nodes, err := a.selectNodes(c.Context(), *value, slot)
+		if err != nil {
+			return err
+		}
+		return a.runOnEach(here, nodes, func() error { return run(c, args) })
+	}
+	return c
+}
+
+// selectNodes returns the name of this node, and the nodes that a value of --node selects. This node is the first, so that a code
+// that its own token refuses goes no further.
+func (a *app) selectNodes(ctx context.Context, value, slot string) (here string, nodes []string, err error) {
+	if nodes = splitList(value); len(nodes) == 0 {
+		return "", nil, usageError("--node is empty: give all, or names separated by commas")
+	}
+	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
+	if err != nil {
+		return "", nil, err
+	}
+	s, err := api.GetStatus.Call(ctx, a.client(), api.None{})
+	if err != nil {
+		return "", nil, err
+	}
+	members := each(s.Nodes, func(n api.NodeStatus) string { return n.Name })
+	if value == allNodes {
+		nodes = slices.DeleteFunc(slices.Clone(members), func(node string) bool { return slot != "" && !hasToken(list.Slots, slot, node) })
+	}
+	if len(nodes) == 0 {
+		return "", nil, fmt.Errorf("no node has the slot %q. \"keyferry slots list\" shows the slots", slot)
+	}
+	for i, node := range nodes {
+		if !slices.Contains(members, node) {
+			return "", nil, fmt.Errorf("nothing was done, because there is no node %q. The nodes are %s", node, strings.Join(members, ", "))
+		}
+		if node == s.Node {
+			copy(nodes[1:], nodes[:i])
+			nodes[0] = node
+		}
+	}
+	return s.Node, nodes, nil
+}
+
+func hasToken(list []cluster.Slot, label, node string) bool {
+	return slices.ContainsFunc(list, func(s cluster.Slot) bool {
+		_, has := s.Seats[node]
+		return has && s.Label == label
+	})
+}
+
+// runOnEach calls run for one node after the other, with the client of that node. Each code is asked for once.
+func (a *app) runOnEach(here string, nodes []string, run func() error) error {
+	own := a.node
+	a.entered = map[string][]byte{}
+	defer func() {
+		for _, secret := range a.entered {
+			clear(secret)
+		}
+		a.node, a.entered = own, nil
+	}()
+
+	var results []nodeResult
+	var failed []string
+	var skipped error
+	for i, node := range nodes {
+		if a.node, a.result = own, nil; node != here {
+			a.node = own.On(node)
+		}
+		if a.format != formatJSON {
+			fmt.Fprintf(a.out, "%sOn %s:\n", strings.Repeat("\n", min(i, 1)), node)
+		}
+		err := skipped
+		if err == nil {
+			err = run()
+		}
+		if exitStatus(err) == exitUsage {
+			return err
+		}
+		r := nodeResult{Node: node, Result: a.result}
+		if err != nil {
+			r.Error, failed = err.Error(), append(failed, node)
+			fmt.Fprintf(a.err, "Error on %s: %s\n", node, printable(r.Error))
+		}
+		if err != nil && len(a.entered) > 0 && !leavesCodeUntried(err) {
+			skipped = errNotTried
+		}
+		results = append(results, r)
+	}
+	if a.result = results; len(failed) > 0 {
+		return fmt.Errorf("the command has not succeeded on %s. To repeat it there, use --node %s", strings.Join(failed, ", "), strings.Join(failed, ","))
+	}
+	return nil
+}
+
+var errNotTried = errors.New("not tried, so that a wrong code does not use up an attempt on every token")
+
+// leavesCodeUntried reports whether an error is certain not to come from a wrong code.
+func leavesCodeUntried(err error) bool {
+	return slices.Contains([]api.Code{api.Offline, api.NeedsApproval, api.Upgrade}, api.CodeOf(err))
+}

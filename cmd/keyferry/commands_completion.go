@@ -1,0 +1,216 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/node/settings"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// completionTimeout limits how long the shell waits for a node.
+const completionTimeout = 3 * time.Second
+
+// A source returns the values that the shell offers. slot is the slot that the command line names so far, if any.
+// Errors are dropped, because a shell has no place to show them.
+type source func(ctx context.Context, c *api.Client, slot string) []string
+
+func fixed(values ...string) source {
+	return func(context.Context, *api.Client, string) []string { return values }
+}
+
+func each[T any](list []T, name func(T) string) (names []string) {
+	for _, item := range list {
+		names = append(names, name(item))
+	}
+	return names
+}
+
+// listedBy returns the names of what an operation lists.
+func listedBy[Q, T any](op api.Op[Q, []T], name func(T) string) source {
+	return func(ctx context.Context, c *api.Client, _ string) []string {
+		list, _ := op.Call(ctx, c, *new(Q))
+		return each(list, name)
+	}
+}
+
+func both(first, second source) source {
+	return func(ctx context.Context, c *api.Client, slot string) []string {
+		return slices.Concat(first(ctx, c, slot), second(ctx, c, slot))
+	}
+}
+
+func slotNames(ctx context.Context, c *api.Client, _ string) []string {
+	list, _ := api.ListSlots.Call(ctx, c, api.None{})
+	return each(list.Slots, func(s cluster.Slot) string { return s.Label })
+}
+
+func keyNames(ctx context.Context, c *api.Client, slot string) []string {
+	list, _ := api.ListKeys.Call(ctx, c, api.ListKeysRequest{Slot: slot})
+	return each(list, func(k coverage.KeyCoverage) string { return cmp.Or(k.Key.Label, k.Key.ID) })
+}
+
+func nodeNames(ctx context.Context, c *api.Client, _ string) []string {
+	s, _ := api.GetStatus.Call(ctx, c, api.None{})
+	return each(s.Nodes, func(n api.NodeStatus) string { return n.Name })
+}
+
+// keyTypes returns the types that the HSM of a slot offers, or else the usual ones.
+func keyTypes(ctx context.Context, c *api.Client, slot string) []string {
+	offer, err := api.GetKeyOffer.Call(ctx, c, api.SlotRef{Slot: slot})
+	if err != nil {
+		return []string{"ec-p256", "ec-p384", "ec-p521", "rsa-2048", "rsa-3072", "rsa-4096", "ed25519", "aes-256", "hmac-256"}
+	}
+	return each(offer.Types, func(t issuing.KeyType) string { return t.Name })
+}
+
+// sourceOf returns the values of an argument or flag, by its name in lowercase. It returns nil for free text.
+func sourceOf(name string) source {
+	applications := listedBy(api.ListApplications, func(a cluster.App) string { return a.Name })
+	clients := listedBy(api.ListSigningClients, func(c signing.Standing) string { return c.Name })
+	switch name {
+	case "slot", "ca-slot":
+		return slotNames
+	case "key", "ca":
+		return keyNames
+	case "node", "nodes", "to", "trusted", "trusting":
+		return nodeNames
+	case "account", "accounts", "as", "holders", "who":
+		return listedBy(api.ListPeople, func(p people.Person) string { return p.Name })
+	case "client":
+		return clients
+	case "application", "after":
+		return applications
+	case "program":
+		return both(applications, clients)
+	case "api-token":
+		return listedBy(api.ListTokens, func(t authn.Token) string { return t.ID })
+	case "request":
+		return listedBy(api.ListApprovals, func(v approvals.View) string { return v.ID })
+	case "job":
+		return listedBy(api.ListJobs, func(j acts.Job) string { return j.ID })
+	case "package":
+		return listedBy(api.ListPackages, func(p coverage.PackageView) string { return p.ID })
+	case "type":
+		return keyTypes
+	case "types":
+		return fixed(cluster.KeyFamilies()...)
+	case "role":
+		return fixed(cluster.Roles()...)
+	case "rights":
+		return fixed(cluster.ClientRights()...)
+	case "purpose", "new-keys":
+		return fixed(cluster.KeyKinds()...)
+	case "allow":
+		return fixed(cluster.Uses()...)
+	case "action":
+		return fixed(each(cluster.PolicyActs(), func(p cluster.PolicyAct) string { return p.Act })...)
+	case "setting":
+		return fixed(settings.Keys()...)
+	case "output":
+		return fixed("table", "json")
+	}
+	if strings.Contains(name, "|") {
+		return fixed(strings.Split(name, "|")...)
+	}
+	return nil
+}
+
+// fileWords are the names of the arguments, and of the values of flags, for which the shell offers files.
+var fileWords = []string{"file", "directory", "file|directory", "path", "library"}
+
+// addCompletion derives what the shell offers from the names of a command's arguments and flags.
+func (a *app) addCompletion(c *cobra.Command) {
+	if list := placeholders(c); c.ValidArgsFunction == nil && len(list) > 0 {
+		c.ValidArgsFunction = func(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+			open := slices.DeleteFunc(slices.Clone(list), func(p placeholder) bool { return c.Flags().Changed(strings.ToLower(p.name)) })
+			if len(open) == 0 || len(args) >= len(open) && !open[len(open)-1].repeats {
+				return nil, cobra.ShellCompDirectiveNoFileComp
+			}
+			name := strings.ToLower(open[min(len(args), len(open)-1)].name)
+			if slices.Contains(fileWords, name) {
+				return nil, cobra.ShellCompDirectiveDefault
+			}
+			return a.complete(c, sourceOf(name), slotOf(c, args), "", typed)
+		}
+	}
+	add := func(f *pflag.Flag) {
+		_ = c.RegisterFlagCompletionFunc(f.Name, a.flagCompletion(f)) // a flag that commands share has one already
+	}
+	c.Flags().VisitAll(add)
+	c.PersistentFlags().VisitAll(add)
+}
+
+// choicesNote is the annotation of a flag whose values its name does not tell.
+const choicesNote = "choices"
+
+// choices says which values the shell offers for a flag.
+func choices(c *cobra.Command, flag string, values ...string) {
+	_ = c.Flags().SetAnnotation(flag, choicesNote, values) // the tests of completion notice a wrong name
+}
+
+func (a *app) flagCompletion(f *pflag.Flag) cobra.CompletionFunc {
+	return func(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		value, usage := pflag.UnquoteUsage(f)
+		from, slot := sourceOf(f.Name), slotOf(c, args)
+		switch {
+		case slices.Contains(fileWords, value):
+			return nil, cobra.ShellCompDirectiveDefault
+		case f.Annotations[choicesNote] != nil:
+			from = fixed(f.Annotations[choicesNote]...)
+		case value == "account":
+			from = sourceOf(value)
+		case f.Value.Type() == "int":
+			from = nil
+		case value == "nodes" && strings.Contains(usage, "all,"):
+			from = both(fixed(allNodes), from)
+		case f.Name == "ca" && c.Flags().Changed("ca-slot"):
+			slot = c.Flag("ca-slot").Value.String()
+		}
+		before := typed[:strings.LastIndex(typed, ",")+1] // the other items of a list
+		return a.complete(c, from, slot, before, typed)
+	}
+}
+
+// slotOf returns the slot that an unfinished command line names.
+func slotOf(c *cobra.Command, args []string) string {
+	if f := c.Flag("slot"); f != nil && f.Changed {
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			return append(list.GetSlice(), "")[0]
+		}
+		return f.Value.String()
+	}
+	if list := placeholders(c); len(list) > 0 && list[0].name == "SLOT" && len(args) > 0 {
+		return args[0]
+	}
+	return ""
+}
+
+func (a *app) complete(c *cobra.Command, from source, slot, before, typed string) (offers []string, _ cobra.ShellCompDirective) {
+	if from == nil || a.chooseNode(c, nil) != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	ctx, cancel := context.WithTimeout(c.Context(), completionTimeout)
+	defer cancel()
+	for _, name := range from(ctx, a.client(), slot) {
+		// Programs choose the labels of keys, and the scripts of shells expand some characters.
+		safe := printable(name) == name && !strings.ContainsAny(name, "`$\\")
+		if offer := before + name; safe && strings.HasPrefix(offer, typed) && !slices.Contains(offers, offer) {
+			offers = append(offers, offer)
+		}
+	}
+	return offers, cobra.ShellCompDirectiveNoFileComp
+}
