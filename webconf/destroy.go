@@ -20,7 +20,7 @@ type destroyView struct {
 	Name     string // to be typed
 	Path     string // of the form
 	Apps     []string
-	Clients  []string // signing clients that may use the key
+	Clients  []string // clients that may use the key
 	BackedUp catalog.Fallback
 	Ordered  *cluster.Destruction // it was ordered already
 }

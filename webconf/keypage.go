@@ -96,7 +96,8 @@ func showKey(c *call, f *form) error {
 	if list, err := c.m.CRLs.Status(d.Slot, d.Key.Fingerprint); err == nil && (list.Settings.On || v.Cert.Current() != nil && v.Cert.Current().CA) {
 		v.CRL = &list
 	}
-	underway := len(d.Ways) > 0 // otherwise it does not update itself, because each update reads the token
+	// The page updates itself only while the key or its names are being copied, because each update reads the token.
+	underway := len(d.Ways) > 0 || d.Incomplete() && c.m.State().Slots[d.Slot].Sync.ByItself()
 	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/keys", Live: underway, Form: f, Data: v})
 }
 

@@ -76,7 +76,7 @@ func importKey(c *call) error {
 	if certificates.own != nil {
 		kind := issuing.KindFor(certificates.own, b.Kind)
 		if b.Kind != "" && b.Kind != kind {
-			f.fail("use", "The certificate in the file is for another use: %s. Import the key for the use in its certificate.", purposeWords[kind])
+			f.fail("use", "The certificate in the file is for another purpose: %s. Import the key for the purpose in its certificate.", purposeWords[kind])
 			return showImportKey(c, f)
 		}
 		b.Kind = kind

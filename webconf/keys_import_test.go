@@ -120,7 +120,7 @@ func TestImportKeyInABrowser(t *testing.T) {
 	p.open()
 	p.submit("mixed.pem", "", "www", "", `A key with the label "www" already exists`, "Choose the file and enter its password again")
 	p.look("import-key-label")
-	p.submit("mixed.pem", "", "ca", cluster.UseOther, "The certificate in the file is for another use: CA.")
+	p.submit("mixed.pem", "", "ca", cluster.UseOther, "The certificate in the file is for another purpose: CA.")
 	p.submit("mixed.pem", "", "ca", "", "The 2 certificates of its chain were imported.", "were not imported: “CN=other”.", "also contains other data", "Keep the file")
 	p.look("import-key-left")
 	p.open()

@@ -150,7 +150,7 @@ func (v clientView) replicasAdvice() string {
 }
 
 func clientPageOf(v clientView) page {
-	p := page{Name: "client", Title: "Signing client " + v.Name, Nav: programsPath, Guide: httpsGuide, Live: true, Data: v}
+	p := page{Name: "client", Title: "Client " + v.Name, Nav: programsPath, Guide: httpsGuide, Live: true, Data: v}
 	if v.PKCS11 {
 		p.Guide = pkcs11Guide
 	}
@@ -189,7 +189,7 @@ func revokeClientPage(c *call) error {
 	path := paths.SigningClient(client.Name)
 	return c.show(dialog{Title: "Revoke " + client.Name, Nav: programsPath, Crumbs: []crumb{{client.Name, path}}, Back: path,
 		Text:   []string{"The program can no longer use keys on any node. This cannot be undone."},
-		Hidden: []given{{"name", client.Name}}, Action: signingPath + "/revoke", Button: "Revoke signing client", Danger: true}.page(newForm("revoke", nil)))
+		Hidden: []given{{"name", client.Name}}, Action: signingPath + "/revoke", Button: "Revoke client", Danger: true}.page(newForm("revoke", nil)))
 }
 
 func revokeSigningClient(c *call) error {
@@ -198,7 +198,7 @@ func revokeSigningClient(c *call) error {
 	if err := c.m.Signing.Revoke(c.Request().Context(), c.actor, name); err != nil {
 		return c.again(f, "", err, showPrograms)
 	}
-	return c.done(programsPath, fmt.Sprintf("The signing client %s has been revoked on all nodes.", name))
+	return c.done(programsPath, fmt.Sprintf("The client %s has been revoked on all nodes.", name))
 }
 
 func resumeSigningClient(c *call) error {
@@ -207,5 +207,5 @@ func resumeSigningClient(c *call) error {
 	if err := c.m.Signing.Resume(c.Request().Context(), c.actor, name); err != nil {
 		return c.again(f, "", err, showPrograms)
 	}
-	return c.done(programsPath, fmt.Sprintf("The signing client %s has been resumed.", name))
+	return c.done(programsPath, fmt.Sprintf("The client %s has been resumed.", name))
 }

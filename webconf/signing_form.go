@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// A clientFormView is the form that adds or changes a signing client.
+// A clientFormView is the form that adds or changes a client.
 type clientFormView struct {
 	Client *cluster.SigningClient // nil: a new one
 	Slots  []clientSlot           // that the user manages
@@ -94,7 +94,7 @@ func clientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 			v.Rights = append(v.Rights, r)
 		}
 	}
-	p := page{Name: "clientform", Title: "Add signing client", Nav: programsPath, Guide: pkcs11Guide, Form: f, Data: v}
+	p := page{Name: "clientform", Title: "Add client", Nav: programsPath, Guide: pkcs11Guide, Form: f, Data: v}
 	if f.Has("kind", byHTTPS) || client != nil && !client.PKCS11 {
 		p.Guide = httpsGuide
 	}
@@ -227,7 +227,7 @@ func addSigningClient(c *call) error {
 	case err != nil:
 		return c.again(f, cluster.FieldOf(err), err, show)
 	}
-	return c.done(paths.SigningClient(made.Name), fmt.Sprintf("The signing client %s has been added.", made.Name))
+	return c.done(paths.SigningClient(made.Name), fmt.Sprintf("The client %s has been added.", made.Name))
 }
 
 func clientSecretPage(made signing.Added, url string, warnings []string, err error) page {
@@ -274,5 +274,5 @@ func changeSigningClient(c *call) error {
 	case err != nil:
 		return c.again(f, cluster.FieldOf(err), err, show)
 	}
-	return c.done(paths.SigningClient(client.Name), fmt.Sprintf("The signing client %s has been saved. The program needs no change.", client.Name))
+	return c.done(paths.SigningClient(client.Name), fmt.Sprintf("The client %s has been saved. The program needs no change.", client.Name))
 }

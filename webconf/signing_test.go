@@ -163,7 +163,7 @@ func TestSigning(t *testing.T) {
 	connectPrograms(t, one, b, made.Fingerprint)
 	enrollClient(t, one, b)
 	addReplicas(t, one, b)
-	b.post("/signing-clients/revoke", "name", "nobody").wants(t, http.StatusUnprocessableEntity, "There is no signing client")
+	b.post("/signing-clients/revoke", "name", "nobody").wants(t, http.StatusUnprocessableEntity, "There is no client")
 	b.follow(b.post("/signing-clients/revoke", "name", "by-hand")).wants(t, http.StatusOK, "has been revoked on all nodes")
 
 	bearer := "Bearer " + byToken.Token

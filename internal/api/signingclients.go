@@ -7,13 +7,13 @@ import (
 
 // ListSigningClients returns the programs that may use keys over HTTPS or with the PKCS#11 module, ordered by name.
 var ListSigningClients = declare[[]signing.Standing](Spec{
-	Name: "ListSigningClients", Summary: "List signing clients",
+	Name: "ListSigningClients", Summary: "List clients",
 	Method: get, Path: "/signing-clients", May: cluster.MayView, Reach: Network,
 }, Page{})
 
-// GetSigningClient returns one signing client, with any reasons why it cannot use its keys or rights.
+// GetSigningClient returns one client, with any reasons why it cannot use its keys or rights.
 var GetSigningClient = declare[GetSigningClientResponse](Spec{
-	Name: "GetSigningClient", Summary: "Show a signing client",
+	Name: "GetSigningClient", Summary: "Show a client",
 	Method: get, Path: "/signing-clients/:name", May: cluster.MayView, Reach: Network,
 }, exampleSigningClient)
 
@@ -24,10 +24,10 @@ type GetSigningClientResponse struct {
 }
 
 // AddSigningClient lets a program request signatures with keys of a slot. Without a certificate, the program
-// gets an access token, and a PKCS#11 client gets an enrollment code. Both are shown only in this response. If a policy
+// gets a client secret, and a PKCS#11 client gets an enrollment code. Both are shown only in this response. If a policy
 // applies, they work once the request is approved. An API token cannot do this, because the new credential would outlast it.
 var AddSigningClient = declare[AddSigningClientResponse](Spec{
-	Name: "AddSigningClient", Summary: "Add a signing client",
+	Name: "AddSigningClient", Summary: "Add a client",
 	Method: post, Path: "/signing-clients", May: cluster.MayManageKeys,
 }, signing.NewClient{Name: "build-server", Slot: "payments", Keys: []string{"release-2026"}, Uses: []string{cluster.UseOther}, Days: 90, PerMinute: 600})
 
@@ -47,11 +47,11 @@ var CreateEnrollmentCode = declare[AddSigningClientResponse](Spec{
 	Method: post, Path: "/signing-clients/:name/code", May: cluster.MayManageKeys,
 }, SigningClientRef{Name: "ejbca"})
 
-// ChangeSigningClient changes the slot, keys, rights or limits of a signing client, and keeps its token or certificate.
+// ChangeSigningClient changes the slot, keys, rights or limits of a client, and keeps its secret or certificate.
 // It needs a role for the current slot and for the new one. A change that allows more needs the same approvals
 // as adding a client. An API token cannot do this.
 var ChangeSigningClient = declare[ChangeSigningClientResponse](Spec{
-	Name: "ChangeSigningClient", Summary: "Change a signing client",
+	Name: "ChangeSigningClient", Summary: "Change a client",
 	Method: put, Path: "/signing-clients/:name", May: cluster.MayManageKeys,
 }, ChangeSigningClientRequest{SigningClientRef: exampleSigningClient, ClientChange: signing.ClientChange{Keys: &[]string{"release-2027"}, Days: 90}})
 
@@ -71,19 +71,19 @@ type ChangeSigningClientResponse struct {
 // the same token or certificate.
 // It needs the same approvals as adding a client.
 var ResumeSigningClient = declare[None](Spec{
-	Name: "ResumeSigningClient", Summary: "Resume a signing client",
+	Name: "ResumeSigningClient", Summary: "Resume a client",
 	Method: post, Path: "/signing-clients/:name/resume", May: cluster.MayManageKeys, Lenient: true,
 }, exampleSigningClient)
 
-// RevokeSigningClient revokes a signing client on all nodes.
+// RevokeSigningClient revokes a client on all nodes.
 var RevokeSigningClient = declare[None](Spec{
-	Name: "RevokeSigningClient", Summary: "Revoke a signing client",
+	Name: "RevokeSigningClient", Summary: "Revoke a client",
 	Method: del, Path: "/signing-clients/:name", May: cluster.MayManageKeys, Reach: Network,
 }, exampleSigningClient)
 
-// SigningClientRef names a signing client.
+// SigningClientRef names a client.
 type SigningClientRef struct {
-	Name string `path:"name" json:"-"` // The name of the signing client.
+	Name string `path:"name" json:"-"` // The name of the client.
 }
 
 var exampleSigningClient = SigningClientRef{Name: "build-server"}

@@ -112,7 +112,7 @@ func (w Welcome) May(r Right) bool { return slices.Contains(w.Rights, r) }
 // A Node is a member of the cluster.
 type Node struct {
 	Name    string   `cbor:"1,keyasint" json:"name"`
-	Address string   `cbor:"2,keyasint" json:"address"` // host:port of its console
+	Address string   `cbor:"2,keyasint" json:"address"` // host:port of its WebConf
 	Keys    []string `cbor:"3,keyasint" json:"keys"`    // SHA-256 of its identity keys (SubjectPublicKeyInfo), in hexadecimal
 	HasSlot bool     `cbor:"4,keyasint" json:"has_slot"`
 }
@@ -153,7 +153,7 @@ func ParseEnrollmentCode(text string) (c EnrollmentCode, err error) {
 	}, text)
 	text, ok := strings.CutPrefix(text, strings.ToUpper(codePrefix))
 	if !ok {
-		return c, errors.New("this is not an enrollment code: it starts with " + codePrefix + ", and the console shows it when a PKCS#11 client is added")
+		return c, errors.New("this is not an enrollment code: it starts with " + codePrefix + ", and WebConf shows it when a PKCS#11 client is added")
 	}
 	damaged := errors.New("the enrollment code is incomplete or was changed: copy it again")
 	b, err := codeEncoding.DecodeString(text)

@@ -58,7 +58,7 @@ func (a *Apps) Files(app cluster.App) []CodeFile {
 	return list
 }
 
-var ErrSlotClosed = errors.New("the slot is not open")
+var ErrSlotClosed = errors.New("the slot is not active")
 
 // deliver writes the code files of open slots, and removes all others.
 func (a *Apps) deliver(ctx context.Context) {

@@ -40,7 +40,7 @@ func waits(apps map[string]cluster.App, name, node string, slot func(label strin
 			here++
 		}
 		if there && !open {
-			return fmt.Sprintf("slot %s, which is not open", label)
+			return fmt.Sprintf("slot %s, which is not active", label)
 		}
 	}
 	if here == 0 && len(app.Slots) > 0 {

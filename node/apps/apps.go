@@ -304,8 +304,8 @@ func (a *Apps) scheduleOpened() {
 		}
 	}
 	a.forget(apps)
-	a.runner.schedule(down, "its slots are open", booted...)
-	a.runner.schedule(maybeDown, "its slots are open", reopened...)
+	a.runner.schedule(down, "its slots are active", booted...)
+	a.runner.schedule(maybeDown, "its slots are active", reopened...)
 	a.runner.schedule(maybeDown, "its last restart failed before this node was stopped", failed...)
 	a.runner.schedule(maybeDown, "its restart was not finished when this node was stopped", pending...)
 }

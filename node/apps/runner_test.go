@@ -229,8 +229,8 @@ func TestAppWaits(t *testing.T) {
 		},
 	}
 	for _, c := range []struct{ app, node, want string }{
-		{"ready", "node1", ""}, {"ready", "node2", "slot open, which is not open"}, {"shut", "node1", "slot closed, which is not open"},
-		{"plain", "node1", ""}, {"later", "node1", "application shut, which waits for slot closed, which is not open"},
+		{"ready", "node1", ""}, {"ready", "node2", "slot open, which is not active"}, {"shut", "node1", "slot closed, which is not active"},
+		{"plain", "node1", ""}, {"later", "node1", "application shut, which waits for slot closed, which is not active"},
 		{"free", "node1", ""}, {"away", "node2", "one of its slots, which node node2 does not have"},
 	} {
 		if got := AppWaits(s, c.app, c.node); got != c.want {

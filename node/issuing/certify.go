@@ -107,7 +107,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 	}
 	if d.old != nil && useOf(d.cert) == useOf(d.old) && h.purpose() == cluster.UseCA && h.kindWith(d.cert) != cluster.UseCA {
 		// A program has stored that certificate. Renewing it must not give the key to the clients for other purposes.
-		return h, nil, fieldError{"use", invalid("the key is a CA key, but its current certificate is not that of a CA: choose the use for a CA, " +
+		return h, nil, fieldError{"use", invalid("the key is a CA key, but its current certificate is not that of a CA: choose the purpose CA, " +
 			"or first change the purpose of the key (\"keyferry keys purpose\")")}
 	}
 	if err := i.checkReplaces(h, o.Replaces); err != nil {

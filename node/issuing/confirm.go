@@ -86,7 +86,7 @@ func (i *Issuing) consequences(ctx context.Context, h tokenKey, c *certs.Certifi
 		}
 	}
 	if was, becomes := h.purpose(), h.purposeOf(c); was != becomes && (len(h.chain) > 0 || i.changesPurpose(h.slot, fingerprint, becomes)) {
-		list = append(list, fmt.Sprintf("the key is %s and becomes %s, which changes the signing clients that may use it", purposeNames[was], purposeNames[becomes]))
+		list = append(list, fmt.Sprintf("the key is %s and becomes %s, which changes the clients that may use it", purposeNames[was], purposeNames[becomes]))
 	}
 	if len(h.chain) == 0 {
 		if node := i.certifiedOn(h.slot, fingerprint); node != "" && c.Expired(now) {

@@ -112,7 +112,7 @@ func (d *draft) checkConstraints(ca *certs.Certificate) error {
 	}
 	if len(purposes) > 0 && len(purposes) == len(d.cert.Extensions.Purposes()) {
 		return fieldError{"use", invalid("the extended key usage of %s does not allow %s, so programs would reject the certificate: "+
-			"choose another use or another CA key", ca.Subject, some(purposes))}
+			"choose another purpose or another CA key", ca.Subject, some(purposes))}
 	}
 	if len(purposes) > 0 {
 		d.warn("The extended key usage of %s does not allow %s, so programs reject the certificate for that purpose.", ca.Subject, some(purposes))

@@ -126,7 +126,7 @@ func (i *Issuing) draftSigning(ctx context.Context, actor cluster.Actor, slot, f
 	}
 	if err := w.edit(d.cert, was, 0); err != nil {
 		if s.Use == "" && Field(err) == "alternative_names" && len(w.Hosts) == 0 {
-			err = fieldError{"use", invalid("the request names no host and does not say what it is for: choose the use, and for TLS the host names")}
+			err = fieldError{"use", invalid("the request names no host and does not say what it is for: choose the purpose, and for TLS the host names")}
 		}
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func copyExtensions(r *certs.Request, use string) (certs.Extensions, error) {
 		return nil, fieldError{"copy_extensions", invalid("the extensions of the request cannot be copied, because %s: sign it without copying them", why)}
 	}
 	if usage, _ := r.Extensions.KeyUsage(); useOf(asked) != use || use != ForCA && usage&certs.CertSign != 0 {
-		return refuse("they are for another use")
+		return refuse("they are for another purpose")
 	}
 	for _, e := range r.Extensions {
 		if len(r.Extensions.Without(e.ID)) < len(r.Extensions)-1 {

@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Credential identifies a program: an access token, or a client certificate (DER) whose key the TLS handshake has proved.
+// A Credential identifies a program: a client secret, or a client certificate (DER) whose key the TLS handshake has proved.
 type Credential struct {
 	Token       string `json:"token,omitempty"`
 	Certificate []byte `json:"certificate,omitempty"`
@@ -38,11 +38,11 @@ func (s *Signing) admit(c Credential) (cluster.SigningClient, error) {
 	}
 	hash, now := c.hash(), s.h.Now()
 	if hash == "" {
-		return cluster.SigningClient{}, fail(401, "no_credential", "send an access token (Authorization: Bearer …), or use a client certificate that is registered")
+		return cluster.SigningClient{}, fail(401, "no_credential", "send a client secret (Authorization: Bearer …), or use a registered client certificate")
 	}
 	k := s.registry.of(s.h.State(), now).https[hash]
 	if k == nil {
-		return cluster.SigningClient{}, fail(401, "unknown_client", "no signing client has this token or certificate: it is wrong, or was revoked")
+		return cluster.SigningClient{}, fail(401, "unknown_client", "no client has this client secret or certificate: it is wrong, or was revoked")
 	}
 	err := s.checkActive(k, now)
 	if err == nil && c.Token == "" {
@@ -61,12 +61,12 @@ func (s *Signing) checkActive(k *clientEntry, now time.Time) error {
 		return fail(401, "expired", "the client %s expired on %s (it is %s on %s): a crypto officer can extend it",
 			k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
 	case !now.Before(k.Until):
-		return fail(401, "expired", "the signing client %s expired on %s (it is %s on %s): register a new one",
+		return fail(401, "expired", "the client %s expired on %s (it is %s on %s): register a new one",
 			k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
 	case k.Ended():
-		return fail(403, "suspended", "the signing client %s cannot use keys, %s", k.Name, Suspension(k.SigningClient))
+		return fail(403, "suspended", "the client %s cannot use keys, %s", k.Name, Suspension(k.SigningClient))
 	case k.Suspended:
-		return fail(403, "suspended", "the signing client %s is suspended, %s", k.Name, Suspension(k.SigningClient))
+		return fail(403, "suspended", "the client %s is suspended, %s", k.Name, Suspension(k.SigningClient))
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (s *Signing) authenticate(c p11client.Caller, now time.Time) (*clientEntry,
 		return k, err
 	}
 	if cert, _ := k.Machine.With(hash); !now.Before(cert.Until) {
-		return k, fail(401, "expired", "the certificate of the client %s expired on %s (it is %s on %s): enroll again with a new code",
+		return k, fail(401, "expired", "the certificate of the client %s expired on %s (it is %s on %s): enroll again with a new enrollment code",
 			k.Name, formatMinute(cert.Until), formatMinute(now), s.h.Name())
 	}
 	return k, nil
@@ -189,7 +189,7 @@ func requireRight(c cluster.SigningClient, right string) error {
 	if c.May(right) {
 		return nil
 	}
-	return fail(403, string(p11client.RightDenied), "the signing client %s does not have the right %q: a crypto officer can grant it", c.Name, right)
+	return fail(403, string(p11client.RightDenied), "the client %s does not have the right %q: a crypto officer can grant it", c.Name, right)
 }
 
 // refusal counts an error, and converts it for the agent.

@@ -24,11 +24,11 @@ type NewClient struct {
 	Uses        []string `json:"uses"`                  // what those keys may be for: "ca", "ocsp" or "other"; only "other" by default
 	Days        int      `json:"days"`                  // how long it is valid: up to 1825 days, 365 by default, and no longer than its certificate
 	PerMinute   int      `json:"per_minute"`            // requests per minute that each node accepts: up to 1000000, 600 by default, or 600000 with PKCS11
-	Certificate []byte   `json:"certificate,omitempty"` // a file with its TLS client certificate; without one it gets an access token
+	Certificate []byte   `json:"certificate,omitempty"` // a file with its TLS client certificate; without one it gets a client secret
 
 	UsesOfKeys bool `json:"uses_of_keys,omitempty"` // without uses, allow the purposes that the named keys have now
 
-	PKCS11 bool     `json:"pkcs11,omitempty"` // it uses the PKCS#11 module, and gets an enrollment code instead of a token
+	PKCS11 bool     `json:"pkcs11,omitempty"` // it uses the PKCS#11 module, and gets an enrollment code instead of a client secret
 	Rights []string `json:"rights,omitempty"` // "sign" by default, or "decrypt"; with PKCS11 also "create", "create-single", "certificates", "rename" and "delete"
 
 	NewKeys string `json:"new_keys,omitempty"` // the purpose of the keys that it creates; by default the strictest of its uses that the slot allows
@@ -47,7 +47,7 @@ const defaultDays = 365
 // Added is a program that was registered.
 type Added struct {
 	cluster.SigningClient
-	Token string `json:"access_token,omitempty"` // its bearer token, unless it has a certificate; shown only once
+	Token string `json:"access_token,omitempty"` // its client secret, unless it has a certificate; shown only once
 
 	EnrollmentCode string `json:"enrollment_code,omitempty"` // with which the machine of a PKCS#11 client enrolls; shown only once
 }
@@ -136,7 +136,7 @@ func normalizeRights(rights []string) []string {
 // expiryAfter returns the expiry of a client that is valid for days from now.
 func (s *Signing) expiryAfter(days int) (time.Time, error) {
 	if days < 1 || days > maxDays {
-		return time.Time{}, cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("a signing client is valid for 1 to %d days", maxDays)})
+		return time.Time{}, cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("a client is valid for 1 to %d days", maxDays)})
 	}
 	return s.h.Now().UTC().Truncate(time.Second).AddDate(0, 0, days), nil
 }
@@ -181,7 +181,7 @@ func (s *Signing) purposes(slot string, names []string) (uses []string, err erro
 	return uses, nil
 }
 
-// A ClientChange holds changes to a signing client. Omitted fields stay as they are.
+// A ClientChange holds changes to a client. Omitted fields stay as they are.
 type ClientChange struct {
 	Slot      string    `json:"slot,omitzero"`       // the label of the slot with its keys
 	Keys      *[]string `json:"keys,omitzero"`       // labels, IDs or fingerprints of the keys that it may use; an empty list allows all
@@ -196,7 +196,7 @@ type ClientChange struct {
 	NewKeys *string `json:"new_keys,omitzero"` // the purpose of the keys that it creates; if empty, the strictest of its uses that the slot allows
 }
 
-// Change changes what a program may sign. Its token or certificate stays.
+// Change changes what a program may sign. Its secret or certificate stays.
 func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, change ClientChange) error {
 	old, err := s.Client(name)
 	if err != nil {
@@ -266,7 +266,7 @@ func redact(c cluster.SigningClient) cluster.SigningClient {
 	return c
 }
 
-// Revoke revokes a signing client on all nodes.
+// Revoke revokes a client on all nodes.
 func (s *Signing) Revoke(ctx context.Context, actor cluster.Actor, name string) error {
 	c, err := s.Client(name)
 	if err == nil {
@@ -275,7 +275,7 @@ func (s *Signing) Revoke(ctx context.Context, actor cluster.Actor, name string) 
 	return err
 }
 
-// Resume reactivates a signing client that a restore or a forced recovery has suspended.
+// Resume reactivates a client that a restore or a forced recovery has suspended.
 func (s *Signing) Resume(ctx context.Context, actor cluster.Actor, name string) error {
 	c, err := s.Client(name)
 	if err == nil {
@@ -288,7 +288,7 @@ func (s *Signing) Resume(ctx context.Context, actor cluster.Actor, name string) 
 func (s *Signing) Client(name string) (cluster.SigningClient, error) {
 	c, ok := s.h.State().SigningClients[name]
 	if !ok {
-		return c, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no signing client %q: it may have been revoked already", acts.Clipped(name))}
+		return c, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no client %q: it may have been revoked already", acts.Clipped(name))}
 	}
 	return redact(c), nil
 }

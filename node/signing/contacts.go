@@ -88,7 +88,7 @@ func (s *Signing) reportContacts(ctx context.Context, all bool) {
 		return
 	}
 	if _, err := s.h.Cluster.Apply(ctx, &report, s.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
-		s.h.Log.Debug("contacts with signing clients were not reported yet", "error", err)
+		s.h.Log.Debug("contacts with clients were not reported yet", "error", err)
 		for _, r := range report.Clients {
 			clients[r.Client].contact.requeue(r.Contact)
 		}

@@ -22,7 +22,7 @@ func (s *Signing) newCode() (text, hash string, err error) {
 	node := s.h.State().Nodes[s.h.Name()]
 	code := p11client.EnrollmentCode{Address: addressOf(node)}
 	if code.Address == "" {
-		return "", "", acts.Refuse("node %s has no console address, so a client cannot reach it: do this on another node", node.Name)
+		return "", "", acts.Refuse("node %s has no WebConf address, so a client cannot reach it: do this on another node", node.Name)
 	}
 	if _, err := hex.Decode(code.Key[:], []byte(node.Key)); err != nil {
 		return "", "", err
@@ -123,7 +123,7 @@ func sanitize(text string, most int) string {
 
 // codeProblem says why the code of a client does not work. The client is nil if nobody has the code.
 func codeProblem(k *clientEntry, now time.Time) error {
-	const again = "a crypto officer can create a new code on the client's page in the console"
+	const again = "a crypto officer can create a new enrollment code on the client's page in WebConf"
 	switch {
 	case k == nil:
 		return fail(401, "unknown_client", "no client has this enrollment code: it still waits for approval, a newer code has replaced it, or the client was revoked")
@@ -149,7 +149,7 @@ func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (no
 	hash, clients := cluster.CertificateHash(der), s.registry.of(s.h.State(), now)
 	switch other := cmp.Or(clients.pkcs11[hash], clients.https[hash]); {
 	case other != nil && other.Name != client:
-		return none, invalid("another signing client has this certificate: use a new key")
+		return none, invalid("another client has this certificate: use a new key")
 	case cert.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature) != nil:
 		return none, invalid("the certificate is not self-signed")
 	case cert.NotAfter.Sub(cert.NotBefore) > p11client.CertificateLife:

@@ -144,7 +144,7 @@ func TestPKCS11Clients(t *testing.T) {
 		_, err = d.enroll(t, next, first.EnrollmentCode)
 		answered(t, "the replaced code", err, p11client.UnknownClient, "")
 		_, err = d.enroll(t, client(t, "bystander", 0), second.EnrollmentCode)
-		answered(t, "the certificate of another client", err, p11client.Invalid, "another signing client")
+		answered(t, "the certificate of another client", err, p11client.Invalid, "another client")
 		_, err = d.enroll(t, next, second.EnrollmentCode)
 		answered(t, "the newest code", err, "", "")
 		answered(t, "the old machine after", signs(old), p11client.UnknownClient, "")
@@ -178,7 +178,7 @@ func TestPKCS11Clients(t *testing.T) {
 			t.Errorf("%d entries, and %+v", n, after)
 		}
 		d.later(t, p11client.CertificateLife)
-		answered(t, "expired", signs(second), p11client.Expired, "new code")
+		answered(t, "expired", signs(second), p11client.Expired, "new enrollment code")
 		answered(t, "renewing when expired", renew(second, p11clienttest.NewClient(t)), p11client.Expired, "")
 	})
 

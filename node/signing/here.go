@@ -22,7 +22,7 @@ func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t targe
 			return err
 		}
 		if r.Scheme == p11client.RSAPKCS1 && len(r.Data) > k.maxChosenData() && s.hidesPlaintexts(c, token, objects) {
-			return fail(403, "right_denied", "the signing client %s may sign only digests with the key %s, because it may not decrypt with it", c.Name, k.Name())
+			return fail(403, "right_denied", "the client %s may sign only digests with the key %s, because it may not decrypt with it", c.Name, k.Name())
 		}
 		signature, err = s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) {
 			if m := k.method(r); m.Hashes != 0 {

@@ -79,7 +79,7 @@ func namesOf(h cluster.Held) []string {
 // resolveKey resolves the key that a client names, and checks that the client may use it.
 func (s *Signing) resolveKey(c cluster.SigningClient, slot, name string) (cluster.Held, error) {
 	if slot != "" && slot != c.Slot {
-		return cluster.Held{}, fail(403, "slot_denied", "the signing client %s may use keys of slot %q, not of slot %q", c.Name, c.Slot, acts.Clipped(slot))
+		return cluster.Held{}, fail(403, "slot_denied", "the client %s may use keys of slot %q, not of slot %q", c.Name, c.Slot, acts.Clipped(slot))
 	}
 	if name == "" {
 		return cluster.Held{}, invalid("the \"key\" is missing: send its label, ID or fingerprint")
@@ -112,10 +112,10 @@ func MayUse(state *cluster.State, c cluster.SigningClient, key cluster.Held) err
 // mayUse is MayUse for a key that the client has called by some name.
 func mayUse(state *cluster.State, c cluster.SigningClient, key cluster.Held, name string) error {
 	if !hasKey(c, key) {
-		return fail(403, "key_denied", "the signing client %s may not use the key %q", c.Name, acts.Clipped(name))
+		return fail(403, "key_denied", "the client %s may not use the key %q", c.Name, acts.Clipped(name))
 	}
 	if !c.SeesType(key) {
-		return fail(403, "key_denied", "the signing client %s may not use the secret key %q: that needs a PKCS#11 client with the right %q",
+		return fail(403, "key_denied", "the client %s may not use the secret key %q: that needs a PKCS#11 client with the right %q",
 			c.Name, cmp.Or(key.Label, acts.Clipped(name)), cmp.Or(cluster.SecretRight(key.Type), "for its type"))
 	}
 	if d, ordered := state.Destruction(c.Slot, key.Fingerprint); ordered && d.DeletedOn == "" { // a token may be unable to destroy it
@@ -123,7 +123,7 @@ func mayUse(state *cluster.State, c cluster.SigningClient, key cluster.Held, nam
 	}
 	kind := state.KeyKind(c.Slot, key.Fingerprint) // no client may use master escrow keys
 	if !slices.Contains(c.Uses, kind) {
-		return fail(403, "use_denied", "the signing client %s may not use the key %q: its purpose is %q, and the client may use keys for %s",
+		return fail(403, "use_denied", "the client %s may not use the key %q: its purpose is %q, and the client may use keys for %s",
 			c.Name, cmp.Or(key.Label, acts.Clipped(name)), kind, strings.Join(c.Uses, ", "))
 	}
 	if err := state.Slots[c.Slot].Refuses(cluster.Actor{}, cluster.UsesOfKey(kind)...); err != nil {
@@ -207,14 +207,14 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 			return nil
 		}
 	}
-	return []string{fmt.Sprintf("the signing client %s can use no key of slot %q: none has a purpose that both the client and the slot allow", c.Name, c.Slot)}
+	return []string{fmt.Sprintf("the client %s can use no key of slot %q: none has a purpose that both the client and the slot allow", c.Name, c.Slot)}
 }
 
 func refusesSecret(s *cluster.State, slot string, h cluster.Held) bool {
 	return h.Class == cluster.SecretKey && coverage.ProtectsKeys(s, slot, h.Fingerprint)
 }
 
-// ClientsOf returns the names of the signing clients that may use a key, in order.
+// ClientsOf returns the names of the clients that may use a key, in order.
 func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names []string) {
 	h, err := coverage.HeldIn(s, slot, fingerprint)
 	if err != nil || refusesSecret(s, slot, h) {
@@ -229,7 +229,7 @@ func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names
 	return names
 }
 
-// ClientsLosing returns the signing clients that may use a key, but not with another purpose.
+// ClientsLosing returns the clients that may use a key, but not with another purpose.
 func ClientsLosing(s *cluster.State, slot, fingerprint, purpose string, now time.Time) []string {
 	return slices.DeleteFunc(ClientsOf(s, slot, fingerprint, now), func(name string) bool { return slices.Contains(s.SigningClients[name].Uses, purpose) })
 }

@@ -15,7 +15,7 @@ import (
 
 // A Request asks for a signature.
 type Request struct {
-	Slot      string `json:"slot,omitempty"`    // optional; if given, it must be the slot of the signing client
+	Slot      string `json:"slot,omitempty"`    // optional; if given, it must be the slot of the client
 	Key       string `json:"key"`               // the label, ID or fingerprint of the key
 	Mechanism string `json:"mechanism"`         // "rsa-pkcs1", "rsa-pss", "ecdsa", "ecdsa-raw", "ed25519" or "ml-dsa"; required
 	Hash      string `json:"hash,omitempty"`    // "sha256", "sha384" or "sha512"; required, except with Ed25519 and ML-DSA
@@ -106,7 +106,7 @@ func (k *key) mechanisms() []string {
 
 // A DecryptRequest asks for a decryption.
 type DecryptRequest struct {
-	Slot       string `json:"slot,omitempty"`     // optional; if given, it must be the slot of the signing client
+	Slot       string `json:"slot,omitempty"`     // optional; if given, it must be the slot of the client
 	Key        string `json:"key"`                // the label, ID or fingerprint of an RSA key
 	Mechanism  string `json:"mechanism"`          // "rsa-oaep" or "rsa-pkcs1"; required
 	Ciphertext string `json:"ciphertext"`         // in base64; required

@@ -111,7 +111,7 @@ func (k *clientEntry) take(l *rate.Limiter, now time.Time) error {
 		return nil
 	}
 	r.CancelAt(now)
-	e := fail(429, "throttled", "the signing client %s may send %d requests per minute: wait a moment", k.Name, l.Burst())
+	e := fail(429, "throttled", "the client %s may send %d requests per minute: wait a moment", k.Name, l.Burst())
 	e.Retry = wait
 	return e
 }

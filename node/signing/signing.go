@@ -95,7 +95,7 @@ func (s *Signing) Decrypt(ctx context.Context, c Credential, r DecryptRequest) (
 	return a.Plaintext, a.err()
 }
 
-// A PublicKey is the public part of a key that a signing client may use.
+// A PublicKey is the public part of a key that a client may use.
 type PublicKey struct {
 	Key          string   `json:"key"` // the fingerprint of the key
 	Label        string   `json:"label"`

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A ClientState says whether a signing client can work. It does not say whether its slot is active.
+// A ClientState says whether a client can work. It does not say whether its slot is active.
 type ClientState string
 
 // The states of all clients.
@@ -30,7 +30,7 @@ const (
 	InContact          ClientState = "in-contact" // all nodes with its slot have
 )
 
-// A Standing is a signing client with its state, derived from the reports of the nodes.
+// A Standing is a client with its state, derived from the reports of the nodes.
 type Standing struct {
 	cluster.SigningClient
 	State   ClientState   `json:"state"`
@@ -135,7 +135,7 @@ func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
 func Suspension(c cluster.SigningClient) string {
 	switch c.SuspendedAt() {
 	case cluster.NodeStolen:
-		return "because its token has ended, since a stolen node may have seen it: a crypto officer has to revoke the client and add it again"
+		return "because its client secret has ended, since a stolen node may have seen it: a crypto officer has to revoke the client and add it again"
 	case cluster.ForcedRecovery:
 		return "because a node continued alone, and may have missed its revocation: a crypto officer can resume or revoke it"
 	}

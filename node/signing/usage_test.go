@@ -12,7 +12,8 @@ import (
 func TestUsageOfTwoNodes(t *testing.T) {
 	at := func(hour, minute int) time.Time { return time.Date(2026, 3, 1, hour, minute, 0, 0, time.UTC) }
 	build, other := cluster.SigningClient{Name: "build", Created: at(8, 10)}, cluster.SigningClient{Name: "other", Created: at(8, 10)}
-	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}}, SigningClients: map[string]cluster.SigningClient{"build": build, "other": other}}
+	s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}},
+		SigningClients: map[string]cluster.SigningClient{"build": build, "other": other}}
 	one, two, questions := &usageLog{began: at(8, 0)}, &usageLog{began: at(8, 0)}, 0
 	fetch := func(now time.Time) {
 		t.Helper()

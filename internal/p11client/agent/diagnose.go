@@ -94,7 +94,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 // shortFingerprint is the number of digits that "keyferry coverage" shows.
 const shortFingerprint = 16
 
-// namedKeys returns the private and secret keys. A key without a label gets its certificate's label, as in Java and in the console.
+// namedKeys returns the private and secret keys. A key without a label gets its certificate's label, as in Java and in WebConf.
 func namedKeys(all []p11client.Object) (keys []p11client.Object) {
 	aliases := map[string]string{}
 	for _, o := range all {
@@ -143,7 +143,7 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 
 	// Only a node in contact with a majority can show that another's refusal is out of date.
 	refused := refusal != nil && current == 0
-	const again = `get a new code from the console, and run "sudo keyferry-client enroll --replace"`
+	const again = `get a new enrollment code from WebConf, and run "sudo keyferry-client enroll --replace"`
 	switch code := p11client.CodeOf(refusal); {
 	case refused && now.After(leaf.NotAfter):
 		r.problem("certificate_expired", "The certificate of this machine expired on %s. If the clock is right, %s.", leaf.NotAfter.Format(time.DateOnly), again)

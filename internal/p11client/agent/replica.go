@@ -67,7 +67,7 @@ func (c *client) announce(self p11client.Announce) error {
 
 // adviseReplica replaces the advice that is meant for an enrolled machine.
 func (r *Report) adviseReplica(now time.Time) {
-	const create = `get a new code from the console, run "keyferry-client credential create", and update the secret`
+	const create = `get a new enrollment code from WebConf, run "keyferry-client credential create", and update the secret`
 	r.Replicas = true
 	expires := r.CertificateExpires.Format(time.DateOnly)
 	for i, f := range r.Problems {

@@ -95,7 +95,7 @@ func (r *Report) warn(code, format string, args ...any) {
 }
 
 func (r *Report) notEnrolled() {
-	r.problem(notEnrolled, `This machine is not enrolled. Add a PKCS#11 client in the console, then run "sudo keyferry-client enroll".`)
+	r.problem(notEnrolled, `This machine is not enrolled. Add a PKCS#11 client in WebConf, then run "sudo keyferry-client enroll".`)
 }
 
 const (

@@ -184,7 +184,7 @@ func objectToCreate(t template) (o p11client.Object, err error) {
 		o.Class, o.Value, o.Subject = p11client.PublicKey, k.DER(), t.bytes(pkcs11.CKA_SUBJECT, nil)
 		o.Usage = usageOfPublic(t, k.Type)
 	case pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY:
-		return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "clients cannot import private or secret keys: import a private key in the console, "+
+		return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "clients cannot import private or secret keys: import a private key in WebConf, "+
 			"or generate the key on the token (with keytool -genkeypair, add -providername; -genseckey cannot do that)")
 	case unavailable:
 		return o, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an object needs CKA_CLASS")

@@ -56,10 +56,10 @@ var functions = map[string]function{
 	"TooLarge":         {run: (*call).tooLarge, arguments: "f"},
 
 	"C_WrapKey":           unsupported("clients cannot wrap keys, because that could reveal them"),
-	"C_UnwrapKey":         unsupported("clients cannot unwrap keys: import the key in the console"),
+	"C_UnwrapKey":         unsupported("clients cannot unwrap keys: import the key in WebConf"),
 	"C_DeriveKey":         unsupported("clients cannot derive keys, because that could reveal them"),
 	"C_DigestKey":         unsupported("clients cannot digest keys, because that could reveal them"),
-	"C_InitToken":         unsupported("clients cannot initialize a token: slots are managed in the console"),
+	"C_InitToken":         unsupported("clients cannot initialize a token: slots are managed in WebConf"),
 	"C_InitPIN":           unsupported("the PIN is set when the client enrolls"),
 	"C_SetPIN":            unsupported("the PIN is set when the client enrolls"),
 	"C_SeedRandom":        refused(pkcs11.CKR_RANDOM_SEED_NOT_SUPPORTED, "the HSMs take no seed from clients, and need none"),

@@ -45,7 +45,7 @@ func (c *call) login() error {
 	pin := c.arguments.next()
 	switch user := pin.number; {
 	case user == pkcs11.CKU_SO:
-		return refusal(pkcs11.CKR_USER_TYPE_INVALID, "clients cannot log in as security officer: slots are managed in the console")
+		return refusal(pkcs11.CKR_USER_TYPE_INVALID, "clients cannot log in as security officer: slots are managed in WebConf")
 	case user == pkcs11.CKU_CONTEXT_SPECIFIC && len(c.operation) == 0:
 		return status(pkcs11.CKR_OPERATION_NOT_INITIALIZED)
 	case user == pkcs11.CKU_USER && len(c.proof) > 0:

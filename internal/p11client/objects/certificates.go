@@ -32,7 +32,7 @@ func (o *Objects) store(ctx context.Context, caller p11client.Caller, r p11clien
 		case p11client.PublicKey:
 			return c.planStorePublic(value, n)
 		}
-		return plan{}, p11client.Errorf(p11client.Invalid, "only certificates and public keys can be stored: import a private key in the console")
+		return plan{}, p11client.Errorf(p11client.Invalid, "only certificates and public keys can be stored: import a private key in WebConf")
 	})
 }
 
@@ -132,7 +132,7 @@ func (v *view) neededElsewhere(ref string) bool {
 func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (plan, error) {
 	if c.actual.Unkept.Certificates {
 		return plan{}, p11client.Errorf(p11client.Unsupported,
-			"the device of slot %q on %s stores no certificates for programs: import them in the console", c.client.Slot, c.node)
+			"the device of slot %q on %s stores no certificates for programs: import them in WebConf", c.client.Slot, c.node)
 	}
 	if c.neededElsewhere(cert.ref) {
 		return plan{}, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", c.client.Name)

@@ -97,7 +97,7 @@ func (c *change) checkSingleCopy(key cluster.Held, reasons []string) error {
 	case c.tokens(coverage.TakesPart(c.slot)) < 2:
 		code, why = p11client.RightDenied, "the slot has only one HSM"
 	case sync.Mode != cluster.Automatic || !sync.Moves(key):
-		code, why = p11client.RightDenied, "the policy of the slot does not copy such keys automatically"
+		code, why = p11client.RightDenied, "the slot does not copy such keys automatically"
 	}
 	return p11client.Errorf(code, "nothing was done, because it would not reach %d HSMs of slot %q: %s. "+
 		"A crypto officer can change that, or give the client %s the right %q",

@@ -78,7 +78,7 @@ func notCreated(err error) error {
 func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
 	if c.token.Profile().Creation != hsm.ByTemplate {
 		return hsm.KeySpec{}, p11client.Errorf(p11client.Unsupported,
-			"the device of slot %q on %s chooses the names of its keys: create them in the console", c.client.Slot, c.node)
+			"the device of slot %q on %s chooses the names of its keys: create them in WebConf", c.client.Slot, c.node)
 	}
 	if (hsm.KeySpec{Type: r.Type}).Secret() {
 		return c.secretTemplate(ctx, r)

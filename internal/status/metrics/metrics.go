@@ -44,12 +44,12 @@ var (
 	gaugeQuorum   = gauge("cluster_quorum", "1 if the node sees a majority of the cluster. Without it nothing can be changed.")
 	gaugeLeader   = gauge("cluster_leader", "1 for the node that leads the cluster. Without a majority there is none.", "node")
 	gaugeOnline   = gauge("node_answers", "1 if the node is online, as seen from this one.", "node")
-	gaugeSlotOpen = gauge("slot_open", "1 if the slot is open on the node, so that its keys can be listed, sent and received there.", "slot", "node")
+	gaugeSlotOpen = gauge("slot_open", "1 if the slot is active on the node, so that its keys can be listed, sent and received there.", "slot", "node")
 	gaugeOverdue  = gauge("overdue_seconds", "How long a node has been unable to determine or report something: "+
 		"the keys or state of a slot, audit entries, receipts, or the restart of an application. Left out if nothing is overdue.", "node", "what", "name")
 	gaugeUnlisted = gauge("keys_unlisted", "Keys of the slot on the node beyond the limit of a slot. Left out if there are none.", "slot", "node")
 	gaugeReady    = gauge("slot_keys",
-		"Keys of the slot. ready=\"true\": on as many nodes as the policy of the slot requires. Accepted keys that are not are left out.", "slot", "ready")
+		"Keys of the slot. ready=\"true\": on as many nodes as the slot requires. Accepted keys that are not are left out.", "slot", "ready")
 	gaugeStays = gauge("keys_staying",
 		"Keys of the slot that cannot be copied to nodes that lack them. accepted=\"true\": a person has accepted that.", "slot", "accepted")
 	gaugeReadyNodes = gauge("slot_ready_nodes", "On how many nodes a key of the slot must be to count as ready.", "slot")
@@ -64,7 +64,8 @@ var (
 	gaugeDrill    = gauge("backup_drill_age_seconds", "Age of the last drill that passed with the current recovery code and cards. Left out if there is none.")
 	gaugeRestored = gauge("backup_keys", "Keys of the slot by how well stored backups restore them. States without keys are left out.", "slot", "state")
 	gaugeComplete = gauge("backup_complete",
-		"1 if stored backups restore all keys, guards and codes as they are now. where=\"elsewhere\": with backups on other machines alone.", "where")
+		"1 if stored backups restore all keys, slot settings and authentication codes as they are now. "+
+			"where=\"elsewhere\": with backups on other machines alone.", "where")
 
 	gaugeInterval = gauge("backup_interval_seconds", "Planned time between two backups of a node.")
 	gaugeCodeAge  = gauge("backup_code_age_seconds", "Time since the recovery code or the cards were last set. Left out if there is no recovery code.")
@@ -77,9 +78,9 @@ var (
 		"has expired in the last 30 days (expired), or has an expiry that is not known (unknown). Left out if there are none.", "slot", "state")
 
 	gaugeConsoleCertificate = gauge("console_certificate_expiry_timestamp_seconds",
-		"When the console's certificate from files expires; 0 if the files have not been usable since the start. Left out if none is configured.")
+		"When WebConf's certificate from files expires; 0 if the files have not been usable since the start. Left out if none is configured.")
 
-	counterSigned  = gauge("signatures_total", "Signatures that this node has created for the signing client since it started.", "client")
+	counterSigned  = gauge("signatures_total", "Signatures that this node has created for the client since it started.", "client")
 	counterRefused = gauge("signing_refused_total", "Requests for signatures that this node has refused since it started, by the code of the error. "+
 		"client is empty where the credentials are not known.", "client", "code")
 	counters = []*prometheus.Desc{counterSigned, counterRefused}

@@ -22,10 +22,10 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// A Client is a program that a crypto officer has added as a signing client.
+// A Client is a program that a crypto officer has added as a client.
 type Client struct {
 	URL   string       // of a node's console, such as https://node1.pki.example:8443
-	Token string       // access token; empty with a client certificate
+	Token string       // client secret; empty with a client certificate
 	HTTP  *http.Client // trusts the owner certificate of the cluster, and has the client certificate if there is one
 }
 
