@@ -64,7 +64,7 @@ func (d *Device) awaited(ctx context.Context, pic *x509.Certificate, now time.Ti
 		return nil, err
 	}
 	if h.poc == nil {
-		return nil, fmt.Errorf("device %s has no owner yet: store the owner's certificate first (\"store-poc\")", d.Serial)
+		return nil, fmt.Errorf("device %s has no owner yet: store the owner's certificate first (\"store-owner\")", d.Serial)
 	}
 	waits := h.pending
 	if waits == nil && h.pik != nil && SameKey(h.pik.key, pic.PublicKey) {

@@ -51,7 +51,7 @@ func TestIdentityEnded(t *testing.T) {
 	b.node.Close()
 	b = reopened(t, b)
 	nodetest.Eventually(t, "node1 refuses it, and says why", func() bool { return strings.Contains(a.Peers.Seen("node2").Error, "expired") })
-	if err := b.RenewIdentity(t.Context(), console, nil); !acts.IsRefusal(err) || !strings.Contains(err.Error(), `run "keyferry ident renew" on node1 first`) {
+	if err := b.RenewIdentity(t.Context(), console, nil); !acts.IsRefusal(err) || !strings.Contains(err.Error(), `run "keyferry identity renew" on node1 first`) {
 		t.Errorf("it is not told what to do: %v", err)
 	}
 

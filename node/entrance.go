@@ -216,7 +216,7 @@ func (e *Entrance) found(name, account, password string, found func(context.Cont
 		e.reach(cluster.Connecting)
 		if err := m.Accounts.CreateFirst(ctx, f.Code, account, password); err != nil {
 			return fmt.Errorf("the cluster was created, but its first administrator was not (%w): "+
-				`run "keyferry first-code" on the node for another setup code`, err)
+				`run "keyferry setup-code" on the node for another setup code`, err)
 		}
 		return nil
 	})

@@ -144,7 +144,8 @@ type Node struct {
 }
 
 // ErrNotMember says that the node belongs to no cluster yet.
-var ErrNotMember = errors.New("this node does not belong to a cluster yet: run \"keyferry init\" on the first node, or \"keyferry join\" on any other. To use a browser, run \"keyferry first-code\"")
+var ErrNotMember = errors.New("this node does not belong to a cluster yet: run \"keyferry init\" on the first node, or \"keyferry join\" on any other. " +
+	"To use a browser, run \"keyferry setup-code\"")
 
 // Open starts the node's modules and, where it belongs to a cluster already, its part in that.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
@@ -218,7 +219,7 @@ func (n *Node) resume(ctx context.Context) error {
 		err = n.finishRestore(&rec)
 	}
 	if errors.Is(err, store.ErrAbsent) || err == nil && !rec.Complete {
-		n.log.Info("this node is new", "next", "keyferry first-code, to continue in a browser; or keyferry init, or keyferry join")
+		n.log.Info("this node is new", "next", "keyferry setup-code, to continue in a browser; or keyferry init, or keyferry join")
 		n.opened()
 		return nil
 	}

@@ -36,7 +36,7 @@ func (c *startCodes) create(key string) (string, error) {
 
 // ErrFirstCode says that the one-time code was not accepted.
 var ErrFirstCode = errors.New("the setup code is wrong, was already used, has expired, or was mistyped too often: " +
-	`run "keyferry first-code" on the node for another one`)
+	`run "keyferry setup-code" on the node for another one`)
 
 // check counts an attempt and compares the code. Calls are serialized, so that concurrent attempts all count.
 func (c *startCodes) check(key, typed string) error {

@@ -41,7 +41,7 @@ func TestNodesMove(t *testing.T) {
 		members[i] = movedTo(t, m, addresses[i])
 	}
 	one := members[0]
-	if v, err := one.Recovery.Remains(console); err != nil || !strings.Contains(v.Doubt, "cluster locate") {
+	if v, err := one.Recovery.Remains(console); err != nil || !strings.Contains(v.Doubt, "nodes locate") {
 		t.Errorf("before it is forced to continue: %+v, %v", v, err)
 	}
 	for _, c := range [][3]string{

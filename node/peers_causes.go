@@ -136,7 +136,7 @@ func (p *Peers) doubt() string {
 		}
 	}
 	if p.NewAddress() != "" {
-		return `the address of this node has changed. If the others have moved too, use "keyferry cluster locate"`
+		return `the address of this node has changed. If the others have moved too, use "keyferry nodes locate"`
 	}
 	return ""
 }

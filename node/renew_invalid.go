@@ -32,7 +32,7 @@ const (
 
 // EndedRemedy is what to do about a node whose identity certificate is not valid.
 func EndedRemedy(name string) string {
-	return fmt.Sprintf("If the clocks are right, run \"keyferry ident renew\" on the node with the owner key, and then within an hour on %s. "+
+	return fmt.Sprintf("If the clocks are right, run \"keyferry identity renew\" on the node with the owner key, and then within an hour on %s. "+
 		"That needs no majority.", name)
 }
 
@@ -160,7 +160,7 @@ func (rn *renewal) serveRevival(w http.ResponseWriter, r *http.Request) {
 
 func (rn *renewal) certifyInvalid(request []byte) ([]byte, error) {
 	if until := rn.revives.Load(); until == nil || time.Now().After(*until) {
-		return nil, fmt.Errorf("run \"keyferry ident renew\" on %s first, and then repeat this within an hour", rn.m.Name())
+		return nil, fmt.Errorf("run \"keyferry identity renew\" on %s first, and then repeat this within an hour", rn.m.Name())
 	}
 	r, err := identity.ParseRequest(request)
 	if err != nil {

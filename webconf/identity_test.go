@@ -149,7 +149,7 @@ func TestIdentityProblems(t *testing.T) {
 	if len(list) != 2 || list[0].Severity != situation.Bad || !strings.Contains(list[0].Text, "node3 expired") || list[1].Severity != situation.Warn || !strings.Contains(list[1].Text, "node2 expires in 89 days") {
 		t.Errorf("%+v", list)
 	}
-	if !strings.Contains(list[0].Remedy, `run "keyferry ident renew" on the node with the owner key`) {
+	if !strings.Contains(list[0].Remedy, `run "keyferry identity renew" on the node with the owner key`) {
 		t.Errorf("the way back of a node whose identity has ended: %s", list[0].Remedy)
 	}
 	v.IdentityEnds, v.OwnerEnds = nil, v.Now.Add(30*day)

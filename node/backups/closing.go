@@ -108,7 +108,7 @@ func (b *Backups) failures() string {
 		}
 	}
 	if len(list) == 0 {
-		return "the backup has left keys out (\"keyferry backup now\" says why)"
+		return "the backup has left keys out (\"keyferry backup create\" says why)"
 	}
 	return strings.Join(list, "; ")
 }

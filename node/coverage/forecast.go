@@ -239,7 +239,7 @@ func withoutVoter(node string, around Surroundings) string {
 	}
 	text := "While it is offline: " + votes.String()
 	if votes.Answer > (len(around.Voters)-1)/2 {
-		text += fmt.Sprintf(" If it will be offline for longer, remove its vote first: keyferry cluster vote %s off.", node)
+		text += fmt.Sprintf(" If it will be offline for longer, remove its vote first: keyferry nodes vote %s off.", node)
 	}
 	return text
 }

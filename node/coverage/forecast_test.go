@@ -68,7 +68,7 @@ func TestForecast(t *testing.T) {
 		}, "hand", "ca va", []string{"slot hand stays closed"}},
 		{"silent", func(_ *cluster.State, a *Surroundings) { a.Seen["node1"] = acts.Seen{} }, "hand", "ca va", []string{"is offline"}},
 		{"another voter is away", func(_ *cluster.State, a *Surroundings) { a.Seen["node2"] = acts.Seen{} }, "hand", "ca va", []string{"1 of 3 voting nodes answers. Nothing can be changed until 2 do"}},
-		{"one of two", func(_ *cluster.State, a *Surroundings) { a.Voters = []string{"node1", "node2"} }, "hand", "ca va", []string{"1 of 2 voting nodes answers", "keyferry cluster vote node1 off"}},
+		{"one of two", func(_ *cluster.State, a *Surroundings) { a.Voters = []string{"node1", "node2"} }, "hand", "ca va", []string{"1 of 2 voting nodes answers", "keyferry nodes vote node1 off"}},
 		{"no slots", func(s *cluster.State, _ *Surroundings) { s.Slots, s.Apps = nil, nil }, "", "", []string{"it has no slot"}},
 		{"one slot", func(s *cluster.State, _ *Surroundings) { delete(s.Slots, "hand"); s.Apps = nil }, "", "", []string{"its slot is activated automatically"}},
 		{"a circle", func(s *cluster.State, _ *Surroundings) {

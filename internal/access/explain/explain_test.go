@@ -340,7 +340,7 @@ func TestKeepsCodes(t *testing.T) {
 		want   string
 	}{
 		{func(a *cluster.App) { *a = cluster.App{} }, "for slots ca and tls,"},
-		{func(a *cluster.App) { a.Slots = []string{"tls"} }, "keyferry slots rotate ca"},
+		{func(a *cluster.App) { a.Slots = []string{"tls"} }, "keyferry slots rotate-code ca"},
 		{func(a *cluster.App) { a.Nodes = []string{"node1"} }, "for slots ca and tls,"},
 		{func(a *cluster.App) { a.Delivery.Kind = cluster.DeliverNone }, "for slots ca and tls,"},
 		{func(a *cluster.App) { a.Delivery.Manual = false }, "for slots ca and tls,"},

@@ -100,5 +100,5 @@ func KeepsCodes(before, after cluster.App) string {
 		which, label = "slot "+slots[0], slots[0]
 	}
 	return fmt.Sprintf("Application %s keeps any authentication code that it got for %s, and can use the keys until the code is replaced. "+
-		"Do that on each node where it ran: replace a generated code (keyferry slots rotate %s), or change a code that people have.", before.Name, which, label)
+		"Do that on each node where it ran: replace a generated code (keyferry slots rotate-code %s), or change a code that people have.", before.Name, which, label)
 }

@@ -16,7 +16,7 @@ var topics = []struct {
 	{"Slots", []string{"slots-and-codes", "m-of-n", "key-domains", "applications", "pkcs11-clients", "pkcs11-programs", "secret-keys", "pkcs11-replicas", "signing-requests", "ejbca"}},
 	{"Keys", []string{"keys-and-certificates", "revocation-lists", "import-a-key", "import-a-key-in-the-browser", "import-certificates", "post-quantum",
 		"how-keys-travel", "key-coverage", "escrow", "synchronize-keys", "verify-a-package"}},
-	{"Automation", []string{"api", "api-tokens", "api/README"}},
+	{"Automation", []string{"command-line", "api", "api-tokens", "api/README"}},
 	{"Backups", []string{"backups", "backup-destinations", "smart-cards"}},
 	{"People", []string{"people-and-approvals", "who-can-use-a-key", "isolated-slots", "logging-in", "one-login", "audit"}},
 	{"Security", []string{"protect-the-node-key", "trust-in-nodes", "trust", "identity"}},

@@ -39,7 +39,7 @@ func (r Report) Plan(scope Scope) (Plan, error) {
 	case r.InUse:
 		return p, fmt.Errorf("the daemon uses %s: stop it first", r.Dir)
 	case scope == StartOver && lost == nil && !r.rejoining:
-		return p, errors.New(`this node has lost nothing, so it need not start over. To take it out of its cluster, use "keyferry cluster remove" on another node`)
+		return p, errors.New(`this node has lost nothing, so it need not start over. To take it out of its cluster, use "keyferry nodes remove" on another node`)
 	case scope == StartOver:
 		p.startOver(r.identityLost)
 		return p, nil

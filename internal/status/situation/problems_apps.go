@@ -87,7 +87,7 @@ func (v *Situation) postponedRestarts() (list []Problem) {
 		for _, h := range holds {
 			list = append(list, restartPostponed.problem("", name).withLink(paths.Application(name), "Show application").
 				withText("The restart of application %s on %s is postponed, because %s", name, words.And(nodes[h]), quote(v.Node, words.Stopped(h.Cause))).
-				addRemedy(`%s To restart it anyway, use its page or "keyferry apps restart %s" on the node.`, quote(v.Node, h.Remedy), name))
+				addRemedy(`%s To restart it anyway, use its page or "keyferry applications restart %s" on the node.`, quote(v.Node, h.Remedy), name))
 		}
 	}
 	return list

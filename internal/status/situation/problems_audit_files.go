@@ -31,7 +31,7 @@ var (
 	auditNotBackedUp = define(Kind{Code: "audit_not_backed_up", severity: Warn, Local: true, link: auditFilesLink,
 		Says:   "The files of the audit log on {node} are not stored with its backups.",
 		plural: "The files of the audit log on {nodes} are not stored with their backups.",
-		remedy: `Correct that, and run "keyferry backup now". The destination must accept names that end in .sealed.`})
+		remedy: `Correct that, and run "keyferry backup create". The destination must accept names that end in .sealed.`})
 )
 
 // auditFileProblems reports what is wrong with the files in which this node keeps the audit log.

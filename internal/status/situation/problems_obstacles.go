@@ -134,7 +134,7 @@ func (v *Situation) addressProblems() []Problem {
 	return []Problem{addressChanged.problem(v.Node, "").
 		withText("%s has the address %s, but the cluster knows it at %s.", phrase{"This node", v.Node}, v.NewAddress, v.State.Nodes[v.Node].PeerAddress).
 		addRemedy("The nodes that it reaches follow it within seconds, unless another machine answers at the old address. "+
-			`If they have moved too, run "keyferry cluster locate NODE ADDRESS" %s for each of them.`, v.here())}
+			`If they have moved too, run "keyferry nodes locate NODE ADDRESS" %s for each of them.`, v.here())}
 }
 
 // cloneProblems includes what the other nodes have seen, because neither of the two machines hears from the other.

@@ -33,7 +33,7 @@ func TestCausesOfNoMajority(t *testing.T) {
 		{"expired, alone", func(v *Situation) { v.IdentityEnds["node1"] = now.Add(-time.Hour) }, certificateInvalid, "Check the clock first."},
 		{"inbound", others(acts.Seen{Answers: true, Obstacle: acts.OneWay}), nodeUnreachable, "cannot connect to this node at 192.0.2.1:7443"},
 		{"outbound", others(acts.Seen{Obstacle: acts.OneWay, Error: "it calls"}), nodeUnreachable, "node2 is running: it calls."},
-		{"address", func(v *Situation) { v.NewAddress = "192.0.2.11:7443" }, addressChanged, "keyferry cluster locate"},
+		{"address", func(v *Situation) { v.NewAddress = "192.0.2.11:7443" }, addressChanged, "keyferry nodes locate"},
 	} {
 		v := &Situation{Now: now, Node: "node1", Status: cluster.Status{Voters: []string{"node1", "node2", "node3"}},
 			State: &cluster.State{Nodes: map[string]cluster.Node{"node1": {PeerAddress: "192.0.2.1:7443"}, "node2": {}, "node3": {}}},
