@@ -139,7 +139,7 @@ func TestDeliverFiles(t *testing.T) {
 	if err := a.Slots.Activate(t.Context(), console, "by hand", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}
-	a.waitRun(t, "signer", "its slots are open")
+	a.waitRun(t, "signer", "its slots are active")
 	has("the file comes with the activation", hand, "by hand")
 
 	before := a.held(t, "auto")

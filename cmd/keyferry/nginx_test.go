@@ -64,7 +64,7 @@ func TestNginx(t *testing.T) {
 	w.powerCut(t, daemon)
 	daemon = startDaemon(t, "serve", "--config", w.conf)
 	w.answers(t)
-	w.eventually(t, "Keyferry says why it restarted nginx", func() bool { r := w.app(t).Runs["node1"]; return r.OK && r.Reason == "its slots are open" })
+	w.eventually(t, "Keyferry says why it restarted nginx", func() bool { r := w.app(t).Runs["node1"]; return r.OK && r.Reason == "its slots are active" })
 
 	const code = "entered by people"
 	w.must(t, 0, code+"\n", "slots", "mode", "web", "manual")
@@ -72,7 +72,7 @@ func TestNginx(t *testing.T) {
 	w.powerCut(t, daemon)
 	startDaemon(t, "serve", "--config", w.conf)
 	w.eventually(t, "Keyferry says what nginx waits for", func() bool {
-		return w.app(t).States["node1"].Waits == "slot web, which is not open" && strings.Contains(w.app(t).Files[0].Problem, "not open")
+		return w.app(t).States["node1"].Waits == "slot web, which is not active" && strings.Contains(w.app(t).Files[0].Problem, "not active")
 	})
 	if out := w.must(t, 0, "", "status", "-o", "json"); !strings.Contains(out, "Keyferry then restarts nginx.") {
 		t.Errorf("the status says nothing of nginx: %s", out)
