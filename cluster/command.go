@@ -146,6 +146,11 @@ var kinds = map[string]kind{
 	"backup.card":      {func() Command { return new(PutBackupCard) }, 3, MayManageBackups, false},
 	"backup.card-gone": {func() Command { return new(RemoveBackupCard) }, 3, MayManageBackups, false},
 
+	destinationSet:       {func() Command { return new(SetDestination) }, 5, MayManageBackups, false},
+	"destination.remove": {func() Command { return new(RemoveDestination) }, 5, MayManageBackups, false},
+	recipientSet:         {func() Command { return new(SetRecipient) }, 5, MayManageNodes, false},
+	"recipient.remove":   {func() Command { return new(RemoveRecipient) }, 5, MayManageNodes, false},
+
 	"destruction.withdraw": {func() Command { return new(WithdrawDestruction) }, 5, MayManageKeys, false},
 	"destructions.forget":  {func() Command { return new(ForgetDestroyed) }, 5, MayManageCodes, false},
 

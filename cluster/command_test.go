@@ -230,6 +230,10 @@ func TestAuthorization(t *testing.T) {
 
 		recoveryCode:         {testRecoveryCode("one", ""), operators},
 		"backup.plan":        {&SetBackupPlan{Every: 24}, operators},
+		destinationSet:       {&SetDestination{Destination: Destination{Name: "vault", Address: "/mnt/vault"}}, operators},
+		"destination.remove": {&RemoveDestination{Name: "s3"}, operators},
+		recipientSet:         {&SetRecipient{Recipient: testRecipient("chat")}, operators},
+		"recipient.remove":   {&RemoveRecipient{Name: "pki"}, operators},
 		"backup.report":      {&ReportBackups{}, nodes},
 		escrowMaster:         {&AddMaster{Key: "master-3", Slot: "vault", Label: "m", Public: masterPoint}, operators},
 		"escrow.activate":    {&ActivateMaster{Key: "master-2"}, operators},

@@ -67,12 +67,14 @@ var policyActs = []PolicyAct{
 	{"app.remove", "Remove an application"},
 	{recoveryCode, "Create or replace the recovery code of backups"},
 	{backupCards, "Choose the smart cards that open the keys in backups"},
+	{destinationSet, "Add, change or remove a destination for backups"},
+	{recipientSet, "Add, change or remove a recipient of notifications"},
 	{policySet, "Change or remove a policy"},
 }
 
 // actsSince says of those acts that came later which Protocol knows policies about them.
 var actsSince = map[string]int{slotCreate: protocolGuards, seatAdmit: protocolGuards, seatLevel: protocolGuards, slotPartition: protocolGuards, certificateIssue: protocolGuards, signingAdd: protocolGuards, factorPasskey: protocolGuards, recoveryCode: protocolGuards, backupCards: protocolGuards, backupRestore: protocolGuards, escrowRecover: protocolGuards,
-	certificateRevoke: ProtocolCRLs}
+	certificateRevoke: ProtocolCRLs, destinationSet: ProtocolOutbound, recipientSet: ProtocolOutbound}
 
 const (
 	policySet   = "policy.set" // also for removing one

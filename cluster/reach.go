@@ -54,6 +54,10 @@ func ownActs(cmd Command) []string {
 		return policyChangeActs(c.Slot, c.Act)
 	case *RemovePolicy:
 		return policyChangeActs(c.Slot, c.Act)
+	case *RemoveDestination:
+		return []string{destinationSet}
+	case *RemoveRecipient:
+		return []string{recipientSet}
 	case *SetIsolation: // it decides which accounts use the slot
 		return []string{slotPartition}
 	case *ReleaseKeys: // a node makes the package at once

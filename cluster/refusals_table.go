@@ -144,6 +144,13 @@ var refusals = map[string]refusal{
 	"removed": {Changed, "the %s %q was removed by %s in the meantime, so nothing was done"},
 	"created": {Changed, "the %s %q was created by %s in the meantime, so nothing was done: check how it is now"},
 
+	// Destinations and recipients.
+	"no-destination":        {NotFound, "there is no added destination %q; one in a configuration file can be removed only there"},
+	"no-recipient":          {NotFound, "there is no added recipient %q; one in a configuration file can be removed only there"},
+	"destination-twice":     {Conflict, "the destination %q has this address already"},
+	"too-many-destinations": {Full, "a cluster can have %s added destinations: remove one first"},
+	"too-many-recipients":   {Full, "a cluster can have %s added recipients: remove one first"},
+
 	// The settings of the cluster.
 	"settings-changed":      {Changed, "the settings were changed by %s in the meantime, so nothing was done: check how they are now"},
 	"settings-busy":         {Conflict, "the settings are being changed by %s on %s until %s: wait, or take over"},

@@ -87,6 +87,10 @@ func otherCommands(w *world) []Command {
 		&RemoveApp{Name: "app"},
 		&ResumeSigningClient{Name: "tls", Slot: ca},
 		&SetBackupPlan{Every: 12},
+		&SetDestination{Destination: Destination{Name: "nas", Address: "/mnt/nas"}}, // backups say nothing without the recovery code
+		&RemoveDestination{Name: "nas"},
+		&SetRecipient{Recipient: Recipient{Name: "chat", Kind: "slack", Address: "https://chat.example.com", Severity: "warn"}},
+		&RemoveRecipient{Name: "chat"},
 		&PutBackupCard{Point: SampleCard(1), Holder: me},
 		&RemoveBackupCard{Point: SampleCard(1)},
 		&ProtectBackups{Need: 1, Cards: [][]byte{SampleCard(1)}, Lock: []byte("lock")}, // cards open nothing without the recovery code

@@ -134,6 +134,8 @@ func (s *State) encode(to io.Writer) error {
 	s.encodeLost(w)
 	s.encodeBackup(w)
 	s.encodeNotices(w)
+	putAll(w, "destination", s.Destinations)
+	putAll(w, "recipient", s.Recipients)
 	if !s.Escrow.IsZero() {
 		e := s.Escrow
 		e.Keys, e.Replacements = nil, nil
@@ -284,6 +286,10 @@ func (r *reader) record(n int, line []byte) error {
 		return add((*[]CertificateRecord)(&s.Certificates), raw.Value, nil)
 	case "issued":
 		return add(&s.Issued, raw.Value, nil)
+	case "destination":
+		return set(&s.Destinations, raw.Key, raw.Value)
+	case "recipient":
+		return set(&s.Recipients, raw.Key, raw.Value)
 	case "crl":
 		return set(&s.CRLs, raw.Key, raw.Value)
 	case "revocation":

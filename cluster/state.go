@@ -54,6 +54,9 @@ type State struct {
 
 	SigningClients map[string]SigningClient `json:"signing_clients,omitempty" since:"3"` // by name: programs that have digests signed
 
+	Destinations map[string]Destination `json:"destinations,omitempty" since:"5"` // by name: those for backups that people have added
+	Recipients   map[string]Recipient   `json:"recipients,omitempty" since:"5"`   // likewise for notifications
+
 	Notices Notices `json:"notices,omitzero" since:"4"`
 
 	Forced []Forced          `json:"forced,omitempty" since:"2"` // each time that a node was forced to rule, oldest first

@@ -43,7 +43,7 @@ func (m *Member) Stay(ctx context.Context, actor cluster.Actor) error {
 // startOver forgets the cluster of a node that leaves it. The record comes last, so that a node which is stopped in the
 // middle does it again.
 func (n *Node) startOver(rec *identityRecord) error {
-	if err := errors.Join(os.RemoveAll(n.clusterDir()), memberfile.Remove(n.cfg.Dir)); err != nil {
+	if err := errors.Join(os.RemoveAll(n.clusterDir()), memberfile.Remove(n.cfg.Dir), n.outbound.Forget()); err != nil {
 		return fmt.Errorf("forgetting the cluster: %w", err)
 	}
 	for _, bucket := range [][]byte{store.Trail, store.SyslogCursor} { // of another trail

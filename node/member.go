@@ -22,6 +22,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/objects"
 	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/apps"
@@ -69,6 +70,7 @@ type Member struct {
 	Syslog     *audit.Syslog
 	Recovery   *recovery.Recovery
 	Backups    *backups.Backups
+	Outbound   *outbound.Manager
 	Restores   *restore.Restores
 	HSMs       *hsms.HSMs
 	Forward    *forward.Peer
@@ -162,6 +164,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect, Doubt: m.Peers.doubt})
 	m.Divergence = recovery.NewDivergence(m.host, m.Peers, m.replica.LastCommon)
 	m.Backups = backups.New(m.host, backupsDeps(m))
+	m.Outbound = outbound.NewManager(n.outbound, m.host, outboundDeps(m))
 	m.Trail.Archive, m.Archive.Copies = m.Archive, m.Backups.AuditCopies
 	m.Restores = restore.New(m.host, restoreDeps(m))
 	m.Domains = domains.New(m.host, domains.Around{Slots: m.Slots, Peers: m.Peers, Restores: m.Restores, Admin: id.adminToken, Keys: m.Keys})
@@ -352,6 +355,7 @@ func (m *Member) run() {
 		m.Escrow.Verify,      // copies in escrow that no other node has verified
 		m.CRLs.Renew,         // revocation lists that are signed automatically
 		m.host.Acts.Flush,    // audit entries from a time without quorum
+		m.Outbound.Follow,    // destinations and recipients that people have added
 		m.Backups.Watch,      // by schedule
 		m.Restores.Finish,    // the checklist after a restore
 		m.Trail.Watch,        // checks and signs the audit trail

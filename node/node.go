@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
@@ -58,7 +59,8 @@ type Config struct {
 	Kubernetes  []apps.KubernetesConfig
 	Webhooks    []apps.WebhookConfig
 	Backups     []backups.Target
-	BackupQuiet time.Duration // how long nothing must change before a backup follows a change; 0: the default
+	Allowed     outbound.Allowed // for destinations and recipients that people add
+	BackupQuiet time.Duration    // how long nothing must change before a backup follows a change; 0: the default
 
 	// Cards are the smart card readers on this node. The node sets Log and Own.
 	Cards cardworker.Config
@@ -125,6 +127,7 @@ type Node struct {
 	api       atomic.Pointer[http.Handler] // for forwarded calls
 	findings  atomic.Pointer[func(*Member) *acts.Findings]
 	registry  *modules.Registry
+	outbound  *outbound.Local
 	entrance  *Entrance
 	codes     *startCodes
 	unsealing sync.Mutex // one try at a time
@@ -188,6 +191,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	n := &Node{cfg: cfg, started: time.Now(), log: cfg.Log, store: s, sealer: sealer, unsealed: make(chan struct{}), codes: &startCodes{store: s}, healths: map[string]modules.Health{}}
 	n.reloadable.cfg, n.behind = cfg, found.Behind
+	n.outbound = outbound.Open(cfg.Name, cfg.Dir, cfg.Allowed)
 	n.entrance, n.registry = newEntrance(n), newRegistry(n)
 	for _, m := range cfg.Modules {
 		n.healths[m.Name] = modules.Health{Since: time.Now()}

@@ -27,7 +27,7 @@ type reloadable struct {
 	last Reloaded
 }
 
-// Reconfigure takes the destinations of backups, the ways to restart applications, Audit, Cards and RefuseForwarded from cfg, and ignores the rest.
+// Reconfigure takes the destinations of backups, the ways to restart applications, Allowed, Audit, Cards and RefuseForwarded from cfg.
 func (n *Node) Reconfigure(cfg Config) {
 	n.reloadable.mu.Lock()
 	n.reloadable.cfg = cfg
@@ -35,13 +35,17 @@ func (n *Node) Reconfigure(cfg Config) {
 	n.applyConfig()
 }
 
-// applyConfig gives the current configuration to the parts of a member.
+// applyConfig gives the current configuration to the parts of the node, with the destinations and recipients that people have added.
 func (n *Node) applyConfig() {
 	n.reloadable.mu.Lock()
 	defer n.reloadable.mu.Unlock()
+	cfg := n.reloadable.cfg
+	n.outbound.Allow(cfg.Allowed)
+	if r := n.Reporter(); r != nil {
+		r.SetAdded(n.outbound.Recipients())
+	}
 	if m, err := n.Member(); err == nil {
-		cfg := n.reloadable.cfg
-		m.Backups.SetTargets(cfg.Backups)
+		m.Backups.SetDestinations(cfg.Backups, n.outbound.Destinations())
 		m.Archive.SetRetention(cfg.Audit)
 		m.Readers.Configure(m.cardConfig(cfg))
 		m.Apps.SetTargets(apps.Config{RestartDir: cfg.RestartDir, Units: cfg.Units, Kubernetes: cfg.Kubernetes, Webhooks: cfg.Webhooks})

@@ -21,7 +21,10 @@ const (
 )
 
 // SetReporter sets the node's notification reporter. It is called once, before the console serves.
-func (n *Node) SetReporter(r *notify.Reporter) { n.reporter.Store(r) }
+func (n *Node) SetReporter(r *notify.Reporter) {
+	n.reporter.Store(r)
+	n.applyConfig()
+}
 
 // Reporter returns the node's notification reporter, or nil before SetReporter.
 func (n *Node) Reporter() *notify.Reporter { return n.reporter.Load() }
@@ -115,7 +118,7 @@ func (m *Member) TestNotifications(ctx context.Context, actor cluster.Actor, nam
 	reporter := m.node.Reporter()
 	recipients, object := reporter.Overview(ctx).Recipients, "notifications"
 	if len(recipients) == 0 {
-		return nil, acts.Refuse(`there are no recipients: add a [[notify]] section to the configuration file of each node, and run "keyferry reload" there`)
+		return nil, acts.Refuse(`there are no recipients: add one in WebConf, or with "keyferry notifications recipients create"`)
 	}
 	if name != "" {
 		recipients, object = slices.DeleteFunc(recipients, func(r notify.RecipientView) bool { return r.Name != name }), "recipient/"+name

@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/peer/locate"
+	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/custody"
@@ -91,6 +92,7 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("GET "+restore.DrillPath+"{id}", func(w http.ResponseWriter, r *http.Request) { p.m.Restores.ServeDrill(w, r) })
 	mux.HandleFunc("POST "+problemsPath, p.serveProblems)
 	mux.HandleFunc("POST "+notifyPath, p.serveNotify)
+	mux.HandleFunc("GET "+outbound.Path+"{id}", func(w http.ResponseWriter, r *http.Request) { p.m.Outbound.Serve(w, r) })
 	mux.HandleFunc("GET "+statePath, p.serveState)
 	mux.HandleFunc("GET "+recovery.KeysPath, func(w http.ResponseWriter, r *http.Request) { p.m.Divergence.ServeKeys(w, r) })
 	mux.HandleFunc("GET "+keysync.PackagePath+"{digest}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServePackage(w, r) })

@@ -116,7 +116,7 @@ func (n *Node) finishRejoin(rec *identityRecord) error {
 		err = os.Rename(n.clusterDir(), filepath.Join(dir, "cluster"))
 	}
 	if err == nil || errors.Is(err, os.ErrNotExist) {
-		err = errors.Join(files.SyncDir(dir), files.SyncDir(n.cfg.Dir), audit.Rewind(n.store, rec.Rejoining.Common))
+		err = errors.Join(files.SyncDir(dir), files.SyncDir(n.cfg.Dir), audit.Rewind(n.store, rec.Rejoining.Common), n.outbound.Forget())
 	}
 	if err != nil {
 		return fmt.Errorf("setting this node's data of the cluster aside: %w", err)

@@ -14,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -230,24 +229,4 @@ func enableAccounts(c *call) error {
 		return waits
 	}
 	return c.done("/backups/accounts", fmt.Sprintf("%s enabled.", words.And(chosen)))
-}
-
-const testDestinationPath = "/backups/test"
-
-func destinationRoutes() []route {
-	return []route{{post, testDestinationPath, cluster.MayMakeBackups, testDestination, small}}
-}
-
-func testDestination(c *call) error {
-	target := c.readForm("test").text("target")
-	c.patience(uploadTime)
-	trials, err := c.m.Backups.Test(c.Request().Context(), c.actor, target)
-	if err != nil {
-		return err
-	}
-	return c.show(trialsPage(trials))
-}
-
-func trialsPage(trials []backups.Trial) page {
-	return page{Name: "destination", Title: "Test of a destination", Nav: "/backups", Guide: "backup-destinations", Data: trials}
 }

@@ -12,15 +12,24 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/peer/outbound"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 func destinationPages(text string) []page {
 	steps := []backups.TrialStep{{Name: "connect", Passed: true}, {Name: "write", Error: text}, {Name: "list", Passed: true}, {Name: "read back"}}
 	return []page{
 		trialsPage([]backups.Trial{{Target: "s3", Address: text, Steps: steps, Left: text}, {Target: "nas", Address: "/mnt/nas", Good: true, Steps: steps[:1]}}),
+		{Name: "destinations", Title: "Destinations", Nav: paths.Destinations, Data: destinationViews(
+			&cluster.State{Destinations: map[string]cluster.Destination{"vault": {Name: "vault", Address: text, PublicKey: text}}},
+			[]outbound.Fixed{{Name: "nas", Address: text}}, []situation.BackupRow{{Node: "node1", BackupRun: cluster.BackupRun{Target: "local", Error: text},
+				Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}}})},
+		{Name: "outboundkinds", Title: "Add a destination", Nav: paths.Destinations, Data: kindsView{Path: newDestinationPath, Kinds: destinationKinds}},
 		drillPageOf(drillView{Choice: backupChoice{Unlisted: []backups.Stored{{Target: "s3", Error: text}}}}, nil),
 	}
 }

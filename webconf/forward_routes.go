@@ -79,6 +79,8 @@ var selectable = map[string]selectableForm{
 	"POST /slots/:label/custody/leave": {"Ask the custodians to leave shared mode of slot", []string{"mode"}},
 	"POST /slots/:label/remove":        {"Remove slot", nil},
 	"POST /backups":                    {"Back up now", nil},
+
+	"POST " + destinationRoute + "/test": {"Test destination", nil},
 }
 
 func (r route) key() string { return r.method + " " + r.path }

@@ -42,6 +42,7 @@ var menu = []section{
 	}},
 	{"Backups", "package", []tab{
 		{"Backups", paths.Backups, "backups", "backups", cluster.MayView},
+		{"Destinations", paths.Destinations, "destinations", destinationGuide, cluster.MayView},
 		{"Restore", restorePath, "restorekeys", "restore-keys", cluster.MaySynchronize},
 		{"Drills", paths.Drills, "drill", "backups#5-run-a-drill", cluster.MayView},
 		{"Escrow", paths.Escrow, "escrow", "escrow", cluster.MayView},

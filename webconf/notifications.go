@@ -19,18 +19,23 @@ type notificationsView struct {
 	notify.Overview
 	More  int // notices that are not listed
 	Tests []notify.TestResult
+
+	added map[string]cluster.Recipient
 }
+
+// Added reports whether a person has added a recipient, so that it can be changed.
+func (v notificationsView) Added(name string) bool { return v.added[name].Name != "" }
 
 const maxNotices = 100
 
-func notificationsPageOf(o notify.Overview, tests []notify.TestResult) page {
+func notificationsPageOf(o notify.Overview, added map[string]cluster.Recipient, tests []notify.TestResult) page {
 	more := max(0, len(o.Notices)-maxNotices)
 	o.Notices = o.Notices[more:]
-	return page{Name: "notifications", Title: "Notifications", Nav: paths.Notifications, Live: true, Data: notificationsView{o, more, tests}}
+	return page{Name: "notifications", Title: "Notifications", Nav: paths.Notifications, Live: true, Data: notificationsView{o, more, tests, added}}
 }
 
 func notificationsPage(c *call) error {
-	return c.show(notificationsPageOf(shown(c, c.srv.node.Reporter().Overview(c.Request().Context())), nil))
+	return c.show(notificationsPageOf(shown(c, c.srv.node.Reporter().Overview(c.Request().Context())), c.m.State().Recipients, nil))
 }
 
 func testNotifications(c *call) error {
@@ -39,5 +44,5 @@ func testNotifications(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.show(notificationsPageOf(c.srv.node.Reporter().Overview(c.Request().Context()), tests))
+	return c.show(notificationsPageOf(c.srv.node.Reporter().Overview(c.Request().Context()), c.m.State().Recipients, tests))
 }

@@ -25,7 +25,7 @@ func notificationPages(now time.Time, text string) []page {
 			{ID: "node_offline-0123456789ab", Text: "Node node3 is offline.", Began: before, Held: true},
 		},
 	}
-	return []page{notificationsPageOf(notify.Overview{}, nil), notificationsPageOf(o, []notify.TestResult{{Recipient: "on-call", Node: "node1", Delivered: true}, {Recipient: "chat", Node: "node1", Error: text}})}
+	return []page{notificationsPageOf(notify.Overview{}, nil, nil), notificationsPageOf(o, nil, []notify.TestResult{{Recipient: "on-call", Node: "node1", Delivered: true}, {Recipient: "chat", Node: "node1", Error: text}})}
 }
 
 // The page of one node shows and tests the recipients of another. The recipients here are stand-ins.
@@ -71,7 +71,7 @@ func TestNextAttemptIsNeverPast(t *testing.T) {
 	}
 	for wait, due := range map[time.Duration]bool{-6 * time.Second: true, time.Hour: false} {
 		o := notify.Overview{Recipients: []notify.RecipientView{{Name: "ops", Failures: 1, Next: time.Now().Add(wait)}}}
-		p := notificationsPageOf(o, nil)
+		p := notificationsPageOf(o, nil, nil)
 		p.may = func(cluster.Permission, string) bool { return true }
 		html, err := views.draw(p)
 		if err != nil || strings.Contains(string(html), "next attempt now") != due {

@@ -40,7 +40,7 @@ const (
 
 // consoleRoutes is every page and form of WebConf.
 func consoleRoutes() []route {
-	return slices.Concat(loginRoutes(), guideRoutes(), slotRoutes(), keyRoutes(), crlRoutes(), peopleRoutes(), clusterRoutes(), backupRoutes(), checklistRoutes(), destinationRoutes(), cardRoutes(), escrowRoutes(), notificationRoutes(), remoteRoutes())
+	return slices.Concat(loginRoutes(), guideRoutes(), slotRoutes(), keyRoutes(), crlRoutes(), peopleRoutes(), clusterRoutes(), backupRoutes(), checklistRoutes(), destinationRoutes(), cardRoutes(), escrowRoutes(), notificationRoutes(), recipientRoutes(), remoteRoutes())
 }
 
 // loginRoutes is how people come in, and what they keep for themselves.

@@ -29,7 +29,7 @@ More in docs/guides/backups.md.`,
 		RunE: call(a, api.GetBackupStatus, nil, backupsTable),
 	}
 	c.AddCommand(a.backupCode(), a.backupCreate(), a.backupList(), a.backupCoverage(), a.backupTest(), a.backupVerify(),
-		a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards())
+		a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards(), a.backupDestinations())
 	addVerb(c, "show", "Show what the stored backups restore, and how each destination works")
 	return c
 }

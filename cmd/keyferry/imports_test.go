@@ -74,7 +74,7 @@ var owners = map[scope]scope{
 	"github.com/prometheus/...":           "internal/status/metrics",
 	"github.com/yuin/goldmark/...":        "internal/console/guides",
 	"go.etcd.io/bbolt/...":                "cluster/... node/...",
-	"golang.org/x/crypto/...":             "internal/keys/... internal/daemon/demo node/... pubkey",
+	"golang.org/x/crypto/...":             "internal/keys/... internal/daemon/demo internal/peer/outbound node/... pubkey",
 	"net/http/...": interfaces + " -internal/console/... node/... cluster/... internal/peer/... internal/sys/httpclient " +
 		"internal/status/metrics internal/status/notify/send internal/dev/explore",
 }

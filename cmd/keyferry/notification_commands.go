@@ -19,13 +19,13 @@ notifications that are open. More in docs/guides/notifications.md.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.GetNotifications, nil, notificationsTable),
 	})
-	c.AddCommand(a.notificationsTest())
+	c.AddCommand(a.notificationsTest(), a.notificationRecipients())
 	return c
 }
 
 func notificationsTable(o notify.Overview, row func(...any)) {
 	if len(o.Recipients) == 0 {
-		row(`There are no recipients. Add a [[notify]] section to the configuration file of each node, and run "keyferry reload" there.`)
+		row(`There are no recipients. Add one with "keyferry notifications recipients create".`)
 		return
 	}
 	at := func(t time.Time) string {
@@ -47,7 +47,9 @@ func notificationsTable(o notify.Overview, row func(...any)) {
 	for _, r := range o.Recipients {
 		for _, out := range r.Outlets {
 			last := "none since the node started"
-			if out.Error != "" {
+			if out.Unusable != "" {
+				last = "not possible: " + out.Unusable
+			} else if out.Error != "" {
 				last = "failed at " + at(out.Failed) + ": " + out.Error
 			} else if !out.Delivered.IsZero() {
 				last = "delivered at " + at(out.Delivered)

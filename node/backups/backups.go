@@ -50,9 +50,10 @@ type Backups struct {
 
 // Around holds the dependencies of Backups on the rest of the node.
 type Around struct {
-	Dir     string        // of the node's data
-	Version string        // of the program
-	Targets []Target      // none: the directory "backups" in Dir
+	Dir     string   // of the node's data
+	Version string   // of the program
+	Targets []Target // none: the directory "backups" in Dir
+	Added   []Added
 	Quiet   time.Duration // see catalog.Pace
 	Slots   Slots
 	Keys    Keys         // not used
@@ -97,7 +98,7 @@ func New(h *acts.Host, around Around) *Backups {
 	if err := b.catalog.load(h); err != nil {
 		h.Log.Error("it is not known what the stored backups contain; they are read again", "error", err)
 	}
-	targets := b.newTargets(around.Targets)
+	targets := b.newTargets(around.Targets, around.Added)
 	for _, t := range targets {
 		if i := slices.IndexFunc(known, func(r cluster.BackupRun) bool { return r.Target == t.Name }); i >= 0 {
 			t.run = known[i]

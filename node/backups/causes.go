@@ -86,7 +86,7 @@ func networkCause(ctx context.Context, host string, err error) error {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return explain(err, "%s refuses the connection: check the address and port, and that the server is running", host)
 	case is[x509.UnknownAuthorityError](err):
-		return explain(err, "the certificate of %s is from an unknown issuer: set ca_file to a file with the issuer's certificate", host)
+		return explain(err, "the certificate of %s is from an unknown issuer: add that issuer as a CA certificate, or set ca_file in the configuration file", host)
 	case is[*tls.CertificateVerificationError](err):
 		return fmt.Errorf("the certificate of %s is not valid (%w): check the address, the certificate and the clock of this node", host, errors.Unwrap(err))
 	case is[tls.RecordHeaderError](err), errors.Is(err, http.ErrSchemeMismatch):
@@ -138,9 +138,9 @@ func (s *objectStore) cause(ctx context.Context, right string, err error) error 
 	case r.Code == "AuthorizationHeaderMalformed", r.Code == "InvalidRegion", r.Code == "PermanentRedirect", r.StatusCode/100 == 3:
 		advice = fmt.Sprintf("check that the bucket is in the region %s and at this address, or change region and s3", s.region)
 	case r.Code == "InvalidAccessKeyId":
-		advice = "check aws_access_key_id in " + s.credentials + "; temporary credentials also need aws_session_token"
+		advice = "check the access key ID (aws_access_key_id); temporary credentials also need aws_session_token"
 	case r.Code == "SignatureDoesNotMatch":
-		advice = "check aws_secret_access_key in " + s.credentials
+		advice = "check the secret access key (aws_secret_access_key)"
 	case r.Code == "ExpiredToken", r.Code == "InvalidToken", r.Code == "InvalidTokenId", r.Code == "TokenRefreshRequired":
 		advice = "write current credentials with their aws_session_token to " + s.credentials
 	case r.Code == "RequestTimeTooSkewed":

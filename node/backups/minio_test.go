@@ -75,8 +75,8 @@ func TestMinIO(t *testing.T) {
 	s := target("/plain", "s3:*")
 	for says, change := range map[string]func(*Target){
 		`set region = "eu-central-1"`: func(s *Target) { s.Region = "" },
-		"check aws_access_key_id":     func(s *Target) { s.Profile = "" },
-		"check aws_secret_access_key": func(s *Target) { s.Profile = "mistyped" },
+		"check the access key ID":     func(s *Target) { s.Profile = "" },
+		"check the secret access key": func(s *Target) { s.Profile = "mistyped" },
 		"does not use TLS":            func(s *Target) { s.S3 = strings.Replace(s.S3, "http:", "https:", 1) },
 	} {
 		wrong := s

@@ -147,10 +147,10 @@ func (s *sftpServer) connect(ctx context.Context) (_ connection, err error) {
 		return c, other
 	case unshared != nil && unshared.What == "host key":
 		return c, explain(err, "the server has no host key of the type %s: "+
-			"set host_key to one that \"ssh-keyscan\" shows, after comparing it with the one on the server", s.hostKey.Type())
+			"use one that \"ssh-keyscan\" shows, after comparing it with the one on the server", s.hostKey.Type())
 	case err != nil && strings.Contains(err.Error(), "unable to authenticate"): // the library has no type for it
-		return c, explain(err, "the server does not accept the key %s for the user %s: add the public key of %s to that user's authorized_keys",
-			ssh.FingerprintSHA256(key.PublicKey()), user, s.key)
+		return c, explain(err, "the server does not accept the key %s for the user %s: add %q to that user's authorized_keys",
+			ssh.FingerprintSHA256(key.PublicKey()), user, bytes.TrimSpace(ssh.MarshalAuthorizedKey(key.PublicKey())))
 	case err != nil:
 		return c, c.cause(err)
 	}
@@ -166,7 +166,7 @@ func (s *sftpServer) connect(ctx context.Context) (_ connection, err error) {
 // checkHostKey refuses every host key but the configured one.
 func (s *sftpServer) checkHostKey(_ string, _ net.Addr, key ssh.PublicKey) error {
 	if string(key.Marshal()) != string(s.hostKey.Marshal()) {
-		return explain(nil, "the server has another host key (%s) than the configuration (%s): find out why before you change host_key",
+		return explain(nil, "the server has another host key (%s) than the configuration (%s): find out why before you change the host key",
 			ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(s.hostKey))
 	}
 	return nil

@@ -42,7 +42,7 @@ func (b *Backups) active() []*target {
 }
 
 // newTargets returns the targets for these settings, with the built-in one where it is needed.
-func (b *Backups) newTargets(settings []Target) (list []*target) {
+func (b *Backups) newTargets(settings []Target, added []Added) (list []*target) {
 	for _, t := range settings {
 		place, err := t.place(b.h.Write)
 		if err != nil { // the configuration was checked
@@ -51,7 +51,7 @@ func (b *Backups) newTargets(settings []Target) (list []*target) {
 		}
 		list = append(list, &target{Target: t, Place: place})
 	}
-	list = b.withBuiltIn(list)
+	list = b.withBuiltIn(append(list, b.addedTargets(added, settings)...), len(list) > 0)
 	for _, t := range list {
 		_, directory := t.directory()
 		t.run, t.pace.Quiet, t.skipped = cluster.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}, b.deps.Quiet, map[string]bool{}
@@ -60,11 +60,15 @@ func (b *Backups) newTargets(settings []Target) (list []*target) {
 	return list
 }
 
-// withBuiltIn adds that destination. Once there are others, it stays as long as it has files: one may be the only backup of a key.
-func (b *Backups) withBuiltIn(list []*target) []*target {
-	path, retired := b.builtInPath(), len(list) > 0
+// withBuiltIn adds that destination. Once it is retired, it stays as long as it has files: one may be the only backup of a key.
+// Only the configuration file retires it, so that a mistake in a browser cannot stop all backups.
+func (b *Backups) withBuiltIn(list []*target, retired bool) []*target {
+	path := b.builtInPath()
+	if slices.ContainsFunc(list, func(t *target) bool { return t.Name == builtIn || t.Directory == path }) {
+		return list
+	}
 	if retired {
-		if files, _ := os.ReadDir(path); len(files) == 0 || slices.ContainsFunc(list, func(t *target) bool { return t.Name == builtIn || t.Directory == path }) {
+		if files, _ := os.ReadDir(path); len(files) == 0 {
 			return list
 		}
 	} else if err := os.MkdirAll(path, 0o700); err != nil {
@@ -74,10 +78,13 @@ func (b *Backups) withBuiltIn(list []*target) []*target {
 		builtIn: true, retired: retired})
 }
 
-// SetTargets replaces the destinations. A backup that is being stored continues. A destination at a new place has no history, even
-// under an old name, and its backups count only after they were found there.
-func (b *Backups) SetTargets(settings []Target) {
-	list := b.newTargets(settings)
+// SetTargets is SetDestinations without added ones.
+func (b *Backups) SetTargets(settings []Target) { b.SetDestinations(settings, nil) }
+
+// SetDestinations replaces the destinations. A backup that is being stored continues. A destination at a new place has no
+// history, even under an old name, and its backups count only after they were found there.
+func (b *Backups) SetDestinations(settings []Target, added []Added) {
+	list := b.newTargets(settings, added)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := b.all()
@@ -85,7 +92,7 @@ func (b *Backups) SetTargets(settings []Target) {
 		switch j := slices.IndexFunc(before, func(o *target) bool { return o.Name == t.Name && o.String() == t.String() }); {
 		case j < 0:
 			t.unseen = true
-		case before[j].Target == t.Target && before[j].retired == t.retired && before[j].builtIn == t.builtIn:
+		case before[j].Target == t.Target && before[j].retired == t.retired && before[j].builtIn == t.builtIn && before[j].obstacle() == t.obstacle():
 			list[i] = before[j]
 		default: // such as other credentials, which may be the remedy for a failure
 			t.run, t.unseen = before[j].run, before[j].unseen

@@ -73,7 +73,11 @@ func (b *Backups) Test(ctx context.Context, actor cluster.Actor, name string) ([
 		trials = make([]Trial, len(targets))
 		var all sync.WaitGroup
 		for i, t := range targets {
-			all.Go(func() { trials[i] = testDestination(ctx, t.Name, t.Place, b.h.Name()) })
+			all.Go(func() {
+				if trials[i] = testDestination(ctx, t.Name, t.Place, b.h.Name()); trials[i].Good {
+					b.retryFailed(t)
+				}
+			})
 		}
 		all.Wait()
 		return Failed(trials) // for the audit log
@@ -82,6 +86,16 @@ func (b *Backups) Test(ctx context.Context, actor cluster.Actor, name string) ([
 		return trials, nil
 	}
 	return nil, err
+}
+
+// retryFailed repeats a failed backup or listing at once, because its cause may have been removed on the server.
+func (b *Backups) retryFailed(t *target) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if t.run.Error+t.run.Unlisted != "" {
+		t.requested, t.surveyed = t.requested || t.run.Error != "", time.Time{}
+		b.wakeUp()
+	}
 }
 
 // Failed returns an error that names the destinations which did not pass, if there are any.
@@ -103,6 +117,10 @@ func Failed(trials []Trial) error {
 func testDestination(ctx context.Context, name string, place Place, node string) Trial {
 	t := Trial{Target: name, Address: place.String(), Steps: []TrialStep{{Name: "connect"}, {Name: "write"}, {Name: "list"}, {Name: "read back"}}}
 	connect, write, list, read := &t.Steps[0], &t.Steps[1], &t.Steps[2], &t.Steps[3]
+	if u, is := place.(unusable); is {
+		connect.end(u.err())
+		return t
+	}
 	d, ok := place.(testable)
 	if !ok {
 		connect.end(errors.New("this kind of destination cannot be tested: create a backup instead"))

@@ -93,6 +93,7 @@ const Drills = "/backups/drills"
 // Backups is the page of backups, and BackupsPending the same for what the next automatic backup will contain.
 const (
 	Backups        = "/backups"
+	Destinations   = Backups + "/destinations"
 	BackupsPending = Backups + "#coverage"
 )
 

@@ -17,7 +17,7 @@ var topics = []struct {
 	{"Keys", []string{"keys-and-certificates", "revocation-lists", "import-a-key", "import-a-key-in-the-browser", "import-certificates", "post-quantum",
 		"how-keys-travel", "key-coverage", "escrow", "synchronize-keys", "verify-a-package"}},
 	{"Automation", []string{"command-line", "api", "api-tokens", "api/README"}},
-	{"Backups", []string{"backups", "backup-destinations", "smart-cards"}},
+	{"Backups", []string{"backups", "backup-destinations", "allowed-addresses", "smart-cards"}},
 	{"People", []string{"people-and-approvals", "who-can-use-a-key", "isolated-slots", "logging-in", "one-login", "audit"}},
 	{"Security", []string{"protect-the-node-key", "trust-in-nodes", "trust", "identity"}},
 	{"Problems", []string{"when-something-is-wrong", "after-a-power-cut", "machines", "repair-a-node", "stolen-node", "lost-quorum", "credentials",

@@ -16,6 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/audit"
@@ -33,6 +34,7 @@ type File struct {
 	Socket     string   `toml:"socket" comment:"Unix socket for the command line; default: /run/keyferry/keyferry.sock"`
 	RestartDir string   `toml:"restart_dir,omitempty" reload:"true" comment:"directory with commands that restart applications, which only root may change; an empty string allows no commands; default: /etc/keyferry/restart.d"`
 	Units      []string `toml:"restart_units,omitempty" reload:"true" comment:"systemd units that Keyferry may restart, such as wildfly.service"`
+	Allowed    []string `toml:"allowed_addresses,omitempty" reload:"true" comment:"what this node may reach for backup destinations and recipients that people add: hosts with or without a port, networks, and directories; default: nothing"`
 	CodesDir   string   `toml:"codes_dir,omitempty" comment:"directory for files with the authentication codes of applications, on a tmpfs or ramfs and for this node only; default: /run/keyferry/codes"`
 	ClockLimit string   `toml:"clock_limit,omitempty" comment:"how far clocks may differ before no certificates are issued, from 1s to 5m; default: 30s"`
 	LogLevel   string   `toml:"log_level,omitempty" reload:"true" comment:"debug, info, warn or error; default: info"`
@@ -151,7 +153,8 @@ func (c *File) check() error {
 		}
 		seen[m.Name] = true
 	}
-	if err := cmp.Or(c.checkRestartServers(), checkBackups(c.Backups), checkLibraries(c.Libraries), c.Cards.check(), c.Audit.check()); err != nil {
+	if err := cmp.Or(c.checkRestartServers(), checkBackups(c.Backups), checkLibraries(c.Libraries), c.Cards.check(), c.Audit.check(),
+		outbound.Allowed(c.Allowed).Check()); err != nil {
 		return err
 	}
 	if _, err := c.Recipients(); err != nil {
@@ -198,7 +201,7 @@ func (c *File) Node(version string) node.Config {
 	n := node.Config{
 		Name: c.Name, Dir: c.DataDir, Version: version, PeerListen: c.Peer.Listen, PeerAddress: c.Peer.Address,
 		WebURL: strings.TrimRight(c.WebConf.URL, "/"), PasskeyDomain: c.WebConf.PasskeyDomain, AdminModule: c.AdminModule,
-		RestartDir: c.RestartDir, Units: c.Units, CodesDir: c.CodesDir,
+		RestartDir: c.RestartDir, Units: c.Units, CodesDir: c.CodesDir, Allowed: c.Allowed,
 		Seal: nodekey.SealConfig{PassphraseFile: c.Seal.PassphraseFile, TPM: c.Seal.TPM},
 	}
 	n.RefuseForwarded, n.ClientAddress = c.WebConf.RefuseForwarded, c.WebConf.ClientAddress

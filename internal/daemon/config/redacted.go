@@ -13,7 +13,7 @@ const Hidden = "(hidden)"
 
 // public lists the settings whose text is never a secret. Any other text is hidden, including that of a new setting.
 var public = []string{
-	"name", "socket", "restart_units", "clock_limit", "log_level", "admin_module",
+	"name", "socket", "restart_units", "allowed_addresses", "clock_limit", "log_level", "admin_module",
 	"peer.listen", "peer.address", "seal.tpm", "metrics.listen",
 	"webconf.listen", "webconf.passkey_domain", "webconf.trusted_proxies",
 	"syslog.address", "syslog.facility",

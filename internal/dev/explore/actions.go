@@ -44,7 +44,7 @@ var actions []action
 
 func init() {
 	actions = slices.Concat(keyActions, programActions, clientActions, replicaActions, grantActions(), purposeActions(), slotActions,
-		peopleActions, teamActions, tokenActions, backupActions, nodeActions(), machineActions(), domainActions, crlActions, wholeActions())
+		peopleActions, teamActions, tokenActions, backupActions, outboundActions, nodeActions(), machineActions(), domainActions, crlActions, wholeActions())
 }
 
 func actionNamed(name string) *action {

@@ -27,7 +27,7 @@ var peopleActions = []action{
 	{name: "set-policy", weight: 2, takes: aNode, ops: "SetPolicy", run: (*world).setPolicy,
 		hows: []string{"key.destroy", "key.destroy", "certificate.issue", "certificate.revoke",
 			"backup.restore", "keys.restore", "account.put", "slot.set-mode", "slot.sync",
-			"signing.add"},
+			"signing.add", "recipient.set"},
 		when: func(w *world, t target) bool { return !w.policies[policy{Act: t.how}] }},
 	{name: "remove-policy", weight: 2, takes: aNode | aNumber, ops: "RemovePolicy RemoveSlotPolicy", run: (*world).removePolicy,
 		when: func(w *world, _ target) bool { return len(w.policies) > 0 }},

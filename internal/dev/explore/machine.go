@@ -66,6 +66,7 @@ data_dir = "%[2]s/data"
 socket = "%[2]s/socket"
 codes_dir = "%[2]s/codes"
 restart_dir = ""
+allowed_addresses = ["127.0.0.1", %[7]q]
 [peer]
 listen = %[3]q
 [webconf]
@@ -115,7 +116,7 @@ func (w *world) newMachine(name string) (*machine, error) {
 }
 
 func (w *world) configure(m *machine) error {
-	text := fmt.Appendf(nil, configuration, m.name, m.dir, m.peer, strings.TrimPrefix(m.console, "https://"), softHSM, w.nas)
+	text := fmt.Appendf(nil, configuration, m.name, m.dir, m.peer, strings.TrimPrefix(m.console, "https://"), softHSM, w.nas, w.share())
 	return os.WriteFile(m.path("keyferry.toml"), text, 0o600)
 }
 

@@ -31,6 +31,7 @@ var (
 	settingsDiffer = kind{"accounts, policies, clients or slots are not as they were set", false}
 	clientWrong    = kind{"a client does not get what it was granted", true}
 	backupLate     = kind{"backups do not become good", false}
+	outboundFails  = kind{"an added destination or recipient does not work on each node", false}
 	backupReplaced = kind{"a download replaces a backup that has more keys", true}
 	drillWrong     = kind{"a drill fails although backups are good", true}
 	drillOverrated = kind{"a drill counts for keys that it has not tested", true}

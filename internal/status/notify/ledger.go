@@ -121,6 +121,9 @@ func (l *ledger) updateRecipients(o clusterReport) {
 			if r.Repeat == 0 || out.Repeat > 0 && out.Repeat < r.Repeat {
 				r.Repeat = out.Repeat
 			}
+			if out.Since.After(r.Delivered) { // that was with other settings
+				r.Delivered, r.By = time.Time{}, ""
+			}
 			if r.Delivered.IsZero() && !out.Delivered.IsZero() { // a test, which the node forgets when it restarts
 				r.Delivered, r.By = out.Delivered, node
 			}

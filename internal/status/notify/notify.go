@@ -25,7 +25,7 @@ type Message struct {
 	Test     bool      // a user requested a test message
 }
 
-// A Recipient is a mail or webhook destination from the configuration file.
+// A Recipient gets messages by mail or webhook.
 type Recipient struct {
 	Name      string // the same name on several nodes is one recipient
 	Kind      string // mail, json, slack, teams or alertmanager
@@ -39,6 +39,11 @@ type Recipient struct {
 
 	// Send returns nil only if the receiver has accepted all messages. Its errors contain no secrets.
 	Send func(ctx context.Context, messages []Message) error
+
+	Since time.Time // when a person last saved it; zero for one of the configuration file
+
+	// Unusable is why this node cannot send to the recipient. If it is set, Send is not called.
+	Unusable error
 }
 
 // Partial is the error of a Send that has reached some addresses, while the others were refused permanently. The messages count as
@@ -162,6 +167,9 @@ type Outlet struct {
 	Approvals bool          `json:"approvals"`
 	KeyLabels bool          `json:"key_labels"`
 	Repeat    time.Duration `json:"repeat_ns,omitempty"`
+	Added     bool          `json:"added,omitempty"`    // a person has added it for the cluster; otherwise it is in the node's configuration file
+	Since     time.Time     `json:"since,omitzero"`     // when that person last saved it
+	Unusable  string        `json:"unusable,omitempty"` // why the node cannot send to it
 
 	Delivered time.Time `json:"delivered,omitzero"`
 	Failed    time.Time `json:"failed,omitzero"` // zero if the last attempt succeeded

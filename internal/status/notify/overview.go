@@ -45,9 +45,15 @@ type NoticeView struct {
 	Waiting  []string  `json:"waiting_for,omitempty"` // recipients that have not received it yet
 }
 
-// Fails reports whether the recipient cannot be reached: its last attempt has failed, or no node that has it answers.
+// Fails reports whether the recipient cannot be reached: its last attempt has failed, or no node that can send to it answers.
 func (v RecipientView) Fails() bool {
-	return v.Failures > 0 || len(v.Outlets) == 0 || slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Partial || o.Failed.After(v.Delivered) })
+	return v.Failures > 0 || !slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Unusable == "" }) ||
+		slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Partial || o.Failed.After(v.Delivered) })
+}
+
+// Fixed reports whether the configuration file of a node names the recipient.
+func (v RecipientView) Fixed() bool {
+	return slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return !o.Added })
 }
 
 // Due reports whether the next attempt is due. It may already be running.
@@ -119,7 +125,10 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 			}
 			v := view(to.Name)
 			v.Offline = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Offline, offline))))
-			if v.delivered(to.Delivered, to.By); to.Failures > v.Failures {
+			if !slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Since.After(to.Delivered) }) { // it was for other settings
+				v.delivered(to.Delivered, to.By)
+			}
+			if to.Failures > v.Failures {
 				v.Failures, v.Next = to.Failures, to.Next
 			}
 			for _, n := range l.due(to, false) {

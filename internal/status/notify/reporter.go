@@ -20,7 +20,8 @@ type Reporter struct {
 	log    *slog.Logger
 
 	mu                sync.Mutex
-	recipients        []Recipient
+	fixed, added      []Recipient
+	recipients        []Recipient              // of both kinds
 	outlets           []Outlet                 // in the same order
 	own               cluster.Notices          // the node's own ledger
 	replicationFailed bool                     // the last change of the replicated ledger has failed
@@ -37,15 +38,37 @@ func NewReporter(node string, host Host, timing Timing, log *slog.Logger) *Repor
 	return r
 }
 
-// SetRecipients replaces the recipients of this node.
+// SetRecipients replaces the recipients of this node's configuration file.
 func (r *Reporter) SetRecipients(list []Recipient) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.fixed = list
+	r.combine()
+}
+
+// SetAdded replaces the recipients that people have added for the cluster.
+func (r *Reporter) SetAdded(list []Recipient) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.added = list
+	r.combine()
+}
+
+// combine derives the outlets. Of two recipients with one name, that of the configuration file counts. The caller holds r.mu.
+func (r *Reporter) combine() {
 	before := r.outlets
-	r.recipients, r.outlets = list, nil
-	for _, to := range list {
+	r.recipients, r.outlets = slices.Clone(r.fixed), nil
+	for _, to := range r.added {
+		if !slices.ContainsFunc(r.fixed, func(f Recipient) bool { return f.Name == to.Name }) {
+			r.recipients = append(r.recipients, to)
+		}
+	}
+	for n, to := range r.recipients {
 		out := Outlet{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals,
-			KeyLabels: to.KeyLabels, Repeat: to.Repeat, Renewed: now()}
+			KeyLabels: to.KeyLabels, Repeat: to.Repeat, Renewed: now(), Added: n >= len(r.fixed), Since: to.Since}
+		if to.Unusable != nil {
+			out.Unusable = to.Unusable.Error()
+		}
 		if i := slices.IndexFunc(before, out.same); i >= 0 {
 			out.Delivered, out.Failed, out.Error, out.Partial = before[i].Delivered, before[i].Failed, before[i].Error, before[i].Partial
 			out.pausedUntil = before[i].pausedUntil
@@ -55,7 +78,7 @@ func (r *Reporter) SetRecipients(list []Recipient) {
 }
 
 func (o Outlet) same(p Outlet) bool {
-	return o.Name == p.Name && o.Kind == p.Kind && o.Where == p.Where
+	return o.Name == p.Name && o.Kind == p.Kind && o.Where == p.Where && o.Unusable == p.Unusable && o.Since.Equal(p.Since)
 }
 
 // Outlets returns the recipients of this node.
@@ -161,7 +184,10 @@ func (r *Reporter) Send(ctx context.Context, p Batch) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	err := recipients[i].Send(ctx, messages)
+	err := recipients[i].Unusable
+	if err == nil {
+		err = recipients[i].Send(ctx, messages)
+	}
 	_, partial := errors.AsType[Partial](err)
 	test := slices.ContainsFunc(messages, func(m Message) bool { return m.Test })
 	r.recordResult(outlets[i], err, partial, test)

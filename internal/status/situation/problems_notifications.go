@@ -21,6 +21,9 @@ var (
 	recipientFails    = define(Kind{Code: notify.KindRecipient, severity: Bad, Plain: true, link: showNotifications,
 		Says:   "Notifications to {subject} cannot be delivered.",
 		remedy: "Keyferry keeps the messages and tries again. The Notifications page shows the cause."})
+	recipientUnusable = define(Kind{Code: "recipient_unusable", severity: Warn, Plain: true, Local: true, link: showNotifications,
+		Says:   "Node {node} cannot send to the recipient {subject}.",
+		remedy: "The node may not use its address, or lacks its secrets. The Notifications page shows the cause."})
 	addressRefused = define(Kind{Code: "address_refused", severity: Warn, Plain: true, Local: true, link: showNotifications, visible: mailTried,
 		Says:   "The mail server refuses an address of the recipient {subject}.",
 		remedy: "The other addresses get the messages. The Notifications page shows which is refused. Correct or remove it, and send a test message."})
@@ -32,6 +35,9 @@ func (v *Situation) recipientProblems() (list []Problem) {
 			withText("Notifications to %s cannot be delivered: %s failed.", r.Name, words.Plural(r.Failures, "attempt")))
 	}
 	for _, o := range v.Outlets {
+		if o.Unusable != "" {
+			list = append(list, recipientUnusable.problem(o.Node, o.Name))
+		}
 		if o.Partial {
 			list = append(list, addressRefused.problem(o.Node, o.Name, o.Where).
 				withText("The mail server refuses an address of the recipient %s on %s.", o.Name, o.Node))

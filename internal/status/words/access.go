@@ -67,6 +67,8 @@ var policyWords = map[string]string{
 	"factor.certificate": "Register certificate for an account",
 	"factor.passkey":     "Add passkey to an account",
 	"app.put":            "Add or change application",
+	"destination.set":    "Add, change or remove a destination for backups",
+	"recipient.set":      "Add, change or remove a recipient of notifications",
 	"app.remove":         "Remove application",
 	"policy.set":         "Set or remove policy",
 	"policy.remove":      "Remove policy",

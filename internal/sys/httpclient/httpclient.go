@@ -1,4 +1,4 @@
-// Package httpclient calls the servers that the configuration file names.
+// Package httpclient calls the servers that the configuration file names or allows.
 package httpclient
 
 import (
@@ -209,5 +209,5 @@ func untrusted(err error) error {
 		}
 		return errors.New("the server's certificate or that of an issuer is not valid for a TLS server")
 	}
-	return errors.New("the server's certificate is not trusted: set ca_file to the certificate of its issuer")
+	return errors.New("the server's certificate is not trusted: add its issuer as a CA certificate, or set ca_file in the configuration file")
 }

@@ -52,7 +52,7 @@ func newMailer(t Target) (*mailer, error) {
 		t.TLS = startTLS
 	case t.TLS != startTLS && t.TLS != implicitTLS && t.TLS != noTLS:
 		return nil, errors.New(`tls must be "starttls", "implicit" or "none"`)
-	case t.TLS == noTLS && t.User != "" && !loopback(host):
+	case t.TLS == noTLS && t.User != "" && !Loopback(host):
 		return nil, errors.New(`a password is never sent to another machine without encryption: remove tls = "none", or user and password_file`)
 	}
 	m := &mailer{Target: t, host: host, accepted: map[delivery]time.Time{}}

@@ -126,7 +126,7 @@ func (s *mailServer) testConnections(t *testing.T) {
 		{"an unknown issuer", s.StartTLS, "", "", right, "", "set ca_file"},
 		{"an unknown issuer, implicit", s.Implicit, "implicit", "", right, "", "set ca_file"},
 		{"another name", strings.Replace(s.StartTLS, "127.0.0.1", "localhost", 1), "", s.ca, right, "", "not for this host name"},
-		{"a wrong password", s.StartTLS, "", s.ca, wrong, "", "code 535 5.7.8: check user and password_file"},
+		{"a wrong password", s.StartTLS, "", s.ca, wrong, "", "code 535 5.7.8: check the user and password"},
 		{"no password", s.LoginOnly, "", s.ca, "", "", "Authentication required"},
 		{"no login offered", s.NoLogin, "none", "", right, "", "offers neither"},
 	} {
@@ -309,7 +309,7 @@ func TestRefusedLogins(t *testing.T) {
 		"535 5.7.139: Microsoft 365":          {Code: 535, Msg: "5.7.139 Authentication unsuccessful"},
 		"534 5.7.9: the account's own":        {Code: 534, Msg: "5.7.9 Application-specific password required.\n5.7.9 Learn more"},
 		"454 4.7.0: it calls the cause tempo": {Code: 454, Msg: "4.7.0 Temporary authentication failure"},
-		"535: check user":                     {Code: 535, Msg: "wrong"},
+		"535: check the user":                     {Code: 535, Msg: "wrong"},
 	} {
 		reply.Msg += " " + secret
 		expect(t, loginRefused(&reply), says)

@@ -172,7 +172,7 @@ func (s *session) logIn() error {
 	case slices.Contains(offered, "LOGIN"):
 		auth = smtp.LoginAuth(s.User, s.password, s.host, unencrypted)
 	default:
-		return errors.New("the server offers neither AUTH PLAIN nor AUTH LOGIN: check the port and tls, or remove user and password_file")
+		return errors.New("the server offers neither AUTH PLAIN nor AUTH LOGIN: check the port and tls, or remove the user and password")
 	}
 	err := s.client.Auth(auth)
 	if reply, ok := errors.AsType[*textproto.Error](err); ok {
@@ -186,17 +186,17 @@ var enhancedStatus = regexp.MustCompile(`^[45]\.\d{1,3}\.\d{1,3}\b`)
 // loginAdvice explains enhanced status codes (RFC 4954, section 6, and those of the large providers).
 var loginAdvice = map[string]string{
 	"4.7.12": "the password must be changed at the server first",
-	"5.7.3":  "check user and password_file, and that the account may log in for SMTP with a password",
-	"5.7.9":  "the account's own password is not enough: put an app password into password_file, as Gmail requires, or use a relay",
+	"5.7.3":  "check the user and password, and that the account may log in for SMTP with a password",
+	"5.7.9":  "the account's own password is not enough: use an app password, as Gmail requires, or use a relay",
 	"5.7.11": `it accepts a login only with encryption: remove tls = "none"`,
-	"5.7.14": "the account must log in with a browser first, or needs an app password in password_file",
+	"5.7.14": "the account must log in with a browser first, or needs an app password",
 	"5.7.139": "Microsoft 365 answers so if logins with a password are turned off: allow SMTP AUTH for the mailbox, or use a relay. " +
-		"If they are on, check user and password_file",
+		"If they are on, check the user and password",
 }
 
 // loginRefused shows only the codes of the reply, because its text can repeat the encoded password.
 func loginRefused(reply *textproto.Error) error {
-	status, advice := enhancedStatus.FindString(reply.Msg), "check user and password_file"
+	status, advice := enhancedStatus.FindString(reply.Msg), "check the user and password"
 	if reply.Code < 500 {
 		advice = "it calls the cause temporary; if it lasts, see the server's log"
 	}

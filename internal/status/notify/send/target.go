@@ -111,8 +111,8 @@ func (t Target) CheckFiles() error {
 	return err
 }
 
-// loopback reports whether host is this machine, so that no network sees what is sent to it.
-func loopback(host string) bool {
+// Loopback reports whether host is this machine, so that no network sees what is sent to it.
+func Loopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 

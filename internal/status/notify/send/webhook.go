@@ -79,7 +79,7 @@ func (t Target) address(s secrets) (*url.URL, error) {
 		return nil, fmt.Errorf("%s must have the form https://host/path, without spaces or quotation marks", setting)
 	case u.User != nil:
 		return nil, fmt.Errorf("%s must not contain a user name or password: set user and password_file", setting)
-	case u.Scheme == "https" || loopback(u.Hostname()):
+	case u.Scheme == "https" || Loopback(u.Hostname()):
 		return u, nil
 	case t.TLS != noTLS:
 		return nil, fmt.Errorf(`%s must begin with https://; to send without encryption, set tls = "none"`, setting)
@@ -196,7 +196,7 @@ func (w *webhook) explain(err error) error {
 	}
 	switch r.Status {
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return fmt.Errorf("%w: check the URL, and token_file or user and password_file", err)
+		return fmt.Errorf("%w: check the URL, and the bearer secret or the user and password", err)
 	case http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusGone, http.StatusUnprocessableEntity:
 		return fmt.Errorf("%w: check the URL, and that the receiver expects format %q", err, w.Format)
 	}

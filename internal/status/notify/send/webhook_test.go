@@ -116,7 +116,7 @@ func TestWebhookRefusals(t *testing.T) {
 	}{
 		{"slack", 410, "channel_is_archived", "410 Gone: channel_is_archived"},
 		{"slack", 404, "Cannot POST /" + secret, `expects format "slack"`},
-		{"json", 401, "bad token " + secret, "token_file"},
+		{"json", 401, "bad token " + secret, "bearer secret"},
 		{"teams", 429, secret, "429 Too Many Requests"},
 	} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, c.body, c.status) }))

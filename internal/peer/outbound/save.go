@@ -1,0 +1,91 @@
+package outbound
+
+import (
+	"context"
+	"encoding/pem"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// save stores new secrets, sets their ID in the command unless it has one, and applies it. If it waits for approval, only
+// this node has them until then.
+func (m *Manager) save(ctx context.Context, actor cluster.Actor, cmd cluster.Command, s secrets, id *string) error {
+	if content := s.encode(); content != nil && *id == "" {
+		if err := m.vault.put(content); err != nil {
+			return acts.Refuse("nothing was changed, because the secrets cannot be stored on %s: %w", m.node, err)
+		}
+		*id = idOf(content)
+	}
+	return m.apply(ctx, actor, cmd)
+}
+
+// apply returns once this node uses the result, so that a test can follow.
+func (m *Manager) apply(ctx context.Context, actor cluster.Actor, cmd cluster.Command) error {
+	index, err := m.h.Cluster.Apply(ctx, cmd, actor)
+	if err != nil {
+		return err
+	}
+	acts.AwaitState(ctx, m.h.Cluster, 5*time.Second, func(s *cluster.State) bool { return s.Index >= index })
+	m.update(ctx, false)
+	return nil
+}
+
+// invalid returns a refusal that is about one field.
+func invalid(field, format string, args ...any) error {
+	return cluster.About(field, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf(format, args...)}))
+}
+
+func clip(text string) string { return acts.Clip(text, 60) }
+
+func checkName(name string) error {
+	if cluster.CheckNodeName(name) != nil {
+		return invalid("name", "the name must have 1 to 63 lowercase letters, digits and hyphens, with no hyphen at either end")
+	}
+	return nil
+}
+
+// checkNew refuses a name that exists, if a new one was asked for.
+func checkNew(noun, name string, version *uint64, old cluster.Saved) error {
+	if version != nil && *version == 0 && old.Version != 0 {
+		return invalid("name", "the %s %s exists already: change it, or choose another name", noun, name)
+	}
+	return nil
+}
+
+// checkAllowed gives an early answer. Each node decides again before it uses an address.
+func (m *Manager) checkAllowed(field, address string) error {
+	if err := m.Allowed().refusal(m.node, address); err != nil {
+		return invalid(field, "%v", err)
+	}
+	return nil
+}
+
+// checkSecret does not quote the value.
+func checkSecret(field, value string) error {
+	if len(value) > maxSecret || strings.ContainsFunc(value, unicode.IsControl) {
+		return invalid(field, "the %s must be one line of at most %d bytes", strings.ReplaceAll(field, "_", " "), maxSecret)
+	}
+	return nil
+}
+
+// issuers returns the certificates in a text and nothing else, such as a private key that was pasted with them.
+func issuers(text string) (string, error) {
+	if strings.TrimSpace(text) == "" {
+		return "", nil
+	}
+	certificates, err := identity.Certificates([]byte(text))
+	if err != nil {
+		return "", invalid("issuers", "the CA certificates cannot be read: %v", err)
+	}
+	var b strings.Builder
+	for _, c := range certificates {
+		b.Write(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}))
+	}
+	return b.String(), nil
+}

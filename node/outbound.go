@@ -1,0 +1,23 @@
+package node
+
+import (
+	"github.com/keyferry/keyferry/internal/peer/outbound"
+)
+
+func outboundDeps(m *Member) outbound.Deps {
+	n := m.node
+	return outbound.Deps{Get: m.Peers.Get, Answers: m.Peers.Answers, Changed: n.applyConfig,
+		Fixed: func() (destinations []outbound.Fixed, recipients []string) {
+			for _, t := range n.currentConfig().Backups {
+				destinations = append(destinations, outbound.Fixed{Name: t.Name, Address: t.Address()})
+			}
+			if r := n.Reporter(); r != nil {
+				for _, out := range r.Outlets() {
+					if !out.Added {
+						recipients = append(recipients, out.Name)
+					}
+				}
+			}
+			return destinations, recipients
+		}}
+}
