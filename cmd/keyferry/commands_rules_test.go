@@ -58,7 +58,7 @@ var lackedVerbs = map[string]string{
 	"backup checklist": "show create remove", "card": "show create remove", "custodians": "show remove", "custodians cards": "show",
 	"escrow": "show", "hsm": "create remove", "hsm modules": "show", "identity": "show create", "jobs": "create remove",
 	"policies": "show", "programs": "create", "sync": "remove",
-	"notifications": "show create remove", "backup destinations": "show",
+	"notifications": "show create remove", "backup destinations": "show", "notifications recipients": "show",
 }
 
 // TestCommandsFollowTheRules checks each command against docs/guides/command-line.md.
