@@ -20,7 +20,7 @@ func TestStatusOfSeveralSlots(t *testing.T) {
 	}
 	status := func(more ...string) (r slotReport) {
 		t.Helper()
-		out, err := run("the PIN", append([]string{"status", "--json", "--dir", dir, "--socket", socket}, more...)...)
+		out, err := run("the PIN", append([]string{"status", "-o", "json", "--dir", dir, "--socket", socket}, more...)...)
 		if !errors.Is(err, errReported) || json.Unmarshal([]byte(out), &r) != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}

@@ -25,8 +25,10 @@ the action. People approve in WebConf; this is not possible on the command line.
 	}
 	c.AddCommand(
 		&cobra.Command{Use: "list", Short: "List requests", Args: cobra.NoArgs, RunE: call(a, api.ListApprovals, nil, approvalsTable)},
-		&cobra.Command{Use: "show REQUEST", Short: "Show one request: why it needs approval, who would gain access, and who has approved it", Args: cobra.ExactArgs(1), RunE: call(a, api.GetApproval, approvalArg, approvalTable)},
-		&cobra.Command{Use: "withdraw REQUEST", Aliases: []string{"remove"}, Short: "Withdraw a request that was made on this command line", Args: cobra.ExactArgs(1), RunE: call(a, api.WithdrawApproval, approvalArg, approvalTable)})
+		&cobra.Command{Use: "show REQUEST", Short: "Show one request: why it needs approval, who would gain access, and who has approved it",
+			Args: cobra.ExactArgs(1), RunE: call(a, api.GetApproval, approvalArg, approvalTable)},
+		&cobra.Command{Use: "withdraw REQUEST", Aliases: []string{"remove"}, Short: "Withdraw a request that was made on this command line",
+			Args: cobra.ExactArgs(1), RunE: call(a, api.WithdrawApproval, approvalArg, approvalTable)})
 	return c
 }
 

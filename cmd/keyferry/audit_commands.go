@@ -163,7 +163,8 @@ log.`,
 
 // errNotAnchored is how verifying ends when no owner certificate was given: status 3, so that a script
 // does not take it for a proof.
-var errNotAnchored = &exitError{exitNo, errors.New("the audit log is complete, but it is not proved whose it is: compare the fingerprint above with the cluster's, or give its owner certificate with --owner")}
+var errNotAnchored = &exitError{exitNo, errors.New("the audit log is complete, but it is not proved whose it is: " +
+	"compare the fingerprint above with the cluster's, or give its owner certificate with --owner")}
 
 func (a *app) auditVerify() *cobra.Command {
 	var owners []string

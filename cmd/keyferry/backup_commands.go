@@ -311,7 +311,8 @@ All other accounts are disabled until a security officer enables them, and clien
 				return a.restoreKeysFrom(c.Context(), from, keys)
 			}
 			if len(people) == 0 && !keys.dryRun {
-				return usageError("say what to restore: keys, with --slot or --all-slots, or a lost cluster, with --as and at least one of its security officers")
+				return usageError("say what to restore: keys, with --slot or --all-slots, or a lost cluster, " +
+					"with --as and at least one of its security officers")
 			}
 			return a.restoreCluster(c.Context(), from, people, yes, keys.dryRun)
 		},

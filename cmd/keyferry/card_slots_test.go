@@ -243,7 +243,7 @@ func (c *cardCluster) openOthers(backup cardBackup) {
 	}
 	c.closed("one card, and the answer of another for a backup", cardSlot, others...)
 
-	if out := c.atReader(k, "", "slots", "contribute", "--as", k.name); strings.Count(out, "opened") != len(others) {
+	if out := c.atReader(k, "", "slots", "contribute", "--as", k.name); strings.Count(out, "activated") != len(others) {
 		t.Errorf("the second card:\n%s", out)
 	}
 }

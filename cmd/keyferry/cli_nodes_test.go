@@ -52,7 +52,8 @@ func (w workstation) testOtherNodes(t *testing.T) {
 	var note bytes.Buffer
 	joined := newApp(nil, io.Discard, &note)
 	joined.node = api.NewSocketClient(w.Nodes[2].Socket)
-	if joined.noteLackingSlots(t.Context()); !strings.Contains(note.String(), `offline-ca, payments, wide. To create them all, run "keyferry slots create --all"`) {
+	if joined.noteLackingSlots(t.Context()); !strings.Contains(note.String(),
+		`offline-ca, payments, wide. To create them all, run "keyferry slots create --all"`) {
 		t.Errorf("after a join: %s", &note)
 	}
 	w.must(t, 2, "second code\n", "slots", "create", "--all")

@@ -27,7 +27,8 @@ func (a *app) slotTry() *cobra.Command {
 	try := func(ctx context.Context, slot api.SlotRef) (slots.View, error) {
 		q := api.TryCodeRequest{SlotRef: slot, Again: again}
 		if refused, _ := a.isRefused(ctx, slot.Slot); refused && !again { // if that is not known, the node says why
-			question := fmt.Sprintf("The token of slot %s refuses the stored authentication code. Another attempt can lock it if the code is wrong. Try once more?", slot.Slot)
+			question := fmt.Sprintf("The token of slot %s refuses the stored authentication code. Another attempt can lock it if the code is wrong. "+
+				"Try once more?", slot.Slot)
 			if err := a.agree(question, "--again"); err != nil {
 				return slots.View{}, err
 			}

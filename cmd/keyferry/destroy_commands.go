@@ -37,7 +37,8 @@ then on. Without --confirm, the command says which of them has the key, and dest
 				_, err = fmt.Fprintf(a.out, "No node has the key %s (%s). A copy that appears later is destroyed.\n", printable(d.Key.Label), d.Key.Fingerprint)
 				return err
 			}
-			_, err = fmt.Fprintf(a.out, "The key %[2]s (%[3]s) is destroyed on %[1]s as soon as the slot is active there. \"keyferry keys destroyed\" shows the progress.%[4]s\n",
+			_, err = fmt.Fprintf(a.out, "The key %[2]s (%[3]s) is destroyed on %[1]s as soon as the slot is active there. "+
+				"\"keyferry keys destroyed\" shows the progress.%[4]s\n",
 				strings.Join(slices.Sorted(maps.Keys(d.Nodes)), ", "), d.Key.Label, d.Key.Fingerprint, means)
 			return err
 		},

@@ -75,7 +75,8 @@ func (a *app) slotCodes() *cobra.Command {
 		RunE: call(a, api.ListHeldCodes, nil, func(list []custody.HeldCode, row func(...any)) {
 			row("SLOT", "NODE", "MODE", "HELD BY", "CODE SET", "REPLACED", "LAST ACTIVATED", "")
 			for _, s := range list {
-				row(s.Slot, s.Node, modeWord(s.Mode), heldBy(s), ago(s.CodeSince), rotates(s), ago(s.Opened)+" "+s.OpenedBy, map[bool]string{true: "the token refuses the stored code"}[s.CodeRefused])
+				row(s.Slot, s.Node, modeWord(s.Mode), heldBy(s), ago(s.CodeSince), rotates(s), ago(s.Opened)+" "+s.OpenedBy,
+					map[bool]string{true: "the token refuses the stored code"}[s.CodeRefused])
 			}
 		}),
 	}

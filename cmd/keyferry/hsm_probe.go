@@ -79,7 +79,8 @@ func (a *app) selfTestToken(ctx context.Context, m *hsm.Module, name string) ([]
 	case len(named) > 1:
 		return nil, fmt.Errorf("%d tokens are called %q: name one by its serial number", len(named), name)
 	case named[0].CodeToChange:
-		return nil, fmt.Errorf("the initial authentication code of token %q has to be changed before anything else works: change it with the HSM's own tool", name)
+		return nil, fmt.Errorf("the initial authentication code of token %q has to be changed before anything else works: "+
+			"change it with the HSM's own tool", name)
 	}
 	code, err := a.secrets("Authentication code of token " + name)
 	if err != nil {
@@ -151,7 +152,8 @@ func describeToken(t hsm.ProbedToken) string {
 		is   bool
 		text string
 	}{
-		{!t.CodeSet, "no authentication code yet"}, {t.CodeToChange, "its initial authentication code has to be changed"}, {t.CodeLocked, "locked after wrong codes"},
+		{!t.CodeSet, "no authentication code yet"}, {t.CodeToChange, "its initial authentication code has to be changed"},
+		{t.CodeLocked, "locked after wrong codes"},
 		{t.SerialShared, "no serial number of its own"},
 	} {
 		if p.is {

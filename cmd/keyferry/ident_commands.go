@@ -29,7 +29,8 @@ a module that a daemon is using.`
 
 func (a *app) identCommand() *cobra.Command {
 	f := &identFlags{}
-	c := &cobra.Command{Use: "identity", Aliases: []string{"ident"}, Short: "Manage owner and identity keys and their certificates, also offline", Long: identLong}
+	c := &cobra.Command{Use: "identity", Aliases: []string{"ident"}, Short: "Manage owner and identity keys and their certificates, also offline",
+		Long: identLong}
 	p := c.PersistentFlags()
 	p.StringVar(&f.module, "module", envOr("KEYFERRY_MODULE", ""), "`path` of a PKCS#11 library, to work without a daemon (or KEYFERRY_MODULE)")
 	p.StringVar(&f.initArgs, "module-args", "", "initialization `arguments` of the library; NSS needs them")
@@ -124,7 +125,8 @@ func identTable(l identListing, row func(...any)) {
 	row("DEVICE", "SERIAL", "NAME", "OWNER KEY", "CERTIFICATE", "IDENTITY KEY", "CERTIFICATE", "UNTIL", "TRUSTS", "")
 	yes := map[bool]string{true: "yes", false: "-"}
 	for _, v := range l.Devices {
-		row(v.Number, v.Serial, orDash(v.Name), yes[v.POK], stateWord(v.POC.State), yes[v.PIK], picText(v), until(v.PIC), orDash(strings.Join(v.Trusts, ",")), v.Problem)
+		row(v.Number, v.Serial, orDash(v.Name), yes[v.POK], stateWord(v.POC.State), yes[v.PIK], picText(v), until(v.PIC),
+			orDash(strings.Join(v.Trusts, ",")), v.Problem)
 	}
 	if len(l.Devices) == 0 {
 		row("", "no admin token: create one with \"keyferry identity init-token\"")
@@ -141,7 +143,8 @@ func identTable(l identListing, row func(...any)) {
 	row("IN STORE", "NAME", "CERTIFICATE", "UNTIL", "")
 	row("owner", orDash(l.Owner.Subject), stateWord(l.Owner.State), until(*l.Owner))
 	for _, k := range l.Store {
-		row(k.Serial, orDash(k.Name), stateWord(k.PIC.State), until(k.PIC), cmp.Or(k.Problem, map[bool]string{true: "a request is waiting to be signed"}[k.Requested]))
+		row(k.Serial, orDash(k.Name), stateWord(k.PIC.State), until(k.PIC),
+			cmp.Or(k.Problem, map[bool]string{true: "a request is waiting to be signed"}[k.Requested]))
 	}
 }
 

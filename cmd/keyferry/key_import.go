@@ -61,7 +61,8 @@ its backups afterwards. If the file needs a password, it is read from the termin
 			if len(key.Own) > 0 {
 				kind := issuing.KindFor(key.Own[0], b.Kind)
 				if b.Kind = cmp.Or(b.Kind, kind); b.Kind != kind && slices.Contains(cluster.KeyKinds(), b.Kind) && !consent.Confirm {
-					return fmt.Errorf("nothing was imported: the certificate in the file is for the purpose %q, and the certificate decides. Leave out --purpose %s", kind, b.Kind)
+					return fmt.Errorf("nothing was imported: the certificate in the file is for the purpose %q, and the certificate decides. "+
+						"Leave out --purpose %s", kind, b.Kind)
 				}
 			}
 			fingerprint, err := a.importKey(c.Context(), args[0], b, key)

@@ -57,7 +57,7 @@ func importedKeys(t *testing.T, d *testDemo) {
 	shell("cat >code"+keyFiles, d.Slots[0].PIN)
 	programs := []string{"openssl", "pk12util", "certtool", "keytool"}
 	imports("wrong\n", "openssl.p12", "file-openssl", "the password is wrong")
-	imports("secret\n", "pk12util.p12", "file-pk12util", `nothing was imported: the certificate in the file is for the use "other"`, "--use", "ca")
+	imports("secret\n", "pk12util.p12", "file-pk12util", `nothing was imported: the certificate in the file is for the purpose "other"`, "--use", "ca")
 	for _, name := range programs {
 		imports("secret\n", name+".p12", "file-"+name, "Its certificate was imported, too.\n  Subject: CN="+name)
 	}

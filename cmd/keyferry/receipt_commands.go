@@ -25,8 +25,9 @@ func (a *app) receiptExport() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export PACKAGE --file FILE",
 		Short: "Write the receipt of a package to a file",
-		Long:  "Write the receipt of a package to a file. Name the package by its id or the SHA-256 of its file. This also works while the node is not connected to the cluster.",
-		Args:  cobra.ExactArgs(1),
+		Long: "Write the receipt of a package to a file. Name the package by its id or the SHA-256 of its file. " +
+			"This also works while the node is not connected to the cluster.",
+		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.client()
 			if of == "" {

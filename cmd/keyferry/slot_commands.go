@@ -132,7 +132,8 @@ func (a *app) warnSharers(ctx context.Context, label string) error {
 	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
 	for _, v := range list.Here {
 		if v.Label == label && len(v.Same.Items()) > 0 {
-			fmt.Fprintf(a.err, "%s. The change closes the slot there, too. Activate it with the new authentication code: \"keyferry slots activate %s --node %s\"\n",
+			fmt.Fprintf(a.err, "%s. The change closes the slot there, too. Activate it with the new authentication code: "+
+				"\"keyferry slots activate %s --node %s\"\n",
 				sameTokenOn(v.Same.Items()), label, strings.Join(v.Same.Items(), ","))
 		}
 	}
@@ -176,7 +177,8 @@ custodian is needed.`,
 			return a.changeMode(c.Context(), args[0], mode, present)
 		},
 	}
-	c.Flags().BoolVar(&present, "present-code", false, "ask for the token's current authentication code; needed for a shared slot whose code another program has changed")
+	c.Flags().BoolVar(&present, "present-code", false,
+		"ask for the token's current authentication code; needed for a shared slot whose code another program has changed")
 	return c
 }
 

@@ -75,7 +75,8 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 	c.Flags().BoolVar(&n.Domain, "domain", false, `give the slot a key domain, whose keys stay in the HSMs: see "keyferry domains"`)
 	c.Flags().BoolVar(&n.ReplaceCode, "replace-code", false,
 		"with --serial and --mode generated: replace the authentication code, so that programs with it can no longer log in")
-	c.Flags().BoolVar(&n.OpenAlone, "open-alone", false, "with --mode generated: let this node alone activate the slot, although people have its code on other nodes")
+	c.Flags().BoolVar(&n.OpenAlone, "open-alone", false,
+		"with --mode generated: let this node alone activate the slot, although people have its code on other nodes")
 	c.Flags().BoolVar(&n.SendKeys, "send-keys", false, "with --serial: copy the keys of the token to the other nodes at once")
 	choices(c, "mode", cluster.Generated, cluster.Manual, storedMode)
 	choices(c, "sync", cluster.Automatic, cluster.OnApproval, syncByFiles)
@@ -198,7 +199,8 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 		}
 		lost, _ = slot.Vacancy(list.Node)
 		if n.Mode = slots.ProposedMode(slot, list.Node, n.Serial != ""); n.Mode == cluster.Shared {
-			return fmt.Errorf("custodians share the authentication code of slot %q on other nodes: create it here with \"--mode manual\" and a code that you choose, "+
+			return fmt.Errorf("custodians share the authentication code of slot %q on other nodes: "+
+				"create it here with \"--mode manual\" and a code that you choose, "+
 				"then set the custodians again with \"keyferry slots custodians %s …\", so that they take over this token, too", n.Label, n.Label)
 		}
 	}
@@ -213,7 +215,8 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 	case n.Mode == cluster.Manual:
 		switch {
 		case lost.Mode == cluster.Shared:
-			fmt.Fprintf(a.err, "Custodians shared the authentication code of slot %s before the restore. Choose a temporary code, which they replace.\n", n.Label)
+			fmt.Fprintf(a.err, "Custodians shared the authentication code of slot %s before the restore. Choose a temporary code, which they replace.\n",
+				n.Label)
 		case lost.Mode == cluster.Manual:
 			fmt.Fprintf(a.err, "Slot %s was in manual mode before the restore. Choose an authentication code.\n", n.Label)
 		case chosen == "":
@@ -234,7 +237,8 @@ func (a *app) printSyncMode(ctx context.Context, label string) error {
 	if err != nil || p.Mode == cluster.Automatic {
 		return err
 	}
-	_, err = fmt.Fprintf(a.err, "Its keys are not copied automatically (%s). To change that: \"keyferry slots sync %s --sync automatic\"\n", syncWord(p.Mode), label)
+	_, err = fmt.Fprintf(a.err, "Its keys are not copied automatically (%s). To change that: \"keyferry slots sync %s --sync automatic\"\n",
+		syncWord(p.Mode), label)
 	return err
 }
 

@@ -201,7 +201,8 @@ func (a *app) setPolicy(ctx context.Context, q api.SetSyncPolicyRequest) error {
 	}
 	p := *r.First
 	if p.Seal && !p.BackupFirst && (q.BackupFirst != nil || q.Seal != nil) {
-		fmt.Fprintln(a.err, "Warning: keys are made non-extractable without waiting for a backup, so those that no backup contains by then will be in no backup. "+
+		fmt.Fprintln(a.err, "Warning: keys are made non-extractable without waiting for a backup, "+
+			"so those that no backup contains by then will be in no backup. "+
 			"To wait for one, use --backup-first.")
 	}
 	return a.print(p, func(row func(...any)) { policyTable(p, row) })
@@ -235,7 +236,8 @@ func policyTable(p keysync.SlotSync, row func(...any)) {
 
 // policyRows say what a policy says.
 func policyRows(p cluster.SyncPolicy, row func(...any)) {
-	row("Keys are copied", map[string]string{cluster.Automatic: "automatically", cluster.OnApproval: "after release by a person (approval)", cluster.ByHand: "in package files (files)", cluster.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, cluster.ByHand)])
+	row("Keys are copied", map[string]string{cluster.Automatic: "automatically", cluster.OnApproval: "after release by a person (approval)",
+		cluster.ByHand: "in package files (files)", cluster.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, cluster.ByHand)])
 	row("Nodes", cmp.Or(strings.Join(p.Nodes, ", "), "all with a token in the slot"))
 	row("Key types", cmp.Or(strings.Join(p.Types, ", "), "all"))
 	row("At once", cmp.Or(map[bool]string{true: strconv.Itoa(p.Most) + " keys to a node; if it lacks more, they wait for release"}[p.Most > 0], "no limit"))

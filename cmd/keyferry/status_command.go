@@ -107,13 +107,15 @@ func statusTable(s api.Status, keys []coverage.KeyCoverage, row func(...any)) {
 	}
 	row("Authentication codes", "encrypted with "+s.Sealing.Where)
 	if c := s.Console.Certificate; s.Console.Serves(time.Now()) {
-		row("WebConf certificate", fmt.Sprintf("for %s, until %s, fingerprint %s", strings.Join(c.Names, ", "), c.Expires.UTC().Format("2006-01-02 15:04 UTC"), c.Fingerprint))
+		row("WebConf certificate", fmt.Sprintf("for %s, until %s, fingerprint %s", strings.Join(c.Names, ", "),
+			c.Expires.UTC().Format("2006-01-02 15:04 UTC"), c.Fingerprint))
 	}
 	if e := s.Console.Refused; e != nil && !s.Member { // a member lists it as a problem
 		row("WebConf certificate", e.Error())
 	}
 	if !s.Member {
-		row("Cluster", "none. To set up this node in a browser, run \"keyferry setup-code\". Or run \"keyferry init\" on the first node, and \"keyferry join\" on all others")
+		row("Cluster", "none. To set up this node in a browser, run \"keyferry setup-code\". Or run \"keyferry init\" on the first node, "+
+			"and \"keyferry join\" on all others")
 		return
 	}
 	memberTable(s, keys, row)

@@ -248,7 +248,8 @@ func (a *app) syncList() *cobra.Command {
 		RunE: call(a, api.ListPackages, fromArgs(func([]string) api.ListPackagesRequest { return q }), func(list []coverage.PackageView, row func(...any)) {
 			row("PACKAGE", "SLOT", "FROM", "FOR", "KEYS", "SENT", "STATE", "", "EXPIRES", "FILE")
 			for _, v := range list {
-				row(v.ID, v.Slot, v.Source, strings.Join(v.Receivers, ","), v.Keys, map[bool]string{true: "automatically", false: "by file"}[v.Auto], v.State, v.Detail,
+				row(v.ID, v.Slot, v.Source, strings.Join(v.Receivers, ","), v.Keys, map[bool]string{true: "automatically", false: "by file"}[v.Auto],
+					v.State, v.Detail,
 					v.Expires.UTC().Format(time.RFC3339), map[bool]string{true: "here", false: "-"}[v.Here])
 			}
 		}),

@@ -139,7 +139,8 @@ func readyRows(r coverage.Readiness, row func(...any)) {
 // lackWords is why a key is not ready: where it is, and where it is not and why.
 func lackWords(r coverage.Readiness, timeout time.Duration) string {
 	if r.Key.Fingerprint == "" {
-		return fmt.Sprintf("after %s, no node has reported such a key in slot %s. Was it created, and is the slot active on that node?", timeout, printable(r.Slot))
+		return fmt.Sprintf("after %s, no node has reported such a key in slot %s. Was it created, and is the slot active on that node?", timeout,
+			printable(r.Slot))
 	}
 	var lacks []string
 	for _, l := range r.Missing {
