@@ -34,7 +34,7 @@ func readCode(c *cobra.Command) (p11client.EnrollmentCode, error) {
 // askCode joins lines until the checksum fits, because mail programs wrap the code. It ignores the lines before and after it.
 func askCode(ask func(prompt string) (string, error)) (p11client.EnrollmentCode, error) {
 	var text string
-	for prompt := "Enrollment code (not shown)"; ; prompt = "The code is incomplete or was changed. Paste the rest, or press Enter to stop" {
+	for prompt := "Enrollment code (not shown)"; ; prompt = "The enrollment code is incomplete or was changed. Paste the rest, or press Enter to stop" {
 		pasted, err := ask(prompt)
 		if err != nil {
 			return p11client.EnrollmentCode{}, err

@@ -15,7 +15,7 @@ func (a *app) alertsCommand() *cobra.Command {
 		Use:   "alerts",
 		Short: "List the problems of all nodes, and what to do about them",
 		Long: `List the problems, warnings and notes of all nodes that are online, the most urgent first. An alert
-ends by itself when its cause is gone.`,
+ends automatically when its cause is gone.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			list, err := api.ListAlerts.Call(c.Context(), a.client(), api.None{})

@@ -132,7 +132,7 @@ func (a *app) runOnEach(here string, nodes []string, run func() error) error {
 	return nil
 }
 
-var errNotTried = errors.New("not tried, so that a wrong code does not use up an attempt on every token")
+var errNotTried = errors.New("not tried, so that a wrong authentication code does not use up an attempt on every token")
 
 // leavesCodeUntried reports whether an error is certain not to come from a wrong code.
 func leavesCodeUntried(err error) bool {

@@ -123,7 +123,7 @@ package is created or imported.`,
 			return api.SetRotationRequest{SlotRef: slotRef(args), Days: days}
 		}), func(r api.SetRotationResponse, row func(...any)) {
 			row("Slot", r.Slot)
-			row("New codes", map[bool]string{true: "only on demand", false: fmt.Sprintf("every %d days", r.RotateEvery)}[r.RotateEvery == 0])
+			row("New authentication codes", map[bool]string{true: "only on demand", false: fmt.Sprintf("every %d days", r.RotateEvery)}[r.RotateEvery == 0])
 		}),
 	}
 	c.Flags().IntVar(&days, "days", 0, "maximum age of a code in `days`; 0: no limit")

@@ -76,7 +76,7 @@ func (a *app) slotCodes() *cobra.Command {
 			row("SLOT", "NODE", "MODE", "HELD BY", "CODE SET", "REPLACED", "LAST ACTIVATED", "")
 			for _, s := range list {
 				row(s.Slot, s.Node, modeWord(s.Mode), heldBy(s), ago(s.CodeSince), rotates(s), ago(s.Opened)+" "+s.OpenedBy,
-					map[bool]string{true: "the token refuses the stored code"}[s.CodeRefused])
+					map[bool]string{true: "the token refuses the stored authentication code"}[s.CodeRefused])
 			}
 		}),
 	}

@@ -146,7 +146,7 @@ func describeToken(t hsm.ProbedToken) string {
 	}
 	parts := []string{strings.TrimSpace(t.Model + ", firmware " + t.Firmware)}
 	if t.MaxCode > 0 {
-		parts = append(parts, fmt.Sprintf("codes of %d to %d bytes", t.MinCode, t.MaxCode))
+		parts = append(parts, fmt.Sprintf("authentication codes of %d to %d bytes", t.MinCode, t.MaxCode))
 	}
 	for _, p := range []struct {
 		is   bool

@@ -223,7 +223,7 @@ func (a *app) showCredential(made api.AddSigningClientResponse, err error) error
 		if made.EnrollmentCode != "" {
 			row("Rights", strings.Join(made.Granted(), ","))
 			row("Enrollment code", made.EnrollmentCode)
-			row("Next step", fmt.Sprintf("run %s within %.0f hours, and paste the code", codeCommand(made.SigningClient), cluster.CodeLife.Hours()))
+			row("Next step", fmt.Sprintf("run %s within %.0f hours, and paste the enrollment code", codeCommand(made.SigningClient), cluster.CodeLife.Hours()))
 		}
 		for _, w := range made.Warnings {
 			row("Warning", w)

@@ -77,7 +77,7 @@ type DeactivateSlotResponse struct {
 
 // ChangeCode changes the code of a manual slot on this node. Open sessions of applications may break.
 var ChangeCode = declare[slots.View](Spec{
-	Name: "ChangeCode", Summary: "Change the code of a manual slot",
+	Name: "ChangeCode", Summary: "Change the authentication code of a manual slot",
 	Method: post, Path: "/slots/:slot/code", May: cluster.MayManageSlots, Reach: Network,
 }, ChangeCodeRequest{SlotRef: exampleSlot, Old: exampleCode, New: []byte("new-example-code")})
 
@@ -91,7 +91,7 @@ type ChangeCodeRequest struct {
 // SetMode changes who has the code of a slot on this node. For shared slots, see SetCustody and
 // LeaveCustody.
 var SetMode = declare[slots.View](Spec{
-	Name: "SetMode", Summary: "Change who has the code of a slot",
+	Name: "SetMode", Summary: "Change who has the authentication code of a slot",
 	Method: post, Path: "/slots/:slot/mode", May: cluster.MayManageCodes, Reach: Network,
 }, SetModeRequest{SlotRef: exampleSlot, Mode: cluster.Generated, Old: exampleCode})
 
@@ -110,14 +110,14 @@ type SetModeRequest struct {
 // RotateCode replaces the generated code of a slot on this node. Applications that get the code from
 // Keyferry get the new one.
 var RotateCode = declare[slots.View](Spec{
-	Name: "RotateCode", Summary: "Replace a generated code",
+	Name: "RotateCode", Summary: "Replace a generated authentication code",
 	Method: post, Path: "/slots/:slot/rotate", May: cluster.MayTendCodes, Reach: Network,
 }, exampleSlot)
 
 // TryCode logs in to this node's token once with the stored code, as after a restart. It fails if the
 // token refuses the code.
 var TryCode = declare[slots.View](Spec{
-	Name: "TryCode", Summary: "Check a stored code",
+	Name: "TryCode", Summary: "Check a stored authentication code",
 	Method: post, Path: "/slots/:slot/try", May: cluster.MayTendCodes, Reach: Network,
 }, TryCodeRequest{SlotRef: exampleSlot})
 
@@ -131,7 +131,7 @@ type TryCodeRequest struct {
 
 // SetRotation sets how often all nodes replace their generated codes of a slot.
 var SetRotation = declare[SetRotationResponse](Spec{
-	Name: "SetRotation", Summary: "Replace generated codes regularly",
+	Name: "SetRotation", Summary: "Replace generated authentication codes regularly",
 	Method: post, Path: "/slots/:slot/rotation", May: cluster.MayManageCodes, Reach: Network,
 }, SetRotationRequest{SlotRef: exampleSlot, Days: 90})
 

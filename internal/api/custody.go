@@ -8,7 +8,7 @@ import (
 
 // ListHeldCodes returns who has the code of each token, how old it is, and when it was last used to activate the slot.
 var ListHeldCodes = declare[[]custody.HeldCode](Spec{
-	Name: "ListHeldCodes", Summary: "Show who has which code",
+	Name: "ListHeldCodes", Summary: "Show who has which authentication code",
 	Method: get, Path: "/custody", May: cluster.MayView, Reach: Network,
 }, Page{})
 
@@ -51,13 +51,13 @@ type SetCustodyRequest struct {
 // PrepareCustody gives this node the current code of a manual slot, so that the code of its new custodians
 // can replace it. The node keeps it in memory for up to an hour.
 var PrepareCustody = declare[Custody](Spec{
-	Name: "PrepareCustody", Summary: "Enter the current code for new custodians",
+	Name: "PrepareCustody", Summary: "Enter the current authentication code for new custodians",
 	Method: post, Path: "/slots/:slot/prepare", May: cluster.MayActivate, Reach: Network,
 }, CodeRequest{SlotRef: exampleSlot, Code: exampleCode})
 
 // WithdrawCustody cancels a new shared code that no token has taken yet.
 var WithdrawCustody = declare[Custody](Spec{
-	Name: "WithdrawCustody", Summary: "Cancel a new shared code",
+	Name: "WithdrawCustody", Summary: "Cancel a new shared authentication code",
 	Method: post, Path: "/slots/:slot/custody/withdraw", May: cluster.MayManageCodes, Reach: Network,
 }, exampleSlot)
 

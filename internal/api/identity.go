@@ -60,7 +60,7 @@ type RenewIdentityRequest struct {
 // EnterAdminCode gives this node the current code of its admin token, after another program has changed it. The code is tried
 // once, and stored if the token accepts it.
 var EnterAdminCode = declare[None](Spec{
-	Name: "EnterAdminCode", Summary: "Enter the code of the admin token",
+	Name: "EnterAdminCode", Summary: "Enter the authentication code of the admin token",
 	Method: post, Path: "/identity/admin-code", May: cluster.MayManageNodes,
 }, EnterAdminCodeRequest{Code: []byte("example-code")})
 

@@ -105,7 +105,7 @@ var Reload = declare[node.Reloaded](Spec{
 // SetProtection chooses what protects the key that encrypts the codes that this node stores. The key
 // itself does not change, so older copies of the data directory can still be opened as before.
 var SetProtection = declare[nodekey.Sealing](Spec{
-	Name: "SetProtection", Summary: "Choose what protects the stored codes",
+	Name: "SetProtection", Summary: "Choose what protects the stored authentication codes",
 	Method: post, Path: "/protection", May: cluster.MayManageCodes,
 }, SetProtectionRequest{By: cluster.ByTPM})
 
