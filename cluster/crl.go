@@ -114,7 +114,10 @@ func (l CRL) Unlisted() (list []Revocation) {
 func (s *State) Unconfirmed(l CRL) bool { return l.Paused || l.Generation != s.Cluster.Generation }
 
 // CAName returns the digest of the name that the CA of a list has in its latest certificate, also while the slot is closed.
-func (s *State) CAName(l CRL) string {
+func (s *State) CAName(l CRL) string { return cmp.Or(s.CACertificate(l).CAName, l.Issuer) }
+
+// CACertificate returns the summary of that certificate. It is zero if no node reports one.
+func (s *State) CACertificate(l CRL) CertificateSummary {
 	var latest Held
 	for _, node := range s.holdersOf(l.Slot, l.Key) {
 		if h := s.Keys[l.Slot][node].Keys[l.Key]; latest.Fingerprint == "" || h.StoredSince.After(latest.StoredSince) {
@@ -127,7 +130,7 @@ func (s *State) CAName(l CRL) string {
 			own = c
 		}
 	}
-	return cmp.Or(own.CAName, l.Issuer)
+	return own
 }
 
 // Renamed reports whether the CA has another name than the issuer of its current list, which then does not cover new certificates.
@@ -223,6 +226,8 @@ type SetCRL struct {
 	Of       CRLRef      `json:"of"`
 	Settings CRLSettings `json:"settings"`
 
+	Replaces *CRLSettings `json:"replaces,omitempty"` // those that its author saw, so that a late approval undoes no later change
+
 	// These are needed to switch it on.
 	Issuer    string `json:"issuer,omitempty"`
 	PublicKey []byte `json:"public_key,omitempty"`
@@ -258,6 +263,8 @@ func (c *SetCRL) allowed(s *State, m Meta) error {
 	switch listed := s.listsKey(c.Of.Slot, c.Of.Key); {
 	case err != nil:
 		return err
+	case c.Replaces != nil && *c.Replaces != l.Settings:
+		return refuse("crl-changed")
 	case !listed && (c.Settings.On || s.CRLs[l.Key].Slot != l.Slot): // the list of a key that is gone can only be switched off
 		return refuse("no-key", clip(l.Key), l.Slot)
 	case !c.Settings.On && !s.CRLs[l.Key].Settings.On:
@@ -296,14 +303,16 @@ func (c *RevokeCertificate) validate() error { return check(c.Of.validate(), c.E
 
 func (c *RevokeCertificate) describe() (string, string) {
 	reason := ""
-	if c.Entry.validate() == nil {
+	if c.Entry.Reason >= 0 && c.Entry.Reason < len(RevocationReasons) {
 		reason = RevocationReasons[c.Entry.Reason]
 	}
 	return c.Of.about("serial number %s, reason %s, subject %s", c.Entry.Serial, reason, cmp.Or(c.Entry.Subject, "not known"))
 }
 
-// Check returns why the command would be refused, whoever sends it.
-func (c *RevokeCertificate) Check(s *State) error {
+// Check returns why the command would be refused for any sender.
+func (c *RevokeCertificate) Check(s *State) error { return check(c.allowed(s, Meta{}), c.validate()) }
+
+func (c *RevokeCertificate) allowed(s *State, _ Meta) error {
 	l, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)
 	switch r, revoked := l.Revocation(c.Entry.Serial); {
 	case err != nil:
@@ -315,10 +324,8 @@ func (c *RevokeCertificate) Check(s *State) error {
 	case !revoked && len(l.Revocations) >= MaxRevocations:
 		return refuse("revocations-full", MaxRevocations)
 	}
-	return c.validate()
+	return nil
 }
-
-func (c *RevokeCertificate) allowed(s *State, _ Meta) error { return c.Check(s) }
 
 func (c *RevokeCertificate) apply(s *State, m Meta) error {
 	l, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)

@@ -87,6 +87,15 @@ func TestCRLNumbers(t *testing.T) {
 	}
 }
 
+func TestLateSettingsOfAList(t *testing.T) {
+	s := *threeNodes(t)
+	withList(&s, testList, false)
+	late := &SetCRL{Of: testList, Replaces: &CRLSettings{On: true, Days: 7}}
+	if _, err := try(t, &s, step{"node1", anna, late}); err == nil || reasonOf(err) != "crl-changed" {
+		t.Errorf("settings replace others than their author saw: %v", err)
+	}
+}
+
 func TestNodesOnlyRenewLists(t *testing.T) {
 	s := listed(t, begins("node1", daemon1, ActSignCRL))
 	wantReason(t, t.Name(), s, reserves(s, "node1", "1"), "crl-not-automatic")

@@ -67,10 +67,16 @@ func crlMark(s issuing.CRLStatus) words.Mark {
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "No list yet"}
 	case s.Current.Expired:
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Expired"}
+	case s.KeyGone:
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Last list: the key is gone"}
+	case s.CAInvalid:
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "No valid CA certificate"}
 	case s.Unlisted > 0:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Lacks " + words.Plural(s.Unlisted, "revocation")}
 	case s.Current.Due:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "New list due"}
+	case s.Uncovered > 0:
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Does not cover " + words.Plural(s.Uncovered, "revoked certificate")}
 	}
 	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Current"}
 }

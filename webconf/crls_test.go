@@ -40,6 +40,16 @@ func crlPages(now time.Time, text string) (list []page) {
 		Data: signCRLView{issuing.CRLPlan{Number: "8", Review: review}, "/crl"}})
 }
 
+func TestCRLIsGreenOnlyIfItWorks(t *testing.T) {
+	for want, s := range map[string]issuing.CRLStatus{"Current": {}, "Last list: the key is gone": {KeyGone: true},
+		"No valid CA certificate": {CAInvalid: true}, "Does not cover 2 revoked certificates": {Uncovered: 2}} {
+		s.Settings.On, s.Current = true, &issuing.CurrentCRL{}
+		if m := crlMark(s); m.Word != want || (m.Tone == "ok") != (want == "Current") {
+			t.Errorf("got %+v, want %s", m, want)
+		}
+	}
+}
+
 // TestRevokeInTheConsole follows an intermediate CA from its form to a published list, under a policy with two people.
 func TestRevokeInTheConsole(t *testing.T) {
 	t.Parallel()

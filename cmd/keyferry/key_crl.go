@@ -97,6 +97,10 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 	switch {
 	case s.Unconfirmed:
 		row("To do", `the key may have signed lists that the cluster does not know: "import" the last published one, or "confirm" that there is no later one`)
+	case s.KeyGone:
+		row("Warning", "no node has the key, so this list is the last one")
+	case s.CAInvalid:
+		row("To do", "the key has no valid CA certificate, so programs cannot verify its lists: renew or import that certificate")
 	case s.Current == nil:
 		row("To do", `if the key has signed lists elsewhere, "import" the last one; then sign a list with `+sign)
 	case s.Unlisted > 0:

@@ -32,6 +32,10 @@ type CRLStatus struct {
 	Unlisted    int         `json:"unlisted"`       // how many revocations the current list lacks
 	Path        string      `json:"path,omitempty"` // at which each node serves the list without a login
 
+	KeyGone   bool `json:"key_gone,omitempty"`   // no node has the key, so no further list can be signed
+	CAInvalid bool `json:"ca_invalid,omitempty"` // the key has no valid CA certificate, so programs cannot verify the list
+	Uncovered int  `json:"uncovered,omitempty"`  // how many revoked certificates are still valid, and have an earlier name of the CA
+
 	Certificates []Issued `json:"certificates"` // those that it has signed or revoked, the latest first
 }
 
@@ -110,6 +114,12 @@ func (c CRLs) Status(slot, fingerprint string) (CRLStatus, error) {
 	}
 	v := CRLStatus{Slot: slot, Label: label, Fingerprint: fingerprint, Settings: l.Settings, Unconfirmed: l.Settings.On && s.Unconfirmed(l),
 		Unlisted: len(l.Unlisted()), Certificates: certificatesOf(s, l)}
+	v.KeyGone, v.CAInvalid = !listed, listed && !now.Before(s.CACertificate(l).Until)
+	for _, c := range v.Certificates {
+		if c.Uncovered && c.Revoked != nil && (c.Until.IsZero() || now.Before(c.Until)) {
+			v.Uncovered++
+		}
+	}
 	if list := l.Current; len(list.DER) > 0 {
 		v.Current = &CurrentCRL{Number: list.Number, ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate, By: list.By, Imported: list.Imported,
 			Expired: !list.NextUpdate.IsZero() && now.After(list.NextUpdate), Due: CRLDue(list, now) || s.Renamed(l),
@@ -182,7 +192,7 @@ func (c CRLs) Change(ctx context.Context, actor cluster.Actor, slot, fingerprint
 		return err
 	}
 	was := l.Settings
-	set := &cluster.SetCRL{Of: cluster.CRLRef{Slot: slot, Key: fingerprint}, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: cluster.CRLSettings{
+	set := &cluster.SetCRL{Of: cluster.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: cluster.CRLSettings{
 		On: *cmp.Or(change.On, &was.On), Days: *cmp.Or(change.Days, new(cmp.Or(was.Days, DefaultCRLDays))),
 		Public: *cmp.Or(change.Public, &was.Public), Automatic: *cmp.Or(change.Automatic, &was.Automatic)}}
 	if set.Settings.On && !was.On {

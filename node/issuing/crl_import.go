@@ -103,6 +103,8 @@ func checkCRL(list *certs.CRL, l cluster.CRL, size int) error {
 		return invalid("this is a delta list, which has only recent changes: have the CA program sign a full list, and import that")
 	case list.Indirect:
 		return invalid("the list has entries for other issuers, which Keyferry cannot continue: let the CA program sign the lists of this key")
+	case list.Unknown != "": // RFC 5280, sections 5.2 and 5.3
+		return invalid("the list has the critical extension %s, which Keyferry does not know: have it signed again without that", list.Unknown)
 	case list.Number != nil && new(big.Int).Add(list.Number, big.NewInt(math.MaxInt32)).BitLen() >= 160: // RFC 5280, section 5.2.3
 		return invalid("the number of the list is too high to be continued: have the CA program sign a list with a lower one")
 	case size > cluster.MaxCRLSize:

@@ -10,6 +10,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"math/big"
+	"slices"
 	"time"
 
 	"golang.org/x/crypto/cryptobyte"
@@ -37,6 +38,7 @@ type CRL struct {
 	Delta    bool // it has only the changes since another list
 	Scoped   bool // it has an issuing distribution point, so it may cover only some certificates
 	Indirect bool // it has entries for other issuers
+	Unknown  OID  // a critical extension of the list or an entry whose meaning is not known; may be empty
 
 	tbs, algorithm, signature []byte
 }
@@ -72,6 +74,7 @@ func ParseCRL(der []byte) (*CRL, error) {
 	if l.Delta, l.Scoped = extensions.Has(deltaIndicator), extensions.Has(issuingPoint); extensions.Has(crlNumber) {
 		l.Number = new(big.Int).SetBytes(extensions.inside(crlNumber))
 	}
+	l.noteUnknown(extensions, crlNumber, deltaIndicator, issuingPoint, AuthorityKeyID, IssuerNames)
 	for !entries.Empty() {
 		if !l.readEntry(&entries) {
 			return nil, errNoCRL
@@ -94,9 +97,18 @@ func (l *CRL) readEntry(in *cryptobyte.String) bool {
 	if x, has := extensions.Get(invalidityDate); has && !readTime((*cryptobyte.String)(&x.Value), &e.InvalidSince) {
 		return false
 	}
+	l.noteUnknown(extensions, reasonCode, invalidityDate, certificateIssuer)
 	e.Serial = integer(serial)
 	l.Entries, l.Indirect = append(l.Entries, e), l.Indirect || extensions.Has(certificateIssuer)
 	return true
+}
+
+func (l *CRL) noteUnknown(extensions Extensions, known ...OID) {
+	for _, x := range extensions {
+		if x.Critical && !slices.Contains(known, x.ID) {
+			l.Unknown = x.ID
+		}
+	}
 }
 
 // CheckSignature checks that a list that ParseCRL returned was signed with a key. The errors are those of Verify.
