@@ -264,11 +264,7 @@ func (a *app) crlDownload() *cobra.Command {
 			if asPEM {
 				content = issuing.CRLPEM(content)
 			}
-			if file == "" || file == "-" {
-				_, err := a.out.Write(content)
-				return err
-			}
-			return writePublic(file, content)
+			return a.savePublic(file, content)
 		},
 	}
 	c.Flags().StringVar(&file, "file", "", "`file` to write, or - for standard output")
