@@ -1,0 +1,91 @@
+package wording
+
+import "regexp"
+
+// A rule names words to avoid, as a regular expression that matches whole words in any case, and what to write instead.
+type rule struct{ avoid, write string }
+
+// retired has the words that the glossary has replaced.
+var retired = []rule{
+	{`consoles?`, `"WebConf", or "command line"`},
+	{`slot('s)? (code|PIN)s?`, `"authentication code"`},
+	{`(one-time|first) codes?`, `"setup code", "invitation code" or "enrollment code"`},
+	{`one-time passwords?`, `"authenticator code"`},
+	{`seats?`, `"token"`},
+	{`(access|signing) tokens?`, `"client secret"`},
+	{`metrics tokens?`, `"metrics secret"`},
+	{`signing clients?`, `"client", "PKCS#11 client" or "HTTPS client"`},
+	{`(the|this|its) manual([.,:;]|$| (is|has|says|describes))`, `"the guides"`},
+	{`manual (synchronization|sync)|(synchronized|copied) manually`, `"by package file"`},
+	{`kept (mode|slots?)|mode kept`, `"stored mode"`},
+	{`seal(s|ing)?|sealed (keys?|packages?|files?|shares?|secrets?|once|to|for|with|by|under)|` +
+		`(keys?|packages?|entry|entries|shares?)( (is|are|be|was|were|not|then|never|cannot))+ sealed`,
+		`"made non-extractable", "encrypted" or "signed"; only a node is sealed`},
+	{`(synchronization|sync) polic(y|ies)`, `"synchronization mode" or "synchronization settings"`},
+	{`allowed uses?|uses and accounts`, `"allowed purposes"`},
+	{`open(s|ed|ing)? (the |a |its |their |all |no )?slots?|(slots?( %[sq]| …)?|admin token) (is|are|was|be|stays?)( not| already)? open(ed)?|slots? opens?`,
+		`"activate", "active" or "closed"`},
+	{`partitions?`, `"slot" or "slot settings"`},
+	{`guard(s|ed)?`, `"protections", or name them`},
+	{`PO[KC]|PI[KC]`, `"owner key", "owner certificate", "identity key" or "identity certificate"`},
+}
+
+// oddPhrases has turns that no text of the product needs.
+var oddPhrases = []rule{
+	{`by (itself|themselves)`, `"automatically"`},
+	{`whoever`, `"anyone who"`},
+	{`anew`, `"again, or a verb with re-"`},
+	{`is none (that|any)`, `"there is no, is not a"`},
+	{`good for nothing`, `"cannot be used"`},
+	{`good (for|until)`, `"valid for, valid until"`},
+	{`in strange hands`, `"compromised"`},
+	{`(what )?(became|becomes|came) of`, `"the result"`},
+	{`present (code|key|password|passphrase|owner|custodians?|one)`, `"current"`},
+	{`(is|are) told`, `"sees, is reported"`},
+	{`meanwhile`, `"during this time"`},
+	{`(stands?|lies) beside`, `"is stored with"`},
+	{`forced? [^ ]* ?to rule`, `"continue alone"`},
+	{`just being`, `"being"`},
+	{`shall`, `"should"`},
+	{`look again`, `"refresh"`},
+	{`mend`, `"fix"`},
+	{`within a blink`, `"within milliseconds"`},
+	{`does not get on`, `"makes no progress"`},
+	{`(keys?|certificates?|it|they|them|cannot|never|may) travels?`, `"copy, synchronize"`},
+	{`(make|made) (a|an|the) (slot|package|invitation|cluster|account|policy)`, `"create"`},
+	{`(the )?ticked`, `"selected"`},
+	{`(slots|codes|keys|accounts|nodes)\.manage`, `"the role that is needed"`},
+}
+
+// plainSpoken matches the files that are checked for oddPhrases.
+var plainSpoken = regexp.MustCompile(`^(assets|cmd/keyferry|identity|node|webconf|internal/(access|console|daemon|keys/domains|status))/`)
+
+// An exception allows what is part of a phrase, in the files that begin with path. An empty phrase allows everything.
+type exception struct{ path, phrase, reason string }
+
+const hashed = "is in the hash chain of the audit log"
+
+var exceptions = []exception{
+	{"docs/guides/glossary.md", "", "gives the other names"},
+	{"webconf/search.go", "token partition", "finds a task by another name"},
+	{"hsm/profiles.go", "partition", "is the term of these vendors"},
+	{"docs/guides/which-hsms.md", "partition", "is the term of these vendors"},
+	{"node/nodekey/tpm.go", "seal the node key", "is the term of the TPM"},
+	{"docs/guides/secret-keys.md", "OpenBao's seal", "is the term of OpenBao"},
+	{"", "force %s to rule without %s", "has to be typed, and scripts have it"},
+	{"docs/api/", `"console"`, "is a released value"},
+	{"syncpkg/header.go", "keyferry-sync-package/1 seal", "is part of the format"},
+	{"internal/peer/forward/key.go", "keyferry sealing key v1", "is signed"},
+	{"internal/backups/catalog/basis.go", "seat %q", "is hashed"},
+
+	{"cluster/refusals_legacy.go", "", hashed},
+	{"cluster/signing_freeze.go", "seals its keys", hashed},
+
+	// words.Detail rewords these where they are shown.
+	{"cluster/accounts.go", "one-time passwords removed", hashed},
+	{"cluster/factors.go", "one-time passwords added", hashed},
+	{"cluster/nodes.go", "console address", hashed},
+	{"cluster/slots_removed.go", "the guards of its removed tokens", hashed},
+	{"cluster/sync.go", "sealed once all have them", hashed},
+	{"internal/status/words/details.go", "", "rewords what is in the hash chain"},
+}
