@@ -116,7 +116,8 @@ func entryWords(n cluster.Node, now time.Time) string {
 	case !long:
 		return "It has been admitted and should report within a few seconds."
 	}
-	return fmt.Sprintf("Admitted %s, but joining was never completed. Check that its daemon is running and can reach the node addresses listed here. If joining was interrupted, join again there with the same invitation code while it is valid. "+
+	return fmt.Sprintf("Admitted %s, but joining was never completed. Check that its daemon is running and can reach the node addresses listed here, "+
+		"and join again there while the invitation code is valid. "+
 		"Otherwise remove the node here, clear its data directory, and invite it again.", words.Relative(n.Joined, now))
 }
 
@@ -184,12 +185,13 @@ func invitationPage(made node.Invitation, err error) page {
 	if made.Expires.IsZero() {
 		valid += " once it is approved"
 	}
-	v := secretView{Text: "Open WebConf on the new node, and enter the setup code that “keyferry first-code” prints there. " +
+	v := secretView{Text: "Open WebConf on the new node, and enter the setup code that “keyferry setup-code” prints there. " +
 		"To join, it asks for the values below. Do not send the invitation code the same way as the fingerprint: tell it by telephone, for example.",
 		Facts:    []secretFact{{"Address", made.Address, "copy"}, {"Fingerprint", made.Fingerprint, "block"}, {"Invitation code", made.Code, "code"}, {"Valid for", valid, ""}},
 		Commands: []given{{"Without a browser, run this on the new node:", made.Command()}}, Links: []crumb{{"Back to overview", "/"}}}
 	if made.Certified {
-		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry ident gen-csr” there.")
+		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. "+
+			"If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry identity gen-csr” there.")
 	}
 	if made.Node != "" {
 		title += " for " + made.Node

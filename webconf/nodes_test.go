@@ -125,7 +125,7 @@ func TestEnteringNodes(t *testing.T) {
 	}{
 		{cluster.Initializing, time.Second, "should report within a few seconds"},
 		{cluster.Connecting, time.Minute, "is loading the data of the cluster"},
-		{cluster.Initializing, time.Hour, "join again there with the same invitation code"},
+		{cluster.Initializing, time.Hour, "join again there while the invitation code is valid"},
 		{cluster.Connecting, 11 * time.Minute, "Otherwise remove the node here"},
 		{cluster.Connected, time.Second, ""},
 	} {

@@ -85,7 +85,7 @@ type credentialOptions struct {
 func (o *credentialOptions) command(c *cobra.Command) *cobra.Command {
 	c.Args = func(_ *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" || codePattern.MatchString(args[0]) {
-			return errors.New("name one file, such as credential.json; the enrollment code is not an argument, because other users can see those: " +
+			return errors.New("name one file, such as credential.json. The enrollment code is not an argument, because other users can see those: " +
 				"paste it when asked")
 		}
 		o.Path = args[0]

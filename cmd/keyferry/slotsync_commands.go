@@ -102,7 +102,7 @@ func (a *app) slotSync() *cobra.Command {
 	choices(c, "sync", cluster.Automatic, cluster.OnApproval, syncByFiles, cluster.ByDevice)
 	c.Flags().StringVar(&nodes, "nodes", "", "participating `nodes`, separated by commas; all: every node with a token in the slot")
 	c.Flags().StringVar(&types, "types", "", "`types` of keys that are copied automatically, separated by commas: "+strings.Join(cluster.KeyFamilies(), ", ")+"; all")
-	c.Flags().IntVar(&most, "most", 0, "how many `keys` may be copied automatically to a node at once; if it lacks more, they wait for release; 0: no limit")
+	c.Flags().IntVar(&most, "most", 0, "how many `keys` may be copied automatically to a node at once. If it lacks more, they wait for release. 0 means no limit")
 	c.Flags().BoolVar(&seal, "non-extractable", false, "make keys non-extractable as soon as all participating nodes have them; cannot be undone")
 	c.Flags().BoolVar(&backupFirst, "backup-first", false, "make a key non-extractable only once a stored backup restores it")
 	c.Flags().IntVar(&ready, "ready", 0, "on how many `nodes` a key must be to count as ready; 0: on all participating nodes")

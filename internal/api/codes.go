@@ -25,7 +25,7 @@ type CodeRequest struct {
 // ActivateSlots activates slots on several nodes. The job has a result for each slot and node. Each code is
 // sent to the nodes encrypted, and tried once on each token.
 //
-// Shared slots are opened with a custodian's passphrase, or with the answer of a smart card to
+// Shared slots are activated with a custodian's passphrase, or with the answer of a smart card to
 // CreateShareRequest. Only the node's Unix socket accepts these.
 var ActivateSlots = declare[StartedJob](Spec{
 	Name: "ActivateSlots", Summary: "Activate slots on several nodes",
@@ -103,7 +103,7 @@ type SetModeRequest struct {
 	Mode string `json:"mode"`
 	// The current code. It can be left out for manual mode if the token accepts the code that the node has stored.
 	Old []byte `json:"old,omitzero"`
-	// The new code, for manual mode. Without it, a slot in kept mode keeps its code.
+	// The new code, for manual mode. Without it, a slot in stored mode keeps its code.
 	New []byte `json:"new,omitzero"`
 }
 

@@ -24,7 +24,7 @@ var ReleaseKeys = declare[keysync.Decided](Spec{
 }, exampleKeyChoice)
 
 // RestoreRemovedKeys allows keys to be copied back to nodes where they were removed. In slots that are
-// synchronized manually, the next package can include them. Give either keys or all.
+// synchronized by package file, the next package can include them. Give either keys or all.
 var RestoreRemovedKeys = declare[keysync.Decided](Spec{
 	Name: "RestoreRemovedKeys", Summary: "Restore keys on nodes where they were removed",
 	Method: post, Path: "/sync/restore", May: cluster.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,

@@ -18,8 +18,8 @@ func (s *Signing) createCredential(ctx context.Context, c p11client.Caller, r p1
 		case !k.Replicas:
 			return notForReplicas(k)
 		case !r.EndCurrent && s.h.Now().Before(k.Machine.Certificate.Until):
-			return invalid(`the client %s has a credential, which a new one would end at once: to keep its copies working, `+
-				`run "keyferry-client credential replace" with the current file; if that is lost or exposed, add --end-current`, k.Name)
+			return invalid(`the client %s has a credential, which a new one would end at once. To keep its copies working, `+
+				`run "keyferry-client credential replace" with the current file. If that is lost or exposed, add --end-current`, k.Name)
 		}
 		return nil
 	})
@@ -58,8 +58,8 @@ func (s *Signing) replaceWithCode(ctx context.Context, client cluster.SigningCli
 	from := cluster.CertificateHash(c.Certificate)
 	for _, running := range client.CopiesInContact(now) {
 		if _, works := client.Machine.With(running.Certificate); works && running.Certificate != from && !r.EndOther {
-			return invalid("the copy %s uses the %s credential, which this would end: put the newest file into the secret, and replace that one "+
-				"when the client's page shows that all copies use it; to go on anyway, add --end-other", running.Name, client.Machine.Which(running.Certificate))
+			return invalid("the copy %s uses the %s credential, which this would end. Put the newest file into the secret, and replace that one "+
+				"when the client's page shows that all copies use it. To go on anyway, add --end-other", running.Name, client.Machine.Which(running.Certificate))
 		}
 	}
 	return s.renewTo(ctx, client, c.Certificate, r.Certificate, k.Code.Hash)

@@ -96,8 +96,8 @@ func (o Enrollment) replaces(secret []byte) (string, error) {
 	case err != nil:
 		return "", fmt.Errorf("%w; to enroll again, add --replace", err)
 	}
-	return "", fmt.Errorf("this machine is already the client %s of the cluster %s; to enroll again, add --replace; "+
-		"for a further slot, choose a free --slot-id, which needs its own directory", old.Client, old.Cluster)
+	return "", fmt.Errorf("this machine is already the client %s of the cluster %s. To enroll again, add --replace. "+
+		"For a further slot, choose a free --slot-id, which needs its own directory", old.Client, old.Cluster)
 }
 
 // Run enrolls with a code, and passes the result to show. Until show has succeeded, Run can be repeated with the same code. An

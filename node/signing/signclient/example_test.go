@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/node/signing/signclient"
 )
 
-// A build server signs a release with the access token that "keyferry signing add" has printed.
+// A build server signs a release with the client secret that "keyferry clients create" has printed.
 func Example() {
 	token, err := os.ReadFile("/etc/build/keyferry-token")
 	if err != nil {
