@@ -71,7 +71,7 @@ func TestFirstSteps(t *testing.T) {
 
 		"no recovery code":       {func(v sit) { v.State.Backup = cluster.Backup{} }, "4 open /backups, 5 open "},
 		"backups on the nodes":   {runs(func(r *cluster.BackupRun) { r.Local = true }), "4 open /backups/new-destination"},
-		"nothing was written":    {runs(func(r *cluster.BackupRun) { r.Good, r.Error = time.Time{}, "refused" }), "4 open /backups, 5 open "},
+		"nothing was written":    {runs(func(r *cluster.BackupRun) { r.Good, r.Error = time.Time{}, "refused" }), "4 open /backups/destinations, 5 open "},
 		"the destination is off": {runs(func(r *cluster.BackupRun) { r.Unlisted = "refused" }), "4 unconfirmed /backups"},
 		"no drill":               {func(v sit) { v.State.Backup.Drills = nil }, "5 open /backups/drills"},
 		"a drill of no keys":     {func(v sit) { v.State.Backup.Drills[0].Proved = 0 }, "5 open /backups/drills"},
@@ -81,6 +81,14 @@ func TestFirstSteps(t *testing.T) {
 			v.State.Backup.Drills = append(v.State.Backup.Drills, cluster.Drill{Time: v.Now, Failed: 1, Opens: catalog.Opens(v.State)})
 		}, "5 unconfirmed /backups/drills"},
 
+		"an added destination on a node": {func(v sit) {
+			runs(func(r *cluster.BackupRun) { r.Local = true })(v)
+			v.State.Destinations = map[string]cluster.Destination{"nas": {}}
+		}, "4 open /backups/destinations"},
+		"a recipient that no node can use": {func(v sit) {
+			v.State.Notices.Recipients, v.State.Recipients = nil, map[string]cluster.Recipient{"ops": {}}
+		}, "6 open /notifications"},
+
 		"no recipient":          {func(v sit) { v.State.Notices.Recipients = nil }, "6 open /notifications/new"},
 		"an untested recipient": {untested, "6 open /notifications"},
 		"a test has arrived":    {func(v sit) { untested(v); v.Outlets = []notify.Outlet{{Name: "ops", Delivered: v.Now}} }, ""},
@@ -88,6 +96,7 @@ func TestFirstSteps(t *testing.T) {
 		"the recipient fails":   {func(v sit) { v.State.Notices.Recipients[0].Failures = 1 }, "6 unconfirmed /notifications"},
 
 		"a disabled officer":   {account("second", func(a *cluster.Account) { a.Disabled = true }), "7 open /new-person?role=" + cluster.SecurityOfficer},
+		"the founder":          {account("officer", func(a *cluster.Account) { a.Given.By = "root" }), ""},
 		"a temporary password": {account("second", func(a *cluster.Account) { a.MustChange = true }), "7 open /people"},
 		"only a passkey": {account("officer", func(a *cluster.Account) { a.Factors = cluster.Factors{Passkeys: []cluster.Passkey{{}}} }),
 			"8 open /account/totp"},
@@ -114,6 +123,18 @@ func TestFirstSteps(t *testing.T) {
 	v.Status.Quorum = false
 	if steps := overview.Of(v, v.Alerts()).FirstSteps("officer"); steps != nil {
 		t.Errorf("steps from an outdated state: %+v", steps)
+	}
+}
+
+// A change is not backed up for a moment. That is neither green nor a warning, unless it lasts.
+func TestBackupFollows(t *testing.T) {
+	for age, want := range map[time.Duration]string{time.Second: "mute", time.Hour: "warn"} {
+		v := safeSituation()
+		v.State.Accounts["new"] = cluster.Account{Name: "new"}
+		v.State.Audit = []cluster.Entry{{Time: v.Now.Add(-age)}}
+		if o := overview.Of(v, v.Alerts()); o.Verdict.Tone != want || o.Tiles[3].Mark.Tone != want {
+			t.Errorf("after %v: %+v, %+v", age, o.Verdict, o.Tiles[3])
+		}
 	}
 }
 

@@ -90,16 +90,20 @@ type survey struct {
 	modes   map[string]string               // of the slots that have one on all nodes
 	keys    tally
 	bySlot  map[string]*tally
+
+	backupFollows bool // the backups lack only what has just changed
 }
 
 // Of summarizes a situation with its alerts.
 func Of(v *situation.Situation, alerts []situation.Alert) Overview {
 	s := &survey{Situation: v, backups: situation.NewBackups(v)}
+	s.backupFollows = s.awaitsBackup(alerts)
 	s.readSeats()
 	s.countKeys()
 	o := Overview{Verdict: s.verdict(alerts), Nodes: s.nodeRows(alerts), Slots: s.slotRows(), Keys: s.keys.all, Backups: s.backups.Code != nil}
 	o.survey = s
 	o.Tiles = []Tile{s.nodeTile(o.Nodes), s.slotTile(o.Slots), s.keyTile(), s.backupTile()}
+	o.Tiles[3].Mark = s.unlessFollowing(o.Tiles[3].Mark)
 	if !v.Current() {
 		for i := 1; i < len(o.Tiles); i++ {
 			if o.Tiles[i].Mark.Tone == ok {
@@ -158,6 +162,7 @@ func (s *survey) slotRows() (list []Slot) {
 			}
 		}
 		row.Active, row.Copies, row.BackedUp = s.activeCell(row), s.copiesCell(t), s.backupCell(t)
+		row.BackedUp.Mark = s.unlessFollowing(row.BackedUp.Mark)
 		list = append(list, row)
 	}
 	trouble := func(s Slot) int {

@@ -2,6 +2,7 @@ package overview
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -158,10 +159,12 @@ func (s *survey) backupStep() Step {
 	switch {
 	case b.Code == nil:
 		return open("It begins with a recovery code on paper.", "Create recovery code", paths.Backups)
-	case !b.Coverage.Remote:
+	case !b.Coverage.Remote && len(s.State.Destinations) == 0:
 		return open("Backups on a node are lost with it.", "Add destination", "/backups/new-destination")
 	case stored < 0:
-		return open("None has been stored there yet.", "Show backups", paths.Backups)
+		return open("No destination off the nodes has one yet.", "Show destinations", paths.Destinations)
+	case s.backupFollows:
+		return unconfirmed("A backup of the latest changes follows.", "", "")
 	case working < 0 || !b.Coverage.Elsewhere:
 		return unconfirmed("It is not known to restore everything.", "Show backups", paths.Backups)
 	}
@@ -189,7 +192,7 @@ func (s *survey) drillStep() Step {
 
 func (s *survey) recipientStep() Step {
 	reached, failing := map[string]bool{}, map[string]bool{}
-	var names []string
+	names := slices.Sorted(maps.Keys(s.State.Recipients))
 	for _, r := range s.State.Notices.Recipients {
 		names, reached[r.Name], failing[r.Name] = append(names, r.Name), !r.Delivered.IsZero(), r.Failures > 0
 	}
@@ -233,7 +236,7 @@ func (s *survey) officers() (list []cluster.Account) {
 // officerStep counts only those who have logged in and chosen a password: until then, the account is that of who created it.
 func (s *survey) officerStep() Step {
 	all := s.officers()
-	own := slices.DeleteFunc(slices.Clone(all), func(a cluster.Account) bool { return a.MustChange || a.Given.By != "" && a.Given.Replaced.IsZero() })
+	own := slices.DeleteFunc(slices.Clone(all), func(a cluster.Account) bool { return a.MustChange })
 	switch {
 	case len(all) < 2:
 		return open("One alone can be locked out, and has nobody to approve.", "Add person", "/new-person?role="+cluster.SecurityOfficer)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -71,7 +72,10 @@ func (s *survey) keyVerdict() words.Mark {
 	if t.deactivated > 0 {
 		usable = keysAre(t.all-t.deactivated) + " usable"
 	}
-	use, backups := mark(ok, usable+"."), s.backupVerdict()
+	use, backups := mark(ok, usable+"."), s.unlessFollowing(s.backupVerdict())
+	if s.backupFollows && backups.Word != "" {
+		backups.Word += " A backup follows."
+	}
 	switch {
 	case t.unusable == t.all:
 		use = mark(bad, "No key is usable now.")
@@ -101,6 +105,24 @@ func (s *survey) keyVerdict() words.Mark {
 }
 
 func keysAre(n int) string { return words.Plural(n, "key") + " " + words.Are(n) }
+
+// awaitsBackup reports whether something has just changed, and nothing is wrong except that its automatic backup is not stored yet.
+func (s *survey) awaitsBackup(alerts []situation.Alert) bool {
+	const usual = 2 * time.Minute
+	log := s.State.Audit
+	if len(log) == 0 || s.Now.Sub(log[len(log)-1].Time).Abs() > usual || !s.backups.Coverage.Remote || len(alerts) == 0 || !alerts[0].Note() {
+		return false
+	}
+	return slices.ContainsFunc(alerts, func(a situation.Alert) bool { return slices.ContainsFunc(a.Problems(), situation.Problem.Passing) })
+}
+
+// unlessFollowing turns a warning about backups gray while the next one is about to end it. It does not turn green.
+func (s *survey) unlessFollowing(m words.Mark) words.Mark {
+	if s.backupFollows && m.Tone == warn {
+		m.Tone, m.Icon = mute, "wait"
+	}
+	return m
+}
 
 // backupVerdict has no word if everything is backed up on another machine.
 func (s *survey) backupVerdict() words.Mark {
