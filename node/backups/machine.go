@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/url"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/keyferry/keyferry/node/keysync"
 	"golang.org/x/sys/unix"
@@ -46,11 +48,32 @@ func (t Target) onLoopback() bool {
 	return ip.IsLoopback() || ip.IsUnspecified() || strings.EqualFold(u.Hostname(), "localhost")
 }
 
+// A resolver returns the addresses of a host, as net.Resolver.LookupIP does.
+type resolver func(ctx context.Context, network, host string) ([]net.IP, error)
+
+// onThisMachine reports whether a server has an address of this machine, under any name. A name that only a proxy can resolve has none.
+func (t Target) onThisMachine(ctx context.Context, resolve resolver) bool {
+	u, err := url.Parse(t.S3 + t.SFTP)
+	if err != nil || t.onLoopback() {
+		return err == nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	ips, _ := resolve(ctx, "ip", u.Hostname())
+	own, _ := net.InterfaceAddrs()
+	return slices.ContainsFunc(ips, func(ip net.IP) bool {
+		return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
+			network, ok := a.(*net.IPNet)
+			return ok && network.IP.Equal(ip)
+		})
+	})
+}
+
 // offsite reports whether the backups at a target survive the loss of the machine with the data directory. A second disk does not.
-func (t *target) offsite(dataDir string) bool {
+func (t *target) offsite(ctx context.Context, dataDir string, resolve resolver) bool {
 	d, is := t.directory()
 	if !is {
-		return t.OtherMachine || !t.onLoopback()
+		return t.OtherMachine || !t.onThisMachine(ctx, resolve)
 	}
 	var fs unix.Statfs_t
 	return unix.Statfs(d.Path, &fs) == nil && (t.OtherMachine || slices.Contains(networkFileSystems, uint32(fs.Type))) && !d.SameDisk(dataDir)

@@ -1,15 +1,28 @@
 package backups
 
-import "testing"
+import (
+	"context"
+	"net"
+	"testing"
+)
 
 func TestElsewhere(t *testing.T) {
 	data := t.TempDir()
+	own, err := net.InterfaceAddrs()
+	if err != nil || len(own) == 0 {
+		t.Fatal("this machine has no address:", err)
+	}
+	names := map[string][]net.IP{"s3.example.com": {net.IPv4(203, 0, 113, 77)}, "alias.example.com": {net.IPv4(127, 0, 1, 1)},
+		"self.example.com": {own[len(own)-1].(*net.IPNet).IP}}
+	resolve := func(_ context.Context, _, host string) ([]net.IP, error) { return names[host], nil } // a stand-in for DNS
 	for c, want := range map[Target]bool{
 		{Directory: t.TempDir()}:                            false,
 		{Directory: t.TempDir(), OtherMachine: true}:        false, // it has the disk of the data
 		{Directory: "/dev"}:                                 false, // another file system of this machine
 		{Directory: "/dev", OtherMachine: true}:             true,
 		{S3: "https://s3.example.com/bucket"}:               true,
+		{S3: "https://alias.example.com/bucket"}:            false,
+		{S3: "https://self.example.com/bucket"}:             false,
 		{S3: "https://127.0.0.1:9000/bucket"}:               false,
 		{SFTP: "sftp://backup@[::1]/keyferry"}:              false,
 		{SFTP: "sftp://backup@localhost/keyferry"}:          false,
@@ -19,7 +32,7 @@ func TestElsewhere(t *testing.T) {
 		if c.Directory != "" {
 			at.Place = inDirectory{Directory{Path: c.Directory}}
 		}
-		if got := at.offsite(data); got != want {
+		if got := at.offsite(t.Context(), data, resolve); got != want {
 			t.Errorf("%+v is on another machine: %t", c, got)
 		}
 	}

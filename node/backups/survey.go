@@ -3,6 +3,7 @@ package backups
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -124,7 +125,7 @@ func (t *target) scan(ctx context.Context, dataDir string) (listing, error) {
 	defer cancel()
 	done := make(chan listing, 1)
 	go func() {
-		l := listing{modified: map[string]time.Time{}, local: !t.offsite(dataDir)}
+		l := listing{modified: map[string]time.Time{}, local: !t.offsite(ctx, dataDir, net.DefaultResolver.LookupIP)}
 		l.files, l.err = t.List(ctx)
 		if d, near := t.directory(); near {
 			for _, f := range l.files {
