@@ -93,6 +93,7 @@ func TestFirstSteps(t *testing.T) {
 		"an untested recipient": {untested, "6 open /notifications"},
 		"a test has arrived":    {func(v sit) { untested(v); v.Outlets = []notify.Outlet{{Name: "ops", Delivered: v.Now}} }, ""},
 		"a test has failed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Failed: v.Now}} }, "6 unconfirmed /notifications"},
+		"no longer allowed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Unusable: "not allowed"}} }, "6 unconfirmed /notifications"},
 		"the recipient fails":   {func(v sit) { v.State.Notices.Recipients[0].Failures = 1 }, "6 unconfirmed /notifications"},
 
 		"a disabled officer":   {account("second", func(a *cluster.Account) { a.Disabled = true }), "7 open /new-person?role=" + cluster.SecurityOfficer},

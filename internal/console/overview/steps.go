@@ -199,7 +199,7 @@ func (s *survey) recipientStep() Step {
 	for _, o := range s.Outlets { // newer than the ledger
 		names = append(names, o.Name)
 		reached[o.Name] = reached[o.Name] || !o.Delivered.IsZero()
-		failing[o.Name] = failing[o.Name] || o.Failed.After(s.lastDelivery(o))
+		failing[o.Name] = failing[o.Name] || o.Unusable != "" || o.Failed.After(s.lastDelivery(o))
 	}
 	works := slices.IndexFunc(names, func(name string) bool { return reached[name] && !failing[name] })
 	switch {
@@ -208,7 +208,7 @@ func (s *survey) recipientStep() Step {
 	case works >= 0:
 		return done("A message has reached " + names[works] + ".")
 	case slices.ContainsFunc(names, func(name string) bool { return reached[name] }):
-		return unconfirmed("The last message was not delivered.", "Show notifications", paths.Notifications)
+		return unconfirmed("Messages cannot be delivered now.", "Show notifications", paths.Notifications)
 	}
 	return open("No message has reached one yet.", "Send a test", paths.Notifications)
 }

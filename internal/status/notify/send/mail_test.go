@@ -309,7 +309,7 @@ func TestRefusedLogins(t *testing.T) {
 		"535 5.7.139: Microsoft 365":          {Code: 535, Msg: "5.7.139 Authentication unsuccessful"},
 		"534 5.7.9: the account's own":        {Code: 534, Msg: "5.7.9 Application-specific password required.\n5.7.9 Learn more"},
 		"454 4.7.0: it calls the cause tempo": {Code: 454, Msg: "4.7.0 Temporary authentication failure"},
-		"535: check the user":                     {Code: 535, Msg: "wrong"},
+		"535: check the user":                 {Code: 535, Msg: "wrong"},
 	} {
 		reply.Msg += " " + secret
 		expect(t, loginRefused(&reply), says)
