@@ -107,6 +107,9 @@ func (c *SetDestination) apply(s *State, m Meta) error {
 			return refuse("destination-twice", name)
 		}
 	}
+	if old, exists := s.Destinations[d.Name]; exists && old.Address != d.Address {
+		s.forgetDestination(d.Name)
+	}
 	d.Saved = s.saved(m)
 	if s.Destinations = with(s.Destinations, d.Name, d); len(s.Destinations) > maxOutbound {
 		return refuse("too-many-destinations", maxOutbound)
@@ -130,7 +133,23 @@ func (c *RemoveDestination) apply(s *State, _ Meta) error {
 	if s.Destinations = without(s.Destinations, c.Name); len(s.Destinations) == 0 {
 		s.Destinations = nil // as a snapshot has it
 	}
+	s.forgetDestination(c.Name)
 	return nil
+}
+
+// forgetDestination drops what nodes have reported of a destination, or the backups of an offline node there would still count.
+func (s *State) forgetDestination(name string) {
+	for node, runs := range s.Backup.Runs {
+		runs = slices.DeleteFunc(slices.Clone(runs), func(r BackupRun) bool { return r.Target == name })
+		(&ReportBackups{Runs: runs}).apply(s, Meta{Node: node})
+	}
+	for key, b := range s.Backup.Keys {
+		if b.Files = slices.DeleteFunc(slices.Clone(b.Files), func(f StoredBackup) bool { return f.Target == name }); len(b.Files) == 0 {
+			s.forgetBackedUp(b.Node, b.Slot)
+		} else {
+			s.Backup.Keys = with(s.Backup.Keys, key, b)
+		}
+	}
 }
 
 // SetRecipient adds a recipient, or replaces the one with its name.
@@ -196,14 +215,17 @@ func (c *RemoveRecipient) Kind() string               { return "recipient.remove
 func (c *RemoveRecipient) describe() (string, string) { return "recipient/" + c.Name, "" }
 func (c *RemoveRecipient) validate() error            { return checkName("the name", c.Name) }
 
-func (c *RemoveRecipient) apply(s *State, _ Meta) error {
+func (c *RemoveRecipient) apply(s *State, _ Meta) (err error) {
 	if _, ok := s.Recipients[c.Name]; !ok {
 		return refuse("no-recipient", c.Name)
 	}
 	if s.Recipients = without(s.Recipients, c.Name); len(s.Recipients) == 0 {
 		s.Recipients = nil // as a snapshot has it
 	}
-	return nil
+	// The ledger would keep it for a node that is offline.
+	rest := slices.DeleteFunc(slices.Clone(s.Notices.Recipients), func(r NoticeRecipient) bool { return r.Name == c.Name })
+	s.Notices, err = s.Notices.With(&RecordNotices{Version: s.Notices.Version, Recipients: rest})
+	return err
 }
 
 // OutboundSecrets returns the IDs of the secrets that destinations and recipients need, also those that wait for approval.

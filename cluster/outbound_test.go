@@ -41,6 +41,29 @@ func TestDestinationRefusals(t *testing.T) {
 	}
 }
 
+// An offline node cannot take back its reports.
+func TestRemovalEndsReports(t *testing.T) {
+	before := play(t, threeNodes(t), step{"node1", anna, &SetDestination{Destination: Destination{Name: "nas", Address: "/mnt/nas"}}},
+		step{"node1", anna, &SetRecipient{Recipient: testRecipient("pki")}})
+	s := *before
+	s.Backup.Runs = map[string][]BackupRun{"node2": {{Target: "nas"}, {Target: "local"}}, "node3": {{Target: "nas"}}}
+	s.Backup.Keys = map[string]BackedUp{backedUpName("node2", "a"): {"node2", "a", []StoredBackup{{Target: "nas"}, {Target: "local"}}},
+		backedUpName("node3", "a"): {"node3", "a", []StoredBackup{{Target: "nas"}}}}
+	s.Notices.Recipients = []NoticeRecipient{{Name: "pki", Nodes: []string{"node3"}}}
+	for _, cmd := range []Command{&RemoveDestination{Name: "nas"}, &SetDestination{Destination: Destination{Name: "nas", Address: "/mnt/other"}}} {
+		next := s
+		if err := cmd.apply(&next, Meta{}); err != nil {
+			t.Fatal(err)
+		}
+		if b := next.Backup; len(b.Runs) != 1 || len(b.Runs["node2"]) != 1 || len(b.Keys) != 1 || len(next.BackedUp("node2", "a")) != 1 {
+			t.Errorf("after %s: %+v", cmd.Kind(), b)
+		}
+	}
+	if err := (&RemoveRecipient{Name: "pki"}).apply(&s, Meta{}); err != nil || len(s.Notices.Recipients) > 0 || len(s.Backup.Runs["node2"]) != 2 {
+		t.Errorf("%v, %+v, %+v", err, s.Notices, s.Backup.Runs)
+	}
+}
+
 // Nodes delete the secrets that the state does not name, so it must name those of a waiting request.
 func TestSecretsOfWaitingRequest(t *testing.T) {
 	cmd := &SetRecipient{Recipient: testRecipient("pki")}

@@ -2,9 +2,11 @@ package webconf
 
 import (
 	"maps"
+	"net/http"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -98,7 +100,7 @@ func checkDestination(c *call) error {
 	}
 	for _, step := range trials[0].Steps {
 		if !step.Passed {
-			return httperr.Invalid("the step %q failed: %s", step.Name, step.Error)
+			return httperr.New(http.StatusBadGateway, api.Destination, "the step %q failed: %s", step.Name, step.Error)
 		}
 	}
 	return c.done(paths.Destinations, "A test file was written to "+trials[0].Target+" and read back.")
@@ -153,6 +155,9 @@ func showDestinationForm(c *call, f *form) error {
 		d.Fields = append(d.Fields,
 			input{Name: "address", Label: "Address", Hint: "Such as sftp://backup@nas.example.com/~/keyferry, where ~ is the home directory. The directory must exist."},
 			input{Name: "host_key", Label: "Host key of the server", Hint: "The content of /etc/ssh/ssh_host_ed25519_key.pub on the server.", Rows: 3})
+		if changes {
+			d.Fields = append(d.Fields, input{Name: "new_key", Label: "Create a new key for the nodes, which you then authorize on the server", Type: "checkbox"})
+		}
 	default:
 		d.Fields = append(d.Fields, input{Name: "address", Label: "Directory",
 			Hint: "The same path on each node, such as /mnt/nas/keyferry. Use a folder inside the share, so that a missing mount is an error."})
@@ -168,7 +173,7 @@ func saveDestination(c *call) error {
 	}
 	d, err := c.m.Outbound.SetDestination(c.Request().Context(), c.actor, name, outbound.DestinationSettings{Address: f.text("address"),
 		Region: f.text("region"), AccessKeyID: f.secret("access_key_id"), SecretAccessKey: f.secret("secret_access_key"), Issuers: f.text("issuers"),
-		HostKey: f.text("host_key"), Version: version})
+		HostKey: f.text("host_key"), Version: version, KeepSecrets: f.text("new_key") == ""})
 	if current, exists := c.m.State().Destinations[name]; exists && f.outdated(err) {
 		f.Values = destinationForm(current).Values
 		return showDestinationForm(c, f)

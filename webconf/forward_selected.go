@@ -72,7 +72,7 @@ func (r route) run(c *call) error {
 
 func (kind selectableForm) newRun(c *call) forward.Run {
 	sent := c.Request().PostForm
-	run := forward.Run{Account: c.actor.Name, Form: sent.Get(onFormField), Values: url.Values{},
+	run := forward.Run{Account: c.actor.Name, Form: sent.Get(onFormField), Values: url.Values{}, OfSlot: c.Param("label")+sent.Get("label") != "",
 		Title: strings.TrimSpace(kind.title + " " + clipped(cmp.Or(c.Param("label"), c.Param("name"), sent.Get("label")), 60))}
 	if page := sent.Get(onPageField); page == localPath(page) {
 		run.Page = page

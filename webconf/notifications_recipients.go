@@ -74,6 +74,9 @@ func changeRecipientPage(c *call) error {
 func showRecipientForm(c *call, f *form) error {
 	d := outboundDialog(c, f, "recipient", recipientsPath, newRecipientPath)
 	d.Nav, d.Guide = paths.Notifications, recipientGuide
+	if stored := c.m.Outbound.StoredSecrets(c.m.State().Recipients[c.Param("name")]); len(stored) > 0 {
+		d.Text = append(d.Text, "Stored secrets: "+strings.Join(stored, ", ")+".")
+	}
 	d.Fields = append(d.Fields, recipientInputs(f.Value("kind"), c.Param("name") != "")...)
 	d.Fields = append(d.Fields,
 		input{Name: "severity", Label: "What to send", Type: "select", Choices: []choice{{Value: "bad", Words: "Problems"},
@@ -101,10 +104,10 @@ func recipientInputs(kind string, changes bool) []input {
 				{Value: "starttls", Words: "STARTTLS"}, {Value: "implicit", Words: "TLS"}, {Value: "none", Words: "None"}}},
 			user, password, issuersInput}
 	case "alertmanager":
-		return []input{address, plain, user, password, optional(secretInput("bearer_secret", "Bearer secret", false)), issuersInput}
+		return []input{address, plain, user, password, optional(secretInput("bearer_secret", "Bearer secret", changes)), issuersInput}
 	case "json":
-		return []input{address, plain, user, password, optional(secretInput("bearer_secret", "Bearer secret", false)),
-			optional(secretInput("signing_secret", "Signing secret", false)), issuersInput}
+		return []input{address, plain, user, password, optional(secretInput("bearer_secret", "Bearer secret", changes)),
+			optional(secretInput("signing_secret", "Signing secret", changes)), issuersInput}
 	}
 	return []input{address, issuersInput}
 }
@@ -119,7 +122,7 @@ func saveRecipient(c *call) error {
 	_, err = c.m.Outbound.SetRecipient(c.Request().Context(), c.actor, name, outbound.RecipientSettings{Kind: f.text("kind"), To: f.Values["to"],
 		From: f.text("from"), SMTP: f.text("smtp"), URL: f.secret("url"), BearerSecret: f.secret("bearer_secret"), SigningSecret: f.secret("signing_secret"),
 		User: f.text("user"), Password: f.secret("password"), TLS: f.text("tls"), Issuers: f.text("issuers"), Severity: f.text("severity"),
-		Approvals: &approvals, KeyLabels: f.text("key_labels") != "", Version: version})
+		Approvals: &approvals, KeyLabels: f.text("key_labels") != "", Version: version, KeepSecrets: true})
 	if current, exists := c.m.State().Recipients[name]; exists && f.outdated(err) {
 		f.Values = recipientForm(current).Values
 		return showRecipientForm(c, f)

@@ -34,7 +34,7 @@ func TestNotificationsByPages(t *testing.T) {
 	nodes := newCluster(t, 2)
 	nodes[0].administrator(t)
 	b := nodes[0].loggedIn(t)
-	b.get("/notifications").wants(t, http.StatusOK, "No recipients yet", "[[notify]]")
+	b.get("/notifications").wants(t, http.StatusOK, "No recipients yet", "Add recipient")
 	b.post("/notifications/test").wants(t, http.StatusConflict, "no recipients")
 
 	got := make(chan notify.Message, 1)

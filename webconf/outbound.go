@@ -57,7 +57,7 @@ func outboundTarget(c *call, f *form) (name string, version *uint64, err error) 
 func secretInput(name, label string, stored bool) input {
 	in := input{Name: name, Label: label, Type: "password", Autocomplete: "new-password", Optional: stored}
 	if stored {
-		in.Hint = "Leave all secrets empty to keep them, unless you change the server or the login."
+		in.Hint = "If empty, it stays as it is, unless you change the server, user or encryption."
 	}
 	return in
 }

@@ -25,8 +25,9 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	defer hook.Close()
 	nas := t.TempDir()
 	allowed := []string{nas, hook.Listener.Addr().String()}
+	dirs := map[string]string{}
 	nodes := newCluster(t, 3, func(c *node.Config) {
-		if c.Name != "node3" {
+		if dirs[c.Name] = c.Dir; c.Name != "node3" {
 			c.Allowed = allowed
 		}
 	})
@@ -44,6 +45,10 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	if len(a.State().Recipients) > 0 {
 		t.Fatal("the recipient was added without approval")
 	}
+	eventually(t, "another node has the secrets of the request", func() bool {
+		files, _ := filepath.Glob(filepath.Join(dirs["node2"], "outbound", "*.json"))
+		return len(files) == 2
+	})
 	bob.approves(request)
 	for _, n := range nodes {
 		eventually(t, n.Name()+" has the recipient", func() bool { return len(n.Node().Reporter().Outlets()) == 1 })

@@ -65,7 +65,7 @@ func TestLaterKeyOnTPM(t *testing.T) {
 	})
 
 	tool("--change-pin", "--new-pin", "another code")
-	n.wait("the slot says that keys may be missing", func() bool { return strings.Contains(n.slot("ca").Unnoticed, "new code") })
+	n.wait("the slot says that keys may be missing", func() bool { return strings.Contains(n.slot("ca").Unnoticed, "new authentication code") })
 	if v := n.slot("ca"); v.State != cluster.Active || !v.Since.Equal(since) || v.Keys != 1 || !v.CodeRefused {
 		t.Errorf("%+v", v)
 	}

@@ -72,7 +72,7 @@ func TestNginx(t *testing.T) {
 	w.powerCut(t, daemon)
 	startDaemon(t, "serve", "--config", w.conf)
 	w.eventually(t, "Keyferry says what nginx waits for", func() bool {
-		return w.app(t).States["node1"].Waits == "slot web, which is not active" && strings.Contains(w.app(t).Files[0].Problem, "not active")
+		return w.app(t).States["node1"].Waits == "slot web, which is not active" && strings.Contains(w.app(t).Files[0].Problem, "is closed")
 	})
 	if out := w.must(t, 0, "", "status", "-o", "json"); !strings.Contains(out, "Keyferry then restarts nginx.") {
 		t.Errorf("the status says nothing of nginx: %s", out)

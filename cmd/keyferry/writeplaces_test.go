@@ -195,6 +195,8 @@ var writing = map[string]string{
 	"internal/daemon/configure save":      "as above",
 	"internal/daemon/configure prepare":   "as above",
 
+	"internal/peer/outbound write": "whole or not at all; what is missing is fetched again, or raises an alert",
+
 	"hsm/worker checkRoom":                  "a trial write to a file without a name",
 	"hsm startProcess":                      "a lock, without contents",
 	"internal/sys/unixsock createSocket":    "a name; the next start makes it anew",

@@ -3,6 +3,7 @@ package approvals
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
@@ -47,6 +48,14 @@ func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
 	switch c := a.Asks().(type) {
 	case *cluster.PutApp:
 		notes = append(notes, explain.KeepsCodes(s.Apps[c.App.Name], c.App))
+	case *cluster.SetDestination:
+		if old, exists := s.Destinations[c.Destination.Name]; exists {
+			notes = append(notes, "It replaces the destination of this name, whose address is "+old.Address+".")
+		}
+	case *cluster.SetRecipient:
+		if old, exists := s.Recipients[c.Recipient.Name]; exists {
+			notes = append(notes, strings.TrimSpace("It replaces the recipient of this name: "+old.Kind+" at "+old.Address+" "+strings.Join(old.To.Items(), ", "))+".")
+		}
 	case *cluster.RemoveApp:
 		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], cluster.App{}))
 	case *cluster.BeginAct:

@@ -150,6 +150,7 @@ type Run struct {
 	Account string
 	Title   string
 	Time    time.Time
+	OfSlot  bool // the form is about a slot, so it may ask for authentication codes
 
 	Page    string     // that has the form
 	Form    string     // its name

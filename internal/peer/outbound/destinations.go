@@ -15,7 +15,7 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// DestinationSettings describe a destination for backups. Secrets that are left out stay, unless the server changes.
+// DestinationSettings describe a destination for backups.
 type DestinationSettings struct {
 	Address string `json:"address"` // A directory, https://host/bucket/prefix for S3, or sftp://user@host/directory.
 
@@ -25,6 +25,8 @@ type DestinationSettings struct {
 	Issuers         string `json:"issuers,omitzero"`           // For S3: CA certificates in PEM format, if the nodes do not trust the store.
 
 	HostKey string `json:"host_key,omitzero"` // For SFTP: the public key of the server, as ssh-keyscan prints it.
+
+	KeepSecrets bool `json:"keep_secrets,omitzero"` // An SFTP key stays. So does an access key that is left out, unless the server changes.
 
 	Version *uint64 `json:"version,omitzero"` // The version to replace, or 0 for a new name. The default is any.
 }
@@ -41,7 +43,7 @@ func (m *Manager) SetDestination(ctx context.Context, actor cluster.Actor, name 
 	}
 	kind := KindOf(d.Address)
 	kept, missing := m.vault.get(old.Secret)
-	switch stays := missing == nil && kind == KindOf(old.Address); {
+	switch stays := q.KeepSecrets && missing == nil && kind == KindOf(old.Address); {
 	case kind == SFTP && stays: // no server learns the private key
 		s, d.Secret, d.PublicKey = kept, old.Secret, old.PublicKey
 	case kind == SFTP:

@@ -94,6 +94,21 @@ func (s settings) equal(o settings) bool {
 	return slices.Equal(s.Destinations, o.Destinations) && slices.Equal(s.Recipients, o.Recipients) && slices.Equal(s.Secrets, o.Secrets)
 }
 
+// origin returns the node on which the secrets of a destination or recipient were entered, or "".
+func (s settings) origin(id string) string {
+	for _, d := range s.Destinations {
+		if d.Secret == id {
+			return d.Saved.Node
+		}
+	}
+	for _, r := range s.Recipients {
+		if r.Secret == id {
+			return r.Saved.Node
+		}
+	}
+	return ""
+}
+
 // update takes the settings from the current state. With again, it also asks for missing secrets if nothing has changed.
 // It fetches secrets first, so that a new destination does not begin with a failure.
 func (m *Manager) update(ctx context.Context, again bool) {
@@ -110,11 +125,8 @@ func (m *Manager) update(ctx context.Context, again bool) {
 	}
 	m.incomplete = false
 	fetched := false
-	for _, d := range next.Destinations {
-		fetched = m.fetch(ctx, s, d.Secret, d.Saved.Node) || fetched
-	}
-	for _, r := range next.Recipients {
-		fetched = m.fetch(ctx, s, r.Secret, r.Saved.Node) || fetched
+	for _, id := range next.Secrets { // also those of waiting requests, whose node may be gone when they are approved
+		fetched = m.fetch(ctx, s, id, next.origin(id)) || fetched
 	}
 	if changed {
 		content, _ := json.Marshal(next) // it came from JSON
@@ -130,7 +142,7 @@ func (m *Manager) update(ctx context.Context, again bool) {
 
 // fetch asks other nodes for secrets that this one lacks, first the node where they were entered. It reports whether it got them.
 func (m *Manager) fetch(ctx context.Context, s *cluster.State, id, origin string) bool {
-	if id == "" || m.vault.content(id) != nil {
+	if m.vault.content(id) != nil {
 		return false
 	}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(n string) bool { return n == origin || !m.deps.Answers(n) })

@@ -95,7 +95,7 @@ func TestSecrets(t *testing.T) {
 	if err := m.h.State().WriteBackup(&state); err != nil || strings.Contains(state.String(), "hunter2") {
 		t.Errorf("the state has the password, or cannot be written: %v", err)
 	}
-	q.Password, q.Severity = "", "bad"
+	q.Password, q.Severity, q.KeepSecrets = "", "bad", true
 	if r, err := m.SetRecipient(t.Context(), root, "pki", q); err != nil || r.Secret != first.Secret {
 		t.Errorf("the password did not stay: %+v, %v", r, err)
 	}
@@ -136,6 +136,25 @@ func TestSecrets(t *testing.T) {
 	}
 }
 
+func TestEachSecretStays(t *testing.T) {
+	m := newManager(t)
+	for _, c := range []struct {
+		q    RecipientSettings
+		want string
+	}{
+		{RecipientSettings{URL: "https://a.example/1", BearerSecret: "b", SigningSecret: "s"}, "URL, bearer secret, signing secret"},
+		{RecipientSettings{URL: "https://a.example/2", KeepSecrets: true}, "URL, bearer secret, signing secret"},
+		{RecipientSettings{URL: "https://a.example/2", BearerSecret: "b"}, "URL, bearer secret"},
+		{RecipientSettings{URL: "https://b.example/2", KeepSecrets: true}, "URL"},
+	} {
+		c.q.Kind = "json"
+		r, err := m.SetRecipient(t.Context(), root, "hook", c.q)
+		if s, _ := m.vault.get(r.Secret); err != nil || s.URL != c.q.URL || strings.Join(m.StoredSecrets(r), ", ") != c.want {
+			t.Errorf("%+v: %v, with the secrets %v", c.q, err, m.StoredSecrets(r))
+		}
+	}
+}
+
 func TestSFTPKeyStays(t *testing.T) {
 	m := newManager(t)
 	scanned := "# a.example:22 SSH-2.0-OpenSSH_9.2\r\na.example " + testHostKey + "\r\n"
@@ -146,7 +165,7 @@ func TestSFTPKeyStays(t *testing.T) {
 	if d := m.Destinations()[0]; d.Unusable != nil || d.CheckFiles() != nil {
 		t.Errorf("it cannot be used: %v, %v", d.Unusable, d.CheckFiles())
 	}
-	moved := DestinationSettings{Address: "sftp://u@a.example/other", HostKey: testHostKey}
+	moved := DestinationSettings{Address: "sftp://u@a.example/other", HostKey: testHostKey, KeepSecrets: true}
 	if d, err := m.SetDestination(t.Context(), root, "vault", moved); err != nil || d.PublicKey != first.PublicKey {
 		t.Errorf("another directory gives %+v, %v", d, err)
 	}
@@ -158,5 +177,9 @@ func TestSFTPKeyStays(t *testing.T) {
 	}
 	if d, err := m.SetDestination(t.Context(), root, "vault", moved); err != nil || d.PublicKey == first.PublicKey || m.Destinations()[0].Unusable != nil {
 		t.Errorf("saving it again does not replace a lost key: %+v, %v", d, err)
+	}
+	moved.KeepSecrets, first = false, m.h.State().Destinations["vault"]
+	if d, err := m.SetDestination(t.Context(), root, "vault", moved); err != nil || d.PublicKey == first.PublicKey {
+		t.Errorf("replacing it keeps the key: %+v, %v", d, err)
 	}
 }

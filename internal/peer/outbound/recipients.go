@@ -13,8 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/notify/send"
 )
 
-// RecipientSettings describe a recipient of notifications. If all secrets are left out, they stay, unless the server, the user or
-// the encryption changes.
+// RecipientSettings describe a recipient of notifications.
 type RecipientSettings struct {
 	Kind string `json:"kind"` // One of mail, slack, teams, alertmanager and json.
 
@@ -35,6 +34,8 @@ type RecipientSettings struct {
 	Approvals *bool  `json:"approvals,omitzero"`  // Whether requests that wait for approval are sent. The default is true.
 	KeyLabels bool   `json:"key_labels,omitzero"` // Whether messages may contain the labels of keys.
 
+	KeepSecrets bool `json:"keep_secrets,omitzero"` // Each secret that is left out stays, unless the server, user or encryption changes.
+
 	Version *uint64 `json:"version,omitzero"` // The version to replace, or 0 for a new name. The default is any.
 }
 
@@ -54,8 +55,12 @@ func (m *Manager) SetRecipient(ctx context.Context, actor cluster.Actor, name st
 	}
 	// Otherwise anyone who may change a recipient could have its password sent to another server.
 	same := r.Kind == old.Kind && r.Address == old.Address && r.User == old.User && r.TLS == old.TLS && r.Issuers == old.Issuers
-	if kept, missing := m.vault.get(old.Secret); same && missing == nil && s == (secrets{}) {
-		s, r.Secret = kept, old.Secret
+	if kept, missing := m.vault.get(old.Secret); q.KeepSecrets && same && missing == nil {
+		s = secrets{Salt: kept.Salt, URL: cmp.Or(s.URL, kept.URL), Password: cmp.Or(s.Password, kept.Password), Bearer: cmp.Or(s.Bearer, kept.Bearer),
+			Signing: cmp.Or(s.Signing, kept.Signing)}
+		if s == kept {
+			r.Secret = old.Secret
+		}
 	}
 	switch {
 	case r.Kind != mail && s.URL == "":
@@ -99,6 +104,17 @@ func checkEncrypted(r cluster.Recipient, s secrets) error {
 		return invalid("tls", "a password or bearer secret is never sent to another machine without encryption")
 	}
 	return nil
+}
+
+// StoredSecrets names the secrets of a recipient that this node has.
+func (m *Manager) StoredSecrets(r cluster.Recipient) (names []string) {
+	s, _ := m.vault.get(r.Secret)
+	for _, secret := range [][2]string{{"URL", s.URL}, {"password", s.Password}, {"bearer secret", s.Bearer}, {"signing secret", s.Signing}} {
+		if secret[1] != "" {
+			names = append(names, secret[0])
+		}
+	}
+	return names
 }
 
 // RecipientKinds returns the kinds of recipients.

@@ -13,8 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// save stores new secrets, sets their ID in the command unless it has one, and applies it. If it waits for approval, only
-// this node has them until then.
+// save stores new secrets, sets their ID in the command unless it has one, and applies it.
 func (m *Manager) save(ctx context.Context, actor cluster.Actor, cmd cluster.Command, s secrets, id *string) error {
 	if content := s.encode(); content != nil && *id == "" {
 		if err := m.vault.put(content); err != nil {

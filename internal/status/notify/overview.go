@@ -51,6 +51,11 @@ func (v RecipientView) Fails() bool {
 		slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Partial || o.Failed.After(v.Delivered) })
 }
 
+// Hindered reports whether a node cannot send to the recipient, or its last attempt has failed.
+func (v RecipientView) Hindered() bool {
+	return slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Unusable+o.Error != "" })
+}
+
 // Fixed reports whether the configuration file of a node names the recipient.
 func (v RecipientView) Fixed() bool {
 	return slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return !o.Added })

@@ -30,7 +30,7 @@ var greetingTimeout = 7 * time.Second
 // maxServerBytes limits what is read from a server for one mail.
 const maxServerBytes = 1 << 20
 
-var errWantsTLS = errors.New(`the server expects TLS from the start on this port: set tls = "implicit"`)
+var errWantsTLS = errors.New(`the server expects TLS from the start on this port: set the encryption (tls) to "implicit"`)
 
 // A session is one connection to the mail server. It uses the commands of package smtp, because go-mail's Client
 // sends nothing if one address is refused.
@@ -108,7 +108,7 @@ func (s *session) open(conf *tls.Config) error {
 		return nil
 	}
 	if offered, _ := s.client.Extension("STARTTLS"); !offered {
-		return errors.New(`the server does not offer STARTTLS: use another port, or set tls = "none" to send without encryption`)
+		return errors.New(`the server does not offer STARTTLS: use another port, or set the encryption (tls) to "none" to send without encryption`)
 	}
 	return s.failed("STARTTLS", s.client.StartTLS(conf))
 }
@@ -141,7 +141,7 @@ func (s *session) awaitGreeting(conn net.Conn, conf *tls.Config) error {
 	var err error
 	s.client, err = smtp.NewClient(conn, s.host)
 	if _, plain := errors.AsType[tls.RecordHeaderError](err); plain {
-		return errors.New(`the server does not expect TLS from the start on this port: set tls = "starttls"`)
+		return errors.New(`the server does not expect TLS from the start on this port: set the encryption (tls) to "starttls"`)
 	}
 	if context.Cause(probe) == errWantsTLS {
 		return errWantsTLS
@@ -188,7 +188,7 @@ var loginAdvice = map[string]string{
 	"4.7.12": "the password must be changed at the server first",
 	"5.7.3":  "check the user and password, and that the account may log in for SMTP with a password",
 	"5.7.9":  "the account's own password is not enough: use an app password, as Gmail requires, or use a relay",
-	"5.7.11": `it accepts a login only with encryption: remove tls = "none"`,
+	"5.7.11": `it accepts a login only with encryption: do not set the encryption (tls) to "none"`,
 	"5.7.14": "the account must log in with a browser first, or needs an app password",
 	"5.7.139": "Microsoft 365 answers so if logins with a password are turned off: allow SMTP AUTH for the mailbox, or use a relay. " +
 		"If they are on, check the user and password",
