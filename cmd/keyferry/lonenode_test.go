@@ -278,7 +278,7 @@ func everyCodeCommand(n *loneNode) {
 		in   string
 		args []string
 	}{
-		{"--all", "", []string{"slots", "rotate"}}, {"--all", "", []string{"slots", "try", "5", "--all"}}, {"people have the code", "", []string{"slots", "rotate", "3"}},
+		{"--all", "", []string{"slots", "rotate"}}, {"--all", "", []string{"slots", "try", "5", "--all"}}, {"people have the authentication code", "", []string{"slots", "rotate", "3"}},
 		{"no slot", "", []string{"slots", "try", "absent"}}, {"between 0 and 3650", "", []string{"slots", "rotation", "5", "--days", "-1"}}, {"days", "", []string{"slots", "rotation", "5"}},
 		{"no node", "", []string{"forecast", "--node", "node9"}}, {"not sealed", "", []string{"unseal"}}, {"at least 12", "short\n", []string{"protect", "passphrase"}},
 		{"not \"prayer\"", "", []string{"protect", "prayer"}}, {"has no TPM", "", []string{"protect", "tpm"}}, {"standard input", "", []string{"protect", "passphrase"}},
