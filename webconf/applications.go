@@ -55,14 +55,25 @@ type applicationView struct {
 	Files    []apps.CodeFile
 	Obstacle error           // why this node cannot restart it
 	Online   map[string]bool // by node
+	NoCode   []string        // slots whose authentication code it cannot get
 }
 
 func applicationPageOf(s *situation.Situation, a cluster.App, files []apps.CodeFile, obstacle error) page {
-	v := applicationView{newApplicationRow(s, a), files, obstacle, map[string]bool{}}
+	v := applicationView{newApplicationRow(s, a), files, obstacle, map[string]bool{}, slotsWithoutCode(s, a)}
 	for _, r := range v.Runs {
 		v.Online[r.Node] = s.Seen[r.Node].Answers
 	}
 	return page{Name: "application", Title: "Application " + a.Name, Nav: programsPath, Live: true, Data: v}
+}
+
+// slotsWithoutCode returns the slots that are in generated mode where an application runs, if it gets no codes from Keyferry.
+func slotsWithoutCode(s *situation.Situation, a cluster.App) []string {
+	if a.Delivery.Delivers() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(a.Slots), func(label string) bool {
+		return !slices.ContainsFunc(s.Tokens(label), func(t situation.Token) bool { return t.Generated() && a.On(t.Node) })
+	})
 }
 
 // An applicationFormView is the form that adds or changes an application.
@@ -129,7 +140,7 @@ func showApplicationForm(c *call, a *cluster.App, f *form) error {
 
 func applicationFormOf(s *situation.Situation, a *cluster.App, targets node.RestartTargets, f *form) page {
 	v := applicationFormView{App: a, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(), Others: slices.Sorted(maps.Keys(s.State.Apps)), Targets: targets}
-	p := page{Name: "applicationform", Title: "Add application", Nav: programsPath, Form: f}
+	p := page{Name: "applicationform", Title: "Connect an application", Nav: programsPath, Form: f}
 	if a != nil {
 		v.Slots, v.Nodes = union(v.Slots, a.Slots), union(v.Nodes, a.Nodes)
 		v.Others = slices.DeleteFunc(v.Others, func(name string) bool { return name == a.Name })

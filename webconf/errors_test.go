@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -79,5 +80,13 @@ func TestForm(t *testing.T) {
 	}
 	if err := f.blame("label", &cluster.Error{Code: cluster.NoLeader, Message: "no leader answers"}); err != nil || f.Error("label") != "No leader answers." || f.status != 503 {
 		t.Errorf("%v, %q, %d", err, f.Error("label"), f.status)
+	}
+}
+
+func TestNoMajorityBlamesNoField(t *testing.T) {
+	f := newForm("rename", nil)
+	err := f.blame("label", fmt.Errorf("nothing was done: %w", &cluster.Error{Code: cluster.NoLeader, Message: "not done: no leader answers"}))
+	if want := (fieldError{"", "Nothing was done: no leader answers."}); err != nil || len(f.Errors) != 1 || f.Errors[0] != want {
+		t.Errorf("%+v, %v", f.Errors, err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/labstack/echo/v4"
@@ -93,8 +94,11 @@ func (f *form) blame(field string, err error) error {
 	if v.Status == http.StatusUnauthorized || v.Status == http.StatusTooManyRequests || v.Status >= http.StatusInternalServerError {
 		f.status = v.Status
 	}
+	if v.Code == api.NoLeader || v.Code == api.Uncertain || v.Code == api.Behind { // the entries are not the cause
+		field = ""
+	}
 	f.cause = err
-	f.fail(field, "%s", words.Sentence(v.Message))
+	f.fail(field, "%s", words.Sentence(saidOnce(v.Message)))
 	return nil
 }
 

@@ -3,6 +3,7 @@ package webconf
 import (
 	"context"
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -35,7 +36,10 @@ type keyView struct {
 
 	NotOnToken bool // applications do not find its certificate on this node's token
 
+	Updating bool // its new names or certificates are being copied
+
 	BackedUp catalog.Fallback
+	Backup   words.Mark
 	Sealing  string // what it waits for before it is made non-extractable
 
 	Revoked *issuing.Revoked   // of its current certificate
@@ -96,8 +100,8 @@ func showKey(c *call, f *form) error {
 	if list, err := c.m.CRLs.Status(d.Slot, d.Key.Fingerprint); err == nil && (list.Settings.On || v.Cert.Current() != nil && v.Cert.Current().CA) {
 		v.CRL = &list
 	}
-	// The page updates itself only while the key or its names are being copied, because each update reads the token.
-	underway := len(d.Ways) > 0 || d.Incomplete() && c.m.State().Slots[d.Slot].Sync.ByItself()
+	// The page updates itself only while the key or its names are being copied or backed up, because each update reads the token.
+	underway := len(d.Ways) > 0 || d.Incomplete() && c.m.State().Slots[d.Slot].Sync.ByItself() || v.BackupFollows()
 	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/keys", Live: underway, Form: f, Data: v})
 }
 
@@ -105,6 +109,10 @@ func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 	v := keyView{Key: newCoverageRow(s, keyRowStart{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}, false), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
 	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), activeOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
 	v.BackedUp, v.Sealing = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
+	v.Backup, v.Updating = s.BackupMark(v.BackedUp.Key), s.Updating(&d.KeyCoverage)
+	if v.Updating {
+		v.Details.Unlike = slices.DeleteFunc(slices.Clone(d.Unlike), func(u coverage.Unlike) bool { return u.Attribute == "label" || u.Attribute == "ID" })
+	}
 	v.Revoked = s.RevokedKey(d.Slot, d.Key.Fingerprint)
 	v.Closed = slices.Contains(d.Holders, s.Node) && !slices.Contains(openSlots(s), d.Slot)
 	v.Access, v.Purposes = s.WhoCan().Key(d.Slot, d.Key.Fingerprint), otherPurposes(s.State, d.Slot, d.Key.Class, d.Key.Fingerprint)
@@ -119,9 +127,30 @@ func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 // Confirmed returns the nodes that have the key now, without those whose copy matches by name only.
 func (v keyView) Confirmed() situation.SomeNodes {
 	return slices.DeleteFunc(slices.Clone(v.Key.Holders), func(node string) bool {
-		return v.Key.Nodes[node] != coverage.Present || slices.Contains(v.Key.Unverified, node)
+		p := v.Key.Nodes[node]
+		return p != coverage.Present && (p != coverage.Incomplete || !v.Updating) || slices.Contains(v.Key.Unverified, node)
 	})
 }
+
+// Update says which nodes still have the earlier names or certificates of a key that is being updated.
+func (v keyView) Update() string {
+	var nodes situation.SomeNodes
+	what, have := "certificates", "have"
+	for _, c := range v.Details.Copies {
+		if v.Key.Nodes[c.Node] == coverage.Incomplete {
+			if nodes = append(nodes, c.Node); c.Label != v.Key.Key.Label || c.ID != v.Key.Key.ID {
+				what = "name"
+			}
+		}
+	}
+	if len(nodes) == 1 {
+		have = "has"
+	}
+	return fmt.Sprintf("%s still %s its earlier %s. The change is being copied.", nodes, have, what)
+}
+
+// BackupFollows reports whether the key has just changed, and its automatic backup is not stored yet.
+func (v keyView) BackupFollows() bool { return v.BackedUp.Wanting() && v.Backup.Tone == words.Mute }
 
 // CRLMark returns the state of the key's revocation list.
 func (v keyView) CRLMark() words.Mark { return crlMark(*v.CRL) }

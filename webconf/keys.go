@@ -109,6 +109,7 @@ type keyRow struct {
 	Reader   string // another node that knows the certificate, if this one does not
 	Expiry   words.Mark
 	BackedUp catalog.Key
+	Backup   words.Mark
 }
 
 func allKeysPage(c *call) error { return c.showKeyList(newKeysPage, "/keys", nil) }
@@ -117,6 +118,7 @@ func newKeysPage(s *situation.Situation, r keyRequest) page {
 	list := keylist.Select(s, r.filter)
 	t := newKeyTable(s, r, list, list.Columns(), func(k keyRowStart) keyRow {
 		row := keyRow{keyRowStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: catalog.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
+		row.Backup = s.BackupMark(row.BackedUp)
 		if b := row.Cert.Current(); b != nil {
 			row.Expiry = keylist.ExpiryMark(s, b)
 		} else if row.Cert.Unknown && !row.Cert.Unreadable {

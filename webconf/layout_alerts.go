@@ -80,6 +80,7 @@ func (c *call) mayOpen(address string) bool {
 type alertsView struct {
 	Alerts, Notes []alertView
 	Unheard       []string // nodes whose own problems are not known
+	Recipients    bool     // of notifications are set up
 }
 
 // An alertView is an alert without repeated text.
@@ -102,9 +103,10 @@ func alertsPage(c *call) error {
 }
 
 func newAlertsView(v *situation.Situation, alerts []situation.Alert) alertsView {
-	view := alertsView{Unheard: v.Unheard()}
+	view := alertsView{Unheard: v.Unheard(), Recipients: len(v.State.Recipients)+len(v.State.Notices.Recipients)+len(v.Outlets) > 0}
 	for _, a := range alerts {
 		if a.Note() {
+			a.Severity = situation.Info // also a backup that is about to follow
 			view.Notes = append(view.Notes, newAlertView(a))
 		} else {
 			view.Alerts = append(view.Alerts, newAlertView(a))

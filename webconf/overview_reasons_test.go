@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
@@ -70,6 +71,30 @@ func TestPagesGiveReasons(t *testing.T) {
 		seat.Receiver = "statement"
 		v.State.Slots[k.Slot].Seats["node2"] = seat
 	}
+	key := func(v sit) page {
+		k := v.Coverage[0]
+		copies := []coverage.KeyCopy{{Node: "node1", Held: cluster.Held{Label: k.Key.Label, ID: k.Key.ID}}, {Node: "node2", Held: cluster.Held{Label: "old"}}}
+		return page{Name: "key", Nav: "/keys", Data: newKeyView(v, coverage.KeyDetails{KeyCoverage: k, Copies: copies, Unlike: coverage.Differences(copies)})}
+	}
+	renamed := func(age time.Duration, way coverage.WayState) func(sit) {
+		return func(v sit) {
+			k := &v.Coverage[0]
+			k.Nodes["node2"], k.Ways, k.Lacking = coverage.Incomplete, map[string]coverage.WayState{"node2": way}, map[string]time.Time{"node2": v.Now.Add(-age)}
+		}
+	}
+	client := func(v sit) page {
+		until, seen := v.Now.AddDate(1, 0, 0), cluster.Contact{Seen: v.Now}
+		return clientPageOf(newClientView(v, cluster.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
+			Machine:  cluster.Machine{Name: "ca1", Enrolled: v.Now, Certificate: cluster.MachineCertificate{Hash: strings.Repeat("0a", 32), Until: until}},
+			Contacts: map[string]cluster.Contact{"node1": seen, "node2": seen, "node3": seen}}, fixedKeys{}))
+	}
+	application := func(delivery string) func(sit) page {
+		return func(v sit) page {
+			a := cluster.App{Name: "web", Slots: []string{"Slot01"}, Delivery: cluster.Delivery{Kind: delivery},
+				Runs: map[string]cluster.Run{"node1": {Time: v.Now, OK: true, Reason: "asked for by account/admin"}}}
+			return applicationPageOf(v, a, nil, nil)
+		}
+	}
 	for name, c := range map[string]struct {
 		change      func(sit)
 		page        func(sit) page
@@ -78,6 +103,25 @@ func TestPagesGiveReasons(t *testing.T) {
 		"a node lacks a key": {lacksKey, node2, []string{"needs attention", "The key key-001 of slot Slot01 is missing on node2.", `href="/coverage/Slot01/`}, nil},
 		"a node has incomplete keys": {func(v sit) { setPresence(v, "Slot01", coverage.Incomplete, "node2") }, node2,
 			[]string{"2 keys are incomplete on node2.", `href="/coverage?node=node2&show=gaps"`}, nil},
+		"a key was just renamed": {renamed(time.Second, coverage.WayDue), key,
+			[]string{"3 of 3", "Present on node1, node2 and node3.", "node2 still has its earlier name."}, []string{"differ between nodes", "Incomplete"}},
+		"overview after a rename": {renamed(time.Second, coverage.WayGoing), front,
+			[]string{"1 being updated", "A change is being copied", "All healthy"}, []string{"incomplete", "On all their nodes"}},
+		"a rename does not arrive":         {renamed(time.Hour, coverage.WayDue), key, []string{"2 of 3", "Incomplete: node2", "differ between nodes"}, nil},
+		"a rename cannot be copied":        {renamed(time.Second, coverage.WayBlocked), alerts, []string{"key-001 is incomplete on node2"}, nil},
+		"a client in contact":              {func(sit) {}, client, []string{"In contact"}, []string{"banner warn"}},
+		"a client of an offline node":      {func(v sit) { takeOffline(v, "node3") }, client, []string{"Misses a node", "offline: node3"}, []string{"In contact"}},
+		"a client of a closed slot":        {func(v sit) { closeEverywhere(v, "Slot01", "") }, client, []string{"Slot not active", "cannot use its keys"}, nil},
+		"a client of a partly closed slot": {func(v sit) { closeSeat(v, "Slot01", "node2", cluster.Manual, "") }, client, []string{"Slot closed on node2"}, nil},
+		"an application without a code":    {func(sit) {}, application(cluster.DeliverNone), []string{"cannot log in to Slot01", "requested by admin"}, nil},
+		"an application with a code":       {func(sit) {}, application(cluster.DeliverFile), nil, []string{"cannot log in"}},
+		"a recipient exists": {func(v sit) { v.State.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops"}} }, alerts,
+			[]string{"who is told of new ones"}, []string{"To hear of new ones"}},
+		"an offline and a faulty node": {func(v sit) {
+			takeOffline(v, "node3")
+			web := cluster.App{Name: "web", Restart: cluster.Restart{Kind: cluster.RestartCommand}, Runs: map[string]cluster.Run{"node1": {}}}
+			v.State.Apps = map[string]cluster.App{"web": web}
+		}, front, []string{"Faulty: node1. Offline: node3"}, nil},
 		"another node lacks keys": {func(v sit) { setPresence(v, "", coverage.Missing, "node3") }, node2, nil, []string{"needs attention", "missing"}},
 		"an older node": {func(v sit) {
 			n := v.State.Nodes["node2"]

@@ -136,6 +136,11 @@ func TestBackupFollows(t *testing.T) {
 		if o := overview.Of(v, v.Alerts()); o.Verdict.Tone != want || o.Tiles[3].Mark.Tone != want {
 			t.Errorf("after %v: %+v, %+v", age, o.Verdict, o.Tiles[3])
 		}
+		takeOffline(v, "node3") // an alert about something else
+		step := overview.Of(v, v.Alerts()).FirstSteps("officer")[3]
+		if follows := want == "mute"; (step.State == overview.Done) != follows || strings.Contains(step.Detail, "latest changes follows") != follows {
+			t.Errorf("after %v: %+v", age, step)
+		}
 	}
 }
 

@@ -59,7 +59,7 @@ type programRow struct {
 
 func newProgramRow(s *situation.Situation, p program, keys clientKeys) programRow {
 	if p.isClient {
-		return programRow{program: p, Client: new(newClientView(s.State, s.State.SigningClients[p.Name], keys, s.Now))}
+		return programRow{program: p, Client: new(newClientView(s, s.State.SigningClients[p.Name], keys))}
 	}
 	return programRow{program: p, App: new(newApplicationRow(s, s.State.Apps[p.Name]))}
 }
@@ -83,7 +83,7 @@ var programColumns = []listing.Column[program]{
 	{Title: "Program", Key: "name", Compare: func(a, b program) int { return cmp.Compare(a.Name, b.Name) }},
 	{Title: "State"},
 	{Title: "Slot", Key: "slot", Compare: func(a, b program) int { return slices.Compare(a.Slots, b.Slots) }},
-	{Title: "May", Class: "extra"},
+	{Title: "May"},
 	{Title: "Valid until", Class: "extra"},
 	{Title: "Last use", Class: "extra", Key: "used", Compare: func(a, b program) int { return a.used.Compare(b.used) }},
 }

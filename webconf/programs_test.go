@@ -14,7 +14,7 @@ import (
 func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 	b.get("/new-program?slot=code").has(t, `href="/new-application?slot=code"`, `href="/new-signing-client?kind=https&amp;slot=code"`)
 	b.get("/new-application?slot=code").has(t, `name="slots" value="code" checked`)
-	b.get("/new-signing-client?kind=https&slot=code").has(t, `value="https" checked`, `value="code" required checked`, `value="keys" required checked`)
+	b.get("/new-signing-client?kind=https&slot=code").has(t, `name="kind" value="https"`, `value="code" required checked`, `value="keys" required checked`)
 	b.post("/new-application", "name", "local", "kind", "none", "slots", "code").wants(t, http.StatusSeeOther)
 
 	form := func(more ...string) []string {

@@ -31,8 +31,9 @@ func functions(files *static) template.FuncMap {
 
 		"jobOutcome": jobOutcome, "openingMark": openingMark, "purposeWord": purposeWord, "shareWord": shareWord,
 
-		"runMark":   runMark,
-		"levelWord": levelWord, "protectorWord": protectorWord, "guestWords": waitReason,
+		"runMark":       runMark,
+		"restartReason": words.RestartReason,
+		"levelWord":     levelWord, "protectorWord": protectorWord, "guestWords": waitReason,
 		"alertMark": alertMark, "objectName": objectName, "objectNoun": objectNoun, "objectWords": objectWords,
 
 		"policyWord": PolicyWord, "approvalMark": approvalMark, "waitList": newWaitList,

@@ -3,10 +3,10 @@ package webconf
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -34,12 +34,20 @@ type clientView struct {
 	Command   string // that takes an enrollment code for replicas
 	URL       string // to which it sends requests
 	Usage     *usageView
+
+	Offline    []string            // nodes
+	Closed     situation.SomeNodes // that are online, and on which its slot is not active
+	SlotActive bool                // on some node
 }
 
-func newClientView(s *cluster.State, c cluster.SigningClient, keys clientKeys, now time.Time) clientView {
-	v := clientView{Standing: signing.StandingOf(s, c, now), Sum: c.Total(), Warnings: keys.Warnings(c), Blocked: signing.RightWarnings(s, c),
+func newClientView(look *situation.Situation, c cluster.SigningClient, keys clientKeys) clientView {
+	s, now, tokens := look.State, look.Now, look.Tokens(c.Slot)
+	online := func(node string) bool { return look.Seen[node].Answers }
+	v := clientView{Standing: signing.StandingOf(s, c, now).Among(online), Sum: c.Total(), Warnings: keys.Warnings(c), Blocked: signing.RightWarnings(s, c),
 		Expired: !now.Before(c.Until), CodeWorks: c.Code.Works(now), Overlap: now.Before(c.Machine.Previous.Until),
 		Command: signing.CredentialCommand(c, now)}
+	v.Offline, v.SlotActive = slices.DeleteFunc(look.Names(), online), slices.ContainsFunc(tokens, situation.Token.Active)
+	v.Closed = tokens.Where(func(t situation.Token) bool { return t.Online && !t.Active() }).Nodes()
 	for _, right := range c.Granted() {
 		v.May = append(v.May, clientRightWords[right])
 	}
@@ -90,7 +98,7 @@ var clientStateWords = map[signing.ClientState]string{
 	signing.CertificateExpired: "Certificate expired", signing.NoContact: "No contact", signing.PartContact: "Misses a node",
 }
 
-// Mark shows whether the client may use keys. It does not consider whether its slot is active.
+// Mark shows whether the client may use keys.
 func (v clientView) Mark() words.Mark {
 	warn := func(word string) words.Mark { return words.Mark{Tone: words.Warn, Icon: "warn", Word: word} }
 	switch {
@@ -100,6 +108,8 @@ func (v clientView) Mark() words.Mark {
 		return warn("Secret ended")
 	case v.State == signing.CodeExpired && v.Code.Until.IsZero():
 		return warn("Code ended")
+	case !v.SlotActive && v.entitled():
+		return words.Mark{Tone: words.Bad, Icon: "alert", Word: "Slot not active"}
 	case v.CredentialAdvice != "":
 		return warn("Needs a new credential")
 	case v.State == signing.NoContact && v.Replicas: // as between the jobs of a CI system
@@ -111,11 +121,45 @@ func (v clientView) Mark() words.Mark {
 	case len(v.Warnings) > 0:
 		return warn("Cannot use a key")
 	case len(v.Blocked) > 0:
-		return warn("Cannot use a right")
+		return warn("Some actions blocked")
+	case len(v.Closed) > 0 && v.PKCS11: // the nodes pass on HTTPS requests
+		return warn("Slot closed on " + v.Closed.String())
 	case v.PKCS11:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "In contact"}
 	}
 	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Valid"}
+}
+
+// entitled reports whether the client has valid credentials.
+func (v clientView) entitled() bool {
+	return slices.Contains([]signing.ClientState{signing.ClientValid, signing.InContact, signing.PartContact, signing.NoContact}, v.State)
+}
+
+// SlotAdvice says where the client's slot is not active.
+func (v clientView) SlotAdvice() string {
+	switch {
+	case !v.entitled():
+	case !v.SlotActive:
+		return fmt.Sprintf("Slot %s is not active on any node that is online, so the program cannot use its keys.", v.Slot)
+	case len(v.Closed) > 0 && v.PKCS11:
+		return fmt.Sprintf("Slot %s is closed on %s, so the program cannot fail over there.", v.Slot, v.Closed)
+	}
+	return ""
+}
+
+// IsOffline reports whether a node does not answer.
+func (v clientView) IsOffline(node string) bool { return slices.Contains(v.Offline, node) }
+
+// Signatures returns the least number of signatures so far. The counts of the last day are newer than the hourly reports.
+func (v clientView) Signatures() string {
+	n := v.Sum.Count
+	if v.Usage != nil {
+		n = max(n, v.Usage.signatures)
+	}
+	if n == 0 {
+		return "none reported"
+	}
+	return "at least " + thousands(n)
 }
 
 // Advice says what to do about the state of a PKCS#11 client.
@@ -135,10 +179,22 @@ func (v clientView) Advice() string {
 	case signing.NoContact:
 		return fmt.Sprintf("No node has heard from %s recently. Check that the service keyferry-client runs there.", v.Machine.Name)
 	case signing.PartContact:
+		if offline := v.offlineWithSlot(); len(offline) > 0 {
+			return fmt.Sprintf("The program cannot fail over to nodes that are offline: %s.", words.And(offline))
+		}
 		return fmt.Sprintf("Not every node of the slot has heard from %s recently, so the program may not be able to fail over. "+
 			"Check that those nodes run, and that the machine reaches their WebConf port.", v.Machine.Name)
 	}
 	return ""
+}
+
+func (v clientView) offlineWithSlot() (nodes []string) {
+	for _, n := range v.Nodes {
+		if n.HasSlot && v.IsOffline(n.Node) {
+			nodes = append(nodes, n.Node)
+		}
+	}
+	return nodes
 }
 
 func (v clientView) replicasAdvice() string {
@@ -165,7 +221,7 @@ func signingClientPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	v := newClientView(c.m.State(), client, c.m.Signing, time.Now())
+	v := newClientView(c.look(), client, c.m.Signing)
 	v.URL, v.Usage = c.signURL(), c.usageOf(client)
 	return c.show(clientPageOf(v))
 }

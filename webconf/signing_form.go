@@ -18,6 +18,7 @@ import (
 // A clientFormView is the form that adds or changes a client.
 type clientFormView struct {
 	Client *cluster.SigningClient // nil: a new one
+	Kind   clientKind             // of a new one
 	Slots  []clientSlot           // that the user manages
 	Kinds  []choice
 	Rights []rightChoice
@@ -38,6 +39,20 @@ const (
 	byHTTPS    = "https"
 )
 
+// A clientKind describes the kind that was chosen under "Connect a program".
+type clientKind struct{ Value, Title, Text string }
+
+func clientKindOf(value string) clientKind {
+	switch value {
+	case byModule:
+		return clientKind{value, "Connect a PKCS#11 client", "For EJBCA, nginx and other programs that can use an HSM."}
+	case byReplicas:
+		return clientKind{value, "Connect a PKCS#11 client for replicas",
+			"For Kubernetes and CI. All copies share one secret, and everyone who can read it can use the keys."}
+	}
+	return clientKind{byHTTPS, "Connect an HTTPS client", "For scripts, with a client secret or a client certificate."}
+}
+
 // The answers to "Which keys".
 const (
 	theseKeys = "keys"
@@ -51,7 +66,7 @@ type clientSlot struct {
 }
 
 func clientFormOf(s *cluster.State, client *cluster.SigningClient, slots []string, keys clientKeys, f *form) page {
-	v := clientFormView{Client: client, More: f.text("keys") != ""}
+	v := clientFormView{Client: client, Kind: clientKindOf(f.text("kind")), More: f.text("keys") != ""}
 	for _, label := range slots {
 		all, named := keys.Keys(label), f.Values["keys-"+label]
 		slot := clientSlot{Label: label}
@@ -94,7 +109,7 @@ func clientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 			v.Rights = append(v.Rights, r)
 		}
 	}
-	p := page{Name: "clientform", Title: "Add client", Nav: programsPath, Guide: pkcs11Guide, Form: f, Data: v}
+	p := page{Name: "clientform", Title: v.Kind.Title, Nav: programsPath, Guide: pkcs11Guide, Form: f, Data: v}
 	if f.Has("kind", byHTTPS) || client != nil && !client.PKCS11 {
 		p.Guide = httpsGuide
 	}

@@ -49,14 +49,14 @@ func signingPages(v *situation.Situation, text string) []page {
 	replicas.Copies = []cluster.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
 	connected, state := *v, *s
 	connected.State, state.SigningClients = &state, map[string]cluster.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
-	used := newClientView(s, c, keys, v.Now)
+	used := newClientView(v, c, keys)
 	used.Usage = newUsageView("Use", someUse(v.Now, text))
 	return []page{
 		clientPageOf(used),
-		clientPageOf(newClientView(s, replicas, keys, v.Now)), clientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
+		clientPageOf(newClientView(v, replicas, keys)), clientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
 		programsPageOf(&connected, listing.Request{}, "", keys), programsPageOf(&connected, listing.Request{}, text, keys), connectPageOf(""), connectPageOf(text),
-		clientPageOf(newClientView(s, c, keys, v.Now)), clientPageOf(newClientView(s, old, keys, v.Now)),
-		clientPageOf(newClientView(s, module, keys, v.Now)), clientPageOf(newClientView(s, waiting, keys, v.Now)),
+		clientPageOf(newClientView(v, c, keys)), clientPageOf(newClientView(v, old, keys)),
+		clientPageOf(newClientView(v, module, keys)), clientPageOf(newClientView(v, waiting, keys)),
 		clientFormOf(s, nil, []string{text, "other"}, keys, failed("client", text)), clientFormOf(s, &c, []string{text}, keys, clientValues(c)), clientFormOf(s, nil, nil, keys, newForm("client", nil)),
 		clientFormOf(s, &module, []string{text}, keys, clientValues(module)), clientCodePage(signing.Added{SigningClient: waiting, EnrollmentCode: text}, []string{text}, waitsFor(text)),
 		clientSecretPage(signing.Added{SigningClient: c, Token: text}, text, []string{text}, waitsFor(text)),

@@ -18,6 +18,8 @@ type usageView struct {
 	Hours   []usageHour // oldest first
 	Missing []string    // nodes whose counts are not known for some hour
 	Others  bool        // there were other operations than signatures
+
+	signatures int
 }
 
 // A chart has one bar for each hour. Its lengths are percentages, so that it fits any width.
@@ -98,7 +100,7 @@ func newUsageView(title string, hours []signing.HourOfUse) *usageView {
 		v.Hours = append(v.Hours, usageHour{h})
 		day.Usage, day.Missing = day.Add(h.Usage), union(day.Missing, h.Missing)
 	}
-	v.Missing, v.Others = day.Missing, day.Others > 0
+	v.Missing, v.Others, v.signatures = day.Missing, day.Others > 0, day.Signatures
 	draw := func(title, class string, value func(usageHour) int64, text func(usageHour) string) {
 		v.Charts = append(v.Charts, newChart(chart{Title: title, Class: class, Figure: text(day)}, v.Hours, value, text))
 	}

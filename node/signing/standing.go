@@ -86,6 +86,22 @@ func StandingOf(s *cluster.State, c cluster.SigningClient, now time.Time) Standi
 	return v
 }
 
+// Among returns the standing if only some nodes are online. The others are not reached, whatever they last reported.
+func (v Standing) Among(online func(node string) bool) Standing {
+	v.Nodes = slices.Clone(v.Nodes)
+	for i, n := range v.Nodes {
+		if !online(n.Node) {
+			if v.Nodes[i].Recent = false; n.HasSlot && v.State == InContact {
+				v.State = PartContact
+			}
+		}
+	}
+	if (v.State == InContact || v.State == PartContact) && len(v.Reached()) == 0 {
+		v.State = NoContact
+	}
+	return v
+}
+
 // Reached returns the nodes that have recently heard from the client.
 func (v Standing) Reached() (nodes []string) {
 	for _, n := range v.Nodes {

@@ -15,6 +15,8 @@ type Copies struct {
 	Mark  words.Mark // such as "2 of 3"
 	Lacks []string   // the nodes that have not reported it, by their state
 	Notes []string   // other reasons why it is not green
+
+	Updated string // the one of Lacks that names the nodes that are being updated
 }
 
 // The tones of Copies, the worst first, and their icons.
@@ -23,12 +25,14 @@ var (
 	icons = []string{"missing", "warn", "unknown", "check"}
 )
 
+const beingUpdated = "Being updated"
+
 // copiesTone returns OK only if every node that should have the key has reported it, and there are at least two.
-func copiesTone(k *coverage.KeyCoverage) string {
+func copiesTone(k *coverage.KeyCoverage, updating bool) string {
 	switch accepted := k.Accepted != nil; {
-	case k.Incomplete(), k.Lacks() && !accepted:
+	case k.Incomplete() && !updating, k.Lacks() && !accepted:
 		return words.Bad
-	case k.Single() && !accepted, k.Differ, k.Deletion != nil:
+	case k.Single() && !accepted, k.Differ && !updating, k.Deletion != nil:
 		return words.Warn
 	case !k.Complete(), k.Single(), len(k.Holders) == 1:
 		return words.Mute
@@ -46,6 +50,8 @@ func PresenceMark(s *situation.Situation, k *coverage.KeyCoverage, node string) 
 		return words.Mark{Tone: words.Mute, Icon: "none", Word: "No slot"}
 	case p == coverage.Unknown && !s.Seen[node].Answers:
 		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Offline"}
+	case p == coverage.Incomplete && s.Updating(k):
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: beingUpdated}
 	default:
 		return words.PresenceMark(p)
 	}
@@ -57,6 +63,7 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	var states []string
 	nodes, seats := map[string][]string{}, s.State.Slots[k.Slot].Seats
 	var without []string
+	updating := s.Updating(k)
 	for _, node := range s.Names() {
 		switch _, seated := seats[node]; {
 		case k.Nodes[node] == coverage.LeftOut:
@@ -67,6 +74,9 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 			without = append(without, node)
 			continue
 		default:
+			if updating && k.Nodes[node] == coverage.Incomplete { // it has the key
+				present++
+			}
 			state := PresenceMark(s, k, node).Word
 			if nodes[state] = append(nodes[state], node); len(nodes[state]) == 1 {
 				states = append(states, state)
@@ -74,7 +84,7 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 		}
 		wanted++
 	}
-	tone := copiesTone(k)
+	tone := copiesTone(k, updating)
 	c := Copies{Mark: words.Mark{Tone: tone, Icon: icons[slices.Index(tones, tone)], Word: fmt.Sprintf("%d of %d", present, wanted)}}
 	if present == 0 && !k.Incomplete() { // such as a root key whose slot is closed everywhere
 		c.Mark.Word = fmt.Sprintf("Last seen on %d of %d", len(k.Holders), wanted)
@@ -82,8 +92,14 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	if tone == words.Mute && present == wanted { // no copy is unconfirmed
 		c.Mark.Icon = "info"
 	}
+	if tone == words.Mute && updating {
+		c.Mark.Icon = "wait"
+	}
 	for _, state := range states {
 		c.Lacks = append(c.Lacks, state+": "+listNodes(nodes[state]))
+		if state == beingUpdated {
+			c.Updated = c.Lacks[len(c.Lacks)-1]
+		}
 	}
 	if len(without) > 0 {
 		c.Lacks = append(c.Lacks, "No slot: "+listNodes(without))

@@ -50,6 +50,7 @@ type tally struct {
 	missing     int // on a node that should have it
 	incomplete  int // on such a node
 	unconfirmed int // a node is offline, or the slot is closed there
+	updating    int // its new names or certificates are being copied
 	unchecked   int // the slot is deactivated on a node
 	accepted    int // seen on the others, but missing on some where people have accepted that
 	verified    int // seen on each node that should have it
@@ -121,7 +122,7 @@ func (s *survey) countKeys() {
 }
 
 // keyStates records the states that a key has on at least one node of its slot.
-type keyStates struct{ usable, deactivated, missing, incomplete, accepted, unknown bool }
+type keyStates struct{ usable, deactivated, missing, incomplete, updating, accepted, unknown bool }
 
 func (s *survey) statesOf(k coverage.KeyCoverage) (r keyStates) {
 	for name, seat := range s.seats[k.Slot] {
@@ -134,7 +135,8 @@ func (s *survey) statesOf(k coverage.KeyCoverage) (r keyStates) {
 		case seat == active && p == coverage.Present:
 			r.usable = true
 		case seat == active && p == coverage.Incomplete:
-			r.usable, r.incomplete = true, true
+			r.usable, r.updating = true, s.Updating(&k)
+			r.incomplete = !r.updating
 		default:
 			r.unknown = true
 		}
@@ -150,6 +152,8 @@ func (t *tally) add(k coverage.KeyCoverage, r keyStates) {
 		t.incomplete++
 	case r.unknown || !r.usable && !r.deactivated:
 		t.unconfirmed++
+	case r.updating:
+		t.updating++
 	case r.deactivated:
 		t.unchecked++
 	case r.accepted:

@@ -203,6 +203,8 @@ func (s *survey) copiesCell(t *tally) Cell {
 		return Cell{mark(warn, figure), "keys are missing or incomplete on some nodes"}
 	case t.atRisk > 0:
 		return Cell{mark(warn, figure), "keys have only one copy"}
+	case t.updating > 0 && t.unconfirmed+t.unchecked == 0:
+		return Cell{neutral(figure), "a change is being copied to other nodes"}
 	case t.verified+t.accepted < t.all:
 		return Cell{mark(mute, figure), "as last reported; some copies cannot be checked now"}
 	case t.accepted > 0:

@@ -163,8 +163,8 @@ func (s *survey) backupStep() Step {
 		return open("Backups on a node are lost with it.", "Add destination", "/backups/new-destination")
 	case stored < 0:
 		return open("No destination off the nodes has one yet.", "Show destinations", paths.Destinations)
-	case s.backupFollows:
-		return unconfirmed("A backup of the latest changes follows.", "", "")
+	case working >= 0 && s.justChanged() && b.LackOnlyLatest(s.Now):
+		return done("Stored in " + b.Rows[working].Target + ". A backup of the latest changes follows.")
 	case working < 0 || !b.Coverage.Elsewhere:
 		return unconfirmed("It is not known to restore everything.", "Show backups", paths.Backups)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -41,6 +40,8 @@ func (s *survey) unknown() string {
 	switch unheard := situation.SomeNodes(s.Unheard()); {
 	case len(unlisted) > 0:
 		return fmt.Sprintf("The keys of slot %s are not known until a node has listed them.", unlisted[0])
+	case s.keys.updating > 0:
+		return "A change is being copied to other nodes."
 	case len(unheard) > 0:
 		return fmt.Sprintf("The problems of %s are not known yet.", unheard)
 	}
@@ -108,12 +109,15 @@ func keysAre(n int) string { return words.Plural(n, "key") + " " + words.Are(n) 
 
 // awaitsBackup reports whether something has just changed, and nothing is wrong except that its automatic backup is not stored yet.
 func (s *survey) awaitsBackup(alerts []situation.Alert) bool {
-	const usual = 2 * time.Minute
-	log := s.State.Audit
-	if len(log) == 0 || s.Now.Sub(log[len(log)-1].Time).Abs() > usual || !s.backups.Coverage.Remote || len(alerts) == 0 || !alerts[0].Note() {
+	if !s.justChanged() || !s.backups.Coverage.Remote || len(alerts) == 0 || !alerts[0].Note() {
 		return false
 	}
 	return slices.ContainsFunc(alerts, func(a situation.Alert) bool { return slices.ContainsFunc(a.Problems(), situation.Problem.Passing) })
+}
+
+func (s *survey) justChanged() bool {
+	log := s.State.Audit
+	return len(log) > 0 && s.Now.Sub(log[len(log)-1].Time).Abs() <= situation.UsualBackup
 }
 
 // unlessFollowing turns a warning about backups gray while the next one is about to end it. It does not turn green.
@@ -181,14 +185,31 @@ func (s *survey) nodeTile(nodes []Node) Tile {
 		t.Mark = neutral("Healthy, but neither may fail")
 	case nodes[0].Mark.Tone == ok:
 	default:
-		worst, which := nodes[0].Mark, nodes[0].Name
-		if like > 1 {
-			which = words.Plural(like, "node")
-		}
-		t.Mark = worst
-		t.Mark.Word = strings.ToUpper(worst.Word[:1]) + worst.Word[1:] + ": " + which
+		t.Mark = nodes[0].Mark
+		t.Mark.Word = worstStates(nodes)
 	}
 	return t
+}
+
+// worstStates names each state that is as severe as that of the first node, such as "Faulty: node1. Offline: node3".
+func worstStates(nodes []Node) string {
+	var states []string
+	names := map[string][]string{}
+	for _, n := range nodes {
+		if state := n.Mark.Word; n.Mark.Tone == nodes[0].Mark.Tone {
+			if names[state] = append(names[state], n.Name); len(names[state]) == 1 {
+				states = append(states, state)
+			}
+		}
+	}
+	for i, state := range states {
+		which := names[state][0]
+		if n := len(names[state]); n > 1 {
+			which = words.Plural(n, "node")
+		}
+		states[i] = strings.ToUpper(state[:1]) + state[1:] + ": " + which
+	}
+	return strings.Join(states, ". ")
 }
 
 func (s *survey) slotTile(slots []Slot) Tile {
@@ -236,7 +257,8 @@ func formatCounts(shares []stateCount) string {
 func (s *survey) keyTile() Tile {
 	k := s.keys
 	t := Tile{Title: "Key coverage", Path: "/coverage", Count: k.verified, Unit: of(k.all, "complete")}
-	rest := formatCounts(append(k.faults(), nonEmpty(stateCount{k.unchecked, "in deactivated slots"}, stateCount{k.accepted, "accepted with gaps"})...))
+	rest := formatCounts(append(k.faults(), nonEmpty(stateCount{k.updating, "being updated"},
+		stateCount{k.unchecked, "in deactivated slots"}, stateCount{k.accepted, "accepted with gaps"})...))
 	if k.unconfirmed > 0 { // an unknown copy is not a missing one
 		noun := map[bool]string{true: "key", false: "keys"}[k.all == 1]
 		if spread, known := SpreadOf(s.Situation); known && k.missing+k.incomplete == 0 {
@@ -254,7 +276,7 @@ func (s *survey) keyTile() Tile {
 		t.Mark = mark(bad, rest)
 	case k.atRisk > 0:
 		t.Mark = mark(warn, strings.TrimPrefix(fmt.Sprintf("%s; %d with only one copy", rest, k.atRisk), "; "))
-	case k.unconfirmed+k.unchecked > 0:
+	case k.unconfirmed+k.updating+k.unchecked > 0:
 		t.Mark = mark(mute, rest)
 	case k.accepted > 0:
 		t.Mark = neutral(rest)

@@ -238,7 +238,7 @@ func (v *Situation) AlertsOf(name string, alerts []Alert) (list []Alert) {
 	var missing, incomplete []*coverage.KeyCoverage
 	for i := range v.Coverage {
 		switch k := &v.Coverage[i]; {
-		case k.Nodes[name] == coverage.Incomplete:
+		case k.Nodes[name] == coverage.Incomplete && !v.Updating(k):
 			incomplete = append(incomplete, k)
 		case k.Nodes[name].Gap() && openGap(k):
 			missing = append(missing, k)
@@ -274,12 +274,12 @@ func (v *Situation) lackingKeys() map[string]bool {
 	}
 	for i := range v.Coverage {
 		k := &v.Coverage[i]
-		gap := openGap(k)
-		if !gap && !k.Incomplete() {
+		gap, incomplete := openGap(k), v.StaysIncomplete(k)
+		if !gap && !incomplete {
 			continue
 		}
 		for name, p := range k.Nodes {
-			if gap && p.Gap() || p == coverage.Incomplete {
+			if gap && p.Gap() || incomplete && p == coverage.Incomplete {
 				nodes[name] = true
 			}
 		}

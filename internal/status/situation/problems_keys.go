@@ -149,18 +149,29 @@ var keysIncomplete = define(Kind{Code: "keys_incomplete", severity: Bad, visible
 // incompleteProblems reports the keys that a node has without their current names or objects.
 func (v *Situation) incompleteProblems() []Problem {
 	p := keysIncomplete.problem("", "").addRemedy("Applications there may not find the key, or may use an outdated certificate.")
-	switch n := v.Summary.Incomplete; {
+	if v.Summary.Incomplete == 0 {
+		return nil
+	}
+	var keys []*coverage.KeyCoverage
+	for i := range v.Coverage {
+		if k := &v.Coverage[i]; v.StaysIncomplete(k) {
+			keys = append(keys, k)
+		}
+	}
+	switch n := len(keys); {
 	case n > 1:
 		return []Problem{p.withText("%s are incomplete on some nodes.", words.Plural(n, "key")).
 			addRemedy("The page of each key shows what differs and what to do.").
 			withLink(KeyFilter{Show: string(coverage.Incomplete)}.Path("/coverage"), "Show keys")}
 	case n == 1:
-		k := v.Coverage[slices.IndexFunc(v.Coverage, coverage.KeyCoverage.Incomplete)]
+		k := keys[0]
 		nodes := slices.DeleteFunc(slices.Clone(k.Holders), func(node string) bool { return k.Nodes[node] != coverage.Incomplete })
 		return []Problem{p.withText("The key %s is incomplete on %s.", KeyName(k.Key), words.And(nodes)).
 			addRemedy("%s", quote(v.Node, words.Stopped(k.Reasons[nodes[0]]))).withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")}
 	}
-	return nil
+	return []Problem{keysIncomplete.problem("", "").withSeverity(Info).
+		withText("The new names or certificates of %s are being copied to other nodes.", words.Plural(v.Summary.Incomplete, "key")).
+		addRemedy("That usually takes a few seconds.").withLink(KeyFilter{Show: string(coverage.Incomplete)}.Path("/coverage"), "Show keys")}
 }
 
 // noHiddenDifference reports whether the nodes that cannot be queried had the same names and objects as the others.

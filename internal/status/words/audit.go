@@ -265,3 +265,11 @@ func ByWord(by string) string {
 	}
 	return actorWord(cluster.Actor{Kind: kind, Name: name})
 }
+
+// RestartReason words the reason of an application's restart. The stored text stays, because webhooks get it.
+func RestartReason(reason string) string {
+	if by, asked := strings.CutPrefix(reason, "asked for by "); asked {
+		return "requested by " + ByWord(by)
+	}
+	return reason
+}
