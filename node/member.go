@@ -158,7 +158,8 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 		CheckCode: func(typed string) error { return n.codes.check(store.Single, typed) },
 		NewCode:   func() (string, error) { return n.codes.create(store.Single) }})
 	m.Passkeys = people.NewPasskeys(m.host, m.Accounts, n.cfg.PasskeyDomain, n.cfg.WebURL)
-	m.Custody = custody.New(m.host, custody.Around{Slots: m.Slots, Peers: m.Peers, People: m.Accounts, ClusterName: id.ClusterName, Sealing: id.Sealing, SealingOf: m.Trust.sealingKeyOf})
+	m.Custody = custody.New(m.host, custody.Around{Slots: m.Slots, Peers: m.Peers, People: m.Accounts, ClusterName: id.ClusterName,
+		Sealing: id.Sealing, SealingOf: m.Trust.sealingKeyOf, Probe: m.Peers.probe})
 	m.Cards = cards.New(m.host, m.Readers)
 	m.Approvals = approvals.New(m.host, m.Passkeys)
 	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect, Doubt: m.Peers.doubt})

@@ -278,6 +278,17 @@ func (p *Peers) AnswersNow(ctx context.Context, node string) bool {
 	return p.Answers(node)
 }
 
+// probeTimeout is longer than a poll may take, so that a busy node does not count as offline.
+const probeTimeout = 5 * time.Second
+
+// probe reports whether a node answers at this moment. Answers stays true for some seconds after a node has stopped.
+func (p *Peers) probe(ctx context.Context, node string) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	_, err := p.health(ctx, node)
+	return err == nil && p.AnswersNow(ctx, node)
+}
+
 // ownerHolder is a node that answers and has the owner key; "" when there is none.
 func (p *Peers) ownerHolder() string {
 	p.mu.Lock()

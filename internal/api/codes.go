@@ -25,6 +25,9 @@ type CodeRequest struct {
 // ActivateSlots activates slots on several nodes. The job has a result for each slot and node. Each code is
 // sent to the nodes encrypted, and tried once on each token.
 //
+// The job fails if one of the nodes has the slot in manual mode and is offline. With one code, it also fails if the slot
+// does not become active on a node that "nodes" names. A node on which the slot is active already has no result.
+//
 // Shared slots are activated with a custodian's passphrase, or with the answer of a smart card to
 // CreateShareRequest. Only the node's Unix socket accepts these.
 var ActivateSlots = declare[StartedJob](Spec{

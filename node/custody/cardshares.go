@@ -24,7 +24,7 @@ func (c *Custody) AskCard(ctx context.Context, actor cluster.Actor, a Activation
 	if err != nil {
 		return card.Asked{}, err
 	}
-	if _, err := c.targets(Activation{Nodes: a.Nodes}); err != nil {
+	if _, _, err := c.targets(ctx, Activation{Nodes: a.Nodes}); err != nil {
 		return card.Asked{}, err
 	}
 	s := c.h.State()

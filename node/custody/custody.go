@@ -33,8 +33,9 @@ type Around struct {
 	People People
 
 	ClusterName func() string
-	Sealing     func() (hpke.PrivateKey, error)           // decrypts handovers for this node
-	SealingOf   func(node string) (hpke.PublicKey, error) // encrypts handovers for another one
+	Sealing     func() (hpke.PrivateKey, error)             // decrypts handovers for this node
+	SealingOf   func(node string) (hpke.PublicKey, error)   // encrypts handovers for another one
+	Probe       func(ctx context.Context, node string) bool // asks another node, and reports whether it answers
 }
 
 // Slots are the slots of this node.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -45,7 +46,7 @@ func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activatio
 			clear(code.Code)
 		}
 	}
-	targets, err := c.targets(a)
+	targets, missed, err := c.targets(ctx, a)
 	if err != nil {
 		clear(a.Passphrase)
 		wipe()
@@ -65,13 +66,13 @@ func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activatio
 		wipe()
 		return nil, err
 	}
-	if len(targets) == 0 && keys == nil {
+	if len(a.Codes) == 0 && keys == nil {
 		return nil, acts.Refuse("enter an authentication code, or your custodian passphrase")
 	}
 	entered := tokens.JustNow()
 	return c.h.Jobs.Start("activate", "cluster/"+acts.Line(c.deps.ClusterName()), actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer wipe()
-		r := &openings{pr: pr, total: len(targets)}
+		r := &openings{pr: pr, list: missed, total: len(targets) + len(missed)}
 		r.publish()
 		var work sync.WaitGroup
 		turn := make(chan struct{}, maxConcurrent)
@@ -90,15 +91,18 @@ func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activatio
 	}), nil
 }
 
-// targets finds the tokens that the entered codes are for.
-func (c *Custody) targets(a Activation) ([]CodeFor, error) {
+// targets finds the tokens that the entered codes are for. missed has the nodes that get no code, although the slot is not known to be
+// active there.
+func (c *Custody) targets(ctx context.Context, a Activation) (list []CodeFor, missed []acts.Opening, _ error) {
 	s := c.h.State()
-	var list []CodeFor
 	for _, name := range a.Nodes {
 		if _, ok := s.Nodes[name]; !ok {
-			return nil, acts.Refuse("%q is not a node of this cluster", name)
+			return nil, nil, acts.Refuse("%q is not a node of this cluster", name)
 		}
 	}
+	// With several slots, Nodes only narrows the search: not each of them has to have each slot.
+	named := len(a.Nodes) > 0 && len(a.Codes) == 1
+	answers := probes{}
 	own := map[string]bool{} // slots and nodes that have a code of their own
 	for _, code := range a.Codes {
 		own[code.Slot+"\x00"+code.Node] = true
@@ -106,29 +110,74 @@ func (c *Custody) targets(a Activation) ([]CodeFor, error) {
 	for _, code := range a.Codes {
 		seats := s.Slots[code.Slot].Seats
 		if len(seats) == 0 {
-			return nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", code.Slot)})
+			return nil, nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", code.Slot)})
 		}
 		if len(code.Code) == 0 {
-			return nil, acts.Refuse("enter the authentication code of slot %q", code.Slot)
+			return nil, nil, acts.Refuse("enter the authentication code of slot %q", code.Slot)
 		}
-		before := len(list)
-		for _, name := range slices.Sorted(maps.Keys(seats)) {
-			wanted := len(a.Nodes) == 0 || slices.Contains(a.Nodes, name)
-			if code.Node != "" {
-				wanted = wanted && code.Node == name
-			} else {
-				wanted = wanted && !own[code.Slot+"\x00"+name] && c.closed(s, code.Slot, name)
-			}
-			if wanted {
+		before := len(list) + len(missed)
+		var others []string
+		for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
+			seat, has := seats[name]
+			switch {
+			case len(a.Nodes) > 0 && !slices.Contains(a.Nodes, name):
+			case code.Node != "":
+				if has && code.Node == name {
+					list = append(list, code)
+				}
+			case own[code.Slot+"\x00"+name]:
+			case has && c.closed(s, code.Slot, name):
 				list = append(list, CodeFor{code.Slot, name, code.Code})
+			case named || seat.Mode == cluster.Manual && !seat.Waits:
+				others = append(others, name)
 			}
 		}
-		if len(list) == before {
-			return nil, acts.Refuse("slot %q is not closed on any of these nodes", code.Slot)
+		missed = append(missed, c.notActive(ctx, s, code.Slot, others, answers)...)
+		if len(list)+len(missed) == before {
+			return nil, nil, acts.Refuse("slot %q is not closed on any of these nodes", code.Slot)
 		}
 	}
-	return list, nil
+	return list, missed, nil
 }
+
+// probes tells for each node that was asked whether it answers.
+type probes map[string]func() bool
+
+// notActive returns a result for each of the nodes on which a slot is not known to be active. They are asked, because the last report of a
+// node that has stopped still says "active".
+func (c *Custody) notActive(ctx context.Context, s *cluster.State, label string, nodes []string, answers probes) (list []acts.Opening) {
+	for _, name := range nodes {
+		if answers[name] == nil {
+			answers[name] = sync.OnceValue(func() bool { return name == c.h.Name() || c.deps.Probe(ctx, name) })
+			go answers[name]()
+		}
+	}
+	for _, name := range nodes {
+		seat, has := s.Slots[label].Seats[name]
+		if name == c.h.Name() {
+			if v, err := c.deps.Slots.One(label); err == nil {
+				seat.State, seat.Reason = v.State, v.Reason
+			}
+		}
+		o := acts.Opening{Slot: label, Node: name, Result: acts.NotOpened}
+		switch online := answers[name](); {
+		case !has:
+			o.Detail = "it does not have this slot"
+		case !online:
+			o.Result, o.Detail = acts.Unreachable, offlineDetail
+		case seat.State == cluster.Active:
+			continue
+		case seat.Waits:
+			o.Detail = "its token is not admitted to the slot yet; activate it on that node"
+		default:
+			o.Detail = strings.TrimSuffix("its token does not wait for an authentication code: "+seat.Reason, ": ")
+		}
+		list = append(list, o)
+	}
+	return list
+}
+
+const offlineDetail = "it is offline; nothing was sent to it"
 
 // closed reports whether a slot on a node waits for its code. For this node it uses local state.
 func (c *Custody) closed(s *cluster.State, label, node string) bool {
@@ -150,7 +199,7 @@ func (c *Custody) openOne(ctx context.Context, actor cluster.Actor, t CodeFor, e
 	case t.Node == c.h.Name():
 		err = c.deps.Slots.ActivateSince(ctx, actor, t.Slot, bytes.Clone(t.Code), entered)
 	case !c.deps.Peers.AnswersNow(ctx, t.Node):
-		o.Result, o.Detail = acts.Unreachable, "it is offline; nothing was sent to it"
+		o.Result, o.Detail = acts.Unreachable, offlineDetail
 		return o
 	default:
 		var a peerAnswer
