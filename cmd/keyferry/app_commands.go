@@ -174,7 +174,7 @@ func (a *app) appRemove() *cobra.Command {
 		Short: "Remove an application from Keyferry; the program itself is not changed",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return changeApp(c.Context(), a, api.RemoveApplication, appRef(args), args[0], cluster.App{})
+			return a.say(changeApp(c.Context(), a, api.RemoveApplication, appRef(args), args[0], cluster.App{}), "The application "+args[0]+" is removed.")
 		},
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/people"
 	"github.com/spf13/cobra"
 )
 
@@ -177,10 +178,12 @@ func (a *app) policyList(c *cobra.Command) *cobra.Command {
 func (a *app) policyRemove() *cobra.Command {
 	var slot api.SlotRef
 	c := &cobra.Command{Use: "remove ACTION", Short: "Remove a policy, so that the action needs no approval", Args: cobra.ExactArgs(1),
-		RunE: call(a, api.RemovePolicy, fromArgs(func(args []string) api.PolicyRef { return api.PolicyRef{Act: args[0]} }), nil)}
-	return orOfSlot(c, &slot.Slot, call(a, api.RemoveSlotPolicy, fromArgs(func(args []string) api.SlotPolicyRef {
-		return api.SlotPolicyRef{SlotRef: slot, Act: args[0]}
-	}), nil))
+		RunE: a.saying("The policy for {} is removed.",
+			call(a, api.RemovePolicy, fromArgs(func(args []string) api.PolicyRef { return api.PolicyRef{Act: args[0]} }), nil))}
+	return orOfSlot(c, &slot.Slot, a.saying("The slot's policy for {} is removed.",
+		call(a, api.RemoveSlotPolicy, fromArgs(func(args []string) api.SlotPolicyRef {
+			return api.SlotPolicyRef{SlotRef: slot, Act: args[0]}
+		}), nil)))
 }
 
 func policiesTable(list []approvals.PolicyView, row func(...any)) {
@@ -221,5 +224,34 @@ func (a *app) policySet() *cobra.Command {
 		return api.SetSlotPolicyRequest{SlotPolicyRef: ref, Needs: needs, Signed: ifChanged(c, "signed", signed)}, nil
 	}, nil))
 	c.MarkFlagsMutuallyExclusive("slot", "role")
+	set := a.saying("The policy for {} is set.", c.RunE)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		err := set(c, args)
+		if api.CodeOf(err) != api.Conflict {
+			return err
+		}
+		list, _ := api.ListPeople.Call(c.Context(), a.client(), api.Page{}) // without it, the refusal stands alone
+		if names := futureApprovers(list, role, slot.Slot); len(names) > 0 {
+			return fmt.Errorf("%w. These accounts have the role, but do not count until their temporary passwords are changed: %s",
+				err, strings.Join(names, ", "))
+		}
+		return err
+	}
 	return c
+}
+
+// futureApprovers returns the people whom only a temporary password keeps from approving: in a role, or as the officers of a slot.
+func futureApprovers(list []people.Person, role, slot string) (names []string) {
+	counts := func(r cluster.RoleGrant) bool {
+		if slot != "" {
+			return r.Role == cluster.CryptoOfficer && slices.Contains(r.Slots, slot)
+		}
+		return r.Role == role && len(r.Slots) == 0
+	}
+	for _, p := range list {
+		if p.MustChange && !p.Disabled && slices.ContainsFunc(p.Roles, counts) {
+			names = append(names, p.Name)
+		}
+	}
+	return names
 }

@@ -103,15 +103,15 @@ func (a *app) withReadable(s backupSource, use func(backupSource) error) error {
 }
 
 func (a *app) backupTest() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "test [NAME]",
+	return a.onNodes(&cobra.Command{
+		Use:   "test [DESTINATION]",
 		Short: "Test the destinations for backups of this node",
 		Long: `Test the destination with this name, or all destinations of this node. The node connects, writes a
 small text file, looks for it in the list of files, reads it back and deletes it. Where deleting is
 forbidden, the file stays; that is not a failure. No recovery code is needed.
 
 The exit status is 0 only if every step passes. More in docs/guides/backup-destinations.md.`,
-		Example: "  keyferry backup test\n  keyferry backup test nas",
+		Example: "  keyferry backup test\n  keyferry backup test nas --node all",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			var q api.TestDestinationsRequest

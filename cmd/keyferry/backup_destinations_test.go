@@ -67,6 +67,14 @@ func TestDestinationCommands(t *testing.T) {
 	}
 	run("", false, "backup test cloud", "cloud connect passed cloud write passed cloud list passed cloud read back passed")
 	run("", true, "backup test", "usb connect failed: the directory", "usb write not tried", "nas read back passed", "the test of usb failed")
+	run("", false, "backup destinations test nas --node all", "On node1:", "nas read back passed")
+	for _, command := range []string{"backup test", "backup destinations test", "backup destinations remove"} {
+		var out strings.Builder
+		args := append([]string{"__complete", "--socket", n.socket}, strings.Split(command+" n", " ")...)
+		if err := newApp(nil, &out, io.Discard).run(t.Context(), args); err != nil || out.String() != "nas\n:4\n" {
+			t.Errorf("completion of %s: %q, %v", command, &out, err)
+		}
+	}
 	run("", true, "backup test tape", "it has usb, cloud, nas")
 
 	in, typed := io.Pipe()

@@ -50,7 +50,7 @@ func TestOffersByCommand(t *testing.T) {
 	n.wait("the first backup", func() bool { return strings.Contains(n.must("", "keys", "show", "ca", "root"), "Newest backup") })
 
 	n.must("", "keys", "create", "ca", "--label", "next")
-	says(typing("\n"), true, "down", "slots", "deactivate", "ca") // on a slow machine, the automatic backup comes first
+	says(typing("\n"), true, "closed", "slots", "deactivate", "ca") // on a slow machine, the automatic backup comes first
 	n.wait("the backup before closing", func() bool {
 		return strings.Contains(n.must("", "keys", "show", "ca", "next"), "lost if node1 is lost")
 	})

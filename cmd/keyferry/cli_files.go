@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/sys/files"
@@ -17,6 +19,9 @@ type savedFile struct {
 	File string `json:"file"`
 }
 
+// otherFormats are values of -o by which people mean a format, not a file.
+var otherFormats = strings.Fields("json table yaml yml csv tsv text txt plain raw wide jsonl ndjson xml toml html pem der")
+
 // fileFlag adds --file to a command that always writes a file. Such commands were released with -o for that, so -o also takes a file
 // whose name is not a format.
 func (a *app) fileFlag(c *cobra.Command, file *string) {
@@ -27,6 +32,8 @@ func (a *app) fileFlag(c *cobra.Command, file *string) {
 		switch {
 		case *file == "-":
 			return errors.New("this command cannot write to standard output: name a file with --file")
+		case *file == "" && slices.Contains(otherFormats, strings.ToLower(*output)) && !isFormat(*output):
+			return fmt.Errorf("-o must be table or json, not %q, and does not change the format of the file. Name the file to write with --file", *output)
 		case *file == "" && *output != "" && !isFormat(*output):
 			*file = *output
 		case *file == "":

@@ -47,7 +47,11 @@ func (w workstation) testOtherNodes(t *testing.T) {
 	if _, errs := w.onEach(t, "", "slots", "create", "wide", "--mode", "generated", "--node", "node2"); len(errs) != 1 {
 		t.Errorf("a slot with another mode: %q", errs)
 	}
+	succeeds("node1,node2,node3", "", "backup", "test", "--node", "all")
 	w.says(t, 0, `no node "node9"`, "", "slots", "create", "none", "--node", "node1,node9")
+
+	w.says(t, 0, "use --node node3", "second code\n", "slots", "activate", "wide", "--node", "node2,node3") // node3 does not have it
+	w.says(t, 0, "not closed on any", "second code\n", "slots", "activate", "wide", "--node", "all")
 
 	var note bytes.Buffer
 	joined := newApp(nil, io.Discard, &note)
@@ -126,6 +130,12 @@ func (w workstation) testNouns(t *testing.T) {
 
 // testOfflineNodes runs while node2 and node3 are off.
 func (w workstation) testOfflineNodes(t *testing.T) {
+	for _, nodes := range []string{"all", "node1,node2", "node2"} { // node2 has last reported the slot as active, and node3 has no token in it
+		out, err := w.keyferry(0, "second code\n", "slots", "activate", "wide", "--node", nodes)
+		if err == nil || !strings.HasSuffix(err.Error(), "use --node node2") || !strings.Contains(out, "node2  unreachable") {
+			t.Errorf("activation on %s: %v\n%s", nodes, err, out)
+		}
+	}
 	w.settle(t, "the status has the nodes offline", func() bool {
 		out := w.must(t, 0, "", "status")
 		return strings.Count(out, "  offline") == 2 && strings.Contains(out, "on 1 of 3 nodes")

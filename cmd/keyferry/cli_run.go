@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
@@ -33,6 +34,27 @@ func call[Q, A any](a *app, op api.Op[Q, A], request requestFunc[Q], table func(
 			}
 		})
 	}
+}
+
+// saying gives a command that has no table a sentence on what it has done. {} stands for its first argument.
+func (a *app) saying(sentence string, run runFunc) runFunc {
+	return func(c *cobra.Command, args []string) error {
+		if err := run(c, args); err != nil {
+			return err
+		}
+		if len(args) > 0 {
+			return a.say(nil, strings.ReplaceAll(sentence, "{}", args[0]))
+		}
+		return a.say(nil, sentence)
+	}
+}
+
+// say tells people what a command has done, unless there is an error instead.
+func (a *app) say(err error, sentence string) error {
+	if err == nil {
+		fmt.Fprintln(a.out, printable(sentence))
+	}
+	return err
 }
 
 // showOne returns a runFunc that prints the item of a list that the argument names.

@@ -98,7 +98,7 @@ func (a *app) forGenerated(act func(context.Context, api.SlotRef) (slots.View, e
 			failed = append(failed, a.print(done, func(row func(...any)) {
 				row("SLOT", "STATE", "CODE SET")
 				for _, v := range done {
-					row(v.Label, v.State, ago(v.CodeSince))
+					row(v.Label, slotStateWord(v.State), ago(v.CodeSince))
 				}
 			}))
 			return errors.Join(failed...)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/peer/outbound"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -68,6 +70,16 @@ func nodeNames(ctx context.Context, c *api.Client, _ string) []string {
 	return each(s.Nodes, func(n api.NodeStatus) string { return n.Name })
 }
 
+func destinationNames(ctx context.Context, c *api.Client, _ string) []string {
+	v, _ := api.ListDestinations.Call(ctx, c, api.None{})
+	return append(each(v.Added, func(d cluster.Destination) string { return d.Name }), each(v.Fixed, func(d outbound.Fixed) string { return d.Name })...)
+}
+
+func recipientNames(ctx context.Context, c *api.Client, _ string) []string {
+	v, _ := api.GetNotifications.Call(ctx, c, api.None{})
+	return each(v.Recipients, func(r notify.RecipientView) string { return r.Name })
+}
+
 // keyTypes returns the types that the HSM of a slot offers, or else the usual ones.
 func keyTypes(ctx context.Context, c *api.Client, slot string) []string {
 	offer, err := api.GetKeyOffer.Call(ctx, c, api.SlotRef{Slot: slot})
@@ -96,6 +108,10 @@ func sourceOf(name string) source {
 		return applications
 	case "program":
 		return both(applications, clients)
+	case "destination":
+		return destinationNames
+	case "recipient":
+		return recipientNames
 	case "api-token":
 		return listedBy(api.ListTokens, func(t authn.Token) string { return t.ID })
 	case "request":
@@ -141,6 +157,9 @@ func (a *app) addCompletion(c *cobra.Command) {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
 			name := strings.ToLower(open[min(len(args), len(open)-1)].name)
+			if name == "name" && c.Name() == "remove" { // of what its noun lists
+				name = otherNumber(c.Parent().Name())
+			}
 			if slices.Contains(fileWords, name) {
 				return nil, cobra.ShellCompDirectiveDefault
 			}

@@ -118,6 +118,13 @@ func otherNumber(noun string) string {
 
 // nounFirst accepts the order of kubectl: it turns "create slot ca" into "slot create ca", and "get nodes" into "nodes list".
 func nounFirst(root *cobra.Command, args []string) []string {
+	if len(args) > 1 && strings.HasPrefix(args[0], "-") {
+		n := 2 // each global flag has a value
+		if strings.Contains(args[0], "=") {
+			n = 1
+		}
+		return slices.Concat(args[:n], nounFirst(root, args[n:]))
+	}
 	if len(args) < 2 || subcommand(root, args[0]) != nil {
 		return args
 	}
@@ -219,10 +226,39 @@ func flagError(c *cobra.Command, err error) error {
 	if before := c.Flags().Args(); len(before) > 0 && c.HasSubCommands() {
 		return &exitError{exitUsage, unknownCommand(c, before[0])}
 	}
-	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedName() == "json" {
-		return usageError("%w. For JSON, use -o json", err)
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedShortnames() == "" {
+		name := unknown.GetSpecifiedName()
+		if name == "json" {
+			return usageError("%w. For JSON, use -o json", err)
+		}
+		if meant := similarFlags(c, name); len(meant) > 0 {
+			return usageError("%w. Did you mean --%s? See \"%s --help\"", err, strings.Join(meant, " or --"), c.CommandPath())
+		}
 	}
 	return usageError("%w. See \"%s --help\"", err, c.CommandPath())
+}
+
+// foreignFlags maps the flags of other programs, such as openssl, to ours. They are only suggested, because their values differ.
+var foreignFlags = map[string]string{"subject": "name", "subj": "name", "cn": "name", "san": "host", "dns": "host", "out": "file", "force": "yes"}
+
+// similarFlags returns the flags of a command that somebody may have meant by a name.
+func similarFlags(c *cobra.Command, name string) (meant []string) {
+	if ours := foreignFlags[name]; c.Flag(ours) != nil {
+		return []string{ours}
+	}
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && isSimilar(name, f.Name) {
+			meant = append(meant, f.Name)
+		}
+	})
+	return meant
+}
+
+// isSimilar reports whether a word begins a name or is a typing error for it. Only cobra's commands export that comparison.
+func isSimilar(word, name string) bool {
+	parent := &cobra.Command{SuggestionsMinimumDistance: min(2, len(word)/2)}
+	parent.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
+	return len(parent.SuggestionsFor(word)) > 0
 }
 
 func usageLine(c *cobra.Command) string {
@@ -250,7 +286,14 @@ func suggestions(c *cobra.Command, word string) (meant []string) {
 		}
 	}
 	if len(meant) == 0 || len(meant) > 3 {
-		return c.SuggestionsFor(word)
+		meant = c.SuggestionsFor(word)
+	}
+	if len(meant) == 0 && c.CommandPath() == "keyferry cluster" { // people look here for what is done to nodes
+		for _, verb := range listed(subcommand(c.Root(), "nodes")) {
+			if isSimilar(word, verb.Name()) {
+				meant = append(meant, verb.CommandPath())
+			}
+		}
 	}
 	return meant
 }

@@ -208,6 +208,7 @@ func TestOtherSpellings(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
 		"slot ls": "slots list", "get nodes -o json": "nodes list", "get node node2": "nodes show", "describe slot ca": "slots show",
+		"--socket s get nodes": "nodes list", "--url=u --ca-file f describe slot ca": "slots show", "--socket get nodes list": "nodes list",
 		"create slot ca": "slots create", "users add anna": "people create", "backups create": "backup create", "node add": "nodes invite",
 		"client delete ci": "clients remove", "token revoke ci": "api-tokens remove", "policy ls": "policies list", "cluster status": "cluster show",
 		"escrow add ca root": "escrow add", "escrow create vault --label m": "escrow create-master-key",
@@ -255,6 +256,7 @@ func TestOutputNamesAFormatOrAReleasedFile(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-o out/a.jsonl": "out/a.jsonl table", "--output a": "a table", "--file a": "a table", "--file a -o json": "a json", "--file json": "json table",
 		"-o json": "", "-o table": "", "": "", "--file a -o b": "", "--file -": "",
+		"-o yaml": "", "-o CSV": "", "-o JSON": "", "-o ./yaml": "./yaml table", "-o a.csv": "a.csv table", "--file yaml": "yaml table",
 	} {
 		for _, command := range []string{"audit export", "sync build --slot ca", "sync export 01", "sync receipt export 01"} {
 			c, a, err := parse(strings.Fields(command + " " + flags)...)
@@ -268,23 +270,29 @@ func TestOutputNamesAFormatOrAReleasedFile(t *testing.T) {
 func TestWrongUsage(t *testing.T) {
 	t.Parallel()
 	for command, says := range map[string]string{
-		"nodes remvoe node3":         `Did you mean "remove"?`,
-		"nodes remvoe node3 --yes":   `Did you mean "remove"?`,
-		"sync improt x.keyferry":     `Did you mean "import"?`,
-		"keys delete ca root":        `Did you mean "destroy" or "remove"?`,
-		"keys crl frobnicate":        `See "keyferry keys crl --help"`,
-		"stauts":                     `Did you mean "status"?`,
-		"whoami":                     `Did you mean "api-tokens whoami"?`,
-		"help stauts":                `Did you mean "status"?`,
-		"completion tcsh":            "unknown command",
-		"status now":                 `"now" is not expected`,
-		"slots show":                 "Usage: keyferry slots show SLOT",
-		"sync release --all":         "name the slot",
-		"clients create ci":          "--slot is missing",
-		"keys list --json":           "use -o json",
-		"people remove anna -o yaml": "table or json",
-		"slots create ca --node ,":   "--node is empty",
-		"slots mode ca sometimes":    "generated, manual or stored",
+		"nodes remvoe node3":           `Did you mean "remove"?`,
+		"nodes remvoe node3 --yes":     `Did you mean "remove"?`,
+		"sync improt x.keyferry":       `Did you mean "import"?`,
+		"keys delete ca root":          `Did you mean "destroy" or "remove"?`,
+		"keys crl frobnicate":          `See "keyferry keys crl --help"`,
+		"cluster remvoe node3":         `Did you mean "keyferry nodes remove"?`,
+		"keys certify a b --subject x": "Did you mean --name?",
+		"keys request a b --hots x":    "Did you mean --host?",
+		"keys request a b --org x":     "Did you mean --organization?",
+		"keys list --frobnicate":       `--frobnicate. See "keyferry keys list --help"`,
+		"audit export -o yaml":         "Name the file to write with --file",
+		"stauts":                       `Did you mean "status"?`,
+		"whoami":                       `Did you mean "api-tokens whoami"?`,
+		"help stauts":                  `Did you mean "status"?`,
+		"completion tcsh":              "unknown command",
+		"status now":                   `"now" is not expected`,
+		"slots show":                   "Usage: keyferry slots show SLOT",
+		"sync release --all":           "name the slot",
+		"clients create ci":            "--slot is missing",
+		"keys list --json":             "use -o json",
+		"people remove anna -o yaml":   "table or json",
+		"slots create ca --node ,":     "--node is empty",
+		"slots mode ca sometimes":      "generated, manual or stored",
 	} {
 		var out bytes.Buffer
 		err := newApp(nil, &out, io.Discard).run(t.Context(), strings.Fields(command))

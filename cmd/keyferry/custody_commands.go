@@ -33,10 +33,13 @@ func (a *app) activate(ctx context.Context, q api.ActivateSlotsRequest) error {
 			row(o.Slot, o.Node, strings.Replace(o.Result, acts.Opened, "activated", 1), o.Detail)
 		}
 	})
-	if err == nil && job.State != acts.JobDone {
-		err = errors.New(job.Error)
+	if err != nil || job.State == acts.JobDone {
+		return err
 	}
-	return err
+	if failed := slices.DeleteFunc(slices.Clone(job.Openings), acts.Opening.OK); len(q.Codes) > 0 && len(failed) > 0 {
+		return fmt.Errorf("%s. To repeat it, use --node %s", job.Error, strings.Join(each(failed, func(o acts.Opening) string { return o.Node }), ","))
+	}
+	return errors.New(job.Error)
 }
 
 // nodeList reads the value of --node: names, or "all".

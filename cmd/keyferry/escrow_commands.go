@@ -30,7 +30,7 @@ tokens have lost it, if several people approve.`,
 			Short: "Use another master escrow key of a slot for new keys",
 			Long:  "Wrap new keys for this master escrow key. Keys that are in escrow already keep theirs.",
 			Args:  cobra.ExactArgs(1),
-			RunE:  call(a, api.ActivateMasterKey, named, nil),
+			RunE:  a.saying("The master escrow key {} is now the active one of its slot.", call(a, api.ActivateMasterKey, named, nil)),
 		},
 		&cobra.Command{
 			Use:   "slot SLOT",
@@ -38,7 +38,8 @@ tokens have lost it, if several people approve.`,
 			Long: `Choose the slot whose active master escrow key is used for new keys. The slot must allow key escrow, and
 its tokens need the highest security level that other slots have.`,
 			Args: cobra.ExactArgs(1),
-			RunE: call(a, api.SetEscrowSlot, fromArgs(func(args []string) api.SetEscrowSlotRequest { return api.SetEscrowSlotRequest{Slot: args[0]} }), nil),
+			RunE: a.saying("{} is now the default escrow slot.",
+				call(a, api.SetEscrowSlot, fromArgs(func(args []string) api.SetEscrowSlotRequest { return api.SetEscrowSlotRequest{Slot: args[0]} }), nil)),
 		},
 		&cobra.Command{
 			Use:   "add SLOT KEY",
@@ -53,7 +54,7 @@ being destroyed, only a copy that has failed its check can be replaced.`,
 					a.result = kept
 					a.warnOfEscrow(c.Context(), args[0], args[1])
 				}
-				return err
+				return a.say(err, "The key "+args[1]+" is in escrow.")
 			},
 		},
 		&cobra.Command{
@@ -61,14 +62,14 @@ being destroyed, only a copy that has failed its check can be replaced.`,
 			Short: "Remove a key from escrow",
 			Long:  "Delete what the cluster keeps of a key. The key stays on its tokens, but can no longer be recovered from escrow.",
 			Args:  cobra.ExactArgs(1),
-			RunE:  call(a, api.RemoveEscrowedKey, named, nil),
+			RunE:  a.saying("The key {} is removed from escrow.", call(a, api.RemoveEscrowedKey, named, nil)),
 		},
 		&cobra.Command{
 			Use:   "remove-master-key MASTERKEY",
 			Short: "Remove a master escrow key that no key needs",
 			Long:  "Take a key off the list of master escrow keys. It stays on its tokens until you destroy it.",
 			Args:  cobra.ExactArgs(1),
-			RunE:  call(a, api.RemoveMasterKey, named, nil),
+			RunE:  a.saying("{} is no longer a master escrow key.", call(a, api.RemoveMasterKey, named, nil)),
 		})
 	return c
 }

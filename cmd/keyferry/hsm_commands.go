@@ -126,7 +126,7 @@ func (a *app) hsmModules() *cobra.Command {
 		change("disable MODULE", "Disable a module; its slots on this node close", disabled(true), cobra.ExactArgs(1)),
 		change("enable MODULE", "Enable a module again", disabled(false), cobra.ExactArgs(1)),
 		&cobra.Command{Use: "remove MODULE", Short: "Remove a module that no slot uses", Args: cobra.ExactArgs(1),
-			RunE: call(a, api.RemoveModule, fromArgs(moduleRef), nil)})
+			RunE: a.saying("The module {} is removed.", call(a, api.RemoveModule, fromArgs(moduleRef), nil))})
 	return c
 }
 

@@ -109,7 +109,8 @@ func (a *app) keysCertify() *cobra.Command {
 		Use:   "certify SLOT KEY",
 		Short: "Create or renew the certificate of a key",
 		Long: `Create a certificate for a key on this node: self-signed, for a root CA, or with --ca signed by a CA key
-on this node. --dry-run shows it without signing.
+on this node. --dry-run shows it without signing. To have another CA sign it, create a certificate
+request with "keyferry keys request".
 
 To renew it, use --replace. The subject, the issuer and all extensions stay unless you change them. An
 empty value, such as --unit "", removes a field.`,

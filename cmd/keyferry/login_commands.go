@@ -28,7 +28,10 @@ on offline nodes, as soon as they are back.`,
 				return usageError("--end needs --node, as the list shows them")
 			case all || id != "":
 				_, err := api.EndSessions.Call(c.Context(), a.client(), api.EndSessionsRequest{PersonRef: personRef(args), Node: on, ID: id})
-				return err
+				if all {
+					return a.say(err, "All sessions of "+args[0]+" are ended.")
+				}
+				return a.say(err, "The session is ended.")
 			}
 			r, err := api.ListSessions.Call(c.Context(), a.client(), personRef(args))
 			if err != nil {
@@ -58,7 +61,7 @@ func (a *app) personUnlock() *cobra.Command {
 		Long: `Unlock an account on all nodes. After ten wrong passwords in a row, a node refuses passwords for
 an hour. First ask the person whether the attempts were theirs: if not, somebody is guessing.`,
 		Args: cobra.ExactArgs(1),
-		RunE: call(a, api.UnlockPerson, fromArgs(personRef), nil),
+		RunE: a.saying("The account {} is unlocked.", call(a, api.UnlockPerson, fromArgs(personRef), nil)),
 	}
 }
 
@@ -70,10 +73,11 @@ func (a *app) personCertificate() *cobra.Command {
 		Long: `Let a person log in with this TLS client certificate. Only this exact certificate is accepted,
 no matter who issued it. FILE can be PEM, DER or PKCS #7 (.p7b), without the private key.`,
 		Args: cobra.ExactArgs(2),
-		RunE: call(a, api.AddLoginCertificate, func(_ *cobra.Command, args []string) (api.AddLoginCertificateRequest, error) {
-			b, err := readCertificate(args[1])
-			return api.AddLoginCertificateRequest{PersonRef: personRef(args), Label: name, Certificate: b}, err
-		}, nil),
+		RunE: a.saying("The certificate is added to the account {}.",
+			call(a, api.AddLoginCertificate, func(_ *cobra.Command, args []string) (api.AddLoginCertificateRequest, error) {
+				b, err := readCertificate(args[1])
+				return api.AddLoginCertificateRequest{PersonRef: personRef(args), Label: name, Certificate: b}, err
+			}, nil)),
 	}
 	c.Flags().StringVar(&name, "name", "", "name of the certificate in lists (default: its subject)")
 	return c
@@ -122,7 +126,7 @@ the device. Without an authenticator app, the password alone is enough.`,
 			}
 			if factor != "" {
 				_, err := api.RemoveFactor.Call(c.Context(), a.client(), api.RemoveFactorRequest{PersonRef: personRef(args), Factor: factor, ID: id})
-				return err
+				return a.say(err, "This way to log in is removed from the account "+args[0]+".")
 			}
 			r, err := api.ListFactors.Call(c.Context(), a.client(), personRef(args))
 			if err != nil {

@@ -318,13 +318,14 @@ Remove the vote of a node if the cluster should not wait for it: a distant node,
 nodes before you switch it off, so that the other can continue alone. The node keeps its keys,
 and people can work on it.`,
 		Args: cobra.ExactArgs(2),
-		RunE: call(a, api.SetVote, func(_ *cobra.Command, args []string) (q api.SetVoteRequest, err error) {
-			may, known := map[string]bool{"on": true, "off": false}[args[1]]
-			if !known {
-				return q, usageError("the vote must be on or off, not %q", args[1])
-			}
-			return api.SetVoteRequest{NodeRef: api.NodeRef{Node: args[0]}, May: &may}, nil
-		}, nil),
+		RunE: a.saying("The setting for the vote of {} is saved.",
+			call(a, api.SetVote, func(_ *cobra.Command, args []string) (q api.SetVoteRequest, err error) {
+				may, known := map[string]bool{"on": true, "off": false}[args[1]]
+				if !known {
+					return q, usageError("the vote must be on or off, not %q", args[1])
+				}
+				return api.SetVoteRequest{NodeRef: api.NodeRef{Node: args[0]}, May: &may}, nil
+			}, nil)),
 	}
 }
 
@@ -361,7 +362,7 @@ All client secrets and enrollment codes end.
 				}
 			}
 			_, err := api.RemoveNode.Call(c.Context(), a.client(), api.RemoveNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Stolen: stolen, GiveUp: giveUp})
-			return err
+			return a.say(err, "The node "+args[0]+" is removed.")
 		},
 	}
 	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share authentication codes of its tokens: the keys in them are lost")
@@ -385,7 +386,7 @@ list shows both names. To declare a node stolen, run "keyferry nodes remove NODE
 				return usageError("--key needs --settle RECORD, which names the stolen node")
 			case settle != "":
 				_, err := api.SettleTheft.Call(c.Context(), a.client(), api.SettleTheftRequest{Record: settle, Key: key})
-				return err
+				return a.say(err, "Marked as dealt with.")
 			}
 			list, err := api.ListThefts.Call(c.Context(), a.client(), api.None{})
 			return a.show(list, err, func(row func(...any)) {

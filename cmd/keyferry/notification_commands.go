@@ -71,7 +71,7 @@ func notificationsTable(o notify.Overview, row func(...any)) {
 
 func (a *app) notificationsTest() *cobra.Command {
 	return a.dataFlag(&cobra.Command{
-		Use:   "test [NAME]",
+		Use:   "test [RECIPIENT]",
 		Short: "Send a test message",
 		Long: `Send a test message to the recipient with this name, or to all. This node sends it if it has the
 recipient; otherwise another node does. Run the command on each node to test all of their files.

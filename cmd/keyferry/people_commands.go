@@ -153,13 +153,14 @@ func (a *app) personRoles() *cobra.Command {
 		Use:   "roles ACCOUNT --role ROLE",
 		Short: "Set the roles of a person",
 		Args:  cobra.ExactArgs(1),
-		RunE: call(a, api.ChangePerson, func(_ *cobra.Command, args []string) (q api.ChangePersonRequest, err error) {
-			if none == (len(roles) > 0) {
-				return q, usageError("give --role for each role that the person should have, or --none")
-			}
-			list, err := parseRoles(roles)
-			return api.ChangePersonRequest{PersonRef: personRef(args), Roles: &list}, err
-		}, nil),
+		RunE: a.saying("The roles of {} are set.",
+			call(a, api.ChangePerson, func(_ *cobra.Command, args []string) (q api.ChangePersonRequest, err error) {
+				if none == (len(roles) > 0) {
+					return q, usageError("give --role for each role that the person should have, or --none")
+				}
+				list, err := parseRoles(roles)
+				return api.ChangePersonRequest{PersonRef: personRef(args), Roles: &list}, err
+			}, nil)),
 	}
 	c.Flags().StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")
 	c.Flags().BoolVar(&none, "none", false, "remove all roles")
@@ -168,9 +169,9 @@ func (a *app) personRoles() *cobra.Command {
 
 func (a *app) personSet(name, short string, disabled bool) *cobra.Command {
 	return &cobra.Command{Use: name + " ACCOUNT", Short: short, Args: cobra.ExactArgs(1),
-		RunE: call(a, api.ChangePerson, fromArgs(func(args []string) api.ChangePersonRequest {
+		RunE: a.saying("The account {} is "+name+"d.", call(a, api.ChangePerson, fromArgs(func(args []string) api.ChangePersonRequest {
 			return api.ChangePersonRequest{PersonRef: personRef(args), Disabled: &disabled}
-		}), nil)}
+		}), nil))}
 }
 
 func (a *app) personPassword() *cobra.Command {
@@ -192,6 +193,6 @@ func (a *app) personRemove() *cobra.Command {
 		Use:   "remove ACCOUNT",
 		Short: "Remove an account; its name stays in the audit log",
 		Args:  cobra.ExactArgs(1),
-		RunE:  call(a, api.RemovePerson, fromArgs(personRef), nil),
+		RunE:  a.saying("The account {} is removed.", call(a, api.RemovePerson, fromArgs(personRef), nil)),
 	}
 }

@@ -95,7 +95,7 @@ func (a *app) clusterStay() *cobra.Command {
 was left behind: they then continue together. Remove the node that was forced, with "keyferry
 nodes remove". What was changed there since then is lost.`,
 		Args: cobra.NoArgs,
-		RunE: call(a, api.StayInCluster, nil, nil),
+		RunE: a.saying("This node continues with the nodes that were left behind.", call(a, api.StayInCluster, nil, nil)),
 	}
 }
 

@@ -319,7 +319,7 @@ func (a *app) signingResume() *cobra.Command {
 A resumed client signs with the same client secret or certificate as before. Resuming needs the same
 approvals as creating a client.`,
 		Args: cobra.ExactArgs(1),
-		RunE: call(a, api.ResumeSigningClient, fromArgs(signingClientRef), nil),
+		RunE: a.saying("The client {} is resumed.", call(a, api.ResumeSigningClient, fromArgs(signingClientRef), nil)),
 	}
 }
 
@@ -329,7 +329,7 @@ func (a *app) signingRevoke() *cobra.Command {
 		Aliases: []string{"revoke"},
 		Short:   "Revoke a client on all nodes, and remove it",
 		Args:    cobra.ExactArgs(1),
-		RunE:    call(a, api.RevokeSigningClient, fromArgs(signingClientRef), nil),
+		RunE:    a.saying("The client {} is revoked and removed.", call(a, api.RevokeSigningClient, fromArgs(signingClientRef), nil)),
 	}
 }
 

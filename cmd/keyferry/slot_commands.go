@@ -23,7 +23,7 @@ func (a *app) slotsCommand() *cobra.Command {
 			for _, s := range list.Slots {
 				for _, name := range slices.Sorted(maps.Keys(s.Seats)) {
 					seat := s.Seats[name]
-					row(s.Label, name, tokenMode(seat), seat.State, ago(seat.Since), tokenNote(seat))
+					row(s.Label, name, tokenMode(seat), slotStateWord(seat.State), ago(seat.Since), tokenNote(seat))
 				}
 				if v, vacant := s.Vacancy(list.Node); vacant && len(s.Seats) == 0 {
 					row(s.Label, "-", v.Mode, "no token", "-", "create it again after the restore")
@@ -61,6 +61,14 @@ func modeValue(word string) string {
 	return word
 }
 
+// slotStateWord returns the state of a token for people.
+func slotStateWord(state cluster.SeatState) string {
+	if state == cluster.Down {
+		return "closed"
+	}
+	return string(state)
+}
+
 // showSlot prints what became of a slot.
 func (a *app) showSlot(v slots.View, err error) error {
 	return a.show(v, err, func(row func(...any)) { slotRows(v, row) })
@@ -71,7 +79,7 @@ func slotRows(v slots.View, row func(...any)) {
 	row("Node", v.Node)
 	row("Token", v.Serial+" in module "+v.Module)
 	row("Mode", modeWord(slots.ModeOf(v.Mode, v.CodeFacts)))
-	row("State", string(v.State)+" "+v.Reason)
+	row("State", slotStateWord(v.State)+" "+v.Reason)
 	if v.Custodians {
 		row("Keys", fmt.Sprintf("none are sent to or from %s until the custodians have taken over this token, within an hour: keyferry slots contribute --as ACCOUNT", v.Node))
 	} else if v.Waits {
@@ -85,8 +93,10 @@ func (a *app) slotActivate() *cobra.Command {
 		Use:   "activate SLOT",
 		Short: "Activate a manual slot with its authentication code",
 		Long: `Activate a manual slot with its authentication code, on this node or with --node on others. The code
-is sent to them encrypted and tried once on each token where the slot is closed. Slots that
-custodians share are activated with "keyferry slots contribute".`,
+is sent to them encrypted and tried once on each token where the slot is closed. A wrong code therefore
+counts as a failed attempt on each of them. The command fails if one of the nodes is offline.
+
+Slots that custodians share are activated with "keyferry slots contribute".`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			code, err := a.promptCurrentCode(c.Context(), "Authentication code", args[0])

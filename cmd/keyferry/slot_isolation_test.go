@@ -30,6 +30,9 @@ func TestIsolationCommands(t *testing.T) {
 		added := answerOf[struct {
 			Password string `json:"temporary_password"`
 		}](n, "people", "add", name, "--role", role)
+		if name != "carl" {
+			fails("temporary passwords are changed: "+name, set...)
+		}
 		n.must(added.Password+"\nthe long secret of somebody\n", "people", "change-password", name)
 	}
 	prints(`Isolated +no\n.*ida, ivo\nWould lose access +carl`, "slots", "isolation", "payments")
@@ -39,8 +42,9 @@ func TestIsolationCommands(t *testing.T) {
 
 	fails("only the cluster", "policies", "set", "node.remove", "--slot", "payments", "--needs", "1")
 	fails("must not be empty", "policies", "set", "key.destroy", "--slot", "", "--needs", "1")
-	n.must("", set...)
+	prints(`^The policy for key.destroy is set.\n$`, set...)
 	prints(`key.destroy +1 +crypto-officer`, "policies", "--slot", "payments")
+	prints(`^The account carl is removed.\n$`, "people", "remove", "carl")
 	prints(`^\[\]`, "policies", "-o", "json")
 	fails("approv", "policies", "remove", "key.destroy", "--slot", "payments")
 }

@@ -73,7 +73,7 @@ func tokenState(t cluster.Seat, online bool) string {
 	if !online {
 		return "node offline"
 	}
-	return string(t.State)
+	return slotStateWord(t.State)
 }
 
 func tokenMode(t cluster.Seat) string { return modeWord(slots.ModeOf(t.Mode, t.CodeFacts)) }

@@ -264,7 +264,7 @@ sessions end; its API tokens stay valid.`,
 			q.NewPassword = string(password)
 			return a.withOneTimePassword(&q.Credentials, func() error {
 				_, err := api.ChangePassword.Call(c.Context(), a.client(), q)
-				return err
+				return a.say(err, "The password is changed.")
 			})
 		},
 	}

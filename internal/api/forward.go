@@ -15,7 +15,7 @@ func forwardable() []*Operation {
 		ListSlots.Operation, ListLocalHSMs.Operation, PreviewSlot.Operation, GetSyncPolicy.Operation, GetUnsavedKeys.Operation,
 		CreateSlot.Operation, RemoveSlot.Operation, DeactivateSlot.Operation, TestSlot.Operation,
 		ChangeCode.Operation, SetMode.Operation, RotateCode.Operation, TryCode.Operation, PrepareCustody.Operation, LeaveCustody.Operation,
-		CreateBackup.Operation, RestartApplication.Operation,
+		CreateBackup.Operation, TestDestinations.Operation, RestartApplication.Operation,
 	}
 }
 
