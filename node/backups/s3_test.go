@@ -164,7 +164,7 @@ func TestProfiles(t *testing.T) {
 		return (r.Header.Get("X-Amz-Security-Token") != "TO/KEN==" || !strings.Contains(r.Header.Get("Authorization"), "=ID2/")) && refuse(w, r, 403, "InvalidAccessKeyId", "")
 	})
 	s.CredentialsFile = secret(t, several)
-	failsAt(t, newPlace(t, s), "connect", "check aws_access_key_id")
+	failsAt(t, newPlace(t, s), "connect", "check the access key ID")
 	s.Profile = "other"
 	passes(t, newPlace(t, s))
 }
