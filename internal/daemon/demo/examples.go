@@ -96,10 +96,11 @@ func (c client) createKey(ctx context.Context, k exampleKey) error {
 	return err
 }
 
-// addUsersOfKeys registers an application, and a signing client whose access token it writes to a file.
+// addUsersOfKeys registers an application, and a client whose secret it writes to a file.
 func (c *Cluster) addUsersOfKeys(ctx context.Context) error {
 	first := c.Nodes[0].api.api
-	app := cluster.App{Slots: []string{GeneratedSlot}, Restart: cluster.Restart{Kind: cluster.RestartNone}}
+	app := cluster.App{Slots: []string{GeneratedSlot}, Restart: cluster.Restart{Kind: cluster.RestartNone},
+		Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}
 	request := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: "web-server"}, App: app}
 	if _, err := api.PutApplication.Call(ctx, first, request); err != nil {
 		return err
