@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -79,6 +80,13 @@ func TestNotifications(t *testing.T) {
 	for i := range d.Nodes {
 		(&loneNode{t: t, conf: d.conf(i)}).change(func(c *config.File) { c.Notify = []config.Notify{{Name: "ops", URL: server.URL, TLS: "none"}} })
 		d.must(t, i, "", "reload")
+	}
+	for _, command := range []string{"notifications test", "notifications recipients test", "notifications recipients remove"} {
+		var out strings.Builder
+		args := append([]string{"__complete", "--socket", d.Nodes[1].Socket}, strings.Fields(command+" o")...)
+		if err := newApp(nil, &out, io.Discard).run(t.Context(), args); err != nil || out.String() != "ops\n:4\n" {
+			t.Errorf("completion of %s: %q, %v", command, &out, err)
+		}
 	}
 	d.must(t, 1, "", "notifications", "test", "ops")
 	if got := h.about("open", "test", ""); len(got) != 1 || !got[0].Test || got[0].Sender != "node2" {
