@@ -125,7 +125,7 @@ func TestDeliverFiles(t *testing.T) {
 	a.app(t, app, "cat "+auto+" >>"+a.proof)
 	has("the generated code is delivered", auto, "auto")
 	files := a.Apps.Files(a.State().Apps["signer"])
-	if len(files) != 2 || !files[0].There || files[1].There || !strings.Contains(files[1].Problem, "people have the code") || !strings.HasSuffix(files[1].URI, "/signer/by_20hand") {
+	if len(files) != 2 || !files[0].There || files[1].There || !strings.Contains(files[1].Problem, "people have the authentication code") || !strings.HasSuffix(files[1].URI, "/signer/by_20hand") {
 		t.Errorf("files %+v", files)
 	}
 	app.Delivery.Manual = true

@@ -87,7 +87,7 @@ func TestUselessCopies(t *testing.T) {
 			_, err := a.Cluster.Apply(ctx, &cluster.PutEscrowed{Key: c.fp, Escrowed: c.listed}, console)
 			return err
 		}))
-		if f := catalog.FallbackOf(a.State(), "pki", c.fp); f.Escrow || !f.Unverified || copyOf(c.fp).Needs != "node2 must be online, with slot vault open" {
+		if f := catalog.FallbackOf(a.State(), "pki", c.fp); f.Escrow || !f.Unverified || copyOf(c.fp).Needs != "node2 must be online, with slot vault active" {
 			t.Errorf("%s, before it is checked: %+v, %+v", c.label, f, copyOf(c.fp))
 		}
 	}

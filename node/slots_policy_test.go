@@ -31,7 +31,7 @@ func TestSlotSync(t *testing.T) {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node2 knows the slot", func() bool { _, err := b.Sync.Policy("CA"); return err == nil })
-	if err := create(b, "CA", cluster.Automatic); !acts.IsRefusal(err) || !strings.Contains(err.Error(), `is "approval"`) {
+	if err := create(b, "CA", cluster.Automatic); !acts.IsRefusal(err) || !strings.Contains(err.Error(), `mode "approval"`) {
 		t.Errorf("another mode on the second node: %v", err)
 	}
 	if usual := slots.UsualSync(b.State(), " CA "); usual != "" {

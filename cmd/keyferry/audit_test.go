@@ -70,10 +70,13 @@ func auditedRun(t *testing.T, d *testDemo) {
 	if err := json.Unmarshal([]byte(text), &v); err != nil || status != 1 || !strings.Contains(strings.Join(v.Findings, "\n"), "is missing") {
 		t.Errorf("an entry is missing: status %d, %v\n%s", status, err, out)
 	}
-	for _, args := range [][]string{{filepath.Join(dir, "absent")}, {d.CAFile}, {"--owner", files[0], files[0]}, {"--owner", filepath.Join(dir, "absent"), files[0]}, {}} {
+	for _, args := range [][]string{{filepath.Join(dir, "absent")}, {d.CAFile}, {"--owner", files[0], files[0]}, {"--owner", filepath.Join(dir, "absent"), files[0]}} {
 		if out, status := verify(args...); status != 1 {
 			t.Errorf("%v: status %d\n%s", args, status, out)
 		}
+	}
+	if out, status := verify(); status != exitUsage {
+		t.Errorf("without a file: status %d\n%s", status, out)
 	}
 	var list []cluster.Entry
 	if err := json.Unmarshal([]byte(d.must(t, 1, "", "audit", "-o", "json", "--act", "audit.export", "--result", "done", "--node", "node1")), &list); err != nil || len(list) != 1 || list[0].Hash == "" {

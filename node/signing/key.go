@@ -55,7 +55,7 @@ func (k *key) checkUsable(use hsm.Usage) error {
 	case k.Class == hsm.SecretKey:
 		return invalid("the key %s is a secret key, which only the PKCS#11 module can use, with AES or HMAC", k.Name())
 	case k.AlwaysAuth:
-		return unusable("the key %s asks for its code before each use: %s", k.Name(), instead)
+		return unusable("the key %s asks for its authentication code before each use: %s", k.Name(), instead)
 	case use == hsm.UseSign && k.Usage&use == 0:
 		return unusable("the key %s is not for signatures, because its attribute CKA_SIGN is not set: use another key", k.Name())
 	case k.Usage&use == 0:
