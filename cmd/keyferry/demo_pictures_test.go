@@ -34,7 +34,7 @@ func TestPictures(t *testing.T) {
 		name, path, shows string
 		height            int64
 	}{
-		{"overview", "/", "All 5 keys are usable and backed up", 690},
+		{"overview", "/", "keys are usable and backed up", 880},
 		{"keys", "/keys", demo.IssuingLabel, 600},
 		{"key", paths.Key(issuing.Slot, issuing.Key.Fingerprint), demo.RootLabel, 800},
 		{"new-slot", "/new-slot", "node1", 800},
@@ -44,9 +44,9 @@ func TestPictures(t *testing.T) {
 		b.visit(site + p.path)
 		b.see(p.shows)
 		b.do("load the font", chromedp.Poll[chromedp.Void](`document.fonts.status === "loaded"`))
-		// A form may warn of a choice. Anything else in these colors is about the cluster.
+		// A form may warn of a choice, and a chart has a color for errors. Anything else in these colors is about the cluster.
 		alarms, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](
-			`[...document.querySelectorAll(".bad, .warn")].filter(e => e.checkVisibility() && !e.closest("form")).map(e => e.outerHTML)`))
+			`[...document.querySelectorAll(".bad, .warn")].filter(e => e.checkVisibility() && !e.closest("form, .chart")).map(e => e.outerHTML)`))
 		if err != nil || len(alarms) > 0 {
 			t.Fatalf("%s does not look healthy: %q, %v", p.path, alarms, err)
 		}

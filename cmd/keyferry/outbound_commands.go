@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -43,7 +44,7 @@ func destinationsTable(v api.Destinations, row func(...any)) {
 	}
 	row("NAME", "ADDRESS", "SET BY")
 	for _, d := range v.Added {
-		row(d.Name, d.Address, d.Saved.By)
+		row(d.Name, d.Address, words.ByWord(d.Saved.By))
 	}
 	for _, d := range v.Fixed {
 		row(d.Name, d.Address, "the configuration file")
@@ -141,7 +142,7 @@ deliveries, and those of the configuration files. More in docs/guides/notificati
 		RunE: call(a, api.ListRecipients, nil, func(list []cluster.Recipient, row func(...any)) {
 			row("NAME", "KIND", "SERVER", "TO", "SEVERITY", "SET BY")
 			for _, r := range list {
-				row(r.Name, r.Kind, r.Address, orDash(strings.Join(r.To.Items(), ", ")), r.Severity, r.Saved.By)
+				row(r.Name, r.Kind, r.Address, orDash(strings.Join(r.To.Items(), ", ")), r.Severity, words.ByWord(r.Saved.By))
 			}
 		}),
 	})
