@@ -78,8 +78,8 @@ func TestForm(t *testing.T) {
 	if err := f.blame("label", errors.New("private")); err == nil || !f.ok() {
 		t.Error("an internal error is blamed on a field")
 	}
-	if err := f.blame("label", &cluster.Error{Code: cluster.NoLeader, Message: "no leader answers"}); err != nil || f.Error("label") != "No leader answers." || f.status != 503 {
-		t.Errorf("%v, %q, %d", err, f.Error("label"), f.status)
+	if err := f.blame("label", &cluster.Error{Code: cluster.NoLeader, Message: "no leader answers"}); err != nil || f.Error("") != "No leader answers." || f.status != 503 {
+		t.Errorf("%v, %q, %d", err, f.Error(""), f.status)
 	}
 }
 

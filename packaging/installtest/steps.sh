@@ -76,7 +76,7 @@ set_up_a_cluster() {
 	done
 	typed node1 'keyferry init'
 	for node in node2 node3; do
-		invitation=$(typed node1 'keyferry cluster invite' $node)
+		invitation=$(typed node1 'keyferry nodes invite' $node)
 		sed -n 's/^Invitation code *//p' <<<"$invitation" |
 			typed $node 'keyferry join' "$(sed -n 's/.*keyferry join//p' <<<"$invitation")"
 	done
