@@ -135,8 +135,8 @@ func (c *Cluster) prepareNode(i int, module string) (*Node, error) {
 	cfg.WebConf.URL = "https://" + cfg.WebConf.Listen
 	cfg.Peer.Listen = fmt.Sprintf("127.0.0.1:%d", c.opts.PortBase+NodeCount+i)
 	cfg.Peer.Address = cfg.Peer.Listen
-	cfg.Allowed = []string{"127.0.0.1", "localhost"}
 	if c.backups != nil {
+		cfg.Allowed = []string{"127.0.0.1", "localhost"}
 		cfg.Backups = []config.Backup{c.backups.destination}
 	}
 	b, err := toml.Marshal(cfg)
