@@ -91,7 +91,7 @@ test-package: deps-test ## more on the Debian package: a second build is identic
 # These packages start no goroutines, so the race detector would only make them slow.
 SEQUENTIAL := internal/keys/reconcile/model syncpkg pubkey node/drills node/keyforms node/libraries node/recovery \
 	$(addprefix internal/,access access/explain api/openapi backups/catalog console/guides console/listing \
-		daemon/config daemon/configure daemon/preflight daemon/systemd dev/browsertest dev/doclinks \
+		daemon/config daemon/configure daemon/preflight daemon/systemd dev/browsertest dev/doclinks dev/wording \
 		keys/certs keys/keyfile keys/p11uri keys/reconcile status/words sys/acl sys/retry sys/text web/httperr web/proxies)
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
