@@ -100,6 +100,7 @@ func (v visit) open(path string) {
 // fill types texts into fields: an ID, a text, and so on.
 func (v visit) fill(fields ...string) {
 	v.t.Helper()
+	v.text("body") // waits until the whole page is parsed
 	for pair := range slices.Chunk(fields, 2) {
 		evaluate[string](v.chromium, fmt.Sprintf(`document.getElementById(%q).value = %q`, pair[0], pair[1]))
 	}
@@ -108,6 +109,7 @@ func (v visit) fill(fields ...string) {
 // press clicks on the first link or button in an element whose text begins with some words, and waits for the next page.
 func (v visit) press(in, words string) {
 	v.t.Helper()
+	v.text("body") // waits until the whole page is parsed
 	if !evaluate[bool](v.chromium, fmt.Sprintf(`(() => {
 		const e = [...document.querySelectorAll(%q)].flatMap(e => [...e.querySelectorAll("a, button")]).find(e => e.textContent.trim().startsWith(%q));
 		if (e) { document.body.dataset.left = "yes"; setTimeout(() => e.click()) }
