@@ -116,7 +116,7 @@ func TestPagesGiveReasons(t *testing.T) {
 		"an application without a code":    {func(sit) {}, application(cluster.DeliverNone), []string{"cannot log in to Slot01", "requested by admin"}, nil},
 		"an application with a code":       {func(sit) {}, application(cluster.DeliverFile), nil, []string{"cannot log in"}},
 		"a recipient exists": {func(v sit) { v.State.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops"}} }, alerts,
-			[]string{"who is told of new ones"}, []string{"To hear of new ones"}},
+			[]string{"who is notified of new ones"}, []string{"To hear of new ones"}},
 		"an offline and a faulty node": {func(v sit) {
 			takeOffline(v, "node3")
 			web := cluster.App{Name: "web", Restart: cluster.Restart{Kind: cluster.RestartCommand}, Runs: map[string]cluster.Run{"node1": {}}}
