@@ -3,6 +3,7 @@ package webconf
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -30,6 +31,7 @@ func kindsPage(c *call, title, nav, path string, kinds []kindChoice) page {
 
 // outboundDialog begins the form that changes the object in the path or, if there is none, adds one.
 func outboundDialog(c *call, f *form, noun, collection, newPath string) dialog {
+	dropMisplacedSecrets(f)
 	d := dialog{Hidden: f.Given("kind", "version")}
 	if allowed := c.m.Outbound.Allowed(); len(allowed) > 0 {
 		d.Text = []string{fmt.Sprintf("Allowed addresses on %s: %s.", c.m.Name(), strings.Join(allowed, ", "))}
@@ -44,6 +46,20 @@ func outboundDialog(c *call, f *form, noun, collection, newPath string) dialog {
 	d.Fields = []input{{Name: "name", Label: "Name", Hint: "Lowercase letters, digits and hyphens."}}
 	return d
 }
+
+// dropMisplacedSecrets keeps a form from showing a secret again that was pasted into a field for something public.
+func dropMisplacedSecrets(f *form) {
+	f.dropPrivateKey("issuers")
+	f.dropPrivateKey("host_key")
+	for _, field := range []string{"address", "smtp"} {
+		if value := f.text(field); !strings.HasPrefix(value, "/") && secretInAddress.MatchString(value) {
+			f.Values.Del(field)
+		}
+	}
+}
+
+// secretInAddress matches a password before the host, and a query.
+var secretInAddress = regexp.MustCompile(`^(\w+://)?[^/@]*:([^/]|/[^/]).*@|\?`)
 
 // outboundTarget returns the name and version that a form of outboundDialog is about.
 func outboundTarget(c *call, f *form) (name string, version *uint64, err error) {
