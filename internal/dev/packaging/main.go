@@ -44,11 +44,12 @@ func buildAll(allTargets bool, version string, dist tree) (err error) {
 		return err
 	}
 	// Earlier versions are removed only now, so that a wrong setting deletes nothing.
-	earlier := []string{"keyferry_*.deb*", "keyferry-client_*.deb*"}
 	if allTargets {
-		earlier = []string{"keyferry[_\\-]*", "SHA256SUMS*"}
+		err = dist.removeRelease()
+	} else {
+		err = dist.remove("keyferry_*.deb*", "keyferry-client_*.deb*")
 	}
-	if err := dist.remove(earlier...); err != nil {
+	if err != nil {
 		return err
 	}
 	for _, r.product = range []product{server, client} {

@@ -3,9 +3,11 @@ package main
 import (
 	"bytes"
 	"compress/gzip"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"time"
 )
 
@@ -43,6 +45,24 @@ func (t tree) remove(patterns ...string) error {
 		}
 	}
 	return nil
+}
+
+// releaseFile matches the names of the files that "make release" writes.
+var releaseFile = regexp.MustCompile(
+	`^(keyferry(-client|-demo)?[_-]\d.*\.(deb|rpm|tar|tar\.gz|cdx\.json)|keyferry-key\.asc|LICENSES\.txt|SHA256SUMS(\.asc)?)$`)
+
+// removeRelease deletes an earlier release. It refuses a directory that has other files, because they would be signed with the next.
+func (t tree) removeRelease() error {
+	names, err := fs.Glob(os.DirFS(string(t)), "[^.]*") // as in the shell that lists them for the checksums
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if !releaseFile.MatchString(name) {
+			return fmt.Errorf("%s is not part of a release: move it, or set RELEASE to an empty directory", t.path(name))
+		}
+	}
+	return t.remove("[^.]*")
 }
 
 // writeGzip compresses as "gzip -9n" does, which Debian's policy asks for.
