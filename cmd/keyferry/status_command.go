@@ -38,7 +38,7 @@ func votesText(s api.Status) string {
 		}
 		answers[n.Name] = n.Answers && !n.Blocked
 	}
-	return coverage.CountVotes(voters, func(name string) bool { return answers[name] }).String()
+	return coverage.CountVotes(voters, func(name string) bool { return answers[name] }).Describe(s.Quorum)
 }
 
 // clockText describes a clock as the page Cluster does.

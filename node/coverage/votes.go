@@ -20,7 +20,10 @@ func CountVotes(voters []string, answers func(node string) bool) Votes {
 func (v Votes) Needed() int { return v.Voters/2 + 1 }
 
 // String says what the loss of another node means.
-func (v Votes) String() string {
+func (v Votes) String() string { return v.Describe(true) }
+
+// Describe is String for a node that may have no quorum although enough voters answer, as during an election.
+func (v Votes) Describe(quorum bool) string {
 	more := ""
 	if v.Answer < v.Voters {
 		more = " more"
@@ -31,6 +34,8 @@ func (v Votes) String() string {
 		return "It is not known which nodes have a vote."
 	case spare < 0:
 		return answer + fmt.Sprintf(" Nothing can be changed until %d do.", v.Needed())
+	case !quorum:
+		return answer + " Nothing can be changed until this node is up to date and knows the leader."
 	case v.Voters == 1:
 		return "One node has a vote. If it fails, nothing can be changed."
 	case spare == 0:

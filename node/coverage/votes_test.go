@@ -1,6 +1,9 @@
 package coverage
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // TestVotes: how many nodes may still fail depends on those that answer.
 func TestVotes(t *testing.T) {
@@ -18,6 +21,9 @@ func TestVotes(t *testing.T) {
 	} {
 		if got := v.String(); got != want {
 			t.Errorf("%+v: %q, want %q", v, got, want)
+		}
+		if got := v.Describe(false); v.Voters > 0 && !strings.Contains(got, "Nothing can be changed until") {
+			t.Errorf("%+v without a quorum: %q", v, got)
 		}
 	}
 }

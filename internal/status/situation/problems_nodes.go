@@ -71,6 +71,8 @@ func (v *Situation) quorumProblems() []Problem {
 			p = p.addRemedy("Another alert names the probable cause.")
 		case len(offline) > 0:
 			p = p.addRemedy("Offline: %s. If they are permanently lost, one node can be forced to continue without them.", words.And(offline))
+		case v.Votes().Answer == len(voters):
+			p = p.addRemedy("All of them answer. After a restart, they need a few seconds to elect a leader.")
 		}
 	}
 	return []Problem{p}

@@ -81,3 +81,12 @@ func TestCloneIsReportedOnce(t *testing.T) {
 		t.Errorf("%+v", list)
 	}
 }
+
+func TestElectionIsExplained(t *testing.T) {
+	v := &Situation{Node: "node1", Status: cluster.Status{Voters: []string{"node1", "node2"}},
+		State: &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}}},
+		Seen:  map[string]acts.Seen{"node1": {Answers: true}, "node2": {Answers: true}}}
+	if p := v.quorumProblems(); len(p) != 1 || !strings.Contains(p[0].Remedy, "elect a leader") {
+		t.Errorf("all voters answer, and there is no leader: %+v", p)
+	}
+}
