@@ -67,7 +67,8 @@ func (c *Cluster) printContainer() {
 		id = "CONTAINER"
 	}
 	fmt.Fprintf(c.opts.Out, `
-These addresses need a container that was started with "-p 127.0.0.1:%[1]d-%[2]d:%[1]d-%[2]d".
+WebConf listens on all addresses. Outside a container, other machines can reach it: leave out --container there.
+Start the container with "-p 127.0.0.1:%[1]d-%[2]d:%[1]d-%[2]d", so that only this machine can.
 The demo's files and commands are in the container. Copy the certificate, or open a shell there:
 
     docker cp %[3]s:%[4]s .
