@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/internal/sys/unixsock"
@@ -46,8 +47,12 @@ func copyModule(module string, musl bool, dir string) error {
 	} else if err != nil {
 		return err
 	}
-	if err := files.Write(filepath.Join(dir, name), content, 0o644); err != nil {
-		return fmt.Errorf("%w: name a directory that exists, and that this user (uid %d) may write to", err, os.Geteuid())
+	target := filepath.Join(dir, name)
+	if err := files.Write(target, content, 0o644); err != nil {
+		if cause, ok := errors.AsType[syscall.Errno](err); ok {
+			err = cause // without the name of a temporary file
+		}
+		return fmt.Errorf("cannot write %s: %w; name a directory that exists, and that this user (uid %d) may write to", target, err, os.Geteuid())
 	}
 	return nil
 }

@@ -19,7 +19,8 @@ func TestCopyModule(t *testing.T) {
 	if err := copyModule(module, true, to); err == nil || !strings.Contains(err.Error(), "in the image") {
 		t.Errorf("without a module for musl: %v", err)
 	}
-	if err := copyModule(module, false, filepath.Join(to, "absent")); err == nil || !strings.Contains(err.Error(), "a directory that exists") {
+	const absent = "absent/m.so: no such file or directory; name a directory that exists"
+	if err := copyModule(module, false, filepath.Join(to, "absent")); err == nil || !strings.Contains(err.Error(), absent) {
 		t.Errorf("without the directory: %v", err)
 	}
 	if err := errors.Join(os.Mkdir(filepath.Join(from, "musl"), 0o700), os.WriteFile(filepath.Join(from, "musl/m.so"), []byte("musl"), 0o600)); err != nil {
