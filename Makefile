@@ -10,7 +10,7 @@ DEMO_DIR  ?= demo
 PORT_BASE ?= 8440
 VERSION    = $(shell packaging/version)
 
-# Packages must name a maintainer. Unless you give one, it is whoever made the commit.
+# Packages must name a maintainer. Unless you give one, it is the committer of the last commit.
 COMMIT      = $(shell git --git-dir=.git log -1 --no-show-signature --format='$(1)' 2>/dev/null)
 MAINTAINER ?= $(or $(call COMMIT,%cn <%ce>),Local build <$(shell id -un)@localhost>)
 
