@@ -44,6 +44,9 @@ func (a *app) run(ctx context.Context, args []string) error {
 		return worker.Main()
 	}
 	root := a.root()
+	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
+		a.addFlagCompletion(root)
+	}
 	root.SetArgs(nounFirst(root, args))
 	return root.ExecuteContext(ctx)
 }

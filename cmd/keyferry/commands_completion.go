@@ -148,7 +148,7 @@ func sourceOf(name string) source {
 // fileWords are the names of the arguments, and of the values of flags, for which the shell offers files.
 var fileWords = []string{"file", "directory", "file|directory", "path", "library"}
 
-// addCompletion derives what the shell offers from the names of a command's arguments and flags.
+// addCompletion derives what the shell offers from the names of a command's arguments.
 func (a *app) addCompletion(c *cobra.Command) {
 	if list := placeholders(c); c.ValidArgsFunction == nil && len(list) > 0 {
 		c.ValidArgsFunction = func(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
@@ -165,6 +165,14 @@ func (a *app) addCompletion(c *cobra.Command) {
 			}
 			return a.complete(c, sourceOf(name), slotOf(c, args), "", typed)
 		}
+	}
+}
+
+// addFlagCompletion does the same for the values of flags, in c and below it. Cobra keeps these functions in a global table, and with
+// them all commands, so they are added only when a shell asks.
+func (a *app) addFlagCompletion(c *cobra.Command) {
+	for _, sub := range c.Commands() {
+		a.addFlagCompletion(sub)
 	}
 	add := func(f *pflag.Flag) {
 		_ = c.RegisterFlagCompletionFunc(f.Name, a.flagCompletion(f)) // a flag that commands share has one already

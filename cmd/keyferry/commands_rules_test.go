@@ -5,9 +5,11 @@ import (
 	"errors"
 	"io"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"weak"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -325,6 +327,29 @@ func TestJSONIsAloneOnStandardOutput(t *testing.T) {
 		})(nil, nil)
 		if out.String() != c.want || errs.String() != "a sentence" || (err != nil) != strings.Contains(name, "error") {
 			t.Errorf("%s: %q and %q, %v", name, &out, &errs, err)
+		}
+	}
+}
+
+// These tests run thousands of commands in one process, which would otherwise keep gigabytes, and stall in the garbage collector.
+func TestCommandsAreFreed(t *testing.T) {
+	a := newApp(nil, io.Discard, io.Discard)
+	if err := a.run(t.Context(), []string{"help"}); err != nil {
+		t.Fatal(err)
+	}
+	kept := weak.Make(a)
+	if runtime.GC(); kept.Value() != nil {
+		t.Error("something global refers to the commands of a finished run")
+	}
+}
+
+func TestFlagsAreCompleted(t *testing.T) {
+	t.Parallel()
+	for _, request := range []string{cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd} {
+		var out strings.Builder
+		err := newApp(nil, &out, io.Discard).run(t.Context(), []string{request, "keys", "list", "--output", "j"})
+		if err != nil || !strings.HasPrefix(out.String(), "json\n") {
+			t.Errorf("%s: %q, %v", request, &out, err)
 		}
 	}
 }
