@@ -248,15 +248,16 @@ func (c *Cluster) propose(ctx context.Context, p *part, r Request, from string) 
 	}
 	now := c.cfg.now().UTC().Truncate(time.Millisecond)
 	m := Meta{Time: now, Node: from, Actor: r.Actor, Request: r.ID}
-	if err := c.stepDownFor(p, cmd, m); err != nil {
-		return Answer{Error: asError(err)}
-	}
 	entry, err := encodeEntry(cmd, m)
 	if err != nil {
 		return Answer{Error: asError(err)}
 	}
 	done := make(chan Answer, 1)
 	go func() { // a future cannot be canceled; losing the lead ends it
+		if node := c.State().removedBy(cmd, m); node != "" {
+			done <- c.commitRemoval(p, node, entry)
+			return
+		}
 		future := p.raft.Apply(entry, proposeTimeout)
 		done <- raftAnswer(future, future.Error())
 	}()

@@ -42,7 +42,7 @@ type Config struct {
 	// Protocol is what this node speaks: Protocol when 0. Tests have it take part as an older program.
 	Protocol int
 
-	// Fault stands around the steps by which a node is forced to rule, when it is set: tests end the process there.
+	// Fault, when it is set, is called at the steps of a forced recovery, a restore and a change of membership: tests stop there.
 	Fault func(step string)
 
 	// Write stands around each write to the disk, when it is set: tests end the process there, or let it fail.
@@ -104,6 +104,8 @@ type part struct {
 	disk     *diskWatch
 	quiet    atomic.Int32 // ticks since this follower last heard a leader
 	standing atomic.Bool  // it has decided to stand for election, and Raft may not know yet
+
+	membership chan struct{} // held during a step of keepMembers, and during a removal
 
 	patience int32           // how many such ticks make a silent leader
 	ctx      context.Context // ends when its tasks are to end
@@ -220,7 +222,7 @@ func (c *Cluster) begin(n Network, bootstrap bool) error {
 		}
 	}
 	c.sender.setNode(n.Node)
-	p := &part{Network: n, disk: &c.disk, patience: max(silentTicks, int32(c.cfg.Silence/listenTick))}
+	p := &part{Network: n, disk: &c.disk, membership: make(chan struct{}, 1), patience: max(silentTicks, int32(c.cfg.Silence/listenTick))}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	terms := noOwnVote{termStore{c.store, c.log, p.ctx.Done()}, n.Node, func() bool {
 		return c.sender.since.Load() == notYet || c.State().HasNamesake(n.Node, n.Joined)

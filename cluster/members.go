@@ -22,10 +22,12 @@ func (c *Cluster) keepMembers(p *part) {
 	var ready uint64 // term in which this leader has applied all that came before
 	for {
 		moved := c.moved.wait()
-		s, changed := c.Watch()
+		_, changed := c.Watch()
 		var retry <-chan time.Time
 		if p.raft.State() == raft.Leader {
-			again, err := c.stepMembers(p, s, &ready)
+			p.membership <- struct{}{}
+			again, err := c.stepMembers(p, c.State(), &ready)
+			<-p.membership
 			if err != nil {
 				c.log.Warn("the membership cannot be changed now", "error", err)
 				retry = time.After(memberRetry)
@@ -65,6 +67,7 @@ func (c *Cluster) stepMembers(p *part, s *State, ready *uint64) (bool, error) {
 		return false, nil
 	}
 	c.log.Info("membership", "change", due, "member", node)
+	c.cfg.Fault("membership: " + string(due))
 	if due == changeHandOver {
 		return true, c.giveUpLead(p)
 	}
@@ -85,33 +88,6 @@ func (c *Cluster) stepMembers(p *part, s *State, ready *uint64) (bool, error) {
 		c.tellMoved(p, node)
 	}
 	return true, err
-}
-
-// stepDownFor hands over the lead before one of two voters is removed, and returns an error that has the command sent to the new leader.
-// Afterwards, the other voter would no longer talk to this one, and could not be elected without it. A removal also waits until
-// Raft has followed the one before.
-func (c *Cluster) stepDownFor(p *part, cmd Command, m Meta) error {
-	s, asked := c.State(), cmd
-	if vote, approves := cmd.(*Approve); approves {
-		asked = s.Approvals[vote.ID].Asks()
-	}
-	remove, removes := asked.(*RemoveNode)
-	if !removes || p.raft.State() != raft.Leader || s.authorize(cmd, m) != nil {
-		return nil
-	}
-	voters := p.named(raft.Voter)
-	for _, name := range voters {
-		if _, member := s.Nodes[name]; !member { // with two such voters, the others could not even change the configuration
-			return errorf(NoLeader, "node %q is still being removed", name)
-		}
-	}
-	if remove.Node != p.Node || len(voters) != 2 {
-		return nil
-	}
-	if err := c.giveUpLead(p); err != nil {
-		return errorf(Conflict, "node %q was not removed, because it cannot hand over the lead (%v): try again", p.Node, err)
-	}
-	return errorf(NoLeader, "node %q has handed over the lead", p.Node)
 }
 
 // await waits for what Raft was asked, until this part is to end. A leader whose followers answer and cannot write is not

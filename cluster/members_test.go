@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -162,6 +163,38 @@ func TestRemoveLeaderOfTwo(t *testing.T) {
 		})
 		w.stop(old.name)
 		w.apply(stays.name, putApp("x"), anna)
+		w.check()
+	})
+}
+
+// The voter that stays lacks an entry, and could not be elected before it has that.
+func TestRemoveLeaderAheadOfOther(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.grow(2)
+		old, stays := w.leader(), w.follower()
+		w.isolate(stays.name, true)
+		old.part.Load().raft.Barrier(0)
+		time.Sleep(100 * time.Millisecond)
+		w.isolate(stays.name, false)
+		if _, err := stays.Apply(t.Context(), &RemoveNode{Node: old.name}, anna); err != nil {
+			t.Fatal(err)
+		}
+		w.wait("the other node leads alone", func() bool {
+			s := stays.Status()
+			return s.Role == "leader" && slices.Equal(s.Voters, []string{stays.name})
+		})
+	})
+}
+
+// The vote that one of two voters loses before its removal comes back if the removal is refused.
+func TestRefusedRemovalKeepsVote(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.grow(2)
+		leader, other := w.leader(), w.follower()
+		if _, err := other.Apply(t.Context(), &RemoveNode{Node: other.name, Stolen: true}, anna); err == nil || !strings.Contains(err.Error(), "stolen") {
+			t.Fatalf("a node that declares itself stolen: %v", err)
+		}
+		w.wait("both vote", func() bool { return len(leader.Status().Voters) == 2 && len(other.Status().Voters) == 2 })
 		w.check()
 	})
 }

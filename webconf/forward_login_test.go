@@ -442,11 +442,17 @@ func (o oneLogin) offline(t *testing.T) {
 	}
 
 	for _, name := range []string{"node3", "node1"} {
-		if err := o.two.Remove(t.Context(), root, name, true); err != nil && !errors.Is(err, cluster.Uncertain) {
-			t.Fatal(err)
-		}
+		eventually(t, "node2 has removed "+name, func() bool {
+			// The leader hands over first. If that fails, the error says to check and try again.
+			if err := o.two.Remove(t.Context(), root, name, true); errors.Is(err, cluster.Uncertain) || errors.Is(err, cluster.Conflict) {
+				t.Log(err)
+			} else if err != nil && !errors.Is(err, cluster.NotFound) {
+				t.Fatal(err)
+			}
+			_, member := o.two.State().Nodes[name]
+			return !member
+		})
 	}
-	eventually(t, "node2 knows that node1 was removed", func() bool { return len(o.two.State().Nodes) == 1 })
 	for _, method := range []string{get, post} {
 		if a, err := o.ask(t, o.two.State().Accounts[testAccount], method, "/protection"); err == nil {
 			t.Errorf("a removed node gets an answer to %s: %d", method, a.Status)

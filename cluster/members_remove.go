@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/hashicorp/raft"
+)
+
+// removedBy returns the node that a command may remove, or "".
+func (s *State) removedBy(cmd Command, m Meta) string {
+	asked := cmd
+	if vote, approves := cmd.(*Approve); approves {
+		asked = s.Approvals[vote.ID].Asks()
+	}
+	if remove, removes := asked.(*RemoveNode); removes && s.authorize(cmd, m) == nil {
+		return remove.Node
+	}
+	return ""
+}
+
+// commitRemoval commits an entry that may remove a node. The configuration does not follow the State meanwhile, so a vote that
+// prepareRemoval takes is given back only if the node stays.
+func (c *Cluster) commitRemoval(p *part, node string, entry []byte) Answer {
+	p.membership <- struct{}{}
+	defer func() { <-p.membership }()
+	if err := c.prepareRemoval(p, node); err != nil {
+		return Answer{Error: asError(err)}
+	}
+	future := p.raft.Apply(entry, proposeTimeout)
+	if err := p.await(future); err == nil || !p.ended() {
+		return raftAnswer(future, err)
+	}
+	return Answer{Error: errorf(Uncertain, "the leader is shutting down, so the change may have been done: check before you repeat it")}
+}
+
+// prepareRemoval makes sure that the others do not need a node's vote after its removal, when they no longer connect to it. Of two
+// voters, it first loses its vote. If it leads, it hands over instead, and the error has the command sent to the new leader.
+func (c *Cluster) prepareRemoval(p *part, node string) error {
+	s, voters := c.State(), p.named(raft.Voter)
+	for _, name := range voters {
+		if _, member := s.Nodes[name]; !member { // with two such voters, the others could not even change the configuration
+			return errorf(NoLeader, "node %q is still being removed", name)
+		}
+	}
+	if len(voters) != 2 || !slices.Contains(voters, node) {
+		return nil
+	}
+	// The other voter is there, and has all entries, without which it could not be elected.
+	if err := p.await(p.raft.Barrier(proposeTimeout)); err != nil {
+		return errorf(NoLeader, "not taken: %v", err)
+	}
+	if node != p.Node {
+		if err := p.await(p.raft.DemoteVoter(raft.ServerID(node), 0, proposeTimeout)); err != nil {
+			return errorf(NoLeader, "not taken: %v", err)
+		}
+		return nil
+	}
+	if err := c.giveUpLead(p); err != nil {
+		return errorf(Conflict, "node %q was not removed, because it cannot hand over the lead (%v): try again", p.Node, err)
+	}
+	return errorf(NoLeader, "node %q has handed over the lead", p.Node)
+}

@@ -1,0 +1,42 @@
+package node
+
+import (
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/nodetest"
+)
+
+// Of two nodes, the one that stays no longer connects to the other once the removal is applied. It must not need the other's
+// vote if it pauses just then.
+func TestPauseAfterRemoval(t *testing.T) {
+	t.Parallel()
+	paused := make(chan struct{})
+	pause := sync.OnceFunc(func() {
+		time.Sleep(2 * nodetest.Heartbeat)
+		close(paused)
+	})
+	members := newCluster(t, 2, func(c *Config) {
+		c.Fault = func(point string) {
+			if point == "membership: remove" {
+				pause()
+			}
+		}
+	})
+	stays := members[0]
+	nodetest.Eventually(t, "both nodes vote", func() bool { return len(stays.Cluster.Status().Voters) == 2 })
+	if err := stays.Remove(t.Context(), console, "node2", false); err != nil {
+		t.Fatal(err)
+	}
+	<-paused
+	nodetest.Eventually(t, "node1 leads alone", func() bool {
+		s := stays.Cluster.Status()
+		return s.Quorum && slices.Equal(s.Voters, []string{"node1"}) && len(s.Standbys) == 0
+	})
+	if _, err := stays.Cluster.Apply(t.Context(), &cluster.RecordNote{Actor: stays.self(), Act: cluster.NoteSyslogGap, Object: "node/node1", Result: cluster.Done}, stays.self()); err != nil {
+		t.Error(err)
+	}
+}
