@@ -26,6 +26,9 @@ const (
 	clockSlack = 5 * time.Minute // certificates are valid from a little before now
 )
 
+// Created returns when a certificate of this package was created, rounded down to the second.
+func Created(c *x509.Certificate) time.Time { return c.NotBefore.Add(clockSlack) }
+
 // SerialNumber is a new one for a certificate.
 func SerialNumber() *big.Int {
 	b := make([]byte, 16)

@@ -328,6 +328,48 @@ func TestKeysReplacedMeanwhile(t *testing.T) {
 	t.Run("certified and then away", func(t *testing.T) { awayAtTheEnd(t, a, b, m, late) })
 }
 
+// A node that was away accepts a new key only with a later certificate, and certificates count in seconds.
+func TestKeysReplacedAtOnce(t *testing.T) {
+	t.Parallel()
+	clock := &wrongClock{}
+	members := newCluster(t, 3, func(c *Config) {
+		c.ClockLimit = 2 * time.Minute
+		if c.Name == "node1" {
+			c.Now = clock.now
+		}
+	})
+	owner, cfg := members[0], members[2].node.cfg
+	members[2].node.Close()
+	for _, m := range members[:2] {
+		nodetest.Eventually(t, "a quorum of two", func() bool { return m.Cluster.Status().Quorum })
+		created := identity.Created(m.Identity.pic)
+		r, err := m.NewKeyRequest(t.Context(), console)
+		if err != nil {
+			t.Fatal(err)
+		}
+		der, err := owner.Identity.certify(owner.State(), r.Raw, created)
+		if err != nil {
+			t.Fatal(err)
+		}
+		brought, err := x509.ParseCertificate(der)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := m.ReplaceIdentityKey(t.Context(), console, brought); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "Start node3, or use a certificate") {
+			t.Fatalf("a certificate that is as old as the current one: %v", err)
+		}
+		clock.set(time.Until(created)) // as if the node had joined in this second
+		if err := m.ReplaceIdentityKey(t.Context(), console, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	back, err := open(t, cfg).Member()
+	if err != nil {
+		t.Fatal(err)
+	}
+	nodetest.Eventually(t, "node3 hears the others", func() bool { return back.Peers.Seen("node1").Answers && back.Peers.Seen("node2").Answers })
+}
+
 // awayAtTheEnd stops a node when the next owner has certified it, and lets the others end the change without it. It
 // still shows a certificate of the owner before when it is back.
 func awayAtTheEnd(t *testing.T, a, b, away *Member, last *Node) {

@@ -83,9 +83,6 @@ func (rn *renewal) toRecord(ctx context.Context, pik crypto.Signer, pic *x509.Ce
 		return used, nil
 	}
 	if pic == nil {
-		if err := rn.awaitLaterEnd(ctx); err != nil {
-			return nil, err
-		}
 		if pic, err = rn.recertified(ctx, pik); err != nil {
 			return nil, err
 		}
@@ -94,17 +91,6 @@ func (rn *renewal) toRecord(ctx context.Context, pik crypto.Signer, pic *x509.Ce
 		return nil, acts.Refuse("%w", err)
 	}
 	return pic, nil
-}
-
-// awaitLaterEnd waits until a new certificate would expire later than one that was created just now: certificates count in seconds.
-func (rn *renewal) awaitLaterEnd(ctx context.Context) error {
-	rn.m.Identity.mu.Lock()
-	created := rn.m.Identity.pic.NotAfter.Add(-identity.IdentityLife)
-	rn.m.Identity.mu.Unlock()
-	if age := rn.m.node.cfg.Now().Sub(created); age >= 0 && age < time.Second {
-		return retry.Sleep(ctx, time.Second-age)
-	}
-	return nil
 }
 
 func certifiedHow(pic *x509.Certificate) string {
@@ -205,6 +191,10 @@ func (rn *renewal) recertify(ctx context.Context, name string, request []byte) (
 	if err != nil {
 		return nil, err
 	}
+	if err := rn.awaitLaterSecond(ctx, s.Nodes[name]); err != nil {
+		return nil, err
+	}
+	s = rn.m.State()
 	if err := asks(s, name, r); err != nil { // the node may have been removed meanwhile
 		return nil, err
 	}
@@ -212,6 +202,19 @@ func (rn *renewal) recertify(ctx context.Context, name string, request []byte) (
 		return nil, err
 	}
 	return rn.m.Identity.certify(s, request, rn.m.node.cfg.Now())
+}
+
+// awaitLaterSecond waits until a new certificate for n would be later than one that was created just now. Certificates count in
+// seconds, and only a later one is accepted as a renewal, or by a node that has missed a change of key.
+func (rn *renewal) awaitLaterSecond(ctx context.Context, n cluster.Node) error {
+	pic, err := x509.ParseCertificate(n.Identity)
+	if err != nil {
+		return nil
+	}
+	if age := rn.m.node.cfg.Now().Sub(identity.Created(pic)); age >= 0 && age < time.Second {
+		return retry.Sleep(ctx, time.Second-age)
+	}
+	return nil
 }
 
 // asks tells whether a request can be that of the member name: it names it and its admin token, and no key that
