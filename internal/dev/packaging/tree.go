@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 )
 
@@ -48,8 +49,15 @@ func (t tree) remove(patterns ...string) error {
 }
 
 // releaseFile matches the names of the files that "make release" writes.
-var releaseFile = regexp.MustCompile(
-	`^(keyferry(-client|-demo)?[_-]\d.*\.(deb|rpm|tar|tar\.gz|cdx\.json)|keyferry-key\.asc|LICENSES\.txt|SHA256SUMS(\.asc)?)$`)
+var releaseFile = regexp.MustCompile(`^(` + strings.Join([]string{
+	`keyferry(-client)?_` + anyVersion + `_(amd64|arm64)\.deb`,
+	`keyferry(-client)?-` + anyVersion + `-1\.(x86_64|aarch64)\.rpm`,
+	`keyferry(-client)?_` + anyVersion + `_linux_(amd64|arm64)(_musl)?\.(tar\.gz|cdx\.json)`,
+	`keyferry-(client|demo)_` + anyVersion + `_image_(amd64|arm64)\.(tar|cdx\.json)`,
+	`keyferry-key\.asc`, `LICENSES\.txt`, `SHA256SUMS(\.asc)?`,
+}, "|") + `)$`)
+
+const anyVersion = `(\d+\.\d+\.\d+([-+~][-+~.\w]+)?|(0~)?devel)`
 
 // removeRelease deletes an earlier release. It refuses a directory that has other files, because they would be signed with the next.
 func (t tree) removeRelease() error {
