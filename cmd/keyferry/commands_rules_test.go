@@ -331,7 +331,7 @@ func TestJSONIsAloneOnStandardOutput(t *testing.T) {
 	}
 }
 
-// These tests run thousands of commands in one process, which would otherwise keep gigabytes, and stall in the garbage collector.
+// These tests run thousands of commands in one process, which would otherwise keep gigabytes.
 func TestCommandsAreFreed(t *testing.T) {
 	a := newApp(nil, io.Discard, io.Discard)
 	if err := a.run(t.Context(), []string{"help"}); err != nil {
