@@ -58,6 +58,11 @@ func (c *Cluster) stepMembers(p *part, s *State, ready *uint64) (bool, error) {
 		c.away.forget()
 		return true, nil
 	}
+	return c.changeMembers(p, s)
+}
+
+// changeMembers makes one change that s asks for, and reports whether there was one. The caller holds p.membership.
+func (c *Cluster) changeMembers(p *part, s *State) (bool, error) {
 	servers, err := p.servers()
 	if err != nil {
 		return false, err

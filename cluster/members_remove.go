@@ -36,20 +36,15 @@ func (c *Cluster) commitRemoval(p *part, node string, entry []byte) Answer {
 // prepareRemoval makes sure that the others do not need a node's vote after its removal, when they no longer connect to it. Of two
 // voters, it first loses its vote. If it leads, it hands over instead, and the error has the command sent to the new leader.
 func (c *Cluster) prepareRemoval(p *part, node string) error {
-	s, voters := c.State(), p.named(raft.Voter)
-	for _, name := range voters {
-		if _, member := s.Nodes[name]; !member { // with two such voters, the others could not even change the configuration
-			return errorf(NoLeader, "node %q is still being removed", name)
-		}
-	}
-	if len(voters) != 2 || !slices.Contains(voters, node) {
-		return nil
-	}
-	// The other voter is there, and has all entries, without which it could not be elected.
-	if err := p.await(p.raft.Barrier(proposeTimeout)); err != nil {
+	if err := c.settleMembers(p); err != nil {
 		return errorf(NoLeader, "not taken: %v", err)
 	}
-	if node != p.Node {
+	switch voters := p.named(raft.Voter); {
+	case len(voters) > 2, !slices.Contains(voters, node), len(c.State().Nodes) == 1:
+		return nil
+	case len(voters) == 1:
+		return errorf(Conflict, "node %q was not removed, because it has the only vote. Give another node a vote first: keyferry nodes vote NAME on", node)
+	case node != p.Node:
 		if err := p.await(p.raft.DemoteVoter(raft.ServerID(node), 0, proposeTimeout)); err != nil {
 			return errorf(NoLeader, "not taken: %v", err)
 		}
@@ -59,4 +54,14 @@ func (c *Cluster) prepareRemoval(p *part, node string) error {
 		return errorf(Conflict, "node %q was not removed, because it cannot hand over the lead (%v): try again", p.Node, err)
 	}
 	return errorf(NoLeader, "node %q has handed over the lead", p.Node)
+}
+
+// settleMembers makes all changes of the configuration that are due. Afterwards a majority has all entries, which a node
+// needs to be elected.
+func (c *Cluster) settleMembers(p *part) error {
+	err := p.await(p.raft.Barrier(proposeTimeout))
+	for again := true; again && err == nil; {
+		again, err = c.changeMembers(p, c.State())
+	}
+	return err
 }

@@ -199,6 +199,23 @@ func TestRefusedRemovalKeepsVote(t *testing.T) {
 	})
 }
 
+// Without its only voter, a cluster could never change again.
+func TestRemoveOnlyVoter(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.grow(2)
+		old, stays := w.leader(), w.follower()
+		w.apply(stays.name, &SetVote{Node: stays.name}, anna)
+		if _, err := stays.Apply(t.Context(), &RemoveNode{Node: old.name}, anna); err == nil || !strings.Contains(err.Error(), "has the only vote") {
+			t.Fatalf("got %v", err)
+		}
+		w.apply(stays.name, &SetVote{Node: stays.name, May: true}, anna)
+		w.apply(stays.name, &RemoveNode{Node: old.name}, anna)
+		w.stop(old.name)
+		w.apply(stays.name, putApp("x"), anna)
+		w.check()
+	})
+}
+
 // The leader is removed while Raft still counts the voter that was removed just before.
 func TestRemoveTwoInARow(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {

@@ -32,6 +32,8 @@ func (v Votes) Describe(quorum bool) string {
 	switch spare := v.Answer - v.Needed(); {
 	case v.Voters == 0:
 		return "It is not known which nodes have a vote."
+	case v.Voters == 1 && spare < 0:
+		return "The only voting node does not answer. Nothing can be changed until it does."
 	case spare < 0:
 		return answer + fmt.Sprintf(" Nothing can be changed until %d do.", v.Needed())
 	case !quorum:
