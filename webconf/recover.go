@@ -63,7 +63,10 @@ func forceRule(c *call) error {
 
 // sentencePart says how many nodes were left.
 func sentencePart(f cluster.Forced) string {
-	if len(f.Left) == 1 {
+	switch len(f.Left) {
+	case 0:
+		return "No node is"
+	case 1:
 		return f.Left[0].Node + " is"
 	}
 	return words.Plural(len(f.Left), "node") + " are"

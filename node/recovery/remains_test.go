@@ -58,3 +58,15 @@ func TestRemains(t *testing.T) {
 		}
 	}
 }
+
+// The last member of a cluster can be forced if Raft still needs the vote of a node that was removed.
+func TestRemainsOfRemovedVoter(t *testing.T) {
+	s := &cluster.State{Nodes: map[string]cluster.Node{"node2": {Name: "node2"}}}
+	v := remains(s, cluster.Status{Voters: []string{"node1", "node2"}}, "node2", cluster.Reach{}, nil)
+	if v.Obstacle != "" || v.Sentence != "FORCE NODE2 TO RULE WITHOUT NODE1" {
+		t.Errorf("got %q, %q", v.Obstacle, v.Sentence)
+	}
+	if v := remains(s, cluster.Status{Voters: []string{"node2"}}, "node2", cluster.Reach{}, nil); v.Obstacle == "" {
+		t.Error("the only voter can be forced")
+	}
+}
