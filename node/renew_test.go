@@ -61,18 +61,17 @@ func TestRenewIdentity(t *testing.T) {
 	})
 	t.Run("a node that says that it was asked", func(t *testing.T) {
 		begun := &cluster.BeginAct{ID: cluster.NewID(), Act: renewAct, Object: "node/node2", Permission: cluster.MayManageNodes}
-		if _, err := b.Cluster.Apply(t.Context(), &cluster.RecordAct{Actor: b.self(), Begin: begun}, b.self()); err != nil {
+		index, err := b.Cluster.Apply(t.Context(), &cluster.RecordAct{Actor: b.self(), Begin: begun}, b.self())
+		if err != nil {
 			t.Fatal(err)
 		}
-		nodetest.Eventually(t, "node1 knows of the act", func() bool { return a.State().Acts[begun.ID].Act == renewAct })
+		nodetest.Eventually(t, "node1 knows of the act", func() bool { return a.State().Index >= index })
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if _, err := a.renewal.recertify(ctx, "node2", r.Raw); err == nil || !strings.Contains(err.Error(), "has not requested") {
 			t.Errorf("got %v", err)
 		}
-		if _, err := b.Cluster.Apply(t.Context(), &cluster.RecordAct{Actor: b.self(), End: &cluster.EndAct{ID: begun.ID, Result: cluster.Failed}}, b.self()); err != nil {
-			t.Fatal(err)
-		}
+		nodetest.Eventually(t, "node2 ends the act, which it does not run", func() bool { return a.State().Acts[begun.ID].Act == "" })
 	})
 	t.Run("a wrong clock", func(t *testing.T) {
 		clock.set(45 * time.Second)
