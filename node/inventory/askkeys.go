@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -156,6 +157,7 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 	}
 	limit, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
+	var rest retry.Rest
 	for {
 		over := limit.Err() != nil
 		state, changed := k.h.Cluster.Watch()
@@ -167,7 +169,7 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 		case over:
 			return r, ctx.Err()
 		}
-		pause := time.After(coverage.WaitShare * time.Since(began))
+		pause := time.After(rest.After(time.Since(began), coverage.WaitShare))
 		select {
 		case <-changed:
 			select {

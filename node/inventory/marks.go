@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/journal"
@@ -67,6 +68,7 @@ type markedSlot struct {
 	covered map[string]bool
 	seen    map[string]cluster.Held // keys of the replicated state for which nothing is left to do
 	next    time.Time               // no new mark before
+	rest    retry.Rest
 }
 
 func newMarks(h *acts.Host) *marks {
@@ -202,7 +204,7 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (
 		return k.next, nil
 	}
 	written, err := m.write(ctx, label, token, k, known)
-	k.next = time.Now().Add(max(markPause, 20*time.Since(began)))
+	k.next = time.Now().Add(max(markPause, k.rest.After(time.Since(began), 20)))
 	if err != nil {
 		k.next = time.Now().Add(time.Minute)
 		return k.next, err

@@ -182,7 +182,7 @@ const (
 // Travel runs the engine until ctx is done: it watches the state and starts the work that is due.
 func (y *engine) Travel(ctx context.Context) {
 	wasFull := false
-	var rested time.Time // when the pauses for all checks so far end
+	var pace pace
 	for {
 		s, changed := y.h.Cluster.Watch()
 		began := time.Now()
@@ -203,8 +203,7 @@ func (y *engine) Travel(ctx context.Context) {
 			y.uptime.interruptAll()
 			next = began.Add(time.Second)
 		}
-		rested = restAfter(rested, began, time.Now())
-		if retry.Sleep(ctx, time.Until(rested)) != nil {
+		if retry.Sleep(ctx, pace.after(began, time.Now())) != nil {
 			return
 		}
 		select {
@@ -217,9 +216,17 @@ func (y *engine) Travel(ctx context.Context) {
 	}
 }
 
-// restAfter returns when the pause after a check ends; rested is the same for the check before. After a quiet time that is in the past.
-func restAfter(rested, began, ended time.Time) time.Time {
-	return ended.Add(max(rested.Sub(began), -sendSaved) + max(sendPause, sendShare*ended.Sub(began)))
+// A pace spaces the checks for work.
+type pace struct {
+	rest   retry.Rest
+	rested time.Time // when the pauses for all checks so far end
+}
+
+// after returns the pause after a check. After a quiet time it is negative.
+func (p *pace) after(began, ended time.Time) time.Duration {
+	pause := max(p.rested.Sub(began), -sendSaved) + max(sendPause, p.rest.After(ended.Sub(began), sendShare))
+	p.rested = ended.Add(pause)
+	return pause
 }
 
 // sendDue starts a round in each slot in which it is this node's turn, and returns when to check again.

@@ -30,19 +30,21 @@ func TestSenderWakesAfterReceipt(t *testing.T) {
 }
 
 // One key causes several checks in a row, which do not wait for each other. A state that keeps changing is checked at a limited rate.
-func TestRestAfter(t *testing.T) {
-	var rested time.Time
+func TestPace(t *testing.T) {
+	var p pace
 	now := time.Now()
 	for range sendSaved / sendPause {
-		if rested = restAfter(rested, now, now); rested.After(now) {
-			t.Fatalf("after a quiet time, a check is followed by a pause of %v", rested.Sub(now))
+		if pause := p.after(now, now); pause > 0 {
+			t.Fatalf("after a quiet time, a check is followed by a pause of %v", pause)
 		}
 	}
-	if pause := restAfter(rested, now, now).Sub(now); pause != sendPause {
+	if pause := p.after(now, now); pause != sendPause {
 		t.Errorf("after many checks, the pause is %v", pause)
 	}
-	ended := now.Add(5 * time.Millisecond)
-	if pause := restAfter(rested, now, ended).Sub(ended); pause != 100*time.Millisecond {
+	if pause := p.after(p.rested, p.rested.Add(5*time.Millisecond)); pause != 100*time.Millisecond {
 		t.Errorf("after a long check, the pause is %v", pause)
+	}
+	if pause := p.after(p.rested, p.rested.Add(time.Minute)); pause > 2*time.Second {
+		t.Errorf("after the process was stopped during a check, the pause is %v", pause)
 	}
 }

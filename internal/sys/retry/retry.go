@@ -25,6 +25,20 @@ func (b *Backoff) Wait(ctx context.Context) error { return Sleep(ctx, b.Next()) 
 // Reset makes the next pause First again.
 func (b *Backoff) Reset() { b.last = 0 }
 
+// A Rest computes the pauses that limit repeated work to a share of the time. The zero value is ready to use.
+type Rest struct{ last time.Duration }
+
+// longRest is the longest pause after one slow run.
+const longRest = 2 * time.Second
+
+// After returns a pause that is factor times as long as the work took. A long pause needs two slow runs in a row: one alone
+// may only have been interrupted, as when a machine is suspended.
+func (r *Rest) After(took time.Duration, factor int) time.Duration {
+	before := r.last
+	r.last = took * time.Duration(factor)
+	return min(r.last, max(before, longRest))
+}
+
 // Sleep is time.Sleep that ends with ctx, whose error it returns then.
 func Sleep(ctx context.Context, d time.Duration) error {
 	select {

@@ -36,3 +36,19 @@ func TestWait(t *testing.T) {
 		}
 	})
 }
+
+func TestRest(t *testing.T) {
+	var r Rest
+	for i, c := range []struct{ took, want time.Duration }{
+		{5 * time.Millisecond, 100 * time.Millisecond},
+		{time.Hour, longRest}, // suspended
+		{5 * time.Millisecond, 100 * time.Millisecond},
+		{time.Second, longRest},
+		{time.Second, 20 * time.Second}, // the work is slow
+		{time.Hour, 20 * time.Second},
+	} {
+		if got := r.After(c.took, 20); got != c.want {
+			t.Errorf("run %d took %v: the pause is %v, want %v", i+1, c.took, got, c.want)
+		}
+	}
+}
