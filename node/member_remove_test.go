@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,10 +15,10 @@ import (
 // vote if it pauses just then.
 func TestPauseAfterRemoval(t *testing.T) {
 	t.Parallel()
-	paused := make(chan struct{})
+	var paused atomic.Bool
 	pause := sync.OnceFunc(func() {
 		time.Sleep(2 * nodetest.Heartbeat)
-		close(paused)
+		paused.Store(true)
 	})
 	members := newCluster(t, 2, func(c *Config) {
 		c.Fault = func(point string) {
@@ -31,7 +32,7 @@ func TestPauseAfterRemoval(t *testing.T) {
 	if err := stays.Remove(t.Context(), console, "node2", false); err != nil {
 		t.Fatal(err)
 	}
-	<-paused
+	nodetest.Eventually(t, "the leader has paused", paused.Load)
 	nodetest.Eventually(t, "node1 leads alone", func() bool {
 		s := stays.Cluster.Status()
 		return s.Quorum && slices.Equal(s.Voters, []string{"node1"}) && len(s.Standbys) == 0

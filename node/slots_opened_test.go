@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -53,5 +54,19 @@ func TestSinceOpened(t *testing.T) {
 	})
 	if after := view("first"); !after.Since.Equal(before.Since) || after.By != before.By {
 		t.Errorf("the first slot is open since %v by %s; it was %v by %s", after.Since, after.By, before.Since, before.By)
+	}
+}
+
+// A person's action waits for the node's own check of the token, which takes seconds on a slow HSM.
+func TestDeactivateDuringCheck(t *testing.T) {
+	t.Parallel()
+	var faulty *hsmtest.Faulty
+	m := newCluster(t, 1, misbehaving(t, "node1", &faulty))[0]
+	newSlot(t, []*Member{m}, "demo", cluster.Manual)
+	faulty.Set(t, hsmtest.Fault{Call: "C_FindObjectsInit", Slot: slotID(t, m, "demo"), Do: hsmtest.Slow, Value: 4000, Once: true})
+	m.Slots.Reattest(m.node.cfg.Modules[0].Name)
+	nodetest.Eventually(t, "the check has begun", faulty.Happened)
+	if err := m.Slots.Deactivate(t.Context(), console, "demo"); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -24,7 +24,7 @@ func (s *opener) Activate(ctx context.Context, actor cluster.Actor, label string
 // ActivateSince is Activate for a code that was entered earlier, possibly for many slots.
 func (s *opener) ActivateSince(ctx context.Context, actor cluster.Actor, label string, code []byte, entered time.Time) error {
 	defer clear(code)
-	t, unlock, err := s.lock(label)
+	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 
 // Deactivate closes a manual slot until its code is entered again. Applications keep their own sessions.
 func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label string) error {
-	t, unlock, err := s.lock(label)
+	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
 	}

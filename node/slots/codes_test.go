@@ -25,7 +25,7 @@ func TestChangeWithoutAnswer(t *testing.T) {
 	m.create(cluster.Generated, "auto")
 	for name, arrived := range map[string]bool{"the change never arrived": false, "the token has the new code": true} {
 		old, code := m.stored("auto"), []byte("a code that is pending, "+name)
-		seat, unlock, err := m.lock("auto")
+		seat, unlock, err := m.lock(t.Context(), "auto")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -157,7 +157,7 @@ func TestTwoChangeOneCode(t *testing.T) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	// All of them wait for the same lock.
-	seat, unlock, err := m.lock("hand")
+	seat, unlock, err := m.lock(t.Context(), "hand")
 	if err != nil || seat == nil {
 		t.Fatal(err)
 	}

@@ -188,7 +188,7 @@ func someKeys(keys []coverage.KeyName) string {
 
 // Remove removes a slot from this node. The token keeps its keys. If there are Losses, it requires confirmed.
 func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, confirmed bool) (Leaving, error) {
-	t, unlock, err := s.lock(label)
+	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return Leaving{}, err
 	}

@@ -237,7 +237,7 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	if err := s.begin(ctx, mod, rec, code); err != nil || n.Mode == cluster.Generated {
 		return err
 	}
-	t, unlock, err := s.lock(rec.Slot)
+	t, unlock, err := s.lock(ctx, rec.Slot)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 func (s *changer) ChangeCode(ctx context.Context, actor cluster.Actor, label string, old, code []byte) error {
 	defer clear(old)
 	defer clear(code)
-	t, unlock, err := s.lockCode(label)
+	t, unlock, err := s.lockCode(ctx, label)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 	if mode != cluster.Generated && mode != cluster.Manual && mode != Kept {
 		return acts.Refuse("a slot's mode is %q, %q or %q, not %q", cluster.Generated, cluster.Manual, Kept, acts.Clipped(mode))
 	}
-	t, unlock, err := s.lockCode(label)
+	t, unlock, err := s.lockCode(ctx, label)
 	if err != nil {
 		return err
 	}

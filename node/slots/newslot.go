@@ -263,7 +263,7 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	if err := s.begin(ctx, mod, rec, n.Code); err != nil || mode != cluster.Generated {
 		return err
 	}
-	t, unlock, err := s.lock(rec.Slot)
+	t, unlock, err := s.lock(ctx, rec.Slot)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 // RetryCode is like TryCode, but also tries a refused code: a locked token refuses the right code, and in generated mode nobody
 // could enter it. If the token accepts the code, the slot opens. If not, that may have used up an attempt.
 func (s *changer) RetryCode(ctx context.Context, actor cluster.Actor, label string) error {
-	t, unlock, err := s.lock(label)
+	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
 	}

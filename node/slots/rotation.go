@@ -24,7 +24,7 @@ const (
 // Rotate replaces the generated code of a slot, and notifies the applications that get it from the node. Open sessions of other
 // programs survive with most modules, but not with all.
 func (s *changer) Rotate(ctx context.Context, actor cluster.Actor, label string) error {
-	t, unlock, err := s.lockCode(label)
+	t, unlock, err := s.lockCode(ctx, label)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (s *changer) rotate(ctx context.Context, t *seat) error {
 
 // TryCode tries the stored code of a slot once, to detect a change by another program before a restart leaves the slot closed.
 func (s *changer) TryCode(ctx context.Context, actor cluster.Actor, label string) error {
-	t, unlock, err := s.lock(label)
+	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (s *changer) tendOnce(ctx context.Context, now time.Time) {
 		case !due.IsZero() && !now.Before(due):
 			s.rotateBySchedule(ctx, v.Label, now)
 		case now.Sub(v.Tried) >= tryEvery:
-			t, unlock, err := s.lock(v.Label)
+			t, unlock, err := s.lock(ctx, v.Label)
 			if err != nil {
 				continue
 			}

@@ -24,7 +24,7 @@ func (c SharedCode) of(rec seatRecord) ([]byte, error) { return c.Derive(rec.Min
 // OpenShared opens a slot with a code that custodians have rebuilt. entered is the time of the last passphrase. After a crash during
 // a change, codes has two entries, the newer first; each is tried once.
 func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label string, custodians int, codes []SharedCode, entered time.Time) error {
-	t, unlock, err := s.lock(label)
+	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (s *sharer) confirmSharedCode(t *seat, generation int) error {
 // SwitchShared sets the code of the newest split, p, on the token. The current code is the stored one, one entered with Prepare, or
 // that of an older generation. codes holds the new code, followed by the older one in the last case.
 func (s *sharer) SwitchShared(ctx context.Context, actor cluster.Actor, label string, p cluster.Split, codes []SharedCode) error {
-	t, unlock, err := s.lock(label)
+	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, co
 
 // LeaveShared switches a shared token to a generated or manual code. now is the current code, which custodians have rebuilt.
 func (s *sharer) LeaveShared(ctx context.Context, actor cluster.Actor, label string, custodians int, now SharedCode, mode string, code []byte) error {
-	t, unlock, err := s.lock(label)
+	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
 	}
@@ -256,7 +256,7 @@ const preparedLife = time.Hour
 // Prepare verifies the current code of a manual slot and keeps it in memory for up to an hour, so that custodians can replace it.
 func (s *sharer) Prepare(ctx context.Context, actor cluster.Actor, label string, code []byte) error {
 	defer clear(code)
-	t, unlock, err := s.lock(label)
+	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
 	}

@@ -68,7 +68,7 @@ type (
 
 // A seat holds the runtime state of this node's token in a slot.
 type seat struct {
-	changing  sync.Mutex // one change of code, mode or activation at a time
+	changing  sync.Mutex // one change of code, mode or activation, or one check of the token, at a time
 	reporting sync.Mutex // one report to the cluster at a time
 
 	// Guarded by table.mu.
@@ -212,7 +212,7 @@ func (s *table) One(label string) (View, error) {
 func (s *recordStore) noSlotError(label string) error { return s.h.NoSlot(label) }
 
 // lock locks the seat of a slot against other changes, and returns it with the function that unlocks it.
-func (s *table) lock(label string) (*seat, func(), error) {
+func (s *table) lock(ctx context.Context, label string) (*seat, func(), error) {
 	s.mu.Lock()
 	t := s.seats[label]
 	s.mu.Unlock()
@@ -220,8 +220,9 @@ func (s *table) lock(label string) (*seat, func(), error) {
 		return nil, nil, s.noSlotError(label)
 	}
 	for deadline := time.Now().Add(lockTimeout); !t.changing.TryLock(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			return nil, nil, acts.Refuse("somebody else is changing slot %q: try again in a moment", label)
+		if ctx.Err() != nil || time.Now().After(deadline) {
+			return nil, nil, acts.Refuse("nothing was done, because node %s is still checking or changing slot %q: "+
+				"try again, and check its HSM if this continues", s.h.Name(), label)
 		}
 	}
 	if !s.has(t) {
@@ -246,14 +247,14 @@ func (s *table) recordOf(t *seat) seatRecord {
 
 // lockCode is lock for callers that bring the current code. It fails if the code changed during the wait, because the token would
 // count a wrong try.
-func (s *table) lockCode(label string) (*seat, func(), error) {
+func (s *table) lockCode(ctx context.Context, label string) (*seat, func(), error) {
 	s.mu.Lock()
 	before := 0
 	if t := s.seats[label]; t != nil {
 		before = t.changes
 	}
 	s.mu.Unlock()
-	t, unlock, err := s.lock(label)
+	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -267,8 +268,8 @@ func (s *table) lockCode(label string) (*seat, func(), error) {
 	return t, unlock, nil
 }
 
-// lockTimeout bounds the wait for another change of a slot. A login takes less.
-const lockTimeout = 2 * time.Second
+// lockTimeout bounds the wait for a slot. The node's own checks hold it too, and they create keys, which takes seconds.
+const lockTimeout = 30 * time.Second
 
 func (s *table) record(label string) (seatRecord, error) {
 	s.mu.Lock()
