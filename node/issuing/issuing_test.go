@@ -148,3 +148,30 @@ func TestCreateMLDSA(t *testing.T) {
 	t.Parallel()
 	createsOtherTypes(t, hsmtest.NewerNSS(t, t.TempDir()), "ml-dsa-44", "ml-dsa-65", "ml-dsa-87")
 }
+
+// A module that caches its objects restarts automatically, also between the draft of a certificate and its signature.
+func TestSignAfterRestart(t *testing.T) {
+	t.Parallel()
+	i, token := newIssuing(t)
+	key, err := i.Create(t.Context(), nodetest.Console, "CA", NewKey{Label: "root"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, d, err := i.draftOrder(t.Context(), nodetest.Console, "CA", key.Fingerprint, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := token.Module().Restart(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	chain, err := d.sign()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := h.store(t.Context(), chain); err != nil {
+		t.Fatal(err)
+	}
+	if h, err = i.find(t.Context(), "CA", key.Fingerprint); err != nil || !h.has(chain[0]) {
+		t.Errorf("the token lacks the certificate: %v", err)
+	}
+}

@@ -1,8 +1,11 @@
 package keyforms
 
 import (
+	"context"
 	"crypto"
 	"crypto/rsa"
+	"errors"
+	"io"
 	"math"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -30,8 +33,38 @@ func Signer(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
 	return token.Signer(key)
 }
 
-// CertificateSigner is Signer for certificates, which Keyferry also verifies on the other curves of package pubkey.
+// CertificateSigner is Signer for certificates, which Keyferry also verifies on the other curves of package pubkey. It finds the key
+// again if the module restarts before the signature, as a module that caches its objects does automatically.
 func CertificateSigner(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
+	signer, err := anyCurveSigner(token, key)
+	if err != nil {
+		return nil, err
+	}
+	return retryingSigner{signer, token, key}, nil
+}
+
+type retryingSigner struct {
+	crypto.Signer
+	token *hsm.Token
+	key   hsm.Key
+}
+
+func (s retryingSigner) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
+	signature, err := s.Signer.Sign(rand, digest, opts)
+	if !errors.Is(err, hsm.Stale) {
+		return signature, err
+	}
+	if s.key.Ref, err = s.token.FindAgain(context.Background(), s.key); err != nil {
+		return nil, err
+	}
+	again, err := s.token.Signer(s.key)
+	if err != nil {
+		return nil, err
+	}
+	return again.Sign(rand, digest, opts)
+}
+
+func anyCurveSigner(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
 	if key.Type != pubkey.EC || pubkey.Params(key.Curve) == nil {
 		return Signer(token, key)
 	}
