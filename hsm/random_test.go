@@ -282,10 +282,10 @@ func (r *randomToken) belongs(h uint, o hsmtest.Object, k hsm.Key) bool {
 // difference names the attributes in which an object is another one now.
 func difference(was, is hsmtest.Object) string {
 	if is == nil {
-		return fmt.Sprintf("class %x, ID %.20x, label %.30q is gone", was[pkcs11.CKA_CLASS][:1], was[pkcs11.CKA_ID], was[pkcs11.CKA_LABEL])
+		return fmt.Sprintf("class %.1x, ID %.20x, label %.30q is gone", was[pkcs11.CKA_CLASS], was[pkcs11.CKA_ID], was[pkcs11.CKA_LABEL])
 	}
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "class %x, ID %.20x, label %.30q", is[pkcs11.CKA_CLASS][:1], is[pkcs11.CKA_ID], is[pkcs11.CKA_LABEL])
+	fmt.Fprintf(&b, "class %.1x, ID %.20x, label %.30q", is[pkcs11.CKA_CLASS], is[pkcs11.CKA_ID], is[pkcs11.CKA_LABEL])
 	all := maps.Clone(is)
 	maps.Copy(all, was)
 	for _, a := range slices.Sorted(maps.Keys(all)) {

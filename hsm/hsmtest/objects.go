@@ -7,6 +7,7 @@ import (
 	"maps"
 	"runtime"
 	"slices"
+	"time"
 	"unsafe"
 
 	"github.com/miekg/pkcs11"
@@ -73,14 +74,39 @@ var readable = []uint{
 // NSSPoint is CKA_NSS_DB, in which NSS keeps the public key of a private one.
 const NSSPoint = 0xD5A0DB00
 
+// list reads all objects, and again if it meets the one that Keyferry creates and removes after its writes (see hsm/overlooked.go).
+// An object that stays is returned in the end.
 func (p *program) list() (map[uint]Object, error) {
+	for deadline := time.Now().Add(5 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+		handles, err := p.handles()
+		if err != nil {
+			return nil, err
+		}
+		all := p.read(handles)
+		after, err := p.handles()
+		settled := slices.Equal(handles, after) && !slices.ContainsFunc(slices.Collect(maps.Values(all)), Object.isTransient)
+		if err != nil || settled || time.Now().After(deadline) {
+			return all, err
+		}
+	}
+}
+
+// isTransient reports whether an object is still being created, or is Keyferry's own data object.
+func (o Object) isTransient() bool {
+	return o[pkcs11.CKA_CLASS] == "" || o[pkcs11.CKA_APPLICATION] == "keyferry"
+}
+
+// handles returns the sorted handles of all token objects.
+func (p *program) handles() ([]pkcs11.ObjectHandle, error) {
 	if err := p.ctx.FindObjectsInit(p.session, []*pkcs11.Attribute{pkcs11.NewAttribute(pkcs11.CKA_TOKEN, true)}); err != nil {
 		return nil, err
 	}
 	handles, _, err := p.ctx.FindObjects(p.session, 10000)
-	if end := p.ctx.FindObjectsFinal(p.session); err == nil {
-		err = end
-	}
+	slices.Sort(handles)
+	return handles, cmp.Or(err, p.ctx.FindObjectsFinal(p.session))
+}
+
+func (p *program) read(handles []pkcs11.ObjectHandle) map[uint]Object {
 	all := map[uint]Object{}
 	for _, h := range handles {
 		o := Object{}
@@ -91,7 +117,7 @@ func (p *program) list() (map[uint]Object, error) {
 		}
 		all[uint(h)] = o
 	}
-	return all, err
+	return all
 }
 
 func (p *program) remove(template []*pkcs11.Attribute) error {
