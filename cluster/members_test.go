@@ -151,16 +151,21 @@ func TestRemoveLeader(t *testing.T) {
 	})
 }
 
+func (w *world) waitLeadsAlone(m *member) {
+	w.t.Helper()
+	w.wait(m.name+" leads alone", func() bool {
+		s := m.Status()
+		return s.Role == "leader" && slices.Equal(s.Voters, []string{m.name})
+	})
+}
+
 // Of two voters, the one that stays cannot be elected alone, so it must lead before the other is removed.
 func TestRemoveLeaderOfTwo(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(2)
 		old, stays := w.leader(), w.follower()
 		w.apply(stays.name, &RemoveNode{Node: old.name}, anna)
-		w.wait("the other node leads alone", func() bool {
-			s := stays.Status()
-			return s.Role == "leader" && slices.Equal(s.Voters, []string{stays.name})
-		})
+		w.waitLeadsAlone(stays)
 		w.stop(old.name)
 		w.apply(stays.name, putApp("x"), anna)
 		w.check()
@@ -179,10 +184,7 @@ func TestRemoveLeaderAheadOfOther(t *testing.T) {
 		if _, err := stays.Apply(t.Context(), &RemoveNode{Node: old.name}, anna); err != nil {
 			t.Fatal(err)
 		}
-		w.wait("the other node leads alone", func() bool {
-			s := stays.Status()
-			return s.Role == "leader" && slices.Equal(s.Voters, []string{stays.name})
-		})
+		w.waitLeadsAlone(stays)
 	})
 }
 
@@ -216,6 +218,20 @@ func TestRemoveOnlyVoter(t *testing.T) {
 	})
 }
 
+// A change that fails without the only voter names that node.
+func TestOnlyVoterDown(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.grow(2)
+		voter, other := w.leader(), w.follower()
+		w.apply(other.name, &SetVote{Node: other.name}, anna)
+		w.wait("one node votes", func() bool { return len(other.Status().Voters) == 1 })
+		w.stop(voter.name)
+		if _, err := other.Apply(t.Context(), putApp("x"), anna); !isCode(err, NoLeader) || !strings.Contains(err.Error(), voter.name+" has the only vote") {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 // The leader is removed while Raft still counts the voter that was removed just before.
 func TestRemoveTwoInARow(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
@@ -236,10 +252,7 @@ func TestRemoveTwoInARow(t *testing.T) {
 		if err != nil || stays.store.GetLog(index, &removal) != nil || removal.Term == term {
 			t.Fatalf("the leader has not handed over before its removal: term %d, %v", removal.Term, err)
 		}
-		w.wait("the other node leads alone", func() bool {
-			s := stays.Status()
-			return s.Role == "leader" && slices.Equal(s.Voters, []string{stays.name})
-		})
+		w.waitLeadsAlone(stays)
 	})
 }
 

@@ -10,6 +10,7 @@ func TestVotes(t *testing.T) {
 	for v, want := range map[Votes]string{
 		{0, 0}: "It is not known which nodes have a vote.",
 		{1, 1}: "One node has a vote. If it fails, nothing can be changed.",
+		{1, 0}: "The only voting node does not answer. Nothing can be changed until it does.",
 		{2, 2}: "2 of 2 voting nodes answer. If one fails, nothing can be changed.",
 		{2, 1}: "1 of 2 voting nodes answers. Nothing can be changed until 2 do.",
 		{3, 3}: "3 of 3 voting nodes answer. One may fail.",

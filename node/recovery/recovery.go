@@ -160,7 +160,7 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
-	if len(others) == 0 && !status.Quorum { // earlier versions could remove a node whose vote was still needed
+	if len(others) == 0 && !status.Quorum { // a removed node may still have a vote that is needed
 		others = slices.DeleteFunc(slices.Clone(status.Voters), func(n string) bool { return n == here })
 	}
 	v.Sentence = strings.ToUpper(fmt.Sprintf("force %s to rule without %s", here, strings.Join(others, " and ")))
