@@ -85,7 +85,7 @@ func (c *chromium) do(actions ...chromedp.Action[chromedp.Void]) {
 
 func evaluate[T any](c *chromium, script string) T {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(c.ctx, patience)
 	defer cancel()
 	v, err := chromedp.Run(ctx, chromedp.Evaluate[T](script, chromedp.EvalAwaitPromise))
 	if err != nil {

@@ -168,7 +168,7 @@ func startDemo(t testing.TB, dir string, base int, extra ...string) *testDemo {
 			showLog(t, n.Name, filepath.Join(dir, n.Name, "keyferry.log"))
 		}
 	})
-	deadline := time.After(2 * time.Minute)
+	deadline := time.After(5 * time.Minute) // it creates all its keys while other tests run
 	for {
 		if b, err := os.ReadFile(ready); err == nil {
 			if err := json.Unmarshal(b, &d.Ready); err != nil {
