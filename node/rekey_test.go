@@ -271,6 +271,14 @@ func TestKeysReplacedMeanwhile(t *testing.T) {
 		}
 		nodetest.Eventually(t, m.Name()+" has changed over", func() bool { return !a.State().Nodes[m.Name()].Changing && !b.State().Nodes[m.Name()].Changing })
 	}
+	// Connections with the old keys are closed at the next periodic check. With only two voters up, that can cost an election on a
+	// busy machine, so it must not fall into a later step.
+	a.link.Recheck()
+	b.link.Recheck()
+	nodetest.Eventually(t, "both are connected again", func() bool {
+		_, err := b.Cluster.Apply(t.Context(), &cluster.RecordNote{Actor: b.self(), Act: cluster.NoteSyslogGap, Object: "node/node2", Result: cluster.Done}, b.self())
+		return err == nil
+	})
 	if err := b.ReplaceOwner(t.Context(), console, nil); err != nil {
 		t.Fatal(err)
 	}
