@@ -110,6 +110,7 @@ func (d *testDemo) imports(t *testing.T, i int) (keys map[string]int, waits bool
 type daemonProcess struct {
 	cmd  *exec.Cmd
 	done chan struct{}
+	log  string // the path of its output
 }
 
 func startDaemon(t testing.TB, args ...string) *daemonProcess {
@@ -124,7 +125,7 @@ func startCommand(t testing.TB, name string, args ...string) *daemonProcess {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	p := &daemonProcess{cmd: exec.Command(name, args...), done: make(chan struct{})}
+	p := &daemonProcess{cmd: exec.Command(name, args...), done: make(chan struct{}), log: log.Name()}
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -78,11 +78,18 @@ func configured(t *testing.T, dir, name string, module hsm.Config, change func(c
 	return n
 }
 
-// start runs the daemon, and waits until it answers.
+// start runs the daemon, and waits until it answers. A daemon whose HSM is slow, as after a kill on a busy machine, answers before it
+// can sign, so start then waits for that too.
 func (n *loneNode) start() {
 	n.t.Helper()
 	n.daemon = startDaemon(n.t, "serve-until", n.conf)
 	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
+	if log, _ := os.ReadFile(n.daemon.log); strings.Contains(string(log), "waiting for the HSM to answer") {
+		n.wait("the HSM answers", func() bool {
+			out, err := n.keyferry("", "status", "-o", "json")
+			return err == nil && !strings.Contains(out, `"admin_token_closed"`) && !strings.Contains(out, `"module_down"`)
+		})
+	}
 }
 
 func (n *loneNode) wait(what string, f func() bool) {

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -84,4 +86,18 @@ func TestFirstStartOfADaemon(t *testing.T) {
 	if _, err := n.keyferry("", "cluster", "losses", "nobody"); err == nil || !strings.Contains(err.Error(), "no node") {
 		t.Errorf("losses of no node: %v", err)
 	}
+}
+
+// A daemon starts without a slow HSM, and signs once that answers.
+func TestStartWithSlowHSM(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	module, faulty := hsmtest.NewFaulty(t, dir, hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")))
+	n := configured(t, dir, "node1", module, func(*config.File, int) {})
+	n.start()
+	n.must("", "init")
+	n.daemon.stop()
+	faulty.Set(t, hsmtest.Fault{Call: "C_Initialize", Do: hsmtest.Slow, Value: 8000, Once: true})
+	n.start()
+	n.must("", "ident", "renew", "--new-key", "--yes")
 }
