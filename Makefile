@@ -186,11 +186,11 @@ test-suites: deps-demo build ## the suites of crypto11, miekg/pkcs11 and OpenSC 
 # Debian 12 and 13 have no module with ML-DSA, and no openCryptoki that wraps keys. DEVICES is filled once, from Debian unstable.
 # Remove it to get current versions. A test that needs it has a name that DEVICE_TESTS matches.
 DEVICES      ?= bin/devices
-DEVICE_TESTS := Newer|OpenCryptoki|MLDSA|YubiKey|WhichHSMs
+DEVICE_TESTS := Newer|OpenCryptoki|MLDSA|YubiKey|YubiHSM|WhichHSMs
 deps-devices: deps-test
 	@.ci/install debian-archive-keyring util-linux mount
 	@test -e $(DEVICES)/versions || .ci/devices $(DEVICES)
-test-devices: deps-devices ## the tests that need newer modules (NSS, openCryptoki, ykcs11, OpenSSL), which it unpacks in DEVICES; UPDATE=1 first writes the table of HSMs
+test-devices: deps-devices ## the tests that need newer modules (NSS, openCryptoki, ykcs11, YubiHSM, OpenSSL), which it unpacks in DEVICES; UPDATE=1 first writes the table of HSMs
 	$(if $(UPDATE),KEYFERRY_DEVICES=$(abspath $(DEVICES)) $(GO) test -run '^TestWhichHSMs$$' -count=1 -timeout 40m ./node -update)
 	KEYFERRY_DEVICES=$(abspath $(DEVICES)) $(GO) test -run '$(DEVICE_TESTS)' -count=1 -timeout 40m \
 		$$(git grep -lE '^func Test\w*($(DEVICE_TESTS))' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)

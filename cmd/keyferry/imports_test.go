@@ -76,7 +76,7 @@ var owners = map[scope]scope{
 	"go.etcd.io/bbolt/...":                "cluster/... node/...",
 	"golang.org/x/crypto/...":             "internal/keys/... internal/daemon/demo internal/peer/outbound node/... pubkey",
 	"net/http/...": interfaces + " -internal/console/... node/... cluster/... internal/peer/... internal/sys/httpclient " +
-		"internal/status/metrics internal/status/notify/send internal/dev/explore",
+		"internal/status/metrics internal/status/notify/send internal/dev/explore internal/dev/yubihsm hsm/hsmtest",
 }
 
 // A goPackage has the paths of this module's packages without the module's name.
