@@ -2,7 +2,7 @@ package hsmtest
 
 import (
 	"bytes"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,6 +18,9 @@ import (
 
 //go:embed testdata/device.c
 var deviceSource []byte
+
+//go:embed testdata/*.h
+var headers embed.FS
 
 // A Device is a stand-in for a vendor's HSM: SoftHSM with the limits that the maker documents.
 type Device struct {
@@ -177,8 +180,11 @@ func compile(source []byte, link string) ([]byte, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+	if err := os.CopyFS(dir, headers); err != nil {
+		return nil, err
+	}
 	path := filepath.Join(dir, "device.so")
-	gcc := exec.Command("gcc", "-Wall", "-shared", "-fPIC", "-o", path, "-x", "c", "-", link)
+	gcc := exec.Command("gcc", "-Wall", "-shared", "-fPIC", "-I", filepath.Join(dir, "testdata"), "-o", path, "-x", "c", "-", link)
 	gcc.Stdin = bytes.NewReader(source)
 	if out, err := gcc.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, out)
