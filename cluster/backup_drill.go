@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// ProtocolDrillTokens is the first protocol in which drills name the tokens that opened the keys, and a failure outlasts its backup.
+const ProtocolDrillTokens = 6
+
 // A Drill is the result of testing whether the keys of a backup can be restored, without restoring any. The node that ran it
 // keeps the signed result.
 type Drill struct {
@@ -25,6 +28,8 @@ type Drill struct {
 	Opens   string `json:"opens,omitempty" since:"4"`   // digest of the recovery code and the backup key that opened it
 
 	Partial bool `json:"partial,omitempty" since:"5"` // it has left out slots of the backup
+
+	OpenedOnly int `json:"opened_only,omitempty" since:"6"` // those of Proved that the admin token opened, and not the token of their slot
 }
 
 // Good reports whether every key in the backup could have been restored.
@@ -45,7 +50,7 @@ func (c *RecordDrill) describe() (string, string) { return "backup/" + c.Drill.B
 
 func (c *RecordDrill) validate() error {
 	d := c.Drill
-	for _, n := range []int{d.Proved, d.Failed, d.Absent, d.Excused} {
+	for _, n := range []int{d.Proved, d.Failed, d.Absent, d.Excused, d.OpenedOnly} {
 		if err := checkRange("number of keys in the drill", n, 0, 1<<30); err != nil {
 			return err
 		}
@@ -66,12 +71,15 @@ func (c *RecordDrill) apply(s *State, m Meta) error {
 type Tested struct {
 	Time   time.Time `json:"time"`
 	Opens  string    `json:"opens"`  // see Drill
-	Result string    `json:"result"` // TestVerified, TestFailed or TestMissing
+	Result string    `json:"result"` // TestVerified, TestOpened, TestFailed or TestMissing
+
+	Failure *DrillFailure `json:"failure,omitempty" since:"6"` // set once the key has failed: see backup_drill_failures.go
 }
 
 // Results of a Tested.
 const (
 	TestVerified = "verified"
+	TestOpened   = "opened" // by an admin token, which does not show that its slot would take it
 	TestFailed   = "failed"
 	TestMissing  = "missing" // the backup lacked it, and no drill had tested it before
 )
@@ -93,31 +101,58 @@ type ReportTested struct {
 	Opens  string   `json:"opens"`
 	Result string   `json:"result"`
 	Keys   []string `json:"keys"` // fingerprints
+
+	From  string `json:"from,omitempty" since:"6"`  // the node that created the backup
+	Index uint64 `json:"index,omitempty" since:"6"` // the log index of the state in the backup
 }
 
 func (c *ReportTested) Kind() string               { return "backup.tested" }
 func (c *ReportTested) describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *ReportTested) validate() error {
+	results := []string{TestVerified, TestFailed, TestMissing}
+	if c.From != "" {
+		if err := checkName("node of the backup", c.From); err != nil {
+			return err
+		}
+		results = append(results, TestOpened)
+	}
 	return check(checkLabel(c.Slot), checkHash("digest of what opened the backup", c.Opens), checkFingerprints(c.Keys),
-		checkOneOf("result", c.Result, TestVerified, TestFailed, TestMissing))
+		checkOneOf("result", c.Result, results...))
 }
 
-// apply keeps only the results for current keys and the same secrets, so that they are bounded by the keys.
+// apply keeps only the results for current keys and the same secrets, so that they are bounded by the keys. A failure stays for as
+// long as the key can be restored by its name, because other secrets do not repair an HSM.
 func (c *ReportTested) apply(s *State, m Meta) error {
-	current := func(slot, fp string) bool { return s.listsKey(slot, fp) || s.expects(slot, fp) }
+	stays := func(slot, fp string, t Tested) bool {
+		current := s.listsKey(slot, fp) || s.expects(slot, fp)
+		if t.Failure == nil && (c.From == "" || t.Result != TestFailed) {
+			return current && t.Opens == c.Opens
+		}
+		_, absent := s.AbsentKey(slot, fp)
+		return current || absent
+	}
 	all := map[string]Tested{}
 	maps.Copy(all, s.Backup.Tested)
 	maps.DeleteFunc(all, func(name string, t Tested) bool {
 		fp, slot, _ := strings.Cut(name, " ")
-		return t.Opens != c.Opens || !current(slot, fp)
+		return !stays(slot, fp, t)
 	})
 	for _, fp := range c.Keys {
 		name := destructionName(c.Slot, fp)
-		if _, known := all[name]; current(c.Slot, fp) && (!known || c.Result != TestMissing) {
-			all[name] = Tested{Time: m.Time, Opens: c.Opens, Result: c.Result}
+		next := Tested{Time: m.Time, Opens: c.Opens, Result: c.Result, Failure: all[name].Failure.after(s, c)}
+		if c.replaces(all[name]) && stays(c.Slot, fp, next) {
+			all[name] = next
 		}
 	}
 	s.Backup.Tested = orNil(all)
 	return nil
+}
+
+// replaces reports whether the report says at least as much about a key as an earlier result.
+func (c *ReportTested) replaces(old Tested) bool {
+	if c.Result == TestVerified || c.Result == TestFailed {
+		return true
+	}
+	return old.Result != TestFailed && (old.Opens != c.Opens || c.Result == TestOpened && old.Result != TestVerified)
 }

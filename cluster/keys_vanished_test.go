@@ -237,11 +237,44 @@ func TestTestedKeys(t *testing.T) {
 	}
 }
 
+// TestFailureOfAKeyStays: only a drill in a slot's token ends it.
+func TestFailureOfAKeyStays(t *testing.T) {
+	code, other := strings.Repeat("1", 64), strings.Repeat("2", 64)
+	s := lonely(t)
+	for i, c := range []struct {
+		opens, result, from string
+		index               uint64
+		counts              string // of the backups 10, 20 and 30 of node1, and then of node2
+	}{
+		{code, TestOpened, "node1", 20, "yyyyyy"},
+		{code, TestFailed, "node1", 20, "------"},
+		{code, TestOpened, "node1", 30, "------"},
+		{other, TestMissing, "node1", 30, "------"},
+		{other, TestVerified, "node1", 10, "y-----"},
+		{other, TestVerified, "node1", 30, "--yyyy"},
+		{other, TestVerified, "node1", 10, "--yyyy"},
+		{other, TestFailed, "node1", 30, "------"},
+		{other, TestVerified, "node2", 20, "----yy"},
+	} {
+		s = play(t, s, step{"node1", daemon1, &ReportTested{Slot: "zones", Opens: c.opens, Result: c.result, Keys: []string{"ksk"}, From: c.from, Index: c.index}})
+		got := []byte("------")
+		for n := range got {
+			if s.Tested("zones", "ksk").Counts(s, []string{"node1", "node2"}[n/3], uint64(n%3+1)*10) {
+				got[n] = 'y'
+			}
+		}
+		if string(got) != c.counts {
+			t.Errorf("after step %d: %s, want %s", i, got, c.counts)
+		}
+	}
+}
+
 // expectedAll sets the fields of ProtocolExpected that no history sets.
 func expectedAll(s *State) {
 	s.Vanished = with(s.Vanished, "key-0 payments", Vanished{Slot: "payments", Key: testHeld("key-0"), Backup: StoredAt{"node1", "nas", "b.tar", true}})
-	s.Backup.Tested = map[string]Tested{"key-1 payments": {Time: epoch, Opens: "opens", Result: TestVerified}}
-	s.Backup.Drills = append(slices.Clip(s.Backup.Drills), Drill{Partial: true})
+	s.Backup.Tested = map[string]Tested{"key-1 payments": {Time: epoch, Opens: "opens", Result: TestVerified,
+		Failure: &DrillFailure{map[string]DrilledBackups{"node1": {Failed: 3, Verified: 7}}}}}
+	s.Backup.Drills = append(slices.Clip(s.Backup.Drills), Drill{Partial: true, OpenedOnly: 1})
 	s.Backup.Runs = with(s.Backup.Runs, "node9", []BackupRun{{Newest: NewestBackup{"b.tar", "b1", epoch, 7}}})
 	inv := s.Keys["payments"]["node1"]
 	inv.Ending, inv.Kept = map[string]time.Time{"key-1": epoch}, map[string]bool{"key-1": true}

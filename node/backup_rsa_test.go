@@ -199,7 +199,7 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 		_, err := drill(t, m, file, c.code)
 		must(t, err)
 		all := m.State().Backup.Drills
-		if d := all[len(all)-1]; !d.Passed() || d.Proved != 3 || len(objectsOf(t, c.token(t, m)).Keys) != before {
+		if d := all[len(all)-1]; !d.Passed() || d.OpenedOnly > 0 || d.Proved != 3 || len(objectsOf(t, c.token(t, m)).Keys) != before {
 			t.Errorf("the drill on %s: %+v; %d keys before", m.Name(), d, before)
 		}
 	}

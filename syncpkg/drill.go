@@ -1,11 +1,13 @@
 package syncpkg
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -18,6 +20,58 @@ type Drill struct {
 	Time    time.Time     `json:"time"` // UTC, whole seconds
 	Backup  DrilledBackup `json:"backup"`
 	Keys    []DrilledKey  `json:"keys"`
+	Tokens  []DrillToken  `json:"tokens,omitempty"` // where the keys were opened; earlier versions did not say
+}
+
+// A DrillToken is a token that has opened keys of a slot in a drill.
+type DrillToken struct {
+	Slot   string `json:"slot"`
+	HSM    string `json:"hsm"`    // manufacturer and model, as the token gives them
+	Module string `json:"module"` // the name of the PKCS#11 module on the node
+	Serial string `json:"serial"`
+	// Unproved is set for the node's admin token, and says why it stood in for the token of the slot. The keys that it has
+	// verified are intact in the backup, but their restore is not proved.
+	Unproved string `json:"unproved,omitempty"`
+	// Keys has the sorted fingerprints of the keys that the admin token opened, if the token of the slot opened the others.
+	Keys []string `json:"keys,omitempty"`
+}
+
+// TokenOf returns the token that a key was tested in, or the zero DrillToken.
+func (d Drill) TokenOf(k DrilledKey) (token DrillToken) {
+	for _, t := range d.Tokens {
+		if t.Slot != k.Slot || k.Result == Missing {
+			continue
+		}
+		if _, named := slices.BinarySearch(t.Keys, k.Fingerprint); named {
+			return t
+		}
+		if len(t.Keys) == 0 {
+			token = t
+		}
+	}
+	return token
+}
+
+// OpenedOnly reports whether a key has proved itself, but not in the token that a restore would put it on.
+func (d Drill) OpenedOnly(k DrilledKey) bool {
+	return k.Result != Broken && d.TokenOf(k).Unproved != ""
+}
+
+func (t DrillToken) validate() error {
+	errs := []error{checkName(t.Slot, MaxSlot)}
+	for _, text := range []string{t.HSM, t.Module, t.Serial, t.Unproved} {
+		errs = append(errs, checkText(text, MaxReason))
+	}
+	for _, fingerprint := range t.Keys {
+		errs = append(errs, checkHex(fingerprint, sha256.Size))
+	}
+	if err := cmp.Or(errs...); err != nil {
+		return fmt.Errorf("a text of it %w", err)
+	}
+	if !slices.IsSorted(t.Keys) {
+		return errors.New("its keys are not sorted")
+	}
+	return nil
 }
 
 // DrilledBackup identifies the backup of a drill.
@@ -93,6 +147,11 @@ func (d *Drill) validate() error {
 	}
 	if len(d.Keys) > MaxDrilled {
 		return fmt.Errorf("it is about %d keys; allowed are %d", len(d.Keys), MaxDrilled)
+	}
+	for i, t := range d.Tokens {
+		if err := t.validate(); err != nil {
+			return fmt.Errorf("token %d: %w", i+1, err)
+		}
 	}
 	for i, k := range d.Keys {
 		if err := k.validate(); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/drills"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -151,8 +152,20 @@ func drillResultPageOf(v drillResultView) page {
 	return page{Name: "drilled", Title: "Result of a drill", Nav: paths.Drills, Data: v}
 }
 
-func drilledKeyMark(r syncpkg.DrillResult) words.Mark {
-	switch r {
+// Verified counts the keys that the token of their slot has verified.
+func (v drillResultView) Verified() int { return v.Sum.Proved - v.Sum.OpenedOnly }
+
+// TokenWords is drills.TokenWords for the template.
+func (drillResultView) TokenWords(t syncpkg.DrillToken) string { return drills.TokenWords(t) }
+
+// Counts is drills.Counts for the template.
+func (drillView) Counts(d cluster.Drill) string { return drills.Counts(d) }
+
+func drilledKeyMark(d syncpkg.Drill, k syncpkg.DrilledKey) words.Mark {
+	if d.OpenedOnly(k) {
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Opened only"}
+	}
+	switch k.Result {
 	case syncpkg.Proved:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Verified"}
 	case syncpkg.Unknown:

@@ -154,7 +154,7 @@ func TestRestoreKeysPage(t *testing.T) {
 	}
 	b.get("/backups").wants(t, http.StatusOK, "Passed")
 	b.get("/backups/drills").wants(t, http.StatusOK, "Passed", "2 verified, 0 failed, 0 missing")
-	b.get(paths.Drill(a.State().Backup.Drills[0].ID)).wants(t, http.StatusOK, "ca-lost", "Verified", "Download result")
+	b.get(paths.Drill(a.State().Backup.Drills[0].ID)).wants(t, http.StatusOK, "ca-lost", "Verified", "token on SoftHSM", "Download result")
 	b.get(paths.Drill("other")).wants(t, http.StatusNotFound)
 
 	opened := b.sendBackup(file, code)

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/drills"
 	"github.com/spf13/cobra"
 )
 
@@ -66,7 +67,7 @@ func backupsTable(v backups.View, row func(...any)) {
 	case d.Passed():
 		row("Last drill", ago(d.Time)+": "+strings.ToLower(verdict.Word))
 	default:
-		row("Last drill", fmt.Sprintf("%s, not passed: %d verified, %d failed, %d missing", ago(d.Time), d.Proved, d.Failed, d.Absent))
+		row("Last drill", ago(d.Time)+", not passed: "+drills.Counts(*d))
 	}
 	if len(v.Still) > 0 {
 		row("Disabled by the restore", strings.Join(v.Still, ", "))

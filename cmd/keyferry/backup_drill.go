@@ -56,13 +56,16 @@ func (a *app) backupDrill() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "drill [FILE]",
 		Short: "Verify that the keys in a backup can be restored, without restoring them",
-		Long: `Verify that the keys in a backup can be restored. The HSM of this node opens each key, has it sign a
-test message, and deletes it again. The signatures are compared with the recorded public keys. No slot
-is needed, and no token changes. It asks for the recovery code.
+		Long: `Verify that the keys in a backup can be restored. Each key takes the path of a restore to this node's
+token in its slot, signs a test message, and is deleted again. The signatures are compared with the
+recorded public keys. The result names the HSM. It asks for the recovery code.
+
+If the slot is not active on this node, the admin token opens its keys instead. They are then "opened
+only": the backup is intact, but their restore is not proved.
 
 Without FILE, the newest backup with keys is used that this node finds in its destinations.
 
-The exit status is 0 only if all keys in the backup can be restored. Keys that are not in the backup make
+The exit status is 0 only if no key in the backup has failed. Keys that are not in the backup make
 the drill incomplete; they are listed with the reason, and with the backup that contains them.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -124,9 +127,13 @@ func (a *app) awaitDrill(ctx context.Context, cl *api.Client, job acts.Job, file
 }
 
 func drillTable(d syncpkg.Drill, row func(...any)) {
-	row("SLOT", "KEY", "FINGERPRINT", "RESULT", "")
+	row("SLOT", "KEY", "FINGERPRINT", "RESULT", "HSM", "")
 	for _, k := range d.Keys {
-		row(k.Slot, k.Label, fmt.Sprintf("%.16s", k.Fingerprint), drillWords[k.Result], k.Error)
+		result := drillWords[k.Result]
+		if d.OpenedOnly(k) {
+			result = "opened only"
+		}
+		row(k.Slot, k.Label, fmt.Sprintf("%.16s", k.Fingerprint), result, orDash(d.TokenOf(k).HSM), k.Error)
 	}
 }
 

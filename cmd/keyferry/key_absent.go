@@ -54,6 +54,9 @@ To restore from a file of your choice, use "keyferry backup restore".`,
 			if k.NameTaken {
 				fmt.Fprintln(a.err, `Warning: another key of the slot has its ID, or a label that they may not share. Rename that key first, with "keyferry keys rename".`)
 			}
+			if k.DrillFailed {
+				fmt.Fprintln(a.err, "Warning: the key has failed in a drill. If this fails too, try an older backup, or a node with another HSM.")
+			}
 			if k.Outdated {
 				fmt.Fprintln(a.err, "Warning: it has the key with earlier names or certificates. No stored backup has the last ones.")
 			}

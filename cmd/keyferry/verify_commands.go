@@ -115,8 +115,10 @@ func verdictTable(v *keysync.FileVerdict, row func(...any)) {
 		row("")
 		row("Drill", "on "+d.Node+", "+d.Time.UTC().Format(time.RFC3339))
 		row("Backup", d.Backup.ID+" of "+d.Backup.Node+", "+d.Backup.Created.UTC().Format(time.RFC3339))
-		n := drills.Summary("", cluster.Actor{}, *d)
-		row("Keys", fmt.Sprintf("%d verified, %d failed, %d missing", n.Proved, n.Failed, n.Absent))
+		row("Keys", drills.Counts(drills.Summary("", cluster.Actor{}, *d)))
+		for _, t := range d.Tokens {
+			row("Slot "+t.Slot, drills.TokenWords(t))
+		}
 	}
 	if v.Owner != "" {
 		row("Owner certificate", v.Owner)

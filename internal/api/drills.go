@@ -6,8 +6,9 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// StartDrill verifies that the keys in a backup can be restored, without changing a token. The HSM
-// of this node opens each key and signs with it. The job's object is "drill/" and the ID for
+// StartDrill verifies that the keys in a backup can be restored, without restoring them. This node's
+// token in each slot opens the keys and signs with them. Where it cannot, the admin token stands in,
+// which "tokens" in the result says. The job's object is "drill/" and the ID for
 // GetDrill. If smart cards protect the keys, no job starts yet: see AnswerDrillCard.
 var StartDrill = declare[StartDrillResponse](Spec{
 	Name: "StartDrill", Summary: "Start a restore drill",

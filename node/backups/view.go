@@ -43,7 +43,7 @@ type Coverage struct {
 // Drilled returns the last drill that has passed with the current recovery code and cards, or nil.
 func (v View) Drilled() *cluster.Drill {
 	for i, d := range v.Drills {
-		if d.Passed() && !d.Partial && v.IsCurrent(d) {
+		if d.Passed() && !d.Partial && d.OpenedOnly == 0 && v.IsCurrent(d) {
 			return &v.Drills[i]
 		}
 	}

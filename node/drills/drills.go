@@ -37,6 +37,7 @@ type List struct {
 	recorded Recorded
 	seen     map[string]map[string]bool // keys in the backup, by slot and fingerprint
 	keys     []syncpkg.DrilledKey
+	tokens   []syncpkg.DrillToken
 }
 
 // NewList begins the list of a backup. recorded is from the state in it.
@@ -60,6 +61,40 @@ func (l *List) Opened(slot string, result syncpkg.KeyResult) {
 		k.Result, k.Error = syncpkg.Unknown, "it fits its public key in the backup, but the cluster had not recorded this key when the backup was created"
 	}
 	l.keys = append(l.keys, k)
+}
+
+// OpenedBy adds a token that keys were tried in.
+func (l *List) OpenedBy(t syncpkg.DrillToken) {
+	i := slices.IndexFunc(l.tokens, func(o syncpkg.DrillToken) bool { return o.Slot == t.Slot && (o.Unproved == "") == (t.Unproved == "") })
+	if i < 0 {
+		i, l.tokens = len(l.tokens), append(l.tokens, t)
+	} else {
+		l.tokens[i].Keys = append(l.tokens[i].Keys, t.Keys...)
+	}
+	slices.Sort(l.tokens[i].Keys)
+}
+
+// TokenWords names the token that has opened keys, and says what that leaves open.
+func TokenWords(t syncpkg.DrillToken) string {
+	name := fmt.Sprintf("%s (module %s, serial %s)", t.HSM, t.Module, t.Serial)
+	if t.Unproved == "" {
+		return "tested in the slot's token on " + name
+	}
+	text := "tested only in the admin token on " + name + ". That shows whether the keys in the backup are intact. " +
+		"It does not prove a restore to the slot, because " + t.Unproved
+	if len(t.Keys) > 0 {
+		text = acts.Plural(len(t.Keys), "key") + " " + text
+	}
+	return text
+}
+
+// Counts says how many keys had each result.
+func Counts(d cluster.Drill) string {
+	text := fmt.Sprintf("%d verified", d.Proved-d.OpenedOnly)
+	if d.OpenedOnly > 0 {
+		text += fmt.Sprintf(", %d opened only", d.OpenedOnly)
+	}
+	return text + fmt.Sprintf(", %d failed, %d missing", d.Failed, d.Absent)
 }
 
 // missing returns the keys that the node had and the backup lacks.
@@ -103,7 +138,7 @@ func (l *List) Result(clusterID, node string, now time.Time) syncpkg.Drill {
 		return cmp.Or(cmp.Compare(order[a.Result], order[b.Result]), cmp.Compare(a.Slot, b.Slot),
 			cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
-	return syncpkg.Drill{Cluster: clusterID, Node: node, Time: now, Keys: keys,
+	return syncpkg.Drill{Cluster: clusterID, Node: node, Time: now, Keys: keys, Tokens: l.tokens,
 		Backup: syncpkg.DrilledBackup{ID: m.ID, Cluster: m.Cluster.ID, Node: m.Node, Created: m.Created}}
 }
 
@@ -135,6 +170,9 @@ func Summary(id string, by cluster.Actor, d syncpkg.Drill) cluster.Drill {
 		switch k.Result {
 		case syncpkg.Proved, syncpkg.Unknown:
 			s.Proved++
+			if d.OpenedOnly(k) {
+				s.OpenedOnly++
+			}
 		case syncpkg.Missing:
 			s.Absent++
 		default:
@@ -145,7 +183,16 @@ func Summary(id string, by cluster.Actor, d syncpkg.Drill) cluster.Drill {
 }
 
 // Reports returns the commands that record the result of each key. A drill counts only if the current recovery code and cards have opened it.
-func Reports(d syncpkg.Drill, s *cluster.State, opens string) (reports []cluster.Command) {
+func Reports(d syncpkg.Drill, s *cluster.State, opens string) []cluster.Command {
+	return reportsAt(d, s, opens, s.Index)
+}
+
+// Reports is like the function Reports, but also says which backup was tested.
+func (l *List) Reports(d syncpkg.Drill, s *cluster.State) []cluster.Command {
+	return reportsAt(d, s, catalog.OpensOf(l.backup), min(l.backup.Index, s.Index)) // a restore of the cluster sets its index back
+}
+
+func reportsAt(d syncpkg.Drill, s *cluster.State, opens string, index uint64) (reports []cluster.Command) {
 	if s.Protocol() < cluster.ProtocolExpected || opens != catalog.Opens(s) {
 		return nil
 	}
@@ -159,8 +206,14 @@ func Reports(d syncpkg.Drill, s *cluster.State, opens string) (reports []cluster
 		case syncpkg.Missing:
 			g.result = cluster.TestMissing
 		}
+		if d.OpenedOnly(k) {
+			if g.result = cluster.TestOpened; s.Protocol() < cluster.ProtocolDrillTokens {
+				continue
+			}
+		}
 		if r := open[g]; r == nil || len(r.Keys) == cluster.MaxTestedKeys {
-			open[g] = &cluster.ReportTested{Slot: g.slot, Opens: opens, Result: g.result}
+			open[g] = &cluster.ReportTested{Slot: g.slot, Opens: opens, Result: g.result, From: d.Backup.Node, Index: index}
+			s.Spare(open[g])
 			reports = append(reports, open[g])
 		}
 		open[g].Keys = append(open[g].Keys, k.Fingerprint)

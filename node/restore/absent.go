@@ -29,6 +29,8 @@ type AbsentKey struct {
 	Escrow    bool         `json:"in_escrow"`            // it can be recovered from escrow
 	Stored    string       `json:"stored,omitempty"`     // the name by which this node opens that backup
 	Problem   string       `json:"problem,omitempty"`    // why this node cannot, and what to do instead
+
+	DrillFailed bool `json:"drill_failed,omitempty"` // it has failed in a drill, so its restore is likely to fail too
 }
 
 // Absent describes the absent key of a slot with a label, an ID, or at least 8 characters of a fingerprint.
@@ -69,6 +71,7 @@ func (rs *Restores) Describe(slot string, h cluster.Held) AbsentKey {
 	k.NameTaken = catalog.NamesIn(s, slot).Other(h)
 	source, readable := catalog.SourceOf(s, slot, fp, node)
 	b := source.Backup
+	k.DrillFailed = source.DrillFailed
 	_, member := s.Nodes[b.Node]
 	switch k.Backup, k.Outdated = b, source.Status == catalog.Outdated; {
 	case readable && s.Slots[slot].Seats[node].Node == "":
@@ -83,6 +86,8 @@ func (rs *Restores) Describe(slot string, h cluster.Held) AbsentKey {
 		k.Problem = fmt.Sprintf("%s had stored it in %s, in its destination %s: get that file, and restore the key from it", b.Node, b.File, b.Target)
 	case k.Escrow:
 		k.Problem = "no stored backup is known to have it: recover it from escrow"
+	case k.DrillFailed:
+		k.Problem = "it has failed in a drill: try an older or downloaded backup, or a node with another HSM"
 	case h.Obstacle != "":
 		k.Problem = "it could not leave its HSM, and no stored backup is known to have it: try the tools of the HSM"
 	default:

@@ -87,27 +87,34 @@ func (rs *Restores) convertKeys(ctx context.Context, opening *hsm.Opening, b bac
 	return keys, nil
 }
 
-// drillDomain verifies the keys of a domain with the domain key from the backup, not with that of a token.
-func (r *drillRun) drillDomain(ctx context.Context, opening *hsm.Opening, slot string, keys []syncpkg.Key) error {
-	keys = slices.DeleteFunc(slices.Clone(keys), func(k syncpkg.Key) bool { return !inDomain(k) })
+// checkDomainKey opens the keys of a domain with the domain key from the backup, which a new token would get. It returns the keys
+// that remain to be tested: the others, and in the token of a slot also those that have passed.
+func (t *trial) checkDomainKey(ctx context.Context, opening *hsm.Opening, all []syncpkg.Key) (rest []syncpkg.Key) {
+	var keys, sent []syncpkg.Key
+	for _, k := range all {
+		if !inDomain(k) {
+			rest = append(rest, k)
+			continue
+		}
+		keys = append(keys, k)
+		k.Domain = "" // its key is the package key here
+		sent = append(sent, k)
+	}
 	if len(keys) == 0 {
-		return nil
+		return rest
 	}
-	token, err := r.rs.around.Admin()
-	if r.inSlot[slot] {
-		token, err = r.rs.around.Slots.Token(slot)
-	}
+	b := t.run.backup
+	d := b.domains[t.pkg.Head.Header.Slot]
+	key, err := domainkey.OpenIn(ctx, t.token, opening, domainkey.For(d.ID, b.lock.Public), d.Sealed.Key)
 	if err != nil {
-		return err
-	}
-	d := r.backup.domains[slot]
-	key, err := domainkey.OpenIn(ctx, token, opening, domainkey.For(d.ID, r.backup.lock.Public), d.Sealed.Key)
-	if err != nil {
-		return fmt.Errorf("its domain key: %w", err)
+		t.fail(fmt.Errorf("opening its domain key: %w", err), keys...)
+		return rest
 	}
 	defer key.Close()
-	for i := range keys {
-		keys[i].Domain = "" // it is the package key now
+	good := t.verified
+	if t.inSlot {
+		good = func(k syncpkg.Key, _ syncpkg.KeyResult) { rest = append(rest, k) }
 	}
-	return r.batches(ctx, key, slot, keys)
+	t.prove(ctx, key, keys, sent, good)
+	return rest
 }

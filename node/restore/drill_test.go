@@ -1,17 +1,14 @@
 package restore
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/drills"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -46,7 +43,7 @@ func TestDrillInAnotherToken(t *testing.T) {
 		"it waited":       {state("a", seat), state("a", waiting)},
 		"it waits":        {state("a", waiting), state("a", seat)},
 	} {
-		if why := New(h, Around{}).drillObstacle("pki", c.now, c.then); !strings.Contains(why, "use a later backup") {
+		if why := New(h, Around{}).drillObstacle(backupKeys{}, "pki", c.now, c.then); !strings.Contains(why, "use a later backup") {
 			t.Errorf("%s: %q", name, why)
 		}
 	}
@@ -83,25 +80,21 @@ func TestDrillOfMLDSA(t *testing.T) {
 	}
 }
 
-// A failing token stands in for one that refuses each key with a code.
-type failing hsm.Code
-
-func (failing) Close() {}
-
-func (f failing) Try(context.Context, []byte, []hsm.Incoming) ([]hsm.Arrived, error) {
-	return []hsm.Arrived{{Err: &hsm.Error{Code: hsm.Code(f)}}}, nil
-}
-
-// TestDrillOfUnsupportedKey: a key that the HSM cannot test is neither broken nor verified.
-func TestDrillOfUnsupportedKey(t *testing.T) {
+// TestWhatIsAVerdict: an HSM that is absent or full says nothing about a key, however the step has named its error.
+func TestWhatIsAVerdict(t *testing.T) {
 	t.Parallel()
-	rs := New(nodetest.Host(t), Around{})
-	for code, broken := range map[hsm.Code]int{hsm.Unsupported: 0, hsm.BadWrapped: 1} {
-		r := drillRun{rs: rs, list: drills.NewList(backup.Manifest{}, nil)}
-		err := r.batch(t.Context(), failing(code), "pki", []syncpkg.Key{{Class: syncpkg.ClassPrivate, Type: "Ed25519", Label: "ssh"}})
-		d := drills.Summary("", cluster.Actor{}, r.list.Result("", "", time.Now()))
-		if d.Failed != broken || d.Proved != 0 || acts.IsRefusal(err) != (broken == 0) {
-			t.Errorf("code %d: %+v, %v", code, d, err)
+	for err, verdict := range map[error]bool{
+		&hsm.Error{Code: hsm.BadWrapped, RV: 0x110}: true,
+		&hsm.Error{Code: hsm.Device, RV: 0x13}:      true,
+		&hsm.Error{Code: hsm.NotProved}:             true,
+		&hsm.Error{Code: hsm.BadWrapped, RV: 0x32}:  false,
+		&hsm.Error{Code: hsm.Device, RV: 0x31}:      false,
+		&hsm.Error{Code: hsm.Timeout}:               false,
+		&hsm.Error{Code: hsm.NoToken}:               false,
+		acts.Refuse("the slot is closed"):           false,
+	} {
+		if passing(fmt.Errorf("a step: %w", err)) == verdict {
+			t.Errorf("%v: want a verdict: %t", err, verdict)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func (c *Cache) OfKeys(s *cluster.State) []Key {
 func sameInputs(a, b *cluster.State) bool {
 	return a == b || keycache.Shared(a.Keys, b.Keys) && keycache.Shared(a.Backup.Keys, b.Backup.Keys) && keycache.Shared(a.Nodes, b.Nodes) &&
 		keycache.Shared(a.Slots, b.Slots) && keycache.Shared(a.Accepted, b.Accepted) && keycache.Shared(a.Destroyed, b.Destroyed) &&
-		keycache.Shared(a.Vanished, b.Vanished) && a.Backup.Cards.Lacking() == b.Backup.Cards.Lacking() &&
+		keycache.Shared(a.Vanished, b.Vanished) && keycache.Shared(a.Backup.Tested, b.Backup.Tested) && a.Backup.Cards.Lacking() == b.Backup.Cards.Lacking() &&
 		Opens(a) == Opens(b) && Possible(a) == Possible(b) && a.Backup.Code.Set.Equal(b.Backup.Code.Set) && a.Backup.Cards.Set.Equal(b.Backup.Cards.Set)
 }
 

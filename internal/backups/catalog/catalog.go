@@ -70,12 +70,12 @@ func (r Record) count() (keys int) {
 	return keys
 }
 
-// FailedAfter returns the value of Failed after drills, which are ordered oldest first. Only a drill of all keys clears a failure.
+// FailedAfter returns the value of Failed after drills, which are ordered oldest first. Only a drill of all keys in their slots clears a failure.
 func (r Record) FailedAfter(drills []cluster.Drill) bool {
 	failed := r.Failed
 	for _, d := range drills {
 		if d.Backup == r.ID {
-			failed = !d.Good() || failed && d.Proved < r.count()
+			failed = !d.Good() || failed && d.Proved-d.OpenedOnly < r.count()
 		}
 	}
 	return failed
@@ -121,7 +121,7 @@ func (c Catalog) Newest(s *cluster.State) Record {
 }
 
 // Report returns the node's report on a slot: for each of its current and former keys, the newest backup on this machine, and the
-// newest on another one.
+// newest on another one. It adds an earlier one that a drill has verified after a later one had failed.
 func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBackup) {
 	if _, exists := s.Slots[slot]; !exists || len(c) == 0 {
 		return nil
@@ -131,6 +131,12 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 		local bool
 	}
 	opens, room, marks := Opens(s), cluster.MaxKeyMarks, map[int][]keyMark{} // by the position of the record
+	verified := map[keyID][]uint64{}                                         // log indexes
+	for k, drilled := range unrepaired(s) {
+		if k.slot == slot && drilled.Verified > 0 {
+			verified[k.id] = append(verified[k.id], drilled.Verified)
+		}
+	}
 	first, rest := reportedKeys(s, slot)
 	for _, keys := range []map[string]bool{first, rest} {
 		open := map[need]bool{}
@@ -139,11 +145,11 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 			open[need{id, true}], open[need{id, false}] = true, true
 		}
 		for i, r := range c {
-			if len(open) == 0 || !r.usable(opens) || marks[i] == nil && len(marks) == cluster.MaxStoredFiles {
+			if len(open)+len(verified) == 0 || !r.usable(opens) || marks[i] == nil && len(marks) == cluster.MaxStoredFiles {
 				continue
 			}
 			for m := range r.Keys[slot].all() {
-				if n := (need{m.id, r.Local}); open[n] && room > 0 {
+				if n := (need{m.id, r.Local}); (open[n] || slices.Contains(verified[m.id], r.Index)) && room > 0 {
 					delete(open, n)
 					marks[i], room = append(marks[i], m), room-1
 				}
@@ -204,8 +210,12 @@ func (c Catalog) Lacks(s *cluster.State, node string) string {
 			continue
 		}
 		for fp, h := range sortedEntries(s.Keys[label][node].Keys) {
-			if _, destroyed := s.Destruction(label, fp); h.Obstacle == "" && !destroyed && usable.edition(label, fp) != editionOf(h) {
-				d.line("%q %s %x", label, fp, editionOf(h))
+			counting, since := usable, countsSince(s, label, fp, node)
+			if since > 0 { // a drill may have verified a download
+				counting = usable.Where(func(r Record) bool { return r.Index >= since })
+			}
+			if _, destroyed := s.Destruction(label, fp); h.Obstacle == "" && !destroyed && counting.edition(label, fp) != editionOf(h) {
+				d.line("%q %s %x %d", label, fp, editionOf(h), since)
 				lacks = true
 			}
 		}

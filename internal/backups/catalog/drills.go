@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"iter"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -12,10 +14,10 @@ const DrillInterval = 180 * 24 * time.Hour
 // Drilled sorts the keys by what drills with the current recovery code and cards have shown. It omits accepted keys.
 type Drilled struct {
 	Known    bool `json:"known"`    // a drill has recorded its keys, which those of earlier versions did not
-	Verified int  `json:"verified"` // the number of keys that a drill has verified within 180 days
+	Verified int  `json:"verified"` // the number of keys that a drill has verified in the token of their slot within 180 days
 	Untested int  `json:"untested"` // the number of other keys
 
-	Failed  []Key `json:"-"` // in their last drill
+	Failed  []Key `json:"-"` // see Key.DrillFailed
 	Missed  []Key `json:"-"` // a drill has lacked them, and none has tested them
 	Overdue []Key `json:"-"` // no drill has verified them for DrillInterval
 }
@@ -33,17 +35,49 @@ func DrilledKeys(s *cluster.State, keys []Key, since, now time.Time) (d Drilled)
 		switch {
 		case k.Status == Accepted:
 			continue
+		case k.DrillFailed:
+			d.Failed = append(d.Failed, k)
 		case t.Result == cluster.TestVerified && !old(t.Time):
 			d.Verified++
 			continue
-		case t.Result == cluster.TestFailed:
-			d.Failed = append(d.Failed, k)
 		case t.Result == cluster.TestMissing:
 			d.Missed = append(d.Missed, k)
-		case k.Backup.File != "" && (t.Result != "" || old(since) && old(k.listed)):
+		case k.Backup.File != "" && (t.Result == cluster.TestVerified || old(since) && old(k.listed)):
 			d.Overdue = append(d.Overdue, k)
 		}
 		d.Untested++
 	}
 	return d
+}
+
+// A markedKey is a key as records name it.
+type markedKey struct {
+	slot string
+	id   keyID
+}
+
+// unrepaired yields the keys for which a node's new backups do not count, each with that node's drilled backups.
+func unrepaired(s *cluster.State) iter.Seq2[markedKey, cluster.DrilledBackups] {
+	return func(yield func(markedKey, cluster.DrilledBackups) bool) {
+		for name, t := range s.Backup.Tested {
+			if t.Failure == nil {
+				continue
+			}
+			fp, slot, _ := strings.Cut(name, " ")
+			for node, b := range t.Failure.Nodes {
+				_, member := s.Nodes[node]
+				if !b.Repaired() && (member || t.Result == cluster.TestFailed) && !yield(markedKey{slot, cluster.MarkID(fp)}, b) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// countsSince returns the log index from which a node's backups count again for a key that has failed, or 0.
+func countsSince(s *cluster.State, slot, fingerprint, node string) uint64 {
+	if f := s.Tested(slot, fingerprint).Failure; f != nil && f.Nodes[node].Repaired() {
+		return f.Nodes[node].Verified
+	}
+	return 0
 }

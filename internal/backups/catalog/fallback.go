@@ -80,6 +80,8 @@ func (f Fallback) Words() string {
 	b := f.Backup
 	switch {
 	case b.File != "":
+	case f.DrillFailed && !f.Escrow:
+		return "failed in a drill, and cannot be expected to come back from a backup or from escrow"
 	case f.Escrow && f.Status == Unknown:
 		return "can be recovered from escrow" + unknown
 	case f.Escrow:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -26,7 +27,7 @@ func TestHistories(t *testing.T) {
 	}
 	first, complete := testenv.Seed(t), 0
 	for round := range rounds {
-		h := history{world: newWorld(), rand: rand.New(rand.NewPCG(first, uint64(round))), kept: map[kept]bool{}}
+		h := history{world: newWorld(), rand: rand.New(rand.NewPCG(first, uint64(round))), kept: map[kept]bool{}, spoiled: map[slotKey]uint64{}}
 		for range 80 {
 			h.step()
 			if h.rand.IntN(3) == 0 {
@@ -57,6 +58,8 @@ type history struct {
 	rand *rand.Rand
 	log  []string
 	kept map[kept]bool
+
+	spoiled map[slotKey]uint64 // no backup before this log index restores the key
 }
 
 // kept is a key that a place had a backup of.
@@ -117,6 +120,8 @@ func (h *history) step() {
 			delete(p.files, pick(h.rand, slices.Sorted(maps.Keys(p.files))))
 			maps.DeleteFunc(h.kept, func(k kept, _ bool) bool { return k.place == p })
 		}},
+		{"drill fails", 1, fp != "", func() { h.failDrill(slotKey{slot, fp}) }},
+		{"HSMs repaired, and downloads drilled", 3, true, h.passDrills},
 		{"offline", 1, true, func() { n.offline = true }},
 		{"online", 3, true, func() { n.offline = false }},
 	}
@@ -132,7 +137,23 @@ func (h *history) step() {
 	s.do()
 }
 
+func (h *history) failDrill(k slotKey) {
+	h.spoiled[k] = math.MaxUint64
+	h.drilled(k, cluster.TestFailed, cluster.DrilledBackups{Failed: h.s.Index})
+}
+
+func (h *history) passDrills() {
+	h.tick()
+	for k, until := range h.spoiled {
+		if until == math.MaxUint64 {
+			h.spoiled[k] = h.s.Index
+			h.drilled(k, cluster.TestVerified, cluster.DrilledBackups{Failed: h.s.Index - 1, Verified: h.s.Index})
+		}
+	}
+}
+
 func (h *history) heal() {
+	h.passDrills()
 	h.confirmOwner()
 	for name, n := range h.nodes {
 		n.offline = false
@@ -160,7 +181,8 @@ func (h *history) promises(c Coverage) error {
 		}
 		places := h.nodes[k.Backup.Node].places
 		p, key := places[slices.IndexFunc(places, func(p *place) bool { return p.name == k.Backup.Target })], slotKey{k.Slot, k.Fingerprint}
-		if f := p.files[k.Backup.File]; p.broken || !f.opens || f.secrets != h.secrets || f.keys[key] != latest[key].Stored || p.local != (k.Status == Local) {
+		if f := p.files[k.Backup.File]; p.broken || !f.opens || f.secrets != h.secrets || f.index < h.spoiled[key] ||
+			f.keys[key] != latest[key].Stored || p.local != (k.Status == Local) {
 			return fmt.Errorf("the verdict is %+v, and the file has %+v", k, f)
 		}
 	}

@@ -112,13 +112,17 @@ func IsLatest(l cluster.LatestCopy, m backup.Manifest, then *cluster.State, slot
 }
 
 // SourceOf returns the best backup of one key, and whether a node can read it: it has stored the file itself, or has a destination
-// with the same name on another machine.
+// with the same name on another machine. If failed drills have left the key none, it returns one to try, with DrillFailed set.
 func SourceOf(s *cluster.State, slot, fingerprint, node string) (k Key, readable bool) {
 	shared := func(target string, local bool) bool {
 		return !local && slices.ContainsFunc(s.Backup.Runs[node], func(r cluster.BackupRun) bool { return r.Target == target && !r.Local })
 	}
 	all := newEvaluator(s, slot)
-	k = all.key(fingerprint)
+	if k = all.key(fingerprint); k.DrillFailed && k.Backup.File == "" {
+		all.lastResort = true
+		k = all.key(fingerprint)
+	}
+	k.DrillFailed = all.lastResort
 	for _, reads := range []func(reportedBackup) bool{
 		func(f reportedBackup) bool { return f.node == node },
 		func(f reportedBackup) bool { return shared(f.Target, f.Local) },
@@ -126,6 +130,7 @@ func SourceOf(s *cluster.State, slot, fingerprint, node string) (k Key, readable
 		some := all
 		some.files = slices.DeleteFunc(slices.Clone(all.files), func(f reportedBackup) bool { return !reads(f) })
 		if near := some.key(fingerprint); near.Backup.File != "" && near.Restorable() == k.Restorable() {
+			near.DrillFailed = k.DrillFailed
 			return near, true
 		}
 	}

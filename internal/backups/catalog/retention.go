@@ -51,16 +51,13 @@ func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 
 // needed reports for each record whether it is the last backup of a key that may still be wanted. That is the newest which
 // has the key, the newest of those that has failed no drill, and the newest of those that opens with the current secrets.
+// After a failed drill it is also each one up to the failed backup, because any of them may be the last that works.
 func (c Catalog) needed(s *cluster.State) []bool {
-	type key struct {
-		slot string
-		id   keyID
-	}
-	destroyed, now := map[key]bool{}, c.now(s)
+	destroyed, now := map[markedKey]bool{}, c.now(s)
 	for _, d := range s.Destroyed {
 		// A program may have deleted the key by mistake, and an order that no node has carried out can be withdrawn.
 		age := now.Sub(d.Time)
-		destroyed[key{d.Slot, cluster.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && (d.Ender().Confirmed() && age > KeepDestroyed || age > KeepDeleted)
+		destroyed[markedKey{d.Slot, cluster.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && (d.Ender().Confirmed() && age > KeepDestroyed || age > KeepDeleted)
 	}
 	needed, opens := make([]bool, len(c)), Opens(s)
 	for _, counts := range []func(Record) bool{
@@ -68,14 +65,14 @@ func (c Catalog) needed(s *cluster.State) []bool {
 		func(r Record) bool { return r.Opens != "" && !r.Absent && !r.Failed },
 		func(r Record) bool { return r.usable(opens) },
 	} {
-		seen := map[key]bool{}
+		seen := map[markedKey]bool{}
 		for i, r := range c {
 			if !counts(r) {
 				continue
 			}
 			for slot, keys := range r.Keys {
 				for m := range keys.all() {
-					if k := (key{slot, m.id}); !seen[k] && !destroyed[k] {
+					if k := (markedKey{slot, m.id}); !seen[k] && !destroyed[k] {
 						seen[k], needed[i] = true, true
 					}
 				}
@@ -83,6 +80,13 @@ func (c Catalog) needed(s *cluster.State) []bool {
 		}
 		if i := slices.IndexFunc(c, counts); i >= 0 { // it has the state
 			needed[i] = true
+		}
+	}
+	for k, drilled := range unrepaired(s) {
+		for i, r := range c {
+			if !needed[i] && r.Index <= drilled.Failed && r.Opens != "" && !r.Absent && !destroyed[k] {
+				_, needed[i] = r.Keys[k.slot].find(k.id)
+			}
 		}
 	}
 	return needed

@@ -162,6 +162,38 @@ func TestFailedDrill(t *testing.T) {
 	}
 }
 
+// TestKeyThatFailed: new backups neither count nor displace the earlier ones, one of which a drill may still verify.
+func TestKeyThatFailed(t *testing.T) {
+	w, key, cache := newWorld(), slotKey{"root", "ca"}, new(Cache)
+	n := w.nodes["node2"]
+	w.put(key.slot, n.name, key.fp, "")
+	for range keepAutomatic {
+		w.store(n, n.places[0], true)
+	}
+	w.report()
+	before, failed, first := *w.s, n.catalog[0], n.catalog[keepAutomatic-1]
+	w.drilled(key, cluster.TestFailed, cluster.DrilledBackups{Failed: failed.Index})
+	if !cache.OfKeys(&before)[0].Restorable() || cache.OfKeys(w.s)[0].Restorable() {
+		t.Error("the cache does not notice the drill")
+	}
+	for range 2 * keepAutomatic {
+		w.store(n, n.places[0], true)
+	}
+	w.report()
+	if k := OfKey(w.s, key.slot, key.fp); k.Cause != FailedDrill || k.Backup.File != "" || len(Sealable(w.s, key.slot, []string{key.fp})) > 0 {
+		t.Errorf("after later backups: %+v", k)
+	}
+	if k, readable := SourceOf(w.s, key.slot, key.fp, n.name); !readable || !k.DrillFailed {
+		t.Errorf("a restore cannot be tried, or has no warning: %+v", k)
+	}
+	w.drilled(key, cluster.TestVerified, cluster.DrilledBackups{Failed: failed.Index, Verified: first.Index})
+	w.store(n, n.places[0], true)
+	w.report()
+	if k := OfKey(w.s, key.slot, key.fp); !k.Restorable() || k.Backup.File != first.File {
+		t.Errorf("after a drill of the first backup: %+v", k)
+	}
+}
+
 // TestBackupOfAbandonedHistory: after a restore from an earlier backup, a later one of the lost cluster is not the newest.
 func TestBackupOfAbandonedHistory(t *testing.T) {
 	w := newWorld()

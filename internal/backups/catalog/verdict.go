@@ -44,10 +44,12 @@ const (
 	NoCards   Cause = "too-few-cards" // too many of the smart cards that open backups were reported lost
 	Vanished  Cause = "vanished"      // no token has it any more
 	NameTaken Cause = "name-taken"    // it has vanished, and another key has its ID, or a label that they may not share
+
+	FailedDrill Cause = "drill-failed" // it has failed in a drill, and none has verified its stored backups since
 )
 
 // Causes lists them.
-var Causes = []Cause{Closed, NoCode, Stays, NoWrap, NoTrial, NoRelay, NoDomain, NoCards, Vanished, NameTaken, Pending}
+var Causes = []Cause{FailedDrill, Closed, NoCode, Stays, NoWrap, NoTrial, NoRelay, NoDomain, NoCards, Vanished, NameTaken, Pending}
 
 // A File is a stored backup.
 type File struct {
@@ -68,6 +70,8 @@ type Key struct {
 	Status      Status `json:"status"`
 	Cause       Cause  `json:"cause,omitempty"` // why it is outdated or missing
 	Backup      File   `json:"backup,omitzero"` // the best backup that restores it; of equally good ones, the newest
+
+	DrillFailed bool `json:"drill_failed,omitempty"` // it lacks a backup because of a failed drill
 
 	Since time.Time `json:"-"` // of a key that is Pending: since when a backup could have been created
 
@@ -170,13 +174,14 @@ func OfKey(s *cluster.State, slot, fingerprint string) Key {
 
 // An evaluator computes the status of the keys of one slot.
 type evaluator struct {
-	s        *cluster.State
-	slot     string
-	known    bool
-	possible bool
-	noCards  bool
-	holders  []string
-	files    []reportedBackup // that open with the current secrets, the newest first
+	s          *cluster.State
+	slot       string
+	known      bool
+	possible   bool
+	noCards    bool
+	lastResort bool // backups count despite failed drills
+	holders    []string
+	files      []reportedBackup // that open with the current secrets, the newest first
 }
 
 type reportedBackup struct {
@@ -224,12 +229,18 @@ func (j evaluator) key(fp string) Key { return j.evaluate(summarize(j.s, j.slot,
 func (j evaluator) evaluate(s *keySummary) Key {
 	fp := s.fingerprint
 	k := Key{Slot: j.slot, Fingerprint: fp, Label: s.label, ID: s.id, Status: Missing, listed: s.listed}
+	tested := j.s.Tested(j.slot, fp)
+	failed := tested.Result == cluster.TestFailed
 	for i := range j.files {
 		f := &j.files[i]
 		if f.Local && k.Status == Local { // it cannot be better
 			continue
 		}
 		e, found := Keys(f.Keys).find(s.mark)
+		if found && !j.lastResort && !tested.Counts(j.s, f.node, f.Index) {
+			failed = failed || slices.Contains(s.current, e)
+			continue
+		}
 		if status := rank(slices.Contains(s.current, e), f.Local); found && better(k.Status, status) != k.Status {
 			k.Status, k.Backup = status, File{f.node, f.Target, f.File, f.ID, f.Created, f.Local}
 		}
@@ -237,12 +248,15 @@ func (j evaluator) evaluate(s *keySummary) Key {
 			break
 		}
 	}
+	k.DrillFailed = failed && k.Wanting()
 	_, accepted := j.s.Acceptance(j.slot, fp)
 	switch {
 	case accepted && k.Wanting():
 		k.Status = Accepted
 	case !j.known && j.s.Backup.Code.Digest() != "":
 		k.Status = Unknown
+	case k.DrillFailed:
+		k.Cause = FailedDrill
 	case k.Wanting():
 		k.Cause, k.Since = j.cause(fp)
 	}

@@ -42,6 +42,7 @@ type place struct {
 // content is the result of a restore from a file.
 type content struct {
 	opens                  bool
+	index                  uint64
 	secrets, guards, codes int
 	keys                   map[slotKey]string // Held.Stored
 }
@@ -57,7 +58,7 @@ func newWorld() *world {
 		Policies: map[string]cluster.Policy{}, Destroyed: map[string]cluster.Destruction{}, Accepted: map[string]cluster.Acceptance{}}
 	w.s.Cluster.ID = "c1"
 	w.s.Accounts = map[string]cluster.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}}
-	w.s.Backup = cluster.Backup{Runs: map[string][]cluster.BackupRun{}, Keys: map[string]cluster.BackedUp{}}
+	w.s.Backup = cluster.Backup{Runs: map[string][]cluster.BackupRun{}, Keys: map[string]cluster.BackedUp{}, Tested: map[string]cluster.Tested{}}
 	for _, slot := range slotNames {
 		w.s.Slots[slot], w.s.Keys[slot] = cluster.Slot{Label: slot, Seats: map[string]cluster.Seat{}}, map[string]cluster.Inventory{}
 	}
@@ -123,6 +124,13 @@ func (w *world) remove(k slotKey, ordered bool) {
 	}
 }
 
+// drilled records what drills have shown of a key in the backups of both nodes.
+func (w *world) drilled(k slotKey, result string, b cluster.DrilledBackups) {
+	w.s.Backup.Tested = maps.Clone(w.s.Backup.Tested)
+	w.s.Backup.Tested[k.fp+" "+k.slot] = cluster.Tested{Time: w.now, Opens: Opens(w.s), Result: result,
+		Failure: &cluster.DrillFailure{Nodes: map[string]cluster.DrilledBackups{"node1": b, "node2": b}}}
+}
+
 // latest returns each key as it was changed last.
 func (w *world) latest() map[slotKey]cluster.Held {
 	keys := map[slotKey]cluster.Held{}
@@ -161,7 +169,7 @@ func (w *world) store(n *machine, p *place, automatic bool) {
 		m.Lock = w.s.Backup.Cards.Lock
 	}
 	c := content{opens: w.s.Backup.Code.Owner == cluster.CertificateHash(w.s.Cluster.Owner), secrets: w.secrets, guards: w.guards, codes: w.codes[n.name], keys: map[slotKey]string{}}
-	if c.opens {
+	if c.index = m.Index; c.opens {
 		m.Vouch = []byte{1}
 	}
 	written := map[string][]string{}

@@ -213,6 +213,8 @@ func (f inputs) backup() (tasks []Task, summary string) {
 		switch k.Cause {
 		case catalog.Closed:
 			t.Need, t.Text = OpenSlot, "Its slot was closed before a backup was created. Activate it until there is one."
+		case catalog.FailedDrill:
+			t.Text = "It has failed in a drill. Create a backup, and run a drill with it."
 		case catalog.NoCards:
 			t.Text = "Too few smart cards are left to open backups. Choose the cards again."
 		case catalog.Stays, catalog.NoWrap, catalog.NoTrial, catalog.NoRelay:
@@ -237,6 +239,10 @@ func Locate(lost *cluster.State, from string, uploaded []cluster.FoundKey) []clu
 		f := &uploaded[i]
 		f.Latest = catalog.Latest(lost, k, from)
 		f.Latest.Outdated = f.Latest.Outdated && has
+		if k.DrillFailed { // the new HSM may take it
+			source, _ := catalog.SourceOf(lost, k.Slot, k.Fingerprint, from)
+			k.Backup = source.Backup
+		}
 		if v, _ := lost.VanishedKey(k.Slot, k.Fingerprint); k.Backup.File == "" {
 			k.Backup.Target, k.Backup.File = v.Backup.Target, v.Backup.File
 		}

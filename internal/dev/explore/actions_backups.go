@@ -26,6 +26,10 @@ var backupActions = []action{
 	{name: "download-backup", weight: 3, takes: aNode, ops: "DownloadBackup", run: (*world).downloadBackup},
 	{name: "replace-recovery-code", weight: 2, takes: aNode, ops: "CreateRecoveryCode ConfirmRecoveryCode", run: (*world).replaceRecoveryCode},
 	{name: "drill", weight: 4, takes: aNode, hows: append([]string{"all", "all"}, slotNames...), ops: "StartDrill", when: hasBackups, run: (*world).drill},
+	{name: "fail-drill", weight: 2, takes: seatOfKey, ops: "StartDrill", run: (*world).failDrill,
+		when: func(w *world, t target) bool {
+			return isCurrent(w, t) && t.k.kind != fixed && len(w.running()) == len(w.members) && unthrottled(4)(w, t)
+		}},
 	{name: "restore-key", weight: 10, takes: seatOfKey, ops: "OpenBackup RestoreBackupKeys", run: (*world).restoreKey,
 		when: func(w *world, t target) bool {
 			return len(t.k.files) > 0 && len(w.holders(t.k)) == 0 && restorable(w, t)
@@ -117,7 +121,7 @@ func (w *world) replaceRecoveryCode(t target) error {
 		return err
 	}
 	for _, k := range w.keys {
-		k.tested, k.missed = false, false
+		k.tested, k.opened, k.missed = false, false, false
 	}
 	return w.checkLastDrill(t.m)
 }
@@ -270,20 +274,11 @@ func (w *world) drill(t target) error {
 	if err := t.m.get("/backups", &b); err != nil {
 		return err
 	}
-	args := []string{"backup", "drill", "-o", "json"}
+	var args []string
 	if t.how != "all" {
-		args = append(args, "--slot", t.how)
+		args = []string{"--slot", t.how}
 	}
-	out, failed := w.typed(t.m, w.code, args...)
-	var result struct {
-		Keys []struct{ Fingerprint, Result string }
-	}
-	if json.Unmarshal([]byte(out), &result) == nil {
-		w.drilled, w.drillMissed = true, false
-	}
-	for _, r := range result.Keys {
-		w.recordDrilled(r.Fingerprint, r.Result)
-	}
+	_, failed := w.runDrill(t.m, args...)
 	if k := w.find(func(k *key) bool { return k.usable() && k.kind != fixed }); refused(failed) && t.how == "all" && b.Coverage.Survives && k != nil {
 		return w.broken(drillWrong, "%v", failed)
 	}
@@ -293,14 +288,91 @@ func (w *world) drill(t target) error {
 	return w.checkLastDrill(t.m)
 }
 
+// runDrill runs a drill, and records it. It returns the results that the tokens of slots gave, by fingerprint.
+func (w *world) runDrill(m *machine, args ...string) (map[string]string, error) {
+	out, failed := w.typed(m, w.code, append([]string{"backup", "drill", "-o", "json"}, args...)...)
+	var result struct {
+		Keys   []struct{ Slot, Fingerprint, Result string }
+		Tokens []struct{ Slot, Serial, Unproved string }
+	}
+	if json.Unmarshal([]byte(out), &result) == nil {
+		w.drilled, w.drillMissed = true, false
+	}
+	inSlot, results := map[string]bool{}, map[string]string{}
+	for _, t := range result.Tokens {
+		if inSlot[t.Slot] = t.Unproved == ""; inSlot[t.Slot] && (!m.open(t.Slot) || m.seats[t.Slot].serial != t.Serial) {
+			return nil, w.broken(drillOverrated, "it names the token %s, which %s has not open in slot %s", t.Serial, m.name, t.Slot)
+		}
+	}
+	for _, r := range result.Keys {
+		w.recordDrilled(r.Fingerprint, r.Result, inSlot[r.Slot] || result.Tokens == nil) // earlier releases name no token
+		if inSlot[r.Slot] {
+			results[r.Fingerprint] = r.Result
+		}
+	}
+	return results, failed
+}
+
+// failDrill runs a drill while a token takes no keys, and another after its repair. In between, new backups must not count.
+func (w *world) failDrill(t target) error {
+	path := filepath.Join(w.dir, "drill.tar")
+	defer os.Remove(path)
+	if _, err := w.change(t.m, "", "", "backup", "now", "--file", path); err != nil {
+		return err
+	}
+	drill := func() (string, error) {
+		results, err := w.runDrill(t.m, path, "--slot", t.slot)
+		return results[t.k.fingerprint], err
+	}
+	if result, err := drill(); err != nil {
+		return err
+	} else if result != "proved" {
+		return refusal("the drill does not test the key in its slot")
+	}
+	if _, err := w.asProgram(t.m, t.slot, call{Do: block}); err != nil {
+		return err
+	}
+	result, failed := drill()
+	if _, err := w.asProgram(t.m, t.slot, call{Do: unblock}); err != nil {
+		return err
+	}
+	if result != "failed" {
+		return w.broken(drillOverrated, "%s is %q although its token takes no keys: %v", t.k, result, failed)
+	}
+	backedUp := w.backUp(w.running()...)
+	if err := w.eventually(func() error { return w.checkFailed(t.k) }); err != nil {
+		return err
+	}
+	if _, err := drill(); err != nil {
+		return fmt.Errorf("the drill after the repair: %v", err) // no refusal, because the key stays failed
+	}
+	return backedUp
+}
+
+// checkFailed: no node names a backup for a key that has failed in a drill, and each has an alert.
+func (w *world) checkFailed(k *key) error {
+	for _, m := range w.running() {
+		var s status
+		var saved []savedKey
+		if err := m.getAll(query{"/status", &s}, query{"/backups/coverage", &saved}); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(saved, func(b savedKey) bool { return b.Fingerprint == k.fingerprint && b.Backup.File != "" }) ||
+			!slices.ContainsFunc(s.Problems, func(p problem) bool { return p.Kind == "drill_failed" }) {
+			return w.broken(drillIgnored, "%s names a backup of %s, or has no alert", m.name, k)
+		}
+	}
+	return nil
+}
+
 // recordDrilled records the result of a key in a drill. An "unknown" key has proved itself too: the backup was created before its
 // node had listed it.
-func (w *world) recordDrilled(fingerprint, result string) {
+func (w *world) recordDrilled(fingerprint, result string, inSlot bool) {
 	w.note("    %.16s: %s", fingerprint, result)
 	verified := result == "proved" || result == "unknown"
 	w.drillMissed = w.drillMissed || !verified
 	if k := w.find(func(k *key) bool { return k.fingerprint == fingerprint }); k != nil {
-		k.tested = k.tested || verified
+		k.tested, k.opened = k.tested || verified && inSlot, k.opened || verified
 		k.missed = k.missed || result == "missing" && k.kind != fixed && k.expected() // a destroyed key needs no backup
 	}
 }

@@ -49,6 +49,8 @@ func (c call) describe() string {
 		return id + " # and set the label " + c.Label + ", for each object of the key"
 	case certify:
 		return "--write-object certificate.der --type cert --label " + c.Label + " " + id + " # and delete the earlier one"
+	case block, unblock:
+		return fmt.Sprintf("# set CKA_DERIVE=%t on the transport key", c.Do == unblock)
 	case distrust:
 		return "--delete-object --type secrkey --label " + domainKey
 	case uncertify:

@@ -35,6 +35,7 @@ var (
 	backupReplaced = kind{"a download replaces a backup that has more keys", true}
 	drillWrong     = kind{"a drill fails although backups are good", true}
 	drillOverrated = kind{"a drill counts for keys that it has not tested", true}
+	drillIgnored   = kind{"a key counts as restorable after it has failed in a drill", true}
 	dryRunWrong    = kind{"a dry run differs from the real one", true}
 	keyNotRestored = kind{"a key cannot be restored from its backup", true}
 	restoreFails   = kind{"the restore of good backups fails", false}
@@ -174,9 +175,9 @@ func (w *world) checkExpiry(v *view) error {
 	return nil
 }
 
-// checkDrillAlert: the alert about a key that a drill has missed ends only with a drill that verifies it.
+// checkDrillAlert: the alert about a key that a drill has missed ends only with a drill that opens it.
 func (w *world) checkDrillAlert(v *view) error {
-	k := w.find(func(k *key) bool { return k.usable() && k.missed && !k.tested })
+	k := w.find(func(k *key) bool { return k.usable() && k.missed && !k.opened })
 	if k != nil && !v.reports("drill_failed", "drill_due") {
 		return w.broken(drillOverrated, "the alert has ended, although no drill has verified %s", k)
 	}

@@ -19,8 +19,8 @@ func TestDeletionOfLastCopyEndsWithItsOrder(t *testing.T) {
 func TestDrillAlertEndsWithProof(t *testing.T) {
 	for result, ends := range map[string]bool{"proved": true, "unknown": true, "missing": false, "failed": false} {
 		w := &world{record: &record{keys: []*key{{fingerprint: "0a", listed: true}}}}
-		w.recordDrilled("0a", "missing")
-		w.recordDrilled("0a", result)
+		w.recordDrilled("0a", "missing", true)
+		w.recordDrilled("0a", result, true)
 		if err := w.checkDrillAlert(new(view)); (err == nil) != ends {
 			t.Errorf("no alert after %q: %v", result, err)
 		}

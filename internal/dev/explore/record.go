@@ -103,7 +103,8 @@ type key struct {
 	request string // the request to destroy it that waits for approval
 
 	files          []string // the stored backups that Keyferry has named for it
-	tested, missed bool     // a drill with the current code has verified it; has reported it as absent
+	tested, missed bool     // a drill with the current code has verified it in its slot; has reported it as absent
+	opened         bool     // one has verified it in any token
 }
 
 func (k *key) String() string {

@@ -44,6 +44,8 @@ const (
 	uncertify verb = "uncertify"
 	destroy   verb = "destroy"
 	distrust  verb = "distrust" // delete the domain key
+	block     verb = "block"    // keep the transport keys from opening packages
+	unblock   verb = "unblock"
 )
 
 const domainKey = "keyferry:domain"
@@ -161,6 +163,8 @@ func (s session) do(c call) ([]foundKey, error) {
 		return nil, s.each(c.ID, certificates, nil, remove)
 	case destroy:
 		return nil, s.each(c.ID, all, nil, remove)
+	case block, unblock:
+		return nil, s.letTransportDerive(c.Do == unblock)
 	case distrust:
 		found, err := s.find(pkcs11.CKO_SECRET_KEY, attribute(pkcs11.CKA_LABEL, domainKey))
 		if err != nil || len(found) != 1 {
@@ -169,6 +173,16 @@ func (s session) do(c call) ([]foundKey, error) {
 		return nil, remove(found[0])
 	}
 	return s.list()
+}
+
+func (s session) letTransportDerive(may bool) error {
+	found, err := s.find(pkcs11.CKO_PRIVATE_KEY, attribute(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_EC))
+	for _, o := range found {
+		if id, _ := s.value(o, pkcs11.CKA_ID); bytes.HasPrefix(id, []byte("keyferry:transport")) {
+			err = errors.Join(err, s.p.SetAttributeValue(s.h, o, []*pkcs11.Attribute{attribute(pkcs11.CKA_DERIVE, may)}))
+		}
+	}
+	return err
 }
 
 // each finds the objects of some classes with an ID, calls first if that is given, and then f for each of them.

@@ -39,8 +39,8 @@ var usualRemedies = map[*Kind]string{
 	dataDiffers: "Probably machines were returned to a snapshot. " +
 		"[Compare both sides, and let one rejoin](../guides/machines.md#most-machines-returned-to-a-snapshot). " +
 		"The side that you give up loses its changes, including revocations.",
-	drillFailed: "The result of the drill names the keys. A backup in which a key has failed no longer counts. " +
-		`Run a drill with the backup that "keyferry backup coverage" names for these keys.`,
+	drillFailed: "The result of the drill names the keys. No backup counts for a key that has failed, until a drill verifies it in its slot. " +
+		`If keys were only missing, run a drill with the backup that "keyferry backup coverage" names for these keys.`,
 	escrowFailed:     "Do not rely on them. Add each key to escrow again, on a node that has it.",
 	escrowUnverified: "The alert says what the check waits for, such as the activation of the master escrow key's slot.",
 	expiryUnknown:    "Activate the slot once, on a node that has its keys. All nodes then know the expiry, also after the slot is closed again.",

@@ -138,6 +138,8 @@ func backupCauses(status catalog.Status) func(causeIndex, Problem) []problemKey 
 			case catalog.Closed:
 				lists = append(lists, []problemKey{{slotClosed, "", k.Slot}, {slotBroken, "", k.Slot}})
 			case catalog.Vanished:
+			case catalog.FailedDrill:
+				lists = append(lists, []problemKey{{kind: drillFailed}})
 			case catalog.NoCode:
 				lists = append(lists, []problemKey{{kind: codeOutdated}})
 			default:
@@ -245,7 +247,7 @@ var (
 	drillFailed = define(Kind{Code: "drill_failed", severity: Bad, Says: "A drill has not restored all keys."})
 	drillDue    = define(Kind{Code: "drill_due", severity: Warn, Plain: true, link: link{paths.Drills, "Run a drill"}, visible: drillPassed,
 		Says:   "No recent drill has shown that the backups can be restored.",
-		remedy: "Run a drill with the recovery code. It restores nothing."})
+		remedy: "Run a drill with the recovery code, on a node where the slots are active. It restores nothing."})
 )
 
 // drillProblems reports that no recent drill has restored all keys.
@@ -255,7 +257,7 @@ func (b Backups) drillProblems(now time.Time) (list []Problem) {
 		switch p := drillFailed.problem("", "").withLink(paths.Drill(d.ID), "Show result"); {
 		case !d.Good():
 			return []Problem{p.withText("%s in a backup of %s cannot be restored.", words.Plural(d.Failed, "key"), d.From).
-				addRemedy("The result of the drill names them. That backup no longer counts. Run a drill with the next one.")}
+				addRemedy("The result of the drill names them. %s", words.BackupAdvice(catalog.FailedDrill))}
 		case !d.Passed() && !b.Coverage.Drilled.Known:
 			n := d.Absent - d.Excused
 			list = append(list, p.withSeverity(Warn).withText("The last drill was incomplete: %s %s not in that backup.", words.Plural(n, "key"), words.Are(n)).
@@ -278,11 +280,11 @@ func (b Backups) drillProblems(now time.Time) (list []Problem) {
 // untestedProblems reports the keys that drills have not verified. A drill of other keys does not end them.
 func untestedProblems(d catalog.Drilled) (list []Problem) {
 	const next = `Run a drill with the backup that "keyferry backup coverage" or the page of the key names.`
-	switch p := drillFailed.problem("", "").withLink(paths.Drills, "Run a drill").addRemedy(next); {
+	switch p := drillFailed.problem("", "").withLink(paths.Drills, "Run a drill"); {
 	case len(d.Failed) > 0:
-		list = append(list, p.withText("%s", keysAre(d.Failed, "not verified since a drill has failed")))
+		list = append(list, p.withText("%s", keysAre(d.Failed, "not verified since a drill has failed")).addRemedy("%s", words.BackupAdvice(catalog.FailedDrill)))
 	case len(d.Missed) > 0:
-		list = append(list, p.withSeverity(Warn).withText("A drill was incomplete. %s", keysAre(d.Missed, "not verified by any drill")))
+		list = append(list, p.withSeverity(Warn).withText("A drill was incomplete. %s", keysAre(d.Missed, "not verified by any drill")).addRemedy(next))
 	}
 	if n := len(d.Overdue); n > 0 {
 		list = append(list, drillDue.problem("", "").withText("No drill has verified %s in the last 180 days.", words.Plural(n, "key")).

@@ -34,10 +34,12 @@ func (v *Situation) vanishedProblems() (list []Problem) {
 func (v *Situation) oneVanished(p Problem, k cluster.Vanished) Problem {
 	p = p.withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")
 	switch source, _ := catalog.SourceOf(v.State, k.Slot, k.Key.Fingerprint, v.Node); {
-	case source.Backup.File != "":
+	case source.Backup.File != "" && !source.DrillFailed:
 		p = p.addRemedy(`It is in the backup %s. Restore it on its page or with "keyferry keys restore".`, source.Backup.File)
 	case catalog.FallbackOf(v.State, k.Slot, k.Key.Fingerprint).Escrow:
 		p = p.addRemedy("Recover it from escrow.")
+	case source.DrillFailed:
+		p = p.addRemedy("It has failed in a drill. Try to restore it from an older backup, or on a node with another HSM.")
 	default:
 		p = p.addRemedy("No stored backup is known to have it. Try a downloaded backup, or the tools of the HSM.")
 	}

@@ -11,6 +11,8 @@ import (
 // DrillMark shows the result of one drill.
 func DrillMark(d cluster.Drill) Mark {
 	switch {
+	case d.Passed() && d.OpenedOnly > 0:
+		return Mark{Tone: Warn, Icon: "warn", Word: "Restore not proved"}
 	case d.Passed() && d.Partial:
 		return Mark{Tone: Mute, Icon: "check", Word: "Some slots verified"}
 	case d.Passed():

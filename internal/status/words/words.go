@@ -422,6 +422,8 @@ var backupAdvice = map[catalog.Cause]string{
 	catalog.NoCards:   "Too few smart cards are left to open backups. A security officer must choose the cards again; then activate each closed slot once.",
 	catalog.NameTaken: "The key has vanished, and another one has its ID, or a label that they may not share. Rename that one before a restore, or confirm the loss.",
 	catalog.Vanished:  "No node has the key any more. Its page says whether it can be restored. If not, confirm its loss.",
+	catalog.FailedDrill: "After a failed drill, backups of a key count only once a drill has verified it in its slot. " +
+		"Remove the cause that the result names, create a backup, and repeat the drill. Or run one on a node with another HSM.",
 }
 
 // BackupAdvice says what removes the cause for which a key lacks a backup; empty if there is none.
