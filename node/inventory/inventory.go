@@ -196,7 +196,7 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	}
 	s.lost = err == nil && len(transport) == 0 && (s.receives || s.lost)
 	s.receives = len(transport) > 0
-	s.held, s.newer, s.loose = s.memo.Held(objects, s.protocol), keyforms.Newer(objects, s.protocol), objects.Loose
+	s.held, s.newer, s.loose = s.memo.Held(objects, s.protocol), keyforms.Newer(objects, s.protocol), objects.Loose-objects.Unread // unread ones may be whole
 	if s.listed.Store(nil); raw {
 		s.listed.Store(&listing{s.serial, objects, s.memo.Shelf()})
 	}

@@ -159,12 +159,13 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 	}
 	err = i.change(ctx, slot, "a key from a file was stored", act, func(ctx context.Context) error {
 		i.slots.Intend(made.Fingerprint, what)
+		known := b.Escrow && i.knownBefore(ctx, slot, token, o, key)
 		err := b.unwrap(ctx, token, transport, key)
 		if err == nil && b.Kind != "" {
 			i.recordPurpose(ctx, slot, made.Fingerprint)
 		}
 		if err == nil && b.Escrow {
-			err = i.escrowImported(ctx, act, slot, token, b.Public, what)
+			err = i.escrowImported(ctx, act, slot, token, key, what, known)
 		}
 		return err
 	})

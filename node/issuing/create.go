@@ -280,22 +280,41 @@ func awaitsCertificate(o hsm.Objects, k hsm.Key) bool {
 		!slices.ContainsFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, k.ID) })
 }
 
-// escrowImported puts a key that was just imported into escrow.
-func (i *Issuing) escrowImported(ctx context.Context, act acts.Act, slot string, token *hsm.Token, public []byte, kind string) error {
+// escrowImported puts a key that was just imported into escrow. If that fails, it destroys the key, unless the slot has known it before.
+func (i *Issuing) escrowImported(ctx context.Context, act acts.Act, slot string, token *hsm.Token, key hsm.Key, kind string, known bool) error {
 	o, err := token.Objects(ctx, 0, true)
 	if err != nil {
 		return err
 	}
 	for _, k := range o.Keys {
-		if k.Class != hsm.PrivateKey || !bytes.Equal(k.Public, public) {
+		if k.Class != hsm.PrivateKey || !bytes.Equal(k.Public, key.Public) || !bytes.Equal(k.ID, key.ID) {
 			continue
 		}
-		if err := i.Escrow.Keep(ctx, act, slot, token, k, kind); err != nil {
+		if err := i.Escrow.Keep(ctx, act, slot, token, k, kind); err != nil && known {
+			return fmt.Errorf("the key is imported, but not in escrow: %w. It stays, because the slot already had a copy or a part of it. Add it to escrow on its page", err)
+		} else if err != nil {
 			return i.undo(ctx, act.Actor, slot, token, k, err)
 		}
 		return nil
 	}
 	return errors.New("the imported key is not on the token any more")
+}
+
+// knownBefore reports whether destroying a key after its import could take along what the import has not created: a copy on
+// another node, or a certificate or public key with its ID. o is the listing of the token.
+func (i *Issuing) knownBefore(ctx context.Context, slot string, token *hsm.Token, o hsm.Objects, key hsm.Key) bool {
+	for _, held := range i.h.State().Keys[slot] {
+		if _, has := held.Keys[keyforms.Fingerprint(key)]; has {
+			return true
+		}
+	}
+	public, err := token.Public(ctx)
+	for _, k := range public.Keys {
+		if bytes.Equal(k.ID, key.ID) {
+			return true
+		}
+	}
+	return err != nil || slices.ContainsFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, key.ID) })
 }
 
 // undo destroys a key that was just created or imported, after the error why. Another node may already have a copy.

@@ -64,4 +64,18 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 	if err != nil || len(o.Keys) != 1 || escrow.kept != 2 { // the transport key
 		t.Errorf("%d keys are on the token, %d were to be kept, %v", len(o.Keys), escrow.kept, err)
 	}
+
+	// The owner's certificate would be destroyed with the key.
+	cert, err := x509.CreateCertificate(rand.Reader, new(x509.Certificate), new(x509.Certificate), private.Public(), private)
+	if err == nil {
+		err = token.StoreCertificates(t.Context(), []hsm.Certificate{{ID: []byte{7}, Label: "old", DER: cert}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.ID = "07"
+	_, imported = i.Bring(t.Context(), nodetest.Console, "CA", b)
+	if o, err = token.Objects(t.Context(), 0, true); err != nil || len(o.Certificates) != 1 || imported == nil || !strings.Contains(imported.Error(), "not in escrow") {
+		t.Errorf("%d certificates are left after %v; %v", len(o.Certificates), imported, err)
+	}
 }

@@ -333,7 +333,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 				return acts.Refuse("module %s already has a token %q. The %s", mod.Name(), t.Label, why)
 			}
 			return acts.Refuse("module %s already has a token %q (serial %s): use that one, or choose another label. "+
-				"If nobody has its authentication code, delete it with the HSM's own tool", mod.Name(), t.Label, t.Serial)
+				"Only if no program needs its keys, delete it with the HSM's own tool", mod.Name(), t.Label, t.Serial)
 		}
 	}
 	if n.Serial != "" {

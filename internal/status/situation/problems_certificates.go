@@ -62,7 +62,7 @@ var (
 	certificateUnreadable = define(Kind{Code: "certificate_unreadable", severity: Warn,
 		Says:   "A certificate in slot {subject} cannot be read, so its expiry is not known.",
 		plural: "Certificates in the slots {subjects} cannot be read, so their expiry is not known.",
-		remedy: "Programs may reject it. Delete it with the tools of the HSM, and import a valid one if the key needs it."})
+		remedy: "Keyferry does not support its format. Check it with the program that stored it, and replace it only if that rejects it too."})
 )
 
 // unknownExpiryProblems reports, for each slot, the keys whose certificates could expire without an alert.

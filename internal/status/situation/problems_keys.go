@@ -371,8 +371,9 @@ var (
 	keysUnnoticed = define(Kind{Code: "new_keys_unnoticed", severity: Info, Local: true, visible: slotOpen,
 		Says: "New keys in slot {subject} on {node} may not be listed."})
 	objectsLacking = define(Kind{Code: "objects_incomplete", severity: Warn, Plain: true, Local: true, link: link{"/slots", "Show slots"}, visible: ownSlotsOpen,
-		Says:   "Tokens of {node} hold incomplete objects.",
-		remedy: "Another program created them or is still creating them. They are not synchronized. If they remain, remove them with that program."})
+		Says: "Tokens of {node} hold incomplete objects.",
+		remedy: "A program is still creating them, or was interrupted. They are not synchronized. " +
+			"If they remain, find out with the tools of the HSM which program they belong to: it may still need them."})
 )
 
 // inventoryProblems reports objects on this node's tokens that are not listed as keys.
