@@ -7,7 +7,7 @@ import (
 )
 
 // StartDrill verifies that the keys in a backup can be restored, without restoring them. This node's
-// token in each slot opens the keys and signs with them. Where it cannot, the admin token stands in,
+// token in each slot unwraps the keys and signs with them. Where it cannot, the admin token stands in,
 // which "tokens" in the result says. The job's object is "drill/" and the ID for
 // GetDrill. If smart cards protect the keys, no job starts yet: see AnswerDrillCard.
 var StartDrill = declare[StartDrillResponse](Spec{

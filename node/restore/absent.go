@@ -89,7 +89,7 @@ func (rs *Restores) Describe(slot string, h cluster.Held) AbsentKey {
 	case k.DrillFailed:
 		k.Problem = "it has failed in a drill: try an older or downloaded backup, or a node with another HSM"
 	case h.Obstacle != "":
-		k.Problem = "it could not leave its HSM, and no stored backup is known to have it: try the tools of the HSM"
+		k.Problem = "Keyferry could not copy it from its HSM, and no stored backup is known to have it: try the tools of the HSM"
 	default:
 		k.Problem = "no stored backup that the current recovery code and cards open is known to have it: try an older or downloaded backup"
 	}

@@ -20,7 +20,7 @@ const (
 	Local    Status = "local"     // as it is now, but only on the machines of nodes
 	Outdated Status = "outdated"  // only with earlier names or certificates
 	Missing  Status = "missing"   // in no backup that can be restored
-	Accepted Status = "accepted"  // outdated or missing, but it cannot leave its HSM, and a person has accepted that
+	Accepted Status = "accepted"  // outdated or missing, but Keyferry cannot copy it, and a person has accepted that
 	Unknown  Status = "unknown"   // nodes report nothing until all are upgraded
 )
 

@@ -63,7 +63,7 @@ const (
 	ShareCode    Need = "share-code"
 	RestoreKey   Need = "restore-key"   // from the uploaded file
 	OtherBackup  Need = "other-backup"  // the uploaded file does not have the key
-	VendorBackup Need = "vendor-backup" // the key could not leave its HSM
+	VendorBackup Need = "vendor-backup" // Keyferry could not copy the key from its HSM
 	Enable       Need = "enable-account"
 	Resume       Need = "resume-client"
 	Join         Need = "join"

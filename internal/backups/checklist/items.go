@@ -111,7 +111,7 @@ func (f inputs) restoreMethod(slot, fp string, k cluster.LostKey) (Need, string)
 		return OtherBackup, fmt.Sprintf("It is not in the uploaded backup. Open %s, which the lost cluster stored in %s. A later backup of that node may have it, too.",
 			file, destination)
 	case k.Bound:
-		return VendorBackup, "It could not leave its HSM, so it is in no backup of Keyferry. Restore it with the tools of the HSM."
+		return VendorBackup, "Keyferry could not copy it from its HSM, so it is in no backup of Keyferry. Restore it with the tools of the HSM."
 	case k.Latest.Node != "" && k.Latest.Node != f.after.From:
 		return OtherBackup, fmt.Sprintf("It is not in the uploaded backup. Open the newest backup of %s, or an older one if its slot was closed.", k.Latest.Node)
 	}
