@@ -22,7 +22,7 @@ const (
 	DoubtTwins  DoubtCode = 7 // the same, and another key of the token has the same names
 )
 
-const useTools = "; rename or remove it with the tools of your HSM"
+const useTools = "; only the tools of your HSM can change it"
 
 var doubtTexts = map[DoubtCode]string{
 	DoubtPublic: "no public key on its token belongs to it: put its public key or its certificate there",

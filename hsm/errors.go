@@ -61,7 +61,7 @@ var codeTexts = map[Code]string{
 	CodeLength:      "the token does not allow a code of that length",
 	CodeNotSet:      "the token has no authentication code yet",
 	NotLoggedIn:     "the slot is not activated",
-	NotExtractable:  "the key was created as not extractable, so it cannot leave its token",
+	NotExtractable:  "the key was created as not extractable, so Keyferry cannot copy it",
 	Unsupported:     "the PKCS#11 module cannot do this",
 	BadInput:        "invalid request",
 	BadWrapped:      "the wrapped key cannot be opened",
@@ -99,6 +99,7 @@ type Error struct {
 	Object string // what it concerns: "token 1a2b…", "key \"ca\" (ID 01)"
 	Detail string // more, for people
 	RV     uint   // CK_RV where the module gave one
+	Call   string // the PKCS#11 function that has failed, if it is known
 	Advice string // the likely cause on this device and the way out, as sentences without the last full stop
 }
 
@@ -111,7 +112,9 @@ func (e *Error) Error() string {
 	if e.Detail != "" {
 		b.WriteString(": " + e.Detail)
 	}
-	if e.RV != 0 {
+	if e.RV != 0 && e.Call != "" {
+		fmt.Fprintf(&b, " (CKR 0x%X from %s)", e.RV, e.Call)
+	} else if e.RV != 0 {
 		fmt.Fprintf(&b, " (CKR 0x%X)", e.RV)
 	}
 	if e.Advice != "" {

@@ -238,6 +238,9 @@ type Objects struct {
 	// Loose counts objects that a crash left half made, such as a private key without its numbers.
 	Loose  int
 	Unread int // of those: objects that the module fails to read, which may be whole
+	// Unsupported counts objects whose type or numbers the module does not tell. They are left alone.
+	Unsupported int
+
 	Unkept Unkept
 	Effort Effort    // of a glance
 	More   bool      // LookWithin has not yet compared all known objects
@@ -303,7 +306,7 @@ const HoldIdentity = "hold the identity of a node"
 const moveKeys = "let keys leave or come"
 
 // keysStay is why nothing is tried.
-const keysStay = "the device keeps each private key where it was created"
+const keysStay = "the device lets no private key leave or come through PKCS#11"
 
 // Untried is the result of the self-test where the profile allows no keys for it.
 func Untried() []Ability {

@@ -174,15 +174,15 @@ func (o *Opening) Close() { o.lease.end(o.session) }
 // Try unwraps keys that were wrapped under the export's package key as session objects, and verifies each. That proves
 // that a blob is intact before anyone relies on it. Nothing is stored on the token.
 func (e *Export) Try(ctx context.Context, challenge []byte, keys []Incoming) ([]Arrived, error) {
-	return tryKeys(ctx, e.lease, e.session, challenge, keys)
+	return tryKeys(ctx, e.lease, UnwrapArgs{Session: e.session, Challenge: challenge, Keys: keys})
 }
 
-func tryKeys(ctx context.Context, l *lease, session uint64, challenge []byte, keys []Incoming) ([]Arrived, error) {
-	if len(keys) > MaxBatch {
+func tryKeys(ctx context.Context, l *lease, a UnwrapArgs) ([]Arrived, error) {
+	if len(a.Keys) > MaxBatch {
 		return nil, &Error{Code: BadInput, Detail: "too many keys in one batch"}
 	}
-	r, err := call[UnwrapReply](ctx, l, OpTry, UnwrapArgs{session, challenge, keys}, batchDeadline)
-	if err == nil && len(r.Keys) != len(keys) {
+	r, err := call[UnwrapReply](ctx, l, OpTry, a, batchDeadline)
+	if err == nil && len(r.Keys) != len(a.Keys) {
 		err = &Error{Code: Internal, Detail: "the worker answered for another number of keys"}
 	}
 	return r.Keys, err

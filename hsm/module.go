@@ -200,7 +200,7 @@ func (m *Module) begin(ctx context.Context) (*process, []Event, error) {
 		return nil, nil, err
 	}
 	l := &lease{m: m, p: p, free: true}
-	args := OpenArgs{Path: m.cfg.Path, InitArgs: m.cfg.InitArgs, Epoch: epoch, Files: m.cfg.Folder()}
+	args := OpenArgs{Path: m.cfg.Path, InitArgs: m.cfg.InitArgs, Epoch: epoch, Files: m.cfg.Folder(), Journal: m.cfg.Lock}
 	info, err := call[Info](ctx, l, OpOpen, args, openDeadline)
 	if err != nil {
 		why := p.end()

@@ -73,6 +73,7 @@ type (
 		InitArgs string // handed to C_Initialize as its reserved argument (NSS)
 		Epoch    uint64
 		Files    string // the folder in which the module keeps its tokens, if that is known
+		Journal  string // the beginning of the paths of the journal's files; none are written if it is empty
 		Room     string // the module is not loaded unless there is space in this folder
 	}
 	InitTokenArgs struct {
@@ -212,6 +213,7 @@ type (
 		Session   uint64
 		Challenge []byte
 		Keys      []Incoming
+		Rehearse  bool // in OpTry: see Import.Try
 	}
 	UnwrapReply  struct{ Keys []Arrived }
 	MakeLockArgs struct {

@@ -62,7 +62,16 @@ func (e *Export) Bond(ctx context.Context, context []byte) ([]byte, error) {
 	return r.Bytes, err
 }
 
-// Try is Export.Try for the keys of an import by Scheme or SchemeRSA. A token without session objects has each key for a moment.
+// Verify is Export.Try for the keys of an import. A token without session objects has each key for a moment.
+func (i *Import) Verify(ctx context.Context, challenge []byte, keys []Incoming) ([]Arrived, error) {
+	return tryKeys(ctx, i.lease, UnwrapArgs{Session: i.session, Challenge: challenge, Keys: keys})
+}
+
+// Try shows that Unwrap would work. It verifies each key. For each combination of type and attributes, it also imports one key under
+// temporary names, with a public key and a certificate, signs with it in another session, and removes it.
 func (i *Import) Try(ctx context.Context, challenge []byte, keys []Incoming) ([]Arrived, error) {
-	return tryKeys(ctx, i.lease, i.session, challenge, keys)
+	if i.lease.p.overlooks {
+		defer signal(i.lease.m.wrote)
+	}
+	return tryKeys(ctx, i.lease, UnwrapArgs{Session: i.session, Challenge: challenge, Keys: keys, Rehearse: true})
 }

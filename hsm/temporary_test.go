@@ -99,7 +99,7 @@ func TestLeftovers(t *testing.T) {
 		}
 	}
 	before := stored(s.tool())
-	s.faulty.Set(t, hsmtest.Fault{Call: "C_DeriveKey", Do: hsmtest.Crash})
+	s.faulty.Set(t, hsmtest.Fault{Call: "C_DeriveKey", Do: hsmtest.Crash}, hsmtest.Fault{Call: "C_Login", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_ERROR})
 	if _, err := s.SelfTest(t.Context()); err == nil {
 		t.Fatal("the module has not crashed")
 	}
@@ -107,7 +107,7 @@ func TestLeftovers(t *testing.T) {
 		t.Fatal("the crash has left nothing")
 	}
 	s.faulty.Set(t)
-	if err := s.module.Restart(t.Context()); err != nil {
+	if err := s.Login(t.Context(), []byte(hsmtest.Code), true); err != nil {
 		t.Fatal(err)
 	}
 	s.wantsOnly(t, "a restart", before)

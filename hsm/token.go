@@ -399,17 +399,15 @@ func (t *Token) StoreData(ctx context.Context, data []Data) error {
 	return err
 }
 
-// Sweep removes what a crash left half made: objects that still have no class, or private keys
-// without their numbers, when they carry one of the given IDs or none at all. It looks twice, settle
-// apart, so that it never takes an object that another program is just writing. It returns how many
-// it removed.
+// Sweep removes what the worker's journal proves to be left from a killed import. A half-written object must also have one of the IDs or
+// none, and stay so for settle, because another program may be writing it. It returns the number of those that it removed.
 func (t *Token) Sweep(ctx context.Context, ids [][]byte, settle time.Duration) (int, error) {
 	r, err := once[SweepReply](ctx, t.module, OpSweep, SweepArgs{t.Serial, ids, settle}, listDeadline+settle)
 	return r.Removed, err
 }
 
-// SelfTest tries with temporary objects what the module can generate, export, import and use. If one of them cannot be destroyed,
-// it reports that instead of any ability. The token must be open.
+// SelfTest creates, exports and imports test keys as real ones, and compares the results with software. If a key cannot be destroyed,
+// it reports that instead of any ability. A full or unplugged device is an error. The token must be open.
 func (t *Token) SelfTest(ctx context.Context) ([]Ability, error) {
 	r, err := once[SelfTestReply](ctx, t.module, OpSelfTest, TokenArgs{t.Serial}, selfDeadline)
 	return r.Abilities, err

@@ -138,7 +138,7 @@ func (i *Import) Unwrap(ctx context.Context, challenge []byte, keys []Incoming) 
 	if len(keys) > MaxBatch {
 		return nil, &Error{Code: BadInput, Detail: "too many keys in one batch"}
 	}
-	r, err := call[UnwrapReply](ctx, i.lease, OpUnwrap, UnwrapArgs{i.session, challenge, keys}, batchDeadline)
+	r, err := call[UnwrapReply](ctx, i.lease, OpUnwrap, UnwrapArgs{Session: i.session, Challenge: challenge, Keys: keys}, batchDeadline)
 	if err == nil && len(r.Keys) != len(keys) {
 		err = &Error{Code: Internal, Detail: "the worker answered for another number of keys"}
 	}

@@ -60,7 +60,7 @@ func (v tokenView) hasCertificates(id []byte, ders [][]byte) bool {
 // adaptOne changes one key. A key that cannot be renamed still gets its certificates, under the ID that it has.
 func (w *worker) adaptOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	var refused error
-	if a.Key.Rules&hsm.NotModifiable != 0 && (!bytes.Equal(a.Like.ID, a.Key.ID) || a.Like.Label != a.Key.Label) {
+	if a.Key.Rules&hsm.NotModifiable != 0 && !w.profile.Terse && (!bytes.Equal(a.Like.ID, a.Key.ID) || a.Like.Label != a.Key.Label) {
 		refused = &hsm.Error{Code: hsm.Unsupported,
 			Detail: "its label and ID cannot be changed (CKA_MODIFIABLE is false): remove it on this node, and restore it from another"}
 		a.Like = withNames(a.Like, a.Key.ID, a.Key.Label)
@@ -155,7 +155,7 @@ func (w *worker) moveOthers(s pkcs11.SessionHandle, view tokenView, own []pkcs11
 }
 
 func readOnly(err error) bool {
-	return err == pkcs11.Error(pkcs11.CKR_ATTRIBUTE_READ_ONLY) || err == pkcs11.Error(pkcs11.CKR_ACTION_PROHIBITED)
+	return returned(err, pkcs11.CKR_ATTRIBUTE_READ_ONLY, pkcs11.CKR_ACTION_PROHIBITED)
 }
 
 // adaptCertificate renames a certificate, or stores it on the token. A CA's certificate is stored once, whatever its name is here.
@@ -182,7 +182,7 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view tokenView, own []
 			return w.setNames(s, view, h, c.ID, c.Label)
 		}
 	}
-	h, err := w.put(s, certificateAttributes(c))
+	h, err := first(w.put(s, certificateAttributes(c)))
 	if err == nil {
 		view[h] = object{class: pkcs11.CKO_CERTIFICATE, values: map[uint][]byte{pkcs11.CKA_VALUE: c.DER, pkcs11.CKA_ID: c.ID}}
 	}
@@ -228,5 +228,5 @@ func (w *worker) setNames(s pkcs11.SessionHandle, view tokenView, h pkcs11.Objec
 	if len(more) == 0 {
 		return nil
 	}
-	return w.ctx.SetAttributeValue(s, h, more)
+	return w.ctx.rename(s, h, more)
 }

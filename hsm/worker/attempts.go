@@ -90,7 +90,7 @@ func (w *worker) testDomain(s pkcs11.SessionHandle) error {
 	return w.writing(func() error {
 		a, free := w.domainTemplate(s, inSession, attr(pkcs11.CKA_VALUE_LEN, 32))
 		defer free()
-		key, err := w.ctx.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), a)
+		key, err := w.ctx.withoutChecks().GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), a)
 		if err != nil {
 			return err
 		}
@@ -100,6 +100,8 @@ func (w *worker) testDomain(s pkcs11.SessionHandle) error {
 
 // attempt returns an error that names the first attempt that succeeds. The keys that it creates end with the session.
 func (w *worker) attempt(s pkcs11.SessionHandle, domain pkcs11.ObjectHandle) (err error) {
+	w = w.inside()
+	w.ctx = w.ctx.withoutChecks() // a user corrects nothing
 	t := trial{w: w, s: s, domain: domain}
 	if t.own, err = w.knownKey(s, kwpKey, hsm.UseWrap|hsm.UseUnwrap|hsm.UseDerive, true); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 )
 
 // storeCompanions creates the certificates and the public key object of a key, unless they exist. It returns the new objects.
-func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []pkcs11.ObjectHandle, err error) {
+func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []created, err error) {
 	for _, c := range k.Certificates {
 		if !bytes.Equal(c.ID, k.ID) && tr.beside[besideKey(pkcs11.CKO_CERTIFICATE, nil, c.DER)] { // a CA's certificate, whatever its name is here
 			continue
@@ -36,19 +36,6 @@ func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []pkcs11.Ob
 		}
 	}
 	return made, nil
-}
-
-// storePublic creates the public key object of a private key on the token, unless unwrapping has created it.
-func (w *worker) storePublic(tr *transfer, k hsm.Incoming) (made []pkcs11.ObjectHandle, err error) {
-	var there []pkcs11.ObjectHandle
-	if err := w.reading(func() (err error) {
-		there, err = w.search(tr.session, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attr(pkcs11.CKA_ID, k.ID)})
-		return err
-	}); err != nil || len(there) > 0 {
-		return nil, err
-	}
-	k.Certificates = nil
-	return w.storeCompanions(tr, k)
 }
 
 // publicObject returns the template of the public key object of a private key, as it is at the source.
@@ -79,38 +66,46 @@ func dates(start, end time.Time) attributes {
 }
 
 // storeOne stores one object on the token, unless an equal one exists.
-func (w *worker) storeOne(tr *transfer, key besideID, a attributes) ([]pkcs11.ObjectHandle, error) {
+func (w *worker) storeOne(tr *transfer, key besideID, a attributes) ([]created, error) {
 	if tr.beside[key] {
 		return nil, nil
 	}
-	var h pkcs11.ObjectHandle
+	var made []created
 	err := w.writing(func() (err error) {
-		h, err = w.put(tr.session, a)
+		made, err = w.put(tr.session, a)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	if tr.beside != nil {
-		tr.beside[key] = true
+		tr.beside[key], tr.added = true, append(tr.added, key)
 	}
-	return []pkcs11.ObjectHandle{h}, nil
+	return made, nil
 }
 
 // put creates a token object, in one write if the module can do that. The caller holds the lock.
-func (w *worker) put(s pkcs11.SessionHandle, a attributes) (pkcs11.ObjectHandle, error) {
+func (w *worker) put(s pkcs11.SessionHandle, a attributes) ([]created, error) {
 	ruled := slices.ContainsFunc(a, func(a *pkcs11.Attribute) bool {
 		return a.Type == pkcs11.CKA_COPYABLE || a.Type == pkcs11.CKA_MODIFIABLE
 	})
 	if !w.profile.Copies || ruled { // such an object cannot be copied, and a copy cannot get these rules
-		return w.ctx.CreateObject(s, append(attributes{attr(pkcs11.CKA_TOKEN, true)}, a...))
+		c := w.ctx.creating(s, with(a, attr(pkcs11.CKA_TOKEN, true)))
+		o := object{class: c.class(), values: map[uint][]byte{}}
+		for _, one := range a {
+			o.values[one.Type] = one.Value
+		}
+		c.identity = o.ownPairing().public
+		return w.ctx.create(s, c)
 	}
 	h, err := w.ctx.CreateObject(s, append(a, attr(pkcs11.CKA_TOKEN, false)))
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer w.ctx.DestroyObject(s, h)
-	return w.ctx.CopyObject(s, h, attributes{attr(pkcs11.CKA_TOKEN, true)})
+	c := w.ctx.copying(s, h, attributes{attr(pkcs11.CKA_TOKEN, true)})
+	c.original = a
+	return w.ctx.create(s, c)
 }
 
 func certificateAttributes(c hsm.Certificate) attributes {

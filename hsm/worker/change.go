@@ -167,7 +167,7 @@ func (w *worker) removeOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.Obje
 // removeObject counts an object that another program removed first as removed.
 func (w *worker) removeObject(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle) error {
 	err := w.ctx.DestroyObject(s, h)
-	if err != nil && err != pkcs11.Error(pkcs11.CKR_OBJECT_HANDLE_INVALID) {
+	if err != nil && !returned(err, pkcs11.CKR_OBJECT_HANDLE_INVALID) {
 		return err
 	}
 	delete(view, h)

@@ -24,11 +24,11 @@ func (w *worker) useSecret(a hsm.SecretArgs) (hsm.BytesReply, error) {
 		switch {
 		case err == pkcs11.Error(pkcs11.CKR_KEY_SIZE_RANGE):
 			return &hsm.Error{Code: hsm.Unsupported, Detail: "the key is too short for this mechanism"}
-		case !begun || isOneOf(err, lacksParameters):
+		case !begun || returned(err, lacksParameters...):
 			return unsupported(err)
 		case err == nil && len(out) != a.Op.Size():
 			return &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("the result has %d bytes instead of %d", len(out), a.Op.Size())}
-		case err != nil && (!a.Op.Decrypt || isOneOf(err, notByCiphertext)):
+		case err != nil && (!a.Op.Decrypt || returned(err, notByCiphertext...)):
 			return err
 		}
 		bad = err != nil
@@ -72,6 +72,10 @@ func (w *worker) generateSecret(s pkcs11.SessionHandle, spec hsm.KeySpec, templa
 	if !slices.ContainsFunc(secretKinds, func(k hsm.KeySpec) bool { return k.Kind() == spec.Kind() }) {
 		return 0, &hsm.Error{Code: hsm.BadInput, Detail: "AES keys have 128, 192 or 256 bits, and generic secrets 256, 384 or 512"}
 	}
+	if w.profile.Terse && spec.Type == hsm.Generic {
+		return 0, &hsm.Error{Code: hsm.Unsupported, Detail: "it has no generic secrets, and does not tell the type of its HMAC keys (CKA_KEY_TYPE)",
+			Advice: "Create HMAC keys in a slot on another HSM"}
+	}
 	template = slices.Concat(template, attributes{attr(pkcs11.CKA_VALUE_LEN, spec.Bits/8)}, usageOf(pkcs11.CKO_SECRET_KEY, spec.Usage))
 	return w.ctx.GenerateKey(s, mechanism(secretGenerators[spec.Type], nil), template)
 }
@@ -102,7 +106,7 @@ func (w *worker) catalog(a hsm.TokenArgs) (hsm.Catalog, error) {
 	})
 	for _, spec := range secretKinds {
 		listed := slices.ContainsFunc(c.Mechanisms, func(m hsm.MechanismInfo) bool { return m.Number == secretGenerators[spec.Type] })
-		if listed && w.profile.Creation == hsm.ByTemplate {
+		if listed && w.profile.Creation == hsm.ByTemplate && !(w.profile.Terse && spec.Type == hsm.Generic) {
 			spec.Extractable, spec.Usage = !w.profile.KeysStay, hsm.SecretUsage(spec.Type)
 			c.Secrets = append(c.Secrets, spec)
 		}

@@ -34,7 +34,7 @@ func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
 		w.lock.RLock() // for each object, so that no writer waits for all of them
 		o := w.read(s, h)
 		w.lock.RUnlock()
-		if o.loose || o.values == nil {
+		if o.loose || o.values == nil || isTemporaryID(o.values[pkcs11.CKA_ID]) {
 			continue
 		}
 		sum := sha256.New()

@@ -140,7 +140,7 @@ func (c *cryptoki) wrapKey(s pkcs11.SessionHandle, mechanism uint, kek, key pkcs
 	defer C.free(unsafe.Pointer(unsafe.SliceData(out)))
 	n := C.ulong_t(size)
 	if err := rv(C.wrap_key(c.list, C.ulong_t(s), C.ulong_t(mechanism), C.ulong_t(kek), C.ulong_t(key), ptr(out), &n)); err != nil {
-		return nil, err
+		return nil, from("C_WrapKey", err)
 	}
 	if n > C.ulong_t(size) {
 		return nil, pkcs11.Error(pkcs11.CKR_BUFFER_TOO_SMALL)

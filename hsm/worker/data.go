@@ -69,7 +69,7 @@ func (w *worker) storeData(a hsm.StoreDataArgs) (hsm.Empty, error) {
 // putData makes a data object and reads it back. One that the module has changed would not be recognized, and be brought
 // again and again. The caller holds the lock.
 func (w *worker) putData(s pkcs11.SessionHandle, d hsm.Data) error {
-	h, err := w.put(s, dataAttributes(d))
+	h, err := first(w.put(s, dataAttributes(d)))
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package worker
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
@@ -27,9 +26,9 @@ func (w *worker) decrypt(a hsm.DecryptArgs) (hsm.BytesReply, error) {
 		var err error
 		plain, begun, err = w.direct.decrypt(s, how, key, a.Data)
 		switch {
-		case !begun || isOneOf(err, lacksParameters):
+		case !begun || returned(err, lacksParameters...):
 			return unsupported(err)
-		case isOneOf(err, notByCiphertext):
+		case returned(err, notByCiphertext...):
 			return err
 		}
 		bad = err != nil
@@ -54,15 +53,10 @@ var notByCiphertext = []pkcs11.Error{pkcs11.CKR_DEVICE_ERROR, pkcs11.CKR_DEVICE_
 // lacksParameters lists the errors by which modules report that they lack a mechanism with these parameters.
 var lacksParameters = []pkcs11.Error{pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_MECHANISM_PARAM_INVALID, pkcs11.CKR_FUNCTION_NOT_SUPPORTED}
 
-func isOneOf(err error, codes []pkcs11.Error) bool {
-	code, is := err.(pkcs11.Error)
-	return is && slices.Contains(codes, code)
-}
-
 // unsupported names the failure to begin an operation whose parameters are valid. SoftHSM reports a hash that it lacks as
 // CKR_ARGUMENTS_BAD.
 func unsupported(err error) error {
-	if code, is := err.(pkcs11.Error); is && (code == pkcs11.CKR_ARGUMENTS_BAD || isOneOf(err, lacksParameters)) {
+	if code, is := err.(pkcs11.Error); is && (code == pkcs11.CKR_ARGUMENTS_BAD || returned(err, lacksParameters...)) {
 		return &hsm.Error{Code: hsm.Unsupported, Detail: nameOf(code), RV: uint(code)}
 	}
 	return err

@@ -106,7 +106,7 @@ func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
 // dropUnmarked destroys the domain keys that nobody has marked, so that the security officer finds only the next one. The caller holds
 // the lock for writing.
 func (w *worker) dropUnmarked(s pkcs11.SessionHandle) error {
-	found, err := w.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_LABEL, hsm.DomainKey), attr(pkcs11.CKA_TRUSTED, false)})
+	found, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_LABEL, hsm.DomainKey), attr(pkcs11.CKA_TRUSTED, false)})
 	for _, h := range found {
 		if err == nil && w.read(s, h).isDomainKey() {
 			err = w.ctx.DestroyObject(s, h)
@@ -131,7 +131,7 @@ func (w *worker) checkDomain(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, do
 
 // domainKey finds the trusted key of a domain. The caller holds the lock.
 func (w *worker) domainKey(s pkcs11.SessionHandle, domain string) (pkcs11.ObjectHandle, error) {
-	found, err := w.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain)), attr(pkcs11.CKA_TRUSTED, true)})
+	found, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain)), attr(pkcs11.CKA_TRUSTED, true)})
 	if err != nil {
 		return 0, err
 	}
@@ -152,7 +152,7 @@ func (w *worker) domainKeyOf(tr *transfer) (key pkcs11.ObjectHandle, err error) 
 // otherTrusted returns the keys of other domains. It refuses a token with any other trusted key: that could wrap all protected keys,
 // or be changed so that it can. The caller holds the lock.
 func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []pkcs11.ObjectHandle, err error) {
-	found, err := w.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_TRUSTED, true)})
+	found, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_TRUSTED, true)})
 	own := 0 // a user could give its ID to another trusted key
 	for _, h := range found {
 		o := w.read(s, h)
@@ -164,7 +164,7 @@ func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []p
 			others = append(others, h)
 		default:
 			return nil, &hsm.Error{Code: hsm.Unprotected, Detail: fmt.Sprintf("the key %q (ID %x) is trusted too, so it could wrap every key",
-				hsm.Shown(label(o)), o.values[pkcs11.CKA_ID]), Advice: "Remove that key with the HSM's tools"}
+				hsm.Shown(label(o)), o.values[pkcs11.CKA_ID]), Advice: "Use another token, or ask its security officer whether that key must be trusted"}
 		}
 	}
 	return others, err
@@ -172,7 +172,7 @@ func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []p
 
 // whyNoKey tells a token that lacks the key of a domain from one whose key waits for its mark. The caller holds the lock.
 func (w *worker) whyNoKey(s pkcs11.SessionHandle, domain string) error {
-	found, err := w.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain))})
+	found, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain))})
 	switch {
 	case err != nil:
 		return err
@@ -294,7 +294,7 @@ func (w *worker) convertOne(tr *transfer, k hsm.Incoming) ([]byte, error) {
 	if err := checkIncoming(k); err != nil {
 		return nil, err
 	}
-	h, err := w.openKey(tr, unrestricted(k), false, 0)
+	h, err := w.openKey(tr, unrestricted(k), 0)
 	if err != nil {
 		return nil, err
 	}

@@ -24,15 +24,21 @@ type transfer struct {
 	receiver  pkcs11.ObjectHandle // on export: its public transport key
 	transport pkcs11.ObjectHandle // on import: the transport key
 	address   []byte              // on export: the same, SubjectPublicKeyInfo
-	head      []byte              // on import: the package key, wrapped, where it is opened with each key
+	head      []byte              // on import: the package key, wrapped by RSA
+
+	inOneStep  bool // on import: head is opened with each key
+	inTwoSteps bool // in a self-test: it must not be
 
 	domain  string              // of the token: see hsm.Token.In
 	trusted pkcs11.ObjectHandle // its key, once it was needed
 
-	beside  map[besideID]bool // on import: public keys and certificates that are on the token already
-	opening *opening          // of a backup key
-	opens   *openingKey       // the backup key once it is open, or the key of a relay
-	passed  bool              // on export: the package key came from elsewhere, and the receiver decides the scheme
+	beside    map[besideID]bool // on import: public keys and certificates that are on the token already
+	added     []besideID        // on import: those that the current key has brought
+	intact    bool              // on import: the token had no unfinished object
+	rehearsed []hsm.Incoming
+	opening   *opening    // of a backup key
+	opens     *openingKey // the backup key once it is open, or the key of a relay
+	passed    bool        // on export: the package key came from elsewhere, and the receiver decides the scheme
 }
 
 // begin opens a session for a transfer and fills it; on failure nothing stays.
@@ -80,6 +86,9 @@ func (w *worker) export(a hsm.ExportArgs) (hsm.ExportReply, error) {
 	var reply hsm.ExportReply
 	id, err := w.begin(a.Serial, func(tr *transfer) error {
 		tr.domain = a.Domain
+		if err := w.checkAgreement(tr, a.Scheme); err != nil {
+			return err
+		}
 		return w.writing(func() (err error) {
 			reply.Ephemeral, err = w.packageKey(tr, a.Scheme)
 			return err
@@ -87,6 +96,18 @@ func (w *worker) export(a hsm.ExportArgs) (hsm.ExportReply, error) {
 	})
 	reply.Session = id
 	return reply, err
+}
+
+// checkAgreement ensures that others can open what a token wraps by ECDH. A backup may come before the first self-test.
+func (w *worker) checkAgreement(tr *transfer, scheme string) error {
+	if scheme != hsm.Scheme || w.profile.Complete || tr.token.agrees.Load() {
+		return nil
+	}
+	return w.session(tr.serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		_, _, err := w.exportToPeer(&transfer{session: s}, scheme)
+		t.agrees.Store(err == nil)
+		return err
+	})
 }
 
 // packageKey makes the package key of an export and, where the scheme takes one, an ephemeral key, and returns the latter's
@@ -185,9 +206,14 @@ func (w *worker) wrap(a hsm.WrapArgs) (hsm.WrapReply, error) {
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
+	reply.Keys = w.wrapKeys(tr, a.Keys)
+	return reply, nil
+}
+
+func (w *worker) wrapKeys(tr *transfer, keys []hsm.Ref) (wrapped []hsm.Wrapped) {
 	var kwp uint
 	w.writing(func() error { kwp = w.kwp(tr.session); return nil })
-	for _, r := range a.Keys {
+	for _, r := range keys {
 		var one hsm.Wrapped
 		h, err := w.check(r)
 		if err == nil {
@@ -207,7 +233,7 @@ func (w *worker) wrap(a hsm.WrapArgs) (hsm.WrapReply, error) {
 			})
 		}
 		one.Err, _ = failure("", err).(*hsm.Error)
-		reply.Keys = append(reply.Keys, one)
+		wrapped = append(wrapped, one)
 	}
-	return reply, nil
+	return wrapped
 }

@@ -60,7 +60,7 @@ func (w *worker) freezeObject(s pkcs11.SessionHandle, view tokenView, h pkcs11.O
 			return w.removeObject(s, view, h)
 		}
 	}
-	copied, err := w.ctx.CopyObject(s, h, rules(hsm.NotModifiable))
+	copied, err := w.ctx.withoutChecks().CopyObject(s, h, rules(hsm.NotModifiable))
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -74,24 +75,54 @@ func (w *worker) generateOnToken(s pkcs11.SessionHandle, spec hsm.KeySpec, domai
 		default:
 			public, key, err = w.generateIn(s, spec, !w.profile.Copies)
 		}
+		if err == nil && w.profile.Creation == hsm.ByTemplate {
+			if err = w.checkListable(s, key); err != nil {
+				err = notRemoved(err, w.ctx.DestroyObject(s, key))
+				w.dropHalf(s, public)
+			}
+		}
 		return err
 	})
 	if err != nil || !w.profile.Copies {
 		return key, err
 	}
-	onToken := attributes{attr(pkcs11.CKA_TOKEN, true)}
+	store := func(h pkcs11.ObjectHandle) (pkcs11.ObjectHandle, error) {
+		c := w.ctx.copying(s, h, attributes{attr(pkcs11.CKA_TOKEN, true)})
+		c.original = attributes{attr(pkcs11.CKA_ID, spec.ID), attr(pkcs11.CKA_LABEL, spec.Label)}
+		return first(w.ctx.create(s, c))
+	}
 	err = w.writing(func() (err error) {
 		if public != 0 {
-			if public, err = w.ctx.CopyObject(s, public, onToken); err != nil {
+			if public, err = store(public); err != nil {
 				return err
 			}
 		}
-		if key, err = w.ctx.CopyObject(s, key, onToken); err != nil && public != 0 {
-			w.ctx.DestroyObject(s, public) // if this fails too, only a public key remains
+		if key, err = store(key); err != nil {
+			w.dropHalf(s, public)
 		}
 		return err
 	})
 	return key, err
+}
+
+// dropHalf destroys the public key of a pair whose creation has failed. If this fails too, only a public key remains.
+func (w *worker) dropHalf(s pkcs11.SessionHandle, public pkcs11.ObjectHandle) {
+	if public != 0 {
+		w.ctx.DestroyObject(s, public)
+	}
+}
+
+var numberNames = map[uint]string{pkcs11.CKA_KEY_TYPE: "CKA_KEY_TYPE", pkcs11.CKA_MODULUS: "CKA_MODULUS", pkcs11.CKA_EC_PARAMS: "CKA_EC_PARAMS"}
+
+// checkListable refuses a new key that no listing would show. It would be created again and again. The caller holds the lock.
+func (w *worker) checkListable(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) error {
+	if w.ctx.tidy {
+		return nil
+	}
+	if o := w.read(s, key); o.loose && !o.unread {
+		return &hsm.Error{Code: hsm.Unsupported, Call: "C_GetAttributeValue", Detail: "it does not tell the " + numberNames[o.lacks()] + " of the new key"}
+	}
+	return nil
 }
 
 // A key that another program's reading has torn is read again: SoftHSM's processes disturb one another for
@@ -147,15 +178,18 @@ func (w *worker) generateIn(s pkcs11.SessionHandle, spec hsm.KeySpec, token bool
 	if w.profile.RSADecrypts && spec.Type == pubkey.RSA {
 		spec.Usage |= hsm.UseDecrypt
 	}
+	if w.profile.Terse && spec.Usage&(hsm.UseSign|hsm.UseDecrypt) != 0 { // reading back would find a key that can only unwrap, but after minutes
+		spec.Usage &^= hsm.UseUnwrap
+	}
 	if !w.profile.SharedUsages {
 		common = append(common, usageOf(pkcs11.CKO_PUBLIC_KEY, mirror(spec.Usage))...)
 	}
 	private = slices.Concat(private, usageOf(pkcs11.CKO_PRIVATE_KEY, spec.Usage), more)
 	public, key, err = w.ctx.GenerateKeyPair(s, mechanism(generator, nil), append(shape, common...), private)
-	if spec.Type == pubkey.Ed25519 && (isPermanent(err) || err == pkcs11.Error(pkcs11.CKR_CURVE_NOT_SUPPORTED) || err == pkcs11.Error(pkcs11.CKR_DOMAIN_PARAMS_INVALID)) {
+	if spec.Type == pubkey.Ed25519 && (isPermanent(err) || returned(err, pkcs11.CKR_CURVE_NOT_SUPPORTED, pkcs11.CKR_DOMAIN_PARAMS_INVALID)) {
 		return w.ctx.GenerateKeyPair(s, mechanism(generator, nil), append(common, attr(pkcs11.CKA_EC_PARAMS, edwardsOID)), private)
 	}
-	if spec.Type == pubkey.EC && (err == pkcs11.Error(pkcs11.CKR_CURVE_NOT_SUPPORTED) || err == pkcs11.Error(pkcs11.CKR_DOMAIN_PARAMS_INVALID)) {
+	if spec.Type == pubkey.EC && (returned(err, pkcs11.CKR_CURVE_NOT_SUPPORTED, pkcs11.CKR_DOMAIN_PARAMS_INVALID)) {
 		return 0, 0, &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("the HSM does not have the curve %s (%v)", spec.Curve, err)}
 	}
 	return public, key, err
@@ -211,7 +245,20 @@ func (w *worker) destroy(a hsm.RefArgs) (hsm.Empty, error) {
 		if err := w.mayDestroy(); err != nil {
 			return err
 		}
-		return w.writing(func() error { return w.ctx.DestroyObject(s, h) })
+		t.listing.Lock()
+		defer t.listing.Unlock()
+		return w.writing(func() error {
+			if was := t.cache.objects[h]; was.values != nil { // handles are reused
+				if o := w.read(s, h); o.values != nil && (o.class != was.class || !bytes.Equal(o.values[pkcs11.CKA_ID], was.values[pkcs11.CKA_ID])) {
+					return another()
+				}
+			}
+			err := w.ctx.DestroyObject(s, h)
+			if err == nil {
+				newUpdate(w, s, &t.cache).drop(h)
+			}
+			return err
+		})
 	})
 	return hsm.Empty{}, failure("token "+a.Serial, err)
 }
@@ -252,7 +299,8 @@ func (w *worker) agreeIn(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, point 
 		attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_GENERIC_SECRET),
 		attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_SENSITIVE, false), attr(pkcs11.CKA_EXTRACTABLE, true),
 	}
-	o, err := w.ctx.DeriveKey(s, mechanism(pkcs11.CKM_ECDH1_DERIVE, pkcs11.NewECDH1DeriveParams(pkcs11.CKD_NULL, nil, point)), key, out)
+	o, err := w.ctx.DeriveKey(s, mechanism(pkcs11.CKM_ECDH1_DERIVE, pkcs11.NewECDH1DeriveParams(pkcs11.CKD_NULL, nil, point)), key, out,
+		attr(pkcs11.CKA_VALUE_LEN, max(32, len(point)/2)))
 	if err != nil {
 		return nil, err
 	}

@@ -85,7 +85,15 @@ func (w *worker) testKWP(s pkcs11.SessionHandle, number uint) error {
 	return err
 }
 
-// knownKey creates an AES session key with a public value.
+// knownKey creates an AES session key with a public value. An HSM that takes no secret in plaintext gets it by RSA-OAEP.
 func (w *worker) knownKey(s pkcs11.SessionHandle, value []byte, u hsm.Usage, extractable bool) (pkcs11.ObjectHandle, error) {
-	return w.ctx.CreateObject(s, sessionSecret(pkcs11.CKK_AES, u, attr(pkcs11.CKA_VALUE, value), attr(pkcs11.CKA_EXTRACTABLE, extractable)))
+	a := sessionSecret(pkcs11.CKK_AES, u, attr(pkcs11.CKA_EXTRACTABLE, extractable))
+	h, refused := w.ctx.CreateObject(s, with(a, attr(pkcs11.CKA_VALUE, value)))
+	if refused == nil || w.profile.Complete || interrupted(refused) || !w.listsMechanism(s, pkcs11.CKM_RSA_PKCS_OAEP) {
+		return h, refused
+	}
+	if h, err := w.unwrapKnown(s, value, a); err == nil {
+		return h, nil
+	}
+	return 0, refused
 }

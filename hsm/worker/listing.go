@@ -141,6 +141,7 @@ func (w *worker) list(t *openToken, s pkcs11.SessionHandle, d depth) error {
 
 // listWithin is list with a limit on the time for objects that are known; zero is no limit. The next call with a limit continues with the rest.
 func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit time.Duration) error {
+	w.removeLeftovers(t, s, leftoverPause) // the self-test reports what stays
 	c := &t.cache
 	u := newUpdate(w, s, c)
 	if d == onlyRound && c.generation != 0 {
@@ -204,9 +205,8 @@ func (c *listing) needed(d depth, limit time.Duration) depth {
 	return d
 }
 
-// conclude gives what was read a new generation.
-func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) {
-	c := &t.cache
+// identifyAll finds the check values and public keys that a listing lacks.
+func (w *worker) identifyAll(s pkcs11.SessionHandle, c *listing) {
 	for h, o := range c.objects { // outside the reading, because it may need to make a session object
 		if o.class == pkcs11.CKO_SECRET_KEY && !o.loose && o.check == nil {
 			o.check = w.checkValue(s, h, o)
@@ -214,6 +214,12 @@ func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) {
 		}
 	}
 	w.pair(s, c)
+}
+
+// conclude gives what was read a new generation.
+func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) {
+	c := &t.cache
+	w.identifyAll(s, c)
 	c.generation = w.generations.Add(1)
 	c.stale = false
 	c.reply = w.assemble(w.withoutSynthetic(c.objects))
@@ -270,24 +276,5 @@ func (w *worker) present(s pkcs11.SessionHandle, known map[pkcs11.ObjectHandle]o
 // the token then, also while another process is still making the object, whose C_GenerateKeyPair fails by that or gives a
 // broken key. CKA_TOKEN gets its value together with all others, so who asks for it finds nothing that is unfinished so far.
 func (w *worker) handles(s pkcs11.SessionHandle) ([]pkcs11.ObjectHandle, error) {
-	return w.search(s, attributes{attr(pkcs11.CKA_TOKEN, true)})
-}
-
-// search lists the handles of all objects that fit a template.
-func (w *worker) search(s pkcs11.SessionHandle, template attributes) ([]pkcs11.ObjectHandle, error) {
-	if err := w.ctx.FindObjectsInit(s, template); err != nil {
-		return nil, err
-	}
-	defer w.ctx.FindObjectsFinal(s)
-	var all []pkcs11.ObjectHandle
-	for {
-		some, _, err := w.ctx.FindObjects(s, 1000)
-		if err != nil {
-			return nil, err
-		}
-		if len(some) == 0 {
-			return all, nil
-		}
-		all = append(all, some...)
-	}
+	return w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true)})
 }

@@ -168,7 +168,7 @@ func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares
 		return broken(err)
 	}
 	private, err := w.openKey(&transfer{session: s, private: kek},
-		hsm.Incoming{Key: hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-521", Public: public.DER()}, Blob: blob}, false, hsm.UseDerive)
+		hsm.Incoming{Key: hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-521", Public: public.DER()}, Blob: blob}, hsm.UseDerive)
 	if err != nil {
 		return 0, err
 	}
@@ -259,7 +259,7 @@ func (w *worker) take(tr *transfer, o *opening, i int, g hsm.Given, about []byte
 		return err
 	}
 	defer w.ctx.DestroyObject(s, kek)
-	share, err := w.unwrapKey(s, mechanism(w.kwp(s), nil), kek, g.Wrapped, sessionSecret(pkcs11.CKK_AES, hsm.UseDerive, attr(pkcs11.CKA_EXTRACTABLE, false)))
+	share, err := w.ctx.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, g.Wrapped, sessionSecret(pkcs11.CKK_AES, hsm.UseDerive, attr(pkcs11.CKA_EXTRACTABLE, false)))
 	if err != nil {
 		return &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("share %d was changed on the way: %v", i+1, err)}
 	}

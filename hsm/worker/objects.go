@@ -24,6 +24,8 @@ type object struct {
 	check  []byte          // of secret keys
 	pairing
 	loose  bool      // half made
+	opaque bool      // loose because the module does not tell what it is, so it may be whole
+	hidden bool      // a temporary object of this worker
 	absent bool      // gone since it was found, or just being written
 	unread bool      // the module failed to read it, which says nothing of what it is
 	again  time.Time // from when on it is read once more, because another program was perhaps still writing it
@@ -32,7 +34,7 @@ type object struct {
 
 // equal tells whether two readings of an object say the same.
 func (o object) equal(other object) bool {
-	return o.class == other.class && o.loose == other.loose && maps.EqualFunc(o.values, other.values, bytes.Equal)
+	return o.class == other.class && o.loose == other.loose && o.opaque == other.opaque && maps.EqualFunc(o.values, other.values, bytes.Equal)
 }
 
 // settled reports whether an object was read whole, and nothing suggests that it is still being written.
@@ -81,10 +83,10 @@ func (w *worker) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) object {
 	class, ok := o.ulong(pkcs11.CKA_CLASS)
 	if err != nil || !ok {
 		absent := err == pkcs11.Error(pkcs11.CKR_OBJECT_HANDLE_INVALID)
-		return object{loose: true, absent: absent, unread: err != nil && !absent}
+		return object{loose: true, opaque: err == nil, absent: absent, unread: err != nil && !absent}
 	}
 	o.class = class
-	if !o.bool(pkcs11.CKA_TOKEN) { // torn
+	if !isStored(first) { // torn
 		return object{class: class, loose: true}
 	}
 	var types []uint
@@ -105,7 +107,10 @@ func (w *worker) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) object {
 	if o, err = w.readAs(s, h, class, types); err != nil {
 		return object{class: class, loose: true, unread: true}
 	}
-	o.loose, o.pairing = unfinished(o) && !w.unlisted(s, h, o), o.ownPairing()
+	lacks := o.lacks()
+	_, told := o.values[lacks]
+	o.loose = lacks != 0 && !w.unlisted(s, h, o)
+	o.opaque, o.pairing = o.loose && (!told || lacks == pkcs11.CKA_KEY_TYPE), o.ownPairing()
 	return o
 }
 
@@ -146,25 +151,28 @@ func (w *worker) unlisted(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 	return false
 }
 
-// unfinished tells an object without its numbers from a whole one. Modules write them last, so an object
-// that has them has the rest too; one that another program is just writing has not.
-func unfinished(o object) bool {
-	kt, ok := o.ulong(pkcs11.CKA_KEY_TYPE)
-	switch {
-	case o.class == pkcs11.CKO_CERTIFICATE:
-		return len(o.values[pkcs11.CKA_VALUE]) == 0
-	case !ok:
-		return true
+// lacks returns an attribute that a whole object of its kind has, and this one has not; 0 if there is none. Modules write the numbers
+// last, so an object that has them has the rest too.
+func (o object) lacks() uint {
+	var needed []uint
+	public := o.class == pkcs11.CKO_PUBLIC_KEY
+	switch kt, told := o.ulong(pkcs11.CKA_KEY_TYPE); {
+	case o.class == pkcs11.CKO_CERTIFICATE, kt == keyTypeMLDSA && public:
+		needed = []uint{pkcs11.CKA_VALUE}
+	case !told:
+		return pkcs11.CKA_KEY_TYPE
 	case o.class == pkcs11.CKO_SECRET_KEY:
-		return false
 	case kt == pkcs11.CKK_RSA:
-		return len(o.values[pkcs11.CKA_MODULUS]) == 0
-	case kt == keyTypeMLDSA:
-		return o.class == pkcs11.CKO_PUBLIC_KEY && len(o.values[pkcs11.CKA_VALUE]) == 0
+		needed = []uint{pkcs11.CKA_MODULUS}
 	case kt == pkcs11.CKK_EC || kt == keyTypeEdwards || kt == keyTypeMontgomery:
-		return len(o.values[pkcs11.CKA_EC_PARAMS]) == 0 || o.class == pkcs11.CKO_PUBLIC_KEY && len(o.values[pkcs11.CKA_EC_POINT]) == 0
+		if needed = []uint{pkcs11.CKA_EC_PARAMS}; public {
+			needed = append(needed, pkcs11.CKA_EC_POINT)
+		}
 	}
-	return false
+	if i := slices.IndexFunc(needed, func(t uint) bool { return len(o.values[t]) == 0 }); i >= 0 {
+		return needed[i]
+	}
+	return 0
 }
 
 // assemble lists keys, each with what stands beside it: the objects with its CKA_ID that have its public key.
@@ -177,6 +185,8 @@ func (w *worker) assemble(objects map[pkcs11.ObjectHandle]object) hsm.Objects {
 		o := objects[h]
 		hasDomain = hasDomain || o.isDomainKey()
 		switch {
+		case o.opaque:
+			reply.Unsupported++
 		case o.loose:
 			reply.Loose++
 			if o.unread {
@@ -275,6 +285,9 @@ func (w *worker) key(h pkcs11.ObjectHandle, o object, public, certs []object) hs
 	}
 	kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE)
 	k.Type = o.typeName()
+	if w.profile.Terse && !restricts(k) {
+		k.Mechanisms = nil
+	}
 	if o.class == pkcs11.CKO_SECRET_KEY {
 		k.Class = hsm.SecretKey
 		if n, ok := o.ulong(pkcs11.CKA_VALUE_LEN); ok {
@@ -301,6 +314,10 @@ func (w *worker) key(h pkcs11.ObjectHandle, o object, public, certs []object) hs
 		k.PublicStored = hsm.Stored{ID: p.values[pkcs11.CKA_ID], Label: label(p), Subject: p.values[pkcs11.CKA_SUBJECT],
 			Start: date(p.values[pkcs11.CKA_START_DATE]), End: date(p.values[pkcs11.CKA_END_DATE]), Rules: rulesOf(p) &^ hsm.NotPrivate} // public keys are not
 	}
+	if w.profile.Terse && k.Local { // the module says so of each key, and nobody has asked for it
+		k.Rules &^= hsm.NotCopyable
+		k.PublicStored.Rules &^= hsm.NotCopyable
+	}
 	for _, c := range certs {
 		if l := label(c); k.Alias == "" || l != "" && l < k.Alias {
 			k.Alias = l
@@ -310,6 +327,16 @@ func (w *worker) key(h pkcs11.ObjectHandle, o object, public, certs []object) hs
 		k.Bits = new(big.Int).SetBytes(o.values[pkcs11.CKA_MODULUS]).BitLen()
 	}
 	return k
+}
+
+// restricts reports whether the mechanisms of a key say more than its usages. Yubico's module lists them for each key, but can restrict
+// only the padding of RSA.
+func restricts(k hsm.Key) bool {
+	lacks := func(u hsm.Usage, a, b uint32) bool {
+		return k.Usage&u != 0 && !(slices.Contains(k.Mechanisms, a) && slices.Contains(k.Mechanisms, b))
+	}
+	return k.Type == pubkey.RSA &&
+		(lacks(hsm.UseSign, pkcs11.CKM_SHA256_RSA_PKCS, pkcs11.CKM_RSA_PKCS_PSS) || lacks(hsm.UseDecrypt, pkcs11.CKM_RSA_PKCS, pkcs11.CKM_RSA_PKCS_OAEP))
 }
 
 func label(o object) string { return string(o.values[pkcs11.CKA_LABEL]) }

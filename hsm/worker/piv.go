@@ -63,7 +63,7 @@ func (w *worker) readPIVSlots(t *openToken, s pkcs11.SessionHandle) (slots []hsm
 // contentsOf returns a digest of the objects in a PIV slot, or nothing if there are none. A certificate that the module cannot parse
 // is a data object. The caller holds the lock.
 func (w *worker) contentsOf(s pkcs11.SessionHandle, id []byte) (string, error) {
-	handles, err := w.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id)})
+	handles, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id)})
 	if err != nil || len(handles) == 0 {
 		return "", err
 	}
@@ -101,7 +101,7 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 				return &hsm.Error{Code: hsm.BadInput, Detail: "the certificate is not for the key in the PIV slot"}
 			}
 			write = func() error {
-				_, err := w.ctx.CreateObject(s, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE),
+				_, err := w.ctx.Ctx.CreateObject(s, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE),
 					attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_VALUE, a.Certificate)})
 				return err
 			}
@@ -153,7 +153,7 @@ func (w *worker) generateInPIVSlot(s pkcs11.SessionHandle, spec hsm.KeySpec) err
 		return err
 	}
 	place := attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, spec.ID)}
-	_, _, err = w.ctx.GenerateKeyPair(s, mechanism(generator, nil), append(shape, place...), place)
+	_, _, err = w.ctx.Ctx.GenerateKeyPair(s, mechanism(generator, nil), append(shape, place...), place)
 	return err
 }
 

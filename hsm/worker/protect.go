@@ -49,7 +49,7 @@ func (w *worker) replaceProtected(tr *transfer, view tokenView, h pkcs11.ObjectH
 	if again.Blob, err = w.direct.wrapKey(tr.session, w.kwp(tr.session), domain, h, hsm.MaxWrapped); err != nil {
 		return err
 	}
-	if _, err := w.importOne(tr, again, []byte(rand.Text())); err != nil {
+	if _, _, err := w.importOne(tr, again, []byte(rand.Text())); err != nil {
 		return err
 	}
 	return w.removeObject(tr.session, view, h)

@@ -16,7 +16,7 @@ func (w *worker) prove(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hsm.Key,
 		signature, err = w.signIn(s, h, m, data)
 		return err
 	}); err != nil {
-		return nil, &hsm.Error{Code: hsm.NotProved, Detail: "it does not sign: " + err.Error()}
+		return nil, explain(from("C_Sign", err), hsm.NotProved, "", "it does not sign: ")
 	}
 	return signature, hsm.VerifyProof(k.Public, challenge, signature)
 }

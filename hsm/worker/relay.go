@@ -123,7 +123,7 @@ func (w *worker) openToPass(s pkcs11.SessionHandle, by openingKey, e hsm.Envelop
 		defer w.ctx.DestroyObject(s, derived)
 		how, kek = mechanism(w.kwp(s), nil), derived
 	}
-	key, err := w.unwrapKey(s, how, kek, e.PackageKey, sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, attr(pkcs11.CKA_EXTRACTABLE, true)))
+	key, err := w.ctx.UnwrapKey(s, how, kek, e.PackageKey, sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, attr(pkcs11.CKA_EXTRACTABLE, true)))
 	if err != nil {
 		return wrong(err)
 	}

@@ -59,8 +59,8 @@ func (w *worker) renameAll(s pkcs11.SessionHandle, view tokenView, objects []pkc
 		if len(change) == 0 {
 			continue
 		}
-		if err := w.ctx.SetAttributeValue(s, h, change); err != nil {
-			w.nameBack(s, view, objects[:i])
+		if err := w.ctx.rename(s, h, change); err != nil {
+			w.nameBack(s, view, objects[:i+1])
 			return err
 		}
 	}

@@ -30,52 +30,23 @@ func (w *worker) wrapForRSA(s pkcs11.SessionHandle, transport []byte, key pkcs11
 	return blob, nil
 }
 
-// testRSA wraps and opens package keys by SchemeRSA. A key that is wrapped in software shows that the token is compatible.
-func (w *worker) testRSA(s pkcs11.SessionHandle) (only string, err error) {
-	err = w.adding(func() error {
-		public, private, err := w.generateIn(s, hsm.KeySpec{Type: "RSA", Bits: 2048, Usage: hsm.UseUnwrap}, false)
-		if err != nil {
-			return err
-		}
-		o, err := w.numbers(s, public)
-		if err != nil {
-			return err
-		}
-		transport := publicOf(o)
-		foreign, err := softwareOAEP(transport, kwpKey)
-		if err != nil {
-			return err
-		}
-		known, err := w.knownKey(s, kwpKey, hsm.UseWrap, true)
-		if err != nil {
-			return err
-		}
-		own, sent := w.wrapForRSA(s, transport, known)
-		if received := w.unwrapKnown(s, private, foreign); received != nil {
-			if sent == nil {
-				only = hsm.OnlySend
-			}
-			return received
-		}
-		if sent == nil {
-			sent = w.unwrapKnown(s, private, own)
-		}
-		if sent != nil {
-			only = hsm.OnlyReceive
-		}
-		return sent
-	})
-	return only, err
-}
-
-// unwrapKnown unwraps a known package key, and with it a known secret.
-func (w *worker) unwrapKnown(s pkcs11.SessionHandle, transport pkcs11.ObjectHandle, packageKey []byte) error {
-	tr := &transfer{session: s}
-	if err := w.unwrapPackageKey(tr, oaep(), transport, packageKey); err != nil {
-		return err
+// unwrapKnown brings a known value into the token through a temporary RSA key. The caller holds the lock for writing.
+func (w *worker) unwrapKnown(s pkcs11.SessionHandle, value []byte, a attributes) (pkcs11.ObjectHandle, error) {
+	public, private, err := w.generateIn(s, hsm.KeySpec{Type: "RSA", Bits: 2048, Usage: hsm.UseUnwrap}, false)
+	if err != nil {
+		return 0, err
 	}
-	_, err := w.ctx.UnwrapKey(s, mechanism(w.kwp(s), nil), tr.secret, kwpBlob, sessionSecret(pkcs11.CKK_AES, hsm.UseSign, attr(pkcs11.CKA_EXTRACTABLE, false)))
-	return err
+	defer w.ctx.DestroyObject(s, public)
+	defer w.ctx.DestroyObject(s, private)
+	o, err := w.numbers(s, public)
+	if err != nil {
+		return 0, err
+	}
+	blob, err := softwareOAEP(publicOf(o), value)
+	if err != nil {
+		return 0, err
+	}
+	return w.ctx.UnwrapKey(s, oaep(), private, blob, a)
 }
 
 func softwareOAEP(spki, plain []byte) ([]byte, error) {

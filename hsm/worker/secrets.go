@@ -165,7 +165,7 @@ func (w *worker) proveSecret(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming
 		check, err = w.macWith(tr.session, h, t.mac)
 		return err
 	})
-	if !bytes.Equal(check, k.Check) && tr.head == nil { // the source may have needed a stand-in where this token does not
+	if !bytes.Equal(check, k.Check) && !tr.inOneStep { // the source may have needed a stand-in where this token does not
 		w.writing(func() (err error) {
 			if check, err = w.standInCheck(tr.session, w.kwp(tr.session), tr.secret, k.Blob); err != nil {
 				check, err = w.standInFor(tr.session, h)

@@ -3,14 +3,8 @@ package worker
 import (
 	"bytes"
 	"cmp"
-	"crypto"
-	"crypto/ecdsa"
-	"crypto/ed25519"
-	"crypto/elliptic"
+	"crypto/ecdh"
 	"crypto/rand"
-	"crypto/rsa"
-	"crypto/x509"
-	"errors"
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -18,76 +12,151 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// selfTest tries everything that the synchronization of keys needs, with temporary objects.
-func (w *worker) selfTest(a hsm.TokenArgs) (hsm.SelfTestReply, error) {
-	var reply hsm.SelfTestReply
-	err := w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
-		if w.profile.NoOwnKeys {
-			reply.Abilities = hsm.Untried()
+// A selfTest exchanges keys between a token and a peer in software, by the functions that exchange real ones.
+type selfTest struct {
+	w          *worker
+	serial     string
+	lasting    pkcs11.SessionHandle // has the transport keys
+	transports map[string]transportKey
+
+	left    error // why a test key has stayed. Each further test would fill the token
+	aborted error // says nothing about what the token can do
+}
+
+func (w *worker) selfTest(a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) {
+	err = w.session(a.Serial, func(token *openToken, s pkcs11.SessionHandle) error {
+		if reply.Abilities = hsm.Untried(); w.profile.NoOwnKeys {
 			return nil
 		}
-		return w.session(a.Serial, func(_ *openToken, lasting pkcs11.SessionHandle) error {
-			reply.Abilities = w.testAll(s, lasting)
-			return nil
-		})
+		t := &selfTest{w: w, serial: a.Serial, lasting: s, transports: map[string]transportKey{}, left: w.sweepTemporary(token, s)}
+		tested := t.all()
+		switch t.discard(s); {
+		case t.aborted != nil || interrupted(t.left):
+			return cmp.Or(t.aborted, t.left)
+		case t.left == nil:
+			reply.Abilities = tested
+		default:
+			for i := range reply.Abilities {
+				reply.Abilities[i].Note = leftBehind(t.left)
+			}
+		}
+		return nil
 	})
 	return reply, failure("token "+a.Serial, err)
 }
 
-// testAll destroys the keys of each test before the next, and stops if one stays: each further test would fill the token. Keys
-// that several tests need are in the session lasting.
-func (w *worker) testAll(s, lasting pkcs11.SessionHandle) (tested []hsm.Ability) {
-	left := w.sweepTemporary(s)
-	discard := func(s pkcs11.SessionHandle) {
-		left = cmp.Or(left, w.writing(func() error { return w.ctx.discard(s) }))
+func (t *selfTest) discard(s pkcs11.SessionHandle) {
+	t.left = cmp.Or(t.left, t.w.writing(func() error { return t.w.ctx.discard(s) }))
+}
+
+// step runs a test in a session of its own, and destroys its keys.
+func (t *selfTest) step(test func(*transfer) error) (err error) {
+	if err := cmp.Or(t.aborted, t.left); err != nil {
+		return err
 	}
-	try := func(name string, test func() (only string, err error)) {
-		if left == nil {
-			only, err := test()
-			tested = append(tested, hsm.Ability{Name: name, OK: err == nil, Only: only, Note: noteOf(err)})
-			discard(s)
-		}
+	closed := t.w.session(t.serial, func(token *openToken, s pkcs11.SessionHandle) error {
+		err = failure("", test(&transfer{serial: t.serial, token: token, session: s}))
+		t.discard(s)
+		token.listing.Lock()
+		defer token.listing.Unlock()
+		t.left = cmp.Or(t.left, t.w.removeLeftovers(token, s, 0))
+		return nil
+	})
+	if closed != nil || interrupted(err) || hsm.CodeOf(err) == hsm.Internal {
+		t.aborted = cmp.Or(t.aborted, closed, err)
 	}
-	try("wrap by RFC 5649", func() (string, error) { return "", w.writing(func() error { return w.testKWP(s, w.kwp(s)) }) })
-	try(hsm.AgreeInside, func() (string, error) { return "", w.testAgreement(s) })
-	try(hsm.WrapForRSA, func() (string, error) { return w.testRSA(s) })
-	whole := &wholeTest{w: w, session: lasting}
-	if w.hasWhole(s) {
-		try(hsm.WrapWhole, whole.begin)
+	return cmp.Or(closed, err)
+}
+
+func ability(name string, sent, received error) hsm.Ability {
+	a := hsm.Ability{Name: name, OK: sent == nil && received == nil, Note: noteOf(cmp.Or(sent, received))}
+	switch {
+	case sent == nil && received != nil:
+		a.Only = hsm.OnlySend
+	case sent != nil && received == nil:
+		a.Only = hsm.OnlyReceive
 	}
-	try(hsm.HoldIdentity, func() (string, error) { return "", w.testIdentity(s) })
-	specs := []hsm.KeySpec{
-		{Type: "EC", Curve: "P-256"}, {Type: "EC", Curve: "P-384"}, {Type: "EC", Curve: "P-521"},
-		{Type: "RSA", Bits: 2048}, {Type: "Ed25519"}, {Type: "AES", Bits: 256},
+	return a
+}
+
+// The kinds of keys that are tested, with the usages that "keys create" can give them.
+var (
+	testEC    = hsm.KeySpec{Type: pubkey.EC, Curve: "P-256", Usage: hsm.UseSign}
+	testRSA   = hsm.KeySpec{Type: pubkey.RSA, Bits: testBits, Usage: hsm.UseSign | hsm.UseDecrypt | hsm.UseUnwrap}
+	testAES   = hsm.KeySpec{Type: hsm.AES, Bits: 256, Usage: hsm.UseSign}
+	testKinds = []hsm.KeySpec{testEC, {Type: pubkey.EC, Curve: "P-384", Usage: hsm.UseSign}, {Type: pubkey.EC, Curve: "P-521", Usage: hsm.UseSign},
+		testRSA, {Type: pubkey.Ed25519, Usage: hsm.UseSign}, testAES}
+)
+
+var schemeTests = map[string]string{hsm.Scheme: hsm.AgreeInside, hsm.SchemeRSA: hsm.WrapForRSA, hsm.SchemeWhole: hsm.WrapWhole}
+
+func (t *selfTest) all() (tested []hsm.Ability) {
+	w := t.w
+	try := func(name string, test func(s pkcs11.SessionHandle) error) {
+		err := t.step(func(tr *transfer) error { return test(tr.session) })
+		tested = append(tested, ability(name, err, err))
 	}
-	if w.listsMechanism(s, mechMLDSA) {
+	try("wrap by RFC 5649", func(s pkcs11.SessionHandle) error { return w.writing(func() error { return w.testKWP(s, w.kwp(s)) }) })
+	schemes := slices.DeleteFunc(hsm.Schemes(), func(scheme string) bool { return scheme == hsm.SchemeWhole && !w.hasWhole(t.lasting) })
+	sent, received := testSchemes(schemes, t.sendBare), testSchemes(schemes, t.receiveBare)
+	for i, scheme := range schemes {
+		tested = append(tested, ability(schemeTests[scheme], sent[i], received[i]))
+	}
+	try(hsm.HoldIdentity, w.testIdentity)
+	kinds := slices.Clone(testKinds)
+	if w.listsMechanism(t.lasting, mechMLDSA) {
 		for _, typ := range pubkey.MLDSATypes() {
-			specs = append(specs, hsm.KeySpec{Type: typ})
+			kinds = append(kinds, hsm.KeySpec{Type: typ, Usage: hsm.UseSign})
 		}
 	}
-	for _, spec := range specs {
-		try("export and import "+spec.Kind(), func() (string, error) {
-			only, err := w.testTravel(s, spec)
-			if err != nil && only == "" && spec.Type != "AES" && whole.works {
-				return whole.testCopy(spec)
-			}
-			return only, err
-		})
+	for _, spec := range kinds {
+		tested = append(tested, t.testKind(spec, bestOf(schemes, sent), bestOf(schemes, received)))
 	}
-	try(hsm.KeepDomain, func() (string, error) {
+	try(hsm.KeepDomain, func(s pkcs11.SessionHandle) error {
 		err := w.testDomain(s)
 		if err == nil && !slices.Contains(hsm.SchemesOf(tested, hsm.OnlyReceive), hsm.Scheme) {
 			err = &hsm.Error{Code: hsm.Unsupported, Detail: "it keeps keys in, but cannot get a domain key, which is wrapped by ECDH"}
 		}
-		return "", err
+		return err
 	})
-	if discard(lasting); left != nil {
-		tested = hsm.Untried()
-		for i := range tested {
-			tested[i].Note = leftBehind(left)
+	return tested
+}
+
+// testSchemes returns the error of each scheme in one direction. Another kind of key is tried only if no scheme carries the one before,
+// so that a scheme for secret keys alone gives way to one for all keys.
+func testSchemes(schemes []string, test func(scheme string, spec hsm.KeySpec) error) (first []error) {
+	for _, spec := range []hsm.KeySpec{testEC, testAES, testRSA} {
+		var errs []error
+		for _, scheme := range schemes {
+			errs = append(errs, test(scheme, spec))
+		}
+		if slices.Contains(errs, nil) {
+			return errs
+		}
+		if first == nil {
+			first = errs
 		}
 	}
-	return tested
+	return first
+}
+
+// A route is the scheme that a node would use in one direction, or why there is none.
+type route struct {
+	scheme string
+	err    error
+}
+
+// bestOf returns the first scheme that works. Otherwise the last one that the token seems to have tells most about the cause.
+func bestOf(schemes []string, errs []error) route {
+	if i := slices.Index(errs, nil); i >= 0 {
+		return route{scheme: schemes[i]}
+	}
+	for _, err := range slices.Backward(errs) {
+		if !returned(err, pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_MECHANISM_PARAM_INVALID, pkcs11.CKR_ARGUMENTS_BAD) {
+			return route{err: err}
+		}
+	}
+	return route{err: errs[0]}
 }
 
 // noteOf says why a test has failed, in the module's words if it has any: no key was on its way here.
@@ -95,169 +164,46 @@ func noteOf(err error) string {
 	if err == nil {
 		return ""
 	}
-	e := failure("", err).(*hsm.Error)
-	if e.RV != 0 {
+	switch e := failure("", err).(*hsm.Error); {
+	case e.RV == 0:
+		return cmp.Or(e.Detail, err.Error())
+	case e.Call == "":
 		return nameOf(pkcs11.Error(e.RV))
+	default:
+		return callError{e.Call, pkcs11.Error(e.RV)}.Error()
 	}
-	return cmp.Or(e.Detail, err.Error())
-}
-
-// testAgreement derives a package key's wrapping key on both sides and opens with one what the other
-// has wrapped.
-func (w *worker) testAgreement(s pkcs11.SessionHandle) error {
-	return w.writing(func() error {
-		tr := &transfer{session: s}
-		transport, point, err := w.ecPair(s, "P-521", false)
-		if err != nil {
-			return err
-		}
-		context := bytes.Repeat([]byte{7}, 32)
-		ephemeral, err := w.packageKey(tr, hsm.Scheme)
-		if err != nil {
-			return err
-		}
-		wrapped, err := w.wrapPackageKey(tr, hsm.Receiver{Transport: point, Context: context})
-		if err != nil {
-			return err
-		}
-		return w.openPackageKey(tr, transport, hsm.ImportArgs{Ephemeral: ephemeral, Context: context, PackageKey: wrapped})
-	})
 }
 
 // testIdentity signs, and gives a raw ECDH secret to the daemon, as the keys of a node do.
 func (w *worker) testIdentity(s pkcs11.SessionHandle) error {
 	return w.writing(func() error {
-		_, signer, err := w.generateIn(s, hsm.KeySpec{Type: "EC", Curve: "P-521", Usage: hsm.UseSign}, false)
+		public, signer, err := w.generateIn(s, hsm.KeySpec{Type: "EC", Curve: "P-521", Usage: hsm.UseSign}, false)
 		if err != nil {
 			return err
 		}
-		if _, err := w.signIn(s, signer, hsm.ECDSA, make([]byte, 64)); err != nil {
+		o, err := w.numbers(s, public)
+		if err != nil {
+			return err
+		}
+		if _, err := w.inside().prove(s, signer, hsm.Key{Public: publicOf(o)}, challenge()); err != nil {
 			return err
 		}
 		key, point, err := w.ecPair(s, "P-384", false)
 		if err != nil {
 			return err
 		}
-		_, err = w.agreeIn(s, key, point)
-		return err
-	})
-}
-
-// A tested key is one that the self-test has, wrapped and as it was before.
-type tested struct {
-	hsm.Incoming
-	kek, before pkcs11.ObjectHandle
-}
-
-// testTravel tries whether keys of a kind can leave the token and come to it. Where just one of that works, only says which.
-func (w *worker) testTravel(s pkcs11.SessionHandle, spec hsm.KeySpec) (only string, err error) {
-	k, sent := w.testSend(s, spec)
-	if sent != nil {
-		var made error
-		if k, made = w.fromElsewhere(s, spec); made != nil {
-			return "", sent
-		}
-	}
-	switch received := w.testReceive(s, k); {
-	case sent != nil && received == nil:
-		return hsm.OnlyReceive, sent
-	case sent == nil && received != nil:
-		return hsm.OnlySend, received
-	}
-	return "", sent
-}
-
-// testSend generates a key and wraps it.
-func (w *worker) testSend(s pkcs11.SessionHandle, spec hsm.KeySpec) (k tested, err error) {
-	spec.Usage, spec.Extractable = hsm.UseSign, true
-	err = w.adding(func() (err error) {
-		k.kek, err = w.ctx.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
-			sessionSecret(pkcs11.CKK_AES, hsm.UseWrap|hsm.UseUnwrap, attr(pkcs11.CKA_VALUE_LEN, 32), attr(pkcs11.CKA_EXTRACTABLE, false)))
+		other, err := ecdh.P384().GenerateKey(rand.Reader)
 		if err != nil {
 			return err
 		}
-		public, made, err := w.generateIn(s, spec, false)
+		want, err := agreeInSoftware(other, point)
 		if err != nil {
 			return err
 		}
-		k.before = made
-		k.Key = hsm.Key{Class: hsm.SecretKey, Type: spec.Type, Curve: spec.Curve, Extractable: true}
-		if spec.Type != "AES" {
-			o, err := w.numbers(s, public)
-			if err != nil {
-				return err
-			}
-			k.Class, k.Public = hsm.PrivateKey, publicOf(o)
-		}
-		k.Blob, err = w.direct.wrapKey(s, w.kwp(s), k.kek, made, hsm.MaxWrapped)
-		return err
-	})
-	return k, err
-}
-
-// fromElsewhere is a key as another HSM would send it, for tokens that wrap none themselves. It is made in software for this
-// test and used for nothing else.
-func (w *worker) fromElsewhere(s pkcs11.SessionHandle, spec hsm.KeySpec) (k tested, err error) {
-	k.Key = hsm.Key{Class: hsm.PrivateKey, Type: spec.Type, Curve: spec.Curve, Extractable: true}
-	plain := kwpSecret
-	if spec.Type == "AES" {
-		k.Class = hsm.SecretKey
-	} else if plain, k.Public, err = softwareKey(spec); err != nil {
-		return k, err
-	}
-	k.Blob = hsm.WrapKWP(kwpKey, plain)
-	return k, w.writing(func() (err error) {
-		if k.kek, err = w.knownKey(s, kwpKey, hsm.UseUnwrap, false); err == nil && k.Class == hsm.SecretKey {
-			k.before, err = w.knownKey(s, kwpSecret, hsm.UseSign, false)
+		got, err := w.agreeIn(s, key, other.PublicKey().Bytes())
+		if err == nil && !bytes.Equal(pubkey.Trim(got), pubkey.Trim(want)) {
+			err = wrongAnswer("C_DeriveKey", "ECDH")
 		}
 		return err
 	})
-}
-
-func softwareKey(spec hsm.KeySpec) (private, public []byte, err error) {
-	if pubkey.IsMLDSA(spec.Type) {
-		return softwareMLDSA(spec.Type)
-	}
-	var key crypto.Signer
-	switch spec.Type {
-	case "RSA":
-		key, err = rsa.GenerateKey(rand.Reader, spec.Bits)
-	case "EC":
-		curves := map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()}
-		key, err = ecdsa.GenerateKey(curves[spec.Curve], rand.Reader)
-	default:
-		_, key, err = ed25519.GenerateKey(rand.Reader)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	private, err1 := x509.MarshalPKCS8PrivateKey(key)
-	public, err2 := x509.MarshalPKIXPublicKey(key.Public())
-	return private, public, errors.Join(err1, err2)
-}
-
-// testReceive unwraps a key and lets it prove itself.
-func (w *worker) testReceive(s pkcs11.SessionHandle, k tested) error {
-	var opened pkcs11.ObjectHandle
-	err := w.writing(func() (err error) {
-		opened, err = w.openKey(&transfer{session: s, private: k.kek, secret: k.kek}, k.Incoming, false, hsm.UseSign)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if k.Class == hsm.SecretKey {
-		return w.reading(func() error {
-			before, err := w.macWith(s, k.before, pkcs11.CKM_AES_CMAC)
-			after, err2 := w.macWith(s, opened, pkcs11.CKM_AES_CMAC)
-			if err = errors.Join(err, err2); err == nil && !bytes.Equal(before, after) {
-				err = &hsm.Error{Code: hsm.NotProved, Detail: "it makes another MAC than before"}
-			}
-			return err
-		})
-	}
-	challenge := make([]byte, 32)
-	rand.Read(challenge)
-	_, err = w.prove(s, opened, k.Key, challenge)
-	return err
 }

@@ -39,7 +39,7 @@ func (w *worker) signBy(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, m hsm.M
 		}
 	}
 	signature, begun, err := w.direct.sign(s, ckm, key, data)
-	if !begun || isOneOf(err, lacksParameters) {
+	if !begun || returned(err, lacksParameters...) {
 		err = unsupported(err)
 	}
 	return signature, err

@@ -9,35 +9,43 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// sweep removes objects that a crash left half made, and only those that a journal accounts for: their
-// ID is one of the given ones, or they have none yet. It looks twice, because another program may be
-// in the middle of writing an object, which looks the same.
-func (w *worker) sweep(a hsm.SweepArgs) (hsm.SweepReply, error) {
-	var reply hsm.SweepReply
-	err := w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+// finished reports whether each file of a token is known to be a whole object.
+func (c *listing) finished() bool {
+	return c.folder.path != "" && c.surplus.files == c.surplus.found && c.reply.Loose == 0
+}
+
+// sweep removes what a killed import has left half written. Only SoftHSM writes objects in parts. Such an object may have no name
+// yet, so the journal must show that the token had none before, and it must be the only one.
+func (w *worker) sweep(a hsm.SweepArgs) (reply hsm.SweepReply, err error) {
+	err = w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
 		t.listing.Lock()
 		defer t.listing.Unlock()
-		first, err := w.unfinishedObjects(s, a.IDs)
-		if err != nil || len(first) == 0 {
-			return err
+		w.removeLeftovers(t, s, 0) // the self-test reports what stays
+		killed := w.ctx.journal.due(a.Serial, true, 0)
+		if len(killed) > 0 {
+			reply.Removed, err = w.removeUnfinished(s, a)
 		}
-		time.Sleep(a.Settle)
-		second, err := w.unfinishedObjects(s, a.IDs)
-		if err != nil {
-			return err
+		for _, e := range killed {
+			w.ctx.journal.end(e, err == nil)
 		}
-		for _, h := range second {
-			if !slices.Contains(first, h) {
-				continue
-			}
-			if err := w.writing(func() error { return w.ctx.DestroyObject(s, h) }); err != nil {
-				return err
-			}
-			reply.Removed++
-		}
-		return nil
+		return err
 	})
 	return reply, failure("token "+a.Serial, err)
+}
+
+// removeUnfinished looks twice, because another program may be in the middle of writing an object, which looks the same.
+func (w *worker) removeUnfinished(s pkcs11.SessionHandle, a hsm.SweepArgs) (removed int, err error) {
+	before, err := w.unfinishedObjects(s, a.IDs)
+	if err != nil || len(before) == 0 {
+		return 0, err
+	}
+	time.Sleep(a.Settle)
+	still, err := w.unfinishedObjects(s, a.IDs)
+	still = slices.DeleteFunc(still, func(h pkcs11.ObjectHandle) bool { return !slices.Contains(before, h) })
+	if err != nil || len(still) != 1 {
+		return 0, err
+	}
+	return 1, w.writing(func() error { return w.ctx.DestroyObject(s, still[0]) })
 }
 
 // unfinishedObjects finds objects without their numbers, by the IDs that a journal knows, and those without anything, which
@@ -52,15 +60,15 @@ func (w *worker) unfinishedObjects(s pkcs11.SessionHandle, ids [][]byte) (found 
 			o := w.read(s, h)
 			id := o.values[pkcs11.CKA_ID]
 			ours := len(id) == 0 || slices.ContainsFunc(ids, func(b []byte) bool { return bytes.Equal(b, id) })
-			if o.loose && !o.unread && ours {
+			if o.loose && !o.unread && !o.opaque && ours {
 				found = append(found, h)
 			}
 		}
-		ofSessions, err := w.search(s, attributes{attr(pkcs11.CKA_TOKEN, false)})
+		ofSessions, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, false)})
 		if err != nil {
 			return err
 		}
-		all, err := w.search(s, nil)
+		all, err := w.ctx.search(s, nil)
 		known := map[pkcs11.ObjectHandle]bool{}
 		for _, h := range slices.Concat(readable, ofSessions) {
 			known[h] = true

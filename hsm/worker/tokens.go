@@ -37,13 +37,13 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 		return hsm.Info{}, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: err.Error()}
 	}
 	w.epoch, w.direct, w.files = a.Epoch, direct, a.Files
-	w.ctx = &library{Ctx: ctx, direct: direct, temporary: map[pkcs11.SessionHandle][]created{}}
+	w.ctx = newLibrary(ctx, direct, openJournal(a.Journal))
 	names, err := w.names()
 	if err != nil {
 		return hsm.Info{}, failure(a.Path, err)
 	}
 	w.profile = hsm.ProfileOf(names)
-	w.ctx.tidy = w.profile.Complete || w.profile.Copies
+	w.ctx.profile, w.ctx.tidy = w.profile, w.profile.Complete || w.profile.Copies
 	return w.info(hsm.Empty{})
 }
 
@@ -240,7 +240,7 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 	if t.CodeLocked {
 		return hsm.Empty{}, &hsm.Error{Code: hsm.CodeLocked, Object: name}
 	}
-	var held pkcs11.SessionHandle
+	var open *openToken
 	err = w.writing(func() error {
 		s, err := w.ctx.OpenSession(t.SlotID, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION)
 		if err != nil {
@@ -250,15 +250,15 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 			w.ctx.CloseSession(s)
 			return err
 		}
-		open := &openToken{slot: t.SlotID, held: s, cache: listing{folder: folderOf(w.files, t.Number)}}
+		w.ctx.opened(t.SlotID, a.Serial)
+		open = &openToken{slot: t.SlotID, held: s, cache: listing{folder: folderOf(w.files, t.Number)}}
 		w.mu.Lock()
 		w.open[a.Serial] = open
 		w.mu.Unlock()
-		held = s
 		return nil
 	})
 	if err == nil {
-		w.sweepTemporary(held) // what stays is tried again, and reported, by the self-test
+		w.sweepTemporary(open, open.held) // what stays is tried again, and reported, by the self-test
 	}
 	return hsm.Empty{}, failure(name, err)
 }

@@ -31,7 +31,7 @@ func (w *worker) touch(a hsm.TouchArgs) (hsm.Empty, error) {
 				return err
 			}
 			defer w.ctx.CloseSession(s)
-			if _, err := w.ctx.CreateObject(s, touched); err != nil {
+			if _, err := w.ctx.Ctx.CreateObject(s, touched); err != nil {
 				return err
 			}
 			if err := w.ctx.FindObjectsInit(s, touched); err != nil {

@@ -1,6 +1,9 @@
 package worker
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
 )
@@ -17,7 +20,11 @@ func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	back := tr
+	return w.tryKeys(tr, a)
+}
+
+func (w *worker) tryKeys(tr *transfer, a hsm.UnwrapArgs) (reply hsm.UnwrapReply, err error) {
+	back, domain := tr, tr.domain
 	if tr.beside == nil { // an export
 		back = &transfer{serial: tr.serial, token: tr.token, session: tr.session}
 		if err := w.writing(func() error { return w.reopenPackageKey(tr, back) }); err != nil {
@@ -34,15 +41,38 @@ func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 		back.domain = k.Domain // nothing is stored, so only a key that is wrapped for a domain needs it
 		err := checkIncoming(k)
 		if err == nil {
+			err = w.openHead(back, k)
+		}
+		if err == nil {
 			var opened pkcs11.ObjectHandle
 			if opened, one.Proof, err = w.openProved(back, k, a.Challenge); err == nil {
 				w.writing(func() error { return w.ctx.DestroyObject(tr.session, opened) })
 			}
 		}
+		if err == nil && a.Rehearse {
+			back.domain = cmp.Or(k.Domain, domain)
+			err = w.rehearseOnce(back, k, a.Challenge)
+		}
 		one.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
 		reply.Keys = append(reply.Keys, one)
 	}
 	return reply, nil
+}
+
+// rehearseOnce rehearses the import of a key, unless that of a similar one has worked.
+func (w *worker) rehearseOnce(tr *transfer, k hsm.Incoming, challenge []byte) error {
+	if slices.ContainsFunc(tr.rehearsed, func(done hsm.Incoming) bool { return covers(done, k) }) {
+		return nil
+	}
+	if err := w.checkRestrictions(k); err != nil {
+		return err
+	}
+	k.Extractable = false // other programs see it for a moment, and its original may be sealed or destroyed
+	err := w.rehearse(tr, k, challenge)
+	if err == nil {
+		tr.rehearsed = append(tr.rehearsed, k)
+	}
+	return err
 }
 
 // reopenPackageKey makes the package key of an export usable for unwrapping; the original may only wrap. The caller holds the lock.

@@ -94,7 +94,7 @@ func (u *update) readKeys(keys []hsm.Ref) {
 func (u *update) readRecent(handles []pkcs11.ObjectHandle) {
 	u.each(handles, func(h pkcs11.ObjectHandle) {
 		switch o, known := u.c.objects[h]; {
-		case !known, o.loose, !o.torn.IsZero(), !o.again.IsZero() && u.now.After(o.again):
+		case !known, o.loose, o.hidden, !o.torn.IsZero(), !o.again.IsZero() && u.now.After(o.again):
 			u.read(h, readWhole)
 		case !o.again.IsZero():
 			u.read(h, readNames)
@@ -227,6 +227,9 @@ func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object
 func (w *worker) refreshObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object, known bool, now time.Time) object {
 	o := w.readAgain(s, h, was)
 	switch {
+	case w.ctx.inUse(o.values):
+		return object{class: unknown, hidden: true}
+	case was.hidden && o.absent:
 	case known && o.loose && !was.loose && (o.unread || was.torn.IsZero() || now.Before(was.torn.Add(settling))):
 		if was.torn.IsZero() {
 			was.torn = now

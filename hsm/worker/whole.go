@@ -1,12 +1,11 @@
 package worker
 
 import (
+	"cmp"
 	"crypto/rsa"
 	"crypto/x509"
-	"encoding/binary"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
@@ -24,8 +23,11 @@ func (w *worker) hasWhole(s pkcs11.SessionHandle) bool {
 // holds the lock for writing.
 func createTemporary(create func(token bool) error) error {
 	err := create(false)
-	if err != nil && create(true) == nil {
-		return nil
+	if err == nil || interrupted(err) {
+		return err
+	}
+	if second := create(true); second == nil || refusesTemplate(err) {
+		return second
 	}
 	return err
 }
@@ -54,8 +56,11 @@ func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11
 	return h, nil
 }
 
-// algorithm returns the attributes that some tokens need to unwrap a private key, although the blob has them.
-func algorithm(k hsm.Key) (attributes, error) {
+// algorithm returns the attributes that some tokens need to unwrap a key, although the blob has them.
+func algorithm(k hsm.Incoming) (attributes, error) {
+	if k.Class == hsm.SecretKey {
+		return attributes{attr(pkcs11.CKA_VALUE_LEN, cmp.Or(k.Bits/8, len(k.Blob)-8))}, nil
+	}
 	_, numbers, err := publicAttributes(k.Public, k.Params)
 	if err != nil {
 		return nil, err
@@ -74,15 +79,20 @@ func (w *worker) openRSA(tr *transfer, transport pkcs11.ObjectHandle, packageKey
 			w.ctx.DestroyObject(tr.session, h)
 		}
 	}
-	tr.private, tr.secret = 0, 0
-	if tr.head == nil {
-		err := w.unwrapPackageKey(tr, oaep(), transport, packageKey)
-		if err == nil || !w.hasWhole(tr.session) {
-			return err
-		}
+	tr.private, tr.secret, tr.transport, tr.head = 0, 0, transport, packageKey
+	if tr.inOneStep {
+		return nil
 	}
-	tr.transport, tr.head = transport, packageKey
-	return nil
+	err := w.unwrapPackageKey(tr, oaep(), transport, packageKey)
+	if err != nil && w.mayUseOneStep(tr) {
+		tr.inOneStep, err = true, nil
+	}
+	return err
+}
+
+// mayUseOneStep reports whether an import can still turn to CKM_RSA_AES_KEY_WRAP.
+func (w *worker) mayUseOneStep(tr *transfer) bool {
+	return tr.head != nil && !tr.inOneStep && !tr.inTwoSteps && w.hasWhole(tr.session)
 }
 
 // openHead prepares unwrapping a key that has its own package key.
@@ -101,107 +111,12 @@ func (w *worker) opener(tr *transfer, k hsm.Incoming) (by []*pkcs11.Mechanism, k
 	switch {
 	case k.Domain != "":
 		return mechanism(w.kwp(tr.session), nil), tr.trusted, k.Blob
-	case tr.head != nil:
+	case tr.inOneStep:
 		return mechanism(mechRSAAESWrap, wholeParameter()), tr.transport, slices.Concat(tr.head, k.Blob)
 	case k.Class == hsm.PrivateKey:
 		return mechanism(w.kwp(tr.session), nil), tr.private, k.Blob
 	}
 	return mechanism(w.kwp(tr.session), nil), tr.secret, k.Blob
-}
-
-// A wholeTest tries CKM_RSA_AES_KEY_WRAP with an RSA key of the token itself.
-type wholeTest struct {
-	w         *worker
-	session   pkcs11.SessionHandle
-	private   pkcs11.ObjectHandle
-	transport []byte
-	works     bool // in one direction at least
-}
-
-// begin finds out whether the token wraps and opens EC keys by CKM_RSA_AES_KEY_WRAP.
-func (t *wholeTest) begin() (only string, err error) {
-	if t.private, t.transport, err = t.generate(hsm.KeySpec{Type: "RSA", Bits: 2048, Usage: hsm.UseUnwrap}); err != nil {
-		return "", err
-	}
-	only, err = t.testCopy(hsm.KeySpec{Type: "EC", Curve: "P-256"})
-	t.works = err == nil || only != ""
-	return only, err
-}
-
-func (t *wholeTest) generate(spec hsm.KeySpec) (key pkcs11.ObjectHandle, public []byte, err error) {
-	spec.Label = hsm.Temporary
-	err = t.w.adding(func() error {
-		var half pkcs11.ObjectHandle
-		if err := createTemporary(func(token bool) (err error) {
-			half, key, err = t.w.generateIn(t.session, spec, token)
-			return err
-		}); err != nil {
-			return err
-		}
-		o, err := t.w.numbers(t.session, half)
-		public = publicOf(o)
-		return err
-	})
-	return key, public, err
-}
-
-// testCopy tests whether private keys of a kind can be sent and received.
-func (t *wholeTest) testCopy(spec hsm.KeySpec) (only string, err error) {
-	own := hsm.Incoming{Key: hsm.Key{Class: hsm.PrivateKey, Type: spec.Type, Curve: spec.Curve, Extractable: true}}
-	var sent error
-	own.Head, own.Blob, own.Public, sent = t.wrap(spec)
-	foreign := own
-	if foreign.Head, foreign.Blob, foreign.Public, err = t.fromSoftware(spec); err != nil {
-		return "", err
-	}
-	received := t.open(foreign)
-	if sent == nil && received == nil {
-		sent = t.open(own)
-	}
-	switch {
-	case sent == nil && received != nil:
-		return hsm.OnlySend, received
-	case sent != nil && received == nil:
-		return hsm.OnlyReceive, sent
-	}
-	return "", sent
-}
-
-func (t *wholeTest) wrap(spec hsm.KeySpec) (head, blob, public []byte, err error) {
-	spec.Usage, spec.Extractable = hsm.UseSign, true
-	key, public, err := t.generate(spec)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	err = t.w.writing(func() error {
-		receiver, err := t.w.receiverKey(t.session, t.transport)
-		if err != nil {
-			return err
-		}
-		defer t.w.ctx.DestroyObject(t.session, receiver)
-		head, blob, err = t.w.wrapWhole(t.session, receiver, t.transport, key)
-		return err
-	})
-	return head, blob, public, err
-}
-
-// fromSoftware returns a key as another HSM would send it.
-func (t *wholeTest) fromSoftware(spec hsm.KeySpec) (head, blob, public []byte, err error) {
-	plain, public, err := softwareKey(spec)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	head, err = softwareOAEP(t.transport, kwpKey)
-	return head, hsm.WrapKWP(kwpKey, plain), public, err
-}
-
-func (t *wholeTest) open(k hsm.Incoming) error {
-	tr := &transfer{session: t.session, transport: t.private, head: k.Head}
-	h, _, err := t.w.openProved(tr, k, binary.BigEndian.AppendUint64(make([]byte, 24), uint64(time.Now().UnixNano())))
-	if err == nil {
-		t.w.writing(func() error { return t.w.ctx.DestroyObject(t.session, h) })
-	}
-	return err
 }
 
 // wrapWhole wraps a key by CKM_RSA_AES_KEY_WRAP and splits the result. The caller holds the lock.

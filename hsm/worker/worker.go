@@ -35,10 +35,6 @@ type worker struct {
 	// born has the public keys of the keys that were created with the protection of a domain.
 	born sync.Map
 
-	// unprotects is set once the module has unwrapped a key with less protection than its template has. Every import begins with a
-	// session object, so this is known before a key would reach the token.
-	unprotects atomic.Bool
-
 	// generations numbers the listings of all tokens, so that a token that is opened again repeats no number.
 	generations atomic.Uint64
 }
@@ -50,6 +46,7 @@ type openToken struct {
 	listing sync.Mutex // guards cache
 	cache   listing
 	misread atomic.Bool            // C_GetTokenInfo has failed; see intact
+	agrees  atomic.Bool            // it derives keys as other HSMs do; see checkAgreement
 	signing []pkcs11.SessionHandle // kept for the next signatures; guarded by worker.mu
 }
 
@@ -276,7 +273,17 @@ func failure(object string, err error) error {
 	if !known {
 		kind = hsm.Device
 	}
-	return &hsm.Error{Code: kind, Object: object, Detail: nameOf(code), RV: uint(code)}
+	called, _ := errors.AsType[callError](err)
+	return &hsm.Error{Code: kind, Object: object, Detail: nameOf(code), RV: uint(code), Call: called.call}
+}
+
+// explain gives an error of the module another kind and an explanation, unless it has a cause of its own.
+func explain(err error, kind hsm.Code, object, why string) error {
+	e := *failure(object, err).(*hsm.Error)
+	if e.RV != 0 && !interrupted(err) {
+		e.Code, e.Detail = kind, why+e.Detail
+	}
+	return &e
 }
 
 // nameOf is the CKR_ name of a return value.

@@ -307,6 +307,10 @@ func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*
 			return imp, err
 		}
 	}
+	if e, tried := errors.AsType[*hsm.Error](err); tried {
+		return nil, acts.Refuse("the token of slot %q does not open it (CKR 0x%X). It is for a key that the token no longer has, "+
+			"or the HSMs wrap keys differently: test the slot on both nodes, and create another package", r.slot, e.RV)
+	}
 	return nil, acts.Refuse("it is for a key that the token of slot %q no longer has, because another program has removed it: create another package", r.slot)
 }
 

@@ -21,6 +21,19 @@ type testResult struct {
 	Abilities []hsm.Ability
 	Time      time.Time
 	Maker     string // hsm.Maker.Name
+	Revision  int    // of the self-test
+}
+
+// testRevision grows when earlier results can no longer be trusted. Those without one created no final objects.
+const testRevision = 1
+
+// stored returns a result of the current self-test.
+func (m *Modules) stored(name string) (testResult, error) {
+	t, err := store.Get[testResult](m.h.Store, store.Modules, name)
+	if err == nil && t.Revision != testRevision {
+		return testResult{}, store.ErrAbsent
+	}
+	return t, err
 }
 
 // limited reports whether private keys can be copied in one direction only, or not at all.
@@ -67,7 +80,7 @@ func (m *Modules) Test(ctx context.Context) {
 func (m *Modules) newResult(info hsm.Info) (rec testResult, uniform bool) {
 	rec.Version = fmt.Sprintf("%s %s %s", info.Manufacturer, info.Version, m.around.Version)
 	profile := hsm.ProfileOf(info)
-	rec.Maker = profile.Name
+	rec.Maker, rec.Revision = profile.Name, testRevision
 	return rec, profile.Complete
 }
 
@@ -81,7 +94,7 @@ func (t testResult) due(opened time.Time) bool {
 
 // testToken tests a token unless that was done, and stores the result under each name.
 func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string, rec testResult, opened time.Time, names ...string) {
-	old, err := store.Get[testResult](m.h.Store, store.Modules, names[0])
+	old, err := m.stored(names[0])
 	if err == nil && old.Version == rec.Version && !old.due(opened) || err != nil && !errors.Is(err, store.ErrAbsent) {
 		return
 	}
@@ -140,9 +153,9 @@ func (m *Modules) KeyLimits() []KeyLimit {
 
 // testOf returns the result for a token, or else for its module.
 func (m *Modules) testOf(module, serial string) (testResult, error) {
-	t, err := store.Get[testResult](m.h.Store, store.Modules, tokenResultKey(module, serial))
+	t, err := m.stored(tokenResultKey(module, serial))
 	if err != nil {
-		t, err = store.Get[testResult](m.h.Store, store.Modules, module)
+		t, err = m.stored(module)
 	}
 	return t, err
 }

@@ -84,7 +84,7 @@ func (m *Modules) List(ctx context.Context, now bool) []View {
 		default:
 			v.Problem = err.Error()
 		}
-		if t, err := store.Get[testResult](m.h.Store, store.Modules, mod.Name()); err == nil {
+		if t, err := m.stored(mod.Name()); err == nil {
 			v.Abilities, v.Tested = t.Abilities, t.Time
 		}
 		views = append(views, v)

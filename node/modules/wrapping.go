@@ -22,14 +22,16 @@ func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w cluste
 		w.Sends = coverage.TellSchemes(hsm.SchemesOf(tested.Abilities, hsm.OnlySend))
 		w.Opens = coverage.TellSchemes(hsm.SchemesOf(tested.Abilities, hsm.OnlyReceive))
 		w.MLDSA = coverage.TellMLDSA(tested.Abilities)
-	case err != nil && !m.knownWithoutTest(ctx, module):
-		w.Sends, w.Opens = coverage.Untested, coverage.Untested
+	case err != nil:
+		if !m.knownWithoutTest(ctx, module) {
+			w.Sends, w.Opens = coverage.Untested, coverage.Untested
+		}
 		m.Wake()
 	}
 	return w
 }
 
-// knownWithoutTest reports whether it is known without a test what the tokens of a module do.
+// knownWithoutTest reports whether it is known without a test that the tokens of a module copy keys by ECDH.
 func (m *Modules) knownWithoutTest(ctx context.Context, module string) bool {
 	mod, err := m.around.Module(module)
 	if err != nil {

@@ -120,7 +120,7 @@ func (e *Export) Try(ctx context.Context, challenge []byte, keys []hsm.Incoming)
 		if err != nil {
 			return nil, err
 		}
-		one, err := imp.Try(ctx, challenge, keys[i:i+1])
+		one, err := imp.Verify(ctx, challenge, keys[i:i+1])
 		imp.Close()
 		if err != nil {
 			return nil, err

@@ -1,0 +1,202 @@
+package worker
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+const callUnwrap = "C_UnwrapKey"
+
+// A creation is a call that creates an object, or a key pair.
+type creation struct {
+	call     string
+	template attributes
+	public   attributes // the template of the public half; for C_UnwrapKey, its names if the module adds one
+	implied  attributes // what follows from the mechanism or the blob, and some modules must be told anyway
+	original attributes // what a copy inherits
+	do       func(public, template attributes) (half, object pkcs11.ObjectHandle, err error)
+
+	identity []byte // the public key or check value, if it is known beforehand
+	copyOf   []byte // the ID of the key for which a temporary object stands
+
+	temporary bool
+	anyName   bool // nothing will look for it by name
+}
+
+func (c creation) class() uint {
+	return numberIn(slices.Concat(c.template, c.implied, c.original), pkcs11.CKA_CLASS)
+}
+
+// A callKind is a group of calls in which a module is expected to behave alike.
+type callKind struct {
+	call  string
+	class uint
+	token bool
+}
+
+func (c creation) kind() callKind {
+	return callKind{c.call, c.class(), !bytes.Equal(valueIn(c.template, pkcs11.CKA_TOKEN), []byte{0})}
+}
+
+// A behavior is what a module has done in calls of one kind. It saves journal entries and searches, but no check.
+type behavior struct {
+	known    bool
+	stores   bool // the object went to the token
+	deviates bool // it had to be corrected
+	addsHalf bool // a public key came with it
+}
+
+func (l *library) behaviorIn(k callKind) behavior {
+	if l.tidy {
+		return behavior{known: true, stores: k.token}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.behaviors[k]
+}
+
+func (l *library) learn(k callKind, b behavior) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	was := l.behaviors[k]
+	l.behaviors[k] = behavior{true, was.stores || b.stores, was.deviates || b.deviates, was.addsHalf || b.addsHalf}
+}
+
+// mayAddHalf reports whether a private key that is unwrapped to the token can bring its public key along.
+func (l *library) mayAddHalf() bool {
+	b := l.behaviorIn(callKind{callUnwrap, pkcs11.CKO_PRIVATE_KEY, true})
+	return b.addsHalf || !b.known
+}
+
+// create records a creation in the journal, makes the call, reads the result back and corrects it. It returns the object, followed by
+// its public half if it has one. After an error, nothing stays, or the journal has it. The caller holds the lock for writing.
+func (l *library) create(s pkcs11.SessionHandle, c creation) ([]created, error) {
+	b := l.behaviorIn(c.kind())
+	mayStore, mayDeviate := b.stores || !b.known, b.deviates || !b.known
+	c = l.named(s, c, mayStore)
+	var e *entry
+	if mayStore && (c.temporary || mayDeviate && c.identity != nil) {
+		var err error
+		if e, err = l.announce(s, c, mayDeviate); err != nil {
+			return nil, err
+		}
+	}
+	var failed error
+	for _, template := range c.spellings() {
+		made, err := l.createWith(s, c, template)
+		if err == nil {
+			l.keep(s, c, made, e)
+			return made, nil
+		}
+		if failed == nil || !refusesTemplate(err) {
+			failed = err
+		}
+		if left := l.removeAll(s, made); left != nil || made == nil && !refusesTemplate(err) {
+			l.journal.end(e, left == nil && isPermanent(err)) // a call can fail after it has created the object
+			return nil, notRemoved(failed, left)
+		}
+	}
+	l.journal.end(e, true)
+	return nil, failed
+}
+
+// createWith returns what it has created also after an error.
+func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attributes) ([]created, error) {
+	related := l.related(c)
+	before, err := l.searchIf(s, related)
+	if err != nil {
+		return nil, err
+	}
+	half, h, err := c.negotiate(template)
+	if err != nil {
+		return nil, from(c.call, err)
+	}
+	if slices.Contains(before, h) { // NSS stores a certificate only once
+		return []created{{handle: h, foreign: true}}, nil
+	}
+	if c.call == callUnwrap {
+		half, err = l.addedHalf(s, c, related, before)
+	}
+	made, wanted := []created{{handle: h}}, []intent{l.attainable(c.intent())}
+	if half != 0 {
+		made, wanted = append(made, created{handle: half}), append(wanted, l.attainable(c.halfIntent()))
+	}
+	b := behavior{addsHalf: half != 0}
+	for i := len(made) - 1; i >= 0; i-- { // the key last: once that is right, all is
+		var r reading
+		if err == nil {
+			r, err = l.correct(s, made[i].handle, wanted[i])
+		}
+		b.stores, b.deviates = b.stores || r.stored, b.deviates || r.differed
+		if r.unprotected && c.call == callUnwrap {
+			l.unprotects.Store(true)
+		}
+		if c.temporary || half != 0 {
+			made[i].names, _ = l.namesOf(s, made[i].handle) // without them, only the handle identifies it
+		}
+	}
+	if err != nil {
+		return made, err
+	}
+	l.learn(c.kind(), b)
+	return made, nil
+}
+
+// related returns the search for objects that a call may add unasked, or return instead of a new one; nil if there are none.
+func (l *library) related(c creation) attributes {
+	switch b := l.behaviorIn(c.kind()); {
+	case c.call == callUnwrap && c.class() == pkcs11.CKO_PRIVATE_KEY && (b.addsHalf || !b.known):
+		return attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY)}
+	case c.class() == pkcs11.CKO_CERTIFICATE && !l.profile.Copies:
+		return only(c.template, pkcs11.CKA_CLASS, pkcs11.CKA_ISSUER, pkcs11.CKA_SERIAL_NUMBER)
+	}
+	return nil
+}
+
+// searchIf is search, where neither a missing nor a refused template finds anything.
+func (l *library) searchIf(s pkcs11.SessionHandle, template attributes) ([]pkcs11.ObjectHandle, error) {
+	if template == nil {
+		return nil, nil
+	}
+	found, err := l.search(s, template)
+	if refusesTemplate(err) {
+		return nil, nil
+	}
+	return found, err
+}
+
+// addedHalf returns the public key that came with an unwrapped key, or 0.
+func (l *library) addedHalf(s pkcs11.SessionHandle, c creation, related attributes, before []pkcs11.ObjectHandle) (pkcs11.ObjectHandle, error) {
+	after, err := l.searchIf(s, related)
+	slices.Sort(before)
+	for _, h := range after {
+		if _, old := slices.BinarySearch(before, h); old {
+			continue
+		}
+		values, err := l.direct.attributes(s, h, readPublic)
+		if err == nil && c.identity != nil && bytes.Equal(publicOf(object{values: values}), c.identity) {
+			return h, nil
+		}
+	}
+	return 0, err
+}
+
+// notRemoved adds to a failure that one of its objects could not be destroyed, if that is so.
+func notRemoved(err, destroying error) error {
+	if destroying == nil {
+		return err
+	}
+	e := *failure("", err).(*hsm.Error)
+	if e.Code == hsm.NotProved { // which says that the key was removed
+		e.Code = hsm.BadWrapped
+	}
+	if e.Detail != "" {
+		e.Detail += "; "
+	}
+	e.Detail += fmt.Sprintf("a new object could not be removed, so check the token with the HSM's tools (%v)", failure("", destroying))
+	return &e
+}

@@ -1,0 +1,289 @@
+package worker
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/pubkey"
+	"github.com/miekg/pkcs11"
+)
+
+// importOne proves a key in the session, then puts certificates, public key and, last, the key itself on the token, so that nobody finds
+// a key whose companions are missing. It returns the new objects, which it removes after a failure.
+func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arrived hsm.Arrived, made []created, err error) {
+	tr.added = nil
+	undo := func(err error) (hsm.Arrived, []created, error) {
+		for _, key := range tr.added { // the next key may need the same certificate
+			delete(tr.beside, key)
+		}
+		return hsm.Arrived{}, nil, notRemoved(err, w.writing(func() error { return w.ctx.removeAll(tr.session, made) }))
+	}
+	if err := w.checkRestrictions(k); err != nil {
+		return undo(err)
+	}
+	proving, proof, err := w.openProved(tr, k, challenge)
+	if err != nil {
+		return undo(err)
+	}
+	arrived.Proof = proof
+	discard := func() error { return w.ctx.DestroyObject(tr.session, proving) }
+	if w.ctx.unprotects.Load() || w.profile.Copies && k.Rules == 0 { // SoftHSM gives a copy no rules
+		defer w.writing(discard)
+	} else {
+		w.writing(discard) // a small device needs the room
+		proving = 0
+	}
+	early := k
+	early.PublicObject = k.PublicObject && (proving != 0 || !w.ctx.mayAddHalf())
+	if made, err = w.storeCompanions(tr, early); err != nil {
+		return undo(nameRestrictions(err, hsm.Key{Rules: k.PublicStored.Rules}))
+	}
+	final, err := w.persist(tr, k, proving)
+	if made = append(final, made...); err != nil {
+		return undo(nameRestrictions(err, k.Key))
+	}
+	if early.PublicObject != k.PublicObject && len(final) == 1 {
+		public, err := w.storeCompanions(tr, hsm.Incoming{Key: k.Key})
+		if made = append(made, public...); err != nil {
+			return undo(err)
+		}
+	}
+	if k.Usage&hsm.UseSign != 0 && mayProve(k.Key) {
+		if arrived.Proof, err = w.proveKey(tr, final[0].handle, k, challenge); err != nil {
+			return undo(err)
+		}
+		arrived.Final = true
+	}
+	return arrived, made, nil
+}
+
+// checkRestrictions refuses a key whose restrictions the module is known to lose.
+func (w *worker) checkRestrictions(k hsm.Incoming) error {
+	switch {
+	case len(k.Mechanisms) > 0 && w.profile.NoMechanisms:
+		return &hsm.Error{Code: hsm.Unsupported, Detail: "it is restricted to some mechanisms (CKA_ALLOWED_MECHANISMS), which this module does not keep"}
+	case k.Rules&hsm.NotDestroyable != 0 && w.profile.Terse:
+		return &hsm.Error{Code: hsm.Unsupported, Detail: "it is protected from destruction (CKA_DESTROYABLE), which this module does not keep"}
+	}
+	return nil
+}
+
+// nameRestrictions adds the likely cause to the refusal of a key that the module has just taken without its restrictions.
+func nameRestrictions(err error, k hsm.Key) error {
+	var names []string
+	for _, a := range append(only(purpose(k, 0), pkcs11.CKA_ALLOWED_MECHANISMS), rules(k.Rules)...) {
+		names = append(names, attributeNames[a.Type])
+	}
+	e := failure("", err).(*hsm.Error)
+	if len(names) > 0 && (refusesTemplate(e) || returned(e, pkcs11.CKR_GENERAL_ERROR)) {
+		e.Advice = "The module may not support the restrictions of this key, which Keyferry never removes: " + strings.Join(names, ", ")
+	}
+	return e
+}
+
+// openProved unwraps a key as an object of the session, where it proves itself.
+func (w *worker) openProved(tr *transfer, k hsm.Incoming, challenge []byte) (h pkcs11.ObjectHandle, proof []byte, err error) {
+	open := func(token bool) error {
+		c, err := w.opening(tr, unrestricted(k), token, hsm.UseSign)
+		if err != nil {
+			return err
+		}
+		if c.copyOf = k.ID; token {
+			c.template = with(without(c.template, pkcs11.CKA_ID), temporaryLabel)
+		}
+		h, err = first(w.unwrapBy(tr, c))
+		return err
+	}
+	if err = w.writing(func() error {
+		err := open(false)
+		turns := err != nil && !interrupted(err) && w.mayUseOneStep(tr)
+		if turns {
+			tr.inOneStep = true
+			err = open(false)
+		}
+		if refusesTemplate(err) && tr.inOneStep && !w.ctx.unprotects.Load() { // the token may have no session objects
+			err = open(true)
+		}
+		if turns && err != nil {
+			tr.inOneStep = false
+		}
+		if err != nil && pubkey.IsMLDSA(k.Type) && w.lacksMLDSA(tr.session) {
+			return &hsm.Error{Code: hsm.Unsupported, Detail: noMLDSA}
+		}
+		return err
+	}); err != nil {
+		return 0, nil, err
+	}
+	// A module may take the type from the blob instead of the template.
+	if err = w.reading(func() error { return w.checkMovable(tr.session, h) }); err == nil {
+		proof, err = w.proveKey(tr, h, k, challenge)
+	}
+	if err != nil {
+		err = notRemoved(err, w.writing(func() error { return w.ctx.DestroyObject(tr.session, h) }))
+	}
+	return h, proof, err
+}
+
+func (w *worker) proveKey(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming, challenge []byte) ([]byte, error) {
+	if k.Class == hsm.SecretKey {
+		return w.proveSecret(tr, h, k)
+	}
+	return w.prove(tr.session, h, k.Key, challenge)
+}
+
+// unrestricted is a key that can prove itself, by whatever mechanism that takes, and be copied and removed.
+func unrestricted(k hsm.Incoming) hsm.Incoming {
+	k.Mechanisms, k.Rules = nil, 0
+	return k
+}
+
+// persist puts a key that has proved itself on the token, with its own usage: as a copy of the session object if that is given, or
+// unwrapped once more. A module that has unwrapped the session object without protection must copy it: on the token, the key would be
+// readable for a moment, and for good after a crash or with rules that forbid the correction.
+func (w *worker) persist(tr *transfer, k hsm.Incoming, proving pkcs11.ObjectHandle) (final []created, err error) {
+	err = w.writing(func() error {
+		c, err := w.opening(tr, k, true, k.Usage)
+		switch {
+		case err != nil:
+		case proving == 0:
+			final, err = w.unwrapBy(tr, c)
+		default:
+			final, err = w.copyToToken(tr, k, proving, c)
+		}
+		if err != nil {
+			return err
+		}
+		return w.checkListable(tr.session, final[0].handle)
+	})
+	return final, err
+}
+
+// copyToToken copies a session key, with the result that unwrapped would have. The caller holds the lock.
+func (w *worker) copyToToken(tr *transfer, k hsm.Incoming, original pkcs11.ObjectHandle, unwrapped creation) (_ []created, err error) {
+	if len(k.Mechanisms) > 0 { // which a copy cannot be given
+		unruled := k
+		unruled.Rules = 0
+		if original, err = w.openKey(tr, unruled, k.Usage); err != nil {
+			return nil, err
+		}
+		defer w.ctx.DestroyObject(tr.session, original)
+	}
+	a := append(usageOf(classOf(k.Class), k.Usage), attr(pkcs11.CKA_TOKEN, true))
+	if !w.ctx.tidy || tr.inOneStep { // the original has a temporary name
+		a = append(a, attr(pkcs11.CKA_ID, k.ID), attr(pkcs11.CKA_LABEL, k.Label))
+	}
+	if k.Rules&hsm.NotPrivate != 0 {
+		a = append(a, attr(pkcs11.CKA_PRIVATE, false))
+	}
+	c := w.ctx.copying(tr.session, original, append(a, rules(k.Rules)...))
+	c.original, c.identity = unwrapped.template, unwrapped.identity
+	return w.ctx.create(tr.session, c)
+}
+
+// openKey unwraps a key as a session object. The caller holds the lock.
+func (w *worker) openKey(tr *transfer, k hsm.Incoming, u hsm.Usage) (pkcs11.ObjectHandle, error) {
+	c, err := w.opening(tr, k, false, u)
+	if err != nil {
+		return 0, err
+	}
+	return first(w.unwrapBy(tr, c))
+}
+
+func (w *worker) unwrapBy(tr *transfer, c creation) ([]created, error) {
+	made, err := w.ctx.create(tr.session, c)
+	if err != nil {
+		return nil, explain(err, hsm.BadWrapped, "", "") // modules have many words for a blob that does not open
+	}
+	return made, nil
+}
+
+// opening returns the call that unwraps a key with every attribute given. The caller holds the lock.
+func (w *worker) opening(tr *transfer, k hsm.Incoming, token bool, u hsm.Usage) (c creation, err error) {
+	if k.Type == pubkey.Ed25519 && w.profile.NoEdwards {
+		return c, &hsm.Error{Code: hsm.Unsupported, Detail: "it cannot unwrap Ed25519 keys: use another module on this node, such as SoftHSM 2.7"}
+	}
+	class := classOf(k.Class)
+	kt, _ := keyTypeOf(k.Type)
+	a := attributes{
+		attr(pkcs11.CKA_CLASS, class), attr(pkcs11.CKA_KEY_TYPE, kt), attr(pkcs11.CKA_TOKEN, token),
+		attr(pkcs11.CKA_PRIVATE, k.Rules&hsm.NotPrivate == 0), attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_EXTRACTABLE, k.Extractable),
+		attr(pkcs11.CKA_ID, k.ID), attr(pkcs11.CKA_LABEL, k.Label),
+	}
+	a = append(a, purpose(k.Key, u)...)
+	if !w.profile.NoDates {
+		a = append(a, dates(k.Start, k.End)...)
+	}
+	protected, err := w.arrivesInDomain(tr, k)
+	if err != nil {
+		return c, err
+	}
+	if protected {
+		a = append(a, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true))
+	}
+	told, err := algorithm(k)
+	if err != nil {
+		return c, err
+	}
+	if w.profile.Terse {
+		if k.Class == hsm.SecretKey {
+			return c, &hsm.Error{Code: hsm.Unsupported, Detail: "secret keys cannot prove themselves in this HSM"}
+		}
+		a = append(a, told...)
+	}
+	if k.Class == hsm.PrivateKey {
+		if len(k.Subject) > 0 {
+			a = append(a, attr(pkcs11.CKA_SUBJECT, k.Subject))
+		}
+		if w.profile.ECPoint != 0 && k.Type == "EC" {
+			public, err := pubkey.Parse(k.Public)
+			if err != nil {
+				return c, &hsm.Error{Code: hsm.BadInput, Detail: "public key: " + err.Error()}
+			}
+			// Not in DER: NSS wraps the key with these bytes as its point, and other modules would refuse it.
+			a = append(a, attr(w.profile.ECPoint, public.Point()))
+		}
+	}
+	by, kek, blob := w.opener(tr, k)
+	c = w.ctx.unwrapping(tr.session, by, kek, blob, append(a, rules(k.Rules)...))
+	c.implied, c.identity, c.public = told, slices.Concat(k.Public, k.Check), only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
+	if k.PublicObject {
+		c.public = append(usageOf(pkcs11.CKO_PUBLIC_KEY, k.PublicUsage), attr(pkcs11.CKA_ID, k.PublicStored.ID), attr(pkcs11.CKA_LABEL, k.PublicStored.Label))
+	}
+	return c, nil
+}
+
+// purpose is what a key may be used for: its usage flags, and the mechanisms it is restricted to.
+func purpose(k hsm.Key, u hsm.Usage) attributes {
+	a := usageOf(classOf(k.Class), u)
+	if len(k.Mechanisms) > 0 {
+		var b []byte
+		for _, m := range k.Mechanisms {
+			b = binary.NativeEndian.AppendUint64(b, uint64(m))
+		}
+		a = append(a, attr(pkcs11.CKA_ALLOWED_MECHANISMS, b))
+	}
+	return a
+}
+
+// mayProve tells whether a key that may sign may do so by the mechanism of its proof.
+func mayProve(k hsm.Key) bool {
+	if len(k.Mechanisms) == 0 {
+		return true
+	}
+	if k.Class == hsm.SecretKey {
+		kt, _ := keyTypeOf(k.Type)
+		t, _ := secretTypeOf(kt)
+		return slices.Contains(k.Mechanisms, uint32(t.mac))
+	}
+	m, _, err := hsm.ProofInput(k, []byte("any"))
+	return err == nil && k.Allows(m)
+}
+
+func classOf(c hsm.Class) uint {
+	if c == hsm.SecretKey {
+		return pkcs11.CKO_SECRET_KEY
+	}
+	return pkcs11.CKO_PRIVATE_KEY
+}

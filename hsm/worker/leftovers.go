@@ -1,0 +1,201 @@
+package worker
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// An object is left over from a call only if the call's journal entry proves that:
+//   - it has the entry's random temporary ID, or
+//   - it is new and has the temporary label, or
+//   - it is the only new object with the entry's public key or check value, is not as intended, and has no name from anybody else.
+
+// announce adds the entry for a creation. The caller holds the lock for writing.
+func (l *library) announce(s pkcs11.SessionHandle, c creation, mayDeviate bool) (*entry, error) {
+	session, err := l.GetSessionInfo(s)
+	if err != nil {
+		return nil, from("C_GetSessionInfo", err)
+	}
+	e := &entry{Token: l.serialOf(session.SlotID), Intent: l.attainable(c.intent()), Temporary: c.temporary}
+	if mayDeviate {
+		e.Identity, e.CopyOf = c.identity, c.copyOf
+	}
+	if !l.tidy {
+		before, err := l.candidates(s, e)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range before {
+			if !isTemporaryID(o.names[pkcs11.CKA_ID]) && !l.inUse(o.names) {
+				e.Before = append(e.Before, o.String())
+			}
+		}
+	}
+	return e, l.journal.add(e)
+}
+
+func (l *library) serialOf(slot uint) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.serials[slot]
+}
+
+// opened notes the token in a slot, for the journal.
+func (l *library) opened(slot uint, serial string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.serials[slot] = serial
+}
+
+func (o created) class() uint {
+	class, _ := object{values: o.names}.ulong(pkcs11.CKA_CLASS)
+	return class
+}
+
+func (o created) String() string {
+	return fmt.Sprintf("%d %x %x", o.class(), o.names[pkcs11.CKA_ID], o.names[pkcs11.CKA_LABEL])
+}
+
+// candidates returns the objects with a name that those of an entry can have.
+func (l *library) candidates(s pkcs11.SessionHandle, e *entry) ([]created, error) {
+	names := slices.DeleteFunc(only(e.Intent.Want, pkcs11.CKA_ID, pkcs11.CKA_LABEL), func(a *pkcs11.Attribute) bool { return len(a.Value) == 0 })
+	if e.Identity != nil {
+		names = append(names, attr(pkcs11.CKA_LABEL, ""))
+	}
+	return l.withName(s, names...)
+}
+
+// withName returns the token objects that have one of the names, with keys before public keys.
+func (l *library) withName(s pkcs11.SessionHandle, names ...*pkcs11.Attribute) (list []created, err error) {
+	seen := map[pkcs11.ObjectHandle]bool{}
+	for _, name := range names {
+		found, err := l.searchIf(s, attributes{attr(pkcs11.CKA_TOKEN, true), name})
+		if err != nil {
+			return nil, err
+		}
+		for _, h := range found {
+			got, err := l.namesOf(s, h)
+			if err != nil && !returned(err, pkcs11.CKR_OBJECT_HANDLE_INVALID) {
+				return nil, err
+			}
+			if err == nil && !seen[h] && bytes.Equal(got[name.Type], name.Value) { // modules ignore parts of a search
+				seen[h], list = true, append(list, created{handle: h, names: got})
+			}
+		}
+	}
+	slices.SortStableFunc(list, func(a, b created) int { return cmp.Compare(b.class(), a.class()) })
+	return list, nil
+}
+
+// leftBy returns the objects that an entry proves to be its own. The caller holds the lock for writing.
+func (w *worker) leftBy(s pkcs11.SessionHandle, e *entry) ([]created, error) {
+	all, err := w.ctx.candidates(s, e)
+	if err != nil {
+		return nil, err
+	}
+	want := e.Intent.Want
+	class := numberIn(want, pkcs11.CKA_CLASS)
+	missing := map[string]int{}
+	for _, name := range e.Before {
+		missing[name]++
+	}
+	var named, unnamed, halves []created
+	for _, o := range all {
+		_, old := missing[o.String()]
+		switch id := o.names[pkcs11.CKA_ID]; {
+		case old:
+			missing[o.String()]--
+		case w.ctx.inUse(o.names):
+		case e.Temporary && bytes.Equal(id, valueIn(want, pkcs11.CKA_ID)):
+			named = append(named, o)
+		case w.ctx.tidy, isTemporaryID(id), len(id) > 0 && bytes.Equal(id, e.CopyOf):
+		case e.Temporary && bytes.HasPrefix(o.names[pkcs11.CKA_LABEL], []byte(hsm.Temporary)):
+			named = append(named, o)
+		case e.Identity == nil || !w.hasIdentity(s, o.handle, e.Identity):
+		case o.class() == class:
+			unnamed = append(unnamed, o)
+		case o.class() == pkcs11.CKO_PUBLIC_KEY && class == pkcs11.CKO_PRIVATE_KEY:
+			halves = append(halves, o)
+		}
+	}
+	renamed := slices.ContainsFunc(e.Before, func(name string) bool { return missing[name] > 0 }) // then an old object could seem new
+	if len(unnamed) != 1 || renamed || slices.ContainsFunc(named, func(o created) bool { return o.class() == class }) {
+		return named, nil
+	}
+	got, err := w.ctx.readBack(s, unnamed[0].handle, e.Intent)
+	if err != nil || len(e.Intent.faults(got)) == 0 {
+		return named, err
+	}
+	return slices.Concat(unnamed, named, halves), nil
+}
+
+// hasIdentity reports whether an object has a public key or check value. The caller holds the lock for writing.
+func (w *worker) hasIdentity(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, identity []byte) bool {
+	switch o := w.read(s, h); {
+	case o.loose, o.isKey() && o.bool(pkcs11.CKA_LOCAL): // an original
+		return false
+	case o.class == pkcs11.CKO_SECRET_KEY:
+		return bytes.Equal(w.inside().checkValue(s, h, o), identity)
+	case o.class == pkcs11.CKO_PRIVATE_KEY:
+		expected := tokenView{0: {class: pkcs11.CKO_PUBLIC_KEY, values: o.values, pairing: pairing{kind: o.kind, public: identity}}}
+		return bytes.Equal(w.inside().identify(s, h, o, publicKeys(expected)).public, identity)
+	default:
+		return bytes.Equal(o.public, identity)
+	}
+}
+
+// leftoverPause is the time after which a listing tries again to remove an object that has stayed.
+const leftoverPause = 10 * time.Second
+
+// removeLeftovers removes the objects of the journal's abandoned entries, and returns the error of one that stays. The caller holds
+// the lock of the listing, which must not show them.
+func (w *worker) removeLeftovers(t *openToken, s pkcs11.SessionHandle, pause time.Duration) (err error) {
+	for _, e := range w.ctx.journal.due(w.ctx.serialOf(t.slot), false, pause) {
+		failed := w.writing(func() error {
+			left, err := w.leftBy(s, e)
+			if err == nil && !w.loggedIn(s) { // then no key was found
+				err = pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
+			}
+			return cmp.Or(err, w.ctx.removeAll(s, left))
+		})
+		w.ctx.journal.end(e, failed == nil)
+		err = cmp.Or(err, failed)
+	}
+	return err
+}
+
+// Another node may be using the same token. So a temporary object that is not in this journal is left over only after some time.
+const (
+	orphanAge          = 2 * time.Second
+	journaledOrphanAge = time.Hour // its own node removes it sooner, unless that is lost
+)
+
+// sweepTemporary removes the temporary objects that killed processes have left. It returns the error of one that stays.
+func (w *worker) sweepTemporary(t *openToken, s pkcs11.SessionHandle) error {
+	t.listing.Lock()
+	err := w.removeLeftovers(t, s, 0)
+	t.listing.Unlock()
+	if w.epoch == 0 || w.ctx.tidy && !w.hasWhole(s) && w.ctx.journal.lasts() { // a second worker would disturb the first
+		return err
+	}
+	var orphans []created
+	w.reading(func() error {
+		orphans, _ = w.ctx.withName(s, temporaryLabel) // the next login searches again
+		orphans = slices.DeleteFunc(orphans, func(o created) bool {
+			at, dated := createdAt(o.names[pkcs11.CKA_ID])
+			return !isTemporaryID(o.names[pkcs11.CKA_ID]) || w.ctx.inUse(o.names) || dated && time.Since(at) < journaledOrphanAge
+		})
+		return nil
+	})
+	if len(orphans) == 0 {
+		return err
+	}
+	time.Sleep(orphanAge)
+	return cmp.Or(err, w.writing(func() error { return w.ctx.removeAll(s, orphans) }))
+}

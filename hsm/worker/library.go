@@ -1,0 +1,182 @@
+package worker
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// A library is a PKCS#11 module whose new objects are as their templates say, and which leaves no temporary object on its tokens.
+// All calls that create objects go through create.
+type library struct {
+	*pkcs11.Ctx
+	*ledger
+	direct  *cryptoki
+	profile hsm.Profile
+	tidy    bool // it is known to keep names, and to remove session objects itself
+
+	officer    bool // the security officer is logged in, who can create only public objects
+	unverified bool // see withoutChecks
+}
+
+// A ledger is what a library has created, and what it has learned from that.
+type ledger struct {
+	journal *journal
+
+	// unprotects is set once the module has unwrapped a key with less protection than its template has. Every import begins with a
+	// session object, so this is known before a key would reach the token.
+	unprotects atomic.Bool
+
+	mu         sync.Mutex
+	temporary  map[pkcs11.SessionHandle][]created
+	rehearsals map[pkcs11.SessionHandle]bool
+	behaviors  map[callKind]behavior
+	serials    map[uint]string // of the tokens that the user has logged in to, by slot
+}
+
+func newLibrary(ctx *pkcs11.Ctx, direct *cryptoki, j *journal) *library {
+	return &library{Ctx: ctx, direct: direct, ledger: &ledger{journal: j, temporary: map[pkcs11.SessionHandle][]created{},
+		rehearsals: map[pkcs11.SessionHandle]bool{}, behaviors: map[callKind]behavior{}, serials: map[uint]string{}}}
+}
+
+// withoutChecks returns the library for callers that want to see what the module makes of a template.
+func (l *library) withoutChecks() *library {
+	other := *l
+	other.unverified = true
+	return &other
+}
+
+// A callError is a return value with the function that gave it.
+type callError struct {
+	call string
+	code pkcs11.Error
+}
+
+func (e callError) Error() string { return nameOf(e.code) + " from " + e.call }
+func (e callError) Unwrap() error { return e.code }
+
+// from adds the name of a function to its return value.
+func from(call string, err error) error {
+	if code, is := err.(pkcs11.Error); is {
+		return callError{call, code}
+	}
+	return err
+}
+
+// returned reports whether the module has returned one of the codes.
+func returned(err error, codes ...pkcs11.Error) bool {
+	if e, is := errors.AsType[*hsm.Error](err); is {
+		return slices.Contains(codes, pkcs11.Error(e.RV))
+	}
+	code, is := errors.AsType[pkcs11.Error](err)
+	return is && slices.Contains(codes, code)
+}
+
+func alone(h pkcs11.ObjectHandle, err error) (_, _ pkcs11.ObjectHandle, _ error) { return 0, h, err }
+
+func first(made []created, err error) (pkcs11.ObjectHandle, error) {
+	if err != nil {
+		return 0, err
+	}
+	return made[0].handle, nil
+}
+
+func (l *library) creating(s pkcs11.SessionHandle, a attributes) creation {
+	return creation{call: "C_CreateObject", template: a,
+		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) { return alone(l.Ctx.CreateObject(s, a)) }}
+}
+
+func (l *library) copying(s pkcs11.SessionHandle, original pkcs11.ObjectHandle, a attributes) creation {
+	return creation{call: "C_CopyObject", template: a,
+		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) {
+			return alone(l.Ctx.CopyObject(s, original, a))
+		}}
+}
+
+func (l *library) unwrapping(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, blob []byte, a attributes) creation {
+	c := creation{call: callUnwrap, template: a,
+		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) {
+			return alone(l.Ctx.UnwrapKey(s, m, kek, blob, a))
+		}}
+	if c.class() == pkcs11.CKO_SECRET_KEY {
+		size := len(blob) - 8
+		if m[0].Mechanism == pkcs11.CKM_RSA_PKCS_OAEP {
+			size = 32 // a package key
+		}
+		c.implied = attributes{attr(pkcs11.CKA_VALUE_LEN, size)}
+	}
+	return c
+}
+
+func (l *library) CreateObject(s pkcs11.SessionHandle, a attributes) (pkcs11.ObjectHandle, error) {
+	return first(l.create(s, l.creating(s, a)))
+}
+
+func (l *library) CopyObject(s pkcs11.SessionHandle, original pkcs11.ObjectHandle, a attributes) (pkcs11.ObjectHandle, error) {
+	return first(l.create(s, l.copying(s, original, a)))
+}
+
+func (l *library) UnwrapKey(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, blob []byte, a attributes) (pkcs11.ObjectHandle, error) {
+	return first(l.create(s, l.unwrapping(s, m, kek, blob, a)))
+}
+
+func (l *library) DeriveKey(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, base pkcs11.ObjectHandle, a attributes,
+	implied ...*pkcs11.Attribute) (pkcs11.ObjectHandle, error) {
+	return first(l.create(s, creation{call: "C_DeriveKey", template: a, implied: implied,
+		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) {
+			return alone(l.Ctx.DeriveKey(s, m, base, a))
+		}}))
+}
+
+// generatedTypes are the types of keys by the mechanism that generates them.
+var generatedTypes = map[uint]uint{
+	pkcs11.CKM_AES_KEY_GEN: pkcs11.CKK_AES, pkcs11.CKM_GENERIC_SECRET_KEY_GEN: pkcs11.CKK_GENERIC_SECRET,
+	pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN: pkcs11.CKK_RSA, pkcs11.CKM_EC_KEY_PAIR_GEN: pkcs11.CKK_EC, mechEdwardsGen: keyTypeEdwards, mechMLDSAGen: keyTypeMLDSA,
+}
+
+func generatedBy(m []*pkcs11.Mechanism, class uint) attributes {
+	return attributes{attr(pkcs11.CKA_CLASS, class), attr(pkcs11.CKA_KEY_TYPE, generatedTypes[m[0].Mechanism])}
+}
+
+func (l *library) GenerateKey(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, a attributes) (pkcs11.ObjectHandle, error) {
+	return first(l.create(s, creation{call: "C_GenerateKey", template: a, implied: generatedBy(m, pkcs11.CKO_SECRET_KEY),
+		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) { return alone(l.Ctx.GenerateKey(s, m, a)) }}))
+}
+
+func (l *library) GenerateKeyPair(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, public, private attributes) (_, _ pkcs11.ObjectHandle, _ error) {
+	made, err := l.create(s, creation{call: "C_GenerateKeyPair", template: private, public: public, implied: generatedBy(m, pkcs11.CKO_PRIVATE_KEY),
+		do: func(public, private attributes) (_, _ pkcs11.ObjectHandle, _ error) {
+			return l.Ctx.GenerateKeyPair(s, m, public, private)
+		}})
+	if err != nil {
+		return 0, 0, err
+	}
+	return made[len(made)-1].handle, made[0].handle, nil
+}
+
+func (l *library) SetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) error {
+	return from("C_SetAttributeValue", l.Ctx.SetAttributeValue(s, h, a))
+}
+
+// search lists the handles of all objects that fit a template.
+func (l *library) search(s pkcs11.SessionHandle, template attributes) ([]pkcs11.ObjectHandle, error) {
+	if err := l.FindObjectsInit(s, template); err != nil {
+		return nil, from("C_FindObjectsInit", err)
+	}
+	defer l.FindObjectsFinal(s)
+	var all []pkcs11.ObjectHandle
+	for {
+		some, _, err := l.FindObjects(s, 1000)
+		if err != nil {
+			return nil, from("C_FindObjects", err)
+		}
+		if len(some) == 0 {
+			return all, nil
+		}
+		all = append(all, some...)
+	}
+}

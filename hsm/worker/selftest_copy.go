@@ -1,0 +1,194 @@
+package worker
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/pubkey"
+	"github.com/miekg/pkcs11"
+)
+
+// testKind creates a key on the token and sends it to the peer. Then it imports a key of the peer, and its own as from a backup.
+func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
+	var own plainKey
+	var unchecked error
+	sent, received := out.err, in.err
+	if sent == nil {
+		sent = t.step(func(tr *transfer) (err error) {
+			var k hsm.Incoming
+			if own, k, err = t.send(tr, out.scheme, func() (hsm.Key, error) { return t.create(tr.session, spec, true) }); err == nil && k.Head == nil {
+				unchecked = t.w.checkForBackup(tr, k)
+			}
+			return err
+		})
+	}
+	if received == nil && (sent != nil || !pubkey.IsMLDSA(spec.Type)) { // such keys have several encodings
+		received = t.receiveNew(in.scheme, spec, true)
+	}
+	if received == nil && sent == nil {
+		received = t.receive(in.scheme, own, spec.Usage, true)
+	}
+	if received == nil {
+		sent = cmp.Or(sent, unchecked)
+	}
+	return ability("export and import "+spec.Kind(), sent, received)
+}
+
+// checkForBackup opens a key of an export again, as each backup does.
+func (w *worker) checkForBackup(tr *transfer, k hsm.Incoming) error {
+	tried, err := w.tryKeys(tr, hsm.UnwrapArgs{Challenge: challenge(), Keys: []hsm.Incoming{k}})
+	if err == nil && tried.Keys[0].Err != nil {
+		return tried.Keys[0].Err
+	}
+	return err
+}
+
+// create creates a key as "keys create" does, for as long as the session lasts, and returns it as it is listed.
+func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable bool) (k hsm.Key, err error) {
+	spec.ID, spec.Label, spec.Extractable = t.w.ctx.rehearsalID(s), hsm.Temporary, extractable
+	if _, err := t.w.generateOnToken(s, spec, ""); err != nil {
+		return k, err
+	}
+	err = t.w.ctx.untorn(func() error {
+		found, err := t.w.findByName(t.serial, spec.ID)
+		if err != nil {
+			return err
+		}
+		if k = found.Keys[0]; len(k.Public)+len(k.Check) == 0 || extractable && k.Doubt.Code != 0 {
+			return &hsm.Error{Code: hsm.Unsupported, Detail: "the new key cannot prove which one it is, by a signature or a MAC"}
+		}
+		return compareListed(found, hsm.Incoming{Key: hsm.Key{Label: spec.Label, Usage: spec.Usage, Extractable: extractable}})
+	})
+	return k, err
+}
+
+// sendBare tests a scheme. A login that may store no keys can still send those that exist, so a session key is enough.
+func (t *selfTest) sendBare(scheme string, spec hsm.KeySpec) error {
+	spec.Label, spec.Extractable = hsm.Temporary, true
+	return t.step(func(tr *transfer) error {
+		_, _, err := t.send(tr, scheme, func() (k hsm.Key, err error) {
+			err = t.w.adding(func() error {
+				return createTemporary(func(token bool) error {
+					_, h, err := t.w.generateIn(tr.session, spec, token)
+					k.Ref = t.w.ref(h)
+					return err
+				})
+			})
+			return k, err
+		})
+		return err
+	})
+}
+
+// send exports a key to the peer, which compares it with its public key or check value. The key is created last, because that can be slow.
+func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, error)) (opened plainKey, k hsm.Incoming, err error) {
+	to, packageKey, err := t.w.exportToPeer(tr, scheme)
+	if err == nil {
+		k.Key, err = create()
+	}
+	if err != nil {
+		return opened, k, err
+	}
+	wrapped := t.w.wrapKeys(tr, []hsm.Ref{k.Ref})[0]
+	if wrapped.Err != nil {
+		return opened, k, wrapped.Err
+	}
+	if k.Head, k.Blob = wrapped.Head, wrapped.Blob; scheme == hsm.SchemeWhole {
+		if packageKey, err = to.packageKey(nil, k.Head); err != nil {
+			return opened, k, err
+		}
+	}
+	switch opened = (plainKey{k.Key, unwrapKWP(packageKey, k.Blob)}); {
+	case opened.value == nil:
+		err = wrongAnswer("C_WrapKey", "wrapping by RFC 5649")
+	case k.Class == "" || pubkey.IsMLDSA(k.Type): // its import proves it
+	case opened.identify() != nil || !bytes.Equal(opened.Public, k.Public) || !bytes.Equal(opened.Check, k.Check):
+		err = wrongAnswer("C_WrapKey", "encoding the key")
+	}
+	return opened, k, err
+}
+
+// exportToPeer begins an export to a new peer, and returns the package key as that has opened it; none with hsm.SchemeWhole.
+func (w *worker) exportToPeer(tr *transfer, scheme string) (to peer, packageKey []byte, err error) {
+	if to, err = newPeer(scheme); err != nil {
+		return to, nil, err
+	}
+	var ephemeral, wrapped []byte
+	err = w.writing(func() (err error) {
+		if ephemeral, err = w.packageKey(tr, scheme); err == nil {
+			wrapped, err = w.wrapPackageKey(tr, to.Receiver)
+		}
+		return err
+	})
+	if err == nil && scheme != hsm.SchemeWhole {
+		packageKey, err = to.packageKey(ephemeral, wrapped)
+	}
+	return to, packageKey, err
+}
+
+// A transportKey receives the keys of a self-test.
+type transportKey struct {
+	handle pkcs11.ObjectHandle
+	public []byte
+	err    error
+}
+
+// transport returns the transport key for a scheme, which it creates once.
+func (t *selfTest) transport(scheme string) transportKey {
+	scheme = hsm.TransportScheme(scheme)
+	if known, tried := t.transports[scheme]; tried {
+		return known
+	}
+	spec := hsm.KeySpec{Type: pubkey.RSA, Bits: testBits, Usage: hsm.UseUnwrap}
+	if scheme == hsm.Scheme {
+		spec = hsm.KeySpec{Type: pubkey.EC, Curve: "P-521", Usage: hsm.UseDerive}
+	}
+	k, err := t.create(t.lasting, spec, false)
+	if public, unread := pubkey.Parse(k.Public); unread == nil && scheme == hsm.Scheme {
+		k.Public = public.Point()
+	}
+	t.transports[scheme] = transportKey{pkcs11.ObjectHandle(k.Ref.Handle), k.Public, err}
+	return t.transports[scheme]
+}
+
+// receiveBare tests a scheme, with a key that has neither a public key object nor a certificate.
+func (t *selfTest) receiveBare(scheme string, spec hsm.KeySpec) error {
+	return t.receiveNew(scheme, spec, false)
+}
+
+func (t *selfTest) receiveNew(scheme string, spec hsm.KeySpec, complete bool) error {
+	k, err := softwareKey(spec)
+	if err != nil {
+		return err
+	}
+	return t.receive(scheme, k, spec.Usage, complete)
+}
+
+// receive lets the peer wrap a key, and rehearses its import.
+func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, complete bool) error {
+	return t.step(func(tr *transfer) error {
+		to := t.transport(scheme)
+		if to.err != nil {
+			return to.err
+		}
+		carried, err := hsm.Carry(to.public, plain.value, nil)
+		if err != nil {
+			return err
+		}
+		k := hsm.Incoming{Key: plain.Key, Head: carried.PackageKey, Blob: carried.Blob}
+		if k.Usage, k.Extractable = u, true; complete && k.Class == hsm.PrivateKey {
+			k.PublicObject, k.PublicUsage, k.Certificates = true, mirror(u), make([]hsm.Certificate, 1) // the rehearsal creates it
+		}
+		tr.inOneStep, tr.inTwoSteps = scheme == hsm.SchemeWhole, scheme == hsm.SchemeRSA && !complete
+		envelope := hsm.ImportArgs{Scheme: scheme, Ephemeral: carried.Ephemeral, PackageKey: carried.PackageKey,
+			Context: hsm.CarriedContext(to.public, carried.Ephemeral, nil)}
+		if err := t.w.writing(func() error { return t.w.openPackageKey(tr, to.handle, envelope) }); err != nil {
+			return err
+		}
+		if err := t.w.openHead(tr, k); err != nil {
+			return err
+		}
+		return t.w.rehearse(tr, k, challenge())
+	})
+}
