@@ -40,3 +40,6 @@ func (o Objects) since(generation uint64) Objects {
 	o.Keys, o.Certificates, o.Data = slices.Clone(o.Keys), slices.Clone(o.Certificates), slices.Clone(o.Data)
 	return o
 }
+
+// Unsupported returns Objects.Unsupported of the last listing. It does not wait.
+func (t *Token) Unsupported() int { return t.listed().Unsupported }
