@@ -34,7 +34,7 @@ func TestOpenCryptoki(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := answers(tested); got != "yes no yes yes yes yes yes yes yes yes yes yes yes yes" {
+	if got := answers(tested); got != "yes no yes yes yes yes yes yes yes no yes yes yes yes" { // it encodes Ed25519 in its own way
 		t.Errorf("%s: %+v", got, tested)
 	}
 	nss := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.NSS(t, t.TempDir())), "payroll")

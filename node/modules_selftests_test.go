@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/store"
 )
 
 // TestKeyLimits: a Luna partition as it is delivered takes keys and sends none. The node says so, with what can be done, until an
@@ -50,6 +51,28 @@ func TestKeyLimits(t *testing.T) {
 	}
 	if _, err := m.Modules.TestSlot(ctx, console, "CA"); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "activate the slot first") {
 		t.Errorf("a closed slot: %v", err)
+	}
+}
+
+// TestEarlierSelfTestIsRenewed: earlier versions said yes without an import, so their results count for nothing.
+func TestEarlierSelfTestIsRenewed(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	m.Modules.Test(t.Context())
+	type result struct {
+		Version   string
+		Abilities []hsm.Ability
+		Time      time.Time
+	}
+	name := m.node.modules[0].Name()
+	old := need(store.Get[result](m.node.store, store.Modules, name))(t)
+	old.Abilities = []hsm.Ability{{Name: hsm.AgreeInside, OK: true}}
+	if err := m.node.store.Put(store.Modules, name, old); err != nil {
+		t.Fatal(err)
+	}
+	m.Modules.Test(t.Context())
+	if now := need(store.Get[result](m.node.store, store.Modules, name))(t); len(now.Abilities) < 8 {
+		t.Errorf("the result is still %+v", now)
 	}
 }
 

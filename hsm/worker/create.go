@@ -79,7 +79,7 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]created, error) 
 	mayStore, mayDeviate := b.stores || !b.known, b.deviates || !b.known
 	c = l.named(s, c, mayStore)
 	var e *entry
-	if mayStore && (c.temporary || mayDeviate && c.identity != nil) {
+	if mayStore && (c.temporary || mayDeviate && c.identity != nil || !l.tidy && c.intent().ownKey()) {
 		var err error
 		if e, err = l.announce(s, c, mayDeviate); err != nil {
 			return nil, err

@@ -155,9 +155,16 @@ func (i intent) faults(got map[uint][]byte) attributes {
 		case len(a.Value) == 0: // some modules give each object a name
 			return !isTemporaryID(got[a.Type])
 		}
-		id := valueIn(i.Want, pkcs11.CKA_ID)
-		return a.Type == pkcs11.CKA_LABEL && bytes.HasPrefix(id, []byte(ownData+":")) && !isTemporaryID(id) // a node finds its own keys by ID
+		return a.Type == pkcs11.CKA_LABEL && i.ownKey() // a node finds those by ID
 	})
+}
+
+func isOwnID(id []byte) bool { return bytes.HasPrefix(id, []byte(ownData+":")) }
+
+// ownKey reports whether the object is a lasting key of the node itself, such as a transport key.
+func (i intent) ownKey() bool {
+	id := valueIn(i.Want, pkcs11.CKA_ID)
+	return isOwnID(id) && !isTemporaryID(id) && isOwnID(valueIn(i.Want, pkcs11.CKA_LABEL))
 }
 
 func (i intent) check(got map[uint][]byte) error {

@@ -13,7 +13,7 @@ import (
 
 // An object is left over from a call only if the call's journal entry proves that:
 //   - it has the entry's random temporary ID, or
-//   - it is new and has the temporary label, or
+//   - it is new and has a label that is reserved for Keyferry, without the ID that belongs to it, or
 //   - it is the only new object with the entry's public key or check value, is not as intended, and has no name from anybody else.
 
 // announce adds the entry for a creation. The caller holds the lock for writing.
@@ -117,6 +117,9 @@ func (w *worker) leftBy(s pkcs11.SessionHandle, e *entry) ([]created, error) {
 		case w.ctx.tidy, isTemporaryID(id), len(id) > 0 && bytes.Equal(id, e.CopyOf):
 		case e.Temporary && bytes.HasPrefix(o.names[pkcs11.CKA_LABEL], []byte(hsm.Temporary)):
 			named = append(named, o)
+		case e.Intent.ownKey() && !isOwnID(id) && bytes.Equal(o.names[pkcs11.CKA_LABEL], valueIn(want, pkcs11.CKA_LABEL)):
+			named = append(named, o)
+		case !bytes.HasPrefix(valueIn(want, pkcs11.CKA_LABEL), o.names[pkcs11.CKA_LABEL]):
 		case e.Identity == nil || !w.hasIdentity(s, o.handle, e.Identity):
 		case o.class() == class:
 			unnamed = append(unnamed, o)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -89,7 +90,11 @@ func tokenResultKey(module, serial string) string { return module + "/" + serial
 
 // due reports whether a token needs another test. opened is zero if its abilities cannot change.
 func (t testResult) due(opened time.Time) bool {
-	return !opened.IsZero() && (time.Since(t.Time) > retestInterval || t.limited() && opened.After(t.Time))
+	if opened.IsZero() { // such a module can copy keys by ECDH, so a failure had another cause, such as a full disk
+		return time.Since(t.Time) > time.Minute &&
+			(t.limited() || !slices.ContainsFunc(t.Abilities, func(a hsm.Ability) bool { return a.Name == hsm.AgreeInside && a.OK }))
+	}
+	return time.Since(t.Time) > retestInterval || t.limited() && opened.After(t.Time)
 }
 
 // testToken tests a token unless that was done, and stores the result under each name.
