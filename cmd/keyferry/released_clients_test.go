@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -33,7 +34,7 @@ type releasedCall struct {
 	Request, Reply []byte
 }
 
-// corrected returns what a reply must say where the released one was wrong. The mechanism or attribute ends the request.
+// corrected returns what a reply must say where that of c22d4f5 was wrong. The mechanism or attribute ends the request.
 func (c releasedCall) corrected() (fact string, found bool) {
 	if c.To != "agent" {
 		return "", false
@@ -50,14 +51,21 @@ func (c releasedCall) corrected() (fact string, found bool) {
 	return "", false
 }
 
-// releasedCalls returns the calls that only use keys, and those that change something, with the searches that lead to them.
-func (n *releasedNode) releasedCalls() (uses, changes []releasedCall) {
-	changing := false
-	for line := range bytes.Lines(noError(os.ReadFile(n.from.file("calls.jsonl")))) {
+func (n *releasedNode) readCalls(file string) (calls []releasedCall) {
+	for line := range bytes.Lines(noError(os.ReadFile(n.from.file(file)))) {
 		var c releasedCall
 		if err := json.Unmarshal(line, &c); err != nil {
 			n.t.Fatal(err)
 		}
+		calls = append(calls, c)
+	}
+	return calls
+}
+
+// releasedCalls returns the calls that only use keys, and those that change something, with the searches that lead to them.
+func (n *releasedNode) releasedCalls() (uses, changes []releasedCall) {
+	changing := false
+	for _, c := range n.readCalls("calls.jsonl") {
 		changing = changing || c.Name == "C_CreateObject"
 		if changing && !slices.Contains([]string{"hello", "login", "list", "sign", "decrypt", "random"}, c.Name) {
 			changes = append(changes, c)
@@ -68,20 +76,20 @@ func (n *releasedNode) releasedCalls() (uses, changes []releasedCall) {
 	return uses, changes
 }
 
-// storedClient unpacks the directory of the released agent.
-func (n *releasedNode) storedClient() (dir string) {
-	dir = n.t.TempDir()
+// storedClients unpacks the directory of the released agent, and the credential of replicas if the release has one.
+func (n *releasedNode) storedClients() (enrolled, replica agent.Config) {
+	dir := n.t.TempDir()
 	n.from.unpack(n.t, "client.tar.gz", dir)
-	return filepath.Join(dir, "machine")
+	return agent.Config{Dir: filepath.Join(dir, "machine")}, agent.Config{Credential: filepath.Join(dir, "replicas", "credential.json")}
 }
 
-// credentials returns what the client in a directory shows to a node.
-func (n *releasedNode) credentials(dir string) (tls.Certificate, p11client.Proof) {
+// credentials returns what a client shows to a node.
+func (n *releasedNode) credentials(client agent.Config) (tls.Certificate, p11client.Proof) {
 	var e struct {
 		Certificate string
 		Secret      []byte
 	}
-	if err := json.Unmarshal(noError(os.ReadFile(filepath.Join(dir, "enrollment.json"))), &e); err != nil {
+	if err := json.Unmarshal(noError(os.ReadFile(cmp.Or(client.Credential, filepath.Join(client.Dir, "enrollment.json")))), &e); err != nil {
 		n.t.Fatal(err)
 	}
 	return noError(tls.X509KeyPair([]byte(e.Certificate), []byte(e.Certificate))), p11client.NewProof(e.Secret, []byte(releasedPIN))
@@ -92,14 +100,19 @@ const releasedPIN = "the PIN of the fixture"
 // replayUses has the current agent sign and decrypt with the stored enrollment. The key is RSA and the padding has no randomness,
 // so the signatures must be the recorded ones.
 func (n *releasedNode) replayUses() {
-	uses, _ := n.releasedCalls()
-	n.replay(uses, n.storedClient(), func(runAgent func()) {
+	inThePast := func(runAgent func()) {
 		// The agent's clock stands at a time when the certificates are valid: virtual time does not pass while it waits for a socket.
 		testenv.Bubble(n.t, func(*testing.T) {
 			time.Sleep(time.Until(n.began().Add(time.Hour)))
 			runAgent()
 		})
-	})
+	}
+	uses, _ := n.releasedCalls()
+	enrolled, replica := n.storedClients()
+	n.replay(uses, enrolled, inThePast)
+	if n.from >= withDomains {
+		n.replay(n.readCalls("replica-calls.jsonl"), replica, inThePast)
+	}
 }
 
 // replayChanges needs a node with the real time, because the replicated state refuses changes once the client has expired.
@@ -114,8 +127,9 @@ func (n *releasedNode) replayChanges() {
 	if err := (agent.Enrollment{Dir: dir, PIN: releasedPIN}).Run(n.t.Context(), code, func(agent.Enrolled) error { return nil }); err != nil {
 		n.t.Fatal(err)
 	}
-	_, oldProof := n.credentials(n.storedClient())
-	_, proof := n.credentials(dir)
+	stored, _ := n.storedClients()
+	_, oldProof := n.credentials(stored)
+	_, proof := n.credentials(agent.Config{Dir: dir})
 	code = newCode("signing", "new-code", "program")
 	values := map[string][]byte{"enroll": code.Secret[:], "renew": noError(p11client.NewCertificate(time.Now())).Certificate[0]}
 
@@ -126,12 +140,12 @@ func (n *releasedNode) replayChanges() {
 			changes[i].Request = withFirstField(changes[i].Request, value)
 		}
 	}
-	n.replay(changes, dir, func(runAgent func()) { runAgent() })
+	n.replay(changes, agent.Config{Dir: dir}, func(runAgent func()) { runAgent() })
 }
 
-// replay sends the requests of the module to an agent with the enrollment in dir, and the others to the node.
-func (n *releasedNode) replay(calls []releasedCall, dir string, around func(runAgent func())) {
-	socket, ended, log := filepath.Join(dir, "agent.sock"), make(chan struct{}), slog.New(slog.NewTextHandler(n.t.Output(), nil))
+// replay sends the requests of the module to an agent with the enrollment of client, and the others to the node.
+func (n *releasedNode) replay(calls []releasedCall, client agent.Config, around func(runAgent func())) {
+	socket, ended, log := filepath.Join(n.t.TempDir(), "agent.sock"), make(chan struct{}), slog.New(slog.NewTextHandler(n.t.Output(), nil))
 	var running sync.WaitGroup
 	running.Go(func() {
 		around(func() {
@@ -140,7 +154,8 @@ func (n *releasedNode) replay(calls []releasedCall, dir string, around func(runA
 				<-ended
 				cancel()
 			}()
-			err := agent.Run(ctx, agent.Config{Dir: dir, Socket: socket, Addresses: map[string]string{"node1": n.console()}, Log: log,
+			err := agent.Run(ctx, agent.Config{Dir: client.Dir, Credential: client.Credential, Socket: socket,
+				Addresses: map[string]string{"node1": n.console()}, Log: log,
 				Refuse: cryptoki.Refuse, Token: func(slot p11client.Slot) agent.Handler { return cryptoki.New(slot, log).Serve }})
 			if err != nil {
 				n.t.Error(err)
@@ -150,7 +165,7 @@ func (n *releasedNode) replay(calls []releasedCall, dir string, around func(runA
 	defer running.Wait()
 	defer close(ended)
 	awaitListener(n.t, "unix", socket)
-	certificate, _ := n.credentials(dir)
+	certificate, _ := n.credentials(client)
 	toAgent, toNode := noError(net.Dial("unix", socket)), n.dialAsClient(certificate)
 	defer toAgent.Close()
 
@@ -170,7 +185,7 @@ func (n *releasedNode) replay(calls []releasedCall, dir string, around func(runA
 		if err != nil {
 			n.t.Fatalf("call %d, %s to the %s: %v", i+1, c.Name, c.To, err)
 		}
-		if want, found := c.corrected(); found {
+		if want, found := c.corrected(); found && n.from == withClients {
 			if !slices.Contains(facts(c.Name, reply), want) {
 				n.t.Errorf("call %d, %s: %q, want %s", i+1, c.Name, facts(c.Name, reply), want)
 			}
@@ -251,10 +266,10 @@ func moduleFacts(function string, reply []byte) (facts []string) {
 // variableInFrame matches the fields of which only the type is compared.
 var variableInFrame = anyOf(
 	` head\.3\.2$`, // the message of an error
-	`^hello body\.(7|6\[\]\.2)$|^list body\.[13]$|^(generate|store|rename|destroy) body\.2$`, // indexes, versions and addresses
-	`^generate body\.1\[\]\.[26]$|^random body\.1$`,                                          // random
-	`^list body\.2\[\]\.[246]$`,                                                              // recorded after the module's changes
-	`^(enroll|renew) body\.(5|7|9|6\[\]\..*)$`,                                               // answered by a restored node
+	`^(hello|announce) body\.(7|6\[\]\.2)$|^list body\.[13]$|^(generate|store|rename|destroy) body\.2$`, // indexes, versions and addresses
+	`^generate body\.1\[\]\.[26]$|^random body\.1$`,                                                     // random
+	`^list body\.2\[\]\.[246]$`,                // recorded after the module's changes
+	`^(enroll|renew) body\.(5|7|9|6\[\]\..*)$`, // answered by a restored node
 )
 
 // frameFacts lists the type and the value of each field, by its numbers. The elements of an array share one path.

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -31,8 +32,11 @@ import (
 // A release is a protocol. Its directory in testdata has files that the released program wrote, and a README.md.
 type release int
 
-// withClients is the first release with API tokens and PKCS#11 clients.
-const withClients release = 4
+// The first releases whose files have a feature.
+const (
+	withClients release = 4 // API tokens and PKCS#11 clients
+	withDomains release = 5 // key domains, revocation lists, isolated slots and replicas
+)
 
 func (r release) String() string { return fmt.Sprint("protocol", int(r)) }
 
@@ -62,6 +66,8 @@ type releasedFacts struct {
 	Password, Code, Recovery string
 	Keys                     []releasedKey
 	Certificates             map[string][]byte // by the label of their key
+	Domain                   string            // the check value
+	CRL                      []byte
 }
 
 type releasedKey struct{ Slot, Label, ID, Fingerprint string }
@@ -70,8 +76,8 @@ type releasedKey struct{ Slot, Label, ID, Fingerprint string }
 type releasedNode struct {
 	*loneNode
 	releasedFacts
-	from release
-	soft hsm.Config
+	from   release
+	module func() *hsm.Module // starts at its first use, because SoftHSM reads its tokens only once
 }
 
 // serveAt runs a daemon whose clock begins at a time.
@@ -107,7 +113,8 @@ func reservePorts(t *testing.T) {
 func newReleased(t *testing.T, r release, dir, name string) *releasedNode {
 	t.Helper()
 	reservePorts(t)
-	n := &releasedNode{from: r, soft: hsmtest.SoftHSM(t, dir)}
+	soft := hsmtest.SoftHSM(t, dir)
+	n := &releasedNode{from: r, module: sync.OnceValue(func() *hsm.Module { return hsmtest.Start(t, soft) })}
 	text, err := os.ReadFile(r.file("facts.json"))
 	if err != nil {
 		t.Fatal(err)
@@ -115,7 +122,7 @@ func newReleased(t *testing.T, r release, dir, name string) *releasedNode {
 	if err := json.Unmarshal(text, &n.releasedFacts); err != nil {
 		t.Fatal(err)
 	}
-	n.loneNode = configured(t, dir, name, n.soft, func(*config.File, int) {})
+	n.loneNode = configured(t, dir, name, soft, func(*config.File, int) {})
 	return n
 }
 
@@ -130,6 +137,9 @@ func testReleasedNode(t *testing.T, r release) {
 	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
 	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == cluster.Active })
 	n.must(n.Code+"\n", "slots", "activate", demoCA)
+	if r >= withDomains {
+		n.must(n.Code+"\n", "slots", "activate", releasedDomain)
+	}
 	n.must("", "keys", "create", demoCA, "--label", "new", "--no-certificate") // the token was listed after this
 	before := slices.DeleteFunc(slices.Clone(n.Keys), func(k releasedKey) bool { return k.Slot != demoCA })
 	n.wait("the new key is listed", func() bool { return n.slot(demoCA).Keys == len(before)+1 })
@@ -166,6 +176,10 @@ func testReleasedBackup(t *testing.T, r release) {
 	n.must("", "backup", "verify", file)
 	n.must(n.Recovery+"\n"+n.Password+"\n", "backup", "restore", file, "--as", demoUser, "--yes")
 	n.must(n.Code+"\n", "slots", "create", demoCA)
+	if r >= withDomains {
+		n.must(n.Code+"\n", "slots", "create", releasedDomain)
+		n.must(n.Recovery+"\n", "domains", "join", releasedDomain)
+	}
 	for _, k := range n.Keys {
 		if n.slot(k.Slot).Serial == "" {
 			n.must("", "slots", "create", k.Slot)
@@ -203,14 +217,7 @@ func (n *releasedNode) checkKeys(name string, want []releasedKey) {
 	}) {
 		t.Fatalf("present: %+v\nwant: %+v", got, want)
 	}
-	token := hsmtest.Start(t, n.soft).Token(n.slot(demoCA).Serial)
-	if err := token.Login(t.Context(), []byte(n.Code), false); err != nil {
-		t.Fatal(err)
-	}
-	objects, err := token.Objects(t.Context(), 0, true)
-	if err != nil {
-		t.Fatal(err)
-	}
+	token, objects := n.openToken(demoCA)
 	for label, der := range n.Certificates {
 		i := slices.IndexFunc(objects.Keys, func(k hsm.Key) bool { return k.Label == label })
 		if i < 0 {
@@ -224,6 +231,21 @@ func (n *releasedNode) checkKeys(name string, want []releasedKey) {
 			t.Errorf("%s: %v", label, err)
 		}
 	}
+}
+
+// openToken reads the token of a slot as another program does.
+func (n *releasedNode) openToken(slot string) (*hsm.Token, hsm.Objects) {
+	t := n.t
+	t.Helper()
+	token := n.module().Token(n.slot(slot).Serial)
+	if err := token.Login(t.Context(), []byte(n.Code), false); err != nil {
+		t.Fatal(err)
+	}
+	objects, err := token.Objects(t.Context(), 0, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return token, objects
 }
 
 // signsForCertificate has a key sign, and verifies that with a certificate.
@@ -261,6 +283,12 @@ func (n *releasedNode) checkState() {
 		if out := n.must("", "escrow"); !strings.Contains(out, "web-renamed") {
 			t.Errorf("escrow:\n%s", out)
 		}
+	}
+	if n.from >= withDomains {
+		n.checkDomain()
+		n.checkRevocations()
+		n.checkIsolation()
+		n.must("", "clients", "show", "replicas")
 	}
 	exported, err := os.ReadFile(n.from.file("audit.jsonl"))
 	if err != nil {

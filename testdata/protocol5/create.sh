@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: create.sh TREE
-# Has the released programs write the files that README.md describes, next to this script. TREE is the source of c22d4f5, after
-# "make build". Needs Go, SoftHSM2, OpenSC, OpenSSL and jq, and root or user namespaces.
+# Has the released programs write the files that README.md describes, next to this script. TREE is the source of 0fd0f92, after
+# "make build". Needs Go, SoftHSM2, OpenSC, OpenSSL, curl and jq, and root or user namespaces.
 set -euo pipefail
 
 # The files contain the names of the host and the user.
@@ -38,14 +38,14 @@ pack() {
 	tar -czf "$out/$1" --owner=0 --group=0 --sort=name --exclude=keyferry.log --exclude='*.toml' --exclude='*.conf' --exclude='*.sock' -C "${@:2}"
 }
 force() { echo "FORCE NODE1 TO RULE WITHOUT NODE2 AND NODE3" | on 1 cluster recover --force; }
-activate() { echo "$PIN" | on 1 slots activate demo-ca; }
+activate() { echo "$PIN" | on 1 slots activate "$1"; }
 serve() {
 	"$program" serve --config node1/keyferry.toml 2>>node1/keyferry.log &
 	node=$!
 	await on 1 status -o json
 }
 agent() {
-	"$tree/bin/keyferry-client" agent --dir machine --socket agent.sock 2>>agent.log &
+	"$tree/bin/keyferry-client" agent "$@" --socket agent.sock 2>>agent.log &
 	agent=$!
 	await test -S agent.sock
 }
@@ -87,7 +87,7 @@ on 1 slots policy demo-ca --certificates on
 echo "$client_pin" >pin
 on 1 signing add program --slot demo-ca --pkcs11 --rights sign,decrypt,create,create-single,certificates,rename,delete |
 	grep -o 'kfc_\w*' | "$tree/bin/keyferry-client" enroll --dir machine --pin-file pin
-agent
+agent --dir machine
 client --keypairgen --key-type rsa:2048 --label program --id 10 --usage-sign --usage-decrypt
 everywhere "label: *program"
 client --read-object --type pubkey --id 10 --output-file program.der
@@ -130,7 +130,44 @@ typed=$paper_PID
 read -r recovery <&"${paper[0]}"
 echo "$recovery" >&"${paper[1]}"
 wait "$typed"
-rm -f "$out/backup.tar" "$out/audit.jsonl" "$out/calls.jsonl"
+
+# A key domain, whose keys a client for replicas uses.
+echo "$PIN" | on 1 slots create guarded --mode manual --domain
+await on 1 keys create guarded --type rsa-2048 --label protected --id 30 --purpose other
+on 1 keys create guarded --type aes-256 --label unseal --id 31
+mkdir replicas
+on 1 clients create replicas --slot guarded --replicas --purpose other --rights sign,aes |
+	grep -o 'kfc_\w*' | "$tree/bin/keyferry-client" credential create replicas/credential.json --pin-file pin
+agent --credential replicas/credential.json
+await client --sign --mechanism SHA256-RSA-PKCS --id 30 --input-file message --output-file signature
+stop "$agent"
+
+# A revocation list, and a revocation that is in no list yet.
+on 1 keys crl enable demo-ca root --public
+for name in listed pending; do
+	openssl req -new -subj /CN=$name -addext subjectAltName=DNS:$name.example.com -key issuer.pem -out $name.csr
+	on 1 keys sign-request demo-ca root $name.csr --purpose tls >$name.pem
+done
+on 1 keys crl revoke demo-ca root --file listed.pem --reason key-compromise
+on 1 keys crl sign demo-ca root
+on 1 keys crl revoke demo-ca root --file pending.pem --reason superseded
+on 1 keys crl download demo-ca root --file root.crl
+
+# An isolated slot with a policy of its own.
+on 1 slots create team
+on 1 keys create team --label hidden --no-certificate
+for name in ida jonas; do
+	on 1 people create $name --role crypto-officer=team -o json |
+		jq --arg name $name --arg new "$password" '{account: $name, password: .temporary_password, new_password: $new}' |
+		curl -sS --fail-with-body --unix-socket node1/keyferry.sock --json @- http://localhost/api/v1/account/password
+done
+on 1 people create karl --role crypto-officer
+on 1 slots isolation team --on
+on 1 policies set key.destroy --slot team --needs 1
+
+rm -f "$out/backup.tar" "$out"/*.jsonl
+await on 1 backup now --file drilled.tar
+echo "$recovery" | on 1 backup drill drilled.tar
 await on 1 backup now --file "$out/backup.tar"
 on 1 audit export -o "$out/audit.jsonl"
 sleep 5
@@ -142,25 +179,26 @@ compared=$(on 1 cluster compare -o json)
 stop "$node"
 pack log.tar.gz node1/data/cluster log.db committed
 
-# A node that continues alone writes a snapshot, and revokes all API tokens. Entries follow it.
+# A node that continues alone writes a snapshot, revokes all API tokens and suspends all clients. Entries follow it.
 serve
 await force
 await on 1 apps add later --slot demo-auto
-await activate
+for slot in demo-ca guarded; do await activate $slot; done
 api_token=$(echo "$password" | on 1 tokens create later --account "$user")
+for name in program replicas; do on 1 clients resume $name; done
 code=$(on 1 signing new-code program | grep -o 'kfc_\w*')
 sleep 3
 on 1 coverage -o json >coverage.json
 stop "$node"
 time=$(date -u +%FT%TZ)
 pack node.tar.gz node1 data tokens
-pack client.tar.gz . machine
+pack client.tar.gz . machine replicas
 for id in 01 02 10; do token 1 --read-object --type cert --id $id | base64 -w0 >cert-$id; done
 
 # The calls begin in the state that was just packed. Those that create a key come last, because its handle is random.
 serve
-await activate
-agent
+for slot in demo-ca guarded; do await activate $slot; done
+agent --dir machine
 await client --sign --mechanism SHA256-RSA-PKCS --id 10 --input-file message --output-file signature
 ./record module proxy.sock agent.sock >>"$out/calls.jsonl" &
 await test -S proxy.sock
@@ -175,14 +213,23 @@ client --read-object --type cert --id 10 --output-file read.crt
 client --write-object next.crt --type cert --id 10 --label program
 client --delete-object --type cert --id 10
 client --type privkey --id 10 --set-id 11
-./record read machine "$client_pin" >>"$out/calls.jsonl"
+./record read machine/enrollment.json "$client_pin" >>"$out/calls.jsonl"
 client --keypairgen --key-type EC:prime256v1 --label generated --id 20
 stop "$agent"
-./record change machine "$client_pin" "$code" >>"$out/calls.jsonl"
+./record change machine/enrollment.json "$client_pin" "$code" >>"$out/calls.jsonl"
+
+agent --credential replicas/credential.json
+./record module replica.sock agent.sock >>"$out/replica-calls.jsonl" &
+await test -S replica.sock
+KEYFERRY_CLIENT_SOCKET=$work/replica.sock
+client --sign --mechanism SHA256-RSA-PKCS --id 30 --input-file message --output-file signature
+client --encrypt --mechanism AES-CBC --iv 000102030405060708090a0b0c0d0e0f --id 31 --input-file digest --output-file ciphertext
+./record replica replicas/credential.json "$client_pin" >>"$out/replica-calls.jsonl"
 
 jq -n --slurpfile demo demo.json --arg time "$time" --arg recovery "$recovery" --arg api_token "$api_token" --argjson compared "$compared" \
+	--arg domain "$(on 1 domains show guarded -o json | jq -r .check)" --arg crl "$(base64 -w0 root.crl)" \
 	--slurpfile coverage coverage.json --rawfile root cert-01 --rawfile web cert-02 --rawfile program cert-10 '{
-		time: $time, password: $demo[0].password, code: $demo[0].pin, recovery: $recovery, api_token: $api_token,
+		time: $time, password: $demo[0].password, code: $demo[0].pin, recovery: $recovery, api_token: $api_token, domain: $domain, crl: $crl,
 		log: ($compared.nodes[] | select(.node == "node1") | {index, hash}),
 		keys: [$coverage[0][] | select(.nodes.node1 == "present") | {slot, label: .key.label, id: .key.id, fingerprint: .key.fingerprint}],
 		certificates: {"root": $root, "web-renamed": $web, "program": $program}}' >"$out/facts.json"
