@@ -133,6 +133,8 @@ func (e exchange) facts() []string {
 		body = slices.DeleteFunc(body, errorFrame.MatchString)
 	case e.Method != http.MethodGet && (e.get("began") != "" || e.get("0.began") != ""):
 		body = slices.DeleteFunc(body, jobProgress.MatchString)
+	case e.Route == "/alerts": // which ones there are depends on timing and on SoftHSM
+		body = slices.DeleteFunc(body, func(fact string) bool { return strings.Contains(fact, " = ") })
 	case strings.Contains(e.URL, "?") && json.Unmarshal(e.Body, &list) == nil: // shows that a filter works
 		facts = append(facts, fmt.Sprint("$ has length ", len(list)))
 	}

@@ -6,15 +6,17 @@ import (
 	"crypto/rsa"
 	"crypto/sha1"
 	"crypto/x509"
+	"encoding/json"
 	"encoding/pem"
 )
 
 // The steps for the routes that c22d4f5 added. They have their own cluster, so the earlier steps get the same answers.
 
-// addAccount creates an account, and replaces its temporary password through the API.
-func (n *scenarioNode) addAccount(name string) (password string) {
+// addAccount creates a crypto officer, by default for all slots, and replaces its temporary password through the API.
+func (n *scenarioNode) addAccount(name string, slots ...string) (password string) {
 	password = demoPerson{name: name}.own()
-	added := n.ok("account for "+name, "POST /people", `{"name":%q,"roles":[{"role":"crypto-officer"}]}`, name)
+	added := n.ok("account for "+name, "POST /people", `{"name":%q,"roles":[{"role":"crypto-officer","slots":%s}]}`,
+		name, noError(json.Marshal(append([]string{}, slots...))))
 	n.ok(name, "POST /account/password", `{"account":%q,"password":%q,"new_password":%q}`, name, added.get("temporary_password"), password)
 	return password
 }

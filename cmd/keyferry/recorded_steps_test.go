@@ -60,6 +60,9 @@ func (s *scenario) run() {
 		s.clientSteps(n)
 		s.custodianCardSteps(n)
 	}
+	if s.has("0fd0f92") {
+		s.teamSteps()
+	}
 }
 
 func base64Of[T string | []byte](v T) string { return base64.StdEncoding.EncodeToString([]byte(v)) }

@@ -18,7 +18,7 @@ import (
 const answersDir = "../../testdata/answers"
 
 // recordedCommits are the programs whose answers must still hold, oldest first.
-var recordedCommits = []string{"b7f3075", "b2e9777", "c22d4f5"}
+var recordedCommits = []string{"b7f3075", "b2e9777", "c22d4f5", "0fd0f92"}
 
 // corrections are the recorded facts that no longer hold, on purpose.
 var corrections = []struct{ step, fact, reason string }{}
@@ -28,6 +28,10 @@ var onlyErrors = map[string]string{
 	"DELETE /policies/:act":                                 "a policy covers its own removal, which the last approval carries out",
 	"POST /slots/:label/key/:fingerprint/certificate/write": "it needs a YubiKey",
 	"POST /people/:name/unlock":                             "a lock takes ten wrong passwords, with growing pauses between them",
+	"POST /audit/accept-gap":                                "it needs so many audit entries that the oldest have left the replicated state",
+	"POST /audit/files":                                     "it needs a file with such entries",
+	"POST /cluster/rejoin":                                  "it needs a cluster that has split",
+	"DELETE /slots/:label/policies/:act":                    "a policy covers its own removal, which the last approval carries out",
 }
 
 // TestRecordedAnswers runs one scenario through every route of the API, and compares the answers with those of earlier programs.

@@ -3,6 +3,7 @@ package guides
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -114,15 +115,13 @@ func TestGuidesAreShort(t *testing.T) {
 	}
 }
 
-// TestReleasedNames requires that each address of a guide in c22d4f5 still leads to a page.
+// TestReleasedNames requires that each released address of a guide still leads to a page.
 func TestReleasedNames(t *testing.T) {
-	for name := range strings.FieldsSeq(`
-		after-a-power-cut after-a-restore api-tokens api applications audit backup-destinations backups cluster-settings console-certificate console
-		ejbca escrow how-keys-travel identity import-a-key-in-the-browser import-a-key import-certificates install key-coverage
-		keys-and-certificates logging-in lost-quorum m-of-n monitoring notification-recipients notifications one-login people-and-approvals
-		pkcs11-clients pkcs11-programs post-quantum protect-the-node-key reload restore-a-cluster restore-keys set-up-a-cluster signing-requests
-		slots-and-codes smart-cards stolen-node synchronize-keys systemd trust-in-nodes trust upgrade verify-a-package when-something-is-wrong
-		which-hsms who-can-use-a-key limits settings`) {
+	released, err := os.ReadFile("testdata/released.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name := range strings.FieldsSeq(string(released)) {
 		if _, err := Read(name); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
