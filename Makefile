@@ -49,7 +49,7 @@ release-tools:
 
 release test-release check-release: export GOTOOLCHAIN := $(RELEASE_GO)
 release test-release: export PATH := $(PATH):$(abspath $(RELEASE_TOOLS))/bin
-release test-release: export VERSION = $(shell packaging/version v1.0.0)
+release test-release: export VERSION = $(shell packaging/version v1.1.0)
 release test-release: export SOURCE_DATE_EPOCH ?= $(or $(call COMMIT,%ct),$(shell stat -c %Y go.mod))
 release test-release: export REVISION ?= $(call COMMIT,%H)
 release: deps-build release-tools ## build everything that users download in release/; KEY signs it with gpg; MAINTAINER="Name <address>"
@@ -230,7 +230,7 @@ java-keys: deps-test ## Java creates KEYS (default 200) RSA and EC keys on three
 	KEYFERRY_JAVA_KEYS=$(or $(KEYS),200) $(GO) test -run '^TestJavaKeys$$' -count=1 -v -timeout 2h ./node
 
 upgrade-test: deps-test ## upgrade three real nodes from the program of commit OLD to this one, one after the other, while its PKCS#11 client signs; in 4 minutes
-	@test -n "$(OLD)" || { echo "say which commit: make upgrade-test OLD=c22d4f5"; exit 2; }
+	@test -n "$(OLD)" || { echo "say which commit: make upgrade-test OLD=0fd0f92"; exit 2; }
 	rm -rf bin/old && mkdir -p bin/old && git archive $(OLD) | tar -x -C bin/old
 	cd bin/old && $(GO) build -buildvcs=false -ldflags "-X main.built=$(OLD)" -o ../keyferry-old ./cmd/keyferry
 	rm -rf bin/old-client
