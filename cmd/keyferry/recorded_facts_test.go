@@ -134,7 +134,7 @@ func (e exchange) facts() []string {
 	case e.Method != http.MethodGet && (e.get("began") != "" || e.get("0.began") != ""):
 		body = slices.DeleteFunc(body, jobProgress.MatchString)
 	case e.Route == "/alerts": // which ones there are depends on timing and on SoftHSM
-		body = slices.DeleteFunc(body, func(fact string) bool { return strings.Contains(fact, " = ") })
+		body = slices.DeleteFunc(body, func(fact string) bool { return strings.Contains(fact, " = ") || strings.HasPrefix(fact, "$[].node ") })
 	case strings.Contains(e.URL, "?") && json.Unmarshal(e.Body, &list) == nil: // shows that a filter works
 		facts = append(facts, fmt.Sprint("$ has length ", len(list)))
 	}

@@ -136,9 +136,9 @@ func testReleasedNode(t *testing.T, r release) {
 	n.daemon = startDaemon(t, "serve-at", n.Time, n.conf) // while its certificates are valid
 	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
 	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == cluster.Active })
-	n.must(n.Code+"\n", "slots", "activate", demoCA)
+	n.activate(demoCA)
 	if r >= withDomains {
-		n.must(n.Code+"\n", "slots", "activate", releasedDomain)
+		n.activate(releasedDomain)
 	}
 	n.must("", "keys", "create", demoCA, "--label", "new", "--no-certificate") // the token was listed after this
 	before := slices.DeleteFunc(slices.Clone(n.Keys), func(k releasedKey) bool { return k.Slot != demoCA })
@@ -165,6 +165,17 @@ func testReleasedNode(t *testing.T, r release) {
 			t.Errorf("the API token acts as %v: %v", actor, err)
 		}
 	}
+}
+
+// activate tries again, because a login can time out on a busy machine just after the daemon has started.
+func (n *releasedNode) activate(slot string) {
+	n.t.Helper()
+	n.wait("the code opens "+slot, func() bool {
+		if _, err := n.keyferry(n.Code+"\n", "slots", "activate", slot); err != nil {
+			n.t.Log(err)
+		}
+		return n.slot(slot).State == cluster.Active
+	})
 }
 
 // The backup restores the cluster on a new machine, and all keys that could leave their token.

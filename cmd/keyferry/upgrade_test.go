@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/internal/daemon/demo"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // A program is how a daemon is started, without its configuration.
@@ -163,7 +165,18 @@ func (u *upgrade) replace(i int, p program) {
 	u.end(n)
 	u.clientsSign("while " + n.Name + " is stopped")
 	u.run(n, p)
-	u.done(u.OpenSlots(u.t.Context()))
+	u.openSlots(n)
+}
+
+// openSlots tries again, because a login can time out on a busy machine just after the daemon has started.
+func (u *upgrade) openSlots(n *demo.Node) {
+	u.t.Helper()
+	ctx, client := u.t.Context(), api.NewSocketClient(n.Config.Socket)
+	u.done(n.Await(ctx, "the slot "+demoCA+" is active", func() (bool, error) {
+		u.done(u.OpenSlots(ctx))
+		list, err := api.ListSlots.Call(ctx, client, api.None{})
+		return slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == demoCA && v.State == cluster.Active }), err
+	}))
 }
 
 func (u *upgrade) end(n *demo.Node) {
@@ -288,7 +301,7 @@ func (u *upgrade) behind(i int) {
 	// Raft looks every two to four minutes.
 	await.Until(u.t, 6*time.Minute, "the leader makes a snapshot", func() bool { return snapshots(u.Nodes[0]) > 0 })
 	u.run(u.Nodes[i], u.older)
-	u.done(u.OpenSlots(u.t.Context()))
+	u.openSlots(u.Nodes[i])
 	if snapshots(u.Nodes[i]) == 0 {
 		u.t.Errorf("%s came back without a snapshot", u.Nodes[i].Name)
 	}
