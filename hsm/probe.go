@@ -58,6 +58,12 @@ const (
 	Unknown = "not known"
 )
 
+// The findings on copies.
+const (
+	CopyFromHere = "Copy keys from here to other HSMs"
+	CopyToHere   = "Copy keys from other HSMs to here"
+)
+
 // Probe queries the capabilities of a module in a separate child. It neither opens nor creates a token.
 func (m *Module) Probe(ctx context.Context) (Probe, error) {
 	l, end, err := m.apart(ctx)
@@ -133,43 +139,64 @@ func (p *Probe) addFindings() {
 		why = slices.DeleteFunc(why, func(s string) bool { return s == "" })
 		p.Findings = append(p.Findings, Finding{what, answer, strings.Join(why, " ")})
 	}
+	use, how := untried(p.profile.Complete)
+	if len(p.Tried) > 0 {
+		use, how = Works, ""
+	}
 	const twins = "Tokens that have the same serial number and the same label cannot be told apart. Give one another label."
 	switch twin := slices.ContainsFunc(p.Tokens, func(t ProbedToken) bool { return t.Twin }); {
 	case twin && slices.ContainsFunc(p.Tokens, func(t ProbedToken) bool { return !t.Empty && !t.Twin }):
-		add("Use existing tokens", Works, "Not all of them: "+strings.ToLower(twins[:1])+twins[1:])
+		add("Use existing tokens", use, how, "Not all of them: "+strings.ToLower(twins[:1])+twins[1:])
 	case twin:
 		add("Use existing tokens", Fails, twins)
 	case used:
-		add("Use existing tokens", Works)
+		add("Use existing tokens", use, how)
 	default:
 		add("Use existing tokens", Unknown, "The module shows none.")
 	}
 	if free {
-		add("Create tokens", Works, "The module shows an empty slot.")
+		answer, why := untried(p.profile.Complete)
+		add("Create tokens", answer, "The module shows an empty slot.", why)
 	} else {
 		add("Create tokens", Fails, "The module shows no empty slot.", maker.Tokens)
 	}
 	p.addFunctionFinding(add, "Change authentication codes", "Only the device's own tools can change them, so a generated code is not possible.", "C_SetPIN")
-	p.addFunctionFinding(add, "Rename keys, make them non-extractable", "", "C_SetAttributeValue")
+	if what := "Rename keys, make them non-extractable"; p.profile.NoSeal {
+		add(what, Fails, "Keys can be renamed, but the module does not enforce CKA_EXTRACTABLE.")
+	} else {
+		p.addFunctionFinding(add, what, "", "C_SetAttributeValue")
+	}
 	p.addKeyFindings(add)
 	p.addIdentityFinding(add)
 	p.addCopyFindings(add, maker)
 	p.addCacheFinding(add)
 }
 
+const measuredElsewhere = "Known from Keyferry's tests with this module; not tried here."
+
+// untried returns the answer for something that the probe has not done, and that nothing speaks against. A function or a slot that a
+// module shows proves nothing, so only Keyferry's own tests with the real module make it a yes.
+func untried(measured bool) (answer, why string) {
+	if measured {
+		return Works, measuredElsewhere
+	}
+	return Unknown, "Expected, but not tried."
+}
+
 // addKeyFindings adds the findings on creating keys and certificates.
 func (p *Probe) addKeyFindings(add func(string, string, ...string)) {
 	piv := p.profile.Creation == InPIVSlot
-	const stay = "They can be neither copied nor backed up."
+	const stay = "Keyferry can neither copy them nor back them up."
+	answer, why := untried(p.profile.Measured)
 	switch {
 	case piv:
-		add("Create keys", Works, "This needs the management key.", stay)
+		add("Create keys", answer, why, "This needs the management key.", stay)
 	case p.profile.KeysStay && p.profile.NoOwnKeys:
-		add("Create keys", Works, stay)
+		add("Create keys", answer, why, stay)
 	}
 	switch {
 	case piv:
-		add("Store certificates", Works, "Keyferry keeps them with their chain, and writes a key's own one to the card when you enter the management key.")
+		add("Store certificates", answer, why, "Keyferry keeps them with their chain, and writes a key's own one to the card when you enter the management key.")
 	case p.profile.NoCertificates:
 		add("Store certificates", Fails, "Keyferry keeps them instead, so applications do not find them on the token.")
 	}
@@ -183,11 +210,12 @@ func sentence(s string) string { return strings.ToUpper(s[:1]) + s[1:] + "." }
 // addCacheFinding adds whether keys are noticed that other programs create while the module runs.
 func (p *Probe) addCacheFinding(add func(string, string, ...string)) {
 	const what = "Notice new keys of other programs"
+	answer, why := untried(p.profile.Measured)
 	switch p.profile.cache {
 	case neverCaches:
-		add(what, Works)
+		add(what, answer, why)
 	case caches:
-		add(what, Works, "The module caches its objects. Keyferry checks them in a second process, and restarts the module when they have changed.")
+		add(what, answer, why, "The module caches its objects. Keyferry checks them in a second process, and restarts the module when they have changed.")
 	case cachesOnCard:
 		add(what, Fails, cardAdvice)
 	case mayCache:
@@ -202,12 +230,14 @@ func (p *Probe) addIdentityFinding(add func(string, string, ...string)) {
 	const what, otherwise = "Hold the identity of a node", "Name another module, such as SoftHSM, as admin_module in the configuration."
 	i := slices.IndexFunc(p.Tried, func(a Ability) bool { return a.Name == HoldIdentity })
 	switch {
-	case i >= 0 && p.Tried[i].OK, p.profile.Complete:
+	case i >= 0 && p.Tried[i].OK:
 		add(what, Works)
 	case p.profile.NoOwnKeys:
 		add(what, Fails, otherwise)
 	case i >= 0:
 		add(what, Fails, "The test failed: "+p.Tried[i].Note+".", otherwise)
+	case p.profile.Complete:
+		add(what, Works, measuredElsewhere)
 	default:
 		add(what, Unknown, "To find out, try it on an empty token (--try).")
 	}
@@ -219,7 +249,8 @@ func (p *Probe) addFunctionFinding(add func(string, string, ...string), what, ot
 		add(what, Fails, m, otherwise)
 		return
 	}
-	add(what, Works)
+	answer, why := untried(p.profile.Complete)
+	add(what, answer, why)
 }
 
 func (p *Probe) lacks(functions ...string) string {
@@ -233,8 +264,8 @@ func (p *Probe) lacks(functions ...string) string {
 func (p *Probe) addCopyFindings(add func(string, string, ...string), maker Maker) {
 	unlisted := p.unlisted()
 	for _, way := range []struct{ what, function, only, switched string }{
-		{"Copy keys from here to other HSMs", "C_WrapKey", OnlySend, maker.Send},
-		{"Copy keys from other HSMs to here", "C_UnwrapKey", OnlyReceive, maker.Receive},
+		{CopyFromHere, "C_WrapKey", OnlySend, maker.Send},
+		{CopyToHere, "C_UnwrapKey", OnlyReceive, maker.Receive},
 	} {
 		switch m := p.lacks(way.function); {
 		case m != "":
@@ -248,7 +279,7 @@ func (p *Probe) addCopyFindings(add func(string, string, ...string), maker Maker
 				add(way.what, Works)
 			}
 		case p.profile.Complete:
-			add(way.what, Works)
+			add(way.what, Works, measuredElsewhere)
 		case len(p.Tokens) == 0:
 			add(way.what, Unknown, "The module shows no token.")
 		case unlisted != "":
@@ -262,6 +293,7 @@ func (p *Probe) addCopyFindings(add func(string, string, ...string), maker Maker
 // Travels returns why no private key can be sent, or received, according to a self-test. It is empty if any kind can.
 func Travels(tested []Ability, way string) (why string) {
 	hasScheme := len(SchemesOf(tested, way)) > 0
+	var ofKey string // it has the error of the scheme that got furthest
 	for _, a := range tested {
 		kind, isKey := strings.CutPrefix(a.Name, "export and import ")
 		switch {
@@ -270,11 +302,13 @@ func Travels(tested []Ability, way string) (why string) {
 		case a.Name == moveKeys:
 			return sentence(a.Note)
 		case a.Name == HoldIdentity, a.Name == KeepDomain, hasScheme && isSchemeTest(a): // copies do not need that
+		case isKey && !a.OK && a.Only != way:
+			ofKey = cmp.Or(ofKey, fmt.Sprintf("The test failed to %s: %s.", a.Name, a.Note))
 		case !a.OK && a.Only != way:
 			why = cmp.Or(why, fmt.Sprintf("The test failed to %s: %s.", a.Name, a.Note))
 		}
 	}
-	return why
+	return cmp.Or(ofKey, why)
 }
 
 func isSchemeTest(a Ability) bool {

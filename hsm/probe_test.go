@@ -35,7 +35,8 @@ func TestProbe(t *testing.T) {
 				t.Errorf("%+v", p)
 			}
 			for _, f := range p.Findings {
-				if f.Answer != hsm.Works && f.What != "Create tokens" {
+				cannot := cfg.Name == "nss" && strings.Contains(f.What, "non-extractable")
+				if (f.Answer == hsm.Works) == cannot && f.What != "Create tokens" || f.Answer == hsm.Works && !strings.Contains(f.Why, "not tried here") {
 					t.Errorf("%+v", f)
 				}
 			}
@@ -80,12 +81,12 @@ func files(t *testing.T, dir string) map[string][]byte {
 
 // What a probe finds out about each device: existing tokens, new tokens, codes, names, identity, keys that leave, and keys that come.
 var found = map[string]string{
-	"luna":      "yes, yes, yes, yes, not known, not known, not known, not known",
-	"nshield":   "yes, no, no, yes, not known, not known, not known, not known",
-	"securosys": "yes, no, no, yes, not known, not known, not known, not known",
-	"cloudhsm":  "yes, no, no, no, not known, not known, not known, not known",
-	"yubihsm2":  "yes, no, no, yes, not known, not known, not known, not known",
-	"sc-hsm":    "yes, no, yes, yes, yes, no, no, no, no",
+	"luna":      "not known, not known, not known, not known, not known, not known, not known, not known",
+	"nshield":   "not known, no, no, not known, not known, not known, not known, not known",
+	"securosys": "not known, no, no, not known, not known, not known, not known, not known",
+	"cloudhsm":  "not known, no, no, no, not known, not known, not known, not known",
+	"yubihsm2":  "not known, no, no, not known, not known, not known, not known, not known",
+	"sc-hsm":    "not known, no, not known, not known, not known, no, no, no, no",
 }
 
 // TestProbeNoToken: of a card reader without a card nothing is known.

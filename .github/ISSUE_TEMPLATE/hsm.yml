@@ -31,7 +31,7 @@ body:
         Run `keyferry hsm probe LIBRARY -o json` with the path of the HSM's PKCS#11 module. It needs no daemon, and changes nothing.
 
         If you have an empty token, add `--try TOKEN` with its label. The probe then asks for that token's PIN and tries it once.
-        It tests whether keys can be copied, and destroys the keys that it has created.
+        It creates, copies, backs up and restores test keys, and removes them. `--with TOKEN` names a second token for the copies.
 
         The report has versions, models, the number of tokens, their mechanisms and the state of their PINs.
         It has no serial numbers, labels, paths or codes. If the command fails, paste its message. That can name a path or a label, so read it first.

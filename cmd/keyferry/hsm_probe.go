@@ -1,8 +1,7 @@
 package main
 
 import (
-	"context"
-	"errors"
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/rehearsal"
 	"github.com/spf13/cobra"
 )
 
@@ -18,10 +18,12 @@ type probeReport struct {
 	Keyferry string    `json:"keyferry"` // version
 	Time     time.Time `json:"time"`
 	hsm.Probe
+	Steps []rehearsal.Step `json:"steps,omitempty"` // with --try
 }
 
 func (a *app) hsmProbe() *cobra.Command {
-	var try, initArgs string
+	var try tryFlags
+	var initArgs string
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "probe LIBRARY",
@@ -29,13 +31,22 @@ func (a *app) hsmProbe() *cobra.Command {
 		Long: `Check what Keyferry can do with a PKCS#11 module: what works, what has to be switched on, and what that costs. LIBRARY is its
 path. It gets the environment of this command, such as ChrystokiConfigurationPath.
 
-No daemon is needed, and nothing is changed: no token is activated or created. With --try TOKEN, this activates one token, which must be
-empty, and tests there whether keys can leave and come. It asks for the token's authentication code (user PIN), and tries that once. The keys of
-the test are destroyed afterwards. On devices whose keys never leave, such as a SmartCard-HSM, none is created, and the token may hold keys.
+No daemon is needed, and nothing is changed: no token is activated or created.
+
+--try TOKEN does the work of a node on that token. It creates an EC and an RSA key with certificates, copies, backs up, destroys and restores
+them, signs with them, and creates a key domain. Each step gets a line, with the cause and a remedy if it fails; the exit status is still 0.
+The test removes its objects, also after Ctrl-C, and changes no others. On devices whose keys Keyferry cannot copy, such as a SmartCard-HSM,
+it creates none.
+
+Keys are copied to and from the token that --with names, or else a temporary SoftHSM token, if SoftHSM is installed. The command asks for
+the authentication code (user PIN) of each token that you name, then for the SO PIN with --so-pin, and tries each once.
 
 The report has no serial numbers, labels, paths or codes, so you can send it to others.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			if err := try.check(c); err != nil {
+				return err
+			}
 			path, err := filepath.Abs(args[0])
 			if err != nil {
 				return err
@@ -43,66 +54,29 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 			if asJSON {
 				a.format = formatJSON
 			}
-			m := hsm.Start(hsm.Config{Name: filepath.Base(path), Path: path, InitArgs: initArgs})
-			defer m.Close()
+			cfg := hsm.Config{Name: filepath.Base(path), Path: path, InitArgs: initArgs}
+			m := hsm.Start(cfg)
 			r := probeReport{Keyferry: version(), Time: time.Now().UTC().Truncate(time.Second)}
-			if r.Probe, err = m.Probe(c.Context()); err != nil {
+			r.Probe, err = m.Probe(c.Context())
+			if m.Close(); err != nil {
 				return err
 			}
-			if try != "" {
-				tried, err := a.selfTestToken(c.Context(), m, try)
-				if err != nil {
+			if try.token != "" {
+				var report rehearsal.Report
+				if report, err = a.rehearse(c.Context(), cfg, try); report.Steps == nil {
 					return err
 				}
-				r.Try(tried)
+				report.AddTo(&r.Probe)
+				r.Steps = report.Steps
 			}
-			return a.print(r, r.table)
+			return cmp.Or(a.print(r, r.table), err)
 		},
 	}
-	c.Flags().StringVar(&try, "try", "", "activate the empty `token` with this label or serial number, and test there")
+	try.register(c)
 	c.Flags().StringVar(&initArgs, "init-args", "", "`text` for C_Initialize, which NSS needs")
 	c.Flags().BoolVar(&asJSON, "json", false, "print the whole report as JSON, like -o json")
 	c.Flags().MarkHidden("json")
 	return c
-}
-
-// selfTestToken runs the self-test on an empty token.
-func (a *app) selfTestToken(ctx context.Context, m *hsm.Module, name string) ([]hsm.Ability, error) {
-	info, err := m.Info(ctx)
-	if err != nil {
-		return nil, err
-	}
-	named := slices.DeleteFunc(info.Tokens, func(t hsm.TokenInfo) bool { return !t.Initialized || t.Label != name && t.Serial != name })
-	switch {
-	case len(named) == 0:
-		return nil, fmt.Errorf("the module shows no token with the label or serial number %q", name)
-	case len(named) > 1:
-		return nil, fmt.Errorf("%d tokens are called %q: name one by its serial number", len(named), name)
-	case named[0].CodeToChange:
-		return nil, fmt.Errorf("the initial authentication code of token %q has to be changed before anything else works: "+
-			"change it with the HSM's own tool", name)
-	}
-	code, err := a.secrets("Authentication code of token " + name)
-	if err != nil {
-		return nil, err
-	}
-	defer clear(code[0])
-	t := m.Token(named[0].Serial)
-	if err := t.Login(ctx, code[0], false); err != nil {
-		return nil, err
-	}
-	defer t.Logout(context.WithoutCancel(ctx))
-	o, err := t.Objects(ctx, 0, true)
-	if err != nil {
-		return nil, err
-	}
-	keys := slices.DeleteFunc(o.Keys, func(k hsm.Key) bool { return k.Label == hsm.Temporary }) // the test reports those
-	// With NoOwnKeys nothing is created, and some such devices come with a key.
-	if len(keys)+len(o.Certificates)+len(o.Data)+o.Loose > 0 && !t.Profile().NoOwnKeys {
-		return nil, errors.New("the token is not empty, so nothing was tested: create an empty one for the test. " +
-			"If the device has only this token, use it as a slot, and run \"keyferry slots test\"")
-	}
-	return t.SelfTest(ctx)
 }
 
 func (r probeReport) table(row func(...any)) {
@@ -136,6 +110,16 @@ func (r probeReport) table(row func(...any)) {
 			row("Authentication codes:", r.Maker.Code)
 		}
 		row("Set it up:", "docs/reference/which-hsms.md#"+r.Maker.Guide)
+	}
+	for i, s := range r.Steps {
+		if i == 0 {
+			row("")
+		}
+		result := s.Result()
+		if same := slices.IndexFunc(r.Steps, func(o rehearsal.Step) bool { return o.Result() == result }); same < i && s.Answer != hsm.Works {
+			result = fmt.Sprintf("%s: See step %d.", s.Answer, same+1)
+		}
+		row(fmt.Sprintf("%2d. %s:", i+1, s.What), result)
 	}
 }
 

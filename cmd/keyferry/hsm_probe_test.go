@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -14,6 +17,7 @@ import (
 
 // TestProbeCommand checks a module as its owner does: first without touching a token, then on an empty one.
 func TestProbeCommand(t *testing.T) {
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	cfg, token := hsmtest.Devices[0].Start(t, t.TempDir(), "payroll")
 	for k, v := range cfg.Env {
 		t.Setenv(k, v)
@@ -76,6 +80,7 @@ func TestProbeCommand(t *testing.T) {
 
 // TestProbeNewCard: a SmartCard-HSM may come with a key of its own. The test adds none, so that is no obstacle.
 func TestProbeNewCard(t *testing.T) {
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	dir, card := t.TempDir(), hsmtest.Devices[slices.IndexFunc(hsmtest.Devices, func(d hsmtest.Device) bool { return d.Name == "sc-hsm" })]
 	cfg, token := card.Start(t, dir, "card")
 	for k, v := range cfg.Env {
@@ -90,5 +95,60 @@ func TestProbeNewCard(t *testing.T) {
 	}
 	if after := len(tool.Objects()); after != before || !strings.Contains(out.String(), "creates no keys of its own") {
 		t.Errorf("the card had %d objects, and has %d after\n%s", before, after, &out)
+	}
+}
+
+func TestProbeRefusesWrongFlags(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"--with b": "needs --try", "--so-pin": "needs --try", "--try a --with-module b.so": "--with TOKEN", "--try a --with b --with-env X": "NAME=VALUE",
+	} {
+		err := newApp(nil, new(bytes.Buffer), os.Stderr).run(t.Context(), strings.Fields("hsm probe a.so "+args))
+		if exitStatus(err) != exitUsage || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", args, err)
+		}
+	}
+}
+
+// TestProbeSignals ends the real program while it has keys on two tokens, which have one label and two configuration files.
+func TestProbeSignals(t *testing.T) {
+	t.Parallel()
+	files, dirs := t.TempDir(), []string{t.TempDir(), t.TempDir()}
+	var configs []hsm.Config
+	for _, dir := range dirs {
+		configs = append(configs, hsmtest.SoftHSM(t, dir))
+		m := hsm.Start(configs[len(configs)-1])
+		hsmtest.NewToken(t, m, "test")
+		m.Close()
+	}
+	objects := func(dir string) int {
+		all, _ := filepath.Glob(filepath.Join(dir, "tokens", "*", "*-*.object"))
+		return len(all)
+	}
+	for _, signal := range []os.Signal{os.Interrupt, os.Kill, nil} {
+		var out bytes.Buffer
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "hsm", "probe", configs[0].Path, "--try", "test", "--so-pin",
+			"--with", "test", "--with-env", "SOFTHSM2_CONF="+configs[1].Env["SOFTHSM2_CONF"])
+		cmd.Env = append(os.Environ(), "SOFTHSM2_CONF="+configs[0].Env["SOFTHSM2_CONF"], "XDG_CACHE_HOME="+files, "TMPDIR="+files)
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(hsmtest.Code+"\n"+hsmtest.Code+"\n"+hsmtest.OfficerCode+"\n"), &out, &out
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		if signal != nil {
+			for end := time.Now().Add(3 * time.Minute); objects(dirs[1]) == 0 && time.Now().Before(end); {
+				time.Sleep(5 * time.Millisecond)
+			}
+			cmd.Process.Signal(signal)
+		}
+		err := cmd.Wait()
+		_, steps, _ := strings.Cut(out.String(), "\n 1. ")
+		kept, _ := os.ReadDir(files)
+		if left := objects(dirs[0]) + objects(dirs[1]) + len(kept); (left > 0) != (signal == os.Kill) || (err == nil) != (signal == nil) {
+			t.Fatalf("after %v, %d objects and files are left: %v\n%s", signal, left, err, &out)
+		}
+		if signal == os.Interrupt && !strings.Contains(steps, "not tried: The test was interrupted.") ||
+			signal == nil && (!strings.Contains(steps, "earlier test") || strings.Count(steps, "  yes") != strings.Count(steps, "\n")) {
+			t.Errorf("after %v:\n%s", signal, &out)
+		}
 	}
 }

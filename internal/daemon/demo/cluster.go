@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/keys/rehearsal"
 	toml "github.com/pelletier/go-toml/v2"
 )
 
@@ -47,10 +48,8 @@ type saved struct {
 }
 
 func findSoftHSM() (string, error) {
-	for _, p := range []string{"/usr/lib/softhsm/libsofthsm2.so", "/usr/lib64/pkcs11/libsofthsm2.so", "/usr/local/lib/softhsm/libsofthsm2.so"} {
-		if _, err := os.Stat(p); err == nil {
-			return p, nil
-		}
+	if path := rehearsal.FindSoftHSM(); path != "" {
+		return path, nil
 	}
 	return "", errors.New("SoftHSM2 is not installed: run \"apt install softhsm2\" or \"dnf install softhsm\"")
 }

@@ -1,0 +1,160 @@
+package rehearsal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/rewrap"
+	"github.com/keyferry/keyferry/syncpkg"
+)
+
+// A vault is a backup in memory, with its recovery code and the admin token that opens it.
+type vault struct {
+	admin   *side
+	code    *backup.Code
+	lock    hsm.Lock
+	at      rewrap.Address
+	content syncpkg.Content
+}
+
+func (r *rehearsal) backupSteps(ctx context.Context, keys []testKey) {
+	v, first := &vault{code: backup.NewCode()}, r.first
+	// step is for the steps that need the keys, and the success of an earlier one.
+	step := func(what string, ready bool, otherwise string, f func() error) bool {
+		return r.step(what, func() (string, error) {
+			switch {
+			case len(keys) == 0:
+				return "", errNoKeys
+			case !ready:
+				return "", skip{why: otherwise}
+			}
+			return kindsOf(keys), f()
+		})
+	}
+	locked := r.step("Create a backup key in an admin token", func() (string, error) { return r.chooseAdmin(ctx, v) })
+	saved := step("Back up keys", locked, "there is no backup key", func() error { return v.save(ctx, first, keys) })
+	gone := step("Destroy keys", true, "", func() error { return first.destroy(ctx, keys) })
+	back := step("Restore keys", saved && gone, "the keys were not backed up and destroyed", func() error { return v.restore(ctx, first, keys) })
+	step("Sign with the restored keys", back, "no keys were restored", func() error {
+		if err := first.Module().Restart(ctx); err != nil { // as another program finds them
+			return first.failed(listing, err)
+		}
+		return first.sign(ctx, keys)
+	})
+	if s := r.second; s != nil {
+		step("Restore keys on the second token", saved, "there is no backup", func() error {
+			if s.unfit != nil {
+				return s.unfit
+			}
+			if err := s.destroy(ctx, keys); err != nil {
+				return err
+			}
+			return v.restore(ctx, s, keys)
+		})
+	}
+}
+
+// chooseAdmin takes the HSM itself as the admin token, as a node does by default, and otherwise what admin_module would have to name.
+func (r *rehearsal) chooseAdmin(ctx context.Context, v *vault) (string, error) {
+	own := v.makeLock(ctx, r.first)
+	if own == nil {
+		return "in this HSM", nil
+	}
+	soft := r.softHSM(ctx)
+	err := v.makeLock(ctx, soft)
+	switch {
+	case err == nil:
+		return "in SoftHSM, because this HSM cannot do it. Name SoftHSM as admin_module", nil
+	case r.second != nil && v.makeLock(ctx, r.second) == nil:
+		return "in the second token, because this HSM cannot do it. Name the module of that token as admin_module", nil
+	case r.SoftHSM == "":
+		return "", r.first.failed(activity{locking.name, "A node needs a second module for that. " + installSoftHSM}, cmp.Or(errors.Unwrap(own), own))
+	}
+	return "", err
+}
+
+func (v *vault) makeLock(ctx context.Context, admin *side) error {
+	if admin.unfit != nil {
+		return admin.unfit
+	}
+	if a := admin.ability(hsm.HoldIdentity); !a.OK {
+		return admin.failed(locking, errors.New("it cannot hold the identity of a node: "+a.Note))
+	}
+	point, err := v.code.SharePoint()
+	if err == nil {
+		v.lock, err = admin.MakeLock(ctx, 1, [][]byte{point})
+	}
+	v.admin, v.at = admin, address(v.lock.Public)
+	return admin.failed(locking, err)
+}
+
+// save wraps and tests keys as package backups does.
+func (v *vault) save(ctx context.Context, s *side, keys []testKey) error {
+	schemes, err := s.schemes(hsm.OnlySend)
+	if err != nil {
+		return err
+	}
+	source := rewrap.Source{Token: s.Token, Node: nodeName, Schemes: schemes, Admin: func() (*hsm.Token, error) { return v.admin.Token, nil }}
+	exp, err := source.Export(ctx, v.at)
+	if err != nil {
+		return s.failed(sending, err)
+	}
+	defer exp.Close()
+	packaged, _, err := s.wrap(ctx, exp.Wrap, keys)
+	if err != nil {
+		return err
+	}
+	if err := unwrap(ctx, exp.Try, nil, packaged); err != nil {
+		return s.failed(receiving, err)
+	}
+	parcels, err := exp.Parcels(ctx, packaged)
+	if err == nil {
+		v.content = rewrap.Join(nodeName, parcels)
+	}
+	return v.admin.failed(locking, err)
+}
+
+// restore imports the backup as package restore does.
+func (v *vault) restore(ctx context.Context, s *side, keys []testKey) error {
+	schemes, err := s.schemes(hsm.OnlyReceive)
+	if err != nil {
+		return err
+	}
+	inlet, err := rewrap.InletOf(ctx, s.Token, nodeName, schemes, hsm.Scheme)
+	if err != nil {
+		return s.failed(receiving, err)
+	}
+	to := address(inlet.Public)
+	parcels, err := v.open(ctx, to)
+	if err != nil {
+		return v.admin.failed(locking, err)
+	}
+	if err := s.receive(ctx, to, rewrap.Join(nodeName, parcels)); err != nil {
+		return s.failed(receiving, err)
+	}
+	_, _, err = s.find(ctx, keys)
+	return err
+}
+
+// open opens the backup key with the recovery code, and wraps the package keys for a token.
+func (v *vault) open(ctx context.Context, to rewrap.Address) ([]rewrap.Parcel, error) {
+	share, err := v.code.Share()
+	if err != nil {
+		return nil, err
+	}
+	opening, err := v.admin.OpenLock(ctx, v.lock)
+	if err != nil {
+		return nil, err
+	}
+	defer opening.Close()
+	if err = opening.TakeWith(ctx, 0, share); err == nil {
+		err = opening.Open(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return rewrap.HandOn(ctx, opening, v.at, to, rewrap.Split(v.content, nodeName)...)
+}
