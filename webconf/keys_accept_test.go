@@ -55,7 +55,7 @@ func TestAcceptKeys(t *testing.T) {
 	first, second := one("stays-1"), one("stays-2")
 	path := paths.Key("ca", first.Key.Fingerprint)
 	shown := alice.get(path)
-	if shown.wants(t, http.StatusOK, "This key cannot be copied from node1", "Accept that it stays"); strings.Contains(shown.body, "Create package") {
+	if shown.wants(t, http.StatusOK, "Keyferry cannot copy this key from node1", "Accept that it stays"); strings.Contains(shown.body, "Create package") {
 		t.Error("the page offers a package with a key that cannot travel")
 	}
 	vera.get(path).wants(t, http.StatusOK, "A crypto officer of the slot can accept this")
@@ -98,7 +98,7 @@ func TestAcceptKeys(t *testing.T) {
 	}
 	alice.get("/coverage").wants(t, http.StatusOK, "3 keys are accepted as missing on other nodes")
 
-	alice.follow(alice.post(path+"/report-again")).wants(t, http.StatusOK, "This key cannot be copied from node1")
+	alice.follow(alice.post(path+"/report-again")).wants(t, http.StatusOK, "Keyferry cannot copy this key from node1")
 	var again coverage.KeyCoverage
 	c.ask(post, "/slots/ca/key/stays-3/report-again", nil, http.StatusOK, &again)
 	if s := summary(); again.Accepted != nil || s.Stuck != 2 || s.Accepted != 1 {

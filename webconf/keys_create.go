@@ -56,7 +56,7 @@ func newKeyForm(s *cluster.State, k keyForm, offer issuing.Offer, f *form) page 
 	}
 	for _, t := range offer.Types {
 		if t.Stays && !offer.KeysStay {
-			t.Words += " (cannot be copied or backed up)"
+			t.Words += " (Keyferry cannot copy it or back it up)"
 		}
 		v.Types = addChoice(v.Types, choice{Value: t.Name, Words: t.Words, Chosen: t.Name == proposed})
 	}
@@ -111,7 +111,7 @@ func createKey(c *call) error {
 	}
 	note := fmt.Sprintf("The key %s was created on %s.", made.Label, made.Node)
 	if d.NotExtractable {
-		note += " It stays on its device, without copies or backups."
+		note += " Keyferry can neither copy it nor back it up."
 	} else {
 		awaitCopies(c, slot, made.Fingerprint)
 		c.warnOfEscrow(made.Fingerprint)

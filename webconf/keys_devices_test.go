@@ -84,7 +84,7 @@ const newKeyPath = "/slots/ca/new-key"
 func (d onDevice) create(fields ...string) string {
 	d.t.Helper()
 	r := d.alice.post(newKeyPath, append(fields, "certificate", "yes", "not_extractable", "yes")...)
-	d.alice.follow(r).wants(d.t, http.StatusOK, "It stays on its device, without copies or backups.", "Certificate needed")
+	d.alice.follow(r).wants(d.t, http.StatusOK, "Keyferry can neither copy it nor back it up.", "Certificate needed")
 	return strings.Split(r.location(), "/")[3]
 }
 
@@ -170,8 +170,8 @@ func TestKeysOnTPM(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := newOnDevice(t, 1, tpm, testCode)
-	d.alice.follow(d.alice.get("/new-key")).wants(t, http.StatusOK, "The key will stay on this device.")
-	d.alice.post(newKeyPath, "label", "root").wants(t, http.StatusUnprocessableEntity, "could be neither copied nor backed up")
+	d.alice.follow(d.alice.get("/new-key")).wants(t, http.StatusOK, "Keyferry can neither copy this key nor back it up.")
+	d.alice.post(newKeyPath, "label", "root").wants(t, http.StatusUnprocessableEntity, "could neither copy the key nor back it up")
 	rootKey, issuingKey := d.create("label", "root"), d.create("label", "issuing", "type", "rsa-2048")
 	d.hierarchy(rootKey, issuingKey)
 	digest := sha256.Sum256(nil)
@@ -313,7 +313,7 @@ func TestKeysOnYubiKey(t *testing.T) {
 	d := newOnDevice(t, 1, cfg, pivcard.DefaultPIN)
 	eventually(t, "the self-test has ended", func() bool { return len(d.Modules.KeyLimits()) == 2 })
 	form := d.alice.get(newKeyPath)
-	form.wants(t, http.StatusOK, "The key will stay on this device.", "9a: free", "Management key")
+	form.wants(t, http.StatusOK, "Keyferry can neither copy this key nor back it up.", "9a: free", "Management key")
 	if strings.Contains(form.body, "ec-p521") || strings.Contains(form.body, "ed25519") != hsmtest.HasNewer() || strings.Contains(form.body, `value="9c"`) {
 		t.Errorf("the form: %s", form.text())
 	}

@@ -266,7 +266,7 @@ func setSlotSync(c *call) error {
 		return showSlotSync(c, label, f, &seen)
 	}
 	if sealsMore(p, was) && f.text("confirm") != label {
-		f.fail("confirm", "To confirm, type the label of the slot: %s. Non-extractable keys can never be copied again.", label)
+		f.fail("confirm", "To confirm, type the label of the slot: %s. Keyferry can never copy non-extractable keys again.", label)
 		return showSlotSync(c, label, f, &seen)
 	}
 	if err := c.m.Sync.SetPolicy(c.Request().Context(), c.actor, label, p, version); err != nil {

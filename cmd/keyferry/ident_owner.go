@@ -42,7 +42,7 @@ func (a *app) identGenOwner(f *identFlags) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "gen-owner CA",
 		Short: "Create an owner key on a device",
-		Long: `Create an owner key (EC P-521, never leaves the device) with a self-signed certificate, which is
+		Long: `Create an owner key (EC P-521, not extractable) with a self-signed certificate, which is
 also written to the certificate store as owner.crt. The certificate is pending until the key
 has certified its own device: "keyferry identity gen-key CA CA".`,
 		Args: cobra.ExactArgs(1),

@@ -18,7 +18,7 @@ func (a *app) keysAccept() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "accept [SLOT] KEY {--reason TEXT | --withdraw}",
 		Short: "Accept that a key stays in its HSM, and that no backup restores it",
-		Long: `Accept that a key stays where it is, because it cannot be copied. No new backup can contain such
+		Long: `Accept that a key stays where it is, because Keyferry cannot copy it. No new backup can contain such
 a key: unless an earlier one does, no backup restores it. The key is no longer reported as missing
 on nodes or in backups; your name and the reason are recorded. --withdraw has it reported again. So
 does a change: the key can be copied, appears on another token, or is gone.

@@ -35,7 +35,8 @@ rsa-3072, rsa-4096, ed25519, ml-dsa-44, ml-dsa-65, ml-dsa-87, ec-secp256k1, and 
 from ec-brainpoolp256r1 to ec-brainpoolp512t1. Secret keys are aes-128, aes-192, aes-256, hmac-256,
 hmac-384 or hmac-512.
 
-With --non-extractable, the key can be neither copied nor backed up. A TPM, a YubiKey and Cloud KMS
+With --non-extractable, Keyferry can neither copy the key nor back it up. The HSM's own tools may still
+copy it, as sc-hsm-tool does on a card with a DKEK. A TPM, a YubiKey and Cloud KMS
 create only such keys. On a YubiKey, give --piv-slot instead of a label. Its management key is read
 from the terminal or from standard input, and is not stored.`,
 		Args: cobra.ExactArgs(1),
@@ -66,7 +67,7 @@ from the terminal or from standard input, and is not stored.`,
 				row("Fingerprint", made.Fingerprint)
 				row("Created on", made.Node)
 				if q.NotExtractable {
-					row("Non-extractable", "it can be neither copied nor backed up")
+					row("Non-extractable", "Keyferry can neither copy it nor back it up; the HSM's own tools may")
 				}
 			})
 		},
@@ -78,7 +79,7 @@ from the terminal or from standard input, and is not stored.`,
 	c.Flags().BoolVar(&n.Decrypt, "decrypt", false, "also use it for decryption")
 	c.Flags().BoolVar(&n.Uncertified, "no-certificate", false, "the key needs no certificate")
 	c.Flags().BoolVar(&n.Escrow, "escrow", false, "also keep the key in escrow, or create none")
-	c.Flags().BoolVar(&q.NotExtractable, "non-extractable", false, "the key stays on its device, without copies or backups")
+	c.Flags().BoolVar(&q.NotExtractable, "non-extractable", false, "create a key that Keyferry can neither copy nor back up")
 	c.Flags().StringVar(&q.PIVSlot, "piv-slot", "", "`place` of the key on a YubiKey: 9a, 9d, or 82 to 95")
 	c.Flags().BoolVar(&replace, "replace", false, "destroy what is in the PIV slot without asking")
 	return c

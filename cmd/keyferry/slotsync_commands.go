@@ -49,7 +49,7 @@ program deletes on one node is deleted on the others after this time, unless som
 as destroying and removing keys.
 
 --non-extractable cannot be undone. As soon as all participating nodes have a key, it is made
-non-extractable on all of them. It can then never be copied again, not even to a new node or a backup.
+non-extractable on all of them. Keyferry can then never copy it again, not even to a new node or a backup.
 
 With --backup-first, that happens only once a stored backup restores it: on another machine, if
 a participating node has such a destination. That backup is its last: it lacks later certificates
@@ -127,7 +127,7 @@ func (a *app) askBackupFirst(ctx context.Context, label string) (bool, error) {
 	if err != nil || p.Seal {
 		return false, err
 	}
-	fmt.Fprintln(a.err, "No backup can be created of a non-extractable key. "+lastBackup)
+	fmt.Fprintln(a.err, "Keyferry cannot back up a non-extractable key. "+lastBackup)
 	return a.offer("Back up each key before it is made non-extractable?")
 }
 
@@ -245,7 +245,7 @@ func policyRows(p cluster.SyncPolicy, row func(...any)) {
 	row("Data objects", map[bool]string{true: "public ones are copied, too", false: "not copied"}[p.Data])
 	row("Certificates", map[bool]string{true: "those without a key are copied, too", false: "those without a key are not copied"}[p.Certificates])
 	row("Deletions", cmp.Or(map[bool]string{true: "other nodes follow after " + p.Delay().String()}[p.Deletions > 0], "other nodes keep the key"))
-	row("Made non-extractable", map[bool]string{true: "yes: keys that all participating nodes have can never be copied again", false: "no"}[p.Seal])
+	row("Made non-extractable", map[bool]string{true: "yes: once all participating nodes have a key, Keyferry can never copy it again", false: "no"}[p.Seal])
 	if p.Seal {
 		row("Backed up first", map[bool]string{true: "yes. " + lastBackup, false: "no"}[p.BackupFirst])
 	}

@@ -48,7 +48,7 @@ func (a *app) syncBuild() *cobra.Command {
 that you name. If a selected key cannot be copied, you get the reason and no package.
 
 --certificates includes only the names and certificates of keys that other nodes have incomplete,
-such as a renewed CA certificate. This also works for keys that cannot leave their token.`,
+such as a renewed CA certificate. This also works for keys that are not extractable.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			job, err := runJob(c.Context(), a, api.CreatePackage, q)

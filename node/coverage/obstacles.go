@@ -42,8 +42,8 @@ type obstacleText struct {
 
 var obstacles = map[string]obstacleText{
 	ObstacleExtractable: {permanent: true,
-		text: "not extractable: it was created so that it can never leave this token. " +
-			"Only keys with CKA_EXTRACTABLE=true can be copied, and some devices, such as a TPM, create none",
+		text: "not extractable: the token does not let Keyferry copy it. " +
+			"That needs CKA_EXTRACTABLE=true, and some devices, such as a TPM, create no such keys",
 		legacy: "not extractable: it was made so that it can never leave this token. Make such keys with CKA_EXTRACTABLE=true to have them on all nodes"},
 	ObstaclePublic: {
 		text: "its public key is not on the token, so no other node could recognize or test it: " +

@@ -18,7 +18,7 @@ import (
 type KeyType struct {
 	Name  string `json:"name"`                      // for requests, such as "ec-p256"
 	Words string `json:"words"`                     // for display, such as "EC P-256"
-	Stays bool   `json:"not_extractable,omitempty"` // the device lets no such key leave, so it can be neither copied nor backed up
+	Stays bool   `json:"not_extractable,omitempty"` // the device wraps no such key, so Keyferry can neither copy it nor back it up
 
 	spec hsm.KeySpec
 }
@@ -87,7 +87,7 @@ func IsSecret(typeName string) bool {
 
 // OnDevice holds the options, in addition to NewKey, for a key that stays on its device.
 type OnDevice struct {
-	// NotExtractable creates a key that can be neither copied nor backed up. It is required where the device creates no others.
+	// NotExtractable creates a key that Keyferry can neither copy nor back up. It is required where the device creates no others.
 	NotExtractable bool   `json:"not_extractable,omitempty"`
 	PIVSlot        string `json:"piv_slot,omitempty"` // on a YubiKey: where to create the key, such as "9a"
 	// Replaces confirms that the content of the PIV slot is destroyed. It is the value that the offer has for the slot.
@@ -127,7 +127,7 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		return s, fieldError{"not_extractable", invalid("the module of slot %q does not enforce CKA_EXTRACTABLE, "+
 			"so the key could leave all the same: create an extractable key, or use another HSM", slot)}
 	case n.Escrow && (t.Stays || d.NotExtractable):
-		return s, fieldError{"escrow", invalid("a key that cannot leave its device cannot be kept in escrow")}
+		return s, fieldError{"escrow", invalid("a key that is not extractable cannot be kept in escrow")}
 	case !preset:
 		if s.ID, err = newID(n.ID); err != nil {
 			return s, err
@@ -138,7 +138,8 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 	}
 	var u acts.Unconfirmed
 	u.Unless(d.NotExtractable || !t.Stays, "not_extractable",
-		fmt.Sprintf("The device of slot %s lets no %s key leave. The key could be neither copied nor backed up, and would be lost with the device", slot, t.Words))
+		fmt.Sprintf("The device of slot %s lets no %s key leave through PKCS#11. Keyferry could neither copy the key nor back it up, "+
+			"so it may be lost with the device", slot, t.Words))
 	if err := u.Refusal(); err != nil {
 		return s, fieldError{"not_extractable", err}
 	}

@@ -107,7 +107,7 @@ func (c copies) summary() string {
 	case len(c.holders) == 0:
 		return "No token of a current slot is known to have this key."
 	case c.nonExtractable():
-		return "The key is not extractable, so its tokens let people use it, but not copy it. " +
+		return "The key is not extractable, so its tokens let people use it, but not copy it through PKCS#11. The HSM's own tools may still copy it. " +
 			"Copies from before it was made non-extractable or imported are not affected."
 	case len(c.readable) > 0:
 		return "The key is not marked sensitive on " + some(c.readable, "node") + ", so anyone who can log in to the token there can read it in plaintext."

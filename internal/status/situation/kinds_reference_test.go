@@ -55,7 +55,7 @@ var usualRemedies = map[*Kind]string{
 	keysMissing: "Applications on a node without a key fail when they need it. " +
 		"The page of each key shows whether it is copied automatically, after release or by package file.",
 	keysNotBackedUp: "The alert names the keys and the cause. Some keys only wait, for example for the activation of their slot. " +
-		"Others cannot leave their HSM, and are never backed up: use the HSM's own tools for those.",
+		"Keyferry cannot copy others from their HSM, and never backs them up: use the HSM's own tools for those.",
 	keysStuck: "If their HSM fails without a backup, they are lost. Create new keys that can be copied, and use those. " +
 		"Or back up the HSM with its own tools, and [accept that they stay there](../guides/key-coverage.md#accept-that-a-key-stays-in-its-hsm).",
 	keysUnnoticed: "The alert says why the module does not show the keys that other programs create, and what to do.",
