@@ -85,6 +85,9 @@ func copyKeys(ctx context.Context, from, to *side, keys []testKey) (scheme strin
 	if scheme, err = commonScheme(from, to); err != nil {
 		return "", err
 	}
+	if err := to.prepare(ctx); err != nil { // without this key, a node publishes none
+		return "", err
+	}
 	inlet, err := rewrap.InletOf(ctx, to.Token, nodeName, []string{scheme}, scheme)
 	if err != nil {
 		return "", to.failed(receiving, err)
