@@ -70,7 +70,7 @@ func TestAcceptKeys(t *testing.T) {
 			t.Errorf("%s offers an auditor to accept keys", list)
 		}
 	}
-	shown.wants(t, http.StatusOK, "Not extractable: it was created")
+	shown.wants(t, http.StatusOK, "Not extractable: the token does not let")
 	alice.post("/coverage/accept", "reason", "x").wants(t, http.StatusUnprocessableEntity, "Select at least one key")
 	alice.post("/coverage/accept", "reason", "", "key", second.Key.Fingerprint+" ca").wants(t, http.StatusUnprocessableEntity, "others can later see why the keys stay")
 	alice.post("/coverage/accept", "reason", "made for node1", "key", second.Key.Fingerprint+" ca").wants(t, http.StatusSeeOther)

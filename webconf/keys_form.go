@@ -99,7 +99,7 @@ func (c *call) showKeyForm(name string, f *form, prepare func(slot string) error
 		if c.Request().Method == get && (slot == f.Value("slot") || len(own) == 1 && len(k.Slots) == 0) {
 			return c.redirect(path)
 		}
-		k.Others = append(k.Others, otherSlot{slot, "Its keys stay on their device, so it has its own form.", path})
+		k.Others = append(k.Others, otherSlot{slot, "Keyferry cannot copy its keys, so it has its own form.", path})
 	}
 	return c.show(draw(k))
 }
