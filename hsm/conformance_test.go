@@ -37,7 +37,7 @@ type realModule struct {
 }
 
 var modules = []realModule{
-	{name: "SoftHSM", start: hsmtest.SoftHSM, cannot: []string{"Ed25519", hsm.WrapForRSA}, keepsUsage: true, keepsMechanisms: true},
+	{name: "SoftHSM", start: hsmtest.SoftHSM, cannot: []string{"Ed25519"}, keepsUsage: true, keepsMechanisms: true},
 	{name: "NSS", start: hsmtest.NSS, cannot: []string{"Ed25519", hsm.KeepDomain}, keepsDates: true},
 }
 

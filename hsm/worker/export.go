@@ -177,10 +177,7 @@ func (w *worker) wrapPackageKey(tr *transfer, to hsm.Receiver) (blob []byte, err
 		tr.receiver, err = w.receiverKey(tr.session, to.Transport)
 		return nil, err
 	}
-	if tr.passed && (tr.ours == 0 || to.Context == nil) {
-		return w.passByRSA(tr.session, to.Transport, tr.private)
-	}
-	if tr.ours == 0 {
+	if tr.ours == 0 || tr.passed && to.Context == nil {
 		return w.wrapForRSA(tr.session, to.Transport, tr.private)
 	}
 	kek, err := w.deriveKEK(tr.session, tr.ours, to.Transport, to.Context, hsm.UseWrap)

@@ -73,7 +73,7 @@ func (w *worker) unwrapPackageKey(tr *transfer, by []*pkcs11.Mechanism, kek pkcs
 	open := func(class uint) (pkcs11.ObjectHandle, error) {
 		only, free := template(pkcs11.CKA_UNWRAP_TEMPLATE, attributes{attr(pkcs11.CKA_CLASS, class), attr(pkcs11.CKA_SENSITIVE, true)})
 		defer free()
-		h, err := w.ctx.UnwrapKey(tr.session, by, kek, packageKey,
+		h, err := w.unwrapAES(tr.session, by, kek, packageKey,
 			sessionSecret(pkcs11.CKK_AES, hsm.UseUnwrap, attr(pkcs11.CKA_EXTRACTABLE, false), only))
 		if err != nil {
 			return 0, explain(err, hsm.BadWrapped, "package key", "it is not for this slot's transport key, or was changed on the way: ")

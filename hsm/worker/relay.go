@@ -12,7 +12,6 @@ import (
 )
 
 // Package keys are opened here in order to be wrapped for another receiver: by the backup key, a master escrow key or a relay.
-// Where the profile says SoftOAEP, this process does the RSA-OAEP. It has the module's memory anyway.
 
 // relayBits is the size of a relay's RSA key, the same as that of transport keys.
 const relayBits = 3072
@@ -123,27 +122,11 @@ func (w *worker) openToPass(s pkcs11.SessionHandle, by openingKey, e hsm.Envelop
 		defer w.ctx.DestroyObject(s, derived)
 		how, kek = mechanism(w.kwp(s), nil), derived
 	}
-	key, err := w.ctx.UnwrapKey(s, how, kek, e.PackageKey, sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, attr(pkcs11.CKA_EXTRACTABLE, true)))
+	key, err := w.unwrapAES(s, how, kek, e.PackageKey, sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, attr(pkcs11.CKA_EXTRACTABLE, true)))
 	if err != nil {
 		return wrong(err)
 	}
 	return key, nil
-}
-
-// passByRSA wraps a package key that was opened here for the owner of an RSA key. The caller holds the lock for writing.
-func (w *worker) passByRSA(s pkcs11.SessionHandle, transport []byte, key pkcs11.ObjectHandle) ([]byte, error) {
-	if !w.profile.SoftOAEP {
-		return w.wrapForRSA(s, transport, key)
-	}
-	if _, err := rsaSize(transport); err != nil {
-		return nil, &hsm.Error{Code: hsm.BadInput, Detail: "the receiver's transport key is no RSA key"}
-	}
-	value, err := w.reveal(s, key)
-	if err != nil {
-		return nil, fmt.Errorf("reading the package key: %w", err)
-	}
-	defer clear(value)
-	return softwareOAEP(transport, value)
 }
 
 // reveal returns the value of a package key, from a copy that is not sensitive. The caller holds the lock for writing.

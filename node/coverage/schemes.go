@@ -70,6 +70,19 @@ func NeedsRSA(slot cluster.Slot, to string) bool {
 	return false
 }
 
+// MayLackECDH reports whether another node of a slot copies keys only by RSA, or is not tested yet.
+func MayLackECDH(slot cluster.Slot, except string) bool {
+	lacks := func(schemes string) bool {
+		return schemes != "" && schemes != noScheme && !slices.Contains(splitSchemes(schemes), hsm.Scheme)
+	}
+	for node, seat := range slot.Seats {
+		if node != except && (lacks(seat.Sends) || lacks(seat.Opens)) {
+			return true
+		}
+	}
+	return false
+}
+
 // Schemes returns the schemes in Sends or Opens of a seat; nil while its token is being tested.
 func Schemes(ofSeat string) []string {
 	switch ofSeat {
@@ -150,7 +163,8 @@ func Gaps(slot cluster.Slot) (gaps []Gap) {
 		reached := [][]string{from}
 		for i := 0; i < len(reached); i++ {
 			for _, to := range groups {
-				if Scheme(slot, reached[i][0], to[0]) != "" && !slices.ContainsFunc(reached, func(g []string) bool { return g[0] == to[0] }) {
+				open := Scheme(slot, reached[i][0], to[0]) != "" || Settling(slot, reached[i][0], to[0])
+				if open && !slices.ContainsFunc(reached, func(g []string) bool { return g[0] == to[0] }) {
 					reached = append(reached, to)
 				}
 			}

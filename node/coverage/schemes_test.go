@@ -74,10 +74,11 @@ func TestGaps(t *testing.T) {
 		seats []cluster.Wrapping
 		gaps  string
 	}{
-		"alike":         {[]cluster.Wrapping{soft, soft}, ""},
-		"two ways":      {[]cluster.Wrapping{soft, soft, cloud}, "a b to c; c to a b"},
-		"a third HSM":   {[]cluster.Wrapping{soft, cloud, both}, ""},
-		"one does none": {[]cluster.Wrapping{soft, none}, ""},
+		"alike":          {[]cluster.Wrapping{soft, soft}, ""},
+		"two ways":       {[]cluster.Wrapping{soft, soft, cloud}, "a b to c; c to a b"},
+		"a third HSM":    {[]cluster.Wrapping{soft, cloud, both}, ""},
+		"no RSA key yet": {[]cluster.Wrapping{cloud, {Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA}}, ""},
+		"one does none":  {[]cluster.Wrapping{soft, none}, ""},
 	} {
 		slot := cluster.Slot{Seats: map[string]cluster.Seat{}}
 		for i, w := range c.seats {

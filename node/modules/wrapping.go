@@ -2,12 +2,14 @@ package modules
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
@@ -17,18 +19,33 @@ const protocolWrapping = 3
 // Wrapping returns the schemes with which a token wraps and unwraps keys, from its self-test. They are reported with its seat.
 func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w cluster.Wrapping) {
 	tested, err := m.testOf(module, serial)
+	soft, needed := m.softOAEP(module, serial)
 	switch {
 	case err == nil && len(tested.Abilities) > 0:
+		if soft && !needed {
+			tested.Abilities = slices.DeleteFunc(tested.Abilities, func(a hsm.Ability) bool { return a.Name == hsm.WrapForRSA })
+		}
 		w.Sends = coverage.TellSchemes(hsm.SchemesOf(tested.Abilities, hsm.OnlySend))
 		w.Opens = coverage.TellSchemes(hsm.SchemesOf(tested.Abilities, hsm.OnlyReceive))
 		w.MLDSA = coverage.TellMLDSA(tested.Abilities)
 	case err != nil:
-		if !m.knownWithoutTest(ctx, module) {
+		if needed || !m.knownWithoutTest(ctx, module) {
 			w.Sends, w.Opens = coverage.Untested, coverage.Untested
 		}
 		m.Wake()
 	}
 	return w
+}
+
+// softOAEP reports whether the worker would do RSA-OAEP for a token, and whether another HSM of its slot may need that. Only then is
+// it offered, because package keys otherwise stay inside the module.
+func (m *Modules) softOAEP(module, serial string) (soft, needed bool) {
+	if mod, err := m.around.Module(module); err != nil || !mod.Profile().SoftOAEP {
+		return false, false
+	}
+	return true, slices.ContainsFunc(m.around.Slots.Here(), func(here slots.View) bool {
+		return here.Module == module && here.Serial == serial && coverage.MayLackECDH(m.h.State().Slots[here.Label], m.h.Name())
+	})
 }
 
 // knownWithoutTest reports whether it is known without a test that the tokens of a module copy keys by ECDH.
@@ -52,27 +69,34 @@ func (m *Modules) Wake() {
 	}
 }
 
-// rsaRetryDelay is the retry delay after a device failed to create an RSA transport key.
+// rsaRetryDelay is the longest delay after a device failed to create an RSA transport key. One that refuses at once, as when it is
+// full, is asked again sooner.
 const rsaRetryDelay = 10 * time.Minute
 
 // Equip creates RSA transport keys on the tokens that some node can reach in no other way. It runs as its own loop, because a device
 // may take minutes.
 func (m *Modules) Equip(ctx context.Context) {
-	failed := map[string]time.Time{} // by slot
+	next := map[string]time.Time{} // by slot, after a failure
+	mixed := map[string]bool{}
 	for {
 		s, changed := m.h.Cluster.Watch()
 		for _, here := range m.around.Slots.Here() {
 			slot := s.Slots[here.Label]
-			if time.Since(failed[here.Label]) < rsaRetryDelay || s.Protocol() < protocolWrapping || here.State != cluster.Active ||
+			if now := coverage.MayLackECDH(slot, m.h.Name()); now != mixed[here.Label] { // see softOAEP
+				mixed[here.Label] = now
+				m.around.Slots.Reattest(here.Module)
+			}
+			if time.Now().Before(next[here.Label]) || s.Protocol() < protocolWrapping || here.State != cluster.Active ||
 				slot.Seats[m.h.Name()].ReceiverRSA != "" || !coverage.NeedsRSA(slot, m.h.Name()) {
 				continue
 			}
+			began := time.Now()
 			token, err := m.around.Slots.Token(here.Label)
 			if err == nil {
 				_, err = tokens.EnsureRSA(ctx, token, m.h.Name())
 			}
 			if err != nil {
-				failed[here.Label] = time.Now()
+				next[here.Label] = time.Now().Add(min(time.Minute+10*time.Since(began), rsaRetryDelay))
 				m.h.Log.Warn("the key to receive keys by RSA cannot be created", "slot", here.Label, "error", err)
 				continue
 			}
