@@ -368,6 +368,7 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 		}
 		defer f.wipe()
 		l.p.worked.Store(!l.free)
+		defer l.m.adviseKeys(&reply)
 		return f.body(&reply)
 	})
 	return reply, err

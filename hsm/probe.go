@@ -272,6 +272,8 @@ func (p *Probe) addCopyFindings(add func(string, string, ...string), maker Maker
 			add(way.what, Fails, m, maker.Own)
 		case p.profile.KeysStay:
 			add(way.what, Fails, sentence(keysStay), maker.Own)
+		case p.outdated() != "":
+			add(way.what, Fails, sentence(p.outdated()), maker.Own)
 		case len(p.Tried) > 0:
 			if why := Travels(p.Tried, way.only); why != "" {
 				add(way.what, Fails, why, way.switched, maker.Own)

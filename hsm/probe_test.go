@@ -119,7 +119,7 @@ func TestProbeDevices(t *testing.T) {
 			if got := strings.Join(answers, ", "); got != found[d.Name] {
 				t.Errorf("%s: %+v", got, p.Findings)
 			}
-			if p.Maker == nil || p.Maker.Measured {
+			if p.Maker == nil || p.Maker.Measured != (d.Name == "yubihsm2") {
 				t.Errorf("the maker is %+v", p.Maker)
 			}
 		})

@@ -20,6 +20,8 @@ type Profile struct {
 
 	cache    caching
 	before   *revision
+	least    minimum
+	noRSA    string          // why this version must create no RSA keys: they would become wrap keys, which cannot sign
 	advice   map[uint]string // Error.Advice by CK_RV
 	keywords []string        // in lower case; one of them occurs in the description of its modules or tokens
 }
@@ -52,7 +54,7 @@ type Quirks struct {
 	// parameters, and no other module can open the result.
 	NoWhole bool
 	// SoftOAEP is true where the module is software without reliable RSA-OAEP with SHA-256. The worker then does that for package
-	// keys that the module passes on, so it must never be true of a device.
+	// keys, so it must never be true of a device.
 	SoftOAEP bool
 	// NoOAEPLabel is true where the label of RSA-OAEP is ignored in decryption, which then accepts the wrong ciphertexts.
 	NoOAEPLabel bool
@@ -135,6 +137,7 @@ func ProfileOf(i Info) Profile {
 		}
 		break
 	}
+	found.noRSA = found.least.outdated(i.Description, i.Version)
 	found.KWP = cmp.Or(found.KWP, keyWrapKWP)
 	return found
 }
@@ -150,10 +153,32 @@ func ProfileNamed(name string) Profile {
 // advise adds what is known about an error of this device.
 func (p Profile) advise(err error) error {
 	if e, ok := errors.AsType[*Error](err); ok {
-		e.Advice = cmp.Or(p.advice[e.RV], e.Advice)
+		e.Advice = cmp.Or(p.Advice(e.RV), e.Advice)
 	}
 	return err
 }
+
+// adviseKeys is advise for the errors of single keys in a reply.
+func (m *Module) adviseKeys(reply any) {
+	advise := func(e *Error) {
+		if e != nil {
+			m.Profile().advise(e)
+		}
+	}
+	switch r := reply.(type) {
+	case *UnwrapReply:
+		for _, k := range r.Keys {
+			advise(k.Err)
+		}
+	case *WrapReply:
+		for _, k := range r.Keys {
+			advise(k.Err)
+		}
+	}
+}
+
+// Advice returns the Error.Advice for a return value of this device, or "".
+func (p Profile) Advice(rv uint) string { return cmp.Or(p.advice[rv], generalAdvice[rv]) }
 
 func (p Profile) matches(texts ...string) bool {
 	text := strings.ToLower(strings.Join(texts, "\n"))

@@ -77,16 +77,22 @@ var profiles = []Profile{
 		keywords: []string{"cloudhsm", "cloud hsm", "cavium", "marvell", "liquidsecurity"},
 	},
 	{
-		Maker: Maker{Name: "YubiHSM 2", Guide: "yubihsm-2",
-			Tokens:  "The device is one token.",
-			Code:    "The number of the authentication key in four hexadecimal digits, and its password: 0001password.",
-			Named:   ByKey,
-			Send:    "This needs firmware 2.4 or later.",
-			Receive: "This needs firmware 2.4 or later.",
-			form:    regexp.MustCompile(`^[0-9A-Fa-f]{4}.`),
-			Own:     "yubihsm-shell copies keys between devices that have the same wrap key."},
-		Source: "the source of its module in Yubico/yubihsm-shell", keywords: []string{"yubihsm"},
+		Maker: Maker{Name: "YubiHSM 2", Measured: true, Guide: "yubihsm-2",
+			Tokens: "The device is one token.",
+			Code:   "The number of the authentication key in four hexadecimal digits, and its password: 0001password.",
+			Named:  ByKey,
+			form:   regexp.MustCompile(`^[0-9A-Fa-f]{4}.`),
+			Own:    "yubihsm-shell copies keys between devices that have the same wrap key."},
+		Source: "tested with Yubico's module 2.8 on an emulated device", keywords: []string{"yubihsm"},
 		Quirks: Quirks{Terse: true},
+		least:  minimum{description: "YubiHSM PKCS#11 Library", module: "2.72", firmware: "2.40"},
+		advice: map[uint]string{
+			rvDeviceMemory: "The YubiHSM is full: it holds 256 objects or 126 KB. Make room on it. " +
+				"If it has room, its audit log is full: fetch that with yubihsm-shell",
+			rvSessionCount: "The YubiHSM has 16 sessions, and all are in use. It closes idle ones after 30 seconds",
+			rvFunctionRejected: "The authentication key lacks a capability, or the device forbids this use of the key. " +
+				"Copies and backups need an authentication key with all capabilities, also as delegated ones",
+		},
 	},
 	{
 		Maker: Maker{Name: "YubiKey PIV", Measured: true, Guide: "yubikey",
@@ -145,6 +151,13 @@ var profiles = []Profile{
 
 // Return values that profiles have advice for.
 const (
-	rvGeneralError = 0x05
-	rvPINLocked    = 0xA4
+	rvGeneralError     = 0x05
+	rvDeviceMemory     = 0x31
+	rvDeviceRemoved    = 0x32
+	rvPINLocked        = 0xA4
+	rvSessionCount     = 0xB1
+	rvFunctionRejected = 0x200
 )
+
+// generalAdvice is for devices whose profile has none of its own.
+var generalAdvice = map[uint]string{rvDeviceMemory: "The HSM is full. Make room on it", rvDeviceRemoved: "Check that the device is connected"}

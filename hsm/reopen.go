@@ -77,13 +77,13 @@ func (m *Module) left(serial string) error {
 	return nil
 }
 
-// returned reports whether a new child sees a token that was absent. SoftHSM looks for tokens only when it starts.
+// returned reports whether a new child sees a token that was absent. SoftHSM and the YubiHSM's module look for tokens only when they start.
 func (t *Token) returned(ctx context.Context) bool {
 	m := t.module
 	m.mu.Lock()
 	absent := CodeOf(m.shut[t.Serial].why) == NoToken
 	m.mu.Unlock()
-	if !absent || !t.Profile().Overlooks {
+	if !absent || t.Profile().OnCard() {
 		return false
 	}
 	info, err := m.infoInNewChild(ctx)

@@ -360,6 +360,9 @@ func (t *Token) Generate(ctx context.Context, spec KeySpec) (Key, error) {
 	if len(spec.ID) > MaxLabel || len(spec.Label) > MaxLabel {
 		return Key{}, &Error{Code: BadInput, Object: t.name(), Detail: "label or ID too long"}
 	}
+	if why := t.Profile().noRSA; why != "" && spec.Type == "RSA" {
+		return Key{}, &Error{Code: Unsupported, Object: t.name(), Detail: why}
+	}
 	if t.Profile().KeepsLoaded {
 		t.module.loaded.mu.Lock()
 		defer t.module.loaded.mu.Unlock()
@@ -409,6 +412,11 @@ func (t *Token) Sweep(ctx context.Context, ids [][]byte, settle time.Duration) (
 // SelfTest creates, exports and imports test keys as real ones, and compares the results with software. If a key cannot be destroyed,
 // it reports that instead of any ability. A full or unplugged device is an error. The token must be open.
 func (t *Token) SelfTest(ctx context.Context) ([]Ability, error) {
+	if why, err := t.outdated(ctx); err != nil {
+		return nil, err
+	} else if why != "" {
+		return []Ability{{Name: moveKeys, Note: why}, {Name: HoldIdentity, Note: "the device or its module is too old for the tests"}}, nil
+	}
 	r, err := once[SelfTestReply](ctx, t.module, OpSelfTest, TokenArgs{t.Serial}, selfDeadline)
 	return r.Abilities, err
 }

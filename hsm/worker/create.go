@@ -78,6 +78,9 @@ func (l *library) create(s pkcs11.SessionHandle, c creation) ([]created, error) 
 	b := l.behaviorIn(c.kind())
 	mayStore, mayDeviate := b.stores || !b.known, b.deviates || !b.known
 	c = l.named(s, c, mayStore)
+	if l.profile.Terse && !c.anyName && !isTrue(valueIn(c.template, pkcs11.CKA_UNWRAP)) { // the public half of a wrap key cannot be renamed
+		c = c.withShortNames()
+	}
 	var e *entry
 	if mayStore && (c.temporary || mayDeviate && c.identity != nil || !l.tidy && c.intent().ownKey()) {
 		var err error

@@ -111,7 +111,11 @@ func (w *worker) listing(serial string, f func(*openToken, pkcs11.SessionHandle)
 		if err := w.checkIntact(t); err != nil {
 			return err
 		}
-		return f(t, s)
+		before := t.cache.generation
+		if err := f(t, s); err != nil || t.cache.generation == before {
+			return err
+		}
+		return w.checkConnected(s)
 	})
 	return failure("token "+serial, err)
 }

@@ -18,6 +18,7 @@ type selfTest struct {
 	serial     string
 	lasting    pkcs11.SessionHandle // has the transport keys
 	transports map[string]transportKey
+	advised    bool // a note has the profile's advice, which the others need not repeat
 
 	left    error // why a test key has stayed. Each further test would fill the token
 	aborted error // says nothing about what the token can do

@@ -32,7 +32,11 @@ func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 	if received == nil {
 		sent = cmp.Or(sent, unchecked)
 	}
-	return ability("export and import "+spec.Kind(), sent, received)
+	a := ability("export and import "+spec.Kind(), sent, received)
+	if e, failed := failure("", cmp.Or(sent, received)).(*hsm.Error); failed && !t.advised && t.w.profile.Advice(e.RV) != "" {
+		a.Note, t.advised = a.Note+". "+t.w.profile.Advice(e.RV), true
+	}
+	return a
 }
 
 // checkForBackup opens a key of an export again, as each backup does.

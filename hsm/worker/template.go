@@ -63,6 +63,21 @@ func (c creation) spellings() []attributes {
 	return []attributes{c.template, with(without(c.template, pkcs11.CKA_DECRYPT), attr(pkcs11.CKA_ENCRYPT, true))}
 }
 
+// withShortNames leaves the names that do not fit into a YubiHSM's object to the correction. Its module stores them in a second object.
+// If there is no room for that, the call fails and keeps the first, without a handle by which to remove it.
+func (c creation) withShortNames() creation {
+	short := func(a attributes) attributes {
+		return slices.DeleteFunc(slices.Clone(a), func(a *pkcs11.Attribute) bool {
+			return a.Type == pkcs11.CKA_ID && len(a.Value) != 2 || a.Type == pkcs11.CKA_LABEL && len(a.Value) > 40
+		})
+	}
+	do := c.do
+	c.do = func(public, template attributes) (_, _ pkcs11.ObjectHandle, _ error) {
+		return do(short(public), short(template))
+	}
+	return c
+}
+
 // negotiate makes the call with the first form of a template that the module accepts. If there is none, the error is that of the first.
 func (c creation) negotiate(template attributes) (half, h pkcs11.ObjectHandle, refused error) {
 	if half, h, refused = c.do(c.public, template); !refusesTemplate(refused) {

@@ -141,7 +141,7 @@ func (w *worker) token(slot uint) (hsm.TokenInfo, error) {
 		info.Number = "" // zeros, which tell nothing
 	}
 	open := w.openIn(slot)
-	info.LoggedIn = open != nil && w.loggedIn(open.held)
+	info.LoggedIn = open != nil && !open.removed.Load() && w.loggedIn(open.held)
 	return info, nil
 }
 

@@ -14,6 +14,9 @@ func (w *worker) withKeptSession(serial string, f func(pkcs11.SessionHandle) err
 	if t == nil {
 		return &hsm.Error{Code: hsm.NotLoggedIn, Object: "token " + serial}
 	}
+	if t.removed.Load() {
+		return loggedOut(serial)
+	}
 	if kept {
 		if f(s) == nil {
 			w.keepSession(serial, t, s)
@@ -29,7 +32,7 @@ func (w *worker) withKeptSession(serial string, f func(pkcs11.SessionHandle) err
 		w.ctx.CloseSession(s)
 		return loggedOut(serial)
 	}
-	if err := f(s); err != nil {
+	if err := t.note(f(s)); err != nil {
 		w.ctx.CloseSession(s)
 		return failure("token "+serial, err)
 	}

@@ -45,6 +45,7 @@ type openToken struct {
 	held    pkcs11.SessionHandle
 	listing sync.Mutex // guards cache
 	cache   listing
+	removed atomic.Bool            // see note
 	misread atomic.Bool            // C_GetTokenInfo has failed; see intact
 	agrees  atomic.Bool            // it derives keys as other HSMs do; see checkAgreement
 	signing []pkcs11.SessionHandle // kept for the next signatures; guarded by worker.mu
@@ -148,7 +149,7 @@ func (w *worker) session(serial string, f func(*openToken, pkcs11.SessionHandle)
 		return err
 	}
 	defer w.closeSession(s)
-	return f(t, s)
+	return t.note(f(t, s))
 }
 
 // openSession opens a session on a token that is open.
@@ -163,7 +164,7 @@ func (w *worker) openSession(serial string) (*openToken, pkcs11.SessionHandle, e
 	if err != nil {
 		return nil, 0, failure("token "+serial, err)
 	}
-	if !w.stillLoggedIn(s) {
+	if t.removed.Load() || !w.stillLoggedIn(s) {
 		w.closeSession(s)
 		return nil, 0, loggedOut(serial)
 	}

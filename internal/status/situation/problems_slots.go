@@ -147,7 +147,8 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	}
 	first, n, awaited := seats[0], len(labels), ""
 	p, effect := slotClosed.problem(first.Node, first.Label), "Applications there may not be able to use "+inflect(n, "its", "their")+" keys"
-	if i := slices.IndexFunc(seats, func(s slotSeat) bool { return strings.Contains(s.Reason, hsm.NoToken.String()) }); i >= 0 {
+	absent := func(s slotSeat) bool { return strings.Contains(s.Reason, hsm.NoToken.String()) }
+	if i := slices.IndexFunc(seats, absent); i >= 0 {
 		p = p.addRemedy("The HSM of %s did not show the token of %s: check first that it is connected, and was not replaced.", seats[i].Node, seats[i].Label)
 	}
 	switch {
@@ -157,6 +158,9 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	case first.Mode == cluster.Shared:
 		awaited = ": waiting for its custodians"
 		p = p.addRemedy("%s until enough custodians have taken part under Activation or with keyferry slots contribute --as ACCOUNT.", effect)
+	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return s.Mode != cluster.Generated && !s.Kept || !absent(s) }):
+		awaited = ": waiting for its HSM"
+		p = p.addRemedy("%s until the HSM is back. No code has to be entered.", effect)
 	default:
 		awaited = ": waiting for its authentication code"
 		p = p.addRemedy("%s until somebody enters the %s under Activation or with keyferry slots activate LABEL --node all.", effect, inflect(n, "code", "codes"))

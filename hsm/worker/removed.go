@@ -1,0 +1,27 @@
+package worker
+
+import "github.com/miekg/pkcs11"
+
+// The YubiHSM's module shows an unplugged device as present and logged in. It would log in to the next device by itself, and give that
+// the old serial number. So a token whose device was away stays closed, until the daemon opens it in a new worker.
+
+// note returns err, and closes the token if that says that its device is away.
+func (t *openToken) note(err error) error {
+	if returned(err, pkcs11.CKR_DEVICE_REMOVED) {
+		t.removed.Store(true)
+	}
+	return err
+}
+
+// checkConnected fails if the device is away. Objects that were read just before may then seem deleted or incomplete.
+func (w *worker) checkConnected(s pkcs11.SessionHandle) error {
+	if w.profile.Software {
+		return nil
+	}
+	return w.reading(func() error {
+		if _, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE)}); interrupted(err) {
+			return err
+		}
+		return nil
+	})
+}
