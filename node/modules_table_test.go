@@ -35,10 +35,13 @@ type tableRow struct {
 	later   bool // only in make test-devices: it needs a newer module, or takes long
 }
 
+const cloudHSMs = "AWS CloudHSM or Azure Cloud HSM" // their profile; the stand-in follows only the documents of AWS
+
 var tableRows = []tableRow{
 	{"SoftHSM 2", "SoftHSM 2", measured, emptyRig(hsmtest.SoftHSM), false},
 	{"NSS softoken", "NSS softoken", measured, emptyRig(hsmtest.NSS), false},
 	{"openCryptoki 3.27, soft token", "openCryptoki", measured, openCryptokiRig, true},
+	{"YubiHSM 2, firmware 2.4", "YubiHSM 2", emulated, yubiHSMRig, true},
 	{"TPM 2.0", "TPM 2.0", emulated, emptyRig(hsmtest.TPM), false},
 	{"YubiKey", "YubiKey PIV", emulated, yubiKeyRig, false},
 	{"Google Cloud KMS", "Google Cloud KMS", standIn, cloudKMSRig, false},
@@ -47,8 +50,7 @@ var tableRows = []tableRow{
 	{"Entrust nShield", "Entrust nShield", standIn, standInRig("nshield"), true},
 	{"Securosys Primus with key import", "Securosys Primus", standIn, standInRig("securosys"), true},
 	{"Securosys Primus with key import and export", "Securosys Primus", standIn, standInRig("securosys", "keeps-private"), true},
-	{"AWS CloudHSM, Azure Cloud HSM", "AWS CloudHSM or Azure Cloud HSM", standIn, standInRig("cloudhsm"), true},
-	{"YubiHSM 2, firmware 2.4", "YubiHSM 2", standIn, standInRig("yubihsm2"), true},
+	{"AWS CloudHSM", cloudHSMs, standIn, standInRig("cloudhsm"), true},
 	{"SmartCard-HSM, Nitrokey HSM 2", "SmartCard-HSM or Nitrokey HSM 2", standIn, standInRig("sc-hsm"), true},
 }
 
@@ -62,6 +64,10 @@ func yubiKeyRig(t testing.TB) (hsm.Config, string) {
 	cfg := hsmtest.NewerYKCS11(t, t.TempDir())
 	maps.Copy(cfg.Env, readers.Env)
 	return cfg, pivcard.DefaultPIN
+}
+
+func yubiHSMRig(t testing.TB) (hsm.Config, string) {
+	return hsmtest.NewYubiHSM(t, hsmtest.YubiHSMOptions{}).Config, hsmtest.YubiHSMCode
 }
 
 func cloudKMSRig(t testing.TB) (hsm.Config, string) {
@@ -81,7 +87,8 @@ func standInRig(name string, lifted ...string) rig {
 }
 
 // TestWhichHSMs writes the first table of the guide. Each device is in a cluster with NSS, which has both ways to wrap keys. A "yes"
-// is what has happened there, and a "no" is what was tried and refused. The node identity and key domains are as the self-test reports them.
+// is what has happened there with the real module, "expected" the same with a stand-in, and a "no" is what was tried and refused.
+// The node identity and key domains are as the self-test reports them.
 func TestWhichHSMs(t *testing.T) {
 	t.Parallel()
 	guide := hsmtest.Passage{Path: "../docs/reference/which-hsms.md", By: "make docs and make test-devices UPDATE=1"}
@@ -105,10 +112,10 @@ func TestWhichHSMs(t *testing.T) {
 	if i := slices.Index(rows, ""); i >= 0 {
 		t.Errorf("the guide has no row for %s: run make test-devices UPDATE=1", tableRows[i].title)
 	}
-	lines = append(lines, rows...)
+	lines = append(append(lines, rows...), readRow(t, "Azure Cloud HSM", cloudHSMs))
 	for _, maker := range hsm.Makers() {
 		if !slices.ContainsFunc(tableRows, func(r tableRow) bool { return r.profile == maker.Name }) {
-			lines = append(lines, readRow(t, maker))
+			lines = append(lines, readRow(t, maker.Name, maker.Name))
 		}
 	}
 	if !t.Failed() {
@@ -167,8 +174,12 @@ func (row tableRow) try(t *testing.T) string {
 	if row.proof == standIn && sends && slices.Contains(hsm.SchemesOf(m.tested, hsm.OnlyReceive), hsm.Scheme) {
 		domains = "not known" // a stand-in does not know which attributes the device enforces
 	}
-	return tableLine(row.title, token.Profile(), row.proof, yesOrNo(m.newToken), passes(hsm.HoldIdentity), creates,
+	line := tableLine(row.title, token.Profile(), row.proof, yesOrNo(m.newToken), passes(hsm.HoldIdentity), creates,
 		yesOrNo(receives), yesOrNo(sends), yesOrNo(restores(t, m, recoveryCode(t, m.Member), own)), domains)
+	if row.proof == standIn {
+		return strings.ReplaceAll(line, "| yes", "| expected")
+	}
+	return line
 }
 
 // createAnyKey creates an extractable key, or else one that stays, and returns the cell that says which.
@@ -194,10 +205,10 @@ func createAnyKey(t *testing.T, m rigNode) (rigKey, string) {
 }
 
 // readRow is a device that no test has. Its profile knows only what it cannot do.
-func readRow(t *testing.T, maker hsm.Maker) string {
-	p := hsm.ProfileOf(hsm.Info{Manufacturer: maker.Name})
-	if p.Name != maker.Name {
-		t.Errorf("%s is not found by its name", maker.Name)
+func readRow(t *testing.T, title, profile string) string {
+	p := hsm.ProfileOf(hsm.Info{Manufacturer: title})
+	if p.Name != profile {
+		t.Errorf("%s is not found by its name", title)
 	}
 	unless := func(no bool) string {
 		if no {
@@ -206,5 +217,5 @@ func readRow(t *testing.T, maker hsm.Maker) string {
 		return "not known"
 	}
 	stay := unless(p.KeysStay)
-	return tableLine(p.Name, p, onlyRead, unless(p.Tokens != ""), unless(p.NoOwnKeys), unless(false), stay, stay, stay, stay)
+	return tableLine(title, p, onlyRead, unless(p.Tokens != ""), unless(p.NoOwnKeys), unless(false), stay, stay, stay, stay)
 }
