@@ -25,6 +25,7 @@ type creation struct {
 
 	temporary bool
 	anyName   bool // nothing will look for it by name
+	routine   bool // the module has created such an object as intended, so the journal does not expect a deviation
 }
 
 func (c creation) class() uint {
@@ -59,32 +60,59 @@ func (l *library) behaviorIn(k callKind) behavior {
 	return l.behaviors[k]
 }
 
-func (l *library) learn(k callKind, b behavior) {
+// shape is equal for creations with the same type, flags and lengths of names. A module may deviate for only one usage, or a long label.
+func (c creation) shape() string {
+	shape := fmt.Sprint(c.kind())
+	for _, a := range c.intent().Want {
+		if isName(a) {
+			shape += fmt.Sprint(" ", len(a.Value))
+		} else if len(a.Value) == 1 || a.Type == pkcs11.CKA_KEY_TYPE {
+			shape += fmt.Sprint(*a)
+		}
+	}
+	return shape
+}
+
+func (l *library) hasCreated(c creation) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.shapes[c.shape()]
+}
+
+func (l *library) learn(c creation, b behavior) {
+	if l.tidy {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	k := c.kind()
+	l.shapes[c.shape()] = true
 	was := l.behaviors[k]
 	l.behaviors[k] = behavior{true, was.stores || b.stores, was.deviates || b.deviates, was.addsHalf || b.addsHalf}
 }
 
-// mayAddHalf reports whether a private key that is unwrapped to the token can bring its public key along.
-func (l *library) mayAddHalf() bool {
-	b := l.behaviorIn(callKind{callUnwrap, pkcs11.CKO_PRIVATE_KEY, true})
-	return b.addsHalf || !b.known
+// addsHalf reports whether a private key that is unwrapped to the token brings its public key along. Before the first, it is a guess.
+func (l *library) addsHalf() (adds, known bool) {
+	if b := l.behaviorIn(callKind{callUnwrap, pkcs11.CKO_PRIVATE_KEY, true}); b.known {
+		return b.addsHalf, true
+	}
+	return l.behaviorIn(callKind{callUnwrap, pkcs11.CKO_PRIVATE_KEY, false}).addsHalf, false
 }
 
 // create records a creation in the journal, makes the call, reads the result back and corrects it. It returns the object, followed by
 // its public half if it has one. After an error, nothing stays, or the journal has it. The caller holds the lock for writing.
 func (l *library) create(s pkcs11.SessionHandle, c creation) ([]created, error) {
 	b := l.behaviorIn(c.kind())
-	mayStore, mayDeviate := b.stores || !b.known, b.deviates || !b.known
+	mayStore := b.stores || !b.known
 	c = l.named(s, c, mayStore)
 	if l.profile.Terse && !c.anyName && !isTrue(valueIn(c.template, pkcs11.CKA_UNWRAP)) { // the public half of a wrap key cannot be renamed
 		c = c.withShortNames()
 	}
+	c.routine = l.tidy || !b.deviates && l.hasCreated(c)
 	var e *entry
-	if mayStore && (c.temporary || mayDeviate && c.identity != nil || !l.tidy && c.intent().ownKey()) {
+	if mayStore && (c.temporary || !c.routine && c.identity != nil || !l.tidy && c.intent().ownKey()) {
 		var err error
-		if e, err = l.announce(s, c, mayDeviate); err != nil {
+		if e, err = l.announce(s, c); err != nil {
 			return nil, err
 		}
 	}
@@ -145,7 +173,7 @@ func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attrib
 	if err != nil {
 		return made, err
 	}
-	l.learn(c.kind(), b)
+	l.learn(c, b)
 	return made, nil
 }
 

@@ -309,7 +309,7 @@ func (c *cryptoki) read(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []u
 	for i, t := range types {
 		n := arr[i].len
 		switch {
-		case partly && (n == unavailable || n > C.ulong_t(room(t))):
+		case partly && n >= C.ulong_t(room(t)): // a module that returns at the first error leaves the other lengths as they were
 			short = append(short, t)
 		case n <= C.ulong_t(room(t)):
 			values[t] = C.GoBytes(arr[i].value, C.int(n))

@@ -35,28 +35,49 @@ func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arri
 		w.writing(discard) // a small device needs the room
 		proving = 0
 	}
-	early := k
-	early.PublicObject = k.PublicObject && (proving != 0 || !w.ctx.mayAddHalf())
-	if made, err = w.storeCompanions(tr, early); err != nil {
-		return undo(nameRestrictions(err, hsm.Key{Rules: k.PublicStored.Rules}))
-	}
-	final, err := w.persist(tr, k, proving)
-	if made = append(final, made...); err != nil {
-		return undo(nameRestrictions(err, k.Key))
-	}
-	if early.PublicObject != k.PublicObject && len(final) == 1 {
-		public, err := w.storeCompanions(tr, hsm.Incoming{Key: k.Key})
-		if made = append(made, public...); err != nil {
-			return undo(err)
-		}
+	if made, err = w.storeAll(tr, k, proving); err != nil {
+		return undo(err)
 	}
 	if k.Usage&hsm.UseSign != 0 && mayProve(k.Key) {
-		if arrived.Proof, err = w.proveKey(tr, final[0].handle, k, challenge); err != nil {
+		if arrived.Proof, err = w.proveKey(tr, made[0].handle, k, challenge); err != nil {
 			return undo(err)
 		}
 		arrived.Final = true
 	}
 	return arrived, made, nil
+}
+
+// storeAll stores a proved key after its companions. It returns the new objects, with the key first, also after an error.
+func (w *worker) storeAll(tr *transfer, k hsm.Incoming, proving pkcs11.ObjectHandle) ([]created, error) {
+	certificates, err := w.storeCompanions(tr, hsm.Incoming{Key: hsm.Key{ID: k.ID}, Certificates: k.Certificates})
+	if err != nil {
+		return certificates, err
+	}
+	var public []created
+	storePublic := func() (err error) {
+		if public, err = w.storeCompanions(tr, hsm.Incoming{Key: k.Key}); err != nil {
+			return nameRestrictions(err, hsm.Key{Rules: k.PublicStored.Rules})
+		}
+		return nil
+	}
+	adds, known := w.ctx.addsHalf()
+	late := adds && proving == 0
+	if !late {
+		err = storePublic()
+		if late = !known && refusesTemplate(err); err != nil && !late { // a module that adds it may take no other
+			return certificates, err
+		}
+	}
+	final, err := w.persist(tr, k, proving)
+	switch {
+	case err != nil:
+		err = nameRestrictions(err, k.Key)
+	case len(final) > 1: // the module's own public key is enough
+		err, public = w.writing(func() error { return w.ctx.removeAll(tr.session, public) }), nil
+	case late:
+		err = storePublic()
+	}
+	return slices.Concat(final, certificates, public), err
 }
 
 // checkRestrictions refuses a key whose restrictions the module is known to lose.

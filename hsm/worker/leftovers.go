@@ -17,13 +17,13 @@ import (
 //   - it is the only new object with the entry's public key or check value, is not as intended, and has no name from anybody else.
 
 // announce adds the entry for a creation. The caller holds the lock for writing.
-func (l *library) announce(s pkcs11.SessionHandle, c creation, mayDeviate bool) (*entry, error) {
+func (l *library) announce(s pkcs11.SessionHandle, c creation) (*entry, error) {
 	session, err := l.GetSessionInfo(s)
 	if err != nil {
 		return nil, from("C_GetSessionInfo", err)
 	}
 	e := &entry{Token: l.serialOf(session.SlotID), Intent: l.attainable(c.intent()), Temporary: c.temporary}
-	if mayDeviate {
+	if !c.routine {
 		e.Identity, e.CopyOf = c.identity, c.copyOf
 	}
 	if !l.tidy {
@@ -32,12 +32,23 @@ func (l *library) announce(s pkcs11.SessionHandle, c creation, mayDeviate bool) 
 			return nil, err
 		}
 		for _, o := range before {
-			if !isTemporaryID(o.names[pkcs11.CKA_ID]) && !l.inUse(o.names) {
+			if !isTemporaryID(o.names[pkcs11.CKA_ID]) && !l.inUse(o.names) && !l.isOther(s, o, e) {
 				e.Before = append(e.Before, o.String())
 			}
 		}
 	}
 	return e, l.journal.add(e)
+}
+
+// isOther reports whether an object has the names that the new one gets if the module drops them, and provably is another key. In
+// entry.Before, it would hide the new one.
+func (l *library) isOther(s pkcs11.SessionHandle, o created, e *entry) bool {
+	id := o.names[pkcs11.CKA_ID]
+	if e.Identity == nil || len(o.names[pkcs11.CKA_LABEL]) > 0 || len(id) > 0 && !bytes.Equal(id, valueIn(e.Intent.Want, pkcs11.CKA_ID)) {
+		return false
+	}
+	identity, original := l.identityOf(s, o.handle, e.Identity)
+	return original || identity != nil && !bytes.Equal(identity, e.Identity)
 }
 
 func (l *library) serialOf(slot uint) string {
@@ -140,16 +151,24 @@ func (w *worker) leftBy(s pkcs11.SessionHandle, e *entry) ([]created, error) {
 
 // hasIdentity reports whether an object has a public key or check value. The caller holds the lock for writing.
 func (w *worker) hasIdentity(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, identity []byte) bool {
+	has, _ := w.identityOf(s, h, identity)
+	return bytes.Equal(has, identity)
+}
+
+// identityOf returns the public key or check value of an object, if it proves one. A key that was generated here is an original, and not asked.
+func (w *worker) identityOf(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, expected []byte) (identity []byte, original bool) {
 	switch o := w.read(s, h); {
-	case o.loose, o.isKey() && o.bool(pkcs11.CKA_LOCAL): // an original
-		return false
+	case o.loose:
+		return nil, false
+	case o.isKey() && o.bool(pkcs11.CKA_LOCAL):
+		return nil, true
 	case o.class == pkcs11.CKO_SECRET_KEY:
-		return bytes.Equal(w.inside().checkValue(s, h, o), identity)
+		return w.inside().checkValue(s, h, o), false
 	case o.class == pkcs11.CKO_PRIVATE_KEY:
-		expected := tokenView{0: {class: pkcs11.CKO_PUBLIC_KEY, values: o.values, pairing: pairing{kind: o.kind, public: identity}}}
-		return bytes.Equal(w.inside().identify(s, h, o, publicKeys(expected)).public, identity)
+		view := tokenView{0: {class: pkcs11.CKO_PUBLIC_KEY, values: o.values, pairing: pairing{kind: o.kind, public: expected}}}
+		return w.inside().identify(s, h, o, publicKeys(view)).public, false
 	default:
-		return bytes.Equal(o.public, identity)
+		return o.public, false
 	}
 }
 

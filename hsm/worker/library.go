@@ -19,6 +19,8 @@ type library struct {
 	profile hsm.Profile
 	tidy    bool // it is known to keep names, and to remove session objects itself
 
+	identityOf func(pkcs11.SessionHandle, pkcs11.ObjectHandle, []byte) ([]byte, bool) // that of the worker
+
 	officer    bool // the security officer is logged in, who can create only public objects
 	unverified bool // see withoutChecks
 }
@@ -35,12 +37,13 @@ type ledger struct {
 	temporary  map[pkcs11.SessionHandle][]created
 	rehearsals map[pkcs11.SessionHandle]bool
 	behaviors  map[callKind]behavior
+	shapes     map[string]bool // of the creations that have succeeded
 	serials    map[uint]string // of the tokens that the user has logged in to, by slot
 }
 
 func newLibrary(ctx *pkcs11.Ctx, direct *cryptoki, j *journal) *library {
 	return &library{Ctx: ctx, direct: direct, ledger: &ledger{journal: j, temporary: map[pkcs11.SessionHandle][]created{},
-		rehearsals: map[pkcs11.SessionHandle]bool{}, behaviors: map[callKind]behavior{}, serials: map[uint]string{}}}
+		rehearsals: map[pkcs11.SessionHandle]bool{}, behaviors: map[callKind]behavior{}, shapes: map[string]bool{}, serials: map[uint]string{}}}
 }
 
 // withoutChecks returns the library for callers that want to see what the module makes of a template.

@@ -62,6 +62,9 @@ func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable 
 		if k = found.Keys[0]; len(k.Public)+len(k.Check) == 0 || extractable && k.Doubt.Code != 0 {
 			return &hsm.Error{Code: hsm.Unsupported, Detail: "the new key cannot prove which one it is, by a signature or a MAC"}
 		}
+		if extractable && (k.Templates || k.AlwaysAuth) {
+			return &hsm.Error{Code: hsm.Unsupported, Detail: "it gives a new key a template or CKA_ALWAYS_AUTHENTICATE, and such keys are not copied"}
+		}
 		return compareListed(found, hsm.Incoming{Key: hsm.Key{Label: spec.Label, Usage: spec.Usage, Extractable: extractable}})
 	})
 	return k, err

@@ -90,6 +90,9 @@ func (c creation) negotiate(template attributes) (half, h pkcs11.ObjectHandle, r
 	}
 	tried := forms[:1:1]
 	for _, omit := range omissions(slices.Concat(template, c.public)) {
+		if c.routine && !c.anyName && slices.ContainsFunc(only(template, omit.types...), isName) {
+			continue // it refuses only these names, and after a crash nothing would find an object without them
+		}
 		for _, form := range forms {
 			form = [2]attributes{omit.from(form[0], public), omit.from(form[1], key)}
 			if slices.ContainsFunc(tried, func(f [2]attributes) bool { return slices.Equal(f[0], form[0]) && slices.Equal(f[1], form[1]) }) {
@@ -140,6 +143,10 @@ func (l *library) visible(a attributes) attributes {
 		return a
 	}
 	return with(a, attr(pkcs11.CKA_PRIVATE, false))
+}
+
+func isName(a *pkcs11.Attribute) bool {
+	return (a.Type == pkcs11.CKA_ID || a.Type == pkcs11.CKA_LABEL) && len(a.Value) > 0
 }
 
 func sameNames(a, b map[uint][]byte) bool {
