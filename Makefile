@@ -23,7 +23,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libssl-dev libnss3
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb release release-tools test-release check-release repository test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-state test-raft test-explore explore test-client examples test-s3 test-suites test-devices deps-devices race soak soak-faults search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca test-servers bench-cluster bench-etcd bench-console bench-planned bench-sizes bench-beside bench-domain sim size screenshots all-screenshots site docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb release release-tools test-release check-release repository test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-state test-raft test-explore explore test-client examples test-s3 test-suites test-devices test-deviations deps-devices race soak soak-faults search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca test-servers bench-cluster bench-etcd bench-console bench-planned bench-sizes bench-beside bench-domain sim size screenshots all-screenshots site docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -194,6 +194,9 @@ test-devices: deps-devices ## the tests that need newer modules (NSS, openCrypto
 	$(if $(UPDATE),KEYFERRY_DEVICES=$(abspath $(DEVICES)) $(GO) test -run '^TestWhichHSMs$$' -count=1 -timeout 40m ./node -update)
 	KEYFERRY_DEVICES=$(abspath $(DEVICES)) $(GO) test -run '$(DEVICE_TESTS)' -count=1 -timeout 40m \
 		$$(git grep -lE '^func Test\w*($(DEVICE_TESTS))' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
+
+test-deviations: deps-test ## the self-test, the main job and a kill on COMBINATIONS (500) of deviations of devices, from SEED; SWITCHES replays one
+	KEYFERRY_SOAK=$(or $(COMBINATIONS),500) KEYFERRY_SEED=$(SEED) KEYFERRY_SWITCHES='$(SWITCHES)' $(GO) test -run '^TestCombinations$$' -count=1 -v -timeout 50h ./internal/dev/deviations
 
 race: deps-test ## every test with the race detector, also those of the daemons
 	$(GO) test $(RACE) -timeout 40m ./...

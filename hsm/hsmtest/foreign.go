@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"unsafe"
 
@@ -22,6 +23,7 @@ type Foreign struct {
 	t   testing.TB
 	enc *gob.Encoder
 	dec *gob.Decoder
+	end func()
 }
 
 // foreignArg makes a test binary that program.
@@ -69,14 +71,18 @@ func NewForeign(t testing.TB, cfg hsm.Config, token, code string) *Foreign {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
+	end := sync.OnceFunc(func() {
 		in.Close() // at which it ends
 		cmd.Wait()
 	})
-	f := &Foreign{t, gob.NewEncoder(in), gob.NewDecoder(out)}
+	t.Cleanup(end)
+	f := &Foreign{t, gob.NewEncoder(in), gob.NewDecoder(out), end}
 	f.do(order{Do: "open", Path: cfg.Path, InitArgs: cfg.InitArgs, Token: token, Code: code})
 	return f
 }
+
+// Close ends the program before the test ends.
+func (f *Foreign) Close() { f.end() }
 
 func (f *Foreign) do(o order) {
 	f.t.Helper()
