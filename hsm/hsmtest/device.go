@@ -43,6 +43,7 @@ lacks 2109
 oaep
 refuses C_UnwrapKey 180
 keeps-private 69
+no-known-secrets
 `},
 	{Name: "nshield", Code: Code, Limits: `manufacturer nCipher Corp. Ltd
 model nShield
@@ -82,6 +83,7 @@ oaep
 lists 1054
 whole
 lacks-kdf 1
+only-private
 `},
 	{Name: "yubihsm2", Label: "YubiHSM", Code: "0001" + Code, Limits: `manufacturer Yubico (www.yubico.com)
 model YubiHSM
