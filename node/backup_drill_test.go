@@ -168,7 +168,12 @@ func TestFailedDrill(t *testing.T) {
 		}
 	}
 
-	err := drillWith(hsmtest.Fault{Call: "C_UnwrapKey", Do: hsmtest.Return, Value: pkcs11.CKR_WRAPPED_KEY_INVALID})
+	// The key opens and signs, but cannot be stored.
+	err := drillWith(hsmtest.Fault{Call: "C_CopyObject", Do: hsmtest.Return, Value: pkcs11.CKR_ATTRIBUTE_VALUE_INVALID})
+	if k := lastDrill(t, a).Keys[0]; err == nil || !strings.Contains(k.Error, "CKR_ATTRIBUTE_VALUE_INVALID") {
+		t.Fatalf("%+v, %v", k, err)
+	}
+	err = drillWith(hsmtest.Fault{Call: "C_UnwrapKey", Do: hsmtest.Return, Value: pkcs11.CKR_WRAPPED_KEY_INVALID})
 	d := lastDrill(t, a)
 	if by := d.TokenOf(d.Keys[0]); err == nil || d.Keys[0].Result != syncpkg.Broken || !strings.Contains(by.HSM, "SoftHSM") ||
 		by.Serial != a.State().Slots["ca"].Seats["node1"].Serial {
@@ -212,5 +217,32 @@ func TestDrillOfAnotherHSMsKeys(t *testing.T) {
 	}
 	if sum := m.State().Backup.Drills[0]; sum.Proved != 4 || sum.OpenedOnly != 1 {
 		t.Errorf("%+v", sum)
+	}
+}
+
+// TestDrillReplacesNoApproval: a token gets no keys in a drill that it would get only with an approval.
+func TestDrillReplacesNoApproval(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 2)
+	a, b := members[0], members[1]
+	d := newDesk(t, b)
+	newSlot(t, members, "ca", cluster.Manual)
+	travellers(t, a, "ca", cluster.SyncPolicy{Mode: cluster.ByHand})
+	listedKey(t, a, "ca", "root")
+	code := recoveryCode(t, a)
+	file := downloaded(t, a)
+	nodetest.CatchUp(t, a, b)
+	inSlot := func(m *Member) bool {
+		_, err := drill(t, m, file, code)
+		d.must(err)
+		return lastDrill(t, m).Tokens[0].Unproved == ""
+	}
+	if !inSlot(b) {
+		t.Error("without a policy, the admin token stands in")
+	}
+	d.policy("sync.build")
+	nodetest.CatchUp(t, b, a)
+	if own, other := inSlot(a), inSlot(b); !own || other {
+		t.Errorf("under a policy, the key is tested in its own token: %t, and in another: %t", own, other)
 	}
 }

@@ -47,7 +47,7 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 	if err != nil {
 		return nil, nil, err
 	}
-	plan, err := rs.planDrillTokens(b, sync.OnceValues(func() (*cluster.State, error) { return backupState(b.file, code) }))
+	plan, err := rs.planDrillTokens(actor, b, sync.OnceValues(func() (*cluster.State, error) { return backupState(b.file, code) }))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -18,14 +18,14 @@ func TestGuardsEnough(t *testing.T) {
 	t.Parallel()
 	rs := New(nodetest.Host(t), Around{AdminModule: func() string { return "softhsm" }})
 	for level, says := range map[int]string{1: "", 3: "security level"} { // of the token that the keys were on
-		_, err := rs.planDrillTokens(backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, levels: map[string]int{"demo": level}}, nil)
+		_, err := rs.planDrillTokens(nodetest.Console, backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, levels: map[string]int{"demo": level}}, nil)
 		if (err == nil) != (says == "") || !strings.Contains(fmt.Sprint(err), says) {
 			t.Errorf("keys of level %d in SoftHSM: %v", level, err)
 		}
 	}
 }
 
-// TestDrillInAnotherToken: a drill gives no keys to a token that has come into their slot since the backup.
+// TestDrillInAnotherToken: a drill recognizes a token that has come into a slot since the backup.
 func TestDrillInAnotherToken(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
@@ -43,8 +43,8 @@ func TestDrillInAnotherToken(t *testing.T) {
 		"it waited":       {state("a", seat), state("a", waiting)},
 		"it waits":        {state("a", waiting), state("a", seat)},
 	} {
-		if why := New(h, Around{}).drillObstacle(backupKeys{}, "pki", c.now, c.then); !strings.Contains(why, "use a later backup") {
-			t.Errorf("%s: %q", name, why)
+		if sameToken("pki", h.Name(), c.now, c.then) {
+			t.Errorf("%s counts as the same", name)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestDrillOfMLDSA(t *testing.T) {
 	}
 	for _, c := range []struct{ admin, slot, typ, says string }{
 		{"softhsm", "pki", "EC", ""},
-		{"softhsm", "pki", "ML-DSA-65", "may not have ML-DSA-65, because the slot's token is newer"},
+		{"softhsm", "pki", "ML-DSA-65", "may not have ML-DSA-65, because its token does not have these keys"},
 		{"softhsm", "pki", "ML-DSA-87", drillElsewhere},
 		{"softhsm", "soft", "ML-DSA-65", drillElsewhere},
 		{"softhsm", "absent", "ML-DSA-65", drillElsewhere},
@@ -73,7 +73,7 @@ func TestDrillOfMLDSA(t *testing.T) {
 	} {
 		p := &syncpkg.Package{Head: &syncpkg.Head{Header: syncpkg.Header{Slot: c.slot}}, Content: syncpkg.Content{Keys: []syncpkg.Key{{Type: c.typ}}}}
 		b := backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, packages: []*syncpkg.Package{p}, levels: map[string]int{c.slot: 0}}
-		_, err := New(h, Around{AdminModule: func() string { return c.admin }}).planDrillTokens(b, func() (*cluster.State, error) { return new(cluster.State), nil })
+		_, err := New(h, Around{AdminModule: func() string { return c.admin }}).planDrillTokens(nodetest.Console, b, func() (*cluster.State, error) { return new(cluster.State), nil })
 		if (err == nil) != (c.says == "") || !strings.Contains(fmt.Sprint(err), c.says) {
 			t.Errorf("%+v: %v", c, err)
 		}

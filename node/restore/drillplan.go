@@ -18,7 +18,7 @@ type slotPlan struct {
 // planDrillTokens returns the plan of each slot. It refuses keys that this node would protect less than their original token did,
 // even briefly, and key types that no HSM here is known to support: their failure would discredit a good backup.
 // then returns the state in the backup.
-func (rs *Restores) planDrillTokens(b backupKeys, then func() (*cluster.State, error)) (map[string]slotPlan, error) {
+func (rs *Restores) planDrillTokens(actor cluster.Actor, b backupKeys, then func() (*cluster.State, error)) (map[string]slotPlan, error) {
 	module, from := rs.around.AdminModule(), b.file.Manifest.Node
 	s, me := rs.h.State(), rs.h.Name()
 	plans := map[string]slotPlan{}
@@ -44,7 +44,10 @@ func (rs *Restores) planDrillTokens(b backupKeys, then func() (*cluster.State, e
 			if err != nil {
 				return nil, err
 			}
-			plan.obstacle = rs.drillObstacle(b, slot, s, before)
+			plan.obstacle = notAlone // a drill asks for no approval, so it must not replace one
+			if sameToken(slot, me, s, before) && (from == me || lacks != "") || rs.mayBring(actor, b, slot, purposes{s, then}) {
+				plan.obstacle = rs.drillObstacle(b, slot)
+			}
 		}
 		if lacks != "" && plan.obstacle != "" {
 			return nil, acts.Refuse("the keys of slot %q would be opened by the module %s, which %s, because %s. "+
@@ -85,17 +88,53 @@ func (rs *Restores) adminSupports(s *cluster.State, typ string) bool {
 	return !pubkey.IsMLDSA(typ)
 }
 
-// drillObstacle returns why a slot's token cannot open keys in a drill, or "". A drill needs no approval, so it gives keys only to a token
-// that was in the slot when the backup was created.
-func (rs *Restores) drillObstacle(b backupKeys, slot string, now, then *cluster.State) string {
-	seat := now.Slots[slot].Seats[rs.h.Name()]
-	was, had := then.Slots[slot].Seats[rs.h.Name()]
-	if !had || now.Cluster.ID != then.Cluster.ID || was.Module != seat.Module || was.Serial != seat.Serial || was.Waits || seat.Waits {
-		return "the slot's token is newer than the backup or waits to take part: use a later backup"
+// sameToken reports whether a node's token took part in a slot when a backup was created, and still does.
+func sameToken(slot, node string, now, then *cluster.State) bool {
+	seat := now.Slots[slot].Seats[node]
+	was, had := then.Slots[slot].Seats[node]
+	return had && now.Cluster.ID == then.Cluster.ID && was.Module == seat.Module && was.Serial == seat.Serial && !was.Waits && !seat.Waits
+}
+
+// mayBring reports whether each key of a slot is on its token already, or the actor could restore it there without approval.
+func (rs *Restores) mayBring(actor cluster.Actor, b backupKeys, slot string, uses purposes) bool {
+	s, me := uses.now, rs.h.Name()
+	if b.file.Manifest.Cluster.ID != s.Cluster.ID || s.Slots[slot].Seats[me].Waits {
+		return false
 	}
-	if from := b.file.Manifest.Node; from != rs.h.Name() && !(now.Slots[slot].Takes(from) && now.Slots[slot].Takes(rs.h.Name())) {
-		return "the slot does not copy keys from " + from + " to " + rs.h.Name() + ": run the drill on the node that created the backup"
+	for _, p := range b.packages {
+		if p.Head.Header.Slot != slot {
+			continue
+		}
+		absent := Slot{Slot: slot}
+		for _, k := range p.Content.Keys {
+			if _, held := s.Keys[slot][me].Keys[k.Fingerprint()]; !held {
+				absent.Keys = append(absent.Keys, Key{Key: coverage.KeyName{Fingerprint: k.Fingerprint()}})
+			}
+		}
+		if len(absent.Keys) > 0 && (uses.add(absent, p) != nil || !rs.restoresAlone(actor, absent)) {
+			return false
+		}
 	}
+	return true
+}
+
+func (rs *Restores) restoresAlone(actor cluster.Actor, slot Slot) bool {
+	var prints []string
+	wanted := map[slotKey]Key{}
+	for _, k := range slot.Keys {
+		prints, wanted[slotKey{slot.Slot, k.Key.Fingerprint}] = append(prints, k.Key.Fingerprint), k
+	}
+	s, act := rs.h.State(), rs.restoreAct(actor, Opened{}, slot.Slot, prints, wanted)
+	act.ID = cluster.NewID()
+	return rs.mayRestore(actor, []string{slot.Slot}) == nil && s.CheckUses(act, actor) == nil && !s.NeedsApproval(act, actor, rs.h.Name(), rs.h.Now())
+}
+
+const notAlone = "its token does not have these keys, and restoring them there needs an approval, a confirmation or another role: " +
+	"use a backup of this token, or run the drill on a node that has the keys"
+
+// drillObstacle returns why a slot's token cannot open keys now, or "".
+func (rs *Restores) drillObstacle(b backupKeys, slot string) string {
+	seat := rs.h.State().Slots[slot].Seats[rs.h.Name()]
 	token, err := rs.around.Slots.Token(slot)
 	if err != nil {
 		return "the slot is closed: activate the slot"
