@@ -11,6 +11,11 @@ var slotActions = []action{
 		}},
 	{name: "open-slot", weight: 8, takes: aSeat, ops: "ActivateSlot", run: (*world).openSlot,
 		when: func(_ *world, t target) bool { return t.m.seats[t.slot] != nil && !t.m.open(t.slot) }},
+	{name: "test-slot", weight: 2, takes: aSeat, ops: "TestSlot", when: func(_ *world, t target) bool { return t.m.open(t.slot) },
+		run: func(w *world, t target) error {
+			_, err := w.run(t.m, "", "slots", "test", t.slot)
+			return err
+		}},
 	{name: "change-mode", weight: 3, takes: aSeat, hows: []string{"manual", "kept", "generated"}, ops: "SetMode", run: (*world).changeMode,
 		when: func(_ *world, t target) bool {
 			return t.m.open(t.slot) && t.m.seats[t.slot].mode != t.how && (t.how != "kept" || t.m.seats[t.slot].mode == "manual")

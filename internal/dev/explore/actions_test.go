@@ -11,7 +11,7 @@ import (
 
 // unexplored gives the reason for each operation of the API that may change something, but that no action calls.
 var unexplored = map[string]string{
-	"It changes nothing": "PreviewCertificate PreviewCSR PreviewRevocation InspectPackage VerifyReceipt ExportAudit TestSlot TestDestinations TestNotifications " +
+	"It changes nothing": "PreviewCertificate PreviewCSR PreviewRevocation InspectPackage VerifyReceipt ExportAudit TestDestinations TestNotifications " +
 		"Sign Decrypt CreateIdentityRequest PreviewBackupKeys CompareBackup",
 	"It needs smart cards, which the explorer does not have yet": "AddCard UseCards SetCardHolder RemoveCard CreateCardRequest AnswerDrillCard " +
 		"AnswerBackupCard HandOverCard CreateHandOverRequest RemoveCustodianCard AddCustodianCard CreateCustodianCardRequest " +
