@@ -114,6 +114,7 @@ func degraded(v *situation.Situation) *situation.Situation {
 			s.State, s.Reason = cluster.Broken, "module softhsm is not running: its process ended"
 		case 2:
 			s.State, s.Reason, s.Loose, s.CodeRefused = cluster.Down, "the token refuses the stored code", 2, true
+			s.Unsupported = 3
 			s.CodeRefused = true
 		}
 		seat := v.State.Slots[s.Label].Seats["node3"]

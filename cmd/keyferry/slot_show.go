@@ -43,6 +43,11 @@ func (a *app) slotShow() *cobra.Command {
 			return a.show(v, cmp.Or(errStatus, errKeys, errPurposes, errPrograms), func(row func(...any)) {
 				row("Slot", label)
 				row("Keys", keysText(v.Keys, keys))
+				for _, t := range list.Here {
+					if t.Label == label && t.Unsupported > 0 {
+						row("Not supported", count(t.Unsupported, "object")+" on "+t.Node+", which Keyferry neither copies nor backs up")
+					}
+				}
 				row("Programs", cmp.Or(strings.Join(each(programs, func(p listedProgram) string { return p.Name + " (" + p.Kind + ")" }), ", "), "none"))
 				row("Synchronization", syncWord(v.Sync.Mode))
 				row("Allowed purposes", cmp.Or(strings.Join(purposes.Uses, ", "), "none"))

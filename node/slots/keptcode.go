@@ -171,6 +171,15 @@ func (s *table) noDestroy(module string) bool {
 	return seat.NoDestroy
 }
 
+// unsupported is hsm.Token.Unsupported for an open slot. The caller holds table.mu.
+func (s *table) unsupported(t *seat) int {
+	mod, err := s.around.Module(t.rec.Module)
+	if err != nil || !t.open {
+		return 0
+	}
+	return mod.Token(t.rec.Serial).Unsupported()
+}
+
 // unnoticed is hsm.Module.Unnoticed for an open slot. The caller holds table.mu.
 func (s *table) unnoticed(t *seat) string {
 	mod, err := s.around.Module(t.rec.Module)

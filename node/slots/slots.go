@@ -172,6 +172,8 @@ type View struct {
 	Named     string               `json:"code_named,omitempty"` // "user" or "key": its code begins with the name of a user, or the number of a key
 	Same      cluster.List[string] `json:"same_token,omitzero"`  // other nodes that see the same token: a new code has to be entered there, too
 	Unnoticed string               `json:"unnoticed,omitempty"`  // why changes by other programs may not be listed
+
+	Unsupported int `json:"unsupported,omitempty"` // the number of objects that Keyferry cannot read, and leaves alone; only the token's node knows it
 	cluster.CodeFacts
 }
 
@@ -193,7 +195,8 @@ func (s *table) Here() []View {
 			Since: since, By: by, Keys: len(inv.Keys), Loose: inv.Loose, Listed: inv.Reported, Min: t.rec.MinCode, Max: t.rec.MaxCode,
 			Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module),
 			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, CodeFacts: t.rec.facts(),
-			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
+			Unsupported: s.unsupported(t),
+			Custodians:  awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
 		})
 	}
 	return list
