@@ -9,11 +9,13 @@ import (
 	"sync"
 	"testing"
 	"time"
+	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -90,7 +92,7 @@ func joinRig(t *testing.T, m *Member, code string) rigNode {
 		}
 	}
 	node := rigNode{Member: m, newToken: refused == nil}
-	nodetest.Eventually(t, "the self-test on "+m.Name(), func() bool {
+	await.Until(t, 5*time.Minute, "the self-test on "+m.Name(), func() bool { // that of NSS is slow on a busy machine
 		m.Modules.Wake()
 		found, _ := m.Modules.SlotTest(rigSlot)
 		node.tested = found.Abilities
