@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
 )
@@ -39,7 +40,8 @@ var mild = [][]string{
 	// softhsm/SoftHSMv2#128
 	{"stops-reading"},
 	// OpenSC/OpenSC#848, open-eid/esteid-pkcs11#5, tpm2-software/tpm2-pkcs11#203; with CKR_OK, latchset/kryoptic#435
-	{"hides * 121", "hides */2 10A; hides */2 106", "hides */3 120", "hides */3 122", "hides * 40000600 0; hides * 210 0", "hides * 171; hides * 172; hides * 163"},
+	{"hides * 121", "hides */2 10A; hides */2 106", "hides */3 120", "hides */3 122",
+		"hides * 40000600 0; hides * 210 0", "hides * 171; hides * 172; hides * 163"},
 	// Allowed by PKCS#11
 	{"finds-one"},
 	{"lacks 9", "lacks 1054"},
@@ -127,4 +129,17 @@ func (c combination) shrink(fails func(combination) bool) combination {
 		}
 	}
 	return c
+}
+
+func TestShrink(t *testing.T) {
+	got := parse("a; b; c; d; e").shrink(func(c combination) bool {
+		has := func(s string) bool { return slices.Contains(c, s) }
+		return has("b") && has("d") && (has("e") || !has("a")) // e is needed until a has gone
+	})
+	if got.String() != "b; d" {
+		t.Errorf("shrunk to %s", got)
+	}
+	if got := parse("a; b").shrink(func(combination) bool { return true }); len(got) > 0 {
+		t.Errorf("a fault that needs no switch: %s", got)
+	}
 }

@@ -115,7 +115,8 @@ func (all objects) without(others objects) objects {
 func (all objects) String() string {
 	var names []string
 	for _, o := range all {
-		names = append(names, fmt.Sprintf("class %.1x, type %.1x, ID %q, label %q", o[pkcs11.CKA_CLASS], o[pkcs11.CKA_KEY_TYPE], o[pkcs11.CKA_ID], o[pkcs11.CKA_LABEL]))
+		names = append(names, fmt.Sprintf("class %.1x, type %.1x, ID %q, label %q",
+			o[pkcs11.CKA_CLASS], o[pkcs11.CKA_KEY_TYPE], o[pkcs11.CKA_ID], o[pkcs11.CKA_LABEL]))
 	}
 	return strings.Join(names, "; ")
 }
