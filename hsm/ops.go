@@ -10,6 +10,7 @@ import (
 const (
 	OpOpen      = "open"       // OpenArgs -> Info: load and initialize the module; the first call
 	OpInfo      = "info"       // Empty -> Info
+	OpStopTests = "stop-tests" // Empty -> Empty: running self-tests end with Stale after their current step
 	OpInitToken = "init-token" // InitTokenArgs -> InitTokenReply
 	OpLogin     = "login"      // CodeArgs -> Empty
 	OpLogout    = "logout"     // TokenArgs -> Empty

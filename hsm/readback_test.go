@@ -109,3 +109,46 @@ func TestSweepNeedsProof(t *testing.T) {
 		})
 	}
 }
+
+// Nodes compare the subject of a public key, so it is listed also where a module does not store or change it.
+func TestSubjectIsKept(t *testing.T) {
+	t.Parallel()
+	s := newStoring(t, "ignores C_CreateObject/2 101\nmissing C_SetAttributeValue\n")
+	to := newReceiver(t, s.Token)
+	envelope, incoming := send(t, s.Token, to, generate(t, s.Token, kinds[0], 1))
+	like := incoming[0]
+	like.ID, like.PublicStored.ID, like.PublicStored.Subject = []byte{2}, []byte{2}, []byte("first")
+	if a := receive(t, to, envelope, []hsm.Incoming{like})[0]; a.Err != nil {
+		t.Fatal(a.Err)
+	}
+	if err := s.module.Restart(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	k := newest(t, s.Token, like.ID)
+	like.PublicStored.Subject = []byte("second")
+	changed := need(s.Adapt(t.Context(), []hsm.Adaptation{{Key: k, Like: like}}))(t)
+	if got := fmt.Sprintf("%s %s", k.PublicStored.Subject, newest(t, s.Token, like.ID).PublicStored.Subject); got != "first second" || changed[0].Err != nil {
+		t.Errorf("the subjects were %q: %v", got, changed[0].Err)
+	}
+}
+
+// An activation restarts the module, and does not wait for the end of a slow self-test.
+func TestSelfTestGivesWay(t *testing.T) {
+	t.Parallel()
+	s := newStoring(t, "")
+	s.faulty.Set(t, hsmtest.Fault{Call: "C_UnwrapKey", Do: hsmtest.Slow, Value: 500}) // longer in all than a restart waits
+	why := make(chan string, 1)
+	go func() {
+		tested, err := s.SelfTest(t.Context())
+		why <- fmt.Sprint(hsm.Travels(tested, hsm.OnlyReceive), err)
+	}()
+	time.Sleep(200 * time.Millisecond)
+	if err := s.module.Restart(t.Context()); err != nil {
+		t.Error(err)
+	}
+	s.faulty.Set(t)
+	if got := <-why; got != "<nil>" {
+		t.Errorf("the self-test says: %s", got)
+	}
+	s.wantsOnly(t, "both self-tests", nil)
+}

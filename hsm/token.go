@@ -417,6 +417,6 @@ func (t *Token) SelfTest(ctx context.Context) ([]Ability, error) {
 	} else if why != "" {
 		return []Ability{{Name: moveKeys, Note: why}, {Name: HoldIdentity, Note: "the device or its module is too old for the tests"}}, nil
 	}
-	r, err := once[SelfTestReply](ctx, t.module, OpSelfTest, TokenArgs{t.Serial}, selfDeadline)
+	r, err := t.selfTest(ctx)
 	return r.Abilities, err
 }

@@ -206,14 +206,24 @@ func (w *worker) adaptPublic(s pkcs11.SessionHandle, view tokenView, own []pkcs1
 		if !bytes.Equal(o.values[pkcs11.CKA_SUBJECT], p.Subject) {
 			more = append(more, attr(pkcs11.CKA_SUBJECT, p.Subject))
 		}
-		return w.setNames(s, view, h, p.ID, p.Label, more...)
+		err := w.setNames(s, view, h, p.ID, p.Label, more...)
+		if !w.profile.Complete && (isPermanent(err) || refusesTemplate(err)) { // perhaps for the subject
+			err = w.setNames(s, view, h, p.ID, p.Label)
+		}
+		if err != nil {
+			return err
+		}
+		return w.keepSubject(s, h, a.Like.Key)
 	}
 	template, err := w.publicObject(a.Like.Key)
 	if err != nil {
 		return err
 	}
-	_, err = w.put(s, template)
-	return err
+	h, err := first(w.put(s, template))
+	if err != nil {
+		return err
+	}
+	return w.keepSubject(s, h, a.Like.Key)
 }
 
 // setNames sets CKA_ID and CKA_LABEL if they differ, together with the attributes in more.

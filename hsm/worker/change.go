@@ -34,6 +34,7 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 			if err != nil {
 				return err
 			}
+			t.cache.stale = t.cache.stale || !w.profile.Complete // a kept subject changes no object
 			for _, k := range a.Keys {
 				h := pkcs11.ObjectHandle(k.Ref.Handle)
 				reply.Keys = append(reply.Keys, f(s, view, h, k))
@@ -222,7 +223,7 @@ func (w *worker) sealOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.Object
 	case w.profile.NoSeal:
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "this module lets keys leave the token although CKA_EXTRACTABLE is false; nothing was changed"}
 	case view[h].bool(pkcs11.CKA_EXTRACTABLE) && !w.recognizable(s, h, view[h], k):
-		err = &hsm.Error{Code: hsm.Unsupported, Detail: "a key that cannot leave its token could not show here any more which one it is; nothing was changed"}
+		err = &hsm.Error{Code: hsm.Unsupported, Detail: "once it is not extractable, this key could no longer prove which one it is; nothing was changed"}
 	case view[h].bool(pkcs11.CKA_EXTRACTABLE):
 		if err = w.ctx.SetAttributeValue(s, h, attributes{attr(pkcs11.CKA_EXTRACTABLE, false)}); err == nil {
 			err = w.sealed(s, h)

@@ -16,6 +16,7 @@ import (
 type selfTest struct {
 	w          *worker
 	serial     string
+	stops      uint64               // of the worker when the test began
 	lasting    pkcs11.SessionHandle // has the transport keys
 	transports map[string]transportKey
 	advised    bool // a note has the profile's advice, which the others need not repeat
@@ -29,7 +30,7 @@ func (w *worker) selfTest(a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) 
 		if reply.Abilities = hsm.Untried(); w.profile.NoOwnKeys {
 			return nil
 		}
-		t := &selfTest{w: w, serial: a.Serial, lasting: s, transports: map[string]transportKey{}, left: w.sweepTemporary(token, s)}
+		t := &selfTest{w: w, serial: a.Serial, stops: w.stops.Load(), lasting: s, transports: map[string]transportKey{}, left: w.sweepTemporary(token, s)}
 		tested := t.all()
 		switch t.discard(s); {
 		case t.aborted != nil || interrupted(t.left):
@@ -46,12 +47,20 @@ func (w *worker) selfTest(a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) 
 	return reply, failure("token "+a.Serial, err)
 }
 
+func (w *worker) stopTests(hsm.Empty) (hsm.Empty, error) {
+	w.stops.Add(1)
+	return hsm.Empty{}, nil
+}
+
 func (t *selfTest) discard(s pkcs11.SessionHandle) {
 	t.left = cmp.Or(t.left, t.w.writing(func() error { return t.w.ctx.discard(s) }))
 }
 
 // step runs a test in a session of its own, and destroys its keys.
 func (t *selfTest) step(test func(*transfer) error) (err error) {
+	if t.w.stops.Load() != t.stops {
+		t.aborted = &hsm.Error{Code: hsm.Stale}
+	}
 	if err := cmp.Or(t.aborted, t.left); err != nil {
 		return err
 	}

@@ -31,6 +31,8 @@ type worker struct {
 	last     uint64
 
 	wrappings *wrappings
+	subjects  *subjects
+	stops     atomic.Uint64 // counts the requests to stop self-tests
 
 	// born has the public keys of the keys that were created with the protection of a domain.
 	born sync.Map
@@ -115,6 +117,7 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpEnd:       operation((*worker).end),
 	hsm.OpTouch:     operation((*worker).touch),
 	hsm.OpSelfTest:  operation((*worker).selfTest),
+	hsm.OpStopTests: operation((*worker).stopTests),
 	hsm.OpCreates:   operation((*worker).creates),
 	hsm.OpPIVSlots:  operation((*worker).pivSlots),
 	hsm.OpWritePIV:  operation((*worker).writePIV),
