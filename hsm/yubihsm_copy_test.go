@@ -48,11 +48,14 @@ func TestYubiHSMKeepsNamesAndUsages(t *testing.T) {
 	} {
 		to := newWholeReceiver(t, tok)
 		envelope, incoming := send(t, from, to, keys...)
+		incoming[1].Rules = hsm.NotModifiable
 		for i, a := range receive(t, to, envelope, incoming) {
 			if a.Err != nil {
 				t.Errorf("%s to %s: %v", keys[i].Label, name, a.Err)
 			} else if k := newest(t, tok, keys[i].ID); k.Label != keys[i].Label || k.PublicStored.Label != k.Label || k.Usage&keys[i].Usage != keys[i].Usage {
 				t.Errorf("%s has %+v", name, k)
+			} else if k.Rules != incoming[i].Rules || keys[i].Rules != 0 { // the module's own would keep other copies from being renamed
+				t.Errorf("%s has the rules %v, and the original %v", name, k.Rules.Names(), keys[i].Rules.Names())
 			}
 		}
 	}

@@ -186,7 +186,7 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view tokenView, own []
 	if err == nil {
 		view[h] = object{class: pkcs11.CKO_CERTIFICATE, values: map[uint][]byte{pkcs11.CKA_VALUE: c.DER, pkcs11.CKA_ID: c.ID}}
 	}
-	return err
+	return refusedCertificate(err, c)
 }
 
 func (w *worker) adaptPublic(s pkcs11.SessionHandle, view tokenView, own []pkcs11.ObjectHandle, a hsm.Adaptation) error {

@@ -21,7 +21,7 @@ func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []created, 
 		h, err := w.storeOne(tr, besideKey(pkcs11.CKO_CERTIFICATE, c.ID, c.DER), certificateAttributes(c))
 		made = append(made, h...)
 		if err != nil {
-			return made, fmt.Errorf("its certificate: %w", err)
+			return made, refusedCertificate(err, c)
 		}
 	}
 	if k.Class == hsm.PrivateKey && k.PublicObject {
@@ -36,6 +36,16 @@ func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []created, 
 		}
 	}
 	return made, nil
+}
+
+// refusedCertificate says which object the module has refused, if it has.
+func refusedCertificate(err error, c hsm.Certificate) error {
+	if !refusesTemplate(err) {
+		return err
+	}
+	e := failure("", err).(*hsm.Error)
+	e.Advice = fmt.Sprintf("The HSM does not store its certificate, which has %d bytes. If that is too large, issue a smaller one, or use another HSM", len(c.DER))
+	return e
 }
 
 // publicObject returns the template of the public key object of a private key, as it is at the source.

@@ -34,7 +34,7 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 			if err != nil {
 				return err
 			}
-			t.cache.stale = t.cache.stale || !w.profile.Complete // a kept subject changes no object
+			t.cache.stale = t.cache.stale || !w.profile.Complete // a kept attribute changes no object
 			for _, k := range a.Keys {
 				h := pkcs11.ObjectHandle(k.Ref.Handle)
 				reply.Keys = append(reply.Keys, f(s, view, h, k))

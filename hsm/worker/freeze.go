@@ -24,6 +24,11 @@ func (w *worker) freezePair(s pkcs11.SessionHandle, view tokenView, key pkcs11.O
 	if err := w.mayDestroy(); err != nil {
 		return err
 	}
+	if w.profile.Terse { // the device has that rule for all keys
+		return w.keep(s, k, func(p *keptPair) {
+			p.HasRules, p.Rules, p.PublicRules = true, k.Rules|hsm.NotModifiable, k.PublicStored.Rules|hsm.NotModifiable
+		})
+	}
 	if err := w.freezeObject(s, view, key, k); err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func (w *worker) unwrap(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 			err = w.openHead(tr, k)
 		}
 		if err == nil {
-			one, err = w.importWithSubject(tr, k, a.Challenge)
+			one, err = w.keepAndImport(tr, k, a.Challenge)
 		}
 		one.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
 		reply.Keys = append(reply.Keys, one)

@@ -183,5 +183,9 @@ func mismatch(call string, a *pkcs11.Attribute) error {
 	case a.Type == pkcs11.CKA_EXTRACTABLE, a.Type == pkcs11.CKA_SENSITIVE:
 		detail = "it gives the key less protection than intended (" + attributeNames[a.Type] + ")"
 	}
-	return &hsm.Error{Code: hsm.Unsupported, Call: call, Detail: "in " + call + ", " + detail + ", and does not let that be changed"}
+	e := &hsm.Error{Code: hsm.Unsupported, Call: call, Detail: "in " + call + ", " + detail + ", and does not let that be changed"}
+	if a.Type == pkcs11.CKA_ALLOWED_MECHANISMS {
+		e.Advice = "The copy would allow more mechanisms than the original. Use an HSM that keeps this restriction, or the HSM's own tools"
+	}
+	return e
 }

@@ -227,7 +227,7 @@ func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) {
 	c.generation = w.generations.Add(1)
 	c.stale = false
 	c.reply = w.assemble(w.withoutSynthetic(c.objects))
-	w.subjects.addTo(w.ctx.serialOf(t.slot), c.reply.Keys)
+	w.kept.addTo(w.ctx.serialOf(t.slot), c.reply.Keys)
 	c.reply.Unkept.Certificates = w.profile.NoCertificates
 	if w.profile.Creation == hsm.InCloudKMS {
 		w.readKMSAlgorithms(s, c.reply.Keys)

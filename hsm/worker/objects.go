@@ -315,8 +315,8 @@ func (w *worker) key(h pkcs11.ObjectHandle, o object, public, certs []object) hs
 			Start: date(p.values[pkcs11.CKA_START_DATE]), End: date(p.values[pkcs11.CKA_END_DATE]), Rules: rulesOf(p) &^ hsm.NotPrivate} // public keys are not
 	}
 	if w.profile.Terse && k.Local { // the module says so of each key, and nobody has asked for it
-		k.Rules &^= hsm.NotCopyable
-		k.PublicStored.Rules &^= hsm.NotCopyable
+		k.Rules &^= constantRules
+		k.PublicStored.Rules &^= constantRules
 	}
 	for _, c := range certs {
 		if l := label(c); k.Alias == "" || l != "" && l < k.Alias {

@@ -38,7 +38,7 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 	}
 	w.epoch, w.direct, w.files = a.Epoch, direct, a.Files
 	w.ctx = newLibrary(ctx, direct, openJournal(a.Journal))
-	w.subjects = openSubjects(a.Journal)
+	w.kept = openKeeper(a.Journal)
 	w.ctx.identityOf = w.identityOf
 	names, err := w.names()
 	if err != nil {

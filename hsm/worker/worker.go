@@ -31,7 +31,7 @@ type worker struct {
 	last     uint64
 
 	wrappings *wrappings
-	subjects  *subjects
+	kept      *keeper
 	stops     atomic.Uint64 // counts the requests to stop self-tests
 
 	// born has the public keys of the keys that were created with the protection of a domain.
@@ -292,6 +292,9 @@ func explain(err error, kind hsm.Code, object, why string) error {
 
 // nameOf is the CKR_ name of a return value.
 func nameOf(code pkcs11.Error) string {
+	if code == pkcs11.CKR_ACTION_PROHIBITED { // which miekg/pkcs11 has no name for
+		return "CKR_ACTION_PROHIBITED"
+	}
 	text := code.Error() // "pkcs11: 0x5: CKR_GENERAL_ERROR"
 	if i := strings.LastIndex(text, "CKR_"); i >= 0 {
 		return text[i:]
