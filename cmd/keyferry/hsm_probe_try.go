@@ -111,6 +111,9 @@ func (a *app) rehearse(ctx context.Context, cfg hsm.Config, f tryFlags) (none re
 	}
 	for i, t := range tokens {
 		code, err := a.readSecret(prompts[i])
+		if maker := t.Profile().Maker; err == nil && !maker.Takes(code) {
+			err = &hsm.Error{Code: hsm.CodeForm, Advice: strings.TrimSuffix(maker.Code, ".")}
+		}
 		if err == nil {
 			err = t.Login(ctx, code, false)
 		}

@@ -132,6 +132,7 @@ var likeOthers = map[string]string{
 	"token: protect":      "the copy is verified before the original is destroyed, and the next attempt finds it",
 	"token: touch":        "it leaves nothing",
 	"token: self-test":    "it leaves nothing",
+	"token: stop-tests":   "it writes nothing",
 	// These write nothing that lasts.
 	"token: open": "", "token: info": "", "token: login": "", "token: logout": "", "token: objects": "", "token: glance": "", "token: glanced": "", "token: reread": "", "token: public": "", "token: sign": "",
 	"token: agree": "", "token: export": "", "token: address": "", "token: wrap": "", "token: end": "",
@@ -198,6 +199,9 @@ var writing = map[string]string{
 	"internal/peer/outbound write": "whole or not at all; what is missing is fetched again, or raises an alert",
 
 	"hsm/worker checkRoom":                  "a trial write to a file without a name",
+	"hsm/worker add":                        "the journal of new objects: without its entry, none is created",
+	"hsm/worker change":                     "attributes that a module does not store: without them, the import or change fails",
+	"internal/keys/rehearsal start":         "not on a node",
 	"hsm startProcess":                      "a lock, without contents",
 	"internal/sys/unixsock createSocket":    "a name; the next start makes it anew",
 	"internal/api/apiserver inspectPackage": "a copy that is deleted at once",
