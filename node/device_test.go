@@ -28,6 +28,11 @@ func misbehaving(t *testing.T, node string, f **hsmtest.Faulty) func(*Config) {
 			return
 		}
 		m := &c.Modules[0]
+		// The self-test gets a SoftHSM of its own. In the background, it would use up the faults that a test counts on.
+		tested, err := nodetest.SelfTestOnce(m.Path)(m.Path, func() ([]hsm.Ability, error) {
+			return hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "self-test").SelfTest(t.Context())
+		})
+		c.SelfTest = func(string, func() ([]hsm.Ability, error)) ([]hsm.Ability, error) { return tested, err }
 		var cfg hsm.Config
 		cfg, *f = hsmtest.NewFaulty(t, filepath.Dir(c.Dir), hsm.Config{Path: m.Path, Env: m.Env})
 		m.Path, m.Env = cfg.Path, cfg.Env
@@ -140,11 +145,12 @@ func TestStartsWithoutHSM(t *testing.T) {
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 1, misbehaving(t, "node1", &faulty))
 	newSlot(t, members, "demo", cluster.Generated)
-	faulty.Set(t, hsmtest.Fault{Call: "C_Initialize", Do: hsmtest.Slow, Value: 15000, Once: true})
+	faulty.Set(t, hsmtest.Fault{Call: "C_Initialize", Do: hsmtest.Slow, Value: 15000}) // each time: a second worker may start before the node stops
 	m := reopen(t, members[0])
 	if m.Identity.Open() {
 		t.Error("the node has waited for its HSM")
 	}
+	faulty.Set(t)
 	if _, err := m.Cluster.Apply(t.Context(), &cluster.PutApp{App: cluster.App{Name: "meanwhile", Restart: cluster.Restart{Kind: cluster.RestartNone}}}, console); err != nil {
 		t.Error(err)
 	}
