@@ -150,6 +150,9 @@ func passing(err error) bool {
 	if !fromHSM {
 		return acts.IsRefusal(err) // the slot was closed meanwhile
 	}
+	if e.Code == hsm.Internal { // the worker itself has failed, as when the disk has no room for its journal
+		return true
+	}
 	return tokens.Interrupted(e) || e.Code == hsm.NoToken || e.Code == hsm.NotLoggedIn || slices.Contains(passingValues, e.RV)
 }
 
