@@ -27,7 +27,8 @@ func Start(cfg hsm.Config, serial string) (m *hsm.Module, stop func(), err error
 	return m, func() {
 		m.Close()
 		os.Remove(cfg.Lock)
-		os.Remove(dir.Name()) // only if it is empty
+		os.RemoveAll(cfg.Lock + ".attributes") // what the worker has kept of the test keys
+		os.Remove(dir.Name())                  // only if it is empty
 		dir.Close()
 	}, nil
 }

@@ -242,6 +242,24 @@ func TestOneRunAtATime(t *testing.T) {
 	}
 }
 
+func TestNothingStaysInTheCache(t *testing.T) {
+	cache := t.TempDir()
+	t.Setenv("XDG_CACHE_HOME", cache)
+	d := hsmtest.Device{Name: "unknown", Code: hsmtest.Code, Limits: "manufacturer Example\nmodel HSM\nignores-changes\n"}
+	cfg, info := d.Start(t, t.TempDir(), "test")
+	m, stop, err := Start(cfg, info.Serial)
+	must(t, err)
+	r, s := &rehearsal{created: map[string]bool{}}, &side{Token: m.Token(info.Serial)}
+	if err = s.Login(t.Context(), []byte(d.Code), false); err == nil {
+		_, err = r.create(t.Context(), s, kinds[0]) // the worker keeps its subject
+	}
+	kept, _ := filepath.Glob(cache + "/*/*/*")
+	stop()
+	if left, _ := filepath.Glob(cache + "/*"); err != nil || len(kept) == 0 || len(left) > 0 {
+		t.Errorf("%q were kept, and %q are left: %v", kept, left, err)
+	}
+}
+
 func TestYubiHSM(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
