@@ -41,5 +41,8 @@ func (o Objects) since(generation uint64) Objects {
 	return o
 }
 
-// Unsupported returns Objects.Unsupported of the last listing. It does not wait.
-func (t *Token) Unsupported() int { return t.listed().Unsupported }
+// Unsupported counts the objects that the last listing could not read, in part or at all. It does not wait.
+func (t *Token) Unsupported() int {
+	o := t.listed()
+	return o.Unsupported + o.Unread
+}

@@ -285,6 +285,20 @@ func TestSweepUnreadable(t *testing.T) {
 	works(t, "the key", b.one)
 }
 
+// An object that the module fails to read may be a key without a backup, so it must be shown somewhere.
+func TestUnreadIsCounted(t *testing.T) {
+	t.Parallel()
+	s := newStoring(t, "")
+	generate(t, s.Token, kinds[0], 1)
+	s.faulty.Set(t, hsmtest.Fault{Call: "C_GetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_ERROR})
+	if err := s.module.Restart(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if o := objects(t, s.Token); s.Unsupported() != 2 {
+		t.Errorf("%d are counted of %+v", s.Unsupported(), o)
+	}
+}
+
 // TestForgetWhileRestarting closes a token for good while the module is started anew. Nothing that was forgotten is given
 // to it: the token would count that as a wrong code.
 func TestForgetWhileRestarting(t *testing.T) {

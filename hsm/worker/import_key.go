@@ -288,7 +288,7 @@ func purpose(k hsm.Key, u hsm.Usage) attributes {
 	return a
 }
 
-// mayProve tells whether a key that may sign may do so by the mechanism of its proof.
+// mayProve reports whether a key that may sign may do so by the mechanism of its proof.
 func mayProve(k hsm.Key) bool {
 	if len(k.Mechanisms) == 0 {
 		return true

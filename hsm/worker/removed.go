@@ -2,7 +2,7 @@ package worker
 
 import "github.com/miekg/pkcs11"
 
-// The YubiHSM's module shows an unplugged device as present and logged in. It would log in to the next device by itself, and give that
+// The YubiHSM's module shows an unplugged device as present and logged in. It would log in to the next device automatically, and give that
 // the old serial number. So a token whose device was away stays closed, until the daemon opens it in a new worker.
 
 // note returns err, and closes the token if that says that its device is away.
