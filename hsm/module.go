@@ -77,9 +77,10 @@ type Module struct {
 	doubts chan struct{} // whether all tokens are open that should be
 	wrote  chan struct{} // so others may have been overlooked
 
-	watched atomic.Bool // see files.go
-	profile atomic.Pointer[Profile]
-	loaded  loadedKey
+	restarts atomic.Int32 // calls of Restart that wait
+	watched  atomic.Bool  // see files.go
+	profile  atomic.Pointer[Profile]
+	loaded   loadedKey
 }
 
 // Start starts the child and returns at once; calls wait until it is up.
@@ -393,7 +394,7 @@ func (m *Module) guard(op string, f func() error) error {
 
 // repeatable are the operations that may be done twice. When the child ends during one of them, the
 // next child is asked.
-var repeatable = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpReread: true, OpPublic: true, OpContents: true, OpSweep: true, OpSelfTest: true, OpProveDomain: true, OpCreates: true, OpCatalog: true}
+var repeatable = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpReread: true, OpPublic: true, OpContents: true, OpSweep: true, OpProveDomain: true, OpCreates: true, OpCatalog: true}
 
 // once enters, calls and leaves.
 func once[R any](ctx context.Context, m *Module, op string, args any, limit time.Duration) (R, error) {
@@ -417,6 +418,8 @@ func once[R any](ctx context.Context, m *Module, op string, args any, limit time
 func (m *Module) Restart(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, drainDeadline)
 	defer cancel()
+	m.restarts.Add(1)
+	defer m.restarts.Add(-1)
 	m.mu.Lock()
 	before := m.up
 	m.draining = before != nil

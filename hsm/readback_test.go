@@ -142,9 +142,11 @@ func TestSelfTestGivesWay(t *testing.T) {
 		tested, err := s.SelfTest(t.Context())
 		why <- fmt.Sprint(hsm.Travels(tested, hsm.OnlyReceive), err)
 	}()
-	time.Sleep(200 * time.Millisecond)
-	if err := s.module.Restart(t.Context()); err != nil {
-		t.Error(err)
+	for i := range 7 { // as when an officer activates many slots
+		time.Sleep(200 * time.Millisecond)
+		if err := s.module.Restart(t.Context()); err != nil {
+			t.Errorf("restart %d: %v", i+1, err)
+		}
 	}
 	s.faulty.Set(t)
 	if got := <-why; got != "<nil>" {

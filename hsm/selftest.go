@@ -3,39 +3,38 @@ package hsm
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// A self-test can take minutes, and an activation must not fail for that. So the test gives way to a restart, and begins again.
-const (
-	mostYields    = 5
-	yieldInterval = time.Second
-)
+const yieldInterval = time.Second
 
+// selfTest gives way to each restart and begins again: it can take minutes, and an activation must not fail for that.
 func (t *Token) selfTest(ctx context.Context) (SelfTestReply, error) {
-	for range mostYields {
-		r, err := t.selfTestUntilRestart(ctx)
-		if CodeOf(err) == Down {
-			break
-		}
-		if CodeOf(err) != Stale {
+	crashed := false
+	for began := time.Now(); time.Since(began) < selfDeadline; {
+		r, yielded, err := t.selfTestUntilRestart(ctx)
+		if CodeOf(err) == Down && !crashed {
+			crashed = true
+		} else if !yielded {
 			return r, err
 		}
 	}
-	return once[SelfTestReply](ctx, t.module, OpSelfTest, TokenArgs{t.Serial}, selfDeadline)
+	return SelfTestReply{}, &Error{Code: Timeout, Object: t.name(), Detail: "its self-test was interrupted by restarts of the module"}
 }
 
-func (t *Token) selfTestUntilRestart(ctx context.Context) (SelfTestReply, error) {
+func (t *Token) selfTestUntilRestart(ctx context.Context) (r SelfTestReply, yielded bool, err error) {
 	m := t.module
 	l, err := m.enter(ctx)
 	if err != nil {
-		return SelfTestReply{}, err
+		return r, false, err
 	}
 	defer l.leave()
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	done := make(chan struct{})
 	defer close(done)
+	var stopped atomic.Bool
 	watching.Go(func() {
 		for {
 			select {
@@ -43,13 +42,15 @@ func (t *Token) selfTestUntilRestart(ctx context.Context) (SelfTestReply, error)
 				return
 			case <-time.After(yieldInterval):
 			}
-			m.mu.Lock()
-			draining := m.draining
-			m.mu.Unlock()
-			if draining {
+			if m.restarts.Load() > 0 {
+				stopped.Store(true)
 				call[Empty](ctx, l, OpStopTests, Empty{}, selfDeadline) // otherwise the restart waits
 			}
 		}
 	})
-	return call[SelfTestReply](ctx, l, OpSelfTest, TokenArgs{t.Serial}, selfDeadline)
+	r, err = call[SelfTestReply](ctx, l, OpSelfTest, TokenArgs{t.Serial}, selfDeadline)
+	if CodeOf(err) == Down {
+		m.retire(l.p)
+	}
+	return r, CodeOf(err) == Stale && (stopped.Load() || m.restarts.Load() > 0), err // another token's test may have stopped all
 }
