@@ -459,7 +459,10 @@ func equalNodes(a, b cluster.Node) bool {
 func (m *Member) maintain(ctx context.Context) {
 	tick := time.NewTicker(time.Minute)
 	defer tick.Stop()
+	task := m.host.Work.Begin("self-tests")
+	defer task.End()
 	for {
+		task.Resume()
 		if !m.Identity.Open() {
 			if err := m.Identity.open(ctx); err != nil {
 				m.log.Error("the admin token cannot be activated", "error", err)
@@ -469,6 +472,7 @@ func (m *Member) maintain(ctx context.Context) {
 		m.renewal.changeOver(ctx)
 		m.keepLeaf()
 		m.Modules.Test(ctx)
+		task.Pause(func() bool { return len(m.Modules.Untested) > 0 })
 		select {
 		case <-tick.C:
 		case <-m.Modules.Untested:

@@ -24,3 +24,6 @@ func (m *Member) Overdue() []acts.Overdue {
 	slices.SortFunc(list, func(a, b acts.Overdue) int { return cmp.Or(cmp.Compare(a.What, b.What), cmp.Compare(a.Name, b.Name)) })
 	return list
 }
+
+// Pending names the jobs, scans, copies, backups and self-tests that run or are about to. Tests wait for them with nodetest.Settle.
+func (m *Member) Pending() []string { return m.host.Work.Pending() }

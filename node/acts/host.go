@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/pending"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -29,6 +30,7 @@ type Host struct {
 	Acts    *Recorder
 	Jobs    *Jobs
 	Overdue *OverdueList
+	Work    *pending.Work
 
 	views *cluster.Views
 }
@@ -36,6 +38,7 @@ type Host struct {
 // NewHost completes h.
 func NewHost(h Host) *Host {
 	h.Acts, h.Jobs, h.Overdue, h.views = newRecorder(&h), newJobs(&h), &OverdueList{}, new(cluster.Views)
+	h.Work = new(pending.Work)
 	return &h
 }
 

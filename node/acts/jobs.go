@@ -109,7 +109,9 @@ func (j *Jobs) start(job *Job, f func(context.Context, *Progress) error) *Job {
 	j.mu.Lock()
 	j.running[job.ID] = job
 	j.mu.Unlock()
+	task := j.h.Work.Begin(job.Kind + " of " + job.Object)
 	j.tasks.Go(func() {
+		defer task.End()
 		err := f(j.ctx, &Progress{j, job})
 		j.mu.Lock()
 		job.State, job.Ended, job.err = JobDone, time.Now().UTC(), err

@@ -24,7 +24,10 @@ func (b *Backups) Watch(ctx context.Context) {
 	context.AfterFunc(ctx, func() { close(b.closing) })
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
+	task := b.h.Work.Begin("backups")
+	defer task.End()
 	for {
+		task.Resume()
 		s, changed := b.h.Cluster.Watch()
 		looked, next := time.Now(), maxCheckInterval
 		if b.h.Member() == nil {
@@ -34,6 +37,7 @@ func (b *Backups) Watch(ctx context.Context) {
 			next = min(b.startSurveys(ctx, &tasks), b.startBackup(ctx, s, &tasks))
 		}
 		b.report(ctx)
+		task.Pause(func() bool { return b.h.State() != s || b.working() || len(b.wake) > 0 })
 		select {
 		case <-changed:
 		case <-b.wake:
@@ -123,4 +127,11 @@ func Scheduled(plan cluster.BackupPlan, node string, now time.Time) time.Time {
 // Every returns the interval between two backups.
 func Every(plan cluster.BackupPlan) time.Duration {
 	return time.Duration(cmp.Or(plan.Every, 24)) * time.Hour
+}
+
+// working reports whether a destination is being written or listed.
+func (b *Backups) working() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.ContainsFunc(b.all(), func(t *target) bool { return t.storing || t.surveyRunning })
 }

@@ -34,7 +34,10 @@ type listedCopy struct {
 func (e *Escrow) Verify(ctx context.Context) {
 	tried := map[string]time.Time{} // by digest: when a copy did not pass
 	backoff := retry.Backoff{First: verifyRetry, Most: verifyMaxRetry}
+	task := e.h.Work.Begin("verification of escrow")
+	defer task.End()
 	for {
+		task.Resume()
 		s, changed := e.h.Cluster.Watch()
 		pause := verifyPause
 		if due := e.due(s, tried); len(due) > 0 {
@@ -49,6 +52,7 @@ func (e *Escrow) Verify(ctx context.Context) {
 		} else {
 			backoff.Reset()
 		}
+		task.Pause(func() bool { return e.h.State() != s })
 		if retry.Sleep(ctx, pause) != nil {
 			return
 		}

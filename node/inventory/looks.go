@@ -32,7 +32,10 @@ func (k *Keys) Watch(ctx context.Context) {
 	var followers sync.WaitGroup
 	defer followers.Wait()
 	known := map[string]reportSettings{}
+	task := k.h.Work.Begin("inventory")
+	defer task.End()
 	for nudged := false; ; {
+		task.Resume()
 		state := k.h.State()
 		for _, label := range k.slots.Active() {
 			k.mu.Lock()
@@ -49,6 +52,7 @@ func (k *Keys) Watch(ctx context.Context) {
 				signal(s.wake)
 			}
 		}
+		task.Pause(func() bool { return len(k.wake) > 0 })
 		select {
 		case <-k.wake:
 			nudged = true
@@ -78,8 +82,12 @@ func (k *Keys) Written(module, serial string) {
 func (k *Keys) scanLoop(ctx context.Context, label string, s *slotScan) {
 	var p pace
 	logged := ""
+	task := k.h.Work.Begin("scan of slot/" + label)
+	defer task.End()
 	for depth := hsm.LookNames; ctx.Err() == nil && slices.Contains(k.slots.Active(), label); depth = k.await(ctx, s, &p) {
+		task.Resume()
 		o, err := k.scanSlot(ctx, label, s, depth, scanTimeLimit)
+		task.Pause(func() bool { return len(s.wake)+len(s.written) > 0 })
 		if err == nil {
 			logged = ""
 			p.watched, o.overtaken = k.watched(label), len(s.written) > 0

@@ -183,7 +183,10 @@ const (
 func (y *engine) Travel(ctx context.Context) {
 	wasFull := false
 	var pace pace
+	task := y.h.Work.Begin("synchronization")
+	defer task.End()
 	for {
+		task.Resume()
 		s, changed := y.h.Cluster.Watch()
 		began := time.Now()
 		next := began.Add(maxIdle)
@@ -203,6 +206,7 @@ func (y *engine) Travel(ctx context.Context) {
 			y.uptime.interruptAll()
 			next = began.Add(time.Second)
 		}
+		task.Pause(func() bool { return y.h.State() != s || y.tasks.running("") > 0 || len(y.tasks.wake) > 0 })
 		if retry.Sleep(ctx, pace.after(began, time.Now())) != nil {
 			return
 		}

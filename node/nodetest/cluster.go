@@ -3,7 +3,6 @@ package nodetest
 import (
 	"io"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -38,7 +37,10 @@ func CatchUp[R Replica](t testing.TB, with R, others ...R) {
 }
 
 // selfTested caches the result of the first self-test of SoftHSM.
-var selfTested atomic.Pointer[[]hsm.Ability]
+var selfTested struct {
+	sync.Mutex
+	found []hsm.Ability
+}
 
 // SelfTestOnce returns a node.Config.SelfTest that tests SoftHSM once for all nodes of this process, and other libraries each
 // time. The self-test generates RSA keys, which takes longer than everything else that a new node does.
@@ -47,12 +49,14 @@ func SelfTestOnce(softHSM string) func(string, func() ([]hsm.Ability, error)) ([
 		if path != softHSM {
 			return test()
 		}
-		if known := selfTested.Load(); known != nil {
-			return *known, nil
+		selfTested.Lock()
+		defer selfTested.Unlock()
+		if selfTested.found != nil {
+			return selfTested.found, nil
 		}
 		found, err := test()
 		if err == nil {
-			selfTested.Store(&found)
+			selfTested.found = found
 		}
 		return found, err
 	}

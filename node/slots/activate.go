@@ -211,7 +211,10 @@ const maxConcurrentReports = 8
 
 // Follow opens generated slots, finishes interrupted code changes, and reports the state of each slot, until ctx is done.
 func (s *Slots) Follow(ctx context.Context) {
+	task := s.h.Work.Begin("activation")
+	defer task.End()
 	for {
+		task.Resume()
 		s.finishCreations(ctx)
 		s.reportRemovals(ctx)
 		s.mu.Lock()
@@ -244,6 +247,7 @@ func (s *Slots) Follow(ctx context.Context) {
 			})
 		}
 		work.Wait()
+		task.Pause(func() bool { return len(s.wake) > 0 })
 		select {
 		case <-s.wake:
 		case <-time.After(5 * time.Second):
