@@ -13,15 +13,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // shell runs a script in a folder with the test vector as backup.tar and, unpacked, in x. It returns the file that the script has
 // written to out.
 func shell(t *testing.T, script string) []byte {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs tar and other programs")
-	}
+	testenv.Extended(t)
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "backup.tar"), vector(t), 0o600))
 	cmd := exec.Command("sh", "-ec", "SEVEN=$(command -v 7zz || echo 7z); mkdir x; tar -xf backup.tar -C x; chmod u+w x/*\n"+script)

@@ -78,6 +78,7 @@ func (sum tally) String() string {
 
 // Some scenarios, breadth-first in each area, and by long sequences.
 func TestSearchDeep(t *testing.T) {
+	testenv.Extended(t)
 	seed, sum := testenv.Seed(t), tally{}
 	for _, name := range thorough() {
 		t.Run(name, func(t *testing.T) {
@@ -105,6 +106,7 @@ func TestSearchDeep(t *testing.T) {
 
 // Every role and pair of roles, under several sets of policies: breadth-first, then at random.
 func TestSearchWide(t *testing.T) {
+	testenv.Extended(t)
 	seed, all, reported, sum := testenv.Seed(t), scenarios(Protocol), map[string]bool{}, tally{}
 	if factor(t) == 1 {
 		all = sample(all)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 var domainContext = bytes.Repeat([]byte{9}, 32)
@@ -140,6 +141,7 @@ func TestDomain(t *testing.T) {
 
 func TestSelfTestOfDomains(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	result := func(token *hsm.Token) hsm.Ability {
 		tested := need(token.SelfTest(t.Context()))(t)
 		return tested[slices.IndexFunc(tested, func(a hsm.Ability) bool { return a.Name == hsm.KeepDomain })]

@@ -333,7 +333,8 @@ func TestForgetWhileRestarting(t *testing.T) {
 func TestModuleLeavesHelper(t *testing.T) {
 	t.Parallel()
 	cfg := hsmtest.SoftHSM(t, t.TempDir())
-	cfg.Command = []string{"sh", "-c", `sleep 60 3>&- 4>&- & exec "$0" hsm-worker`, os.Args[0]}
+	// The helper runs until the test's directory is removed.
+	cfg.Command = []string{"sh", "-c", `(exec 3>&- 4>&-; while [ -d "$1" ]; do sleep 1; done) & exec "$0" hsm-worker`, os.Args[0], t.TempDir()}
 	m := hsmtest.Start(t, cfg)
 	tok := hsmtest.NewToken(t, m, "helped")
 	if err := m.Restart(t.Context()); err != nil {

@@ -28,6 +28,7 @@ import (
 // TestOnlyWhatIsNamed fills tokens with objects at random, removes, seals, renames and sweeps keys at random, and compares each
 // attribute of everything else with what it was. "make soak" makes it longer; KEYFERRY_SEED repeats a run, as far as its choices go.
 func TestOnlyWhatIsNamed(t *testing.T) {
+	testenv.Extended(t)
 	seed, rounds := testenv.Seed(t), 2
 	if s := os.Getenv("KEYFERRY_SOAK"); s != "" {
 		rounds, _ = strconv.Atoi(s)

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // An imported key is as intended, or the error names the attribute and nothing stays. The devices are stand-ins.
@@ -135,6 +136,7 @@ func TestSubjectIsKept(t *testing.T) {
 // An activation restarts the module, and does not wait for the end of a slow self-test.
 func TestSelfTestGivesWay(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	s := newStoring(t, "")
 	s.faulty.Set(t, hsmtest.Fault{Call: "C_UnwrapKey", Do: hsmtest.Slow, Value: 500}) // longer in all than a restart waits
 	why := make(chan string, 1)

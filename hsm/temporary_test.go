@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/miekg/pkcs11"
 )
 
@@ -61,6 +62,7 @@ func selfTest(t *testing.T, tok *hsm.Token) []hsm.Ability {
 // TestNothingStays does everything that needs temporary objects, on a token that stores them all.
 func TestNothingStays(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	s := newStoring(t, "stores-session-keys all\n")
 	key, to := generate(t, s.Token, hsm.KeySpec{Type: "EC", Curve: "P-256"}, 1), newReceiver(t, s.Token)
 	before := stored(s.tool())

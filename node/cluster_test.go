@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -33,6 +34,7 @@ func freeAddress(t testing.TB) string { return fmt.Sprintf("127.0.0.1:%d", hsmte
 // testConfig describes a node on a SoftHSM of its own.
 func testConfig(t testing.TB, dir, name string) Config {
 	t.Helper()
+	testenv.Large(t)
 	soft := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm"))
 	address := freeAddress(t)
 	level := slog.LevelError
@@ -98,6 +100,7 @@ func newCluster(t testing.TB, count int, change ...func(*Config)) []*Member {
 			return len(s.Nodes) == count
 		})
 	}
+	nodetest.Settle(t, members...)
 	return members
 }
 
@@ -141,6 +144,7 @@ func newSlot(t testing.TB, members []*Member, label, mode string) {
 			return true
 		})
 	}
+	nodetest.Settle(t, members...)
 }
 
 // newKey makes a key on a node, as an application would.
@@ -224,6 +228,7 @@ func ship(t testing.TB, from, to *Member, slot string, receivers ...string) cove
 // TestTravel is the main job: a key made on one node is usable on the others.
 func TestTravel(t *testing.T) {
 	t.Parallel()
+	testenv.Smoke(t)
 	members := newCluster(t, 3)
 	newSlot(t, members, "demo-ca", cluster.Manual)
 	made := newKey(t, members[0], "demo-ca", ecKey("ca"))

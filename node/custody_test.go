@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/nodekey"
@@ -137,6 +138,7 @@ func stateOf(t testing.TB, m *Member, label string) cluster.SeatState {
 // takes it when it is back.
 func TestShared(t *testing.T) {
 	t.Parallel()
+	testenv.Smoke(t)
 	members := newCluster(t, 3)
 	a, b, c := members[0], members[1], members[2]
 	newSlot(t, members, "vault", cluster.Generated)

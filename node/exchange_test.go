@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -462,6 +463,7 @@ func checkNoCodes(t testing.TB, m *Member, codes ...string) {
 // TestRestart stops a node and starts it again: generated slots open by themselves, manual ones wait.
 func TestRestart(t *testing.T) {
 	t.Parallel()
+	testenv.Smoke(t)
 	cfg := testConfig(t, t.TempDir(), "node1")
 	n, err := Open(t.Context(), cfg)
 	if err != nil {

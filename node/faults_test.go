@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -72,6 +73,7 @@ func TestWorkerKilledDuringImport(t *testing.T) {
 // what it cannot do, and writes down later what was done meanwhile.
 func TestWithoutQuorum(t *testing.T) {
 	t.Parallel()
+	testenv.Smoke(t)
 	members := newCluster(t, 3)
 	newSlot(t, members, "hand", cluster.Manual)
 	last := members[2]

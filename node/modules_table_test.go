@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/issuing"
 )
 
@@ -105,6 +106,7 @@ func TestWhichHSMs(t *testing.T) {
 					hsmtest.NeedNewer(t, "a newer module, or more time")
 				}
 				t.Parallel()
+				testenv.Large(t)
 				rows[i] = row.try(t)
 			})
 		}

@@ -9,6 +9,7 @@ import (
 	"text/template"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -16,6 +17,7 @@ import (
 // uses stays.
 func TestOpenDNSSEC(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	if _, err := os.Stat("/usr/sbin/ods-enforcerd"); err != nil {
 		if exec.Command("apt-cache", "show", "opendnssec-enforcer-sqlite3").Run() == nil {
 			hsmtest.Missing(t, "OpenDNSSEC (Debian package opendnssec-enforcer-sqlite3)")

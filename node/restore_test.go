@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/restore"
@@ -67,6 +68,7 @@ var anna = []restore.Credentials{{Name: "anna", Password: annasPassword}}
 // TestRestoreCluster: all nodes are lost. A new machine with a new HSM goes on with the file and the paper, and others join it.
 func TestRestoreCluster(t *testing.T) {
 	t.Parallel()
+	testenv.Smoke(t)
 	members := newCluster(t, 2)
 	newSlot(t, members, "payments", cluster.Generated)
 	old := members[0]

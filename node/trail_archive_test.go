@@ -19,7 +19,7 @@ import (
 // TestAuditLogOutlivesTheState: entries that have left the state are exported, survive the loss of the cluster, and reach a new node.
 func TestAuditLogOutlivesTheState(t *testing.T) {
 	if os.Getenv("KEYFERRY_SOAK") == "" {
-		t.Skip("make soak runs this: it writes more than 100,000 entries. Package audit tests the same with small files")
+		t.Skip("make soak-faults runs this: it writes more than 100,000 entries. Package audit tests the same with small files")
 	}
 	t.Parallel()
 	must := func(err error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -45,6 +46,7 @@ func travelled(t testing.TB, members []*Member, label string, keys int) {
 // TestKeysTravel makes keys on two nodes, as other programs do, and nobody does anything else.
 func TestKeysTravel(t *testing.T) {
 	t.Parallel()
+	testenv.Smoke(t)
 	members := newCluster(t, 3)
 	newSlot(t, members, "demo", cluster.Generated)
 	newKey(t, members[0], "demo", ecKey("before"))

@@ -102,7 +102,7 @@ func TestBarePoint(t *testing.T) {
 func TestParameters(t *testing.T) {
 	openssl, err := exec.LookPath("openssl")
 	if err != nil {
-		t.Fatal("openssl is needed: make deps-test")
+		t.Fatal("openssl is needed: make test installs it")
 	}
 	for name, called := range map[string]string{"P-224": "secp224r1", "P-256": "prime256v1", "P-384": "secp384r1", "P-521": "secp521r1",
 		"secp256k1": "secp256k1", "brainpoolP256r1": "brainpoolP256r1", "brainpoolP384r1": "brainpoolP384r1", "brainpoolP512t1": "brainpoolP512t1"} {

@@ -23,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/dev/browsertest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -38,9 +39,7 @@ type chromium struct {
 
 func newChromium(t *testing.T) *chromium {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("a real browser is not for -short")
-	}
+	testenv.Large(t)
 	opts := browsertest.Options(hsmtest.Tool(t, browsertest.Program), t.TempDir(), chromedp.IgnoreCertErrors)
 	alloc, stop := chromedp.NewExecAllocator(context.Background(), opts...)
 	t.Cleanup(stop)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -159,6 +160,7 @@ func TestSlotForms(t *testing.T) {
 // TestExchangeByPages makes a package, carries it and imports it, all by forms.
 func TestExchangeByPages(t *testing.T) {
 	t.Parallel()
+	testenv.Smoke(t)
 	nodes := newCluster(t, 2)
 	first, second := nodes[0], nodes[1]
 	first.administrator(t)

@@ -196,7 +196,7 @@ func TestKeysInNSS(t *testing.T) {
 	a := newCluster(t, 1, func(c *node.Config) {
 		for _, name := range []string{"first", "second"} {
 			nss := hsmtest.NSS(t, t.TempDir())
-			c.Modules = append(c.Modules, node.ModuleConfig{Name: name, Path: nss.Path, InitArgs: nss.InitArgs})
+			c.Modules = append(c.Modules, node.ModuleConfig{Name: name, Path: nss.Path, Env: nss.Env, InitArgs: nss.InitArgs})
 		}
 	})[0]
 	create := func(name string) error {

@@ -25,6 +25,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -55,6 +56,7 @@ type appliance struct {
 // newAppliance starts a node that is not a member yet. Its console answers once it is.
 func newAppliance(t testing.TB, name string, change ...func(*node.Config)) (*appliance, *node.Node) {
 	t.Helper()
+	testenv.Large(t)
 	dir := t.TempDir()
 	a := &appliance{soft: hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), log: &logBuffer{}}
 	console, err := net.Listen("tcp", "127.0.0.1:0")
@@ -146,6 +148,7 @@ func newCluster(t testing.TB, count int, change ...func(*node.Config)) []*applia
 			return len(a.State().Nodes) == count
 		})
 	}
+	nodetest.Settle(t, members...)
 	return list
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -120,6 +121,7 @@ func startDaemon(t testing.TB, args ...string) *daemonProcess {
 
 func startCommand(t testing.TB, name string, args ...string) *daemonProcess {
 	t.Helper()
+	testenv.Large(t)
 	log, err := os.OpenFile(filepath.Join(t.TempDir(), "daemon.log"), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		t.Fatal(err)

@@ -19,12 +19,14 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // TestTutorial follows the tutorial and then the README's example on "make demo". It also requires that the demo starts healthy, and
 // that a restart keeps its secrets and cards and does not bring a destroyed example back.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
+	testenv.Large(t)
 	hsmtest.SoftHSMLibrary(t)
 	nginxProgram(t)
 	hsmtest.Tool(t, "curl")
@@ -175,7 +177,7 @@ func (term *terminal) follow(t *testing.T, s printedStep, typed string) {
 	}
 }
 
-// requireTestedPackages requires that "make test" installs the packages, so that their names are right.
+// requireTestedPackages requires that "make test-all" installs the packages, so that their names are right.
 func requireTestedPackages(t *testing.T, packages []string) {
 	t.Helper()
 	makefile, err := os.ReadFile("../../Makefile")

@@ -13,10 +13,12 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // TestProbeCommand checks a module as its owner does: first without touching a token, then on an empty one.
 func TestProbeCommand(t *testing.T) {
+	testenv.Large(t)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	cfg, token := hsmtest.Devices[0].Start(t, t.TempDir(), "payroll")
 	for k, v := range cfg.Env {
@@ -113,6 +115,7 @@ func TestProbeRefusesWrongFlags(t *testing.T) {
 // TestProbeSignals ends the real program while it has keys on two tokens, which have one label and two configuration files.
 func TestProbeSignals(t *testing.T) {
 	t.Parallel()
+	testenv.Large(t)
 	files, dirs := t.TempDir(), []string{t.TempDir(), t.TempDir()}
 	var configs []hsm.Config
 	for _, dir := range dirs {

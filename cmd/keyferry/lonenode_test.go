@@ -23,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
@@ -61,6 +62,7 @@ func newLoneNode(t *testing.T) *loneNode {
 // configured writes the configuration of a node into dir.
 func configured(t *testing.T, dir, name string, module hsm.Config, change func(c *config.File, base int)) *loneNode {
 	t.Helper()
+	testenv.Large(t)
 	n := &loneNode{t: t, conf: filepath.Join(dir, "keyferry.toml"), socket: filepath.Join(dir, "k.sock"), base: hsmtest.Ports(t, 2*demoNodes)}
 	c := config.File{Name: name, DataDir: filepath.Join(dir, "data"), Socket: n.socket,
 		Modules: []config.Module{{Name: "softhsm", Path: module.Path, Env: module.Env}}}

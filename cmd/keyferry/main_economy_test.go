@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -27,6 +29,9 @@ func runEconomically(m *testing.M) int {
 	return m.Run()
 }
 
+// softHSMs are the libraries of SoftHSM, and those that these tests put only before it.
+var softHSMs = []string{"libsofthsm2.so", "pkcs11-spy.so"}
+
 // economize saves a daemon two jobs that would take a quarter of these tests' processor time, as the tests of node and webconf do:
 // expensive password hashes, and a self-test of SoftHSM that another daemon has done.
 func economize(c *node.Config) {
@@ -36,8 +41,12 @@ func economize(c *node.Config) {
 	}
 	c.WeakHashes = true
 	c.SelfTest = func(library string, test func() ([]hsm.Ability, error)) (found []hsm.Ability, err error) {
-		if filepath.Base(library) != "libsofthsm2.so" {
+		if !slices.Contains(softHSMs, filepath.Base(library)) {
 			return test()
+		}
+		if lock, err := os.Open(dir); err == nil { // otherwise the first daemons all test at once
+			defer lock.Close()
+			syscall.Flock(int(lock.Fd()), syscall.LOCK_EX)
 		}
 		path := filepath.Join(dir, "selftest.json")
 		if known, err := os.ReadFile(path); err == nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/daemon"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -143,6 +144,7 @@ type testDemo struct {
 // startDemo runs the demo and waits for its ready file.
 func startDemo(t testing.TB, dir string, base int, extra ...string) *testDemo {
 	t.Helper()
+	testenv.Large(t)
 	d := &testDemo{dir: dir, end: make(chan struct{})}
 	ready := filepath.Join(dir, "ready.json")
 	args := append([]string{"demo", "--dir", dir, "--port-base", fmt.Sprint(base), "--ready", ready}, extra...)

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	toml "github.com/pelletier/go-toml/v2"
@@ -31,6 +32,7 @@ var networks atomic.Int32 // that this process has made: tests run beside one an
 
 func newNetwork(t *testing.T) *network {
 	t.Helper()
+	testenv.Large(t)
 	needRoot(t)
 	n := &network{testDemo: &testDemo{dir: t.TempDir()}, name: fmt.Sprintf("keyferry%d-%d", os.Getpid(), networks.Add(1))}
 	n.Slots = []demo.ReadySlot{{Label: "shared", PIN: hsmtest.Code}}

@@ -25,6 +25,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/apps"
 	toml "github.com/pelletier/go-toml/v2"
 )
@@ -47,6 +48,7 @@ type webServer struct {
 // everything was killed; in manual mode it stays down, Keyferry says why, and it comes with the activation.
 func TestNginx(t *testing.T) {
 	t.Parallel()
+	testenv.Large(t)
 	if found, _ := filepath.Glob(pkcs11Engine); len(found) == 0 {
 		hsmtest.Missing(t, "OpenSSL's PKCS#11 engine (Debian package libengine-pkcs11-openssl)")
 	}
@@ -118,9 +120,7 @@ func newWebServer(t *testing.T) *webServer {
 	w.write(t, filepath.Join(w.prefix, "nginx.conf"), fill(t, nginxConf, map[string]string{"URI": uri, "Listen": w.listen, "Prefix": w.prefix}), 0o600)
 	w.write(t, filepath.Join(c.RestartDir, "restart-nginx"), fill(t, nginxRestart, map[string]any{"Nginx": nginxProgram(t), "Prefix": w.prefix, "Env": w.env}), 0o700)
 	t.Cleanup(func() {
-		if pid := w.pid(); pid > 0 {
-			syscall.Kill(pid, syscall.SIGKILL)
-		}
+		w.kill()
 		if log, _ := os.ReadFile(filepath.Join(w.prefix, "error.log")); t.Failed() {
 			t.Logf("nginx said:\n%s", log)
 		}
@@ -249,14 +249,9 @@ func (w *webServer) answers(t testing.TB) {
 // powerCut ends the daemon and nginx as a power cut does. The file with the code, which is in memory, goes too.
 func (w *webServer) powerCut(t testing.TB, daemon *daemonProcess) {
 	t.Helper()
-	pid := w.pid()
 	daemon.cmd.Process.Kill()
 	daemon.wait()
-	workers := children(pid)
-	syscall.Kill(pid, syscall.SIGKILL) // first, or it starts another worker
-	for _, worker := range workers {
-		syscall.Kill(worker, syscall.SIGKILL)
-	}
+	w.kill()
 	if err := os.RemoveAll(filepath.Dir(filepath.Dir(w.show.Files[0].Path))); err != nil {
 		t.Fatal(err)
 	}
@@ -267,6 +262,14 @@ func (w *webServer) powerCut(t testing.TB, daemon *daemonProcess) {
 		}
 		return err != nil
 	})
+}
+
+// kill ends nginx with its workers, which are in its process group.
+func (w *webServer) kill() {
+	if pid := w.pid(); pid > 1 {
+		syscall.Kill(-pid, syscall.SIGKILL)
+		os.Remove(filepath.Join(w.prefix, "nginx.pid"))
+	}
 }
 
 // children are the processes that a process has started.

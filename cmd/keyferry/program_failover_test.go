@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -64,6 +65,23 @@ func TestProgramsOutliveNodes(t *testing.T) {
 		web.reload(t)
 		t.Logf("%s: the slowest call of crypto11 took %v", fault, load.slowest(t))
 	})
+}
+
+// TestClientOutlivesNode creates a key through a PKCS#11 client, and signs with it while nodes are killed.
+func TestClientOutlivesNode(t *testing.T) {
+	t.Parallel()
+	testenv.Smoke(t)
+	d, m := startWithClient(t)
+	m.recipe(t, "--keypairgen")
+	d.requireOnTwoNodes(t, 1)
+	for i := range d.Nodes {
+		d.waitCoverage(t, i, "web", coverage.Present, "node1", "node2", "node3")
+	}
+	for _, n := range d.Nodes[:2] {
+		syscall.Kill(n.PID, syscall.SIGKILL)
+		waitGone(t, n.PID)
+		m.signWithTool(t, "ECDSA-SHA256", "10")
+	}
 }
 
 const killedNode = "a node is killed"
@@ -127,6 +145,7 @@ func (d *testDemo) addEdwardsKey(t *testing.T) {
 
 // startWithClient starts the demo, and sets up a second client as the guide says.
 func startWithClient(t *testing.T) (*testDemo, *machine) {
+	testenv.Large(t)
 	hsmtest.SoftHSMLibrary(t)
 	bin := t.TempDir()
 	module, program := filepath.Join(bin, "keyferry-pkcs11.so"), filepath.Join(bin, "keyferry-client")

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 //go:embed testdata/cloudkms.c
@@ -42,6 +43,7 @@ type KeyRing struct{ dir string }
 func CloudKMS(t testing.TB, dir, label string) (hsm.Config, KeyRing) {
 	t.Helper()
 	Tool(t, "gcc")
+	testenv.Extended(t)
 	library(t, "the headers of OpenSSL (Debian package libssl-dev)", "/usr/include/openssl/x509.h")
 	library(t, "the headers of PKCS#11 (Debian package libp11-kit-dev)", "/usr/include/p11-kit-1/p11-kit/pkcs11.h")
 	ring := KeyRing{filepath.Join(dir, "ring")}

@@ -1,17 +1,16 @@
 package hsmtest
 
 import (
-	"bytes"
 	"cmp"
 	_ "embed"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -19,6 +18,8 @@ import (
 
 //go:embed testdata/faulty.c
 var faultySource []byte
+
+var faultyLibrary = sync.OnceValues(func() ([]byte, error) { return compile(faultySource, "-ldl") })
 
 // Faulty is a real PKCS#11 library that stands before another one and misbehaves when it is told to, in whatever process
 // has loaded it.
@@ -49,10 +50,10 @@ func NewFaulty(t testing.TB, dir string, behind hsm.Config) (hsm.Config, *Faulty
 	t.Helper()
 	cfg := behind
 	cfg.Path = filepath.Join(dir, "faulty.so")
-	gcc := exec.Command(Tool(t, "gcc"), "-w", "-O1", "-shared", "-fPIC", "-o", cfg.Path, "-x", "c", "-", "-ldl")
-	gcc.Stdin = bytes.NewReader(faultySource)
-	if out, err := gcc.CombinedOutput(); err != nil {
-		t.Fatalf("gcc: %v\n%s", err, out)
+	Tool(t, "gcc")
+	library, err := faultyLibrary()
+	if err = errors.Join(err, os.WriteFile(cfg.Path, library, 0o700)); err != nil {
+		t.Fatal(err)
 	}
 	cfg.Env = maps.Clone(behind.Env)
 	if cfg.Env == nil {

@@ -9,11 +9,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/worker"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // Main runs a package's tests. The package's test binary is also the program that its modules start
@@ -53,9 +56,15 @@ func Missing(t testing.TB, what string) {
 	t.Skipf("%s is missing", what)
 }
 
-// Tool finds a program.
+// basicTools come with Debian, or with SHORT_PKGS in the Makefile.
+var basicTools = strings.Fields("bash cp grep sh sha256sum tar go gcc git jose jq openssl pkcs11-tool softhsm2-util")
+
+// Tool finds a program. With -short, it skips the test unless make test installs that.
 func Tool(t testing.TB, name string) string {
 	t.Helper()
+	if !slices.Contains(basicTools, name) {
+		testenv.Extended(t)
+	}
 	path, err := exec.LookPath(name)
 	if err != nil { // daemons are where only root's PATH leads
 		path, err = exec.LookPath("/usr/sbin/" + name)
@@ -113,6 +122,7 @@ func NSS(t testing.TB, dir string) hsm.Config {
 		"/usr/lib/x86_64-linux-gnu/libsoftokn3.so", "/usr/lib/x86_64-linux-gnu/nss/libsoftokn3.so",
 		"/usr/lib/aarch64-linux-gnu/libsoftokn3.so", "/usr/lib64/libsoftokn3.so")
 	return hsm.Config{Name: "nss", Path: lib, Lock: filepath.Join(dir, "lock"),
+		Env:      map[string]string{"NSS_MAX_MP_PBE_ITERATION_COUNT": "10"}, // otherwise it hashes the PIN 10,000 times for each attribute
 		InitArgs: "configdir='sql:" + dir + "' certPrefix='' keyPrefix='' secmod='secmod.db' flags="}
 }
 

@@ -11,12 +11,14 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // TPM runs a software TPM with its state in dir, and returns how to run tpm2-pkcs11 on it. TPM2_PKCS11_MODULE names a module
 // that is not Debian's.
 func TPM(t testing.TB, dir string) hsm.Config {
 	t.Helper()
+	testenv.Extended(t)
 	path := library(t, "tpm2-pkcs11 (Debian package libtpm2-pkcs11-1)", os.Getenv("TPM2_PKCS11_MODULE"),
 		"/usr/lib/x86_64-linux-gnu/pkcs11/libtpm2_pkcs11.so", "/usr/lib/aarch64-linux-gnu/pkcs11/libtpm2_pkcs11.so")
 	port := Ports(t, 2)

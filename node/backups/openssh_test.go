@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"golang.org/x/crypto/ssh"
 )
 
@@ -35,9 +36,7 @@ func check(t *testing.T, errs ...error) {
 // path. The server refuses the SFTP requests in denied. Its only account exists for this sshd alone, through nss_wrapper.
 func openSSH(t *testing.T, denied string) (Target, string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs OpenSSH")
-	}
+	testenv.Extended(t)
 	sshd := hsmtest.Tool(t, "sshd")
 	wrapper, _ := filepath.Glob("/usr/lib/*/libnss_wrapper.so")
 	if len(wrapper) == 0 {

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // A verifier is another program's judgment of a chain, which begins with the root. An error is a rejection.
@@ -24,9 +25,7 @@ type verifier struct {
 }
 
 func startVerifiers(t *testing.T) []verifier {
-	if testing.Short() {
-		t.Skip("needs OpenSSL, GnuTLS, NSS and Java")
-	}
+	testenv.Extended(t)
 	for _, program := range []string{"openssl", "certtool", "vfychain", "java"} {
 		hsmtest.Tool(t, program)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/webcert"
@@ -66,6 +67,7 @@ func must(t testing.TB, err error) {
 
 func newFixture(t testing.TB) *fixture {
 	t.Helper()
+	testenv.Large(t)
 	f, dir := new(fixture), t.TempDir()
 	soft, peer := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), fmt.Sprintf("127.0.0.1:%d", hsmtest.Ports(t, 1))
 	log := slog.New(slog.NewTextHandler(&f.log, &slog.HandlerOptions{Level: slog.LevelDebug}))

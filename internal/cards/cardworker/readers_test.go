@@ -255,7 +255,7 @@ func TestPulledOut(t *testing.T) {
 // TestPulledOutAtEachCommand takes about a second for each of the 30 commands that OpenSC sends.
 func TestPulledOutAtEachCommand(t *testing.T) {
 	if os.Getenv("KEYFERRY_SOAK") == "" {
-		t.Skip("takes half a minute: run make soak")
+		t.Skip("takes half a minute: run make soak-faults")
 	}
 	for _, changes := range []bool{false, true} {
 		t.Run(fmt.Sprint("changes=", changes), func(t *testing.T) {

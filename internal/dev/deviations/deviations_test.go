@@ -38,6 +38,7 @@ var known = map[string]bool{
 
 func TestKnownCombinations(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	for switches, works := range known {
 		t.Run(switches, func(t *testing.T) {
 			t.Parallel()
@@ -51,6 +52,7 @@ func TestKnownCombinations(t *testing.T) {
 // TestCombinations tries KEYFERRY_SOAK random combinations, or the one in KEYFERRY_SWITCHES.
 func TestCombinations(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	if switches := os.Getenv("KEYFERRY_SWITCHES"); switches != "" {
 		r := try(t, parse(switches))
 		if t.Logf("the job works: %v\n%s", r.works, r); len(r.faults) > 0 {

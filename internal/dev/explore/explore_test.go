@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -29,6 +31,7 @@ func setting[T any](t *testing.T, name, otherwise string, parse func(string) (T,
 
 func given(t *testing.T) conditions {
 	t.Helper()
+	testenv.Extended(t)
 	if os.Getenv("KEYFERRY_PROGRAM") == "" {
 		t.Skip("KEYFERRY_PROGRAM names no program: use make test-explore or make explore")
 	}
@@ -55,6 +58,7 @@ func TestFixedHistories(t *testing.T) {
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".history"), func(t *testing.T) {
 			t.Parallel()
+			testenv.Large(t)
 			steps, err := readHistory(path)
 			if err != nil {
 				t.Fatal(err)

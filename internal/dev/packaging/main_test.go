@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // shared is a directory for what several tests use.
@@ -58,9 +59,7 @@ func thePackage(t *testing.T) built { return packageOf(t, server) }
 
 func packageOf(t *testing.T, p product) built {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("builds the package")
-	}
+	testenv.Extended(t)
 	hsmtest.Tool(t, "dpkg-deb")
 	all, err := buildOnce()
 	if err != nil {

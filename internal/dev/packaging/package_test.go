@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 func TestContents(t *testing.T) {
@@ -101,9 +102,7 @@ func TestLintian(t *testing.T) {
 
 func TestShellcheck(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs shellcheck")
-	}
+	testenv.Extended(t)
 	scripts := strings.Fields(run(t, ".", "grep", "-rlE", `^#!/(bin/|usr/bin/env )(ba)?sh$`, "packaging", "internal/dev/packaging/testdata", "pkcs11/build", ".ci"))
 	run(t, ".", "shellcheck", append(scripts, "packaging/installtest/machines.sh", "packaging/installtest/steps.sh")...)
 }

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // git runs git without the user's settings.
@@ -18,9 +20,7 @@ func git(t *testing.T, dir, date string, args ...string) {
 // TestVersionsRise follows a repository from its first commit through its releases, and asks dpkg for the order.
 func TestVersionsRise(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs git and dpkg")
-	}
+	testenv.Extended(t)
 	script, err := filepath.Abs("packaging/version")
 	must(t, err)
 	dir, day, last := t.TempDir(), 0, "0~"

@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"golang.org/x/sys/unix"
 )
 
@@ -44,6 +45,7 @@ func YKCS11(t testing.TB) string {
 
 func installed(t testing.TB, pattern, what string) string {
 	t.Helper()
+	testenv.Extended(t)
 	paths, _ := filepath.Glob(pattern)
 	if len(paths) == 0 {
 		hsmtest.Missing(t, what)
@@ -79,6 +81,7 @@ func StartWithPINPads(t testing.TB) *Readers {
 
 func start(t testing.TB, pads bool) *Readers {
 	t.Helper()
+	testenv.Extended(t)
 	driver := installed(t, vpcd, "vpcd (Debian package vsmartcard-vpcd)")
 	pcscd := []string{hsmtest.Tool(t, "pcscd"), "--foreground", "--info", "--config", pcscdDir + "/readers"}
 	if help, _ := exec.Command(pcscd[0], "--help").Output(); bytes.Contains(help, []byte("--disable-polkit")) {

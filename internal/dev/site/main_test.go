@@ -14,9 +14,11 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/console/guides"
 	"github.com/keyferry/keyferry/internal/dev/browsertest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 func TestSite(t *testing.T) {
+	testenv.Large(t)
 	dir := t.TempDir()
 	if err := build(dir); err != nil {
 		t.Fatal(err)

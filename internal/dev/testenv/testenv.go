@@ -1,4 +1,4 @@
-// Package testenv gives tests virtual time, a seed for random choices, an unprivileged process and a directory on a disk.
+// Package testenv gives tests their tier, virtual time, a seed for random choices, an unprivileged process and a directory on a disk.
 package testenv
 
 import (

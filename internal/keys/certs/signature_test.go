@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // A workshop is a directory in which OpenSSL creates keys and certificates.
@@ -17,9 +19,7 @@ type workshop struct {
 }
 
 func newWorkshop(t *testing.T) workshop {
-	if testing.Short() {
-		t.Skip("needs openssl")
-	}
+	testenv.Extended(t)
 	t.Parallel()
 	return workshop{t, t.TempDir()}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/dev/yubihsm"
 	"github.com/keyferry/keyferry/node/tokens"
 )
@@ -98,6 +99,7 @@ func rehearse(t *testing.T, p Plan, want string) Report {
 
 func TestDevices(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	for _, c := range []struct {
 		first, second, officer string
 		soft                   bool
@@ -127,6 +129,7 @@ func TestDevices(t *testing.T) {
 // A copy within one device says nothing about two, and a wrong SO PIN nothing about domains.
 func TestSameTokenTwice(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	token := open(t, "softhsm")
 	rehearse(t, Plan{Token: token, Second: token, Officer: []byte("a wrong one")}, "yyy --- yyyyy- - y")
 }
@@ -134,6 +137,7 @@ func TestSameTokenTwice(t *testing.T) {
 // TestFailureAfterSelfTest: the step names the call, and overrules the self-test.
 func TestFailureAfterSelfTest(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	dir := t.TempDir()
 	cfg, faulty := hsmtest.NewFaulty(t, dir, hsmtest.SoftHSM(t, dir))
 	cfg.Fault = func(op string, call func() error) error {
@@ -160,6 +164,7 @@ func TestFailureAfterSelfTest(t *testing.T) {
 
 func TestTokenInUse(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	token := open(t, "softhsm")
 	add := func(spec hsm.KeySpec) {
 		_, err := token.Generate(t.Context(), spec)
@@ -186,6 +191,7 @@ func TestTokenInUse(t *testing.T) {
 // TestLostDevice loses the device when it has the most objects, with a trusted domain key. The next run is interrupted.
 func TestLostDevice(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	var lost, back atomic.Bool

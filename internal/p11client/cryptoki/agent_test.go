@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // A testAgent serves a memorySlot on a socket.
@@ -100,9 +102,7 @@ const sources = "../../../pkcs11"
 // compile runs a compiler on files of pkcs11/.
 func compile(t *testing.T, command ...string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs gcc and libp11-kit-dev")
-	}
+	testenv.Extended(t)
 	// go test reuses a result unless a file changes that the test itself has read.
 	for _, pattern := range []string{"/*", "/test/*"} {
 		files, _ := filepath.Glob(sources + pattern)

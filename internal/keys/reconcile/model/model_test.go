@@ -46,6 +46,7 @@ func setting(name string, otherwise int) int {
 }
 
 func TestEveryShortHistory(t *testing.T) {
+	testenv.Extended(t)
 	depth := setting("KEYFERRY_DEPTH", 4)
 	for name, start := range map[string]Start{
 		"certified":    {Holders: Nodes, Prompt: true},
@@ -66,6 +67,7 @@ func TestEveryShortHistory(t *testing.T) {
 
 func TestLongHistories(t *testing.T) {
 	t.Parallel()
+	testenv.Extended(t)
 	const steps = 60
 	first, count := testenv.Seed(t), uint64(setting("KEYFERRY_HISTORIES", 2000))
 	for seed := first; seed < first+count; seed++ {

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
@@ -42,6 +43,7 @@ type received struct {
 }
 
 func startMailServer(t *testing.T) *mailServer {
+	testenv.Extended(t)
 	const python = "/usr/bin/python3" // another one in PATH does not have Debian's modules
 	if exec.Command(python, "-c", "import aiosmtpd").Run() != nil {
 		hsmtest.Missing(t, "python3-aiosmtpd")
