@@ -14,27 +14,33 @@ VERSION    = $(shell packaging/version)
 COMMIT      = $(shell git --git-dir=.git log -1 --no-show-signature --format='$(1)' 2>/dev/null)
 MAINTAINER ?= $(or $(call COMMIT,%cn <%ce>),Local build <$(shell id -un)@localhost>)
 
-# What building and the demo need, and what the tests need on top of it.
+# What building and the demo need, and what make test and make test-all need on top of it.
 BUILD_PKGS := gcc libc6-dev libp11-kit-dev
 DEMO_PKGS := $(BUILD_PKGS) softhsm2 opensc openssl
-TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libssl-dev libnss3 libnss3-tools gnutls-bin putty-tools libbcprov-java jose jq chromium-headless-shell fonts-inter default-jdk-headless swtpm pcscd vsmartcard-vpcd ykcs11 yubico-piv-tool libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 python3-aiosmtpd prometheus-alertmanager prometheus optional:promtool haproxy optional:opendnssec-enforcer-sqlite3
+SHORT_PKGS := $(DEMO_PKGS) git jose jq libnss3
+TEST_PKGS := lintian shellcheck systemd acl curl iproute2 libssl-dev libnss3-tools gnutls-bin putty-tools libbcprov-java chromium-headless-shell fonts-inter default-jdk-headless swtpm pcscd vsmartcard-vpcd ykcs11 yubico-piv-tool libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 python3-aiosmtpd prometheus-alertmanager prometheus optional:promtool haproxy optional:opendnssec-enforcer-sqlite3
 
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it, and the inside of
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb release release-tools test-release check-release repository test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-state test-raft test-explore explore test-client examples test-s3 test-suites test-devices test-deviations deps-devices race soak soak-faults search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-client test-step-ca test-servers bench-cluster bench-etcd bench-console bench-planned bench-sizes bench-beside bench-domain sim size screenshots all-screenshots site docs assets staticcheck vet deps-demo deps-test clean
+# A target's help follows "##" and its group.
+GROUPS := Start Checks Long-runs Other-programs Release Generated-files Benchmarks
+help:
+	@for group in $(GROUPS); do \
+		echo "$$group:" | tr - ' '; \
+		awk -F ":.*## $$group: " '/^[a-z0-9-]+:/ && NF == 2 { printf "  make %-16s %s\n", $$1, $$2 }' Makefile; echo; \
+	done
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+.PHONY: $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 
-build: ## build bin/keyferry, and for PKCS#11 clients bin/keyferry-client and bin/keyferry-pkcs11.so
+build: ## Start: build bin/keyferry, and for PKCS#11 clients bin/keyferry-client and bin/keyferry-pkcs11.so
 	@test -e /usr/include/p11-kit-1/p11-kit/pkcs11.h || .ci/install $(BUILD_PKGS)
 	$(GO) build -buildvcs=false -ldflags "-X main.built=$(VERSION)" -o $(BIN) ./cmd/keyferry
 	CGO_ENABLED=0 $(GO) build -buildvcs=false -ldflags "-X main.built=$(VERSION)" -o bin/keyferry-client ./cmd/keyferry-client
 	pkcs11/build bin/keyferry-pkcs11.so
 
-deb: deps-build ## build the Debian packages and their checksums in dist/; outside a git checkout, give VERSION=v1.2.3
+deb: deps-build ## Start: build the Debian packages and their checksums in dist/; outside a git checkout, give VERSION=v1.2.3
 	GO=$(GO) $(GO) run -buildvcs=false ./internal/dev/packaging deb $(VERSION) $(DIST)
 deb release test-release: export MAINTAINER := $(MAINTAINER)
 
@@ -52,7 +58,7 @@ release test-release: export PATH := $(PATH):$(abspath $(RELEASE_TOOLS))/bin
 release test-release: export VERSION = $(shell packaging/version v1.1.0)
 release test-release: export SOURCE_DATE_EPOCH ?= $(or $(call COMMIT,%ct),$(shell stat -c %Y go.mod))
 release test-release: export REVISION ?= $(call COMMIT,%H)
-release: deps-build release-tools ## build everything that users download in release/; KEY signs it with gpg; MAINTAINER="Name <address>"
+release: deps-build release-tools ## Release: build everything that users download in release/; KEY signs it with gpg; MAINTAINER="Name <address>"
 	@packaging/release/evidence --check-key >/dev/null
 	@mkdir -p bin
 	GO=$(GO) packaging/release/advisories >bin/advisories
@@ -61,51 +67,65 @@ release: deps-build release-tools ## build everything that users download in rel
 	GO=$(GO) packaging/release/evidence $(RELEASE)
 	@cat bin/advisories
 
-repository: ## add the packages of release/ to a signed apt and yum repository in repository/; needs KEY
+repository: ## Release: add the packages of release/ to a signed apt and yum repository in repository/; needs KEY
 	packaging/release/repository $(RELEASE) $(REPOSITORY)
 
-test-release: deps-test release ## the release on glibc 2.28, musl and arm64; its RPMs, images, signatures and repositories; a second build is identical
+test-release: deps-test release ## Release: the release on glibc 2.28, musl and arm64; its RPMs, images, signatures and repositories; a second build is identical
 	@.ci/install musl qemu-user-static mmdebstrap debian-archive-keyring rpm skopeo
 	@.ci/conda $(SYSTEMS) sysroot_linux-64=2.28 sysroot_linux-aarch64=2.28 nss=3.118
 	KEYFERRY_RELEASE=$(abspath $(RELEASE)) KEYFERRY_SYSTEMS=$(abspath $(SYSTEMS)) $(GO) test -run '^TestRelease' -count=1 -v -timeout 2h ./internal/dev/packaging
 
-check-release: ## all long tests with the Go of a release, and a table of their results; RUNS chooses some; EFFORT=quick shortens the random ones
+check-release: ## Release: all long tests with the Go of a release, and a table of their results; RUNS chooses some; EFFORT=quick shortens the random ones
 	+@.ci/check-release $(RUNS)
 
-demo: deps-demo build ## run three nodes with SoftHSM2 on this machine, with example keys and backups; CARDS=1 adds software cards
+demo: deps-demo build ## Start: run three nodes with SoftHSM2 on this machine, with example keys and backups; CARDS=1 adds software cards
 	$(BIN) demo --story $(if $(CARDS),--cards) --dir $(DEMO_DIR) --port-base $(PORT_BASE) --ready $(DEMO_DIR)/ready.json
 
-# Tests that start nodes wait for them most of the time, so JOBS suites run at once, each with PARALLEL tests.
+# JOBS suites run at once, each with PARALLEL tests. Large tests also wait for one of cores + 1 places on the machine.
 CORES    := $(shell nproc)
-JOBS     ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) : 4 )))
-PARALLEL ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) + 2 : 6 )))
+JOBS     ?= 3
+PARALLEL ?= $(shell echo $$(( $(CORES) < 6 ? $(CORES) + 1 : 6 )))
 
-# The longest suites come first. Each keeps the events of "go test -json", with the time of each test, in RESULTS.
-SUITES  := test-daemons test-console test-nodes test-packages test-explore test-sequential test-raft test-deb test-race-nodes test-state
+# The longest suites come first. Each keeps the events of "go test -json" in RESULTS. With -exec, no result comes from Go's cache.
+REST    := test-packages test-daemons test-console test-nodes test-explore test-deb test-raft test-race-nodes test-sequential test-state
 RESULTS := bin/test-results
-REPORT  := bin/gotestsum
-GO_TEST  = $(REPORT) --jsonfile $(RESULTS)/$@.json --format-hide-empty-pkg --hide-summary all --raw-command -- \
-	$(GO) test -json -vet=off -parallel $(PARALLEL) -timeout 40m
+GO_TEST  = bin/gotestsum --jsonfile $(RESULTS)/$@.json --format-hide-empty-pkg --hide-summary all --raw-command -- \
+	$(GO) test -json -vet=off -count=1 -exec '"$(CURDIR)/bin/testrun" exec' -parallel $(PARALLEL) -timeout 70m
 
-test: deps-test vet $(REPORT) | $(RESULTS) ## every test: real modules, real processes, a real browser
-	@rm -f $(RESULTS)/*.json
-	@$(MAKE) --no-print-directory -k -j$(JOBS) $(SUITES); status=$$?; \
-		for suite in $(SUITES); do test -s $(RESULTS)/$$suite.json || { echo "$$suite has no results"; status=1; }; done; \
-		echo "=== Slowest"; cat $(RESULTS)/*.json | $(REPORT) tool slowest --num 15; \
-		$(REPORT) --format none --raw-command -- cat $(RESULTS)/*.json && exit $$status
+test: deps-short ## Start: the small tests, and the main jobs on real daemons and tokens; in 5 minutes
+	+@$(call run-suites,test-short)
 
-$(SUITES): $(REPORT) | $(RESULTS)
-$(RESULTS):
-	@mkdir -p $@
-$(REPORT):
-	GOBIN=$(CURDIR)/bin $(GO) install gotest.tools/gotestsum@v1.13.0
+test-all: test ## Start: also all tests with clusters, a browser, other programs and the race detector; in 30 minutes
+	@$(MAKE) --no-print-directory test-rest
+
+test-rest: deps-test build ## Checks: what test-all adds to test; ONLY or EXCEPT name suites, such as test-nodes
+	$(if $(filter-out $(REST),$(ONLY) $(EXCEPT)),$(error There is no suite $(filter-out $(REST),$(ONLY) $(EXCEPT)). Choose from: $(REST)))
+	+@$(call run-suites,$(filter-out $(EXCEPT),$(or $(ONLY),$(REST))))
+
+run-suites = results='$(patsubst %,$(RESULTS)/%.json,$(1))'; rm -f $$results; \
+	$(MAKE) --no-print-directory -s -k -j$(JOBS) $(1); status=$$?; \
+	bin/testrun report $$results || status=1; \
+	bin/gotestsum --format none --hide-summary skipped --raw-command -- cat $$results && exit $$status
+
+record-times: test-tools ## Generated-files: write the processor times of the last tests to .ci/times, which their report compares with
+	bin/testrun record $(wildcard $(RESULTS)/*.json)
+
+test-short $(REST): test-tools
+test-tools: bin/gotestsum
+	@mkdir -p $(RESULTS)
+	@$(GO) build -buildvcs=false -o bin/testrun ./internal/dev/testrun
+bin/gotestsum:
+	GOBIN="$(CURDIR)/bin" $(GO) install gotest.tools/gotestsum@v1.13.0
 
 # Memory for time. Not for the daemons, whose tests measure their memory.
-vet staticcheck $(filter-out test-daemons,$(SUITES)): export GOGC := 400
+build vet staticcheck test-short $(filter-out test-daemons,$(REST)): export GOGC := 400
 
 # Tokens and Raft logs in memory save a tenth of the time. Containers often have a /dev/shm that is too small, or runs no programs.
 SHM := $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 4e9 && !/noexec/ { print "/dev/shm"; exit }')
-$(filter-out test-deb,$(SUITES)): export TMPDIR := $(or $(TMPDIR),$(SHM),/tmp)
+race stress test-short $(filter-out test-deb,$(REST)): export TMPDIR := $(or $(TMPDIR),$(SHM),/tmp)
+
+test-short:
+	$(GO_TEST) -short -p $$(($(CORES) + 1)) ./hsm ./cluster ./node ./cmd/keyferry ./webconf ./...
 
 test-daemons:
 	$(GO_TEST) ./cmd/keyferry
@@ -116,15 +136,13 @@ test-console:
 test-nodes:
 	$(GO_TEST) ./node
 
-# The explorer runs the programs, whose changes go test cannot see.
 test-explore: build
-	KEYFERRY_PROGRAM=$(abspath $(BIN)) $(GO_TEST) -count=1 -skip '^TestExplore$$' ./internal/dev/explore
+	KEYFERRY_PROGRAM=$(abspath $(BIN)) $(GO_TEST) ./internal/dev/explore
 
-# go test cannot see which files the package is built from, so it must not reuse a result.
 test-deb:
-	$(GO_TEST) -count=1 ./internal/dev/packaging
+	$(GO_TEST) ./internal/dev/packaging
 
-test-package: deps-test ## more on the Debian package: a second build is identical, all of lintian, dpkg (as root, or with sudo), the demo from it and from go install
+test-package: deps-test ## Release: more on the Debian package: a second build is identical, all of lintian, dpkg (as root, or with sudo), the demo from it and from go install
 	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/dev/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
@@ -143,9 +161,9 @@ test-state:
 test-raft:
 	$(GO_TEST) $(RACE) -skip '$(STATE_TESTS)' ./cluster
 
-# These mostly wait, so one more runs at a time. The longest come first.
+# The longest comes first.
 test-packages:
-	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm $$($(GO) list ./... | grep -v $(foreach p,hsm cluster cmd/keyferry webconf node internal/dev/packaging internal/dev/explore $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
+	$(GO_TEST) $(RACE) ./hsm $$($(GO) list ./... | grep -v $(foreach p,hsm cluster cmd/keyferry webconf node internal/dev/packaging internal/dev/explore $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
 
 # The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
 # automatic synchronization, a lost majority and a restart.
@@ -154,31 +172,31 @@ test-race-nodes:
 	@for name in $(subst |, ,$(RACE_NODES)); do grep -q "^func $$name(" node/*_test.go || { echo "RACE_NODES: there is no $$name"; exit 1; }; done
 	$(GO_TEST) $(RACE) -run '^($(RACE_NODES))$$' ./node
 
-test-client: deps-test ## a client from oapi-codegen creates a key, moves a package and downloads a backup over HTTPS
+test-client: deps-test ## Other-programs: a client from oapi-codegen creates a key, moves a package and downloads a backup over HTTPS
 	KEYFERRY_CLIENT=1 $(GO) test -run '^TestRemote$$/^generated_client$$' -count=1 -v -timeout 20m ./cmd/keyferry
 
-examples: deps-test ## take the missing responses in internal/api/openapi/examples.json from real nodes; delete one there to renew it
+examples: deps-test ## Generated-files: take the missing responses in internal/api/openapi/examples.json from real nodes; delete one there to renew it
 	KEYFERRY_EXAMPLES=1 $(GO) test -run '^TestRecordedAnswers$$' -count=1 ./cmd/keyferry
 	$(MAKE) docs
 
 STEP_CA ?= bin/step-ca
 bin/step-ca:
 	GOBIN=$(CURDIR)/bin $(GO) install -tags noyubikey github.com/smallstep/certificates/cmd/step-ca@v0.31.0
-test-step-ca: deps-test $(STEP_CA) ## step-ca issues certificates through a PKCS#11 client while nodes fail; STEP_CA names a build with PKCS#11
+test-step-ca: deps-test $(STEP_CA) ## Other-programs: step-ca issues certificates through a PKCS#11 client while nodes fail; STEP_CA names a build with PKCS#11
 	KEYFERRY_STEP_CA=$(abspath $(STEP_CA)) $(GO) test -run '^TestStepCA$$' -count=1 -v ./cmd/keyferry
 
-test-servers: deps-test ## Apache serves TLS and Knot signs a zone through a PKCS#11 client while nodes fail
+test-servers: deps-test ## Other-programs: Apache serves TLS and Knot signs a zone through a PKCS#11 client while nodes fail
 	@.ci/install apache2-bin knot knot-dnssecutils
 	KEYFERRY_SERVERS=1 $(GO) test -run '^TestServers$$' -count=1 -v ./cmd/keyferry
 
-# MinIO is not in Debian, so make test leaves this out.
+# MinIO is not in Debian, so make test-all leaves this out.
 MINIO ?= bin/minio/bin/minio
 bin/minio/bin/minio:
 	micromamba create -y -q -p $(CURDIR)/bin/minio -c conda-forge minio-server
-test-s3: $(MINIO) ## backups to a real S3 server: MinIO from conda-forge (needs micromamba), or the program at the path MINIO
+test-s3: $(MINIO) ## Other-programs: backups to a real S3 server: MinIO from conda-forge (needs micromamba), or the program at the path MINIO
 	KEYFERRY_MINIO=$(abspath $(MINIO)) $(GO) test -run '^TestMinIO$$' -count=1 -v ./node/backups
 
-test-suites: deps-demo build ## the suites of crypto11, miekg/pkcs11 and OpenSC on the PKCS#11 module, compared with plain SoftHSM; results in bin/suite-results
+test-suites: deps-demo build ## Other-programs: the suites of crypto11, miekg/pkcs11 and OpenSC on the PKCS#11 module, compared with plain SoftHSM; results in bin/suite-results
 	@.ci/install jq gnutls-bin libssl-dev libcmocka-dev debian-archive-keyring
 	@test -e bin/suites || GO=$(GO) pkcs11/suites/fetch bin/suites
 	pkcs11/suites/run bin/suites bin/suite-results $$(($(PORT_BASE) + 300))
@@ -190,32 +208,36 @@ DEVICE_TESTS := Newer|OpenCryptoki|MLDSA|YubiKey|YubiHSM|WhichHSMs
 deps-devices: deps-test
 	@.ci/install debian-archive-keyring util-linux mount
 	@test -e $(DEVICES)/versions || .ci/devices $(DEVICES)
-test-devices: deps-devices ## the tests that need newer modules (NSS, openCryptoki, ykcs11, YubiHSM, OpenSSL), which it unpacks in DEVICES; UPDATE=1 first writes the table of HSMs
+test-devices: deps-devices ## Checks: the tests that need newer modules (NSS, openCryptoki, ykcs11, YubiHSM, OpenSSL), which it unpacks in DEVICES; UPDATE=1 first writes the table of HSMs
 	$(if $(UPDATE),KEYFERRY_DEVICES=$(abspath $(DEVICES)) $(GO) test -run '^TestWhichHSMs$$' -count=1 -timeout 40m ./node -update)
 	KEYFERRY_DEVICES=$(abspath $(DEVICES)) $(GO) test -run '$(DEVICE_TESTS)' -count=1 -timeout 40m \
 		$$(git grep -lE '^func Test\w*($(DEVICE_TESTS))' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 
-test-deviations: deps-test ## the self-test, the main job and a kill on COMBINATIONS (500) of deviations of devices, from SEED; SWITCHES replays one
+test-deviations: deps-test ## Long-runs: the self-test, the main job and a kill on COMBINATIONS (500) of deviations of devices, from SEED; SWITCHES replays one
 	KEYFERRY_SOAK=$(or $(COMBINATIONS),500) KEYFERRY_SEED=$(SEED) KEYFERRY_SWITCHES='$(SWITCHES)' $(GO) test -run '^TestCombinations$$' -count=1 -v -timeout 50h ./internal/dev/deviations
 
-race: deps-test ## every test with the race detector, also those of the daemons
-	$(GO) test $(RACE) -timeout 40m ./...
+PACKAGES ?= ./cmd/keyferry ./node ./webconf ./...
+race: deps-test ## Checks: all tests, or those of PACKAGES, with the race detector
+	$(GO) test $(RACE) -vet=off -parallel $(PARALLEL) -timeout 3h $(PACKAGES)
 
-explore: deps-demo $(if $(PROGRAM),,build) ## random histories on real daemons for TIME (10m), AT_ONCE (3) at a time, from SEED; PROGRAM is another keyferry; HISTORY replays a file; KEEP=1 keeps logs
+stress: deps-test ## Checks: all tests, or those of PACKAGES, with too many at once for the machine
+	KEYFERRY_PLACES=1000 $(GO) test -vet=off -count=1 -p 2 -parallel $$((2 * $(CORES))) -timeout 3h $(PACKAGES)
+
+explore: deps-demo $(if $(PROGRAM),,build) ## Long-runs: random histories on real daemons for TIME (10m), AT_ONCE (3) at a time, from SEED; PROGRAM is another keyferry; HISTORY replays a file; KEEP=1 keeps logs
 	cd internal/dev/explore && KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_TIME=$(or $(TIME),10m) KEYFERRY_SEED=$(SEED) \
 		KEYFERRY_PARALLEL=$(AT_ONCE) KEYFERRY_HISTORY=$(abspath $(HISTORY)) KEYFERRY_KEEP=$(KEEP) $(GO) test -run '^TestExplore$$' -count=1 -v -timeout 0
 
-search: ## search for sequences of actions that give people a key, with EFFORT (default 20) times the effort of make test; in 20 minutes
+search: ## Long-runs: search for sequences of actions that give people a key, with EFFORT (default 20) times the effort of make test-all; in 20 minutes
 	KEYFERRY_SOAK=1 KEYFERRY_SEARCH=$(or $(EFFORT),20) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSearch(Deep|Wide)$$' -count=1 -v -timeout 50h ./cluster
 
-search-fixes: ## switch off each fix for a known route to a key, and require the search to find that route; in 5 minutes
+search-fixes: ## Long-runs: switch off each fix for a known route to a key, and require the search to find that route; in 5 minutes
 	KEYFERRY_FIXES=1 $(GO) test -run '^TestSearchWithoutFixes$$' -count=1 -v -timeout 2h ./cluster
 
-soak: search search-fixes soak-faults ## these three
+soak: search search-fixes soak-faults ## Long-runs: search, search-fixes and soak-faults
 
 PERCENT    ?= 100
 SOAK_ROUNDS = KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED)
-soak-faults: deps-test ## faults at random: histories of many clients, changes to tokens full of odd objects, programs that rename and renew, renewals of CA hierarchies, then real daemons; ROUNDS of each (default 500), or TIME (10m); BACKUPS (50) histories of backups; PERCENT (100) of the histories of models; SEED repeats a run
+soak-faults: deps-test ## Long-runs: faults at random: histories of many clients, changes to tokens full of odd objects, programs that rename and renew, renewals of CA hierarchies, then real daemons; ROUNDS of each (default 500), or TIME (10m); BACKUPS (50) histories of backups; PERCENT (100) of the histories of models; SEED repeats a run
 	$(SOAK_ROUNDS) $(GO) test -run '^TestHistories$$' -count=1 -timeout 50h ./cluster
 	$(SOAK_ROUNDS) $(GO) test -run '^TestOnlyWhatIsNamed$$' -count=1 -timeout 50h ./hsm
 	$(SOAK_ROUNDS) $(GO) test -run '^Test(SameObjects|SlowPrograms|ReplayedHistories)$$' -count=1 -timeout 50h ./node
@@ -229,55 +251,47 @@ soak-faults: deps-test ## faults at random: histories of many clients, changes t
 	KEYFERRY_SOAK=$(or $(BACKUPS),50) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestBackupHistories$$' -count=1 -v -timeout 50h ./cmd/keyferry
 	$(SOAK_ROUNDS) $(GO) test -run '^TestSoak$$' -count=1 -v -timeout 50h ./cmd/keyferry
 
-java-keys: deps-test ## Java creates KEYS (default 200) RSA and EC keys on three nodes that sign meanwhile; each must work on each node
+java-keys: deps-test ## Other-programs: Java creates KEYS (default 200) RSA and EC keys on three nodes that sign meanwhile; each must work on each node
 	KEYFERRY_JAVA_KEYS=$(or $(KEYS),200) $(GO) test -run '^TestJavaKeys$$' -count=1 -v -timeout 2h ./node
 
-upgrade-test: deps-test ## upgrade three real nodes from the program of commit OLD to this one, one after the other, while its PKCS#11 client signs; in 4 minutes
-	@test -n "$(OLD)" || { echo "say which commit: make upgrade-test OLD=0fd0f92"; exit 2; }
-	rm -rf bin/old && mkdir -p bin/old && git archive $(OLD) | tar -x -C bin/old
-	cd bin/old && $(GO) build -buildvcs=false -ldflags "-X main.built=$(OLD)" -o ../keyferry-old ./cmd/keyferry
-	rm -rf bin/old-client
-	cd bin/old && if [ -d cmd/keyferry-client ]; then pkcs11/build ../old-client/keyferry-pkcs11.so && \
-		$(GO) build -buildvcs=false -ldflags "-X main.built=$(OLD)" -o ../old-client/ ./cmd/keyferry-client; fi
-	rm -rf bin/old
-	KEYFERRY_OLD=$(CURDIR)/bin/keyferry-old KEYFERRY_OLD_CLIENT=$$(test ! -d bin/old-client || realpath bin/old-client) \
+OLD_DIR   = $(CURDIR)/bin/old/$(OLD)
+BUILD_OLD = GO=$(GO) .ci/build-commit '$(OLD)' '$(OLD_DIR)'
+
+upgrade-test: deps-test ## Checks: upgrade three real nodes from the program of commit OLD to this one, one after the other, while its PKCS#11 client signs; in 4 minutes
+	$(BUILD_OLD)
+	KEYFERRY_OLD=$(OLD_DIR)/keyferry KEYFERRY_OLD_CLIENT=$$(test ! -e $(OLD_DIR)/keyferry-client || echo $(OLD_DIR)) \
 		$(GO) test -run '^TestUpgrade$$' -count=1 -v -timeout 20m ./cmd/keyferry
 
-record-answers: deps-test ## record the API answers and the flags of commit OLD in testdata/answers, which make test compares with; in 3 minutes
-	@test -n "$(OLD)" || { echo "say which commit: make record-answers OLD=b7f3075"; exit 2; }
-	rm -rf bin/old && mkdir -p bin/old && git archive $(OLD) | tar -x -C bin/old --exclude='*_test.go'
-	cp cmd/keyferry/recorded_flags_test.go bin/old/cmd/keyferry
-	cd bin/old && KEYFERRY_RECORD_FLAGS=$(CURDIR)/testdata/answers/$(OLD)/flags.txt $(GO) test -count=1 ./cmd/keyferry
-	cd bin/old && $(GO) build -buildvcs=false -ldflags "-X main.built=$(OLD)" -o ../keyferry-old ./cmd/keyferry && rm -rf ../old
-	KEYFERRY_RECORD=$(OLD) KEYFERRY_OLD=$(CURDIR)/bin/keyferry-old $(GO) test -run '^TestRecordAnswers$$' -count=1 -timeout 30m ./cmd/keyferry
+record-answers: deps-test ## Generated-files: record the API answers and the flags of commit OLD in testdata/answers, which make test-all compares with; in 3 minutes
+	KEYFERRY_RECORD_FLAGS=$(CURDIR)/testdata/answers/$(OLD)/flags.txt \
+		$(BUILD_OLD) 'cp $(CURDIR)/cmd/keyferry/recorded_flags_test.go cmd/keyferry && $(GO) test -count=1 ./cmd/keyferry'
+	KEYFERRY_RECORD=$(OLD) KEYFERRY_OLD=$(OLD_DIR)/keyferry $(GO) test -run '^TestRecordAnswers$$' -count=1 -timeout 30m ./cmd/keyferry
 
 # The roots are built once, from Debian's mirror. Remove them to get current ones.
 DEBIAN ?= bookworm trixie
 ROOTS  ?= bin/roots
-test-install: $(if $(DEB),,deb) bin/keyferry-b7f3075 ## the package under a real systemd, on clean machines of each DEBIAN; needs root or sudo; DEB names an existing package, with the client's beside it; KEEP=1 keeps them running
+test-install: override OLD := b7f3075
+test-install: $(if $(DEB),,deb) ## Release: the package under a real systemd, on clean machines of each DEBIAN; needs root or sudo; DEB names an existing package, with the client's beside it; KEEP=1 keeps them running
 	@.ci/install systemd-container mmdebstrap debian-archive-keyring iproute2 procps
+	$(BUILD_OLD)
 	@mkdir -p $(ROOTS)
 	@for suite in $(DEBIAN); do \
-		$$([ $$(id -u) = 0 ] || echo sudo) packaging/installtest/run $(if $(KEEP),--keep) $(or $(DEB),$(DIST)/keyferry_*.deb) bin/keyferry-b7f3075 $(ROOTS) $$suite || exit; \
+		$$([ $$(id -u) = 0 ] || echo sudo) packaging/installtest/run $(if $(KEEP),--keep) $(or $(DEB),$(DIST)/keyferry_*.deb) $(OLD_DIR)/keyferry $(ROOTS) $$suite || exit; \
 	done
 
-bin/keyferry-b7f3075:
-	rm -rf bin/old && mkdir -p bin/old && git archive b7f3075 | tar -x -C bin/old
-	cd bin/old && $(GO) build -buildvcs=false -ldflags "-X main.built=b7f3075" -o ../../$@ ./cmd/keyferry && rm -rf ../old
-
-crash: deps-test ## every fault at every write of a node (docs/writes.md): some 160, and a kill at each step of a change to smart cards; in 12 minutes. PLACE tries one place only
+crash: deps-test ## Checks: every fault at every write of a node (docs/writes.md): some 160, and a kill at each step of a change to smart cards; in 12 minutes. PLACE tries one place only
 	KEYFERRY_WRITES=$(or $(PLACE),all) $(GO) test -run '^Test(Writes|KilledWhileChangingToCards)$$' -count=1 -v -timeout 2h ./cmd/keyferry
 
-short: ## the tests that need no installed program
+short: ## Checks: the tests of make test, but only in packages that have changed, and without its report
 	$(GO) test -short ./...
 
-fuzz: ## run every fuzz target for FUZZTIME each (default 30s)
+fuzz: ## Long-runs: run every fuzz target for FUZZTIME each (default 30s)
 	.ci/fuzz $(or $(FUZZTIME),30s)
 
-load: deps-demo ## crowds and attackers at one node for LOADTIME (default 30s), and what a person notices of them
+load: deps-demo ## Benchmarks: crowds and attackers at one node for LOADTIME (default 30s), and what a person notices of them
 	$(GO) test -run '^$$' -bench '^BenchmarkLoad$$' -benchtime 1x -timeout 2h ./cmd/keyferry -load $(or $(LOADTIME),30s)
 
-bench-cluster: deps-demo ## three daemons beside the bare Raft library, lost leaders, starts, pages: to bench/RESULTS.md, in 10 minutes plus LOADTIME (10m)
+bench-cluster: deps-demo ## Benchmarks: three daemons beside the bare Raft library, lost leaders, starts, pages: to bench/RESULTS.md, in 10 minutes plus LOADTIME (10m)
 	$(GO) test -run '^$$' -bench 'Cluster$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md -fullload $(or $(LOADTIME),10m)
 
 # Debian's etcd is years old, and "go install" refuses its module because of replace directives.
@@ -286,54 +300,52 @@ bin/etcd:
 	rm -rf bin/etcd-build && mkdir -p bin/etcd-build
 	cd bin/etcd-build && $(GO) mod init etcd && $(GO) get go.etcd.io/etcd/server/v3@v3.7.4 && $(GO) build -o ../etcd go.etcd.io/etcd/server/v3
 	rm -rf bin/etcd-build
-bench-etcd: deps-demo $(ETCD) ## commits and a killed leader beside etcd, which it builds unless ETCD names one: to bench/RESULTS.md, in 2 minutes
+bench-etcd: deps-demo $(ETCD) ## Benchmarks: commits and a killed leader beside etcd, which it builds unless ETCD names one: to bench/RESULTS.md, in 2 minutes
 	$(GO) test -run '^$$' -bench 'Etcd$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md -etcd $(abspath $(ETCD))
 
-bench-console: deps-demo ## idle memory, and pages with 5,000 keys on five nodes: to bench/RESULTS.md, in 4 minutes
+bench-console: deps-demo ## Benchmarks: idle memory, and pages with 5,000 keys on five nodes: to bench/RESULTS.md, in 4 minutes
 	$(GO) test -run '^$$' -bench 'Console$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
-bench-sizes: deps-demo ## detection and import with 100 to 15,000 objects on a token: to bench/RESULTS.md, in 5 minutes
+bench-sizes: deps-demo ## Benchmarks: detection and import with 100 to 15,000 objects on a token: to bench/RESULTS.md, in 5 minutes
 	$(GO) test -run '^$$' -bench 'Sizes$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md
 
-bench-backup: deps-demo ## backups and a drill with 5,000 keys: to bench/RESULTS.md, in 2 minutes
+bench-backup: deps-demo ## Benchmarks: backups and a drill with 5,000 keys: to bench/RESULTS.md, in 2 minutes
 	$(GO) test -run '^$$' -bench 'Backup$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
-bench-domain: deps-demo ## from a new key to its first signature on another node, in a key domain beside an ordinary slot: to bench/RESULTS.md, in 1 minute
+bench-domain: deps-demo ## Benchmarks: from a new key to its first signature on another node, in a key domain beside an ordinary slot: to bench/RESULTS.md, in 1 minute
 	$(GO) test -run '^$$' -bench 'Domain$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
-bench-beside: deps-demo ## new keys and export on real daemons of this program and of commit OLD, in turns: to bench/RESULTS.md, in 3 minutes
-	@test -n "$(OLD)" || { echo "say which commit: make bench-beside OLD=b7f3075"; exit 2; }
-	rm -rf bin/old && mkdir -p bin/old && git archive $(OLD) | tar -x -C bin/old
-	cd bin/old && $(GO) build -buildvcs=false -ldflags "-X main.built=$(OLD)" -o ../keyferry-$(OLD) ./cmd/keyferry && rm -rf ../old
-	KEYFERRY_OLD=$(CURDIR)/bin/keyferry-$(OLD) $(GO) test -run '^$$' -bench 'Beside$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+bench-beside: deps-demo ## Benchmarks: new keys and export on real daemons of this program and of commit OLD, in turns: to bench/RESULTS.md, in 3 minutes
+	$(BUILD_OLD)
+	KEYFERRY_OLD=$(OLD_DIR)/keyferry $(GO) test -run '^$$' -bench 'Beside$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
-bench-client: deps-demo ## a PKCS#11 client beside direct signing and p11-kit over TLS, with failing nodes and with slow HSMs: to bench/RESULTS.md, in 4 minutes
+bench-client: deps-demo ## Benchmarks: a PKCS#11 client beside direct signing and p11-kit over TLS, with failing nodes and with slow HSMs: to bench/RESULTS.md, in 4 minutes
 	@.ci/install p11-kit p11-kit-modules stunnel4
 	$(GO) test -run '^$$' -bench 'Client$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
-bench: bench-cluster bench-console bench-planned bench-sizes bench-backup bench-domain bench-client ## these seven, and export, import and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
+bench: bench-cluster bench-console bench-planned bench-sizes bench-backup bench-domain bench-client ## Benchmarks: all of these but bench-etcd and bench-beside, and export, import and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
 	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Signing' -benchtime 1x -timeout 30m ./bench
 
-sim: ## 100 nodes in one process, in virtual time; SIM_SLOTS (20), SIM_KEYS (100 in each) and SIM_NODES say how large
+sim: ## Long-runs: 100 nodes in one process, in virtual time; SIM_SLOTS (20), SIM_KEYS (100 in each) and SIM_NODES say how large
 	SIM_NODES=$(or $(SIM_NODES),100) SIM_SLOTS=$(or $(SIM_SLOTS),20) SIM_KEYS=$(or $(SIM_KEYS),100) $(GO) test -run 'TestPlannedSize' -count=1 -timeout 6h -v ./node/keysync
 
-size: ## what the replicated state of the planned size takes, and what is computed from it
+size: ## Benchmarks: what the replicated state of the planned size takes, and what is computed from it
 	$(GO) test -run '^$$' -bench 'Planned|FullSlot' -benchtime 1x -timeout 1h ./cluster ./node/keysync
 
-bench-planned: deps-demo ## pages for a model of the planned size: to bench/RESULTS.md, in 2 minutes, with 8 GB of memory
+bench-planned: deps-demo ## Benchmarks: pages for a model of the planned size: to bench/RESULTS.md, in 2 minutes, with 8 GB of memory
 	$(GO) test -run '^$$' -bench 'Model$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
-screenshots: deps-test ## the pictures of README.md and the guides to docs/images, from the demo, which must be healthy
+screenshots: deps-test ## Generated-files: the pictures of README.md and the guides to docs/images, from the demo, which must be healthy
 	KEYFERRY_PICTURES=$(CURDIR)/docs/images $(GO) test -run '^TestPictures$$' -count=1 ./cmd/keyferry
 
-all-screenshots: deps-test ## a picture of each page to screenshots/: light, dark and narrow
+all-screenshots: deps-test ## Generated-files: a picture of each page to screenshots/: light, dark and narrow
 	mkdir -p screenshots
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
 
-site: ## build the manual as static pages with search in site/
+site: ## Generated-files: build the manual as static pages with search in site/
 	rm -rf site && $(GO) run ./internal/dev/site site
 
-docs: ## write the OpenAPI document, docs/api and the API's table of permissions, docs/settings.md, and the reference of commands, alerts, metrics, credentials and HSMs
+docs: ## Start: write the OpenAPI document and the generated pages of the manual
 	$(GO) test ./internal/api/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
 	$(GO) test ./internal/api/apiserver -run '^TestServer$$/^Permissions$$' -count=1 -update
 	$(GO) test ./internal/daemon/config -run '^TestSettingsReference$$' -count=1 -update
@@ -345,16 +357,18 @@ docs: ## write the OpenAPI document, docs/api and the API's table of permissions
 	$(GO) test ./node -run '^TestWhichHSMs$$' -count=1 -update
 
 # Building Keyferry needs no Node.js: the results are committed. With an unchanged lock file, they come out the same.
-assets: ## rebuild the font, icons and script libraries in assets/static from assets/vendor/package-lock.json (needs npm)
+assets: ## Generated-files: rebuild the font, icons and script libraries in assets/static from assets/vendor/package-lock.json (needs npm)
 	cd assets/vendor && npm ci --ignore-scripts && npm run vendor
 
 # Its version stays until somebody changes it: another one finds other things. .ci/run has it run beside the tests.
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
-staticcheck: ## look for mistakes that the compiler and vet do not see
+lint: vet staticcheck ## Start: go vet, gofmt, the released Go names, and staticcheck
+
+staticcheck: deps-build
 	nice -n 19 $(GO) run $(STATICCHECK) ./...
 
-vet:
-	$(GO) vet ./...
+vet: deps-build
+	nice -n 10 $(GO) vet ./...
 	$(GO) build ./testdata/released
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 
@@ -364,8 +378,11 @@ deps-build:
 deps-demo:
 	@.ci/install $(DEMO_PKGS)
 
-deps-test:
-	@.ci/install $(DEMO_PKGS) $(TEST_PKGS)
+deps-short:
+	@.ci/install $(SHORT_PKGS)
 
-clean: ## remove what was built, and the demo's state
+deps-test:
+	@.ci/install $(SHORT_PKGS) $(TEST_PKGS)
+
+clean: ## Start: remove what was built, and the demo's state
 	rm -rf bin site release $(DIST) $(DEMO_DIR)

@@ -25,13 +25,13 @@ var sizes = []struct {
 const besideTurns = 7
 
 // BenchmarkBeside measures new keys and export on real daemons of this program and of an older one, which take turns.
-// KEYFERRY_OLD is the path of that program, named keyferry-COMMIT.
+// KEYFERRY_OLD is the path of that program, in a directory with the name of its commit.
 func BenchmarkBeside(b *testing.B) {
 	program := os.Getenv("KEYFERRY_OLD")
 	if program == "" {
 		b.Fatal("KEYFERRY_OLD names no older program: run make bench-beside OLD=COMMIT")
 	}
-	name := filepath.Base(program)
+	name := "keyferry-" + filepath.Base(filepath.Dir(program))
 	t := newTable("New keys and export", fmt.Sprintf("`make bench-beside`: real daemons of this commit and of an older one, `%s`, with SoftHSM2 and "+
 		"P-256 key pairs of two objects each. They take turns. "+
 		"A program creates a key on one node, and another tries every 5 ms to find it on a second node and to sign "+

@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        run: [explorer, soak, search, crash, fuzz, devices, suites, install, release, upgrades]
+        run: [explorer, race, stress, soak, search, crash, fuzz, devices, suites, install, release, upgrades]
     container:
       image: golang:1.26-bookworm
       # devices, install and release create namespaces, and install also control groups.
