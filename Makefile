@@ -17,8 +17,8 @@ MAINTAINER ?= $(or $(call COMMIT,%cn <%ce>),Local build <$(shell id -un)@localho
 # What building and the demo need, and what make test and make test-all need on top of it.
 BUILD_PKGS := gcc libc6-dev libp11-kit-dev
 DEMO_PKGS := $(BUILD_PKGS) softhsm2 opensc openssl
-SHORT_PKGS := $(DEMO_PKGS) git jose jq libnss3
-TEST_PKGS := lintian shellcheck systemd acl curl iproute2 libssl-dev libnss3-tools gnutls-bin putty-tools libbcprov-java chromium-headless-shell fonts-inter default-jdk-headless swtpm pcscd vsmartcard-vpcd ykcs11 yubico-piv-tool libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 python3-aiosmtpd prometheus-alertmanager prometheus optional:promtool haproxy optional:opendnssec-enforcer-sqlite3
+SHORT_PKGS := $(DEMO_PKGS) acl git jose jq libnss3
+TEST_PKGS := lintian shellcheck systemd curl iproute2 libssl-dev libnss3-tools gnutls-bin putty-tools libbcprov-java chromium-headless-shell fonts-inter default-jdk-headless swtpm pcscd vsmartcard-vpcd ykcs11 yubico-piv-tool libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 python3-aiosmtpd prometheus-alertmanager prometheus optional:promtool haproxy optional:opendnssec-enforcer-sqlite3
 
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it, and the inside of
 # bbolt, whose pages it would check byte by byte.
@@ -100,7 +100,7 @@ test-all: test ## Start: also all tests with clusters, a browser, other programs
 
 test-rest: deps-test build ## Checks: what test-all adds to test; ONLY or EXCEPT name suites, such as test-nodes
 	$(if $(filter-out $(REST),$(ONLY) $(EXCEPT)),$(error There is no suite $(filter-out $(REST),$(ONLY) $(EXCEPT)). Choose from: $(REST)))
-	+@$(call run-suites,$(filter-out $(EXCEPT),$(or $(ONLY),$(REST))))
+	+@$(call run-suites,$(or $(filter-out $(EXCEPT),$(or $(ONLY),$(REST))),$(error ONLY and EXCEPT leave no suite)))
 
 run-suites = results='$(patsubst %,$(RESULTS)/%.json,$(1))'; rm -f $$results; \
 	$(MAKE) --no-print-directory -s -k -j$(JOBS) $(1); status=$$?; \
@@ -108,7 +108,7 @@ run-suites = results='$(patsubst %,$(RESULTS)/%.json,$(1))'; rm -f $$results; \
 	bin/gotestsum --format none --hide-summary skipped --raw-command -- cat $$results && exit $$status
 
 record-times: test-tools ## Generated-files: write the processor times of the last tests to .ci/times, which their report compares with
-	bin/testrun record $(wildcard $(RESULTS)/*.json)
+	bin/testrun record $(or $(wildcard $(RESULTS)/*.json),$(error There are no results: run make test-all first))
 
 test-short $(REST): test-tools
 test-tools: bin/gotestsum
@@ -137,7 +137,7 @@ test-nodes:
 	$(GO_TEST) ./node
 
 test-explore: build
-	KEYFERRY_PROGRAM=$(abspath $(BIN)) $(GO_TEST) ./internal/dev/explore
+	KEYFERRY_PROGRAM='$(abspath $(BIN))' $(GO_TEST) ./internal/dev/explore
 
 test-deb:
 	$(GO_TEST) ./internal/dev/packaging
@@ -216,12 +216,12 @@ test-devices: deps-devices ## Checks: the tests that need newer modules (NSS, op
 test-deviations: deps-test ## Long-runs: the self-test, the main job and a kill on COMBINATIONS (500) of deviations of devices, from SEED; SWITCHES replays one
 	KEYFERRY_SOAK=$(or $(COMBINATIONS),500) KEYFERRY_SEED=$(SEED) KEYFERRY_SWITCHES='$(SWITCHES)' $(GO) test -run '^TestCombinations$$' -count=1 -v -timeout 50h ./internal/dev/deviations
 
-PACKAGES ?= ./cmd/keyferry ./node ./webconf ./...
-race: deps-test ## Checks: all tests, or those of PACKAGES, with the race detector
+PACKAGES ?= ./cmd/keyferry ./node ./webconf $$($(GO) list ./... | grep -v /bench$$)
+race: deps-test ## Checks: all tests but the explorer, or those of PACKAGES, with the race detector
 	$(GO) test $(RACE) -vet=off -parallel $(PARALLEL) -timeout 3h $(PACKAGES)
 
-stress: deps-test ## Checks: all tests, or those of PACKAGES, with too many at once for the machine
-	KEYFERRY_PLACES=1000 $(GO) test -vet=off -count=1 -p 2 -parallel $$((2 * $(CORES))) -timeout 3h $(PACKAGES)
+stress: deps-test build ## Checks: all tests, or those of PACKAGES, with too many at once for the machine
+	KEYFERRY_PLACES=1000 KEYFERRY_PROGRAM='$(abspath $(BIN))' $(GO) test -vet=off -count=1 -p 2 -parallel $$((2 * $(CORES))) -timeout 3h $(PACKAGES)
 
 explore: deps-demo $(if $(PROGRAM),,build) ## Long-runs: random histories on real daemons for TIME (10m), AT_ONCE (3) at a time, from SEED; PROGRAM is another keyferry; HISTORY replays a file; KEEP=1 keeps logs
 	cd internal/dev/explore && KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_TIME=$(or $(TIME),10m) KEYFERRY_SEED=$(SEED) \
@@ -259,13 +259,13 @@ BUILD_OLD = GO=$(GO) .ci/build-commit '$(OLD)' '$(OLD_DIR)'
 
 upgrade-test: deps-test ## Checks: upgrade three real nodes from the program of commit OLD to this one, one after the other, while its PKCS#11 client signs; in 4 minutes
 	$(BUILD_OLD)
-	KEYFERRY_OLD=$(OLD_DIR)/keyferry KEYFERRY_OLD_CLIENT=$$(test ! -e $(OLD_DIR)/keyferry-client || echo $(OLD_DIR)) \
+	KEYFERRY_OLD='$(OLD_DIR)/keyferry' KEYFERRY_OLD_CLIENT=$$(test ! -e '$(OLD_DIR)/keyferry-client' || echo '$(OLD_DIR)') \
 		$(GO) test -run '^TestUpgrade$$' -count=1 -v -timeout 20m ./cmd/keyferry
 
 record-answers: deps-test ## Generated-files: record the API answers and the flags of commit OLD in testdata/answers, which make test-all compares with; in 3 minutes
 	KEYFERRY_RECORD_FLAGS=$(CURDIR)/testdata/answers/$(OLD)/flags.txt \
 		$(BUILD_OLD) 'cp $(CURDIR)/cmd/keyferry/recorded_flags_test.go cmd/keyferry && $(GO) test -count=1 ./cmd/keyferry'
-	KEYFERRY_RECORD=$(OLD) KEYFERRY_OLD=$(OLD_DIR)/keyferry $(GO) test -run '^TestRecordAnswers$$' -count=1 -timeout 30m ./cmd/keyferry
+	KEYFERRY_RECORD=$(OLD) KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^TestRecordAnswers$$' -count=1 -timeout 30m ./cmd/keyferry
 
 # The roots are built once, from Debian's mirror. Remove them to get current ones.
 DEBIAN ?= bookworm trixie
@@ -282,7 +282,7 @@ test-install: $(if $(DEB),,deb) ## Release: the package under a real systemd, on
 crash: deps-test ## Checks: every fault at every write of a node (docs/writes.md): some 160, and a kill at each step of a change to smart cards; in 12 minutes. PLACE tries one place only
 	KEYFERRY_WRITES=$(or $(PLACE),all) $(GO) test -run '^Test(Writes|KilledWhileChangingToCards)$$' -count=1 -v -timeout 2h ./cmd/keyferry
 
-short: ## Checks: the tests of make test, but only in packages that have changed, and without its report
+short: deps-short ## Checks: make test without its report, and with the results in Go's cache
 	$(GO) test -short ./...
 
 fuzz: ## Long-runs: run every fuzz target for FUZZTIME each (default 30s)
@@ -317,7 +317,7 @@ bench-domain: deps-demo ## Benchmarks: from a new key to its first signature on 
 
 bench-beside: deps-demo ## Benchmarks: new keys and export on real daemons of this program and of commit OLD, in turns: to bench/RESULTS.md, in 3 minutes
 	$(BUILD_OLD)
-	KEYFERRY_OLD=$(OLD_DIR)/keyferry $(GO) test -run '^$$' -bench 'Beside$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Beside$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
 bench-client: deps-demo ## Benchmarks: a PKCS#11 client beside direct signing and p11-kit over TLS, with failing nodes and with slow HSMs: to bench/RESULTS.md, in 4 minutes
 	@.ci/install p11-kit p11-kit-modules stunnel4

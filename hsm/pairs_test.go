@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 var update = flag.Bool("update", false, "write the table of TestPairs into the guide")
@@ -47,6 +48,7 @@ func TestPairsWithYubiHSM(t *testing.T) {
 }
 
 func testPairs(t *testing.T, y *hsmtest.YubiHSM) {
+	testenv.Extended(t)
 	places := []*place{{device: hsmtest.Device{Name: "softhsm"}, tok: hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "payroll")}}
 	for _, d := range allDevices() {
 		if d.Name == "yubihsm2" && y != nil {

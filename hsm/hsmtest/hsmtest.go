@@ -57,7 +57,7 @@ func Missing(t testing.TB, what string) {
 }
 
 // basicTools come with Debian, or with SHORT_PKGS in the Makefile.
-var basicTools = strings.Fields("bash cp grep sh sha256sum tar go gcc git jose jq openssl pkcs11-tool softhsm2-util")
+var basicTools = strings.Fields("bash cp grep sh sha256sum tar go gcc getfacl setfacl git jose jq openssl pkcs11-tool softhsm2-util")
 
 // Tool finds a program. With -short, it skips the test unless make test installs that.
 func Tool(t testing.TB, name string) string {

@@ -33,7 +33,7 @@ func given(t *testing.T) conditions {
 	t.Helper()
 	testenv.Extended(t)
 	if os.Getenv("KEYFERRY_PROGRAM") == "" {
-		t.Skip("KEYFERRY_PROGRAM names no program: use make test-explore or make explore")
+		t.Skip("KEYFERRY_PROGRAM names no program: use make test-explore")
 	}
 	return conditions{program: setting(t, "PROGRAM", "", loadProgram), patience: setting(t, "PATIENCE", "1m", time.ParseDuration)}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"flag"
+	"fmt"
 	"net"
 	"os"
 	"runtime"
@@ -41,7 +42,11 @@ func (p *places) take(t testing.TB) {
 		return
 	}
 	began := time.Now()
+	hint := time.AfterFunc(10*time.Minute, func() {
+		fmt.Printf("%s still waits for other large tests. One may be suspended, or call t.Parallel after its fixture.\n", t.Name())
+	})
 	place, err := p.await(count)
+	hint.Stop()
 	t.Cleanup(func() {
 		p.leave(name)
 		if place != nil {
@@ -75,19 +80,20 @@ func (p *places) leave(name string) {
 }
 
 // await returns a place, or nil if the test can use that of a paused one. Only the head of the queue looks for a place: otherwise the
-// next test of the same process would take each one that becomes free.
+// next test of the same process would take each one that becomes free. The others look now and then, in case the head is suspended.
 func (p *places) await(count int) (place net.Listener, err error) {
 	var head net.Listener
-	for ; ; time.Sleep(25 * time.Millisecond) {
+	for round := 1; ; round++ {
 		if head == nil {
 			head, err = p.try("queue")
 		}
-		for i := 0; i < count && head != nil && place == nil && err == nil; i++ {
+		for i := 0; i < count && (head != nil || round%100 == 0) && place == nil && err == nil; i++ {
 			place, err = p.try(strconv.Itoa(i))
 		}
 		if p.stopWaiting(place != nil || err != nil) {
 			break
 		}
+		time.Sleep(25 * time.Millisecond)
 	}
 	if head != nil {
 		head.Close()

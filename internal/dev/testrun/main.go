@@ -46,6 +46,9 @@ func run(args []string) error {
 		return err
 	}
 	if args[0] == "record" {
+		if r.failed {
+			return errors.New("the times of a run that has failed are not recorded")
+		}
 		return os.WriteFile(timesFile, table.with(r.times).encode(), 0o644)
 	}
 	rules, err := readSkipRules(checkRelease, skipsFile)
@@ -54,7 +57,7 @@ func run(args []string) error {
 	}
 	r.times.compare(os.Stdout, table)
 	if n := rules.report(os.Stdout, r.skips); n > 0 && os.Getenv("CI") == "true" {
-		return fmt.Errorf("no target runs %d of the skipped tests: name one of %s in the reason, or list the test in %s", n, checkRelease, skipsFile)
+		return fmt.Errorf("no target runs %d of the skipped tests: name a target of %s in the reason, or list the test in %s", n, checkRelease, skipsFile)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -23,14 +24,18 @@ type skip struct {
 }
 
 type results struct {
-	times times
-	skips []skip
+	times  times
+	skips  []skip
+	failed bool
 }
+
+// message matches what a test passes to Log or Skip, but not the logs of its nodes.
+var message = regexp.MustCompile(`^ +\S+\.go:\d+: (.*)`)
 
 // readResults reads files of go test -json, which have the names of their suites.
 func readResults(paths []string) (results, error) {
 	r := results{times: times{seconds: map[program]float64{}}}
-	lastLine := map[test]string{}
+	lastMessage := map[test]string{}
 	for _, path := range paths {
 		events, err := os.ReadFile(path)
 		if err != nil {
@@ -48,11 +53,11 @@ func readResults(paths []string) (results, error) {
 				r.times.add(t.program, seconds, calibration)
 				timed = true
 			} else if e.Action == "skip" && e.Test != "" {
-				_, reason, _ := strings.Cut(lastLine[t], ": ") // after the file and line
-				r.skips = append(r.skips, skip{t, reason})
-			} else if text := strings.TrimSpace(e.Output); text != "" && !strings.HasPrefix(text, "--- SKIP") && !strings.HasPrefix(text, "=== ") {
-				lastLine[t] = text
+				r.skips = append(r.skips, skip{t, lastMessage[t]})
+			} else if m := message.FindStringSubmatch(e.Output); m != nil {
+				lastMessage[t] = m[1]
 			}
+			r.failed = r.failed || e.Action == "fail"
 		}
 		if !timed {
 			return r, fmt.Errorf("%s has no results: no test program has run", path)

@@ -47,7 +47,7 @@ func (r skipRules) target(s skip) string {
 		return "test-all"
 	}
 	for _, target := range captures(namesTarget, s.reason) {
-		if slices.Contains(r.targets, target) {
+		if slices.Contains(r.targets, target) && target != "race" && target != "stress" { // those enable no test
 			return target
 		}
 	}

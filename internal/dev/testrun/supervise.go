@@ -37,8 +37,11 @@ func supervise(out io.Writer, command []string, grace time.Duration) error {
 	go reap(cmd.Process.Pid, ended)
 	var failures []error
 	var overdue <-chan time.Time
+	calibration, samples := calibrate(), 1.0
 	for {
 		select {
+		case <-time.After(10 * time.Second): // the speed of a shared machine changes
+			calibration, samples = calibration+calibrate(), samples+1
 		case s := <-signals:
 			cmd.Process.Signal(s)
 			grace = 0
@@ -47,7 +50,7 @@ func supervise(out io.Writer, command []string, grace time.Duration) error {
 			overdue = time.After(time.Second) // their children are adopted next
 		case err, more := <-ended:
 			if !more {
-				fmt.Fprintf(out, timeLine, processorTime(unix.RUSAGE_CHILDREN), calibrate())
+				fmt.Fprintf(out, "\n"+timeLine, processorTime(unix.RUSAGE_CHILDREN), calibration/samples)
 				return errors.Join(failures...)
 			}
 			failures, overdue = append(failures, err), time.After(grace)

@@ -27,7 +27,7 @@ func TestSupervise(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", c.script, err, c.want)
 		}
 		var seconds, calibration float64
-		if _, err := fmt.Sscanf(out.String(), timeLine, &seconds, &calibration); err != nil || calibration <= 0 {
+		if _, err := fmt.Sscanf(out.String(), "\n"+timeLine, &seconds, &calibration); err != nil || calibration <= 0 {
 			t.Errorf("%s: it printed %q", c.script, out.String())
 		}
 	}
@@ -61,6 +61,7 @@ func TestSkips(t *testing.T) {
 		{"test-nodes", "TestA", "takes minutes: run make java-keys", true},
 		{"test-nodes", "TestA", "run make test-s3", true},
 		{"test-nodes", "TestA", "run make sim", false},
+		{"test-nodes", "TestA", "too slow for make race", false},
 		{"test-nodes", "TestA", "fails now and then", false},
 		{"test-nodes", "TestEveryKindEveryWay/Ed25519", "no module", true},
 		{"test-nodes", "TestEveryKindEveryWay", "no module", false},
