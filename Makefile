@@ -118,7 +118,7 @@ bin/gotestsum:
 	GOBIN="$(CURDIR)/bin" $(GO) install gotest.tools/gotestsum@v1.13.0
 
 # Memory for time. Not for the daemons, whose tests measure their memory.
-build vet staticcheck test-short $(filter-out test-daemons,$(REST)): export GOGC := 400
+build vet staticcheck race test-short $(filter-out test-daemons,$(REST)): export GOGC := 400
 
 # Tokens and Raft logs in memory save a tenth of the time. Containers often have a /dev/shm that is too small, or runs no programs.
 SHM := $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 4e9 && !/noexec/ { print "/dev/shm"; exit }')

@@ -23,6 +23,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 var loadTime = flag.Duration("load", 30*time.Second, "how long BenchmarkLoad lasts")
@@ -102,7 +103,7 @@ func underLoad(t testing.TB, d *testDemo, length time.Duration, wrong int) {
 	if status != http.StatusSeeOther {
 		t.Errorf("somebody who was here before cannot log in: %d", status)
 	}
-	if peak > 1<<30 { // twelve passwords looked at at once take more
+	if peak > 1<<30 && !testenv.Race { // twelve passwords looked at at once take more, and so does the race detector
 		t.Errorf("the node took %d MiB", peak>>20)
 	}
 }

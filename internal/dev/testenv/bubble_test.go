@@ -11,7 +11,7 @@ import (
 func TestExpiredTimers(t *testing.T) {
 	before := runtime.GOMAXPROCS(0)
 	Bubble(t, func(t *testing.T) {
-		if n := runtime.GOMAXPROCS(0); race && n != 1 {
+		if n := runtime.GOMAXPROCS(0); Race && n != 1 {
 			t.Errorf("the bubble has %d processors", n)
 		}
 		var all sync.WaitGroup

@@ -20,7 +20,7 @@ import (
 // The detector still finds races: it compares the order of accesses, which need not be simultaneous.
 func Bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
-	if race {
+	if Race {
 		enter()
 		defer leave()
 	}
