@@ -95,7 +95,7 @@ GO_TEST  = bin/gotestsum --jsonfile $(RESULTS)/$@.json --format-hide-empty-pkg -
 test: deps-short ## Start: the small tests, and the main jobs on real daemons and tokens; in 5 minutes
 	+@$(call run-suites,test-short)
 
-test-all: test ## Start: also all tests with clusters, a browser, other programs and the race detector; in 30 minutes
+test-all: test ## Start: also all tests with clusters, a browser, other programs and the race detector; in 40 minutes
 	@$(MAKE) --no-print-directory test-rest
 
 test-rest: deps-test build ## Checks: what test-all adds to test; ONLY or EXCEPT name suites, such as test-nodes

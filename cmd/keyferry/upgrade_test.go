@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -121,6 +122,7 @@ func (u *upgrade) test(long bool) {
 }
 
 func newUpgrade(t *testing.T, older program) *upgrade {
+	testenv.Large(t)
 	hsmtest.SoftHSMLibrary(t)
 	c, err := demo.NewCluster(demo.Options{Dir: t.TempDir(), PortBase: hsmtest.Ports(t, demo.PortCount), Sync: cluster.Automatic, Out: io.Discard})
 	if err != nil {
