@@ -147,7 +147,10 @@ func joinAnew(t *testing.T, one *Member, fresh *Node) *Member {
 func backWithExpired(t *testing.T, one, m *Member) {
 	t.Helper()
 	id := m.Identity
-	old, err := id.makeLeaf(id.rec, id.pic, id.pik, time.Now().AddDate(-3, 0, 0))
+	id.mu.Lock()
+	current, pic, pik := id.rec, id.pic, id.pik
+	id.mu.Unlock()
+	old, err := id.makeLeaf(current, pic, pik, time.Now().AddDate(-3, 0, 0))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -57,14 +57,17 @@ func (a *app) startProgress() {
 func (p *progress) draw(frame int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.stopped { // the terminal may be closed
+		return false
+	}
 	foreground, err := unix.IoctlGetInt(int(p.terminal.Fd()), unix.TIOCGPGRP)
 	inBackground := err == nil && foreground != unix.Getpgrp()
-	if !p.stopped && p.paused == 0 && !p.midLine && !inBackground && time.Since(p.printed) >= progressDelay {
+	if p.paused == 0 && !p.midLine && !inBackground && time.Since(p.printed) >= progressDelay {
 		line := fmt.Sprintf("%c Working (%d s)", `|/-\`[frame%4], int(time.Since(p.began).Seconds()))
 		fmt.Fprint(p.terminal, "\r"+line)
 		p.width = len(line)
 	}
-	return !p.stopped
+	return true
 }
 
 func (p *progress) erase() {
