@@ -292,14 +292,14 @@ func TestKeysReplacedMeanwhile(t *testing.T) {
 	}
 	nodetest.Eventually(t, "node1 and node2 are certified by the key on node1", func() bool {
 		s := b.State()
-		return len(s.Awaited()) == 1 && bytes.Equal(s.Cluster.Next, a.Identity.rec.Made)
+		return len(s.Awaited()) == 1 && bytes.Equal(s.Cluster.Next, ownerMadeBy(a))
 	})
 	if err := b.ReplaceOwner(t.Context(), console, nil); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "and by that on node2 again", func() bool {
 		s := a.State()
-		return len(s.Awaited()) == 1 && bytes.Equal(s.Cluster.Next, b.Identity.rec.Made)
+		return len(s.Awaited()) == 1 && bytes.Equal(s.Cluster.Next, ownerMadeBy(b))
 	})
 	if err := a.ReplaceIdentityKey(t.Context(), console, nil); err == nil || !strings.Contains(err.Error(), "the owner of the cluster is being replaced") {
 		t.Errorf("another identity key meanwhile: %v", err)
@@ -404,4 +404,11 @@ func awayAtTheEnd(t *testing.T, a, b, away *Member, last *Node) {
 	nodetest.Eventually(t, "node3 is let in and stands under the new owner", func() bool {
 		return back.Identity.Owner().Equal(a.Identity.Owner()) && a.Peers.Seen("node3").Answers && back.Peers.Seen("node1").Answers && back.Peers.Seen("node2").Answers
 	})
+}
+
+// ownerMadeBy returns the certificate of the next owner that a node has created.
+func ownerMadeBy(m *Member) []byte {
+	m.Identity.mu.Lock()
+	defer m.Identity.mu.Unlock()
+	return m.Identity.rec.Made
 }
