@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -149,10 +150,10 @@ func TestBackupFaults(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	broken := errors.New("no space left on device")
-	var fails string
+	var failing atomic.Value // the place
 	m := newCluster(t, 1, withBackups(dir), func(c *Config) {
 		c.Write = func(place string, write func() error) error {
-			if place == fails {
+			if place == failing.Load() {
 				return broken
 			}
 			return write()
@@ -162,7 +163,8 @@ func TestBackupFaults(t *testing.T) {
 	nodetest.Eventually(t, "the scheduled backup", func() bool { return !m.Backups.Runs()[0].Good.IsZero() })
 	good := m.Backups.Runs()[0]
 	time.Sleep(time.Until(good.Good.Add(time.Second))) // names have seconds
-	for _, fails = range []string{"backup made", "backup stored"} {
+	for _, fails := range []string{"backup made", "backup stored"} {
+		failing.Store(fails)
 		if _, err := m.Backups.Run(t.Context(), console); !errors.Is(err, broken) {
 			t.Errorf("%s: %v", fails, err)
 		}
@@ -170,7 +172,7 @@ func TestBackupFaults(t *testing.T) {
 			t.Errorf("%s: the run is %+v", fails, r)
 		}
 	}
-	fails = ""
+	failing.Store("")
 	if err := os.WriteFile(filepath.Join(dir, strings.TrimSuffix(good.File, "Z.tar")+"9Z.tar.part"), []byte("half"), 0o600); err != nil {
 		t.Fatal(err)
 	}
