@@ -207,6 +207,7 @@ func TestSuccessorOfTheOnlyMember(t *testing.T) {
 	if err := other.ReplaceOwner(t.Context(), console, nil); err != nil {
 		t.Fatal(err)
 	}
+	nodetest.Eventually(t, "the owner is replaced", func() bool { return other.Identity.HoldsOwner() && other.State().Cluster.Next == nil })
 	fresh := joinAnew(t, other, open(t, testConfig(t, t.TempDir(), "node1")))
 	nodetest.Eventually(t, "both vote", func() bool { return len(other.Cluster.Status().Voters) == 2 && len(fresh.State().Nodes) == 2 })
 }
