@@ -3,12 +3,10 @@ package webconf
 import (
 	"fmt"
 	"html/template"
-	"io"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -115,29 +113,10 @@ func finishPasskey(c *call) error {
 	return c.done("/account", "The passkey has been added. You can log in with it without your password.")
 }
 
-// readCertificate reads a form with a certificate's file in it, all of it small.
-func (c *call) readCertificate(name string) (*form, []byte, error) {
-	r := c.Request()
-	if err := r.ParseMultipartForm(maxForm); err != nil {
-		return nil, nil, httperr.Invalid("the form data is malformed")
-	}
-	f := c.readForm(name, "password")
-	file, _, err := r.FormFile("file")
-	if err != nil {
-		return f, nil, nil
-	}
-	defer file.Close()
-	b, err := io.ReadAll(io.LimitReader(file, people.MaxCertificate+1))
-	return f, b, err
-}
-
 // addCertificate registers a certificate for the account in use, or by whoever manages accounts for
 // another. Both enter their own password.
 func addCertificate(c *call, account string, again func(*form) error) error {
-	f, file, err := c.readCertificate("certificates")
-	if err != nil {
-		return err
-	}
+	f := c.readForm("certificates", "password")
 	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
@@ -147,7 +126,7 @@ func addCertificate(c *call, account string, again func(*form) error) error {
 			f.fail("name", "%s", words.Sentence(err.Error()))
 		}
 	}
-	cert, err := people.ReadCertificate(file)
+	cert, err := people.ReadCertificate(c.files["file"])
 	if err != nil {
 		f.fail("file", "%s", words.Sentence(err.Error()))
 	}

@@ -89,5 +89,5 @@ func TestDestinationsByPages(t *testing.T) {
 	z.Write(file)
 	z.Close()
 	b.follow(b.sendBackup(compressed.Bytes(), code)).wants(t, http.StatusOK, "Nothing has been restored yet")
-	b.sendForm("/backups/keys", file, slices.Repeat([]string{"slot", "CA"}, httpserve.MaxBackupFields)...).wants(t, http.StatusUnprocessableEntity, "more than 1000 fields")
+	b.sendForm("/backups/keys", file, slices.Repeat([]string{"slot", "CA"}, httpserve.MaxParts)...).wants(t, http.StatusUnprocessableEntity, "more than 1000 fields")
 }

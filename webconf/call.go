@@ -27,6 +27,7 @@ type call struct {
 	now     *situation.Situation        // see look
 	keys    bool                        // the page shows something of now's comparison
 	form    *form                       // that was read
+	files   map[string][]byte           // those chosen in a small form, by field
 	needs   cluster.Permission          // of the route
 
 	on        string            // the other node whose answer is shown

@@ -2,10 +2,8 @@ package webconf
 
 import (
 	"errors"
-	"io"
 	"net/http"
 
-	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -30,25 +28,15 @@ func consentOf(f *form) issuing.Consent {
 
 // importCertificate accepts a certificate as a file or as text.
 func importCertificate(c *call) error {
-	r := c.Request()
-	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) { // a confirmation or approval repeats it as text
-		return httperr.Invalid("the form data is malformed")
-	}
 	f := c.readForm("import")
-	content := []byte(f.text("text"))
+	content := c.fileOrText(f, "text")
 	f.dropPrivateKey("text")
-	if file, _, err := r.FormFile("file"); err == nil {
-		defer file.Close()
-		if content, err = io.ReadAll(file); err != nil {
-			return err
-		}
-	}
 	if len(content) == 0 {
 		f.fail("file", "Choose the file that the CA sent, or paste its text.")
 		return showCertify(c, f)
 	}
 	slot, fp := c.theKey()
-	err := c.m.Issuing.ImportWith(r.Context(), c.actor, slot, fp, content, consentOf(f))
+	err := c.m.Issuing.ImportWith(c.Request().Context(), c.actor, slot, fp, content, consentOf(f))
 	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
 		return c.askToConfirm(confirmView{Unconfirmed: u, Action: "import", Button: "Import certificate", Name: "text", Value: u.ChainPEM})
 	}

@@ -1,14 +1,11 @@
 package webconf
 
 import (
-	"errors"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -28,19 +25,11 @@ func newSignPage(st issuing.Status, asked issuing.Asked, f *form) page {
 
 // readSignForm reads a form with a request as a file or as text, and leaves it there in PEM.
 func (c *call) readSignForm() (*form, issuing.Asked, error) {
-	r := c.Request()
-	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return nil, issuing.Asked{}, httperr.Invalid("the form data is malformed")
-	}
 	f := c.readForm("sign")
-	content, field := []byte(f.text("request")), "request"
-	if file, _, err := r.FormFile("file"); err == nil {
-		defer file.Close()
-		if len(content) > 0 {
+	content, field := c.fileOrText(f, "request"), "request"
+	if c.files["file"] != nil {
+		if f.text("request") != "" {
 			f.fail("file", "Choose a file or paste the request, not both.")
-		}
-		if content, err = io.ReadAll(file); err != nil {
-			return nil, issuing.Asked{}, err
 		}
 		field = "file"
 	} else if len(content) == 0 {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -17,7 +16,6 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -149,24 +147,14 @@ func changeCRL(c *call) error {
 
 // readFileForm reads a form with a file, or with its text in the field "text". It leaves the content there in PEM, so that a preview or an
 // approval can send it again.
-func (c *call) readFileForm(name string) (*form, []byte, error) {
-	r := c.Request()
-	if err := r.ParseMultipartForm(maxKeyList); err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return nil, nil, httperr.Invalid("the form data is malformed")
-	}
+func (c *call) readFileForm(name string) (*form, []byte) {
 	f := c.readForm(name)
-	content := []byte(f.text("text"))
-	if file, _, err := r.FormFile("file"); err == nil {
-		defer file.Close()
-		if content, err = io.ReadAll(file); err != nil {
-			return nil, nil, err
-		}
-	}
+	content := c.fileOrText(f, "text")
 	f.Values.Set("text", string(identity.PEM(content)))
 	if f.dropPrivateKey("text"); !strings.HasPrefix(f.text("text"), "-----BEGIN") {
 		f.Values.Del("text")
 	}
-	return f, content, nil
+	return f, content
 }
 
 type revokeView struct {
@@ -198,10 +186,7 @@ func (c *call) showRevoke(f *form, review *issuing.Review) error {
 
 // revokeCertificate shows a revocation for review, and carries it out when that page is sent.
 func revokeCertificate(c *call) error {
-	f, file, err := c.readFileForm("revoke")
-	if err != nil {
-		return err
-	}
+	f, file := c.readFileForm("revoke")
 	slot, fp := c.theKey()
 	r := issuing.Revoking{Serial: f.text("serial"), File: file, Reason: f.text("reason")}
 	if r.Serial == "" && len(file) == 0 {
@@ -251,10 +236,7 @@ func signCRL(c *call) error {
 }
 
 func importCRL(c *call) error {
-	f, file, err := c.readFileForm("import")
-	if err != nil {
-		return err
-	}
+	f, file := c.readFileForm("import")
 	slot, fp := c.theKey()
 	review, err := c.m.CRLs.Import(c.Request().Context(), c.actor, slot, fp, file)
 	if err != nil {

@@ -48,7 +48,7 @@ func restorePageOf(v restoreView, f *form) page {
 // uploadBackup streams the uploaded file to disk, and checks it there.
 func uploadBackup(c *call) error {
 	c.patience(uploadTime)
-	part, err := filePart(c.Request())
+	part, err := c.streamedFile()
 	if err == nil {
 		_, err = c.srv.node.Entrance().Backup().Take(part)
 	}

@@ -196,7 +196,6 @@ func (s *Server) identified(who func(*call) error) echo.MiddlewareFunc {
 func (s *Server) guard(r route) echo.HandlerFunc {
 	return func(ec echo.Context) error {
 		c := ec.Get(callKey).(*call)
-		req := c.Request()
 		httpserve.LimitBody(c, r.body)
 		if err := httpserve.UnescapeParams(c); err != nil {
 			return err
@@ -213,11 +212,8 @@ func (s *Server) guard(r route) echo.HandlerFunc {
 			return err
 		}
 		if r.body != none && r.body < stream {
-			if _, err := httpserve.BufferBody(c); err != nil {
+			if err := c.parseForm(); err != nil {
 				return err
-			}
-			if req.ParseForm() != nil {
-				return echo.NewHTTPError(http.StatusBadRequest, "the form data is malformed")
 			}
 			if err := c.checkForm(); err != nil {
 				return err

@@ -248,10 +248,7 @@ func startCrumbs() []crumb { return []crumb{{"First start", "/"}} }
 // found begins to make a cluster with its first administrator. The code was entered before, so there is no
 // second one.
 func found(c *call) error {
-	f, under, err := c.readCertified("found", "password", "again", "admin_code")
-	if err != nil {
-		return err
-	}
+	f, under := c.readCertified("found", "password", "again", "admin_code")
 	name, account := f.text("cluster"), f.text("name")
 	if err := cluster.CheckClusterName(name); err != nil {
 		f.fail("cluster", "%s", words.Sentence(err.Error()))
@@ -268,6 +265,7 @@ func found(c *call) error {
 	if !f.ok() {
 		return showFound(c, f)
 	}
+	var err error
 	if under != nil {
 		err = c.srv.node.Entrance().FoundUnder(name, account, f.secret("password"), *under)
 	} else {
@@ -351,10 +349,7 @@ func lookAtMember(c *call) error {
 
 // join begins to join, once somebody has compared the fingerprint.
 func join(c *call) error {
-	f, under, err := c.readCertified("join", "code", "admin_code")
-	if err != nil {
-		return err
-	}
+	f, under := c.readCertified("join", "code", "admin_code")
 	address, fingerprint := c.start.Data.address, c.start.Data.fingerprint
 	if fingerprint == "" {
 		return c.redirect("/join")

@@ -3,10 +3,7 @@ package webconf
 import (
 	"crypto/sha256"
 	"crypto/x509"
-	"errors"
 	"fmt"
-	"io"
-	"net/http"
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -37,15 +34,11 @@ func keyPrint(r *x509.CertificateRequest) string {
 }
 
 // readCertified reads a form in which a node may bring the certificates of an owner elsewhere: both files or none.
-func (c *call) readCertified(name string, secret ...string) (*form, *node.Certified, error) {
-	r := c.Request()
-	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return nil, nil, httperr.Invalid("the form data is malformed")
-	}
+func (c *call) readCertified(name string, secret ...string) (*form, *node.Certified) {
 	f := c.readForm(name, secret...)
-	owner, pic := c.uploaded("owner"), c.uploaded("identity")
+	owner, pic := c.files["owner"], c.files["identity"]
 	if owner == nil && pic == nil {
-		return f, nil, nil
+		return f, nil
 	}
 	var under node.Certified
 	if chain, err := identity.DecodeChain(owner); err != nil {
@@ -58,22 +51,5 @@ func (c *call) readCertified(name string, secret ...string) (*form, *node.Certif
 	} else {
 		under.Identity = chain[0]
 	}
-	return f, &under, nil
-}
-
-// uploaded is a small file of a form, nil where none was chosen.
-func (c *call) uploaded(field string) []byte {
-	if c.Request().MultipartForm == nil {
-		return nil
-	}
-	file, _, err := c.Request().FormFile(field)
-	if err != nil {
-		return nil
-	}
-	defer file.Close()
-	b, err := io.ReadAll(io.LimitReader(file, maxForm))
-	if err != nil {
-		return nil
-	}
-	return b
+	return f, &under
 }

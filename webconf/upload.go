@@ -2,9 +2,9 @@ package webconf
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
+	"mime"
 	"mime/multipart"
 	"net/http"
 
@@ -49,7 +49,7 @@ func (c *call) tellScript(u uploaded, err error) error {
 }
 
 func (c *call) upload() (uploaded, error) {
-	part, err := filePart(c.Request())
+	part, err := c.streamedFile()
 	if err != nil {
 		return uploaded{}, err
 	}
@@ -73,24 +73,49 @@ func (c *call) upload() (uploaded, error) {
 		fmt.Sprintf("%s of slot %s from %s for %s", words.Plural(h.Keys, "key"), h.Slot, h.Source, words.And(h.Receivers))}, nil
 }
 
-// filePart finds the file in a multipart form.
-func filePart(r *http.Request) (*multipart.Part, error) {
-	parts, err := r.MultipartReader()
-	if err != nil {
-		return nil, echo.NewHTTPError(http.StatusBadRequest, "the form does not contain a file")
-	}
-	for {
-		part, err := parts.NextPart()
-		switch {
-		case errors.Is(err, io.EOF):
-			return nil, httperr.Invalid("Choose the file to upload.")
-		case err != nil:
-			return nil, echo.NewHTTPError(http.StatusBadRequest, "the form data is malformed")
-		case part.FormName() == "package" && part.FileName() == "":
-			return nil, httperr.Invalid("Choose the file to upload.")
-		case part.FormName() == "package":
-			return part, nil
+// streamedFile returns the file of a form that is too large for memory.
+func (c *call) streamedFile() (*multipart.Part, error) {
+	for part, err := range httpserve.Parts(c) {
+		if err != nil || part.FormName() == "package" && part.FileName() != "" {
+			return part, err
 		}
-		part.Close()
 	}
+	return nil, httperr.Invalid("Choose the file to upload.")
+}
+
+// parseForm reads a small form: its fields into the request's PostForm, and its files into c.files.
+func (c *call) parseForm() error {
+	if _, err := httpserve.BufferBody(c); err != nil {
+		return err
+	}
+	r := c.Request()
+	if r.ParseForm() != nil {
+		return httpserve.ErrMalformed
+	}
+	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != echo.MIMEMultipartForm {
+		return nil
+	}
+	c.files = map[string][]byte{}
+	for part, err := range httpserve.Parts(c) {
+		if err != nil {
+			return err
+		}
+		switch content, err := io.ReadAll(part); {
+		case err != nil:
+			return httpserve.ErrMalformed
+		case part.FileName() == "":
+			r.PostForm.Add(part.FormName(), string(content))
+		case c.files[part.FormName()] == nil:
+			c.files[part.FormName()] = content
+		}
+	}
+	return nil
+}
+
+// fileOrText returns the file of a form or, if none was chosen, the text in a field. A confirmation or an approval repeats a file as text.
+func (c *call) fileOrText(f *form, field string) []byte {
+	if file := c.files["file"]; file != nil {
+		return file
+	}
+	return []byte(f.text(field))
 }

@@ -19,9 +19,6 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// MaxBackupFields limits the fields that a form keeps in memory. It allows the file, the code and each slot of the largest backup.
-const MaxBackupFields = 1000
-
 // OpenBackup reads an api.BackupForm from the request, and opens the backup to restore keys.
 func OpenBackup(c echo.Context, m *node.Member, actor cluster.Actor) (restore.Opened, error) {
 	var f backupForm
@@ -61,22 +58,11 @@ func (f *backupForm) close() {
 }
 
 // read reads the form, and gets the stored backup if it names one.
-func (f *backupForm) read(c echo.Context, m *node.Member) error {
+func (f *backupForm) read(c echo.Context, m *node.Member) (err error) {
 	ExtendDeadline(c, TransferTimeout)
-	parts, err := c.Request().MultipartReader()
-	if err != nil {
-		return httperr.Invalid("the form does not contain a file")
-	}
-	for fields := 0; ; fields++ {
-		part, err := parts.NextPart()
-		if errors.Is(err, io.EOF) {
-			break
-		}
+	for part, err := range Parts(c) {
 		if err != nil {
-			return httperr.Invalid("the form data is malformed")
-		}
-		if fields == MaxBackupFields {
-			return httperr.Invalid("The form has more than %d fields: name fewer slots, or none for all of them.", MaxBackupFields)
+			return err
 		}
 		if err := f.readPart(m, part); err != nil {
 			return err
