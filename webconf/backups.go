@@ -113,7 +113,7 @@ func createBackup(c *call) error {
 	if len(m.Vouch) == 0 {
 		return httperr.Invalid("the backup %s was stored but cannot be restored, because the cluster has a new owner: enter the recovery code again", m.FileName())
 	}
-	return c.done("/backups", "The backup has been created, stored and read again: "+m.FileName()+words.LeftOut(m.LeftOut))
+	return c.done("/backups", "The backup has been created, stored and read again: "+m.FileName()+words.LeftOut(shown(c, m.LeftOut)))
 }
 
 func planBackups(c *call) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/console/listing"
@@ -160,7 +161,7 @@ type severedView struct {
 
 // severedOf is what would stop without the trust that the address names.
 func (c *call) severedOf() (coverage.Severed, error) {
-	return c.m.Trust.Severed(c.Param("trusting"), c.Param("trusted"))
+	return coverage.Sever(c.m.State(), c.Param("trusting"), c.Param("trusted"), time.Now())
 }
 
 // trustPage says what stops when one edge is removed.

@@ -4,17 +4,32 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/hsms"
+	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// classified lists what pages take from the parts of a node. TestResponseFields in internal/access reads it, and checks each text field.
+type classified interface {
+	[]acts.Job | []backup.LeftOut | cluster.App | []cluster.Destruction | []coverage.PackageView | []coverage.Staged | hsms.Report |
+		[]modules.View | notify.Overview | people.Person | []people.Person | []slots.Removed | syncpkg.Drill
+}
+
 // shown returns a result of a part of the node without the slots that are hidden from the user. Every page is filtered when it is
 // rendered; a handler calls this earlier if it counts, pages or words the result.
-func shown[T any](c *call, v T) T { return access.Shown(httpserve.Hidden(c), v) }
+func shown[T classified](c *call, v T) T { return access.Shown(httpserve.Hidden(c), v) }
 
 // checkForm refuses a form that names a hidden slot.
 func (c *call) checkForm() error {

@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
@@ -301,6 +302,12 @@ func TestIsolatedSlot(t *testing.T) {
 		t.Errorf("a token for the other slot finds %s:%.1500s", secret, where)
 	}
 	tokens := map[string]string{"otto": token("otto"), "carl": token("carl")}
+	var trust coverage.Severed
+	body := w.people["otto"].do(get, api.Prefix+"/identity/trust/node2/node1", nil, "Authorization", "Bearer "+tokens["otto"]).body
+	whole, _ := a.Trust.Severed("node2", "node1")
+	if err := json.Unmarshal([]byte(body), &trust); err != nil || trust.Trusting != "node2" || trust.Lacks != 0 || whole.Lacks == 0 {
+		t.Errorf("node2 lacks %d isolated keys, which the other team must not count: %s", whole.Lacks, body)
+	}
 	for _, mode := range []bool{reads, writes} {
 		if mode == writes { // or the officers would remove their own slot, and with it their roles
 			w.values["label"], w.values["slot"] = []string{hiddenSlot}, []string{hiddenSlot}

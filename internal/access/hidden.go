@@ -42,21 +42,30 @@ func (h Hidden) NamesSlot(text string) bool {
 	})
 }
 
-// Redact replaces the labels of hidden slots in a text.
+// Redact replaces the labels of hidden slots in a text, and the names of hidden applications, for which a visible one can wait.
 func (h Hidden) Redact(text string) string {
 	for _, label := range slices.Backward(h.Labels) { // "ca 2" before "ca"
-		done := ""
-		for at := indexWord(text, label); at >= 0; at = indexWord(text, label) {
-			done, text = done+text[:at]+Concealed, text[at+len(label):]
+		text = redactWord(text, label)
+	}
+	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return !inName(r) }) {
+		if h.Objects["app/"+word] {
+			text = redactWord(text, word)
 		}
-		text = done + text
 	}
 	return text
 }
 
+func redactWord(text, word string) (done string) {
+	for at := indexWord(text, word); at >= 0; at = indexWord(text, word) {
+		done, text = done+text[:at]+Concealed, text[at+len(word):]
+	}
+	return done + text
+}
+
+func inName(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_' }
+
 // indexWord is strings.Index for a match that is not part of a longer name.
 func indexWord(text, word string) int {
-	inName := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_' }
 	for from := 0; from < len(text); from++ {
 		at := strings.Index(text[from:], word)
 		if at < 0 {

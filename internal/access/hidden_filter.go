@@ -8,12 +8,13 @@ import (
 
 // Filter returns v without what h hides, and false if v as a whole is hidden. It does not change v; the result shares what is the same.
 //
-// It follows exported fields, and goes by their names, so that a new type is covered without further code:
+// It follows exported fields, and goes by their names:
 //   - A struct is hidden if its field Slot or Object names something hidden, or if one of its fields is hidden as a whole.
 //   - Slices and maps lose their hidden elements, and a field Slots its hidden labels.
-//   - Messages are redacted; see messageFields.
+//   - Messages are redacted: messageFields, and strings with the tag `isolation:"message"`.
 //
 // A type T for which that is wrong has a method "Conceal(Hidden) (T, bool)", which is called instead.
+// TestResponseFields fails for each text field of a response that testdata/fields.txt does not classify.
 func Filter[T any](h Hidden, v T) (T, bool) {
 	if !h.Any() {
 		return v, true
@@ -77,7 +78,7 @@ func (h Hidden) filter(v reflect.Value) (reflect.Value, outcome) {
 func (h Hidden) filterStruct(v reflect.Value, fields []reflect.StructField) (reflect.Value, outcome) {
 	out, result := v, unchanged
 	for _, f := range fields {
-		value, what := h.filterField(f.Name, v.FieldByIndex(f.Index))
+		value, what := h.filterField(f, v.FieldByIndex(f.Index))
 		if what == dropped {
 			return v, dropped
 		}
@@ -92,30 +93,32 @@ func (h Hidden) filterStruct(v reflect.Value, fields []reflect.StructField) (ref
 	return out, result
 }
 
-func (h Hidden) filterField(name string, v reflect.Value) (reflect.Value, outcome) {
+func (h Hidden) filterField(f reflect.StructField, v reflect.Value) (reflect.Value, outcome) {
 	switch {
-	case !isNamed(name, v.Type()):
+	case !hasRule(f):
 		return h.filter(v)
-	case name == "Slots":
+	case f.Name == "Slots":
 		if labels := v.Interface().([]string); slices.ContainsFunc(labels, h.Slot) {
 			return reflect.ValueOf(slices.DeleteFunc(slices.Clone(labels), h.Slot)), changed
 		}
-	case name == "Slot" || name == "Object":
-		if name == "Slot" && h.Slot(v.String()) || name == "Object" && h.Objects[v.String()] {
+	case f.Name == "Slot" || f.Name == "Object":
+		if f.Name == "Slot" && h.Slot(v.String()) || f.Name == "Object" && h.Objects[v.String()] {
 			return v, dropped
 		}
-	case h.Mentions(v.String()):
-		return reflect.ValueOf(h.Redact(v.String())), changed
+	default:
+		if text := h.Redact(v.String()); text != v.String() {
+			return reflect.ValueOf(text), changed
+		}
 	}
 	return v, unchanged
 }
 
-// isNamed reports whether the name of a field says how to filter it.
-func isNamed(name string, t reflect.Type) bool {
-	if t == reflect.TypeFor[string]() {
-		return name == "Slot" || name == "Object" || slices.Contains(messageFields, name)
+// hasRule reports whether the name or the tag of a field says how to filter it.
+func hasRule(f reflect.StructField) bool {
+	if f.Type == reflect.TypeFor[string]() {
+		return f.Name == "Slot" || f.Name == "Object" || slices.Contains(messageFields, f.Name) || f.Tag.Get("isolation") == "message"
 	}
-	return name == "Slots" && t == reflect.TypeFor[[]string]()
+	return f.Name == "Slots" && f.Type == reflect.TypeFor[[]string]()
 }
 
 func (h Hidden) filterSlice(v reflect.Value) (reflect.Value, outcome) {
@@ -183,7 +186,7 @@ func newPlan(t reflect.Type, within []reflect.Type) *plan {
 		p.matters = newPlan(t.Elem(), within).matters
 	case reflect.Struct:
 		for _, f := range exportedFields(t, nil) {
-			if isNamed(f.Name, f.Type) || newPlan(f.Type, within).matters {
+			if hasRule(f) || newPlan(f.Type, within).matters {
 				p.matters, p.fields = true, append(p.fields, f)
 			}
 		}

@@ -29,9 +29,9 @@ type GetApplicationResponse struct {
 
 // An ApplicationState says why an application has not been restarted on a node yet.
 type ApplicationState struct {
-	Waits string    `json:"waits_for,omitempty"` // The condition that the restart is waiting for.
-	Again time.Time `json:"again,omitzero"`      // When a failed restart is repeated. It is known only for this node.
-	Hold  apps.Hold `json:"postponed,omitzero"`  // Why a restart that is due is postponed.
+	Waits string    `json:"waits_for,omitempty" isolation:"message"` // The condition that the restart is waiting for.
+	Again time.Time `json:"again,omitzero"`                          // When a failed restart is repeated. It is known only for this node.
+	Hold  apps.Hold `json:"postponed,omitzero"`                      // Why a restart that is due is postponed.
 }
 
 // PutApplication adds an application, or replaces all its settings. With a version, it does so only if the

@@ -24,7 +24,7 @@ type ImportReport struct {
 type RestartResult struct {
 	App    string    `json:"application"`
 	OK     bool      `json:"ok"`
-	Detail string    `json:"detail,omitempty"`
+	Detail string    `json:"detail,omitempty" isolation:"message"`
 	Again  time.Time `json:"again,omitzero"` // when it is tried again automatically
 }
 
@@ -35,7 +35,7 @@ type Opening struct {
 	// Result is Opened, Waits (for more custodians), Changed (the code or the custodians, as requested), NotOpened or Unreachable
 	// (nothing was sent).
 	Result string `json:"result"`
-	Detail string `json:"detail,omitempty"` // an explanation, for display
+	Detail string `json:"detail,omitempty" isolation:"message"` // an explanation, for display
 }
 
 // Results of an Opening.

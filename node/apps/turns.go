@@ -36,7 +36,7 @@ const (
 
 // A Hold explains why a node postpones a restart that is due.
 type Hold struct {
-	Cause  string `json:"cause"`
+	Cause  string `json:"cause" isolation:"message"`
 	Remedy string `json:"remedy,omitempty"` // empty where the wait ends without help
 }
 

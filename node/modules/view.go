@@ -42,7 +42,7 @@ func (v View) Conceal(h access.Hidden) (View, bool) {
 	v.Info.Tokens = slices.DeleteFunc(slices.Clone(v.Info.Tokens), func(raw hsm.TokenInfo) bool {
 		return !slices.ContainsFunc(v.Tokens, func(t TokenView) bool { return t.Serial == raw.Serial && t.Label == raw.Label })
 	})
-	v.Problem = h.Redact(v.Problem)
+	v.Problem, v.Tokens, v.Abilities = h.Redact(v.Problem), access.Shown(h, v.Tokens), access.Shown(h, v.Abilities)
 	return v, true
 }
 

@@ -44,8 +44,8 @@ func (r Removed) OwnRules() (rules []string) {
 // A RemovedToken is a token that has left its slot.
 type RemovedToken struct {
 	cluster.FormerToken
-	KeepsCode bool   `json:"keeps_code,omitempty"` // only this node knows its code
-	NowIn     string `json:"now_in,omitempty"`     // the slot that has it now
+	KeepsCode bool   `json:"keeps_code,omitempty"`                 // only this node knows its code
+	NowIn     string `json:"now_in,omitempty" isolation:"message"` // the slot that has it now
 }
 
 // slotsWithHistory returns the slots that remember tokens or keys, by label and age.

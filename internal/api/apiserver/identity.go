@@ -3,6 +3,7 @@ package apiserver
 import (
 	"crypto/x509"
 	"net/http"
+	"time"
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
@@ -101,7 +102,7 @@ func chainEnds(text string) (first, last *x509.Certificate, err error) {
 }
 
 func getTrust(c *call, q api.TrustRef) (coverage.Severed, error) {
-	return c.m.Trust.Severed(q.Trusting, q.Trusted)
+	return coverage.Sever(c.m.State(), q.Trusting, q.Trusted, time.Now())
 }
 
 func addTrust(c *call, q api.TrustRef) (api.None, error) {

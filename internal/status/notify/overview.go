@@ -197,5 +197,7 @@ func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by clus
 // Conceal is for access.Filter.
 func (v NoticeView) Conceal(h access.Hidden) (NoticeView, bool) {
 	hidden, recorded := h.Objects["notice/"+v.ID]
-	return v, !hidden && !h.NamesSlot(v.Text) && (recorded || !h.Mentions(v.Text))
+	shown := !hidden && !h.NamesSlot(v.Text) && (recorded || !h.Mentions(v.Text))
+	v.Text = h.Redact(v.Text)
+	return v, shown
 }

@@ -44,6 +44,7 @@ func (v *Situation) conceal() {
 		}
 		v.Seen[name] = seen
 	}
+	v.AppHolds = access.Shown(h, v.AppHolds)
 	for name, why := range v.AppWaits {
 		v.AppWaits[name] = h.Redact(why)
 	}

@@ -1,0 +1,65 @@
+package webconf
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// TestTextsAboutIsolatedSlot covers visible things that refer to a closed, isolated slot: the slot that had its token before, an
+// application that waits for one of its applications, and a backup that lacks its keys.
+func TestTextsAboutIsolatedSlot(t *testing.T) {
+	t.Parallel()
+	nas, ctx := t.TempDir(), t.Context()
+	a := newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.administrator(t)
+	a.slot(t, "open", cluster.Generated)
+	a.slot(t, "former", cluster.Manual)
+	serial := a.State().Slots["former"].Seats["node1"].Serial
+	must(a.Slots.Remove(ctx, root, "former", true))
+	must(nil, a.Slots.Create(ctx, root, slots.NewSlot{Label: hiddenSlot, Mode: cluster.Manual, Serial: serial, Code: []byte(testCode)}))
+	must(a.Issuing.Create(ctx, root, hiddenSlot, issuing.NewKey{Label: "zyxkey"}))
+	eventually(t, "the key is listed", func() bool { return len(a.State().Keys[hiddenSlot]["node1"].Keys) == 1 })
+	must(nil, a.Slots.Deactivate(ctx, root, hiddenSlot))
+	for _, app := range []cluster.App{{Name: "zyxapp", Slots: []string{hiddenSlot}}, {Name: "shop", Slots: []string{"open"}, After: []string{"zyxapp"}}} {
+		app.Restart.Kind = cluster.RestartNone
+		must(a.Cluster.Apply(ctx, &cluster.PutApp{App: app}, root))
+	}
+	code, err := a.Backups.NewCode(root, false)
+	must(code, err)
+	must(nil, a.Backups.ConfirmCode(ctx, root, code))
+	must(a.Cluster.Apply(ctx, &cluster.SetIsolation{Slot: hiddenSlot, Isolated: true}, root))
+
+	for name, b := range map[string]*browser{testAccount: a.loggedIn(t), "carl": a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})} {
+		_, token, err := authn.CreateToken(ctx, a.Cluster, cluster.Actor{Kind: cluster.ByAccount, Name: name}, authn.TokenRequest{Name: "t"}, time.Now())
+		must(token, err)
+		check := func(r reply, revealing string) {
+			t.Helper()
+			if name == testAccount {
+				r.wants(t, http.StatusOK, revealing)
+			} else if at := strings.Index(r.body, hiddenPrefix); at >= 0 || r.status != http.StatusOK {
+				t.Errorf("the other team gets status %d with %.200q", r.status, r.body[max(0, at-100):])
+			}
+		}
+		check(b.get("/slots"), "now in slot")
+		check(b.get("/applications/shop"), "zyxapp")
+		check(b.follow(b.post("/backups")), "1 key of slot "+hiddenSlot)
+		check(b.do(get, api.Prefix+"/slots", nil, "Authorization", "Bearer "+token), "now_in")
+		check(b.do(get, api.Prefix+"/applications/shop", nil, "Authorization", "Bearer "+token), "application zyxapp, which waits")
+	}
+}
