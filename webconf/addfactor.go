@@ -115,7 +115,7 @@ func finishPasskey(c *call) error {
 
 // addCertificate registers a certificate for the account in use, or by whoever manages accounts for
 // another. Both enter their own password.
-func addCertificate(c *call, account string, again func(*form) error) error {
+func addCertificate(c *call, account, next, note string, again func(*call, *form) error) error {
 	f := c.readForm("certificates", "password")
 	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
@@ -131,22 +131,18 @@ func addCertificate(c *call, account string, again func(*form) error) error {
 		f.fail("file", "%s", words.Sentence(err.Error()))
 	}
 	if !f.ok() {
-		return again(f)
+		return again(c, f)
 	}
 	if err := c.m.Accounts.Confirm(c.Request().Context(), c.actor, f.secret("password")); err != nil {
-		return c.again(f, "password", err, func(_ *call, f *form) error { return again(f) })
+		return c.again(f, "password", err, again)
 	}
 	if err := c.m.Accounts.AddCertificate(c.Request().Context(), c.actor, account, name, cert); err != nil {
-		return c.again(f, "file", err, func(_ *call, f *form) error { return again(f) })
+		return c.again(f, "file", err, again)
 	}
-	return nil
+	return c.done(next, note)
 }
 
 func addOwnCertificate(c *call) error {
-	failed := false
-	err := addCertificate(c, c.actor.Name, func(f *form) error { failed = true; return showAccount(c, f) })
-	if err != nil || failed {
-		return err
-	}
-	return c.done("/account", "The certificate has been registered. Close the browser and open it again, so that it can present the certificate.")
+	const note = "The certificate has been registered. Close the browser and open it again, so that it can present the certificate."
+	return addCertificate(c, c.actor.Name, "/account", note, showAccount)
 }

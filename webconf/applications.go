@@ -108,11 +108,7 @@ func formOf(a cluster.App) *form {
 	return f
 }
 
-func applicationPage(c *call) error {
-	a, err := c.application()
-	if err != nil {
-		return err
-	}
+func applicationPage(c *call, a cluster.App) error {
 	return showApplication(c, a, nil)
 }
 
@@ -126,11 +122,7 @@ func showApplication(c *call, a cluster.App, f *form) error {
 	return c.show(p)
 }
 
-func editApplicationPage(c *call) error {
-	a, err := c.application()
-	if err != nil {
-		return err
-	}
+func editApplicationPage(c *call, a cluster.App) error {
 	return showApplicationForm(c, &a, formOf(a))
 }
 
@@ -188,11 +180,7 @@ func newApplication(c *call) error {
 	return putApplication(c, a, nil, f, new(uint64))
 }
 
-func changeApplication(c *call) error {
-	old, err := c.application()
-	if err != nil {
-		return err
-	}
+func changeApplication(c *call, old cluster.App) error {
 	f := c.readForm("app")
 	version, err := f.version("version")
 	if err != nil {
@@ -246,20 +234,12 @@ func removeApplicationDialog(a cluster.App) dialog {
 	return d
 }
 
-func removeApplicationPage(c *call) error {
-	a, err := c.application()
-	if err != nil {
-		return err
-	}
+func removeApplicationPage(c *call, a cluster.App) error {
 	return c.show(removeApplicationDialog(a).page(newForm("remove", nil)))
 }
 
 // removeApplication wants the name typed, so that nobody removes the wrong one.
-func removeApplication(c *call) error {
-	a, err := c.application()
-	if err != nil {
-		return err
-	}
+func removeApplication(c *call, a cluster.App) error {
 	show := func(c *call, f *form) error { return c.show(removeApplicationDialog(a).page(f)) }
 	return c.typed("remove", a.Name, "To remove the application, type its name: %s.", show, func(*form) error {
 		if err := c.m.Apps.Remove(c.Request().Context(), c.actor, a.Name); err != nil {
@@ -270,11 +250,7 @@ func removeApplication(c *call) error {
 	})
 }
 
-func restartApplication(c *call) error {
-	a, err := c.application()
-	if err != nil {
-		return err
-	}
+func restartApplication(c *call, a cluster.App) error {
 	f := c.readForm("restart")
 	if a.Restart.Kind == cluster.RestartKubernetes { // takes minutes, and a page tells how far it is
 		job, err := c.m.Apps.RestartJob(c.actor, a.Name)

@@ -28,10 +28,10 @@ func destinationRoutes() []route {
 		{post, destinationRoute + "/test", cluster.MayMakeBackups, checkDestination, small},
 		{get, newDestinationPath, cluster.MayManageBackups, newDestinationPage, none},
 		{post, newDestinationPath, cluster.MayManageBackups, saveDestination, small},
-		{get, destinationRoute, cluster.MayManageBackups, changeDestinationPage, none},
+		{get, destinationRoute, cluster.MayManageBackups, withObject((*call).destination, changeDestinationPage), none},
 		{post, destinationRoute, cluster.MayManageBackups, saveDestination, small},
-		{get, destinationRoute + "/remove", cluster.MayManageBackups, removeDestinationPage, none},
-		{post, destinationRoute + "/remove", cluster.MayManageBackups, removeDestination, small},
+		{get, destinationRoute + "/remove", cluster.MayManageBackups, withObject((*call).destination, removeDestinationPage), none},
+		{post, destinationRoute + "/remove", cluster.MayManageBackups, withObject((*call).destination, removeDestination), small},
 	}
 }
 
@@ -133,11 +133,7 @@ func destinationForm(d cluster.Destination) *form {
 		"address": d.Address, "region": d.Region, "issuers": d.Issuers, "host_key": d.HostKey})
 }
 
-func changeDestinationPage(c *call) error {
-	d, err := c.destination()
-	if err != nil {
-		return err
-	}
+func changeDestinationPage(c *call, d cluster.Destination) error {
 	return showDestinationForm(c, destinationForm(d))
 }
 
@@ -194,19 +190,11 @@ func removeDestinationDialog(name string) dialog {
 		Fields:  []input{confirmNameInput(name)}, Action: paths.Destinations + "/" + name + "/remove", Button: "Remove destination", Danger: true}
 }
 
-func removeDestinationPage(c *call) error {
-	d, err := c.destination()
-	if err != nil {
-		return err
-	}
+func removeDestinationPage(c *call, d cluster.Destination) error {
 	return c.show(removeDestinationDialog(d.Name).page(newForm("remove", nil)))
 }
 
-func removeDestination(c *call) error {
-	d, err := c.destination()
-	if err != nil {
-		return err
-	}
+func removeDestination(c *call, d cluster.Destination) error {
 	show := func(c *call, f *form) error { return c.show(removeDestinationDialog(d.Name).page(f)) }
 	return c.typed("remove", d.Name, "To remove the destination, type its name: %s.", show, func(*form) error {
 		if err := c.m.Outbound.RemoveDestination(c.Request().Context(), c.actor, d.Name); err != nil {

@@ -26,11 +26,7 @@ type cardView struct {
 
 func (c *call) card() (custody.Card, error) { return custody.FindCard(c.m.State(), c.Param("card")) }
 
-func cardPage(c *call) error {
-	k, err := c.card()
-	if err != nil {
-		return err
-	}
+func cardPage(c *call, k custody.Card) error {
 	return c.show(cardPageOf(k, c.actor.Name))
 }
 
@@ -91,11 +87,7 @@ func handOverDialog(s *cluster.State, k custody.Card) (dialog, error) {
 	return d, nil
 }
 
-func requestHandOver(c *call) error {
-	k, err := c.card()
-	if err != nil {
-		return err
-	}
+func requestHandOver(c *call, k custody.Card) error {
 	f := c.readForm("hand-over")
 	a, err := c.m.Custody.Cards.AskHandOver(c.actor, custody.HandOver{Point: k.Point, Account: f.text("account"), Holder: f.text("holder")})
 	if err != nil {
@@ -129,11 +121,7 @@ func removeCardDialog(s *cluster.State, k custody.Card) (dialog, error) {
 	return d, nil
 }
 
-func removeCustodianCard(c *call) error {
-	k, err := c.card()
-	if err != nil {
-		return err
-	}
+func removeCustodianCard(c *call, k custody.Card) error {
 	if err := c.m.Custody.Cards.Remove(c.Request().Context(), c.actor, k.Point); err != nil {
 		return c.again(c.readForm("remove"), "", err, showCardDialog)
 	}

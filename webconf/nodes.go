@@ -209,11 +209,7 @@ func withdrawInvitation(c *call) error {
 	return c.done("/cluster", fmt.Sprintf("The invitation %s has been withdrawn.", f.Value("hash")[:8]))
 }
 
-func votePage(c *call) error {
-	n, err := c.member()
-	if err != nil {
-		return err
-	}
+func votePage(c *call, n cluster.Node) error {
 	d := dialog{Title: "Remove vote from " + n.Name, Nav: "/cluster", Crumbs: []crumb{{n.Name, paths.Node(n.Name)}}, Back: paths.Node(n.Name), Guide: "membership#votes-and-clusters-of-two-nodes",
 		Action: "/cluster/vote", Button: "Remove vote", Hidden: []given{{"node", n.Name}, {"vote", "no"}},
 		Text: []string{"Changes no longer wait for this node. It keeps its keys, and people can still use it. Do this for one of two nodes before you switch it off, so that the other can continue alone."}}

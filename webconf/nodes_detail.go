@@ -55,11 +55,7 @@ func (c *call) member() (cluster.Node, error) {
 	return n, nil
 }
 
-func nodePage(c *call) error {
-	n, err := c.member()
-	if err != nil {
-		return err
-	}
+func nodePage(c *call, n cluster.Node) error {
 	report, current := c.m.HSMs.Of(c.Request().Context(), n.Name)
 	v := newNodeView(c.look(), n.Name, shown(c, report), current)
 	if v.Here {

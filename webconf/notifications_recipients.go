@@ -19,9 +19,9 @@ func recipientRoutes() []route {
 	return []route{
 		{get, newRecipientPath, cluster.MayManageNodes, newRecipientPage, none},
 		{post, newRecipientPath, cluster.MayManageNodes, saveRecipient, small},
-		{get, recipientRoute, cluster.MayManageNodes, changeRecipientPage, none},
+		{get, recipientRoute, cluster.MayManageNodes, withObject((*call).recipient, changeRecipientPage), none},
 		{post, recipientRoute, cluster.MayManageNodes, saveRecipient, small},
-		{get, recipientRoute + "/remove", cluster.MayManageNodes, removeRecipientPage, none},
+		{get, recipientRoute + "/remove", cluster.MayManageNodes, withObject((*call).recipient, removeRecipientPage), none},
 		{post, recipientRoute + "/remove", cluster.MayManageNodes, removeRecipient, small},
 	}
 }
@@ -63,11 +63,7 @@ func recipientForm(r cluster.Recipient) *form {
 	return f
 }
 
-func changeRecipientPage(c *call) error {
-	r, err := c.recipient()
-	if err != nil {
-		return err
-	}
+func changeRecipientPage(c *call, r cluster.Recipient) error {
 	return showRecipientForm(c, recipientForm(r))
 }
 
@@ -138,11 +134,7 @@ func removeRecipientDialog(name string) dialog {
 		Action: recipientsPath + "/" + name + "/remove", Button: "Remove recipient", Danger: true}
 }
 
-func removeRecipientPage(c *call) error {
-	r, err := c.recipient()
-	if err != nil {
-		return err
-	}
+func removeRecipientPage(c *call, r cluster.Recipient) error {
 	return c.show(removeRecipientDialog(r.Name).page(newForm("remove", nil)))
 }
 

@@ -150,11 +150,7 @@ func (c *call) person() (people.Person, error) {
 	return shown(c, p), err
 }
 
-func personPage(c *call) error {
-	p, err := c.person()
-	if err != nil {
-		return err
-	}
+func personPage(c *call, p people.Person) error {
 	return c.show(page{Name: "person", Title: "Account " + p.Name, Nav: "/people", Live: true, Data: newPersonRow(p, c.actor.Name)})
 }
 
@@ -284,11 +280,7 @@ func removePerson(c *call) error {
 	})
 }
 
-func resetPerson(c *call) error {
-	p, err := c.person()
-	if err != nil {
-		return err
-	}
+func resetPerson(c *call, p people.Person) error {
 	f := c.readForm("password")
 	password, err := c.m.Accounts.ResetPassword(c.Request().Context(), c.actor, p.Name)
 	if err != nil && httperr.Approval(err) == "" {

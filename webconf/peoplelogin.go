@@ -25,11 +25,7 @@ func meansPage(c *call) error {
 }
 
 // unlockPerson lets somebody try passwords again.
-func unlockPerson(c *call) error {
-	a, err := c.otherAccount()
-	if err != nil {
-		return err
-	}
+func unlockPerson(c *call, a cluster.Account) error {
 	if err := c.m.Accounts.Unlock(c.Request().Context(), c.actor, a.Name); err != nil {
 		return err
 	}
@@ -44,20 +40,12 @@ func (c *call) theirDoomed() (doomed, error) {
 	return c.doomedFactor(a, paths.Login(a.Name))
 }
 
-func removeTheirPage(c *call) error {
-	d, err := c.theirDoomed()
-	if err != nil {
-		return err
-	}
+func removeTheirPage(c *call, d doomed) error {
 	return showRemove(c, d, newForm("remove", nil))
 }
 
 // removeTheirFactor is how somebody who has lost a device gets in again.
-func removeTheirFactor(c *call) error {
-	d, err := c.theirDoomed()
-	if err != nil {
-		return err
-	}
+func removeTheirFactor(c *call, d doomed) error {
 	f := c.readForm("remove")
 	if f.text("name") != d.account.Name {
 		f.fail("name", "To confirm, type the name of the account: %s.", d.account.Name)
@@ -69,11 +57,7 @@ func removeTheirFactor(c *call) error {
 	return c.done(d.base, "Removed the "+d.what+" of "+d.account.Name+".")
 }
 
-func theirCertificatePage(c *call) error {
-	a, err := c.otherAccount()
-	if err != nil {
-		return err
-	}
+func theirCertificatePage(c *call, a cluster.Account) error {
 	return showTheirCertificate(c, a, newForm("certificates", nil))
 }
 
@@ -83,23 +67,12 @@ func showTheirCertificate(c *call, a cluster.Account, f *form) error {
 	return c.show(d.page(f))
 }
 
-func addTheirCertificate(c *call) error {
-	a, err := c.otherAccount()
-	if err != nil {
-		return err
-	}
-	failed := false
-	if err := addCertificate(c, a.Name, func(f *form) error { failed = true; return showTheirCertificate(c, a, f) }); err != nil || failed {
-		return err
-	}
-	return c.done(paths.Login(a.Name), "The certificate has been registered for "+a.Name+".")
+func addTheirCertificate(c *call, a cluster.Account) error {
+	again := func(c *call, f *form) error { return showTheirCertificate(c, a, f) }
+	return addCertificate(c, a.Name, paths.Login(a.Name), "The certificate has been registered for "+a.Name+".", again)
 }
 
-func endTheirSession(c *call) error {
-	a, err := c.otherAccount()
-	if err != nil {
-		return err
-	}
+func endTheirSession(c *call, a cluster.Account) error {
 	f := c.readForm("session")
 	if err := c.m.Accounts.EndSession(c.Request().Context(), c.actor, a.Name, f.text("node"), f.text("id")); err != nil {
 		return err
@@ -107,11 +80,7 @@ func endTheirSession(c *call) error {
 	return c.done(paths.Login(a.Name)+"#sessions", "The session has ended.")
 }
 
-func endTheirSessions(c *call) error {
-	a, err := c.otherAccount()
-	if err != nil {
-		return err
-	}
+func endTheirSessions(c *call, a cluster.Account) error {
 	if err := c.m.Accounts.EndAllSessions(c.Request().Context(), c.actor, a.Name); err != nil {
 		return err
 	}

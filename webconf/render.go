@@ -10,7 +10,6 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -26,9 +25,8 @@ func functions(files *static) template.FuncMap {
 		"columns": columns, "headings": headings, "choices": choices, "input": newInput, "codeInput": newCodeInput,
 		"keyName": situation.KeyName, "detailParts": detailParts, "shortDetail": shortDetail,
 
-		"minCode":       func() int { return node.MinCode },
-		"minPassphrase": func() int { return nodekey.MinPassphrase },
-		"minPassword":   func() int { return people.MinPassword },
+		"minCode":     func() int { return node.MinCode },
+		"minPassword": func() int { return people.MinPassword },
 
 		"jobOutcome": jobOutcome, "openingMark": openingMark, "purposeWord": purposeWord, "shareWord": shareWord,
 

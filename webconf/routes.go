@@ -38,6 +38,17 @@ const (
 	remove = http.MethodDelete
 )
 
+// withObject returns a handler that first finds the object which the path names.
+func withObject[T any](find func(*call) (T, error), handle func(*call, T) error) func(*call) error {
+	return func(c *call) error {
+		object, err := find(c)
+		if err != nil {
+			return err
+		}
+		return handle(c, object)
+	}
+}
+
 // consoleRoutes is every page and form of WebConf.
 func consoleRoutes() []route {
 	return slices.Concat(loginRoutes(), guideRoutes(), slotRoutes(), keyRoutes(), crlRoutes(), peopleRoutes(), clusterRoutes(), backupRoutes(), checklistRoutes(), destinationRoutes(), cardRoutes(), escrowRoutes(), notificationRoutes(), recipientRoutes(), remoteRoutes())
@@ -226,19 +237,19 @@ func keyRoutes() []route {
 		{get, connectPath, cluster.MayView, connectPage, none},
 		{get, "/new-application", cluster.MayManageApps, newApplicationPage, none},
 		{post, "/new-application", cluster.MayManageApps, newApplication, small},
-		{get, "/applications/:name", cluster.MayView, applicationPage, none},
-		{get, "/applications/:name/edit", cluster.MayManageApps, editApplicationPage, none},
-		{post, "/applications/:name", cluster.MayManageApps, changeApplication, small},
-		{get, "/applications/:name/remove", cluster.MayManageApps, removeApplicationPage, none},
-		{post, "/applications/:name/remove", cluster.MayManageApps, removeApplication, small},
-		{post, "/applications/:name/restart", cluster.MayRestartApps, restartApplication, small},
+		{get, "/applications/:name", cluster.MayView, withObject((*call).application, applicationPage), none},
+		{get, "/applications/:name/edit", cluster.MayManageApps, withObject((*call).application, editApplicationPage), none},
+		{post, "/applications/:name", cluster.MayManageApps, withObject((*call).application, changeApplication), small},
+		{get, "/applications/:name/remove", cluster.MayManageApps, withObject((*call).application, removeApplicationPage), none},
+		{post, "/applications/:name/remove", cluster.MayManageApps, withObject((*call).application, removeApplication), small},
+		{post, "/applications/:name/restart", cluster.MayRestartApps, withObject((*call).application, restartApplication), small},
 
 		{get, signingPath, cluster.MayView, programsPage, none},
 		{get, "/new-signing-client", cluster.MayManageKeys, newClientPage, none},
 		{post, signingPath, cluster.MayManageKeys, addSigningClient, small},
 		{get, signingPath + "/:name", cluster.MayView, signingClientPage, none},
-		{get, signingPath + "/:name/revoke", cluster.MayManageKeys, revokeClientPage, none},
-		{get, signingPath + "/:name/edit", cluster.MayManageKeys, editClientPage, none},
+		{get, signingPath + "/:name/revoke", cluster.MayManageKeys, withObject((*call).managedClient, revokeClientPage), none},
+		{get, signingPath + "/:name/edit", cluster.MayManageKeys, withObject((*call).managedClient, editClientPage), none},
 		{post, signingPath + "/:name/edit", cluster.MayManageKeys, changeSigningClient, small},
 		{get, signingPath + "/:name/code", cluster.MayManageKeys, newCodePage, none},
 		{post, signingPath + "/:name/code", cluster.MayManageKeys, createClientCode, small},
@@ -265,7 +276,7 @@ func peopleRoutes() []route {
 		{get, "/roles", cluster.MayView, rolesPage, none},
 		{get, "/new-person", cluster.MayManageAccounts, newPersonPage, none},
 		{post, "/new-person", cluster.MayManageAccounts, newPerson, small},
-		{get, "/people/:name", cluster.MayView, personPage, none},
+		{get, "/people/:name", cluster.MayView, withObject((*call).person, personPage), none},
 		{get, "/people/:name/edit", cluster.MayManageAccounts, personFormPage("person"), none},
 		{post, "/people/:name", cluster.MayManageAccounts, changePerson, small},
 		{get, "/people/:name/disable", cluster.MayManageAccounts, personFormPage("disable"), none},
@@ -273,19 +284,19 @@ func peopleRoutes() []route {
 		{get, "/people/:name/enable", cluster.MayManageAccounts, personFormPage("enable"), none},
 		{post, "/people/:name/enable", cluster.MayManageAccounts, enablePerson, small},
 		{get, "/people/:name/password", cluster.MayManageAccounts, personFormPage("password"), none},
-		{post, "/people/:name/password", cluster.MayManageAccounts, resetPerson, small},
+		{post, "/people/:name/password", cluster.MayManageAccounts, withObject((*call).person, resetPerson), small},
 		{get, "/people/:name/remove", cluster.MayManageAccounts, personFormPage("remove"), none},
 		{post, "/people/:name/remove", cluster.MayManageAccounts, removePerson, small},
 
 		{get, "/people/:name/login", cluster.MayManageAccounts, meansPage, none},
-		{post, "/people/:name/login/unlock", cluster.MayManageAccounts, unlockPerson, small},
-		{get, "/people/:name/login/certificates", cluster.MayManageAccounts, theirCertificatePage, none},
-		{post, "/people/:name/login/certificates", cluster.MayManageAccounts, addTheirCertificate, small},
-		{get, "/people/:name/login/remove/:factor/:id", cluster.MayManageAccounts, removeTheirPage, none},
-		{post, "/people/:name/login/remove/:factor/:id", cluster.MayManageAccounts, removeTheirFactor, small},
+		{post, "/people/:name/login/unlock", cluster.MayManageAccounts, withObject((*call).otherAccount, unlockPerson), small},
+		{get, "/people/:name/login/certificates", cluster.MayManageAccounts, withObject((*call).otherAccount, theirCertificatePage), none},
+		{post, "/people/:name/login/certificates", cluster.MayManageAccounts, withObject((*call).otherAccount, addTheirCertificate), small},
+		{get, "/people/:name/login/remove/:factor/:id", cluster.MayManageAccounts, withObject((*call).theirDoomed, removeTheirPage), none},
+		{post, "/people/:name/login/remove/:factor/:id", cluster.MayManageAccounts, withObject((*call).theirDoomed, removeTheirFactor), small},
 		{post, "/people/:name/login/tokens/revoke", cluster.MayManageAccounts, revokeOtherToken, small},
-		{post, "/people/:name/login/sessions/end", cluster.MayManageAccounts, endTheirSession, small},
-		{post, "/people/:name/login/sessions/end-all", cluster.MayManageAccounts, endTheirSessions, small},
+		{post, "/people/:name/login/sessions/end", cluster.MayManageAccounts, withObject((*call).otherAccount, endTheirSession), small},
+		{post, "/people/:name/login/sessions/end-all", cluster.MayManageAccounts, withObject((*call).otherAccount, endTheirSessions), small},
 	}
 }
 
@@ -296,7 +307,7 @@ func clusterRoutes() []route {
 		{get, "/cluster/invitations", cluster.MayManageNodes, invitePage, none},
 		{post, "/cluster/invitations", cluster.MayManageNodes, inviteNode, small},
 		{post, "/cluster/invitations/withdraw", cluster.MayManageNodes, withdrawInvitation, small},
-		{get, "/cluster/nodes/:node/vote", cluster.MayManageNodes, votePage, none},
+		{get, "/cluster/nodes/:node/vote", cluster.MayManageNodes, withObject((*call).member, votePage), none},
 		{post, "/cluster/vote", cluster.MayManageNodes, setVote, small},
 		{post, "/cluster/remove", cluster.MayManageNodes, removeNode, small},
 		{get, "/cluster/remove/:node", cluster.MayView, plainRemoval.page, none},
@@ -318,7 +329,7 @@ func clusterRoutes() []route {
 		{post, "/cluster/stolen", cluster.MayManageNodes, resolveCompromised, small},
 		{get, "/cluster/stolen/:node", cluster.MayView, stolenRemoval.page, none},
 		{post, "/cluster/stolen/:node", cluster.MayManageNodes, stolenRemoval.submit, small},
-		{get, "/cluster/nodes/:node", cluster.MayView, nodePage, none},
+		{get, "/cluster/nodes/:node", cluster.MayView, withObject((*call).member, nodePage), none},
 		{get, "/cluster/nodes/:node/identity.jwk", cluster.MayView, identityKey, none},
 		{get, "/identity", cluster.MayView, identityPage, none},
 		{get, "/identity/owner.pem", cluster.MayView, fileOf(api.DownloadOwnerCertificate), none},

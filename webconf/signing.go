@@ -237,11 +237,7 @@ func (c *call) managedClient() (cluster.SigningClient, error) {
 	return client, c.authorize(cluster.MayManageKeys, client.Slot)
 }
 
-func revokeClientPage(c *call) error {
-	client, err := c.managedClient()
-	if err != nil {
-		return err
-	}
+func revokeClientPage(c *call, client cluster.SigningClient) error {
 	path := paths.SigningClient(client.Name)
 	return c.show(dialog{Title: "Revoke " + client.Name, Nav: programsPath, Crumbs: []crumb{{client.Name, path}}, Back: path,
 		Text:   []string{"The program can no longer use keys on any node. This cannot be undone."},

@@ -160,11 +160,7 @@ func clientValues(c cluster.SigningClient) *form {
 	return f
 }
 
-func editClientPage(c *call) error {
-	client, err := c.managedClient()
-	if err != nil {
-		return err
-	}
+func editClientPage(c *call, client cluster.SigningClient) error {
 	return showClientForm(c, &client, clientValues(client))
 }
 
