@@ -1,11 +1,13 @@
 package hsm
 
 import (
+	"bytes"
 	"crypto/aes"
 	"crypto/ecdh"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/sha256"
+	"crypto/subtle"
 	"crypto/x509"
 	"encoding/binary"
 	"fmt"
@@ -80,4 +82,26 @@ func WrapKWP(kek, plain []byte) []byte {
 	}
 	copy(out, b[:8])
 	return out
+}
+
+// UnwrapKWP is the inverse of WrapKWP. It returns nil if the blob is not for the key.
+func UnwrapKWP(kek, blob []byte) []byte {
+	block, err := aes.NewCipher(kek)
+	n := len(blob)/8 - 1
+	if err != nil || n < 2 || len(blob)%8 != 0 {
+		return nil
+	}
+	plain, b := bytes.Clone(blob[8:]), [aes.BlockSize]byte(blob)
+	for t := 6 * n; t > 0; t-- {
+		part := plain[8*((t-1)%n):][:8]
+		binary.BigEndian.PutUint64(b[:], binary.BigEndian.Uint64(b[:])^uint64(t))
+		copy(b[8:], part)
+		block.Decrypt(b[:], b[:])
+		copy(part, b[8:])
+	}
+	plain = plain[:min(len(plain), int(binary.BigEndian.Uint32(b[4:])))]
+	if subtle.ConstantTimeCompare(WrapKWP(kek, plain), blob) != 1 {
+		return nil
+	}
+	return plain
 }

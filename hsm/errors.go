@@ -147,3 +147,11 @@ func CodeOf(err error) Code {
 	}
 	return Internal
 }
+
+// Transient reports whether a CK_RV is that of an HSM that is full, absent or logged out.
+func Transient(rv uint) bool {
+	return rv == 0x02 || rv == 0x31 || // CKR_HOST_MEMORY, CKR_DEVICE_MEMORY
+		rv == 0x32 || rv == 0xE0 || // CKR_DEVICE_REMOVED, CKR_TOKEN_NOT_PRESENT
+		rv == 0xB0 || rv == 0xB1 || rv == 0xB3 || // CKR_SESSION_CLOSED, CKR_SESSION_COUNT, CKR_SESSION_HANDLE_INVALID
+		rv == 0x101 // CKR_USER_NOT_LOGGED_IN
+}

@@ -60,11 +60,13 @@ func (a Ask) give(key ecdh.KeyExchanger, h Holder) (g Given, err error) {
 		return g, err
 	}
 	defer clear(agreed)
-	share, err := unwrapShare(SubKey(agreed, HolderContext(a.Public, a.Share, h)), h.Wrapped)
-	if err != nil {
-		return broken(err.Error())
-	}
+	kek := SubKey(agreed, HolderContext(a.Public, a.Share, h))
+	defer clear(kek)
+	share := UnwrapKWP(kek, h.Wrapped)
 	defer clear(share)
+	if len(share) != shareSize {
+		return broken("its holder's key does not open it: it was changed")
+	}
 	if subtle.ConstantTimeCompare(CheckOf(share), a.Check) != 1 {
 		return broken("it has another check value")
 	}
@@ -152,36 +154,8 @@ func CheckOf(key []byte) []byte {
 	return out
 }
 
-// kwpHead is the initial value of RFC 5649: its constant and the length of a share.
-var kwpHead = []byte{0xa6, 0x59, 0x59, 0xa6, 0, 0, 0, shareSize}
-
 // wrapShare wraps a share by RFC 5649, and clears kek.
 func wrapShare(kek, share []byte) []byte {
 	defer clear(kek)
 	return WrapKWP(kek, share)
-}
-
-func unwrapShare(kek, blob []byte) ([]byte, error) {
-	defer clear(kek)
-	if len(blob) != wrappedShare {
-		return nil, fmt.Errorf("%d bytes are no share", len(blob))
-	}
-	block, err := aes.NewCipher(kek)
-	if err != nil {
-		panic(err)
-	}
-	r := append([]byte(nil), blob...)
-	var b [aes.BlockSize]byte
-	for step := uint64(6 * shareSize / 8); step > 0; step-- {
-		at := r[8*((step-1)%(shareSize/8)+1):][:8]
-		binary.BigEndian.PutUint64(b[:], binary.BigEndian.Uint64(r)^step)
-		copy(b[8:], at)
-		block.Decrypt(b[:], b[:])
-		copy(r, b[:8])
-		copy(at, b[8:])
-	}
-	if subtle.ConstantTimeCompare(r[:8], kwpHead) != 1 {
-		return nil, errors.New("its holder's key does not open it: it was changed")
-	}
-	return r[8:], nil
 }

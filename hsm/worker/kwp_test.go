@@ -21,6 +21,17 @@ func TestKWP(t *testing.T) {
 	if got := hsm.WrapKWP(kek, plain); !bytes.Equal(got, unhex("138bdeaa9b8fa7fc61f97742e72248ee5ae6ae5360d1ae6a5f54f373fa543b6a")) {
 		t.Errorf("%x", got)
 	}
+	blob := hsm.WrapKWP(kek, plain)
+	if got := hsm.UnwrapKWP(kek, blob); !bytes.Equal(got, plain) {
+		t.Errorf("unwrapped: %x", got)
+	}
+	for i := range blob {
+		changed := bytes.Clone(blob)
+		changed[i] ^= 1
+		if hsm.UnwrapKWP(kek, changed) != nil || hsm.UnwrapKWP(kek, blob[:i]) != nil {
+			t.Errorf("a blob opens although it is changed or cut at byte %d", i)
+		}
+	}
 	if got := hsm.WrapKWP(kwpKey, kwpSecret); !bytes.Equal(got, kwpBlob) {
 		t.Errorf("%x", got)
 	}

@@ -71,12 +71,15 @@ func from(call string, err error) error {
 }
 
 // returned reports whether the module has returned one of the codes.
-func returned(err error, codes ...pkcs11.Error) bool {
+func returned(err error, codes ...pkcs11.Error) bool { return slices.Contains(codes, returnValue(err)) }
+
+// returnValue is CKR_OK for an error that is not from the module.
+func returnValue(err error) pkcs11.Error {
 	if e, is := errors.AsType[*hsm.Error](err); is {
-		return slices.Contains(codes, pkcs11.Error(e.RV))
+		return pkcs11.Error(e.RV)
 	}
-	code, is := errors.AsType[pkcs11.Error](err)
-	return is && slices.Contains(codes, code)
+	code, _ := errors.AsType[pkcs11.Error](err)
+	return code
 }
 
 func alone(h pkcs11.ObjectHandle, err error) (_, _ pkcs11.ObjectHandle, _ error) { return 0, h, err }

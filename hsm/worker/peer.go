@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"bytes"
 	"crypto"
 	"crypto/aes"
 	"crypto/cipher"
@@ -64,7 +63,7 @@ func (p peer) packageKey(ephemeral, wrapped []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if key := unwrapKWP(hsm.SubKey(shared, p.Context), wrapped); len(key) == 32 {
+	if key := hsm.UnwrapKWP(hsm.SubKey(shared, p.Context), wrapped); len(key) == 32 {
 		return key, nil
 	}
 	return nil, wrongAnswer("C_DeriveKey", "deriving a key and wrapping with it")
@@ -76,27 +75,6 @@ func agreeInSoftware(own *ecdh.PrivateKey, point []byte) ([]byte, error) {
 		return nil, wrongAnswer("C_GenerateKeyPair", "creating an EC key")
 	}
 	return own.ECDH(other)
-}
-
-// unwrapKWP is the inverse of hsm.WrapKWP. It returns nil if the blob is not for the key.
-func unwrapKWP(kek, blob []byte) []byte {
-	block, err := aes.NewCipher(kek)
-	n := len(blob)/8 - 1
-	if err != nil || n < 2 || len(blob)%8 != 0 {
-		return nil
-	}
-	plain, b := bytes.Clone(blob[8:]), [aes.BlockSize]byte(blob)
-	for t := 6 * n; t > 0; t-- {
-		part := plain[8*((t-1)%n):][:8]
-		binary.BigEndian.PutUint64(b[:], binary.BigEndian.Uint64(b[:])^uint64(t))
-		copy(b[8:], part)
-		block.Decrypt(b[:], b[:])
-		copy(part, b[8:])
-	}
-	if plain = plain[:min(len(plain), int(binary.BigEndian.Uint32(b[4:])))]; !bytes.Equal(hsm.WrapKWP(kek, plain), blob) {
-		return nil
-	}
-	return plain
 }
 
 // A plainKey is a test key with its value.

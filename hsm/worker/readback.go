@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
 )
 
@@ -84,7 +85,4 @@ func (l *library) rename(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attrib
 }
 
 // interrupted reports whether an error is about the device's current state, and not about what it can do.
-func interrupted(err error) bool {
-	return returned(err, pkcs11.CKR_DEVICE_MEMORY, pkcs11.CKR_HOST_MEMORY, pkcs11.CKR_DEVICE_REMOVED, pkcs11.CKR_TOKEN_NOT_PRESENT,
-		pkcs11.CKR_SESSION_CLOSED, pkcs11.CKR_SESSION_HANDLE_INVALID, pkcs11.CKR_SESSION_COUNT, pkcs11.CKR_USER_NOT_LOGGED_IN)
-}
+func interrupted(err error) bool { return hsm.Transient(uint(returnValue(err))) }

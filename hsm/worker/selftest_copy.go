@@ -106,7 +106,7 @@ func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, err
 			return opened, k, err
 		}
 	}
-	switch opened = (plainKey{k.Key, unwrapKWP(packageKey, k.Blob)}); {
+	switch opened = (plainKey{k.Key, hsm.UnwrapKWP(packageKey, k.Blob)}); {
 	case opened.value == nil:
 		err = wrongAnswer("C_WrapKey", "wrapping by RFC 5649")
 	case k.Class == "" || pubkey.IsMLDSA(k.Type): // its import proves it

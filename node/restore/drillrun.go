@@ -136,14 +136,6 @@ func unsupported(err error) bool {
 	return errors.Is(err, hsm.Unsupported) || errors.Is(err, rewrap.ErrNoRelay) || errors.Is(err, rewrap.ErrNoInlet)
 }
 
-// passingValues are the return values of an HSM that is full, absent or logged out.
-var passingValues = []uint{
-	0x02, 0x31, // CKR_HOST_MEMORY, CKR_DEVICE_MEMORY
-	0x32, 0xE0, // CKR_DEVICE_REMOVED, CKR_TOKEN_NOT_PRESENT
-	0xB0, 0xB1, 0xB3, // CKR_SESSION_CLOSED, CKR_SESSION_COUNT, CKR_SESSION_HANDLE_INVALID
-	0x101, // CKR_USER_NOT_LOGGED_IN
-}
-
 // passing reports whether an error is about the present condition of a slot or its HSM, and says nothing about a key.
 func passing(err error) bool {
 	e, fromHSM := errors.AsType[*hsm.Error](err)
@@ -153,7 +145,7 @@ func passing(err error) bool {
 	if e.Code == hsm.Internal { // the worker itself has failed, as when the disk has no room for its journal
 		return true
 	}
-	return tokens.Interrupted(e) || e.Code == hsm.NoToken || e.Code == hsm.NotLoggedIn || slices.Contains(passingValues, e.RV)
+	return tokens.Interrupted(e) || e.Code == hsm.NoToken || e.Code == hsm.NotLoggedIn || hsm.Transient(e.RV)
 }
 
 // A trial opens keys of one package in one token.
