@@ -103,7 +103,11 @@ func underLoad(t testing.TB, d *testDemo, length time.Duration, wrong int) {
 	if status != http.StatusSeeOther {
 		t.Errorf("somebody who was here before cannot log in: %d", status)
 	}
-	if peak > 1<<30 && !testenv.Race { // twelve passwords looked at at once take more, and so does the race detector
+	limit := 1024 // MiB; twelve passwords looked at at once take more
+	if testenv.Race {
+		limit = 2048 // with the detector's shadow memory, the peak is about 1,100
+	}
+	if int(peak>>20) > limit {
 		t.Errorf("the node took %d MiB", peak>>20)
 	}
 }
