@@ -34,10 +34,10 @@ help:
 
 .PHONY: $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 
-build: ## Start: build bin/keyferry, and for PKCS#11 clients bin/keyferry-client and bin/keyferry-pkcs11.so
+build: ## Start: build bin/keyferry with its HSM worker, and for PKCS#11 clients bin/keyferry-client and bin/keyferry-pkcs11.so
 	@test -e /usr/include/p11-kit-1/p11-kit/pkcs11.h || .ci/install $(BUILD_PKGS)
-	$(GO) build -buildvcs=false -ldflags "-X main.built=$(VERSION)" -o $(BIN) ./cmd/keyferry
-	CGO_ENABLED=0 $(GO) build -buildvcs=false -ldflags "-X main.built=$(VERSION)" -o bin/keyferry-client ./cmd/keyferry-client
+	GO=$(GO) packaging/build-program keyferry $(BIN) "-X main.built=$(VERSION)"
+	CGO_ENABLED=0 GO=$(GO) packaging/build-program keyferry-client bin/keyferry-client "-X main.built=$(VERSION)"
 	pkcs11/build bin/keyferry-pkcs11.so
 
 deb: deps-build ## Start: build the Debian packages and their checksums in dist/; outside a git checkout, give VERSION=v1.2.3
@@ -323,7 +323,7 @@ bench-client: deps-demo ## Benchmarks: a PKCS#11 client beside direct signing an
 	@.ci/install p11-kit p11-kit-modules stunnel4
 	$(GO) test -run '^$$' -bench 'Client$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
-bench: bench-cluster bench-console bench-planned bench-sizes bench-backup bench-domain bench-client ## Benchmarks: all of these but bench-etcd and bench-beside, and export, import and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
+bench: bench-cluster bench-console bench-planned bench-sizes bench-backup bench-domain bench-client ## Benchmarks: each bench-* target but bench-etcd and bench-beside, and export, import and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
 	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Signing' -benchtime 1x -timeout 30m ./bench
 
 sim: ## Long-runs: 100 nodes in one process, in virtual time; SIM_SLOTS (20), SIM_KEYS (100 in each) and SIM_NODES say how large
@@ -345,7 +345,7 @@ all-screenshots: deps-test ## Generated-files: a picture of each page to screens
 site: ## Generated-files: build the manual as static pages with search in site/
 	rm -rf site && $(GO) run ./internal/dev/site site
 
-docs: ## Start: write the OpenAPI document and the generated pages of the manual
+docs: deps-test ## Start: write the OpenAPI document and the generated pages of the manual
 	$(GO) test ./internal/api/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
 	$(GO) test ./internal/api/apiserver -run '^TestServer$$/^Permissions$$' -count=1 -update
 	$(GO) test ./internal/daemon/config -run '^TestSettingsReference$$' -count=1 -update

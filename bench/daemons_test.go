@@ -49,7 +49,7 @@ func fleetOf(b testing.TB, program string) *fleet {
 	f := &fleet{program: program}
 	if program == "" {
 		f.program = filepath.Join(dir, "keyferry")
-		if out, err := exec.Command("go", "build", "-o", f.program, "../cmd/keyferry").CombinedOutput(); err != nil {
+		if out, err := exec.Command("../packaging/build-program", "keyferry", f.program).CombinedOutput(); err != nil {
 			b.Fatalf("%v\n%s", err, out)
 		}
 	}

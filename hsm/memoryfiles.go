@@ -38,10 +38,15 @@ func addFiles(cmd *exec.Cmd, cfg Config) (files []*os.File, err error) {
 		if _, err := f.Write(contents[variable]); err != nil {
 			return files, fmt.Errorf("a file in memory for the HSM worker: %w", err)
 		}
-		cmd.Env = append(cmd.Env, fmt.Sprintf("%s=/proc/self/fd/%d", variable, ChildConn+len(cmd.ExtraFiles)))
-		cmd.ExtraFiles = append(cmd.ExtraFiles, f)
+		cmd.Env = append(cmd.Env, variable+"="+passFile(cmd, f))
 	}
 	return files, nil
+}
+
+// passFile gives a child an open file, and returns its path there.
+func passFile(cmd *exec.Cmd, f *os.File) string {
+	cmd.ExtraFiles = append(cmd.ExtraFiles, f)
+	return fmt.Sprint("/proc/self/fd/", ChildConn+len(cmd.ExtraFiles)-1)
 }
 
 func closeAll(files []*os.File) {

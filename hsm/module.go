@@ -24,7 +24,7 @@ type Config struct {
 	Secrets  map[string]string // like Env, but not where other processes can read it
 	Files    map[string][]byte // files in memory, by the variable of the environment that has their names
 	InitArgs string            // reserved argument of C_Initialize; NSS needs one
-	Command  []string          // starts a child; default is this program with the argument hsm-worker
+	Command  []string          // starts a child; default is WorkerProgram with the argument hsm-worker
 	Lock     string            // a file that only one child at a time may hold; none when empty
 	Log      *slog.Logger
 
@@ -90,9 +90,6 @@ func Start(cfg Config) *Module {
 	}
 	if cfg.Changed == nil {
 		cfg.Changed = func(Event) {}
-	}
-	if len(cfg.Command) == 0 {
-		cfg.Command = []string{"/proc/self/exe", "hsm-worker"}
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	m := &Module{cfg: cfg, stop: stop, done: make(chan struct{}), changed: make(chan struct{}), held: map[string][]byte{},

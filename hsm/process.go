@@ -64,7 +64,13 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(cfg.Command[0], cfg.Command[1:]...)
+	cmd := exec.Command(thisProgram, "hsm-worker")
+	var program *os.File
+	if len(cfg.Command) > 0 {
+		cmd = exec.Command(cfg.Command[0], cfg.Command[1:]...)
+	} else if program, err = workerFile(); err != nil && epoch > 0 { // temporary workers would fill the log
+		cfg.Log.Warn(`this program is its own HSM worker: see "keyferry serve --check"`, "why", err)
+	}
 	cmd.Env = append([]string{sharedNShield}, os.Environ()...) // the last value counts
 	for k, v := range cfg.Env {
 		cmd.Env = append(cmd.Env, k+"="+v)
@@ -85,6 +91,9 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 	if err != nil {
 		rw.Close()
 		return nil, err
+	}
+	if program != nil { // the child resolves the path, after its descriptors have got their new numbers
+		cmd.Path, cmd.Args[0] = passFile(cmd, program), program.Name()
 	}
 	// A group of its own: Ctrl-C at the terminal must not end the child in the middle of a write.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -54,7 +54,7 @@ var layers = []struct {
 var owners = map[scope]scope{
 	"webconf":              "internal/daemon",
 	"internal/console/...": "webconf internal/console/... internal/dev/site",
-	"hsm/worker":           "cmd/keyferry hsm/hsmtest", // the other end of the pipe of hsm
+	"hsm/worker":           "cmd/keyferry cmd/keyferry-hsm-worker hsm/hsmtest", // the other end of the pipe of hsm
 
 	"webconf/situation webconf/words cluster/retry": "", // aliases for other modules
 

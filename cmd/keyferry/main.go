@@ -1,5 +1,5 @@
 // Keyferry keeps the keys of a cluster of HSMs the same on every node. This program is all of it: the
-// daemon of a node, the child process that holds its PKCS#11 module, the command line, and a demo.
+// daemon of a node, the command line, a demo, and without keyferry-hsm-worker also the child process that holds a PKCS#11 module.
 package main
 
 import (

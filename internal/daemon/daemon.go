@@ -69,6 +69,8 @@ func Run(ctx context.Context, opts Options) error {
 	if err := proc.ProtectMemory(); err != nil {
 		return err
 	}
+	worker, _ := hsm.WorkerProgram() // opens it before an upgrade can replace it; each module logs the error
+	d.log.Info("HSM modules run in child processes", "program", worker)
 	// The node opens its store, its modules and, if it is a member, its part in the cluster.
 	nc := cfg.Node(d.version)
 	nc.Log = d.log

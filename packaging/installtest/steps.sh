@@ -241,7 +241,7 @@ sandbox() {
 	on node3 'keyferry apps remove probe'
 
 	daemon=$(main_pid node3)
-	worker=$(on node3 "pgrep --oldest --parent $daemon --full hsm-worker")
+	worker=$(on node3 "pgrep --oldest --parent $daemon --full ^/usr/bin/keyferry-hsm-worker")
 	unprivileged "$(on node3 "cat /proc/$worker/status; tr '\\0' '\\n' </proc/$worker/environ")"
 	on node3 "grep -P '^CapEff:\\t0+400\$' /proc/$daemon/status"
 	if on node3 "grep 'Max locked memory *unlimited' /proc/$daemon/limits"; then

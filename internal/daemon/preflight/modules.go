@@ -19,6 +19,12 @@ import (
 )
 
 func (c *checker) modules(ctx context.Context) {
+	if program, err := hsm.WorkerProgram(); err != nil {
+		c.add("worker", Warning, fmt.Sprintf("modules run in %s, because %v", program, err),
+			"install the keyferry-hsm-worker that came with this program beside it, with the same owner and the mode 755, and restart the daemon")
+	} else {
+		c.ok("worker", "modules run in %s", program)
+	}
 	for _, m := range c.cfg.Modules {
 		c.module(ctx, m)
 	}

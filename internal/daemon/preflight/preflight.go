@@ -28,7 +28,7 @@ const (
 
 // A Finding is the result of one check, with its explanation.
 type Finding struct {
-	Subject string `json:"subject"` // a setting, or swap or clock
+	Subject string `json:"subject"` // a setting, or worker, swap or clock
 	Result  Result `json:"result"`
 	Text    string `json:"text"`
 	Remedy  string `json:"remedy,omitempty"` // empty if Text has it

@@ -60,10 +60,9 @@ func (r release) tar() (string, []byte, error) {
 		top += "_musl"
 	}
 	dir := tree(r.root.path("../tar/" + top))
-	err := errors.Join(dir.copy("LICENSE", "LICENSE"), dir.copy(r.config, r.source+"/"+r.config),
+	err := errors.Join(os.CopyFS(string(dir), os.DirFS(r.root.path("usr/bin"))), dir.copy("LICENSE", "LICENSE"), dir.copy(r.config, r.source+"/"+r.config),
 		os.CopyFS(dir.path("share"), os.DirFS(r.root.path("usr/share"))), os.CopyFS(dir.path("systemd"), os.DirFS(r.root.path("usr/lib/systemd/system"))),
-		os.RemoveAll(dir.path("share/lintian")), dir.copy(path.Base(r.linked), r.root.path(r.linked)), dir.copy(r.name, r.root.path(r.program())),
-		os.Chmod(dir.path(r.name), 0o755), dir.normalize(r.time))
+		os.RemoveAll(dir.path("share/lintian")), dir.copy(path.Base(r.linked), r.root.path(r.linked)), dir.normalize(r.time))
 	if err != nil {
 		return "", nil, err
 	}

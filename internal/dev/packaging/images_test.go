@@ -58,6 +58,7 @@ func TestReleaseImagesContents(t *testing.T) {
 				contains(t, read(t, i.root+"/usr/share/doc/keyferry-client/LICENSE"), "Apache License")
 				if name == "keyferry-demo" {
 					checkDebianFiles(t, i, machine)
+					run(t, "/", "cmp", unpackArchives(t, "keyferry_*_linux_"+arch+".tar.gz").path("keyferry-hsm-worker"), i.root+"/"+workerProgram)
 					contains(t, emulate("/usr/bin/openssl", "version"), "OpenSSL 3")
 					return
 				}

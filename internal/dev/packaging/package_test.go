@@ -31,6 +31,7 @@ func TestContents(t *testing.T) {
 	files := run(t, ".", "dpkg-deb", "--contents", b.deb) + "\n"
 	for _, want := range []string{
 		`-rwxr-xr-x root/root .* \./usr/bin/keyferry`,
+		`-rwxr-xr-x root/root .* \./usr/bin/keyferry-hsm-worker`,
 		`-rw-r----- root/keyferry .* \./etc/keyferry/keyferry.toml`,
 		`drwxr-xr-x root/root .* \./etc/keyferry/restart.d/`,
 		`systemd/system/keyferry.service`, `man1/keyferry.1.gz`, `man1/keyferry-slots-create.1.gz`,
@@ -49,13 +50,31 @@ func TestContents(t *testing.T) {
 	}
 }
 
+// TestArchive packs the files of the Debian package as a release does.
+func TestArchive(t *testing.T) {
+	t.Parallel()
+	dir := tree(t.TempDir())
+	run(t, ".", "cp", "-a", string(thePackage(t).root), dir.path("root"))
+	name, content, err := release{product: server, version: "v1.2.3", target: target{"amd64", glibc}, root: tree(dir.path("root"))}.tar()
+	must(t, err)
+	must(t, dir.write(name, content))
+	files := run(t, string(dir), "tar", "-tvf", name)
+	for _, name := range []string{"keyferry", "keyferry-hsm-worker"} {
+		if !regexp.MustCompile(`-rwxr-xr-x root/root .* keyferry_1.2.3_linux_amd64/` + name + "\n").MatchString(files) {
+			t.Errorf("the archive has no program %s", name)
+		}
+	}
+}
+
 func TestCopyright(t *testing.T) {
 	t.Parallel()
 	b := thePackage(t)
 	info, err := buildinfo.ReadFile(b.root.path(program))
 	must(t, err)
+	worker, err := buildinfo.ReadFile(b.root.path(workerProgram))
+	must(t, err)
 	copyright := read(t, b.root.path(docDir+"/copyright"))
-	for _, m := range info.Deps {
+	for _, m := range append(info.Deps, worker.Deps...) {
 		contains(t, copyright, m.Path+"@"+m.Version)
 		if strings.Contains(m.Path, "md2man") || strings.Contains(m.Path, "goreleaser") {
 			t.Errorf("the program contains the build tool %s", m.Path)

@@ -42,7 +42,11 @@ func TestReleasePrograms(t *testing.T) {
 			deb, rpm := tree(t.TempDir()), tree(t.TempDir())
 			run(t, ".", "dpkg-deb", "--extract", released(t, p.name+"_*_"+arch+".deb"), string(deb))
 			run(t, string(rpm), "bsdtar", "-xf", released(t, p.name+"-[0-9]*."+zigArch[arch]+".rpm"))
-			for _, file := range []string{p.program(), p.linked} {
+			files := []string{p.program(), p.linked}
+			if p.name == server.name {
+				files = append(files, workerProgram)
+			}
+			for _, file := range files {
 				if content := read(t, archive.path(filepath.Base(file))); content != read(t, deb.path(file)) || content != read(t, rpm.path(file)) {
 					t.Errorf("%s for %s differs between the formats", file, arch)
 				}
@@ -134,6 +138,7 @@ func TestReleaseOnGlibc228(t *testing.T) {
 	node, client := released(t, "keyferry-[0-9]*.x86_64.rpm"), released(t, "keyferry-client-*.x86_64.rpm")
 	out := inRoot(t, "old-glibc.sh", t.TempDir(), sysroot(t, "amd64"), string(systems(t)), node, client)
 	contains(t, out, "stable release version 2.28", "keyferry-client version v", `"export and import EC P-256" ok=true`, "One node has a vote")
+	contains(t, out, "program=/"+workerProgram)
 }
 
 func TestReleaseOnArm64(t *testing.T) {

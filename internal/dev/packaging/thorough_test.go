@@ -51,7 +51,7 @@ func TestDemoFromThePackage(t *testing.T) {
 	onlyThorough(t)
 	b := thePackage(t)
 	path := filepath.Join(t.TempDir(), "keyferry")
-	run(t, ".", "cp", b.root.path(program), path)
+	run(t, ".", "cp", b.root.path(program), path) // alone, so it is its own worker
 	node := runDemo(t, path)
 	keyferry := func(args ...string) (string, error) {
 		out, err := exec.Command(b.root.path(program), append(args, "--socket", node.Socket)...).CombinedOutput()

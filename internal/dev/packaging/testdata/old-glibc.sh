@@ -36,3 +36,4 @@ await inside keyferry status
 inside keyferry init >/dev/null
 await grep 'self-test.*export and import EC P-256' "$root/log"
 inside keyferry status
+grep program= "$root/log"
