@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // compareAccess returns the access that is wider in after than in before, slot by slot. It derives only the grants that can differ.
@@ -15,7 +16,7 @@ func compareAccess(before, after *State) (changes []access.Change) {
 	wasHolders := wasChanged
 	wasHolders.trust = isChanged.trust
 	sameHolders := reflect.DeepEqual(wasHolders, isChanged)
-	if sameTrust && sameHolders && sameMap(before.Slots, after.Slots) {
+	if sameTrust && sameHolders && cow.Same(before.Slots, after.Slots) {
 		return nil
 	}
 	for _, label := range after.guardedLabels() {
@@ -48,7 +49,7 @@ func (s Slot) terms(label string) Slot {
 
 // changedAccessInputs returns both inputs without the accounts, applications, clients and edges that are the same in both.
 func changedAccessInputs(was, is accessInputs) (accessInputs, accessInputs) {
-	if sameMap(was.policies, is.policies) { // policies affect every account
+	if cow.Same(was.policies, is.policies) { // policies affect every account
 		was.accounts, is.accounts = changedEntries(was.accounts, is.accounts, func(a, b Account) bool {
 			return a.Disabled == b.Disabled && slices.EqualFunc(a.Roles, b.Roles, sameGrant) && reflect.DeepEqual(a.APITokens, b.APITokens)
 		})
@@ -61,7 +62,7 @@ func changedAccessInputs(was, is accessInputs) (accessInputs, accessInputs) {
 
 // changedEntries returns the old and new values of the entries that are new or changed in after.
 func changedEntries[V any](before, after map[string]V, same func(a, b V) bool) (was, is map[string]V) {
-	if sameMap(before, after) {
+	if cow.Same(before, after) {
 		return nil, nil
 	}
 	was, is = map[string]V{}, map[string]V{}
@@ -75,11 +76,6 @@ func changedEntries[V any](before, after map[string]V, same func(a, b V) bool) (
 		}
 	}
 	return was, is
-}
-
-// sameMap reports whether two States share a map, as they do if a command has not changed it.
-func sameMap[V any](a, b map[string]V) bool {
-	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer()
 }
 
 // guardedLabels returns the labels of all slots, those that applications name for future slots, and "" for any other label.

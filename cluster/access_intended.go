@@ -20,11 +20,12 @@ type KeyNames struct {
 // unknownToken is the placeholder for the serial number of a token that is not created yet.
 const unknownToken = "new"
 
-// intendedAccess returns the access that the result of an act would add. It may change s, which must be a copy.
+// intendedAccess returns the access that the result of an act would add.
 func (c *BeginAct) intendedAccess(s *State, m Meta) []access.Change {
 	slot, there := s.Slots[c.Slot]
 	switch {
 	case c.Act == slotCreate:
+		s = s.scratchCopy()
 		slot, seat, err := c.plannedSeat(s, m)
 		if err != nil { // see mayPlace
 			return nil

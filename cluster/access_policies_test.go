@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -269,17 +269,20 @@ func manualSeat(serial string) Seat {
 	return seat
 }
 
-// begunActs are the names of the acts that package node begins, as its source has them: acts.Act{..., Name: name, ...}.
+// begunActs are the names of the acts that nodes begin, as the source has them: acts.Act{..., Name: name, ...}.
 func begunActs(t *testing.T) []string {
 	t.Helper()
-	files, err := filepath.Glob("../node/*.go")
-	parts, err2 := filepath.Glob("../node/*/*.go")
-	if err := errors.Join(err, err2); err != nil {
-		t.Fatal(err)
+	var files []string
+	for _, top := range []string{"../cmd", "../internal", "../node", "../webconf"} {
+		if err := filepath.WalkDir(top, func(path string, _ fs.DirEntry, err error) error {
+			if strings.HasSuffix(path, ".go") {
+				files = append(files, path)
+			}
+			return err
+		}); err != nil {
+			t.Fatal(err)
+		}
 	}
-	objects, _ := filepath.Glob("../internal/p11client/objects/*.go") // the pattern is valid
-	domains, _ := filepath.Glob("../internal/keys/domains/*.go")
-	files = append(slices.Concat(files, parts, objects, domains), "../internal/cards/cards.go")
 	var source strings.Builder
 	for _, f := range files {
 		if b, err := os.ReadFile(f); err != nil {

@@ -93,27 +93,10 @@ func (s *State) accessRules(cmd Command, m Meta) (acts []string, officers []Poli
 
 // addedAccess returns the access that a command would add; none if the command would be refused.
 func (s *State) addedAccess(cmd Command, m Meta) []access.Change {
-	after := s.scratchCopy()
-	switch c := cmd.(type) {
-	case *BeginAct:
-		return c.intendedAccess(after, m)
-	case *AdmitSeat:
-		slot, seat, err := s.seat(c.Slot, c.Node)
-		if err != nil {
-			return nil
-		}
-		return s.joining(slot, seat)
-	case *ChangeSigningClient:
-		return c.addedAccess(s)
-	case *SetPurpose:
-		return c.addedAccess(s)
-	case *SetEscrowSlot:
-		return s.escrowAccess(s.Slots[c.Slot])
-	case *PutSeat: // it reports the result of an act; the token waits if that was not approved
-		return nil
-	case *RequestApproval, *Approve: // the command in the request is compared instead
-		return nil
+	if declared := cmd.rules().access; declared != nil {
+		return declared(s, m)
 	}
+	after := s.scratchCopy()
 	if cmd.apply(after, m) != nil {
 		return nil
 	}

@@ -108,6 +108,13 @@ type PutAccount struct {
 
 func (c *PutAccount) Kind() string { return "account.put" }
 
+func (c *PutAccount) rules() rules {
+	if c.New {
+		return personal(ofRoles(c.Roles), effects{account: c})
+	}
+	return scriptable(ofRoles(c.Roles), effects{account: c})
+}
+
 // subject is for new accounts, whose password is another one each time.
 func (c *PutAccount) subject() string {
 	if c.New {
@@ -217,6 +224,7 @@ type SetPassword struct {
 }
 
 func (c *SetPassword) Kind() string               { return "account.password" }
+func (c *SetPassword) rules() rules               { return personal(noScope, noEffects) }
 func (c *SetPassword) describe() (string, string) { return "account", "own password" }
 func (c *SetPassword) validate() error {
 	return check(checkPasswordHash("in use", c.Hash), c.TOTP.validate())
@@ -250,6 +258,23 @@ type ResetPassword struct {
 
 func (c *ResetPassword) Kind() string    { return "account.reset" }
 func (c *ResetPassword) subject() string { return c.Name }
+
+func (c *ResetPassword) rules() rules {
+	return personal(noScope, takeover(factorCertified, func(Actor) string { return c.Name }))
+}
+
+// takeover returns the effects of giving somebody all rights of an account. other is the second act that does so.
+func takeover(other string, account func(Actor) string) effects {
+	return effects{opens: account, alsoNow: func(s *State, m Meta) []string {
+		switch name := account(m.Actor); {
+		case len(s.Accounts[name].Roles) > 0:
+			return []string{accountPut, other}
+		case name != "" && s.Protocol() >= protocolAccess: // its roles can be taken before, and given back
+			return []string{other}
+		}
+		return nil
+	}}
+}
 func (c *ResetPassword) describe() (string, string) {
 	return "account/" + c.Name, "temporary password; one-time passwords removed, locks lifted"
 }
@@ -280,6 +305,10 @@ type RemoveAccount struct {
 func (c *RemoveAccount) Kind() string               { return "account.remove" }
 func (c *RemoveAccount) describe() (string, string) { return "account/" + c.Name, "" }
 func (c *RemoveAccount) validate() error            { return checkAccountName(c.Name) }
+
+func (c *RemoveAccount) rules() rules {
+	return scriptable(noScope, effects{also: []string{accountPut}}) // more than disabling it
+}
 
 func (c *RemoveAccount) apply(s *State, m Meta) error {
 	a, ok := s.Accounts[c.Name]

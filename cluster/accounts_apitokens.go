@@ -116,23 +116,6 @@ func (s *State) authorizeAPIToken(a Actor, p Permission, g grant, slot string) e
 	return refuse("api-token-limited", a.Token, p, clipTo(describeRoles(t.Roles), maxLabel*4))
 }
 
-// setsCredential reports whether a command creates or changes a credential, or gives equivalent access, with a permission other
-// than MayKeepAccount. An API token must not send it: a thief would keep access after the token is revoked.
-func setsCredential(cmd Command) bool {
-	switch c := cmd.(type) {
-	case *PutAccount:
-		return c.New
-	case *ResetPassword, *AddSigningClient, *ChangeSigningClient, *ResumeSigningClient, *IssueClientCode,
-		*SetRecoveryCode, *ProtectBackups, *PutBackupCard, *RemoveBackupCard, *HandOverCard, *ReplaceOwner:
-		return true
-	case *AddInvite: // root on the new node is a console
-		return true
-	case *ForceRule: // a node that is cut off does not know of revocations
-		return true
-	}
-	return false
-}
-
 const (
 	apiTokenCreate = "api-token.create"
 	apiTokenRevoke = "api-token.revoke"
@@ -149,6 +132,10 @@ type CreateAPIToken struct {
 
 func (c *CreateAPIToken) Kind() string    { return apiTokenCreate }
 func (c *CreateAPIToken) subject() string { return apiTokenName(c.ID) }
+
+func (c *CreateAPIToken) rules() rules {
+	return personal(ofRoles(c.Roles), effects{is: []string{accountPut, factorCertified}}) // one more holder of the account's rights, without a password
+}
 
 func (c *CreateAPIToken) describe() (string, string) {
 	roles := "all roles of the account"
@@ -241,6 +228,7 @@ type RevokeAPIToken struct {
 }
 
 func (c *RevokeAPIToken) Kind() string { return apiTokenRevoke }
+func (c *RevokeAPIToken) rules() rules { return scriptable(noScope, noEffects) }
 func (c *RevokeAPIToken) describe() (string, string) {
 	return "account/" + c.Account, "API token " + c.ID
 }

@@ -88,11 +88,11 @@ func (s *State) sameAsker(a Approval, actor Actor, node string) bool {
 }
 
 // actHash is the SHA-256 of everything that an act is: the cluster, the command with all its fields, and
-// who asks where. BeginAct counts without its ID, which is new each time, and without its origins, which Approval.Gains covers.
+// who asks where. BeginAct counts without its ID, which is new each time, its origins, which Approval.Gains covers, and its Scope.
 func (s *State) actHash(cmd Command, actor Actor, node string) (hash string, data []byte, err error) {
 	if act, ok := cmd.(*BeginAct); ok {
 		plain := *act
-		plain.ID, plain.From = "", List[string]{}
+		plain.ID, plain.From, plain.Scope = "", List[string]{}, Scope{}
 		cmd = &plain
 	}
 	if data, err = json.Marshal(cmd); err != nil {
@@ -244,6 +244,14 @@ type RequestApproval struct {
 
 func (c *RequestApproval) Kind() string { return "approval.request" }
 
+func (c *RequestApproval) rules() rules {
+	asked := noScope
+	if cmd, err := c.command(); err == nil {
+		asked = cmd.rules().scope
+	}
+	return scriptable(asked, effects{access: addsNoAccess}) // apply checks the rules of the command
+}
+
 // command decodes what is asked for. Its shape was checked before the request was proposed.
 func (c *RequestApproval) command() (Command, error) {
 	k, ok := kinds[c.Command]
@@ -263,14 +271,6 @@ func (c *RequestApproval) needs() Permission {
 		return "" // a permission that nobody has
 	}
 	return permission(cmd)
-}
-
-func (c *RequestApproval) slot() string {
-	cmd, err := c.command()
-	if err != nil {
-		return ""
-	}
-	return slotOf(cmd)
 }
 
 func (c *RequestApproval) describe() (string, string) {

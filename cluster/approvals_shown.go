@@ -46,17 +46,9 @@ func (s *State) gains(cmd Command, m Meta) []access.Change {
 // receiverAccess returns the grants of the tokens to which a command sends keys of their own slot. That adds no access, since they
 // were admitted to get keys, but approvers need to see who has them.
 func (s *State) receiverAccess(cmd Command) (changes []access.Change) {
-	var nodes []string
-	switch c := cmd.(type) {
-	case *BeginAct:
-		nodes = c.Nodes.Items()
-	case *ReleaseKeys:
-		nodes = c.Nodes
-	case *RestoreKeys:
-		nodes = []string{c.Node}
-	}
-	for _, g := range s.accessInputs().placeGrants(s.Slots[slotOf(cmd)]) {
-		if g.Token != "" && slices.Contains(nodes, g.Node) {
+	r := cmd.rules()
+	for _, g := range s.accessInputs().placeGrants(s.Slots[r.slot]) {
+		if r.sends && g.Token != "" && slices.Contains(r.nodes, g.Node) {
 			changes = append(changes, access.Change{Grant: g})
 		}
 	}

@@ -89,6 +89,10 @@ type PutApp struct {
 func (c *PutApp) Kind() string               { return "app.put" }
 func (c *PutApp) describe() (string, string) { return "app/" + c.App.Name, c.App.Delivery.describe() }
 
+func (c *PutApp) rules() rules {
+	return scriptable(scope{slots: c.App.Slots, nodes: c.App.Nodes}, noEffects)
+}
+
 func (c *PutApp) validate() error {
 	a := &c.App
 	if len(a.Slots) > maxSlots {
@@ -156,6 +160,7 @@ type RemoveApp struct {
 }
 
 func (c *RemoveApp) Kind() string               { return "app.remove" }
+func (c *RemoveApp) rules() rules               { return scriptable(noScope, noEffects) }
 func (c *RemoveApp) describe() (string, string) { return "app/" + c.Name, "" }
 func (c *RemoveApp) validate() error            { return checkName("application name", c.Name) }
 
@@ -180,6 +185,7 @@ type ReportRun struct {
 }
 
 func (c *ReportRun) Kind() string               { return "app.run" }
+func (c *ReportRun) rules() rules               { return report(noScope) }
 func (c *ReportRun) describe() (string, string) { return "app/" + c.App, c.Run.Detail }
 
 func (c *ReportRun) validate() error {

@@ -51,6 +51,7 @@ type TakeTurn struct {
 }
 
 func (c *TakeTurn) Kind() string               { return "app.turn" }
+func (c *TakeTurn) rules() rules               { return report(noScope) }
 func (c *TakeTurn) describe() (string, string) { return "app/" + c.App, c.Way }
 
 func (c *TakeTurn) validate() error {

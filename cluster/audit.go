@@ -16,7 +16,8 @@ type Entry struct {
 	Alert  string    `json:"alert,omitempty"`            // the kind of security alert, such as AlertDenied or AlertLockout; empty if it is none
 	Reason string    `json:"reason,omitempty" since:"3"` // a code for why it was refused; see Sentence
 	Values string    `json:"values,omitempty" since:"3"` // the values that the message for Reason mentions
-	Hash   string    `json:"hash"`                       // the hash of this entry and the one before; see AUDIT.md
+	Scope
+	Hash string `json:"hash"` // the hash of this entry and the one before; see AUDIT.md
 }
 
 // Alerts: what breaks a rule, or shows that somebody tried.
@@ -55,6 +56,7 @@ func (s *State) record(m Meta, e Entry) {
 		s.AuditBase = ChainStart(s.Cluster.ID)
 	}
 	e.Seq, e.Time, e.Node, e.Actor = lastSeq(s)+1, m.Time, m.Node, m.Actor
+	e.Scope = s.recordedScope(e, m)
 	e.word()
 	prev := s.AuditBase
 	if n := len(s.Audit); n > 0 {
@@ -110,6 +112,8 @@ type Act struct {
 
 	Changes KeyChange `json:"changes,omitzero" since:"5"`
 	Domain  bool      `json:"domain,omitempty" since:"5"` // see BeginAct
+
+	Scope Scope `json:"scope,omitzero" since:"6"` // of its first audit entry, for the last
 }
 
 // BeginAct authorizes and records an act before it runs. The act may run only after Apply returned
@@ -153,6 +157,8 @@ type BeginAct struct {
 	Last    bool   `json:"last,omitempty" since:"5"`    // the actor knows that no token will list the key in Keys afterwards
 	Package string `json:"package,omitempty" since:"5"` // ID of the package from a backup that it imports
 	Domain  bool   `json:"domain,omitempty" since:"5"`  // its node handles the domain key of the slot
+
+	Scope Scope `json:"scope,omitzero" since:"6"` // what its audit entries name besides; it decides nothing, and no approval covers it
 }
 
 // maxUnabridged keeps an entry, whose detail is twice in a syslog message, within the 8 KiB that servers accept by default.
@@ -165,7 +171,6 @@ type ActKey struct {
 	ID          string `json:"id,omitempty" since:"5"` // in hexadecimal; only of a key from a backup
 }
 
-func (c *BeginAct) slot() string               { return c.Slot }
 func (c *BeginAct) needs() Permission          { return c.Permission }
 func (c *BeginAct) Kind() string               { return "act.begin" }
 func (c *BeginAct) describe() (string, string) { return c.Object, c.Detail }
@@ -212,7 +217,7 @@ func (c *BeginAct) validate() error {
 	}
 	return check(checkToken("act id", c.ID), checkToken("act", c.Act), checkRange("number of keys", len(c.Keys.Items()), 0, MaxActKeys), checkText("whole detail", c.Whole, maxApprovalData), checkOneOf("mode", c.Mode, "", Generated, Manual, Shared),
 		checkText("package id", c.Package, maxText), checkText("module name", c.Module, 64), checkText("token serial", c.Token, maxSerial), checkOrigins(c.From), checkClaims(c.Claims.Items()),
-		checkBlob("new label", c.Renamed.Label, maxKeyLabel), checkBlob("new ID", c.Renamed.ID, maxKeyID), checkLine("object", c.Object, maxText), checkText("detail", c.Detail, maxText))
+		c.Scope.validate(), checkBlob("new label", c.Renamed.Label, maxKeyLabel), checkBlob("new ID", c.Renamed.ID, maxKeyID), checkLine("object", c.Object, maxText), checkText("detail", c.Detail, maxText))
 }
 
 // allowed asks for the same right in the slot whose key signs. It refuses to recover a key where that cannot be approved, and to remove one
@@ -258,10 +263,9 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 		}
 		act.Passed = ListOf(passed...)
 	}
-	if err := c.begin(s, m, ""); err != nil {
+	if err := c.begin(s, m, act, ""); err != nil {
 		return err
 	}
-	s.Acts[c.ID] = act // begin has copied the map
 	s.expectRemoval(c, m)
 	if slot, there := s.Slots[c.Slot]; there && c.Act != slotCreate && act.From != (List[string]{}) {
 		s.Slots = with(s.Slots, c.Slot, s.withInheritedGuards(slot, s.withIDs(act.From.Items())))
@@ -283,19 +287,21 @@ func (c *BeginAct) running(s *State, m Meta) Act {
 	return act
 }
 
-func (c *BeginAct) begin(s *State, m Meta, alert string) error {
+func (c *BeginAct) begin(s *State, m Meta, act Act, alert string) error {
 	if _, ok := s.Acts[c.ID]; ok {
 		return refuse("action-exists", c.ID)
 	}
 	if len(s.Acts) >= maxActs {
 		return refuse("actions-full", len(s.Acts))
 	}
-	s.Acts = with(s.Acts, c.ID, Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time})
 	detail := c.Detail
 	if c.Unabridged && c.Whole != "" {
 		detail = clipTo(c.Whole, maxUnabridged)
 	}
-	s.record(m, Entry{Act: c.Act, Object: c.Object, Result: Started, Detail: detail, ActID: c.ID, Alert: alert})
+	e := Entry{Act: c.Act, Object: c.Object, Result: Started, Detail: detail, ActID: c.ID, Alert: alert, Scope: s.scopeOf(c)}
+	act.Scope = s.recordedScope(e, m)
+	s.Acts = with(s.Acts, c.ID, act)
+	s.record(m, e)
 	return nil
 }
 
@@ -305,14 +311,16 @@ type EndAct struct {
 	ID     string `json:"id"`
 	Result string `json:"result"` // Done, Refused or Failed
 	Detail string `json:"detail,omitempty"`
+	Key    string `json:"key,omitempty" since:"6"` // fingerprint of the key that the act has created
 }
 
 func (c *EndAct) Kind() string               { return "act.end" }
+func (c *EndAct) rules() rules               { return scriptable(ofKey(c.Key), noEffects) }
 func (c *EndAct) describe() (string, string) { return "act/" + c.ID, c.Detail }
 
 func (c *EndAct) validate() error {
 	return check(checkToken("act id", c.ID), checkOneOf("result", c.Result, Done, Refused, Failed),
-		checkText("detail", c.Detail, maxText))
+		checkText("detail", c.Detail, maxText), NewScope(nil, c.Key).validate())
 }
 
 func (c *EndAct) apply(s *State, m Meta) error {
@@ -324,7 +332,7 @@ func (c *EndAct) apply(s *State, m Meta) error {
 		return refuse("action-of-others", c.ID, act.Actor, act.Node)
 	}
 	s.Acts = without(s.Acts, c.ID)
-	s.record(m, Entry{Act: act.Act, Object: act.Object, Result: c.Result, Detail: c.Detail, ActID: c.ID})
+	s.record(m, Entry{Act: act.Act, Object: act.Object, Result: c.Result, Detail: c.Detail, ActID: c.ID, Scope: act.Scope.with(nil, c.Key)})
 	return nil
 }
 
@@ -339,6 +347,7 @@ type RecordAct struct {
 }
 
 func (c *RecordAct) Kind() string { return "act.record" }
+func (c *RecordAct) rules() rules { return report(noScope) }
 
 func (c *RecordAct) describe() (string, string) {
 	if c.Begin != nil {
@@ -372,5 +381,6 @@ func (c *RecordAct) apply(s *State, m Meta) error {
 	if Authorize(s, c.Actor, m.Node, c.Begin.Permission, c.Begin.Slot) != nil || s.CheckUses(c.Begin, c.Actor) != nil {
 		alert = AlertDenied
 	}
-	return c.Begin.begin(s, m, alert)
+	b := c.Begin
+	return b.begin(s, m, Act{ID: b.ID, Node: m.Node, Actor: m.Actor, Act: b.Act, Object: b.Object, Started: m.Time}, alert)
 }

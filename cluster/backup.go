@@ -103,6 +103,7 @@ type SetRecoveryCode struct {
 }
 
 func (c *SetRecoveryCode) Kind() string { return recoveryCode }
+func (c *SetRecoveryCode) rules() rules { return personal(noScope, noEffects) }
 
 func (c *SetRecoveryCode) describe() (string, string) {
 	detail := "check value " + CheckValue(RecoveryCode{Public: c.Public}.Digest())
@@ -165,6 +166,7 @@ type SetBackupPlan struct {
 }
 
 func (c *SetBackupPlan) Kind() string { return "backup.plan" }
+func (c *SetBackupPlan) rules() rules { return scriptable(noScope, noEffects) }
 func (c *SetBackupPlan) describe() (string, string) {
 	return "backup/plan", "every " + plural(c.Every, "hour")
 }
@@ -184,6 +186,7 @@ type ReportBackups struct {
 }
 
 func (c *ReportBackups) Kind() string               { return "backup.report" }
+func (c *ReportBackups) rules() rules               { return report(noScope) }
 func (c *ReportBackups) describe() (string, string) { return "backup/node", "" }
 
 func (c *ReportBackups) validate() error {

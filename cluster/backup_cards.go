@@ -63,6 +63,7 @@ type PutBackupCard struct {
 }
 
 func (c *PutBackupCard) Kind() string { return "backup.card" }
+func (c *PutBackupCard) rules() rules { return personal(noScope, noEffects) }
 func (c *PutBackupCard) describe() (string, string) {
 	return "backup/card/" + CardCheck(c.Point), "for " + c.Holder
 }
@@ -104,6 +105,7 @@ type RemoveBackupCard struct {
 }
 
 func (c *RemoveBackupCard) Kind() string { return "backup.card-gone" }
+func (c *RemoveBackupCard) rules() rules { return personal(noScope, noEffects) }
 func (c *RemoveBackupCard) describe() (string, string) {
 	return "backup/card/" + CardCheck(c.Point), ""
 }
@@ -142,6 +144,7 @@ func (c *ProtectBackups) subject() string {
 }
 
 func (c *ProtectBackups) Kind() string { return backupCards }
+func (c *ProtectBackups) rules() rules { return personal(noScope, noEffects) }
 func (c *ProtectBackups) describe() (string, string) {
 	var checks []string
 	for i, p := range c.Cards {
@@ -168,12 +171,7 @@ func (c *ProtectBackups) validate() error {
 			return err
 		}
 	}
-	for _, p := range c.Cards {
-		if err := checkPoint(p); err != nil {
-			return err
-		}
-	}
-	return nil
+	return checkEach(c.Cards, checkPoint)
 }
 
 func (c *ProtectBackups) apply(s *State, m Meta) error {

@@ -46,6 +46,7 @@ type RecordDrill struct {
 }
 
 func (c *RecordDrill) Kind() string               { return "backup.drilled" }
+func (c *RecordDrill) rules() rules               { return report(noScope) }
 func (c *RecordDrill) describe() (string, string) { return "backup/" + c.Drill.Backup, "" }
 
 func (c *RecordDrill) validate() error {
@@ -107,6 +108,7 @@ type ReportTested struct {
 }
 
 func (c *ReportTested) Kind() string               { return "backup.tested" }
+func (c *ReportTested) rules() rules               { return report(naming(c.Slot, c.Keys...)) }
 func (c *ReportTested) describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *ReportTested) validate() error {

@@ -86,6 +86,7 @@ type ReportBackedUp struct {
 }
 
 func (c *ReportBackedUp) Kind() string               { return "backup.keys" }
+func (c *ReportBackedUp) rules() rules               { return report(naming(c.Slot)) }
 func (c *ReportBackedUp) describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *ReportBackedUp) validate() error {

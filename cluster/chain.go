@@ -29,6 +29,10 @@ func (e Entry) Chained(prev string) string {
 	if e.Actor.Token != "" { // the number of fields says which there are
 		more = append(more, e.Actor.Token)
 	}
+	if e.Scope != (Scope{}) {
+		slots := e.Slots.Items()
+		more = slices.Concat([]string{e.Reason, e.Values, e.Actor.Token, strconv.FormatBool(e.Scoped), e.Related, strconv.Itoa(len(slots))}, slots, e.Keys.Items())
+	}
 	return chainHash(append([]string{"entry", prev, strconv.FormatUint(e.Seq, 10), e.Time.UTC().Format(time.RFC3339Nano), e.Node,
 		e.Actor.Kind, e.Actor.Name, e.Act, e.Object, e.Result, e.Detail, e.ActID, e.Alert}, more...)...)
 }
@@ -87,6 +91,7 @@ type SignAudit struct {
 }
 
 func (c *SignAudit) Kind() string { return "audit.sign" }
+func (c *SignAudit) rules() rules { return report(noScope) }
 func (c *SignAudit) describe() (string, string) {
 	return "entry/" + strconv.FormatUint(c.Seq, 10), ""
 }

@@ -72,7 +72,11 @@ func TestChainCoversEveryField(t *testing.T) {
 			*p = "x"
 		case *time.Time:
 			*p = epoch
-		case *Actor:
+		case *bool:
+			*p = true
+		case *List[string]:
+			*p = ListOf("x")
+		case *Actor, *Scope:
 			for i := range f.NumField() {
 				vary(path+"."+f.Type().Field(i).Name, f.Field(i))
 			}

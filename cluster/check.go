@@ -35,6 +35,18 @@ func check(checks ...error) error {
 	return nil
 }
 
+// checkEach returns the first error for an item.
+func checkEach[T any](items []T, check func(T) error) error {
+	for _, item := range items {
+		if err := check(item); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkFingerprint(s string) error { return checkToken("key fingerprint", s) }
+
 // checkMatch wants s to match pattern; rule says in words what that means.
 func checkMatch(what, s string, pattern *regexp.Regexp, rule string) error {
 	if !pattern.MatchString(s) {

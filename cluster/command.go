@@ -18,6 +18,8 @@ import (
 type Command interface {
 	// Kind is the name of the command in the log.
 	Kind() string
+	// rules declares who may send the command, what it concerns and what it can do.
+	rules() rules
 	// validate checks the shape, without any State, before the command is proposed.
 	validate() error
 	// apply makes the change in s, a shallow copy that it may change but whose maps and slices it must
@@ -35,6 +37,8 @@ type Meta struct {
 	Actor Actor     `json:"actor"`
 
 	Request string `json:"request,omitempty" since:"2"` // its id; see Request
+
+	unscoped bool // a member was older than protocolScopes before the command; one that is removed applies that, too
 }
 
 // kind is what the package knows about one kind of command.
@@ -206,16 +210,8 @@ func permission(cmd Command) Permission {
 	return kinds[cmd.Kind()].may
 }
 
-// aboutSlot is a command that is about one slot: a role for that slot is enough for it.
-type aboutSlot interface{ slot() string }
-
-// slotOf is the label of the slot that cmd is about, "" where it is not about one.
-func slotOf(cmd Command) string {
-	if about, ok := cmd.(aboutSlot); ok {
-		return about.slot()
-	}
-	return ""
-}
+// slotOf is the label of the slot for which a role is enough to send cmd, or "".
+func slotOf(cmd Command) string { return cmd.rules().slot }
 
 // guarded is a command that takes more than its permission, depending on what it changes.
 type guarded interface {
@@ -224,23 +220,27 @@ type guarded interface {
 
 // authorize tells whether the actor of a command may do it, and knows what it replaces, before policies are asked.
 func (s *State) authorize(cmd Command, m Meta) error {
-	p := permission(cmd)
+	p, r := permission(cmd), cmd.rules()
 	if _, ok := cmd.(*EndSessions); ok && m.Actor.Token != "" { // it changes no credential, and a token has no sessions of its own
 		p = MayManageAccounts
 	}
 	if err := s.CheckAPIToken(m.Actor, m.Time); err != nil && p != MayEndAct {
 		return err
 	}
-	if err := Authorize(s, m.Actor, m.Node, p, slotOf(cmd)); err != nil {
+	if err := Authorize(s, m.Actor, m.Node, p, r.slot); err != nil {
 		return err
 	}
 	if err := s.checkIsolation(cmd, m); err != nil {
 		return err
 	}
-	if err := m.Actor.InPerson(); err != nil && setsCredential(cmd) {
+	_, later := cmd.(*ConfirmLoss) // protocol 5 records its other refusals first, so its method allowed checks this
+	if err := m.Actor.InPerson(); err != nil && !r.scriptable && !later {
 		return err
 	}
-	if m.Actor.Kind == ByClient {
+	if m.Actor.Kind == ByNode && r.nodeRefusal != nil {
+		return r.nodeRefusal
+	}
+	if m.Actor.Kind == ByClient && kinds[cmd.Kind()].may != MayEndAct {
 		if err := s.clientMay(cmd, m); err != nil {
 			return err
 		}
@@ -265,13 +265,15 @@ type follower interface {
 func (s *State) next(index uint64, e *entry) (*State, error) {
 	next := *s
 	next.Index = index
+	m := e.Meta
+	m.unscoped = len(s.Nodes) > 0 && s.Protocol() < protocolScopes
 	object, detail := e.command.describe()
-	err := s.authorize(e.command, e.Meta)
+	err := s.authorize(e.command, m)
 	if err == nil {
-		err = next.passPolicies(e.command, e.Meta)
+		err = next.passPolicies(e.command, m)
 	}
 	if err == nil {
-		err = e.command.apply(&next, e.Meta)
+		err = e.command.apply(&next, m)
 	}
 	if err != nil {
 		next = *s
@@ -282,19 +284,19 @@ func (s *State) next(index uint64, e *entry) (*State, error) {
 			alert = AlertDenied
 		}
 		if act, begins := e.command.(*BeginAct); begins {
-			next.record(e.Meta, s.refusalEntry(Entry{Act: act.Act, Object: object, ActID: act.ID, Alert: alert}, refusal))
+			next.record(m, s.refusalEntry(Entry{Act: act.Act, Object: object, ActID: act.ID, Alert: alert, Scope: s.scopeOf(e.command)}, refusal))
 		} else if (!kinds[e.Kind].quiet || refusal.Code == Denied) && !s.lostSendRace(refusal) {
-			next.record(e.Meta, s.refusalEntry(Entry{Act: e.Kind, Object: object, Alert: alert}, refusal))
+			next.record(m, s.refusalEntry(Entry{Act: e.Kind, Object: object, Alert: alert, Scope: s.scopeOf(e.command)}, refusal))
 		}
 		return &next, refusal
 	}
 	if !kinds[e.Kind].quiet {
-		next.record(e.Meta, Entry{Act: e.Kind, Object: object, Result: Done, Detail: detail})
+		next.record(m, Entry{Act: e.Kind, Object: object, Result: Done, Detail: detail, Scope: s.scopeOf(e.command)})
 	}
 	if c, ok := e.command.(follower); ok {
-		c.after(&next, e.Meta)
+		c.after(&next, m)
 	}
-	next.trackKeys(s, e.command, e.Meta)
+	next.trackKeys(s, e.command, m)
 	return &next, nil
 }
 

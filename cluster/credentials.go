@@ -254,19 +254,13 @@ func endRequests(s *State, in incident) {
 func endRequestsOfThief(s *State, in incident) {
 	s.withdrawRequests(in.Meta, "it was asked for on node "+in.node.Name+", which was stolen", func(a Approval) bool { return a.Node == in.node.Name })
 	s.withdrawRequests(in.Meta, in.why, func(a Approval) bool { // programs may have tried the secret there while it waited
-		switch c := a.Asks().(type) {
-		case *AddSigningClient:
-			return in.protocol >= protocolCredentials && c.Client.credential() != SigningCerts
-		case *IssueClientCode:
-			return in.protocol >= protocolCredentials
-		}
-		return false
+		return in.protocol >= protocolCredentials && a.declared().secret
 	})
 }
 
 // endRequestsAboutNode leaves those that were made on the node to withdrawNodeRequests, which runs before its slots are removed.
 func endRequestsAboutNode(s *State, in incident) {
 	s.withdrawRequests(in.Meta, "it is about node "+in.node.Name+", which was removed", func(a Approval) bool {
-		return slices.Contains(namedNodes(a.Asks()), in.node.Name)
+		return slices.Contains(a.declared().nodes, in.node.Name)
 	})
 }

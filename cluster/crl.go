@@ -211,7 +211,8 @@ type CRLRef struct {
 	Key  string `json:"key"` // fingerprint
 }
 
-func (c CRLRef) slot() string { return c.Slot }
+// crlActs are what deciding the content of a revocation list amounts to: the key signs it.
+var crlActs = []string{certificateRevoke, certificateIssue}
 
 func (c CRLRef) validate() error {
 	return check(checkLabel(c.Slot), checkToken("key fingerprint", c.Key))
@@ -233,8 +234,8 @@ type SetCRL struct {
 	PublicKey []byte `json:"public_key,omitempty"`
 }
 
-func (c *SetCRL) slot() string { return c.Of.slot() }
 func (c *SetCRL) Kind() string { return crlSet }
+func (c *SetCRL) rules() rules { return scriptable(ofSlot(c.Of.Slot, c.Of.Key), effects{is: crlActs}) }
 
 func (c *SetCRL) describe() (string, string) {
 	if !c.Settings.On {
@@ -297,9 +298,12 @@ type RevokeCertificate struct {
 	Entry Revocation `json:"entry"` // only its issuer, serial number, reason and subject count
 }
 
-func (c *RevokeCertificate) slot() string    { return c.Of.slot() }
 func (c *RevokeCertificate) Kind() string    { return certificateRevoke }
 func (c *RevokeCertificate) validate() error { return check(c.Of.validate(), c.Entry.validate()) }
+
+func (c *RevokeCertificate) rules() rules {
+	return scriptable(scope{slot: c.Of.Slot, keys: []string{c.Of.Key}, related: RelatedCertificate + c.Entry.Subject}, effects{is: crlActs})
+}
 
 func (c *RevokeCertificate) describe() (string, string) {
 	reason := ""
@@ -348,8 +352,11 @@ type ConfirmCRL struct {
 	Generation string `json:"generation,omitempty"` // of the cluster, so that an approval does not outlast the next recovery
 }
 
-func (c *ConfirmCRL) slot() string { return c.Of.slot() }
 func (c *ConfirmCRL) Kind() string { return crlConfirm }
+
+func (c *ConfirmCRL) rules() rules {
+	return scriptable(ofSlot(c.Of.Slot, c.Of.Key), effects{is: crlActs})
+}
 
 func (c *ConfirmCRL) describe() (string, string) {
 	return c.Of.about("it has signed no revocation list that the cluster does not know")

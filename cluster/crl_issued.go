@@ -26,6 +26,7 @@ type RecordIssued struct {
 }
 
 func (c *RecordIssued) Kind() string { return "certificate.record" }
+func (c *RecordIssued) rules() rules { return report(naming(c.Certificate.Slot, c.Certificate.Key)) }
 
 func (c *RecordIssued) describe() (string, string) {
 	return "slot/" + c.Certificate.Slot, c.Certificate.Serial

@@ -95,6 +95,7 @@ type ReserveCRL struct {
 }
 
 func (c *ReserveCRL) Kind() string               { return "crl.reserve" }
+func (c *ReserveCRL) rules() rules               { return report(naming(c.Of.Slot, c.Of.Key)) }
 func (c *ReserveCRL) describe() (string, string) { return c.Of.about("number %s", c.Number) }
 
 func (c *ReserveCRL) validate() error {
@@ -126,6 +127,7 @@ type StoreCRL struct {
 }
 
 func (c *StoreCRL) Kind() string               { return "crl.store" }
+func (c *StoreCRL) rules() rules               { return report(naming(c.Of.Slot, c.Of.Key)) }
 func (c *StoreCRL) describe() (string, string) { return c.Of.about("number %s", c.List.Number) }
 
 func (c *StoreCRL) validate() error {
@@ -160,6 +162,7 @@ type ImportCRL struct {
 }
 
 func (c *ImportCRL) Kind() string               { return "crl.merge" }
+func (c *ImportCRL) rules() rules               { return report(naming(c.Of.Slot, c.Of.Key)) }
 func (c *ImportCRL) describe() (string, string) { return c.Of.about("number %s", c.List.Number) }
 
 func (c *ImportCRL) validate() error {

@@ -153,6 +153,7 @@ type PutCustodian struct {
 }
 
 func (c *PutCustodian) Kind() string { return "custodian.put" }
+func (c *PutCustodian) rules() rules { return personal(noScope, noEffects) }
 
 func (c *PutCustodian) describe() (string, string) {
 	if len(c.Public) > 0 {
@@ -200,6 +201,7 @@ type PutSplit struct {
 }
 
 func (c *PutSplit) Kind() string { return "custody.put" }
+func (c *PutSplit) rules() rules { return scriptable(naming(c.Slot).on(c.Split.Nodes...), noEffects) }
 
 func (c *PutSplit) subject() string { return c.Slot }
 func (c *PutSplit) describe() (string, string) {
@@ -391,6 +393,7 @@ type RemoveSplit struct {
 }
 
 func (c *RemoveSplit) Kind() string               { return "custody.remove" }
+func (c *RemoveSplit) rules() rules               { return scriptable(naming(c.Slot), noEffects) }
 func (c *RemoveSplit) describe() (string, string) { return "slot/" + c.Slot, "split " + c.Split }
 func (c *RemoveSplit) validate() error {
 	return check(checkLabel(c.Slot), checkToken("split id", c.Split))

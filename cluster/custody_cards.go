@@ -171,6 +171,7 @@ type CopiedShare struct {
 }
 
 func (c *AddCustodianCard) Kind() string { return "custodian.card" }
+func (c *AddCustodianCard) rules() rules { return personal(noScope, noEffects) }
 func (c *AddCustodianCard) describe() (string, string) {
 	detail := "card " + CardCheck(c.Point)
 	if len(c.Beside) > 0 {
@@ -250,6 +251,7 @@ type RemoveCustodianCard struct {
 }
 
 func (c *RemoveCustodianCard) Kind() string { return "custodian.card-gone" }
+func (c *RemoveCustodianCard) rules() rules { return personal(noScope, noEffects) }
 func (c *RemoveCustodianCard) describe() (string, string) {
 	return "account/" + c.Account, "card " + CardCheck(c.Point)
 }
@@ -288,6 +290,7 @@ type HandOverCard struct {
 }
 
 func (c *HandOverCard) Kind() string { return "custodian.hand-over" }
+func (c *HandOverCard) rules() rules { return personal(noScope, noEffects) }
 func (c *HandOverCard) describe() (string, string) {
 	detail := "card " + CardCheck(c.Point) + " of " + cmp.Or(c.From, "no current custodian") + " with its shares"
 	if c.Holder != "" {

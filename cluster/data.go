@@ -81,6 +81,7 @@ type ReportData struct {
 }
 
 func (c *ReportData) Kind() string               { return "data.report" }
+func (c *ReportData) rules() rules               { return report(naming(c.Slot)) }
 func (c *ReportData) describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *ReportData) validate() error {

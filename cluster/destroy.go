@@ -60,8 +60,11 @@ type DestroyKey struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-func (c *DestroyKey) slot() string { return c.Slot }
 func (c *DestroyKey) Kind() string { return keyDestroy }
+
+func (c *DestroyKey) rules() rules {
+	return scriptable(ofSlot(c.Slot, c.Key), effects{also: destroyActs, right: RightDelete})
+}
 
 func (c *DestroyKey) describe() (string, string) {
 	return "slot/" + c.Slot, clipTo(strings.TrimSuffix("key "+c.Label+" ("+c.Key+") on every node: "+c.Reason, ": "), maxText-10)
@@ -140,6 +143,7 @@ type ReportDestroyed struct {
 }
 
 func (c *ReportDestroyed) Kind() string { return "key.destroyed" }
+func (c *ReportDestroyed) rules() rules { return report(naming(c.Slot, c.Key)) }
 
 func (c *ReportDestroyed) describe() (string, string) {
 	return "slot/" + c.Slot, clipTo(strings.TrimSuffix("key "+c.Key+": "+c.Problem, ": "), maxText-10)
@@ -168,6 +172,6 @@ func (c *ReportDestroyed) apply(s *State, m Meta) error {
 	d.Nodes = with(d.Nodes, m.Node, now)
 	s.Destroyed = with(s.Destroyed, d.Name(), d)
 	object, detail := c.describe()
-	s.record(m, Entry{Act: c.Kind(), Object: object, Result: result, Detail: detail})
+	s.record(m, Entry{Act: c.Kind(), Object: object, Result: result, Detail: detail, Scope: s.scopeOf(c)})
 	return nil
 }

@@ -145,19 +145,15 @@ type WithdrawDestruction struct {
 	Key  string `json:"key"` // fingerprint
 }
 
-func (c *WithdrawDestruction) slot() string               { return c.Slot }
 func (c *WithdrawDestruction) Kind() string               { return "destruction.withdraw" }
 func (c *WithdrawDestruction) describe() (string, string) { return "slot/" + c.Slot, "key " + c.Key }
 
-func (c *WithdrawDestruction) validate() error {
-	return check(checkLabel(c.Slot), checkToken("key fingerprint", c.Key))
+func (c *WithdrawDestruction) rules() rules {
+	return scriptable(ofSlot(c.Slot, c.Key), effects{also: []string{keysRestore}}).notByNodes(refuse("keep-by-node"))
 }
 
-func (c *WithdrawDestruction) allowed(_ *State, m Meta) error {
-	if m.Actor.Kind == ByNode {
-		return refuse("keep-by-node")
-	}
-	return nil
+func (c *WithdrawDestruction) validate() error {
+	return check(checkLabel(c.Slot), checkToken("key fingerprint", c.Key))
 }
 
 func (c *WithdrawDestruction) apply(s *State, _ Meta) error {
@@ -187,6 +183,16 @@ type ForgetDestroyed struct {
 
 func (c *ForgetDestroyed) Kind() string    { return "destructions.forget" }
 func (c *ForgetDestroyed) validate() error { return checkTime("date", c.Before) }
+
+func (c *ForgetDestroyed) rules() rules {
+	slots := func(s *State) (list []string) {
+		for _, d := range s.Destroyed {
+			list = append(list, d.Slot)
+		}
+		return list
+	}
+	return scriptable(noScope, effects{also: []string{keysRestore}, alsoIn: slots}) // the keys can come back without a confirmation
+}
 
 func (c *ForgetDestroyed) describe() (string, string) {
 	return "keys/destroyed", "the orders from before " + c.Before.UTC().Format(time.RFC3339)

@@ -171,6 +171,7 @@ type SetDomain struct {
 }
 
 func (c *SetDomain) Kind() string { return "domain.set" }
+func (c *SetDomain) rules() rules { return report(naming(c.Slot)) }
 
 func (c *SetDomain) describe() (string, string) {
 	detail := "check value " + CheckValue(c.ID)

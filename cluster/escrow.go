@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/access"
 )
 
 // Escrow holds copies of keys in case their tokens lose them. Each is wrapped for a master escrow key, so only an HSM with
@@ -118,8 +120,8 @@ type AddMaster struct {
 	RSA    []byte `json:"rsa,omitempty" since:"4"` // instead of Public
 }
 
-func (c *AddMaster) slot() string { return c.Slot }
 func (c *AddMaster) Kind() string { return escrowMaster }
+func (c *AddMaster) rules() rules { return scriptable(ofSlot(c.Slot, c.Key), noEffects) }
 func (c *AddMaster) describe() (string, string) {
 	return "slot/" + c.Slot, clipTo("key "+c.Label+" ("+c.Key+")", maxText)
 }
@@ -181,6 +183,7 @@ type ActivateMaster struct {
 }
 
 func (c *ActivateMaster) Kind() string               { return "escrow.activate" }
+func (c *ActivateMaster) rules() rules               { return scriptable(ofKey(c.Key), noEffects) }
 func (c *ActivateMaster) describe() (string, string) { return "escrow/" + c.Key, "" }
 func (c *ActivateMaster) validate() error            { return checkToken("key fingerprint", c.Key) }
 
@@ -206,6 +209,7 @@ type RemoveMaster struct {
 }
 
 func (c *RemoveMaster) Kind() string               { return "escrow.master-gone" }
+func (c *RemoveMaster) rules() rules               { return scriptable(ofKey(c.Key), noEffects) }
 func (c *RemoveMaster) describe() (string, string) { return "escrow/" + c.Key, "" }
 func (c *RemoveMaster) validate() error            { return checkToken("key fingerprint", c.Key) }
 
@@ -228,6 +232,10 @@ type SetEscrowSlot struct {
 func (c *SetEscrowSlot) Kind() string               { return "escrow.default" }
 func (c *SetEscrowSlot) describe() (string, string) { return "slot/" + c.Slot, "" }
 func (c *SetEscrowSlot) validate() error            { return checkLabel(c.Slot) }
+
+func (c *SetEscrowSlot) rules() rules {
+	return scriptable(naming(c.Slot), effects{access: func(s *State, _ Meta) []access.Change { return s.escrowAccess(s.Slots[c.Slot]) }})
+}
 
 func (c *SetEscrowSlot) apply(s *State, m Meta) error {
 	if err := s.mayBeDefault(c.Slot, m.Actor); err != nil {
@@ -274,8 +282,8 @@ type PutEscrowed struct {
 	Escrowed Escrowed `json:"escrowed"`
 }
 
-func (c *PutEscrowed) slot() string { return c.Escrowed.Slot }
 func (c *PutEscrowed) Kind() string { return escrowPut }
+func (c *PutEscrowed) rules() rules { return scriptable(ofSlot(c.Escrowed.Slot, c.Key), noEffects) }
 
 func (c *PutEscrowed) describe() (string, string) {
 	e := &c.Escrowed
@@ -357,6 +365,7 @@ type DropEscrowed struct {
 }
 
 func (c *DropEscrowed) Kind() string { return "escrow.drop" }
+func (c *DropEscrowed) rules() rules { return scriptable(ofKey(c.Key), effects{also: destroyActs}) } // it may be the last copy
 func (c *DropEscrowed) describe() (string, string) {
 	return "escrow/" + c.Key, clipTo("key "+c.Label, maxText)
 }

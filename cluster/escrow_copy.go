@@ -187,7 +187,7 @@ func (s *State) resolveReplacement(fingerprint string, m Meta) {
 		detail = "the failed copy of key " + old.Label + " is replaced by the one with SHA-256 " + next.SHA256
 	}
 	s.dropReplacement(fingerprint)
-	s.record(m, Entry{Act: escrowVerify, Object: "escrow/" + fingerprint, Result: Done, Detail: clipTo(detail, maxText)})
+	s.record(m, Entry{Act: escrowVerify, Object: "escrow/" + fingerprint, Result: Done, Detail: clipTo(detail, maxText), Scope: NewScope(nil, fingerprint)})
 }
 
 // ReportEscrowed is a node's report on the copies that it has tried to open in its HSM.
@@ -203,6 +203,7 @@ type EscrowResult struct {
 }
 
 func (c *ReportEscrowed) Kind() string               { return escrowVerify }
+func (c *ReportEscrowed) rules() rules               { return report(noScope) }
 func (c *ReportEscrowed) describe() (string, string) { return "escrow", "" }
 
 func (c *ReportEscrowed) validate() error {
@@ -250,6 +251,9 @@ func (c *ReportEscrowed) apply(s *State, m Meta) error {
 func (s *State) recordChecks(m Meta, e Entry, results []EscrowResult, labels map[string]string) {
 	if len(results) == 0 {
 		return
+	}
+	for _, r := range results {
+		e.Scope = e.with([]string{s.Escrow.Keys[r.Key].Slot}, r.Key)
 	}
 	first := results[0]
 	e.Act, e.Object, e.Detail = escrowVerify, "escrow/"+first.Key, "key "+clip(labels[first.Key])

@@ -105,6 +105,7 @@ type SetTOTP struct {
 }
 
 func (c *SetTOTP) Kind() string               { return "factor.totp" }
+func (c *SetTOTP) rules() rules               { return personal(noScope, noEffects) }
 func (c *SetTOTP) describe() (string, string) { return "account/" + c.Name, "one-time passwords added" }
 
 func (c *SetTOTP) validate() error {
@@ -165,6 +166,7 @@ type AddPasskey struct {
 func (c *AddPasskey) subject() string { return c.Name } // a device makes another key each time
 
 func (c *AddPasskey) Kind() string { return factorPasskey }
+func (c *AddPasskey) rules() rules { return personal(noScope, effects{passkey: c.Name}) }
 func (c *AddPasskey) describe() (string, string) {
 	return "account/" + c.Name, fmt.Sprintf("passkey %q added", c.Passkey.Name)
 }
@@ -206,6 +208,15 @@ type AddCertificate struct {
 }
 
 func (c *AddCertificate) Kind() string { return "factor.certificate" }
+
+func (c *AddCertificate) rules() rules {
+	return personal(noScope, takeover(accountReset, func(a Actor) string {
+		if a == (Actor{Kind: ByAccount, Name: c.Name}) {
+			return ""
+		}
+		return c.Name
+	}))
+}
 func (c *AddCertificate) describe() (string, string) {
 	return "account/" + c.Name, fmt.Sprintf("certificate %q added: %s", c.Certificate.Name, c.Certificate.Fingerprint)
 }
@@ -256,6 +267,7 @@ type RemoveFactor struct {
 }
 
 func (c *RemoveFactor) Kind() string { return "factor.remove" }
+func (c *RemoveFactor) rules() rules { return personal(noScope, noEffects) }
 func (c *RemoveFactor) describe() (string, string) {
 	return "account/" + c.Name, fmt.Sprintf("%s removed %s", c.Factor, clip(c.ID))
 }
@@ -317,6 +329,7 @@ type ReportFactor struct {
 }
 
 func (c *ReportFactor) Kind() string               { return "factor.used" }
+func (c *ReportFactor) rules() rules               { return report(noScope) }
 func (c *ReportFactor) describe() (string, string) { return "account/" + c.Name, c.Factor }
 
 func (c *ReportFactor) validate() error {

@@ -53,6 +53,7 @@ type ForceRule struct {
 }
 
 func (c *ForceRule) Kind() string { return "cluster.force" }
+func (c *ForceRule) rules() rules { return personal(noScope, noEffects) } // a node that is cut off does not know of revocations
 func (c *ForceRule) describe() (string, string) {
 	if len(c.Agreed) == 0 {
 		return "generation/" + c.Generation, ""

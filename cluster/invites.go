@@ -44,6 +44,10 @@ type AddInvite struct {
 func (c *AddInvite) Kind() string               { return "invite.add" }
 func (c *AddInvite) describe() (string, string) { return inviteName(c.Hash), c.Node }
 
+func (c *AddInvite) rules() rules {
+	return personal(noScope, effects{is: []string{inviteAdd, trustSet}}) // all trust the new node, and root there is a console
+}
+
 // subject is none where the code is good for any name: two such codes are for two nodes.
 func (c *AddInvite) subject() string { return c.Node }
 
@@ -85,6 +89,7 @@ type RemoveInvite struct {
 }
 
 func (c *RemoveInvite) Kind() string               { return "invite.remove" }
+func (c *RemoveInvite) rules() rules               { return scriptable(noScope, noEffects) }
 func (c *RemoveInvite) describe() (string, string) { return inviteName(c.Hash), "" }
 func (c *RemoveInvite) validate() error            { return checkHash("hash of the invitation code", c.Hash) }
 
@@ -104,6 +109,7 @@ type AdmitNode struct {
 }
 
 func (c *AdmitNode) Kind() string               { return "node.admit" }
+func (c *AdmitNode) rules() rules               { return report(noScope) }
 func (c *AdmitNode) describe() (string, string) { return "node/" + c.Node.Name, c.Node.PeerAddress }
 
 func (c *AdmitNode) validate() error {

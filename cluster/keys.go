@@ -149,6 +149,7 @@ type ReportKeys struct {
 }
 
 func (c *ReportKeys) Kind() string               { return "keys.report" }
+func (c *ReportKeys) rules() rules               { return report(naming(c.Slot)) }
 func (c *ReportKeys) describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *ReportKeys) validate() error {
@@ -160,12 +161,8 @@ func (c *ReportKeys) validate() error {
 			return err
 		}
 	}
-	for _, fp := range slices.Concat(c.Remove, c.Deleted, c.Identified) {
-		if err := checkToken("key fingerprint", fp); err != nil {
-			return err
-		}
-	}
-	return check(checkLabel(c.Slot), checkRange("number of deleted keys", len(c.Deleted), 0, maxReport), checkRange("number of identified keys", len(c.Identified), 0, maxReport),
+	return check(checkEach(slices.Concat(c.Remove, c.Deleted, c.Identified), checkFingerprint), checkLabel(c.Slot),
+		checkRange("number of deleted keys", len(c.Deleted), 0, maxReport), checkRange("number of identified keys", len(c.Identified), 0, maxReport),
 		checkRange("number of loose objects", c.Loose, 0, maxLoose))
 }
 

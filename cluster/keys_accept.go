@@ -38,8 +38,8 @@ type AcceptKey struct {
 	NoBackup bool `json:"no_backup,omitempty" since:"4"` // no stored backup restores it
 }
 
-func (c *AcceptKey) slot() string { return c.Slot }
 func (c *AcceptKey) Kind() string { return "key.accept" }
+func (c *AcceptKey) rules() rules { return scriptable(ofSlot(c.Slot, c.Key), noEffects) }
 
 func (c *AcceptKey) describe() (string, string) {
 	stays := "stays where it is"
@@ -98,8 +98,8 @@ type ReportKeyAgain struct {
 	Key  string `json:"key"` // fingerprint
 }
 
-func (c *ReportKeyAgain) slot() string { return c.Slot }
 func (c *ReportKeyAgain) Kind() string { return "key.report-again" }
+func (c *ReportKeyAgain) rules() rules { return scriptable(ofSlot(c.Slot, c.Key), noEffects) }
 
 func (c *ReportKeyAgain) describe() (string, string) {
 	return "slot/" + c.Slot, "key " + c.Key

@@ -162,6 +162,7 @@ type KeepCertificate struct {
 }
 
 func (c *KeepCertificate) Kind() string               { return "certificate.keep" }
+func (c *KeepCertificate) rules() rules               { return report(naming(c.Record.Slot, c.Record.Key)) }
 func (c *KeepCertificate) describe() (string, string) { return "slot/" + c.Record.Slot, c.Record.As }
 
 func (c *KeepCertificate) validate() error {

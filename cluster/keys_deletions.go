@@ -76,19 +76,19 @@ func (s Slot) followsDeletion(node string, h Held) bool {
 func (s *State) recordDeletions(c *ReportKeys, held *Inventory, m Meta) {
 	slot := s.Slots[c.Slot]
 	due := m.Time.Add(slot.Sync.Delay())
-	var names []string
+	var names, keys []string
 	for _, fp := range c.Deleted {
 		if held.Kept[fp] {
 			continue
 		}
 		if h, has := held.Keys[fp]; has && h.Certs == "" && h.CertsSince.Equal(m.Time) && slot.followsDeletion(m.Node, h) {
 			held.markCertsDeleted(fp, due, s.Protocol())
-			names = append(names, "certificates of "+h.Label+" ("+fp+")")
+			names, keys = append(names, "certificates of "+h.Label+" ("+fp+")"), append(keys, fp)
 		}
 		if g, gone := held.Gone[fp]; gone && g.At.Equal(m.Time) && slot.followsDeletion(m.Node, g.Key) {
 			g.Due = due
 			held.Gone = with(held.Gone, fp, g)
-			names = append(names, g.Key.Label+" ("+fp+")")
+			names, keys = append(names, g.Key.Label+" ("+fp+")"), append(keys, fp)
 		}
 	}
 	if len(names) == 0 {
@@ -105,12 +105,12 @@ func (s *State) recordDeletions(c *ReportKeys, held *Inventory, m Meta) {
 				held.Gone = with(held.Gone, fp, g)
 			}
 		}
-		s.record(m, Entry{Act: actDeleted, Object: "slot/" + c.Slot, Result: Done, Alert: AlertLoss,
+		s.record(m, Entry{Act: actDeleted, Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, keys...), Alert: AlertLoss,
 			Detail: clipTo(fmt.Sprintf("most keys are gone from the token of node/%s at once, so no other node follows before a person says so: %s",
 				m.Node, what), maxText-10)})
 		return
 	}
-	s.record(m, Entry{Act: actDeleted, Object: "slot/" + c.Slot, Result: Done,
+	s.record(m, Entry{Act: actDeleted, Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, keys...),
 		Detail: clipTo(fmt.Sprintf("by another program on node/%s; other nodes follow at %s, unless somebody keeps it: %s",
 			m.Node, due.UTC().Format(time.RFC3339), what), maxText-10)})
 }
@@ -235,7 +235,7 @@ func (s *State) handleNewKey(slot, fp string, m Meta) {
 		s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
 	}
 	s.keepCopies(slot, fp)
-	s.record(m, Entry{Act: keysKeep, Object: "slot/" + slot, Result: Done,
+	s.record(m, Entry{Act: keysKeep, Object: "slot/" + slot, Result: Done, Scope: NewScope(nil, fp),
 		Detail: "key " + fp + " was created again on node/" + m.Node + ", so its deletion is not followed"})
 }
 
@@ -250,6 +250,7 @@ type FollowDeletion struct {
 }
 
 func (c *FollowDeletion) Kind() string { return keyFollow }
+func (c *FollowDeletion) rules() rules { return report(naming(c.Slot, c.Key)) }
 
 func (c *FollowDeletion) describe() (string, string) {
 	return "slot/" + c.Slot, clipTo(strings.TrimSuffix("key "+c.Key+": "+c.Problem, ": "), maxText-10)
@@ -284,7 +285,7 @@ func (c *FollowDeletion) apply(s *State, m Meta) error {
 		inv.cancelDeletion(c.Key)
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
 		object, detail := c.describe()
-		s.record(m, Entry{Act: c.Kind(), Object: object, Result: Failed, Detail: detail})
+		s.record(m, Entry{Act: c.Kind(), Object: object, Result: Failed, Detail: detail, Scope: s.scopeOf(c)})
 		return nil
 	}
 	return s.followDeletion(c.Slot, c.Key, m.Node, m)
@@ -308,7 +309,7 @@ func (s *State) followDeletion(slot, fp, deletedOn string, m Meta) error {
 	if err := s.destroy(EndedByDeletion, d); err != nil {
 		return err
 	}
-	s.record(m, Entry{Act: keyFollow, Object: "slot/" + slot, Result: Done,
+	s.record(m, Entry{Act: keyFollow, Object: "slot/" + slot, Result: Done, Scope: NewScope(nil, fp),
 		Detail: clipTo(fmt.Sprintf("key %s (%s), which another program has deleted on node/%s at %s, is destroyed on %s",
 			g.Key.Label, fp, deletedOn, g.At.UTC().Format(time.RFC3339), fewNames(sorted(d.Nodes))), maxText-10)})
 	return nil
@@ -334,22 +335,17 @@ type KeepKeys struct {
 	Keys []string `json:"keys"` // fingerprints
 }
 
-func (c *KeepKeys) slot() string { return c.Slot }
 func (c *KeepKeys) Kind() string { return keysKeep }
+
+func (c *KeepKeys) rules() rules {
+	return scriptable(ofSlot(c.Slot, c.Keys...), noEffects).notByNodes(refuse("keep-by-node"))
+}
 
 func (c *KeepKeys) describe() (string, string) {
 	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+": "+strings.Join(c.Keys[:min(len(c.Keys), 5)], " "), maxText-10)
 }
 
 func (c *KeepKeys) validate() error { return check(checkLabel(c.Slot), checkFingerprints(c.Keys)) }
-
-// allowed refuses nodes: only users decide this.
-func (c *KeepKeys) allowed(_ *State, m Meta) error {
-	if m.Actor.Kind == ByNode {
-		return refuse("keep-by-node")
-	}
-	return nil
-}
 
 func (c *KeepKeys) apply(s *State, m Meta) error {
 	if _, err := s.slot(c.Slot); err != nil {
@@ -391,8 +387,11 @@ type ConfirmDeletions struct {
 	Keys []string `json:"keys"` // fingerprints
 }
 
-func (c *ConfirmDeletions) slot() string { return c.Slot }
 func (c *ConfirmDeletions) Kind() string { return "deletions.confirm" }
+
+func (c *ConfirmDeletions) rules() rules {
+	return scriptable(ofSlot(c.Slot, c.Keys...), effects{also: destroyActs}).notByNodes(refuse("deletion-by-node"))
+}
 
 func (c *ConfirmDeletions) describe() (string, string) {
 	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+": "+strings.Join(c.Keys[:min(len(c.Keys), 5)], " "), maxText-10)
@@ -400,14 +399,6 @@ func (c *ConfirmDeletions) describe() (string, string) {
 
 func (c *ConfirmDeletions) validate() error {
 	return check(checkLabel(c.Slot), checkFingerprints(c.Keys))
-}
-
-// allowed refuses nodes: only users decide this.
-func (c *ConfirmDeletions) allowed(_ *State, m Meta) error {
-	if m.Actor.Kind == ByNode {
-		return refuse("deletion-by-node")
-	}
-	return nil
 }
 
 func (c *ConfirmDeletions) apply(s *State, m Meta) error {

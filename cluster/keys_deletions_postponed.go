@@ -77,7 +77,7 @@ func (c *FollowDeletion) postpone(s *State, m Meta) error {
 		inv.Baring = with(inv.Baring, c.Key, Pending{Due: due, Postponed: true})
 	}
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], c.Missed, inv))
-	s.record(m, Entry{Act: actPostponed, Object: "slot/" + c.Slot, Result: Done,
+	s.record(m, Entry{Act: actPostponed, Object: "slot/" + c.Slot, Result: Done, Scope: s.scopeOf(c),
 		Detail: clipTo(fmt.Sprintf("node/%s did not confirm the deletion at %s, so the other nodes keep until somebody decides: %s (%s)",
 			c.Missed, due.UTC().Format(time.RFC3339), what, c.Key), maxText-10)})
 	return nil
@@ -94,7 +94,7 @@ func (c *FollowDeletion) followCertDeletion(s *State, m Meta) error {
 	}
 	inv.confirmCertsDeleted(c.Key, m.Time)
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
-	s.record(m, Entry{Act: keyFollow, Object: "slot/" + c.Slot, Result: Done,
+	s.record(m, Entry{Act: keyFollow, Object: "slot/" + c.Slot, Result: Done, Scope: s.scopeOf(c),
 		Detail: clipTo(fmt.Sprintf("the certificates of %s (%s), which another program has deleted on node/%s, are deleted on the other nodes",
 			inv.Keys[c.Key].Label, c.Key, m.Node), maxText-10)})
 	return nil

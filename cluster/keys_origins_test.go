@@ -187,7 +187,7 @@ func TestRemovedAccountLeavesRemovedSlots(t *testing.T) {
 }
 
 func TestNothingIsRememberedAmongOlderMembers(t *testing.T) {
-	s := rootSlot(t, Generated)
+	s := withoutScopes(rootSlot(t, Generated))
 	n := s.Nodes["node2"]
 	n.Protocol = 3
 	s.Nodes = with(s.Nodes, "node2", n)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // A key's purpose is in Held.Use of all its copies. A node's report can only make it stricter, because anyone who may rename a key or
@@ -60,7 +61,7 @@ func (s *State) setPurposes(slot string, uses map[string]string) {
 		keys, gone := inv.Keys, inv.Gone
 		for fp, use := range uses {
 			if h, has := inv.Keys[fp]; has && h.Use != use {
-				if sameMap(keys, inv.Keys) {
+				if cow.Same(keys, inv.Keys) {
 					inv.Keys = maps.Clone(keys)
 				}
 				h.Use = use
@@ -71,7 +72,7 @@ func (s *State) setPurposes(slot string, uses map[string]string) {
 				inv.Gone = with(inv.Gone, fp, g)
 			}
 		}
-		if !sameMap(keys, inv.Keys) || !sameMap(gone, inv.Gone) {
+		if !cow.Same(keys, inv.Keys) || !cow.Same(gone, inv.Gone) {
 			s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
 		}
 	}
@@ -120,8 +121,11 @@ type SetPurpose struct {
 	Use   string `json:"use"`   // one of KeyKinds
 }
 
-func (c *SetPurpose) slot() string { return c.Slot }
 func (c *SetPurpose) Kind() string { return keyPurpose }
+
+func (c *SetPurpose) rules() rules {
+	return scriptable(ofSlot(c.Slot, c.Key), effects{access: c.addedAccess})
+}
 
 func (c *SetPurpose) describe() (string, string) {
 	return "slot/" + c.Slot, fmt.Sprintf("key %q (%s) gets the purpose %q", clip(c.Label), c.Key, c.Use)
@@ -172,7 +176,7 @@ func (c *SetPurpose) apply(s *State, m Meta) error {
 	return nil
 }
 
-func (c *SetPurpose) addedAccess(s *State) []access.Change {
+func (c *SetPurpose) addedAccess(s *State, _ Meta) []access.Change {
 	slot := s.Slots[c.Slot]
 	before := s.keyFacts(slot, c.Key)
 	return s.keyAccessAdded(slot, c.Key, before, keyFacts{before.names, []string{c.Use}, before.like}, purposeLimit(c.Slot, c.Use))

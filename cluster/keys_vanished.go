@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // A key that a node has listed is expected until somebody ends it. So each such key is on a token, or has a Destruction, or is in
@@ -83,6 +85,17 @@ func (s *State) aboutToFollow(slot, fp string) bool {
 	return false
 }
 
+// LastKnown returns a key as some node lists it, or else as AbsentKey does.
+func (s *State) LastKnown(slot, fp string) Held {
+	for _, inv := range s.Keys[slot] {
+		if key, held := inv.Keys[fp]; held {
+			return key
+		}
+	}
+	key, _ := s.AbsentKey(slot, fp)
+	return key
+}
+
 // AbsentKey returns the last record of a key that has vanished, is destroyed, or was removed from its last token.
 func (s *State) AbsentKey(slot, fp string) (Held, bool) {
 	if d, ordered := s.Destruction(slot, fp); ordered {
@@ -150,7 +163,7 @@ func (s *State) trackKeys(before *State, cmd Command, m Meta) {
 	case reports:
 		gone = before.reportedGone(report, m.Node)
 		s.welcomeBack(report, m.Node)
-	case !sameMap(before.Keys, s.Keys):
+	case !cow.Same(before.Keys, s.Keys):
 		gone = s.goneWithTokens(before)
 	}
 	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(v.Slot, v.Key) }), m)
@@ -275,7 +288,7 @@ func (s *State) recordVanished(before *State, keys []Vanished, m Meta) {
 			continue
 		}
 		if told[v.Slot]++; told[v.Slot] <= maxVanishedEntries {
-			s.record(m, Entry{Act: actVanished, Object: "slot/" + v.Slot, Result: Failed,
+			s.record(m, Entry{Act: actVanished, Object: "slot/" + v.Slot, Result: Failed, Scope: NewScope(nil, fp),
 				Detail: fmt.Sprintf("key %s (%s), last on node/%s: %s", strings.Map(printable, clip(v.Key.Label)), fp, v.Node, v.Cause)})
 		}
 	}
@@ -319,8 +332,11 @@ type ConfirmLoss struct {
 	Reason string   `json:"reason"`
 }
 
-func (c *ConfirmLoss) slot() string { return c.Slot }
 func (c *ConfirmLoss) Kind() string { return keysConfirmLoss }
+
+func (c *ConfirmLoss) rules() rules {
+	return personal(ofSlot(c.Slot, c.Keys...), effects{also: destroyActs}).notByNodes(refuse("deletion-by-node"))
+}
 
 func (c *ConfirmLoss) describe() (string, string) {
 	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+", "+strings.Join(c.Keys[:min(len(c.Keys), describedKeys)], " ")+": "+c.Reason, maxText-10)
@@ -336,15 +352,7 @@ func (c *ConfirmLoss) validate() error {
 
 // allowed refuses programs, and master escrow keys that copies in escrow need.
 func (c *ConfirmLoss) allowed(s *State, m Meta) error {
-	if m.Actor.Kind == ByNode {
-		return refuse("deletion-by-node")
-	}
-	for _, fp := range c.Keys {
-		if err := s.checkMasterUnused(fp); err != nil {
-			return err
-		}
-	}
-	return m.Actor.InPerson()
+	return check(checkEach(c.Keys, s.checkMasterUnused), m.Actor.InPerson())
 }
 
 func (c *ConfirmLoss) apply(s *State, m Meta) error {
@@ -358,7 +366,8 @@ func (c *ConfirmLoss) apply(s *State, m Meta) error {
 			DeletedOn: v.Node, DeletedAt: v.Time})
 	}
 	for keys := range slices.Chunk(c.Keys[min(len(c.Keys), describedKeys):], keysPerEntry) {
-		s.record(m, Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: Done, Detail: clipTo("further keys: "+strings.Join(keys, " "), maxText)})
+		s.record(m, Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, keys...),
+			Detail: clipTo("further keys: "+strings.Join(keys, " "), maxText)})
 	}
 	return s.destroy(EndedByLoss, orders...)
 }

@@ -24,6 +24,7 @@ type ReportLock struct {
 }
 
 func (c *ReportLock) Kind() string { return "account.lock" }
+func (c *ReportLock) rules() rules { return report(noScope) }
 func (c *ReportLock) describe() (string, string) {
 	return "account/" + c.Name, fmt.Sprintf("%d wrong passwords in a row; takes none before %s", c.Tries, c.Until.UTC().Format("2006-01-02 15:04:05 UTC"))
 }
@@ -55,6 +56,7 @@ type UnlockAccount struct {
 }
 
 func (c *UnlockAccount) Kind() string               { return "account.unlock" }
+func (c *UnlockAccount) rules() rules               { return scriptable(noScope, noEffects) }
 func (c *UnlockAccount) describe() (string, string) { return "account/" + c.Name, "" }
 func (c *UnlockAccount) validate() error            { return checkAccountName(c.Name) }
 
@@ -79,6 +81,7 @@ type EndSessions struct {
 }
 
 func (c *EndSessions) Kind() string               { return "account.end-sessions" }
+func (c *EndSessions) rules() rules               { return scriptable(noScope, noEffects) }
 func (c *EndSessions) describe() (string, string) { return "account/" + c.Name, "" }
 func (c *EndSessions) validate() error            { return checkAccountName(c.Name) }
 

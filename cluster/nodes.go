@@ -128,6 +128,7 @@ type CreateCluster struct {
 }
 
 func (c *CreateCluster) Kind() string               { return "cluster.create" }
+func (c *CreateCluster) rules() rules               { return scriptable(noScope, noEffects) }
 func (c *CreateCluster) describe() (string, string) { return "cluster/" + c.ID, c.Name }
 
 func (c *CreateCluster) validate() error {
@@ -162,6 +163,7 @@ type SetNode struct {
 }
 
 func (c *SetNode) Kind() string               { return "node.set" }
+func (c *SetNode) rules() rules               { return report(noScope) }
 func (c *SetNode) describe() (string, string) { return "node/" + c.Node.Name, "" }
 func (c *SetNode) validate() error            { return c.Node.validate() }
 
@@ -219,6 +221,7 @@ type ConnectNode struct {
 }
 
 func (c *ConnectNode) Kind() string               { return "node.connect" }
+func (c *ConnectNode) rules() rules               { return report(noScope) }
 func (c *ConnectNode) describe() (string, string) { return "node", string(c.Status) }
 
 func (c *ConnectNode) validate() error {
@@ -245,6 +248,10 @@ type RemoveNode struct {
 }
 
 func (c *RemoveNode) Kind() string { return "node.remove" }
+
+func (c *RemoveNode) rules() rules {
+	return scriptable(ofNodes(c.Node), effects{removes: seats{node: c.Node, all: !c.Stolen}}) // the tokens of a stolen node are lost already
+}
 func (c *RemoveNode) describe() (string, string) {
 	if c.Stolen {
 		return "node/" + c.Node, "it is stolen"
@@ -302,7 +309,7 @@ func (s *State) forgetNode(node string, m Meta) {
 	for _, id := range sorted(s.Acts) {
 		if act := s.Acts[id]; act.Node == node {
 			s.Acts = without(s.Acts, id)
-			s.record(m, Entry{Act: act.Act, Object: act.Object, Result: Failed, Detail: "the node was removed", ActID: id})
+			s.record(m, Entry{Act: act.Act, Object: act.Object, Result: Failed, Detail: "the node was removed", ActID: id, Scope: act.Scope})
 		}
 	}
 	s.forgetBackups(node)

@@ -34,32 +34,3 @@ func (s *State) dropInvites(drop func(Invite) bool) {
 	s.Invites = maps.Clone(s.Invites)
 	maps.DeleteFunc(s.Invites, func(_ string, i Invite) bool { return drop(i) })
 }
-
-// namedNodes returns the members that a command subject to approval refers to. An invitation is for the next machine.
-func namedNodes(cmd Command) []string {
-	switch c := cmd.(type) {
-	case *BeginAct:
-		return c.Nodes.Items()
-	case *ReleaseKeys:
-		return c.Nodes
-	case *RestoreKeys:
-		return []string{c.Node}
-	case *SetSync:
-		return c.Sync.Nodes
-	case *SetTrust:
-		return []string{c.Trusting, c.Trusted}
-	case *PutSplit:
-		return c.Split.Nodes
-	case *PutApp:
-		return c.App.Nodes
-	case *AdmitSeat:
-		return []string{c.Node}
-	case *SetLevel:
-		return []string{c.Node}
-	case *RemoveSeat:
-		return []string{c.Node}
-	case *RemoveNode:
-		return []string{c.Node}
-	}
-	return nil
-}

@@ -55,6 +55,7 @@ type RecordNote struct {
 }
 
 func (c *RecordNote) Kind() string               { return "note" }
+func (c *RecordNote) rules() rules               { return report(noScope) }
 func (c *RecordNote) describe() (string, string) { return c.Object, c.Detail }
 
 func (c *RecordNote) validate() error {

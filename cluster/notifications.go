@@ -64,6 +64,7 @@ type RecordNotices struct {
 }
 
 func (c *RecordNotices) Kind() string               { return "notices.record" }
+func (c *RecordNotices) rules() rules               { return report(noScope) }
 func (c *RecordNotices) describe() (string, string) { return "notifications", "" }
 
 func (c *RecordNotices) validate() error {

@@ -80,6 +80,7 @@ type SetDestination struct {
 }
 
 func (c *SetDestination) Kind() string { return destinationSet }
+func (c *SetDestination) rules() rules { return scriptable(noScope, noEffects) }
 
 func (c *SetDestination) describe() (string, string) {
 	d := c.Destination
@@ -126,6 +127,10 @@ func (c *RemoveDestination) Kind() string               { return "destination.re
 func (c *RemoveDestination) describe() (string, string) { return "destination/" + c.Name, "" }
 func (c *RemoveDestination) validate() error            { return checkName("the name", c.Name) }
 
+func (c *RemoveDestination) rules() rules {
+	return scriptable(noScope, effects{is: []string{destinationSet}})
+}
+
 func (c *RemoveDestination) apply(s *State, _ Meta) error {
 	if _, ok := s.Destinations[c.Name]; !ok {
 		return refuse("no-destination", c.Name)
@@ -159,6 +164,7 @@ type SetRecipient struct {
 }
 
 func (c *SetRecipient) Kind() string { return recipientSet }
+func (c *SetRecipient) rules() rules { return scriptable(noScope, noEffects) }
 
 func (c *SetRecipient) describe() (string, string) {
 	r := c.Recipient
@@ -214,6 +220,10 @@ type RemoveRecipient struct {
 func (c *RemoveRecipient) Kind() string               { return "recipient.remove" }
 func (c *RemoveRecipient) describe() (string, string) { return "recipient/" + c.Name, "" }
 func (c *RemoveRecipient) validate() error            { return checkName("the name", c.Name) }
+
+func (c *RemoveRecipient) rules() rules {
+	return scriptable(noScope, effects{is: []string{recipientSet}})
+}
 
 func (c *RemoveRecipient) apply(s *State, _ Meta) (err error) {
 	if _, ok := s.Recipients[c.Name]; !ok {

@@ -73,8 +73,22 @@ type RecordPackage struct {
 	Package Package `json:"package"` // Source, Created, By, Receipts, Refusals and Level are set by apply
 }
 
-func (c *RecordPackage) slot() string { return c.Package.Slot }
 func (c *RecordPackage) Kind() string { return "package.record" }
+
+func (c *RecordPackage) rules() rules {
+	return scriptable(ofSlot(c.Package.Slot, c.Package.Keys...).on(c.Package.Receivers...), effects{uses: UsesOfKey, kinds: c.kinds})
+}
+
+func (c *RecordPackage) kinds(s *State) []string {
+	p, recorded := c.Package, *s
+	if p.Backup != nil {
+		if s.expectsAll(p.Slot, p.Keys) {
+			return nil
+		}
+		recorded.Packages = with(s.Packages, p.ID, p) // it says what its keys are for
+	}
+	return recorded.KindsOf(p.Slot, p.Keys)
+}
 
 func (c *RecordPackage) describe() (string, string) {
 	p := &c.Package
@@ -100,10 +114,8 @@ func (c *RecordPackage) validate() error {
 	if len(p.Keys) > maxPackageKeys {
 		return errorf(Invalid, "a package of %d keys is too large: at most %d are allowed", len(p.Keys), maxPackageKeys)
 	}
-	for _, fp := range p.Keys {
-		if err := checkToken("key fingerprint", fp); err != nil {
-			return err
-		}
+	if err := checkEach(p.Keys, checkFingerprint); err != nil {
+		return err
 	}
 	if p.Size < 1 {
 		return errorf(Invalid, "the size of the package is %d bytes", p.Size)
@@ -221,6 +233,7 @@ type RecordReceipt struct {
 }
 
 func (c *RecordReceipt) Kind() string { return "package.receipt" }
+func (c *RecordReceipt) rules() rules { return scriptable(noScope, noEffects) }
 func (c *RecordReceipt) describe() (string, string) {
 	detail := c.Receipt.summary()
 	if c.Receipt.Unkept != "" {

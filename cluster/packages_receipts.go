@@ -12,8 +12,11 @@ type BringReceipt struct {
 	Receipt Receipt `json:"receipt"` // Time, Brought and At are set by apply
 }
 
-func (c *BringReceipt) slot() string { return c.Slot }
 func (c *BringReceipt) Kind() string { return "receipt.bring" }
+
+func (c *BringReceipt) rules() rules {
+	return scriptable(ofSlot(c.Slot).on(c.Receipt.Node), noEffects).notByNodes(refuse("receipt-by-node")) // nodes do not speak for one another
+}
 
 func (c *BringReceipt) describe() (string, string) {
 	return "package/" + c.Package, "of node/" + c.Receipt.Node + ": " + c.Receipt.summary()
@@ -22,14 +25,6 @@ func (c *BringReceipt) describe() (string, string) {
 func (c *BringReceipt) validate() error {
 	told := RecordReceipt{Package: c.Package, Receipt: c.Receipt}
 	return check(told.validate(), checkLabel(c.Slot), checkName("node name", c.Receipt.Node))
-}
-
-// allowed keeps nodes from speaking for one another: only a person brings what another node has signed.
-func (c *BringReceipt) allowed(_ *State, m Meta) error {
-	if m.Actor.Kind == ByNode {
-		return refuse("receipt-by-node")
-	}
-	return nil
 }
 
 func (c *BringReceipt) apply(s *State, m Meta) error {

@@ -97,6 +97,19 @@ const (
 	syncRelease   = "sync.release"
 	keysKeep      = "keys.keep"
 	keyFollow     = "key.follow"
+
+	keysRestore     = "keys.restore"
+	backupRestore   = "backup.restore"
+	slotChangeCode  = "slot.change-code"
+	slotRotate      = "slot.rotate"
+	custodyPut      = "custody.put"
+	custodyRemove   = "custody.remove"
+	accountPut      = "account.put"
+	accountReset    = "account.reset"
+	factorCertified = "factor.certificate"
+	appPut          = "app.put"
+	inviteAdd       = "invite.add"
+	trustSet        = "trust.set"
 )
 
 // PolicyActs lists the kinds of acts that people can make a policy about.
@@ -125,8 +138,16 @@ type SetPolicy struct {
 	Slot     string  `json:"slot,omitempty" since:"5"` // empty: the policy is the cluster's
 }
 
-func (c *SetPolicy) slot() string { return c.Slot }
 func (c *SetPolicy) Kind() string { return policySet }
+func (c *SetPolicy) rules() rules { return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Act)) }
+
+// policyChange returns the effects of changing a policy. That of a slot leaves the cluster's policy on the same act as it is.
+func policyChange(label, act string) effects {
+	if label != "" {
+		return effects{is: []string{policySet}, policy: Policy{Slot: label, Act: act}}
+	}
+	return effects{is: []string{policySet, act}}
+}
 func (c *SetPolicy) describe() (string, string) {
 	how := ""
 	if c.Signed {
@@ -173,8 +194,8 @@ type RemovePolicy struct {
 	Slot     string  `json:"slot,omitempty" since:"5"` // empty: the policy is the cluster's
 }
 
-func (c *RemovePolicy) slot() string               { return c.Slot }
 func (c *RemovePolicy) Kind() string               { return "policy.remove" }
+func (c *RemovePolicy) rules() rules               { return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Act)) }
 func (c *RemovePolicy) describe() (string, string) { return describePolicy(c.Slot, c.Act, "") }
 
 func (c *RemovePolicy) validate() error {

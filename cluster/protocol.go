@@ -30,6 +30,7 @@ const (
 	protocolAccess    = 4 // removed tokens are remembered, and authorization compares who has access: see slots_removed.go, access_widening.go
 	protocolForward   = 4 // there is NoteForwarded
 	protocolMoves     = 5 // a member may take the recorded address of another
+	protocolScopes    = 6 // audit entries name their slots and keys: see audit_scope.go
 )
 
 // Protocol is the highest Protocol that all members follow; 0 while there are none. It never goes down.

@@ -7,7 +7,7 @@ import "slices"
 // policiesOn are the policies that a command has to satisfy, all of them. One that widens access, has the effect of another, or
 // makes one person two answers to those policies too.
 func (s *State) policiesOn(cmd Command, m Meta) []Policy {
-	acts := ownActs(cmd)
+	acts, r := ownActs(cmd), cmd.rules()
 	var officers []Policy
 	if s.Protocol() < protocolAccess {
 		acts = append(acts, s.legacyAccessActs(cmd, m.Node)...)
@@ -16,10 +16,11 @@ func (s *State) policiesOn(cmd Command, m Meta) []Policy {
 		widened, officers = s.accessRules(cmd, m)
 		acts = append(acts, widened...)
 	}
-	acts = append(acts, s.effects(cmd, m.Actor, m.Node)...)
+	acts = append(acts, s.furtherActs(r, m)...)
 	for _, act := range sorted(s.Policies) {
 		p := s.Policies[act]
-		if s.makesApprover(cmd, m.Actor, p.Role) || s.makesRequester(cmd, m.Actor, p) || p.Signed && s.makesSigner(cmd, p) {
+		// Any node can say that its person adds a passkey, so the signatures of others have to vouch for that.
+		if s.makesApprover(r, m.Actor, p.Role) || s.makesRequester(r, m.Actor, p) || p.Signed && s.Accounts[r.passkey].Has(p.Role) {
 			acts = append(acts, act)
 		}
 	}
@@ -38,82 +39,28 @@ func (s *State) policiesOn(cmd Command, m Meta) []Policy {
 	return rules
 }
 
-// ownActs returns the acts that a command is in any State.
-func ownActs(cmd Command) []string {
-	switch c := cmd.(type) {
-	case *BeginAct:
-		if c.Act == keyRemoveHere { // done on each node, it destroys the key
-			return []string{c.Act, keyDestroy}
-		}
-		if c.Act == ActSignCRL || c.Act == ActImportCRL {
-			return []string{certificateRevoke, certificateIssue}
-		}
-	case *RevokeCertificate, *SetCRL, *ConfirmCRL: // they decide what the key signs
-		return []string{certificateRevoke, certificateIssue}
-	case *SetPolicy:
-		return policyChangeActs(c.Slot, c.Act)
-	case *RemovePolicy:
-		return policyChangeActs(c.Slot, c.Act)
-	case *RemoveDestination:
-		return []string{destinationSet}
-	case *RemoveRecipient:
-		return []string{recipientSet}
-	case *SetIsolation: // it decides which accounts use the slot
-		return []string{slotPartition}
-	case *ReleaseKeys: // a node makes the package at once
-		return []string{syncRelease, syncBuild}
-	case *RestoreKeys:
-		return []string{keysRestore, syncRelease, syncBuild}
-	case *CreateAPIToken: // one more holder of the account's rights, who needs no password
-		return []string{accountPut, factorCertified}
-	case *AddInvite: // a new node is trusted by all
-		return []string{inviteAdd, trustSet}
-	}
-	return []string{actName(cmd)}
-}
-
-// policyChangeActs returns the acts that changing a policy is. That of a slot leaves the cluster's policy on the same act as it is.
-func policyChangeActs(label, act string) []string {
-	if label != "" {
-		return []string{policySet}
-	}
-	return []string{policySet, act}
-}
-
-// makesApprover tells whether cmd gives a role to an account, or lets its actor log in to one that has it.
+// makesApprover tells whether a command gives a role to an account, or lets its actor log in to one that has it.
 // One person could then approve what they asked for, as somebody else.
-func (s *State) makesApprover(cmd Command, actor Actor, role string) bool {
-	switch c := cmd.(type) {
-	case *PutAccount:
+func (s *State) makesApprover(r rules, actor Actor, role string) bool {
+	if c := r.account; c != nil {
 		old := s.Accounts[c.Name]
 		return (Account{Roles: c.Roles}).Has(role) && (c.New || old.Disabled && !c.Disabled || widens(old, c.Roles, role))
-	case *ResetPassword:
-		return s.Accounts[c.Name].Has(role)
-	case *AddCertificate:
-		return actor != Actor{Kind: ByAccount, Name: c.Name} && s.Accounts[c.Name].Has(role)
 	}
-	return false
+	return r.opens != nil && s.Accounts[r.opens(actor)].Has(role)
 }
 
-// makesRequester reports whether cmd lets somebody who approves under p act as another officer. They could then ask in that name, and
+// makesRequester reports whether a command lets somebody who approves under p act as another officer. They could then ask in that name, and
 // approve in their own. Enabling an account gives nobody its password.
-func (s *State) makesRequester(cmd Command, actor Actor, p Policy) bool {
+func (s *State) makesRequester(r rules, actor Actor, p Policy) bool {
 	if s.Protocol() < protocolAccess || actor.Kind != ByAccount || !s.Accounts[actor.Name].Has(p.Role) {
 		return false
 	}
 	return slices.ContainsFunc(officers, func(role string) bool {
-		if c, puts := cmd.(*PutAccount); puts {
+		if c := r.account; c != nil {
 			return (Account{Roles: c.Roles}).Has(role) && widens(s.Accounts[c.Name], c.Roles, role)
 		}
-		return s.makesApprover(cmd, actor, role)
+		return s.makesApprover(r, actor, role)
 	})
-}
-
-// makesSigner reports whether cmd gives a passkey to somebody who approves under p. Any node can say that its person asks
-// for that, so the signatures of others have to vouch for it.
-func (s *State) makesSigner(cmd Command, p Policy) bool {
-	c, ok := cmd.(*AddPasskey)
-	return ok && s.Accounts[c.Name].Has(p.Role)
 }
 
 // approvers are the accounts that could approve under p now.

@@ -171,7 +171,7 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 func (s *State) endActs(from string, m Meta) {
 	for _, id := range sorted(s.Acts) {
 		act := s.Acts[id]
-		e := Entry{Act: act.Act, Object: act.Object, ActID: id, Result: Failed,
+		e := Entry{Act: act.Act, Object: act.Object, ActID: id, Result: Failed, Scope: act.Scope,
 			Detail: "it was under way on node " + act.Node + " when the backup was created; the restored cluster does not have its result"}
 		if act.Act == backupCreate && act.Node == from {
 			e.Result, e.Detail = Done, "the backup from which the cluster was restored"

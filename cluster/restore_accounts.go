@@ -194,11 +194,8 @@ func (s *State) blocks(step restoreStep) (blockedStep, bool) {
 		}
 		askers, votes = append(askers, Actor{Kind: ByAccount, Name: name}), append(votes, v)
 	}
-	b := blockedStep{what: step.what}
-	switch step.cmd.(type) {
-	case *AddInvite, *ResumeSigningClient:
-		b.later = true
-	}
+	_, onHSM := step.cmd.(*BeginAct)
+	b := blockedStep{what: step.what, later: !onHSM}
 	for _, asker := range askers {
 		if Authorize(s, asker, simulatedNode, permission(step.cmd), slotOf(step.cmd)) != nil {
 			continue

@@ -112,6 +112,7 @@ type DismissItem struct {
 }
 
 func (c *DismissItem) Kind() string               { return restoreDismiss }
+func (c *DismissItem) rules() rules               { return scriptable(naming(c.Slot, c.Keys...), noEffects) }
 func (c *DismissItem) describe() (string, string) { return "checklist/" + c.Item, c.Reason }
 
 func (c *DismissItem) validate() error {
@@ -127,12 +128,8 @@ func (c *DismissItem) validate() error {
 	case c.Item != ItemKeys:
 		return checkText("reason", c.Reason, maxReason)
 	}
-	for _, fp := range c.Keys {
-		if err := checkToken("key fingerprint", fp); err != nil {
-			return err
-		}
-	}
-	return check(checkLabel(c.Slot), checkRange("number of keys to dismiss", len(c.Keys), 1, maxPackageKeys), checkText("reason", c.Reason, maxReason))
+	return check(checkEach(c.Keys, checkFingerprint), checkLabel(c.Slot),
+		checkRange("number of keys to dismiss", len(c.Keys), 1, maxPackageKeys), checkText("reason", c.Reason, maxReason))
 }
 
 // apply writes its own audit entries: one for each key, because one entry is too short to name them all.
@@ -147,10 +144,10 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 	case c.Item != ItemKeys && slices.ContainsFunc(after.Dismissed, func(d Dismissal) bool { return d.Item == c.Item }):
 		return refuse("dismissed-already", c.Item)
 	}
-	details := []string{c.Reason}
+	entries := []Entry{{Detail: c.Reason}}
 	if c.Item == ItemKeys {
 		slot := after.Slots[c.Slot]
-		slot.Keys, details = maps.Clone(slot.Keys), nil
+		slot.Keys, entries = maps.Clone(slot.Keys), nil
 		for _, fp := range c.Keys {
 			k, lost := slot.Keys[fp]
 			if !lost || k.Dismissed || s.KeyRestored(c.Slot, fp) {
@@ -158,7 +155,8 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 			}
 			k.Dismissed = true
 			slot.Keys[fp] = k
-			details = append(details, clipTo("key "+strings.Map(printable, clip(k.Label))+" ("+fp+") of slot/"+c.Slot+": "+c.Reason, maxText))
+			entries = append(entries, Entry{Scope: NewScope([]string{c.Slot}, fp),
+				Detail: clipTo("key "+strings.Map(printable, clip(k.Label))+" ("+fp+") of slot/"+c.Slot+": "+c.Reason, maxText)})
 		}
 		after.Slots = with(after.Slots, c.Slot, slot)
 		s.forgetVanished(c.Slot, slices.Values(c.Keys))
@@ -166,8 +164,8 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 	after.Dismissed = append(slices.Clip(after.Dismissed),
 		Dismissal{Item: c.Item, Slot: c.Slot, Keys: len(c.Keys), Time: m.Time, By: m.Actor.String(), Reason: c.Reason})
 	s.Backup.After = &after
-	for _, detail := range details {
-		s.record(m, Entry{Act: restoreDismiss, Object: "checklist/" + c.Item, Result: Done, Detail: detail})
+	for _, e := range entries {
+		s.record(m, Entry{Act: restoreDismiss, Object: "checklist/" + c.Item, Result: Done, Detail: e.Detail, Scope: e.Scope})
 	}
 	return nil
 }
@@ -176,6 +174,7 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 type FinishRestore struct{}
 
 func (c *FinishRestore) Kind() string               { return restoreFinish }
+func (c *FinishRestore) rules() rules               { return report(noScope) }
 func (c *FinishRestore) describe() (string, string) { return "checklist/all", "" }
 func (c *FinishRestore) validate() error            { return nil }
 

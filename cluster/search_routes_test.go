@@ -49,9 +49,9 @@ var knownRoutes = []knownRoute{
 	{"recovery code", "generated,slot.set-mode,admin", hasRecoveryCode, "replace recovery code", []replacement{
 		{"access_widening.go", "{append([]string{slotSetMode}, wrapActs...), true}", "{wrapActs, true}"}}},
 	{"approver creates the requester", "bare,guide,security", clientSigns, "create account", []replacement{
-		{"reach.go", " || s.makesRequester(cmd, m.Actor, p)", ""}}},
+		{"reach.go", " || s.makesRequester(r, m.Actor, p)", ""}}},
 	{"login certificate without roles", "generated,account.reset,security", actsAsAnother, "add login certificate", []replacement{
-		{"access_effects.go", "return []string{accountReset}", ""}}},
+		{"accounts.go", `case name != "" && `, `case name != "" && other != accountReset && `}}},
 	{"token that people bring", "bare,none,crypto", knowsCode, "take over", []replacement{
 		{"slots.go", "seat.Adopted = s.adopted(c.Slot, seat, old, m)", ""}}},
 	{"one token on two nodes", "known,none,crypto", opensUnattended, "take over", []replacement{withoutSharing}},

@@ -73,6 +73,7 @@ type TakeLease struct {
 }
 
 func (c *TakeLease) Kind() string               { return "lease.take" }
+func (c *TakeLease) rules() rules               { return scriptable(noScope, noEffects) }
 func (c *TakeLease) describe() (string, string) { return settingsObject, "" }
 func (c *TakeLease) validate() error            { return checkToken("lease id", c.ID) }
 
@@ -98,6 +99,7 @@ type TakeOverLease struct {
 }
 
 func (c *TakeOverLease) Kind() string { return "lease.take-over" }
+func (c *TakeOverLease) rules() rules { return scriptable(noScope, noEffects) }
 func (c *TakeOverLease) describe() (string, string) {
 	return settingsObject, "from " + c.Holder.String()
 }
@@ -128,6 +130,7 @@ type ExtendLease struct {
 }
 
 func (c *ExtendLease) Kind() string                   { return "lease.extend" }
+func (c *ExtendLease) rules() rules                   { return scriptable(noScope, noEffects) }
 func (c *ExtendLease) describe() (string, string)     { return settingsObject, "" }
 func (c *ExtendLease) validate() error                { return checkToken("lease id", c.ID) }
 func (c *ExtendLease) allowed(s *State, m Meta) error { return s.leased(c.ID, m) }
@@ -143,6 +146,7 @@ type ReleaseLease struct {
 }
 
 func (c *ReleaseLease) Kind() string                   { return "lease.release" }
+func (c *ReleaseLease) rules() rules                   { return scriptable(noScope, noEffects) }
 func (c *ReleaseLease) describe() (string, string)     { return settingsObject, "" }
 func (c *ReleaseLease) validate() error                { return checkToken("lease id", c.ID) }
 func (c *ReleaseLease) allowed(s *State, m Meta) error { return s.leased(c.ID, m) }
@@ -164,6 +168,7 @@ type SetSettings struct {
 }
 
 func (c *SetSettings) Kind() string { return "settings.set" }
+func (c *SetSettings) rules() rules { return scriptable(noScope, noEffects) }
 
 func (c *SetSettings) describe() (string, string) {
 	return settingsObject, clipTo(c.settings().Words(), maxText-10)

@@ -84,8 +84,11 @@ type AddSigningClient struct {
 	Client SigningClient `json:"client"` // only the hash of its Code is used; apply sets the fields that record its use
 }
 
-func (c *AddSigningClient) slot() string { return c.Client.Slot }
 func (c *AddSigningClient) Kind() string { return signingAdd }
+
+func (c *AddSigningClient) rules() rules {
+	return personal(ofSlot(c.Client.Slot), effects{secret: c.Client.credential() != SigningCerts})
+}
 
 func (c *AddSigningClient) describe() (string, string) {
 	keys := "all keys"
@@ -216,8 +219,8 @@ type ResumeSigningClient struct {
 	Slot string `json:"slot"` // of the client: a role for it is enough
 }
 
-func (c *ResumeSigningClient) slot() string { return c.Slot }
 func (c *ResumeSigningClient) Kind() string { return "signing.resume" }
+func (c *ResumeSigningClient) rules() rules { return personal(ofSlot(c.Slot), noEffects) }
 
 // describe says "restore" also after a forced recovery, because released nodes hash this text.
 func (c *ResumeSigningClient) describe() (string, string) {
@@ -257,8 +260,8 @@ type RevokeSigningClient struct {
 	Slot string `json:"slot"` // of the client: a role for it is enough
 }
 
-func (c *RevokeSigningClient) slot() string               { return c.Slot }
 func (c *RevokeSigningClient) Kind() string               { return "signing.revoke" }
+func (c *RevokeSigningClient) rules() rules               { return scriptable(ofSlot(c.Slot), noEffects) }
 func (c *RevokeSigningClient) describe() (string, string) { return "signing-client/" + c.Name, "" }
 func (c *RevokeSigningClient) validate() error {
 	return check(checkName("name of the client", c.Name), checkLabel(c.Slot))
@@ -308,6 +311,7 @@ type SignedKey struct {
 }
 
 func (c *ReportSigned) Kind() string               { return "signing.report" }
+func (c *ReportSigned) rules() rules               { return report(noScope) }
 func (c *ReportSigned) describe() (string, string) { return "signing-client/" + c.Client, "" }
 
 func (c *ReportSigned) validate() error {
@@ -341,7 +345,7 @@ func (c *ReportSigned) apply(s *State, m Meta) error {
 			key = fmt.Sprintf("key %s (%s)", k.Label, k.Key)
 		}
 		count += k.Count
-		s.record(m, Entry{Act: c.Kind(), Object: object, Result: Done,
+		s.record(m, Entry{Act: c.Kind(), Object: object, Result: Done, Scope: NewScope(nil, k.Key),
 			Detail: clipTo(fmt.Sprintf("%s with %s since %s", plural(k.Count, what), key, c.Since.UTC().Format(time.RFC3339)), maxText-10)})
 	}
 	p, ok := s.SigningClients[c.Client]

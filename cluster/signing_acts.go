@@ -2,17 +2,7 @@ package cluster
 
 import "slices"
 
-// A PKCS#11 client changes its slot as an actor of its own. It can do only what is listed here, and it cannot ask for approval.
-
-// rightsFor has the acts and commands of clients, each with the right that it needs.
-var rightsFor = map[string]string{
-	keyCreate:         RightCreate,
-	keyFreeze:         RightRename,
-	keyRename:         RightRename,
-	certificateImport: RightCertificates,
-	certificateChange: RightCertificates,
-	keyDestroy:        RightDelete,
-}
+// A PKCS#11 client changes its slot as an actor of its own. It can do only what declares a right in its rules, and it cannot ask for approval.
 
 // Actor returns the client as the author of its changes.
 func (c SigningClient) Actor() Actor { return Actor{Kind: ByClient, Name: c.Name} }
@@ -35,25 +25,18 @@ func (s *State) authorizeClient(a Actor, p Permission, slot string) error {
 
 // clientMay refuses a client's command if the client lacks the right for it, or may not use its keys.
 func (s *State) clientMay(cmd Command, m Meta) error {
-	var keys, kinds []string
-	switch c := cmd.(type) {
-	case *EndAct:
-		return nil
-	case *DestroyKey:
-		keys = []string{c.Key}
-	case *BeginAct:
-		kinds = c.Kinds.Items()
-		for _, k := range c.Keys.Items() {
-			keys = append(keys, k.Fingerprint)
-		}
-	default:
+	r := cmd.rules()
+	var kinds []string
+	if act, begins := cmd.(*BeginAct); begins {
+		kinds = act.Kinds.Items()
+	} else if r.right == "" {
 		return refuse("client-no-right", m.Actor.Name, cmd.Kind())
 	}
 	c := s.SigningClients[m.Actor.Name]
 	if !m.Time.Before(c.Until) {
 		return c.expired()
 	}
-	if !c.May(rightsFor[actName(cmd)]) {
+	if !c.May(r.right) {
 		return refuse("client-no-right", c.Name, actName(cmd))
 	}
 	for _, kind := range kinds {
@@ -62,7 +45,7 @@ func (s *State) clientMay(cmd Command, m Meta) error {
 		}
 	}
 	slot := s.Slots[c.Slot]
-	for _, fp := range keys {
+	for _, fp := range r.keys {
 		if s.knowsKey(c.Slot, fp) && !s.keyFacts(slot, fp).signsFor(c, slot) { // a key that was just created is not listed yet
 			return refuse("client-no-key", c.Name, fp)
 		}

@@ -25,8 +25,11 @@ type ChangeSigningClient struct {
 	NewKeys   string    `json:"new_keys,omitempty" since:"5"`
 }
 
-func (c *ChangeSigningClient) slot() string { return c.Slot }
 func (c *ChangeSigningClient) Kind() string { return signingChange }
+
+func (c *ChangeSigningClient) rules() rules {
+	return personal(ofSlot(c.Slot), effects{access: c.addedAccess})
+}
 
 func (c *ChangeSigningClient) describe() (string, string) {
 	keys := "all keys"
@@ -82,7 +85,7 @@ func (c *ChangeSigningClient) apply(s *State, _ Meta) error {
 }
 
 // addedAccess returns the access that the change adds. Unless it only removes access, the client counts as new.
-func (c *ChangeSigningClient) addedAccess(s *State) []access.Change {
+func (c *ChangeSigningClient) addedAccess(s *State, _ Meta) []access.Change {
 	p, ok := s.SigningClients[c.Name]
 	if !ok || p.covers(c.appliedTo(p)) && !s.loosensNewKeys(p, c.appliedTo(p)) {
 		return nil

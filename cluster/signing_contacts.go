@@ -49,6 +49,7 @@ type ClientContact struct {
 }
 
 func (c *ReportContacts) Kind() string               { return "signing.contacts" }
+func (c *ReportContacts) rules() rules               { return report(noScope) }
 func (c *ReportContacts) describe() (string, string) { return "signing-clients", "" }
 
 func (c *ReportContacts) validate() error {

@@ -116,6 +116,7 @@ type EnrollClient struct {
 }
 
 func (c *EnrollClient) Kind() string { return "signing.enroll" }
+func (c *EnrollClient) rules() rules { return report(noScope) }
 
 func (c *EnrollClient) describe() (string, string) {
 	return "signing-client/" + c.Name, fmt.Sprintf("machine %s from %s, with %s", c.Machine, c.Address, c.Certificate)
@@ -153,6 +154,7 @@ type RenewClient struct {
 }
 
 func (c *RenewClient) Kind() string { return "signing.renew" }
+func (c *RenewClient) rules() rules { return report(noScope) }
 
 func (c *RenewClient) describe() (string, string) {
 	return "signing-client/" + c.Name, c.Certificate.String()
@@ -194,8 +196,8 @@ type IssueClientCode struct {
 	Replaces uint64 `json:"replaces"` // the version that its author saw
 }
 
-func (c *IssueClientCode) slot() string { return c.Slot }
 func (c *IssueClientCode) Kind() string { return "signing.code" }
+func (c *IssueClientCode) rules() rules { return personal(ofSlot(c.Slot), effects{secret: true}) }
 
 func (c *IssueClientCode) describe() (string, string) {
 	return "signing-client/" + c.Name, "another machine can enroll, and use keys of slot " + c.Slot

@@ -26,6 +26,7 @@ type FreezeKey struct {
 }
 
 func (c *FreezeKey) Kind() string               { return "key.order-freeze" }
+func (c *FreezeKey) rules() rules               { return report(naming(c.Slot, c.Key).on(c.Nodes...)) }
 func (c *FreezeKey) describe() (string, string) { return "slot/" + c.Slot, "key " + c.Key }
 
 func (c *FreezeKey) validate() error {

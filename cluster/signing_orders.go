@@ -58,6 +58,7 @@ type OrderCertificate struct {
 }
 
 func (c *OrderCertificate) Kind() string               { return "certificate.order" }
+func (c *OrderCertificate) rules() rules               { return report(naming(c.Slot, c.Order.Key).on(c.Nodes...)) }
 func (c *OrderCertificate) describe() (string, string) { return "slot/" + c.Slot, c.SHA256 }
 
 func (c *OrderCertificate) validate() error {
@@ -139,6 +140,7 @@ type RefusedOrder struct {
 }
 
 func (c *ReportOrders) Kind() string               { return "certificate.report" }
+func (c *ReportOrders) rules() rules               { return report(naming(c.Slot)) }
 func (c *ReportOrders) describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *ReportOrders) validate() error {
@@ -192,7 +194,7 @@ func (s *State) refuseOrder(slot, sha256 string, o CertificateOrder, key string,
 			}
 		}
 	}
-	s.record(m, Entry{Act: actOrderRefused, Object: "slot/" + slot, Result: Refused, Detail: detail, Alert: AlertDenied})
+	s.record(m, Entry{Act: actOrderRefused, Object: "slot/" + slot, Result: Refused, Detail: detail, Alert: AlertDenied, Scope: NewScope(nil, key)})
 }
 
 // Loses returns the short digests of the certificates that the node has yet to remove from a key by order.
@@ -222,6 +224,7 @@ type AbandonKey struct {
 }
 
 func (c *AbandonKey) Kind() string               { return "key.abandon" }
+func (c *AbandonKey) rules() rules               { return report(naming(c.Slot, c.Key)) }
 func (c *AbandonKey) describe() (string, string) { return "slot/" + c.Slot, "key " + c.Key }
 
 func (c *AbandonKey) validate() error {

@@ -83,6 +83,7 @@ type ReportCopies struct {
 }
 
 func (c *ReportCopies) Kind() string               { return "signing.copies" }
+func (c *ReportCopies) rules() rules               { return report(noScope) }
 func (c *ReportCopies) describe() (string, string) { return "signing-client/" + c.Client, "" }
 
 func (c *ReportCopies) validate() error {

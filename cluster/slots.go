@@ -134,8 +134,11 @@ type PutSeat struct {
 	Officer Officer `json:"officer,omitzero" since:"5"` // of a token that was created for a domain
 }
 
-func (c *PutSeat) slot() string { return c.Slot }
 func (c *PutSeat) Kind() string { return "seat.put" }
+
+func (c *PutSeat) rules() rules {
+	return scriptable(ofSlot(c.Slot), effects{access: addsNoAccess}) // the result of an act; the token waits if that was not approved
+}
 
 func (c *PutSeat) describe() (string, string) {
 	return "slot/" + c.Slot, "token " + c.Seat.Serial + " of " + c.Seat.Module + ", mode " + c.Seat.Mode
@@ -252,6 +255,7 @@ type ReportSeat struct {
 }
 
 func (c *ReportSeat) Kind() string               { return "seat.report" }
+func (c *ReportSeat) rules() rules               { return report(naming(c.Slot)) }
 func (c *ReportSeat) describe() (string, string) { return "slot/" + c.Slot, string(c.State) }
 
 func (c *ReportSeat) validate() error {
@@ -301,6 +305,13 @@ type SetRotation struct {
 
 func (c *SetRotation) Kind() string { return "slot.rotation" }
 
+func (c *SetRotation) rules() rules {
+	if c.Days > 0 { // nodes immediately replace older codes
+		return scriptable(naming(c.Slot), effects{also: []string{slotRotate}})
+	}
+	return scriptable(naming(c.Slot), noEffects)
+}
+
 func (c *SetRotation) describe() (string, string) {
 	if c.Days == 0 {
 		return "slot/" + c.Slot, "never"
@@ -330,8 +341,11 @@ type RemoveSeat struct {
 	GiveUp bool   `json:"give_up,omitempty"` // also where the token has a code that custodians share: its keys are lost
 }
 
-func (c *RemoveSeat) slot() string { return c.Slot }
 func (c *RemoveSeat) Kind() string { return seatRemove }
+
+func (c *RemoveSeat) rules() rules {
+	return scriptable(ofSlot(c.Slot).on(c.Node), effects{removes: seats{slot: c.Slot, node: c.Node}})
+}
 
 func (c *RemoveSeat) describe() (string, string) {
 	return "slot/" + c.Slot, strings.TrimSuffix("node/"+c.Node+": "+givenUp(c.GiveUp), ": ")

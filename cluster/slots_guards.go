@@ -1,6 +1,10 @@
 package cluster
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
 
 // A new token in a slot gets the slot's keys, and anyone with its code can use them. So policies apply before it is created, and
 // if the slot's other codes are guarded, a user who decides about codes must admit it. Nodes check the State before they send
@@ -98,8 +102,19 @@ type AdmitSeat struct {
 	Serial string `json:"serial"` // of the token that its author saw
 }
 
-func (c *AdmitSeat) slot() string { return c.Slot }
 func (c *AdmitSeat) Kind() string { return seatAdmit }
+
+func (c *AdmitSeat) rules() rules {
+	return scriptable(ofSlot(c.Slot).on(c.Node), effects{
+		alsoNow: func(s *State, _ Meta) []string { return s.Slots[c.Slot].guardChangeActs(s.Slots[c.Slot].Seats[c.Node]) },
+		access: func(s *State, _ Meta) []access.Change {
+			if slot, seat, err := s.seat(c.Slot, c.Node); err == nil {
+				return s.joining(slot, seat)
+			}
+			return nil
+		},
+	})
+}
 
 func (c *AdmitSeat) describe() (string, string) {
 	return "slot/" + c.Slot, "node/" + c.Node + ", token " + c.Serial

@@ -16,9 +16,12 @@ type SetIsolation struct {
 	Isolated bool   `json:"isolated"`
 }
 
-func (c *SetIsolation) slot() string    { return c.Slot }
 func (c *SetIsolation) Kind() string    { return slotIsolate }
 func (c *SetIsolation) validate() error { return checkLabel(c.Slot) }
+
+func (c *SetIsolation) rules() rules {
+	return scriptable(ofSlot(c.Slot), effects{is: []string{slotPartition}}) // it decides which accounts use the slot
+}
 
 func (c *SetIsolation) describe() (string, string) {
 	if c.Isolated {
@@ -124,20 +127,10 @@ func (s *State) checkIsolation(cmd Command, m Meta) error {
 // slotsIn returns the labels of the slots that a command names, or takes keys from.
 func (s *State) slotsIn(cmd Command) []string {
 	object, _ := cmd.describe()
-	list := append(s.slotsOfObject(object), slotOf(cmd))
-	var roles []RoleGrant
-	switch c := cmd.(type) {
-	case *BeginAct:
-		list = append(append(list, c.Signer), labels(s.withIDs(c.origins(s)))...)
-	case *PutApp:
-		list = append(list, c.App.Slots...)
-	case *PutAccount:
-		roles = c.Roles
-	case *CreateAPIToken:
-		roles = c.Roles
-	}
-	for _, r := range roles {
-		list = append(list, r.Slots...)
+	r := cmd.rules()
+	list := slices.Concat(s.slotsOfObject(object), []string{r.slot}, r.slots)
+	if act, begins := cmd.(*BeginAct); begins {
+		list = append(list, labels(s.withIDs(act.origins(s)))...)
 	}
 	return list
 }

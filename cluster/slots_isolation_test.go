@@ -33,6 +33,9 @@ func ownPolicy(act string) step {
 func isolationHistory() []step {
 	return []step{{"node1", anna, &PutSeat{Slot: "team", Seat: testSeat("190")}},
 		{"node1", console, &PutAccount{Name: "tina", Hash: testHash, Roles: []RoleGrant{{Role: CryptoOfficer, Slots: []string{"team"}}}, New: true}},
+		{"node1", daemon1, &BeginAct{ID: "act-team", Act: syncImport, Object: "slot/team", Slot: "team", Permission: MaySynchronize,
+			Scope: Scope{Related: RelatedPackage + "pkg-team"}}},
+		{"node1", daemon1, &EndAct{ID: "act-team", Result: Done}},
 		{"node1", anna, &SetIsolation{Slot: "team", Isolated: true}},
 		{"node1", anna, &SetPolicy{Slot: "team", Act: slotRotate, Needs: 1, Role: CryptoOfficer}},
 		{"node1", daemon1, &LeaveSlot{Slot: "team", Serial: "190"}}, {"node1", anna, &RemoveAccount{Name: "tina"}}}
@@ -90,7 +93,7 @@ func TestViewOfIsolatedSlot(t *testing.T) {
 	for i := 0; i <= len(steps); i++ {
 		view := new(Views).For(s, as("carl"))
 		var all, shown bytes.Buffer
-		if err := check(s.encode(&all), view.encode(&shown)); err != nil {
+		if err := check(s.encode(&all), view.encode(&shown), new(Views).For(withoutScopes(s), as("carl")).encode(&shown)); err != nil {
 			t.Fatal(err)
 		}
 		for _, name := range []string{"secret", "hidden-key", "hidden-client", "hidden-app"} {
@@ -117,8 +120,10 @@ func TestClientLeavesIsolatedSlot(t *testing.T) {
 	s = play(t, s, step{"node1", console, changeOf("build", func(c *ChangeSigningClient) { c.Slot, c.Replaces = "open", s.SigningClients["build"].Version })},
 		step{"node1", daemon1, &ReportSigned{Client: "build", Since: epoch, Keys: []SignedKey{{"hidden-key", "a", 1}, {"open-key", "b", 1}}}})
 	for key, want := range map[string]bool{"hidden-key": false, "open-key": true} {
-		if slices.ContainsFunc(new(Views).For(s, as("carl")).Audit, func(e Entry) bool { return strings.Contains(e.Detail, key) }) != want {
-			t.Errorf("%s is shown: %t", key, !want)
+		for _, s := range []*State{s, withoutScopes(s)} {
+			if slices.ContainsFunc(new(Views).For(s, as("carl")).Audit, func(e Entry) bool { return strings.Contains(e.Detail, key) }) != want {
+				t.Errorf("%s is shown: %t", key, !want)
+			}
 		}
 	}
 }

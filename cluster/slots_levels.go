@@ -87,8 +87,8 @@ type SetLevel struct {
 	Level  int    `json:"level"`  // 0: not set
 }
 
-func (c *SetLevel) slot() string { return c.Slot }
 func (c *SetLevel) Kind() string { return seatLevel }
+func (c *SetLevel) rules() rules { return scriptable(ofSlot(c.Slot).on(c.Node), noEffects) }
 
 func (c *SetLevel) describe() (string, string) {
 	return "slot/" + c.Slot, "node/" + c.Node + ", token " + c.Serial + ": " + formatLevel(c.Level)

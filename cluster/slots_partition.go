@@ -125,8 +125,8 @@ type SetPartition struct {
 	Replaces *uint64  `json:"replaces,omitempty"` // the version that its author saw
 }
 
-func (c *SetPartition) slot() string { return c.Slot }
 func (c *SetPartition) Kind() string { return slotPartition }
+func (c *SetPartition) rules() rules { return scriptable(ofSlot(c.Slot), noEffects) }
 
 func (c *SetPartition) describe() (string, string) {
 	detail := "for " + strings.Join(c.Uses, ", ")

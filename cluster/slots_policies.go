@@ -126,18 +126,18 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 	if !s.hasOwnRules() {
 		return nil
 	}
-	acts := s.actsBySlot(cmd, m)
+	acts, r := s.actsBySlot(cmd, m), cmd.rules()
 	for _, label := range sorted(s.Slots) {
 		for _, p := range s.Slots[label].ownPolicies() {
 			// A policy that lacks approvers does not guard itself, or it could never be met again. That follows only a
 			// restore or the removal of the slot: see keepsApprovers.
-			if slices.Contains(acts[label], p.Act) || s.evades(cmd, m, p) && s.changeable(p) {
+			if slices.Contains(acts[label], p.Act) || s.evades(cmd, r, m, p) && s.changeable(p) {
 				rules = append(rules, p)
 			}
 		}
 	}
 	for _, act := range sorted(s.Policies) {
-		if p := s.Policies[act]; s.namesIsolated(cmd, p.Role) { // as for any new approver: see makesApprover
+		if p := s.Policies[act]; s.namesIsolated(r.account, p.Role) { // as for any new approver: see makesApprover
 			rules = append(rules, p)
 		}
 	}
@@ -154,25 +154,21 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 
 // actsBySlot returns the acts that a command amounts to in each slot.
 func (s *State) actsBySlot(cmd Command, m Meta) map[string][]string {
-	acts := map[string][]string{}
-	own := append(ownActs(cmd), s.effects(cmd, m.Actor, m.Node)...)
+	acts, r := map[string][]string{}, cmd.rules()
+	for label := range s.Slots {
+		acts[label] = r.removes.removal(s, label, m)
+	}
 	object, _ := cmd.describe()
-	for _, label := range append(s.slotsOfObject(object), slotOf(cmd)) {
+	slots := append(s.slotsOfObject(object), r.slot)
+	if r.alsoIn != nil {
+		slots = append(slots, r.alsoIn(s)...)
+	}
+	own := append(ownActs(cmd), s.furtherActs(r, m)...)
+	for _, label := range slots {
 		acts[label] = slices.Clip(own)
 	}
-	switch c := cmd.(type) {
-	case *BeginAct:
-		acts[c.Signer] = append(acts[c.Signer], certificateIssue)
-	case *ForgetDestroyed:
-		for _, d := range s.Destroyed {
-			acts[d.Slot] = slices.Clip(own)
-		}
-	case *RemoveNode:
-		for label, slot := range s.Slots {
-			if _, seated := slot.Seats[c.Node]; seated && !c.Stolen {
-				acts[label] = append(s.effectsOfSeatRemoval(label, c.Node), seatRemove)
-			}
-		}
+	if act, begins := cmd.(*BeginAct); begins {
+		acts[act.Signer] = append(acts[act.Signer], certificateIssue)
 	}
 	for _, c := range s.addedAccess(cmd, m) {
 		acts[c.Slot] = append(acts[c.Slot], actsOf(c)...)
@@ -181,49 +177,29 @@ func (s *State) actsBySlot(cmd Command, m Meta) map[string][]string {
 }
 
 // evades reports whether a command changes a slot's policy or who approves under it, or takes keys out of its reach.
-func (s *State) evades(cmd Command, m Meta, p Policy) bool {
-	last := func(node string) bool { // the slot ends, and with it the roles of its officers
-		_, seated := s.Slots[p.Slot].Seats[node]
-		return seated && len(s.Slots[p.Slot].Seats) == 1
+func (s *State) evades(cmd Command, r rules, m Meta, p Policy) bool {
+	slot := s.Slots[p.Slot]
+	if act, begins := cmd.(*BeginAct); begins && act.Slot != p.Slot {
+		return slices.Contains(act.origins(s), slot.ID())
 	}
-	switch c := cmd.(type) {
-	case *SetPolicy:
-		return c.Slot == p.Slot && c.Act == p.Act
-	case *RemovePolicy:
-		return c.Slot == p.Slot && c.Act == p.Act
-	case *RemoveSeat:
-		return c.Slot == p.Slot && last(c.Node)
-	case *RemoveNode:
-		return !c.Stolen && last(c.Node)
-	case *BeginAct:
-		if c.Slot == p.Slot {
-			return c.Act == seatRemove && last(m.Node)
-		}
-		return slices.Contains(c.origins(s), s.Slots[p.Slot].ID())
-	case *AddPasskey:
-		return p.Signed && isOfficerOf(s.Accounts[c.Name].Roles, p.Slot)
-	}
-	return s.makesOfficer(cmd, m.Actor, p.Slot) || isOfficerOf(s.Accounts[m.Actor.Name].Roles, p.Slot) && s.makesRequester(cmd, m.Actor, p)
+	ends := len(slot.Seats) == 1 && r.removes.removal(s, p.Slot, m) != nil // and with the slot, the roles of its officers
+	officer := func(account string) bool { return isOfficerOf(s.Accounts[account].Roles, p.Slot) }
+	return ends || r.policy.Slot == p.Slot && r.policy.Act == p.Act || p.Signed && officer(r.passkey) ||
+		s.makesOfficer(r, m.Actor, p.Slot) || officer(m.Actor.Name) && s.makesRequester(r, m.Actor, p)
 }
 
 // makesOfficer is makesApprover for the own officers of a slot.
-func (s *State) makesOfficer(cmd Command, actor Actor, label string) bool {
-	switch c := cmd.(type) {
-	case *PutAccount:
+func (s *State) makesOfficer(r rules, actor Actor, label string) bool {
+	if c := r.account; c != nil {
 		old := s.Accounts[c.Name]
 		return isOfficerOf(c.Roles, label) && (old.Disabled && !c.Disabled || !isOfficerOf(old.Roles, label))
-	case *ResetPassword:
-		return isOfficerOf(s.Accounts[c.Name].Roles, label)
-	case *AddCertificate:
-		return actor != Actor{Kind: ByAccount, Name: c.Name} && isOfficerOf(s.Accounts[c.Name].Roles, label)
 	}
-	return false
+	return r.opens != nil && isOfficerOf(s.Accounts[r.opens(actor)].Roles, label)
 }
 
 // namesIsolated reports whether a command gives an account a role for an isolated slot. That widens even a role for all slots.
-func (s *State) namesIsolated(cmd Command, role string) bool {
-	c, puts := cmd.(*PutAccount)
-	return puts && slices.ContainsFunc(c.Roles, func(r RoleGrant) bool {
+func (s *State) namesIsolated(c *PutAccount, role string) bool {
+	return c != nil && slices.ContainsFunc(c.Roles, func(r RoleGrant) bool {
 		return r.Role == role && slices.ContainsFunc(r.Slots, func(label string) bool {
 			had := func(old RoleGrant) bool { return old.Role == role && old.Reaches(s.Slots[label]) }
 			return s.Slots[label].Isolated && !slices.ContainsFunc(s.Accounts[c.Name].Roles, had)

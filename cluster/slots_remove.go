@@ -12,6 +12,7 @@ type LeaveSlot struct {
 }
 
 func (c *LeaveSlot) Kind() string               { return "seat.leave" }
+func (c *LeaveSlot) rules() rules               { return report(naming(c.Slot)) }
 func (c *LeaveSlot) describe() (string, string) { return "slot/" + c.Slot, "" }
 func (c *LeaveSlot) validate() error {
 	return check(checkLabel(c.Slot), checkLine("token serial", c.Serial, maxSerial))

@@ -228,6 +228,18 @@ type ForgetSlot struct {
 func (c *ForgetSlot) Kind() string    { return slotForget }
 func (c *ForgetSlot) validate() error { return checkLabel(c.Slot) }
 
+func (c *ForgetSlot) rules() rules {
+	return scriptable(naming(c.Slot), effects{
+		also: append([]string{slotPartition, seatLevel, seatAdmit}, signActs...), // its tokens could come back with any guards and purposes
+		alsoNow: func(s *State, _ Meta) []string {
+			if slices.ContainsFunc(s.allSlots(), func(slot Slot) bool { return slot.Label == c.Slot && slot.hasOwnRules() }) {
+				return []string{accountPut, policySet} // and for any crypto officer, as if its isolation had ended
+			}
+			return nil
+		},
+	})
+}
+
 func (c *ForgetSlot) describe() (string, string) {
 	return "slot/" + c.Slot, "the guards of its removed tokens"
 }

@@ -46,7 +46,7 @@ func TestEachActHasSlotRule(t *testing.T) {
 	rules := ruleOf()
 	var all []string
 	for _, name := range sorted(kinds) {
-		if _, about := kinds[name].make().(aboutSlot); about && kinds[name].may != MayReport {
+		if cmd, _ := withMarkers(kinds[name].make()); slotOf(cmd) != "" {
 			all = append(all, name)
 		}
 	}
@@ -55,8 +55,8 @@ func TestEachActHasSlotRule(t *testing.T) {
 			t.Errorf("say in slotRules which uses and accounts of a slot %s takes", name)
 		}
 	}
-	for act := range usesOf {
-		if !slices.Contains([]string{"creates", "brings", "works"}, rules[act]) {
+	for act, e := range actEffects {
+		if e.uses != nil && !slices.Contains([]string{"creates", "brings", "works"}, rules[act]) {
 			t.Errorf("%s takes uses, and is not known to", act)
 		}
 	}

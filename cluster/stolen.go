@@ -183,6 +183,7 @@ type SettleStolen struct {
 }
 
 func (c *SettleStolen) Kind() string { return "stolen.settle" }
+func (c *SettleStolen) rules() rules { return scriptable(ofKey(c.Key), noEffects) }
 func (c *SettleStolen) describe() (string, string) {
 	if c.Key == "" {
 		return "stolen/" + c.Record, "all keys"

@@ -49,6 +49,7 @@ type ReplaceIdentity struct {
 }
 
 func (c *ReplaceIdentity) Kind() string               { return "node.identity" }
+func (c *ReplaceIdentity) rules() rules               { return scriptable(noScope, noEffects) }
 func (c *ReplaceIdentity) describe() (string, string) { return "key/" + c.Key, "" }
 func (c *ReplaceIdentity) validate() error            { return checkIdentity(c.Identity, c.Key) }
 
@@ -81,6 +82,7 @@ type RetireIdentity struct {
 }
 
 func (c *RetireIdentity) Kind() string               { return "node.retire" }
+func (c *RetireIdentity) rules() rules               { return report(noScope) }
 func (c *RetireIdentity) describe() (string, string) { return "key/" + c.Key, "" }
 func (c *RetireIdentity) validate() error            { return checkHash("hash of the identity key", c.Key) }
 
@@ -106,6 +108,7 @@ type ReplaceOwner struct {
 }
 
 func (c *ReplaceOwner) Kind() string { return "owner.replace" }
+func (c *ReplaceOwner) rules() rules { return personal(noScope, noEffects) }
 func (c *ReplaceOwner) describe() (string, string) {
 	return "owner/" + CertificateHash(c.Owner), ""
 }
@@ -159,6 +162,7 @@ type CertifyUnder struct {
 }
 
 func (c *CertifyUnder) Kind() string               { return "owner.certified" }
+func (c *CertifyUnder) rules() rules               { return report(noScope) }
 func (c *CertifyUnder) describe() (string, string) { return "owner/" + c.Owner, "" }
 func (c *CertifyUnder) validate() error {
 	return check(checkHash("hash of the owner certificate", c.Owner), checkIdentity(c.Identity, c.Key))

@@ -20,6 +20,7 @@ type SetVote struct {
 }
 
 func (c *SetVote) Kind() string { return "node.vote" }
+func (c *SetVote) rules() rules { return scriptable(ofNodes(c.Node), noEffects) }
 func (c *SetVote) describe() (string, string) {
 	return "node/" + c.Node, map[bool]string{true: "may vote", false: "does not vote"}[c.May]
 }

@@ -133,8 +133,15 @@ type SetSync struct {
 	Replaces *uint64    `json:"replaces,omitempty"` // the version that its author saw
 }
 
-func (c *SetSync) slot() string { return c.Slot }
 func (c *SetSync) Kind() string { return slotSync }
+
+func (c *SetSync) rules() rules {
+	e := noEffects
+	if c.Sync.Deletions > 0 { // keys are then destroyed automatically
+		e.also = destroyActs
+	}
+	return scriptable(ofSlot(c.Slot).on(c.Sync.Nodes...), e)
+}
 
 func (c *SetSync) describe() (string, string) {
 	return "slot/" + c.Slot, clipTo(c.Sync.Words(), maxText-10)

@@ -12,8 +12,12 @@ type ReleaseKeys struct {
 	Nodes []string `json:"nodes"` // that get them
 }
 
-func (c *ReleaseKeys) slot() string { return c.Slot }
 func (c *ReleaseKeys) Kind() string { return syncRelease }
+
+func (c *ReleaseKeys) rules() rules {
+	e := effects{is: wrapActs, sends: true, uses: UsesOfKey} // a node creates the package at once
+	return scriptable(ofSlot(c.Slot, c.Keys...).on(c.Nodes...), e).notByNodes(refuse("release-by-node"))
+}
 
 func (c *ReleaseKeys) describe() (string, string) {
 	return "slot/" + c.Slot, plural(len(c.Keys), "key") + " for " + fewNames(c.Nodes)
@@ -36,20 +40,7 @@ func checkFingerprints(keys []string) error {
 	if len(keys) == 0 || len(keys) > maxPackageKeys {
 		return errorf(Invalid, "%s are named; 1 to %d can be at once", plural(len(keys), "key"), maxPackageKeys)
 	}
-	for _, fp := range keys {
-		if err := checkToken("key fingerprint", fp); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// allowed refuses nodes: only users release keys.
-func (c *ReleaseKeys) allowed(_ *State, m Meta) error {
-	if m.Actor.Kind == ByNode {
-		return refuse("release-by-node")
-	}
-	return nil
+	return checkEach(keys, checkFingerprint)
 }
 
 func (c *ReleaseKeys) apply(s *State, m Meta) error {
@@ -103,8 +94,12 @@ type RestoreKeys struct {
 	Keys []string `json:"keys"` // fingerprints
 }
 
-func (c *RestoreKeys) slot() string { return c.Slot }
 func (c *RestoreKeys) Kind() string { return "keys.restore" }
+
+func (c *RestoreKeys) rules() rules {
+	e := effects{is: []string{keysRestore, syncRelease, syncBuild}, sends: true, uses: UsesOfKey}
+	return scriptable(ofSlot(c.Slot, c.Keys...).on(c.Node), e).notByNodes(refuse("restore-by-node"))
+}
 
 func (c *RestoreKeys) describe() (string, string) {
 	return "slot/" + c.Slot, plural(len(c.Keys), "key") + " may come back to node/" + c.Node
@@ -112,14 +107,6 @@ func (c *RestoreKeys) describe() (string, string) {
 
 func (c *RestoreKeys) validate() error {
 	return check(checkLabel(c.Slot), checkName("node name", c.Node), checkFingerprints(c.Keys))
-}
-
-// allowed refuses nodes: only users restore removed keys.
-func (c *RestoreKeys) allowed(_ *State, m Meta) error {
-	if m.Actor.Kind == ByNode {
-		return refuse("restore-by-node")
-	}
-	return nil
 }
 
 func (c *RestoreKeys) apply(s *State, m Meta) error {
@@ -147,6 +134,7 @@ type RefusePackage struct {
 }
 
 func (c *RefusePackage) Kind() string               { return "package.undelivered" }
+func (c *RefusePackage) rules() rules               { return report(noScope) }
 func (c *RefusePackage) describe() (string, string) { return "package/" + c.Package, c.Reason }
 func (c *RefusePackage) validate() error {
 	return check(checkToken("package id", c.Package), checkText("reason", c.Reason, maxText))

@@ -26,6 +26,7 @@ type SetTrust struct {
 }
 
 func (c *SetTrust) Kind() string { return "trust.set" }
+func (c *SetTrust) rules() rules { return scriptable(ofNodes(c.Trusting, c.Trusted), noEffects) }
 
 func (c *SetTrust) describe() (string, string) {
 	verb := "does not trust"

@@ -103,9 +103,7 @@ func (s *State) hiddenWith(labels []string) access.Hidden {
 		h.Objects["escrow/"+fp] = h.Slot(e.Slot)
 	}
 	for id, a := range s.Approvals {
-		cmd := a.Asks()
-		h.Objects["approval/"+id] = h.Slot(a.Slot) || slices.ContainsFunc(a.From.Items(), h.Slot) || a.Slot == "" && h.Mentions(a.Detail) ||
-			cmd != nil && slices.ContainsFunc(s.slotsIn(cmd), h.Slot)
+		h.Objects["approval/"+id] = slices.ContainsFunc(s.slotsOfRequest(a), h.Slot)
 	}
 	for _, n := range s.Notices.List {
 		h.Objects["notice/"+n.ID] = h.Subject(n.Subject)

@@ -5,74 +5,38 @@ import (
 	"strings"
 )
 
-// An audit entry has no field for its slot. A view finds that from its object and its text, and hides an entry if it cannot.
-
-// creatingActs has the kinds of objects that belong to slots, each with the act whose entry names the slot, if there is one.
-var creatingActs = map[string]string{
-	"signing-client": signingAdd, "package": "package.record", "approval": "approval.request", "app": "", "escrow": "",
-}
-
-// shownEntries returns the entries of the whole audit log that the view s shows.
-func (s *State) shownEntries(all []Entry) (shown []Entry) {
-	h := s.Hidden()
-	created, hidden := map[string]bool{}, map[string]bool{} // by object, and for an act by its ID
-	for i := range all {
-		e := &all[i]
-		noun, _, _ := strings.Cut(e.Object, "/")
-		if noun == "slot" {
-			continue
-		}
-		if e.Act == creatingActs[noun] {
-			created[e.Object] = noun != "approval" || !strings.HasPrefix(e.Detail, "app.") // that of an application names no slot
-		}
-		if h.Mentions(e.Detail) || h.Mentions(e.Values) {
-			hidden[e.Object], hidden[e.ActID] = true, e.ActID != ""
-		}
+// shownEntries returns the entries of the whole audit log that the view s shows. Their wording decides nothing.
+func (s *State) shownEntries(all []Entry) []Entry {
+	legacy := slices.IndexFunc(all, func(e Entry) bool { return e.Scoped })
+	if legacy < 0 {
+		legacy = len(all)
 	}
-	for _, e := range all {
+	h, shown := s.Hidden(), s.shownLegacyEntries(all[:legacy])
+	var none List[string]
+	visible := map[List[string]]List[string]{} // few lists occur
+	for _, e := range all[legacy:] {
+		slots, known := visible[e.Slots]
+		if !known {
+			slots = ListOf(slices.DeleteFunc(e.Slots.Items(), h.Slot)...)
+			visible[e.Slots] = slots
+		}
 		noun, name, _ := strings.Cut(e.Object, "/")
 		_, inSlot := creatingActs[noun]
+		unplaced := e.Slots == none && (e.Keys != none || inSlot && noun != "approval" && !s.hasObject(noun, name))
+		failed := e.ActID != "" && e.Reason == "" && (e.Result == Failed || e.Result == Refused)
 		switch {
-		case h.Objects[e.Object]:
+		case h.Objects[e.Object], unplaced, slots != e.Slots && (slots == none || noun == "approval"):
 			continue
-		case noun == "slot": // its people must not miss what was done with it
-			if h.NamesSlot(e.Detail) || slices.ContainsFunc(strings.Split(e.Values, valueSeparator), h.Slot) {
-				e.Detail, e.Reason, e.Values = "the details name an isolated slot", "", ""
-			}
-		case inSlot && !s.hasObject(noun, name) && (hidden[e.Object] || !created[e.Object]):
-			continue
-		case hidden[e.ActID] || hidden[e.Object] && (h.Mentions(e.Detail) || h.Mentions(e.Values)):
-			continue
-		case e.Act == "signing.report" && hidden[e.Object] && !s.showsKeyIn(e.Detail): // the client has changed its slot
-			e.Detail = "the details may name a key of an isolated slot"
+		case slots != e.Slots: // the people of the other slots must not miss what was done with those
+			e.Detail, e.Reason, e.Values, e.Scope = withheld, "", "", Scope{Scoped: true, Slots: slots}
+		case h.Mentions(e.Values), failed && slots == none, e.Act == NoteForwarded, e.Act == NoteForged: // errors and paths can name anything
+			e.Detail, e.Reason, e.Values = withheld, "", ""
+		case failed || noun != "slot":
+			e.Detail = h.Redact(e.Detail)
 		}
 		shown = append(shown, e)
 	}
 	return shown
 }
 
-// showsKeyIn reports whether s lists the key whose fingerprint is last in parentheses in a text.
-func (s *State) showsKeyIn(text string) bool {
-	fingerprint, _, _ := strings.Cut(text[strings.LastIndex(text, "(")+1:], ")")
-	for _, nodes := range s.Keys {
-		for _, held := range nodes {
-			if _, listed := held.Keys[fingerprint]; listed {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// hasObject reports whether s has the record of an object of creatingActs.
-func (s *State) hasObject(noun, name string) bool {
-	switch noun {
-	case "app":
-		return s.Apps[name].Name != ""
-	case "escrow":
-		return s.Escrow.Keys[name].Slot != "" || s.Escrow.Masters[name].Slot != ""
-	case "approval":
-		return s.Approvals[name].ID != ""
-	}
-	return s.slotsOfObject(noun + "/" + name)[0] != ""
-}
+const withheld = "the details are not shown, because they may name an isolated slot"

@@ -31,6 +31,17 @@ func (a Approval) Asks() Command {
 	return cmd
 }
 
+// declared returns the rules of the command that a request is about, if that was kept.
+func (a Approval) declared() (r rules) {
+	if cmd := a.Asks(); cmd != nil {
+		r = cmd.rules()
+	}
+	return r
+}
+
+// Keys returns the fingerprints of the keys that a request names.
+func (a Approval) Keys() []string { return slices.Concat(a.declared().keys, a.ClientKeys.Items()) }
+
 // rules are the policies on what an approval is about, as they are now.
 func (s *State) rules(a Approval) []Policy {
 	if a.Repeats() && len(a.Data) == 0 {
@@ -113,6 +124,7 @@ type Approve struct {
 }
 
 func (c *Approve) Kind() string               { return "approval.approve" }
+func (c *Approve) rules() rules               { return personal(noScope, effects{access: addsNoAccess}) }
 func (c *Approve) describe() (string, string) { return "approval/" + c.ID, "hash " + c.Hash }
 func (c *Approve) validate() error {
 	return check(checkToken("approval id", c.ID), checkHash("hash of the act", c.Hash), c.Signature.validate())
@@ -178,19 +190,20 @@ func (c *Approve) after(s *State, m Meta) {
 		s.endApproval(a, m, ApprovalFailed, err.Error())
 		return
 	}
-	m = Meta{Time: m.Time, Node: a.Node, Actor: a.Asker}
+	m.Node, m.Actor, m.Request = a.Node, a.Asker, ""
 	object, detail := cmd.describe()
-	trial := *s
+	trial, e := *s, Entry{Act: cmd.Kind(), Object: object, Scope: s.scopeOf(cmd)}
 	if err = s.carryOut(&trial, a, cmd, m); err == nil && outdated {
 		err = refuse("request-outdated", a.ID)
 	}
 	if err != nil {
-		s.fail(a, m, asError(err), Entry{Act: cmd.Kind(), Object: object})
+		s.fail(a, m, asError(err), e)
 		return
 	}
 	*s = trial
 	s.endApproval(a, m, ApprovalUsed, "done with the last approval")
-	s.record(m, Entry{Act: cmd.Kind(), Object: object, Result: Done, Detail: clipTo(strings.TrimPrefix(detail+", approved as "+a.ID, ", "), maxText)})
+	e.Result, e.Detail = Done, clipTo(strings.TrimPrefix(detail+", approved as "+a.ID, ", "), maxText)
+	s.record(m, e)
 }
 
 // fail ends an approval of something that has turned out not to be possible.
@@ -225,6 +238,7 @@ type Reject struct {
 }
 
 func (c *Reject) Kind() string               { return "approval.reject" }
+func (c *Reject) rules() rules               { return personal(noScope, noEffects) }
 func (c *Reject) describe() (string, string) { return "approval/" + c.ID, c.Reason }
 func (c *Reject) validate() error {
 	return check(checkToken("approval id", c.ID), checkText("reason", c.Reason, maxReason))
@@ -252,6 +266,7 @@ type Withdraw struct {
 }
 
 func (c *Withdraw) Kind() string               { return "approval.withdraw" }
+func (c *Withdraw) rules() rules               { return scriptable(noScope, noEffects) }
 func (c *Withdraw) describe() (string, string) { return "approval/" + c.ID, "" }
 func (c *Withdraw) validate() error            { return checkToken("approval id", c.ID) }
 

@@ -14,7 +14,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/web/auditlog"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
@@ -297,6 +299,8 @@ func TestIsolatedSlot(t *testing.T) {
 		}
 	}
 
+	w.wantsNoDecisionByWording(t)
+
 	limited := token(testAccount, cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"open"}})
 	for secret, where := range run(testAccount, func(p probe) { p.operations(t, limited, reads) }) {
 		t.Errorf("a token for the other slot finds %s:%.1500s", secret, where)
@@ -323,9 +327,42 @@ func TestIsolatedSlot(t *testing.T) {
 		len(s.Apps["zyxapp"].Slots) != 1 || len(s.Apps["both"].Slots) != 2 {
 		t.Error("officers of other slots have changed the isolated one")
 	}
+	w.wantsNoDecisionByWording(t)                               // with the refusals of all those requests
 	w.people["carl"].get("/slots/open").wants(t, http.StatusOK) // no form has ended the session
 
 	alice := w.people[testAccount]
 	alice.follow(alice.post("/slots/"+hiddenSlot+"/isolation", "isolated", "no")).wants(t, http.StatusOK, "is no longer isolated")
 	w.people["otto"].get("/keys").wants(t, http.StatusOK, "zyxkey")
+}
+
+// wantsNoDecisionByWording replaces the details of all audit entries, and expects the same view, history and search results.
+func (w twoTeams) wantsNoDecisionByWording(t *testing.T) {
+	t.Helper()
+	state, key := w.nodes[0].State(), &coverage.KeyCoverage{Slot: hiddenSlot, Key: coverage.KeyName{Fingerprint: w.values["key"][0]}}
+	shown := func(s *cluster.State) (numbers []uint64) {
+		for _, e := range new(cluster.Views).For(s, cluster.Actor{Kind: cluster.ByAccount, Name: "otto"}).Audit {
+			numbers = append(numbers, e.Seq)
+		}
+		return numbers
+	}
+	history := keylist.History(state, key, 50)
+	if !slices.ContainsFunc(history, func(e keylist.Event) bool { return e.What == "Key created on node1" }) {
+		t.Errorf("the history lacks the creation: %+v", history)
+	}
+	for _, detail := range []string{"other words", "slot " + hiddenSlot + ", key (" + key.Key.Fingerprint + ")"} {
+		s := *state
+		s.Audit = slices.Clone(s.Audit)
+		for i := range s.Audit {
+			s.Audit[i].Detail = detail
+		}
+		if !slices.Equal(shown(&s), shown(state)) || !slices.Equal(keylist.History(&s, key, 50), history) {
+			t.Errorf("with the detail %q, other entries are shown, or the key has another history", detail)
+		}
+		search := auditlog.Filter{Text: "zyxkey"}.In(&s)
+		for _, act := range []string{"key.create", "certificate.issue", "sync.build", "package.record", "approval.request"} {
+			if !slices.ContainsFunc(s.Audit, func(e cluster.Entry) bool { return e.Act == act && search.Matches(e, "") }) {
+				t.Errorf("with the detail %q, a search for the key's label lacks %s", detail, act)
+			}
+		}
+	}
 }

@@ -1,3 +1,3 @@
-// Package sys is the area for small helpers that know nothing of Keyferry: files, processes, sockets, HTTP clients, retries
-// and text. Its packages import only each other.
+// Package sys is the area for small helpers that know nothing of Keyferry: files, processes, sockets, HTTP clients, retries,
+// maps and text. Its packages import only each other.
 package sys

@@ -51,9 +51,28 @@ type Act struct {
 
 	Claims    []string      // see cluster.BeginAct
 	OutcomeOf func() string // replaces an Outcome that is known only after the success
+
+	Scope   cluster.Scope // further slots and keys for the audit log
+	Creates func() string // returns the fingerprint of its new key, after the success
 }
 
-// KeyCreated returns the outcome of an act that has created a key. Its names do not identify it.
+// An Outcome is what the record of a successful act says.
+type Outcome struct{ Detail, Key string }
+
+// Created returns the outcome of an act that has created a key.
+func Created(fingerprint string) Outcome { return Outcome{KeyCreated(fingerprint), fingerprint} }
+
+func (a Act) outcome() Outcome {
+	switch {
+	case a.Creates != nil:
+		return Created(a.Creates())
+	case a.OutcomeOf != nil:
+		return Outcome{Detail: a.OutcomeOf()}
+	}
+	return Outcome{Detail: a.Outcome}
+}
+
+// KeyCreated returns the detail of Created. A key's names do not identify it.
 func KeyCreated(fingerprint string) string { return KeyCreatedPrefix + Short(fingerprint) }
 
 // KeyCreatedPrefix begins the result of KeyCreated.
@@ -89,7 +108,7 @@ func (a *Recorder) AskFor(ctx context.Context, actor cluster.Actor, begin *clust
 func (a Act) Begin(id string) *cluster.BeginAct {
 	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(),
 		Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed, Last: a.Last, Package: a.Package,
-		Claims: cluster.ListOf(a.Claims...)}
+		Claims: cluster.ListOf(a.Claims...), Scope: a.Scope}
 	if a.Key.Fingerprint != "" {
 		begin.Keys = cluster.ListOf(a.Key)
 	}
@@ -108,11 +127,7 @@ func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
 	if act.Unabridged && len(act.Detail) > maxDetail && a.needsApproval(act) {
 		return Refuse("nothing was done: describing this takes %d bytes, and approvers can be shown %d. Use fewer or shorter names", len(act.Detail), maxDetail)
 	}
-	outcome := act.OutcomeOf
-	if outcome == nil {
-		outcome = func() string { return act.Outcome }
-	}
-	return a.DoWithOutcome(ctx, act.Actor, act.Begin(""), outcome, f)
+	return a.Run(ctx, act.Actor, act.Begin(""), act.outcome, f)
 }
 
 // needsApproval reports whether an act needs approval, under its own policy or because of its effects.
@@ -129,6 +144,11 @@ func (a *Recorder) DoAs(ctx context.Context, actor cluster.Actor, begin *cluster
 
 // DoWithOutcome is DoAs for an act whose success record has a detail. outcome is called once f has succeeded.
 func (a *Recorder) DoWithOutcome(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, outcome func() string, f func() error) error {
+	return a.Run(ctx, actor, begin, Act{OutcomeOf: outcome}.outcome, f)
+}
+
+// Run is DoWithOutcome for an act that may create a key.
+func (a *Recorder) Run(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, outcome func() Outcome, f func() error) error {
 	if err := a.h.Member(); err != nil {
 		return err
 	}
@@ -146,11 +166,11 @@ func (a *Recorder) DoWithOutcome(ctx context.Context, actor cluster.Actor, begin
 		if !errors.Is(err, cluster.NeedsApproval) { // that error says it already
 			err = fmt.Errorf("nothing was done: %w", err)
 		}
-		a.ended(id, "", err) // the first record may be in the log anyway
+		a.ended(id, Outcome{}, err) // the first record may be in the log anyway
 		return err
 	}
 	if err := f(); err != nil {
-		a.end(id, actor, "", err)
+		a.end(id, actor, Outcome{}, err)
 		return err
 	}
 	a.end(id, actor, outcome(), nil)
@@ -167,8 +187,9 @@ func (a *Recorder) begin() (id string) {
 }
 
 // ended remembers the result of an act until the cluster has it.
-func (a *Recorder) ended(id, outcome string, err error) *cluster.EndAct {
-	end := &cluster.EndAct{ID: id, Result: resultOf(err), Detail: Line(outcome)}
+func (a *Recorder) ended(id string, outcome Outcome, err error) *cluster.EndAct {
+	end := &cluster.EndAct{ID: id, Result: resultOf(err), Detail: Line(outcome.Detail), Key: outcome.Key}
+	a.h.State().Spare(end)
 	if err != nil {
 		end.Detail = Line(err.Error())
 	}
@@ -179,7 +200,7 @@ func (a *Recorder) ended(id, outcome string, err error) *cluster.EndAct {
 }
 
 // end records how an act ended. A record that cannot be made now waits in the outbox.
-func (a *Recorder) end(id string, actor cluster.Actor, outcome string, err error) {
+func (a *Recorder) end(id string, actor cluster.Actor, outcome Outcome, err error) {
 	w := outboxRecord{End: a.ended(id, outcome, err), Actor: actor}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
@@ -222,14 +243,15 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	began := time.Now().UTC().Format(time.RFC3339)
 	id := a.begin()
 	begin := &cluster.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: cluster.ListOf(act.Kinds...),
-		Detail: Line("begun at " + began + " without a quorum; " + act.Detail)}
+		Detail: Line("begun at " + began + " without a quorum; " + act.Detail), Scope: act.Scope}
+	a.h.State().Spare(&begin.Scope)
 	if err := a.enqueue(outboxRecord{Begin: begin, Actor: act.Actor}); err != nil {
 		err = fmt.Errorf("nothing was done, because it could not be recorded: %w", err)
-		a.ended(id, "", err)
+		a.ended(id, Outcome{}, err)
 		return err
 	}
 	err := f()
-	a.enqueue(outboxRecord{End: a.ended(id, act.Outcome, err), Actor: act.Actor})
+	a.enqueue(outboxRecord{End: a.ended(id, Outcome{Detail: act.Outcome}, err), Actor: act.Actor})
 	return err
 }
 

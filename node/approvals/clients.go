@@ -11,14 +11,8 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// aboutClient reports whether a request is to add, change, resume or enroll a signing client.
-func aboutClient(a cluster.Approval) bool {
-	switch a.Asks().(type) {
-	case *cluster.AddSigningClient, *cluster.ChangeSigningClient, *cluster.ResumeSigningClient, *cluster.IssueClientCode:
-		return true
-	}
-	return false
-}
+// aboutClient reports whether a request is about a signing client.
+func aboutClient(a cluster.Approval) bool { return strings.HasPrefix(a.Object, "signing-client/") }
 
 // clientGrant returns what the signing client of such a request would get.
 func clientGrant(s *cluster.State, a cluster.Approval) (access.Grant, bool) {

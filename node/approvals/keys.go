@@ -30,51 +30,19 @@ func (k Key) Where() string {
 }
 
 // requestedKeys returns the keys that a request names, which its hash covers. Labels that it lacks come from the cluster's records.
-func requestedKeys(s *cluster.State, a cluster.Approval) []Key {
-	var list []Key
-	names := func(slot string, prints ...string) {
-		known := coverage.KeyNames(s.Keys[slot])
-		for _, fp := range prints {
-			absent, _ := s.AbsentKey(slot, fp)
-			list = append(list, Key{slot, cmp.Or(known[fp].Label, absent.Label), cmp.Or(known[fp].Type, absent.Type), fp, false})
+func requestedKeys(s *cluster.State, a cluster.Approval) (list []Key) {
+	if act, begins := a.Asks().(*cluster.BeginAct); begins {
+		for _, k := range act.Keys.Items() {
+			list = append(list, Key{a.Slot, k.Label, s.LastKnown(a.Slot, k.Fingerprint).Type, k.Fingerprint, a.Act == "escrow.recover" || a.Act == "backup.restore"})
 		}
+		return list
 	}
-	switch c := a.Asks().(type) {
-	case *cluster.BeginAct:
-		keys := c.Keys.Items()
-		if len(keys) == 0 {
-			return nil
-		}
-		known := coverage.KeyNames(s.Keys[c.Slot])
-		for _, k := range keys {
-			list = append(list, Key{c.Slot, k.Label, known[k.Fingerprint].Type, k.Fingerprint, c.Act == "escrow.recover" || c.Act == "backup.restore"})
-		}
-	case *cluster.ReleaseKeys:
-		names(c.Slot, c.Keys...)
-	case *cluster.RestoreKeys:
-		names(c.Slot, c.Keys...)
-		for i := range list { // only the node that removed it may still have a record
-			list[i].Label = cmp.Or(list[i].Label, s.Keys[c.Slot][c.Node].Gone[list[i].Fingerprint].Key.Label)
-		}
-	case *cluster.ConfirmLoss:
-		names(c.Slot, c.Keys...)
-	case *cluster.WithdrawDestruction:
-		names(c.Slot, c.Key)
-	case *cluster.SetPurpose:
-		names(c.Slot, c.Key)
-	case *cluster.SetCRL:
-		names(c.Of.Slot, c.Of.Key)
-	case *cluster.RevokeCertificate:
-		names(c.Of.Slot, c.Of.Key)
-	case *cluster.ConfirmCRL:
-		names(c.Of.Slot, c.Of.Key)
-	case *cluster.DestroyKey:
-		names(c.Slot, c.Key)
-		list[0].Label = c.Label
-	default:
-		if keys := a.ClientKeys.Items(); len(keys) > 0 {
-			names(a.Slot, keys...)
-		}
+	known := coverage.KeyNames(s.Keys[a.Slot])
+	for _, fp := range a.Keys() {
+		kept := s.Escrow.Keys[fp]
+		slot := cmp.Or(a.Slot, kept.Slot, s.Escrow.Masters[fp].Slot)
+		last := s.LastKnown(slot, fp)
+		list = append(list, Key{slot, cmp.Or(known[fp].Label, last.Label, kept.Label), last.Type, fp, false})
 	}
 	return list
 }

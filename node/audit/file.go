@@ -29,6 +29,7 @@ const (
 	format        = "keyferry-audit-1"
 	formatReasons = "keyferry-audit-2" // with refusals as codes, which older programs cannot read
 	formatTokens  = "keyferry-audit-3" // with API tokens in actors, likewise
+	formatScopes  = "keyferry-audit-4" // with the slots and keys of entries, likewise
 )
 
 // ParseMoment parses a date or an RFC 3339 time for a filter of the audit log. It returns the zero time if s is
@@ -160,6 +161,8 @@ func (p part) between(since, until time.Time) part {
 // formatOf returns the oldest format that can hold the entries.
 func formatOf(entries []cluster.Entry) string {
 	switch {
+	case slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Scoped }):
+		return formatScopes
 	case slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Actor.Token != "" }):
 		return formatTokens
 	case slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Reason != "" }):

@@ -283,10 +283,7 @@ func (f *syslogFlight) advance(now time.Time) error {
 	}
 	id := f.y.h.State().Cluster.ID
 	for _, e := range entries {
-		message, err := syslogMessage(e, id, SyslogFacilities[f.y.cfg.Facility])
-		if err != nil {
-			return fmt.Errorf("entry %d: %w", e.Seq, err)
-		}
+		message := syslogMessage(e, id, SyslogFacilities[f.y.cfg.Facility])
 		f.conn.SetWriteDeadline(time.Now().Add(f.y.stallTimeout)) // for each entry, not for the batch
 		if err := f.ctx.Err(); err != nil {                       // after the deadline, which the end of ctx changes
 			return err

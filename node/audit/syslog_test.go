@@ -312,15 +312,16 @@ action(type="omfile" file=%[5]q template="line")
 
 func TestSyslogNamesAPIToken(t *testing.T) {
 	e := cluster.Entry{Seq: 1, Time: trailEpoch, Node: "node1", Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, Act: "key.create", Result: cluster.Done}
-	text, err := syslogMessage(e, "c1", SyslogFacilities["local0"])
-	if err != nil || !strings.Contains(text, `apiToken="ci.abcdefgh"`) || !strings.Contains(text, "account/anna with API token ci.abcdefgh: key.create") {
-		t.Errorf("message %q, error %v", text, err)
+	text := syslogMessage(e, "c1", SyslogFacilities["local0"])
+	if !strings.Contains(text, `apiToken="ci.abcdefgh"`) || !strings.Contains(text, "account/anna with API token ci.abcdefgh: key.create") {
+		t.Errorf("message %q", text)
 	}
 }
 
 func TestSyslogMessage(t *testing.T) {
 	e := cluster.Entry{Seq: 7, Time: trailEpoch.Add(123456789), Node: "node1", Actor: cluster.Actor{Kind: cluster.ByConsole, Name: `ro"ot`}, Act: strings.Repeat("long.act", 8),
 		Object: `slot/a]b\c`, Result: cluster.Done, Detail: "Grüße", Hash: strings.Repeat("ab", 32), ActID: "x"}
+	e.Scope = cluster.Scope{Scoped: true, Slots: cluster.ListOf(`a]b\c`, "root ca"), Keys: cluster.ListOf("aa", "bb"), Related: `certificate/CN="x"`}
 	for want, change := range map[uint8]func(*cluster.Entry){
 		severityInfo:    func(e *cluster.Entry) {},
 		severityWarning: func(e *cluster.Entry) { e.Result = cluster.Refused },
@@ -329,10 +330,7 @@ func TestSyslogMessage(t *testing.T) {
 	} {
 		e := e
 		change(&e)
-		text, err := syslogMessage(e, "c1", SyslogFacilities["local0"])
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := syslogMessage(e, "c1", SyslogFacilities["local0"])
 		parsed, err := rfc5424.NewParser().Parse([]byte(text))
 		if err != nil {
 			t.Fatalf("%q: %v", text, err)
@@ -344,6 +342,12 @@ func TestSyslogMessage(t *testing.T) {
 		}
 		if data["seq"] != "7" || data["hash"] != e.Hash || data["actor"] != e.Actor.Name || data["object"] != e.Object || data["detail"] != e.Detail || data["alert"] != e.Alert || data["act"] != e.Act || data["cluster"] != "c1" {
 			t.Errorf("%q has the data %v", text, data)
+		}
+		if data["scoped"] != "true" || data["slots"] != "a]b\\c\troot ca" || data["keys"] != "aa bb" || data["related"] != e.Related {
+			t.Errorf("%q has the scope %v", text, data)
+		}
+		if again, err := m.String(); err != nil || again != text {
+			t.Errorf("the library writes %q as %q: %v", text, again, err)
 		}
 		if !strings.HasPrefix(*m.Message, "\ufeffconsole/ro") {
 			t.Errorf("message %q", *m.Message)

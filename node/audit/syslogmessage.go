@@ -2,13 +2,12 @@ package audit
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
-	"time"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
-	syslog "github.com/leodido/go-syslog/v4"
-	"github.com/leodido/go-syslog/v4/rfc5424"
 )
 
 // SyslogFacilities are the facilities that can be configured, by their names in RFC 5424, section 6.2.1.
@@ -44,13 +43,13 @@ func severityOf(e cluster.Entry) uint8 {
 	return severityInfo
 }
 
-// syslogMessage formats an entry as in RFC 5424. It sets the library's fields directly, because its setters silently drop
-// values that they reject. The library does the escaping.
-func syslogMessage(e cluster.Entry, clusterID string, facility uint8) (string, error) {
-	priority := facility*8 + severityOf(e)
-	at := e.Time.UTC().Truncate(time.Microsecond) // as exact as the format can be
-	app := "keyferry"
-	kind := e.Act[:min(len(e.Act), 32)] // MSGID has 32 characters
+// syslogEscaper escapes the value of a parameter (RFC 5424, section 6.3.3).
+var syslogEscaper = strings.NewReplacer(`"`, `\"`, `\`, `\\`, `]`, `\]`)
+
+// syslogMessage formats an entry as in RFC 5424.
+func syslogMessage(e cluster.Entry, clusterID string, facility uint8) string {
+	at := e.Time.UTC().Format("2006-01-02T15:04:05.999999Z") // as exact as the format can be
+	kind := e.Act[:min(len(e.Act), 32)]                      // MSGID has 32 characters
 	text := fmt.Sprintf("%s%s: %s %s %s", e.Actor, e.Actor.Via(), e.Act, e.Object, e.Result)
 	if e.Detail != "" {
 		text += ": " + e.Detail
@@ -61,15 +60,18 @@ func syslogMessage(e cluster.Entry, clusterID string, facility uint8) (string, e
 	data := map[string]string{
 		"cluster": clusterID, "seq": strconv.FormatUint(e.Seq, 10), "hash": e.Hash, "actorKind": e.Actor.Kind, "actor": e.Actor.Name, "apiToken": e.Actor.Token,
 		"act": e.Act, "object": e.Object, "result": e.Result, "detail": e.Detail, "reason": e.Reason, "values": e.Values, "actID": e.ActID, "alert": e.Alert,
+		"slots": strings.Join(e.Slots.Items(), "\t"), "keys": strings.Join(e.Keys.Items(), " "), "related": e.Related,
 	}
-	for name, value := range data {
-		if value == "" {
-			delete(data, name)
+	if e.Scoped {
+		data["scoped"] = "true"
+	}
+	element := syslogElement
+	for _, name := range slices.Sorted(maps.Keys(data)) {
+		if data[name] != "" {
+			element += " " + name + `="` + syslogEscaper.Replace(data[name]) + `"`
 		}
 	}
-	m := rfc5424.SyslogMessage{Base: syslog.Base{Priority: &priority, Timestamp: &at, Hostname: &e.Node, Appname: &app, MsgID: &kind, Message: &text},
-		Version: 1, StructuredData: &map[string]map[string]string{syslogElement: data}}
-	return m.String()
+	return fmt.Sprintf("<%d>1 %s %s keyferry - %s [%s] %s", facility*8+severityOf(e), at, e.Node, kind, element, text)
 }
 
 // syslogFrame prefixes a message with its length in octets (RFC 5425, section 4.3).

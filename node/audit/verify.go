@@ -213,8 +213,8 @@ func decodeLine(text []byte) (l line, err error) {
 
 // begin reads the header. The owner certificate in it is only compared with the one that was given.
 func (v *verifier) begin(h *header) error {
-	if h.Format != format && h.Format != formatReasons && h.Format != formatTokens {
-		return fmt.Errorf("its format is %.40q; this program reads %q to %q", h.Format, format, formatTokens)
+	if h.Format != format && h.Format != formatReasons && h.Format != formatTokens && h.Format != formatScopes {
+		return fmt.Errorf("its format is %.40q; this program reads %q to %q", h.Format, format, formatScopes)
 	}
 	if len(h.Signers) > maxSigners {
 		return fmt.Errorf("it names %d identities; at most %d are read", len(h.Signers), maxSigners)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -49,9 +50,9 @@ func (a inputs) same(b inputs) bool {
 		return false
 	}
 	s, t := a.state, b.state
-	return s == t || keycache.Shared(a.held, b.held) && keycache.Shared(s.Nodes, t.Nodes) && keycache.Shared(s.Trust, t.Trust) &&
-		keycache.Shared(s.Accepted, t.Accepted) && keycache.Shared(s.Destroyed, t.Destroyed) && reflect.DeepEqual(a.slot, b.slot) &&
-		(keycache.Shared(s.Packages, t.Packages) || reflect.DeepEqual(a.packages, b.packages))
+	return s == t || cow.Same(a.held, b.held) && cow.Same(s.Nodes, t.Nodes) && cow.Same(s.Trust, t.Trust) &&
+		cow.Same(s.Accepted, t.Accepted) && cow.Same(s.Destroyed, t.Destroyed) && reflect.DeepEqual(a.slot, b.slot) &&
+		(cow.Same(s.Packages, t.Packages) || reflect.DeepEqual(a.packages, b.packages))
 }
 
 // Of returns the coverage and its summary. Callers must change nothing in them: they are shared with other callers, and keys share
@@ -137,8 +138,8 @@ func looksSame(a, b []KeyCoverage) bool {
 	var p, q KeyCoverage // the previous pair, whose maps are equal
 	return slices.EqualFunc(a, b, func(x, y KeyCoverage) bool {
 		same := x.Key == y.Key && x.Certs == y.Certs && x.Differ == y.Differ && x.Stuck() == y.Stuck() && (x.Accepted == nil) == (y.Accepted == nil) &&
-			(keycache.Shared(x.Nodes, p.Nodes) && keycache.Shared(y.Nodes, q.Nodes) || maps.Equal(x.Nodes, y.Nodes)) &&
-			(keycache.Shared(x.Reasons, p.Reasons) && keycache.Shared(y.Reasons, q.Reasons) || maps.Equal(x.Reasons, y.Reasons)) &&
+			(cow.Same(x.Nodes, p.Nodes) && cow.Same(y.Nodes, q.Nodes) || maps.Equal(x.Nodes, y.Nodes)) &&
+			(cow.Same(x.Reasons, p.Reasons) && cow.Same(y.Reasons, q.Reasons) || maps.Equal(x.Reasons, y.Reasons)) &&
 			maps.Equal(x.Ways, y.Ways) && maps.EqualFunc(x.Deleted, y.Deleted, slices.Equal)
 		p, q = x, y
 		return same

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // A Census records which nodes hold which keys of a slot. Building one is linear in the keys of all nodes, so the sync engine
@@ -84,7 +85,7 @@ func (c *Census) update(slot cluster.Slot, held map[string]cluster.Inventory) {
 // count stores the keys of one node, and adds those that differ to changed.
 func (c *Census) count(node string, now map[string]cluster.Held, changed map[string]struct{}) {
 	was := c.counted[node]
-	if keycache.Shared(was, now) {
+	if cow.Same(was, now) {
 		return
 	}
 	kept := 0

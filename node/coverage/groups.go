@@ -1,8 +1,7 @@
 package coverage
 
 import (
-	"reflect"
-	"unsafe"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // A Group stands for keys of one slot and type that have the same holders and the same presence on each node. A group of several
@@ -15,7 +14,7 @@ type Group struct {
 // Groups lets a caller visit the nodes once for thousands of keys. It joins the keys that share their Nodes in a Cache.
 func Groups(list []KeyCoverage) (groups []Group) {
 	type likeness struct {
-		nodes   unsafe.Pointer
+		nodes   cow.ID
 		keyType string
 	}
 	index, last, at := map[likeness]int{}, likeness{}, 0
@@ -25,7 +24,7 @@ func Groups(list []KeyCoverage) (groups []Group) {
 			groups = append(groups, Group{k, 1})
 			continue
 		}
-		if like := (likeness{reflect.ValueOf(k.Nodes).UnsafePointer(), k.Key.Type}); like != last {
+		if like := (likeness{cow.IDOf(k.Nodes), k.Key.Type}); like != last {
 			var known bool
 			if at, known = index[like]; !known {
 				at, index[like], groups = len(groups), len(groups), append(groups, Group{KeyCoverage: k})

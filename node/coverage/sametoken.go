@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -63,7 +63,7 @@ type KnownTokens struct {
 }
 
 func (k *KnownTokens) Of(slot cluster.Slot) Tokens {
-	if reflect.ValueOf(k.seats).Pointer() != reflect.ValueOf(slot.Seats).Pointer() || k.mode != slot.Sync.Mode {
+	if !cow.Same(k.seats, slot.Seats) || k.mode != slot.Sync.Mode {
 		k.seats, k.mode, k.same = slot.Seats, slot.Sync.Mode, SameTokens(slot)
 	}
 	return k.same

@@ -40,7 +40,11 @@ func (k *Cards) requestShares(ctx context.Context, actor cluster.Actor, r card.R
 	if err != nil {
 		return a, err
 	}
-	act := acts.Act{Actor: actor, Permission: p, Name: "custody.ask-card", Object: object,
+	var slots []string
+	for _, w := range r.Wanted {
+		slots = append(slots, w.Slot)
+	}
+	act := acts.Act{Actor: actor, Permission: p, Name: "custody.ask-card", Object: object, Scope: cluster.NewScope(slots),
 		Detail: fmt.Sprintf("request number %s to a card of %s, %s", a.Number(), r.Custodian, purpose)}
 	if err := k.c.h.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
 		return card.Asked{}, err

@@ -51,6 +51,7 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 		return results, nil
 	}
 	var unchanged error // of some keys; it is in the act's record and in the results
+	act.Scope = cluster.NewScope(nil, prints...)
 	begin := act.Begin("")
 	if act.Actor.Kind != cluster.ByNode {
 		begin.Keys = cluster.ListOf(acts.KeysOf(k.h.State().Keys[label][k.h.Name()], prints)...)

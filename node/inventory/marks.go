@@ -7,13 +7,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -103,7 +103,7 @@ func (k *markedSlot) set(m mark) {
 
 // saw reports whether keys are those for which nothing is left to do.
 func (k *markedSlot) saw(known map[string]cluster.Held) bool {
-	return reflect.ValueOf(known).Pointer() == reflect.ValueOf(k.seen).Pointer()
+	return cow.Same(known, k.seen)
 }
 
 func (k *markedSlot) covers(h cluster.Held) bool {

@@ -149,7 +149,7 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 		return Created{}, err
 	}
 	var key hsm.Key
-	act.OutcomeOf = func() string { return acts.KeyCreated(keyforms.Fingerprint(key)) }
+	act.Creates = func() string { return keyforms.Fingerprint(key) }
 	act.Claims = []string{keyforms.Claim(hsm.Shown(spec.Label))} // a script may repeat its request on another node
 	err = i.change(ctx, slot, "a key was created", act, func(ctx context.Context) error {
 		if err := i.checkNamesFree(ctx, token, slot, spec); err != nil { // another node may have had the claim until now

@@ -122,6 +122,7 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 		return key, err
 	}
 	act.Detail = fmt.Sprintf("%s key in PIV slot %s, not extractable, on node/%s", s.Kind(), place.Name, i.h.Name())
+	act.Creates = func() string { return keyforms.Fingerprint(key) }
 	err = withManagementKey(d.ManagementKey, func(managementKey []byte) error {
 		create := func() error {
 			return i.change(ctx, slot, "a key was created", act, func(ctx context.Context) error {

@@ -145,6 +145,9 @@ func (d *draft) act(actor cluster.Actor, planned string) (acts.Act, error) {
 	}
 	act := d.record
 	act.Actor, act.Unabridged = actor, true
+	if !d.self {
+		act.Scope = cluster.Scope{Keys: cluster.ListOf(keyforms.Fingerprint(d.signingKey.key)), Related: acts.Line(cluster.RelatedCertificate + d.cert.Subject.String())}
+	}
 	act.Detail = detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}}))
 	act.Outcome = fmt.Sprintf("serial number %x, valid from %s until %s",
 		d.cert.Serial, d.cert.NotBefore.Format(time.RFC3339), d.cert.NotAfter.Format(time.RFC3339))

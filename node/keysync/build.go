@@ -68,7 +68,7 @@ func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(
 		detail += ", digest " + digestOfPlan(receivers, prints)
 	}
 	build := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + slot, Detail: detail,
-		Kinds: y.h.State().KindsOf(slot, prints)}.Begin("")
+		Kinds: y.h.State().KindsOf(slot, prints), Scope: cluster.NewScope(nil, prints...)}.Begin("")
 	if y.h.State().Covers(slot, buildAct) || y.h.State().Covers(slot, "keys.restore") {
 		build.Keys = cluster.ListOf(acts.KeysOf(y.h.State().Keys[slot][y.h.Name()], prints)...)
 		build.Nodes = cluster.ListOf(nodesOf(receivers)...)

@@ -68,7 +68,7 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 		return nil, err
 	}
 	detail := fmt.Sprintf("package %s from %s, %s", s.Header.ID, s.Header.Source, acts.Plural(s.Header.Keys, "key"))
-	begin := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail}
+	begin := importAct(y.h.State(), actor, slot, s.Header.ID, detail)
 	if actor.Kind != cluster.ByNode {
 		state := y.h.State()
 		begin.Kinds = keyforms.Kinds(state, slot, pkg.Content.Keys)
@@ -358,4 +358,10 @@ func (r *importRun) allThere(o hsm.Objects) (refs []hsm.Ref, all bool) {
 		}
 	}
 	return refs, len(found) == len(named)
+}
+
+func importAct(s *cluster.State, actor cluster.Actor, slot, id, detail string) acts.Act {
+	scope := cluster.NewScope(nil, s.Packages[id].Keys...)
+	scope.Related = cluster.RelatedPackage + id
+	return acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail, Scope: scope}
 }

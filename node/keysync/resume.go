@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/journal"
 )
@@ -86,8 +85,7 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 		defer release()
 		pr.Say("continuing the import of package %s, which %s started at %s and which was interrupted", id, h.Actor, h.Began.Format(time.RFC3339))
 		detail := fmt.Sprintf("package %s, interrupted; started by %s", id, h.Actor)
-		resume := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "sync.import", Object: "slot/" + h.Slot, Detail: detail}
-		return y.h.Acts.Do(ctx, resume, func() error {
+		return y.h.Acts.Do(ctx, importAct(y.h.State(), y.h.Self(), h.Slot, id, detail), func() error {
 			s, err := y.files.Get(h.File)
 			if err == nil {
 				err = y.run(ctx, s, h.Actor, pr)

@@ -383,7 +383,7 @@ func (y *engine) send(ctx context.Context, to []string, o buildRequest) error {
 	}
 	job := y.h.Jobs.Start("build", "slot/"+o.slot, y.h.Self(), func(ctx context.Context, pr *acts.Progress) error {
 		build := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot,
-			Detail: what + " for " + receiverNames(o.receivers) + ", by the synchronization settings of the slot"}
+			Detail: what + " for " + receiverNames(o.receivers) + ", by the synchronization settings of the slot", Scope: cluster.NewScope(nil, o.keys...)}
 		return y.h.Acts.Do(ctx, build, func() error {
 			err := y.transferer.build(ctx, y.h.Self(), o, pr)
 			if errors.Is(err, cluster.Conflict) {

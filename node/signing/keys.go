@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -39,7 +39,7 @@ func (n *keyIndex) of(s *cluster.State, slot string) map[string][]cluster.Held {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	have := n.slots[slot]
-	if have.keys == nil || reflect.ValueOf(from).Pointer() != reflect.ValueOf(have.from).Pointer() {
+	if have.keys == nil || !cow.Same(from, have.from) {
 		have = slotIndex{from, map[string][]cluster.Held{}}
 		have.fill()
 		if n.slots == nil || len(n.slots) >= maxCachedSlots {

@@ -2,12 +2,12 @@ package signing
 
 import (
 	"crypto/x509"
-	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 	"golang.org/x/time/rate"
 )
 
@@ -48,7 +48,7 @@ type clientState struct {
 const minQueryLimit = 60_000
 
 func (i *index) fits(s *cluster.State) bool {
-	return i != nil && reflect.ValueOf(i.from).Pointer() == reflect.ValueOf(s.SigningClients).Pointer()
+	return i != nil && cow.Same(i.from, s.SigningClients)
 }
 
 // of returns the index of a state, or of a later one.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // A Cache evaluates the keys of successive states, and reads only the copies that have changed. The zero Cache is ready to use. It is
@@ -47,9 +48,9 @@ func (c *Cache) OfKeys(s *cluster.State) []Key {
 
 // sameInputs reports whether two states share all that the verdicts on keys depend on.
 func sameInputs(a, b *cluster.State) bool {
-	return a == b || keycache.Shared(a.Keys, b.Keys) && keycache.Shared(a.Backup.Keys, b.Backup.Keys) && keycache.Shared(a.Nodes, b.Nodes) &&
-		keycache.Shared(a.Slots, b.Slots) && keycache.Shared(a.Accepted, b.Accepted) && keycache.Shared(a.Destroyed, b.Destroyed) &&
-		keycache.Shared(a.Vanished, b.Vanished) && keycache.Shared(a.Backup.Tested, b.Backup.Tested) && a.Backup.Cards.Lacking() == b.Backup.Cards.Lacking() &&
+	return a == b || cow.Same(a.Keys, b.Keys) && cow.Same(a.Backup.Keys, b.Backup.Keys) && cow.Same(a.Nodes, b.Nodes) &&
+		cow.Same(a.Slots, b.Slots) && cow.Same(a.Accepted, b.Accepted) && cow.Same(a.Destroyed, b.Destroyed) &&
+		cow.Same(a.Vanished, b.Vanished) && cow.Same(a.Backup.Tested, b.Backup.Tested) && a.Backup.Cards.Lacking() == b.Backup.Cards.Lacking() &&
 		Opens(a) == Opens(b) && Possible(a) == Possible(b) && a.Backup.Code.Set.Equal(b.Backup.Code.Set) && a.Backup.Cards.Set.Equal(b.Backup.Cards.Set)
 }
 

@@ -10,9 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/auditlog"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -29,7 +27,7 @@ type Event struct {
 func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 	list := slices.Concat(copyEvents(s, k), packageEvents(s, k))
 	for _, e := range auditlog.Last(s, limit, entryMatcher(k)) {
-		event := Event{Time: e.Time, What: strings.TrimSuffix(words.ActWord(e.Act), " on a node") + " on " + e.Node,
+		event := Event{Time: e.Time, What: words.ActWord(e.Act) + " on " + e.Node,
 			Path: paths.AuditEntry(e.Seq), By: e.Actor.String()}
 		if what := signedWords(e, k); what != "" {
 			event.What = what + " on " + e.Node
@@ -45,51 +43,34 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 
 // signedWords names the certificate that a CA key has signed or revoked for another key. It is empty for other entries.
 func signedWords(e cluster.Entry, k *coverage.KeyCoverage) string {
-	about, parts := issuing.PartsIn(e.Act, e.Detail)
-	name := func(subject, verb string) string {
-		if subject == "" || subject == "empty" || subject == "not known" {
-			return "Certificate of another key " + verb
-		}
-		return "Certificate for " + subject + " " + verb
+	subject, signed := strings.CutPrefix(e.Related, cluster.RelatedCertificate)
+	if keys := e.Keys.Items(); e.Scoped {
+		signed = signed && keys[len(keys)-1] == k.Key.Fingerprint
+	} else {
+		subject, signed = legacySubject(e, k)
+	}
+	verb := " signed"
+	if e.Act == "certificate.revoke" {
+		verb = " revoked"
 	}
 	switch {
-	case e.Act == "certificate.revoke": // it names the key of the CA
-		_, subject, _ := strings.Cut(e.Detail, ", subject ")
-		return name(subject, "revoked")
-	case e.Act != "certificate.issue" || strings.Contains(about, "fingerprint "+acts.Short(k.Key.Fingerprint)):
+	case !signed:
 		return ""
+	case subject == "":
+		return "Certificate of another key" + verb
 	}
-	if i := slices.IndexFunc(parts, func(p issuing.Part) bool { return p.Name == "Subject" }); i >= 0 {
-		return name(parts[i].Values[0], "signed")
-	}
-	return name("", "signed")
+	return "Certificate for " + subject + verb
 }
 
-// entryMatcher selects the audit entries that name a key, and gets the newest first. The end of a creation has the fingerprint. Where
-// it has none, as from an older program, the creation is the last one with the key's names that began before the key was seen.
+// entryMatcher selects the audit entries about a key, and gets the newest first. Transfers have events of their own.
 func entryMatcher(k *coverage.KeyCoverage) func(cluster.Entry) bool {
-	slot, short, label := "slot/"+k.Slot, acts.Short(k.Key.Fingerprint), fmt.Sprintf(" key %q, ", k.Key.Label)
-	found, unidentified := false, map[string]bool{} // the latter by act
+	legacy, slot := legacyMatcher(k), "slot/"+k.Slot
 	return func(e cluster.Entry) bool {
-		switch {
-		case e.Object == slot && e.Act == "key.create":
-			switch {
-			case found:
-				return false
-			case e.Result != cluster.Started && e.ActID != "":
-				found = e.Detail == acts.KeyCreated(k.Key.Fingerprint)
-				unidentified[e.ActID] = e.Result == cluster.Done && !strings.HasPrefix(e.Detail, acts.KeyCreatedPrefix)
-			case e.ActID != "" && !unidentified[e.ActID] || e.Time.After(k.Since):
-			case strings.Contains(e.Detail, label+"ID "):
-				found = strings.Contains(e.Detail, label+"ID "+k.Key.ID+",")
-			default:
-				found = strings.Contains(e.Detail, label) && k.Since.Sub(e.Time) < time.Hour
-			}
-			return found
-		case e.Object == slot, e.Act == "certificate.issue": // a CA also signs for keys in other slots
-			return strings.Contains(e.Detail, short)
+		if !e.Scoped {
+			return legacy(e)
 		}
-		return false
+		here := e.Object == slot && e.Act != "sync.build" && e.Act != "sync.import"
+		return (here || e.Act == "certificate.issue") && slices.Contains(e.Keys.Items(), k.Key.Fingerprint) // a CA also signs in other slots
 	}
 }
 

@@ -1,10 +1,13 @@
 package keylist
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -33,6 +36,38 @@ func TestHistoryHasOnlyTheKeysOwnCreation(t *testing.T) {
 		k := &coverage.KeyCoverage{Slot: "s", Key: coverage.KeyName{Fingerprint: c.fingerprint, Label: c.label, ID: "01"}, Since: c.since}
 		if got := History(s, k, 10); len(got) != 1 || got[0].What != "Key created on "+c.node {
 			t.Errorf("key %s: %+v", c.fingerprint, got)
+		}
+	}
+}
+
+func TestHistoryReadsNoDetail(t *testing.T) {
+	s := &cluster.State{}
+	for i, e := range []struct {
+		act, slot, related string
+		keys               []string
+	}{
+		{"key.create", "ca", "", []string{"root"}},
+		{"certificate.issue", "ca", "", []string{"root"}},
+		{"certificate.issue", "web", "certificate/CN=www", []string{"leaf", "root"}},
+		{"certificate.issue", "ca", "certificate/", []string{"root"}},
+		{"certificate.revoke", "ca", "certificate/CN=www", []string{"root"}},
+		{"key.rename", "ca", "", []string{"other"}},
+	} {
+		s.Audit = append(s.Audit, cluster.Entry{Time: time.Unix(int64(i), 0), Node: "n", Act: e.act, Object: "slot/" + e.slot, Result: cluster.Done,
+			Detail: "root leaf, subject x", Scope: cluster.Scope{Scoped: true, Keys: cluster.ListOf(e.keys...), Related: e.related}})
+	}
+	own := words.ActWord("certificate.issue") + " on n"
+	for name, want := range map[string][]string{
+		"ca/root":  {"Certificate for CN=www revoked on n", "Certificate of another key signed on n", "Certificate for CN=www signed on n", own, "Key created on n"},
+		"web/leaf": {own},
+	} {
+		slot, key, _ := strings.Cut(name, "/")
+		var got []string
+		for _, e := range History(s, &coverage.KeyCoverage{Slot: slot, Key: coverage.KeyName{Fingerprint: key}}, 10) {
+			got = append(got, e.What)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
 }

@@ -5,10 +5,10 @@ package keycache
 import (
 	"iter"
 	"maps"
-	"reflect"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // A Table has one row for each key of a slot. It is not safe for concurrent use.
@@ -81,7 +81,7 @@ func changes(before, after map[string]cluster.Inventory) map[string]struct{} {
 	changed := map[string]struct{}{}
 	for node, inv := range after {
 		old := before[node].Keys
-		if Shared(old, inv.Keys) {
+		if cow.Same(old, inv.Keys) {
 			continue
 		}
 		if len(old) == 0 { // the copies need not be read for this
@@ -119,9 +119,4 @@ func addAll(changed map[string]struct{}, keys map[string]cluster.Held) {
 	for fp := range keys {
 		changed[fp] = struct{}{}
 	}
-}
-
-// Shared reports whether a and b are the same map. If they are part of states, they then have the same contents.
-func Shared[V any](a, b map[string]V) bool {
-	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer()
 }

@@ -56,7 +56,8 @@ func (c *change) planStorePublic(der []byte, n names) (plan, error) {
 	}
 	to := k.names()
 	to.public = cmp.Or(n.label, to.public)
-	p, err := c.planNames(k, to, acts.Act{Name: "certificate.change", Detail: fmt.Sprintf("the public key of %s is stored as %q", k, hsm.Shown(to.public))})
+	p, err := c.planNames(k, to, acts.Act{Name: "certificate.change", Scope: cluster.NewScope(nil, k.fingerprint),
+		Detail: fmt.Sprintf("the public key of %s is stored as %q", k, hsm.Shown(to.public))})
 	run := p.run
 	p.run = func(ctx context.Context, act string) ([]p11client.Object, error) {
 		objects, err := run(ctx, act)

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -63,7 +64,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 		acts.AwaitState(ctx, o.h.Cluster, claimTimeout, func(s *cluster.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
 		var objects []p11client.Object
 		ran := false
-		err = o.record(ctx, client, p.acts, p.claims, func() string { return outcomeOf(p.acts, objects) }, func(act string) error {
+		err = o.record(ctx, client, p.acts, p.claims, func() acts.Outcome { return outcomeOf(p.acts, objects) }, func(act string) error {
 			now, err := p, error(nil)
 			if len(p.claims) > 0 { // only now is it certain that no other node changes the inputs of the guards
 				now, err = c.confirm(ctx, p, act, planner)
@@ -91,7 +92,7 @@ func (c *change) confirm(ctx context.Context, p plan, act string, planner func(*
 		return p, busy("%s is behind the other nodes", c.node)
 	}
 	next, err := c.o.begin(ctx, c.client)
-	if err != nil || next.objectIndex == c.objectIndex && c.valid(next.state, next.client) && sameMap(next.state.SigningClients, c.state.SigningClients) {
+	if err != nil || next.objectIndex == c.objectIndex && c.valid(next.state, next.client) && cow.Same(next.state.SigningClients, c.state.SigningClients) {
 		return p, err
 	}
 	now, err := planner(next)
@@ -102,7 +103,7 @@ func (c *change) confirm(ctx context.Context, p plan, act string, planner func(*
 }
 
 // record runs f within the listed acts of a client. The last act holds the claims, and has the outcome.
-func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list actList, claims []string, outcome func() string,
+func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list actList, claims []string, outcome func() acts.Outcome,
 	f func(act string) error) error {
 	if len(list) == 0 {
 		return f("")
@@ -114,15 +115,15 @@ func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list
 		return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return o.record(ctx, client, list[1:], claims, outcome, f) })
 	}
 	begin.Claims = cluster.ListOf(claims...)
-	return o.h.Acts.DoWithOutcome(ctx, client.Actor(), begin, outcome, func() error { return f(begin.ID) })
+	return o.h.Acts.Run(ctx, client.Actor(), begin, outcome, func() error { return f(begin.ID) })
 }
 
-// outcomeOf returns the detail of the success record of a change that has returned objects.
-func outcomeOf(list actList, objects []p11client.Object) string {
+// outcomeOf returns the success record of a change that has returned objects.
+func outcomeOf(list actList, objects []p11client.Object) acts.Outcome {
 	if list[len(list)-1].Name != "key.create" || len(objects) == 0 {
-		return ""
+		return acts.Outcome{}
 	}
-	return acts.KeyCreated(objects[0].Ref)
+	return acts.Created(objects[0].Ref)
 }
 
 // begin lists the token again, because its references are stale after a restart of its module.

@@ -100,7 +100,8 @@ func (o *Objects) applyFreezes(ctx context.Context, slot string, token *hsm.Toke
 	}
 	orders := o.h.State().Keys[slot][o.h.Name()].Freezing
 	act := acts.Act{Actor: o.h.Self(), Permission: cluster.MaySynchronize, Name: "key.freeze-here", Object: "slot/" + slot,
-		Detail: fmt.Sprintf("%s, as ordered for all nodes: %s", acts.Plural(len(fingerprints), "key"), strings.Join(fingerprints, " "))}
+		Detail: fmt.Sprintf("%s, as ordered for all nodes: %s", acts.Plural(len(fingerprints), "key"), strings.Join(fingerprints, " ")),
+		Scope:  cluster.NewScope(nil, fingerprints...)}
 	return o.h.Acts.Do(ctx, act, func() error {
 		failed := o.freezeOnToken(ctx, slot, token, fingerprints)
 		return o.reportDone(ctx, slot, failed, func(listed hsm.Objects) (done []uint64, left string) {

@@ -2,7 +2,6 @@ package objects
 
 import (
 	"cmp"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/signing"
 )
@@ -35,12 +35,8 @@ func (o *Objects) view(s *cluster.State, client cluster.SigningClient, st *objec
 func (v *view) valid(s *cluster.State, c cluster.SigningClient) bool {
 	was := v.state
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
-		sameMap(s.Keys[c.Slot], was.Keys[c.Slot]) && sameMap(s.Slots, was.Slots) && sameMap(s.Trust, was.Trust) &&
-		sameMap(s.Destroyed, was.Destroyed) && sameMap(s.Escrow.Masters, was.Escrow.Masters)
-}
-
-func sameMap[V any](a, b map[string]V) bool {
-	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
+		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) &&
+		cow.Same(s.Destroyed, was.Destroyed) && cow.Same(s.Escrow.Masters, was.Escrow.Masters)
 }
 
 // inventories returns the reports of all nodes on the slot.

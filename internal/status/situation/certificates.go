@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 )
@@ -124,7 +125,7 @@ type certificatesCache struct {
 func (c *certificatesCache) of(s *cluster.State) certifiedKeys {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.keys != nil && keycache.Shared(s.Keys, c.held) {
+	if c.keys != nil && cow.Same(s.Keys, c.held) {
 		return c.keys
 	}
 	tables, keys := map[string]*keycache.Table[certifiedKey]{}, certifiedKeys{}
@@ -134,7 +135,7 @@ func (c *certificatesCache) of(s *cluster.State) certifiedKeys {
 			table = &keycache.Table[certifiedKey]{Add: (*certifiedKey).add, Finish: (*certifiedKey).finish,
 				Compare: func(a, b *certifiedKey) int { return cmp.Compare(a.fingerprint, b.fingerprint) }}
 		}
-		if tables[slot], keys[slot] = table, c.keys[slot]; !keycache.Shared(held, c.held[slot]) {
+		if tables[slot], keys[slot] = table, c.keys[slot]; !cow.Same(held, c.held[slot]) {
 			keys[slot] = slices.DeleteFunc(slices.Clone(table.Rows(held)), func(k *certifiedKey) bool { return k.label == "" })
 		}
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/keys/keycache"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -139,7 +139,7 @@ type identitiesCache struct {
 func (c *identitiesCache) of(nodes map[string]cluster.Node) (ends map[string]time.Time, unnamed map[string]string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !keycache.Shared(nodes, c.nodes) {
+	if !cow.Same(nodes, c.nodes) {
 		c.nodes, c.ends, c.unnamed = nodes, map[string]time.Time{}, map[string]string{}
 		for name, n := range nodes {
 			if pic, err := x509.ParseCertificate(n.Identity); err == nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	model "github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/internal/keys/keycache"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -307,11 +307,11 @@ func TestSourceShares(t *testing.T) {
 		}
 	}
 	before := seen[0].Coverage
-	if !keycache.Shared(before[0].Nodes, before[9].Nodes) || !keycache.Shared(before[0].Reasons, before[9].Reasons) {
+	if !cow.Same(before[0].Nodes, before[9].Nodes) || !cow.Same(before[0].Reasons, before[9].Reasons) {
 		t.Error("keys with the same holders have maps of their own")
 	}
 	h.s = model.WithKey(h.s, model.Slot(1), "node1", model.Key(model.Slot(1), 10, h.now))
-	if after := source.Complete(h.look).Coverage; len(after) != 21 || !keycache.Shared(after[0].Nodes, before[0].Nodes) {
+	if after := source.Complete(h.look).Coverage; len(after) != 21 || !cow.Same(after[0].Nodes, before[0].Nodes) {
 		t.Errorf("%d keys, or the first slot was compared again", len(after))
 	}
 }

@@ -186,7 +186,7 @@ var actWords = map[string]string{
 	"key.create":           "Key created",
 	"key.try-management":   "Management key checked",
 	"key.import":           "Private key imported from a file",
-	"key.rename":           "Key renamed on a node",
+	"key.rename":           "Key renamed",
 
 	"certificate.issue":   "Certificate created",
 	"certificate.request": "Certificate requested",
@@ -210,9 +210,9 @@ var actWords = map[string]string{
 	"certificate.report":  "Change of a certificate reported",
 
 	"key.remove-here":  "Key removed from a node",
-	"key.destroy-here": "Key destroyed on a node",
+	"key.destroy-here": "Key destroyed",
 	"key.protect":      "Key protected by its domain",
-	"key.seal":         "Key made non-extractable on a node",
+	"key.seal":         "Key made non-extractable",
 	"data.take":        "Data objects copied from another node",
 	"certs.take":       "Certificates without a key copied from another node",
 

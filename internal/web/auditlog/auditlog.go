@@ -30,7 +30,7 @@ type Filter struct {
 	Since  time.Time
 	Until  time.Time
 
-	transfers *transfers // see In
+	keys *keySearch // see In
 }
 
 // NewFilter returns the filter of an API request. Its errors are for the caller.
@@ -89,11 +89,11 @@ func (f Filter) Matches(e cluster.Entry, extra string) bool {
 		f.Node != "" && e.Node != f.Node, f.Act != "" && e.Act != f.Act, f.Alerts && e.Alert == "",
 		!f.Since.IsZero() && e.Time.Before(f.Since), !f.Until.IsZero() && e.Time.After(f.Until):
 		return false
-	case f.Text == "", f.transfers.include(e, extra):
+	case f.Text == "", f.keys.finds(e, extra):
 		return true
 	}
 	all := strings.Join([]string{e.Act, words.ActWord(e.Act), e.Object, e.Detail, words.Detail(e.Act, e.Detail), extra,
-		e.Node, e.Actor.String(), e.Actor.Token}, "\n")
+		e.Node, e.Actor.String(), e.Actor.Token, e.Related, strings.Join(e.Slots.Items(), "\n")}, "\n")
 	return strings.Contains(strings.ToLower(all), strings.ToLower(f.Text))
 }
 

@@ -1,6 +1,7 @@
 package auditlog
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +23,9 @@ func Last(s *cluster.State, limit int, matches func(cluster.Entry) bool) (list [
 		found := shown != listed && matches(*e)
 		if found {
 			hit := s.Audit[shown]
-			hit.Detail = e.Detail
+			if hit.Detail = e.Detail; hit.Detail == "" && e.ActID != "" {
+				_, hit.Detail = Beginning(s.Audit[:i], e.ActID)
+			}
 			list = append(list, hit)
 		}
 		if e.ActID != "" && e.Result != cluster.Started {
@@ -45,41 +48,43 @@ func Beginning(older []cluster.Entry, id string) (time.Time, string) {
 	return time.Time{}, ""
 }
 
-// transfers are the packages with a key that a filter's text names. Their audit entries only count the keys.
-type transfers struct{ packages map[string]bool }
+// A keySearch finds the entries about the keys that a filter's text names.
+type keySearch struct {
+	state    *cluster.State
+	text     string          // in lower case
+	packages map[string]bool // those with such a key; an entry has only their first keys
+}
 
-// In returns a filter that also selects the transfers of the keys that its text names, as far as s has the records of their packages.
+// In returns a filter that also selects the entries about the keys that its text names by label, ID or fingerprint.
 func (f Filter) In(s *cluster.State) Filter {
 	if f.Text == "" {
 		return f
 	}
-	const minDigits = 8
-	text := strings.ToLower(f.Text)
-	f.transfers = &transfers{map[string]bool{}}
+	f.keys = &keySearch{s, strings.ToLower(f.Text), map[string]bool{}}
 	for id, p := range s.Packages {
-		source, destroyed := s.Keys[p.Slot][p.Source], len(s.Destroyed) > 0
-		f.transfers.packages[id] = slices.ContainsFunc(p.Keys, func(fp string) bool {
-			key, held := source.Keys[fp]
-			if !held {
-				key = source.Gone[fp].Key
-			}
-			if key.Fingerprint == "" && destroyed {
-				d, _ := s.Destruction(p.Slot, fp)
-				key = d.Key
-			}
-			return len(text) >= minDigits && strings.HasPrefix(fp, text) || key.ID == text || strings.Contains(strings.ToLower(key.Label), text)
-		})
+		f.keys.packages[id] = f.keys.names(p.Slot, p.Keys)
 	}
 	return f
 }
 
-// include reports whether an entry is about one of the packages. An import names its package only in the detail of its beginning.
-func (t *transfers) include(e cluster.Entry, extra string) bool {
-	if t == nil {
+func (k *keySearch) names(slot string, fingerprints []string) bool {
+	const minDigits = 8
+	return slices.ContainsFunc(fingerprints, func(fp string) bool {
+		key := k.state.LastKnown(slot, fp)
+		return len(k.text) >= minDigits && strings.HasPrefix(fp, k.text) || key.ID == k.text || strings.Contains(strings.ToLower(key.Label), k.text)
+	})
+}
+
+func (k *keySearch) finds(e cluster.Entry, extra string) bool {
+	if k == nil {
 		return false
 	}
-	if id, ok := strings.CutPrefix(e.Object, "package/"); ok {
-		return t.packages[id]
+	if id, ok := strings.CutPrefix(cmp.Or(e.Related, e.Object), cluster.RelatedPackage); ok && k.packages[id] {
+		return true
 	}
-	return e.Act == "sync.import" && slices.ContainsFunc(strings.Fields(e.Detail+" "+extra), func(word string) bool { return t.packages[word] })
+	if !e.Scoped { // an import names its package only in the detail of its beginning
+		return e.Act == "sync.import" && slices.ContainsFunc(strings.Fields(e.Detail+" "+extra), func(word string) bool { return k.packages[word] })
+	}
+	keys := e.Keys.Items()
+	return len(keys) > 0 && slices.ContainsFunc(e.Slots.Items(), func(slot string) bool { return k.names(slot, keys) })
 }
