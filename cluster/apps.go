@@ -72,12 +72,12 @@ func (r Restart) validate() error {
 type Run struct {
 	Time   time.Time `json:"time"`
 	OK     bool      `json:"ok"`
-	Detail string    `json:"detail,omitempty"` // why it failed
-	Reason string    `json:"reason,omitempty"` // why it was restarted
-	Did    string    `json:"did,omitempty"`    // what was tried, such as "systemd unit ejbca.service"
-	Took   int       `json:"took,omitempty"`   // milliseconds
-	Try    int       `json:"try,omitempty"`    // the number of the attempt, from 1; 0 if there was none
-	Tries  int       `json:"tries,omitempty"`  // the maximum number of attempts
+	Detail string    `json:"detail,omitempty" isolation:"message"` // why it failed
+	Reason string    `json:"reason,omitempty"`                     // why it was restarted
+	Did    string    `json:"did,omitempty"`                        // what was tried, such as "systemd unit ejbca.service"
+	Took   int       `json:"took,omitempty"`                       // milliseconds
+	Try    int       `json:"try,omitempty"`                        // the number of the attempt, from 1; 0 if there was none
+	Tries  int       `json:"tries,omitempty"`                      // the maximum number of attempts
 }
 
 // PutApp makes an application, or changes one.

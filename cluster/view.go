@@ -147,10 +147,11 @@ func (a App) Conceal(h access.Hidden) (App, bool) {
 	if slices.ContainsFunc(a.Slots, h.Slot) {
 		a.Slots, a.Runs = slices.DeleteFunc(slices.Clone(a.Slots), h.Slot), maps.Clone(a.Runs)
 		for node, r := range a.Runs {
-			r.Reason, r.Detail = "", h.Redact(r.Detail)
+			r.Reason = ""
 			a.Runs[node] = r
 		}
 	}
+	a.Runs = access.Shown(h, a.Runs)
 	return a, !h.Objects["app/"+a.Name]
 }
 

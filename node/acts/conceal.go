@@ -19,7 +19,7 @@ func (j Job) Conceal(h access.Hidden) (Job, bool) {
 		j.Done, j.Total = len(openings), len(openings)
 	}
 	j.Report, j.Openings = report, openings
-	j.Log = slices.DeleteFunc(slices.Clone(j.Log), func(l JobLine) bool { return h.NamesSlot(l.Text) })
+	j.Log = access.Shown(h, slices.DeleteFunc(slices.Clone(j.Log), func(l JobLine) bool { return h.NamesSlot(l.Text) }))
 	if j.Error = h.Redact(j.Error); j.Kind == "drill" { // its progress counts and names the keys of all slots
 		j.Log, j.Done, j.Total = []JobLine{}, 0, 0
 		if j.Error != "" {

@@ -60,7 +60,7 @@ func (j Job) Work() string {
 // JobLine is one line of a job's log.
 type JobLine struct {
 	Time time.Time `json:"time"`
-	Text string    `json:"text"`
+	Text string    `json:"text" isolation:"message"`
 }
 
 // States of a job.
