@@ -362,5 +362,18 @@ func TestStaleReference(t *testing.T) {
 		if _, err := tok.Seal(t.Context(), []hsm.Key{k}); !errors.Is(err, hsm.Stale) {
 			t.Errorf("sealing it: %v", err)
 		}
+		live, calls := tok.Live(k), 0
+		if _, err := live.Sign(rand.Reader, d[:], crypto.SHA256); err != nil {
+			t.Errorf("signing with a live key: %v", err)
+		}
+		err = live.Use(t.Context(), func(_ *hsm.Token, found hsm.Key) error {
+			if calls++; found.Ref == k.Ref {
+				t.Error("the new reference was not kept")
+			}
+			return hsm.Stale
+		})
+		if calls != 2 || !errors.Is(err, hsm.Stale) {
+			t.Errorf("a key that stays stale: %d calls, %v", calls, err)
+		}
 	})
 }

@@ -3,12 +3,9 @@ package identity
 import (
 	"bytes"
 	"context"
-	"crypto"
 	"crypto/ecdh"
 	"errors"
 	"fmt"
-	"io"
-	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
 )
@@ -37,12 +34,8 @@ func IsTransport(id []byte) bool {
 // A Key is one of a node's own keys on a token. References to objects end with each restart of a
 // module; a Key finds its object again.
 type Key struct {
-	token  *hsm.Token
-	id     string
-	public crypto.PublicKey
-
-	mu  sync.Mutex
-	key hsm.Key
+	*hsm.LiveKey
+	id string
 }
 
 // FindKey looks a key up by its CKA_ID.
@@ -71,49 +64,10 @@ func EnsureKey(ctx context.Context, token *hsm.Token, id, curve string, usage hs
 	if k.Curve != curve || k.Public == nil {
 		return nil, fmt.Errorf("key %s on token %s is not a key pair on %s", id, token.Serial, curve)
 	}
-	public, err := k.PublicKey()
-	if err != nil {
-		return nil, err
+	if _, err := k.PublicKey(); err != nil {
+		return nil, fmt.Errorf("key %s: %w", id, err)
 	}
-	return &Key{token: token, id: id, public: public, key: k}, nil
-}
-
-func (h *Key) current() hsm.Key {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.key
-}
-
-// use runs f with the key, and once more when the module was restarted meanwhile.
-func (h *Key) use(f func(hsm.Key) error) error {
-	err := f(h.current())
-	if !errors.Is(err, hsm.Stale) {
-		return err
-	}
-	k, err := FindKey(context.Background(), h.token, h.id)
-	if err != nil {
-		return err
-	}
-	h.mu.Lock()
-	h.key = k
-	h.mu.Unlock()
-	return f(k)
-}
-
-// Public implements crypto.Signer.
-func (h *Key) Public() crypto.PublicKey { return h.public }
-
-// Sign implements crypto.Signer.
-func (h *Key) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) (signature []byte, err error) {
-	err = h.use(func(k hsm.Key) error {
-		s, err := h.token.Signer(k)
-		if err != nil {
-			return err
-		}
-		signature, err = s.Sign(rand, digest, opts)
-		return err
-	})
-	return signature, err
+	return &Key{token.Live(k), id}, nil
 }
 
 // An Exchanger is a Key as an ecdh.KeyExchanger.
@@ -124,7 +78,11 @@ type Exchanger struct {
 
 // Exchanger returns an EC key for key agreement; see hsm.Token.Agreement for what it must not be used for.
 func (h *Key) Exchanger() (*Exchanger, error) {
-	e, err := h.token.Agreement(h.current())
+	var e ecdh.KeyExchanger
+	err := h.Use(context.Background(), func(t *hsm.Token, k hsm.Key) (err error) {
+		e, err = t.Agreement(k)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -136,8 +94,8 @@ func (h *Exchanger) PublicKey() *ecdh.PublicKey { return h.public }
 func (h *Exchanger) Curve() ecdh.Curve          { return h.public.Curve() }
 
 func (h *Exchanger) ECDH(peer *ecdh.PublicKey) (secret []byte, err error) {
-	err = h.use(func(k hsm.Key) error {
-		e, err := h.token.Agreement(k)
+	err = h.Use(context.Background(), func(t *hsm.Token, k hsm.Key) error {
+		e, err := t.Agreement(k)
 		if err != nil {
 			return err
 		}

@@ -253,18 +253,16 @@ func (i *Issuing) markAwaitingCertificate(ctx context.Context, slot string, toke
 	}
 }
 
-// adapt applies one adaptation to the token.
+// adapt applies one adaptation to the token. The signature before it may have restarted the module of a TPM.
 func adapt(ctx context.Context, token *hsm.Token, a hsm.Adaptation) error {
-	changed, err := token.Adapt(ctx, []hsm.Adaptation{a})
-	if errors.Is(err, hsm.Stale) { // a signature on a TPM may need a restart
-		if a.Key.Ref, err = token.FindAgain(ctx, a.Key); err == nil {
-			changed, err = token.Adapt(ctx, []hsm.Adaptation{a})
+	return token.Live(a.Key).Use(ctx, func(token *hsm.Token, key hsm.Key) error {
+		a.Key = key
+		changed, err := token.Adapt(ctx, []hsm.Adaptation{a})
+		if err == nil && changed[0].Err != nil {
+			err = changed[0].Err
 		}
-	}
-	if err == nil && changed[0].Err != nil {
-		err = changed[0].Err
-	}
-	return err
+		return err
+	})
 }
 
 func clipped(s string, most int) string {

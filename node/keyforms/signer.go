@@ -1,11 +1,8 @@
 package keyforms
 
 import (
-	"context"
 	"crypto"
 	"crypto/rsa"
-	"errors"
-	"io"
 	"math"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -36,32 +33,10 @@ func Signer(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
 // CertificateSigner is Signer for certificates, which Keyferry also verifies on the other curves of package pubkey. It finds the key
 // again if the module restarts before the signature, as a module that caches its objects does automatically.
 func CertificateSigner(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
-	signer, err := anyCurveSigner(token, key)
-	if err != nil {
+	if _, err := anyCurveSigner(token, key); err != nil {
 		return nil, err
 	}
-	return retryingSigner{signer, token, key}, nil
-}
-
-type retryingSigner struct {
-	crypto.Signer
-	token *hsm.Token
-	key   hsm.Key
-}
-
-func (s retryingSigner) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
-	signature, err := s.Signer.Sign(rand, digest, opts)
-	if !errors.Is(err, hsm.Stale) {
-		return signature, err
-	}
-	if s.key.Ref, err = s.token.FindAgain(context.Background(), s.key); err != nil {
-		return nil, err
-	}
-	again, err := s.token.Signer(s.key)
-	if err != nil {
-		return nil, err
-	}
-	return again.Sign(rand, digest, opts)
+	return token.Live(key), nil
 }
 
 func anyCurveSigner(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {

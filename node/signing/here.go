@@ -136,15 +136,10 @@ func (s *Signing) use(ctx context.Context, c cluster.SigningClient, t target, f 
 		return tryElsewhereError{errMissing}
 	}
 	shelf := s.cacheFor(c.Slot)
-	var known *tokenListing
-	for range 2 {
-		if known, err = shelf.get(ctx, token, known); err != nil {
-			break
-		}
-		err = f(token, known.keys()[t.Fingerprint])
-		if !errors.Is(err, hsm.Stale) && !errors.Is(err, hsm.NoKey) && !errors.Is(err, errBadSignature) {
-			break
-		}
+	known, err := shelf.get(ctx, token, nil)
+	if err == nil {
+		relist := func() (*tokenListing, error) { return shelf.get(ctx, token, known) }
+		err = hsm.RetryStale(known, relist, func(l *tokenListing) error { return f(token, l.keys()[t.Fingerprint]) }, hsm.NoKey, errBadSignature)
 	}
 	return s.failure(c, t, err)
 }
