@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/audit"
@@ -131,7 +132,7 @@ type Node struct {
 	entrance  *Entrance
 	codes     *startCodes
 	unsealing sync.Mutex // one try at a time
-	tries     unsealAttempts
+	tries     guess.Record
 
 	behind  bool // see datadir.Report
 	resumed bool // it was a member before it started

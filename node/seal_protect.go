@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodekey"
 )
@@ -66,21 +67,20 @@ func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by cluster.Actor
 		}
 		return n.resume(ctx)
 	}
-	if left := time.Until(n.tries.until); left > 0 {
+	if left := time.Until(n.tries.Until); left > 0 {
 		return acts.Refuse("too many wrong passphrases: wait %d seconds", int(math.Ceil(left.Seconds())))
 	}
 	err := n.sealer.Unseal(passphrase)
 	if errors.Is(err, nodekey.ErrPassphrase) {
-		n.tries.wrong++
-		n.tries.until = time.Now().Add(n.tries.wait())
-		n.log.Warn("a wrong passphrase was entered for the node key", "wrong in a row", n.tries.wrong)
+		n.tries = unsealRule.Next(n.tries, time.Now())
+		n.log.Warn("a wrong passphrase was entered for the node key", "wrong in a row", n.tries.Count)
 		return acts.Refusing(err)
 	}
 	if err != nil {
 		return acts.Refusing(err)
 	}
-	wrong := n.tries.wrong
-	n.tries = unsealAttempts{}
+	wrong := n.tries.Count
+	n.tries = guess.Record{}
 	n.log.Info("the node key is open")
 	if err := n.resume(ctx); err != nil {
 		return err
@@ -109,16 +109,5 @@ func (m *Member) recordUnsealing(by cluster.Actor, wrong int) {
 	}
 }
 
-// maxUnsealWait is the longest delay after wrong passphrases.
-const maxUnsealWait = time.Minute
-
-// A unsealAttempts counts wrong passphrases.
-type unsealAttempts struct {
-	wrong int
-	until time.Time
-}
-
-// wait returns the delay before the next attempt: 1 s, 2 s, 4 s and so on.
-func (u *unsealAttempts) wait() time.Duration {
-	return min(time.Duration(math.Exp2(float64(min(u.wrong, 10)-1))*float64(time.Second)), maxUnsealWait)
-}
+// unsealRule delays the attempt after a wrong passphrase: by 1 s, 2 s, 4 s and so on, up to a minute.
+var unsealRule = guess.Rule{Wait: func(count int) time.Duration { return min(time.Second<<min(count-1, 6), time.Minute) }}

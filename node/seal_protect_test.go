@@ -114,7 +114,7 @@ func TestProtect(t *testing.T) {
 	if err := n.Unseal(t.Context(), []byte(testPassphrase)); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "wait") {
 		t.Errorf("at once after a wrong one: %v", err)
 	}
-	n.tries.until = time.Time{}
+	n.tries.Until = time.Time{}
 	if err := n.UnsealBy(t.Context(), []byte(testPassphrase), console); err != nil {
 		t.Fatal(err)
 	}
@@ -181,9 +181,9 @@ func TestKeyMissing(t *testing.T) {
 func TestWrongPassphrases(t *testing.T) {
 	var waits []time.Duration
 	for wrong := 1; wrong <= 20; wrong++ {
-		waits = append(waits, (&unsealAttempts{wrong: wrong}).wait())
+		waits = append(waits, unsealRule.Wait(wrong))
 	}
-	if waits[0] != time.Second || waits[1] != 2*time.Second || waits[5] != 32*time.Second || waits[19] != maxUnsealWait {
+	if waits[0] != time.Second || waits[1] != 2*time.Second || waits[5] != 32*time.Second || waits[19] != time.Minute {
 		t.Errorf("waits: %v", waits)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"golang.org/x/time/rate"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 )
 
 // Each wrong secret gets an audit entry, up to a limit: strangers can send some kinds, and must not push other entries out of the log.
@@ -32,7 +32,7 @@ type guesser struct {
 }
 
 type guesses struct {
-	entries *rate.Limiter
+	entries guess.Record
 	omitted int
 	last    WrongSecret
 }
@@ -52,10 +52,11 @@ func (l *wrongSecrets) admit(w WrongSecret, summarize func(last WrongSecret, cou
 		l.by = map[guesser]*guesses{}
 	}
 	if l.by[who] == nil {
-		l.by[who] = &guesses{entries: rate.NewLimiter(rate.Every(wrongSecretPeriod), wrongSecretEntries)}
+		l.by[who] = new(guesses)
 	}
 	g := l.by[who]
-	if g.entries.Allow() {
+	if now := time.Now(); !now.Before(g.entries.Until) {
+		g.entries = guess.Rule{Burst: wrongSecretEntries, Interval: wrongSecretPeriod}.Next(g.entries, now)
 		return true
 	}
 	if g.omitted, g.last = g.omitted+1, w; g.omitted == 1 {

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 	"golang.org/x/crypto/argon2"
@@ -23,14 +24,15 @@ type Accounts struct {
 	h      *acts.Host
 	around Around
 
-	hashing  chan struct{} // bounds the memory that logins take
-	queue    *loginQueue
-	attempts nameLocks // serializes the attempts on each account
+	hashing chan struct{} // bounds the memory that logins take
+	queue   *loginQueue
 
-	mu    sync.Mutex
-	fails map[string]failures // by account
-	used  map[string]uint64   // by account: the time step of the last one-time password accepted here
-	cost  hashCost
+	guesses, unknown *guess.Limit[guessed] // see limitOf
+	reported         sync.Map              // by account: the guess.Record of the last lock that the cluster has recorded
+
+	mu   sync.Mutex
+	used map[string]uint64 // by account: the time step of the last one-time password accepted here
+	cost hashCost
 }
 
 // A hashCost holds the parameters of argon2id (RFC 9106).
@@ -70,7 +72,7 @@ type Others interface {
 
 func New(h *acts.Host, around Around) *Accounts {
 	a := &Accounts{h: h, around: around, hashing: make(chan struct{}, maxConcurrentHashes()), queue: newLoginQueue(),
-		fails: map[string]failures{}, used: map[string]uint64{}, cost: passwordCost}
+		guesses: guess.New[guessed](lockout, 0), unknown: guess.New[guessed](lockout, maxTrackedNames), used: map[string]uint64{}, cost: passwordCost}
 	if around.WeakHashes {
 		a.cost = minCost
 	}

@@ -88,14 +88,12 @@ func (a *Accounts) checkPassword(ctx context.Context, name, password, from strin
 	if len(name) > 64 || len(password) > maxPassword {
 		return none, ErrLogin
 	}
-	leave, err := a.attempts.take(ctx, name)
+	limit, key := a.limitOf(name)
+	leave, err := a.beginTry(ctx, limit, key)
 	if err != nil {
 		return none, err
 	}
 	defer leave()
-	if until, ok := a.mayTry(name); !ok {
-		return none, &WaitError{until}
-	}
 	account, known := a.h.State().Accounts[name]
 	known = known && !account.Disabled
 	encoded := account.Hash
@@ -121,14 +119,12 @@ func (a *Accounts) Code(ctx context.Context, l *Login, code string) error {
 		clear(l.secret)
 		return ErrTooLate
 	}
-	leave, err := a.attempts.take(ctx, l.Account)
+	limit, key := a.limitOf(l.Account)
+	leave, err := a.beginTry(ctx, limit, key)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	if until, ok := a.mayTry(l.Account); !ok {
-		return &WaitError{until}
-	}
 	account := a.h.State().Accounts[l.Account]
 	if account.Disabled || account.Hash != l.Hash || account.SessionEpoch != l.Epoch {
 		return ErrTooLate

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"regexp"
 	"strconv"
+	"time"
 
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -18,21 +19,19 @@ var ErrSealedUnder = errors.New("it is encrypted with another passphrase")
 
 // Guess runs one attempt at the secret called name. Attempts are serialized and throttled like passwords; success resets the count.
 func (a *Accounts) Guess(ctx context.Context, name string, try func() (wrong bool, err error)) error {
-	leave, err := a.attempts.take(ctx, name)
+	key := guessed{name: name}
+	leave, err := a.beginTry(ctx, a.guesses, key)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	if until, ok := a.mayTry(name); !ok {
-		return &WaitError{until}
-	}
 	wrong, err := try()
 	if wrong {
-		a.count(name, "")
+		a.guesses.Allow(key, time.Now())
 		return acts.Refusing(err)
 	}
 	if err == nil {
-		a.resetFailures(name)
+		a.guesses.Reset(key)
 	}
 	return err
 }

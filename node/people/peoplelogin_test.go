@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"encoding/base32"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/pquerna/otp/totp"
@@ -50,41 +51,48 @@ func withAlice(t *testing.T, m *testNode) {
 
 // TestWaits: the first tries are free, then each wrong one costs twice the time, then an hour.
 func TestWaits(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		a := New(nil, Around{})
-		var waits []time.Duration
-		for range 12 {
-			f := a.count("x", "")
-			waits = append(waits, max(0, time.Until(f.until)))
+	for i, want := range []time.Duration{0, 0, 0, 0, 30 * time.Second, time.Minute, 2 * time.Minute, 4 * time.Minute, 8 * time.Minute, time.Hour, time.Hour} {
+		if got := lockout.Wait(i + 1); got != want {
+			t.Errorf("the wait after %d wrong passwords is %v, want %v", i+1, got, want)
 		}
-		want := []time.Duration{0, 0, 0, 0, 30 * time.Second, time.Minute, 2 * time.Minute, 4 * time.Minute, 8 * time.Minute, time.Hour, time.Hour, time.Hour}
-		if !slices.Equal(waits, want) {
-			t.Errorf("the waits are %v, want %v", waits, want)
-		}
-		a.resetFailures("x")
-		if f := a.count("x", ""); f.count != 1 {
-			t.Errorf("after a right password %d wrong ones are counted", f.count)
-		}
-	})
+	}
 }
 
-// TestManyNames: strangers who guess names cannot fill the memory, nor push out who is made to wait.
+// failed sets the number of wrong passwords for a name, and the time of the last one.
+func (a *Accounts) failed(name string, count int, last time.Time) guess.Record {
+	limit, key := a.limitOf(name)
+	limit.Reset(key)
+	for left := count - 1; left >= 0; left-- {
+		limit.Allow(key, last.Add(-time.Duration(left)*lockTime))
+	}
+	return limit.Record(key, last)
+}
+
+// TestManyNames: a flood of names resets neither the count of an account, even if it does not wait, nor a lock.
 func TestManyNames(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		a := New(nil, Around{})
-		for range lockAfter {
-			a.count("watched", "")
+	t.Parallel()
+	m := newNode(t)
+	withAlice(t, m)
+	a := m.Accounts
+	a.failed(aliceName, lockAfter-1, time.Now().Add(-lockTime))
+	a.failed("nobody", lockAfter, time.Now())
+	for i := range 2 * maxTrackedNames {
+		a.recordFailure(fmt.Sprint("name", i), "192.0.2.1")
+	}
+	if _, err := a.Login(t.Context(), aliceName, "wrong", "192.0.2.1"); !errors.Is(err, ErrLogin) {
+		t.Fatal(err)
+	}
+	for _, name := range []string{aliceName, "nobody"} {
+		if _, locked := errors.AsType[*WaitError](second(a.Login(t.Context(), name, alicePassword, "192.0.2.1"))); !locked {
+			t.Errorf("%s is not locked", name)
 		}
-		for i := range 2 * maxTrackedNames {
-			a.count(strings.Repeat("n", i%300)+string(rune('a'+i%26))+time.Duration(i).String(), "")
-		}
-		if len(a.fails) > maxTrackedNames {
-			t.Errorf("%d names are remembered", len(a.fails))
-		}
-		if a.fails["watched"].count != lockAfter {
-			t.Error("a locked account is forgotten")
-		}
-	})
+	}
+	if err := a.Guess(t.Context(), "nobody", func() (bool, error) { return false, nil }); err != nil {
+		t.Errorf("logins have locked a passphrase of the same name: %v", err)
+	}
+	if a.unknown.Record(guessed{name: "name0"}, time.Now()).Count != 0 {
+		t.Error("all unknown names are remembered")
+	}
 }
 
 // TestLockout: it is the same for names that there are and for others, seen and lifted by the cluster, and
@@ -95,9 +103,7 @@ func TestLockout(t *testing.T) {
 	withAlice(t, m)
 	a := m.Accounts
 	for _, name := range []string{aliceName, "nobody", "tYpEd=my=Password+here"} {
-		a.mu.Lock()
-		a.fails[name] = failures{count: lockAfter - 1, hash: m.State().Accounts[name].Hash}
-		a.mu.Unlock()
+		a.failed(name, lockAfter-1, time.Now().Add(-lockTime))
 		if _, err := a.Login(t.Context(), name, "wrong", "192.0.2.1"); !errors.Is(err, ErrLogin) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -107,9 +113,8 @@ func TestLockout(t *testing.T) {
 		}
 	}
 	nodetest.Eventually(t, "the lock is in the state, and its node knows", func() bool {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		return len(m.State().Accounts[aliceName].Locks) == 1 && a.fails[aliceName].replicated
+		_, reported := a.reported.Load(aliceName)
+		return len(m.State().Accounts[aliceName].Locks) == 1 && reported
 	})
 	audit := m.State().Audit
 	locked := slices.IndexFunc(audit, func(e cluster.Entry) bool { return e.Act == cluster.NoteLocked })
@@ -121,15 +126,11 @@ func TestLockout(t *testing.T) {
 			t.Errorf("a name that is none is in the audit trail: %+v", e)
 		}
 	}
-	a.mu.Lock()
-	clear(a.fails) // as after a restart
-	a.mu.Unlock()
+	a.resetFailures(aliceName) // as after a restart
 	if _, err := a.Login(t.Context(), aliceName, alicePassword, "192.0.2.1"); err == nil {
 		t.Error("a restart has lifted the lock")
 	}
-	a.mu.Lock()
-	a.fails[aliceName] = failures{count: lockAfter, until: time.Now().Add(lockTime), replicated: true, hash: m.State().Accounts[aliceName].Hash}
-	a.mu.Unlock()
+	a.reported.Store(aliceName, a.failed(aliceName, lockAfter, time.Now()))
 	if err := a.Unlock(t.Context(), nodetest.Console, aliceName); err != nil {
 		t.Fatal(err)
 	}
@@ -152,10 +153,10 @@ func TestNewPasswordIsNotLocked(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		a.mu.Lock()
-		a.fails[aliceName] = failures{count: lockAfter, until: until, replicated: told, hash: m.State().Accounts[aliceName].Hash}
-		a.mu.Unlock()
-		if _, ok := a.mayTry(aliceName); ok {
+		if record := a.failed(aliceName, lockAfter, time.Now()); told {
+			a.reported.Store(aliceName, record)
+		}
+		if _, locked := errors.AsType[*WaitError](second(a.Login(t.Context(), aliceName, "wrong", "192.0.2.1"))); !locked {
 			t.Fatal("the account is not locked")
 		}
 		password, err := a.ResetPassword(t.Context(), nodetest.Console, aliceName)

@@ -144,7 +144,9 @@ func (s *Signing) authenticateWithPIN(c p11client.Caller, now time.Time) (*clien
 		return k, err
 	}
 	k.contact.add(cluster.Contact{Seen: now, WrongPINs: 1, LastWrongPIN: now})
-	k.pins.wrong(now)
+	if !k.pins.Allow(struct{}{}, now) {
+		time.Sleep(guessDelay)
+	}
 	return k, fail(401, string(p11client.WrongPIN), "this is not the PIN of the client %s", k.Name)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/sys/cow"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"golang.org/x/time/rate"
 )
 
@@ -37,7 +38,7 @@ type clientEntry struct {
 type clientState struct {
 	uses    *rate.Limiter // of keys
 	queries *rate.Limiter // everything else, which agents send without being asked
-	pins    guessLimiter
+	pins    *guess.Limit[struct{}]
 	contact contact
 	copies  pendingCopies
 
@@ -91,7 +92,8 @@ func (i *index) stateFor(c cluster.SigningClient, now time.Time) *clientState {
 			return k.clientState
 		}
 	}
-	return &clientState{uses: rate.NewLimiter(perMinute(c.PerMinute), c.PerMinute), queries: rate.NewLimiter(perMinute(queries), queries)}
+	return &clientState{uses: rate.NewLimiter(perMinute(c.PerMinute), c.PerMinute), queries: rate.NewLimiter(perMinute(queries), queries),
+		pins: guess.New[struct{}](guess.Rule{Burst: freeGuesses, Interval: time.Minute / freeGuesses}, 0)}
 }
 
 func perMinute(n int) rate.Limit { return rate.Limit(float64(n) / 60) }
@@ -116,22 +118,9 @@ func (k *clientEntry) take(l *rate.Limiter, now time.Time) error {
 	return e
 }
 
-// guessLimiter slows down wrong secrets. The right one is never refused or delayed: all programs on a machine share the client, and one with
-// an outdated PIN must not stop the others.
-type guessLimiter struct {
-	once sync.Once
-	free *rate.Limiter
-}
-
+// Wrong PINs are answered late once the free guesses are used up. The right one is never refused or delayed: all programs on a machine
+// share the client, and one with an outdated PIN must not stop the others.
 const (
 	freeGuesses = 10 // per minute
 	guessDelay  = 500 * time.Millisecond
 )
-
-// wrong delays the answer to a wrong secret once the free guesses are used up.
-func (g *guessLimiter) wrong(now time.Time) {
-	g.once.Do(func() { g.free = rate.NewLimiter(perMinute(freeGuesses), freeGuesses) })
-	if !g.free.AllowN(now, 1) {
-		time.Sleep(guessDelay)
-	}
-}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/people"
 )
 
 func tokenRoutes() []route {
-	logins := socketLogins{failures: authn.NewThrottle()}
+	logins := socketLogins{failures: guess.New[struct{}](guess.Rule{Burst: authn.TryBurst, Interval: authn.TryInterval}, 0)}
 	return []route{
 		handle(api.GetCaller, getCaller),
 		handle(api.ListTokens, listTokens),
@@ -50,16 +51,19 @@ func revokeToken(c *call, q api.RevokeTokenRequest) (api.RevokeTokenResponse, er
 type socketLogins struct {
 	// failures has one allowance for the whole socket. Successful logins are not counted, so that
 	// a script can set up many accounts.
-	failures *authn.Throttle
+	failures *guess.Limit[struct{}]
 }
-
-const socketAddress = "" // a Throttle counts everything that is not an IP address together
 
 var errOneTimePassword = httperr.New(http.StatusUnauthorized, api.NeedsOneTimePassword, "this account also needs an authenticator code")
 
 // logIn checks all factors of a password login. It is recorded, and can lock the account, as in WebConf.
 func (l socketLogins) logIn(c *call, q api.Credentials) (cluster.Actor, error) {
-	if l.failures.Exceeded(socketAddress) {
+	leave, err := l.failures.Turn(c.ctx, struct{}{})
+	if err != nil {
+		return cluster.Actor{}, err
+	}
+	defer leave()
+	if now := time.Now(); now.Before(l.failures.Record(struct{}{}, now).Until) {
 		return cluster.Actor{}, httperr.TooManyAttempts(authn.TryInterval)
 	}
 	login, err := c.m.Accounts.Login(c.ctx, q.Account, q.Password, "the node's command line, user "+c.actor.Name)
@@ -70,7 +74,7 @@ func (l socketLogins) logIn(c *call, q api.Credentials) (cluster.Actor, error) {
 		err = c.m.Accounts.Code(c.ctx, login, q.OneTimePassword)
 	}
 	if errors.Is(err, people.ErrLogin) || errors.Is(err, people.ErrCode) {
-		l.failures.Allow(socketAddress)
+		l.failures.Allow(struct{}{}, time.Now())
 	}
 	if err != nil {
 		return cluster.Actor{}, err

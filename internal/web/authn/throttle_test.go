@@ -14,11 +14,7 @@ func TestThrottle(t *testing.T) {
 		th := NewThrottle()
 		count := func(address string) (n int) {
 			for range 100 {
-				exceeded, allowed := th.Exceeded(address), th.Allow(address)
-				if exceeded == allowed {
-					t.Fatalf("%s after %d tries: Exceeded and Allow are both %v", address, n, allowed)
-				}
-				if allowed {
+				if th.Allow(address) {
 					n++
 				}
 			}
@@ -40,15 +36,12 @@ func TestThrottle(t *testing.T) {
 		for i := range 2 * maxAddresses {
 			th.Allow(fmt.Sprintf("10.%d.%d.%d", i>>16, i>>8&255, i&255))
 		}
-		if len(th.limiters) > maxAddresses {
-			t.Errorf("%d addresses are remembered", len(th.limiters))
-		}
-		if n := count("198.51.100.1"); n > TryBurst {
+		if n := count("198.51.100.1"); n > 0 {
 			t.Errorf("an address without a place has %d tries", n)
 		}
 		time.Sleep(time.Hour)
-		if n := count("198.51.100.2"); n != TryBurst || len(th.limiters) != 1 {
-			t.Errorf("later: %d tries, %d addresses", n, len(th.limiters))
+		if n := count("198.51.100.2"); n != TryBurst {
+			t.Errorf("later: %d tries", n)
 		}
 	})
 }
