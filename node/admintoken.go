@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 )
@@ -210,7 +211,7 @@ func (id *Identity) findKeys(ctx context.Context, admin *hsm.Token) error {
 	id.mu.Lock()
 	rec, pic, poc := id.rec, id.pic, id.poc
 	id.mu.Unlock()
-	other := fmt.Errorf("admin token %s: %w", admin.Serial, ErrOtherIdentity)
+	other := errs.Mark(errs.ErrUnavailable, "admin token %s: %w", admin.Serial, ErrOtherIdentity)
 	if _, err := identity.FindKey(ctx, admin, rec.identityID()); errors.Is(err, hsm.NoKey) { // EnsureKey would create one
 		return other
 	}

@@ -2,9 +2,9 @@ package node
 
 import (
 	"crypto/x509"
-	"errors"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -49,5 +49,5 @@ func (id *Identity) certificates() (pic, poc []byte, err error) {
 			return id.pic.Raw, owner.Raw, nil
 		}
 	}
-	return nil, nil, errors.New("the identity certificate of this node is not of the cluster's owner: renew it on the page Identity")
+	return nil, nil, errs.Mark(errs.ErrUnavailable, "the identity certificate of this node is not of the cluster's owner: renew it on the page Identity")
 }

@@ -12,7 +12,6 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/status/datadir"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -102,7 +102,7 @@ type Identity struct {
 }
 
 // errAdminClosed says that what needs the node's identity key cannot be done now.
-var errAdminClosed = errors.New("the admin token of this node is closed, so the node cannot sign: see HSMs")
+var errAdminClosed = errs.Mark(errs.ErrUnavailable, "the admin token of this node is closed, so the node cannot sign: see HSMs")
 
 func (n *Node) saveIdentity(rec *identityRecord) error {
 	return n.store.Put(store.Identity, store.Single, rec)
@@ -249,7 +249,7 @@ func (id *Identity) Certificate() (*tls.Certificate, error) {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	if id.leaf == nil {
-		return nil, errors.New("this node has no TLS certificate yet")
+		return nil, errs.Mark(errs.ErrUnavailable, "this node has no TLS certificate yet")
 	}
 	return id.leaf, nil
 }
@@ -293,7 +293,7 @@ func (id *Identity) renewLeaf(now time.Time) error {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	if !pic.Equal(id.pic) {
-		return errors.New("the identity of this node has just been replaced") // with another TLS certificate
+		return errs.Mark(errs.ErrUnavailable, "the identity of this node has just been replaced") // with another TLS certificate
 	}
 	id.rec.Leaf, id.rec.LeafUnder = der, pic.Raw
 	if err := id.node.saveIdentity(&id.rec); err != nil {
@@ -355,7 +355,7 @@ func (id *Identity) Registered(s *cluster.State, key crypto.Signer) (string, err
 		return "", err
 	}
 	if !identity.SameKey(key.Public(), pic.PublicKey) {
-		return "", errors.New("this node is replacing its identity key")
+		return "", errs.Mark(errs.ErrUnavailable, "this node is replacing its identity key")
 	}
 	return cluster.CertificateHash(n.Identity), nil
 }

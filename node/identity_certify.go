@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -37,8 +38,8 @@ func (rn *renewal) requestCertificate(ctx context.Context, q certifyRequest) ([]
 	}
 	holder := rn.m.Peers.ownerHolder()
 	if holder == "" {
-		return nil, errors.New("no node with the owner key answers, so no new node can be certified: " +
-			"start the node that has it. " +
+		return nil, errs.Mark(errs.ErrUnavailable, "no node with the owner key answers, so no new node can be certified: "+
+			"start the node that has it. "+
 			"If the owner key is offline, the new node must bring its certificate (\"keyferry join --identity\")")
 	}
 	if rn.m.State().Nodes[holder].Protocol < protocolCodes {
@@ -53,7 +54,7 @@ func (rn *renewal) requestCertificate(ctx context.Context, q certifyRequest) ([]
 		return nil, err
 	}
 	if a.Error != "" {
-		return nil, fmt.Errorf("node %s cannot certify the new node: %s", holder, a.Error)
+		return nil, errs.Mark(errs.ErrUnavailable, "node %s cannot certify the new node: %s", holder, a.Error)
 	}
 	return a.Identity, nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
@@ -301,9 +302,9 @@ func (n *Node) module(name string) (*hsm.Module, error) {
 	i := slices.IndexFunc(list, func(m *hsm.Module) bool { return m.Name() == name })
 	if i < 0 {
 		if n.registry.Disabled(name) {
-			return nil, fmt.Errorf("module %s is not running: %w", name, modules.ErrDisabled)
+			return nil, errs.Mark(errs.ErrUnavailable, "module %s is not running: %w", name, modules.ErrDisabled)
 		}
-		return nil, fmt.Errorf("there is no PKCS#11 module %q on node %s", name, n.cfg.Name)
+		return nil, errs.Mark(errs.ErrUnavailable, "there is no PKCS#11 module %q on node %s", name, n.cfg.Name)
 	}
 	return list[i], nil
 }

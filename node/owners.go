@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -93,7 +94,7 @@ func (id *Identity) recordOwner(c cluster.Info) error {
 		rec.Next, rec.NextIdentity = c.Next, nil
 	case bytes.Equal(c.Owner, rec.Next):
 		if rec.NextIdentity == nil {
-			return fmt.Errorf("the cluster has another owner now, which has not certified this node")
+			return errs.Mark(errs.ErrUnavailable, "the cluster has another owner now, which has not certified this node")
 		}
 		if rec.HoldsOwner = rec.holdsNext(); rec.HoldsOwner {
 			rec.OwnerKey = rec.MadeKey

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -19,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/peer/locate"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/custody"
@@ -343,26 +343,17 @@ func unanswered(node string, err error) error {
 	}
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		if err = u.Err; u.Timeout() {
-			return lateError{node, err}
+			return errs.Explain(errors.Join(errs.ErrNoAnswer, err), "node %s does not answer in time", node)
 		}
 	}
-	return fmt.Errorf("the connection to node %s failed: %w", node, err)
+	return errs.Mark(errs.ErrNoAnswer, "the connection to node %s failed: %w", node, err)
 }
-
-// A lateError is a timeout of a request to a node.
-type lateError struct {
-	node string
-	err  error
-}
-
-func (e lateError) Error() string { return "node " + e.node + " does not answer in time" }
-func (e lateError) Unwrap() error { return e.err }
 
 // readAnswer reads what a node answers to a question. One that is just starting, or does not admit this node, says so in
 // its status.
 func readAnswer(resp *http.Response, node string, most int64, answer any) error {
 	if err := json.NewDecoder(io.LimitReader(resp.Body, most)).Decode(answer); err != nil {
-		return fmt.Errorf("node %s answers %s; try again in a moment", node, resp.Status)
+		return errs.Mark(errs.ErrNoAnswer, "node %s answers %s; try again in a moment", node, resp.Status)
 	}
 	return nil
 }
@@ -377,7 +368,7 @@ func (p *Peers) do(req *http.Request, node string, read func(io.Reader) error) e
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("node %s answers %s", node, resp.Status)
+		return errs.Mark(errs.ErrNoAnswer, "node %s answers %s", node, resp.Status)
 	}
 	return read(io.LimitReader(resp.Body, maxPeerAnswer))
 }

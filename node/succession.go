@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"errors"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -120,7 +120,7 @@ func (rn *renewal) succeed(ctx context.Context) error {
 // certifiedUnder keeps the certificate that the next owner has made, and tells the cluster.
 func (rn *renewal) certifiedUnder(ctx context.Context, next, pic *x509.Certificate) error {
 	if err := identity.MadeBy(pic, next); err != nil {
-		return errors.New("the node that certified this one does not have the key of the next owner yet")
+		return errs.Mark(errs.ErrUnavailable, "the node that certified this one does not have the key of the next owner yet")
 	}
 	if _, err := rn.m.Identity.change(func(rec *identityRecord) { rec.NextIdentity = pic.Raw }); err != nil {
 		return err

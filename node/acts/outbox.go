@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/store"
 	"go.etcd.io/bbolt"
 )
@@ -41,7 +42,7 @@ func (a *Recorder) enqueue(w outboxRecord) error {
 			oldest, _ := outbox.Cursor().First()
 			seq, err := outbox.NextSequence()
 			if w.Note != nil && oldest != nil && string(oldest) <= outboxKey(seq-min(seq, maxWaitingNotes)) {
-				err = fmt.Errorf("%d records wait for the cluster already", maxWaitingNotes)
+				err = errs.Mark(errs.ErrUnavailable, "%d records wait for the cluster already", maxWaitingNotes)
 			}
 			return errors.Join(err, outbox.Put([]byte(outboxKey(seq)), b))
 		})

@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -84,7 +85,7 @@ const (
 	busyPoll     = 50 * time.Millisecond
 )
 
-var errStopped = errors.New("the node was stopped before the backup was stored")
+var errStopped = errs.Mark(errs.ErrUnavailable, "the node was stopped before the backup was stored")
 
 func New(h *acts.Host, around Around) *Backups {
 	b := &Backups{h: h, deps: around, closing: make(chan struct{}), wake: make(chan struct{}, 1)}

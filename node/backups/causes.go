@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/minio/minio-go/v7"
 )
@@ -24,13 +25,13 @@ type DestinationError struct{ error }
 func (e DestinationError) Unwrap() error { return e.error }
 
 // notStored combines the results of storing a backup at each of the targets. It returns nil if all have it.
-func notStored(targets []*target, errs []error) error {
+func notStored(targets []*target, failures []error) error {
 	var stored, failed []string
 	for i, t := range targets {
-		if errs[i] == nil {
+		if failures[i] == nil {
 			stored = append(stored, t.Name)
 		} else {
-			failed = append(failed, fmt.Sprintf("not stored in %s: %s", t.Name, acts.Line(errs[i].Error())))
+			failed = append(failed, fmt.Sprintf("not stored in %s: %s", t.Name, acts.Line(failures[i].Error())))
 		}
 	}
 	if failed == nil {
@@ -40,33 +41,20 @@ func notStored(targets []*target, errs []error) error {
 	if stored != nil {
 		text += "stored in " + strings.Join(stored, ", ") + ", but "
 	}
-	return DestinationError{explainedError{text + strings.Join(failed, "; and it was "), errors.Join(errs...)}}
-}
-
-// An explainedError error has a message with a remedy, and keeps its cause for errors.Is.
-type explainedError struct {
-	text  string
-	cause error
-}
-
-func (e explainedError) Error() string { return e.text }
-func (e explainedError) Unwrap() error { return e.cause }
-
-func explain(cause error, format string, args ...any) error {
-	return explainedError{fmt.Sprintf(format, args...), cause}
+	return DestinationError{errs.Explain(errors.Join(failures...), "%s%s", text, strings.Join(failed, "; and it was "))}
 }
 
 func existsError(where string) error {
-	return explain(fs.ErrExist, "%s exists already, and backups replace nothing: create the backup again, which gives it a new name", where)
+	return errs.Explain(fs.ErrExist, "%s exists already, and backups replace nothing: create the backup again, which gives it a new name", where)
 }
 
 func notFoundError(name string) error {
-	return explain(fs.ErrNotExist, "there is no file %s: \"keyferry backup list\" shows the stored backups", name)
+	return errs.Explain(fs.ErrNotExist, "there is no file %s: \"keyferry backup list\" shows the stored backups", name)
 }
 
 // unreadableError explains why the file that a setting names cannot be read.
 func unreadableError(setting string, err error) error {
-	return explain(nil, "%v: check %s, and that the user of the daemon may read that file", err, setting)
+	return errs.Explain(nil, "%v: check %s, and that the user of the daemon may read that file", err, setting)
 }
 
 // networkCause explains a failed connection to host.
@@ -80,17 +68,17 @@ func networkCause(ctx context.Context, host string, err error) error {
 	case why != nil && !errors.Is(why, context.DeadlineExceeded):
 		return why
 	case is[*net.DNSError](err):
-		return explain(err, "the name of %s cannot be resolved: check the address and the DNS settings of this node", host)
+		return errs.Explain(err, "the name of %s cannot be resolved: check the address and the DNS settings of this node", host)
 	case why != nil, timeout != nil && timeout.Timeout():
-		return explain(err, "%s does not answer: check the server, the network and firewalls", host)
+		return errs.Explain(err, "%s does not answer: check the server, the network and firewalls", host)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return explain(err, "%s refuses the connection: check the address and port, and that the server is running", host)
+		return errs.Explain(err, "%s refuses the connection: check the address and port, and that the server is running", host)
 	case is[x509.UnknownAuthorityError](err):
-		return explain(err, "the certificate of %s is from an unknown issuer: add that issuer as a CA certificate, or set ca_file in the configuration file", host)
+		return errs.Explain(err, "the certificate of %s is from an unknown issuer: add that issuer as a CA certificate, or set ca_file in the configuration file", host)
 	case is[*tls.CertificateVerificationError](err):
 		return fmt.Errorf("the certificate of %s is not valid (%w): check the address, the certificate and the clock of this node", host, errors.Unwrap(err))
 	case is[tls.RecordHeaderError](err), errors.Is(err, http.ErrSchemeMismatch):
-		return explain(err, "%s does not use TLS: check the port, or turn on TLS on the server", host)
+		return errs.Explain(err, "%s does not use TLS: check the port, or turn on TLS on the server", host)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("%s closed the connection: check the network and the log of the server", host) // an EOF inside would end a reader normally
 	}
@@ -106,7 +94,7 @@ func is[E error](err error) bool {
 func diskCause(dir string, err error) error {
 	var advice string
 	switch {
-	case err == nil, is[explainedError](err), is[readBackError](err), errors.Is(err, context.Canceled):
+	case err == nil, is[errs.Explained](err), is[readBackError](err), errors.Is(err, context.Canceled):
 		return err
 	case errors.Is(err, fs.ErrPermission):
 		advice = "let the user of the daemon read and write " + dir
@@ -119,12 +107,12 @@ func diskCause(dir string, err error) error {
 	default:
 		advice = "check the disk that " + dir + " is on"
 	}
-	return explain(err, "%v: %s", err, advice)
+	return errs.Explain(err, "%v: %s", err, advice)
 }
 
 // cause explains an error of the store. right is the S3 permission that the request needed.
 func (s *objectStore) cause(ctx context.Context, right string, err error) error {
-	if err == nil || is[explainedError](err) {
+	if err == nil || is[errs.Explained](err) {
 		return err
 	}
 	r, answered := errors.AsType[minio.ErrorResponse](err)
@@ -154,7 +142,7 @@ func (s *objectStore) cause(ctx context.Context, right string, err error) error 
 	case r.StatusCode >= 500 && r.StatusCode != http.StatusNotImplemented:
 		advice = "try again later, and check the log of the store"
 	}
-	return explain(err, "the S3 store answers %s: %s", describeS3Error(r), advice)
+	return errs.Explain(err, "the S3 store answers %s: %s", describeS3Error(r), advice)
 }
 
 // describeS3Error formats the code of an S3 error with the store's reason, unless that is a whole web page.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
@@ -107,7 +108,7 @@ func secretFile(setting, path string) ([]byte, error) {
 	if is[*fs.PathError](err) {
 		return nil, unreadableError(setting, err)
 	} else if err != nil {
-		return nil, explain(nil, "%s: %v", setting, err)
+		return nil, errs.Explain(nil, "%s: %v", setting, err)
 	}
 	return b, nil
 }

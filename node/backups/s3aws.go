@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
@@ -24,7 +25,7 @@ func regionOf(u *url.URL) string {
 // from its own table: the dual-stack host of the region, or of us-east-1 if it does not know the region.
 func (s *objectStore) keepHost(c *minio.Client) error {
 	if named := regionOf(s.url); named != "" && named != s.region {
-		return explain(nil, "the address in s3 is in the region %s, but region is %q: use the address of the bucket's region, and remove region", named, s.region)
+		return errs.Explain(nil, "the address in s3 is in the region %s, but region is %q: use the address of the bucket's region, and remove region", named, s.region)
 	}
 	host := s.url.Hostname()
 	c.SetS3EnableDualstack(strings.Contains(host, "dualstack."))

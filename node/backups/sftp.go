@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 )
@@ -140,16 +141,16 @@ func (s *sftpServer) connect(ctx context.Context) (_ connection, err error) {
 	user := s.url.User.Username()
 	conn, channels, requests, err := ssh.NewClientConn(raw, address, &ssh.ClientConfig{User: user, Auth: []ssh.AuthMethod{ssh.PublicKeys(key)},
 		HostKeyCallback: s.checkHostKey, HostKeyAlgorithms: algorithms(s.hostKey)})
-	other, _ := errors.AsType[explainedError](err)
+	other, explained := errors.AsType[errs.Explained](err)
 	unshared, _ := errors.AsType[*ssh.AlgorithmNegotiationError](err)
 	switch {
-	case other.text != "":
+	case explained:
 		return c, other
 	case unshared != nil && unshared.What == "host key":
-		return c, explain(err, "the server has no host key of the type %s: "+
+		return c, errs.Explain(err, "the server has no host key of the type %s: "+
 			"use one that \"ssh-keyscan\" shows, after comparing it with the one on the server", s.hostKey.Type())
 	case err != nil && strings.Contains(err.Error(), "unable to authenticate"): // the library has no type for it
-		return c, explain(err, "the server does not accept the key %s for the user %s: add %q to that user's authorized_keys",
+		return c, errs.Explain(err, "the server does not accept the key %s for the user %s: add %q to that user's authorized_keys",
 			ssh.FingerprintSHA256(key.PublicKey()), user, bytes.TrimSpace(ssh.MarshalAuthorizedKey(key.PublicKey())))
 	case err != nil:
 		return c, c.cause(err)
@@ -166,7 +167,7 @@ func (s *sftpServer) connect(ctx context.Context) (_ connection, err error) {
 // checkHostKey refuses every host key but the configured one.
 func (s *sftpServer) checkHostKey(_ string, _ net.Addr, key ssh.PublicKey) error {
 	if string(key.Marshal()) != string(s.hostKey.Marshal()) {
-		return explain(nil, "the server has another host key (%s) than the configuration (%s): find out why before you change the host key",
+		return errs.Explain(nil, "the server has another host key (%s) than the configuration (%s): find out why before you change the host key",
 			ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(s.hostKey))
 	}
 	return nil
@@ -196,13 +197,13 @@ func (c connection) failed(verb string, err error) error {
 	case !refused(err):
 		return c.cause(err)
 	case errors.Is(err, fs.ErrNotExist):
-		return explain(nil, "the directory %s does not exist on the server: create it, or correct the path in the address, where /~/ stands for the home directory", dir)
+		return errs.Explain(nil, "the directory %s does not exist on the server: create it, or correct the path in the address, where /~/ stands for the home directory", dir)
 	case errors.Is(err, fs.ErrPermission):
-		return explain(err, "the user %s may not %s files in %s: grant that right on the server", user, verb, dir)
+		return errs.Explain(err, "the user %s may not %s files in %s: grant that right on the server", user, verb, dir)
 	case verb == "create" || verb == "write":
-		return explain(err, "the server cannot %s a file in %s (%v): check whether its disk is full", verb, dir, err)
+		return errs.Explain(err, "the server cannot %s a file in %s (%v): check whether its disk is full", verb, dir, err)
 	}
-	return explain(err, "the server cannot %s files in %s (%v): check the log of the server", verb, dir, err)
+	return errs.Explain(err, "the server cannot %s files in %s (%v): check the log of the server", verb, dir, err)
 }
 
 func (s *sftpServer) reach(ctx context.Context) error {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 )
 
 // BuiltIn is the name of the destination in the data directory.
@@ -42,7 +43,7 @@ func (b *Backups) addedTargets(added []Added, fixed []Target) (list []*target) {
 type unusable struct{ address, why string }
 
 func (u unusable) String() string { return u.address }
-func (u unusable) err() error     { return explain(nil, "%s", u.why) }
+func (u unusable) err() error     { return errs.Explain(nil, "%s", u.why) }
 
 func (u unusable) Put(context.Context, io.ReaderAt, int64, backup.Manifest) error { return u.err() }
 func (u unusable) List(context.Context) ([]File, error)                           { return nil, u.err() }

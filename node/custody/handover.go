@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/peer/replay"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -149,5 +150,5 @@ func (a peerAnswer) err() error {
 	case a.Refused:
 		return acts.Refusing(errors.New(acts.Line(a.Error)))
 	}
-	return errors.New(acts.Line(a.Error))
+	return errs.Mark(errs.ErrUnavailable, "%s", acts.Line(a.Error))
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -182,7 +183,7 @@ func (y *engine) receive(ctx context.Context, p cluster.Package) error {
 		return nil // the receipt lists the keys that failed
 	}
 	if err == nil {
-		return errors.New("the keys are here, but the cluster does not have the receipt yet")
+		return errs.Mark(errs.ErrUnavailable, "the keys are here, but the cluster does not have the receipt yet")
 	}
 	return y.retryOrRefuse(ctx, p, err)
 }
@@ -245,8 +246,8 @@ func (y *engine) hasOtherSender(p cluster.Package) bool {
 }
 
 var (
-	errUnreachable = errors.New("no node that answers has the file")
-	errBusy        = errors.New("another import into the slot is running")
+	errUnreachable = errs.Mark(errs.ErrUnavailable, "no node that answers has the file")
+	errBusy        = errs.Mark(errs.ErrUnavailable, "another import into the slot is running")
 )
 
 // fetch downloads a package from its source, or else from another receiver, and checks it like an upload.
@@ -330,7 +331,7 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 	case http.StatusServiceUnavailable:
 		return fmt.Errorf("%w: node %s is starting", errUnreachable, node)
 	default:
-		return fmt.Errorf("node %s answers %s to the question for package %s", node, resp.Status, p.ID)
+		return errs.Mark(errs.ErrUnavailable, "node %s answers %s to the question for package %s", node, resp.Status, p.ID)
 	}
 	if err := f.Truncate(have); err != nil {
 		return err
@@ -344,7 +345,7 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 		return err
 	})
 	if err == nil && have+n != p.Size {
-		err = fmt.Errorf("only %d of %d bytes arrived", have+n, p.Size)
+		err = errs.Mark(errs.ErrUnavailable, "only %d of %d bytes arrived", have+n, p.Size)
 	}
 	if _, here := errors.AsType[*fs.PathError](err); err == nil || here {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -110,15 +111,6 @@ func (s *recordStore) save(r seatRecord) error {
 	return s.h.Store.Put(store.Seats, r.Slot, r)
 }
 
-// explainedError replaces the message of an error and keeps it available to errors.Is.
-type explainedError struct {
-	text string
-	err  error
-}
-
-func (w explainedError) Error() string { return w.text }
-func (w explainedError) Unwrap() error { return w.err }
-
 // codeError explains to users why a token refused a code.
 func codeError(slot string, err error) error {
 	text := ""
@@ -139,7 +131,7 @@ func codeError(slot string, err error) error {
 	default:
 		return fmt.Errorf("slot %q: %w", slot, err)
 	}
-	return acts.Refusing(explainedError{text, err})
+	return acts.Refusing(errs.Explain(err, "%s", text))
 }
 
 // Know registers this node's tokens with a module that has just started, to distinguish them from others with the same serial number.

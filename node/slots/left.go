@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -264,7 +265,7 @@ func (s *Slots) openKept(ctx context.Context, token *hsm.Token, kept seatRecord)
 	}
 	text := fmt.Sprintf("the token %q (serial %s) still exists, but refuses the authentication code that node %s has stored: another program has changed it. "+
 		"Use the token with its serial number and its current code", kept.Slot, kept.Serial, s.h.Name())
-	refused := acts.Refusing(explainedError{text, err})
+	refused := acts.Refusing(errs.Explain(err, "%s", text))
 	return nil, nil, errors.Join(refused, s.forgetLeft(kept))
 }
 

@@ -3,11 +3,11 @@ package slots
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -51,7 +51,7 @@ func (s *changer) retry(ctx context.Context, t *seat, actor cluster.Actor) (err 
 		}
 	}
 	if errors.Is(err, hsm.WrongCode) {
-		return acts.Refusing(explainedError{fmt.Sprintf("the token of slot %q still refuses the stored code; it was tried once", rec.Slot), err})
+		return acts.Refusing(errs.Explain(err, "the token of slot %q still refuses the stored code; it was tried once", rec.Slot))
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -108,7 +109,7 @@ func (s *changer) tryStored(ctx context.Context, t *seat) error {
 	}
 	if tokens.Refused(err) {
 		s.refuseStored(t, err)
-		return acts.Refusing(explainedError{fmt.Sprintf("slot %q: %s", rec.Slot, refusedReason), err})
+		return acts.Refusing(errs.Explain(err, "slot %q: %s", rec.Slot, refusedReason))
 	}
 	return fmt.Errorf("the stored code of slot %q could not be tested: %w", rec.Slot, err)
 }

@@ -76,14 +76,14 @@ func (c ceremony) create(ctx context.Context) error {
 	}()
 	key, err := session.Generate(ctx)
 	if err != nil {
-		return err
+		return fmt.Errorf("generating the domain key of slot %q: %w", c.slot.Label, err)
 	}
 	set := &cluster.SetDomain{Slot: c.slot.Label, Replaces: c.slot.Domain.ID, By: c.actor, Sealed: sealedFor(c.backup)}
 	if set.ID, err = key.Domain(ctx); err != nil {
-		return err
+		return fmt.Errorf("computing the check value of the domain key of slot %q: %w", c.slot.Label, err)
 	}
 	if set.Sealed.Key, err = domainkey.Wrap(ctx, key, domainkey.For(set.ID, lock.Public)); err != nil {
-		return err
+		return fmt.Errorf("wrapping the domain key of slot %q for the backup key: %w", c.slot.Label, err)
 	}
 	if c.voucher != nil {
 		set.Sealed.Vouch = c.voucher.Vouch(set.ID, set.Sealed.Lock, set.Sealed.Key)
@@ -94,17 +94,17 @@ func (c ceremony) create(ctx context.Context) error {
 		err = session.Store(ctx, set.ID, domainkey.Envelope(own, wrapped))
 	}
 	if err != nil {
-		return explain(err)
+		return explain(fmt.Errorf("storing the domain key of slot %q on its token: %w", c.slot.Label, err))
 	}
 	if kept = c.voucher == nil; kept { // before other nodes can learn of the domain
 		c.offer(c.slot.Label, set.ID, session, key)
 	}
 	if _, err := c.h.Cluster.Apply(ctx, set, c.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
 		c.withdraw(c.slot.Label)
-		return fmt.Errorf("recording the domain: %w", err)
+		return fmt.Errorf("recording the domain of slot %q: %w", c.slot.Label, err)
 	}
 	if err := c.trustLock(set.Sealed); err != nil {
-		return err
+		return fmt.Errorf("storing which backup key opens the domain of slot %q: %w", c.slot.Label, err)
 	}
 	return c.stored(ctx, token, set.ID)
 }
@@ -122,10 +122,10 @@ func (c ceremony) join(ctx context.Context) error {
 		err = session.Store(ctx, d.ID, domainkey.Envelope(domainkey.For(d.ID, session.Public), wrapped))
 	}
 	if err != nil {
-		return explain(err)
+		return explain(fmt.Errorf("storing the domain key of slot %q on its token: %w", c.slot.Label, err))
 	}
 	if err := c.trustLock(d.Sealed); err != nil {
-		return err
+		return fmt.Errorf("storing which backup key opens the domain of slot %q: %w", c.slot.Label, err)
 	}
 	return c.stored(ctx, token, d.ID)
 }
@@ -156,7 +156,7 @@ func (c ceremony) stored(ctx context.Context, token *hsm.Token, domain string) e
 		return err
 	}
 	if err := c.joined(token.Serial, domain); err != nil { // now, because any later test of the token can find the mark
-		return err
+		return fmt.Errorf("storing that token %s has joined the domain: %w", token.Serial, err)
 	}
 	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool { return s.Slots[label].Domain.ID == domain })
 	c.around.Slots.Reattest(mod.Name())
@@ -181,8 +181,9 @@ func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) e
 		err = errors.Join(c.joined(token.Serial, domain), token.ProveDomain(ctx))
 	}
 	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool { return s.Slots[label].Domain.ID == domain })
-	if c.around.Slots.Reattest(mod.Name()); err != nil {
-		return err
+	c.around.Slots.Reattest(mod.Name())
+	if err != nil {
+		return fmt.Errorf("testing the domain key of slot %q: %w", label, err)
 	}
 	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool { return !s.Slots[label].OutsideDomain(c.h.Name()) })
 	c.protect(ctx, label)
@@ -203,7 +204,7 @@ func (c ceremony) relock(ctx context.Context) error {
 	set := &cluster.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Officers: map[string]cluster.Officer{},
 		Sealed: sealedFor(c.backup)}
 	if set.Sealed.Key, err = domainkey.Pass(ctx, c.opening, domainkey.For(d.ID, from.Public), d.Sealed.Key, to.Public); err != nil {
-		return err
+		return fmt.Errorf("wrapping the domain key of slot %q for the current backup key: %w", c.slot.Label, err)
 	}
 	set.Sealed.Vouch = c.voucher.Vouch(d.ID, set.Sealed.Lock, set.Sealed.Key)
 	for node, o := range c.slot.Officers {

@@ -8,13 +8,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
+	"os"
+	"path/filepath"
 	"syscall"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -66,7 +70,7 @@ func TooManyAttempts(retryAfter time.Duration) error {
 
 // Expose lets the caller see the text of any error. It is for administrators who need to know why the setup of a node fails.
 func Expose(err error) error {
-	if err == nil || Classify(err).Code != api.Internal {
+	if err == nil || classify(err).Code != api.Internal {
 		return err
 	}
 	return &Error{Status: http.StatusConflict, Code: api.Refused, Err: err}
@@ -77,6 +81,13 @@ const loginQueueWait = 5 * time.Second
 
 // Classify returns the response for err.
 func Classify(err error) Response {
+	if r := classify(err); r.Code != api.Internal {
+		return r
+	}
+	return classifyOutage(err)
+}
+
+func classify(err error) Response {
 	text := err.Error()
 	if e, ok := errors.AsType[*Error](err); ok {
 		return Response{e.Status, e.Code, text, e.RetryAfter}
@@ -152,19 +163,54 @@ func classifySentinel(err error) Response {
 		return Response{http.StatusServiceUnavailable, api.Sealed, text, 0}
 	case acts.IsRefusal(err):
 		return Response{http.StatusConflict, api.Refused, text, 0}
-	case errors.Is(err, syscall.ENOSPC):
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return Response{http.StatusInsufficientStorage, api.DiskFull,
-			"the disk of this node is full: free some space, check whether the action was completed, and repeat it if not", 0}
+			"the disk of this node is full: free some space, check whether the action was completed, and repeat it if not" + fileStep(err), 0}
 	case errors.Is(err, syscall.EIO):
 		return Response{http.StatusInternalServerError, api.DiskError,
-			"the disk of this node failed to write: check whether the action was completed, and have the disk checked", 0}
+			"the disk of this node failed to write: check whether the action was completed, and have the disk checked" + fileStep(err), 0}
 	case errors.Is(err, hsm.Internal):
-	case fromHSM:
+	case fromHSM, errors.Is(err, context.DeadlineExceeded) && namesOutage(err):
 		return Response{http.StatusServiceUnavailable, api.Unavailable, text, 0}
 	case errors.Is(err, context.DeadlineExceeded):
 		return Response{http.StatusServiceUnavailable, api.Unavailable, "the action took too long: try again, and check the node's log if it happens again", 0}
 	}
 	return Response{Status: http.StatusInternalServerError, Code: api.Internal}
+}
+
+// namesOutage reports whether the text of err tells users what is not available.
+func namesOutage(err error) bool {
+	_, unreachable := errors.AsType[*cluster.DialError](err)
+	return unreachable || errors.Is(err, errs.ErrUnavailable) || errors.Is(err, errs.ErrNoAnswer)
+}
+
+// classifyOutage covers the expected failures that Expose shows with their whole text.
+func classifyOutage(err error) Response {
+	r := Response{Status: http.StatusServiceUnavailable, Code: api.Unavailable}
+	switch {
+	case namesOutage(err):
+		r.Message = err.Error()
+	case errors.Is(err, context.Canceled):
+		r.Message = "the action was interrupted, as when the node stops: check whether it was completed, and repeat it if not"
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		r.Message = "a connection has timed out: check the network, and whether the action was completed"
+	case errors.Is(err, syscall.EROFS):
+		return Response{http.StatusInternalServerError, api.DiskError,
+			"the disk of this node is read-only: have it checked and mounted for writing, then check whether the action was completed" + fileStep(err), 0}
+	case errors.Is(err, fs.ErrPermission):
+		return Response{http.StatusInternalServerError, api.DiskError, `this node may not use one of its files: run "keyferry serve --check" on it` + fileStep(err), 0}
+	default:
+		return Response{Status: http.StatusInternalServerError, Code: api.Internal}
+	}
+	return r
+}
+
+// fileStep names the operation that has failed, and its file without the directory.
+func fileStep(err error) string {
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		return fmt.Sprintf(" (failed: %s %s)", e.Op, filepath.Base(e.Path))
+	}
+	return ""
 }
 
 // Approval returns the ID of the request for approval that err reports, or "".

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -77,5 +80,35 @@ func TestClassify(t *testing.T) {
 	}
 	if err := clusterError(cluster.Invalid); Expose(err) != err || Expose(nil) != nil {
 		t.Error("Expose changes what is told anyway")
+	}
+}
+
+// An expected failure says what has failed, and never where files are.
+func TestExpectedFailures(t *testing.T) {
+	disk := func(err error) error { return &fs.PathError{Op: "write", Path: "/secret/node.db", Err: err} }
+	for _, c := range []struct {
+		err  error
+		code api.Code
+		says string
+	}{
+		{disk(syscall.ENOSPC), api.DiskFull, "write node.db"},
+		{disk(syscall.EDQUOT), api.DiskFull, "is full"},
+		{disk(syscall.EROFS), api.DiskError, "read-only"},
+		{disk(syscall.EACCES), api.DiskError, "serve --check"},
+		{&hsm.Error{Code: hsm.NoToken, Object: "token 12"}, api.Unavailable, "the step: token 12"},
+		{&cluster.DialError{Node: "node2", Err: syscall.ECONNREFUSED}, api.Unavailable, "node2"},
+		{&cluster.DialError{Node: "node2", Err: context.DeadlineExceeded}, api.Unavailable, "node2"},
+		{errs.Mark(errs.ErrNoAnswer, "node2: %w", context.DeadlineExceeded), api.Unavailable, "the step: node2"},
+		{errs.Mark(errs.ErrUnavailable, "it is closed"), api.Unavailable, "the step: it is closed"},
+		{os.ErrDeadlineExceeded, api.Unavailable, "timed out"},
+		{context.Canceled, api.Unavailable, "interrupted"},
+	} {
+		r := Classify(fmt.Errorf("the step: %w", c.err))
+		if r.Code != c.code || !strings.Contains(r.Message, c.says) || strings.Contains(r.Message, "secret") {
+			t.Errorf("%v: %+v", c.err, r)
+		}
+	}
+	if r := Classify(Expose(disk(syscall.EROFS))); r.Code != api.Refused || !strings.Contains(r.Message, "/secret/node.db") {
+		t.Errorf("during setup: %+v", r)
 	}
 }

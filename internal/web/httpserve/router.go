@@ -129,6 +129,9 @@ func Report(c echo.Context, log *slog.Logger, err error) httperr.Response {
 	r := httperr.Classify(err)
 	r.Message = Hidden(c).Redact(authn.Redact(r.Message))
 	SetRetryAfter(c, r.RetryAfter)
+	if r.Code == api.DiskFull || r.Code == api.DiskError { // the message lacks the path
+		log.Error("a file cannot be used", "method", c.Request().Method, "path", loggedPath(c.Request()), "error", err)
+	}
 	if r.Code != api.Internal {
 		return r
 	}
