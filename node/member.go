@@ -23,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client/objects"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/apps"
@@ -404,10 +405,7 @@ func (m *Member) connectLoop(ctx context.Context) {
 				m.log.Info("the cluster does not know yet that this node is ready", "error", err)
 			}
 		}
-		select {
-		case <-changed:
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if retry.SleepOr(ctx, time.Second, changed) != nil {
 			return
 		}
 	}

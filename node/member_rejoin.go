@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 // A member that has lost its Raft data gets the cluster's history again, from the start. The states on the way are long past: they
@@ -61,12 +62,12 @@ func (m *Member) rejoin(ctx context.Context) bool {
 	asking, stop := context.WithCancel(ctx)
 	defer stop()
 	m.tasks.Go(func() {
-		for m.compareLogs(asking); pause(asking, rejoinPause); {
+		for m.compareLogs(asking); retry.Sleep(asking, rejoinPause) == nil; {
 			m.compareLogs(asking)
 		}
 	})
 	for m.replica.Rejoin(ctx) != nil {
-		if !pause(ctx, rejoinPause) {
+		if retry.Sleep(ctx, rejoinPause) != nil {
 			return false
 		}
 	}
@@ -97,23 +98,13 @@ func (m *Member) compareLogs(ctx context.Context) {
 	m.replica.VoteFrom(longest)
 }
 
-// pause waits for d, and reports whether it passed before ctx ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // recordMembers keeps the members in the node's own record current.
 func (m *Member) recordMembers(ctx context.Context) {
 	for {
 		s, changed := m.Cluster.Watch()
 		if err := m.Identity.setMembers(s); err != nil {
 			m.log.Warn("the members of the cluster cannot be stored; without them, this node cannot be repaired", "error", err)
-			pause(ctx, time.Minute)
+			retry.Sleep(ctx, time.Minute)
 		}
 		select {
 		case <-changed:

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -201,10 +202,7 @@ func (rn *renewal) awaitOthers(ctx context.Context) {
 			if h, err := rn.m.Peers.health(ctx, name); err != nil || h.Index >= index {
 				break
 			}
-			select {
-			case <-time.After(10 * time.Millisecond):
-			case <-ctx.Done():
-			}
+			retry.Sleep(ctx, 10*time.Millisecond)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -102,9 +103,7 @@ func (st *standing) watch(ctx context.Context) {
 			st.forget(ctx)
 			wait = standingLater
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, wait) != nil {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/codefiles"
 	"github.com/keyferry/keyferry/node/store"
@@ -239,12 +240,7 @@ func (a *Apps) CodeChanged(_ context.Context, slot string) {
 }
 
 // Nudge is called when a slot was opened or closed.
-func (a *Apps) Nudge() {
-	select {
-	case a.wake <- struct{}{}:
-	default:
-	}
-}
+func (a *Apps) Nudge() { retry.Wake(a.wake) }
 
 // Follow delivers codes, and restarts applications whose slots have been opened.
 func (a *Apps) Follow(ctx context.Context) {

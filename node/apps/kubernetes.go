@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 const rolloutPoll = time.Second
@@ -51,9 +52,7 @@ func (a *Apps) rollOut(ctx context.Context, target string) error {
 		if r.stuck() {
 			return fmt.Errorf("the rollout of %s makes no progress: %s", target, why)
 		}
-		select {
-		case <-time.After(rolloutPoll):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, rolloutPoll) != nil {
 			return fmt.Errorf("the rollout of %s was started, but did not finish in time: %s", target, why)
 		}
 	}

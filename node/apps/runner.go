@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -106,12 +107,7 @@ func (r *runner) put(name string, p plan) plan {
 	return p
 }
 
-func (r *runner) nudge() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-}
+func (r *runner) nudge() { retry.Wake(r.wake) }
 
 // next returns the time of an application's next automatic attempt, or the zero time.
 func (r *runner) next(name string) (again time.Time) {

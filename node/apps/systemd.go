@@ -9,6 +9,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 const unitPoll = 100 * time.Millisecond
@@ -61,9 +62,7 @@ func unitUp(ctx context.Context, conn *dbus.Conn, unit string) error {
 		default:
 			return fmt.Errorf("unit %s was restarted and is %s (%s) now; see journalctl -u %s", unit, active, sub, unit)
 		}
-		select {
-		case <-time.After(unitPoll):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, unitPoll) != nil {
 			return errors.Join(fmt.Errorf("unit %s is still %s (%s)", unit, active, sub), ctx.Err())
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -74,9 +75,7 @@ func (b *Backups) Save(ctx context.Context, actor cluster.Actor, slot string) er
 		if ended = b.requestBackups(asked); ended {
 			continue
 		}
-		select {
-		case <-time.After(minCheckInterval / 2):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, minCheckInterval/2) != nil {
 			return acts.Refuse("the backup is not stored yet. %s", u)
 		}
 	}

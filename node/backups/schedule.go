@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 const (
@@ -44,9 +45,7 @@ func (b *Backups) Watch(ctx context.Context) {
 		case <-time.After(next):
 		case <-ctx.Done():
 		}
-		select {
-		case <-time.After(time.Until(looked.Add(minCheckInterval))):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, time.Until(looked.Add(minCheckInterval))) != nil {
 			return
 		}
 	}
@@ -96,12 +95,7 @@ func (b *Backups) finish(running *bool) {
 	b.wakeUp()
 }
 
-func (b *Backups) wakeUp() {
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
-}
+func (b *Backups) wakeUp() { retry.Wake(b.wake) }
 
 // Due reports whether a scheduled backup is missing at some target. One that failed is tried again after a while.
 func (b *Backups) Due(s *cluster.State, now time.Time) bool {

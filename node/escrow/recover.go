@@ -219,10 +219,7 @@ func (e *Escrow) Follow(ctx context.Context) {
 		if retry.Sleep(ctx, followPause) != nil {
 			return
 		}
-		select {
-		case <-changed:
-		case <-time.After(time.Minute):
-		case <-ctx.Done():
+		if retry.SleepOr(ctx, time.Minute, changed) != nil {
 			return
 		}
 	}

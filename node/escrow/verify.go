@@ -56,10 +56,7 @@ func (e *Escrow) Verify(ctx context.Context) {
 		if retry.Sleep(ctx, pause) != nil {
 			return
 		}
-		select {
-		case <-changed:
-		case <-time.After(verifyRetry):
-		case <-ctx.Done():
+		if retry.SleepOr(ctx, verifyRetry, changed) != nil {
 			return
 		}
 	}

@@ -7,18 +7,14 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // Nudge triggers a scan of all open slots.
 func (k *Keys) Nudge() { signal(k.wake) }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func signal(c chan struct{}) { retry.Wake(c) }
 
 // reportSettings holds the settings that affect a report. When they change, the slot is scanned again, even if its token is the same.
 type reportSettings struct {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -222,11 +223,7 @@ func (c CRLs) Renew(ctx context.Context) {
 			next[id], wait = turn, min(wait, time.Until(turn))
 		}
 		turns = next
-		select {
-		case <-changed:
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
+		retry.SleepOr(ctx, wait, changed)
 	}
 }
 

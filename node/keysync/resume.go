@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/journal"
 )
@@ -27,9 +28,7 @@ func (y *Importer) Resume(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			y.h.Log.Warn("receipts wait for the cluster", "error", err)
 		}
-		select {
-		case <-time.After(resumePause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, resumePause) != nil {
 			return
 		}
 	}

@@ -87,12 +87,7 @@ func newScheduler() scheduler {
 		noticed: map[string]map[cluster.Pair]time.Time{}, census: map[string]*coverage.Census{}, tokens: map[string]*coverage.KnownTokens{}}
 }
 
-func (t *scheduler) nudge() {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
-}
+func (t *scheduler) nudge() { retry.Wake(t.wake) }
 
 // begin starts f as the task what, unless that is running or backing off. It then returns when the backoff ends.
 func (t *scheduler) begin(run func(task func()), what string, f func() error) (again time.Time) {

@@ -62,12 +62,7 @@ func (m *Modules) knownWithoutTest(ctx context.Context, module string) bool {
 }
 
 // Wake schedules the self-tests.
-func (m *Modules) Wake() {
-	select {
-	case m.Untested <- struct{}{}:
-	default:
-	}
-}
+func (m *Modules) Wake() { retry.Wake(m.Untested) }
 
 // rsaRetryDelay is the longest delay after a device failed to create an RSA transport key. One that refuses at once, as when it is
 // full, is asked again sooner.
@@ -105,10 +100,7 @@ func (m *Modules) Equip(ctx context.Context) {
 		if retry.Sleep(ctx, time.Second) != nil {
 			return
 		}
-		select {
-		case <-changed:
-		case <-time.After(time.Minute):
-		case <-ctx.Done():
+		if retry.SleepOr(ctx, time.Minute, changed) != nil {
 			return
 		}
 	}

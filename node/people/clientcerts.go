@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/x509"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -75,14 +77,7 @@ func clipName(s string) string {
 	if s == "" {
 		return "without a name"
 	}
-	out := []rune(s)
-	for len(string(out)) > most {
-		out = out[:len(out)-1]
-	}
-	for len(out) > 0 && out[len(out)-1] == ' ' {
-		out = out[:len(out)-1]
-	}
-	return string(out)
+	return strings.TrimRight(text.Clip(strings.ToValidUTF8(s, "\uFFFD"), most, ""), " ")
 }
 
 // CertificateAccount returns the account for which a certificate is registered, or "". Only LoginByCertificate decides on a login.

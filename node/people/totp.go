@@ -13,6 +13,7 @@ import (
 
 	"github.com/boombuler/barcode/qr"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/pquerna/otp"
 	"github.com/pquerna/otp/hotp"
@@ -151,7 +152,7 @@ func (a *Accounts) BeginTOTP(ctx context.Context, actor cluster.Actor, password 
 	if err != nil {
 		return nil, fmt.Errorf("authenticator codes: %w", err)
 	}
-	e.URI, e.Secret = key.URL(), grouped(key.Secret())
+	e.URI, e.Secret = key.URL(), text.Grouped(key.Secret())
 	e.Matrix, err = qrMatrix(e.URI)
 	return e, err
 }
@@ -193,16 +194,4 @@ func qrMatrix(text string) ([][]bool, error) {
 		}
 	}
 	return rows, nil
-}
-
-// grouped inserts a space after every four characters.
-func grouped(s string) string {
-	var b strings.Builder
-	for i, r := range s {
-		if i > 0 && i%4 == 0 {
-			b.WriteByte(' ')
-		}
-		b.WriteRune(r)
-	}
-	return b.String()
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -64,10 +65,7 @@ func (rs *Restores) Finish(ctx context.Context) {
 				changed = nil // a refusal changes the state, too
 			}
 		}
-		select {
-		case <-changed:
-		case <-time.After(checklistPause):
-		case <-ctx.Done():
+		if retry.SleepOr(ctx, checklistPause, changed) != nil {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -97,9 +98,7 @@ func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label stri
 	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		err := mod.Token(rec.Serial).Logout(ctx)
-		if err := s.update(t, func() { t.rec.ClosedBy = actor.String() }); err != nil {
-			s.h.Log.Error("a slot's record cannot be stored", "slot", rec.Slot, "error", err)
-		}
+		s.updateOrLog(t, func() { t.rec.ClosedBy = actor.String() })
 		s.set(t, cluster.Down, waitingReason(rec), false, "")
 		return err
 	})
@@ -124,14 +123,12 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 		return err
 	}
 	heard := s.lastPeerCodeChange(rec.Slot)
-	if err := s.update(t, func() {
+	s.updateOrLog(t, func() {
 		now := time.Now().UTC().Round(0)
 		t.rec.Opened, t.rec.OpenedBy, t.rec.ClosedBy, t.rec.Tried, t.rec.Changing = now, by, "", now, false
 		t.rec.ChangedOn, t.rec.Heard = "", heard
 		t.emptied = false
-	}); err != nil {
-		s.h.Log.Error("a slot's record cannot be stored", "slot", rec.Slot, "error", err)
-	}
+	})
 	keys, err := tokens.TransportKeys(ctx, token)
 	if err == nil {
 		err = s.ensureReceiverKeys(ctx, t, token, keys)
@@ -248,10 +245,7 @@ func (s *Slots) Follow(ctx context.Context) {
 		}
 		work.Wait()
 		task.Pause(func() bool { return len(s.wake) > 0 })
-		select {
-		case <-s.wake:
-		case <-time.After(5 * time.Second):
-		case <-ctx.Done():
+		if retry.SleepOr(ctx, 5*time.Second, s.wake) != nil {
 			return
 		}
 	}

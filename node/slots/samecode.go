@@ -94,14 +94,12 @@ func (s *opener) followChange(ctx context.Context, t *seat) {
 	if node == "" {
 		return
 	}
-	if err := s.update(t, func() {
+	s.updateOrLog(t, func() {
 		since := t.rec.CodeSince
 		t.rec.set(cluster.Manual, nil) // the stored code is obsolete
 		t.rec.CodeSince, t.rec.Heard, t.rec.ChangedOn = since, at, node
 		rec = t.rec
-	}); err != nil {
-		s.h.Log.Error("a slot's record cannot be stored", "slot", rec.Slot, "error", err)
-	}
+	})
 	mod, err := s.around.Module(rec.Module)
 	if err == nil {
 		err = mod.Token(rec.Serial).Logout(ctx)

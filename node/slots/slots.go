@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/store"
@@ -139,12 +140,7 @@ func waitingReason(r seatRecord) string {
 }
 
 // Nudge wakes the loop that opens and reports slots.
-func (s *table) Nudge() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *table) Nudge() { retry.Wake(s.wake) }
 
 // A View is the current state of this node's token in a slot.
 type View struct {
@@ -471,6 +467,13 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		return err
 	}
 	return s.update(t, func() { t.rec.Told, t.rec.Sync, t.rec.From, t.rec.Officer = true, "", nil, cluster.Officer{} })
+}
+
+// updateOrLog is update for what has already happened on the token.
+func (s *table) updateOrLog(t *seat, f func()) {
+	if err := s.update(t, f); err != nil {
+		s.h.Log.Error("a slot's record cannot be stored", "slot", s.recordOf(t).Slot, "error", err)
+	}
 }
 
 // update changes a seat and stores its record.

@@ -80,9 +80,7 @@ func (s *opener) openStored(ctx context.Context, t *seat) {
 			s.confirmCode(t, sealed)
 			return
 		case errors.Is(err, hsm.CodeLocked): // there is no way to find out which was right
-			if err := s.update(t, func() { t.rec.Refused = true }); err != nil {
-				s.h.Log.Error("a slot's record cannot be stored", "slot", rec.Slot, "error", err)
-			}
+			s.updateOrLog(t, func() { t.rec.Refused = true })
 			return
 		case !tokens.Refused(err):
 			level := slog.LevelError
@@ -127,9 +125,7 @@ func (s *opener) resolveOpenChange(ctx context.Context, t *seat) {
 		}
 	}
 	if open, _ := mod.Token(rec.Serial).Holds(nil); open && rec.Code == nil && rec.Pending != nil { // opened with the manual code
-		if err := s.update(t, func() { t.rec.Pending = nil }); err != nil {
-			s.h.Log.Error("a slot's record cannot be stored", "slot", rec.Slot, "error", err)
-		}
+		s.updateOrLog(t, func() { t.rec.Pending = nil })
 	}
 }
 
@@ -142,7 +138,7 @@ func (s *opener) confirmCode(t *seat, right []byte) {
 	if clean {
 		return
 	}
-	if err := s.update(t, func() {
+	s.updateOrLog(t, func() {
 		since, mode := t.rec.CodeSince, cluster.Generated
 		if t.rec.isKept() && !changed {
 			mode = cluster.Manual
@@ -152,15 +148,13 @@ func (s *opener) confirmCode(t *seat, right []byte) {
 			t.rec.CodeSince = since
 		}
 		t.stale = false
-	}); err != nil {
-		s.h.Log.Error("a slot's record cannot be stored", "error", err)
-	}
+	})
 	s.Nudge()
 }
 
 // recordNoCodeWorks records that no stored code is right.
 func (s *opener) recordNoCodeWorks(t *seat) {
-	err := s.update(t, func() {
+	s.updateOrLog(t, func() {
 		switch {
 		case t.rec.Mode == cluster.Shared: // the node stopped before a generated code was set
 			t.rec.Pending = nil
@@ -185,8 +179,5 @@ func (s *opener) recordNoCodeWorks(t *seat) {
 		}
 		t.stale = false
 	})
-	if err != nil {
-		s.h.Log.Error("a slot's record cannot be stored", "error", err)
-	}
 	s.Nudge()
 }

@@ -6,12 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/systemd"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"golang.org/x/sys/unix"
 )
 
@@ -73,7 +73,7 @@ func (c *checker) creatableDir(path string) error {
 		return nil
 	}
 	return failure(fmt.Sprintf("%s does not exist, and user %s cannot create it", path, c.Account.User),
-		fmt.Sprintf("install -d -o %s -g %s %s", c.Account.User, c.group(), shellQuote(path)))
+		fmt.Sprintf("install -d -o %s -g %s %s", c.Account.User, c.group(), text.ShellWord(path)))
 }
 
 // sandbox returns an error if the unit keeps the daemon from a path. The checks themselves run outside the unit.
@@ -116,13 +116,13 @@ func (c *checker) denied(path string, mode uint32) error {
 	if mode&unix.W_OK != 0 {
 		verb = "write to"
 	}
-	text := fmt.Sprintf("user %s cannot %s %s", c.Account.User, verb, path)
+	problem := fmt.Sprintf("user %s cannot %s %s", c.Account.User, verb, path)
 	at, info := lastVisible(path)
 	if info == nil {
-		return failure(text, "check the permissions of the directories above it")
+		return failure(problem, "check the permissions of the directories above it")
 	}
 	if at != path {
-		text += ", because of the permissions of " + at
+		problem += ", because of the permissions of " + at
 		if info.IsDir() {
 			mode = unix.X_OK
 		}
@@ -130,21 +130,21 @@ func (c *checker) denied(path string, mode uint32) error {
 	user, gid := c.Account.User, info.Sys().(*syscall.Stat_t).Gid
 	switch {
 	case gid != 0 && uint32(info.Mode().Perm()>>3)&mode == mode:
-		return failure(text, fmt.Sprintf("usermod -aG %s %s, then restart the daemon if it runs", systemd.GroupName(gid), user))
+		return failure(problem, fmt.Sprintf("usermod -aG %s %s, then restart the daemon if it runs", systemd.GroupName(gid), user))
 	case mode == unix.X_OK:
-		return failure(text, fmt.Sprintf("setfacl -m u:%s:x %s (from the package acl), or use another place", user, shellQuote(at)))
+		return failure(problem, fmt.Sprintf("setfacl -m u:%s:x %s (from the package acl), or use another place", user, text.ShellWord(at)))
 	case info.Mode()&fs.ModeDevice != 0:
-		return failure(text, fmt.Sprintf("give the device a group with a udev rule, and add %s to that group", user))
+		return failure(problem, fmt.Sprintf("give the device a group with a udev rule, and add %s to that group", user))
 	case at == c.Path || mode == read && info.Mode()&0o111 != 0: // the daemon must not be able to change these
-		return failure(text, fmt.Sprintf("chgrp %s %s && chmod g+r %[2]s", c.group(), shellQuote(at)))
+		return failure(problem, fmt.Sprintf("chgrp %s %s && chmod g+r %[2]s", c.group(), text.ShellWord(at)))
 	case at == config.DefaultDataDir:
-		return failure(text, c.chownCommand(at))
+		return failure(problem, c.chownCommand(at))
 	case info.IsDir(): // it may be /run or /var/backups
-		return failure(text, fmt.Sprintf("use a directory that is for Keyferry only; if this one is: chown %s %s && chmod u+rwx %[2]s", user, shellQuote(at)))
+		return failure(problem, fmt.Sprintf("use a directory that is for Keyferry only; if this one is: chown %s %s && chmod u+rwx %[2]s", user, text.ShellWord(at)))
 	case mode == read:
-		return failure(text, fmt.Sprintf("chown %s %s && chmod u+r %[2]s", user, shellQuote(at)))
+		return failure(problem, fmt.Sprintf("chown %s %s && chmod u+r %[2]s", user, text.ShellWord(at)))
 	}
-	return failure(text, fmt.Sprintf("chown %s %s && chmod u+rw %[2]s", user, shellQuote(at)))
+	return failure(problem, fmt.Sprintf("chown %s %s && chmod u+rw %[2]s", user, text.ShellWord(at)))
 }
 
 // lastVisible returns the last visible component of path. It follows links, since those of certbot lead into an inaccessible directory.
@@ -190,7 +190,7 @@ func firstInaccessible(root string) (closed string) {
 
 // chownCommand returns the command that makes the daemon own a tree. It resolves links, so that root sees which tree that is.
 func (c *checker) chownCommand(root string) string {
-	return fmt.Sprintf("chown -R %s %s && chmod -R u+rwX %[2]s", c.Account.User, shellQuote(resolved(root)))
+	return fmt.Sprintf("chown -R %s %s && chmod -R u+rwX %[2]s", c.Account.User, text.ShellWord(resolved(root)))
 }
 
 // resolved returns path without links, or as it is if they cannot be followed.
@@ -202,13 +202,3 @@ func resolved(path string) string {
 }
 
 func (c *checker) group() string { return systemd.GroupName(c.Account.GID) }
-
-var plainPath = regexp.MustCompile(`^[\w./+:@-]+$`)
-
-// shellQuote quotes a path for a shell, if necessary.
-func shellQuote(path string) string {
-	if plainPath.MatchString(path) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
-}

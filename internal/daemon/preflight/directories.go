@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/codefiles"
 	"golang.org/x/sys/unix"
@@ -31,7 +32,7 @@ func (c *checker) dataDir() {
 		c.dataFiles()
 	}
 	if info.Mode()&0o022 != 0 {
-		c.add(subject, Warning, "other users can replace the files in "+dir, "chmod 700 "+shellQuote(dir))
+		c.add(subject, Warning, "other users can replace the files in "+dir, "chmod 700 "+text.ShellWord(dir))
 	}
 }
 
@@ -93,7 +94,7 @@ func (c *checker) restarts() {
 		return
 	}
 	if missing(dir) {
-		c.add(subject, Warning, dir+" does not exist, so no command can restart an application", "mkdir -p "+shellQuote(dir)+", or set restart_dir = \"\"")
+		c.add(subject, Warning, dir+" does not exist, so no command can restart an application", "mkdir -p "+text.ShellWord(dir)+", or set restart_dir = \"\"")
 		return
 	}
 	if !c.passes(subject, c.usable(dir, unix.X_OK)) || !c.passes(subject, codefiles.SafeWay(dir)) {
@@ -101,7 +102,7 @@ func (c *checker) restarts() {
 	}
 	files, err := os.ReadDir(dir)
 	if err != nil {
-		c.add(subject, Unchecked, "the commands in "+dir+" cannot be listed", "chmod 755 "+shellQuote(dir))
+		c.add(subject, Unchecked, "the commands in "+dir+" cannot be listed", "chmod 755 "+text.ShellWord(dir))
 		return
 	}
 	commands := 0
@@ -114,7 +115,7 @@ func (c *checker) restarts() {
 		if err := apps.CheckCommand(path); err != nil {
 			c.add(subject, Warning, err.Error(), "make it a regular file of root with mode 755, or remove it")
 		} else if access(path, unix.R_OK|unix.X_OK) != nil {
-			c.add(subject, Warning, fmt.Sprintf("user %s cannot run %s", c.Account.User, path), "chmod 755 "+shellQuote(path))
+			c.add(subject, Warning, fmt.Sprintf("user %s cannot run %s", c.Account.User, path), "chmod 755 "+text.ShellWord(path))
 		} else {
 			commands++
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -29,7 +30,7 @@ func (c *checker) files(subject string, secrets, public []string, use func() err
 			good = false
 		} else if info, err := os.Stat(path); err == nil && i < len(secrets) && info.Mode()&0o004 != 0 {
 			c.add(subject, Warning, path+" has a secret, and its mode lets all users read it",
-				fmt.Sprintf("chown %s %s && chmod 600 %[2]s", c.Account.User, shellQuote(path)))
+				fmt.Sprintf("chown %s %s && chmod 600 %[2]s", c.Account.User, text.ShellWord(path)))
 		}
 	}
 	return good && c.passes(subject, use())

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/systemd"
 	"github.com/keyferry/keyferry/internal/peer/memberfile"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // A Result is the outcome of one check.
@@ -135,7 +136,7 @@ func (c *checker) configuration() bool {
 		c.ok(subject, "%s is valid, for node %s", c.Path, c.cfg.Name)
 	}
 	if info, err := os.Stat(c.Path); err == nil && info.Mode()&0o002 != 0 {
-		c.add(subject, Warning, "all users can change "+c.Path+", and so load their own code into the daemon's workers", "chmod o-w "+shellQuote(c.Path))
+		c.add(subject, Warning, "all users can change "+c.Path+", and so load their own code into the daemon's workers", "chmod o-w "+text.ShellWord(c.Path))
 	}
 	if u := c.Account.Unit; u != nil && u.Outdated {
 		c.add("systemd", Warning, "the files of "+systemd.UnitName+" have changed, and this check used the old ones", "systemctl daemon-reload")

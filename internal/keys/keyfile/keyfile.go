@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/pubkey"
 )
 
@@ -154,7 +155,7 @@ func (f *file) list(names []string) string {
 		if i < described {
 			about = append(about, f.describe(e)...)
 		}
-		fmt.Fprintf(&b, "\n  --key %s", quoted(names[i]))
+		fmt.Fprintf(&b, "\n  --key %s", text.ShellWord(names[i]))
 		if len(about) > 0 {
 			fmt.Fprintf(&b, "   (%s)", strings.Join(about, ", "))
 		}

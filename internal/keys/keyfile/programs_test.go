@@ -6,6 +6,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // A sample is a script that writes "file", and what has to be in it.
@@ -157,7 +159,7 @@ func TestConversions(t *testing.T) {
 		t.Run(c.says, func(t *testing.T) {
 			t.Parallel()
 			d := newDesk(t)
-			d.run(c.script+"; mv file "+quoted(name), "")
+			d.run(c.script+"; mv file "+text.ShellWord(name), "")
 			_, err := newFile(name, typist(&[]string{"secret"})).read(d.bytes(name), "")
 			if refused(t, err, c.says); t.Failed() {
 				return

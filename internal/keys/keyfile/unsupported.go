@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // unsupported is a cause that another program can remove by converting the file.
@@ -68,7 +70,7 @@ func (f *file) convert(err error, extension, command string) error {
 	if strings.HasPrefix(from, "-") {
 		from = "./" + from
 	}
-	return fmt.Errorf("%w. Convert the file with this command, and import %s:\n  %s", err, to, fmt.Sprintf(command, quoted(from), quoted(to)))
+	return fmt.Errorf("%w. Convert the file with this command, and import %s:\n  %s", err, to, fmt.Sprintf(command, text.ShellWord(from), text.ShellWord(to)))
 }
 
 const legacyProvider = " -provider default -provider legacy"
@@ -133,16 +135,6 @@ func (f *file) foreignText(text string) error {
 		f.actualType = "an SSH public key"
 	}
 	return nil
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:@+-]+$`)
-
-// quoted returns s as one shell word.
-func quoted(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 // printable keeps text from a file from controlling the terminal.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/failover"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 const (
@@ -110,9 +111,7 @@ func (c *client) renewLoop(ctx context.Context) {
 		}
 		c.renewErr = err
 		c.mu.Unlock()
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, wait) != nil {
 			return
 		}
 	}

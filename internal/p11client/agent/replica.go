@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 // The agent of a replica stores nothing and renews nothing. It follows its credential file, and tells the cluster that it runs.
@@ -29,10 +30,7 @@ func (c *client) adopt(e enrollment) {
 	c.state = e
 	c.slot.Update(c.failoverClient())
 	c.log.Info("the credential was replaced", "expires", e.Certificate.Leaf.NotAfter)
-	select {
-	case c.adopted <- struct{}{}:
-	default:
-	}
+	retry.Wake(c.adopted)
 }
 
 // announceLoop announces this copy until ctx ends. It calls started after the first attempt, which also brings the client's current

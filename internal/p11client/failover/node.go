@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 const (
@@ -180,10 +181,7 @@ func (n *node) recordReachability(err error) {
 	case err != nil && !wasDown && n.life.Err() == nil:
 		n.slot.config.Log.Warn("a node cannot be reached", "node", n.name, "error", err)
 		n.prune(0)
-		select {
-		case n.wake <- struct{}{}:
-		default:
-		}
+		retry.Wake(n.wake)
 	}
 }
 

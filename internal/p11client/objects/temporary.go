@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -134,12 +135,7 @@ func (ts *temporaries) forget(id string) {
 	ts.wakeSweeper()
 }
 
-func (ts *temporaries) wakeSweeper() {
-	select {
-	case ts.wake <- struct{}{}:
-	default:
-	}
-}
+func (ts *temporaries) wakeSweeper() { retry.Wake(ts.wake) }
 
 // observe updates the references from a listing, and detects keys left by an earlier process.
 func (ts *temporaries) observe(slot string, o hsm.Objects) {
@@ -192,10 +188,7 @@ func (o *Objects) Temporary(c cluster.SigningClient, fingerprint string) (hsm.Ke
 // Sweep destroys expired temporary keys until ctx ends.
 func (o *Objects) Sweep(ctx context.Context) {
 	for {
-		select {
-		case <-o.temporaries.wake:
-		case <-time.After(sweepPause):
-		case <-ctx.Done():
+		if retry.SleepOr(ctx, sweepPause, o.temporaries.wake) != nil {
 			return
 		}
 		for _, slot := range o.temporaries.expire(o.h.State(), o.h.Now()) {

@@ -126,16 +126,7 @@ func Stopped(s string) string {
 }
 
 // Grouped splits a long hexadecimal string into groups of four, for easier comparison.
-func Grouped(s string) string {
-	var b strings.Builder
-	for i, r := range s {
-		if i > 0 && i%4 == 0 {
-			b.WriteByte(' ')
-		}
-		b.WriteRune(r)
-	}
-	return b.String()
-}
+func Grouped(s string) string { return text.Grouped(s) }
 
 // short returns the beginning of a fingerprint, enough to distinguish keys.
 func short(fingerprint string) string { return Grouped(fingerprint[:min(len(fingerprint), 12)]) }

@@ -40,8 +40,13 @@ func (r *Rest) After(took time.Duration, factor int) time.Duration {
 }
 
 // Sleep is time.Sleep that ends with ctx, whose error it returns then.
-func Sleep(ctx context.Context, d time.Duration) error {
+func Sleep(ctx context.Context, d time.Duration) error { return SleepOr(ctx, d, nil) }
+
+// SleepOr is Sleep that also ends when it receives from wake.
+func SleepOr(ctx context.Context, d time.Duration, wake <-chan struct{}) error {
 	select {
+	case <-wake:
+		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(d):
@@ -55,4 +60,12 @@ func Soonest(a, b time.Time) time.Time {
 		return b
 	}
 	return a
+}
+
+// Wake ends the pause of a loop that receives from c, which has a buffer. It never blocks.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }

@@ -5,6 +5,7 @@ package text
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -49,4 +50,26 @@ func Clip(s string, limit int, ellipsis string) string {
 		return strings.ToValidUTF8(s[:limit], "") + ellipsis
 	}
 	return s
+}
+
+// Grouped inserts a space after every four characters.
+func Grouped(s string) string {
+	var b strings.Builder
+	for i, r := range s {
+		if i > 0 && i%4 == 0 {
+			b.WriteByte(' ')
+		}
+		b.WriteRune(r)
+	}
+	return b.String()
+}
+
+var plainWord = regexp.MustCompile(`^[\w./:@+-]+$`)
+
+// ShellWord quotes s for a shell, if necessary.
+func ShellWord(s string) string {
+	if plainWord.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -12,13 +12,13 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // Files are the paths of a certificate and its key. The zero value means that there is none.
@@ -131,7 +131,7 @@ func unreadableError(path string, err error) *Error {
 			name = u.Username
 		}
 		return refuse(fmt.Sprintf(`Give that user access to the file and the directories above it, or use a copy, `+
-			`and repeat this after each renewal: "install -m 640 -g keyferry %s /etc/keyferry/".`, quoted(path)),
+			`and repeat this after each renewal: "install -m 640 -g keyferry %s /etc/keyferry/".`, text.ShellWord(path)),
 			"the user %s is not allowed to read %s", name, path)
 	case errors.Is(err, fs.ErrNotExist):
 		if target, err := os.Readlink(path); err == nil {
@@ -168,15 +168,6 @@ func parseKey(path string, b *pem.Block) (crypto.Signer, *Error) {
 
 // conversionError refuses a file, with a command that takes its path and the path of the result.
 func conversionError(path, cause, command, extension string) *Error {
-	command = fmt.Sprintf(command, quoted(path), quoted(path+extension))
+	command = fmt.Sprintf(command, text.ShellWord(path), text.ShellWord(path+extension))
 	return refuse(fmt.Sprintf(`Convert it with "%s", and use the result instead.`, command), "%s %s", path, cause)
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:@+-]+$`)
-
-func quoted(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 const (
@@ -34,7 +35,7 @@ func TestFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(t.TempDir())
-	shell(t, "sh -f "+quoted(script))
+	shell(t, "sh -f "+text.ShellWord(script))
 	t.Run("accepted", accepted)
 	t.Run("converted", converted)
 	t.Run("refused", refused)

@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 // signatureHeader carries "sha256=" and the HMAC-SHA256 of the body in hexadecimal.
@@ -132,9 +133,7 @@ func (w *webhook) send(ctx context.Context, messages []notify.Message) error {
 			return w.interrupted(err, done)
 		}
 		if done += n; done < len(messages) {
-			select {
-			case <-time.After(chatPause):
-			case <-ctx.Done():
+			if retry.Sleep(ctx, chatPause) != nil {
 				return w.interrupted(fmt.Errorf("there was no time left for the last %d messages", len(messages)-done), done)
 			}
 		}
