@@ -37,7 +37,10 @@ func NewCode() *Code {
 
 // ParseCode reads a recovery code as people type it: in any case, with or without hyphens and spaces, with O for 0 and I
 // or L for 1.
-func ParseCode(typed []byte) (*Code, error) {
+func ParseCode(typed []byte) (*Code, error) { return ParseCodeAs(typed, "recovery code") }
+
+// ParseCodeAs is ParseCode with another name for the code in its errors.
+func ParseCodeAs(typed []byte, name string) (*Code, error) {
 	c, n := new(Code), 0
 	for _, b := range typed {
 		switch {
@@ -54,7 +57,7 @@ func ParseCode(typed []byte) (*Code, error) {
 		}
 		if bytes.IndexByte([]byte(codeAlphabet), b) < 0 {
 			c.Clear()
-			return nil, fmt.Errorf("the recovery code has a wrong character in group %d: it consists of digits and of letters other than U", n/codeGroup+1)
+			return nil, fmt.Errorf("the %s has a wrong character in group %d: it consists of digits and of letters other than U", name, n/codeGroup+1)
 		}
 		if n < codeLength {
 			c.symbols[n] = b
@@ -63,7 +66,7 @@ func ParseCode(typed []byte) (*Code, error) {
 	}
 	if n != codeLength {
 		c.Clear()
-		return nil, fmt.Errorf("the recovery code has %d characters in %d groups, and %d characters were entered", codeLength, codeLength/codeGroup, n)
+		return nil, fmt.Errorf("the %s has %d characters in %d groups, and %d characters were entered", name, codeLength, codeLength/codeGroup, n)
 	}
 	return c, nil
 }

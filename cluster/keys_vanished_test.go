@@ -275,6 +275,11 @@ func expectedAll(s *State) {
 	s.Backup.Tested = map[string]Tested{"key-1 payments": {Time: epoch, Opens: "opens", Result: TestVerified,
 		Failure: &DrillFailure{map[string]DrilledBackups{"node1": {Failed: 3, Verified: 7}}}}}
 	s.Backup.Drills = append(slices.Clip(s.Backup.Drills), Drill{Partial: true, OpenedOnly: 1})
+	slot := s.Slots["payments"]
+	seat := slot.Seats["node1"]
+	seat.NoToken = true
+	slot.Seats = with(slot.Seats, "node1", seat)
+	s.Slots = with(s.Slots, "payments", slot)
 	s.Backup.Runs = with(s.Backup.Runs, "node9", []BackupRun{{Newest: NewestBackup{"b.tar", "b1", epoch, 7}}})
 	inv := s.Keys["payments"]["node1"]
 	inv.Ending, inv.Kept = map[string]time.Time{"key-1": epoch}, map[string]bool{"key-1": true}

@@ -70,6 +70,7 @@ type CodeFacts struct {
 	OpenedBy    string    `json:"opened_by,omitempty"`           // who last activated it
 	ClosedBy    string    `json:"closed_by,omitempty" since:"3"` // who has deactivated the slot; empty if it is open, or closed for another reason
 	Kept        bool      `json:"kept,omitempty" since:"3"`      // stored mode: the node has stored the code that people know, and activates the slot with it
+	NoToken     bool      `json:"no_token,omitempty" since:"6"`  // the slot is closed, and the HSM did not show its token at the last attempt
 }
 
 // Wrapping is how a token exchanges keys with others, where that is not by ECDH alone. The cluster carries it unread.

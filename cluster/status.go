@@ -55,11 +55,11 @@ func (p *part) leader() string {
 func (p *part) noLeader() *Error {
 	voters := p.named(raft.Voter)
 	if len(voters) == 0 {
-		return errorf(NoLeader, "not done: the cluster has not reached this node yet. Check that the other nodes are up and can reach it")
+		return errorf(NoLeader, "the cluster has not reached this node yet. Check that the other nodes are up and can reach it")
 	}
 	if len(voters) == 1 {
-		return errorf(NoLeader, "not done: no leader answers; node %s has the only vote, and must be up before anything can be changed (everything can still be read)", voters[0])
+		return errorf(NoLeader, "no leader answers; node %s has the only vote, and must be up before anything can be changed (everything can still be read)", voters[0])
 	}
-	return errorf(NoLeader, "not done: no leader answers; %d of the nodes %s must be up and reach one another before anything can be changed (everything can still be read)",
+	return errorf(NoLeader, "no leader answers; %d of the nodes %s must be up and reach one another before anything can be changed (everything can still be read)",
 		len(voters)/2+1, strings.Join(voters, ", "))
 }

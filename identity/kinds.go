@@ -7,11 +7,11 @@ import (
 	"encoding/asn1"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 )
 
 // The first bytes of the content of some DER structures.
@@ -77,19 +77,22 @@ func kindOf(b *pem.Block) string {
 	return b.Type
 }
 
+// ErrPKCS7 matches the errors for a PKCS #7 file without usable certificates.
+var ErrPKCS7 = errors.New("unusable PKCS #7 file")
+
 func parsePKCS7(der []byte) ([]*pem.Block, error) {
 	found, err := certs.InPKCS7(der)
 	if err != nil {
-		return nil, fmt.Errorf("the PKCS #7 file cannot be read: %w", err)
+		return nil, errs.Mark(ErrPKCS7, "the PKCS #7 file cannot be read: %w", err)
 	}
 	if len(found) == 0 {
-		return nil, errors.New("this PKCS #7 file contains no certificate: export the certificate again")
+		return nil, errs.Mark(ErrPKCS7, "this PKCS #7 file contains no certificate: export the certificate again")
 	}
 	var named []*x509.Certificate // only to put them in order
 	for _, der := range found {
 		c, err := certs.Parse(der)
 		if err != nil {
-			return nil, errors.New("a certificate in the PKCS #7 file is damaged: get the file again")
+			return nil, errs.Mark(ErrPKCS7, "a certificate in the PKCS #7 file is damaged: get the file again")
 		}
 		named = append(named, &x509.Certificate{Raw: der, RawSubject: c.Subject, RawIssuer: c.Issuer})
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
@@ -136,7 +135,7 @@ func checkAdminToken(ctx context.Context, token *hsm.Token, name string) error {
 	if i >= 0 && !tested[i].OK {
 		return acts.Refuse("token %q cannot hold the identity of a node (%s): "+
 			"use a token in another module, such as SoftHSM (admin_module in the configuration)",
-			name, strings.TrimSuffix(tested[i].Note, "."))
+			name, tested[i].Note)
 	}
 	return nil
 }

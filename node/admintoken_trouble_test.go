@@ -102,6 +102,7 @@ func TestReplacedHSM(t *testing.T) {
 	if b = reopen(t, b); !gone() {
 		t.Errorf("after a restart: %v", b.Identity.Trouble())
 	}
+	nodetest.Eventually(t, "the others know that the token is missing", func() bool { return a.State().Slots["demo"].Seats["node2"].NoToken })
 
 	if err := a.Remove(t.Context(), console, "node2", false); err != nil {
 		t.Fatal(err)

@@ -1,8 +1,8 @@
 package webconf
 
 import (
+	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -21,11 +21,11 @@ const (
 )
 
 func newCodeInput(named string, f *form, formName, field, label string, options ...any) (c codeInput, err error) {
+	of := "" // which slot, where a page asks for several codes: the first option
+	if len(options) > 1 && options[0] == "of" {
+		label, of, options = fmt.Sprint(label, " of ", options[1]), fmt.Sprint(" for ", options[1]), options[2:]
+	}
 	if name, known := hsm.CodeNames[named]; known {
-		of := "" // which slot, where a page asks for several codes
-		if slot, several := strings.CutPrefix(label, "Authentication code of "); several {
-			of = " for " + slot
-		}
 		c.Named, label = named, "Password"+of
 		optional := slices.Contains(options, any("optional"))
 		if c.Name, err = newInput(f, formName, namePrefix+field, name.Label+of, "hint", name.Hint, "optional", optional, "mark", false); err != nil {

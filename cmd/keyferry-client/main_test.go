@@ -93,10 +93,10 @@ func TestOptionsFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	enabled := regexp.MustCompile(`(?m)^#(OPTIONS=)`).ReplaceAll(file, []byte("$1"))
-	if optionsLine.Match(file) || !strings.Contains(string(enabled), "\nOPTIONS=\"--allow-user") || checkOptions(optionsFile, enabled) != nil {
+	if optionsLine.Match(file) || !strings.Contains(string(enabled), "\nOPTIONS=\"--allow-user") || checkOptions(0, optionsFile, enabled) != nil {
 		t.Errorf("the example has no effect in\n%s", enabled)
 	}
-	if checkOptions(optionsFile, append(enabled, `OPTIONS=""`...)) == nil {
+	if checkOptions(0, optionsFile, append(enabled, `OPTIONS=""`...)) == nil {
 		t.Error("there is no warning of a second line")
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"strings"
 
 	"github.com/keyferry/keyferry/internal/p11client/agent"
 	"github.com/spf13/cobra"
@@ -41,19 +40,6 @@ func (n slotID) dir(c *cobra.Command, flag string) string {
 		return flag
 	}
 	return n.path(flag)
-}
-
-// reword makes the commands in a message apply to this slot. Otherwise they would replace the enrollment of slot 0.
-func (n slotID) reword(message string) string {
-	if n == 0 {
-		return message
-	}
-	var pairs []string
-	for _, command := range []string{"enroll", "status"} {
-		pairs = append(pairs, "keyferry-client "+command, fmt.Sprintf("keyferry-client %s --slot-id %d", command, n))
-	}
-	unit := fmt.Sprint("keyferry-client@", n)
-	return strings.NewReplacer(append(pairs, "restart keyferry-client", "restart "+unit, "-u keyferry-client", "-u "+unit)...).Replace(message)
 }
 
 // agentSlotFlag adds --slot-id to the command of the agent, and applies it to the values of --dir and --socket.

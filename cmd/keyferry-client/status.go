@@ -58,6 +58,7 @@ also with warnings.`,
 			}
 			var reports []slotReport
 			for _, n := range slots {
+				check.SlotID = int(n)
 				r := agent.Status(c.Context(), n.dir(c, dir), n.path(socket), check)
 				if padded != pin && len(padded) <= agent.MaxPIN && r.PINRefused() {
 					check.PIN = []byte(padded)
@@ -100,16 +101,8 @@ type slotReport struct {
 func newSlotReport(n slotID, r agent.Report, packaged bool) slotReport {
 	for _, path := range slices.Compact([]string{optionsFile, n.path(optionsFile)}) {
 		if options, err := os.ReadFile(path); packaged && err == nil {
-			r.Warnings = append(r.Warnings, checkOptions(path, options)...)
+			r.Warnings = append(r.Warnings, checkOptions(n, path, options)...)
 		}
-	}
-	for _, findings := range [][]agent.Finding{r.Problems, r.Warnings} {
-		for i := range findings {
-			findings[i].Message = n.reword(findings[i].Message)
-		}
-	}
-	for i := range r.Failures {
-		r.Failures[i].Message = n.reword(r.Failures[i].Message)
 	}
 	return slotReport{Report: r, SlotID: n}
 }
@@ -119,12 +112,16 @@ const optionsFile = "/etc/default/keyferry-client"
 var optionsLine = regexp.MustCompile(`(?m)^[ \t]*OPTIONS[ \t]*=`)
 
 // checkOptions warns of options that systemd drops silently. They may be the ones that restrict the agent.
-func checkOptions(path string, file []byte) []agent.Finding {
+func checkOptions(n slotID, path string, file []byte) []agent.Finding {
 	if len(optionsLine.FindAll(file, -1)) < 2 {
 		return nil
 	}
+	unit := "keyferry-client"
+	if n != 0 {
+		unit += "@" + n.String()
+	}
 	return []agent.Finding{{Code: "options_ignored", Message: path + " sets OPTIONS more than once, and only the last line counts. " +
-		`Put all options on one line, and run "sudo systemctl restart keyferry-client".`}}
+		`Put all options on one line, and run "sudo systemctl restart ` + unit + `".`}}
 }
 
 // callers describes who may use the agent.
@@ -168,7 +165,7 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 	case len(r.Keys) == 0:
 		fmt.Fprintln(w, "The slot can be reached. No signature was tried.")
 	default:
-		fmt.Fprintln(w, r.SlotID.reword(`The slot can be reached. No signature was tried: run "keyferry-client status --sign KEY" for that.`))
+		fmt.Fprintln(w, `The slot can be reached. No signature was tried: run "`+agent.Command("status", int(r.SlotID))+` --sign KEY" for that.`)
 	}
 	for i, f := range r.Problems {
 		fmt.Fprintf(w, "%d. %s\n", i+1, printable(f.Message))

@@ -90,7 +90,7 @@ func copyColumn(c coverage.EscrowCopy) string {
 	if c.State.Good() {
 		return fmt.Sprintf("%s (%s)", c.State, c.Node)
 	}
-	return strings.TrimPrefix(c.Words(), "is ")
+	return c.Words()
 }
 
 // warnOfEscrow warns if the escrow copy of a key cannot be relied on yet.

@@ -160,9 +160,6 @@ func (a *Recorder) Run(ctx context.Context, actor cluster.Actor, begin *cluster.
 		if errors.Is(err, cluster.Uncertain) { // only the record is uncertain
 			err = &cluster.Error{Code: cluster.NoLeader, Message: "the cluster lost its leader while the action was being recorded: try again"}
 		}
-		if e, ok := errors.AsType[*cluster.Error](err); ok && e.Code == cluster.NoLeader { // "not done" would be said twice
-			err = &cluster.Error{Code: e.Code, Message: strings.TrimPrefix(err.Error(), "not done: ")}
-		}
 		if !errors.Is(err, cluster.NeedsApproval) { // that error says it already
 			err = fmt.Errorf("nothing was done: %w", err)
 		}

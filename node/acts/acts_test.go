@@ -179,7 +179,7 @@ func TestLongActsDiffer(t *testing.T) {
 type leaderless struct{ acts.Replica }
 
 func (leaderless) Apply(context.Context, cluster.Command, cluster.Actor) (uint64, error) {
-	return 0, &cluster.Error{Code: cluster.NoLeader, Message: "not done: no leader answers"}
+	return 0, &cluster.Error{Code: cluster.NoLeader, Message: "no leader answers"}
 }
 
 func TestNothingDoneIsSaidOnce(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -209,7 +208,7 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 			why = coverage.ObstacleDestroyed
 		}
 		if k.WrapTrusted && b.h.State().Slots[b.slot].OutsideDomain(b.h.Name()) {
-			why = "the token is not in the key domain of its slot: let it join (\"keyferry domains join\")"
+			why = "the token is not in the key domain of its slot"
 		} else if why == "" && k.Protected && b.domain == "" {
 			why = "their key domain does not open with this backup's recovery code or smart cards"
 		}
@@ -239,8 +238,7 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 
 // leaveOut counts a key that is not in the backup. The reason can be read without the recovery code, so it names no key.
 func (b *slotBackup) leaveOut(why string) {
-	why, _, _ = strings.Cut(coverage.ObstacleWords(why), ":")
-	b.left[why]++
+	b.left[coverage.ObstacleSummary(why)]++
 	b.done++
 }
 

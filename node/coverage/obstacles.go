@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -36,36 +37,37 @@ const ProtocolObstacles = 3
 // An obstacleText describes an obstacle to users, with the remedy if there is one.
 type obstacleText struct {
 	text      string
+	more      string // what follows it after a colon; only this may name a key
 	legacy    string // the sentence of protocol 2
 	permanent bool   // it is permanent; others end with an upgrade, or with a change on the token
 }
 
 var obstacles = map[string]obstacleText{
 	ObstacleExtractable: {permanent: true,
-		text: "not extractable: the token does not let Keyferry copy it. " +
-			"That needs CKA_EXTRACTABLE=true, and some devices, such as a TPM, create no such keys",
+		text:   "not extractable",
+		more:   "the token does not let Keyferry copy it. That needs CKA_EXTRACTABLE=true, and some devices, such as a TPM, create no such keys",
 		legacy: "not extractable: it was made so that it can never leave this token. Make such keys with CKA_EXTRACTABLE=true to have them on all nodes"},
 	ObstaclePublic: {
-		text: "its public key is not on the token, so no other node could recognize or test it: " +
-			"add its public key or its certificate to the token, with the same ID",
+		text: "its public key is not on the token, so no other node could recognize or test it",
+		more: "add its public key or its certificate to the token, with the same ID",
 		legacy: "its public key is not on the token, so it could not be recognized or proved elsewhere. " +
 			"Put its public key or its certificate beside it, with the same ID"},
 	ObstacleCheck: {permanent: true,
 		text:   "this HSM can make no MAC with it, so no other node could recognize or test it",
 		legacy: "it allows no MAC, so it could not be recognized or proved elsewhere"},
 	ObstacleFilled: {permanent: true,
-		text: "this HSM adds zero bytes when it wraps this key, and a copy with more than 64 bytes would make other MACs: " +
-			"create a key whose length is a multiple of 8 bytes",
+		text: "this HSM adds zero bytes when it wraps this key, and a copy with more than 64 bytes would make other MACs",
+		more: "create a key whose length is a multiple of 8 bytes",
 		legacy: "this HSM adds zero bytes to it when it is wrapped, and with a secret of more than 64 bytes it would make other MACs elsewhere. " +
 			"Make one whose length is a multiple of 8 bytes"},
 	ObstacleTemplate: {permanent: true,
-		text: "a template limits what it may wrap, unwrap or derive (CKA_UNWRAP_TEMPLATE or a similar attribute): " +
-			"a copy would not have it, and would give out what this key protects",
+		text: "a template limits what it may wrap, unwrap or derive (CKA_UNWRAP_TEMPLATE or a similar attribute)",
+		more: "a copy would not have it, and would give out what this key protects",
 		legacy: "what it may wrap, unwrap or derive has to fit a template (CKA_UNWRAP_TEMPLATE or one of its siblings), " +
 			"which a copy would not have: it would give out elsewhere what it guards here"},
 	ObstacleCurve: {permanent: true, text: "Keyferry does not know its elliptic curve", legacy: "it is on a curve that Keyferry does not know"},
 	ObstacleUpgrade: {
-		text:   "older programs cannot import such a key: it is copied as soon as all nodes are upgraded",
+		text: "older programs cannot import such a key", more: "it is copied as soon as all nodes are upgraded",
 		legacy: "older programs cannot import such a key: it travels as soon as all nodes are upgraded"},
 	ObstacleTrusted: {permanent: true,
 		text:   "only keys that the security officer of the HSM has marked as trusted may wrap it (CKA_WRAP_WITH_TRUSTED)",
@@ -75,12 +77,12 @@ var obstacles = map[string]obstacleText{
 		legacy: "it asks for its code at each use (CKA_ALWAYS_AUTHENTICATE), so it could not be proved elsewhere"},
 	ObstacleDestroyed: {text: "somebody has ordered this key to be destroyed on all nodes", legacy: "it is destroyed everywhere, by order"},
 	ObstacleType: {permanent: true,
-		text:   "its HSM cannot wrap keys of this type: use an EC or RSA key, or a module that wraps Ed25519 keys, such as SoftHSM 2.7",
+		text: "its HSM cannot wrap keys of this type", more: "use an EC or RSA key, or a module that wraps Ed25519 keys, such as SoftHSM 2.7",
 		legacy: "keys of this kind cannot travel"},
-	ObstacleFormat:       {permanent: true, text: "keys of this type cannot be copied: %s", legacy: "keys of this kind cannot travel: %s"},
-	ObstacleDoubt:        {text: "it is not certain which key this is: %s", legacy: "it is not certain which key this is: %s"},
-	ObstacleWithheld:     {text: "its HSM does not release it: %s", legacy: "its HSM does not give it out: %s"},
-	obstacleCertificates: {text: "%s certificates have its ID, which is too many: remove those that nobody needs"},
+	ObstacleFormat:       {permanent: true, text: "keys of this type cannot be copied", more: "%s", legacy: "keys of this kind cannot travel: %s"},
+	ObstacleDoubt:        {text: "it is not certain which key this is", more: "%s", legacy: "it is not certain which key this is: %s"},
+	ObstacleWithheld:     {text: "its HSM does not release it", more: "%s", legacy: "its HSM does not give it out: %s"},
+	obstacleCertificates: {text: "%s certificates have its ID, which is too many", more: "remove those that nobody needs"},
 }
 
 // readObstacle returns the code and the value of an obstacle. The code is empty for an unknown sentence.
@@ -122,7 +124,16 @@ func ObstacleWords(s string) string {
 	case ObstacleWithheld:
 		value = explainReturnCode(value)
 	}
-	return withValue(obstacles[code].text, code, value)
+	if o := obstacles[code]; o.more != "" {
+		return withValue(o.text+": "+o.more, code, value)
+	}
+	return ObstacleSummary(s)
+}
+
+// ObstacleSummary is ObstacleWords without the remedy and the details.
+func ObstacleSummary(s string) string {
+	code, value := readObstacle(s)
+	return cmp.Or(withValue(obstacles[code].text, code, value), s)
 }
 
 // ObstacleBefore returns the sentence of protocol 2 for an obstacle.

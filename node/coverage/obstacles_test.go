@@ -41,7 +41,7 @@ func TestObstacles(t *testing.T) {
 	}
 	for code, o := range obstacles {
 		words := ObstacleWords(code + ": v7")
-		if o.text == "" || words == "" || strings.Contains(words, "%") || strings.Contains(o.text, "%s") != strings.Contains(words, "v7") {
+		if o.text == "" || words == "" || strings.Contains(words, "%") || strings.Contains(o.text+o.more, "%s") != strings.Contains(words, "v7") {
 			t.Errorf("%s is said as %q", code, words)
 		}
 	}

@@ -117,8 +117,7 @@ func (l *List) missingReason(slot string, h cluster.Held) string {
 	}
 	of := map[string]bool{} // reasons that other keys of the slot have
 	for _, other := range l.recorded[slot] {
-		why, _, _ := strings.Cut(coverage.ObstacleWords(other.Obstacle), ":")
-		of[why] = true
+		of[coverage.ObstacleSummary(other.Obstacle)] = true
 	}
 	var reasons []string
 	for _, left := range l.backup.LeftOut {

@@ -66,7 +66,7 @@ func (c CRLs) report(ctx context.Context, cmd cluster.Command) error {
 // crlIn returns the latest full list in a file that the key has signed. A bundle may have those of other CAs too.
 func crlIn(file []byte, l cluster.CRL) (latest *certs.CRL, der []byte, why error) {
 	objects, err := identity.Objects(file)
-	if err != nil && strings.Contains(err.Error(), "PKCS #7") {
+	if errors.Is(err, identity.ErrPKCS7) {
 		return nil, nil, invalid(`this is a PKCS #7 file: extract the list from it, for example with "openssl pkcs7 -print_certs"`)
 	} else if err != nil {
 		return nil, nil, invalid("%v", err)

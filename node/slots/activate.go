@@ -99,7 +99,7 @@ func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label stri
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		err := mod.Token(rec.Serial).Logout(ctx)
 		s.updateOrLog(t, func() { t.rec.ClosedBy = actor.String() })
-		s.set(t, cluster.Down, waitingReason(rec), false, "")
+		s.set(t, cluster.Down, waitingReason(rec), nil, "")
 		return err
 	})
 }
@@ -119,7 +119,7 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 		if rec.ChangedOn != "" && errors.Is(err, hsm.WrongCode) { // that change is still the cause
 			reason = waitingReason(rec)
 		}
-		s.set(t, cluster.Down, reason, false, "")
+		s.set(t, cluster.Down, reason, err, "")
 		return err
 	}
 	heard := s.lastPeerCodeChange(rec.Slot)
@@ -134,18 +134,20 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 		err = s.ensureReceiverKeys(ctx, t, token, keys)
 	}
 	reason := s.receiveProblem(rec.Slot, err)
-	s.set(t, cluster.Active, reason, true, by)
+	s.set(t, cluster.Active, reason, nil, by)
 	return nil
 }
 
 // set changes the state of a seat and has it reported.
-func (s *table) set(t *seat, state cluster.SeatState, reason string, open bool, by string) {
+func (s *table) set(t *seat, state cluster.SeatState, reason string, cause error, by string) {
+	open := state == cluster.Active
 	s.mu.Lock()
 	still := !open && !t.open && t.state == state && t.reason == reason
 	if t.state != state {
 		t.since = time.Now()
 	}
 	t.state, t.reason, t.open, t.by = state, reason, open, by
+	t.noToken = errors.Is(cause, hsm.NoToken)
 	s.mu.Unlock()
 	if still { // else a missing token would be retried in a busy loop
 		return
@@ -163,6 +165,7 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 			continue
 		}
 		was := t.state
+		t.noToken = errors.Is(e.Err, hsm.NoToken)
 		switch {
 		case e.Serial != "" && e.Up && e.Err != nil: // it is still open, and another program has changed its code
 			if t.refuse(e.Err) {
@@ -300,10 +303,11 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 		return
 	}
 	s.mu.Lock()
-	rec, state, reason := t.rec, t.state, t.reason
+	rec, state, reason, facts := t.rec, t.state, t.reason, t.facts()
 	s.mu.Unlock()
 	known, ok := s.h.State().Slots[rec.Slot].Seats[s.h.Name()]
-	facts, wrapping := s.facts(rec), s.wrapping(rec)
+	s.h.State().Spare(&facts)
+	wrapping := s.wrapping(rec)
 	software := s.software(rec.Module) && s.h.State().Protocol() >= protocolLevels
 	noDestroy := s.noDestroy(rec.Module)
 	var err error
@@ -356,7 +360,7 @@ func (s *opener) closeRemoved(ctx context.Context, t *seat) error {
 	if err := mod.Token(rec.Serial).Logout(ctx); err != nil && !tokens.Interrupted(err) { // the next child opens nothing
 		return err
 	}
-	s.set(t, cluster.Down, "this node was removed from its cluster", false, "")
+	s.set(t, cluster.Down, "this node was removed from its cluster", nil, "")
 	s.h.Log.Warn("a slot was closed, because this node was removed from its cluster", "slot", rec.Slot)
 	return nil
 }

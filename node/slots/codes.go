@@ -54,15 +54,11 @@ type seatRecord struct {
 	Next int
 }
 
-func (r *seatRecord) facts() cluster.CodeFacts {
-	return cluster.CodeFacts{CodeSince: r.CodeSince, CodeRefused: r.Refused, Opened: r.Opened, OpenedBy: r.OpenedBy, ClosedBy: r.ClosedBy, Kept: r.isKept()}
-}
-
-// facts returns the code facts of rec that all nodes can read.
-func (s *reporter) facts(rec seatRecord) cluster.CodeFacts {
-	f := rec.facts()
-	s.h.State().Spare(&f)
-	return f
+// facts returns what the cluster is told about the code. The caller holds table.mu.
+func (t *seat) facts() cluster.CodeFacts {
+	r := &t.rec
+	return cluster.CodeFacts{CodeSince: r.CodeSince, CodeRefused: r.Refused, Opened: r.Opened, OpenedBy: r.OpenedBy, ClosedBy: r.ClosedBy, Kept: r.isKept(),
+		NoToken: t.noToken && t.state == cluster.Down}
 }
 
 // set makes sealed the current code. It is nil if the node stores none.

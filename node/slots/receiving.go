@@ -227,3 +227,15 @@ func (s *opener) Reattest(module string) {
 	s.mu.Unlock()
 	s.Nudge()
 }
+
+// AttestNow is Reattest for a caller that waits until the state of one slot is checked and reported.
+func (s *Slots) AttestNow(ctx context.Context, label string) {
+	t, unlock, err := s.lock(ctx, label)
+	if err != nil {
+		return // Follow does it later
+	}
+	s.Reattest(s.recordOf(t).Module)
+	s.attest(ctx, t)
+	unlock()
+	s.report(ctx, t)
+}

@@ -107,7 +107,7 @@ func (s *opener) followChange(ctx context.Context, t *seat) {
 	if err != nil {
 		s.h.Log.Warn("a slot whose code was changed on another node is not closed yet", "slot", rec.Slot, "error", err)
 	}
-	s.set(t, cluster.Down, waitingReason(rec), false, "")
+	s.set(t, cluster.Down, waitingReason(rec), nil, "")
 }
 
 func changedReason(node string) string {

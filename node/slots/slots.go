@@ -78,6 +78,7 @@ type seat struct {
 	reason      string
 	open        bool // logged in; the module keeps the token open across its restarts
 	stale       bool // while a code is pending: the token has refused the one before it
+	noToken     bool // the HSM did not show the token at the last attempt to open it
 	emptied     bool // another program seems to have initialized the token: see reopenIfEmptied
 	since       time.Time
 	by          string            // who opened it
@@ -190,7 +191,7 @@ func (s *table) Here() []View {
 			Label: label, Node: s.h.Name(), Module: t.rec.Module, Serial: t.rec.Serial, Mode: t.rec.Mode, State: t.state, Reason: t.reason,
 			Since: since, By: by, Keys: len(inv.Keys), Loose: inv.Loose, Listed: inv.Reported, Min: t.rec.MinCode, Max: t.rec.MaxCode,
 			Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module),
-			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, CodeFacts: t.rec.facts(),
+			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, CodeFacts: t.facts(),
 			Unsupported: s.unsupported(t),
 			Custodians:  awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
 		})
@@ -445,16 +446,17 @@ func (s *Slots) begin(ctx context.Context, mod *hsm.Module, rec seatRecord, code
 // putSeat records the seat in the cluster as its creator, or as the node if the creator has lost the right: the token exists anyway.
 func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	s.mu.Lock()
-	rec, state, reason := t.rec, t.state, t.reason
+	rec, state, reason, facts := t.rec, t.state, t.reason, t.facts()
 	s.mu.Unlock()
 	if rec.Told { // the cluster no longer lists it: it was removed from its slot without this node
 		rec.From = origins(s.h.State(), rec, nil)
 	}
+	s.h.State().Spare(&facts)
 	put := &cluster.PutSeat{Slot: rec.Slot, Sync: rec.Sync, Seat: cluster.Seat{
 		From:   cluster.ListOf(rec.From...),
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
-		CodeFacts: s.facts(rec), Wrapping: s.wrapping(rec), Software: s.software(rec.Module), NoDestroy: s.noDestroy(rec.Module),
+		CodeFacts: facts, Wrapping: s.wrapping(rec), Software: s.software(rec.Module), NoDestroy: s.noDestroy(rec.Module),
 	}}
 	if s.h.State().Spare(&put.Seat); len(rec.Officer.Key) > 0 {
 		put.Officer = cluster.Officer{Serial: rec.Serial, Lock: rec.Officer.Lock, Key: rec.Officer.Key}

@@ -68,7 +68,7 @@ func (m Snapshot) Slot(label string) Answer {
 	if has(grants, access.Client) {
 		notes[programs] = "A client may be limited to some of the keys."
 	}
-	a := m.answer(label, keyTraits{keys: "the keys"}, grants, notes)
+	a := m.answer(label, keyTraits{keys: manyKeys}, grants, notes)
 	taking := "Anyone who can log in to a token can also take a copy of its extractable keys. "
 	if m.State.Slots[label].Domain.ID != "" {
 		taking = "The slot has a key domain, which protects only private keys. The answer for a key says who can also take it. "

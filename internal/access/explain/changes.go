@@ -81,7 +81,7 @@ func (o Outlook) summary() string {
 
 // describeChange returns the phrase for a change, with what it replaces.
 func describeChange(c access.Change) (phrase, []string) {
-	w := keyTraits{keys: "the keys"}
+	w := keyTraits{keys: manyKeys}
 	if c.Key != "" {
 		w.keys = "the key"
 	}

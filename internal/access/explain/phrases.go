@@ -37,6 +37,8 @@ func (w keyTraits) takes(g access.Grant) string {
 	return " Cannot take it."
 }
 
+const manyKeys = "the keys"
+
 // describe returns the phrase for a grant, and the names that it adds to the line.
 func (w keyTraits) describe(g access.Grant) (phrase, []string) {
 	use := "use " + w.keys
@@ -44,7 +46,7 @@ func (w keyTraits) describe(g access.Grant) (phrase, []string) {
 		use = "open the copy in escrow"
 	}
 	if g.Removed && g.Node != "" {
-		return describeRemovedToken(g, use)
+		return w.describeRemovedToken(g, use)
 	}
 	p, names := w.describeGrant(g, use)
 	if g.Waits {
@@ -56,7 +58,7 @@ func (w keyTraits) describe(g access.Grant) (phrase, []string) {
 func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) {
 	name, node := []string{g.Name}, []string{g.Node}
 	restore := "Can restore " + w.keys + " from a backup"
-	if w.keys == "the keys" {
+	if w.keys == manyKeys {
 		restore = "Can restore the keys that can leave their HSM from a backup"
 	}
 	if w.nonExtractable {
@@ -188,13 +190,13 @@ func describeEscrow(g access.Grant) (phrase, []string) {
 }
 
 // describeRemovedToken describes the state in which a token left its slot, since Keyferry no longer sees it.
-func describeRemovedToken(g access.Grant, use string) (phrase, []string) {
+func (w keyTraits) describeRemovedToken(g access.Grant, use string) (phrase, []string) {
 	if g.NowIn != "" {
 		return phrase{who: "The token on %s", noun: "node", how: "Is now in slot " + g.NowIn + ", whose protections apply to it."},
 			[]string{g.Node + " (" + g.Token + ")"}
 	}
 	p := phrase{noun: "token", how: "Can " + use + " if it is still on the token."}
-	if use == "use the keys" {
+	if w.keys == manyKeys && !g.ViaEscrow {
 		p.how = "Can use the keys that are still on the token."
 	}
 	switch g.Way {

@@ -76,19 +76,19 @@ func (s *survey) keyVerdict() words.Mark {
 	if t.deactivated > 0 {
 		usable = keysAre(t.all-t.deactivated) + " usable"
 	}
-	use, backups := mark(ok, usable+"."), s.unlessFollowing(s.backupVerdict())
+	use, backups := mark(ok, usable), s.unlessFollowing(s.backupVerdict())
 	if s.backupFollows && backups.Word != "" {
 		backups.Word += " A backup follows."
 	}
 	switch {
 	case t.unusable == t.all:
-		use = mark(bad, "No key is usable now.")
+		use = mark(bad, "No key is usable now")
 	case t.unusable > 0:
-		use = mark(bad, fmt.Sprintf("%d of %d keys %s not usable on any node.", t.unusable, t.all, words.Are(t.unusable)))
+		use = mark(bad, fmt.Sprintf("%d of %d keys %s not usable on any node", t.unusable, t.all, words.Are(t.unusable)))
 	case t.deactivated == t.all:
-		use = mark(ok, all+" in deactivated slots.")
+		use = mark(ok, all+" in deactivated slots")
 	case t.deactivated > 0:
-		use = mark(ok, fmt.Sprintf("%s, and %d %s in a deactivated slot.", usable, t.deactivated, words.Are(t.deactivated)))
+		use = mark(ok, fmt.Sprintf("%s, and %d %s in a deactivated slot", usable, t.deactivated, words.Are(t.deactivated)))
 	case t.partly == 0 && backups.Word == "":
 		return mark(ok, all+" usable and backed up.")
 	}
@@ -100,12 +100,12 @@ func (s *survey) keyVerdict() words.Mark {
 			}
 			faults = append(faults, f.state)
 		}
-		use = mark(warn, fmt.Sprintf("%s, but %s on some nodes.", strings.TrimSuffix(use.Word, "."), words.And(faults)))
+		use = mark(warn, fmt.Sprintf("%s, but %s on some nodes", use.Word, words.And(faults)))
 	}
 	if backups.Word == "" {
 		backups.Word = map[bool]string{true: "It is", false: "All are"}[t.all == 1] + " backed up."
 	}
-	return mark(worse(use.Tone, backups.Tone), use.Word+" "+backups.Word)
+	return mark(worse(use.Tone, backups.Tone), use.Word+". "+backups.Word)
 }
 
 func keysAre(n int) string { return words.Plural(n, "key") + " " + words.Are(n) }

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -151,18 +150,11 @@ func (c ceremony) stored(ctx context.Context, token *hsm.Token, domain string) e
 		return c.finish(ctx, token, domain)
 	}
 	label := c.slot.Label
-	mod, err := c.around.Slots.Module(label)
-	if err != nil {
-		return err
-	}
 	if err := c.joined(token.Serial, domain); err != nil { // now, because any later test of the token can find the mark
 		return fmt.Errorf("storing that token %s has joined the domain: %w", token.Serial, err)
 	}
 	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool { return s.Slots[label].Domain.ID == domain })
-	c.around.Slots.Reattest(mod.Name())
-	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *cluster.State) bool {
-		return strings.Contains(s.Slots[label].Seats[c.h.Name()].NoDomain, domain)
-	})
+	c.around.Slots.AttestNow(ctx, label)
 	return c.around.Keys.Look(ctx, label)
 }
 

@@ -43,6 +43,7 @@ type Slots interface {
 	Token(slot string) (*hsm.Token, error) // of an open slot, in its domain
 	Module(slot string) (*hsm.Module, error)
 	Reattest(module string)
+	AttestNow(ctx context.Context, label string)
 }
 
 // Peers are the other nodes.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
@@ -251,8 +250,8 @@ func (c ceremony) parse(typed []byte, what string) (code *backup.Code, digest st
 	if len(typed) == 0 {
 		return nil, "", restore.RefuseCode("enter the " + what)
 	}
-	if code, err = backup.ParseCode(typed); err != nil {
-		return nil, "", c.around.Restores.WrongCode(c.actor, c.slot.Label, strings.Replace(err.Error(), "recovery code", what, 1))
+	if code, err = backup.ParseCodeAs(typed, what); err != nil {
+		return nil, "", c.around.Restores.WrongCode(c.actor, c.slot.Label, err.Error())
 	}
 	public, err := code.Public()
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -162,7 +163,7 @@ func (s *side) wrap(ctx context.Context, wrap wrapper, keys []testKey) (packaged
 	for i, w := range wrapped {
 		k, err := keyforms.Wrapped(found[i], w, shelf)
 		if err != nil {
-			return nil, nil, s.failed(sending, fmt.Errorf("%s: %w", found[i].Kind(), err))
+			return nil, nil, s.failed(sending, errs.Explain(err, "%s: %s", found[i].Kind(), brief(err)))
 		}
 		packaged, heads = append(packaged, k), append(heads, w.Head...)
 	}
@@ -216,7 +217,7 @@ func unwrap(ctx context.Context, open func(context.Context, []byte, []hsm.Incomi
 			err = hsm.VerifyProof(k.Public, asked, arrived[0].Proof)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", in.Kind(), err)
+			return errs.Explain(err, "%s: %s", in.Kind(), brief(err))
 		}
 	}
 	return nil

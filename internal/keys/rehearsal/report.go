@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 )
 
 // A Report has no serial numbers, labels or paths of the owner.
@@ -83,8 +84,20 @@ type failure struct {
 	err  error
 }
 
-func (f *failure) Error() string { return fmt.Sprintf("%s on %s: %v", f.in.name, f.side.name, f.err) }
+func (f *failure) Error() string {
+	return fmt.Sprintf("%s on %s: %s", f.in.name, f.side.name, brief(f.err))
+}
 func (f *failure) Unwrap() error { return f.err }
+
+// brief words an error of an HSM without its object, which is private, and without its advice, which becomes the remedy.
+func brief(err error) string {
+	_, worded := errors.AsType[errs.Explained](err)
+	_, placed := errors.AsType[*failure](err)
+	if e, is := errors.AsType[*hsm.Error](err); is && !worded && !placed {
+		err = &hsm.Error{Code: e.Code, Detail: e.Detail, RV: e.RV, Call: e.Call}
+	}
+	return err.Error()
+}
 
 func (s *side) failed(in activity, err error) error {
 	if err == nil {
@@ -115,15 +128,12 @@ func (r *rehearsal) record(what, note string, err error) {
 	if skipped, is := errors.AsType[skip](err); is {
 		s.Answer, s.Why, s.Remedy = NotTried, skipped.why, skipped.remedy
 	} else if err != nil {
-		s.Answer, s.Why, s.Remedy = hsm.Fails, err.Error(), tellProject
+		s.Answer, s.Why, s.Remedy = hsm.Fails, brief(err), tellProject
 		if f, is := errors.AsType[*failure](err); is {
 			s.Remedy = f.remedy()
 		}
 		if e, is := errors.AsType[*hsm.Error](err); is {
-			bare := *e
-			bare.Object, bare.Advice = "", ""
-			s.Why, s.Remedy = strings.Replace(s.Why, e.Error(), bare.Error(), 1), cmp.Or(e.Advice, s.Remedy)
-			s.Call = e.Call
+			s.Call, s.Remedy = e.Call, cmp.Or(e.Advice, s.Remedy)
 		}
 		s.Call = cmp.Or(s.Call, callInNote.FindString(s.Why))
 	}

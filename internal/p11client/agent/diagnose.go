@@ -68,7 +68,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	}
 	proof, err := c.slot.Login(ctx, check.PIN)
 	if p11client.CodeOf(err) == p11client.WrongPIN {
-		r.problem(wrongPIN, `The PIN is wrong. If it is lost, run "sudo keyferry-client enroll --replace" with a new code.`)
+		r.problem(wrongPIN, `The PIN is wrong. If it is lost, run "sudo %s --replace" with a new code.`, r.enroll)
 	} else if err != nil {
 		r.problem("no_login", "The PIN cannot be checked: %v.", err)
 	}
@@ -143,7 +143,7 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 
 	// Only a node in contact with a majority can show that another's refusal is out of date.
 	refused := refusal != nil && current == 0
-	const again = `get a new enrollment code from WebConf, and run "sudo keyferry-client enroll --replace"`
+	again := `get a new enrollment code from WebConf, and run "sudo ` + r.enroll + ` --replace"`
 	switch code := p11client.CodeOf(refusal); {
 	case refused && now.After(leaf.NotAfter):
 		r.problem("certificate_expired", "The certificate of this machine expired on %s. If the clock is right, %s.", leaf.NotAfter.Format(time.DateOnly), again)

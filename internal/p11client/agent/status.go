@@ -20,8 +20,9 @@ import (
 
 // A Check selects the optional checks of Status, which need the PIN.
 type Check struct {
-	PIN  []byte `json:"pin,omitempty"`
-	Sign string `json:"sign,omitempty"` // the label or fingerprint of a key for a test signature; needs the PIN
+	PIN    []byte `json:"pin,omitempty"`
+	Sign   string `json:"sign,omitempty"`    // the label or fingerprint of a key for a test signature; needs the PIN
+	SlotID int    `json:"slot_id,omitempty"` // for the commands in the report
 }
 
 // A Report is the state of a client.
@@ -44,6 +45,8 @@ type Report struct {
 	Keys        []string           `json:"keys,omitempty"` // the labels of private keys, or the fingerprints of those without one
 	PINAccepted bool               `json:"pin_accepted"`
 	Failures    []failover.Failure `json:"failures,omitempty"`
+
+	enroll string // the command that enrolls this slot
 }
 
 // A Finding describes a problem and its remedy.
@@ -84,7 +87,17 @@ const (
 	notEnrolled = "not_enrolled"
 )
 
-func newReport() Report { return Report{Problems: []Finding{}, Warnings: []Finding{}} }
+// Command returns a command of keyferry-client for a slot. Without its number, "enroll" would replace the enrollment of slot 0.
+func Command(name string, slotID int) string {
+	if slotID == 0 {
+		return "keyferry-client " + name
+	}
+	return fmt.Sprintf("keyferry-client %s --slot-id %d", name, slotID)
+}
+
+func newReport(check Check) Report {
+	return Report{Problems: []Finding{}, Warnings: []Finding{}, enroll: Command("enroll", check.SlotID)}
+}
 
 func (r *Report) problem(code, format string, args ...any) {
 	r.Problems = append(r.Problems, Finding{code, fmt.Sprintf(format, args...)})
@@ -95,7 +108,7 @@ func (r *Report) warn(code, format string, args ...any) {
 }
 
 func (r *Report) notEnrolled() {
-	r.problem(notEnrolled, `This machine is not enrolled. Add a PKCS#11 client in WebConf, then run "sudo keyferry-client enroll".`)
+	r.problem(notEnrolled, `This machine is not enrolled. Add a PKCS#11 client in WebConf, then run "sudo %s".`, r.enroll)
 }
 
 const (
@@ -109,7 +122,7 @@ func Status(ctx context.Context, dir, socket string, check Check) Report {
 	if err == nil {
 		return r
 	}
-	r = newReport()
+	r = newReport(check)
 	if _, err := os.Stat(store(dir).path(enrollmentFile)); errors.Is(err, fs.ErrNotExist) {
 		r.notEnrolled()
 	}
@@ -163,10 +176,10 @@ func (a *agent) serveStatus(ctx context.Context, s *service, conn *net.UnixConn,
 	a.mu.Lock()
 	damaged := a.loadErr
 	a.mu.Unlock()
-	r := newReport()
+	r := newReport(check)
 	switch {
 	case s.secret == nil && damaged != nil:
-		r.problem("damaged", `The enrollment cannot be used: %v. Repair it, or run "sudo keyferry-client enroll --replace" with a new code.`, damaged)
+		r.problem("damaged", `The enrollment cannot be used: %v. Repair it, or run "sudo %s --replace" with a new code.`, damaged, r.enroll)
 	case s.secret == nil:
 		r.notEnrolled()
 	}

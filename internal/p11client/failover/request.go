@@ -81,7 +81,7 @@ func (q query[Q, R]) send(ctx context.Context) (reply R, by exchange, err error)
 	return q.race(ctx, a, start)
 }
 
-var errNotEnrolled = p11client.Errorf(p11client.UnknownClient, `this machine is not enrolled: run "keyferry-client enroll"`)
+var errNotEnrolled = p11client.Errorf(p11client.UnknownClient, `this machine is not enrolled: see "keyferry-client status"`)
 
 type result[R any] struct {
 	reply R

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -119,10 +118,10 @@ func phrasef(format string, args ...any) phrase {
 	return phrase{fmt.Sprintf(format, args...), fmt.Sprintf(format, remote...)}
 }
 
-// quote returns an error message of a node as a phrase. Such messages arrive as plain text, also from older versions and
-// the replicated state, so the node's name can only be substituted. Do not use it for sentences of this package.
-func quote(node, message string) phrase {
-	return phrase{message, strings.NewReplacer("This node", node, "this node", node, " here.", " on "+node+".").Replace(message)}
+// reported attributes a message of this node where others read it, because it may say "this node". A sentence that already names the
+// node needs no attribution.
+func (v *Situation) reported(message string) phrase {
+	return phrase{message, v.Node + " reports: " + message}
 }
 
 // Clip bounds a text, which may quote an error of any length.

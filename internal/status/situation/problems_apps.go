@@ -62,7 +62,7 @@ func (v *Situation) restartProblems() (list []Problem) {
 			remedy = fmt.Sprintf("Keyferry tries again %s (attempt %d of %d).", v.relative(again), run.Try+1, run.Tries)
 		}
 		list = append(list, restartFailed.problem(v.Node, name).addRemedy("%s", remedy).withLink(paths.Application(name), "Show application").
-			withText("Application %s was not restarted on %s: %s", name, v.Node, quote(v.Node, words.Stopped(run.Detail))))
+			withText("Application %s was not restarted on %s: %s", name, v.Node, words.Stopped(run.Detail)))
 	}
 	return list
 }
@@ -86,8 +86,8 @@ func (v *Situation) postponedRestarts() (list []Problem) {
 		}
 		for _, h := range holds {
 			list = append(list, restartPostponed.problem("", name).withLink(paths.Application(name), "Show application").
-				withText("The restart of application %s on %s is postponed, because %s", name, words.And(nodes[h]), quote(v.Node, words.Stopped(h.Cause))).
-				addRemedy(`%s To restart it anyway, use its page or "keyferry applications restart %s" on the node.`, quote(v.Node, h.Remedy), name))
+				withText("The restart of application %s on %s is postponed, because %s", name, words.And(nodes[h]), words.Stopped(h.Cause)).
+				addRemedy(`%s To restart it anyway, use its page or "keyferry applications restart %s" on the node.`, h.Remedy, name))
 		}
 	}
 	return list

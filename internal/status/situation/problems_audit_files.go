@@ -39,7 +39,7 @@ func (v *Situation) auditFileProblems() (list []Problem) {
 	a := v.Audit.Archive
 	if a.Error != "" {
 		list = append(list, auditNotArchived.problem(v.Node, "").
-			withText("%s cannot write its files of the audit log in %s: %s", v.Node, a.Directory, quote(v.Node, words.Stopped(a.Error))))
+			withText("%s cannot write its files of the audit log in %s: %s", v.Node, a.Directory, words.Stopped(a.Error)))
 	}
 	if a.MissingTo > 0 && !a.Searching {
 		list = append(list, auditGap.problem(v.Node, "").
@@ -65,7 +65,7 @@ func (v *Situation) auditFileProblems() (list []Problem) {
 	for _, c := range a.Copies {
 		if c.Error != "" {
 			list = append(list, auditNotBackedUp.problem(v.Node, c.Destination).
-				withText("The files of the audit log on %s are not all stored in %s: %s", v.Node, c.Destination, quote(v.Node, words.Stopped(c.Error))))
+				withText("The files of the audit log on %s are not all stored in %s: %s", v.Node, c.Destination, words.Stopped(c.Error)))
 		}
 	}
 	return list

@@ -225,10 +225,10 @@ func (b Backups) destinationProblems(now time.Time) (list []Problem) {
 		}
 		switch {
 		case r.Error != "":
-			list = append(list, p.addRemedy("The last attempt failed: %s", quote(r.Node, words.Sentence(r.Error))))
+			list = append(list, p.addRemedy("The last attempt failed: %s", words.Sentence(r.Error)))
 		case r.Unlisted != "":
 			list = append(list, p.withText("The backups of %s in %s cannot be verified, so they do not count.", r.Node, r.Target).
-				addRemedy("%s", quote(r.Node, words.Sentence(r.Unlisted))))
+				addRemedy("%s", words.Sentence(r.Unlisted)))
 		case inFuture(r.Good, now):
 			list = append(list, p.withText("The last backup of %s in %s is dated in the future.", r.Node, r.Target).addRemedy(checkClock))
 		case b.tooOld(r.BackupRun, now):
@@ -324,7 +324,7 @@ func (v *Situation) restoreProblems() []Problem {
 		withText("The restore is not finished: %s of its checklist %s open.", words.Plural(l.Open, "item"), words.Are(l.Open))
 	for _, item := range l.Items {
 		if item.State == checklist.Open && !item.Needs(checklist.Wait) {
-			p = p.addRemedy("%s", quote(v.Node, item.Summary))
+			p = p.addRemedy("%s", v.reported(item.Summary))
 		}
 	}
 	if l.Item(cluster.ItemKeys).State == checklist.Open {
@@ -376,7 +376,7 @@ func (v *Situation) escrowProblems() (list []Problem) {
 	if len(failed) == 1 {
 		fp := failed[0]
 		list = append(list, escrowFailed.problem("", "").withLink(paths.Escrow+"/keys/"+fp, "Show the copy").
-			withText("The copy of the key %s in escrow %s", s.Escrow.Keys[fp].Label, quote(v.Node, coverage.EscrowCopyOf(s, fp).Words()+".")).
+			withText("The copy of the key %s in escrow %s", s.Escrow.Keys[fp].Label, coverage.EscrowCopyOf(s, fp).Words()+".").
 			addRemedy("Do not rely on it. Add the key to escrow again, on a node that has it."))
 	} else if len(failed) > 1 {
 		list = append(list, escrowFailed.problem("", "").withText("The copies of %d keys in escrow have failed their check.", len(failed)).

@@ -191,8 +191,8 @@ func (v *Situation) consoleProblems() (list []Problem) {
 		if serves {
 			p.Severity, meanwhile = Warn, "WebConf keeps the previous certificate until that expires or the daemon restarts."
 		}
-		list = append(list, p.withText("The certificate files of WebConf on %s cannot be used: %s", v.Node, quote(v.Node, e.Cause+".")).
-			addRemedy("%s %s", quote(v.Node, e.Remedy), meanwhile))
+		list = append(list, p.withText("The certificate files of WebConf on %s cannot be used: %s", v.Node, e.Cause+".").
+			addRemedy("%s %s", e.Remedy, meanwhile))
 	}
 	if c == nil {
 		return list

@@ -46,7 +46,7 @@ func (v *Situation) tokenProblems() (list []Problem) {
 			p := moduleStopped.problem(v.Node, name).
 				withText("The PKCS#11 module %s has not responded on %s since the daemon started %s.", name, v.Node, v.relative(m.Since))
 			if m.Err != nil {
-				p = p.withText("The PKCS#11 module %s is not running on %s: %s", name, v.Node, quote(v.Node, m.Err.Error()+"."))
+				p = p.withText("The PKCS#11 module %s is not running on %s: %s", name, v.Node, m.Err.Error()+".")
 			}
 			list = append(list, p.addRemedy("Keyferry restarts it automatically. "+
 				"If that fails, check that the device is connected and its library is installed. The node's log has details."))
@@ -73,7 +73,7 @@ func (v *Situation) tokenProblems() (list []Problem) {
 	}
 	if v.Swappable != "" {
 		list = append(list, swapping.problem(v.Node, "").
-			withText("Authentication codes in the memory of %s may be written to disk by swapping: %s", v.Node, quote(v.Node, v.Swappable+".")))
+			withText("Authentication codes in the memory of %s may be written to disk by swapping: %s", v.Node, v.Swappable+"."))
 	}
 	if ends := v.CertificateEnds; !ends.IsZero() && ends.Sub(v.Now) < tlsWarning {
 		list = append(list, tlsExpires.problem(v.Node, "").withText("The TLS certificate of %s expires %s.", v.Node, v.relative(ends)).
@@ -110,7 +110,7 @@ func (v *Situation) LimitProblems() (list []Problem) {
 		}
 		text, remedy := LimitWords(v.Node, s.Label, limits)
 		p := hsmLimits.problem(v.Node, s.Label).withText("%s", text).withLink(paths.SlotToken(s.Label)+"#test", "Show slot").
-			addRemedy("%s", quote(v.Node, remedy))
+			addRemedy("%s", remedy)
 		if !limits[0].Fixed { // otherwise there is nothing to do, and coverage reports the keys that are missing
 			p = p.addRemedy("After you have changed the HSM, test the slot again.")
 			if slot := v.State.Slots[s.Label]; slot.Sync.Mode == cluster.Automatic && len(slot.Seats) > 1 {
@@ -131,14 +131,15 @@ func LimitWords(node, slot string, limits []modules.KeyLimit) (text, remedy stri
 	case limits[0].Way == hsm.OnlyReceive:
 		text = fmt.Sprintf("The HSM of %s takes no private keys from other nodes into slot %s.", node, slot)
 	}
+	var parts []string
 	for _, l := range limits {
 		for _, part := range []string{l.Remedy, l.Why} {
-			if part != "" && !strings.Contains(remedy, part) {
-				remedy = strings.TrimSpace(remedy + " " + part)
+			if part != "" && !slices.Contains(parts, part) {
+				parts = append(parts, part)
 			}
 		}
 	}
-	return text, remedy
+	return text, strings.Join(parts, " ")
 }
 
 // GapProblems reports the slots whose HSMs have no key wrapping scheme in common.

@@ -34,7 +34,14 @@ func TestAdminTokenCauses(t *testing.T) {
 // No code opens a token that is not there.
 func TestClosedSlotWithoutToken(t *testing.T) {
 	v := &Situation{Node: "node1", State: new(cluster.State)}
-	seat := cluster.Seat{Node: "node2", Mode: cluster.Manual, State: cluster.Down, Reason: (&hsm.Error{Code: hsm.NoToken}).Error()}
+	seat := cluster.Seat{Node: "node2", Mode: cluster.Manual, State: cluster.Down, Reason: "token 12: there is no such token"}
+	for protocol, want := range map[int]bool{5: true, 6: false} {
+		v.State.Nodes = map[string]cluster.Node{"node2": {Protocol: protocol}}
+		if v.tokenAbsent(slotSeat{"ca", seat}) != want {
+			t.Errorf("protocol %d: the words alone should give %v", protocol, want)
+		}
+	}
+	seat.Reason, seat.NoToken = "other words", true
 	if p := v.closedProblem([]slotSeat{{"ca", seat}}); !strings.HasPrefix(p.Remedy, "The HSM of node2 did not show") {
 		t.Error(p.Remedy)
 	}

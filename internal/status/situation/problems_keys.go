@@ -165,7 +165,7 @@ func (v *Situation) incompleteProblems() []Problem {
 		k := keys[0]
 		nodes := slices.DeleteFunc(slices.Clone(k.Holders), func(node string) bool { return k.Nodes[node] != coverage.Incomplete })
 		return []Problem{p.withText("The key %s is incomplete on %s.", KeyName(k.Key), words.And(nodes)).
-			addRemedy("%s", quote(v.Node, words.Stopped(k.Reasons[nodes[0]]))).withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")}
+			addRemedy("%s", words.Stopped(k.Reasons[nodes[0]])).withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")}
 	}
 	return []Problem{keysIncomplete.problem("", "").withSeverity(Info).
 		withText("The new names or certificates of %s are being copied to other nodes.", words.Plural(v.Summary.Incomplete, "key")).
@@ -204,7 +204,7 @@ func (v *Situation) importProblems() (list []Problem) {
 		}
 		list = append(list, importFails.problem(node, "").withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key").
 			withText("Node %s has repeatedly failed to import or update the key %s of slot %s%s: %s",
-				node, KeyName(k.Key), k.Slot, more, quote(node, words.Stopped(k.Failures[node]))))
+				node, KeyName(k.Key), k.Slot, more, words.Stopped(k.Failures[node])))
 	}
 	return list
 }
@@ -382,7 +382,7 @@ func (v *Situation) inventoryProblems() (list []Problem) {
 	for _, slot := range v.Slots {
 		loose += slot.Loose
 		if slot.Unnoticed != "" && slot.State == cluster.Active {
-			list = append(list, keysUnnoticed.problem(v.Node, slot.Label).addRemedy("%s", quote(v.Node, slot.Unnoticed)).
+			list = append(list, keysUnnoticed.problem(v.Node, slot.Label).addRemedy("%s", slot.Unnoticed).
 				withLink(paths.Slot(slot.Label), "Show slot"))
 		}
 	}

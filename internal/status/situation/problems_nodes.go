@@ -260,7 +260,7 @@ func (v *Situation) overdueProblem(name, what, cause string, late []acts.Overdue
 			names = append(names, o.Name)
 		}
 	}
-	slots, why := inflect(len(names), "slot ", "slots ")+some(names), quote(name, words.Stopped(late[0].Why))
+	slots, why := inflect(len(names), "slot ", "slots ")+some(names), words.Stopped(late[0].Why)
 	p := reportOverdue.problem(name, "").addRemedy("The problem started %s. The node keeps trying.", v.relative(since))
 	switch what {
 	case acts.DueKeys:

@@ -113,7 +113,7 @@ func (v *Situation) directionProblems() (list []Problem) {
 		if seen := v.Seen[name]; seen.Answers {
 			unable = append(unable, name)
 		} else {
-			list = append(list, nodeUnreachable.problem(name, "").withText("%s is running: %s", name, quote(v.Node, seen.Error+".")))
+			list = append(list, nodeUnreachable.problem(name, "").withText("%s is running: %s", name, v.reported(seen.Error+".")))
 		}
 	}
 	if len(unable) > 0 {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -64,10 +63,7 @@ var (
 func (v *Situation) AuditProblems() (list []Problem) {
 	a := v.Audit
 	if a.Damage != "" {
-		damage := quote(v.Node, words.Sentence(a.Damage))
-		if !strings.Contains(damage.remote, v.Node) {
-			damage = phrasef("%s%s", phrase{remote: v.Node + ": "}, damage)
-		}
+		damage := v.reported(words.Sentence(a.Damage))
 		list = append(list, auditDamaged.problem(v.Node, "").withText("%s", damage))
 	}
 	if a.Alerts > 0 {
@@ -75,7 +71,7 @@ func (v *Situation) AuditProblems() (list []Problem) {
 	}
 	if s := a.Syslog; s.Error != "" {
 		list = append(list, syslogFails.problem(v.Node, "").
-			withText("The syslog server %s does not accept the audit entries of %s: %s", s.Address, v.Node, quote(v.Node, words.Stopped(s.Error))).
+			withText("The syslog server %s does not accept the audit entries of %s: %s", s.Address, v.Node, words.Stopped(s.Error)).
 			addRemedy("Until it does, %s kept in a queue on disk.", inflect(s.Waiting, "one entry is", fmt.Sprint(s.Waiting, " entries are"))))
 	}
 	return list

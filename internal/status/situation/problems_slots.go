@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -103,7 +102,7 @@ func (v *Situation) slotProblems() (list []Problem) {
 		}
 	}
 	for _, why := range slices.SortedFunc(maps.Keys(broken), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
-		list = append(list, v.brokenProblem(why[0], broken[why], quote(why[0], why[1])))
+		list = append(list, v.brokenProblem(why[0], broken[why], why[1]))
 	}
 	for _, seats := range [][]slotSeat{shared, manual, onPurpose} {
 		if len(seats) == 0 {
@@ -121,7 +120,7 @@ func (v *Situation) slotProblems() (list []Problem) {
 }
 
 // brokenProblem summarizes the slots that do not work on a node for one reason.
-func (v *Situation) brokenProblem(node string, labels []string, reason phrase) Problem {
+func (v *Situation) brokenProblem(node string, labels []string, reason string) Problem {
 	var parts []Problem
 	for _, label := range labels {
 		parts = append(parts, slotBroken.problem(node, label).withText("Slot %s is not working on %s: %s", label, node, reason).
@@ -133,6 +132,11 @@ func (v *Situation) brokenProblem(node string, labels []string, reason phrase) P
 	p := parts[0].withText("Slots %s are not working on %s: %s", some(labels), node, reason).withLink(v.PageOn(node, "/slots"), "Show slots")
 	p.Identity = ofAll(parts)
 	return p
+}
+
+// tokenAbsent reports whether the HSM did not show a token. Before protocol 6, nodes report that only in these words.
+func (v *Situation) tokenAbsent(s slotSeat) bool {
+	return s.NoToken || v.State.Protocol() < 6 && strings.Contains(s.Reason, "there is no such token")
 }
 
 // closedProblem summarizes tokens that are all closed for the same reason.
@@ -147,8 +151,7 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	}
 	first, n, awaited := seats[0], len(labels), ""
 	p, effect := slotClosed.problem(first.Node, first.Label), "Applications there may not be able to use "+inflect(n, "its", "their")+" keys"
-	absent := func(s slotSeat) bool { return strings.Contains(s.Reason, hsm.NoToken.String()) }
-	if i := slices.IndexFunc(seats, absent); i >= 0 {
+	if i := slices.IndexFunc(seats, v.tokenAbsent); i >= 0 {
 		p = p.addRemedy("The HSM of %s did not show the token of %s: check first that it is connected, and was not replaced.", seats[i].Node, seats[i].Label)
 	}
 	switch {
@@ -158,7 +161,7 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	case first.Mode == cluster.Shared:
 		awaited = ": waiting for its custodians"
 		p = p.addRemedy("%s until enough custodians have taken part under Activation or with keyferry slots contribute --as ACCOUNT.", effect)
-	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return s.Mode != cluster.Generated && !s.Kept || !absent(s) }):
+	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return s.Mode != cluster.Generated && !s.Kept || !v.tokenAbsent(s) }):
 		awaited = ": waiting for its HSM"
 		p = p.addRemedy("%s until the HSM is back. No code has to be entered.", effect)
 	default:

@@ -43,6 +43,7 @@ func lacksRole(refusal error, s *cluster.State, actor cluster.Actor, slot string
 	if actor != (cluster.Actor{Kind: cluster.ByAccount, Name: actor.Name}) || !known || account.Disabled || account.MustChange {
 		return false
 	}
-	reserved := s.Slots[slot].Refuses(actor) // for other accounts
-	return reserved == nil || !errors.Is(refusal, cluster.Denied) || refusal.Error() != reserved.Error()
+	reserved, forOthers := errors.AsType[*cluster.Error](s.Slots[slot].Refuses(actor))
+	e, coded := errors.AsType[*cluster.Error](refusal)
+	return !forOthers || !coded || e.Reason != reserved.Reason
 }

@@ -217,9 +217,9 @@ func TestNoMessageSaysThisNode(t *testing.T) {
 		{"tls_certificate_expires", "connections from node1", func(v *situation.Situation) { v.CertificateEnds = v.Now.Add(time.Hour) }},
 		{"node_removed", "WebConf on node1 shows", func(v *situation.Situation) { v.Removed = v.Now }},
 		{"two_clusters", "To keep the one with node1, remove node2 on node1.", func(v *situation.Situation) { v.Apart = &node.LeftBehind{Node: "node2"} }},
-		{"audit_damaged", "node1: An entry is missing", func(v *situation.Situation) { v.Audit.Damage = "an entry is missing" }},
-		{"slot_broken", "node2 has no token", func(v *situation.Situation) {
-			v.State.Slots["ca"].Seats["node2"] = cluster.Seat{Node: "node2", State: cluster.Broken, Reason: "this node has no token"}
+		{"audit_damaged", "node1 reports: An entry is missing", func(v *situation.Situation) { v.Audit.Damage = "an entry is missing" }},
+		{"slot_broken", "on node2: the token is missing", func(v *situation.Situation) {
+			v.State.Slots["ca"].Seats["node2"] = cluster.Seat{Node: "node2", State: cluster.Broken, Reason: "the token is missing"}
 		}},
 	} {
 		f := find(t, after(c.change), c.kind)
