@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -69,22 +70,12 @@ func (p *Peers) handler() http.Handler {
 		}
 		acts.Respond(w, http.StatusOK, h)
 	})
-	mux.HandleFunc("POST "+certifyPath, func(w http.ResponseWriter, r *http.Request) {
-		var q certifyRequest
-		d := json.NewDecoder(http.MaxBytesReader(w, r.Body, acts.MaxQuestion))
-		d.DisallowUnknownFields()
-		if err := d.Decode(&q); err != nil {
-			acts.Respond(w, http.StatusBadRequest, certifyAnswer{Error: "the request cannot be read"})
-			return
-		}
-		pic, err := p.m.renewal.certifyHere(cluster.PeerOf(r), q)
-		if err != nil {
-			acts.Respond(w, http.StatusForbidden, certifyAnswer{Error: err.Error()})
-			return
-		}
-		acts.Respond(w, http.StatusOK, certifyAnswer{Identity: pic})
-	})
-	mux.HandleFunc("POST "+renewPath, p.serveRenew)
+	mux.HandleFunc("POST "+certifyPath, serveCertify(func(r *http.Request, q certifyRequest) ([]byte, error) {
+		return p.m.renewal.certifyHere(cluster.PeerOf(r), q)
+	}))
+	mux.HandleFunc("POST "+renewPath, serveCertify(func(r *http.Request, q certifyRequest) ([]byte, error) {
+		return p.m.renewal.recertify(r.Context(), cluster.PeerOf(r), q.Request)
+	}))
 	mux.HandleFunc("POST "+people.SessionsPath, func(w http.ResponseWriter, r *http.Request) { p.m.Accounts.ServeSessions(w, r) })
 	mux.HandleFunc("GET "+keysync.ReceiptPath+"{id}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServeReceipt(w, r) })
 	mux.HandleFunc("GET "+audit.ArchivePath+"{name}", func(w http.ResponseWriter, r *http.Request) { p.m.Archive.Serve(w, r) })
@@ -305,11 +296,7 @@ func (p *Peers) ownerHolder() string {
 
 // Get asks another node, and reads its answer.
 func (p *Peers) Get(ctx context.Context, node, path string, read func(io.Reader) error) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+node+path, nil)
-	if err != nil {
-		return err
-	}
-	return p.do(req, node, read)
+	return askPeer(ctx, p.Client(), node, path, read)
 }
 
 // Post sends a question and reads the answer, whatever its status.
@@ -361,8 +348,12 @@ func readAnswer(resp *http.Response, node string, most int64, answer any) error 
 // Client asks other nodes.
 func (p *Peers) Client() *http.Client { return p.m.link.Client() }
 
-func (p *Peers) do(req *http.Request, node string, read func(io.Reader) error) error {
-	resp, err := p.m.link.Client().Do(req)
+func askPeer(ctx context.Context, client *http.Client, node, path string, read func(io.Reader) error) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+node+path, nil)
+	if err != nil {
+		return err
+	}
+	resp, err := client.Do(req)
 	if err != nil {
 		return unanswered(node, err)
 	}
@@ -370,7 +361,11 @@ func (p *Peers) do(req *http.Request, node string, read func(io.Reader) error) e
 	if resp.StatusCode != http.StatusOK {
 		return errs.Mark(errs.ErrNoAnswer, "node %s answers %s", node, resp.Status)
 	}
-	return read(io.LimitReader(resp.Body, maxPeerAnswer))
+	err = read(io.LimitReader(resp.Body, maxPeerAnswer))
+	if _, broken := errors.AsType[*net.OpError](err); broken || errors.Is(err, io.ErrUnexpectedEOF) {
+		return unanswered(node, err)
+	}
+	return err
 }
 
 // ModuleHealth tells which modules run.

@@ -262,21 +262,23 @@ func (rn *renewal) awaitRenewal(ctx context.Context, name, key string) (*cluster
 	}
 }
 
-// serveRenew answers another member.
-func (p *Peers) serveRenew(w http.ResponseWriter, r *http.Request) {
-	var q certifyRequest
-	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, acts.MaxQuestion))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&q); err != nil {
-		acts.Respond(w, http.StatusBadRequest, certifyAnswer{Error: "the request cannot be read"})
-		return
+// serveCertify answers a member that asks for an identity certificate.
+func serveCertify(certify func(*http.Request, certifyRequest) ([]byte, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var q certifyRequest
+		d := json.NewDecoder(http.MaxBytesReader(w, r.Body, acts.MaxQuestion))
+		d.DisallowUnknownFields()
+		if err := d.Decode(&q); err != nil {
+			acts.Respond(w, http.StatusBadRequest, certifyAnswer{Error: "the request cannot be read"})
+			return
+		}
+		pic, err := certify(r, q)
+		if err != nil {
+			acts.Respond(w, http.StatusForbidden, certifyAnswer{Error: err.Error()})
+			return
+		}
+		acts.Respond(w, http.StatusOK, certifyAnswer{Identity: pic})
 	}
-	pic, err := p.m.renewal.recertify(r.Context(), cluster.PeerOf(r), q.Request)
-	if err != nil {
-		acts.Respond(w, http.StatusForbidden, certifyAnswer{Error: err.Error()})
-		return
-	}
-	acts.Respond(w, http.StatusOK, certifyAnswer{Identity: pic})
 }
 
 // adopt uses another certificate for the same identity key, and puts it on the admin token. The TLS certificate is

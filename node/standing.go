@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -183,20 +182,11 @@ func (st *standing) ask(ctx context.Context, name string) (standingAnswer, error
 	key := cluster.KeyHash(st.m.Identity.pic)
 	st.m.Identity.mu.Unlock()
 	q := url.Values{"node": {st.m.Name()}, "key": {key}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+name+standingPath+"?"+q.Encode(), nil)
-	if err != nil {
-		return standingAnswer{}, err
-	}
-	resp, err := st.m.link.Stranger().Do(req)
-	if err != nil {
-		return standingAnswer{}, err
-	}
-	defer resp.Body.Close()
 	var a standingAnswer
-	if resp.StatusCode != http.StatusOK {
-		return a, fmt.Errorf("node %s: %s", name, resp.Status)
-	}
-	return a, json.NewDecoder(io.LimitReader(resp.Body, maxStanding)).Decode(&a)
+	err := askPeer(ctx, st.m.link.Stranger(), name, standingPath+"?"+q.Encode(), func(r io.Reader) error {
+		return json.NewDecoder(io.LimitReader(r, maxStanding)).Decode(&a)
+	})
+	return a, err
 }
 
 // setRemoved keeps what was found out, so that a removed node knows it from its start on.

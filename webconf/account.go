@@ -93,9 +93,6 @@ func passphraseDialog(account string, has, forgotten bool) dialog {
 // changePassword ends all sessions of the account, on every node, and begins a new one here.
 func changePassword(c *call) error {
 	f := c.readForm("password", "old", "new", "again")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	if err := people.CheckPassword(f.secret("new")); err != nil {
 		f.fail("new", "%s", words.Sentence(err.Error()))
 	}

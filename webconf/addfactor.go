@@ -18,9 +18,6 @@ type enrolView struct {
 // beginTOTP shows a new secret, once: it is on this page and nowhere else.
 func beginTOTP(c *call) error {
 	f := c.readForm("totp", "password")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	e, err := c.m.Accounts.BeginTOTP(c.Request().Context(), c.actor, f.secret("password"))
 	if err != nil {
 		return c.again(f, "password", err, showAccount)
@@ -38,9 +35,6 @@ func showEnrol(c *call, f *form, e *people.Enrolment) error {
 // since it is not in use yet and its owner may not have it.
 func finishTOTP(c *call) error {
 	f := c.readForm("first", "code")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	e, ok := c.srv.pending.Enrolments.Get(c.session.ID())
 	err := c.m.Accounts.FinishTOTP(c.Request().Context(), c.actor, e, f.secret("code"))
 	if err != nil {
@@ -88,9 +82,6 @@ func drawQR(matrix [][]bool) template.HTML {
 // beginPasskey asks the browser's authenticator for a new passkey, on a page of its own.
 func beginPasskey(c *call) error {
 	f := c.readForm("passkeys", "password")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	if err := cluster.CheckFactorName(f.text("name")); err != nil {
 		f.fail("name", "%s", words.Sentence(err.Error()))
 		return showAccount(c, f)

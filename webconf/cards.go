@@ -32,7 +32,7 @@ func cardRoutes() []route {
 		{post, restorePath + "/:id/card", cluster.MaySynchronize, submitRestoreCard, small},
 
 		{get, "/account/cards", cluster.MayView, accountFormPage("cards"), none},
-		{post, "/account/cards", cluster.MayView, registerOwnCard, small},
+		{post, "/account/cards", cluster.MayView, throttled(registerOwnCard), small},
 		{post, "/activate/card", cluster.MayActivate, activateWithCard, small},
 		{get, cardRequestsPath + ":id", cluster.MayView, cardRequestPage, none},
 		{post, cardRequestsPath + ":id", cluster.MayView, answerCardRequest, chosen},

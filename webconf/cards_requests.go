@@ -115,9 +115,6 @@ func handOver(c *call, a card.Asked) error {
 // registerOwnCard asks for the password, so that a card cannot be added in an unattended session.
 func registerOwnCard(c *call) error {
 	f := c.readForm("cards", "password", "passphrase")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	if err := c.m.Accounts.Confirm(c.Request().Context(), c.actor, f.secret("password")); err != nil {
 		return c.again(f, "password", err, showAccount)
 	}

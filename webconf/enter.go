@@ -94,9 +94,6 @@ func showLogin(c *call, f *form, ended bool) error {
 
 func login(c *call) error {
 	f := c.readForm("login", "password")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	l, err := c.m.Accounts.Login(c.Request().Context(), f.text("name"), f.secret("password"), c.origin())
 	if err != nil {
 		c.srv.log.Warn("login refused", "from", c.RealIP())

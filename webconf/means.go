@@ -159,9 +159,6 @@ func removeOwnPage(c *call) error {
 
 func removeOwnFactor(c *call) error {
 	f := c.readForm("remove", "password")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	d, err := c.ownDoomed()
 	if err != nil {
 		return err

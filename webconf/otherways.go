@@ -30,9 +30,6 @@ func showCode(c *call, f *form) error {
 // loginCode completes a login. Somebody who took too long begins again, with that said.
 func loginCode(c *call) error {
 	f := c.readForm("code", "code")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	l, ok := c.srv.pending.Logins.Get(c.srv.pending.Key(c.Request()))
 	if !ok {
 		return loginAgain(c, f.Value("next"), people.ErrTooLate)
@@ -95,9 +92,6 @@ const passkeyScript = "passkey.js"
 
 func passkeyLogin(c *call) error {
 	f := c.readForm("passkey", "answer")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	ceremony, _ := c.srv.pending.Ceremonies.Take(c.srv.pending.Key(c.Request()))
 	l, err := c.m.Passkeys.FinishLogin(c.Request().Context(), ceremony, []byte(f.secret("answer")), c.origin())
 	if err != nil {
@@ -137,9 +131,6 @@ func (c *call) shownCertificate() *certificateView {
 // certificateLogin needs a click: a certificate that the browser shows by itself logs nobody in.
 func certificateLogin(c *call) error {
 	f := c.readForm("certificate")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	cert := c.srv.clientCertificate(c.Request())
 	if cert == nil {
 		return loginAgain(c, f.Value("next"), httperr.Invalid("the browser has not presented a certificate on this connection: if it has one, close the browser and open it again"))

@@ -14,8 +14,8 @@ func restoreRoutes() []route {
 	return []route{
 		{get, "/restore", started, restorePage, none},
 		{post, "/restore/file", started, uploadBackup, maxBackup},
-		{post, "/restore/code", started, unlockBackup, small},
-		{post, "/restore", started, restoreCluster, small},
+		{post, "/restore/code", started, throttled(unlockBackup), small},
+		{post, "/restore", started, throttled(restoreCluster), small},
 	}
 }
 
@@ -61,9 +61,6 @@ func uploadBackup(c *call) error {
 
 func unlockBackup(c *call) error {
 	f := c.readForm("code", "code")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	if err := c.srv.node.Entrance().Backup().Unlock(c.Request().Context(), f.code("code")); err != nil {
 		return c.again(f, "code", httperr.Expose(err), showRestore)
 	}
@@ -90,9 +87,6 @@ func numbers(from, to int) (list []int) {
 
 func restoreCluster(c *call) error {
 	f := c.readForm("restore", "password*")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	var people []restore.Credentials
 	for _, n := range numbers(1, maxRestorers) {
 		if name := f.text(fmt.Sprint("name", n)); name != "" {

@@ -62,30 +62,30 @@ func loginRoutes() []route {
 		{get, "/setup", public, setupPage, none},
 		{post, "/setup", public, setup, small},
 		{get, "/login", public, loginPage, none},
-		{post, "/login", public, login, small},
+		{post, "/login", public, throttled(login), small},
 		{get, "/login/code", public, codePage, none},
-		{post, "/login/code", public, loginCode, small},
+		{post, "/login/code", public, throttled(loginCode), small},
 		{get, "/login/passkey", public, passkeyLoginPage, none},
-		{post, "/login/passkey", public, passkeyLogin, small},
-		{post, "/login/certificate", public, certificateLogin, small},
+		{post, "/login/passkey", public, throttled(passkeyLogin), small},
+		{post, "/login/certificate", public, throttled(certificateLogin), small},
 		{post, "/logout", loggedIn, logout, small},
 		{get, "/removed", loggedIn, removedPage, none},
 		{get, "/account", loggedIn, accountPage, none},
 		{get, "/account/password", loggedIn, accountFormPage("password"), none},
-		{post, "/account/password", loggedIn, changePassword, small},
+		{post, "/account/password", loggedIn, throttled(changePassword), small},
 		// What stays when the session is over is not for a temporary password, which two people know.
 		{get, "/account/custodian", cluster.MayKeepAccount, accountFormPage("custodian"), none},
 		{post, "/account/custodian", cluster.MayKeepAccount, setPassphrase, small},
 		{get, "/account/totp", cluster.MayKeepAccount, accountFormPage("totp"), none},
-		{post, "/account/totp", cluster.MayKeepAccount, beginTOTP, small},
-		{post, "/account/totp/finish", cluster.MayKeepAccount, finishTOTP, small},
+		{post, "/account/totp", cluster.MayKeepAccount, throttled(beginTOTP), small},
+		{post, "/account/totp/finish", cluster.MayKeepAccount, throttled(finishTOTP), small},
 		{get, "/account/passkeys", cluster.MayKeepAccount, accountFormPage("passkeys"), none},
-		{post, "/account/passkeys", cluster.MayKeepAccount, beginPasskey, small},
+		{post, "/account/passkeys", cluster.MayKeepAccount, throttled(beginPasskey), small},
 		{post, "/account/passkeys/finish", cluster.MayKeepAccount, finishPasskey, small},
 		{get, "/account/certificates", cluster.MayKeepAccount, accountFormPage("certificates"), none},
 		{post, "/account/certificates", cluster.MayKeepAccount, addOwnCertificate, small},
 		{get, "/account/remove/:factor/:id", cluster.MayKeepAccount, removeOwnPage, none},
-		{post, "/account/remove/:factor/:id", cluster.MayKeepAccount, removeOwnFactor, small},
+		{post, "/account/remove/:factor/:id", cluster.MayKeepAccount, throttled(removeOwnFactor), small},
 		{get, newTokenPath, cluster.MayKeepAccount, newTokenPage, none},
 		{post, "/account/tokens", cluster.MayKeepAccount, createToken, small},
 		{post, "/account/tokens/revoke", cluster.MayRevokeTokens, revokeOwnToken, small},
@@ -351,5 +351,15 @@ func clusterRoutes() []route {
 		{post, "/audit/export", cluster.MayExportAudit, exportAudit, small},
 		{get, "/jobs", cluster.MayView, jobsPage, none},
 		{get, "/jobs/:id", cluster.MayView, jobPage, none},
+	}
+}
+
+// throttled counts each request to a handler as a guess from its address.
+func throttled(handle func(*call) error) func(*call) error {
+	return func(c *call) error {
+		if !c.srv.tries.Allow(c.RealIP()) {
+			return errTooFast
+		}
+		return handle(c)
 	}
 }

@@ -27,7 +27,7 @@ func startRoutes() []route {
 		{get, "/static/:hash/:file", public, staticFile, none},
 		{post, "/theme", public, setPreference, small},
 		{get, "/", public, startPage, none},
-		{post, "/start", public, enterStart, small},
+		{post, "/start", public, throttled(enterStart), small},
 		{post, "/request", started, startRequest, small},
 		{get, "/found", started, foundPage, none},
 		{post, "/found", started, found, small},
@@ -215,9 +215,6 @@ func showDone(c *call, now node.Entry) error {
 // enterStart takes the one-time code, once.
 func enterStart(c *call) error {
 	f := c.readForm("start", "code")
-	if !c.srv.tries.Allow(c.RealIP()) {
-		return errTooFast
-	}
 	if c.m != nil || c.started {
 		return c.redirect("/")
 	}

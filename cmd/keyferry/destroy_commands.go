@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
@@ -76,10 +77,8 @@ type destroyProgress struct {
 func (a *app) awaitDestruction(ctx context.Context, d cluster.Destruction) (destroyProgress, error) {
 	until := time.Now().Add(destroyTimeout)
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		select {
-		case <-ctx.Done():
-			return destroyProgress{}, ctx.Err()
-		case <-time.After(pause):
+		if err := retry.Sleep(ctx, pause); err != nil {
+			return destroyProgress{}, err
 		}
 		p, err := a.checkDestruction(ctx, d)
 		if err != nil || len(p.busy) == 0 || time.Now().After(until) {

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -145,7 +146,7 @@ func (k *Keys) Edit(ctx context.Context, label string, fingerprints []string) (*
 func (e *Edit) End() {
 	e.keys.begin(e.scan, time.Time{})
 	e.scan.scanMu.Unlock()
-	signal(e.scan.wake) // the next scan publishes the rest
+	retry.Wake(e.scan.wake) // the next scan publishes the rest
 }
 
 // report may fail, because users import packages on nodes that are cut off. A later scan reports then.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 // A Listing is the content of a token, and the state of the cluster just after that content was reported.
@@ -28,7 +29,7 @@ func (k *Keys) ForExport(ctx context.Context, label string, fingerprints []strin
 	}
 	if !s.settled {
 		_, err = k.report(ctx, label, s, token)
-		signal(s.wake) // the next scan publishes the rest
+		retry.Wake(s.wake) // the next scan publishes the rest
 	}
 	return Listing{token, objects, k.h.State()}, err
 }

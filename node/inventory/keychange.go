@@ -3,7 +3,6 @@ package inventory
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,8 +11,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -28,16 +27,8 @@ type NewNames struct {
 	ID    string `json:"id,omitempty"`    // the new ID (CKA_ID) in hexadecimal; unchanged by default
 }
 
-// An idError is about the new ID of a key, and not about its new label.
-type idError struct{ error }
-
-func (e idError) Unwrap() error { return e.error }
-
 // AboutID reports whether Rename has refused the new ID, so that a form can show the error at that field.
-func AboutID(err error) bool {
-	_, ok := errors.AsType[idError](err)
-	return ok
-}
+func AboutID(err error) bool { return errors.Is(err, issuing.ErrID) }
 
 // Rename renames a key on this node's token, with its public key and its certificates. Other nodes follow if the slot
 // copies keys automatically. Names that another key of the slot has are refused.
@@ -184,7 +175,8 @@ func checkNamesFree(held map[string]cluster.Inventory, h cluster.Held, n NewName
 			case n.Label != h.Label && other.Label == n.Label:
 				return acts.Refuse("another key on %s has the label %q (fingerprint %s): choose a label that no key of the slot has", node, n.Label, acts.Short(fp))
 			case n.ID != h.ID && other.ID == n.ID:
-				return idError{acts.Refuse("another key on %s has the ID %s (fingerprint %s): choose an ID that no key of the slot has", node, n.ID, acts.Short(fp))}
+				return acts.Refusing(errs.Mark(issuing.ErrID, "another key on %s has the ID %s (fingerprint %s): choose an ID that no key of the slot has",
+					node, n.ID, acts.Short(fp)))
 			}
 		}
 	}
@@ -193,27 +185,15 @@ func checkNamesFree(held map[string]cluster.Inventory, h cluster.Held, n NewName
 
 // check decodes the ID, nil where there is none.
 func (n NewNames) check() ([]byte, error) {
-	invalid := func(format string, args ...any) error {
-		return acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf(format, args...)})
-	}
 	switch {
 	case n.Label == "" && n.ID == "":
-		return nil, invalid("enter the new label, the new ID or both")
+		return nil, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: "enter the new label, the new ID or both"})
 	case issuing.CheckLabel(n.Label) != nil:
 		return nil, issuing.CheckLabel(n.Label)
 	case n.ID == "":
 		return nil, nil
 	}
-	id, err := hex.DecodeString(n.ID)
-	switch {
-	case err != nil:
-		return nil, idError{invalid("the ID %q is not an even number of hexadecimal digits", n.ID)}
-	case len(id) > hsm.MaxLabel:
-		return nil, idError{invalid("the ID has %d bytes; at most %d are allowed", len(id), hsm.MaxLabel)}
-	case identity.IsOwn(id):
-		return nil, idError{invalid("IDs that begin like this are reserved for Keyferry's own keys")}
-	}
-	return id, nil
+	return issuing.ParseID(n.ID)
 }
 
 // Destroy orders every node to destroy a key. It is named by its fingerprint, and by its label as the author saw it.

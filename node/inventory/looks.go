@@ -12,9 +12,7 @@ import (
 )
 
 // Nudge triggers a scan of all open slots.
-func (k *Keys) Nudge() { signal(k.wake) }
-
-func signal(c chan struct{}) { retry.Wake(c) }
+func (k *Keys) Nudge() { retry.Wake(k.wake) }
 
 // reportSettings holds the settings that affect a report. When they change, the slot is scanned again, even if its token is the same.
 type reportSettings struct {
@@ -45,7 +43,7 @@ func (k *Keys) Watch(ctx context.Context) {
 			case begin:
 				followers.Go(func() { k.scanLoop(ctx, label, s) })
 			case nudged, known[label] != before:
-				signal(s.wake)
+				retry.Wake(s.wake)
 			}
 		}
 		task.Pause(func() bool { return len(k.wake) > 0 })
@@ -68,7 +66,7 @@ func (k *Keys) Written(module, serial string) {
 		}
 		if token, err := k.slots.Token(label); err == nil && (serial == "" || serial == token.Serial) {
 			k.mu.Lock()
-			signal(k.scanOf(label).written)
+			retry.Wake(k.scanOf(label).written)
 			k.mu.Unlock()
 		}
 	}

@@ -196,6 +196,11 @@ func newID(text string) ([]byte, error) {
 		rand.Read(id)
 		return id, nil
 	}
+	return ParseID(text)
+}
+
+// ParseID decodes the ID for a key. Its errors match ErrID.
+func ParseID(text string) ([]byte, error) {
 	id, err := hex.DecodeString(text)
 	switch {
 	case err != nil:

@@ -40,19 +40,19 @@ func (a *Accounts) Guess(ctx context.Context, name string, try func() (wrong boo
 func (a *Accounts) SealUnder(ctx context.Context, passphrase, plain, name []byte) (string, error) {
 	salt := make([]byte, hashSalt)
 	rand.Read(salt)
-	key, err := a.argon2(ctx, string(passphrase), salt, a.cost, 32)
-	if err != nil {
-		return "", err
-	}
-	defer clear(key)
-	aead, err := keyAEAD(key)
+	aead, err := a.sealer(ctx, string(passphrase), salt, a.cost)
 	if err != nil {
 		return "", err
 	}
 	return a.cost.encode(salt, aead.Seal(nil, nil, plain, name)), nil
 }
 
-func keyAEAD(key []byte) (cipher.AEAD, error) {
+func (a *Accounts) sealer(ctx context.Context, password string, salt []byte, cost hashCost) (cipher.AEAD, error) {
+	key, err := a.argon2(ctx, password, salt, cost, 32)
+	if err != nil {
+		return nil, err
+	}
+	defer clear(key)
 	block, err := aes.NewCipher(key)
 	if err != nil {
 		return nil, err
@@ -77,12 +77,7 @@ func (a *Accounts) OpenSealed(ctx context.Context, sealed string, passphrase, na
 	if err1 != nil || err2 != nil || err != nil || len(salt) < 8 || len(salt) > 64 {
 		return nil, errors.New("it is stored with unknown parameters")
 	}
-	key, err := a.argon2(ctx, string(passphrase), salt, cost, 32)
-	if err != nil {
-		return nil, err
-	}
-	defer clear(key)
-	aead, err := keyAEAD(key)
+	aead, err := a.sealer(ctx, string(passphrase), salt, cost)
 	if err != nil {
 		return nil, err
 	}

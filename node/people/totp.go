@@ -2,7 +2,6 @@ package people
 
 import (
 	"context"
-	"crypto/cipher"
 	"crypto/rand"
 	"encoding/base32"
 	"errors"
@@ -32,22 +31,13 @@ const (
 // the password and a separate salt. A node can decrypt it only during a login, and a copy of the state is only as safe as the
 // password is strong.
 
-func (a *Accounts) sealer(ctx context.Context, password string, salt []byte) (cipher.AEAD, error) {
-	key, err := a.argon2(ctx, password, salt, a.cost, 32)
-	if err != nil {
-		return nil, err
-	}
-	defer clear(key)
-	return keyAEAD(key)
-}
-
 // sealLabel binds a sealed secret to its account.
 func sealLabel(account string) []byte { return []byte("keyferry totp\x00" + account) }
 
 func (a *Accounts) seal(ctx context.Context, account, password string, secret []byte) (salt, sealed []byte, err error) {
 	salt = make([]byte, hashSalt)
 	rand.Read(salt)
-	aead, err := a.sealer(ctx, password, salt)
+	aead, err := a.sealer(ctx, password, salt, a.cost)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -55,7 +45,7 @@ func (a *Accounts) seal(ctx context.Context, account, password string, secret []
 }
 
 func (a *Accounts) unseal(ctx context.Context, account cluster.Account, password string) ([]byte, error) {
-	aead, err := a.sealer(ctx, password, account.TOTP.Salt)
+	aead, err := a.sealer(ctx, password, account.TOTP.Salt, a.cost)
 	if err != nil {
 		return nil, err
 	}

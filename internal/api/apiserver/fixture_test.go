@@ -38,6 +38,7 @@ var console = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
 type fixture struct {
 	*node.Member
 	server *Server
+	config node.Config
 	log    lockedBuffer
 }
 
@@ -71,12 +72,13 @@ func newFixture(t testing.TB) *fixture {
 	f, dir := new(fixture), t.TempDir()
 	soft, peer := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), fmt.Sprintf("127.0.0.1:%d", hsmtest.Ports(t, 1))
 	log := slog.New(slog.NewTextHandler(&f.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	n, err := node.Open(t.Context(), node.Config{
+	f.config = node.Config{
 		Name: "node1", Dir: filepath.Join(dir, "data"), Version: "1.0-test", PeerListen: peer, PeerAddress: peer, WebURL: "https://127.0.0.1",
 		Modules: []node.ModuleConfig{{Name: "softhsm", Path: soft.Path, Env: soft.Env}}, RestartDir: dir, CodesDir: filepath.Join(dir, "codes"),
 		Log: log, WeakHashes: true, BackupQuiet: nodetest.NoBackupFollows,
 		Heartbeat: nodetest.Heartbeat, Silence: nodetest.Silence, SelfTest: nodetest.SelfTestOnce(soft.Path),
-	})
+	}
+	n, err := node.Open(t.Context(), f.config)
 	must(t, err)
 	t.Cleanup(n.Close)
 	_, err = n.Found(t.Context(), console, "test")
