@@ -74,7 +74,8 @@ func networkCause(ctx context.Context, host string, err error) error {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return errs.Explain(err, "%s refuses the connection: check the address and port, and that the server is running", host)
 	case is[x509.UnknownAuthorityError](err):
-		return errs.Explain(err, "the certificate of %s is from an unknown issuer: add that issuer as a CA certificate, or set ca_file in the configuration file", host)
+		return errs.Explain(err,
+			"the certificate of %s is from an unknown issuer: add that issuer as a CA certificate, or set ca_file in the configuration file", host)
 	case is[*tls.CertificateVerificationError](err):
 		return fmt.Errorf("the certificate of %s is not valid (%w): check the address, the certificate and the clock of this node", host, errors.Unwrap(err))
 	case is[tls.RecordHeaderError](err), errors.Is(err, http.ErrSchemeMismatch):

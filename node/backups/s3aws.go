@@ -25,7 +25,8 @@ func regionOf(u *url.URL) string {
 // from its own table: the dual-stack host of the region, or of us-east-1 if it does not know the region.
 func (s *objectStore) keepHost(c *minio.Client) error {
 	if named := regionOf(s.url); named != "" && named != s.region {
-		return errs.Explain(nil, "the address in s3 is in the region %s, but region is %q: use the address of the bucket's region, and remove region", named, s.region)
+		return errs.Explain(nil,
+			"the address in s3 is in the region %s, but region is %q: use the address of the bucket's region, and remove region", named, s.region)
 	}
 	host := s.url.Hostname()
 	c.SetS3EnableDualstack(strings.Contains(host, "dualstack."))

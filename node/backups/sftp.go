@@ -197,7 +197,8 @@ func (c connection) failed(verb string, err error) error {
 	case !refused(err):
 		return c.cause(err)
 	case errors.Is(err, fs.ErrNotExist):
-		return errs.Explain(nil, "the directory %s does not exist on the server: create it, or correct the path in the address, where /~/ stands for the home directory", dir)
+		return errs.Explain(nil,
+			"the directory %s does not exist on the server: create it, or correct the path in the address, where /~/ stands for the home directory", dir)
 	case errors.Is(err, fs.ErrPermission):
 		return errs.Explain(err, "the user %s may not %s files in %s: grant that right on the server", user, verb, dir)
 	case verb == "create" || verb == "write":

@@ -198,7 +198,8 @@ func classifyOutage(err error) Response {
 		return Response{http.StatusInternalServerError, api.DiskError,
 			"the disk of this node is read-only: have it checked and mounted for writing, then check whether the action was completed" + fileStep(err), 0}
 	case errors.Is(err, fs.ErrPermission):
-		return Response{http.StatusInternalServerError, api.DiskError, `this node may not use one of its files: run "keyferry serve --check" on it` + fileStep(err), 0}
+		return Response{http.StatusInternalServerError, api.DiskError,
+			`this node may not use one of its files: run "keyferry serve --check" on it` + fileStep(err), 0}
 	default:
 		return Response{Status: http.StatusInternalServerError, Code: api.Internal}
 	}
