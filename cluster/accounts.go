@@ -146,12 +146,8 @@ func (c *PutAccount) validate() error {
 			return err
 		}
 	}
-	if c.FullName != "" {
-		if err := checkLine("full name", c.FullName, maxFullName); err != nil {
-			return err
-		}
-	}
-	return check(checkAccountName(c.Name), checkRoles(c.Roles))
+	return check(optional(c.FullName, checkLine("full name", c.FullName, maxFullName)),
+		checkAccountName(c.Name), checkRoles(c.Roles))
 }
 
 func (c *PutAccount) apply(s *State, m Meta) error {

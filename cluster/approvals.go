@@ -254,15 +254,10 @@ func (c *RequestApproval) rules() rules {
 
 // command decodes what is asked for. Its shape was checked before the request was proposed.
 func (c *RequestApproval) command() (Command, error) {
-	k, ok := kinds[c.Command]
-	if !ok {
+	if _, ok := kinds[c.Command]; !ok {
 		return nil, errorf(Invalid, "there is no command %q", clip(c.Command))
 	}
-	cmd := k.make()
-	if err := unmarshal(c.Data, cmd); err != nil {
-		return nil, errorf(Invalid, "%s cannot be read: %v", c.Command, err)
-	}
-	return cmd, nil
+	return decodeCommand(c.Command, c.Data)
 }
 
 func (c *RequestApproval) needs() Permission {

@@ -179,31 +179,6 @@ func (c *BeginAct) validate() error {
 	if g := grants[c.Permission]; len(g.roles) == 0 && c.Permission != MayKeepAccount || c.Permission == MayCreateCluster || c.Permission == MayEndAct {
 		return errorf(Invalid, "permission %q is not one for an act", clip(string(c.Permission)))
 	}
-	if c.Slot != "" {
-		if err := checkLabel(c.Slot); err != nil {
-			return err
-		}
-	}
-	if c.Digest != "" {
-		if err := checkHash("digest of the detail", c.Digest); err != nil {
-			return err
-		}
-	}
-	if c.Signer != "" {
-		if err := checkLabel(c.Signer); err != nil {
-			return err
-		}
-	}
-	if c.Escrow != "" {
-		if err := checkToken("fingerprint of the master escrow key", c.Escrow); err != nil {
-			return err
-		}
-	}
-	for _, kind := range c.Kinds.Items() {
-		if err := checkOneOf("kind of keys", kind, HeldKinds()...); err != nil {
-			return err
-		}
-	}
 	for _, k := range c.Keys.Items() {
 		if err := check(checkToken("key fingerprint", k.Fingerprint), checkText("label of a key", k.Label, maxKeyLabel),
 			checkBlob("ID of a key", k.ID, maxApprovalData)); err != nil {
@@ -215,7 +190,12 @@ func (c *BeginAct) validate() error {
 			return err
 		}
 	}
-	return check(checkToken("act id", c.ID), checkToken("act", c.Act), checkRange("number of keys", len(c.Keys.Items()), 0, MaxActKeys), checkText("whole detail", c.Whole, maxApprovalData), checkOneOf("mode", c.Mode, "", Generated, Manual, Shared),
+	return check(optional(c.Slot, checkLabel(c.Slot)),
+		optional(c.Digest, checkHash("digest of the detail", c.Digest)),
+		optional(c.Signer, checkLabel(c.Signer)),
+		optional(c.Escrow, checkToken("fingerprint of the master escrow key", c.Escrow)),
+		checkEach(c.Kinds.Items(), func(kind string) error { return checkOneOf("kind of keys", kind, HeldKinds()...) }),
+		checkToken("act id", c.ID), checkToken("act", c.Act), checkRange("number of keys", len(c.Keys.Items()), 0, MaxActKeys), checkText("whole detail", c.Whole, maxApprovalData), checkOneOf("mode", c.Mode, "", Generated, Manual, Shared),
 		checkText("package id", c.Package, maxText), checkText("module name", c.Module, 64), checkText("token serial", c.Token, maxSerial), checkOrigins(c.From), checkClaims(c.Claims.Items()),
 		c.Scope.validate(), checkBlob("new label", c.Renamed.Label, maxKeyLabel), checkBlob("new ID", c.Renamed.ID, maxKeyID), checkLine("object", c.Object, maxText), checkText("detail", c.Detail, maxText))
 }

@@ -128,12 +128,8 @@ func (c *SetRecoveryCode) validate() error {
 	if len(c.Public) != recoveryKey || len(c.Vouch) != sha256.Size {
 		return errorf(Invalid, "the public key of the recovery code or its confirmation has a wrong length")
 	}
-	if c.Replaces != "" {
-		if err := checkHash("digest of the recovery code to replace", c.Replaces); err != nil {
-			return err
-		}
-	}
-	return checkHash("hash of the owner certificate", c.Owner)
+	return check(optional(c.Replaces, checkHash("digest of the recovery code to replace", c.Replaces)),
+		checkHash("hash of the owner certificate", c.Owner))
 }
 
 func (c *SetRecoveryCode) apply(s *State, m Meta) error {

@@ -45,6 +45,14 @@ func checkEach[T any](items []T, check func(T) error) error {
 	return nil
 }
 
+// optional returns the result of a check, unless the value that it is about is empty.
+func optional(value string, err error) error {
+	if value == "" {
+		return nil
+	}
+	return err
+}
+
 func checkFingerprint(s string) error { return checkToken("key fingerprint", s) }
 
 // checkMatch wants s to match pattern; rule says in words what that means.

@@ -237,10 +237,8 @@ func (c *PutSplit) validate() error {
 	if err := check(checkLabel(c.Slot), checkToken("split id", p.ID), checkRange("generation", p.Generation, 1, maxGeneration), checkHash("check value", p.Check)); err != nil {
 		return err
 	}
-	if c.Base != "" {
-		if err := checkToken("split id", c.Base); err != nil {
-			return err
-		}
+	if err := optional(c.Base, checkToken("split id", c.Base)); err != nil {
+		return err
 	}
 	if len(p.Nodes) == 0 || !slices.IsSorted(p.Nodes) {
 		return errorf(Invalid, "the nodes whose tokens take the shared code are missing or not in order")

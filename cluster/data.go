@@ -60,12 +60,8 @@ func (d *Datum) validate() error {
 	if (d.Digest == "") == (d.Obstacle == "") {
 		return errorf(Invalid, "data object %q: either its value is named, or why it cannot travel", clip(d.Label))
 	}
-	if d.Digest != "" {
-		if err := checkHash("digest of a data object", d.Digest); err != nil {
-			return err
-		}
-	}
-	return check(checkText("application of a data object", d.Application, MaxDataName), checkText("label of a data object", d.Label, MaxDataName),
+	return check(optional(d.Digest, checkHash("digest of a data object", d.Digest)),
+		checkText("application of a data object", d.Application, MaxDataName), checkText("label of a data object", d.Label, MaxDataName),
 		checkText("id of a data object", d.ObjectID, MaxDataName), checkText("subject of a certificate", d.Subject, MaxDataName),
 		checkText("obstacle", d.Obstacle, maxText), checkRange("size of a data object", d.Size, 0, 1<<20))
 }
@@ -91,12 +87,8 @@ func (c *ReportData) validate() error {
 			return err
 		}
 	}
-	for _, name := range c.Remove {
-		if err := checkHash("name of a data object", name); err != nil {
-			return err
-		}
-	}
-	return check(checkLabel(c.Slot), checkText("problem", c.Problem, maxText),
+	return check(checkEach(c.Remove, func(name string) error { return checkHash("name of a data object", name) }),
+		checkLabel(c.Slot), checkText("problem", c.Problem, maxText),
 		checkRange("number of data objects", len(c.Put), 0, MaxData), checkRange("number of removed data objects", len(c.Remove), 0, MaxData))
 }
 

@@ -52,13 +52,9 @@ func (c *AddInvite) rules() rules {
 func (c *AddInvite) subject() string { return c.Node }
 
 func (c *AddInvite) validate() error {
-	if c.Node != "" {
-		if err := checkName("node name", c.Node); err != nil {
-			return err
-		}
-	}
-	return check(checkHash("hash of the invitation code", c.Hash), checkRange("the life of the invitation code in seconds", c.Seconds, 1,
-		int(maxInviteLife/time.Second)))
+	return check(optional(c.Node, checkName("node name", c.Node)),
+		checkHash("hash of the invitation code", c.Hash), checkRange("the life of the invitation code in seconds", c.Seconds, 1,
+			int(maxInviteLife/time.Second)))
 }
 
 func (c *AddInvite) apply(s *State, m Meta) error {

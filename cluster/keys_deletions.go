@@ -257,12 +257,8 @@ func (c *FollowDeletion) describe() (string, string) {
 }
 
 func (c *FollowDeletion) validate() error {
-	if c.Missed != "" {
-		if err := checkName("node name", c.Missed); err != nil {
-			return err
-		}
-	}
-	return check(checkLabel(c.Slot), checkToken("key fingerprint", c.Key), checkText("problem", c.Problem, maxText))
+	return check(optional(c.Missed, checkName("node name", c.Missed)),
+		checkLabel(c.Slot), checkToken("key fingerprint", c.Key), checkText("problem", c.Problem, maxText))
 }
 
 func (c *FollowDeletion) apply(s *State, m Meta) error {

@@ -304,10 +304,6 @@ func (s *State) useIn(slot Slot, fp string) string {
 }
 
 func checkOrigins(ids List[string]) error {
-	for _, id := range ids.Items() {
-		if err := checkLine("ID of a slot", id, maxText); err != nil {
-			return err
-		}
-	}
-	return checkRange("number of slots that keys come from", len(ids.Items()), 0, maxSlots+maxRemoved)
+	return check(checkEach(ids.Items(), func(id string) error { return checkLine("ID of a slot", id, maxText) }),
+		checkRange("number of slots that keys come from", len(ids.Items()), 0, maxSlots+maxRemoved))
 }

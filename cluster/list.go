@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 )
@@ -33,9 +32,7 @@ func (l List[T]) MarshalJSON() ([]byte, error) { return []byte(cmp.Or(l.encoded,
 // UnmarshalJSON implements json.Unmarshaler. It refuses unknown fields, as the decoder of commands does.
 func (l *List[T]) UnmarshalJSON(data []byte) error {
 	var items []T
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&items); err != nil {
+	if err := unmarshal(data, &items); err != nil {
 		return err
 	}
 	*l = ListOf(items...)

@@ -69,12 +69,8 @@ func (n *Node) validate() error {
 		checkRange("protocol", n.Protocol, 1, 1<<16), checkOneOf("protector of the node key", n.Protector, "", ByFile, ByPassphrase, ByCredential, ByTPM)); err != nil {
 		return err
 	}
-	if n.ClientAddress != "" {
-		if err := checkAddress("address for PKCS#11 clients", n.ClientAddress); err != nil {
-			return err
-		}
-	}
-	return checkIdentity(n.Identity, n.Key)
+	return check(optional(n.ClientAddress, checkAddress("address for PKCS#11 clients", n.ClientAddress)),
+		checkIdentity(n.Identity, n.Key))
 }
 
 // CheckPeerAddress returns an error unless other nodes could connect to an address.

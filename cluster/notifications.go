@@ -93,12 +93,8 @@ func (n Notice) validate() error {
 func checkSeverity(s string) error { return checkOneOf("severity", s, "bad", "warn", "info") }
 
 func checkRecipients(names []string) error {
-	for _, name := range names {
-		if err := checkName("name of the recipient", name); err != nil {
-			return err
-		}
-	}
-	return checkRange("number of recipients", len(names), 0, MaxRecipients)
+	return check(checkEach(names, func(name string) error { return checkName("name of the recipient", name) }),
+		checkRange("number of recipients", len(names), 0, MaxRecipients))
 }
 
 func (c *RecordNotices) apply(s *State, _ Meta) (err error) {

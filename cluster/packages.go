@@ -120,10 +120,8 @@ func (c *RecordPackage) validate() error {
 	if p.Size < 1 {
 		return errorf(Invalid, "the size of the package is %d bytes", p.Size)
 	}
-	if p.Head != "" {
-		if err := checkHash("SHA-256 of the package's header", p.Head); err != nil {
-			return err
-		}
+	if err := optional(p.Head, checkHash("SHA-256 of the package's header", p.Head)); err != nil {
+		return err
 	}
 	if b := p.Backup; b != nil {
 		if err := check(checkToken("backup id", b.ID), checkName("node", b.Node), checkInstant("the backup", b.Made), checkRange("security level", b.Level, 0, LevelHighest)); err != nil {

@@ -30,10 +30,7 @@ func CheckSettings(s Settings) error {
 }
 
 func checkNotice(text string) error {
-	if text == "" {
-		return nil
-	}
-	return checkLine("the notice", text, maxNotice)
+	return optional(text, checkLine("the notice", text, maxNotice))
 }
 
 // A Lease lets one person change the settings until it ends. It stays in the State after that, so that whoever held

@@ -319,10 +319,8 @@ func (c *ReportSigned) validate() error {
 		return errorf(Invalid, "%d keys are reported; 1 to %d are allowed", len(c.Keys), MaxSignedKeys)
 	}
 	for _, k := range c.Keys {
-		if k.Key != "" {
-			if err := checkToken("key fingerprint", k.Key); err != nil {
-				return err
-			}
+		if err := optional(k.Key, checkToken("key fingerprint", k.Key)); err != nil {
+			return err
 		}
 		if err := check(checkText("key label", k.Label, maxKeyLabel), checkRange("the number of signatures", k.Count, 1, 1<<40)); err != nil {
 			return err

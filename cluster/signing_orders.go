@@ -66,12 +66,8 @@ func (c *OrderCertificate) validate() error {
 	if sum := sha256.Sum256(o.DER); len(o.DER) > 0 && hex.EncodeToString(sum[:]) != c.SHA256 {
 		return errorf(Invalid, "the certificate does not have the digest %q", clip(c.SHA256))
 	}
-	if o.Key != "" {
-		if err := checkToken("key fingerprint", o.Key); err != nil {
-			return err
-		}
-	}
-	return check(checkToken("act id", c.Act), checkLabel(c.Slot), checkNames("the order", c.Nodes, maxNodes), checkHash("digest of the certificate", c.SHA256),
+	return check(optional(o.Key, checkToken("key fingerprint", o.Key)),
+		checkToken("act id", c.Act), checkLabel(c.Slot), checkNames("the order", c.Nodes, maxNodes), checkHash("digest of the certificate", c.SHA256),
 		checkRange("size of the certificate", len(o.DER), 0, MaxOrdered), checkRange("size of its ID or label", max(len(o.ID), len(o.Label)), 0, maxKeyLabel),
 		c.checkKeep())
 }
@@ -273,10 +269,6 @@ func (c *BeginAct) claim(s *State, m Meta) error {
 }
 
 func checkClaims(claims []string) error {
-	for _, claim := range claims {
-		if err := checkToken("claim", claim); err != nil {
-			return err
-		}
-	}
-	return checkRange("number of claims", len(claims), 0, maxClaims)
+	return check(checkEach(claims, func(claim string) error { return checkToken("claim", claim) }),
+		checkRange("number of claims", len(claims), 0, maxClaims))
 }
