@@ -14,12 +14,7 @@ type Adaptation struct {
 // Adapt gives keys the names that they have elsewhere, and updates their public key objects and certificates. Other objects
 // stay. It returns a result for each key; that of a key which is no longer on the token is NoKey.
 func (t *Token) Adapt(ctx context.Context, list []Adaptation) ([]Changed, error) {
-	if len(list) > MaxBatch {
-		return nil, &Error{Code: BadInput, Object: t.name(), Detail: "too many keys in one batch"}
-	}
-	r, err := once[KeysReply](ctx, t.module, OpAdapt, AdaptArgs{t.Serial, list}, batchDeadline)
-	if err == nil && len(r.Keys) != len(list) {
-		err = &Error{Code: Internal, Detail: "the worker answered for another number of keys"}
-	}
-	return r.Keys, err
+	return inBatch(len(list), func() (KeysReply, error) {
+		return once[KeysReply](ctx, t.module, OpAdapt, AdaptArgs{t.Serial, list}, batchDeadline)
+	})
 }

@@ -33,12 +33,20 @@ func (t *Token) Freeze(ctx context.Context, keys []Key) ([]Changed, error) {
 }
 
 func (t *Token) change(ctx context.Context, op string, keys []Key) ([]Changed, error) {
-	if len(keys) > MaxBatch {
-		return nil, &Error{Code: BadInput, Object: t.name(), Detail: "too many keys in one batch"}
+	return inBatch(len(keys), func() (KeysReply, error) {
+		return once[KeysReply](ctx, t.module, op, KeysArgs{t.Serial, keys, t.domain}, batchDeadline)
+	})
+}
+
+// inBatch runs an operation on n keys, and returns one result for each.
+func inBatch[R ~struct{ Keys []K }, K any](n int, run func() (R, error)) ([]K, error) {
+	if n > MaxBatch {
+		return nil, &Error{Code: BadInput, Detail: "too many keys in one batch"}
 	}
-	r, err := once[KeysReply](ctx, t.module, op, KeysArgs{t.Serial, keys, t.domain}, batchDeadline)
-	if err == nil && len(r.Keys) != len(keys) {
+	r, err := run()
+	keys := struct{ Keys []K }(r).Keys
+	if err == nil && len(keys) != n {
 		err = &Error{Code: Internal, Detail: "the worker answered for another number of keys"}
 	}
-	return r.Keys, err
+	return keys, err
 }

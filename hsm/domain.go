@@ -89,14 +89,9 @@ func (t *Token) Protect(ctx context.Context, keys []Key) ([]Changed, error) {
 // Convert takes at most MaxBatch keys that the package key has wrapped, as an earlier domain key, and wraps them for a domain of the
 // export's token. It stores nothing.
 func (e *Export) Convert(ctx context.Context, domain string, keys []Incoming) ([]Wrapped, error) {
-	if len(keys) > MaxBatch {
-		return nil, &Error{Code: BadInput, Detail: "too many keys in one batch"}
-	}
-	r, err := call[WrapReply](ctx, e.lease, OpWrapForDomain, ConvertArgs{e.session, domain, keys}, batchDeadline)
-	if err == nil && len(r.Keys) != len(keys) {
-		err = &Error{Code: Internal, Detail: "the worker answered for another number of keys"}
-	}
-	return r.Keys, err
+	return inBatch(len(keys), func() (WrapReply, error) {
+		return call[WrapReply](ctx, e.lease, OpWrapForDomain, ConvertArgs{e.session, domain, keys}, batchDeadline)
+	})
 }
 
 // A Ceremony gives a token a domain key.

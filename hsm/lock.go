@@ -178,12 +178,7 @@ func (e *Export) Try(ctx context.Context, challenge []byte, keys []Incoming) ([]
 }
 
 func tryKeys(ctx context.Context, l *lease, a UnwrapArgs) ([]Arrived, error) {
-	if len(a.Keys) > MaxBatch {
-		return nil, &Error{Code: BadInput, Detail: "too many keys in one batch"}
-	}
-	r, err := call[UnwrapReply](ctx, l, OpTry, a, batchDeadline)
-	if err == nil && len(r.Keys) != len(a.Keys) {
-		err = &Error{Code: Internal, Detail: "the worker answered for another number of keys"}
-	}
-	return r.Keys, err
+	return inBatch(len(a.Keys), func() (UnwrapReply, error) {
+		return call[UnwrapReply](ctx, l, OpTry, a, batchDeadline)
+	})
 }

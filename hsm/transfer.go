@@ -73,14 +73,9 @@ func (e *Export) Address(ctx context.Context, to Receiver) ([]byte, error) {
 // Wrap wraps at most MaxBatch keys under the package key. A key that cannot be wrapped says so in its
 // own result.
 func (e *Export) Wrap(ctx context.Context, keys []Ref) ([]Wrapped, error) {
-	if len(keys) > MaxBatch {
-		return nil, &Error{Code: BadInput, Detail: "too many keys in one batch"}
-	}
-	r, err := call[WrapReply](ctx, e.lease, OpWrap, WrapArgs{e.session, keys}, batchDeadline)
-	if err == nil && len(r.Keys) != len(keys) {
-		err = &Error{Code: Internal, Detail: "the worker answered for another number of keys"}
-	}
-	return r.Keys, err
+	return inBatch(len(keys), func() (WrapReply, error) {
+		return call[WrapReply](ctx, e.lease, OpWrap, WrapArgs{e.session, keys}, batchDeadline)
+	})
 }
 
 // Close forgets the package key.
@@ -135,14 +130,9 @@ func (t *Token) Rewrap(ctx context.Context, e Envelope) (*Export, error) {
 // its promised public key (or check value) before it is put on the token, and signs the challenge
 // again from there. A key that fails says so in its own result and leaves nothing behind.
 func (i *Import) Unwrap(ctx context.Context, challenge []byte, keys []Incoming) ([]Arrived, error) {
-	if len(keys) > MaxBatch {
-		return nil, &Error{Code: BadInput, Detail: "too many keys in one batch"}
-	}
-	r, err := call[UnwrapReply](ctx, i.lease, OpUnwrap, UnwrapArgs{Session: i.session, Challenge: challenge, Keys: keys}, batchDeadline)
-	if err == nil && len(r.Keys) != len(keys) {
-		err = &Error{Code: Internal, Detail: "the worker answered for another number of keys"}
-	}
-	return r.Keys, err
+	return inBatch(len(keys), func() (UnwrapReply, error) {
+		return call[UnwrapReply](ctx, i.lease, OpUnwrap, UnwrapArgs{Session: i.session, Challenge: challenge, Keys: keys}, batchDeadline)
+	})
 }
 
 // Close forgets the package key.
