@@ -34,8 +34,7 @@ func (m *Member) Remove(ctx context.Context, actor cluster.Actor, node string, g
 	if node == m.Name() {
 		return acts.Refuse("%s cannot remove itself: remove it on another node of the cluster", node)
 	}
-	_, err := m.Cluster.Apply(ctx, &cluster.RemoveNode{Node: node, GiveUp: giveUp}, actor)
-	return err
+	return m.host.Apply(ctx, &cluster.RemoveNode{Node: node, GiveUp: giveUp}, actor)
 }
 
 // Replace removes a permanently failed node, and invites a new machine under its name. giveUp is as for Remove.
@@ -73,12 +72,10 @@ func (m *Member) DeclareStolen(ctx context.Context, actor cluster.Actor, node st
 	if node == m.Name() {
 		return acts.Refuse("%s cannot declare itself stolen: do it on another node of the cluster", node)
 	}
-	_, err := m.Cluster.Apply(ctx, &cluster.RemoveNode{Node: node, Stolen: true}, actor)
-	return err
+	return m.host.Apply(ctx, &cluster.RemoveNode{Node: node, Stolen: true}, actor)
 }
 
 // SettleStolen marks a key of a stolen node as dealt with, or all of them if key is empty.
 func (m *Member) SettleStolen(ctx context.Context, actor cluster.Actor, record, key string) error {
-	_, err := m.Cluster.Apply(ctx, &cluster.SettleStolen{Record: record, Key: key}, actor)
-	return err
+	return m.host.Apply(ctx, &cluster.SettleStolen{Record: record, Key: key}, actor)
 }

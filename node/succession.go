@@ -126,6 +126,5 @@ func (rn *renewal) certifiedUnder(ctx context.Context, next, pic *x509.Certifica
 		return err
 	}
 	rn.m.node.cfg.Fault("owner: certified")
-	_, err := rn.m.Cluster.Apply(ctx, &cluster.CertifyUnder{Owner: cluster.CertificateHash(next.Raw), Identity: pic.Raw, Key: cluster.KeyHash(pic)}, rn.m.self())
-	return err
+	return rn.m.host.Apply(ctx, &cluster.CertifyUnder{Owner: cluster.CertificateHash(next.Raw), Identity: pic.Raw, Key: cluster.KeyHash(pic)}, rn.m.self())
 }

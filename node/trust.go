@@ -32,8 +32,7 @@ func (t *Trust) Set(ctx context.Context, actor cluster.Actor, trusting, trusted 
 			return acts.Refuse("%w; so nobody can trust it", err)
 		}
 	}
-	_, err := t.m.Cluster.Apply(ctx, &cluster.SetTrust{Trusting: trusting, Trusted: trusted, Trust: trust}, actor)
-	return err
+	return t.m.host.Apply(ctx, &cluster.SetTrust{Trusting: trusting, Trusted: trusted, Trust: trust}, actor)
 }
 
 // believe returns the identity key that a member is registered with, if its certificate is good now: made by

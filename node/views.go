@@ -82,12 +82,10 @@ func (m *Member) Reload(ctx context.Context, actor cluster.Actor, module string)
 
 // Withdraw makes a one-time code for a joining node worthless. The code is named by its hash.
 func (m *Member) Withdraw(ctx context.Context, actor cluster.Actor, hash string) error {
-	_, err := m.Cluster.Apply(ctx, &cluster.RemoveInvite{Hash: hash}, actor)
-	return err
+	return m.host.Apply(ctx, &cluster.RemoveInvite{Hash: hash}, actor)
 }
 
 // SetVote says whether a node may vote.
 func (m *Member) SetVote(ctx context.Context, actor cluster.Actor, node string, may bool) error {
-	_, err := m.Cluster.Apply(ctx, &cluster.SetVote{Node: node, May: may}, actor)
-	return err
+	return m.host.Apply(ctx, &cluster.SetVote{Node: node, May: may}, actor)
 }

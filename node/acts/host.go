@@ -51,6 +51,12 @@ func (h *Host) State() *cluster.State { return h.Cluster.State() }
 // StateFor returns the state as an actor may see it: without the isolated slots of others.
 func (h *Host) StateFor(actor cluster.Actor) *cluster.State { return h.views.For(h.State(), actor) }
 
+// Apply is Cluster.Apply for callers that do not need the log index.
+func (h *Host) Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) error {
+	_, err := h.Cluster.Apply(ctx, cmd, actor)
+	return err
+}
+
 // Self returns the actor for the node's automatic actions.
 func (h *Host) Self() cluster.Actor { return cluster.Actor{Kind: cluster.ByNode, Name: h.Node} }
 

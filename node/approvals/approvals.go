@@ -198,20 +198,17 @@ func commandJSON(a cluster.Approval) string {
 
 // Approve approves exactly the act with the hash that the person saw.
 func (a *Approvals) Approve(ctx context.Context, actor cluster.Actor, id, hash string) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.Approve{ID: id, Hash: hash}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.Approve{ID: id, Hash: hash}, actor)
 }
 
 // Reject ends a request.
 func (a *Approvals) Reject(ctx context.Context, actor cluster.Actor, id, reason string) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.Reject{ID: id, Reason: strings.TrimSpace(reason)}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.Reject{ID: id, Reason: strings.TrimSpace(reason)}, actor)
 }
 
 // Withdraw ends a request of the actor's own.
 func (a *Approvals) Withdraw(ctx context.Context, actor cluster.Actor, id string) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.Withdraw{ID: id}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.Withdraw{ID: id}, actor)
 }
 
 // A PolicyView is a policy: how many people must approve a kind of action, and how many could.
@@ -245,12 +242,10 @@ func (a *Approvals) SetPolicy(ctx context.Context, actor cluster.Actor, act stri
 
 // PutPolicy is SetPolicy that also sets whether approvals must be signed with passkeys.
 func (a *Approvals) PutPolicy(ctx context.Context, actor cluster.Actor, policy *cluster.SetPolicy) error {
-	_, err := a.h.Cluster.Apply(ctx, policy, actor)
-	return err
+	return a.h.Apply(ctx, policy, actor)
 }
 
 // RemovePolicy removes a policy. replaces is as for SetPolicy.
 func (a *Approvals) RemovePolicy(ctx context.Context, actor cluster.Actor, act string, replaces *uint64) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.RemovePolicy{Act: act, Replaces: replaces}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.RemovePolicy{Act: act, Replaces: replaces}, actor)
 }

@@ -50,6 +50,5 @@ func (a *Approvals) ApproveSigned(ctx context.Context, actor cluster.Actor, id, 
 	}
 	raw := parsed.Raw.AssertionResponse
 	signature := &cluster.Signature{Passkey: parsed.RawID, Client: raw.ClientDataJSON, Authenticator: raw.AuthenticatorData, Signature: raw.Signature}
-	_, err = a.h.Cluster.Apply(ctx, &cluster.Approve{ID: id, Hash: hash, Signature: signature}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.Approve{ID: id, Hash: hash, Signature: signature}, actor)
 }

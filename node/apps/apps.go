@@ -103,14 +103,12 @@ func (a *Apps) Restarts(ctx context.Context) { a.runner.loop(ctx) }
 // skip the check. It returns cluster.Changed if the version differs.
 func (a *Apps) Put(ctx context.Context, actor cluster.Actor, app cluster.App, replaces *uint64) error {
 	app.Version, app.Runs, app.Turns = 0, nil, nil // set by the cluster, and not covered by approvals
-	_, err := a.h.Cluster.Apply(ctx, &cluster.PutApp{App: app, Replaces: replaces}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.PutApp{App: app, Replaces: replaces}, actor)
 }
 
 // Remove forgets an application. The program itself is not touched.
 func (a *Apps) Remove(ctx context.Context, actor cluster.Actor, name string) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.RemoveApp{Name: name}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.RemoveApp{Name: name}, actor)
 }
 
 // List returns the applications, by name.

@@ -209,8 +209,7 @@ func (a *Apps) announce(ctx context.Context, name, way string) {
 func (a *Apps) askTurn(ctx context.Context, app cluster.App, way string) error {
 	ctx, cancel := context.WithTimeout(ctx, turnTimeout)
 	defer cancel()
-	_, err := a.h.Cluster.Apply(ctx, &cluster.TakeTurn{App: app.Name, Way: way, Seconds: int(turnLength(app).Seconds())}, a.h.Self())
-	return err
+	return a.h.Apply(ctx, &cluster.TakeTurn{App: app.Name, Way: way, Seconds: int(turnLength(app).Seconds())}, a.h.Self())
 }
 
 // Holds returns, by node, why an application that is due for a restart has not been restarted yet.

@@ -238,8 +238,7 @@ func (t *Trail) Sign(ctx context.Context, s *cluster.State) (err error) {
 	if err := t.h.Store.Put(store.Trail, store.Single, ownCheckpoint{e.Seq, e.Hash, jws}); err != nil {
 		return err
 	}
-	_, err = t.h.Cluster.Apply(ctx, &cluster.SignAudit{Seq: e.Seq, Hash: e.Hash, Signer: signer, Statement: jws}, t.h.Self())
-	return err
+	return t.h.Apply(ctx, &cluster.SignAudit{Seq: e.Seq, Hash: e.Hash, Signer: signer, Statement: jws}, t.h.Self())
 }
 
 // finalSignTimeout limits the signing of new entries when a node stops: a busy disk may need some seconds.

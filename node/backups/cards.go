@@ -93,8 +93,7 @@ func (b *Backups) Protect(ctx context.Context, actor cluster.Actor, need int, ca
 		return err
 	}
 	s.Spare(cmd)
-	_, err = b.h.Cluster.Apply(ctx, cmd, actor)
-	return err
+	return b.h.Apply(ctx, cmd, actor)
 }
 
 // FindCard finds a card by its check value, with or without blanks, or by its holder.

@@ -175,8 +175,7 @@ func (k *Cards) Remove(ctx context.Context, actor cluster.Actor, point []byte) e
 	if account == "" {
 		return acts.Refuse("the card %s is not registered for a custodian", card.Check(point))
 	}
-	_, err := k.c.h.Cluster.Apply(ctx, &cluster.RemoveCustodianCard{Account: account, Point: point}, actor)
-	return err
+	return k.c.h.Apply(ctx, &cluster.RemoveCustodianCard{Account: account, Point: point}, actor)
 }
 
 // A HandOver says who gets a card.

@@ -87,8 +87,7 @@ func (c *Custody) publish(ctx context.Context, actor cluster.Actor, n NewCustody
 		return err
 	}
 	p.Cards = n.Cards
-	_, err = c.h.Cluster.Apply(ctx, &cluster.PutSplit{Slot: n.Slot, Base: base.ID, Split: p}, actor)
-	return err
+	return c.h.Apply(ctx, &cluster.PutSplit{Slot: n.Slot, Base: base.ID, Split: p}, actor)
 }
 
 // holders validates the custodians and returns their keys.
@@ -132,8 +131,7 @@ func (c *Custody) Withdraw(ctx context.Context, actor cluster.Actor, label strin
 	if !ok {
 		return acts.Refuse("slot %q has no custodians", label)
 	}
-	_, err := c.h.Cluster.Apply(ctx, &cluster.RemoveSplit{Slot: label, Split: p.ID}, actor)
-	return err
+	return c.h.Apply(ctx, &cluster.RemoveSplit{Slot: label, Split: p.ID}, actor)
 }
 
 // requestLife is the time that custodians have to agree to a request.

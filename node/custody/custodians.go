@@ -47,8 +47,7 @@ func (c *keyring) SetUp(ctx context.Context, actor cluster.Actor, passphrase []b
 	if err != nil {
 		return err
 	}
-	_, err = c.h.Cluster.Apply(ctx, &cluster.PutCustodian{Account: actor.Name, Key: id, Public: key.PublicKey().Bytes(), Sealed: sealed}, actor)
-	return err
+	return c.h.Apply(ctx, &cluster.PutCustodian{Account: actor.Name, Key: id, Public: key.PublicKey().Bytes(), Sealed: sealed}, actor)
 }
 
 // Change seals a custodian key under another passphrase. The key is the actor's or, at a node's console, that of account,
@@ -68,8 +67,7 @@ func (c *keyring) Change(ctx context.Context, actor cluster.Actor, account strin
 	if err != nil {
 		return err
 	}
-	_, err = c.h.Cluster.Apply(ctx, &cluster.PutCustodian{Account: custodian.Name, Key: keys.key, Sealed: sealed}, custodian)
-	return err
+	return c.h.Apply(ctx, &cluster.PutCustodian{Account: custodian.Name, Key: keys.key, Sealed: sealed}, custodian)
 }
 
 // checkPerson refuses actors that are not accounts: a custodian is one person.

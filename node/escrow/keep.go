@@ -148,8 +148,7 @@ func (e *Escrow) Drop(ctx context.Context, actor cluster.Actor, name string) err
 	if err != nil {
 		return err
 	}
-	_, err = e.h.Cluster.Apply(ctx, &cluster.DropEscrowed{Key: fp, Label: kept.Label}, actor)
-	return err
+	return e.h.Apply(ctx, &cluster.DropEscrowed{Key: fp, Label: kept.Label}, actor)
 }
 
 // Take escrows a key that is already on this node's token. If it is in escrow, the new copy has the current certificates and

@@ -57,8 +57,7 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor cluster.Actor, n NewMas
 			return acts.Refuse("the HSM of slot %q cannot use such a key, because it does not derive keys or unwrap with them (%v): "+
 				"choose a slot on another HSM", n.Slot, err)
 		}
-		_, err := e.h.Cluster.Apply(ctx, add, actor)
-		return err
+		return e.h.Apply(ctx, add, actor)
 	})
 }
 
@@ -141,8 +140,7 @@ func (e *Escrow) Activate(ctx context.Context, actor cluster.Actor, name string)
 	if err != nil {
 		return err
 	}
-	_, err = e.h.Cluster.Apply(ctx, &cluster.ActivateMaster{Key: fp}, actor)
-	return err
+	return e.h.Apply(ctx, &cluster.ActivateMaster{Key: fp}, actor)
 }
 
 // RemoveMaster takes a key off the list of master escrow keys. It stays on its tokens as an ordinary key.
@@ -151,8 +149,7 @@ func (e *Escrow) RemoveMaster(ctx context.Context, actor cluster.Actor, name str
 	if err != nil {
 		return err
 	}
-	_, err = e.h.Cluster.Apply(ctx, &cluster.RemoveMaster{Key: fp}, actor)
-	return err
+	return e.h.Apply(ctx, &cluster.RemoveMaster{Key: fp}, actor)
 }
 
 // master finds a master escrow key by its fingerprint or label.
@@ -185,6 +182,5 @@ func named[K any](keys map[string]K, label func(K) string, name string) (fp stri
 
 // UseSlot selects the slot whose active master escrow key is used for new keys.
 func (e *Escrow) UseSlot(ctx context.Context, actor cluster.Actor, slot string) error {
-	_, err := e.h.Cluster.Apply(ctx, &cluster.SetEscrowSlot{Slot: slot}, actor)
-	return err
+	return e.h.Apply(ctx, &cluster.SetEscrowSlot{Slot: slot}, actor)
 }

@@ -192,8 +192,7 @@ func (k *Keys) Accept(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	accept := &cluster.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason),
 		NoBackup: catalog.OfKey(s, slot, fingerprint).Backup.File == ""}
 	s.Spare(accept)
-	_, err = k.h.Cluster.Apply(ctx, accept, actor)
-	return err
+	return k.h.Apply(ctx, accept, actor)
 }
 
 // SetPurpose changes what a key is for. kind is one of cluster.KeyKinds.
@@ -207,6 +206,5 @@ func (k *Keys) SetPurpose(ctx context.Context, actor cluster.Actor, slot, finger
 
 // ReportAgain reverts an Accept.
 func (k *Keys) ReportAgain(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
-	_, err := k.h.Cluster.Apply(ctx, &cluster.ReportKeyAgain{Slot: slot, Key: fingerprint}, actor)
-	return err
+	return k.h.Apply(ctx, &cluster.ReportKeyAgain{Slot: slot, Key: fingerprint}, actor)
 }

@@ -324,8 +324,7 @@ func (k *Keys) reportData(ctx context.Context, label string, s *slotScan) error 
 	}
 	if c := keyforms.DataReport(s.data, s.noData, state.Keys[label][me]); c != nil {
 		c.Slot = label
-		_, err := k.h.Cluster.Apply(ctx, c, k.h.Self())
-		return err
+		return k.h.Apply(ctx, c, k.h.Self())
 	}
 	return nil
 }

@@ -204,14 +204,12 @@ func (k *Keys) Destroy(ctx context.Context, actor cluster.Actor, slot, fingerpri
 	if err := checkUnprotected(k.h.State(), actor, slot, fingerprint); err != nil {
 		return err
 	}
-	_, err := k.h.Cluster.Apply(ctx, &cluster.DestroyKey{Slot: slot, Key: fingerprint, Label: label, Reason: strings.TrimSpace(reason)}, actor)
-	return err
+	return k.h.Apply(ctx, &cluster.DestroyKey{Slot: slot, Key: fingerprint, Label: label, Reason: strings.TrimSpace(reason)}, actor)
 }
 
 // Restore lets keys come back to a node where they were removed.
 func (k *Keys) Restore(ctx context.Context, actor cluster.Actor, slot, node string, fingerprints []string) error {
-	_, err := k.h.Cluster.Apply(ctx, &cluster.RestoreKeys{Slot: slot, Node: node, Keys: fingerprints}, actor)
-	return err
+	return k.h.Apply(ctx, &cluster.RestoreKeys{Slot: slot, Node: node, Keys: fingerprints}, actor)
 }
 
 // Destroyed returns the orders to destroy keys everywhere, the newest first.

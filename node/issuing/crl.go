@@ -202,8 +202,7 @@ func (c CRLs) Change(ctx context.Context, actor cluster.Actor, slot, fingerprint
 		}
 		set.Issuer, set.PublicKey = h.chain[0].Subject.Digest(), h.chain[0].PublicKey
 	}
-	_, err = c.h.Cluster.Apply(ctx, set, actor)
-	return err
+	return c.h.Apply(ctx, set, actor)
 }
 
 // signingKey finds a key whose certificate lets it sign lists.
@@ -228,8 +227,7 @@ func (c CRLs) signingKey(ctx context.Context, actor cluster.Actor, slot, fingerp
 // Confirm records that a key has signed no later list than the one that the cluster knows.
 func (c CRLs) Confirm(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
 	confirm := &cluster.ConfirmCRL{Of: cluster.CRLRef{Slot: slot, Key: fingerprint}, Generation: c.h.State().Cluster.Generation}
-	_, err := c.h.Cluster.Apply(ctx, confirm, actor)
-	return err
+	return c.h.Apply(ctx, confirm, actor)
 }
 
 // Current returns the current list of a key. It refuses one that may be outdated, since publishing that would undo revocations.

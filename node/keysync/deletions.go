@@ -145,8 +145,7 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 // Keep cancels the deletion of keys that a program deleted on one node, and restores them there if that needs no approval.
 func (y *Decisions) Keep(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
 	return y.decide(c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(keys, _ []string) error {
-		_, err := y.h.Cluster.Apply(ctx, &cluster.KeepKeys{Slot: c.Slot, Keys: keys}, actor)
-		return err
+		return y.h.Apply(ctx, &cluster.KeepKeys{Slot: c.Slot, Keys: keys}, actor)
 	})
 }
 
@@ -154,8 +153,7 @@ func (y *Decisions) Keep(ctx context.Context, actor cluster.Actor, c Choice) (De
 func (y *Decisions) FollowNow(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
 	before := deletions(y.h.State(), c.Slot)
 	d, err := y.decide(c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(keys, _ []string) error {
-		_, err := y.h.Cluster.Apply(ctx, &cluster.ConfirmDeletions{Slot: c.Slot, Keys: keys}, actor)
-		return err
+		return y.h.Apply(ctx, &cluster.ConfirmDeletions{Slot: c.Slot, Keys: keys}, actor)
 	})
 	for _, k := range before {
 		if !k.Deletion.Certs && slices.Contains(d.Fingerprints, k.Key.Fingerprint) {

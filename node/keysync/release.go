@@ -140,8 +140,7 @@ type Decided struct {
 // Release allows waiting keys to be copied, as soon as a node that holds them can send them.
 func (y *Decisions) Release(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
 	return y.decide(c, "waits to be released", func(w Waiting) []WaitingKey { return w.Releases }, func(keys, nodes []string) error {
-		_, err := y.h.Cluster.Apply(ctx, &cluster.ReleaseKeys{Slot: c.Slot, Keys: keys, Nodes: nodes}, actor)
-		return err
+		return y.h.Apply(ctx, &cluster.ReleaseKeys{Slot: c.Slot, Keys: keys, Nodes: nodes}, actor)
 	})
 }
 

@@ -63,8 +63,7 @@ func (y *Decisions) SetPolicy(ctx context.Context, actor cluster.Actor, label st
 	if err != nil {
 		return err
 	}
-	_, err = y.h.Cluster.Apply(ctx, &cluster.SetSync{Slot: label, Sync: p, Replaces: replaces}, actor)
-	return err
+	return y.h.Apply(ctx, &cluster.SetSync{Slot: label, Sync: p, Replaces: replaces}, actor)
 }
 
 // normalizePolicy normalizes and validates a policy. The cluster validates it again when it applies the command.

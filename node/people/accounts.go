@@ -132,8 +132,7 @@ func (a *Accounts) ChangePassword(ctx context.Context, actor cluster.Actor, old,
 	if err != nil {
 		return err
 	}
-	_, err = a.h.Cluster.Apply(ctx, &cluster.SetPassword{Hash: hash, TOTP: totp}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.SetPassword{Hash: hash, TOTP: totp}, actor)
 }
 
 // CheckPassword refuses a new password that is too short, too long or easy to guess.

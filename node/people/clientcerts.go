@@ -67,8 +67,7 @@ func (a *Accounts) AddCertificate(ctx context.Context, actor cluster.Actor, acco
 	}
 	c := cluster.ClientCertificate{Fingerprint: cluster.CertificateHash(cert.Raw), Subject: subject, Issuer: cert.RawIssuer,
 		NotAfter: cert.NotAfter.UTC(), Name: name}
-	_, err := a.h.Cluster.Apply(ctx, &cluster.AddCertificate{Name: account, Certificate: c}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.AddCertificate{Name: account, Certificate: c}, actor)
 }
 
 // clipName shortens a text to the length of a factor's name.

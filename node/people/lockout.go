@@ -114,6 +114,5 @@ func (a *Accounts) reportLock(name string, f guess.Record, from string) {
 
 // Unlock lets an account try passwords again, on every node.
 func (a *Accounts) Unlock(ctx context.Context, actor cluster.Actor, name string) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.UnlockAccount{Name: name}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.UnlockAccount{Name: name}, actor)
 }

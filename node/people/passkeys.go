@@ -233,6 +233,5 @@ func (p *Passkeys) FinishRegister(ctx context.Context, actor cluster.Actor, c *C
 		return acts.Refuse("the passkey was refused: it is not for this address, or your device did not ask for your fingerprint or PIN")
 	}
 	key := cluster.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
-	_, err = p.h.Cluster.Apply(ctx, &cluster.AddPasskey{Name: actor.Name, Passkey: key}, actor)
-	return err
+	return p.h.Apply(ctx, &cluster.AddPasskey{Name: actor.Name, Passkey: key}, actor)
 }

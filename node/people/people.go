@@ -164,8 +164,7 @@ func (a *Accounts) ResetPassword(ctx context.Context, actor cluster.Actor, name 
 
 // Remove deletes an account. Its name stays in the audit log.
 func (a *Accounts) Remove(ctx context.Context, actor cluster.Actor, name string) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.RemoveAccount{Name: name}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.RemoveAccount{Name: name}, actor)
 }
 
 func (a *Accounts) temporary(ctx context.Context) (password, hash string, err error) {

@@ -143,6 +143,5 @@ func (a *Accounts) EndSession(ctx context.Context, actor cluster.Actor, account,
 
 // EndAllSessions ends the sessions of an account on all nodes, including offline ones when they return.
 func (a *Accounts) EndAllSessions(ctx context.Context, actor cluster.Actor, account string) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.EndSessions{Name: account}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.EndSessions{Name: account}, actor)
 }

@@ -165,8 +165,7 @@ func (a *Accounts) FinishTOTP(ctx context.Context, actor cluster.Actor, e *Enrol
 
 // RemoveFactor removes a factor from the actor's account or, with the right to manage accounts, from another.
 func (a *Accounts) RemoveFactor(ctx context.Context, actor cluster.Actor, account, factor, id string) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.RemoveFactor{Name: account, Factor: factor, ID: id}, actor)
-	return err
+	return a.h.Apply(ctx, &cluster.RemoveFactor{Name: account, Factor: factor, ID: id}, actor)
 }
 
 // qrMatrix encodes a text as a QR code.

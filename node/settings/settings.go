@@ -180,8 +180,7 @@ func (s *Settings) View(actor cluster.Actor) View {
 
 // Take acquires the lease. It fails while another user holds it.
 func (s *Settings) Take(ctx context.Context, actor cluster.Actor) error {
-	_, err := s.h.Cluster.Apply(ctx, &cluster.TakeLease{ID: cluster.NewID()}, actor)
-	return err
+	return s.h.Apply(ctx, &cluster.TakeLease{ID: cluster.NewID()}, actor)
 }
 
 // TakeOver ends the lease from, which the actor has seen, and begins the actor's own.
@@ -190,8 +189,7 @@ func (s *Settings) TakeOver(ctx context.Context, actor cluster.Actor, from strin
 	if l.ID == "" || l.ID != from {
 		return acts.Refuse("the person from whom you wanted to take over is no longer changing settings: reload the page")
 	}
-	_, err := s.h.Cluster.Apply(ctx, &cluster.TakeOverLease{ID: cluster.NewID(), From: l.ID, Holder: l.Holder}, actor)
-	return err
+	return s.h.Apply(ctx, &cluster.TakeOverLease{ID: cluster.NewID(), From: l.ID, Holder: l.Holder}, actor)
 }
 
 // Extend renews the lease for its full duration.
@@ -199,8 +197,7 @@ func (s *Settings) Extend(ctx context.Context, actor cluster.Actor, lease string
 	if lease == "" {
 		return errNoLease
 	}
-	_, err := s.h.Cluster.Apply(ctx, &cluster.ExtendLease{ID: lease}, actor)
-	return err
+	return s.h.Apply(ctx, &cluster.ExtendLease{ID: lease}, actor)
 }
 
 // Release ends the lease without a change.
@@ -208,8 +205,7 @@ func (s *Settings) Release(ctx context.Context, actor cluster.Actor, lease strin
 	if lease == "" {
 		return errNoLease
 	}
-	_, err := s.h.Cluster.Apply(ctx, &cluster.ReleaseLease{ID: lease}, actor)
-	return err
+	return s.h.Apply(ctx, &cluster.ReleaseLease{ID: lease}, actor)
 }
 
 var errNoLease = acts.Refuse("the lease is missing: create one first, and send its id")

@@ -121,8 +121,7 @@ func (s *changer) SetRotation(ctx context.Context, actor cluster.Actor, label st
 		first := same.Groups()[0]
 		return OwnCode(label, first[0], first[1:])
 	}
-	_, err := s.h.Cluster.Apply(ctx, &cluster.SetRotation{Slot: label, Days: days}, actor)
-	return err
+	return s.h.Apply(ctx, &cluster.SetRotation{Slot: label, Days: days}, actor)
 }
 
 // Tend tries stored codes daily, rotates generated codes that are due, and wipes expired codes that were kept for custodians.

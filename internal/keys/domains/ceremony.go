@@ -210,8 +210,7 @@ func (c ceremony) relock(ctx context.Context) error {
 		o.Lock, o.Key = cluster.LockID(set.Sealed.Lock), hex.EncodeToString(wrapped)
 		set.Officers[node] = o
 	}
-	_, err = c.h.Cluster.Apply(ctx, set, c.h.Self())
-	return err
+	return c.h.Apply(ctx, set, c.h.Self())
 }
 
 // NewOfficer creates the SO PIN for a new token of a slot, with the form of it that the backup key opens. limit is the most
