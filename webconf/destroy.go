@@ -81,11 +81,7 @@ func (f frame) SlotActive(slot, node string) bool {
 }
 
 // destroyedPage lists the keys that are destroyed everywhere, and the word of each node.
-func destroyedPage(c *call) error {
-	r, err := c.listing("/coverage/destroyed")
-	if err != nil {
-		return err
-	}
+func destroyedPage(c *call, r listing.Request) error {
 	return c.show(newDestroyedPage(r, shown(c, c.m.Keys.Destroyed())))
 }
 

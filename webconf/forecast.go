@@ -41,11 +41,7 @@ func forecastMark(f coverage.Forecast) words.Mark {
 	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Recovers automatically"}
 }
 
-func restartPage(c *call) error {
-	r, err := c.listing("/restart")
-	if err != nil {
-		return err
-	}
+func restartPage(c *call, r listing.Request) error {
 	return c.show(page{Name: "restart", Title: "Restart forecast", Nav: "/restart", Live: true, Data: newRestartView(c.glance(), r)})
 }
 
@@ -60,10 +56,6 @@ func newCustodyView(v *situation.Situation, r listing.Request) listing.List[cust
 	}...)
 }
 
-func custodyPage(c *call) error {
-	r, err := c.listing("/custody")
-	if err != nil {
-		return err
-	}
+func custodyPage(c *call, r listing.Request) error {
 	return c.show(page{Name: "custody", Title: "Code holders", Nav: "/custody", Live: true, Data: newCustodyView(c.glance(), r)})
 }

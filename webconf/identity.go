@@ -73,11 +73,7 @@ var identityColumns = []listing.Column[node.NodeIdentity]{
 	{Title: "Actions", Class: "pinned acts"},
 }
 
-func identityPage(c *call) error {
-	r, err := c.listing("/identity")
-	if err != nil {
-		return err
-	}
+func identityPage(c *call, r listing.Request) error {
 	v := newIdentityView(c.m.Name(), c.m.Identities(), r)
 	v.Console = c.glance().Console
 	v.Serves = v.Console.Serves(c.glance().Now)

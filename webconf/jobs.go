@@ -16,11 +16,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-func jobsPage(c *call) error {
-	r, err := c.listing("/jobs")
-	if err != nil {
-		return err
-	}
+func jobsPage(c *call, r listing.Request) error {
 	list, err := c.m.Jobs.List()
 	if err != nil {
 		return err

@@ -39,11 +39,6 @@ type document struct {
 	scripts []string
 }
 
-func newViews(files *static) (*views, error) {
-	v := newLazyViews(files)
-	return v, v.parse()
-}
-
 // newLazyViews parses the templates when the first page is rendered. They take 4 MiB, and most nodes of a cluster never render one.
 func newLazyViews(files *static) *views {
 	templates, funcs := assets.Templates(), functions(files)

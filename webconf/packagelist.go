@@ -31,11 +31,7 @@ func (c *call) packageFilter() coverage.PackageFilter {
 	return coverage.PackageFilter{Slot: c.QueryParam("slot"), State: coverage.PackageState(c.QueryParam("state"))}
 }
 
-func packagesPage(c *call) error {
-	r, err := c.listing("/sync/packages")
-	if err != nil {
-		return err
-	}
+func packagesPage(c *call, r listing.Request) error {
 	f := c.packageFilter()
 	rows, err := c.packages(f)
 	if err != nil {

@@ -66,11 +66,7 @@ var peopleColumns = []listing.Column[personRow]{
 	{Title: "Last login", Class: "extra", Key: "login", Compare: func(a, b personRow) int { return a.LastLogin.Compare(b.LastLogin) }},
 }
 
-func peoplePage(c *call) error {
-	r, err := c.listing("/people")
-	if err != nil {
-		return err
-	}
+func peoplePage(c *call, r listing.Request) error {
 	return c.show(peoplePageOf(r, shown(c, c.m.Accounts.People()), c.actor.Name))
 }
 

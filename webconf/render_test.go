@@ -262,3 +262,8 @@ func TestEveryPage(t *testing.T) {
 	}
 	checkIcons(t, icons)
 }
+
+func newViews(files *static) (*views, error) {
+	v := newLazyViews(files)
+	return v, v.parse()
+}

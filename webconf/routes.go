@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -47,6 +48,11 @@ func withObject[T any](find func(*call) (T, error), handle func(*call, T) error)
 		}
 		return handle(c, object)
 	}
+}
+
+// withList returns a handler that first reads the order, filter and page of the list at a path.
+func withList(path string, handle func(*call, listing.Request) error) func(*call) error {
+	return withObject(func(c *call) (listing.Request, error) { return c.listing(path) }, handle)
 }
 
 // consoleRoutes is every page and form of WebConf.
@@ -109,8 +115,8 @@ func slotRoutes() []route {
 		{post, "/hsm/modules/:module", cluster.MayManageSlots, changeModule, small},
 		{post, "/hsm/modules/:module/remove", cluster.MayManageSlots, removeModule, small},
 		{get, "/protection", cluster.MayView, protectionPage, none},
-		{get, "/restart", cluster.MayView, restartPage, none},
-		{get, "/custody", cluster.MayView, custodyPage, none},
+		{get, "/restart", cluster.MayView, withList("/restart", restartPage), none},
+		{get, "/custody", cluster.MayView, withList("/custody", custodyPage), none},
 		{post, "/protection", cluster.MayManageCodes, protect, small},
 		{get, "/search", cluster.MayView, searchPage, none},
 		{get, "/keys", cluster.MayView, allKeysPage, none},
@@ -119,7 +125,7 @@ func slotRoutes() []route {
 		{get, "/coverage.csv", cluster.MayView, coverageCSV, none},
 		{get, "/coverage.json", cluster.MayView, coverageJSON, none},
 		{get, "/coverage/events", cluster.MayView, coverageEvents, none},
-		{get, "/coverage/destroyed", cluster.MayView, destroyedPage, none},
+		{get, "/coverage/destroyed", cluster.MayView, withList("/coverage/destroyed", destroyedPage), none},
 		{get, "/coverage/vanished", cluster.MayView, vanishedPage, none},
 		{post, "/coverage/vanished", cluster.MayManageKeys, confirmLosses, chosen},
 		{post, "/coverage/:label/:fingerprint/restore", cluster.MaySynchronize, restoreAbsentKey, small},
@@ -149,7 +155,7 @@ func slotRoutes() []route {
 		{post, "/coverage/:label/:fingerprint/conflict/:other/rename", cluster.MayManageKeys, renameConflicting, small},
 		{post, "/coverage/:label/:fingerprint/conflict/:other/remove", cluster.MayManageKeys, removeConflicting, small},
 
-		{get, "/slots", cluster.MayView, slotsPage, none},
+		{get, "/slots", cluster.MayView, withList("/slots", slotsPage), none},
 		{get, "/new-slot", cluster.MayManageSlots, newSlotPage, none}, // not below /slots/, where it could be a label
 		{post, "/new-slot", cluster.MayManageSlots, newSlot, small},
 		{get, "/add-slots", cluster.MayManageSlots, addSlotsPage, none},
@@ -212,7 +218,7 @@ func slotRoutes() []route {
 func keyRoutes() []route {
 	return []route{
 		{get, "/sync", cluster.MayView, syncPage, none},
-		{get, "/sync/packages", cluster.MayView, packagesPage, none},
+		{get, "/sync/packages", cluster.MayView, withList("/sync/packages", packagesPage), none},
 		{get, "/sync/packages.csv", cluster.MayView, packagesCSV, none},
 		{get, paths.Waiting, cluster.MayView, approvalsPage, none},
 		{post, "/sync/release", cluster.MaySynchronize, releaseKeys, chosen},
@@ -272,7 +278,7 @@ func peopleRoutes() []route {
 		{get, "/policies/remove", cluster.MayManagePolicies, removePolicyPage, none},
 		{post, "/policies/remove", cluster.MayManagePolicies, removePolicy, small},
 
-		{get, "/people", cluster.MayView, peoplePage, none},
+		{get, "/people", cluster.MayView, withList("/people", peoplePage), none},
 		{get, "/roles", cluster.MayView, rolesPage, none},
 		{get, "/new-person", cluster.MayManageAccounts, newPersonPage, none},
 		{post, "/new-person", cluster.MayManageAccounts, newPerson, small},
@@ -331,7 +337,7 @@ func clusterRoutes() []route {
 		{post, "/cluster/stolen/:node", cluster.MayManageNodes, stolenRemoval.submit, small},
 		{get, "/cluster/nodes/:node", cluster.MayView, withObject((*call).member, nodePage), none},
 		{get, "/cluster/nodes/:node/identity.jwk", cluster.MayView, identityKey, none},
-		{get, "/identity", cluster.MayView, identityPage, none},
+		{get, "/identity", cluster.MayView, withList("/identity", identityPage), none},
 		{get, "/identity/owner.pem", cluster.MayView, fileOf(api.DownloadOwnerCertificate), none},
 		{get, "/identity/nodes/:node/chain.pem", cluster.MayView, fileOf(api.DownloadNodeChain), none},
 		{get, "/identity/request.csr", cluster.MayManageNodes, requestFile, none},
@@ -349,7 +355,7 @@ func clusterRoutes() []route {
 		{get, "/audit/:seq", cluster.MayView, auditEntryPage, none},
 		{get, "/audit/export", cluster.MayExportAudit, exportAuditPage, none},
 		{post, "/audit/export", cluster.MayExportAudit, exportAudit, small},
-		{get, "/jobs", cluster.MayView, jobsPage, none},
+		{get, "/jobs", cluster.MayView, withList("/jobs", jobsPage), none},
 		{get, "/jobs/:id", cluster.MayView, jobPage, none},
 	}
 }

@@ -68,11 +68,7 @@ func (r slotRow) NotAdmitted() situation.SomeNodes {
 
 func (r slotRow) active() int { return len(r.Tokens.Where(situation.Token.Active)) }
 
-func slotsPage(c *call) error {
-	r, err := c.listing("/slots")
-	if err != nil {
-		return err
-	}
+func slotsPage(c *call, r listing.Request) error {
 	v := newSlotsView(c.look(), r)
 	v.Removed = removedSlots(c.look(), shown(c, c.m.Slots.Removed("")))
 	return c.show(page{Name: "slots", Title: "Slots", Nav: "/slots", Live: true, Data: v})

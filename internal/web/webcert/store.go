@@ -142,6 +142,3 @@ func (s *Store) Status() Status {
 func (s Status) Serves(now time.Time) bool {
 	return s.Certificate != nil && !s.Certificate.Expired(now)
 }
-
-// ServesURL reports whether browsers get the certificate at the console's URL.
-func (s Status) ServesURL(now time.Time) bool { return s.Serves(now) && s.Certificate.Covers(s.Host) }
