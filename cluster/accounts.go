@@ -110,17 +110,9 @@ func (c *PutAccount) Kind() string { return "account.put" }
 
 func (c *PutAccount) rules() rules {
 	if c.New {
-		return personal(ofRoles(c.Roles), effects{account: c})
+		return personal(ofRoles(c.Roles), effects{account: c, renews: c.Name})
 	}
 	return scriptable(ofRoles(c.Roles), effects{account: c})
-}
-
-// subject is for new accounts, whose password is another one each time.
-func (c *PutAccount) subject() string {
-	if c.New {
-		return c.Name
-	}
-	return ""
 }
 
 func (c *PutAccount) describe() (string, string) {
@@ -252,11 +244,12 @@ type ResetPassword struct {
 	Hash string `json:"hash"`
 }
 
-func (c *ResetPassword) Kind() string    { return "account.reset" }
-func (c *ResetPassword) subject() string { return c.Name }
+func (c *ResetPassword) Kind() string { return "account.reset" }
 
 func (c *ResetPassword) rules() rules {
-	return personal(noScope, takeover(factorCertified, func(Actor) string { return c.Name }))
+	e := takeover(factorCertified, func(Actor) string { return c.Name })
+	e.renews = c.Name
+	return personal(noScope, e)
 }
 
 // takeover returns the effects of giving somebody all rights of an account. other is the second act that does so.

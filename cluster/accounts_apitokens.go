@@ -130,11 +130,11 @@ type CreateAPIToken struct {
 	Expires time.Time   `json:"expires"`
 }
 
-func (c *CreateAPIToken) Kind() string    { return apiTokenCreate }
-func (c *CreateAPIToken) subject() string { return apiTokenName(c.ID) }
+func (c *CreateAPIToken) Kind() string { return apiTokenCreate }
 
+// A token is one more holder of the account's rights, who needs no password.
 func (c *CreateAPIToken) rules() rules {
-	return personal(ofRoles(c.Roles), effects{is: []string{accountPut, factorCertified}}) // one more holder of the account's rights, without a password
+	return personal(ofRoles(c.Roles), effects{is: []string{accountPut, factorCertified}, renews: apiTokenName(c.ID)})
 }
 
 func (c *CreateAPIToken) describe() (string, string) {
@@ -181,7 +181,7 @@ func (c *CreateAPIToken) allowed(s *State, m Meta) error {
 				return refuse("api-token-exists")
 			case t.Expired(m.Time):
 				continue
-			case name == a.Name && t.Name() == c.subject():
+			case name == a.Name && t.Name() == apiTokenName(c.ID):
 				return refuse("api-token-name", a.Name, t.Name())
 			case name == a.Name:
 				own++
@@ -212,7 +212,7 @@ func (c *CreateAPIToken) apply(s *State, m Meta) error {
 		own := name == c.Account
 		full := all >= maxAPITokens || own && len(s.Accounts[name].APITokens) >= maxOwnAPITokens
 		s.removeAPITokens(name, m, func(t APIToken) bool {
-			return t.Stale(m.Time) || t.Expired(m.Time) && (full || own && t.Name() == c.subject())
+			return t.Stale(m.Time) || t.Expired(m.Time) && (full || own && t.Name() == apiTokenName(c.ID))
 		})
 	}
 	a := s.Accounts[c.Account]

@@ -231,9 +231,6 @@ func (s *State) endApproval(a Approval, m Meta, state ApprovalState, result stri
 	s.Approvals = with(s.Approvals, a.ID, a)
 }
 
-// needs is what the actor of a command needs, where that depends on the command.
-type needs interface{ needs() Permission }
-
 // RequestApproval asks people to approve a command that a policy is about. It takes the same permission as
 // the command.
 type RequestApproval struct {
@@ -245,11 +242,11 @@ type RequestApproval struct {
 func (c *RequestApproval) Kind() string { return "approval.request" }
 
 func (c *RequestApproval) rules() rules {
-	asked := noScope
-	if cmd, err := c.command(); err == nil {
-		asked = cmd.rules().scope
+	r := scriptable(noScope, effects{access: addsNoAccess}) // apply checks the rules of the command
+	if cmd, err := c.command(); err == nil {                // otherwise it needs a permission that nobody has
+		r.scope, r.may = cmd.rules().scope, permission(cmd)
 	}
-	return scriptable(asked, effects{access: addsNoAccess}) // apply checks the rules of the command
+	return r
 }
 
 // command decodes what is asked for. Its shape was checked before the request was proposed.
@@ -258,14 +255,6 @@ func (c *RequestApproval) command() (Command, error) {
 		return nil, errorf(Invalid, "there is no command %q", clip(c.Command))
 	}
 	return decodeCommand(c.Command, c.Data)
-}
-
-func (c *RequestApproval) needs() Permission {
-	cmd, err := c.command()
-	if err != nil {
-		return "" // a permission that nobody has
-	}
-	return permission(cmd)
 }
 
 func (c *RequestApproval) describe() (string, string) {
@@ -343,23 +332,16 @@ func (c *RequestApproval) apply(s *State, m Meta) error {
 	return nil
 }
 
-// A renewed command has random bytes in it, like the hash of a password that was just made, so the same wish
-// is another command each time. Its subject is what it is about, "" where each counts by itself.
-type renewed interface{ subject() string }
-
 // replaceRequests withdraws the asker's own requests for what cmd asks for anew. Else each try would leave one
 // that others could still approve, while its author has only the newest password or code.
 func (s *State) replaceRequests(cmd Command, by string, m Meta) {
-	r, ok := cmd.(renewed)
-	if !ok || r.subject() == "" {
+	renews := cmd.rules().renews
+	if renews == "" {
 		return
 	}
 	for _, id := range sorted(s.Approvals) {
 		a := s.Approvals[id]
-		if a.Kind != cmd.Kind() || a.StateAt(m.Time) != ApprovalWaiting || !s.sameAsker(a, m.Actor, m.Node) {
-			continue
-		}
-		if old, err := decodeCommand(a.Kind, a.Data); err == nil && old.(renewed).subject() == r.subject() {
+		if a.Kind == cmd.Kind() && a.StateAt(m.Time) == ApprovalWaiting && s.sameAsker(a, m.Actor, m.Node) && a.declared().renews == renews {
 			s.endApproval(a, m, ApprovalWithdrawn, "withdrawn by "+m.Actor.String()+", who asked anew with "+by)
 		}
 	}

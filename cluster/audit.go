@@ -171,7 +171,6 @@ type ActKey struct {
 	ID          string `json:"id,omitempty" since:"5"` // in hexadecimal; only of a key from a backup
 }
 
-func (c *BeginAct) needs() Permission          { return c.Permission }
 func (c *BeginAct) Kind() string               { return "act.begin" }
 func (c *BeginAct) describe() (string, string) { return c.Object, c.Detail }
 

@@ -135,16 +135,14 @@ type ProtectBackups struct {
 	Holders []string `json:"holders,omitempty" since:"4"`
 }
 
-// subject is set from protocol 4 on, because each attempt creates another lock.
-func (c *ProtectBackups) subject() string {
-	if len(c.Holders) == 0 {
-		return ""
-	}
-	return backupCards
-}
-
 func (c *ProtectBackups) Kind() string { return backupCards }
-func (c *ProtectBackups) rules() rules { return personal(noScope, noEffects) }
+
+func (c *ProtectBackups) rules() rules {
+	if len(c.Holders) == 0 { // before protocol 4
+		return personal(noScope, noEffects)
+	}
+	return personal(noScope, effects{renews: backupCards})
+}
 func (c *ProtectBackups) describe() (string, string) {
 	var checks []string
 	for i, p := range c.Cards {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"io"
 	"slices"
@@ -203,12 +204,7 @@ func TrailActs() []string {
 }
 
 // permission is what the actor of cmd needs.
-func permission(cmd Command) Permission {
-	if c, ok := cmd.(needs); ok {
-		return c.needs()
-	}
-	return kinds[cmd.Kind()].may
-}
+func permission(cmd Command) Permission { return cmp.Or(kinds[cmd.Kind()].may, cmd.rules().may) }
 
 // slotOf is the label of the slot for which a role is enough to send cmd, or "".
 func slotOf(cmd Command) string { return cmd.rules().slot }

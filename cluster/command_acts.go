@@ -27,16 +27,16 @@ var actEffects = map[string]effects{
 }
 
 func (c *BeginAct) rules() rules {
-	sc := scope{slot: c.Slot, slots: []string{c.Signer}, nodes: c.Nodes.Items()}
+	r := scriptable(scope{slot: c.Slot, slots: []string{c.Signer}, nodes: c.Nodes.Items()}, actEffects[c.Act])
 	for _, k := range c.Keys.Items() {
-		sc.keys = append(sc.keys, k.Fingerprint)
+		r.keys = append(r.keys, k.Fingerprint)
 	}
-	e := actEffects[c.Act]
-	e.alsoNow, e.access, e.kinds, e.sends = c.furtherActs, c.intendedAccess, c.kinds, true
+	r.may, r.sends = c.Permission, true
+	r.alsoNow, r.access, r.kinds = c.furtherActs, c.intendedAccess, c.kinds
 	if c.Act == seatRemove {
-		e.removes = seats{slot: c.Slot}
+		r.removes = seats{slot: c.Slot}
 	}
-	return scriptable(sc, e)
+	return r
 }
 
 func (c *BeginAct) furtherActs(s *State, m Meta) (acts []string) {

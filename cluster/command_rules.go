@@ -14,8 +14,9 @@ import (
 type rules struct {
 	scope
 	effects
-	scriptable  bool  // an API token may send it
-	nodeRefusal error // the refusal for a node that has the permission, where a person must decide
+	may         Permission // where that depends on the command; otherwise kinds has it
+	scriptable  bool       // an API token may send it
+	nodeRefusal error      // the refusal for a node that has the permission, where a person must decide
 }
 
 // personal declares a command that no API token may send. Use it for all that creates or changes a credential, or gives equivalent
@@ -84,6 +85,10 @@ type effects struct {
 	opens   func(Actor) string // the account to which its actor can then log in, or ""
 	passkey string             // the account that gets one
 	secret  bool               // it enables a secret that programs may present to any node while it waits
+
+	// A command with random bytes, such as the hash of a new password, differs each time. Its request replaces the requester's
+	// earlier ones of its kind that renew the same thing.
+	renews string
 
 	uses  func(kind string) []string // for a kind of key, the uses of which its slot must allow one
 	kinds func(*State) []string      // the kinds to check, if not those of the keys in its scope

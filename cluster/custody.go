@@ -201,9 +201,10 @@ type PutSplit struct {
 }
 
 func (c *PutSplit) Kind() string { return "custody.put" }
-func (c *PutSplit) rules() rules { return scriptable(naming(c.Slot).on(c.Split.Nodes...), noEffects) }
+func (c *PutSplit) rules() rules {
+	return scriptable(naming(c.Slot).on(c.Split.Nodes...), effects{renews: c.Slot})
+}
 
-func (c *PutSplit) subject() string { return c.Slot }
 func (c *PutSplit) describe() (string, string) {
 	p := c.Split
 	holders := p.Holders()

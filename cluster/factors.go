@@ -163,10 +163,10 @@ type AddPasskey struct {
 	Passkey Passkey `json:"passkey"` // Created is not taken from here
 }
 
-func (c *AddPasskey) subject() string { return c.Name } // a device makes another key each time
-
 func (c *AddPasskey) Kind() string { return factorPasskey }
-func (c *AddPasskey) rules() rules { return personal(noScope, effects{passkey: c.Name}) }
+func (c *AddPasskey) rules() rules {
+	return personal(noScope, effects{passkey: c.Name, renews: c.Name})
+}
 func (c *AddPasskey) describe() (string, string) {
 	return "account/" + c.Name, fmt.Sprintf("passkey %q added", c.Passkey.Name)
 }

@@ -45,11 +45,8 @@ func (c *AddInvite) Kind() string               { return "invite.add" }
 func (c *AddInvite) describe() (string, string) { return inviteName(c.Hash), c.Node }
 
 func (c *AddInvite) rules() rules {
-	return personal(noScope, effects{is: []string{inviteAdd, trustSet}}) // all trust the new node, and root there is a console
+	return personal(noScope, effects{is: []string{inviteAdd, trustSet}, renews: c.Node}) // all trust the new node, and root there is a console
 }
-
-// subject is none where the code is good for any name: two such codes are for two nodes.
-func (c *AddInvite) subject() string { return c.Node }
 
 func (c *AddInvite) validate() error {
 	return check(optional(c.Node, checkName("node name", c.Node)),

@@ -24,10 +24,7 @@ func (s *State) open(id string, m Meta) (Approval, error) {
 
 // Asks is the command that a request is about; nil where it was not kept.
 func (a Approval) Asks() Command {
-	cmd, err := decodeCommand(a.Kind, a.Data)
-	if err != nil {
-		return nil
-	}
+	cmd, _ := decodeCommand(a.Kind, a.Data)
 	return cmd
 }
 
