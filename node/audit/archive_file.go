@@ -6,9 +6,7 @@ import (
 	"cmp"
 	"compress/gzip"
 	"context"
-	"crypto/sha256"
 	"crypto/x509"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 // A File describes one file of an archive: a compressed export of 10,000 entries.
@@ -49,10 +48,7 @@ func (a *Archive) nameOf(last uint64, hash string) string {
 	return fmt.Sprintf("%012d-%012d-%.16s%s", last+1-a.perFile, last, hash, FileSuffix)
 }
 
-func digest(content []byte) string {
-	sum := sha256.Sum256(content)
-	return hex.EncodeToString(sum[:])
-}
+func digest(content []byte) string { return acts.DigestHex(content) }
 
 // encode returns the content of the file for some entries of s. It leaves out invalid signatures, such as those of a node
 // with a wrong clock: they prove nothing, and would keep the entries out of the archive.

@@ -48,8 +48,7 @@ func (b *Backups) AddCard(ctx context.Context, actor cluster.Actor, answer []byt
 	if err != nil {
 		return "", b.h.Acts.RefuseCardAnswer(actor, err)
 	}
-	_, err = b.h.Cluster.Apply(ctx, &cluster.PutBackupCard{Point: point, Holder: r.Holder}, actor)
-	return cluster.CardCheck(point), err
+	return cluster.CardCheck(point), b.h.Apply(ctx, &cluster.PutBackupCard{Point: point, Holder: r.Holder}, actor)
 }
 
 // Protect creates a backup key that any need of the cards can open, and uses it for later backups. cards are check values.

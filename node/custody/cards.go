@@ -128,8 +128,7 @@ func (k *Cards) Add(ctx context.Context, actor cluster.Actor, answer []byte) (Ad
 		next, err := k.askForSpare(ctx, s, actor, t.Point, t.File)
 		return Added{card.Check(t.Point), &next}, err
 	}
-	_, err = k.c.h.Cluster.Apply(ctx, cmd, actor)
-	return Added{Card: card.Check(cmd.Point)}, err
+	return Added{Card: card.Check(cmd.Point)}, k.c.h.Apply(ctx, cmd, actor)
 }
 
 // askForSpare asks the registered cards of the actor for the shares that a spare lacks.
@@ -237,6 +236,5 @@ func (k *Cards) HandOver(ctx context.Context, actor cluster.Actor, answer []byte
 	if err != nil {
 		return nil, err
 	}
-	_, err = k.c.h.Cluster.Apply(ctx, cmd, actor)
-	return t.Point, err
+	return t.Point, k.c.h.Apply(ctx, cmd, actor)
 }

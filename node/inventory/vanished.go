@@ -31,6 +31,5 @@ func (k *Keys) ConfirmLoss(ctx context.Context, actor cluster.Actor, slot string
 		}
 	}
 	slices.Sort(cmd.Keys) // so that an approval holds for any order
-	_, err := k.h.Cluster.Apply(ctx, cmd, actor)
-	return chosen, err
+	return chosen, k.h.Apply(ctx, cmd, actor)
 }

@@ -67,8 +67,7 @@ func (y *Receipts) BringReceipt(ctx context.Context, actor cluster.Actor, r io.R
 		return receipt, err
 	}
 	y.h.State().Spare(&c.Receipt)
-	_, err = y.h.Cluster.Apply(ctx, c, actor)
-	return receipt, err
+	return receipt, y.h.Apply(ctx, c, actor)
 }
 
 // uploadedReceiptKey returns the store key for another node's receipt that is too long to replicate.

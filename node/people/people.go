@@ -158,8 +158,7 @@ func (a *Accounts) ResetPassword(ctx context.Context, actor cluster.Actor, name 
 	if err != nil {
 		return "", err
 	}
-	_, err = a.h.Cluster.Apply(ctx, &cluster.ResetPassword{Name: name, Hash: hash}, actor)
-	return password, err
+	return password, a.h.Apply(ctx, &cluster.ResetPassword{Name: name, Hash: hash}, actor)
 }
 
 // Remove deletes an account. Its name stays in the audit log.

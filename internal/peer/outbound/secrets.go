@@ -2,7 +2,6 @@ package outbound
 
 import (
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 // secrets are those of one destination or recipient. Their ID is the SHA-256 of their JSON, so a node can verify what another one sends.
@@ -35,10 +35,7 @@ const (
 	maxSecrets = 128 << 10 // their JSON
 )
 
-func idOf(content []byte) string {
-	sum := sha256.Sum256(content)
-	return hex.EncodeToString(sum[:])
-}
+func idOf(content []byte) string { return acts.DigestHex(content) }
 
 // encode returns the secrets with a new salt, or nil if there are none.
 func (s secrets) encode() []byte {

@@ -2,8 +2,6 @@ package authn
 
 import (
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"maps"
 	"net/http"
 	"strings"
@@ -11,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gorilla/sessions"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 // A Store keeps the sessions of browsers in memory, each with data of type T. The browser holds a random
@@ -204,7 +203,4 @@ func (s *Store[T]) makeRoom(now time.Time, idle time.Duration) {
 // newCookieValue returns 256 random bits as text.
 func newCookieValue() string { return rand.Text() + rand.Text() }
 
-func hashCookie(value string) string {
-	sum := sha256.Sum256([]byte(value))
-	return hex.EncodeToString(sum[:])
-}
+func hashCookie(value string) string { return acts.DigestHex([]byte(value)) }

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/subtle"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,6 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 const (
@@ -71,10 +70,7 @@ func Authenticate(s *cluster.State, secret string, now time.Time) (cluster.Actor
 }
 
 // hashSecret needs neither a salt nor a slow function, because a secret has 130 random bits.
-func hashSecret(secret string) string {
-	sum := sha256.Sum256([]byte(secret))
-	return hex.EncodeToString(sum[:])
-}
+func hashSecret(secret string) string { return acts.DigestHex([]byte(secret)) }
 
 // A Replica is a node's access to the replicated state, such as a *cluster.Cluster.
 type Replica interface {
