@@ -322,11 +322,9 @@ func (c *RequestApproval) apply(s *State, m Meta) error {
 	if c.Command != kindBeginAct || s.Protocol() >= protocolGuards {
 		a.Data = data
 	}
-	if act, begins := cmd.(*BeginAct); begins {
-		a.From = ListOf(labels(s.withIDs(act.origins(s)))...)
-		if act.From != (List[string]{}) { // the hash leaves them out, but the request is compared with them
-			a.Data = c.Data
-		}
+	a.From = ListOf(labels(s.originsOf(cmd))...)
+	if act, begins := cmd.(*BeginAct); begins && act.From != (List[string]{}) { // the hash leaves them out, but the request is compared with them
+		a.Data = c.Data
 	}
 	s.Approvals = with(s.Approvals, a.ID, a)
 	return nil

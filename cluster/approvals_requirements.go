@@ -51,20 +51,11 @@ func (s *State) BarredChanges(a Approval) []access.Change {
 }
 
 // OriginsOf returns the labels of the current origins of a request's keys. Approval.From has those from when it was made.
-func (s *State) OriginsOf(a Approval) []string {
-	if act, begins := a.Asks().(*BeginAct); begins {
-		return labels(s.withIDs(act.origins(s)))
-	}
-	return nil
-}
+func (s *State) OriginsOf(a Approval) []string { return labels(s.originsOf(a.Asks())) }
 
 // Inherited returns the slot of a request with the uses and accounts that it would take over from the origin of the keys, if any.
 func (s *State) Inherited(a Approval) Slot {
-	slot := s.Slots[a.Slot]
-	if act, begins := a.Asks().(*BeginAct); begins {
-		return s.withInheritedGuards(slot, s.withIDs(act.origins(s)))
-	}
-	return slot
+	return s.withInheritedGuards(s.Slots[a.Slot], s.originsOf(a.Asks()))
 }
 
 // NowIn returns the label of the slot that now has a token removed from another, or "". Serial numbers are not unique, so

@@ -51,6 +51,9 @@ func (sc Scope) validate() error {
 // scopeOf returns the Scope of a command's audit entries. s is the State before it, which still has what it removes.
 func (s *State) scopeOf(cmd Command) Scope {
 	r, slots := cmd.rules(), s.slotsIn(cmd)
+	if request, asks := cmd.(*RequestApproval); asks {
+		cmd, _ = request.command()
+	}
 	if act, begins := cmd.(*BeginAct); begins {
 		slots, r.keys, r.related = append(slots, act.Scope.Slots.Items()...), append(r.keys, act.Scope.Keys.Items()...), act.Scope.Related
 	}
@@ -78,13 +81,15 @@ func (s *State) recordedScope(e Entry, m Meta) Scope {
 		return e.with(s.existing(s.slotsOfRequest(s.Approvals[name])), s.Approvals[name].Keys()...)
 	}
 	slots, keys := append(e.Slots.Items(), s.existing(s.slotsOfObject(e.Object))...), e.Keys.Items()
-	keys = slices.DeleteFunc(keys, func(fp string) bool { // a client may have changed its slot since it used the key
-		return slices.ContainsFunc(slots, func(label string) bool { return s.knows(s.Slots[label], fp) })
-	})
-	if len(keys) > 0 {
+	keys = slices.DeleteFunc(keys, func(fp string) bool { return s.anyKnows(slots, fp) })
+	if len(keys) > 0 { // a client may have changed its slot since it used them
 		slots = append(slots, labels(s.withIDs(s.slotsWithKeys(s.allSlots(), keys)))...)
 	}
 	return e.with(slots)
+}
+
+func (s *State) anyKnows(slots []string, fp string) bool {
+	return slices.ContainsFunc(slots, func(label string) bool { return s.knows(s.Slots[label], fp) })
 }
 
 // slotsOfRequest returns the labels of the slots that a request names, or takes keys from.

@@ -82,6 +82,9 @@ func TestViewHidesEntriesByScope(t *testing.T) {
 	s := teams(t, isolates(true),
 		step{"node1", console, &BeginAct{ID: "a", Act: certificateIssue, Object: "slot/open", Slot: "open", Permission: MayManageKeys, Signer: "secret",
 			Detail: secret, Scope: Scope{Keys: ListOf(secret), Related: secret}}},
+		step{"node1", daemon1, &ReportKeys{Slot: "open", Put: []Held{testHeld("open-key")}, Complete: true}},
+		step{"node1", console, &BeginAct{ID: "c", Act: certificateIssue, Object: "slot/secret", Slot: "secret", Permission: MayManageKeys, Signer: "open",
+			Detail: secret, Scope: Scope{Keys: ListOf(secret, "open-key"), Related: RelatedCertificate + secret}}},
 		step{"node1", console, &BeginAct{ID: "b", Act: backupCreate, Object: "node/node1", Permission: MayMakeBackups}},
 		step{"node1", console, &EndAct{ID: "b", Result: Failed, Detail: secret}},
 		step{"node1", daemon1, &ReportSigned{Client: "revoked", Since: epoch, Keys: []SignedKey{{"temporary", secret, 1}}}},
@@ -96,6 +99,9 @@ func TestViewHidesEntriesByScope(t *testing.T) {
 	if !slices.ContainsFunc(shown, func(e Entry) bool { return e.ActID == "a" }) {
 		t.Error("the view lacks what was done in its own slot")
 	}
+	if !slices.ContainsFunc(shown, func(e Entry) bool { return e.Keys == ListOf("open-key") && e.Related == RelatedCertificate }) {
+		t.Error("the view lacks that its own CA has signed")
+	}
 }
 
 // withoutScopes returns s with the audit log that protocol 5 would have written.
@@ -106,4 +112,17 @@ func withoutScopes(s *State) *State {
 		old.Audit[i].Scope = Scope{}
 	}
 	return &old
+}
+
+func TestListKeepsAnyText(t *testing.T) {
+	texts := []string{"", ",", "a", `"`, `","`, `\`, "<ä & ö>", "]", "\t"}
+	for _, a := range texts {
+		for _, b := range texts {
+			for _, want := range [][]string{{a}, {a, b}, {a, b, a}} {
+				if got := ListOf(want...).Items(); !slices.Equal(got, want) {
+					t.Errorf("%q became %q", want, got)
+				}
+			}
+		}
+	}
 }

@@ -88,6 +88,14 @@ func (s *State) knows(slot Slot, fp string) bool {
 	return lost || slot.had(d.Slot, d.Time) || slot.had(e.Slot, e.Time)
 }
 
+// originsOf returns the slots whose keys or token a command brings into its own. Only acts do that.
+func (s *State) originsOf(cmd Command) []Slot {
+	if act, begins := cmd.(*BeginAct); begins {
+		return s.withIDs(act.origins(s))
+	}
+	return nil
+}
+
 // origins returns the IDs of the slots whose keys or token an act brings into its slot. For a token that comes back it can be that slot.
 func (c *BeginAct) origins(s *State) []string {
 	if s.Protocol() < protocolAccess {

@@ -85,10 +85,13 @@ func (s *State) aboutToFollow(slot, fp string) bool {
 	return false
 }
 
-// LastKnown returns a key as some node lists it, or else as AbsentKey does.
-func (s *State) LastKnown(slot, fp string) Held {
-	for _, inv := range s.Keys[slot] {
-		if key, held := inv.Keys[fp]; held {
+// LastKnown returns a key as a node lists it, or else as the first other node or AbsentKey does.
+func (s *State) LastKnown(slot, node, fp string) Held {
+	if key, held := s.Keys[slot][node].Keys[fp]; held {
+		return key
+	}
+	for _, other := range sorted(s.Keys[slot]) {
+		if key, held := s.Keys[slot][other].Keys[fp]; held {
 			return key
 		}
 	}
@@ -366,7 +369,8 @@ func (c *ConfirmLoss) apply(s *State, m Meta) error {
 			DeletedOn: v.Node, DeletedAt: v.Time})
 	}
 	for keys := range slices.Chunk(c.Keys[min(len(c.Keys), describedKeys):], keysPerEntry) {
-		s.record(m, Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, keys...),
+		further := slices.DeleteFunc(slices.Clone(keys), func(fp string) bool { return slices.Contains(c.Keys[:min(len(c.Keys), maxEntryKeys)], fp) })
+		s.record(m, Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, further...),
 			Detail: clipTo("further keys: "+strings.Join(keys, " "), maxText)})
 	}
 	return s.destroy(EndedByLoss, orders...)

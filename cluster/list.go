@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"encoding/json"
+	"strings"
 )
 
 // A List is an immutable list that can be compared with ==, and is an array in JSON. Structs that were released as comparable
@@ -20,7 +21,11 @@ func ListOf[T string | ActKey | CertificateSummary](items ...T) List[T] {
 
 // Items returns a copy of the items.
 func (l List[T]) Items() (items []T) {
-	if l.encoded != "" {
+	switch texts, isText := any(&items).(*[]string); {
+	case l.encoded == "":
+	case isText && !strings.Contains(l.encoded, `\`): // a search reads the lists of all audit entries
+		*texts = strings.Split(l.encoded[2:len(l.encoded)-2], `","`)
+	default:
 		_ = json.Unmarshal([]byte(l.encoded), &items) // ListOf wrote it
 	}
 	return items

@@ -68,10 +68,8 @@ func (c *RecordNotices) rules() rules               { return report(noScope) }
 func (c *RecordNotices) describe() (string, string) { return "notifications", "" }
 
 func (c *RecordNotices) validate() error {
-	for _, n := range c.Put {
-		if err := n.validate(); err != nil {
-			return err
-		}
+	if err := checkEach(c.Put, Notice.validate); err != nil {
+		return err
 	}
 	for _, r := range c.Recipients {
 		if err := check(checkRecipients([]string{r.Name}), checkNames("nodes of a recipient", r.Nodes, maxNodes), checkSeverity(r.Severity),

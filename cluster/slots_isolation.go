@@ -128,11 +128,7 @@ func (s *State) checkIsolation(cmd Command, m Meta) error {
 func (s *State) slotsIn(cmd Command) []string {
 	object, _ := cmd.describe()
 	r := cmd.rules()
-	list := slices.Concat(s.slotsOfObject(object), []string{r.slot}, r.slots)
-	if act, begins := cmd.(*BeginAct); begins {
-		list = append(list, labels(s.withIDs(act.origins(s)))...)
-	}
-	return list
+	return slices.Concat(s.slotsOfObject(object), []string{r.slot}, r.slots, labels(s.originsOf(cmd)))
 }
 
 // slotsOfObject returns the labels of the slots to which the object of an audit entry belongs.

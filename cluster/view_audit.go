@@ -3,6 +3,8 @@ package cluster
 import (
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/internal/access"
 )
 
 // shownEntries returns the entries of the whole audit log that the view s shows. Their wording decides nothing.
@@ -25,12 +27,14 @@ func (s *State) shownEntries(all []Entry) []Entry {
 		unplaced := e.Slots == none && (e.Keys != none || inSlot && noun != "approval" && !s.hasObject(noun, name))
 		failed := e.ActID != "" && e.Reason == "" && (e.Result == Failed || e.Result == Refused)
 		switch {
+		case noun == "slot" && h.Slot(name) && slots != none: // a key of a visible slot has signed there, or was restored there
+			e.Object = "slot/" + access.Concealed
+			e = s.withhold(e, slots, e.Related[:strings.Index(e.Related, "/")+1])
 		case h.Objects[e.Object], unplaced, slots != e.Slots && (slots == none || noun == "approval"):
 			continue
-		case slots != e.Slots: // the people of the other slots must not miss what was done with those
-			e.Detail, e.Reason, e.Values, e.Scope = withheld, "", "", Scope{Scoped: true, Slots: slots}
-		case h.Mentions(e.Values), failed && slots == none, e.Act == NoteForwarded, e.Act == NoteForged: // errors and paths can name anything
-			e.Detail, e.Reason, e.Values = withheld, "", ""
+		case slots != e.Slots, // the people of the other slots must not miss what was done with those
+			h.Mentions(e.Values), failed && slots == none, e.Act == NoteForwarded, e.Act == NoteForged: // errors and paths can name anything
+			e = s.withhold(e, slots, "")
 		case failed || noun != "slot":
 			e.Detail = h.Redact(e.Detail)
 		}
@@ -39,4 +43,10 @@ func (s *State) shownEntries(all []Entry) []Entry {
 	return shown
 }
 
-const withheld = "the details are not shown, because they may name an isolated slot"
+// withhold returns an entry without its details, and with only the keys of some slots.
+func (s *State) withhold(e Entry, slots List[string], related string) Entry {
+	keys := slices.DeleteFunc(e.Keys.Items(), func(fp string) bool { return !s.anyKnows(slots.Items(), fp) })
+	e.Detail, e.Reason, e.Values = "the details are not shown, because they may name an isolated slot", "", ""
+	e.Scope = Scope{Scoped: true, Slots: slots, Keys: ListOf(keys...), Related: related}
+	return e
+}

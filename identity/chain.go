@@ -28,17 +28,7 @@ func ReadOwner(path string) (*x509.Certificate, error) {
 }
 
 // ReadChain reads a file with one or two Keyferry certificates; see DecodeChain.
-func ReadChain(path string) ([]*x509.Certificate, error) {
-	b, err := readFile(path)
-	if err != nil {
-		return nil, err
-	}
-	chain, err := DecodeChain(b)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return chain, nil
-}
+func ReadChain(path string) ([]*x509.Certificate, error) { return readWith(path, DecodeChain) }
 
 // DecodeChain reads one certificate, optionally followed by that of the owner who signed it. Longer chains are refused.
 // The file may have any format that Certificates reads.
@@ -60,17 +50,7 @@ func DecodeChain(file []byte) ([]*x509.Certificate, error) {
 }
 
 // ReadRequest reads a file with a certificate request, and checks it.
-func ReadRequest(path string) (*x509.CertificateRequest, error) {
-	b, err := readFile(path)
-	if err != nil {
-		return nil, err
-	}
-	r, err := DecodeRequest(b)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return r, nil
-}
+func ReadRequest(path string) (*x509.CertificateRequest, error) { return readWith(path, DecodeRequest) }
 
 // DecodeRequest reads a request, in PEM or DER, and checks it.
 func DecodeRequest(file []byte) (*x509.CertificateRequest, error) {
@@ -116,4 +96,15 @@ func OwnerOf(pic *x509.Certificate, owners []*x509.Certificate) *x509.Certificat
 		}
 	}
 	return owners[0]
+}
+
+func readWith[T any](path string, decode func([]byte) (T, error)) (v T, err error) {
+	b, err := readFile(path)
+	if err != nil {
+		return v, err
+	}
+	if v, err = decode(b); err != nil {
+		return *new(T), fmt.Errorf("%s: %w", path, err)
+	}
+	return v, nil
 }

@@ -256,10 +256,7 @@ func (dr *door) joins() http.Handler {
 	mux.HandleFunc("POST "+revivePath, dr.m.renewal.serveRevival)
 	mux.HandleFunc("POST "+joinPath, func(w http.ResponseWriter, r *http.Request) {
 		var q joinRequest
-		d := json.NewDecoder(http.MaxBytesReader(w, r.Body, acts.MaxQuestion))
-		d.DisallowUnknownFields()
-		if err := d.Decode(&q); err != nil {
-			acts.Respond(w, http.StatusBadRequest, joinAnswer{Error: "the request cannot be read"})
+		if !acts.ReadQuestion(w, r, &q) {
 			return
 		}
 		a, err := dr.admit(r.Context(), q)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -32,10 +32,14 @@ func (rn *renewal) do(ctx context.Context, act acts.Act, f func() error) error {
 	return rn.m.host.Acts.Do(ctx, act, func() error {
 		rn.m.Identity.renewing.Lock()
 		defer rn.m.Identity.renewing.Unlock()
-		if err := rn.m.Identity.followOwner(ctx, rn.m.State().Cluster); err != nil {
-			return err
+		err := rn.m.Identity.followOwner(ctx, rn.m.State().Cluster)
+		if err == nil {
+			err = f()
 		}
-		return f()
+		if _, fromHSM := errors.AsType[*hsm.Error](err); fromHSM {
+			return fmt.Errorf("using the admin token of %s: %w", rn.m.Name(), err)
+		}
+		return err
 	})
 }
 
@@ -266,10 +270,7 @@ func (rn *renewal) awaitRenewal(ctx context.Context, name, key string) (*cluster
 func serveCertify(certify func(*http.Request, certifyRequest) ([]byte, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var q certifyRequest
-		d := json.NewDecoder(http.MaxBytesReader(w, r.Body, acts.MaxQuestion))
-		d.DisallowUnknownFields()
-		if err := d.Decode(&q); err != nil {
-			acts.Respond(w, http.StatusBadRequest, certifyAnswer{Error: "the request cannot be read"})
+		if !acts.ReadQuestion(w, r, &q) {
 			return
 		}
 		pic, err := certify(r, q)

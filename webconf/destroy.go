@@ -61,11 +61,7 @@ func destroyPageOf(s *situation.Situation, k coverage.KeyCoverage, f *form) page
 }
 
 // destroyKey wants the name typed: there may be no way back.
-func destroyKey(c *call) error {
-	d, err := c.keyDetails()
-	if err != nil {
-		return err
-	}
+func destroyKey(c *call, d coverage.KeyDetails) error {
 	name := cmp.Or(d.Key.Label, d.Key.ID)
 	return c.typed("destroy", name, "To destroy the key on every node, type its name: %s.", showDestroy, func(f *form) error {
 		if err := c.m.Keys.Destroy(c.Request().Context(), c.actor, d.Slot, d.Key.Fingerprint, d.Key.Label, f.text("reason")); err != nil {

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"os"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/peer/forward"
-	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 )
@@ -95,7 +93,6 @@ func (c *call) collectCause(err error) {
 		return
 	}
 	c.answer.WrongCode = errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked)
-	c.answer.Uncertain = errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, os.ErrDeadlineExceeded) ||
-		errors.Is(err, errs.ErrNoAnswer) ||
+	c.answer.Uncertain = errors.Is(err, context.DeadlineExceeded) ||
 		slices.Contains([]api.Code{api.Internal, api.Uncertain, api.Behind, api.DiskFull, api.DiskError}, httperr.Classify(err).Code)
 }

@@ -6,17 +6,14 @@ import (
 
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // Users either accept that keys which cannot be copied stay where they are, or replace them.
 
-func acceptKey(c *call) error {
+func acceptKey(c *call, d coverage.KeyDetails) error {
 	f := c.readForm("accept")
-	d, err := c.keyDetails()
-	if err != nil {
-		return err
-	}
 	if f.text("reason") == "" {
 		f.fail("reason", "Enter a reason, so that others can later see why the key stays there.")
 		return showKey(c, f)

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -28,12 +29,8 @@ func otherPurposes(s *cluster.State, slot, class, fingerprint string) (list []ch
 	return list
 }
 
-func setKeyPurpose(c *call) error {
+func setKeyPurpose(c *call, d coverage.KeyDetails) error {
 	f := c.readForm("purpose")
-	d, err := c.keyDetails()
-	if err != nil {
-		return err
-	}
 	if f.text("use") == "" {
 		f.fail("", "Select a purpose.")
 		return showKey(c, f)

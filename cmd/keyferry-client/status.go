@@ -170,6 +170,9 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 	for i, f := range r.Problems {
 		fmt.Fprintf(w, "%d. %s\n", i+1, printable(f.Message))
 	}
+	if r.SlotID != 0 && len(r.Problems)+len(r.Warnings) > 0 { // the advice of an older agent would replace the enrollment of slot 0
+		fmt.Fprintf(w, "Each command for this slot needs --slot-id %d.\n", r.SlotID)
+	}
 	for _, f := range r.Warnings {
 		fmt.Fprintf(w, "Warning: %s\n", printable(f.Message))
 	}

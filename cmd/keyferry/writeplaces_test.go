@@ -216,6 +216,7 @@ var writing = map[string]string{
 	"internal/daemon/demo startBackupServer": "the demo",
 	"internal/daemon/demo prepareNode":       "the demo",
 	"internal/daemon/demo createCard":        "the demo",
+	"cmd/keyferry-hsm-worker main":           "the name of the process, in /proc",
 	"cmd/keyferry-client copyModule":         "not on a node",
 	"internal/daemon/demo softHSM":           "the demo",
 	"internal/daemon/demo Start":             "the demo",

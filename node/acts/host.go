@@ -95,6 +95,17 @@ func AwaitState(ctx context.Context, r Replica, limit time.Duration, done func(*
 	}
 }
 
+// ReadQuestion decodes the request of another node strictly. If it returns false, it has responded with an error.
+func ReadQuestion(w http.ResponseWriter, r *http.Request, q any) bool {
+	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, MaxQuestion))
+	d.DisallowUnknownFields()
+	err := d.Decode(q)
+	if err != nil {
+		Respond(w, http.StatusBadRequest, json.RawMessage(`{"error": "the request cannot be read"}`))
+	}
+	return err == nil
+}
+
 // Respond writes v as the JSON response to another node.
 func Respond(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")

@@ -33,16 +33,16 @@ func (k Key) Where() string {
 func requestedKeys(s *cluster.State, a cluster.Approval) (list []Key) {
 	if act, begins := a.Asks().(*cluster.BeginAct); begins {
 		for _, k := range act.Keys.Items() {
-			list = append(list, Key{a.Slot, k.Label, s.LastKnown(a.Slot, k.Fingerprint).Type, k.Fingerprint, a.Act == "escrow.recover" || a.Act == "backup.restore"})
+			list = append(list, Key{a.Slot, k.Label, s.LastKnown(a.Slot, a.Node, k.Fingerprint).Type, k.Fingerprint,
+				a.Act == "escrow.recover" || a.Act == "backup.restore"})
 		}
 		return list
 	}
-	known := coverage.KeyNames(s.Keys[a.Slot])
 	for _, fp := range a.Keys() {
 		kept := s.Escrow.Keys[fp]
 		slot := cmp.Or(a.Slot, kept.Slot, s.Escrow.Masters[fp].Slot)
-		last := s.LastKnown(slot, fp)
-		list = append(list, Key{slot, cmp.Or(known[fp].Label, last.Label, kept.Label), last.Type, fp, false})
+		last := s.LastKnown(slot, a.Node, fp)
+		list = append(list, Key{slot, cmp.Or(last.Label, kept.Label), last.Type, fp, false})
 	}
 	return list
 }

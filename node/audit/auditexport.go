@@ -2,6 +2,9 @@ package audit
 
 import (
 	"context"
+	"crypto"
+	"crypto/rand"
+	"crypto/sha512"
 	"fmt"
 	"io"
 	"strings"
@@ -21,7 +24,10 @@ func (t *Trail) Export(ctx context.Context, actor cluster.Actor, to io.Writer, s
 	act := acts.Act{Actor: actor, Permission: cluster.MayExportAudit, Name: "audit.export", Object: "cluster/" + t.h.State().Cluster.ID,
 		Detail: describeRange(since, until)}
 	return t.h.Acts.DoLocally(ctx, act, func() error {
-		var err error
+		_, err := pik.Sign(rand.Reader, sha512.New().Sum(nil), crypto.SHA512) // later, a failure could only cut off a download
+		if err != nil {
+			return fmt.Errorf("the audit log was not exported, because the admin token of %s cannot sign: %w", t.h.Name(), err)
+		}
 		if s := t.h.State(); t.Archive == nil {
 			err = Write(ctx, to, s, Between(s.Audit, since, until), t.h.Name(), t.keys.NodeCertificate(), pik)
 		} else {

@@ -68,7 +68,7 @@ func networkCause(ctx context.Context, host string, err error) error {
 	case why != nil && !errors.Is(why, context.DeadlineExceeded):
 		return why
 	case is[*net.DNSError](err):
-		return errs.Explain(err, "the name of %s cannot be resolved: check the address and the DNS settings of this node", host)
+		return errs.Explain(err, "the name of %s cannot be resolved: check the address and the DNS settings of the node", host)
 	case why != nil, timeout != nil && timeout.Timeout():
 		return errs.Explain(err, "%s does not answer: check the server, the network and firewalls", host)
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -77,7 +77,7 @@ func networkCause(ctx context.Context, host string, err error) error {
 		return errs.Explain(err,
 			"the certificate of %s is from an unknown issuer: add that issuer as a CA certificate, or set ca_file in the configuration file", host)
 	case is[*tls.CertificateVerificationError](err):
-		return fmt.Errorf("the certificate of %s is not valid (%w): check the address, the certificate and the clock of this node", host, errors.Unwrap(err))
+		return fmt.Errorf("the certificate of %s is not valid (%w): check the address, the certificate and the clock of the node", host, errors.Unwrap(err))
 	case is[tls.RecordHeaderError](err), errors.Is(err, http.ErrSchemeMismatch):
 		return errs.Explain(err, "%s does not use TLS: check the port, or turn on TLS on the server", host)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
@@ -133,7 +133,7 @@ func (s *objectStore) cause(ctx context.Context, right string, err error) error 
 	case r.Code == "ExpiredToken", r.Code == "InvalidToken", r.Code == "InvalidTokenId", r.Code == "TokenRefreshRequired":
 		advice = "write current credentials with their aws_session_token to " + s.credentials
 	case r.Code == "RequestTimeTooSkewed":
-		advice = "correct the clock of this node or of the store"
+		advice = "correct the clock of the node or of the store"
 	case r.Code == "NoSuchBucket":
 		advice = "create the bucket " + s.bucket + ", or correct its name in s3"
 	case r.StatusCode == http.StatusInsufficientStorage, r.Code == "QuotaExceeded", r.Code == "XMinioAdminBucketQuotaExceeded":

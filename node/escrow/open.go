@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
@@ -106,10 +105,7 @@ func (e *Escrow) try(ctx context.Context, master string, w wrapped) error {
 // Serve answers other nodes.
 func (e *Escrow) Serve(w http.ResponseWriter, r *http.Request) {
 	var q peerRequest
-	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, acts.MaxQuestion))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&q); err != nil {
-		acts.Respond(w, http.StatusBadRequest, peerResponse{Error: "the request cannot be read"})
+	if !acts.ReadQuestion(w, r, &q) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), time.Minute)

@@ -149,7 +149,7 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 	if err := i.checkNamesFree(ctx, token, slot, hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label, Usage: key.Usage}); err != nil {
 		return Created{}, err
 	}
-	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what},
+	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what}, Scope: cluster.NewScope(nil, made.Fingerprint),
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), from a file, on node/%s", made.Type, b.names(key.ID), acts.Short(made.Fingerprint), i.h.Name())}
 	if b.Escrow {
 		act.Key = cluster.ActKey{Fingerprint: made.Fingerprint, Label: b.Label}

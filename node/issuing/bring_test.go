@@ -7,9 +7,11 @@ import (
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/x509"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -57,6 +59,9 @@ func TestBring(t *testing.T) {
 		made, err := i.Bring(t.Context(), nodetest.Console, "CA", carried(label, key, key))
 		if err != nil {
 			t.Fatal(err)
+		}
+		if !slices.ContainsFunc(i.h.State().Audit, func(e cluster.Entry) bool { return e.Act == "key.import" && e.Keys == cluster.ListOf(made.Fingerprint) }) {
+			t.Errorf("%s: no audit entry of the import has the key", label)
 		}
 		if err := i.Issue(t.Context(), nodetest.Console, "CA", made.Fingerprint, Order{Wanted: Wanted{Use: ForCA, Name: label}}); err != nil {
 			t.Errorf("%s: %v", label, err)

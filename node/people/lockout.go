@@ -34,7 +34,7 @@ var lockout = guess.Rule{Wait: func(count int) time.Duration {
 // A guessed is a secret whose wrong guesses are counted. A new password has another hash, and so starts without any.
 type guessed struct{ name, hash string }
 
-// limitOf returns where the wrong passwords for a name are counted. Unknown names are limited like accounts, so that they look the same.
+// limitOf returns where the wrong passwords for a name are counted. Unknown names are limited like accounts, so that single tries look the same.
 // They have their own table, so that a flood of them cannot displace the count of an account.
 func (a *Accounts) limitOf(name string) (*guess.Limit[guessed], guessed) {
 	if account, known := a.h.State().Accounts[name]; known {

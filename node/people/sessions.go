@@ -3,7 +3,6 @@ package people
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"sync"
@@ -55,10 +54,7 @@ type sessionsResponse struct {
 // ServeSessions answers another node.
 func (a *Accounts) ServeSessions(w http.ResponseWriter, r *http.Request) {
 	var q sessionsRequest
-	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, acts.MaxQuestion))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&q); err != nil {
-		acts.Respond(w, http.StatusBadRequest, sessionsResponse{Error: "the request cannot be read"})
+	if !acts.ReadQuestion(w, r, &q) {
 		return
 	}
 	acts.Respond(w, http.StatusOK, sessionsHere(a.around.Sessions(), q))

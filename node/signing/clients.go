@@ -234,8 +234,7 @@ func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, 
 	if err := s.checkKeys(c.Slot, added); err != nil {
 		return err
 	}
-	_, err = s.h.Cluster.Apply(ctx, c, actor)
-	return attributeError(err)
+	return attributeError(s.h.Apply(ctx, c, actor))
 }
 
 // attributeError attributes a refusal of the cluster to a field of the client.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -60,15 +59,13 @@ func TestWorkerProgram(t *testing.T) {
 	next := func(path, name string) {
 		t.Helper()
 		old := pid
-		await.Until(t, 2*time.Minute, "a new worker runs", func() bool {
+		await.Until(t, 2*time.Minute, "a new worker runs from "+path, func() bool {
 			_, after, _ := strings.Cut(keyferry("hsm", "-o", "json"), `"worker_pid":`)
 			fmt.Sscanf(after, "%d", &pid)
-			return pid != 0 && pid != old
+			cmdline, _ := os.ReadFile(fmt.Sprint("/proc/", pid, "/cmdline")) // empty if it has ended
+			comm, _ := os.ReadFile(fmt.Sprint("/proc/", pid, "/comm"))
+			return pid != old && string(cmdline)+string(comm) == path+"\x00hsm-worker\x00"+name+"\n"
 		})
-		proc := "/proc/" + strconv.Itoa(pid)
-		if got, want := read(t, proc+"/cmdline")+read(t, proc+"/comm"), path+"\x00hsm-worker\x00"+name+"\n"; got != want {
-			t.Errorf("the worker is %q, want %q", got, want)
-		}
 	}
 
 	contains(t, keyferry("serve", "--check", "--config", config), "modules run in "+own+"\n")

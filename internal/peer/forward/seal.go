@@ -5,8 +5,11 @@ import (
 	"crypto/hpke"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
 )
 
 // A request is a series of frames, each after its length in four bytes: the head and, for POST, the encapsulated key of HPKE and the
@@ -91,7 +94,9 @@ func open(key hpke.PrivateKey, head []byte, frames io.Reader) (io.Reader, error)
 		return nil, err
 	}
 	recipient, err := hpke.NewRecipient(enc, key, hpke.HKDFSHA512(), hpke.AES256GCM(), info(head))
-	if err != nil {
+	if _, fromHSM := errors.AsType[*hsm.Error](err); fromHSM {
+		return nil, fmt.Errorf("the node cannot use its admin token to open the request: %w", err)
+	} else if err != nil {
 		return nil, errBroken
 	}
 	body := &chunks{next: func() ([]byte, bool, error) {

@@ -62,15 +62,15 @@ func (f Filter) In(s *cluster.State) Filter {
 	}
 	f.keys = &keySearch{s, strings.ToLower(f.Text), map[string]bool{}}
 	for id, p := range s.Packages {
-		f.keys.packages[id] = f.keys.names(p.Slot, p.Keys)
+		f.keys.packages[id] = f.keys.names(p.Slot, p.Source, p.Keys)
 	}
 	return f
 }
 
-func (k *keySearch) names(slot string, fingerprints []string) bool {
+func (k *keySearch) names(slot, node string, fingerprints []string) bool {
 	const minDigits = 8
 	return slices.ContainsFunc(fingerprints, func(fp string) bool {
-		key := k.state.LastKnown(slot, fp)
+		key := k.state.LastKnown(slot, node, fp)
 		return len(k.text) >= minDigits && strings.HasPrefix(fp, k.text) || key.ID == k.text || strings.Contains(strings.ToLower(key.Label), k.text)
 	})
 }
@@ -86,5 +86,5 @@ func (k *keySearch) finds(e cluster.Entry, extra string) bool {
 		return e.Act == "sync.import" && slices.ContainsFunc(strings.Fields(e.Detail+" "+extra), func(word string) bool { return k.packages[word] })
 	}
 	keys := e.Keys.Items()
-	return len(keys) > 0 && slices.ContainsFunc(e.Slots.Items(), func(slot string) bool { return k.names(slot, keys) })
+	return len(keys) > 0 && slices.ContainsFunc(e.Slots.Items(), func(slot string) bool { return k.names(slot, e.Node, keys) })
 }

@@ -186,10 +186,11 @@ func namesOutage(err error) bool {
 
 // classifyOutage covers the expected failures that Expose shows with their whole text.
 func classifyOutage(err error) Response {
-	r := Response{Status: http.StatusServiceUnavailable, Code: api.Unavailable}
+	r := Response{Status: http.StatusServiceUnavailable, Code: api.Uncertain, Message: err.Error()}
 	switch {
+	case errors.Is(err, errs.ErrNoAnswer):
 	case namesOutage(err):
-		r.Message = err.Error()
+		r.Code = api.Unavailable
 	case errors.Is(err, context.Canceled):
 		r.Message = "the action was interrupted, as when the node stops: check whether it was completed, and repeat it if not"
 	case errors.Is(err, os.ErrDeadlineExceeded):

@@ -100,8 +100,9 @@ func TestExpectedFailures(t *testing.T) {
 		{&cluster.DialError{Node: "node2", Err: context.DeadlineExceeded}, api.Unavailable, "node2"},
 		{errs.Mark(errs.ErrNoAnswer, "node2: %w", context.DeadlineExceeded), api.Unavailable, "the step: node2"},
 		{errs.Mark(errs.ErrUnavailable, "it is closed"), api.Unavailable, "the step: it is closed"},
-		{os.ErrDeadlineExceeded, api.Unavailable, "timed out"},
-		{context.Canceled, api.Unavailable, "interrupted"},
+		{errs.Mark(errs.ErrNoAnswer, "node2 broke off"), api.Uncertain, "node2 broke off"},
+		{os.ErrDeadlineExceeded, api.Uncertain, "timed out"},
+		{context.Canceled, api.Uncertain, "interrupted"},
 	} {
 		r := Classify(fmt.Errorf("the step: %w", c.err))
 		if r.Code != c.code || !strings.Contains(r.Message, c.says) || strings.Contains(r.Message, "secret") {
