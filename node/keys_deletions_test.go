@@ -220,7 +220,7 @@ func TestLostTokens(t *testing.T) {
 			}
 		}
 	}
-	r.make("one", "two", "three")
+	first := r.make("one", "two", "three")
 	t.Run("restored from an old copy", func(t *testing.T) {
 		copied := r.copied(t)
 		four := r.make("four")
@@ -231,6 +231,9 @@ func TestLostTokens(t *testing.T) {
 		more := r.make("five", "six", "seven")
 		for _, label := range []string{"one", "two", "five", "six", "seven"} {
 			r.program.Delete([]byte(label))
+		}
+		for _, fp := range slices.Concat(first[:2], more) { // a scan during the deletions can report too few of them for a loss
+			r.gone(fp)
 		}
 		stays(t, more...)
 		w := r.members[1].Sync.Waiting()
