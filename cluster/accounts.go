@@ -296,7 +296,21 @@ func (c *RemoveAccount) describe() (string, string) { return "account/" + c.Name
 func (c *RemoveAccount) validate() error            { return checkAccountName(c.Name) }
 
 func (c *RemoveAccount) rules() rules {
-	return scriptable(noScope, effects{also: []string{accountPut}}) // more than disabling it
+	return scriptable(noScope, effects{also: []string{accountPut}, alsoIn: c.closesForGood, alsoNow: func(s *State, _ Meta) []string {
+		if len(c.closesForGood(s)) > 0 { // disabling the account shuts the person out without these approvals
+			return append([]string{custodyRemove}, destroyActs...)
+		}
+		return nil
+	}})
+}
+
+// closesForGood returns the slots with a shared code that nobody can rebuild without the account.
+func (c *RemoveAccount) closesForGood(s *State) []string {
+	after := *s
+	after.Custodians = without(s.Custodians, c.Name)
+	return slices.DeleteFunc(sorted(s.Slots), func(slot string) bool {
+		return s.Protocol() < protocolLosses || !slices.ContainsFunc(lostCodes(s, &after, slot), func(l loss) bool { return l.left == unreachable })
+	})
 }
 
 func (c *RemoveAccount) apply(s *State, m Meta) error {

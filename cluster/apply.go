@@ -15,7 +15,8 @@ type Request struct {
 	ID    string          `json:"id,omitempty"` // of who asks, who finds the command by it in the log; where all members speak protocol 2
 	Kind  string          `json:"kind"`
 	Actor Actor           `json:"actor"`
-	Data  json.RawMessage `json:"data"` // the command
+	Data  json.RawMessage `json:"data"`           // the command
+	Loss  string          `json:"loss,omitempty"` // see Meta
 }
 
 // Answer is what the leader says to a Request. Index is that of the log entry, also when the command was
@@ -67,7 +68,7 @@ func (c *Cluster) Apply(ctx context.Context, cmd Command, actor Actor) (uint64, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
-	answer := c.ask(ctx, p, Request{Kind: cmd.Kind(), Actor: actor, Data: data})
+	answer := c.ask(ctx, p, Request{Kind: cmd.Kind(), Actor: actor, Data: data, Loss: c.State().acceptedLoss(ctx)})
 	if answer.Index == 0 && answer.Error == nil {
 		answer.Error = errorf(Internal, "the leader's answer is empty")
 	}
@@ -116,6 +117,9 @@ func (c *Cluster) request(ctx context.Context, cmd Command, actor Actor, refused
 		id := NewID()
 		if _, err := c.Apply(ctx, &RequestApproval{ID: id, Command: cmd.Kind(), Data: data}, actor); err != nil {
 			e := asError(err)
+			if e.Loss != "" {
+				return e
+			}
 			return errorf(e.Code, "%s, and that could not be requested: %s", refused.Message, e.Message)
 		}
 		refused.Approval = id
@@ -240,14 +244,18 @@ func (c *Cluster) propose(ctx context.Context, p *part, r Request, from string) 
 	if err != nil {
 		return Answer{Error: asError(err)}
 	}
-	if err := check(checkBlob("request id", r.ID, maxRequestID), r.Actor.validate(), cmd.validate(), c.State().follows(cmd, r.Actor)); err != nil {
+	if err := check(checkBlob("request id", r.ID, maxRequestID), checkText("the ID of the loss", r.Loss, maxLossID),
+		r.Actor.validate(), cmd.validate(), c.State().follows(cmd, r.Actor)); err != nil {
 		return Answer{Error: asError(err)}
 	}
 	if _, alone := cmd.(*ForceRule); alone {
 		return Answer{Error: errorf(Conflict, "the cluster has a leader, so no node has to continue alone")}
 	}
 	now := c.cfg.now().UTC().Truncate(time.Millisecond)
-	m := Meta{Time: now, Node: from, Actor: r.Actor, Request: r.ID}
+	m := Meta{Time: now, Node: from, Actor: r.Actor, Request: r.ID, Loss: r.Loss}
+	if r.Loss != "" {
+		c.State().Spare(&m)
+	}
 	entry, err := encodeEntry(cmd, m)
 	if err != nil {
 		return Answer{Error: asError(err)}

@@ -36,6 +36,8 @@ type Approval struct {
 	Gains string       `json:"gains,omitempty" since:"4"` // digest of who gains access by it: see approvals_shown.go
 
 	ClientKeys List[string] `json:"client_keys,omitzero" since:"5"` // fingerprints that the key names of its signing client stood for
+
+	Loss string `json:"loss,omitempty" since:"6"` // ID of the loss that its requester has accepted
 }
 
 // Vote is one person's approval.
@@ -92,7 +94,7 @@ func (s *State) sameAsker(a Approval, actor Actor, node string) bool {
 func (s *State) actHash(cmd Command, actor Actor, node string) (hash string, data []byte, err error) {
 	if act, ok := cmd.(*BeginAct); ok {
 		plain := *act
-		plain.ID, plain.From, plain.Scope = "", List[string]{}, Scope{}
+		plain.ID, plain.From, plain.Offline, plain.Scope = "", List[string]{}, List[string]{}, Scope{}
 		cmd = &plain
 	}
 	if data, err = json.Marshal(cmd); err != nil {
@@ -312,9 +314,17 @@ func (c *RequestApproval) apply(s *State, m Meta) error {
 	if err := s.roomForApproval(m); err != nil {
 		return err
 	}
+	losses, err := s.foreseeLosses(cmd, m)
+	if err != nil {
+		return err
+	}
 	object, detail := cmd.describe()
+	if len(losses) > 0 {
+		_, lost := describeLosses(losses)
+		detail = clipTo(strings.TrimSuffix("accepted loss: "+lost+"; "+detail, "; "), maxText)
+	}
 	a := Approval{ID: c.ID, Hash: hash, Kind: c.Command, Act: actName(cmd), Object: object, Detail: detail, Slot: slotOf(cmd), Node: m.Node, Asker: m.Actor,
-		Created: m.Time, Expires: m.Time.Add(approvalLife), State: ApprovalWaiting, Gains: s.gainsDigest(cmd, m, m.Time)}
+		Created: m.Time, Expires: m.Time.Add(approvalLife), State: ApprovalWaiting, Gains: s.gainsDigest(cmd, m, m.Time), Loss: m.Loss}
 	a.ClientKeys = ListOf(s.namedClientKeys(cmd, m)...)
 	if m.Actor.Kind == ByAccount {
 		a.Since = s.Accounts[m.Actor.Name].Created

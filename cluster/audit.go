@@ -159,6 +159,8 @@ type BeginAct struct {
 	Domain  bool   `json:"domain,omitempty" since:"5"`  // its node handles the domain key of the slot
 
 	Scope Scope `json:"scope,omitzero" since:"6"` // what its audit entries name besides; it decides nothing, and no approval covers it
+
+	Offline List[string] `json:"offline,omitzero" since:"6"` // nodes on whose copies a removal does not rely; no approval covers them
 }
 
 // maxUnabridged keeps an entry, whose detail is twice in a syslog message, within the 8 KiB that servers accept by default.
@@ -191,6 +193,7 @@ func (c *BeginAct) validate() error {
 	}
 	return check(optional(c.Slot, checkLabel(c.Slot)),
 		optional(c.Digest, checkHash("digest of the detail", c.Digest)),
+		checkEach(c.Offline.Items(), CheckNodeName),
 		optional(c.Signer, checkLabel(c.Signer)),
 		optional(c.Escrow, checkToken("fingerprint of the master escrow key", c.Escrow)),
 		checkEach(c.Kinds.Items(), func(kind string) error { return checkOneOf("kind of keys", kind, HeldKinds()...) }),
@@ -246,6 +249,7 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 		return err
 	}
 	s.expectRemoval(c, m)
+	s.beginRemoval(c, m)
 	if slot, there := s.Slots[c.Slot]; there && c.Act != slotCreate && act.From != (List[string]{}) {
 		s.Slots = with(s.Slots, c.Slot, s.withInheritedGuards(slot, s.withIDs(act.From.Items())))
 	}

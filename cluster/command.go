@@ -38,6 +38,7 @@ type Meta struct {
 	Actor Actor     `json:"actor"`
 
 	Request string `json:"request,omitempty" since:"2"` // its id; see Request
+	Loss    string `json:"loss,omitempty" since:"6"`    // ID of the loss that the actor accepts; see loss.go
 
 	unscoped bool // a member was older than protocolScopes before the command; one that is removed applies that, too
 }
@@ -199,7 +200,7 @@ var kinds = map[string]kind{
 // the quiet ones stand there when they are denied, the end of what takes several, a theft, and those of notes. Acts on an HSM are named by BeginAct.
 func TrailActs() []string {
 	acts := slices.DeleteFunc(sorted(kinds), func(kind string) bool { return kind == kindBeginAct }) // it stands under the act's name
-	acts = append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actVanished, actRestored, actSuspended, actOrderRefused, NoteWrongCard)
+	acts = append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actVanished, actLoss, actRestored, actSuspended, actOrderRefused, NoteWrongCard)
 	return append(acts, noteActs...)
 }
 
@@ -269,7 +270,7 @@ func (s *State) next(index uint64, e *entry) (*State, error) {
 		err = next.passPolicies(e.command, m)
 	}
 	if err == nil {
-		err = e.command.apply(&next, m)
+		err = next.run(e.command, m)
 	}
 	if err != nil {
 		next = *s

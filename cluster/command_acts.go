@@ -33,6 +33,9 @@ func (c *BeginAct) rules() rules {
 	}
 	r.may, r.sends = c.Permission, true
 	r.alsoNow, r.access, r.kinds = c.furtherActs, c.intendedAccess, c.kinds
+	if c.Act == seatRemove || c.Act == keyRemoveHere {
+		r.loss = c.lossRules(r.keys)
+	}
 	if c.Act == seatRemove {
 		r.removes = seats{slot: c.Slot}
 	}

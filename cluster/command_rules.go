@@ -81,6 +81,8 @@ type effects struct {
 	access func(*State, Meta) []access.Change // replaces the comparison
 	sends  bool                               // keys go to the nodes of its scope
 
+	loss lossRules
+
 	account *PutAccount        // an account as it will be
 	opens   func(Actor) string // the account to which its actor can then log in, or ""
 	passkey string             // the account that gets one

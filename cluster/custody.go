@@ -153,7 +153,10 @@ type PutCustodian struct {
 }
 
 func (c *PutCustodian) Kind() string { return "custodian.put" }
-func (c *PutCustodian) rules() rules { return personal(noScope, noEffects) }
+
+func (c *PutCustodian) rules() rules { // no custodian alone destroys what others guard with them
+	return personal(noScope, effects{loss: lossRules{refused: true}})
+}
 
 func (c *PutCustodian) describe() (string, string) {
 	if len(c.Public) > 0 {
@@ -188,7 +191,7 @@ func (c *PutCustodian) apply(s *State, m Meta) error {
 	old.Sealed, old.Changed = c.Sealed, m.Time
 	before := *s
 	s.Custodians = with(s.Custodians, c.Account, old)
-	return s.keepsCustodians(&before, c.Account) // no custodian alone destroys what others guard with them
+	return s.keepsCustodians(&before, c.Account)
 }
 
 // PutSplit publishes a split: of a new secret (the next generation), or of the same secret to other
@@ -415,18 +418,5 @@ func (c *RemoveSplit) apply(s *State, m Meta) error {
 	slot.Custody = slices.Clone(slot.Custody[:len(slot.Custody)-1])
 	slot.forget()
 	s.Slots = with(s.Slots, c.Slot, slot)
-	return nil
-}
-
-// keepsCustodians refuses a change of an account after which too few custodians would be left to open some
-// slot. before is the state before it.
-func (s *State) keepsCustodians(before *State, account string) error {
-	for _, label := range sorted(s.Slots) {
-		for _, p := range s.Slots[label].Custody {
-			if live := s.Live(label, p); live < p.Threshold && before.Live(label, p) >= p.Threshold {
-				return refuse("custodian-needed", account, live+1, label, p.Threshold)
-			}
-		}
-	}
 	return nil
 }

@@ -53,7 +53,10 @@ type ForceRule struct {
 }
 
 func (c *ForceRule) Kind() string { return "cluster.force" }
-func (c *ForceRule) rules() rules { return personal(noScope, noEffects) } // a node that is cut off does not know of revocations
+func (c *ForceRule) rules() rules { // a node that is cut off does not know of revocations
+	return personal(noScope, effects{loss: lossRules{unasked: true}})
+}
+
 func (c *ForceRule) describe() (string, string) {
 	if len(c.Agreed) == 0 {
 		return "generation/" + c.Generation, ""
@@ -157,10 +160,10 @@ func (s *State) HeldOnlyBy(nodes []string) map[string][]StolenKey {
 func (s *State) heldOnlyBy(nodes []string, counts func(Held) bool) map[string][]StolenKey {
 	lost := map[string][]StolenKey{}
 	for _, label := range sorted(s.Keys) {
-		stays := map[string]bool{}
+		stays, copies, exact := map[string]bool{}, s.Copies(label), s.Protocol() >= protocolLosses
 		for node, held := range s.Keys[label] {
 			for fp, h := range held.Keys {
-				stays[fp] = stays[fp] || !slices.Contains(nodes, node) && counts(h)
+				stays[fp] = stays[fp] || !slices.Contains(nodes, node) && counts(h) && (!exact || copies.Usable(node, fp))
 			}
 		}
 		for _, node := range nodes {

@@ -34,6 +34,8 @@ type Inventory struct {
 
 	Ending map[string]time.Time `json:"ending,omitempty" since:"5"` // by fingerprint: last copies that a person is removing, and until when
 
+	Removing map[string]string `json:"removing,omitempty" since:"6"` // by fingerprint: IDs of acts that remove the key; see loss_removals.go
+
 	Kept map[string]bool `json:"kept,omitempty" since:"5"` // by fingerprint: keys that were to stay, and that the node has not reported since; see keepCopies
 
 	Left string `json:"left,omitempty" since:"3"` // serial of the token, where the node has left the slot: Gone is remembered in case it comes back
@@ -146,6 +148,8 @@ type ReportKeys struct {
 	Deleted []string `json:"deleted,omitempty" since:"3"` // of Remove: keys that another program has surely deleted; of Put: those of which it has deleted all certificates
 
 	Identified []string `json:"identified,omitempty" since:"4"` // of Remove: keys that were listed by their names, and are still there under their own fingerprints
+
+	Survived []string `json:"survived,omitempty" since:"6"` // IDs of ended acts in Inventory.Removing whose key is still there
 }
 
 func (c *ReportKeys) Kind() string               { return "keys.report" }
@@ -163,7 +167,7 @@ func (c *ReportKeys) validate() error {
 	}
 	return check(checkEach(slices.Concat(c.Remove, c.Deleted, c.Identified), checkFingerprint), checkLabel(c.Slot),
 		checkRange("number of deleted keys", len(c.Deleted), 0, maxReport), checkRange("number of identified keys", len(c.Identified), 0, maxReport),
-		checkRange("number of loose objects", c.Loose, 0, maxLoose))
+		checkEach(c.Survived, func(id string) error { return checkToken("act id", id) }), checkRange("number of loose objects", c.Loose, 0, maxLoose))
 }
 
 func (c *ReportKeys) apply(s *State, m Meta) error {
@@ -219,6 +223,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 		s.recordDeletions(c, &held, m)
 		held.forgetKept(c)
 	}
+	held.settleRemovals(c)
 	if c.Complete {
 		held.Reported, held.Loose = m.Time, c.Loose
 	}

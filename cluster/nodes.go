@@ -246,7 +246,10 @@ type RemoveNode struct {
 func (c *RemoveNode) Kind() string { return "node.remove" }
 
 func (c *RemoveNode) rules() rules {
-	return scriptable(ofNodes(c.Node), effects{removes: seats{node: c.Node, all: !c.Stolen}}) // the tokens of a stolen node are lost already
+	return scriptable(ofNodes(c.Node), effects{
+		removes: seats{node: c.Node, all: !c.Stolen}, // the tokens of a stolen node are lost already
+		loss:    lossRules{unasked: true},            // its HSM keeps the keys, and they are reported as vanished
+	})
 }
 func (c *RemoveNode) describe() (string, string) {
 	if c.Stolen {

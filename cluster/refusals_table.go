@@ -257,6 +257,17 @@ var refusals = map[string]refusal{
 	"code-of-custodians": {Conflict, "the token of node %q has, or may have, its code from these custodians: switch it to another mode instead"},
 	"custodian-needed":   {Conflict, "%q is one of %s custodians of slot %q, and %s are needed to activate it: give the slot other custodians first"},
 
+	// Losses.
+	"loss-of-keys": {Conflict, "this would leave {%[1]s key|%[1]s keys} without a usable copy on a token, in a backup or in escrow: %[2]s"},
+	"loss-of-copies": {Conflict, "this would leave {%[1]s key|%[1]s keys} without a usable copy on a token: %[2]s. " +
+		"A backup or escrow can restore {it|%[3]s of them}"},
+	"loss-of-custodians": {Conflict, "too few custodians would be allowed to activate {slot|the slots} %[2]s. " +
+		"Keys without a usable copy then: %[3]s, of which a backup or escrow can restore %[4]s. " +
+		"To avoid that, let the custodians keep a role for {it|them}, or give {the slot|the slots} other custodians first"},
+	"loss-of-shares": {Conflict, "too few custodians would still have their shares of {slot|the slots} %[2]s, so nobody could activate {it|them} again. " +
+		"Keys without a usable copy then: %[3]s, of which a backup or escrow can restore %[4]s. " +
+		"To avoid that, give {the slot|the slots} other custodians first"},
+
 	// Keys, and where they are.
 	"no-key":            {NotFound, "no node has the key %s in slot %q"},
 	"keys-full":         {Full, "slot %q on node %q holds %s keys; at most %s can be listed"},

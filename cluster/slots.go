@@ -137,8 +137,8 @@ type PutSeat struct {
 
 func (c *PutSeat) Kind() string { return "seat.put" }
 
-func (c *PutSeat) rules() rules {
-	return scriptable(ofSlot(c.Slot), effects{access: addsNoAccess}) // the result of an act; the token waits if that was not approved
+func (c *PutSeat) rules() rules { // the result of an act; the token waits if that was not approved
+	return scriptable(ofSlot(c.Slot), effects{access: addsNoAccess, loss: lossRules{unasked: true}})
 }
 
 func (c *PutSeat) describe() (string, string) {
@@ -345,7 +345,7 @@ type RemoveSeat struct {
 func (c *RemoveSeat) Kind() string { return seatRemove }
 
 func (c *RemoveSeat) rules() rules {
-	return scriptable(ofSlot(c.Slot).on(c.Node), effects{removes: seats{slot: c.Slot, node: c.Node}})
+	return scriptable(ofSlot(c.Slot).on(c.Node), effects{removes: seats{slot: c.Slot, node: c.Node}, loss: lossRules{unasked: true}})
 }
 
 func (c *RemoveSeat) describe() (string, string) {

@@ -187,7 +187,7 @@ func (c *Approve) after(s *State, m Meta) {
 		s.endApproval(a, m, ApprovalFailed, err.Error())
 		return
 	}
-	m.Node, m.Actor, m.Request = a.Node, a.Asker, ""
+	m.Node, m.Actor, m.Request, m.Loss = a.Node, a.Asker, "", a.Loss
 	object, detail := cmd.describe()
 	trial, e := *s, Entry{Act: cmd.Kind(), Object: object, Scope: s.scopeOf(cmd)}
 	if err = s.carryOut(&trial, a, cmd, m); err == nil && outdated {
@@ -225,7 +225,7 @@ func (s *State) carryOut(trial *State, a Approval, cmd Command, m Meta) error {
 	if err := s.authorize(cmd, m); err != nil {
 		return err
 	}
-	return cmd.apply(trial, m)
+	return trial.run(cmd, m)
 }
 
 // Reject ends a request. It takes one person who could have approved it.

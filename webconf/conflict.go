@@ -86,6 +86,7 @@ func conflictPageOf(s *situation.Situation, k coverage.KeyConflict, f *form) pag
 func newConflictSide(s *situation.Situation, k coverage.KeyConflict, i int) conflictSide {
 	d := k.Keys[i]
 	v := conflictSide{KeyDetails: d, Path: paths.Conflict(d.Slot, d.Key.Fingerprint, k.Keys[1-i].Key.Fingerprint)}
+	v.Alone = v.Alone || !slices.ContainsFunc(d.Counted(), func(node string) bool { return node != s.Node && d.Nodes[node] != coverage.Unknown })
 	v.BackedUp = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint)
 	for i, copy := range d.Copies {
 		if i == 0 || copy.Obstacle == "" {

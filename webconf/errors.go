@@ -35,6 +35,8 @@ func errorPage(c *call, err error) {
 	case c.answer != nil:
 		c.collectError(err)
 		return
+	case cluster.LossID(err) != "":
+		err = c.confirmLoss(err)
 	case errors.Is(err, errNoSession):
 		err = c.toLogin()
 	case errors.Is(err, errMustChange):

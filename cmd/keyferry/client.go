@@ -9,7 +9,12 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func (a *app) client() *api.Client { return a.node }
+func (a *app) client() *api.Client {
+	if a.node == nil {
+		return nil
+	}
+	return a.node.Accepting(a.loss, func(e *api.Error) error { return a.agree(printable(e.Message)+".", "--accept-loss "+e.Loss) })
+}
 
 // socketOf returns the socket for a command that reads the daemon's configuration: the one that was asked for, or else that of cfg.
 func (a *app) socketOf(c *cobra.Command, cfg config.File) (string, error) {

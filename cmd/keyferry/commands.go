@@ -24,6 +24,7 @@ type app struct {
 	socket string // of the daemon
 	remote remoteFlags
 	node   *api.Client // chosen by these
+	loss   string      // ID of the loss that the user accepts
 
 	format   string // formatTable or formatJSON
 	result   any    // what -o json prints when the command ends
@@ -89,6 +90,7 @@ act on this node, or with --url on another one. They ask for codes and passwords
 	root.PersistentFlags().StringVar(&a.socket, "socket", envOr("KEYFERRY_SOCKET", config.DefaultSocket),
 		"`path` of the daemon's Unix socket (or KEYFERRY_SOCKET)")
 	a.remote.register(root)
+	root.PersistentFlags().StringVar(&a.loss, "accept-loss", "", "accept the loss with this `ID`, for which the command was refused")
 	root.AddCommand(
 		a.statusCommand(), a.alertsCommand(), a.auditCommand(), a.notificationsCommand(), a.forecastCommand(), a.jobsCommand(),
 		a.slotsCommand(), a.keysCommand(), a.coverageCommand(), a.waitCommand(), a.syncCommand(), a.domainsCommand(),

@@ -212,7 +212,8 @@ its label, or its ID if it has no label, with --confirm.
 
 Other nodes keep the key, and it is not copied back until somebody restores it ("keyferry sync
 restore"). Nodes that see the same token lose it, too. The last copy in the cluster is removed
-only with --last-copy; without it, the command says whether a backup or escrow has the key.`,
+only with --last-copy; without it, the command says whether a backup or escrow has the key.
+Copies on offline nodes and failed tokens do not count, nor do those that are being removed.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if confirm == "" {

@@ -19,9 +19,21 @@ func (a *app) lookupKey(ctx context.Context, key api.KeyRef) api.GetKeyResponse 
 	return d
 }
 
-func (a *app) lookupLosses(ctx context.Context, node string) api.NodeLosses {
+// showLosses prints what is lost with a node. It returns the ID of that loss, and whether there is any.
+func (a *app) showLosses(ctx context.Context, node string) (id string, some bool) {
 	l, _ := api.GetNodeLosses.Call(ctx, a.client(), api.NodeRef{Node: node})
-	return l
+	if len(l.BackedUp) > 0 {
+		fmt.Fprintf(a.err, "Only %s holds %s.\n", l.Node, count(len(l.BackedUp), "key"))
+		printFallbacks(a.err, l.BackedUp)
+	}
+	if l.Indirect > 0 {
+		fmt.Fprintln(a.err, indirectLoss(l))
+	}
+	return l.Loss, len(l.BackedUp)+l.Indirect > 0
+}
+
+func indirectLoss(l api.NodeLosses) string {
+	return fmt.Sprintf("%s has the last backup or the master escrow key for %s that no working token holds.", l.Node, count(l.Indirect, "key"))
 }
 
 // destructionWarning returns the sentences about the effects of destroying a key, each preceded by a space.

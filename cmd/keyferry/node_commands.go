@@ -255,6 +255,8 @@ Then let the new machine join and create its slots. Keys are copied there as eac
 synchronizes them.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			shown, _ := a.showLosses(c.Context(), args[0])
+			a.loss = cmp.Or(a.loss, shown)
 			if err := a.confirm(yes, fmt.Sprintf("%s will be removed from the cluster.", args[0])); err != nil {
 				return err
 			}
@@ -273,7 +275,7 @@ func (a *app) nodeLosses() *cobra.Command {
 		Short: "Show what is lost with a node",
 		Long: `Show what is lost if a node is removed or its HSM is destroyed: keys that no other node has,
 tokens whose authentication codes custodians share, and applications that run only there. This is based on the
-node's last report.`,
+node's last report. A copy does not count if its token has failed, or too few custodians can activate it.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			l, err := api.GetNodeLosses.Call(c.Context(), a.client(), api.NodeRef{Node: args[0]})
@@ -294,6 +296,9 @@ node's last report.`,
 				}
 				for _, s := range catalog.Sentences(l.BackedUp) {
 					row(s + ".")
+				}
+				if l.Indirect > 0 {
+					row(indirectLoss(l))
 				}
 				if l.Owner {
 					row("No other node that is online has the owner key. Without it no node can join.")
@@ -351,15 +356,13 @@ All client secrets and enrollment codes end.
 "keyferry nodes stolen" lists the keys that it had, until you have dealt with them. This cannot be undone.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if l := a.lookupLosses(c.Context(), args[0]); len(l.BackedUp) > 0 {
-				fmt.Fprintf(a.err, "Only %s holds %s.\n", l.Node, count(len(l.BackedUp), "key"))
-				printFallbacks(a.err, l.BackedUp)
+			shown, loses := a.showLosses(c.Context(), args[0])
+			question := args[0] + " will be declared stolen. Its HSM can never join again. All API tokens, client secrets and enrollment codes end at once."
+			if !stolen {
+				a.loss, question = cmp.Or(a.loss, shown), "Remove "+args[0]+" anyway?"
 			}
-			if stolen {
-				if err := a.confirm(yes, args[0]+" will be declared stolen. Its HSM can never join again. "+
-					"All API tokens, client secrets and enrollment codes end at once."); err != nil {
-					return err
-				}
+			if err := a.confirm(yes || !stolen && !(loses && a.isTerminal()), question); err != nil {
+				return err
 			}
 			_, err := api.RemoveNode.Call(c.Context(), a.client(), api.RemoveNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Stolen: stolen, GiveUp: giveUp})
 			return a.say(err, "The node "+args[0]+" is removed.")
@@ -367,7 +370,7 @@ All client secrets and enrollment codes end.
 	}
 	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share authentication codes of its tokens: the keys in them are lost")
 	c.Flags().BoolVar(&stolen, "stolen", false, "the node is compromised")
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation with --stolen")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
 }
 

@@ -65,6 +65,7 @@ type Error struct {
 	Reason   acts.Reason `json:"reason,omitempty"`   // Details of the code refused, where a program can react to them.
 	Approval string      `json:"approval,omitempty"` // The ID of the request for approval.
 	Confirm  []string    `json:"confirm,omitempty"`  // Fields of the request that must be true to proceed.
+	Loss     string      `json:"loss,omitempty"`     // The ID of a loss. To accept it, repeat the call with it as the query parameter accept_loss.
 }
 
 func (e *Error) Error() string { return e.Message }

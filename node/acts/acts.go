@@ -45,6 +45,7 @@ type Act struct {
 	Renamed cluster.KeyNames // the new names of a key
 	Last    bool             // see cluster.BeginAct
 	Package string           // likewise
+	Offline []string         // likewise
 
 	Unabridged bool   // approvers must be able to read all of Detail, and the audit log gets more than one line of it
 	Outcome    string // the detail of the success record; unlike Detail, approvals do not cover it
@@ -108,7 +109,7 @@ func (a *Recorder) AskFor(ctx context.Context, actor cluster.Actor, begin *clust
 func (a Act) Begin(id string) *cluster.BeginAct {
 	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(),
 		Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed, Last: a.Last, Package: a.Package,
-		Claims: cluster.ListOf(a.Claims...), Scope: a.Scope}
+		Claims: cluster.ListOf(a.Claims...), Scope: a.Scope, Offline: cluster.ListOf(a.Offline...)}
 	if a.Key.Fingerprint != "" {
 		begin.Keys = cluster.ListOf(a.Key)
 	}

@@ -67,7 +67,7 @@ func (s *cachedSlot) compare(answers map[string]acts.Seen, now time.Time) {
 			s.prepare(&c)
 		}
 		if usual {
-			k.Alone, k.Hidden = p.alone, hidden
+			k.Alone, k.Hidden, k.unusable = p.alone, hidden, c.unusable
 			c.describe(k)
 			p.fill(&c, k)
 			continue
@@ -147,7 +147,7 @@ type cell struct {
 }
 
 func (c *comparison) pattern(holders []string) *pattern {
-	p := &pattern{holders: holders, alone: c.same.One(holders) && len(c.state.Nodes) > 1, nodes: make(map[string]Presence, len(c.state.Nodes))}
+	p := &pattern{holders: holders, alone: c.alone(working(holders, c.unusable)), nodes: make(map[string]Presence, len(c.state.Nodes))}
 	for node := range c.state.Nodes {
 		_, has := slices.BinarySearch(holders, node)
 		presence, why := c.unavailable(node, has)

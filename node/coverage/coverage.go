@@ -66,6 +66,7 @@ type KeyCoverage struct {
 	first   copyProfile // of the first holder's copy
 	unlike  bool        // the copies differ in names or objects, or need a full comparison
 
+	unusable   []string // nodes whose tokens do not count
 	obstacle   string
 	unhindered bool
 	presences  presenceSet // of Nodes, if a Cache has made the key
@@ -145,6 +146,8 @@ type comparison struct {
 	same   Tokens
 	groups [][]string // of same
 
+	unusable []string // nodes whose tokens do not count
+
 	reports *entries.Slot
 	ways    map[cluster.Pair]Way // where keys are copied automatically
 	now     time.Time
@@ -153,7 +156,7 @@ type comparison struct {
 func compareSlot(s *cluster.State, slot cluster.Slot, answers map[string]acts.Seen, names map[name][]string, now time.Time) comparison {
 	same := SameTokens(slot)
 	return comparison{state: s, slot: slot, held: s.Keys[slot.Label], names: names, answers: answers,
-		found: map[conflictQuery]string{}, same: same, groups: same.Groups(),
+		found: map[conflictQuery]string{}, same: same, groups: same.Groups(), unusable: s.Copies(slot.Label).Unusable(),
 		reports: entries.In(s, slot, now), now: now}
 }
 

@@ -2,10 +2,12 @@ package coverage
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 // DoubtOf returns the doubt that a node has reported about a key's identity. Older programs report none: they trusted the ID.
@@ -29,7 +31,7 @@ func WhyUnidentified(h cluster.Held) hsm.Doubt {
 }
 
 // Shares reports whether another node is known to have the key that a node holds as mine. The fingerprint is enough only if the
-// key is identified on both nodes, or if they see the same token. Everything that counts copies uses this rule.
+// key is identified on both nodes, or if they see the same token. To count copies, use cluster.Copies.
 func (t Tokens) Shares(held map[string]cluster.Inventory, node string, mine cluster.Held, other string) bool {
 	theirs, has := held[other].Keys[mine.Fingerprint]
 	return has && other != node && (t.Same(node, other) || mine.Identified() && theirs.Identified())
@@ -56,16 +58,35 @@ func (c *comparison) countCopies(k *KeyCoverage) {
 			}
 		}
 	}
-	verified := k.verified()
-	k.Alone = (len(verified) == 0 || c.same.One(verified)) && len(c.state.Nodes) > 1
+	k.unusable = c.unusable
+	k.Alone = c.alone(k.Counted())
 }
 
-// verified returns the holders that are known to have one and the same key.
-func (k KeyCoverage) verified() []string {
-	if len(k.Unverified) == 0 {
-		return k.Holders
+func (c *comparison) alone(holders []string) bool {
+	return (len(holders) == 0 || c.same.One(holders)) && len(c.state.Nodes) > 1
+}
+
+// Counted returns the holders that are known to have one and the same key, without those whose tokens cannot be used.
+func (k KeyCoverage) Counted() []string { return working(except(k.Holders, k.Unverified), k.unusable) }
+
+// working returns the holders whose tokens can be used. If none can, the key depends on all of them.
+func working(holders, unusable []string) []string {
+	if rest := except(holders, unusable); len(rest) > 0 {
+		return rest
 	}
-	return slices.DeleteFunc(slices.Clone(k.Holders), func(node string) bool { return slices.Contains(k.Unverified, node) })
+	return holders
+}
+
+func except(nodes, others []string) []string {
+	if len(others) == 0 {
+		return nodes
+	}
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return slices.Contains(others, node) })
+}
+
+// Offline returns the other nodes of a slot that do not answer. A removal does not rely on their copies.
+func Offline(slot cluster.Slot, self string, seen func(string) acts.Seen) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool { return node == self || seen(node).Answers })
 }
 
 // LastCopies lists the tokens with which the key would be lost, each as the nodes that see it. There are several if only names
@@ -74,7 +95,7 @@ func (k KeyCoverage) LastCopies() (tokens [][]string) {
 	if !k.Single() {
 		return nil
 	}
-	if verified := k.verified(); len(verified) > 0 {
+	if verified := k.Counted(); len(verified) > 0 {
 		return [][]string{verified}
 	}
 	for _, node := range k.Holders {

@@ -44,7 +44,7 @@ func (c *comparison) compareCopies(k *KeyCoverage) map[string]faults {
 		h := c.held[node].Keys[fp]
 		return h.Certificates <= reconcile.MaxCertificates && h.Extra == 0 || !c.slot.Takes(node)
 	})
-	for _, node := range k.verified() {
+	for _, node := range except(k.Holders, k.Unverified) {
 		f := c.faults(k, node, crowded)
 		if len(f.words) > 0 {
 			found[node] = f

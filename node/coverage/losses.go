@@ -15,8 +15,11 @@ type Losses struct {
 	Owner   bool         `json:"owner"`   // no other node that is online holds the owner key
 	Slots   []LossesSlot `json:"slots"`   // the slots in which it has a token
 	Keys    int          `json:"keys"`    // the number of its keys, in all slots
-	Alone   int          `json:"alone"`   // how many of them no other node has
+	Alone   int          `json:"alone"`   // how many of them have no usable copy on another node
 	Apps    []string     `json:"applications"`
+
+	Loss     string `json:"loss,omitempty"`     // with this ID as accept_loss, the removal is refused if it would lose other keys
+	Indirect int    `json:"indirect,omitempty"` // the number of further keys whose last backup or master escrow key is on the node
 }
 
 // LossesSlot is one token of the node.
@@ -31,6 +34,9 @@ type LossesSlot struct {
 func Lost(s *cluster.State, name string) Losses {
 	_, member := s.Nodes[name]
 	l := Losses{Node: name, Member: member, Slots: []LossesSlot{}, Apps: []string{}}
+	if member {
+		l.Loss, l.Indirect = s.LossWithNode(name)
+	}
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		seat, ok := s.Slots[label].Seats[name]
 		if !ok {
@@ -42,10 +48,10 @@ func Lost(s *cluster.State, name string) Losses {
 				one.Others = append(one.Others, other)
 			}
 		}
-		held, same := s.Keys[label], SameTokens(s.Slots[label])
-		for _, h := range held[name].Keys {
+		copies := s.Copies(label)
+		for _, h := range s.Keys[label][name].Keys {
 			one.Keys++
-			if !slices.ContainsFunc(one.Others, func(other string) bool { return same.Shares(held, name, h, other) }) {
+			if len(copies.Others(name, h)) == 0 {
 				one.Alone++
 			}
 		}

@@ -9,51 +9,17 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/text"
-	"github.com/keyferry/keyferry/syncpkg"
 )
 
 // Nodes may see the same token: a partition of a network HSM, or the one token of a cloud cluster. Then they share one copy of
-// each key, and a change by one affects all. Keyferry puts one transport key on each token, so nodes that report the same
-// transport key see the same token.
+// each key, and a change by one affects all.
 
 // Tokens maps each node of a slot to the sorted nodes that see its token, itself included. It omits nodes with their own
 // token, so it is empty in most clusters.
 type Tokens map[string][]string
 
-// SameTokens groups the nodes by their statements in the replicated state. It does not verify the signatures: they would
-// prove only the author, which the state already shows, and not that the node has the key.
-func SameTokens(slot cluster.Slot) Tokens {
-	if len(slot.Seats) < 2 {
-		return nil
-	}
-	by, serials := make(map[string][]string, len(slot.Seats)), map[string]string{}
-	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
-		key := cmp.Or(slot.Seats[node].KeyRing, syncpkg.StatedTransport(slot.Seats[node].Receiver))
-		if slot.Sync.Mode == cluster.ByDevice { // then the serial number counts too, because the device may not accept a transport key
-			serial := slot.Seats[node].Serial
-			if serials[serial] == "" {
-				serials[serial] = cmp.Or(key, "serial number "+serial)
-			}
-			key = serials[serial]
-		}
-		if key != "" {
-			by[key] = append(by[key], node)
-		}
-	}
-	var t Tokens
-	for _, nodes := range by {
-		if len(nodes) < 2 {
-			continue
-		}
-		if t == nil {
-			t = Tokens{}
-		}
-		for _, node := range nodes {
-			t[node] = nodes
-		}
-	}
-	return t
-}
+// SameTokens groups the nodes by their statements in the replicated state.
+func SameTokens(slot cluster.Slot) Tokens { return slot.SameTokens() }
 
 // KnownTokens caches SameTokens from state to state. The seats of a State are immutable, so the same map gives the same result.
 type KnownTokens struct {

@@ -41,12 +41,12 @@ type TheftKey struct {
 func TheftOf(s *cluster.State, l Losses, now time.Time) Theft {
 	name := l.Node
 	v := Theft{Losses: l, Protector: s.Nodes[name].Protector, Held: []TheftKey{}}
-	same := map[string]Tokens{}
-	for label, slot := range s.Slots {
-		same[label] = SameTokens(slot)
+	copies := map[string]cluster.Copies{}
+	for label := range s.Slots {
+		copies[label] = s.Copies(label)
 	}
 	for _, k := range s.Exposed(name) {
-		v.Held = append(v.Held, theftKey(s, same[k.Slot], k, name))
+		v.Held = append(v.Held, theftKey(s, k, copies[k.Slot].Others(name, k.Key)))
 	}
 	sortTheft(v.Held)
 	v.Open = len(v.Held)
@@ -71,7 +71,7 @@ func Thefts(s *cluster.State) []Theft {
 		v := Theft{Losses: Losses{Node: r.Node, Keys: r.Held, Slots: []LossesSlot{}, Apps: []string{}}, Protector: r.Protector, Held: []TheftKey{},
 			Since: r.Time, By: r.By, Record: record, Open: r.Open()}
 		for _, k := range r.Keys {
-			v.Held = append(v.Held, theftKey(s, nil, k, r.Node)) // it has no token in any slot now
+			v.Held = append(v.Held, theftKey(s, k, Tokens{}.Sharers(s.Keys[k.Slot], r.Node, k.Key))) // it has no token in any slot now
 		}
 		sortTheft(v.Held)
 		list = append(list, v)
@@ -80,8 +80,8 @@ func Thefts(s *cluster.State) []Theft {
 	return list
 }
 
-func theftKey(s *cluster.State, same Tokens, k cluster.StolenKey, thief string) TheftKey {
-	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: same.Sharers(s.Keys[k.Slot], thief, k.Key),
+func theftKey(s *cluster.State, k cluster.StolenKey, others []string) TheftKey {
+	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: others,
 		Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By, Escrow: k.Escrow}
 	for _, app := range slices.Sorted(maps.Keys(s.Apps)) {
 		if slices.Contains(s.Apps[app].Slots, k.Slot) {

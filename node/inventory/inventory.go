@@ -158,6 +158,10 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 	if s.kept != nil && !maps.EqualFunc(s.kept, k.h.State().CurrentCertificates(label), sameRecord) {
 		s.generation = 0
 	}
+	removals := k.unsettledRemovals(label, s)
+	if len(removals) > 0 {
+		depth, limit = hsm.LookAll, 0
+	}
 	objects, err := token.LookWithin(ctx, s.generation, depth, limit)
 	if err != nil {
 		return outcome{}, err
@@ -171,6 +175,9 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 		s.settled = err == nil && o.again.IsZero()
 	}
 	o.again = retry.Soonest(o.again, objects.Due)
+	if err == nil {
+		err = k.reportSurvivors(ctx, label, s, removals)
+	}
 	return o, err
 }
 

@@ -76,6 +76,14 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 // RemoveHere permanently removes a key from this node's token, with its public key and its certificates. name is the user's
 // confirmation: the key's label here, or its ID if it has none. The last copy in the cluster is removed only if last is set.
 func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, fingerprint, name string, last bool) error {
+	err := k.removeHere(ctx, actor, slot, fingerprint, name, last)
+	if cluster.LossID(err) != "" { // another node was faster, so this is now the last copy
+		return k.removeHere(ctx, actor, slot, fingerprint, name, last)
+	}
+	return err
+}
+
+func (k *Keys) removeHere(ctx context.Context, actor cluster.Actor, slot, fingerprint, name string, last bool) error {
 	s := k.h.State()
 	h, err := k.localKey(s, slot, fingerprint)
 	if err != nil {
@@ -84,13 +92,13 @@ func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, finger
 	if name != cmp.Or(h.Label, h.ID) {
 		return acts.Refuse("nothing was removed: the name of the key is %q on %s, not %q", cmp.Or(h.Label, h.ID), k.h.Name(), name)
 	}
-	same := coverage.SameTokens(s.Slots[slot])
-	others := same.Without(k.h.Name(), same.Sharers(s.Keys[slot], k.h.Name(), h))
+	same, offline := coverage.SameTokens(s.Slots[slot]), coverage.Offline(s.Slots[slot], k.h.Name(), k.seen)
+	others := same.Without(k.h.Name(), s.Copies(slot, offline...).Others(k.h.Name(), h))
 	if len(others) == 0 && !last {
 		return acts.Refuse("%s. Once removed, it %s: confirm that you want this",
-			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint), catalog.FallbackOf(s, slot, fingerprint).Words())
+			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline), catalog.FallbackOf(s, slot, fingerprint).Words())
 	}
-	remove := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
+	remove := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
 		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
 	for _, other := range same.Others(k.h.Name()) {
 		remove.Detail += " and node/" + other
@@ -107,7 +115,7 @@ func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, finger
 }
 
 // onlyHere says why the key on a node is its last copy.
-func onlyHere(held map[string]cluster.Inventory, same coverage.Tokens, node, fingerprint string) string {
+func onlyHere(held map[string]cluster.Inventory, same coverage.Tokens, node, fingerprint string, offline []string) string {
 	alike := slices.DeleteFunc(same.Without(node, slices.Sorted(maps.Keys(held))), func(other string) bool {
 		_, has := held[other].Keys[fingerprint]
 		return !has || other == node
@@ -115,7 +123,19 @@ func onlyHere(held map[string]cluster.Inventory, same coverage.Tokens, node, fin
 	if len(alike) == 0 {
 		return same.OnlyOn(node)
 	}
-	return fmt.Sprintf("the key on %s matches by name only and may be a different key. This one counts as the last copy", coverage.ListOf(alike))
+	for i, other := range alike {
+		switch {
+		case !same.Shares(held, node, held[node].Keys[fingerprint], other):
+			alike[i] = "the key on " + other + " matches by name only and may be a different key"
+		case held[other].Removing[fingerprint] != "":
+			alike[i] = "the key is being removed from " + other
+		case slices.Contains(offline, other):
+			alike[i] = other + " is offline"
+		default:
+			alike[i] = "the token of " + other + " cannot be used"
+		}
+	}
+	return coverage.ListOf(alike) + ". This one counts as the last copy"
 }
 
 // changeOne applies f to one key on this node's token, as an act, and reports the token's new content.

@@ -35,6 +35,7 @@ type Leaving struct {
 	Same []string `json:"same_token,omitempty"` // other nodes that see the token and continue to use it
 
 	BackedUp []catalog.Fallback `json:"backed_up,omitempty"` // what can restore the keys in Alone
+	Escrowed int                `json:"escrowed,omitempty"`  // the number of keys in escrow whose master escrow key is in Alone
 
 	Remembered []string `json:"remembered,omitempty"` // protections that apply again if the token or its keys come back
 }
@@ -70,16 +71,15 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 
 // leavingOf previews the removal for the node me, after the nodes in gone have left the slot.
 func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) Leaving {
-	slot, held := state.Slots[rec.Slot], maps.Clone(state.Keys[rec.Slot])
+	slot, held := state.Slots[rec.Slot], state.Keys[rec.Slot]
 	slot.Seats = maps.Clone(slot.Seats)
 	for _, name := range gone {
 		delete(slot.Seats, name)
-		delete(held, name)
 	}
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, Keys: len(held[me].Keys), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true,
 		Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
-	same := coverage.SameTokens(slot)
+	same, copies := coverage.SameTokens(slot), state.Copies(rec.Slot, gone...)
 	l.Same, l.Remembered = same.Others(me), rememberedOf(state, me, rec.Slot)
 	for name := range slot.Seats {
 		l.Last = l.Last && name == me
@@ -88,7 +88,10 @@ func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) 
 		name := coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
 		if _, ordered := state.Destruction(rec.Slot, fp); ordered {
 			l.Doomed = append(l.Doomed, name)
-		} else if len(same.Sharers(held, me, h)) == 0 {
+		} else if len(copies.Others(me, h)) == 0 {
+			if _, master := state.Escrow.Masters[fp]; master {
+				l.Escrowed += len(state.Escrow.Needing(fp))
+			}
 			l.Alone = append(l.Alone, name)
 		}
 	}
@@ -136,6 +139,9 @@ func (l Leaving) Losses() (list []string) {
 	}
 	if len(l.Alone) > 0 {
 		list = append(list, "Keys that no other node has: "+someKeys(l.Alone))
+	}
+	if l.Escrowed > 0 {
+		list = append(list, acts.Plural(l.Escrowed, "key")+" in escrow cannot be recovered without this token")
 	}
 	if len(l.Doomed) > 0 {
 		list = append(list, "Keys that are to be destroyed everywhere, and are still on this token: "+someKeys(l.Doomed))
@@ -188,6 +194,14 @@ func someKeys(keys []coverage.KeyName) string {
 
 // Remove removes a slot from this node. The token keeps its keys. If there are Losses, it requires confirmed.
 func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, confirmed bool) (Leaving, error) {
+	l, err := s.remove(ctx, actor, label, confirmed)
+	if cluster.LossID(err) != "" { // another node was faster, which the preview now shows
+		return s.remove(ctx, actor, label, confirmed)
+	}
+	return l, err
+}
+
+func (s *Slots) remove(ctx context.Context, actor cluster.Actor, label string, confirmed bool) (Leaving, error) {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return Leaving{}, err

@@ -116,7 +116,8 @@ func (s *Server) newCall(ec echo.Context) (*call, error) {
 	if err != nil && !errors.Is(err, node.ErrNotMember) && !errors.Is(err, nodekey.ErrSealed) {
 		return nil, err
 	}
-	return &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, notMember: err}, httpserve.UnescapeParams(ec)
+	ctx := cluster.AcceptLoss(ec.Request().Context(), ec.QueryParam(api.LossParam))
+	return &call{http: ec, ctx: ctx, cfg: &s.cfg, m: m, notMember: err}, httpserve.UnescapeParams(ec)
 }
 
 // ServeFile lets a page of WebConf send the file of an operation to a logged-in user.
@@ -137,7 +138,8 @@ func (s *Server) sendError(err error, ec echo.Context) {
 	if ec.Response().Committed {
 		return
 	}
-	e := api.Error{Code: r.Code, Message: r.Message, Reason: acts.ReasonOf(err), Approval: httperr.Approval(err), Confirm: httperr.Unconfirmed(err)}
+	e := api.Error{Code: r.Code, Message: r.Message, Reason: acts.ReasonOf(err), Approval: httperr.Approval(err), Confirm: httperr.Unconfirmed(err),
+		Loss: cluster.LossID(err)}
 	if e.Approval != "" {
 		setLocation(ec, "/approvals/"+e.Approval)
 	}

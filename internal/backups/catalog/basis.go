@@ -1,10 +1,8 @@
 package catalog
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"hash"
 	"iter"
@@ -19,10 +17,7 @@ import (
 
 // Opens returns the digest of the recovery code and the backup key that new backups need.
 func Opens(s *cluster.State) string {
-	if s.Backup.Cards.Need > 0 {
-		return opens(s.Backup.Code.Digest(), s.Backup.Cards.Lock)
-	}
-	return opens(s.Backup.Code.Digest(), s.Backup.Code.Lock)
+	return cluster.BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock())
 }
 
 // OpensOf is Opens for one backup. It is empty if nothing opens it, because the recovery code had not confirmed its owner.
@@ -30,17 +25,7 @@ func OpensOf(m backup.Manifest) string {
 	if len(m.Vouch) == 0 {
 		return ""
 	}
-	return opens(m.Domain, m.Lock)
-}
-
-func opens(code string, lock []byte) string {
-	var compact bytes.Buffer // a manifest indents it
-	if json.Compact(&compact, lock) == nil {
-		lock = compact.Bytes()
-	}
-	d := newDigest()
-	d.line("%s %x", code, lock)
-	return d.String()
+	return cluster.BackupOpens(m.Domain, m.Lock)
 }
 
 // Possible reports whether a backup that is created now can be restored.

@@ -44,11 +44,11 @@ func Fallbacks(s *cluster.State, slot string, fingerprints []string, leaving str
 
 // OnlyOn returns the fallbacks of the keys that are lost with a node.
 func OnlyOn(s *cluster.State, node string) (list []Fallback) {
-	for label, slot := range sortedEntries(s.Slots) {
+	for label := range sortedEntries(s.Slots) {
 		var alone []string
-		same := coverage.SameTokens(slot)
+		copies := s.Copies(label)
 		for fp, h := range sortedEntries(s.Keys[label][node].Keys) {
-			if _, destroyed := s.Destruction(label, fp); !destroyed && len(same.Sharers(s.Keys[label], node, h)) == 0 {
+			if _, destroyed := s.Destruction(label, fp); !destroyed && len(copies.Others(node, h)) == 0 {
 				alone = append(alone, fp)
 			}
 		}
@@ -63,8 +63,9 @@ func recoverable(s *cluster.State, fingerprint, leaving string) bool {
 	if !kept || !s.EscrowVerdict(e).Good() {
 		return false
 	}
-	for node, inventory := range s.Keys[s.Escrow.Masters[e.Master].Slot] {
-		if _, has := inventory.Keys[e.Master]; has && node != leaving {
+	copies := s.Copies(s.Escrow.Masters[e.Master].Slot)
+	for node := range s.Nodes {
+		if node != leaving && copies.Usable(node, e.Master) {
 			return true
 		}
 	}

@@ -191,13 +191,10 @@ type reportedBackup struct {
 
 func newEvaluator(s *cluster.State, slot string) evaluator {
 	j := evaluator{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
-	opens := Opens(s)
 	j.noCards = s.Backup.Cards.Lacking() > 0
-	for node := range sortedEntries(s.Nodes) {
-		for _, f := range s.BackedUp(node, slot) {
-			if f.Opens == opens && !j.noCards {
-				j.files = append(j.files, reportedBackup{node, f})
-			}
+	for _, b := range s.UsableBackups(slot) {
+		for _, f := range b.Files {
+			j.files = append(j.files, reportedBackup{b.Node, f})
 		}
 	}
 	slices.SortStableFunc(j.files, func(a, b reportedBackup) int { return cmp.Compare(b.Index, a.Index) })

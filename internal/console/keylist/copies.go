@@ -113,10 +113,10 @@ func notes(k *coverage.KeyCoverage) (list []string) {
 	case !k.Single():
 	case len(k.Unverified) > 0:
 		list = append(list, "Matches by name only")
-	case len(k.Holders) > 1:
-		list = append(list, "One copy on "+words.And(k.Holders))
+	case len(k.Counted()) > 1:
+		list = append(list, "One copy on "+words.And(k.Counted()))
 	default:
-		list = append(list, "Only on "+words.And(k.Holders))
+		list = append(list, "Only on "+words.And(k.Counted()))
 	}
 	if k.Differ {
 		list = append(list, "Certificates differ")

@@ -171,6 +171,7 @@ var actWords = map[string]string{
 	"key.postponed":        "Deletion postponed",
 	"keys.keep":            "Deleted keys kept",
 	"deletions.confirm":    "Deletions confirmed",
+	"loss.accept":          "Loss accepted",
 	"key.vanished":         "Last copy of a key gone",
 	"keys.confirm-loss":    "Loss of keys confirmed",
 	"destruction.withdraw": "Order to destroy a key withdrawn",
