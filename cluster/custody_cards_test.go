@@ -90,7 +90,7 @@ func TestCardsRefused(t *testing.T) {
 		"a hand-over of an unknown card":       {handOver(9, "emil"), "no-card"},
 		"passphrases for the same code":        {step{"node1", anna, &PutSplit{Slot: "payments", Base: p.ID, Split: relaxed}}, "cards-need-new-code"},
 		"a share for an unregistered card":     {step{"node1", anna, &PutSplit{Slot: "payments", Base: p.ID, Split: foreign}}, "custodian-cards-changed"},
-		"the role of a needed custodian":       {step{"node1", anna, &PutAccount{Name: "clara", Roles: []RoleGrant{{Role: Auditor}}}}, "custodian-needed"},
+		"the role of a needed custodian":       {step{"node1", anna, &PutAccount{Name: "clara", Roles: []RoleGrant{{Role: Auditor}}}}, "loss-of-custodians"},
 	} {
 		if _, err := try(t, s, c.step); err == nil || asError(err).Reason != c.reason {
 			t.Errorf("%s: %v, want %s", name, err, c.reason)
@@ -138,7 +138,7 @@ func TestLostCard(t *testing.T) {
 		t.Error("for backups, the card is not marked as lost")
 	}
 	wantCards(t, s, 3, 1)
-	s = play(t, s, loses("clara", 2), loses("dora", 3))
+	s = playLosing(t, s, loses("clara", 2), loses("dora", 3))
 	wantCards(t, s, 1, 1, 2, 3)
 	s = play(t, s, addsCard("clara", 2), addsCard("dora", 5)) // found, and replaced
 	wantCards(t, s, 2, 1, 3)

@@ -30,7 +30,7 @@ func playLosing(t *testing.T, s *State, steps ...step) *State {
 
 func byNode(node string, cmd Command) step { return step{node, Actor{Kind: ByNode, Name: node}, cmd} }
 
-func reportsKey(node, fp string) step {
+func holdsKey(node, fp string) step {
 	return byNode(node, &ReportKeys{Slot: "payments", Put: []Held{testHeld(fp)}})
 }
 
@@ -51,7 +51,7 @@ func beginsLeaving(node string, keys ...ActKey) step {
 // twoCopies has the key "root" on two nodes.
 func twoCopies(t *testing.T) *State {
 	t.Helper()
-	return play(t, paidUp(t), reportsKey("node1", "root"), reportsKey("node2", "root"))
+	return play(t, paidUp(t), holdsKey("node1", "root"), holdsKey("node2", "root"))
 }
 
 func sharedByTwo() []step {
@@ -73,7 +73,7 @@ func TestLossRule(t *testing.T) {
 	failed := step{"node2", anna, &EndAct{ID: "theirs", Result: Failed}}
 	disable := step{"node1", anna, &PutAccount{Name: "berta", Roles: []RoleGrant{{Role: CryptoUser}}, Disabled: true}}
 	forget, reset := step{"node1", anna, &RemoveAccount{Name: "berta"}}, step{"node1", anna, &ResetPassword{Name: "berta", Hash: testHash}}
-	newCode := step{"node1", anna, testRecoveryCode("second", testRecoveryCode("first", "").digest())}
+	newCode := step{"node1", anna, testRecoveryCode("second", "first")}
 	for name, c := range map[string]struct {
 		before []step
 		step   step
@@ -90,7 +90,7 @@ func TestLossRule(t *testing.T) {
 		"running removal":      {[]step{removing}, remove, "loss-of-keys"},
 		"failed removal":       {[]step{removing, failed}, remove, "loss-of-keys"},
 		"key has survived":     {[]step{removing, failed, byNode("node2", &ReportKeys{Slot: "payments", Survived: []string{"theirs"}})}, remove, ""},
-		"key is back":          {[]step{removing, reportsGone("node2"), reportsKey("node2", "root")}, remove, ""},
+		"key is back":          {[]step{removing, reportsGone("node2"), holdsKey("node2", "root")}, remove, ""},
 		"other token leaves":   {[]step{beginsLeaving("node2")}, remove, "loss-of-keys"},
 		"both tokens leave":    {[]step{beginsLeaving("node2")}, beginsLeaving("node1"), "loss-of-keys"},
 		"act names the key":    {[]step{beginsLeaving("node2")}, beginsLeaving("node1", ActKey{Fingerprint: "root"}), ""},
@@ -132,7 +132,7 @@ func TestLossIDIsExact(t *testing.T) {
 	}{
 		"nothing changes":    {alone, nil, true},
 		"a backup arrives":   {alone, backsUpRoot("node2", false), true},
-		"another key":        {alone, []step{reportsKey("node2", "new")}, false},
+		"another key":        {alone, []step{holdsKey("node2", "new")}, false},
 		"a removal begins":   {nil, []step{beginsRemoval("node1", "act")}, false},
 		"the backup is gone": {append(backsUpRoot("node2", false), alone...), []step{byNode("node2", &ReportBackedUp{Slot: "payments"})}, false},
 	} {
@@ -145,7 +145,7 @@ func TestLossIDIsExact(t *testing.T) {
 }
 
 func TestLossOfEscrow(t *testing.T) {
-	s := play(t, twoCopies(t), reportsKey("node2", "master"), reportsGone("node1"), reportsGone("node2"))
+	s := play(t, twoCopies(t), holdsKey("node2", "master"), reportsGone("node1"), reportsGone("node2"))
 	s.Escrow = Escrow{Masters: map[string]MasterKey{"master": {Slot: "payments"}},
 		Keys: map[string]Escrowed{"root": {Slot: "payments", Node: "node1", Label: "root", Master: "master", Checks: map[string]EscrowCheck{"node2": {}}}}}
 	if _, indirect := s.LossWithNode("node2"); indirect != 1 {
@@ -167,7 +167,7 @@ func TestLossWithApproval(t *testing.T) {
 			t.Fatalf("approvers are asked before the loss is accepted: %v", err)
 		}
 		if s = playLosing(t, s, request); changes {
-			s = play(t, s, reportsKey("node2", "new"))
+			s = play(t, s, holdsKey("node2", "new"))
 		}
 		s = play(t, s, approves("otto", "r1", "node1", anna, cmd))
 		if _, stays := s.Accounts["berta"]; stays != changes {
@@ -179,7 +179,7 @@ func TestLossWithApproval(t *testing.T) {
 // TestRemovalsInAnyOrder interleaves the steps of removals on all nodes, and compares with what the tokens really hold.
 func TestRemovalsInAnyOrder(t *testing.T) {
 	start := play(t, twoCopies(t), append(admission("node3", 3), step{"node3", anna, &PutSeat{Slot: "payments", Seat: testSeat("300")}},
-		reportsKey("node3", "root"))...)
+		holdsKey("node3", "root"))...)
 	for seed := range uint64(100) {
 		r, s := rand.New(rand.NewPCG(seed, 0)), start
 		holds, pending := map[string]bool{"node1": true, "node2": true, "node3": true}, map[string][]step{}

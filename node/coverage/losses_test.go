@@ -30,6 +30,7 @@ func TestLosses(t *testing.T) {
 	}
 	want := Losses{Node: "node2", Member: true, Keys: 3, Alone: 2, Apps: []string{"here"}, Slots: []LossesSlot{
 		{Slot: "ca", Keys: 1, Alone: 1, Shared: true, Others: []string{}}, {Slot: "payments", Keys: 2, Alone: 1, Shared: true, Others: []string{"node1"}}}}
+	want.Loss, _ = s.LossWithNode("node2")
 	if got := Lost(s, "node2"); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}
