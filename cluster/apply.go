@@ -244,7 +244,7 @@ func (c *Cluster) propose(ctx context.Context, p *part, r Request, from string) 
 	if err != nil {
 		return Answer{Error: asError(err)}
 	}
-	if err := check(checkBlob("request id", r.ID, maxRequestID), checkText("the ID of the loss", r.Loss, maxLossID),
+	if err := check(checkBlob("request id", r.ID, maxRequestID), checkLossID(r.Loss),
 		r.Actor.validate(), cmd.validate(), c.State().follows(cmd, r.Actor)); err != nil {
 		return Answer{Error: asError(err)}
 	}

@@ -193,7 +193,7 @@ func (c *BeginAct) validate() error {
 	}
 	return check(optional(c.Slot, checkLabel(c.Slot)),
 		optional(c.Digest, checkHash("digest of the detail", c.Digest)),
-		checkEach(c.Offline.Items(), CheckNodeName),
+		checkRange("number of offline nodes", len(c.Offline.Items()), 0, maxNodes), checkEach(c.Offline.Items(), CheckNodeName),
 		optional(c.Signer, checkLabel(c.Signer)),
 		optional(c.Escrow, checkToken("fingerprint of the master escrow key", c.Escrow)),
 		checkEach(c.Kinds.Items(), func(kind string) error { return checkOneOf("kind of keys", kind, HeldKinds()...) }),

@@ -54,7 +54,7 @@ type ForceRule struct {
 
 func (c *ForceRule) Kind() string { return "cluster.force" }
 func (c *ForceRule) rules() rules { // a node that is cut off does not know of revocations
-	return personal(noScope, effects{loss: lossRules{unasked: true}})
+	return personal(noScope, effects{loss: anyLoss})
 }
 
 func (c *ForceRule) describe() (string, string) {

@@ -167,6 +167,7 @@ func (c *ReportKeys) validate() error {
 	}
 	return check(checkEach(slices.Concat(c.Remove, c.Deleted, c.Identified), checkFingerprint), checkLabel(c.Slot),
 		checkRange("number of deleted keys", len(c.Deleted), 0, maxReport), checkRange("number of identified keys", len(c.Identified), 0, maxReport),
+		checkRange("number of ended removals", len(c.Survived), 0, maxKeys),
 		checkEach(c.Survived, func(id string) error { return checkToken("act id", id) }), checkRange("number of loose objects", c.Loose, 0, maxLoose))
 }
 

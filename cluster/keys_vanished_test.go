@@ -50,12 +50,12 @@ func TestLastCopy(t *testing.T) {
 		"destroyed afterwards":   {[]step{deletes("node2", "root"), destroy}, ""},
 		"loss confirmed":         {[]step{deletes("node2", "root"), confirm}, ""},
 		"removed as the last":    {[]step{removesLast(true), {"node2", anna, &EndAct{ID: "act-1", Result: Done}}, deletes("node2", "root")}, ""},
-		"removed, not as last":   {[]step{removesLast(false), deletes("node2", "root")}, VanishedDeleted},
+		"removed, not as last":   {[]step{lists("node1", "root"), removesLast(false), deletes("node1", "root"), deletes("node2", "root")}, VanishedDeleted},
 		"removed, back, deleted": {[]step{removesLast(true), deletes("node2", "root"), lists("node1", "root"), deletes("node1", "root")}, VanishedDeleted},
 		"deletions follow":       {[]step{follow, deletes("node2", "root")}, ""},
 		"kept, but no copy":      {[]step{follow, deletes("node2", "root"), {"node1", anna, &KeepKeys{Slot: "zones", Keys: []string{"root"}}}}, VanishedDeleted},
 	} {
-		s := playLosing(t, lonely(t), c.steps...)
+		s := play(t, lonely(t), c.steps...)
 		if v, vanished := s.VanishedKey("zones", "root"); vanished != (c.cause != "") || vanished && v.Cause != c.cause {
 			t.Errorf("%s: vanished %t, %+v", name, vanished, v)
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,8 +19,17 @@ import (
 const (
 	protocolLosses = 6
 	actLoss        = "loss.accept"
-	maxLossID      = 32
 )
+
+var lossIDPattern = regexp.MustCompile(`^[0-9a-f]{12}-[0-9]{1,9}$`)
+
+// checkLossID keeps other text, which may be a pasted secret, out of the log and out of the message.
+func checkLossID(id string) error {
+	if id != "" && !lossIDPattern.MatchString(id) {
+		return errorf(Invalid, "that is not the ID of a loss: repeat the action without it, and copy the ID from the refusal")
+	}
+	return nil
+}
 
 // lossRules say which losses a command needs no ID for.
 type lossRules struct {
@@ -28,6 +38,9 @@ type lossRules struct {
 	refused bool                        // its actor cannot accept any
 	offline []string                    // nodes whose copies do not count
 }
+
+// anyLoss is for a command that no loss may stop.
+var anyLoss = lossRules{names: func(*State, loss) bool { return true }}
 
 type lossKey struct{}
 
@@ -67,8 +80,14 @@ func (s *State) LossWithNode(node string) (id string, indirect int) {
 
 // summarizeLosses returns a digest of what is lost, and how much of it no backup or escrow restores.
 func summarizeLosses(losses []loss) (digest string, final int) {
-	h := sha256.New()
+	h, locked := sha256.New(), ""
 	for _, l := range losses {
+		if l.slot == locked { // or a custodian could avoid being disabled by creating keys
+			continue
+		}
+		if l.key == "" && l.left == lockedOut {
+			locked = l.slot
+		}
 		fmt.Fprintf(h, "%q %q %t\n", l.slot, l.key, l.key == "" && l.left == unreachable)
 		if l.left < restorable {
 			final++

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -141,6 +142,30 @@ func TestLossIDIsExact(t *testing.T) {
 		if _, err := accepting(play(t, s, c.meanwhile...), remove, id); (err == nil) != c.holds {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestNewKeysDoNotPreventShuttingOut(t *testing.T) {
+	s := play(t, twoCopies(t), sharedByTwo()...)
+	disable := step{"node1", anna, &PutAccount{Name: "berta", Roles: []RoleGrant{{Role: CryptoUser}}, Disabled: true}}
+	s, refusal := try(t, s, disable)
+	withNode, _ := s.LossWithNode("node2")
+	s = play(t, s, holdsKey("node2", "new"))
+	if _, err := accepting(s, disable, LossID(refusal)); err != nil {
+		t.Errorf("a custodian: %v", err)
+	}
+	if _, err := accepting(s, step{"node1", anna, &RemoveNode{Node: "node2", Stolen: true}}, withNode); err != nil {
+		t.Errorf("a stolen node: %v", err)
+	}
+}
+
+func TestLossIDIsChecked(t *testing.T) {
+	id, _ := twoCopies(t).LossWithNode("node2")
+	if err := checkLossID(id); err != nil {
+		t.Error(err)
+	}
+	if err := checkLossID("secret-1234"); err == nil || strings.Contains(err.Error(), "secret") {
+		t.Errorf("other text: %v", err)
 	}
 }
 

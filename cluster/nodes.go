@@ -246,11 +246,13 @@ type RemoveNode struct {
 func (c *RemoveNode) Kind() string { return "node.remove" }
 
 func (c *RemoveNode) rules() rules {
-	return scriptable(ofNodes(c.Node), effects{
-		removes: seats{node: c.Node, all: !c.Stolen}, // the tokens of a stolen node are lost already
-		loss:    lossRules{unasked: true},            // its HSM keeps the keys, and they are reported as vanished
-	})
+	e := effects{removes: seats{node: c.Node, all: true}, loss: lossRules{unasked: true}} // its HSM keeps the keys
+	if c.Stolen {                                                                         // its tokens are lost already, and its reports must not stop the removal
+		e.removes.all, e.loss = false, anyLoss
+	}
+	return scriptable(ofNodes(c.Node), e)
 }
+
 func (c *RemoveNode) describe() (string, string) {
 	if c.Stolen {
 		return "node/" + c.Node, "it is stolen"

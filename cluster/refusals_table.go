@@ -264,7 +264,7 @@ var refusals = map[string]refusal{
 	"loss-of-custodians": {Conflict, "too few custodians would be allowed to activate {slot|the slots} %[2]s. " +
 		"Keys without a usable copy then: %[3]s, of which a backup or escrow can restore %[4]s. " +
 		"To avoid that, let the custodians keep a role for {it|them}, or give {the slot|the slots} other custodians first"},
-	"loss-of-shares": {Conflict, "too few custodians would still have their shares of {slot|the slots} %[2]s, so nobody could activate {it|them} again. " +
+	"loss-of-shares": {Conflict, "too few custodians would still have their shares of {slot|the slots} %[2]s, so nobody could activate {it|them}. " +
 		"Keys without a usable copy then: %[3]s, of which a backup or escrow can restore %[4]s. " +
 		"To avoid that, give {the slot|the slots} other custodians first"},
 

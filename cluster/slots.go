@@ -138,7 +138,7 @@ type PutSeat struct {
 func (c *PutSeat) Kind() string { return "seat.put" }
 
 func (c *PutSeat) rules() rules { // the result of an act; the token waits if that was not approved
-	return scriptable(ofSlot(c.Slot), effects{access: addsNoAccess, loss: lossRules{unasked: true}})
+	return scriptable(ofSlot(c.Slot), effects{access: addsNoAccess, loss: anyLoss})
 }
 
 func (c *PutSeat) describe() (string, string) {

@@ -13,7 +13,12 @@ func (a *app) client() *api.Client {
 	if a.node == nil {
 		return nil
 	}
-	return a.node.Accepting(a.loss, func(e *api.Error) error { return a.agree(printable(e.Message)+".", "--accept-loss "+e.Loss) })
+	return a.node.Accepting(a.loss, func(e *api.Error) error {
+		if err := a.agree(printable(e.Message)+".", "--accept-loss "+e.Loss); err != nil {
+			return &api.Error{Code: e.Code, Message: err.Error(), Loss: e.Loss}
+		}
+		return nil
+	})
 }
 
 // socketOf returns the socket for a command that reads the daemon's configuration: the one that was asked for, or else that of cfg.
