@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -97,6 +98,7 @@ func plainPages(v *situation.Situation, text string) []page {
 		{Name: "alerts", Title: "Alerts", Nav: "/alerts", Data: newAlertsView(v, v.Alerts()), Compared: v.Now.Add(-time.Minute)},
 		{Name: "comparing", Title: "Overview", Nav: "/"},
 		{Name: "error", Title: text, Data: errorView{500, text}},
+		{Name: "loss", Title: "Confirm the loss", Data: lossView{text, "0123456789ab-1", "/people/anna/remove", url.Values{"name": {text}}, []string{"code"}}},
 	}
 	for _, l := range []coverage.Losses{{Node: "node2", Member: true, Owner: true, Alone: 1, Keys: 2, Apps: []string{text}, Slots: []coverage.LossesSlot{{Slot: text, Keys: 1, Alone: 1, Shared: true}, {Slot: "b", Others: []string{"node1", text}}}},
 		{Node: "node2", Member: true, Answers: true}, {Node: "node9"}} {
