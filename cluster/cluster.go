@@ -87,11 +87,13 @@ type Cluster struct {
 
 	longest atomic.Pointer[Reach] // see VoteFrom
 
-	store  logStore
-	snaps  snapshotStore
-	mark   *mark
-	closed chan struct{}
-	once   sync.Once
+	store   logStore
+	cache   *raft.LogCache        // of store; all changes to the log go through it
+	logBase atomic.Pointer[Reach] // the last entry of the snapshot that has replaced the log
+	snaps   snapshotStore
+	mark    *mark
+	closed  chan struct{}
+	once    sync.Once
 
 	turning sync.Mutex // held while the part begins, ends or is replaced
 	tasks   sync.WaitGroup
@@ -100,10 +102,11 @@ type Cluster struct {
 // part is what there is once the node takes part.
 type part struct {
 	Network
-	raft     *raft.Raft
-	disk     *diskWatch
-	quiet    atomic.Int32 // ticks since this follower last heard a leader
-	standing atomic.Bool  // it has decided to stand for election, and Raft may not know yet
+	heartbeat atomic.Pointer[time.Time] // the last one that the gatekeeper has answered
+	raft      *raft.Raft
+	disk      *diskWatch
+	quiet     atomic.Int32 // ticks since this follower last heard a leader
+	standing  atomic.Bool  // it has decided to stand for election, and Raft may not know yet
 
 	membership chan struct{} // held during a step of keepMembers, and during a removal
 
@@ -173,6 +176,9 @@ func (c *Cluster) open() error {
 		return err
 	}
 	c.store = logStore{bolt, c.cfg.Write, &c.progress}
+	if c.cache, err = raft.NewLogCache(512, c.store); err != nil {
+		return err
+	}
 	files, err := raft.NewFileSnapshotStoreWithLogger(c.cfg.Dir, 2, link.RaftLogger(c.log))
 	if err != nil {
 		return err
@@ -192,7 +198,13 @@ func (c *Cluster) open() error {
 	if err != nil {
 		return err
 	}
-	return c.recover()
+	if err := c.recover(); err != nil {
+		return err
+	}
+	if err := c.dropReplacedLog(); err != nil { // a node starts on a full disk, too
+		c.log.Warn("the log from before the last snapshot is not removed", "error", err)
+	}
+	return nil
 }
 
 // Start makes this node take part in the cluster. With bootstrap and an empty directory, it begins a new
@@ -208,15 +220,11 @@ func (c *Cluster) Start(n Network, bootstrap bool) error {
 }
 
 // begin starts Raft and what belongs to it. The caller holds c.turning.
-func (c *Cluster) begin(n Network, bootstrap bool) error {
+func (c *Cluster) begin(n Network, bootstrap bool) (err error) {
 	conf := c.raftConfig(n.Node)
-	log, err := raft.NewLogCache(512, c.store)
-	if err != nil {
-		return errorf(Internal, "the cluster cannot be started: %v", err)
-	}
 	if bootstrap && !c.Rejoining() {
 		self := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(n.Node), Address: raft.ServerAddress(n.Node)}}}
-		err := raft.BootstrapCluster(conf, log, c.store, c.snaps, n.Transport, self)
+		err := raft.BootstrapCluster(conf, c.cache, c.store, c.snaps, n.Transport, self)
 		if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 			return errorf(Internal, "the cluster cannot be begun: %v", err)
 		}
@@ -227,6 +235,7 @@ func (c *Cluster) begin(n Network, bootstrap bool) error {
 	terms := noOwnVote{termStore{c.store, c.log, p.ctx.Done()}, n.Node, func() bool {
 		return c.sender.since.Load() == notYet || c.State().HasNamesake(n.Node, n.Joined)
 	}}
+	log := &runningLog{LogStore: c.cache, c: c, ended: p.ctx.Done()}
 	p.raft, err = raft.NewRaft(conf, (*fsm)(c), log, terms, c.snaps, patient{c.guard(n.Transport), c})
 	if err != nil {
 		p.cancel()

@@ -46,16 +46,28 @@ func (s termStore) SetUint64(key []byte, value uint64) error {
 	if old, err := s.GetUint64(key); err == nil && old == value { // as at each start
 		return nil
 	}
+	write := func() error { return s.write("raft term", func() error { return s.logStore.SetUint64(key, value) }) }
+	if string(key) != "CurrentTerm" {
+		return write()
+	}
+	if retryWrite(s.log, s.ended, write) != nil {
+		runtime.Goexit() // it is one of Raft's goroutines, for which an error is the end of the process
+	}
+	return nil
+}
+
+// retryWrite repeats a write that Raft cannot do without. It fails only once ended is closed.
+func retryWrite(log *slog.Logger, ended <-chan struct{}, write func() error) error {
 	for {
-		err := s.write("raft term", func() error { return s.logStore.SetUint64(key, value) })
-		if err == nil || string(key) != "CurrentTerm" {
-			return err
+		err := write()
+		if err == nil {
+			return nil
 		}
-		s.log.Error("this node takes no part in its cluster until the disk takes what has to be written", "error", err)
+		log.Error("this node takes no part in its cluster until the disk takes what has to be written", "error", err)
 		select {
 		case <-time.After(diskPause):
-		case <-s.ended:
-			runtime.Goexit() // it is one of Raft's goroutines, for which an error is the end of the process
+		case <-ended:
+			return err
 		}
 	}
 }

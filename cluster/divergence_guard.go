@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -13,12 +14,13 @@ type gatekeeper struct {
 	cluster *Cluster
 
 	passed        chan raft.RPC
+	answered      chan raft.RPC // a heartbeat that Raft has yet to see
 	closed        chan struct{}
 	begun, closes sync.Once
 }
 
 func (c *Cluster) guard(t Transport) *gatekeeper {
-	return &gatekeeper{Transport: t, cluster: c, passed: make(chan raft.RPC), closed: make(chan struct{})}
+	return &gatekeeper{Transport: t, cluster: c, passed: make(chan raft.RPC), answered: make(chan raft.RPC, 1), closed: make(chan struct{})}
 }
 
 // Consumer implements raft.Transport.
@@ -34,6 +36,8 @@ func (t *gatekeeper) filter() {
 			if !t.refuses(rpc) {
 				t.pass(rpc)
 			}
+		case rpc := <-t.answered:
+			t.pass(rpc)
 		case <-t.closed:
 			return
 		}
@@ -55,20 +59,37 @@ func (t *gatekeeper) pass(rpc raft.RPC) {
 	}
 }
 
-// SetHeartbeatHandler implements raft.Transport. handle runs beside Raft's main loop, so it must not change the term or the role:
-// the loop of a deposed leader would write one more entry, in the term of its successor.
-func (t *gatekeeper) SetHeartbeatHandler(handle func(raft.RPC)) {
+// SetHeartbeatHandler implements raft.Transport. Raft's handler is not used, because it sets the term and the role beside the main loop:
+// a deposed leader would write an entry in its successor's term, and a new candidate could return to an earlier term. A follower still
+// answers its leader at once, so that a slow disk causes no election. The loop gets that heartbeat later.
+func (t *gatekeeper) SetHeartbeatHandler(func(raft.RPC)) {
 	t.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		if t.refuses(rpc) {
 			return
 		}
 		q, ok := rpc.Command.(*raft.AppendEntriesRequest)
-		if p := t.cluster.part.Load(); ok && p != nil && q.Term <= p.raft.CurrentTerm() && p.raft.State() == raft.Follower {
-			handle(rpc)
-		} else {
+		p := t.cluster.part.Load()
+		if !ok || p == nil || q.Term != p.raft.CurrentTerm() || p.raft.State() != raft.Follower {
 			t.pass(rpc)
+			return
 		}
+		p.heartbeat.Store(new(time.Now()))
+		select {
+		case t.answered <- raft.RPC{Command: q, RespChan: make(chan raft.RPCResponse, 1)}:
+		default: // one is waiting already
+		}
+		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: header, Term: q.Term, LastLog: p.raft.LastIndex(), Success: true}, nil)
 	})
+}
+
+// lastContact returns when this node last heard from a leader, also while Raft waits for the disk.
+func (p *part) lastContact() time.Time {
+	last := p.raft.LastContact()
+	if heard := p.heartbeat.Load(); heard != nil && heard.After(last) {
+		return *heard
+	}
+	return last
 }
 
 // Close implements raft.WithClose.

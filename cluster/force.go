@@ -272,7 +272,7 @@ func (c *Cluster) rule(p *part, order *entry) (*State, error) {
 		return nil, errorf(Internal, "the cluster is as it was: its new state cannot be written: %v", err)
 	}
 	c.cfg.Fault("force: decided")
-	if err := c.forgetLog(); err != nil {
+	if err := c.dropReplacedLog(); err != nil {
 		c.log.Warn("the log from before is not removed", "error", err)
 	}
 	return next, nil
@@ -302,16 +302,4 @@ func (c *Cluster) ahead(last uint64) (*State, error) {
 		s, _ = s.next(i, e) // what is refused stands in the trail
 	}
 	return s, nil
-}
-
-func (c *Cluster) forgetLog() error {
-	first, err := c.store.FirstIndex()
-	if err != nil {
-		return err
-	}
-	last, err := c.store.LastIndex()
-	if err != nil || last == 0 {
-		return err
-	}
-	return c.store.DeleteRange(first, last)
 }

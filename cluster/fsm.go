@@ -64,6 +64,9 @@ func (f *fsm) Restore(from io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
+	if err := c.dropReplacedLog(); err != nil {
+		return err
+	}
 	c.outcomes.skip()
 	c.sender.checkSnapshot(c.State(), s)
 	c.publish(s)

@@ -43,8 +43,9 @@ func Inspect(dir string) Inspection {
 	in.Log.Err = boltfile.Walk(in.Log.Path, log.add)
 	in.Rejoining = log.rejoining
 	readable := in.Log.Err == nil || errors.Is(in.Log.Err, boltfile.ErrHeader)
+	applied, err := readMark(in.Mark.Path)
 	if readable && log.commands {
-		in.Mark.Err = checkMark(in.Mark.Path)
+		in.Mark.Err = err
 	}
 
 	snapshots := filepath.Join(dir, "snapshots")
@@ -62,14 +63,11 @@ func Inspect(dir string) Inspection {
 	case !readable || len(in.Lost) > 0:
 	case gap != 0:
 		in.Lost = []BadFile{{snapshots, fmt.Errorf("lacks a snapshot: entry %d is in none, and not in the log", gap)}}
-	case log.last == 0 && base.Index == 0 && in.marked():
+	case log.last == 0 && base.Index < applied:
 		in.Lost = []BadFile{{snapshots, errors.New("lacks a snapshot, and the log has no entries")}}
 	}
 	return in
 }
-
-// marked reports whether the node has ever applied an entry.
-func (in Inspection) marked() bool { return checkMark(in.Mark.Path) == nil }
 
 type logSummary struct {
 	terms     map[uint64]uint64 // by index
@@ -116,20 +114,20 @@ func (s *logSummary) firstGap(index uint64) uint64 {
 	return 0
 }
 
-func checkMark(path string) error {
+func readMark(path string) (uint64, error) {
 	f, size, err := files.OpenRegular(path)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer f.Close()
 	if size == 0 {
-		return files.ErrEmpty
+		return 0, files.ErrEmpty
 	}
 	index, _, err := (&mark{f}).read()
 	if err == nil && index == 0 {
-		return errors.New("is damaged")
+		return 0, errors.New("is damaged")
 	}
-	return err
+	return index, err
 }
 
 type badSnapshot struct {

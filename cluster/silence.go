@@ -64,7 +64,7 @@ func (c *Cluster) listen(p *part, w Watcher) {
 			greeted = others
 			c.tasks.Go(func() { c.greet(p, w, others) })
 		}
-		if contact := p.raft.LastContact(); contact != heard || p.raft.State() == raft.Leader {
+		if contact := p.lastContact(); contact != heard || p.raft.State() == raft.Leader {
 			heard, agreed, stood = contact, 0, false
 			p.quiet.Store(0)
 		} else if now := p.raft.CurrentTerm(); now != term { // somebody stands for election, and gets as long

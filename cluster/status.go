@@ -35,7 +35,7 @@ func (c *Cluster) Status() Status {
 	}
 	status.Quorum = status.Leader != "" && !c.Rejoining() // a leader without quorum steps down, and followers then forget it
 	status.Term = p.raft.CurrentTerm()
-	status.LastContact = p.raft.LastContact()
+	status.LastContact = p.lastContact()
 	status.Voters = p.named(raft.Voter)
 	status.Standbys = p.named(raft.Nonvoter)
 	return status
