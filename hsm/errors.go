@@ -46,6 +46,8 @@ const (
 	NoDomainKey Code = 29 // the token has not joined the domain, or has lost its key
 	Unprotected Code = 30 // a user could take a key out of the domain
 	Unmarked    Code = 31 // the token has the key of the domain, but its security officer has not marked it
+
+	DiskFull Code = 32 // the module was not asked, because a failed write could destroy a token or key
 )
 
 var codeTexts = map[Code]string{
@@ -83,6 +85,8 @@ var codeTexts = map[Code]string{
 	NoDomainKey: "the token has not joined that key domain, or has lost its key",
 	Unprotected: "the token does not keep keys in a domain",
 	Unmarked:    "its domain key is not marked as trusted",
+
+	DiskFull: "the disk with the tokens is full, so a login or change could destroy keys",
 }
 
 func (c Code) String() string {

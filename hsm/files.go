@@ -36,6 +36,10 @@ func (c Config) Folder() string {
 	if !strings.Contains(filepath.Base(c.Path), "softhsm") {
 		return ""
 	}
+	return c.softHSMFolder()
+}
+
+func (c Config) softHSMFolder() string {
 	conf := cmp.Or(c.Env["SOFTHSM2_CONF"], os.Getenv("SOFTHSM2_CONF"))
 	home, _ := os.UserHomeDir()
 	for _, path := range []string{conf, filepath.Join(home, ".config/softhsm2/softhsm2.conf"), "/etc/softhsm/softhsm2.conf", "/etc/softhsm2.conf"} {

@@ -198,7 +198,7 @@ func (m *Module) begin(ctx context.Context) (*process, []Event, error) {
 		return nil, nil, err
 	}
 	l := &lease{m: m, p: p, free: true}
-	args := OpenArgs{Path: m.cfg.Path, InitArgs: m.cfg.InitArgs, Epoch: epoch, Files: m.cfg.Folder(), Journal: m.cfg.Lock}
+	args := OpenArgs{Path: m.cfg.Path, InitArgs: m.cfg.InitArgs, Epoch: epoch, Files: m.cfg.Folder(), Journal: m.cfg.Lock, Room: m.cfg.rewrittenFolder()}
 	info, err := call[Info](ctx, l, OpOpen, args, openDeadline)
 	if err != nil {
 		why := p.end()
@@ -413,6 +413,9 @@ func once[R any](ctx context.Context, m *Module, op string, args any, limit time
 // Restart ends the child when no call is in flight and waits for the next one. It is how a module is
 // initialized anew: C_Finalize under running calls crashes real modules.
 func (m *Module) Restart(ctx context.Context) error {
+	if err := CheckRoom(m.cfg.rewrittenFolder()); err != nil && m.anyOpen() { // the next child could not open them again
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, drainDeadline)
 	defer cancel()
 	m.restarts.Add(1)

@@ -75,7 +75,7 @@ type (
 		Epoch    uint64
 		Files    string // the folder in which the module keeps its tokens, if that is known
 		Journal  string // the beginning of the paths of the journal's files; none are written if it is empty
-		Room     string // the module is not loaded unless there is space in this folder
+		Room     string // calls that write to a token are refused unless there is space in this folder
 	}
 	InitTokenArgs struct {
 		Label       string

@@ -63,12 +63,15 @@ func (m *Module) touch(ctx context.Context) error {
 func (m *Module) apart(ctx context.Context) (l *lease, end func(), err error) {
 	cfg := m.cfg
 	cfg.Lock = ""
+	if err := CheckRoom(cfg.rewrittenFolder()); err != nil {
+		return nil, nil, err
+	}
 	p, err := startProcess(cfg, 0)
 	if err != nil {
 		return nil, nil, err
 	}
 	l = &lease{m: m, p: p, free: true}
-	if _, err := call[Info](ctx, l, OpOpen, OpenArgs{Path: cfg.Path, InitArgs: cfg.InitArgs, Room: cfg.Folder()}, openDeadline); err != nil {
+	if _, err := call[Info](ctx, l, OpOpen, OpenArgs{Path: cfg.Path, InitArgs: cfg.InitArgs, Room: cfg.rewrittenFolder()}, openDeadline); err != nil {
 		p.end()
 		return nil, nil, err
 	}

@@ -104,6 +104,11 @@ func (l *library) addsHalf() (adds, known bool) {
 func (l *library) create(s pkcs11.SessionHandle, c creation) ([]created, error) {
 	b := l.behaviorIn(c.kind())
 	mayStore := b.stores || !b.known
+	if c.kind().token {
+		if err := hsm.CheckRoom(l.direct.folder); err != nil {
+			return nil, err
+		}
+	}
 	c = l.named(s, c, mayStore)
 	if l.profile.Terse && !c.anyName && !isTrue(valueIn(c.template, pkcs11.CKA_UNWRAP)) { // the public half of a wrap key cannot be renamed
 		c = c.withShortNames()

@@ -110,7 +110,10 @@ import (
 // cryptoki makes the calls that miekg/pkcs11 cannot make: C_WrapKey in one go (asking for the size
 // first doubles the work in SoftHSM and fails in NSS), C_GetAttributeValue that tells which of several
 // attributes are there, and the calls with codes, from bytes that can be wiped.
-type cryptoki struct{ list *C.list_t }
+type cryptoki struct {
+	list   *C.list_t
+	folder string // must have room before each call that writes to a token
+}
 
 func loadCryptoki(path string) (*cryptoki, error) {
 	p := C.CString(path)
@@ -119,7 +122,7 @@ func loadCryptoki(path string) (*cryptoki, error) {
 	if l == nil {
 		return nil, errors.New("the library has no C_GetFunctionList")
 	}
-	return &cryptoki{l}, nil
+	return &cryptoki{list: l}, nil
 }
 
 func rv(code C.ulong_t) error {
@@ -208,14 +211,23 @@ func (c *cryptoki) secret(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, op hs
 }
 
 func (c *cryptoki) login(s pkcs11.SessionHandle, user uint, code []byte) error {
+	if err := hsm.CheckRoom(c.folder); err != nil {
+		return err
+	}
 	return rv(C.login(c.list, C.ulong_t(s), C.ulong_t(user), ptr(code), C.ulong_t(len(code))))
 }
 
 func (c *cryptoki) initPIN(s pkcs11.SessionHandle, code []byte) error {
+	if err := hsm.CheckRoom(c.folder); err != nil {
+		return err
+	}
 	return rv(C.init_pin(c.list, C.ulong_t(s), ptr(code), C.ulong_t(len(code))))
 }
 
 func (c *cryptoki) setPIN(s pkcs11.SessionHandle, old, code []byte) error {
+	if err := hsm.CheckRoom(c.folder); err != nil {
+		return err
+	}
 	return rv(C.set_pin(c.list, C.ulong_t(s), ptr(old), C.ulong_t(len(old)), ptr(code), C.ulong_t(len(code))))
 }
 

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"sync"
@@ -165,6 +166,11 @@ func (l *library) GenerateKeyPair(s pkcs11.SessionHandle, m []*pkcs11.Mechanism,
 }
 
 func (l *library) SetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) error {
+	if err := hsm.CheckRoom(l.direct.folder); err != nil {
+		if is, _ := l.direct.attributes(s, h, []uint{pkcs11.CKA_TOKEN}); !bytes.Equal(is[pkcs11.CKA_TOKEN], []byte{0}) {
+			return err
+		}
+	}
 	return from("C_SetAttributeValue", l.Ctx.SetAttributeValue(s, h, a))
 }
 

@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -85,4 +86,6 @@ func (l *library) rename(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attrib
 }
 
 // interrupted reports whether an error is about the device's current state, and not about what it can do.
-func interrupted(err error) bool { return hsm.Transient(uint(returnValue(err))) }
+func interrupted(err error) bool {
+	return hsm.Transient(uint(returnValue(err))) || errors.Is(err, hsm.DiskFull)
+}

@@ -16,11 +16,6 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 	if w.ctx != nil {
 		return hsm.Info{}, &hsm.Error{Code: hsm.Internal, Detail: "the module is loaded already"}
 	}
-	if a.Room != "" {
-		if err := checkRoom(a.Room); err != nil {
-			return hsm.Info{}, err
-		}
-	}
 	ctx := pkcs11.New(a.Path)
 	if ctx == nil {
 		return hsm.Info{}, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: "not a PKCS#11 library, or one it depends on is missing"}
@@ -36,6 +31,7 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 	if err != nil {
 		return hsm.Info{}, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: err.Error()}
 	}
+	direct.folder = a.Room
 	w.epoch, w.direct, w.files = a.Epoch, direct, a.Files
 	w.ctx = newLibrary(ctx, direct, openJournal(a.Journal))
 	w.kept = openKeeper(a.Journal)
@@ -180,6 +176,9 @@ func (w *worker) initToken(a hsm.InitTokenArgs) (hsm.InitTokenReply, error) {
 
 // initialize creates a token in a slot. The caller holds the lock for writing.
 func (w *worker) initialize(slot uint, a hsm.InitTokenArgs) error {
+	if err := hsm.CheckRoom(w.direct.folder); err != nil {
+		return err
+	}
 	if w.profile.OneToken == "" {
 		// miekg takes the officer code as a string; it is random and thrown away after this.
 		if err := w.ctx.InitToken(slot, string(a.OfficerCode), a.Label); err != nil {

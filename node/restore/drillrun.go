@@ -145,7 +145,7 @@ func passing(err error) bool {
 	if e.Code == hsm.Internal { // the worker itself has failed, as when the disk has no room for its journal
 		return true
 	}
-	return tokens.Interrupted(e) || e.Code == hsm.NoToken || e.Code == hsm.NotLoggedIn || hsm.Transient(e.RV)
+	return tokens.Interrupted(e) || e.Code == hsm.NoToken || e.Code == hsm.NotLoggedIn || e.Code == hsm.DiskFull || hsm.Transient(e.RV)
 }
 
 // A trial opens keys of one package in one token.
