@@ -170,6 +170,7 @@ func (s *State) trackKeys(before *State, cmd Command, m Meta) {
 		gone = s.goneWithTokens(before)
 	}
 	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(v.Slot, v.Key) }), m)
+	s.trackCertificates(before, cmd, m)
 }
 
 // welcomeBack forgets the vanished keys that a node has listed again. If a person has restored one, it may return to all nodes.
@@ -333,6 +334,8 @@ type ConfirmLoss struct {
 	Slot   string   `json:"slot"`
 	Keys   []string `json:"keys"` // fingerprints
 	Reason string   `json:"reason"`
+
+	Certificates bool `json:"certificates,omitempty" since:"6"` // only their certificates have vanished, and the keys stay
 }
 
 func (c *ConfirmLoss) Kind() string { return keysConfirmLoss }
@@ -342,7 +345,11 @@ func (c *ConfirmLoss) rules() rules {
 }
 
 func (c *ConfirmLoss) describe() (string, string) {
-	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+", "+strings.Join(c.Keys[:min(len(c.Keys), describedKeys)], " ")+": "+c.Reason, maxText-10)
+	what := plural(len(c.Keys), "key")
+	if c.Certificates {
+		what = "only the certificates of " + what
+	}
+	return "slot/" + c.Slot, clipTo(what+", "+strings.Join(c.Keys[:min(len(c.Keys), describedKeys)], " ")+": "+c.Reason, maxText-10)
 }
 
 func (c *ConfirmLoss) validate() error {
@@ -355,13 +362,20 @@ func (c *ConfirmLoss) validate() error {
 
 // allowed refuses programs, and master escrow keys that copies in escrow need.
 func (c *ConfirmLoss) allowed(s *State, m Meta) error {
+	if c.Certificates {
+		return m.Actor.InPerson()
+	}
 	return check(checkEach(c.Keys, s.checkMasterUnused), m.Actor.InPerson())
 }
 
 func (c *ConfirmLoss) apply(s *State, m Meta) error {
+	find := s.VanishedKey
+	if c.Certificates {
+		find = s.VanishedCertificate
+	}
 	var orders []Destruction
 	for _, fp := range c.Keys {
-		v, found := s.VanishedKey(c.Slot, fp)
+		v, found := find(c.Slot, fp)
 		if !found {
 			return refuse("not-vanished", clip(fp), c.Slot)
 		}
@@ -372,6 +386,10 @@ func (c *ConfirmLoss) apply(s *State, m Meta) error {
 		further := slices.DeleteFunc(slices.Clone(keys), func(fp string) bool { return slices.Contains(c.Keys[:min(len(c.Keys), maxEntryKeys)], fp) })
 		s.record(m, Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, further...),
 			Detail: clipTo("further keys: "+strings.Join(keys, " "), maxText)})
+	}
+	if c.Certificates {
+		s.confirmUncertified(c.Slot, c.Keys)
+		return nil
 	}
 	return s.destroy(EndedByLoss, orders...)
 }

@@ -272,6 +272,7 @@ func TestFailureOfAKeyStays(t *testing.T) {
 // expectedAll sets the fields of ProtocolExpected that no history sets.
 func expectedAll(s *State) {
 	s.Vanished = with(s.Vanished, "key-0 payments", Vanished{Slot: "payments", Key: testHeld("key-0"), Backup: StoredAt{"node1", "nas", "b.tar", true}})
+	s.Uncertified = s.Vanished
 	s.Backup.Tested = map[string]Tested{"key-1 payments": {Time: epoch, Opens: "opens", Result: TestVerified,
 		Failure: &DrillFailure{map[string]DrilledBackups{"node1": {Failed: 3, Verified: 7}}}}}
 	s.Backup.Drills = append(slices.Clip(s.Backup.Drills), Drill{Partial: true, OpenedOnly: 1})

@@ -192,6 +192,7 @@ func (s *State) encodeLost(w *recordWriter) {
 	}
 	putAll(w, "accepted", s.Accepted)
 	putAll(w, "vanished", s.Vanished)
+	putAll(w, "uncertified", s.Uncertified)
 }
 
 // decodeState reads what encode wrote. It takes at most maxSnapshot bytes, and nothing that it does not
@@ -298,6 +299,8 @@ func (r *reader) record(n int, line []byte) error {
 		return set(&s.Accepted, raw.Key, raw.Value)
 	case "vanished":
 		return set(&s.Vanished, raw.Key, raw.Value)
+	case "uncertified":
+		return set(&s.Uncertified, raw.Key, raw.Value)
 	case "tested":
 		return set(&s.Backup.Tested, raw.Key, raw.Value)
 	case "signer":

@@ -39,6 +39,8 @@ type State struct {
 
 	Vanished map[string]Vanished `json:"vanished,omitempty" since:"5"` // by fingerprint and slot: keys that are gone without a decision
 
+	Uncertified map[string]Vanished `json:"uncertified,omitempty" since:"6"` // likewise: keys whose last certificate is gone
+
 	Removed map[string]Slot `json:"removed,omitempty" since:"4"` // by Slot.ID: slots that have lost their last token
 
 	Backup Backup `json:"backup,omitzero" since:"3"`

@@ -59,6 +59,15 @@ func revertCertificate(c *call) error {
 	return c.done(paths.Certificate(slot, fp), "The earlier certificate was put back."+c.storedWithKey(slot))
 }
 
+func confirmCertificateLoss(c *call) error {
+	f := c.readForm("loss")
+	slot, fp := c.theKey()
+	if _, err := c.m.Keys.ConfirmCertificateLoss(c.Request().Context(), c.actor, slot, []string{fp}, f.text("reason")); err != nil {
+		return c.again(f, "", err, showCertify)
+	}
+	return c.done(paths.Key(slot, fp), "The loss of the certificate is confirmed.")
+}
+
 // storedWithKey returns the sentence that follows a new certificate in a slot. Where Keyferry keeps it, the page says so instead.
 func (c *call) storedWithKey(slot string) string {
 	if token, err := c.m.Slots.Token(slot); err == nil && token.Profile().NoCertificates {

@@ -78,7 +78,7 @@ func newCertifyPage(st issuing.Status, cas []issuing.CA, f *form, requested bool
 	switch {
 	case f != nil && slices.Contains([]string{"certify", "import", "sign"}, f.Name):
 		v.Task = f.Name
-	case st.Request != nil, st.Missing != "", st.Problem != "":
+	case st.Request != nil, st.Missing != "", st.Problem != "", st.Vanished:
 		v.Task = "import"
 	case len(st.Chain) == 0:
 		v.Task = "certify"

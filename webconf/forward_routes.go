@@ -36,6 +36,7 @@ var forwardable = []string{
 	"GET /coverage/:label/:fingerprint", "GET /coverage/:label/:fingerprint/certificate", "POST /coverage/:label/:fingerprint/certificate",
 	"POST /coverage/:label/:fingerprint/certificate/preview", "POST /coverage/:label/:fingerprint/certificate/request.csr",
 	"POST /coverage/:label/:fingerprint/certificate/import", "POST /coverage/:label/:fingerprint/certificate/put-back",
+	"POST /coverage/:label/:fingerprint/certificate/loss",
 	"POST /coverage/:label/:fingerprint/certificate/sign", "POST /coverage/:label/:fingerprint/certificate/sign/preview",
 	"GET /coverage/:label/:fingerprint/certificate/:file", "GET /coverage/:label/:fingerprint/certificate/kept/:file",
 	"GET " + crlRoute, "POST " + crlRoute, "GET " + crlRoute + "/revoke", "POST " + crlRoute + "/revoke", "GET " + crlRoute + "/sign", "POST " + crlRoute + "/sign",

@@ -146,6 +146,7 @@ func slotRoutes() []route {
 		{post, "/coverage/:label/:fingerprint/certificate/sign", cluster.MayManageKeys, signRequest, small},
 		{post, "/coverage/:label/:fingerprint/certificate/sign/preview", cluster.MayManageKeys, previewSigning, small},
 		{post, "/coverage/:label/:fingerprint/certificate/put-back", cluster.MayManageKeys, revertCertificate, small},
+		{post, "/coverage/:label/:fingerprint/certificate/loss", cluster.MayManageKeys, confirmCertificateLoss, small},
 		{post, "/coverage/:label/:fingerprint/certificate/write", cluster.MayManageKeys, writeCertificate, small},
 		{get, "/coverage/:label/:fingerprint/certificate/kept/:file", cluster.MayView, certificateRecordFile, none},
 		{get, "/coverage/:label/:fingerprint/certificate/:file", cluster.MayView, certificateFile, none},

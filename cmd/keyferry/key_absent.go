@@ -73,44 +73,53 @@ To restore from a file of your choice, use "keyferry backup restore".`,
 
 func (a *app) keysConfirmLoss() *cobra.Command {
 	var reason string
-	var all, yes bool
+	var all, yes, certificate bool
 	c := &cobra.Command{
 		Use:   "confirm-loss SLOT (KEY... | --all) --reason TEXT",
 		Short: "Confirm that vanished keys are no longer needed",
 		Long: `Confirm that keys which have vanished are no longer needed. Their alert ends, they are listed with the
-destroyed keys, and their last backups may be deleted automatically from then on.`,
+destroyed keys, and their last backups may be deleted automatically from then on.
+
+With --certificate, confirm that keys whose certificates have vanished need none. The keys stay.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			slot, keys := args[0], args[1:]
 			switch {
+			case certificate && (all || len(keys) == 0):
+				return usageError("nothing was confirmed: with --certificate, name the keys after the slot, without --all")
 			case all == (len(keys) > 0):
 				return usageError("nothing was confirmed: either name the keys after the slot, or add --all")
 			case strings.TrimSpace(reason) == "":
 				return usageError("nothing was confirmed: give the reason with --reason")
 			}
-			names := keys
+			names, what := keys, "key"
+			if certificate {
+				what = "certificate"
+			}
 			if all {
 				if keys, names, err = a.vanishedIn(c.Context(), slot); err != nil {
 					return err
 				}
 			}
-			if err := a.confirm(yes, "The last backups of "+printable(text.Some(names, 10))+" may then be deleted. Confirm the loss?"); err != nil {
+			if err := a.confirm(yes || certificate, "The last backups of "+printable(text.Some(names, 10))+" may then be deleted. Confirm the loss?"); err != nil {
 				return err
 			}
 			var confirmed []cluster.Vanished
 			for some := range slices.Chunk(keys, cluster.MaxConfirmedKeys) {
-				lost, err := api.ConfirmKeyLoss.Call(c.Context(), a.client(), api.ConfirmKeyLossRequest{SlotRef: slotRef(args), Keys: some, Reason: reason})
+				q := api.ConfirmKeyLossRequest{SlotRef: slotRef(args), Keys: some, Reason: reason, Certificate: certificate}
+				lost, err := api.ConfirmKeyLoss.Call(c.Context(), a.client(), q)
 				if err != nil {
 					return err
 				}
 				confirmed = append(confirmed, lost...)
 				a.result = confirmed
-				fmt.Fprintf(a.out, "The loss of %s in slot %s is confirmed.\n", count(len(lost), "key"), slot)
+				fmt.Fprintf(a.out, "The loss of %s in slot %s is confirmed.\n", count(len(lost), what), slot)
 			}
 			return nil
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "why they are no longer needed, as `text` that is recorded")
+	c.Flags().BoolVar(&certificate, "certificate", false, "only the certificates of the keys have vanished")
 	c.Flags().BoolVar(&all, "all", false, "all keys that have vanished from the slot")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c

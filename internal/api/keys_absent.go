@@ -33,6 +33,8 @@ type ConfirmKeyLossRequest struct {
 	SlotRef
 	Keys   []string `json:"keys"`   // The fingerprints, labels or IDs of up to 500 keys.
 	Reason string   `json:"reason"` // Why they are no longer needed, for the audit log.
+
+	Certificate bool `json:"certificate,omitempty"` // Only their certificates have vanished. The keys and their backups stay.
 }
 
 // WithdrawDestruction ends an order to destroy a key that no node has carried out, and returns that order.

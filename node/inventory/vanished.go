@@ -12,18 +12,30 @@ import (
 
 // ConfirmLoss records that vanished keys of a slot are gone for good, and returns them. Each name must match exactly one.
 func (k *Keys) ConfirmLoss(ctx context.Context, actor cluster.Actor, slot string, names []string, reason string) ([]cluster.Vanished, error) {
+	return k.confirm(ctx, actor, &cluster.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason)}, names)
+}
+
+// ConfirmCertificateLoss is ConfirmLoss for keys that stay, and whose certificates have vanished.
+func (k *Keys) ConfirmCertificateLoss(ctx context.Context, actor cluster.Actor, slot string, names []string, reason string) ([]cluster.Vanished, error) {
+	return k.confirm(ctx, actor, &cluster.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason), Certificates: true}, names)
+}
+
+func (k *Keys) confirm(ctx context.Context, actor cluster.Actor, cmd *cluster.ConfirmLoss, names []string) ([]cluster.Vanished, error) {
 	if len(names) == 0 || len(names) > cluster.MaxConfirmedKeys {
 		return nil, acts.Refuse("nothing was confirmed: name 1 to %d vanished keys", cluster.MaxConfirmedKeys)
 	}
-	all := slices.DeleteFunc(k.h.State().VanishedKeys(), func(v cluster.Vanished) bool { return v.Slot != slot })
-	cmd := &cluster.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason)}
+	all, what := k.h.State().VanishedKeys(), "key"
+	if cmd.Certificates {
+		all, what = k.h.State().VanishedCertificates(), "certificate of a key"
+	}
+	all = slices.DeleteFunc(all, func(v cluster.Vanished) bool { return v.Slot != cmd.Slot })
 	var chosen []cluster.Vanished
 	for _, name := range names {
 		named := func(v cluster.Vanished) bool { return coverage.HasName(v.Key, name) }
 		i := slices.IndexFunc(all, named)
 		switch {
 		case i < 0:
-			return nil, acts.Refuse("nothing was confirmed: no key %q has vanished from slot %q", acts.Clip(name, 64), acts.Clipped(slot))
+			return nil, acts.Refuse("nothing was confirmed: no %s %q has vanished from slot %q", what, acts.Clip(name, 64), acts.Clipped(cmd.Slot))
 		case slices.ContainsFunc(all[i+1:], named):
 			return nil, acts.Refuse("nothing was confirmed: several vanished keys are called %q, so name them by their fingerprints", acts.Clip(name, 64))
 		case !slices.Contains(cmd.Keys, all[i].Key.Fingerprint):

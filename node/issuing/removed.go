@@ -40,8 +40,8 @@ func (i *Issuing) KeepRemoved(by cluster.Actor, slot, fingerprint string, c clus
 	return i.h.Store.Put(store.Certificates, slot+"/"+fingerprint, list)
 }
 
-// storeImported is store within an import. If a client has removed the certificate and left the key without one, it gets its label
-// back, and the other nodes are ordered to store it: synchronization does not copy it to a token from which it was deleted.
+// storeImported is store within an import. If a program has removed the certificate and left the key without one, the other nodes are
+// ordered to store it: synchronization does not copy it to a token from which it was deleted. It gets its label back if that is recorded.
 func (h tokenKey) storeImported(ctx context.Context, actor cluster.Actor, chain []*certs.Certificate) error {
 	removed, _, err := h.node.records(h.slot, keyforms.Fingerprint(h.key), cluster.KeptRemoved)
 	if err != nil {
@@ -50,11 +50,19 @@ func (h tokenKey) storeImported(ctx context.Context, actor cluster.Actor, chain 
 	i := slices.IndexFunc(removed, func(r cluster.CertificateRecord) bool { return bytes.Equal(r.DER[0], chain[0].Raw) })
 	if i >= 0 && len(h.chain) == 0 {
 		h.label = string(removed[i].Label)
+	}
+	if len(h.chain) == 0 && (i >= 0 || h.wasDeleted(chain[0])) {
 		if err := h.orderBack(ctx, actor, chain[0]); err != nil {
 			return err
 		}
 	}
 	return h.store(ctx, chain)
+}
+
+// wasDeleted reports whether this node has seen a certificate of the key disappear from its token.
+func (h tokenKey) wasDeleted(c *certs.Certificate) bool {
+	held := h.node.h.State().Keys[h.slot][h.node.h.Name()].Keys[keyforms.Fingerprint(h.key)]
+	return h.node.h.State().Protocol() >= cluster.ProtocolRemoved && slices.Contains(held.CertsGone.List(), c.SHA256()[:cluster.CertDigest])
 }
 
 // orderBack has the nodes with other tokens store a certificate for the key.

@@ -47,6 +47,8 @@ type Status struct {
 	NotOnToken bool `json:"not_on_token,omitempty"` // Keyferry keeps its certificate, so applications do not find that on the token
 	Writable   bool `json:"writable,omitempty"`     // WriteCertificate can put it there
 
+	Vanished bool `json:"vanished,omitempty"` // its last certificate is gone from all nodes, and nobody has confirmed that
+
 	Problem string          `json:"chain_problem,omitempty"` // what is wrong with the issuers or signatures of its chain
 	Request *PendingRequest `json:"request,omitempty"`
 	Earlier []Kept          `json:"earlier,omitempty"` // its replaced and removed certificates, the latest first
@@ -83,6 +85,7 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 	if len(h.chain) > 0 {
 		s.Parts, s.SerialNamed = partsOf(h.chain[0]), h.chain[0].IsCA() && serialNamed(h.chain[0], h.allCertificates())
 	}
+	_, s.Vanished = i.h.State().VanishedCertificate(slot, fingerprint)
 	s.NotOnToken = h.notOnToken()
 	s.Writable = s.NotOnToken && h.token.Profile().Creation == hsm.InPIVSlot
 	if len(h.chain) > 1 {

@@ -17,6 +17,9 @@ func getAbsentKey(c *call, q api.KeyRef) (restore.AbsentKey, error) {
 }
 
 func confirmKeyLoss(c *call, q api.ConfirmKeyLossRequest) ([]cluster.Vanished, error) {
+	if q.Certificate {
+		return c.m.Keys.ConfirmCertificateLoss(c.ctx, c.actor, q.Slot, q.Keys, q.Reason)
+	}
 	return c.m.Keys.ConfirmLoss(c.ctx, c.actor, q.Slot, q.Keys, q.Reason)
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
@@ -24,11 +25,14 @@ type view struct {
 	state   *cluster.State
 	slot    cluster.Slot
 	reports *entries.Slot
+	hidden  func() map[string]bool // shadowed, computed once
 }
 
 func (o *Objects) view(s *cluster.State, client cluster.SigningClient, st *objectIndex) *view {
 	slot := s.Slots[client.Slot]
-	return &view{st, o.h.Name(), client, s, slot, entries.In(s, slot, o.h.Now())}
+	v := &view{objectIndex: st, node: o.h.Name(), client: client, state: s, slot: slot, reports: entries.In(s, slot, o.h.Now())}
+	v.hidden = sync.OnceValue(v.shadowed)
+	return v
 }
 
 // valid reports whether the view is the same in another state. States share the maps that did not change.
@@ -36,7 +40,7 @@ func (v *view) valid(s *cluster.State, c cluster.SigningClient) bool {
 	was := v.state
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
 		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) &&
-		cow.Same(s.Destroyed, was.Destroyed) && cow.Same(s.Escrow.Masters, was.Escrow.Masters)
+		cow.Same(s.Destroyed, was.Destroyed) && cow.Same(s.Escrow.Masters, was.Escrow.Masters) && cow.Same(s.Accepted, was.Accepted)
 }
 
 // inventories returns the reports of all nodes on the slot.
@@ -87,12 +91,12 @@ func (v *view) seesCertificate(c *certificate) bool {
 // list returns the objects of the client, in an order that is the same on all nodes.
 func (v *view) list() (list []p11client.Object) {
 	for _, k := range v.keys {
-		if v.sees(k) {
+		if v.sees(k) && !v.hidden()[k.fingerprint] {
 			list = append(list, objectsOf(v.withSize(k), k.fingerprint)...)
 		}
 	}
 	for _, c := range v.certs {
-		if v.seesCertificate(c) {
+		if v.seesCertificate(c) && !v.hidden()[c.certifies] {
 			list = append(list, c.object())
 		}
 	}
@@ -150,7 +154,7 @@ func (v *view) hasKeysOf(node string) bool {
 		h, has := mine[fp]
 		switch {
 		case has && v.keys[fp] != nil && h.Stored == theirs.Stored && h.Certs == theirs.Certs && h.Astray == theirs.Astray:
-		case !v.allows(theirs) && !(has && v.allows(h)):
+		case !v.allows(theirs) && !(has && v.allows(h)), v.hidden()[fp]:
 		case v.keys[fp] == nil || !v.current(v.node, fp):
 			return false
 		default:

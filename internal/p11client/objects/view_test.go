@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"math/big"
+	"slices"
 	"testing"
 	"time"
 
@@ -162,5 +163,33 @@ func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
 	}
 	if err := node1.view(s, listed, newObjectIndex(o)).checkNewNames(next, cluster.PrivateKey); err != nil {
 		t.Errorf("the client with that name gets %v", err)
+	}
+}
+
+func TestOnlyOlderKeyOfANameIsListed(t *testing.T) {
+	older, newer := token(t, 1), token(t, 1)
+	both := hsm.Objects{Keys: slices.Concat(older.Keys, newer.Keys), Certificates: slices.Concat(older.Certificates, newer.Certificates)}
+	for name, c := range map[string]struct {
+		here, there hsm.Objects
+		keys        []string
+		objects     int
+		complete    bool
+	}{
+		"it has the older":              {older, newer, nil, 3, true},
+		"it has the newer":              {newer, older, nil, 0, false},
+		"a node has both":               {newer, both, nil, 3, false},
+		"the older is not the client's": {newer, older, []string{keyforms.Fingerprint(newer.Keys[0])}, 3, true},
+	} {
+		s, client := agreed(c.here), program
+		s.Keys["s"]["node2"], client.Keys = agreed(c.there).Keys["s"]["node2"], c.keys
+		for _, inv := range s.Keys["s"] {
+			if h, has := inv.Keys[keyforms.Fingerprint(newer.Keys[0])]; has {
+				h.Since = time.Now()
+				inv.Keys[h.Fingerprint] = h
+			}
+		}
+		if v := node1.view(s, client, newObjectIndex(c.here)); len(v.list()) != c.objects || v.complete() != c.complete {
+			t.Errorf("%s: %d objects, complete %v", name, len(v.list()), v.complete())
+		}
 	}
 }

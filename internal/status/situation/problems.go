@@ -41,6 +41,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).quorumProblems, (*Situation).theftProblems, (*Situation).restoreProblems, (*Situation).vanishedProblems, (*Situation).tokenProblems,
 	(*Situation).reportProblems, (*Situation).slotProblems, (*Situation).custodyProblems, (*Situation).LimitProblems,
 	(*Situation).admissionProblems, (*Situation).domainProblems,
+	(*Situation).conflictProblems, (*Situation).vanishedCertificateProblems,
 	(*Situation).restartProblems, (*Situation).postponedRestarts, (*Situation).missingKeyProblems,
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,
 	(*Situation).inventoryProblems, (*Situation).CertificateProblems, (*Situation).unknownExpiryProblems, (*Situation).historyProblems,

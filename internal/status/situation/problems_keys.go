@@ -106,6 +106,8 @@ func missingKeyCauses(c causeIndex, _ Problem) []problemKey {
 	for _, k := range c.v.Coverage {
 		switch kind := undecided[slotKey{k.Slot, k.Key.Fingerprint}]; {
 		case !copyableGap(k):
+		case len(k.Others) > 0:
+			lists = append(lists, []problemKey{{keysConflict, "", k.Slot}})
 		case kind != nil:
 			lists = append(lists, []problemKey{{kind: kind}})
 		case len(k.Failures) > 0:

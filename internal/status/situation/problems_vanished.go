@@ -1,6 +1,8 @@
 package situation
 
 import (
+	"time"
+
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -44,6 +46,32 @@ func (v *Situation) oneVanished(p Problem, k cluster.Vanished) Problem {
 		p = p.addRemedy("No stored backup is known to have it. Try a downloaded backup, or the tools of the HSM.")
 	}
 	return p.addRemedy("If it is no longer needed, confirm its loss.")
+}
+
+var certificateVanished = define(Kind{Code: "certificate_vanished", severity: Warn,
+	Says:   "The certificate of a key in slot {subject} has vanished from all nodes.",
+	plural: "The certificates of {count} keys have vanished from all nodes.",
+	remedy: `Programs may not find the key without it. If "keyferry keys certificate-history" lists it, run "keyferry keys put-back-certificate". ` +
+		`Otherwise import it from a file, or create a new one. If the key needs none, run "keyferry keys confirm-loss --certificate".`})
+
+// certificateGrace lets a program store the next certificate. Java removes the old one first, also to rename a key.
+const certificateGrace = 5 * time.Second
+
+// vanishedCertificateProblems reports the keys whose last certificate is gone without a decision.
+func (v *Situation) vanishedCertificateProblems() (list []Problem) {
+	for _, k := range v.State.VanishedCertificates() {
+		if v.Now.Sub(k.Time) < certificateGrace {
+			continue
+		}
+		fp := k.Key.Fingerprint
+		p := certificateVanished.problem("", k.Slot, fp).withLink(paths.Certificate(k.Slot, fp), "Decide").
+			withText("The certificate of key %s in slot %s has vanished from all nodes.", KeyName(coverage.NameOf(v.State.Keys[k.Slot], fp)), k.Slot)
+		if k.Key.Use == cluster.UseCA {
+			p.Severity = Bad
+		}
+		list = append(list, p)
+	}
+	return list
 }
 
 var listFull = define(Kind{Code: "list_nearly_full", severity: Warn, Plain: true,

@@ -37,3 +37,16 @@ func TestCapacityProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestVanishedCertificateProblems(t *testing.T) {
+	root, now := cluster.Held{Fingerprint: "a", Label: "root", Use: cluster.UseCA}, time.Now()
+	s := &cluster.State{Uncertified: map[string]cluster.Vanished{"a ca": {Slot: "ca", Key: root, Time: now}},
+		Keys: map[string]map[string]cluster.Inventory{"ca": {"node1": {Keys: map[string]cluster.Held{"a": root}}}}}
+	if list := (&Situation{Now: now, State: s}).vanishedCertificateProblems(); len(list) > 0 {
+		t.Errorf("while a program may store the next: %+v", list)
+	}
+	list := (&Situation{Now: now.Add(certificateGrace), State: s}).vanishedCertificateProblems()
+	if len(list) != 1 || list[0].Severity != Bad || !strings.Contains(list[0].Text, "key root") {
+		t.Errorf("%+v", list)
+	}
+}

@@ -1,0 +1,55 @@
+package objects
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// shadowed returns the keys that are not listed, because other nodes have an older key of the client under their name. The agent
+// merges the listings of such nodes, so a program would find both, and use either. Keys that one node holds side by side, or that
+// are accepted where they are, are intended.
+func (v *view) shadowed() map[string]bool {
+	type name struct{ class, id, label string }
+	var copies []cluster.Held
+	inventories := slices.Collect(maps.Values(v.inventories()))
+	holders, tokens := map[string]int{}, 0
+	for _, inv := range inventories {
+		tokens += min(1, len(inv.Keys))
+		for fp := range inv.Keys {
+			holders[fp]++
+		}
+	}
+	maps.DeleteFunc(holders, func(_ string, n int) bool { return n == tokens }) // nearly all
+	for fp := range holders {
+		for _, inv := range inventories {
+			if h, has := inv.Keys[fp]; has && v.allows(h) {
+				copies = append(copies, h)
+			}
+		}
+	}
+	slices.SortFunc(copies, func(a, b cluster.Held) int {
+		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Fingerprint, b.Fingerprint))
+	})
+	oldest, hidden := map[name]string{}, map[string]bool{}
+	for _, h := range copies {
+		_, accepted := v.state.Acceptance(v.client.Slot, h.Fingerprint)
+		for _, n := range []name{{h.Class, h.ID, ""}, {h.Class, "", h.Label}} {
+			if n.id == "" && (n.label == "" || h.MayShareLabel()) {
+				continue
+			}
+			oldest[n] = cmp.Or(oldest[n], h.Fingerprint)
+			if !accepted && !slices.ContainsFunc(inventories, func(i cluster.Inventory) bool { return holds(i, oldest[n]) && holds(i, h.Fingerprint) }) {
+				hidden[h.Fingerprint] = true
+			}
+		}
+	}
+	return hidden
+}
+
+func holds(inv cluster.Inventory, fingerprint string) bool {
+	_, has := inv.Keys[fingerprint]
+	return has
+}
