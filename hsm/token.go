@@ -263,7 +263,7 @@ func (t *Token) SetCode(ctx context.Context, old, code []byte) error {
 	switch held, _ := t.module.holds(t.Serial, nil); {
 	case err == nil && held:
 		t.module.hold(t.Serial, code)
-	case err != nil && held && !refused(err) && CodeOf(err) != CodeLength:
+	case err != nil && held && !refused(err) && CodeOf(err) != CodeLength && CodeOf(err) != DiskFull:
 		// A device may fail after it has changed the code. The next child finds out, which opens the token with the old one.
 		t.module.retire(l.p)
 		l.p.asked.Store(true)

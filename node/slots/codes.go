@@ -124,6 +124,8 @@ func codeError(slot string, err error) error {
 		text = fmt.Sprintf("the token of slot %q does not accept a code of that length", slot)
 	case errors.Is(err, hsm.CodeNotSet):
 		text = fmt.Sprintf("the token of slot %q has no authentication code: set one with the HSM's own tool, then enter it here", slot)
+	case errors.Is(err, hsm.DiskFull):
+		text = fmt.Sprintf("slot %q: %v", slot, err)
 	default:
 		return fmt.Errorf("slot %q: %w", slot, err)
 	}
