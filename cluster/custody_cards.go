@@ -251,7 +251,7 @@ type RemoveCustodianCard struct {
 }
 
 func (c *RemoveCustodianCard) Kind() string { return "custodian.card-gone" }
-func (c *RemoveCustodianCard) rules() rules { return personal(noScope, noEffects) }
+func (c *RemoveCustodianCard) rules() rules { return personal(noScope, effects{loss: anyLoss}) }
 func (c *RemoveCustodianCard) describe() (string, string) {
 	return "account/" + c.Account, "card " + CardCheck(c.Point)
 }

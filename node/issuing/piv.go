@@ -143,7 +143,7 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 		remove := acts.Act{Actor: act.Actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
 			Detail: fmt.Sprintf("what is in PIV slot %s on node/%s, for a new key: %s", place.Name, i.h.Name(), describePIVSlot(place).Holds)}
 		if place.Key != nil {
-			remove.Key = tokenKey{key: *place.Key}.actKey()
+			remove.Key, remove.Last = tokenKey{key: *place.Key}.actKey(), true // the confirmation has named it
 		}
 		return i.h.Acts.Do(ctx, remove, create)
 	})
