@@ -20,12 +20,19 @@ type accessInputs struct {
 	cards    BackupCards
 	trust    map[string][]Edge
 
-	removed bool // the slot is a removed one: roles and signing clients for its label do not count
+	removed bool // the label no longer stands for the slot, so roles and signing clients for it do not count
 }
 
 func (s *State) accessInputs() accessInputs {
 	return accessInputs{accounts: s.Accounts, policies: s.Policies, apps: s.Apps, clients: s.SigningClients,
 		code: s.Backup.Code, cards: s.Backup.Cards, trust: s.Trust}
+}
+
+// accessInputsOf returns the inputs for a current or removed slot.
+func (s *State) accessInputsOf(slot Slot) accessInputs {
+	g, now := s.accessInputs(), s.Labeled(slot.Label)
+	g.removed = now.Label == "" || !now.Created.Equal(slot.Created)
+	return g
 }
 
 // all returns the grants and limits of a slot. If key is set, signing clients count only if they may use it.
@@ -269,11 +276,9 @@ func (s *State) SlotAccess(label string, now time.Time) []access.Grant {
 
 // RemovedAccess is SlotAccess for the removed slots with a label.
 func (s *State) RemovedAccess(label string, now time.Time) (grants []access.Grant) {
-	g := s.accessInputs()
-	g.removed = true
 	for _, id := range sorted(s.Removed) {
 		if slot := s.Removed[id]; slot.Label == label {
-			grants = slices.Concat(grants, s.withTokenLocations(slot, g.all(slot, nil)), slot.lostPlaces())
+			grants = slices.Concat(grants, s.withTokenLocations(slot, s.accessInputsOf(slot).all(slot, nil)), slot.lostPlaces())
 		}
 	}
 	return effectiveGrants(asRemoved(grants), now)
@@ -346,8 +351,7 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 
 // accessIn returns the grants of a slot as they apply to one key.
 func (s *State) accessIn(slot Slot, fp string) []access.Grant {
-	g, key := s.accessInputs(), s.keyFacts(slot, fp)
-	g.removed = !s.isCurrent(slot)
+	g, key := s.accessInputsOf(slot), s.keyFacts(slot, fp)
 	grants := s.withTokenLocations(slot, g.all(slot, &key))
 	lost := s.lostBy(slot)
 	if _, had := lost[fp]; had || lost == nil { // the backups of older releases do not list the keys
@@ -355,7 +359,7 @@ func (s *State) accessIn(slot Slot, fp string) []access.Grant {
 	}
 	for i := range grants {
 		grant := &grants[i]
-		if grant.Removed = grant.Removed || g.removed; !grant.Removed && grant.Node != "" {
+		if grant.Removed = grant.Removed || !s.isCurrent(slot); !grant.Removed && grant.Node != "" {
 			_, has := s.Keys[slot.Label][grant.Node].Keys[fp]
 			grant.Lacks = !has
 		}

@@ -128,6 +128,9 @@ func (c *BeginAct) restoredKeyAccess(s *State, slot Slot, node string) (changes 
 			}
 		}
 	}
+	if c.Act == backupRestore || c.Act == escrowRecover {
+		changes = append(changes, s.belowFormerLevel(slot, slot.Seats[node], c.Keys.Items())...)
+	}
 	slot = s.withInheritedGuards(slot, origins)
 	for _, origin := range origins {
 		origin.Former = origin.Former.withoutSerials(func(FormerToken) bool { return true }) // its former tokens were not admitted for these keys

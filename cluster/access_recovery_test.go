@@ -60,20 +60,23 @@ func TestNoTokenPassesForAnother(t *testing.T) {
 		return step{"node1", carl, &PutSeat{Slot: label, Seat: seatIn(Manual, serial)}}
 	}
 	for name, c := range map[string]struct {
-		slot  string
-		steps []step
+		before *State
+		slot   string
+		steps  []step
 	}{
-		"the old serial number": {"root", []step{rootLeaves, his("root", "100")}},
-		"an object with the key's fingerprint": {"mine", []step{his("mine", "200"),
+		"the old serial number": {beforeLasting(rootInEscrow(t, Manual, Auditor)), "root", []step{rootLeaves, his("root", "100")}},
+		"an object with the key's fingerprint": {rootInEscrow(t, Manual, Auditor), "mine", []step{his("mine", "200"),
 			{"node1", daemon1, &ReportKeys{Slot: "mine", Put: []Held{testHeld("key-1")}, Complete: true}},
 			{"node1", daemon1, &ReportKeys{Slot: "mine", Remove: []string{"key-1"}}}}},
 	} {
-		s := play(t, rootInEscrow(t, Manual, Auditor), c.steps...)
+		s := play(t, c.before, c.steps...)
 		if got := rulesOn(s, step{"node1", carl, recoveryInto(c.slot)}); !strings.Contains(got, "slot.set-mode by security-officer") {
 			t.Errorf("with %s, a recovery answers only to %q", name, got)
 		}
 	}
-	s := play(t, rootInEscrow(t, Manual, Auditor), rootLeaves, his("root", "100"), step{"node1", daemon1, &ReportKeys{Slot: "root", Complete: true}}, rootLeaves)
+	continued := play(t, rootInEscrow(t, Manual, Auditor), rootLeaves, his("root", "100"))
+	wantRefusal(t, continued, step{"node1", carl, recoveryInto("root")}, "outside")
+	s := play(t, beforeLasting(rootInEscrow(t, Manual, Auditor)), rootLeaves, his("root", "100"), step{"node1", daemon1, &ReportKeys{Slot: "root", Complete: true}}, rootLeaves)
 	take := takingOver(s, "root", "100", Manual)
 	take.From = List[string]{}
 	if s = play(t, s, step{"node1", carl, take}, his("root", "100")); s.knows(s.Slots["root"], "key-1") {

@@ -154,7 +154,7 @@ func (c *PutAccount) apply(s *State, m Meta) error {
 	}
 	for _, r := range c.Roles {
 		for _, label := range r.Slots {
-			if _, err := s.slot(label); err != nil {
+			if _, err := s.labeled(label); err != nil {
 				return err
 			}
 		}

@@ -165,7 +165,7 @@ func (c *CreateAPIToken) allowed(s *State, m Meta) error {
 	}
 	for _, r := range c.Roles {
 		for _, label := range r.Slots {
-			if _, err := s.slot(label); err != nil {
+			if _, err := s.labeled(label); err != nil {
 				return err
 			}
 		}

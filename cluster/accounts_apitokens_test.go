@@ -164,6 +164,7 @@ func TestAPITokenModel(t *testing.T) {
 				clear(m.tokens)
 			case n == 18: // another slot gets the label
 				do(anna, &RemoveSeat{Slot: "tls", Node: "node1"})
+				do(anna, &ForgetSlot{Slot: "tls"})
 				do(anna, &PutSeat{Slot: "tls", Seat: testSeat(fmt.Sprint(200 + i))})
 				for _, role := range Roles() {
 					delete(m.roles, role+" tls")
@@ -217,7 +218,7 @@ func TestAPITokenEnds(t *testing.T) {
 		"revoked by itself":      {[]step{{"node2", carlsToken, revoke}}, false},
 		"revoked by an officer":  {[]step{{"node2", anna, revoke}}, false},
 		"revoked at a console":   {[]step{{"node2", console, revoke}}, false},
-		"its slot is replaced":   {[]step{{"node1", anna, &RemoveSeat{Slot: "payments", Node: "node1"}}, {"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("102")}}}, false},
+		"its slot is forgotten":  {[]step{{"node1", anna, &RemoveSeat{Slot: "payments", Node: "node1"}}, {"node1", anna, &ForgetSlot{Slot: "payments"}}}, false},
 		"disabled and enabled":   {[]step{{"node1", anna, &PutAccount{Name: "carl", Roles: roles, Disabled: true}}, {"node1", anna, &PutAccount{Name: "carl", Roles: roles}}}, true},
 		"reset":                  {[]step{{"node1", anna, &ResetPassword{Name: "carl", Hash: testHash}}, {"node1", carl, &SetPassword{Hash: testHash}}}, true},
 		"removed and made again": {[]step{{"node1", anna, &RemoveAccount{Name: "carl"}}, person("carl", roles...)}, true},

@@ -139,6 +139,10 @@ func TestRolesEndWithTheSlot(t *testing.T) {
 	if _, ok := s.Slots["payments"]; ok {
 		t.Fatal("the slot is left")
 	}
+	if !isOfficerOf(s.Accounts["otto"].Roles, "payments") {
+		t.Error("the role has ended before the slot is forgotten")
+	}
+	s = unruled(t, s, step{"node1", anna, &ForgetSlot{Slot: "payments"}})
 	if got := s.Accounts["otto"].Roles; len(got) != 1 || got[0].Role != Auditor {
 		t.Errorf("otto has %v", got)
 	}

@@ -210,7 +210,7 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 			return err
 		}
 	}
-	if err := s.checkDomainAct(c, m.Node); err != nil {
+	if err := s.checkDomainAct(c, m); err != nil {
 		return err
 	}
 	switch c.Act {

@@ -278,7 +278,7 @@ func (g grant) whose() []string {
 // covers tells whether a role that an account has reaches an act with the permission g about slot.
 func (s *State) covers(r RoleGrant, g grant, slot string) bool {
 	if len(r.Slots) == 0 {
-		return r.Reaches(s.Slots[slot])
+		return r.Reaches(s.Labeled(slot))
 	}
 	return g.slots && (slot == AnySlot || slices.Contains(r.Slots, slot))
 }

@@ -118,16 +118,16 @@ func (s *State) InCeremony(label, node string) bool {
 // domainEffects returns the acts that a ceremony amounts to: root on its node can take all keys of the slot meanwhile. A new token
 // is covered by its own admission, unless it changes what the slot is.
 func (s *State) domainEffects(c *BeginAct) []string {
-	slot, there := s.Slots[c.Slot]
-	if !c.Domain || c.Act == slotCreate && (!there || slot.Domain.ID != "") {
+	slot := s.Labeled(c.Slot)
+	if !c.Domain || c.Act == slotCreate && (slot.Label == "" || slot.Domain.ID != "") {
 		return nil
 	}
 	return append([]string{slotCreate, seatAdmit}, wrapActs...)
 }
 
 // checkDomainAct refuses escrow in a slot with a domain, and a ceremony for a token that waits for admission.
-func (s *State) checkDomainAct(c *BeginAct, node string) error {
-	switch slot := s.Slots[c.Slot]; {
+func (s *State) checkDomainAct(c *BeginAct, m Meta) error {
+	switch slot, node := s.Labeled(c.Slot), m.Node; {
 	case c.Escrow != "" && slot.Domain.ID != "":
 		return refuse("domain-no-escrow", c.Slot)
 	case c.Domain && (c.Permission != MayManageSlots || c.Object != "slot/"+c.Slot):
@@ -136,6 +136,8 @@ func (s *State) checkDomainAct(c *BeginAct, node string) error {
 		return refuse("domain-after-escrow", c.Slot)
 	case c.Domain && c.Act != slotCreate && slot.Seats[node].Waits:
 		return refuse("outside", node, c.Slot)
+	case c.Domain && c.Act != slotCreate && !s.isCurrent(slot): // Authorize reads the accounts of current slots only
+		return slot.Refuses(m.Actor)
 	}
 	return nil
 }
@@ -195,7 +197,7 @@ func (c *SetDomain) validate() error {
 }
 
 func (c *SetDomain) apply(s *State, m Meta) error {
-	slot, err := s.slot(c.Slot)
+	slot, err := s.labeled(c.Slot)
 	seat, seated := slot.Seats[m.Node]
 	switch next := (Domain{c.ID, m.Time, c.By.String(), m.Node, c.Sealed}); {
 	case err != nil:
@@ -216,7 +218,7 @@ func (c *SetDomain) apply(s *State, m Meta) error {
 			slot.Officers = with(slot.Officers, node, c.Officers[node])
 		}
 	}
-	s.Slots = with(s.Slots, c.Slot, slot)
+	s.putLabeled(slot)
 	return nil
 }
 

@@ -401,6 +401,9 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	if err != nil {
 		return err
 	}
+	if seat.Waits && s.Protocol() >= protocolLasting {
+		return refuse("outside", m.Node, c.Slot)
+	}
 	uses := []string{e.Use}
 	if e.Slot == c.Slot {
 		uses = UsesOfKey(e.Use)

@@ -59,8 +59,7 @@ func (s *State) trackCertificates(before *State, cmd Command, m Meta) {
 		return
 	}
 	var changed []Vanished // copies as they were
-	switch c := cmd.(type) {
-	case *ReportKeys:
+	if c, reports := cmd.(*ReportKeys); reports {
 		changed = before.reportedGone(c, m.Node)
 		for _, h := range c.Put {
 			if old := before.Keys[c.Slot][m.Node].Keys[h.Fingerprint]; old.Certs != h.Certs || old.Summaries != h.Summaries {
@@ -68,9 +67,9 @@ func (s *State) trackCertificates(before *State, cmd Command, m Meta) {
 				changed = append(changed, Vanished{Slot: c.Slot, Key: old, Node: m.Node, Cause: VanishedDeleted})
 			}
 		}
-	case *ConfirmDeletions:
+	} else if c, confirms := cmd.(*ConfirmDeletions); confirms {
 		s.confirmUncertified(c.Slot, c.Keys)
-	default:
+	} else {
 		changed = s.goneWithTokens(before)
 	}
 	if len(changed) == 0 {

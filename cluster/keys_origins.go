@@ -182,8 +182,12 @@ func (s *State) withInheritedGuards(slot Slot, origins []Slot) Slot {
 	return slot
 }
 
-// newSlot returns the slot that a first token creates: the removed one that it comes from, or one with the sync policy of its origin.
+// newSlot returns the slot that a first token creates: the removed one that it comes from or that has its label, or else one with the
+// sync policy of its origin.
 func (s *State) newSlot(label string, origins []Slot, m Meta) Slot {
+	if last := s.Labeled(label); last.Label != "" {
+		origins = append([]Slot{last}, origins...)
+	}
 	slot := Slot{Label: label, Created: m.Time, Isolated: s.isIsolated(label)} // the audit log knows slots only by label
 	for _, origin := range slices.Backward(origins) {
 		if origin.Label != label {
@@ -253,7 +257,9 @@ func (f Former) withoutSerials(which func(FormerToken) bool) Former {
 // accessBeyondOrigin returns the access to keys that is wider in slot than in origin. They arrive on or for seat. key is set for a single key.
 func (s *State) accessBeyondOrigin(origin, slot Slot, seat Seat, key *keyFacts) []access.Change {
 	g := s.accessInputs()
-	g.removed = !s.isCurrent(origin) && origin.ID() != slot.ID()
+	if origin.ID() != slot.ID() {
+		g = s.accessInputsOf(origin)
+	}
 	changes := access.Widened(g.all(origin, key), s.accessInputs().all(slot, key))
 	if _, known := origin.Former.token(seat.Module, seat.Serial); !known && origin.ID() != slot.ID() {
 		if high := origin.highestLevel(); lowers(high, seat.Level) {

@@ -131,10 +131,10 @@ func TestUnknownTokenComesBack(t *testing.T) {
 	}
 }
 
-// A new token under the old label has nothing to do with the old keys, until they come there.
+// Before protocol 6, a new token under the old label has nothing to do with the old keys, until they come there.
 func TestKeysComeIntoAFreshSlot(t *testing.T) {
 	restore := &BeginAct{ID: "restore", Act: backupRestore, Object: "slot/root", Slot: "root", Permission: MaySynchronize, Keys: ListOf(ActKey{Fingerprint: "key-1", Label: "ca"}), Kinds: ListOf(UseCA)}
-	removed := play(t, rootSlot(t, Generated), rootLeaves)
+	removed := play(t, beforeLasting(rootSlot(t, Generated)), rootLeaves)
 	s := play(t, removed, step{"node2", carl, &PutSeat{Slot: "root", Seat: seatIn(Manual, "200")}})
 	if slot := s.Slots["root"]; slot.Partition.Version != 0 || slot.Sync.Mode != "" || slot.Seats["node2"].Waits {
 		t.Fatalf("the fresh slot is %+v", slot)

@@ -289,14 +289,14 @@ func (c *RemoveNode) apply(s *State, m Meta) error {
 
 // forgetNode drops all that is known of a node.
 func (s *State) forgetNode(node string, m Meta) {
-	n, older := s.Nodes[node], s.Protocol() < protocolAccess
+	n, protocol := s.Nodes[node], s.Protocol()
 	s.Nodes = without(s.Nodes, node)
 	s.withdrawNodeRequests(node, m)
 	s.removeTrust(node)
 	for _, label := range sorted(s.Slots) {
-		s.removeSeat(label, node, m)
+		s.removeSeat(label, node, protocol, m)
 	}
-	if older { // the last older node applies its own removal, too, and may hand out a snapshot
+	if protocol < protocolAccess { // the last older node applies its own removal, too, and may hand out a snapshot
 		s.forgetFormer()
 	} else {
 		s.revokeNodeConsent(n, m)

@@ -334,8 +334,8 @@ func (c *SetRotation) apply(s *State, m Meta) error {
 	return nil
 }
 
-// RemoveSeat takes the token of a node out of a slot, which ends with its last token. The token itself stays
-// as it is, and its guards are remembered: see slots_removed.go.
+// RemoveSeat takes the token of a node out of a slot. The token itself stays as it is, and its guards are remembered:
+// see slots_removed.go.
 type RemoveSeat struct {
 	Slot   string `json:"slot"`
 	Node   string `json:"node"`
@@ -363,12 +363,12 @@ func (c *RemoveSeat) apply(s *State, m Meta) error {
 	if err := s.keepsShared(c.Slot, c.Node, c.GiveUp); err != nil {
 		return err
 	}
-	s.removeSeat(c.Slot, c.Node, m)
+	s.removeSeat(c.Slot, c.Node, s.Protocol(), m)
 	return nil
 }
 
-// removeSeat drops a seat and its inventory, where there is one.
-func (s *State) removeSeat(label, node string, m Meta) {
+// removeSeat drops a seat and its inventory, where there is one. protocol is the one from before the command.
+func (s *State) removeSeat(label, node string, protocol int, m Meta) {
 	slot := s.Slots[label]
 	if _, ok := slot.Seats[node]; !ok {
 		if _, left := s.Keys[label][node]; left {
@@ -377,10 +377,11 @@ func (s *State) removeSeat(label, node string, m Meta) {
 		return
 	}
 	if slot = s.withSeatRetired(slot, node, m); len(slot.Seats) == 0 {
-		s.recordRemovedSlot(slot)
+		s.recordRemovedSlot(slot, protocol)
 		s.Slots, s.Keys = without(s.Slots, label), without(s.Keys, label)
-		s.ungrant(label)
-		s.ungrantAPITokens(label, m)
+		if protocol < protocolLasting || s.Labeled(label).Label == "" {
+			s.releaseLabel(label, m)
+		}
 		s.pruneAcceptances(label)
 		s.forgetSigning(func(c SigningClient) bool { return c.Slot == label }) // another slot may get its name
 		return

@@ -52,7 +52,8 @@ func (s *State) creatingAct(label, node string) (latest Act, begun bool) {
 // mustWait reports whether a new token must wait for admission, because an act that it amounts to was not approved. A user
 // who may decide about codes admits it by creating it.
 func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
-	if others := without(slot.Seats, seat.Node); len(others) > 0 && slot.Partition.restricted() && (m.Actor.Kind == ByNode || slot.Refuses(m.Actor) != nil) {
+	joins := len(without(slot.Seats, seat.Node)) > 0 || s.continuesWithAnother(slot, seat)
+	if joins && slot.Partition.restricted() && (m.Actor.Kind == ByNode || slot.Refuses(m.Actor) != nil) {
 		return true
 	}
 	if slot.awaitsCustodians(seat) || s.wasStolen(slot, seat) {
@@ -62,7 +63,7 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	passed := created.Passed.Items()
 	decided := Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil || slices.Contains(passed, seatAdmit)
 	return slices.ContainsFunc(s.admissionActs(slot, seat), func(act string) bool {
-		return !slices.Contains(passed, act) && (s.Covers(slot.Label, act) || !decided && slices.Contains(officersActs, act))
+		return !slices.Contains(passed, act) && (s.coversIn(slot, act) || !decided && slices.Contains(officersActs, act))
 	})
 }
 

@@ -157,5 +157,5 @@ func (s *State) excludes(r RoleGrant, a Approval) bool {
 	if act, begins := a.Asks().(*BeginAct); begins {
 		about = append(about, act.Signer)
 	}
-	return slices.ContainsFunc(about, func(label string) bool { return s.Slots[label].Isolated })
+	return slices.ContainsFunc(about, func(label string) bool { return s.Labeled(label).Isolated })
 }

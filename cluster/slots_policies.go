@@ -40,9 +40,10 @@ func (s *State) Policy(label, act string) (Policy, bool) {
 }
 
 // Covers is CoveredAct for an act in a slot, which may have its own policy.
-func (s *State) Covers(label, act string) bool {
-	_, own := s.Slots[label].Policies[act]
-	return own || s.CoveredAct(act)
+func (s *State) Covers(label, act string) bool { return s.coversIn(s.Labeled(label), act) }
+
+func (s *State) coversIn(slot Slot, act string) bool {
+	return s.CoveredAct(act) || slices.ContainsFunc(s.bindingPolicies(slot), func(p Policy) bool { return p.Act == act })
 }
 
 // AllPolicies returns the policies of the cluster, and then those of the slots, each ordered by act.
@@ -127,8 +128,8 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 		return nil
 	}
 	acts, r := s.actsBySlot(cmd, m), cmd.rules()
-	for _, label := range sorted(s.Slots) {
-		for _, p := range s.Slots[label].ownPolicies() {
+	for _, label := range labels(slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return len(slot.Policies) == 0 })) {
+		for _, p := range s.bindingPolicies(s.Labeled(label)) {
 			// A policy that lacks approvers does not guard itself, or it could never be met again. That follows only a
 			// restore or the removal of the slot: see keepsApprovers.
 			if slices.Contains(acts[label], p.Act) || s.evades(cmd, r, m, p) && s.changeable(p) {
@@ -178,11 +179,14 @@ func (s *State) actsBySlot(cmd Command, m Meta) map[string][]string {
 
 // evades reports whether a command changes a slot's policy or who approves under it, or takes keys out of its reach.
 func (s *State) evades(cmd Command, r rules, m Meta, p Policy) bool {
-	slot := s.Slots[p.Slot]
+	slot := s.Labeled(p.Slot)
 	if act, begins := cmd.(*BeginAct); begins && act.Slot != p.Slot {
 		return slices.Contains(act.origins(s), slot.ID())
 	}
-	ends := len(slot.Seats) == 1 && r.removes.removal(s, p.Slot, m) != nil // and with the slot, the roles of its officers
+	ends := len(slot.Seats) == 1 && r.removes.removal(s, p.Slot, m) != nil // its officers can then be removed
+	if actName(cmd) == slotForget && !s.isCurrent(slot) {
+		ends = slices.Contains(r.slots, p.Slot)
+	}
 	officer := func(account string) bool { return isOfficerOf(s.Accounts[account].Roles, p.Slot) }
 	return ends || r.policy.Slot == p.Slot && r.policy.Act == p.Act || p.Signed && officer(r.passkey) ||
 		s.makesOfficer(r, m.Actor, p.Slot) || officer(m.Actor.Name) && s.makesRequester(r, m.Actor, p)
@@ -201,8 +205,8 @@ func (s *State) makesOfficer(r rules, actor Actor, label string) bool {
 func (s *State) namesIsolated(c *PutAccount, role string) bool {
 	return c != nil && slices.ContainsFunc(c.Roles, func(r RoleGrant) bool {
 		return r.Role == role && slices.ContainsFunc(r.Slots, func(label string) bool {
-			had := func(old RoleGrant) bool { return old.Role == role && old.Reaches(s.Slots[label]) }
-			return s.Slots[label].Isolated && !slices.ContainsFunc(s.Accounts[c.Name].Roles, had)
+			had := func(old RoleGrant) bool { return old.Role == role && old.Reaches(s.Labeled(label)) }
+			return s.Labeled(label).Isolated && !slices.ContainsFunc(s.Accounts[c.Name].Roles, had)
 		})
 	})
 }

@@ -30,7 +30,7 @@ func (c *LeaveSlot) apply(s *State, m Meta) error {
 	for _, fp := range sorted(held.Gone) {
 		held.cancelDeletion(fp)
 	}
-	s.removeSeat(c.Slot, m.Node, m)
+	s.removeSeat(c.Slot, m.Node, s.Protocol(), m)
 	if _, remains := s.Slots[c.Slot]; remains && len(held.Gone)+len(held.DataGone)+len(held.Keyless.Gone) > 0 {
 		left := Inventory{Gone: held.Gone, DataGone: held.DataGone, Keyless: Objects{Gone: held.Keyless.Gone}, Left: seat.Serial}
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, left))

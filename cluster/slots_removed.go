@@ -8,7 +8,7 @@ import (
 )
 
 // A token keeps its keys when it leaves a slot, so the slot remembers how they were guarded. A slot that loses its last token moves
-// to State.Removed. See keys_origins.go for what happens when the token or its keys come back.
+// to State.Removed. See slots_lasting.go and keys_origins.go for what happens when the token or its keys come back.
 
 // Former holds a slot's records of the tokens that have left it.
 type Former struct {
@@ -112,7 +112,7 @@ func (keys *formerKeys) add(fp string, k FormerKey) {
 }
 
 // recordRemovedSlot records a slot that has lost its last token in State.Removed, unless it guarded nothing.
-func (s *State) recordRemovedSlot(slot Slot) {
+func (s *State) recordRemovedSlot(slot Slot, protocol int) {
 	if s.Protocol() < protocolAccess {
 		return
 	}
@@ -139,7 +139,8 @@ func (s *State) recordRemovedSlot(slot Slot) {
 	guarded := func(t FormerToken) bool {
 		return !t.Listed || t.Mode != Generated || t.Adopted || t.Level > LevelSoftware
 	}
-	if len(keys) == 0 && slot.Partition.Version == 0 && !slot.hasOwnRules() && !slices.ContainsFunc(slot.Former.Tokens, guarded) {
+	hasDomain := slot.Domain.ID != "" && protocol >= protocolLasting
+	if len(keys) == 0 && !hasDomain && slot.Partition.Version == 0 && !slot.hasOwnRules() && !slices.ContainsFunc(slot.Former.Tokens, guarded) {
 		return
 	}
 	for s.Removed[slot.ID()].Label != "" { // the leader's clock was set back
@@ -198,9 +199,8 @@ func orNil[V any](m map[string]V) map[string]V {
 
 // checkFormerLimit refuses a token that could not be remembered when it is removed.
 func (s *State) checkFormerLimit(label string) error {
-	slot, there := s.Slots[label]
-	switch {
-	case !there && len(s.Removed) >= maxRemoved:
+	switch slot := s.Labeled(label); {
+	case slot.Label == "" && len(s.Removed) >= maxRemoved:
 		return refuse("removed-full", len(s.Removed))
 	case len(slot.Former.Tokens) >= maxFormerTokens || len(slot.Former.Keys) >= maxFormerKeys:
 		return refuse("former-full", label)
@@ -244,14 +244,16 @@ func (c *ForgetSlot) describe() (string, string) {
 	return "slot/" + c.Slot, "the guards of its removed tokens"
 }
 
-func (c *ForgetSlot) apply(s *State, _ Meta) error {
+func (c *ForgetSlot) apply(s *State, m Meta) error {
 	removed := maps.Clone(s.Removed)
 	maps.DeleteFunc(removed, func(_ string, slot Slot) bool { return slot.Label == c.Slot })
 	slot := s.Slots[c.Slot]
 	if len(removed) == len(s.Removed) && slot.Former.IsZero() {
 		return refuse("nothing-remembered", c.Slot)
 	}
-	s.Removed = orNil(removed)
+	if s.Removed = orNil(removed); slot.Label == "" && s.Protocol() >= protocolLasting {
+		s.releaseLabel(c.Slot, m)
+	}
 	if !slot.Former.IsZero() {
 		slot.Former = Former{}
 		s.Slots = with(s.Slots, c.Slot, slot)

@@ -336,15 +336,26 @@ func (m *Member) self() cluster.Actor { return cluster.Actor{Kind: cluster.ByNod
 func (m *Member) run() {
 	ctx, stop := context.WithCancel(context.Background())
 	m.stop = stop
-	current := sync.OnceValue(func() bool { return m.rejoin(ctx) })
-	for _, loop := range []func(context.Context){
-		m.connectLoop,        // joining: tells the cluster how far this node has come
+	start := func(ready func() bool, loops ...func(context.Context)) {
+		for _, loop := range loops {
+			m.tasks.Go(func() {
+				if ready() {
+					loop(ctx)
+				}
+			})
+		}
+	}
+	repaired := sync.OnceValue(func() bool { return m.rejoin(ctx) })
+	start(repaired,
+		m.connectLoop,    // joining: tells the cluster how far this node has come
+		m.Peers.watch,    // who answers
+		m.standing.watch, // whether the cluster still knows this node
+	)
+	start(sync.OnceValue(func() bool { return repaired() && m.awaitJoin(ctx) }),
 		m.recordMembers,      // for the day on which the Raft data is lost
 		m.maintain,           // admin token, TLS certificate
-		m.Peers.watch,        // who answers
 		m.HSMs.Watch,         // what others tell about their HSMs
 		m.renewal.followKeys, // identity and owner keys that are replaced
-		m.standing.watch,     // whether the cluster still knows this node
 		m.Slots.Follow,       // generated slots
 		m.Slots.Tend,         // stored codes: tried, and changed by schedule
 		m.Custody.Tend,       // what custodians do not come for is wiped
@@ -369,13 +380,27 @@ func (m *Member) run() {
 		m.Signing.Report,     // what was signed for programs
 		m.objects.Follow,     // certificates that clients have changed
 		m.objects.Sweep,      // their session keys that have ended
-	} {
-		m.tasks.Go(func() {
-			if current() {
-				loop(ctx)
-			}
-		})
+	)
+}
+
+// awaitJoin waits until a joining node has caught up, and reports whether that was before ctx ended. The states on the way are long
+// past, and may have this node from an earlier membership.
+func (m *Member) awaitJoin(ctx context.Context) bool {
+	m.Identity.mu.Lock()
+	joining := len(m.Identity.rec.Members) > 0 && m.Identity.rec.MembersAt == 0 && m.Identity.rec.Removed.IsZero()
+	m.Identity.mu.Unlock()
+	for joining {
+		s, changed := m.Cluster.Watch()
+		if m.Identity.connectedIn(s) {
+			break
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
 	}
+	return true
 }
 
 // close ends the member: first its own work, then the connections, then the state.

@@ -3,7 +3,6 @@ package webconf
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -112,7 +111,7 @@ func newRoleBox(role string, slots []string) roleBox {
 func personFormOf(s *situation.Situation, p *people.Person, me string, f *form) page {
 	var v personFormView
 	for _, role := range cluster.Roles() {
-		v.Roles = append(v.Roles, newRoleBox(role, slices.Sorted(maps.Keys(s.State.Slots))))
+		v.Roles = append(v.Roles, newRoleBox(role, s.State.Labels()))
 	}
 	if p == nil {
 		return page{Name: "personform", Title: "Add person", Nav: "/people", Form: f, Data: v}

@@ -63,7 +63,7 @@ func showNewSlot(c *call, f *form) error {
 		title += " on " + s.Node
 	}
 	v := newSlotFormView(s, f, nodes, c.m.Node().Modules(), c.m.Slots.Return(ctx, n))
-	v.HasDomain = s.State.Slots[n.Label].Domain.ID != ""
+	v.HasDomain = s.State.Labeled(n.Label).Domain.ID != ""
 	if v.Hardware, v.NoDomain = c.m.Modules.ForDomains(v.Module); len(s.State.Backup.KeyLock()) == 0 {
 		v.NoDomain = "it needs a recovery code, which a security officer creates under Backups"
 	}

@@ -60,8 +60,16 @@ func (v domainView) Text() string  { return domainSteps[v.Step].Text }
 // On returns the address of this page on a node.
 func (v domainView) On(node string) string { return v.s.PageOn(node, v.Path) }
 
+// SlotPath returns the page of the slot, or the list if the slot has no token.
+func (v domainView) SlotPath() string {
+	if len(v.Tokens) == 0 {
+		return "/slots"
+	}
+	return paths.Slot(v.Slot)
+}
+
 func (v domainView) page(f *form) page {
-	return page{Name: "slotdomain", Title: "Key domain", Nav: "/slots", Crumbs: []crumb{{v.Slot, paths.Slot(v.Slot)}}, Form: f, Data: v}.
+	return page{Name: "slotdomain", Title: "Key domain", Nav: "/slots", Crumbs: []crumb{{v.Slot, v.SlotPath()}}, Form: f, Data: v}.
 		reloadUntilCard(v.Prompt)
 }
 
@@ -118,7 +126,7 @@ func showDomainCards(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	v := domainView{View: domains.View{Slot: label}, Path: domainCardsPath(label, r.ID), Open: &r}
+	v := domainView{View: domains.ViewOf(c.m.State(), label), Path: domainCardsPath(label, r.ID), Open: &r}
 	if v.Prompt = c.backupPrompt(r, v.Path, f); v.Prompt == nil {
 		return c.redirect(paths.Domain(label))
 	}

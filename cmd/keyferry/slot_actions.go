@@ -114,7 +114,7 @@ func (a *app) slotForget() *cobra.Command {
 		Short: "Forget the protections of a slot's removed tokens",
 		Long: `Forget what the cluster remembers of the removed slots and tokens with a label; "keyferry slots"
 lists them. If such a token or one of its keys comes back afterwards, its earlier security level, allowed
-purposes and accounts do not come with it. Nor do the isolation and policies of a removed slot, or the purposes
+purposes and accounts do not come with it. Nor do the key domain, roles, isolation and policies of a removed slot, or the purposes
 of keys without a certificate. No token and no key is deleted.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -75,6 +75,10 @@ func (u *upgrade) test(long bool) {
 		u.enrollClients(dir)
 	}
 	from := u.stopped(0).Protocol()
+	slotReturns := func() {}
+	if from >= 5 {
+		slotReturns = u.removeSlot()
+	}
 	u.replace(0, u.newer)
 	u.works("with one newer node")
 	if from >= 3 { // names follow, and there are backups
@@ -108,6 +112,7 @@ func (u *upgrade) test(long bool) {
 	u.works("on the newer program")
 	u.agree("after the upgrade")
 	u.upgradeAgent()
+	slotReturns()
 	u.follows("on the newer program", 2, 0)
 	u.must(0, "", "cluster", "compare")
 	u.must(0, "", "slots", "policy", demoCA, "--data", "on")
@@ -236,6 +241,27 @@ func (u *upgrade) stopped(i int) *cluster.State {
 	u.done(err)
 	defer c.Close()
 	return c.State()
+}
+
+// removeSlot leaves a removed slot in the data. It returns a check that the slot comes back whole, first with a new token.
+func (u *upgrade) removeSlot() (returns func()) {
+	u.must(0, "", "slots", "create", "safe")
+	u.must(0, "", "keys", "create", "safe", "--label", "stored")
+	u.must(0, "", "slots", "purposes", "safe", "--accounts", "none")
+	purposes := u.must(0, "", "slots", "purposes", "safe")
+	u.must(0, "", "slots", "remove", "safe", "--yes")
+	return func() {
+		u.must(1, "", "slots", "create", "safe")
+		if got := u.must(1, "", "slots", "purposes", "safe"); got != purposes {
+			u.t.Errorf("the removed slot comes back with\n%swant\n%s", got, purposes)
+		}
+		u.must(0, "", "slots", "create", "safe")
+		u.done(u.Nodes[1].Await(u.t.Context(), "the key of the removed slot is on both tokens", func() (bool, error) {
+			var keys []coverage.KeyCoverage
+			err := json.Unmarshal([]byte(u.must(1, "", "coverage", "-o", "json")), &keys)
+			return slices.ContainsFunc(keys, func(k coverage.KeyCoverage) bool { return k.Key.Label == "stored" && k.Nodes["node2"] == node.Present }), err
+		}))
+	}
 }
 
 // noAlerts checks that no node took a command of another version for a forged one.

@@ -78,7 +78,7 @@ func privilegeNotes(a cluster.Approval) []string {
 	switch a.Act {
 	case "slot.forget":
 		return []string{"The removed tokens keep their keys, but are no longer listed. " +
-			"If they come back, their former mode, level, purposes and accounts no longer apply, nor the isolation and policies of a removed slot."}
+			"If they come back, their former mode, level, purposes and accounts no longer apply, nor the key domain, roles, isolation and policies of a removed slot."}
 	case "slot.change-code":
 		return []string{"The requester chooses the new authentication code, and can tell it to anyone."}
 	case "certificate.issue":

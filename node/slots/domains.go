@@ -21,7 +21,7 @@ type Domains interface {
 // planDomain marks the act that creates a token for a domain.
 func (s *Slots) planDomain(create *cluster.BeginAct, n NewSlot, back bool) error {
 	state := s.h.State()
-	has := state.Slots[n.Label].Domain.ID != ""
+	has := state.Labeled(n.Label).Domain.ID != ""
 	switch {
 	case n.Serial == "" && !back && (has || n.Domain):
 		create.Domain, create.Detail = true, create.Detail+", in a key domain"
@@ -49,7 +49,7 @@ func (s *Slots) newOfficer(ctx context.Context, rec *seatRecord, domain bool) (c
 
 // proveDomain returns the domain that a token is proved to be in, or why it is not in that of its slot.
 func (s *opener) proveDomain(ctx context.Context, label string, token *hsm.Token) (domain, why string, err error) {
-	if domain = s.h.State().Slots[label].Domain.ID; domain == "" {
+	if domain = s.h.State().Labeled(label).Domain.ID; domain == "" {
 		return "", "", nil
 	}
 	err = token.In(domain).ProveDomain(ctx)

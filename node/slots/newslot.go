@@ -278,7 +278,7 @@ func (s *Slots) inspectKeys(ctx context.Context, token *hsm.Token, rec *seatReco
 	var prints []string
 	if err == nil {
 		prints = s.cacheKeys(*rec, keyforms.Held(objects, s.h.State().Protocol()))
-		err = cmp.Or(s.checkImmediateCopy(*rec, n, prints, true), s.checkOrigins(*rec, prints))
+		err = cmp.Or(s.checkImmediateCopy(*rec, n, prints, true), s.checkOrigins(*rec, prints), checkUnrelated(s.h.State(), *rec, prints))
 	}
 	if err != nil {
 		return errors.Join(err, token.Logout(context.WithoutCancel(ctx)))
@@ -350,9 +350,9 @@ func withToken(slot cluster.Slot, serial string) (nodes []string) {
 }
 
 // UsualSync returns the default synchronization mode of a new slot: automatic, unless a policy requires approval for that. It
-// returns "" for an existing slot.
+// returns "" for an existing or removed slot.
 func UsualSync(s *cluster.State, label string) string {
-	if _, ok := s.Slots[strings.TrimSpace(label)]; ok {
+	if s.Labeled(strings.TrimSpace(label)).Label != "" {
 		return ""
 	}
 	if s.GuardsTravel() {
@@ -376,7 +376,7 @@ func (s *Slots) checkSync(n NewSlot, remembered *cluster.SyncPolicy) error {
 	case there && is != n.Sync:
 		return acts.Refuse("slot %q already exists on other nodes, with the synchronization mode %q: "+
 			"create it here without choosing one, then change that for all nodes", n.Label, is)
-	case there || !state.GuardsTravel():
+	case there || !state.GuardsTravel() && len(state.Labeled(n.Label).Policies) == 0:
 	case remembered != nil:
 		if was := cmp.Or(remembered.Mode, cluster.ByHand); was != n.Sync {
 			return acts.Refuse("slot %q comes back with the synchronization mode %q, and changing that requires approval: "+

@@ -109,3 +109,12 @@ func (s *table) cachedKeys(rec seatRecord) (prints []string, seen bool) {
 	prints, seen = s.keyCache[rec.token()]
 	return prints, seen
 }
+
+// checkUnrelated refuses to put the keys of another token under the label of a removed slot that would change them permanently.
+func checkUnrelated(s *cluster.State, rec seatRecord, prints []string) error {
+	slot := s.Labeled(rec.Slot)
+	if _, removed := s.Removed[slot.ID()]; !removed || !slot.Sync.Seal || len(prints) == 0 || slices.Contains(rec.From, slot.ID()) {
+		return nil
+	}
+	return acts.Refuse("the removed slot %q makes keys non-extractable, and this token has other keys: choose another label, or forget that slot first", rec.Slot)
+}

@@ -137,7 +137,7 @@ func (s *opener) attestPause(t *seat) time.Duration {
 func (s *opener) attest(ctx context.Context, t *seat) {
 	now := s.h.Now()
 	s.mu.Lock()
-	if domain := s.h.State().Slots[t.rec.Slot].Domain.ID; domain != t.tested {
+	if domain := s.h.State().Labeled(t.rec.Slot).Domain.ID; domain != t.tested {
 		t.tested, t.attested = domain, time.Time{}
 	}
 	rec, due := t.rec, s.around.Identity.Open() && t.state == cluster.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)

@@ -28,10 +28,24 @@ type Removed struct {
 
 	Isolated bool     `json:"isolated,omitempty"`
 	Policies []string `json:"policies,omitempty"` // the actions on which it has its own policies
+	Domain   string   `json:"domain,omitempty"`   // the check value of its key domain
 }
 
-// OwnRules names the isolation and the own policies of the slot.
+// ownRulesOf returns a Removed with the fields that OwnRules reads.
+func ownRulesOf(slot cluster.Slot) Removed {
+	return Removed{Isolated: slot.Isolated, Policies: slices.Sorted(maps.Keys(slot.Policies)), Domain: slot.Domain.Check()}
+}
+
+// allGuards names what protects a slot, apart from its tokens.
+func allGuards(slot cluster.Slot) []string {
+	return append(SlotGuards(slot.Partition, slot.Sync), ownRulesOf(slot).OwnRules()...)
+}
+
+// OwnRules names the key domain, the isolation and the own policies of the slot.
 func (r Removed) OwnRules() (rules []string) {
+	if r.Domain != "" {
+		rules = append(rules, "key domain")
+	}
 	if r.Isolated {
 		rules = append(rules, "isolated")
 	}
@@ -79,8 +93,8 @@ func (s *Slots) Removed(label string) []Removed {
 		if label != "" && slot.Label != label {
 			continue
 		}
-		r := Removed{Slot: slot.Label, Current: state.Slots[slot.Label].ID() == slot.ID(), Partition: slot.Partition, Sync: slot.Sync, Tokens: []RemovedToken{}}
-		r.Isolated, r.Policies = slot.Isolated, slices.Sorted(maps.Keys(slot.Policies))
+		r := ownRulesOf(slot)
+		r.Slot, r.Current, r.Partition, r.Sync, r.Tokens = slot.Label, state.Slots[slot.Label].ID() == slot.ID(), slot.Partition, slot.Sync, []RemovedToken{}
 		for _, k := range slot.Former.Keys {
 			if !k.Deleted {
 				r.Keys++
@@ -103,7 +117,7 @@ func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, c
 	list := s.Removed(label)
 	text := fmt.Sprintf("The protections of the removed tokens of slot %s would be forgotten. "+
 		"If such a token or one of its keys comes back, its earlier security level, allowed purposes and accounts do not come with it. "+
-		"Nor do the isolation and policies of a removed slot, or the purposes of keys without a certificate.", label)
+		"Nor do the key domain, roles, isolation and policies of a removed slot, or the purposes of keys without a certificate.", label)
 	var u acts.Unconfirmed
 	u.Unless(confirmed || len(list) == 0, "confirm", strings.TrimSuffix(strings.Join(append([]string{text}, Copies(list)...), " "), "."))
 	if err := u.Refusal(); err != nil {
@@ -147,6 +161,9 @@ func SlotGuards(p cluster.Partition, sync cluster.SyncPolicy) (guards []string) 
 	mode := sync.Mode
 	if mode == "" || mode == cluster.ByHand {
 		mode = "by package file"
+	}
+	if sync.Seal {
+		mode += ", then non-extractable"
 	}
 	return append(guards, "synchronization ("+mode+")")
 }
@@ -204,7 +221,7 @@ func unopenable(s *cluster.State, me string, n NewSlot, deletion string) string 
 func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 	slot, token, known := lastSlotOf(s, me, n)
 	if !known && !back {
-		return Return{Note: removedNote(s, n)}
+		return returnWithoutToken(s, n.Label)
 	}
 	r := Return{Serial: n.Serial, Module: n.Module, Mode: ModeOf(token.Mode, cluster.CodeFacts{Kept: token.Kept}), KeepsCode: back}
 	switch {
@@ -215,7 +232,7 @@ func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 	}
 	guards := TokenGuards(token)
 	if _, there := s.Slots[n.Label]; known && !there {
-		if guards = append(guards, SlotGuards(slot.Partition, slot.Sync)...); slot.Label == n.Label {
+		if guards = append(guards, allGuards(slot)...); slot.Label == n.Label {
 			r.Sync = &slot.Sync
 		}
 	}
@@ -243,14 +260,18 @@ func lastSlotOf(s *cluster.State, me string, n NewSlot) (last cluster.Slot, toke
 	return last, token, known
 }
 
-// removedNote says that a new token does not continue the removed slot with its label, if there is one.
-func removedNote(s *cluster.State, n NewSlot) string {
-	_, there := s.Slots[n.Label]
-	if there || !slices.ContainsFunc(slotsWithHistory(s), func(slot cluster.Slot) bool { return slot.Label == n.Label }) {
-		return ""
+// returnWithoutToken says what a new token gets of the removed slot with its label, if there is one.
+func returnWithoutToken(s *cluster.State, label string) Return {
+	_, there := s.Slots[label]
+	if there || !slices.ContainsFunc(slotsWithHistory(s), func(slot cluster.Slot) bool { return slot.Label == label }) {
+		return Return{}
 	}
-	return fmt.Sprintf("An earlier slot %s was removed. Its protections apply again only if its keys come back: "+
-		"on one of its tokens, from a backup or from escrow.", n.Label)
+	if slot := s.Labeled(label); slot.Label != "" {
+		return Return{Sync: &slot.Sync, Note: fmt.Sprintf("The new token continues the removed slot %s. These protections apply again: %s. "+
+			"For a slot without them, choose another label, or forget the removed one first.", label, coverage.ListOf(allGuards(slot)))}
+	}
+	return Return{Note: fmt.Sprintf("An earlier slot %s was removed. Its protections apply again only if its keys come back: "+
+		"on one of its tokens, from a backup or from escrow.", label)}
 }
 
 // rememberedOf names what the cluster remembers when a node leaves a slot. Of a slot that guards nothing, it remembers nothing.
@@ -264,11 +285,11 @@ func rememberedOf(s *cluster.State, me, label string) []string {
 	switch {
 	case len(slot.Seats) > 1:
 		return guards
-	case len(s.Keys[label][me].Keys)+len(slot.Former.Keys) == 0 && slot.Partition.Version == 0 &&
+	case len(s.Keys[label][me].Keys)+len(slot.Former.Keys) == 0 && slot.Partition.Version == 0 && len(ownRulesOf(slot).OwnRules()) == 0 &&
 		seat.Mode == cluster.Generated && seat.Level <= cluster.LevelSoftware:
 		return nil
 	}
-	return append(guards, SlotGuards(slot.Partition, slot.Sync)...)
+	return append(guards, allGuards(slot)...)
 }
 
 // Memory describes what the cluster remembers of the token, or returns "".
@@ -286,6 +307,6 @@ func Resumed(s *cluster.State, label, node string) string {
 	if len(seat.From.Items()) == 0 {
 		return ""
 	}
-	guards := append(TokenGuards(cluster.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level}), SlotGuards(slot.Partition, slot.Sync)...)
+	guards := append(TokenGuards(cluster.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level}), allGuards(slot)...)
 	return "The token or its keys were in a slot before. Its protections are now " + coverage.ListOf(guards) + "."
 }

@@ -318,7 +318,7 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 	if err != nil {
 		return nil, err
 	}
-	return mod.Token(rec.Serial).In(s.h.State().Slots[label].Domain.ID), nil
+	return mod.Token(rec.Serial).In(s.h.State().Labeled(label).Domain.ID), nil
 }
 
 // resolveToken finds the token for a new seat, stores its code lengths in rec, and checks the given code.

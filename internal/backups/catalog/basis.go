@@ -46,7 +46,8 @@ func guardDigests(s *cluster.State) (access, all string) {
 	for name, n := range sortedEntries(s.Nodes) {
 		d.line("node %q %q", name, n.PeerAddress) // a restore asks them whether they still run
 	}
-	for label, slot := range sortedEntries(s.Slots) {
+	for _, label := range s.Labels() {
+		slot := s.Labeled(label)
 		d.line("slot %q %d %d %d", label, slot.Partition.Version, slot.Sync.Version, slot.RotateEvery)
 		if slot.Domain.ID != "" {
 			d.line("domain %s %x", slot.Domain.ID, slot.Domain.Sealed.Key)

@@ -219,7 +219,7 @@ func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code
 	s := d.h.State()
 	text := s.Backup.KeyLock()
 	lock, err := currentLock(s.Backup)
-	if domain := s.Slots[label].Domain; domain.ID != "" { // one ceremony opens both
+	if domain := s.Labeled(label).Domain; domain.ID != "" { // one ceremony opens both
 		text = domain.Sealed.Lock
 		lock, err = backups.ReadLock(text)
 	}

@@ -110,7 +110,7 @@ func (n Needs) Marking(step string) Needs {
 
 // ViewOf describes the domain of a slot, without Needs.
 func ViewOf(s *cluster.State, label string) View {
-	slot := s.Slots[label]
+	slot := s.Labeled(label)
 	v := View{Slot: label, Check: cluster.CheckValue(slot.Domain.ID), Domain: slot.Domain, Opens: slot.Domain.ID != "" && slot.Domain.Opens(s.Backup), Tokens: []Seat{}}
 	v.Domain.Sealed = cluster.SealedDomain{}
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
@@ -137,8 +137,8 @@ func ViewOf(s *cluster.State, label string) View {
 
 // View describes the domain of a slot, with what a ceremony on this node needs.
 func (d *Domains) View(s *cluster.State, label string) (View, error) {
-	slot, there := s.Slots[label]
-	if !there {
+	slot := s.Labeled(label)
+	if slot.Label == "" {
 		return View{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", acts.Clipped(label))})
 	}
 	v, me, domain := ViewOf(s, label), d.h.Name(), slot.Domain

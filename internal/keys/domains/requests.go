@@ -46,10 +46,10 @@ func (d *Domains) Run(ctx context.Context, actor cluster.Actor, label string, q 
 		return View{}, err
 	}
 	token, err := d.around.Slots.Token(label)
-	if err != nil && q.Step != Relock { // that changes no token
+	if err != nil && (q.Step != Relock || s.Labeled(label).Label == "") { // relocking changes no token
 		return View{}, err
 	}
-	c := ceremony{Domains: d, actor: actor, slot: s.Slots[label], backup: s.Backup, officer: bytes.Clone(q.Officer), mark: q.Mark}
+	c := ceremony{Domains: d, actor: actor, slot: s.Labeled(label), backup: s.Backup, officer: bytes.Clone(q.Officer), mark: q.Mark}
 	var waits *restore.Opened
 	defer func() {
 		if waits == nil { // otherwise the last card needs it

@@ -1,9 +1,6 @@
 package situation
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -27,8 +24,8 @@ var (
 
 // domainProblems reports the tokens and keys that a key domain does not protect, and domains that cannot be restored.
 func (v *Situation) domainProblems() (list []Problem) {
-	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
-		if v.State.Slots[label].Domain.ID == "" {
+	for _, label := range v.State.Labels() {
+		if v.State.Labeled(label).Domain.ID == "" {
 			continue
 		}
 		d, path := domains.ViewOf(v.State, label), paths.Domain(label)

@@ -1,0 +1,84 @@
+package cluster
+
+import (
+	"reflect"
+	"testing"
+)
+
+// beforeLasting returns s with node1 on the last protocol in which a slot ended with its tokens.
+func beforeLasting(s *State) *State {
+	s = withoutScopes(s)
+	n := s.Nodes["node1"]
+	n.Protocol = protocolLasting - 1
+	s.Nodes = with(s.Nodes, "node1", n)
+	return s
+}
+
+// rootOfTeam is rootSlot with a key domain, and a policy on an act that its officers ida and ivo approve.
+func rootOfTeam(t *testing.T, act string) *State {
+	own := RoleGrant{Role: CryptoOfficer, Slots: []string{"root"}}
+	s := play(t, rootSlot(t, Generated), person("ida", own), person("ivo", own),
+		step{"node1", anna, &SetPolicy{Slot: "root", Act: act, Needs: 1, Role: CryptoOfficer}})
+	slot := s.Slots["root"]
+	slot.Domain = Domain{ID: "00112233445566778899aabbccddeeff", Node: "node1"}
+	s.putLabeled(slot)
+	return s
+}
+
+func TestSlotOutlivesItsTokens(t *testing.T) {
+	before := rootOfTeam(t, keyDestroy)
+	for name, end := range map[string]step{"it is removed": rootLeaves, "its node is left behind": {"node2", console, &ForceRule{Generation: "g"}}} {
+		removed := play(t, before, end)
+		wantSnapshot(t, removed)
+		for actor, waits := range map[Actor]bool{carl: false, as("dora"): true, daemon2: true} {
+			s := play(t, removed, step{"node2", actor, &PutSeat{Slot: "root", Seat: seatIn(Generated, "200")}})
+			got, want := s.Slots["root"], before.Slots["root"]
+			if got.Seats["node2"].Waits != waits {
+				t.Errorf("%s: a token of %s waits: %v", name, actor, !waits)
+			}
+			if got.Seats, got.Former = want.Seats, want.Former; !reflect.DeepEqual(got, want) || len(s.officersOf("root")) != 2 || len(s.Removed) > 0 {
+				t.Errorf("%s: it comes back as %+v, with the officers %v", name, got, s.officersOf("root"))
+			}
+		}
+	}
+}
+
+func TestPoliciesOfARemovedSlot(t *testing.T) {
+	const team = "slot.create by crypto-officer"
+	s := play(t, rootOfTeam(t, slotCreate), rootLeaves)
+	create := step{"node2", anna, &BeginAct{ID: "a", Act: slotCreate, Object: "slot/root", Slot: "root", Permission: MayManageSlots, Mode: Generated}}
+	steps := []step{create, {"node1", anna, &ForgetSlot{Slot: "root"}}, person("eve", RoleGrant{Role: CryptoOfficer, Slots: []string{"root"}})}
+	disbanded := play(t, s, step{"node1", anna, &RemoveAccount{Name: "ida"}}, step{"node1", anna, &RemoveAccount{Name: "ivo"}})
+	for _, st := range steps {
+		if got := rulesOn(s, st); got != team {
+			t.Errorf("%s answers to %q, want %q", st.cmd.Kind(), got, team)
+		}
+		play(t, disbanded, st)
+	}
+	put := step{"node2", anna, &PutSeat{Slot: "root", Seat: seatIn(Generated, "200")}}
+	if !play(t, s, put).Slots["root"].Seats["node2"].Waits {
+		t.Error("a token takes part without the approval")
+	}
+	s = play(t, s, asks("r", "node2", anna, create.cmd), approves("ida", "r", "node2", anna, create.cmd), create, put)
+	if s.Slots["root"].Seats["node2"].Waits {
+		t.Error("the approved token waits")
+	}
+}
+
+func TestRestoredKeysKeepTheirLevel(t *testing.T) {
+	restore := step{"node2", carl, &BeginAct{ID: "restore", Act: backupRestore, Object: "slot/root", Slot: "root", Permission: MaySynchronize,
+		Keys: ListOf(ActKey{Fingerprint: "key-1", Label: "ca"}), Kinds: ListOf(UseCA)}}
+	s := play(t, rootSlot(t, Generated), rootLeaves, step{"node2", carl, &PutSeat{Slot: "root", Seat: seatIn(Generated, "200")}})
+	if got, want := rulesOn(s, restore), "seat.level by security-officer"; got != want {
+		t.Errorf("a restore answers to %q, want %q", got, want)
+	}
+	play(t, s, step{"node2", anna, &SetLevel{Slot: "root", Node: "node2", Serial: "200", Level: 3}}, restore)
+}
+
+// The last older node applies its own removal, too, and must reach the same State.
+func TestRolesEndWithTheLastOlderNode(t *testing.T) {
+	s := beforeLasting(rootOfTeam(t, keyDestroy))
+	if s.forgetNode("node1", Meta{Time: epoch}); s.Protocol() < protocolLasting || s.isGranted("root") {
+		t.Errorf("protocol %d, officers %v", s.Protocol(), s.officersOf("root"))
+	}
+}
