@@ -112,6 +112,7 @@ var kinds = map[string]kind{
 	"custodian.hand-over": {func() Command { return new(HandOverCard) }, 4, MayManageCodes, false},
 	"custody.put":         {func() Command { return new(PutSplit) }, 1, MayManageCodes, false},
 	"custody.remove":      {func() Command { return new(RemoveSplit) }, 1, MayManageCodes, false},
+	"seat.carry":          {func() Command { return new(CarrySeat) }, 6, MayManageCodes, false},
 	"app.put":             {func() Command { return new(PutApp) }, 1, MayManageApps, false},
 	"app.remove":          {func() Command { return new(RemoveApp) }, 1, MayManageApps, false},
 	"app.run":             {func() Command { return new(ReportRun) }, 1, MayReport, true},

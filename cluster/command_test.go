@@ -281,6 +281,7 @@ func TestAuthorization(t *testing.T) {
 		"custodian.hand-over":  {&HandOverCard{Point: testCard(7), Account: "anna"}, operators},
 		"custody.put":          {&PutSplit{Slot: "payments", Base: testSplit(1, 2, "frida", "greta").ID, Split: testSplit(2, 2, "frida", "greta")}, operators},
 		"custody.remove":       {&RemoveSplit{Slot: "payments", Split: "split-9"}, operators},
+		"seat.carry":           {&CarrySeat{Slot: "payments", Serial: "100"}, operators},
 	}
 	if got, want := slices.Sorted(maps.Keys(cases)), slices.Sorted(maps.Keys(kinds)); !slices.Equal(got, want) {
 		t.Fatalf("cases for %v, kinds are %v", got, want)

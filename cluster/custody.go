@@ -18,6 +18,8 @@ type Custodian struct {
 	Changed time.Time `json:"changed"` // when the passphrase was
 
 	Cards []CustodianCard `json:"cards,omitempty" since:"4"` // in the order in which they were registered
+
+	Carried map[string]CarriedKey `json:"carried,omitempty" since:"6"` // by ID
 }
 
 // HasPassphrase reports whether the custodian has a key under a passphrase.
@@ -37,6 +39,8 @@ type Split struct {
 
 	Cards bool     `json:"cards,omitempty" since:"4"` // every custodian needs a smart card: no share of this secret was ever under a passphrase
 	Stray []string `json:"stray,omitempty" since:"4"` // check values of lost cards that have shares in earlier splits of this secret
+
+	SealedAs int `json:"sealed_as,omitempty" since:"6"` // the generation that its shares and codes are bound to, if a rejoin has renumbered it
 }
 
 // A Share is one custodian's part of a shared code; see Split.
@@ -58,6 +62,9 @@ func (p Split) Holders() []string {
 	}
 	return names
 }
+
+// SameSecret reports whether two splits give the same codes.
+func (p Split) SameSecret(other Split) bool { return p.Check == other.Check }
 
 // Share finds what an account has of p.
 func (p Split) Share(account string) (Share, bool) {
@@ -85,6 +92,15 @@ func (s Slot) Generation(n int) (Split, bool) {
 		}
 	}
 	return Split{}, false
+}
+
+// NextGeneration returns the number of a new shared code.
+func (s Slot) NextGeneration() int {
+	last := 0
+	for _, p := range s.Custody {
+		last = max(last, p.Generation)
+	}
+	return last + 1
 }
 
 // Due tells whether a node's token is to take its code from the newest split, and has not yet.
@@ -116,7 +132,7 @@ func (s *State) holds(slot string, share Share) error {
 	if err := s.mayHold(slot, share.Account); err != nil {
 		return err
 	}
-	if len(share.Cards) == 0 && s.Custodians[share.Account].Key != share.Key {
+	if len(share.Cards) == 0 && !s.Custodians[share.Account].opens(share) {
 		return refuse("share-of-old-key", share.Account)
 	}
 	return nil
@@ -310,7 +326,7 @@ func (c *PutSplit) apply(s *State, m Meta) error {
 		return refuse("split-of-other-nodes")
 	case p.Generation == newest.Generation && p.Cards != newest.Cards:
 		return refuse("cards-need-new-code", c.Slot)
-	case p.Generation != newest.Generation && p.Generation != newest.Generation+1:
+	case p.Generation != newest.Generation && p.Generation != slot.NextGeneration():
 		return refuse("split-out-of-turn", p.Generation, newest.Generation)
 	}
 	for _, node := range p.Nodes {

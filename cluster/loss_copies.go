@@ -67,7 +67,7 @@ func (s *State) tokenAvailability(slot Slot, seat Seat) availability {
 func (s *State) splitAvailability(slot string, p Split) availability {
 	kept, able, g := 0, 0, grants[MayActivate]
 	for _, share := range p.Shares {
-		if len(s.CardsOf(share)) == 0 && (share.Key == "" || s.Custodians[share.Account].Key != share.Key) {
+		if len(s.CardsOf(share)) == 0 && !s.Custodians[share.Account].opens(share) {
 			continue
 		}
 		kept++

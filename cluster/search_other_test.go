@@ -84,6 +84,7 @@ func otherCommands(w *world) []Command {
 		&ForgetDestroyed{Before: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)},
 		&BringReceipt{Package: "package", Slot: ca, Receipt: Receipt{Node: nodes[node2], Imported: 1}},
 		&RemoveSplit{Slot: ca, Split: cmp.Or(split.ID, "none")},
+		&CarrySeat{Slot: ca, Serial: "none"}, // no page or operation sends it, only the daemon
 		&RemoveApp{Name: "app"},
 		&ResumeSigningClient{Name: "tls", Slot: ca},
 		&SetBackupPlan{Every: 12},

@@ -33,6 +33,7 @@ func TestStateRoundTrip(t *testing.T) {
 	expectedAll(s)
 	clientsAll(s)
 	domainsAll(s)
+	carriedAll(s)
 	crlsAll(s)
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 

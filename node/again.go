@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/peer/memberfile"
@@ -18,6 +19,9 @@ import (
 func (m *Member) Leave() error {
 	if m.Removed().IsZero() {
 		return acts.Refuse("node %s is a member of cluster %q: remove it on another node first", m.Name(), m.State().Cluster.Name)
+	}
+	if err := m.Slots.Pack(context.Background(), time.Time{}); err != nil {
+		return err
 	}
 	m.Identity.mu.Lock()
 	defer m.Identity.mu.Unlock()

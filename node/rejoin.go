@@ -37,7 +37,7 @@ func (m *Member) rejoins() bool {
 }
 
 // Rejoin gives up this node's history for that of the nodes that differ from it. Raft ends at once, so that the history cannot grow
-// or reach another node that has given it up. The tokens and their codes stay.
+// or reach another node that has given it up. The tokens stay, and so does what opens them.
 func (m *Member) Rejoin(ctx context.Context, actor cluster.Actor) (Rejoined, error) {
 	split, err := m.Divergence.Split(ctx, actor)
 	if err == nil {
@@ -65,7 +65,7 @@ func (m *Member) Rejoin(ctx context.Context, actor cluster.Actor) (Rejoined, err
 	act := acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "cluster.rejoin", Object: "node/" + m.Name(),
 		Detail: fmt.Sprintf("its own audit entries after entry %d, up to entry %d with the hash %s, are in %s", split.Common, last.Seq, last.Hash, file)}
 	err = m.host.Acts.DoLocally(ctx, act, func() error {
-		if err := m.saveAudit(ctx, file); err != nil {
+		if err := errors.Join(m.saveAudit(ctx, file), m.Slots.Pack(ctx, split.Since)); err != nil {
 			return err
 		}
 		m.Identity.mu.Lock()

@@ -58,6 +58,8 @@ func backupPages(v *situation.Situation, text string) (list []page) {
 		list = append(list, p)
 	}
 	list = append(list, cardPages(v, opened, text)...)
+	list = append(list, page{Name: "restorecode", Title: "Restore code", Nav: "/slots", Form: failed("backup", text),
+		Data: restoreCodeView{text, backupChoice{Path: "/slots/ca/restore-code"}}})
 	list = append(list, checklistPages(v, text)...)
 	return append(list, append(drillPages(v, text), recoveryCodeOf(recoveryCodeView{Code: "0123-4567"}, nil), recoveryCodeOf(recoveryCodeView{Replace: true}, nil), recoveryCodeOf(recoveryCodeView{}, failed("code", text)))...)
 }

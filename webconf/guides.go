@@ -33,6 +33,7 @@ var guideOfTemplate = map[string]string{
 	"renew":        "identity",
 	"restore":      "restore-a-cluster",
 	"restorekeys":  "restore-keys",
+	"restorecode":  "machines",
 	"search":       "keys#find-a-key",
 	"slotdomain":   "key-domains",
 	"slotsync":     "change-synchronization",

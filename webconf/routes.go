@@ -187,6 +187,8 @@ func slotRoutes() []route {
 		{get, "/slots/:label/rotate", cluster.MayTendCodes, slotActionPage("rotate"), none},
 		{post, "/slots/:label/rotate", cluster.MayTendCodes, rotateCode, small},
 		{post, "/slots/:label/try", cluster.MayTendCodes, tryCode, small},
+		{get, "/slots/:label/restore-code", cluster.MayManageCodes, restoreCodePage, none},
+		{post, "/slots/:label/restore-code", cluster.MayManageCodes, restoreCode, maxBackup},
 		{get, "/slots/:label/test", cluster.MayManageSlots, slotActionPage("test"), none},
 		{post, "/slots/:label/test", cluster.MayManageSlots, testSlot, small},
 		{post, "/slots/:label/rotation", cluster.MayManageCodes, setRotation, small},

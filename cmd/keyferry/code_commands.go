@@ -48,6 +48,33 @@ give the node the current one with "slots mode SLOT generated"; the node then re
 	return c
 }
 
+func (a *app) slotRestoreCode() *cobra.Command {
+	var place string
+	c := &cobra.Command{
+		Use:   "restore-code SLOT FILE",
+		Short: "Take the authentication code of a slot from a backup of this node",
+		Long: `Take the authentication code of a slot from a backup of this node, with the recovery code. Use it if the
+node has returned to a snapshot and its HSM has not. Choose the last backup that the node created
+while the slot still worked. Its code is tried once, and stored if the token accepts it.`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			from, err := locateBackup(args[1], place)
+			if err != nil {
+				return err
+			}
+			defer from.close()
+			code, err := a.secrets("Recovery code")
+			if err != nil {
+				return err
+			}
+			defer clear(code[0])
+			return a.showSlot(api.RestoreCode.Call(c.Context(), a.client(), from.form(code[0], args[:1])))
+		},
+	}
+	c.Flags().StringVar(&place, "from", "", "use a backup in the `destination` with this name; \"keyferry backup list\" shows them")
+	return c
+}
+
 // isRefused tells whether the token of a slot of this node refuses the stored code.
 func (a *app) isRefused(ctx context.Context, label string) (bool, error) {
 	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})

@@ -36,7 +36,7 @@ func (a *app) slotsCommand() *cobra.Command {
 		}),
 	}
 	c.AddCommand(a.slotShow(), a.slotCreate(), a.slotForget(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotIsolation(), a.slotAccess(), a.slotSync(),
-		a.slotActivate(), a.slotContribute(), a.slotCustody(), a.slotCodes(), a.slotRotate(), a.slotTry(), a.slotRotation())
+		a.slotActivate(), a.slotContribute(), a.slotCustody(), a.slotCodes(), a.slotRotate(), a.slotTry(), a.slotRestoreCode(), a.slotRotation())
 	for _, verb := range []*cobra.Command{a.slotRemove(), a.slotDeactivate(), a.slotChangeCode(), a.slotMode(), a.slotPrepare(), a.slotTest()} {
 		c.AddCommand(a.onTokens(verb))
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // OpenBackup opens a backup with the recovery code and compares its keys with the tokens of this
@@ -75,6 +76,14 @@ type RestoreBackupKeysRequest struct {
 	OtherCluster bool     `json:"other_cluster,omitzero"` // Must be true if the backup is of another cluster.
 	IgnoredID    string   `json:"id,omitzero"`            // Accepted for compatibility, and ignored.
 }
+
+// RestoreCode takes the authentication code of one slot from a backup of this node, after the node's
+// data has returned to a snapshot. Name exactly one slot. The code is tried once, and stored if the
+// token accepts it. A slot that was shared waits for its custodians instead.
+var RestoreCode = declare[slots.View](Spec{
+	Name: "RestoreCode", Summary: "Restore a slot's authentication code from a backup",
+	Method: post, Path: "/backups/slot-code", May: cluster.MayManageCodes, Reach: Network, MaxBody: MaxBackup,
+}, BackupForm{Code: exampleBackupForm.Code, Stored: exampleBackupForm.Stored, Slots: []string{"payments"}})
 
 // UploadBackup is the first step to restore a lost cluster on a node that belongs to none. The node
 // verifies the backup as far as it can without the recovery code, and keeps it until the next upload.

@@ -86,7 +86,7 @@ func (k *Cards) Register(ctx context.Context, actor cluster.Actor, passphrase []
 		return card.Asked{}, err
 	}
 	if NeedsPassphrase(s.Custodians[actor.Name]) {
-		keys, _, err := k.c.open(ctx, actor, "", passphrase)
+		keys, _, err := k.c.open(ctx, actor, "", passphrase, false)
 		if err != nil {
 			return card.Asked{}, err
 		}

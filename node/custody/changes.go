@@ -55,7 +55,7 @@ func (c *Custody) Publish(ctx context.Context, actor cluster.Actor, n NewCustody
 		return err
 	}
 	defer clear(secret)
-	return c.publish(ctx, actor, n, newest, newest.Generation+1, secret)
+	return c.publish(ctx, actor, n, newest, slot.NextGeneration(), secret)
 }
 
 // checkTokens refuses tokens that cannot use a shared code, before anything is published.
@@ -81,12 +81,16 @@ func (c *Custody) publish(ctx context.Context, actor cluster.Actor, n NewCustody
 	if err != nil {
 		return err
 	}
-	name := splitName{c.h.State().Cluster.ID, n.Slot, cluster.NewID(), generation}
+	sealedAs := 0
+	if generation == base.Generation {
+		sealedAs = base.SealedAs
+	}
+	name := c.nameOf(n.Slot, cluster.Split{ID: cluster.NewID(), Generation: generation, SealedAs: sealedAs})
 	p, err := name.makeSplit(secret, n.Threshold, holders, n.Nodes)
 	if err != nil {
 		return err
 	}
-	p.Cards = n.Cards
+	p.Cards, p.Generation, p.SealedAs = n.Cards, generation, sealedAs
 	return c.h.Apply(ctx, &cluster.PutSplit{Slot: n.Slot, Base: base.ID, Split: p}, actor)
 }
 

@@ -58,16 +58,20 @@ func (c *keyring) Change(ctx context.Context, actor cluster.Actor, account strin
 	if err := nodekey.CheckPassphrase(passphrase); err != nil {
 		return err
 	}
-	keys, custodian, err := c.open(ctx, actor, account, old)
+	keys, custodian, err := c.open(ctx, actor, account, old, false)
 	if err != nil {
 		return err
 	}
-	defer clear(keys.seed)
-	sealed, err := c.sealKey(ctx, custodian.Name, keys.key, keys.seed, passphrase)
+	defer keys.wipe()
+	id := c.h.State().Custodians[custodian.Name].Key
+	if keys[id] == nil { // it was replaced meanwhile
+		return acts.Refusing(errWrongPassphrase)
+	}
+	sealed, err := c.sealKey(ctx, custodian.Name, id, keys[id], passphrase)
 	if err != nil {
 		return err
 	}
-	return c.h.Apply(ctx, &cluster.PutCustodian{Account: custodian.Name, Key: keys.key, Sealed: sealed}, custodian)
+	return c.h.Apply(ctx, &cluster.PutCustodian{Account: custodian.Name, Key: id, Sealed: sealed}, custodian)
 }
 
 // checkPerson refuses actors that are not accounts: a custodian is one person.
@@ -85,22 +89,37 @@ func (c *keyring) checkPerson(actor cluster.Actor) error {
 }
 
 // unlock decrypts an account's private custodian key. Wrong passphrases are throttled like wrong passwords, with a separate count.
-func (c *keyring) unlock(ctx context.Context, account string, passphrase []byte) (id string, seed []byte, err error) {
+// With carried, it also tries the keys from other histories that still have shares.
+func (c *keyring) unlock(ctx context.Context, account string, passphrase []byte, carried bool) (custodianKeys, error) {
 	custodian := c.h.State().Custodians[account]
 	if len(custodian.Cards) > 0 && !custodian.HasPassphrase() {
-		return "", nil, acts.Refuse("%s has a smart card and no custodian passphrase: use the card", account)
+		return nil, acts.Refuse("%s has a smart card and no custodian passphrase: use the card", account)
 	}
 	if !custodian.HasPassphrase() {
-		return "", nil, acts.Refuse("%s has no custodian passphrase yet: set one under \"Your account\"", account)
+		return nil, acts.Refuse("%s has no custodian passphrase yet: set one under \"Your account\"", account)
 	}
 	if len(passphrase) == 0 || len(passphrase) > nodekey.MaxPassphrase {
-		return "", nil, acts.Refusing(errWrongPassphrase)
+		return nil, acts.Refusing(errWrongPassphrase)
 	}
-	err = c.people.Guess(ctx, custodianTries+account, func() (wrong bool, err error) {
-		seed, err = c.openKey(ctx, account, custodian, passphrase)
+	sealed, keys := []cluster.Custodian{custodian}, custodianKeys{}
+	for id, k := range custodian.Carried {
+		if carried && len(c.h.State().Shares(func(share cluster.Share) bool { return share.Key == id })) > 0 {
+			sealed = append(sealed, cluster.Custodian{Key: id, Sealed: k.Sealed})
+		}
+	}
+	return keys, c.people.Guess(ctx, custodianTries+account, func() (wrong bool, err error) {
+		for _, k := range sealed {
+			if seed, failed := c.openKey(ctx, account, k, passphrase); failed == nil {
+				keys[k.Key] = seed
+			} else if err == nil {
+				err = failed
+			}
+		}
+		if len(keys) > 0 {
+			return false, nil
+		}
 		return errors.Is(err, errWrongPassphrase), err
 	})
-	return custodian.Key, seed, err
 }
 
 // custodianTries keeps the count of wrong passphrases apart from that of passwords: it begins with a
@@ -150,17 +169,17 @@ func (c *keyring) acting(actor cluster.Actor, as string) (cluster.Actor, error) 
 
 // open decrypts the custodian key of the actor, or of the account that a user at a node's console claims, and returns that
 // custodian as the actor for what follows. A wrong passphrase is recorded for the account, in the name of the original actor.
-func (c *keyring) open(ctx context.Context, actor cluster.Actor, as string, passphrase []byte) (*custodianKey, cluster.Actor, error) {
+func (c *keyring) open(ctx context.Context, actor cluster.Actor, as string, passphrase []byte, carried bool) (custodianKeys, cluster.Actor, error) {
 	custodian, err := c.acting(actor, as)
 	if err != nil {
 		return nil, actor, err
 	}
-	id, seed, err := c.unlock(ctx, custodian.Name, passphrase)
+	keys, err := c.unlock(ctx, custodian.Name, passphrase, carried)
 	if errors.Is(err, errWrongPassphrase) {
 		c.h.Acts.Note(ctx, actor, cluster.NoteShareRefused, "account/"+custodian.Name, cluster.Refused, "wrong custodian passphrase")
 	}
 	if err != nil {
 		return nil, actor, err
 	}
-	return &custodianKey{id, seed}, custodian, nil
+	return keys, custodian, nil
 }

@@ -27,25 +27,30 @@ const (
 	needsCard       credentialError = "this needs your smart card"
 	needsPassphrase credentialError = "this needs your custodian passphrase"
 	needsOtherCard  credentialError = "this needs another of your smart cards"
+	needsOtherKey   credentialError = "this needs the other custodian passphrase that you had before a node rejoined"
 	needsNewRequest credentialError = "the request to your card did not include this: use your card again"
 )
 
 var errDamaged = errors.New("your share cannot be opened: it was damaged or changed")
 
-// A custodianKey is a custodian's decrypted key, kept only while shares are handed out.
-type custodianKey struct {
-	key  string
-	seed []byte
-}
+// custodianKeys are a custodian's decrypted keys by their IDs, kept only while shares are handed out.
+type custodianKeys map[string][]byte
 
-func (o *custodianKey) open(n splitName, _ acts.ShareNeed, share cluster.Share) ([]byte, error) {
+func (o custodianKeys) open(n splitName, _ acts.ShareNeed, share cluster.Share) ([]byte, error) {
 	if len(share.Cards) > 0 {
 		return nil, needsCard
 	}
-	return n.openShare(share.Account, share, o.seed)
+	if o[share.Key] == nil {
+		return nil, needsOtherKey
+	}
+	return n.openShare(share.Account, share, o[share.Key])
 }
 
-func (o *custodianKey) wipe() { clear(o.seed) }
+func (o custodianKeys) wipe() {
+	for _, seed := range o {
+		clear(seed)
+	}
+}
 
 // A cardAnswer holds the shares that a card has given. Each serves only the purposes that its holder was shown.
 type cardAnswer struct{ card.Taken }

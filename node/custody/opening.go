@@ -57,7 +57,7 @@ func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activatio
 	case len(a.Passphrase) > 0 && len(a.Answer) > 0:
 		err = acts.Refuse("use either a passphrase or a smart card at a time")
 	case len(a.Passphrase) > 0:
-		keys, actor, err = c.open(ctx, actor, a.As, a.Passphrase)
+		keys, actor, err = c.open(ctx, actor, a.As, a.Passphrase, true)
 	case len(a.Answer) > 0:
 		keys, actor, err = c.readCardAnswer(ctx, actor, &a)
 	}

@@ -1,6 +1,7 @@
 package custody
 
 import (
+	"cmp"
 	"crypto/hkdf"
 	"crypto/hpke"
 	"crypto/rand"
@@ -207,5 +208,5 @@ func (n splitName) combine(p cluster.Split, shares map[string][]byte) ([]byte, e
 }
 
 func (c *Custody) nameOf(slot string, p cluster.Split) splitName {
-	return splitName{c.h.State().Cluster.ID, slot, p.ID, p.Generation}
+	return splitName{c.h.State().Cluster.ID, slot, p.ID, cmp.Or(p.SealedAs, p.Generation)}
 }

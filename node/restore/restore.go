@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -42,6 +43,8 @@ type Around struct {
 	Modules func() []string // the PKCS#11 modules that respond
 
 	Learn func(backup.Manifest, *cluster.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
+
+	TakeCode func(ctx context.Context, actor cluster.Actor, backup string, from slots.Secret, then *cluster.State) error
 }
 
 // Slots are the slots of this node.

@@ -243,6 +243,7 @@ func (s *Slots) Follow(ctx context.Context) {
 			work.Go(func() {
 				turn <- struct{}{}
 				s.report(ctx, t)
+				s.carry(ctx, t)
 				<-turn
 			})
 		}
@@ -306,13 +307,16 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 	rec, state, reason, facts := t.rec, t.state, t.reason, t.facts()
 	s.mu.Unlock()
 	known, ok := s.h.State().Slots[rec.Slot].Seats[s.h.Name()]
+	if p, there := rec.split(s.h.State().Slots[rec.Slot], rec.Next); there { // the cluster may have renumbered it
+		rec.Next = p.Generation
+	}
 	s.h.State().Spare(&facts)
 	wrapping := s.wrapping(rec)
 	software := s.software(rec.Module) && s.h.State().Protocol() >= protocolLevels
 	noDestroy := s.noDestroy(rec.Module)
 	var err error
 	switch {
-	case !rec.Told || !ok:
+	case !rec.Told || !ok || rec.ahead(known):
 		err = s.putSeat(ctx, t)
 	case known.State != state || known.Reason != reason || known.Next != rec.Next || rec.Receiver != "" && known.Receiver != rec.Receiver,
 		known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy:

@@ -52,6 +52,12 @@ type seatRecord struct {
 	Generation int // of the shared code that the token has
 	// Next is the generation of a shared code that the token may have. It is stored first, like Pending; only custodians can resolve it.
 	Next int
+
+	Wrong [][]byte `json:",omitempty"` // sealed codes from backups that the token has refused
+
+	Carried *cluster.CarrySeat `json:",omitempty"` // a copy of what the cluster has to open the token: see carry.go
+	Returns bool               `json:",omitempty"` // that is from another history, and not merged yet
+	Forked  time.Time          `json:",omitzero"`  // when that history began
 }
 
 // facts returns what the cluster is told about the code. The caller holds table.mu.
@@ -67,7 +73,7 @@ func (r *seatRecord) set(mode string, sealed []byte) {
 		r.Told = false
 	}
 	r.Mode, r.Code, r.Pending, r.Leaving, r.Changing, r.Refused = mode, sealed, nil, false, false, false
-	r.Generation, r.Next, r.ChangedOn = 0, 0, ""
+	r.Generation, r.Next, r.ChangedOn, r.Wrong = 0, 0, "", nil
 	r.CodeSince = time.Now().UTC().Round(0)
 }
 

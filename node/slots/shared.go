@@ -48,6 +48,10 @@ func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label stri
 			if err == nil {
 				return s.confirmSharedCode(t, c.Generation)
 			}
+			if errors.Is(err, hsm.WrongCode) && rec.Next > 0 && rec.lacksSplit(s.h.State().Slots[label]) { // the token went back, too
+				s.updateOrLog(t, func() { t.rec.Next, t.rec.Told = 0, false })
+				return acts.Refuse("the token of slot %q has returned to an earlier code: the custodians of that code have to activate it", label)
+			}
 			if !errors.Is(err, hsm.WrongCode) || i == len(codes)-1 {
 				return err
 			}
@@ -207,7 +211,7 @@ func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
 	add := func(purpose string, generations ...int) {
 		n := acts.ShareNeed{Slot: label, Purpose: purpose}
 		for _, g := range generations {
-			p, ok := slot.Generation(g)
+			p, ok := t.rec.split(slot, g)
 			if !ok {
 				return // not replicated to this node yet, or already dropped
 			}
@@ -218,12 +222,12 @@ func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
 	r := t.rec
 	if t.state == cluster.Down && !t.open {
 		switch {
+		case r.Next > 0 && (r.Mode == cluster.Manual || r.Refused || r.lacksSplit(slot)):
+			add(acts.ForOpening, r.Next)
 		case r.Mode == cluster.Shared && r.Next > 0:
 			add(acts.ForOpening, r.Next, r.Generation)
 		case r.Mode == cluster.Shared:
 			add(acts.ForOpening, r.Generation)
-		case r.Mode == cluster.Manual && r.Next > 0:
-			add(acts.ForOpening, r.Next)
 		}
 	}
 	newest, ok := slot.Newest()

@@ -88,6 +88,7 @@ type seat struct {
 	tested      string            // the domain of the slot when the token was last tested for it
 	attested    time.Time         // when that statement was last checked, by Config.Now
 	rotateAfter time.Time         // earliest retry of a failed scheduled change
+	carryAfter  time.Time         // earliest retry of a refused cluster.CarrySeat
 
 	preparedCode  []byte    // the code of a manual slot, kept for its custodians to replace it
 	preparedUntil time.Time // when that code is wiped
@@ -126,7 +127,7 @@ func New(h *acts.Host, around Around) *Slots {
 
 func waitingReason(r seatRecord) string {
 	switch {
-	case r.Mode == cluster.Shared:
+	case r.Mode == cluster.Shared, r.Refused && r.Next > 0:
 		return "waits for its custodians"
 	case r.ChangedOn != "":
 		return changedReason(r.ChangedOn)
@@ -518,6 +519,7 @@ type Around struct {
 	Wrapping    func(ctx context.Context, module, serial string) cluster.Wrapping // how a token wraps and unwraps keys
 	Changed     func()                                                            // a slot was opened or closed
 	CodeChanged func(ctx context.Context, slot string)                            // notifies the applications that get the code
+	CatchUp     func(context.Context) bool                                        // reports whether the state is current
 }
 
 // A Sealer encrypts stored secrets with the node key.

@@ -14,7 +14,8 @@ import (
 )
 
 const refusedReason = "the token refuses the stored code: another program has changed it, or the token is locked, as a TPM can be after power cuts. " +
-	"It is not tried again automatically: enter the current code, or unlock the token and try the stored code again"
+	"It is not tried again automatically: enter the current code, or unlock the token and try the stored code again. " +
+	"If the node has returned to a snapshot, take the code from a later backup with \"keyferry slots restore-code\""
 
 // refuse records that the token refused the stored code; a pending code may still be right. It reports whether the record must be
 // stored. The caller holds table.mu.

@@ -7,12 +7,16 @@ import (
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 func restoreRoutes() []route {
 	return []route{
 		handle(api.OpenBackup, openBackup),
 		handle(api.GetOpenedBackup, getOpenedBackup),
+		handle(api.RestoreCode, func(c *call, _ api.BackupForm) (slots.View, error) {
+			return httpserve.RestoreCode(c.http, c.m, c.actor)
+		}),
 		handleObject(api.AnswerBackupCard, func(c *call, q api.AnswerCardRequest) (restore.Opened, error) {
 			return c.m.Restores.Opened(c.actor, q.ID)
 		}, answerBackupCard),

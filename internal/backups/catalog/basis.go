@@ -120,7 +120,21 @@ func Codes(s *cluster.State, node string) string {
 			d.line("token %q %q %q %t %d %d", label, seat.Serial, seat.Mode, seat.Kept, seat.Generation, seat.CodeSince.UnixNano())
 		}
 	}
+	for _, label := range RefusedCodes(s, node) {
+		d.line("refused %q", label)
+	}
 	return d.String()
+}
+
+// RefusedCodes returns the slots whose tokens refuse the code that a node stores. Its new backups have no code for them.
+func RefusedCodes(s *cluster.State, node string) (labels []string) {
+	for label, slot := range s.Whole().Slots {
+		if slot.Seats[node].CodeRefused {
+			labels = append(labels, label)
+		}
+	}
+	slices.Sort(labels)
+	return labels
 }
 
 type digest struct{ hash.Hash }

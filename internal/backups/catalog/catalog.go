@@ -19,9 +19,10 @@ type Record struct {
 	ID      string    `json:"id"`
 	Created time.Time `json:"created"`
 	Index   uint64    `json:"index"`
-	Opens   string    `json:"opens,omitempty"`  // see OpensOf
-	Guards  string    `json:"guards,omitempty"` // see Guards; empty if it is not known
-	Codes   string    `json:"codes,omitempty"`  // see Codes; likewise
+	Opens   string    `json:"opens,omitempty"`   // see OpensOf
+	Guards  string    `json:"guards,omitempty"`  // see Guards; empty if it is not known
+	Codes   string    `json:"codes,omitempty"`   // see Codes; likewise
+	Refused []string  `json:"refused,omitempty"` // see RefusedCodes
 
 	Keys    map[string]Keys `json:"keys,omitempty"`    // by slot
 	Partial bool            `json:"partial,omitempty"` // it has more keys than are known
@@ -45,7 +46,7 @@ func (r Record) Learn(m backup.Manifest, s *cluster.State, found map[string][]st
 	for slot, fingerprints := range found {
 		keys[slot] = KeysOf(fingerprints, s.Keys[slot][m.Node].Keys)
 	}
-	r.Keys, r.Guards, r.Codes = keys, Guards(s), Codes(s, m.Node)
+	r.Keys, r.Guards, r.Codes, r.Refused = keys, Guards(s), Codes(s, m.Node), RefusedCodes(s, m.Node)
 	r.Partial = r.lacksKeysOf(m)
 	return r
 }

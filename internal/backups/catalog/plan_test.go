@@ -207,3 +207,23 @@ func TestDrillsCountByKey(t *testing.T) {
 		t.Error("a drill with the earlier code counts")
 	}
 }
+
+func TestRefusedCode(t *testing.T) {
+	w := withRoot()
+	for _, refused := range []bool{true, false} {
+		w.seat("root", "node1", func(seat *cluster.Seat) { seat.CodeRefused = refused })
+		if w.settle(); Of(w.s).Complete() == refused {
+			t.Errorf("refused %t: nodes without codes %v", refused, Of(w.s).Codes)
+		}
+	}
+	c := Catalog{{File: "right", Opens: Opens(w.s), Automatic: true}}
+	for i := range uint64(keepAutomatic + 1) {
+		c = NewCatalog(append(c, Record{Index: i + 1, Opens: Opens(w.s), Automatic: true, Refused: []string{"root"}}))
+	}
+	if spare := c.Spare(w.s); len(spare) != 1 || spare[0].File == "right" {
+		t.Errorf("while the code is refused, these are deleted: %+v", spare)
+	}
+	if c[0].Refused = nil; len(c.Spare(w.s)) != 2 {
+		t.Error("the backup stays after the slot is repaired")
+	}
+}

@@ -42,11 +42,16 @@ func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 		default:
 			keep = regular.keeps(r) || r.Partial
 		}
-		if !keep && !needed[i] {
+		if !keep && !needed[i] && !r.mayHaveCode(c[0].Refused) {
 			spare = append(spare, r)
 		}
 	}
 	return spare
+}
+
+// mayHaveCode reports whether a backup may have the right code of one of some slots. Only the token can tell which one has.
+func (r Record) mayHaveCode(slots []string) bool {
+	return r.Opens != "" && !r.Absent && slices.ContainsFunc(slots, func(slot string) bool { return !slices.Contains(r.Refused, slot) })
 }
 
 // needed reports for each record whether it is the last backup of a key that may still be wanted. That is the newest which

@@ -133,7 +133,7 @@ func (c *Cache) Of(s *cluster.State) Coverage {
 			v.Remote = v.Remote || !r.Local && r.Target != ""
 			stored = stored || r.Opens == opens && r.Codes == codes
 		}
-		if !stored && v.Known {
+		if (!stored || len(RefusedCodes(s, node)) > 0) && v.Known {
 			v.Codes = append(v.Codes, node)
 		}
 	}

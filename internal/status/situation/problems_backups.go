@@ -168,7 +168,7 @@ var (
 		remedy: words.BackupAdvice(catalog.Pending)})
 	codesNotBackedUp = define(Kind{Code: "codes_not_backed_up", severity: Warn, Plain: true, link: showPending, visible: backupStored, causes: codeBackupCauses,
 		Says:   "The current authentication codes of some nodes are in no backup.",
-		remedy: words.BackupAdvice(catalog.Pending)})
+		remedy: words.BackupAdvice(catalog.Pending) + " If a token refuses its stored code, repair that slot first."})
 )
 
 // stateProblems reports the accounts, policies, slots and codes that a restore would not bring back.

@@ -124,6 +124,7 @@ var actWords = map[string]string{
 	"custodian.put":        "Custodian passphrase set",
 	"custody.put":          "Custodians of a slot set",
 	"custody.remove":       "Custodians of a slot removed",
+	"seat.carry":           "Custodians or key domain of a token carried over",
 	"custody.request":      "Change requested from custodians",
 	"share.entered":        "Share entered",
 	"share.refused":        "Share, passphrase or card refused",

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/labstack/echo/v4"
 )
@@ -38,6 +39,22 @@ func StartDrill(c echo.Context, m *node.Member, actor cluster.Actor) (*acts.Job,
 		return nil, nil, err
 	}
 	return m.Restores.Drill(c.Request().Context(), actor, f.file, f.size, f.code, f.slots...)
+}
+
+// RestoreCode reads an api.BackupForm from the request, and restores the authentication code of its slot.
+func RestoreCode(c echo.Context, m *node.Member, actor cluster.Actor) (slots.View, error) {
+	var f backupForm
+	defer f.close()
+	if err := f.read(c, m); err != nil {
+		return slots.View{}, err
+	}
+	if len(f.slots) != 1 {
+		return slots.View{}, httperr.Invalid("Name exactly one slot.")
+	}
+	if err := m.Restores.RestoreCode(c.Request().Context(), actor, f.file, f.size, f.code, f.slots[0]); err != nil {
+		return slots.View{}, err
+	}
+	return m.Slots.One(f.slots[0])
 }
 
 // A backupForm is an api.BackupForm whose backup is on the node's disk.

@@ -1,0 +1,143 @@
+package node
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/store"
+)
+
+// shareWithTwo gives the token of a node a new code of anna and bert, and waits until the node has stored their shares.
+func shareWithTwo(t *testing.T, m *Member, label string) {
+	t.Helper()
+	generation := m.State().Slots[label].NextGeneration()
+	if err := m.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: label, Threshold: 2, Holders: []string{"anna", "bert"}, Nodes: []string{m.Name()}}); err != nil {
+		t.Fatal(err)
+	}
+	together(t, func() bool { return shared(m, []*Member{m}, label, generation) }, func() { come(t, m, "anna"); come(t, m, "bert") })
+	nodetest.Eventually(t, "the node has the shares", func() bool {
+		r, _ := store.Get[struct{ Carried cluster.CarrySeat }](m.node.store, store.Seats, label)
+		return len(r.Carried.Splits) == 1 && r.Carried.Splits[0].Generation == generation
+	})
+}
+
+func openWithTwo(t *testing.T, m *Member, label string) {
+	t.Helper()
+	nodetest.Eventually(t, "the custodians activate "+label, func() bool {
+		if len(m.Custody.Needs()) > 0 {
+			come(t, m, "anna")
+			come(t, m, "bert")
+		}
+		return m.Slots.IsOpen(label)
+	})
+}
+
+// Each side enrolls the same custodians, and creates a first shared code. Only node1 knows a slot with a domain.
+func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 3)
+	code := recoveryCode(t, members[0])
+	newSlot(t, members[:2], "root", cluster.Generated)
+	stopAll(members[1:]...)
+	rollBack := snapshotMachines(t, members[1:]...)
+	reopenAll(t, members[1:])
+	awaitWhole(t, members)
+	newCustodians(t, members[0], "anna", "bert")
+	shareWithTwo(t, members[0], "root")
+	newDomain(t, members[0])
+	domain := members[0].State().Slots[vault].Domain.ID
+	stopAll(members...)
+	rollBack()
+	reopenAll(t, members[1:])
+	nodetest.Eventually(t, "node2 and node3 make a change", func() bool { return members[1].SetVote(t.Context(), console, "node3", true) == nil })
+	newCustodians(t, members[1], "anna", "bert")
+	shareWithTwo(t, members[1], "root")
+	reopenAll(t, members[:1])
+	nodetest.Eventually(t, "node1 differs", func() bool { return members[0].Peers.Seen("node2").Obstacle == acts.Diverged })
+	rejoined(t, members[:1])
+	stopAll(members[0])
+	reopenAll(t, members[:1])
+	awaitWhole(t, members)
+	one, two := members[0], members[1]
+	openWithTwo(t, one, "root")
+	nodetest.Eventually(t, "the domain is back", func() bool { return one.State().Slots[vault].Seats["node1"].Domain == domain })
+	hold(t, one, domains.Replace, code) // needs the SO PIN
+
+	if err := one.Remove(t.Context(), console, "node2", true); err != nil {
+		t.Fatal(err)
+	}
+	nodetest.Eventually(t, "node2 knows that it was removed", func() bool { return !two.Removed().IsZero() })
+	if err := two.Leave(); err != nil {
+		t.Fatal(err)
+	}
+	two.node.Close()
+	openWithTwo(t, joinAnew(t, one, open(t, two.node.cfg)), "root")
+}
+
+func TestCodesAfterSnapshot(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 3)
+	m, dir := members[2], members[2].node.cfg.Dir
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	code := recoveryCode(t, m)
+	newCustodians(t, m, "anna", "bert")
+	for _, label := range []string{"ca", "shared", "reshared"} {
+		newSlot(t, members[2:], label, cluster.Generated)
+	}
+	shareWithTwo(t, m, "reshared")
+	first := backupOf(t, m)
+	stopAll(m)
+	whole, data := snapshotMachines(t, m), filepath.Join(t.TempDir(), "data")
+	must(exec.Command("cp", "-a", dir, data).Run())
+	restart := func() { reopenAll(t, members[2:]); awaitWhole(t, members); m = members[2] }
+	restart()
+	must(m.Slots.Rotate(t.Context(), console, "ca"))
+	second := backupOf(t, m)
+	must(m.Slots.Rotate(t.Context(), console, "ca"))
+	newSlot(t, members[2:], "later", cluster.Generated)
+	shareWithTwo(t, m, "shared")
+	shareWithTwo(t, m, "reshared")
+	last := backupOf(t, m)
+	stopAll(m)
+	must(errors.Join(os.RemoveAll(dir), os.Rename(data, dir)))
+	restart()
+	openWithTwo(t, m, "shared")
+	openWithTwo(t, m, "reshared")
+
+	nodetest.Eventually(t, "the code is refused", func() bool { return m.State().Slots["ca"].Seats["node3"].CodeRefused })
+	restore := func(file []byte, label string) error {
+		return m.Restores.RestoreCode(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), label)
+	}
+	for _, c := range []struct {
+		file []byte
+		want string
+	}{{first, "not tried again"}, {second, "tried once"}, {second, "not tried again"}, {backupOf(t, m), "no other"}, {backupOf(t, members[0]), "only in its own"}} {
+		if err := restore(c.file, "ca"); !acts.IsRefusal(err) || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("want %q: %v", c.want, err)
+		}
+	}
+	must(errors.Join(restore(last, "ca"), restore(last, "later")))
+	stopAll(m)
+	restart()
+	nodetest.Eventually(t, "both open after a restart", func() bool { return m.Slots.IsOpen("ca") && m.Slots.IsOpen("later") })
+
+	stopAll(m)
+	whole() // now the token has a code whose shares the cluster has dropped
+	restart()
+	openWithTwo(t, m, "reshared")
+}

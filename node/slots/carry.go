@@ -1,0 +1,156 @@
+package slots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// The cluster's data and the node's own can each go back in time, and a token need not go with them. So both have the shares, the
+// sealed domain key and the sealed SO PIN of a token, and each makes up for the other. See cluster.CarrySeat.
+
+// carrier stands for root on this node, who has brought it back. Unlike for the node itself, policies apply.
+var carrier = cluster.Actor{Kind: cluster.ByConsole, Name: "returning node"}
+
+// Pack stores what opens each token, before the node gives up the cluster's data. forked is as in cluster.CarrySeat.
+func (s *table) Pack(ctx context.Context, forked time.Time) error {
+	for _, r := range s.records() {
+		t, unlock, err := s.lock(ctx, r.Slot)
+		if err != nil {
+			return err
+		}
+		state := s.h.State()
+		err = s.update(t, func() {
+			if !t.rec.Returns {
+				t.rec.Carried = t.rec.carriedBy(state, s.h.Name())
+			}
+			t.rec.Returns, t.rec.Forked = true, forked
+		})
+		if unlock(); err != nil {
+			return fmt.Errorf("storing what opens the token of slot %q: %w", r.Slot, err)
+		}
+	}
+	return nil
+}
+
+// carriedBy returns what a state has to open the token, or the stored record if the state lacks the token or its shares.
+func (r *seatRecord) carriedBy(s *cluster.State, node string) *cluster.CarrySeat {
+	if slot := s.Slots[r.Slot]; slot.Seats[node].Serial != r.Serial || r.lacksSplit(slot) {
+		return r.Carried
+	}
+	return s.Carried(r.Slot, node, r.Generation, r.Next)
+}
+
+func (r *seatRecord) lacksSplit(slot cluster.Slot) bool {
+	_, there := r.split(slot, r.Generation)
+	return r.Mode == cluster.Shared && !there
+}
+
+// carriedSplits returns the stored splits, in a slot that has nothing else.
+func (r *seatRecord) carriedSplits() cluster.Slot {
+	if r.Carried == nil {
+		return cluster.Slot{}
+	}
+	return cluster.Slot{Custody: r.Carried.Splits}
+}
+
+// split returns the slot's split of what the record knows as a generation. In another history, it may have another number.
+func (r *seatRecord) split(slot cluster.Slot, generation int) (cluster.Split, bool) {
+	own, stored := r.carriedSplits().Generation(generation)
+	if !stored || !r.Returns {
+		return slot.Generation(generation)
+	}
+	if i := slices.IndexFunc(slot.Custody, own.SameSecret); i >= 0 {
+		return slot.Custody[i], true
+	}
+	return cluster.Split{}, false
+}
+
+// ahead reports whether a returning token has changed in a history that the cluster does not have.
+func (r *seatRecord) ahead(known cluster.Seat) bool {
+	return r.Returns && (known.Serial != r.Serial || r.CodeSince.After(known.CodeSince) || r.Next > 0 && known.Next == 0 && known.Generation != r.Next)
+}
+
+// carry keeps the record of a seat and the cluster's data in step.
+func (s *reporter) carry(ctx context.Context, t *seat) {
+	if s.carryStep(ctx, t) == nil || !s.h.Cluster.Status().Quorum || !t.changing.TryLock() {
+		return
+	}
+	defer t.changing.Unlock()
+	if s.around.CatchUp == nil || !s.around.CatchUp(ctx) { // after a start, the state may be older than the record
+		return
+	}
+	if step := s.carryStep(ctx, t); step != nil {
+		if err := step(); err != nil {
+			s.h.Log.Warn("what opens a token is not yet both on its node and in the cluster", "slot", s.recordOf(t).Slot, "error", err)
+			return
+		}
+		s.Nudge()
+	}
+}
+
+// carryStep returns what carry has to do next, or nil.
+func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
+	s.mu.Lock()
+	rec, open, after := t.rec, t.open, t.carryAfter
+	s.mu.Unlock()
+	state, me := s.h.State(), s.h.Name()
+	slot := state.Slots[rec.Slot]
+	known := slot.Seats[me]
+	change := func(f func()) func() error { return func() error { return s.update(t, f) } }
+	theirs, shared := slot.Generation(known.Generation)
+	own, _ := rec.split(slot, rec.Generation)
+	switch {
+	case !rec.Told || known.Serial != rec.Serial || rec.ahead(known):
+		return nil
+	case shared && !open && rec.Next == 0 && known.Generation != rec.Generation && !own.SameSecret(theirs):
+		return change(func() { t.expect(known.Generation) }) // the node's data went back
+	case rec.Mode == cluster.Shared && known.Mode != cluster.Shared:
+		return change(func() { t.rec.Told = false })
+	case rec.Carried != nil && (rec.Returns || rec.lacksSplit(slot)):
+		c := *rec.Carried
+		if c.Forked = rec.Forked; !state.Lacks(&c, me) {
+			break
+		}
+		if time.Now().Before(after) || state.Follows(&c) != nil {
+			return nil
+		}
+		return func() error { return s.sendCarried(ctx, t, &c) }
+	}
+	for _, generation := range []*int{&rec.Generation, &rec.Next} {
+		if p, there := rec.split(slot, *generation); there {
+			*generation = p.Generation
+		}
+	}
+	returned := rec.Returns
+	rec.Returns = false
+	if c := rec.carriedBy(state, me); returned || !reflect.DeepEqual(c, rec.Carried) {
+		return change(func() {
+			t.rec.Carried, t.rec.Returns, t.rec.Forked, t.rec.Generation, t.rec.Next = c, false, time.Time{}, rec.Generation, rec.Next
+		})
+	}
+	return nil
+}
+
+// expect records that the token may have a shared code which the node has forgotten. The caller holds table.mu.
+func (t *seat) expect(generation int) {
+	if t.rec.Next = generation; t.state == cluster.Down {
+		t.reason = waitingReason(t.rec)
+	}
+}
+
+// sendCarried gives the cluster what it lacks. Each refusal is in the audit log, so the next attempt waits for an hour.
+func (s *reporter) sendCarried(ctx context.Context, t *seat, c *cluster.CarrySeat) error {
+	index, err := s.h.Cluster.Apply(ctx, c, carrier)
+	if err != nil && index > 0 && !errors.Is(err, cluster.Behind) {
+		s.mu.Lock()
+		t.carryAfter = time.Now().Add(time.Hour)
+		s.mu.Unlock()
+	}
+	return err
+}

@@ -1,0 +1,117 @@
+package slots
+
+import (
+	"context"
+	"crypto/subtle"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/errs"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// RestoreCode takes what opens a token from a verified backup of this node, which has the state then. The stored code is replaced only
+// by one that the token accepts. For a shared code, the slot then waits for its custodians.
+func (s *changer) RestoreCode(ctx context.Context, actor cluster.Actor, backup string, from Secret, then *cluster.State) error {
+	if err := s.h.Member(); err != nil { // its slots stay closed
+		return err
+	}
+	act := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.try-code", Object: "slot/" + from.Slot,
+		Detail: "node " + s.h.Name() + "; from the backup " + backup}
+	return s.h.Acts.DoLocally(ctx, act, func() error {
+		forgotten := s.recall(from)
+		t, unlock, err := s.lock(ctx, from.Slot)
+		if err != nil {
+			return err
+		}
+		defer unlock()
+		rec, since := s.recordOf(t), then.Slots[from.Slot].Seats[s.h.Name()].CodeSince
+		switch {
+		case rec.Serial != from.Serial:
+			return acts.Refuse("slot %q had another token when this backup was created: choose a later one", from.Slot)
+		case s.IsOpen(from.Slot) && !rec.Refused:
+			return acts.Refuse("slot %q is already active on node %s", from.Slot, s.h.Name())
+		case from.Code != nil || from.Pending != nil:
+			err = s.takeCode(ctx, t, actor, from, since)
+		case forgotten && from.Mode != cluster.Generated:
+			err = s.save(rec)
+		case from.Mode == cluster.Shared && from.Generation != rec.Generation && since.After(rec.CodeSince):
+			err = s.update(t, func() {
+				t.rec.Carried, t.rec.Returns = then.Carried(from.Slot, s.h.Name(), from.Generation), true
+				t.expect(from.Generation)
+			})
+		case from.Mode == cluster.Manual:
+			return acts.Refuse("people had the authentication code of slot %q when this backup was created, so it is not in it: enter it instead", from.Slot)
+		default:
+			return acts.Refuse("this backup has no other authentication code for slot %q: %s", from.Slot, whichBackup)
+		}
+		s.report(ctx, t) // now, because the user is waiting for the result
+		return err
+	})
+}
+
+const whichBackup = "choose the last backup that this node created while the slot still worked"
+
+// recall adds a seat without a code for a token that the cluster lists, and that is newer than the node's own data.
+func (s *table) recall(from Secret) bool {
+	rec := from.record(s.h.Name())
+	rec.Refused = from.Mode == cluster.Generated
+	listed := s.h.State().Slots[from.Slot].Seats[s.h.Name()].Serial == from.Serial
+	if label, _ := s.leftBy(from.Module, from.Serial); !listed || label != "" {
+		return false
+	}
+	s.registerToken(rec)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.seats[from.Slot] != nil {
+		return false
+	}
+	s.seats[from.Slot] = &seat{rec: rec, state: cluster.Down, reason: waitingReason(rec), since: time.Now()}
+	return true
+}
+
+// takeCode tries each code of a backup that the token has not refused before. The caller holds t.changing.
+func (s *changer) takeCode(ctx context.Context, t *seat, actor cluster.Actor, from Secret, since time.Time) error {
+	rec := s.recordOf(t)
+	refusal := acts.Refuse("the token of slot %q has already refused the code in this backup, so it was not tried again: %s", rec.Slot, whichBackup)
+	for _, c := range []struct {
+		code []byte
+		mode string
+	}{{from.Pending, cluster.Generated}, {from.Code, from.Mode}} {
+		if c.code == nil || s.wasRefused(rec, c.code) {
+			continue
+		}
+		sealed, err := s.sealCode(&rec, c.code)
+		if err == nil {
+			err = s.reopen(ctx, t, sealed, actor)
+		}
+		if err == nil {
+			defer s.around.CodeChanged(ctx, rec.Slot)
+			return s.update(t, func() { t.rec.set(c.mode, sealed); t.rec.CodeSince, t.stale = since, false })
+		}
+		if !errors.Is(err, hsm.WrongCode) {
+			return err
+		}
+		refusal = acts.Refusing(errs.Explain(err, "the token of slot %q refuses the code in this backup, which was tried once: %s", rec.Slot, whichBackup))
+		if err := s.update(t, func() { t.rec.Wrong = append(t.rec.Wrong, sealed); t.expect(t.rec.Next) }); err != nil {
+			return err
+		}
+	}
+	return refusal
+}
+
+// wasRefused reports whether the token has refused a code since it last accepted a new one.
+func (s *recordStore) wasRefused(rec seatRecord, code []byte) bool {
+	refused := rec.Wrong
+	if rec.Refused && rec.Code != nil {
+		refused = append(slices.Clip(refused), rec.Code)
+	}
+	return slices.ContainsFunc(refused, func(sealed []byte) bool {
+		old, err := s.unsealCode(&rec, sealed)
+		defer clear(old)
+		return err == nil && subtle.ConstantTimeCompare(old, code) == 1
+	})
+}
