@@ -51,6 +51,11 @@ func threePeople(t *testing.T, m *Member) {
 func lastBackup(t *testing.T, m *Member) (file []byte, code string) {
 	t.Helper()
 	code = recoveryCode(t, m)
+	return backupOf(t, m), code
+}
+
+func backupOf(t *testing.T, m *Member) []byte {
+	t.Helper()
 	_, f, err := m.Backups.Download(t.Context(), console)
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +65,7 @@ func lastBackup(t *testing.T, m *Member) (file []byte, code string) {
 	if _, err := b.ReadFrom(f); err != nil {
 		t.Fatal(err)
 	}
-	return b.Bytes(), code
+	return b.Bytes()
 }
 
 var anna = []restore.Credentials{{Name: "anna", Password: annasPassword}}

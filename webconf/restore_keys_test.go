@@ -228,3 +228,12 @@ func TestRestoreKeysInABrowser(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreCodePage(t *testing.T) {
+	t.Parallel()
+	a, file, code := backedUp(t)
+	b, path := a.loggedIn(t), "/slots/CA/restore-code"
+	b.get(path).wants(t, http.StatusOK, "Open a backup of node1", "Recovery code")
+	b.sendForm(path, file, "code", code).wants(t, http.StatusUnprocessableEntity, "exactly one slot")
+	b.sendForm(path, file, "code", code, "slot", "CA").wants(t, http.StatusUnprocessableEntity, "already active")
+}

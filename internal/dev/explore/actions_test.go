@@ -28,6 +28,7 @@ var unexplored = map[string]string{
 		"ChangeModule SetProtection Unseal Reload RenewIdentity EnterAdminCode TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
 	"It is for more than 100,000 audit entries":             "ImportAuditFile AcceptAuditGap",
 	"It is for thousands of destroyed keys":                 "ForgetDestroyedKeys",
+	"It is for a snapshot without the HSM":                  "RestoreCode",
 	"It has an effect only after hours":                     "SetBackupPlan SetRotation",
 	"All tokens are in SoftHSM, which has one level":        "SetLevel",
 	"Lost nodes do not come back, and all members can vote": "LeaveCluster StayInCluster SetVote",
