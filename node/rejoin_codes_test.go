@@ -119,7 +119,9 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	openWithTwo(t, m, "shared")
 	openWithTwo(t, m, "reshared")
 
-	nodetest.Eventually(t, "the code is refused", func() bool { return m.State().Slots["ca"].Seats["node3"].CodeRefused })
+	nodetest.Eventually(t, "two codes are missing", func() bool {
+		return m.State().Slots["ca"].Seats["node3"].CodeRefused && m.State().Slots["later"].Seats["node3"].CodeRefused
+	})
 	restore := func(file []byte, label string) error {
 		return m.Restores.RestoreCode(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), label)
 	}

@@ -213,7 +213,7 @@ const maxConcurrentReports = 8
 func (s *Slots) Follow(ctx context.Context) {
 	task := s.h.Work.Begin("activation")
 	defer task.End()
-	for {
+	for recalled := false; ; {
 		task.Resume()
 		s.finishCreations(ctx)
 		s.reportRemovals(ctx)
@@ -248,6 +248,7 @@ func (s *Slots) Follow(ctx context.Context) {
 			})
 		}
 		work.Wait()
+		recalled = recalled || s.recall(ctx)
 		task.Pause(func() bool { return len(s.wake) > 0 })
 		if retry.SleepOr(ctx, 5*time.Second, s.wake) != nil {
 			return

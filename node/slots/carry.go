@@ -78,11 +78,11 @@ func (r *seatRecord) ahead(known cluster.Seat) bool {
 
 // carry keeps the record of a seat and the cluster's data in step.
 func (s *reporter) carry(ctx context.Context, t *seat) {
-	if s.carryStep(ctx, t) == nil || !s.h.Cluster.Status().Quorum || !t.changing.TryLock() {
+	if s.carryStep(ctx, t) == nil || !t.changing.TryLock() {
 		return
 	}
 	defer t.changing.Unlock()
-	if s.around.CatchUp == nil || !s.around.CatchUp(ctx) { // after a start, the state may be older than the record
+	if !s.caughtUp(ctx) {
 		return
 	}
 	if step := s.carryStep(ctx, t); step != nil {
@@ -92,6 +92,11 @@ func (s *reporter) carry(ctx context.Context, t *seat) {
 		}
 		s.Nudge()
 	}
+}
+
+// caughtUp reports whether the state is current. After a start, it may be older than the node's own records.
+func (s *table) caughtUp(ctx context.Context) bool {
+	return s.around.CatchUp != nil && s.h.Cluster.Status().Quorum && s.around.CatchUp(ctx)
 }
 
 // carryStep returns what carry has to do next, or nil.

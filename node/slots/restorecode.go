@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"errors"
@@ -22,7 +23,6 @@ func (s *changer) RestoreCode(ctx context.Context, actor cluster.Actor, backup s
 	act := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.try-code", Object: "slot/" + from.Slot,
 		Detail: "node " + s.h.Name() + "; from the backup " + backup}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
-		forgotten := s.recall(from)
 		t, unlock, err := s.lock(ctx, from.Slot)
 		if err != nil {
 			return err
@@ -36,8 +36,6 @@ func (s *changer) RestoreCode(ctx context.Context, actor cluster.Actor, backup s
 			return acts.Refuse("slot %q is already active on node %s", from.Slot, s.h.Name())
 		case from.Code != nil || from.Pending != nil:
 			err = s.takeCode(ctx, t, actor, from, since)
-		case forgotten && from.Mode != cluster.Generated:
-			err = s.save(rec)
 		case from.Mode == cluster.Shared && from.Generation != rec.Generation && since.After(rec.CodeSince):
 			err = s.update(t, func() {
 				t.rec.Carried, t.rec.Returns = then.Carried(from.Slot, s.h.Name(), from.Generation), true
@@ -55,22 +53,43 @@ func (s *changer) RestoreCode(ctx context.Context, actor cluster.Actor, backup s
 
 const whichBackup = "choose the last backup that this node created while the slot still worked"
 
-// recall adds a seat without a code for a token that the cluster lists, and that is newer than the node's own data.
-func (s *table) recall(from Secret) bool {
-	rec := from.record(s.h.Name())
-	rec.Refused = from.Mode == cluster.Generated
-	listed := s.h.State().Slots[from.Slot].Seats[s.h.Name()].Serial == from.Serial
-	if label, _ := s.leftBy(from.Module, from.Serial); !listed || label != "" {
+const forgottenReason = "the node has no code for this token, because its data is older than the slot. " +
+	"Take the code from a later backup with \"keyferry slots restore-code\""
+
+// recall adds the seats that the cluster lists and the HSM has, but that are newer than the node's own data. A generated code counts
+// as refused, so that an alert names the way back. It reports whether nothing is left to check.
+func (s *reporter) recall(ctx context.Context) bool {
+	s.reportingRemovals.Lock() // until a removal is reported, the token is among those that have left
+	defer s.reportingRemovals.Unlock()
+	if !s.caughtUp(ctx) {
 		return false
 	}
-	s.registerToken(rec)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.seats[from.Slot] != nil {
-		return false
+	done := true
+	for label, slot := range s.h.State().Slots {
+		known, listed := slot.Seats[s.h.Name()]
+		has, _ := s.Opened(label)
+		if left, _ := s.leftBy(known.Module, known.Serial); !listed || has || left != "" || known.Mode == cluster.Manual {
+			continue
+		}
+		var info hsm.Info
+		mod, err := s.around.Module(known.Module)
+		if err == nil {
+			info, err = mod.Info(ctx)
+		}
+		i := slices.IndexFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Serial == known.Serial })
+		if done = done && err == nil; i < 0 {
+			continue
+		}
+		rec := seatRecord{Slot: label, Module: known.Module, Serial: known.Serial, Label: info.Tokens[i].Label, Mode: known.Mode, Told: true,
+			By: s.h.Self(), MinCode: known.MinCode, MaxCode: known.MaxCode, Generation: known.Generation, Next: known.Next,
+			CodeSince: known.CodeSince, Wrapping: known.Wrapping, Refused: known.Mode == cluster.Generated}
+		s.registerToken(rec)
+		s.mu.Lock()
+		s.seats[label] = cmp.Or(s.seats[label], &seat{rec: rec, state: cluster.Down, reason: waitingReason(rec), since: time.Now()})
+		s.mu.Unlock()
+		s.Nudge()
 	}
-	s.seats[from.Slot] = &seat{rec: rec, state: cluster.Down, reason: waitingReason(rec), since: time.Now()}
-	return true
+	return done
 }
 
 // takeCode tries each code of a backup that the token has not refused before. The caller holds t.changing.

@@ -24,6 +24,9 @@ func (s *changer) RetryCode(ctx context.Context, actor cluster.Actor, label stri
 		return s.TryCode(ctx, actor, label)
 	}
 	defer unlock()
+	if rec.Code == nil && rec.Pending == nil {
+		return acts.Refuse("slot %q: %s", label, forgottenReason)
+	}
 	if err := s.h.Member(); err != nil { // its slots stay closed
 		return err
 	}

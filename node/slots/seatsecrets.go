@@ -58,15 +58,10 @@ func (s *table) records() []seatRecord {
 	return list
 }
 
-// record returns the stored form of the token, without codes.
-func (s Secret) record(node string) seatRecord {
-	return seatRecord{Slot: s.Slot, Module: s.Module, Serial: s.Serial, Label: s.Label, Mode: s.Mode, MinCode: s.MinCode, MaxCode: s.MaxCode,
-		Generation: s.Generation, Told: true, By: cluster.Actor{Kind: cluster.ByNode, Name: node}}
-}
-
 // Record returns the stored form of the token, with its codes sealed by key.
 func (s Secret) Record(node string, key Sealer) (json.RawMessage, error) {
-	seat := s.record(node)
+	seat := seatRecord{Slot: s.Slot, Module: s.Module, Serial: s.Serial, Label: s.Label, Mode: s.Mode, MinCode: s.MinCode, MaxCode: s.MaxCode,
+		Generation: s.Generation, Told: true, By: cluster.Actor{Kind: cluster.ByNode, Name: node}}
 	var err error
 	for _, c := range []struct {
 		plain []byte

@@ -135,6 +135,8 @@ func waitingReason(r seatRecord) string {
 		return "waits for its authentication code. The node stopped while it was being changed: try the new code first, then the old one"
 	case r.Mode == cluster.Manual && !r.isKept():
 		return "waits for somebody to enter its authentication code"
+	case r.Refused && r.Code == nil:
+		return forgottenReason
 	case r.Refused:
 		return refusedReason
 	}
