@@ -158,7 +158,7 @@ func TestSharesForTheirSplit(t *testing.T) {
 	s.Slots = map[string]cluster.Slot{"vault": slot}
 	for _, name := range []string{"anna", "bert"} {
 		for node, want := range map[string]int{"node1": 1, "node9": 0} {
-			keys, _, err := w.open(t.Context(), person(name), "", []byte(passphrase+name))
+			keys, _, err := w.open(t.Context(), person(name), "", []byte(passphrase+name), true)
 			if err != nil {
 				t.Fatal(err)
 			}
