@@ -188,6 +188,8 @@ func commandJSON(a cluster.Approval) string {
 		fields["hash"] = json.RawMessage(`"of a password, not shown"`)
 	} else if _, token := a.Asks().(*cluster.CreateAPIToken); token {
 		fields["hash"] = json.RawMessage(`"of the secret, not shown"`)
+	} else if _, carried := a.Asks().(*cluster.CarrySeat); carried {
+		return "" // passphrases could be guessed from its custodian keys
 	}
 	b, err := json.MarshalIndent(fields, "", "  ")
 	if err != nil {
