@@ -1,0 +1,31 @@
+package node
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+func TestRemovalOnAllNodesAtOnce(t *testing.T) {
+	t.Parallel()
+	r, labels := newRetiring(t, 3), []string{"a", "b", "c"}
+	for i, fp := range r.make(labels...) {
+		var wg sync.WaitGroup
+		errs := make([]error, len(r.members))
+		for n, m := range r.members {
+			wg.Go(func() { errs[n] = m.Keys.RemoveHere(t.Context(), console, "zones", fp, labels[i], false) })
+		}
+		wg.Wait()
+		keeper := slices.IndexFunc(errs, func(err error) bool { return acts.IsRefusal(err) || errors.Is(err, cluster.Conflict) })
+		if keeper < 0 || !slices.Contains(errs, nil) {
+			t.Fatalf("key %s: %v, want a removal and a refusal", labels[i], errs)
+		}
+		if o, err := r.members[keeper].Sync.Here(t.Context(), "zones"); err != nil || len(keysNamed(o, labels[i])) != 1 {
+			t.Errorf("key %s is gone from the node that has refused: %v", labels[i], err)
+		}
+	}
+}
