@@ -167,11 +167,8 @@ func backupsOverHTTPS(t *testing.T, n *loneNode, file, code string) {
 		return out.String(), err
 	}
 
-	// The slot's token is new. A crypto officer needs an approval to bring the key there, so the drill does not do that either.
-	if _, err := remote("full", "backup", "restore", file, "--slot", "payments"); err == nil || !strings.Contains(err.Error(), "approv") {
-		t.Fatalf("the restore: %v", err)
-	}
-	if out, err := remote("full", "backup", "drill", file, "--result", filepath.Join(dir, "drill.jws")); err != nil || !strings.Contains(out, "opened only") {
+	// The slot's token is new, and was admitted at the console. So a crypto officer may bring the key there, and the drill does.
+	if out, err := remote("full", "backup", "drill", file, "--result", filepath.Join(dir, "drill.jws")); err != nil || !strings.Contains(out, "verified") || strings.Contains(out, "opened only") {
 		t.Errorf("the drill: %v\n%s", err, out)
 	}
 	downloaded := filepath.Join(dir, "backup.tar")

@@ -10,8 +10,8 @@ import (
 
 var keysConflict = define(Kind{Code: "keys_conflict", severity: Bad, visible: noHiddenGap,
 	Says: "Nodes have different keys under the same name in slot {subject}.",
-	remedy: "Applications get another key on each side, and copying cannot correct that. Decide which key keeps the name. " +
-		`Give the other one a new label and ID with "keyferry keys rename", or destroy it. "keyferry keys list --show differs --why" has the fingerprints.`})
+	remedy: "Applications get another key on each side, and copying cannot correct that. " +
+		`Give one of them a new label and ID with "keyferry keys rename", or destroy it. "keyferry keys list --show differs --why" has the fingerprints.`})
 
 // conflictProblems reports, for each slot, the keys whose ID or label belongs to another key on some node.
 func (v *Situation) conflictProblems() (list []Problem) {
