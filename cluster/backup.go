@@ -21,12 +21,15 @@ type Backup struct {
 	Keys map[string]BackedUp `json:"keys,omitempty" since:"4"` // by node and slot: see backup_stored.go
 
 	Tested map[string]Tested `json:"tested,omitempty" since:"5"` // by fingerprint and slot: see backup_drill.go
+
+	Recheck  Recheck  `json:"recheck,omitzero" since:"6"`
+	Rollback Rollback `json:"rollback,omitzero" since:"6"` // the last one
 }
 
 // IsZero reports whether nothing is known of backups.
 func (b Backup) IsZero() bool {
 	return b.Code.By == "" && b.Cards.IsZero() && b.Plan == (BackupPlan{}) && len(b.Runs) == 0 && b.After == nil && len(b.Drills) == 0 &&
-		len(b.Keys) == 0 && len(b.Tested) == 0
+		len(b.Keys) == 0 && len(b.Tested) == 0 && len(b.Recheck.Items) == 0
 }
 
 // RecoveryCode holds the public values of the code that opens all backups, but not the code.
@@ -152,6 +155,7 @@ func (c *SetRecoveryCode) apply(s *State, m Meta) error {
 		next.Lock = nil // cards open the keys
 	}
 	s.Backup.Code = next
+	s.rechecked(ItemCode)
 	return nil
 }
 

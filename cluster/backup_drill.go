@@ -65,6 +65,7 @@ func (c *RecordDrill) apply(s *State, m Meta) error {
 	d.Node, d.Time = m.Node, m.Time
 	drills := append(slices.DeleteFunc(slices.Clone(s.Backup.Drills), func(old Drill) bool { return old.ID == d.ID }), d)
 	s.Backup.Drills = drills[max(0, len(drills)-maxDrills):]
+	s.recheckedByDrill(d)
 	return nil
 }
 

@@ -106,6 +106,7 @@ func (c *ReportBackedUp) validate() error {
 }
 
 func (c *ReportBackedUp) apply(s *State, m Meta) error {
+	s.completeAcceptances(c.Slot)
 	if len(c.Files) == 0 {
 		s.forgetBackedUp(m.Node, c.Slot)
 		return nil

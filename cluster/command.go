@@ -149,6 +149,7 @@ var kinds = map[string]kind{
 	"backup.keys":      {func() Command { return new(ReportBackedUp) }, 4, MayReport, true},
 	"backup.drilled":   {func() Command { return new(RecordDrill) }, 3, MayReport, true},
 	"backup.tested":    {func() Command { return new(ReportTested) }, 5, MayReport, true},
+	backupRollback:     {func() Command { return new(ReportRollback) }, 6, MayReport, true},
 	backupCards:        {func() Command { return new(ProtectBackups) }, 3, MayManageBackups, false},
 	"backup.card":      {func() Command { return new(PutBackupCard) }, 3, MayManageBackups, false},
 	"backup.card-gone": {func() Command { return new(RemoveBackupCard) }, 3, MayManageBackups, false},

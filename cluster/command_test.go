@@ -251,6 +251,7 @@ func TestAuthorization(t *testing.T) {
 
 		"destruction.withdraw": {&WithdrawDestruction{Slot: "payments", Key: "key-8"}, operators},
 		"destructions.forget":  {&ForgetDestroyed{Before: epoch}, operators},
+		backupRollback:         {&ReportRollback{testPoint()}, nodes},
 		"backup.tested":        {&ReportTested{Slot: "payments", Opens: strings.Repeat("1", 64), Result: TestVerified, Keys: []string{"key-1"}}, nodes},
 
 		certificateRevoke:    {revokes("1f", 1).cmd, operators},

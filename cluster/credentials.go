@@ -28,11 +28,14 @@ const (
 	EnrollmentCodes Credential = "enrollment codes"
 	Invitations     Credential = "invitations"
 	PendingRequests Credential = "pending approvals"
+	RecoveryCodes   Credential = "recovery codes"
+	CardsForBackups Credential = "smart cards for backups"
 )
 
 // Credentials lists all kinds, in the order in which their rules are applied.
 func Credentials() []Credential {
-	return []Credential{Passwords, Sessions, SecondFactors, APITokens, SigningTokens, SigningCerts, Enrollments, EnrollmentCodes, Invitations, PendingRequests}
+	return []Credential{Passwords, Sessions, SecondFactors, APITokens, SigningTokens, SigningCerts, Enrollments, EnrollmentCodes, Invitations, PendingRequests,
+		RecoveryCodes, CardsForBackups}
 }
 
 // An Event puts credentials in doubt. The names are part of the state.
@@ -68,7 +71,7 @@ type CredentialRule struct {
 	Why  string // also which credentials, unless it is all
 
 	since int                    // the first protocol that applies it
-	apply func(*State, incident) // nil if they stay, or if the rule on passwords covers them
+	apply func(*State, incident) // nil if they stay, or if the rule on passwords or a Recheck covers them
 }
 
 // RuleFor returns what an event does to a kind of credentials.
@@ -118,9 +121,11 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 		PendingRequests: {Ends, "Those that were made there, name the node, or would create an API token, a client secret or an enrollment code. " +
 			"Its votes no longer count.",
 			1, endRequestsOfThief},
+		RecoveryCodes:   stay("No node stores the code. Replace it if it was entered there while somebody controlled the node."),
+		CardsForBackups: stay("Their private keys never reach a node."),
 	},
 	ForcedRecovery: {
-		Passwords: stay("People are needed to repair the cluster. The node may have missed changes, so check the accounts and their roles."),
+		Passwords: stay("People are needed to repair the cluster. The node may have missed changes, so an alert stays until the accounts are checked."),
 		Sessions: {Ends, "The node may have missed their end. Only the people who force the recovery stay logged in.",
 			protocolCredentials, endSessions},
 		SecondFactors:   stay("Without them, accounts would be weaker. Check them with the accounts."),
@@ -131,6 +136,8 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 		EnrollmentCodes: {Ends, "They may have been used on another node.", protocolCredentials, endEnrollmentCodes},
 		Invitations:     {Ends, "They may have been used on another node.", protocolReusedNames, endInvitations},
 		PendingRequests: {Ends, "They may have been used, rejected or withdrawn on another node.", protocolCredentials, endRequests},
+		RecoveryCodes:   {Fate: Suspended, Why: "The code may have been replaced. It still opens backups, but they do not count until it is entered."},
+		CardsForBackups: {Fate: Suspended, Why: "They may have been replaced. They still open backups, but those do not count until the cards are checked."},
 	},
 	ClusterRestored: {
 		Passwords: {Suspended, "Accounts may have been removed after the backup was created. All are disabled, except those of the people who restore.",
@@ -144,6 +151,8 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 		EnrollmentCodes: {Ends, "They may have been used after the backup was created.", protocolRestore, endEnrollmentCodes},
 		Invitations:     {Ends, "They may have been used after the backup was created.", 1, endInvitations},
 		PendingRequests: {Ends, "They may have been decided after the backup was created.", 1, endRequests},
+		RecoveryCodes:   stay("The code has just opened the backup. If it was replaced later, replace it again."),
+		CardsForBackups: stay("They are needed to restore the keys."),
 	},
 	NodeRemoved: {
 		Passwords:       stay(ofTheCluster),
@@ -157,6 +166,8 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 		Invitations:     {Ends, "The one with which it joined, so that it cannot join again.", protocolReusedNames, endInvitationOfNode},
 		PendingRequests: {Ends, "Those that were made there or name the node, since another machine can get its name. Its votes no longer count.",
 			protocolReusedNames, endRequestsAboutNode},
+		RecoveryCodes:   stay(ofTheCluster),
+		CardsForBackups: stay(ofTheCluster),
 	},
 	AccountDisabled: {
 		Passwords:       {Fate: Suspended, Why: "That of the account, until it is enabled again. Reset it first if somebody else may know it."},
@@ -169,6 +180,8 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 		EnrollmentCodes: {Ends, "Those that the account has created, since it knows them.", protocolCredentials, endEnrollmentCodes},
 		Invitations:     {Ends, "Those that the account has created, since it knows them.", protocolCredentials, endInvitations},
 		PendingRequests: {Ends, "Those of the account. Its votes do not count while it is disabled.", protocolCredentials, endRequests},
+		RecoveryCodes:   stay("The code belongs to no account. Replace it if this person could have copied it."),
+		CardsForBackups: stay("They belong to no account. If this person keeps one, choose the cards again."),
 	},
 }
 

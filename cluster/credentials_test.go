@@ -22,6 +22,8 @@ func withAllCredentials(t *testing.T) *State {
 		{"node3", carl, &AddSigningClient{Client: pkcs11Client("app")}}, enrolls("app"),
 		{"node3", carl, &AddSigningClient{Client: pkcs11Client("new")}},
 		{"node3", carl, &AddInvite{Hash: testInvite(4), Seconds: 3600}},
+		{"node1", anna, testRecoveryCode("one", "")}, {"node1", anna, &PutBackupCard{Point: testCard(1), Holder: "Carl"}},
+		{"node1", anna, &ProtectBackups{Need: 1, Cards: [][]byte{testCard(1)}, Lock: []byte("lock")}},
 		{"node1", anna, &SetPolicy{Act: "app.put", Needs: 1, Role: Auditor}},
 		asks("request", "node3", carl, &PutApp{App: App{Name: "shop", Restart: Restart{Kind: RestartNone}}}),
 	})...)
@@ -45,6 +47,9 @@ func happen(t *testing.T, s *State, e Event) (after, allowed *State) {
 	allowed = play(t, after, step{node, anna, &PutAccount{Name: "carl", Roles: everyRole}})
 	for _, name := range allowed.SuspendedClients() {
 		allowed, _ = try(t, allowed, step{node, anna, &ResumeSigningClient{Name: name, Slot: "payments"}})
+	}
+	if e == ForcedRecovery {
+		allowed = play(t, allowed, drills(allowed, 1))
 	}
 	return after, allowed
 }
@@ -75,6 +80,10 @@ func works(t *testing.T, s *State, c Credential, e Event) bool {
 			return s.CheckInvite(testInvite(3), "node3", testNode("node3").Key, now) == nil
 		}
 		return s.CheckInvite(testInvite(4), "node4", "", now) == nil
+	case RecoveryCodes:
+		return s.Backup.Code.Digest() != "" && !s.Backup.Recheck.Asks(ItemCode)
+	case CardsForBackups:
+		return s.Backup.Cards.Need > 0 && !s.Backup.Recheck.Asks(ItemCards)
 	case PendingRequests:
 		return s.Approvals["request"].StateAt(now) == ApprovalWaiting
 	}

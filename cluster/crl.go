@@ -50,7 +50,7 @@ type CRL struct {
 	Number      string       `json:"number,omitempty"`      // the highest that a list may have, in decimal
 	Current     SignedCRL    `json:"current,omitzero"`
 
-	Generation string `json:"generation,omitempty"` // of the cluster, when the record was last known to be complete
+	Generation string `json:"generation,omitempty"` // State.Era when the record was last known to be complete
 	Paused     bool   `json:"paused,omitempty"`     // it was switched off since then, so another program may have signed lists
 }
 
@@ -109,9 +109,9 @@ func (l CRL) Unlisted() (list []Revocation) {
 	return list
 }
 
-// Unconfirmed reports whether lists may exist that a record does not know: the cluster was restored or has continued without its
+// Unconfirmed reports whether lists may exist that a record does not know: the cluster was restored, rolled back or has continued without its
 // majority, or the list was switched off. No list is signed or served until a person imports the last one, or confirms that there is none.
-func (s *State) Unconfirmed(l CRL) bool { return l.Paused || l.Generation != s.Cluster.Generation }
+func (s *State) Unconfirmed(l CRL) bool { return l.Paused || l.Generation != s.Era() }
 
 // CAName returns the digest of the name that the CA of a list has in its latest certificate, also while the slot is closed.
 func (s *State) CAName(l CRL) string { return cmp.Or(s.CACertificate(l).CAName, l.Issuer) }
@@ -349,7 +349,7 @@ func (c *RevokeCertificate) apply(s *State, m Meta) error {
 // ConfirmCRL is a person's statement that no later list of a key exists than the one in its record. See State.Unconfirmed.
 type ConfirmCRL struct {
 	Of         CRLRef `json:"of"`
-	Generation string `json:"generation,omitempty"` // of the cluster, so that an approval does not outlast the next recovery
+	Generation string `json:"generation,omitempty"` // State.Era, so that an approval does not outlast the next recovery
 }
 
 func (c *ConfirmCRL) Kind() string { return crlConfirm }
@@ -373,7 +373,7 @@ func (c *ConfirmCRL) allowed(s *State, _ Meta) error {
 		return err
 	case !s.Unconfirmed(l):
 		return refuse("crl-confirmed")
-	case c.Generation != s.Cluster.Generation:
+	case c.Generation != s.Era():
 		return refuse("crl-changed")
 	}
 	return nil
@@ -388,16 +388,16 @@ func (c *ConfirmCRL) apply(s *State, m Meta) error {
 	return nil
 }
 
-// confirmed returns a record that counts as complete. After a restore or a forced recovery, its numbers continue from the Unix time:
+// confirmed returns a record that counts as complete. In a new era, its numbers continue from the Unix time:
 // the person may not know the last list, and lists are signed less often than once a second. A higher number grows by that time.
 func (s *State) confirmed(l CRL, now time.Time) CRL {
-	if l.Generation != s.Cluster.Generation {
+	if l.Generation != s.Era() {
 		n := big.NewInt(now.Unix())
 		if next := l.NextNumber(); next.Cmp(n) > 0 {
 			n.Add(n, next)
 		}
 		l.Number = n.String()
 	}
-	l.Generation, l.Paused = s.Cluster.Generation, false
+	l.Generation, l.Paused = s.Era(), false
 	return l
 }

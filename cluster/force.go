@@ -110,6 +110,7 @@ func (c *ForceRule) apply(s *State, m Meta) error {
 	}
 	s.meet(incident{Meta: m, event: ForcedRecovery, protocol: s.Protocol(), why: "node " + m.Node + " continues alone",
 		accounts: sorted(s.Accounts), trusted: trusted})
+	s.beginRecheck(m, false)
 	s.Cluster.Generation = c.Generation
 	s.Forced = append(slices.Clone(s.Forced), f)
 	s.Forced = s.Forced[max(0, len(s.Forced)-maxForced):]

@@ -7,7 +7,7 @@ import (
 )
 
 // An Acceptance is a person's decision that a key which cannot be copied stays where it is. Such a key is not reported as
-// missing, either on other nodes or in backups.
+// missing on other nodes, nor in backups while those are no worse than they were then.
 type Acceptance struct {
 	Slot   string    `json:"slot"`
 	Key    string    `json:"key"`   // the fingerprint of the key
@@ -15,6 +15,42 @@ type Acceptance struct {
 	Time   time.Time `json:"time"`
 	By     string    `json:"by"`
 	Reason string    `json:"reason"` // why it stays, for people
+
+	Backup BackupState `json:"backup,omitempty" since:"6"` // what was accepted; empty if an earlier version has recorded it
+}
+
+// A BackupState says what the stored backups have of a key.
+type BackupState string
+
+// The backup states.
+const (
+	BackupNone          BackupState = "none"
+	BackupOutdatedLocal BackupState = "outdated-local" // earlier names or certificates, on the machine of a node
+	BackupOutdated      BackupState = "outdated"       // the same on another machine
+	BackupCurrent       BackupState = "current"
+)
+
+// backupStates lists them, the worst first.
+var backupStates = []BackupState{BackupNone, BackupOutdatedLocal, BackupOutdated, BackupCurrent}
+
+// Covers reports whether the backups of the key are at least as good as those that were accepted.
+func (a Acceptance) Covers(now BackupState) bool {
+	return slices.Index(backupStates, now) >= slices.Index(backupStates, a.Backup)
+}
+
+// completeAcceptances gives the acceptances of earlier versions the backups that their keys still have, so that their loss is reported.
+func (s *State) completeAcceptances(slot string) {
+	for name, a := range s.Accepted {
+		if a.Slot != slot || a.Backup != "" || s.Protocol() < protocolRecheck {
+			continue
+		}
+		if b := s.newestBackupOf(slot, a.Key); b.File != "" {
+			if a.Backup = BackupOutdated; b.Local {
+				a.Backup = BackupOutdatedLocal
+			}
+			s.Accepted = with(s.Accepted, name, a)
+		}
+	}
 }
 
 // Acceptance returns the acceptance of a key, if there is one.
@@ -35,7 +71,8 @@ type AcceptKey struct {
 	Label  string `json:"label"` // as its author saw it
 	Reason string `json:"reason"`
 
-	NoBackup bool `json:"no_backup,omitempty" since:"4"` // no stored backup restores it
+	NoBackup bool        `json:"no_backup,omitempty" since:"4"` // no stored backup restores it
+	Backup   BackupState `json:"backup,omitempty" since:"6"`
 }
 
 func (c *AcceptKey) Kind() string { return "key.accept" }
@@ -45,6 +82,8 @@ func (c *AcceptKey) describe() (string, string) {
 	stays := "stays where it is"
 	if c.NoBackup {
 		stays += ", and no backup restores it"
+	} else if c.Backup != "" {
+		stays += ", and its backup is " + string(c.Backup)
 	}
 	return "slot/" + c.Slot, clipTo("key "+c.Label+" ("+c.Key+") "+stays+": "+c.Reason, maxText-10)
 }
@@ -52,6 +91,9 @@ func (c *AcceptKey) describe() (string, string) {
 func (c *AcceptKey) validate() error {
 	if strings.TrimSpace(c.Reason) == "" {
 		return errorf(Invalid, "a reason is needed, so that anyone who looks at the key later knows why it is on no other node")
+	}
+	if c.Backup != "" && !slices.Contains(backupStates, c.Backup) {
+		return errorf(Invalid, "%q is not a state of backups", clip(string(c.Backup)))
 	}
 	return check(checkLabel(c.Slot), checkToken("key fingerprint", c.Key), checkBlob("key label", c.Label, maxKeyLabel), checkText("reason", c.Reason, maxReason))
 }
@@ -64,7 +106,7 @@ func (c *AcceptKey) apply(s *State, m Meta) error {
 	_, ordered := s.Destruction(c.Slot, c.Key)
 	called := func(node string) bool { return s.Keys[c.Slot][node].Keys[c.Key].Label == c.Label }
 	switch old, accepted := s.Acceptance(c.Slot, c.Key); {
-	case accepted:
+	case accepted && (c.Backup == "" || old.Covers(c.Backup)):
 		return refuse("accepted-already", by(old.By), clip(c.Key), c.Slot, old.Time.UTC().Format(time.RFC3339))
 	case len(holders) == 0:
 		return refuse("no-key", clip(c.Key), c.Slot)
@@ -74,10 +116,10 @@ func (c *AcceptKey) apply(s *State, m Meta) error {
 		return refuse("accepted-another", clip(c.Key), c.Slot, clip(c.Label))
 	case !s.noneCanSend(c.Slot, c.Key, holders):
 		return refuse("can-be-copied", clip(c.Key), c.Slot)
-	case len(s.Accepted) >= maxAccepted:
+	case !accepted && len(s.Accepted) >= maxAccepted:
 		return refuse("accepted-full", len(s.Accepted))
 	}
-	a := Acceptance{Slot: c.Slot, Key: c.Key, Nodes: holders, Time: m.Time, By: m.Actor.String(), Reason: c.Reason}
+	a := Acceptance{Slot: c.Slot, Key: c.Key, Nodes: holders, Time: m.Time, By: m.Actor.String(), Reason: c.Reason, Backup: c.Backup}
 	s.Accepted = with(s.Accepted, acceptedName(c.Slot, c.Key), a)
 	return nil
 }

@@ -145,8 +145,16 @@ func (c Copies) best(fp string, holds func(node string) bool) (a availability) {
 	return a
 }
 
-// UsableBackups returns the stored backups of a slot that the current recovery code and cards open, by node.
-func (s *State) UsableBackups(slot string) (list []BackedUp) {
+// UsableBackups is CurrentBackups, unless it is in doubt that anybody has the recovery code and cards.
+func (s *State) UsableBackups(slot string) []BackedUp {
+	if s.Backup.Unproved() {
+		return nil
+	}
+	return s.CurrentBackups(slot)
+}
+
+// CurrentBackups returns the stored backups of a slot that the current recovery code and cards open, by node.
+func (s *State) CurrentBackups(slot string) (list []BackedUp) {
 	if len(s.Backup.Keys) == 0 || s.Backup.Cards.Lacking() > 0 {
 		return nil
 	}

@@ -110,6 +110,10 @@ func protocol(cmd Command) int {
 		if slices.Contains(wrongSecretActs, c.Act) {
 			need = max(need, ProtocolWrongSecrets)
 		}
+	case *DismissItem:
+		if slices.Contains(recheckItems, c.Item) {
+			need = max(need, protocolRecheck)
+		}
 	case *SetPolicy:
 		need = max(need, actsSince[c.Act])
 	}

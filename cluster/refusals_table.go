@@ -38,7 +38,7 @@ var refusals = map[string]refusal{
 		`sign and publish the list first ("keyferry keys crl sign"), or switch its lists off`},
 	"crls-full":   {Full, "%s keys have revocation lists, which is the maximum: switch one off first"},
 	"crl-changed": {Changed, "the revocation list was changed at the same moment: check it, and try again"},
-	"crl-unconfirmed": {Conflict, "this key may have signed lists that the cluster does not know, because of a restore, a forced recovery or " +
+	"crl-unconfirmed": {Conflict, "this key may have signed lists that the cluster does not know, because of a restore, a forced recovery, a rollback or " +
 		`a time without lists: import the last published list ("keyferry keys crl import"), or confirm that there is no later one`},
 	"crl-confirmed":     {Conflict, "there is nothing to confirm: the cluster knows the last list of this key"},
 	"crl-not-automatic": {Conflict, "nodes renew only an existing list, and only if that is switched on"},
@@ -89,6 +89,8 @@ var refusals = map[string]refusal{
 	"no-api-token":        {NotFound, "the account %q has no API token %q: it may have been revoked already"},
 
 	// The checklist after a restore.
+	"item-not-open":     {Conflict, "the item %q of the checklist is not open"},
+	"code-needs-proof":  {Conflict, `this item cannot be dismissed: enter the recovery code ("keyferry backup code --again"), or replace it`},
 	"no-checklist":      {Conflict, "no checklist is open: the restore is finished, or the cluster was not restored"},
 	"dismissed-already": {Conflict, "the item %q of the checklist is dismissed already"},
 	"dismissals-full":   {Full, "the checklist has %s dismissals, which is the maximum: restore the other keys"},

@@ -101,6 +101,7 @@ func (s *State) restored(r Restoring, m Meta) (*State, error) {
 		return s.Accounts[name].Disabled || !next.Accounts[name].Disabled
 	})
 	next.Backup.After = &Restored{Time: m.Time, By: m.Actor.String(), Backup: r.Backup, From: r.From, Made: r.Made, Closed: closed}
+	next.rechecked(ItemCode, ItemPeople)    // the code has opened the backup, and the accounts are disabled
 	if next.Protocol() >= protocolRestore { // that of the restored node, however old the backup is
 		next.Backup.After.NewOwner, next.SigningClients = r.Owner != nil, clients
 		next.recordLostCluster(s, r.Node.Name)

@@ -117,7 +117,7 @@ func (c *DismissItem) describe() (string, string) { return "checklist/" + c.Item
 
 func (c *DismissItem) validate() error {
 	if err := checkOneOf("item of the checklist", c.Item, ItemModules, ItemSlots, ItemKeys,
-		ItemAccounts, ItemClients, ItemNodes, ItemOwner, ItemBackup); err != nil {
+		ItemAccounts, ItemClients, ItemNodes, ItemOwner, ItemBackup, ItemChanges, ItemCode, ItemCards, ItemPeople); err != nil {
 		return err
 	}
 	switch {
@@ -134,6 +134,9 @@ func (c *DismissItem) validate() error {
 
 // apply writes its own audit entries: one for each key, because one entry is too short to name them all.
 func (c *DismissItem) apply(s *State, m Meta) error {
+	if slices.Contains(recheckItems, c.Item) {
+		return s.confirmItem(c, m)
+	}
 	if !s.Unfinished() {
 		return refuse("no-checklist")
 	}

@@ -35,6 +35,7 @@ func TestStateRoundTrip(t *testing.T) {
 	domainsAll(s)
 	carriedAll(s)
 	crlsAll(s)
+	recheckAll(s)
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 
 	b, err := json.Marshal(s)

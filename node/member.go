@@ -166,6 +166,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect, Doubt: m.Peers.doubt})
 	m.Divergence = recovery.NewDivergence(m.host, m.Peers, m.replica.LastCommon)
 	m.Backups = backups.New(m.host, backupsDeps(m))
+	m.Issuing.CheckRollback = m.Backups.CheckRollback
 	m.Outbound = outbound.NewManager(n.outbound, m.host, outboundDeps(m))
 	m.Trail.Archive, m.Archive.Copies = m.Archive, m.Backups.AuditCopies
 	m.Restores = restore.New(m.host, restoreDeps(m))

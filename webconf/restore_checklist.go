@@ -67,7 +67,7 @@ func itemMark(item checklist.Item) words.Mark {
 	switch {
 	case item.State == checklist.Done:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}
-	case item.State == checklist.Dismissed && item.Name == cluster.ItemOwner:
+	case item.State == checklist.Dismissed && item.Confirmable():
 		return words.Mark{Tone: words.Mute, Icon: "ok", Word: "Confirmed"}
 	case item.State == checklist.Dismissed:
 		return words.Mark{Tone: words.Mute, Icon: "minus", Word: "Dismissed"}
@@ -101,7 +101,11 @@ func showChecklist(c *call, f *form) error {
 }
 
 func checklistPageOf(v checklistView, f *form) page {
-	return page{Name: "checklist", Title: "Finish the restore", Nav: "/backups", Live: true, Form: f, Data: v}
+	title := "Finish the restore"
+	if !v.Recovered.IsZero() {
+		title = "Finish the recovery"
+	}
+	return page{Name: "checklist", Title: title, Nav: "/backups", Live: true, Form: f, Data: v}
 }
 
 // dismissItem handles the form of one item. Each form has the name of its item.

@@ -12,9 +12,10 @@ import (
 func (a *app) backupChecklist() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "checklist",
-		Short: "Show what is left to do after the cluster was restored",
+		Short: "Show what is left to do after a restore, a forced recovery or a rollback",
 		Long: `Show the checklist of the last restore: modules, slots, keys, accounts, clients, other nodes,
 the owner certificate and a fresh backup. The status has a problem until each item is done or dismissed.
+After a forced recovery or a rollback, it asks for the recovery code, the smart cards and the accounts.
 More in docs/guides/after-a-restore.md.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.GetChecklist, nil, checklistTable),
@@ -46,6 +47,10 @@ func checklistTable(l checklist.List, row func(...any)) {
 	}
 	row("")
 	switch {
+	case l.Item("code").State == checklist.Open:
+		row(`To enter the recovery code, run "keyferry backup code --again". Confirm other items with "keyferry backup checklist dismiss".`)
+	case l.Open == 0 && !l.Recovered.IsZero():
+		row("The checklist is finished.")
 	case l.Open == 0:
 		row("The restore is finished.")
 	case l.Uploaded && l.Item("keys").Needs(checklist.RestoreKey):
@@ -63,7 +68,8 @@ func (a *app) dismissItem() *cobra.Command {
 		Short: "End an item of the checklist without doing it",
 		Long: `End an item of the checklist without doing it. The audit log records who did that, and why. ITEM is
 modules, slots, keys, accounts, clients, nodes, owner or backup. Dismiss the item owner when everybody
-has the new owner certificate.
+has the new owner certificate. After a forced recovery or a rollback, dismiss changes, cards and people
+when you have checked them. The item code cannot be dismissed.
 
 For keys, name them with --key, or give only --slot for all missing keys of that slot. The item stays
 open while other keys are missing.`,

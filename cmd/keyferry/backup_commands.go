@@ -94,7 +94,8 @@ Without it nobody can open a backup, and it is stored nowhere else. Backups star
 typed back. At a terminal, you can type it again after a mistake; an empty line ends the command.
 
 With --again, enter the current recovery code. This is needed after the owner of the cluster was
-replaced. With --replace, create another one. Older backups still need the old one, so keep both.
+replaced, and after a forced recovery or a rollback.
+With --replace, create another one. Older backups still need the old one, so keep both.
 A key domain needs it until you have run "keyferry domains relock".`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -130,7 +131,7 @@ A key domain needs it until you have run "keyferry domains relock".`,
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&again, "again", false, "enter the current recovery code, so that it confirms the new owner")
+	c.Flags().BoolVar(&again, "again", false, "enter the current recovery code, to prove it or to confirm a new owner")
 	c.Flags().BoolVar(&replace, "replace", false, "create another recovery code for future backups")
 	c.MarkFlagsMutuallyExclusive("again", "replace")
 	return c

@@ -82,6 +82,9 @@ func planRows(v backups.View, row func(...any)) {
 	if v.Cards.Need > 0 {
 		row("Smart cards needed", fmt.Sprintf("%d, of %s", v.Cards.Need, words.And(v.Cards.Holders())))
 	}
+	if c.Unproved {
+		row("Not proved", `that anybody has the recovery code or smart cards: see "keyferry backup checklist"`)
+	}
 	for _, why := range c.Obstacles {
 		row("Not possible today", why)
 	}

@@ -21,7 +21,8 @@ func (a *app) keysAccept() *cobra.Command {
 		Long: `Accept that a key stays where it is, because Keyferry cannot copy it. No new backup can contain such
 a key: unless an earlier one does, no backup restores it. The key is no longer reported as missing
 on nodes or in backups; your name and the reason are recorded. --withdraw has it reported again. So
-does a change: the key can be copied, appears on another token, or is gone.
+does a change: the key can be copied, appears on another token, or is gone. If its backup becomes
+outdated or is lost, that is reported until you accept the key again.
 
 SLOT can be omitted if only one slot has a key with that name. "keyferry coverage --show stuck"
 lists such keys that nodes lack, and "keyferry backup coverage" those that backups lack.`,

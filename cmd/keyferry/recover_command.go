@@ -60,7 +60,7 @@ docs/guides/lost-quorum.md.`,
 				}
 				row("Next", "invite new nodes soon, with \"keyferry nodes invite\"")
 				row("", "resume or remove the clients, which are suspended: \"keyferry clients\"")
-				row("", "check the accounts, since this node may have missed changes: \"keyferry people\"")
+				row("", "check the accounts, the recovery code and the cards, since this node may have missed changes: \"keyferry backup checklist\"")
 			})
 		},
 	}

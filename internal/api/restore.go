@@ -120,15 +120,15 @@ type RestoreClusterRequest struct {
 	People []restore.Credentials `json:"people"`
 }
 
-// GetChecklist returns the remaining tasks after the last restore of the cluster. The error is
-// not_found if the cluster was never restored.
+// GetChecklist returns the remaining tasks after the last restore, forced recovery or rollback. The
+// error is not_found if there was none.
 var GetChecklist = declare[checklist.List](Spec{
 	Name: "GetChecklist", Summary: "Get the checklist of a restore",
 	Method: get, Path: "/backups/checklist", May: cluster.MayView, Reach: Network,
 }, None{})
 
 // DismissChecklistItem ends an open item without doing it, and records the reason in the audit log.
-// The items are modules, slots, keys, accounts, clients, nodes, owner and backup. For the item keys,
+// The items are modules, slots, keys, accounts, clients, nodes, owner, backup, changes, cards and people. For the item keys,
 // name the keys or their slot; it stays open while other keys are missing.
 var DismissChecklistItem = declare[checklist.List](Spec{
 	Name: "DismissChecklistItem", Summary: "Dismiss an item of the checklist",

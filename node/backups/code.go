@@ -114,6 +114,10 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []
 		switch {
 		case !shown && old == "":
 			return acts.Refuse("no new recovery code waits to be confirmed by you on node %s: create one first", b.h.Name())
+		case !shown && s.Backup.Recheck.Asks(cluster.ItemCode):
+			wrong("wrong recovery code")
+			return acts.Refuse("that is not the recovery code of this cluster, which may have returned to an earlier one: " +
+				`keep this paper for its backups, and create a new code with "keyferry backup code --replace"`)
 		case !shown:
 			wrong("wrong recovery code")
 			return acts.Refuse("that is not the recovery code of this cluster")

@@ -56,6 +56,9 @@ func (b *Backups) report(ctx context.Context) {
 // pendingReports returns the reports that differ from s. The runs come last, so a backup that they name is already counted.
 func (b *Backups) pendingReports(s *cluster.State) (reports []cluster.Command) {
 	me, runs := b.h.Name(), b.Runs()
+	if report := b.rollbackReport(s); report != nil {
+		reports = append(reports, report)
+	}
 	if s.Protocol() >= catalog.Protocol {
 		verified, slots := b.verified(), slices.Collect(maps.Keys(s.Slots))
 		for _, reported := range s.Backup.Keys {

@@ -83,6 +83,7 @@ func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error
 		return false, err
 	}
 	files, local := l.files, l.local
+	b.findLater(ctx, t, files)
 	counting := records.FilesInUse(s)
 	for _, r := range records {
 		next := r

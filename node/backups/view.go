@@ -50,9 +50,9 @@ func (v View) Drilled() *cluster.Drill {
 	return nil
 }
 
-// IsCurrent reports whether a drill has used the current recovery code and cards.
+// IsCurrent reports whether a drill has used the current recovery code and cards. None counts while those are in doubt.
 func (v View) IsCurrent(d cluster.Drill) bool {
-	return d.Opens == v.Opens || d.Opens == "" && d.Time.After(v.Changed())
+	return !v.Coverage.Unproved && (d.Opens == v.Opens || d.Opens == "" && d.Time.After(v.Changed()))
 }
 
 // ForDrill returns up to limit backups, the best for a drill first: the last one of a node that has keys which a restore needs.

@@ -144,18 +144,19 @@ func (l *List) Result(clusterID, node string, now time.Time) syncpkg.Drill {
 // Explain adds to each missing key which backup has it instead, by the current state. It returns how many need none, because a
 // person has accepted that or has ordered them to be destroyed.
 func Explain(d syncpkg.Drill, s *cluster.State) (excused int) {
-	others := map[[2]string]catalog.File{}
+	others := map[[2]string]catalog.Key{}
 	for _, k := range catalog.OfKeys(s) {
-		others[[2]string{k.Slot, k.Fingerprint}] = k.Backup
+		others[[2]string{k.Slot, k.Fingerprint}] = k
 	}
 	for i, k := range d.Keys {
 		if k.Result != syncpkg.Missing {
 			continue
 		}
+		other := others[[2]string{k.Slot, k.Fingerprint}]
 		_, accepted := s.Acceptance(k.Slot, k.Fingerprint)
-		if _, destroyed := s.Destruction(k.Slot, k.Fingerprint); accepted || destroyed {
+		if _, destroyed := s.Destruction(k.Slot, k.Fingerprint); accepted && !other.AcceptanceEnded || destroyed {
 			excused++
-		} else if f := others[[2]string{k.Slot, k.Fingerprint}]; f.File != "" {
+		} else if f := other.Backup; f.File != "" {
 			d.Keys[i].Error = acts.Line(fmt.Sprintf("%s; it is in %s, which %s has in its destination %s", k.Error, f.File, f.Node, f.Target))
 		}
 	}

@@ -189,8 +189,9 @@ func (k *Keys) Accept(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		return err
 	}
 	s := k.h.State()
+	backup := catalog.OfKey(s, slot, fingerprint).BackupState()
 	accept := &cluster.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason),
-		NoBackup: catalog.OfKey(s, slot, fingerprint).Backup.File == ""}
+		NoBackup: backup == cluster.BackupNone, Backup: backup}
 	s.Spare(accept)
 	return k.h.Apply(ctx, accept, actor)
 }

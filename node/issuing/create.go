@@ -124,7 +124,7 @@ func (i *Issuing) created(slot string, key hsm.Key) Created {
 // accept records that a new key is meant to stay on its device, so that it is not reported as missing on other nodes.
 func (i *Issuing) accept(ctx context.Context, actor cluster.Actor, made Created) {
 	accept := &cluster.AcceptKey{Slot: made.Slot, Key: made.Fingerprint, Label: hsm.Shown(made.Label),
-		Reason: "It was created as not extractable.", NoBackup: true}
+		Reason: "It was created as not extractable.", NoBackup: true, Backup: cluster.BackupNone}
 	i.h.State().Spare(accept)
 	if _, err := i.h.Cluster.Apply(ctx, accept, actor); err != nil {
 		i.h.Log.Warn("a key that is not extractable was not accepted as such", "slot", made.Slot, "key", made.Fingerprint, "error", err)

@@ -25,7 +25,7 @@ type CRLStatus struct {
 	Fingerprint string              `json:"fingerprint"`
 	Settings    cluster.CRLSettings `json:"settings"`
 
-	// Unconfirmed is true after a restore, a forced recovery or a time without lists. Until the last published list is imported, or a person
+	// Unconfirmed is true after a restore, a forced recovery, a rollback or a time without lists. Until the last published list is imported, or a person
 	// confirms that there is no later one, no list is signed or served.
 	Unconfirmed bool        `json:"unconfirmed"`
 	Current     *CurrentCRL `json:"current,omitempty"`
@@ -226,7 +226,7 @@ func (c CRLs) signingKey(ctx context.Context, actor cluster.Actor, slot, fingerp
 
 // Confirm records that a key has signed no later list than the one that the cluster knows.
 func (c CRLs) Confirm(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
-	confirm := &cluster.ConfirmCRL{Of: cluster.CRLRef{Slot: slot, Key: fingerprint}, Generation: c.h.State().Cluster.Generation}
+	confirm := &cluster.ConfirmCRL{Of: cluster.CRLRef{Slot: slot, Key: fingerprint}, Generation: c.h.State().Era()}
 	return c.h.Apply(ctx, confirm, actor)
 }
 

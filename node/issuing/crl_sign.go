@@ -134,6 +134,11 @@ func (c CRLs) Preview(ctx context.Context, actor cluster.Actor, slot, fingerprin
 
 // Sign signs a list with all revocations of a key, and makes it the current one. planned is the digest of a preview, or "".
 func (c CRLs) Sign(ctx context.Context, actor cluster.Actor, slot, fingerprint, planned string) (CRLPlan, error) {
+	if c.CheckRollback != nil {
+		if err := c.CheckRollback(ctx); err != nil {
+			return CRLPlan{}, fmt.Errorf("nothing was signed, because a stored backup has changes that this node lacks: %w", err)
+		}
+	}
 	d, err := c.draft(ctx, actor, slot, fingerprint)
 	if err != nil {
 		return CRLPlan{}, err

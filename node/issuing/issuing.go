@@ -22,6 +22,8 @@ type Issuing struct {
 
 	Changed func(slot, what string) // called after a key or certificate was put on a token
 
+	CheckRollback func(context.Context) error // called before a revocation list is signed; may be nil
+
 	mu sync.Mutex // serializes creation and certification, so that two users cannot take one name
 
 	cacheMu sync.Mutex

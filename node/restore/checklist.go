@@ -10,17 +10,16 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Checklist returns what is left to do after the last restore of the cluster.
+// Checklist returns what is left to do after the last restore, forced recovery or rollback.
 func (rs *Restores) Checklist() (checklist.List, error) { return rs.ChecklistFor(rs.h.Self()) }
 
 // ChecklistFor is Checklist without the slots that an actor does not see.
 func (rs *Restores) ChecklistFor(actor cluster.Actor) (checklist.List, error) {
-	s := rs.h.StateFor(actor)
-	if !checklist.Exists(s) {
-		const message = "there is no checklist: it begins when a cluster is restored from a backup"
+	l := checklist.Current(rs.h.StateFor(actor), rs.around.Modules())
+	if len(l.Items) == 0 {
+		const message = "there is no checklist: it begins when a cluster is restored from a backup, forced to continue or rolled back"
 		return checklist.List{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
 	}
-	l := checklist.Of(s, rs.around.Modules())
 	l.Uploaded = rs.HasUploaded()
 	return l, nil
 }

@@ -32,6 +32,7 @@ type Record struct {
 	Read      time.Time `json:"read"`                // when it was last read as a whole
 	Absent    bool      `json:"absent,omitempty"`    // the destination does not have it, or has other bytes
 	Failed    bool      `json:"failed,omitempty"`    // in a drill, a key could not be restored
+	Later     bool      `json:"later,omitempty"`     // when it was found, it had changes that the node lacked
 }
 
 // NewRecord describes a backup of s. written has the fingerprints of the keys in it, by slot.

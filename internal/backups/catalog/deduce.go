@@ -15,8 +15,9 @@ import (
 func Deduce(m backup.Manifest, s *cluster.State) Record {
 	r := recordOf(m)
 	began, known := timeOf(m.Audit, s)
-	if !known && m.Cluster.Generation != s.Cluster.Generation {
-		r.Index = 0 // a restore has rolled the cluster back, so this is older than any backup since
+	r.Later = len(s.Audit) > 0 && s.Lacks(PointOf(m, ""))
+	if r.Later || !known && m.Cluster.Generation != s.Cluster.Generation {
+		r.Index = 0 // a restore or a snapshot has rolled the cluster back, so this is older than any backup since
 	}
 	if known {
 		counted := map[string]int{}
@@ -38,6 +39,11 @@ func Deduce(m backup.Manifest, s *cluster.State) Record {
 	}
 	r.Partial = r.lacksKeysOf(m)
 	return r
+}
+
+// PointOf returns the place of a backup in the history of its cluster. key is the hash of its signer's key.
+func PointOf(m backup.Manifest, key string) cluster.BackupPoint {
+	return cluster.BackupPoint{ID: m.ID, Node: m.Node, Key: key, Created: m.Created, Generation: m.Cluster.Generation, Seq: m.Audit.Seq, Hash: m.Audit.Hash}
 }
 
 // timeOf returns the cluster's time of the newest audit entry in a backup, if that entry is part of the history of s.

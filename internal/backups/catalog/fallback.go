@@ -100,7 +100,7 @@ func (f Fallback) Words() string {
 	if f.Escrow {
 		text = "can be recovered from escrow, or restored"
 	}
-	if !f.Restorable() {
+	if f.BackupState() != cluster.BackupCurrent {
 		text += " with earlier names or certificates"
 	}
 	text += fmt.Sprintf(" from the backup %s (destination %s of %s, created %s)", b.File, b.Target, b.Node, b.Created.UTC().Format("2006-01-02 15:04 UTC"))
@@ -109,6 +109,9 @@ func (f Fallback) Words() string {
 		text += ", but only if you copy that file from the machine of " + b.Node
 	case b.Local:
 		text += ", which is lost if " + b.Node + " is lost"
+	}
+	if f.Cause == Unproved {
+		text += ", provided that somebody still has its recovery code and cards"
 	}
 	return text
 }

@@ -118,6 +118,7 @@ func SourceOf(s *cluster.State, slot, fingerprint, node string) (k Key, readable
 		return !local && slices.ContainsFunc(s.Backup.Runs[node], func(r cluster.BackupRun) bool { return r.Target == target && !r.Local })
 	}
 	all := newEvaluator(s, slot)
+	all.unproved = false // a restore asks for the code and the cards
 	if k = all.key(fingerprint); k.DrillFailed && k.Backup.File == "" {
 		all.lastResort = true
 		k = all.key(fingerprint)

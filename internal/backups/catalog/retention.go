@@ -33,6 +33,8 @@ func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 		case r.Absent:
 			absent++
 			keep = absent <= keepAbsent
+		case r.Later || r.ID != "" && r.ID == s.Backup.Rollback.Later.ID: // no new backup has its changes
+			keep = true
 		case r.Opens == "":
 			useless++
 			keep = useless <= keepUnopenable

@@ -46,10 +46,11 @@ const (
 	NameTaken Cause = "name-taken"    // it has vanished, and another key has its ID, or a label that they may not share
 
 	FailedDrill Cause = "drill-failed" // it has failed in a drill, and none has verified its stored backups since
+	Unproved    Cause = "unproved"     // a backup has it, but its recovery code or smart cards are in doubt since a forced recovery or rollback
 )
 
 // Causes lists them.
-var Causes = []Cause{FailedDrill, Closed, NoCode, Stays, NoWrap, NoTrial, NoRelay, NoDomain, NoCards, Vanished, NameTaken, Pending}
+var Causes = []Cause{FailedDrill, Unproved, Closed, NoCode, Stays, NoWrap, NoTrial, NoRelay, NoDomain, NoCards, Vanished, NameTaken, Pending}
 
 // A File is a stored backup.
 type File struct {
@@ -71,7 +72,8 @@ type Key struct {
 	Cause       Cause  `json:"cause,omitempty"` // why it is outdated or missing
 	Backup      File   `json:"backup,omitzero"` // the best backup that restores it; of equally good ones, the newest
 
-	DrillFailed bool `json:"drill_failed,omitempty"` // it lacks a backup because of a failed drill
+	DrillFailed     bool `json:"drill_failed,omitempty"`     // it lacks a backup because of a failed drill
+	AcceptanceEnded bool `json:"acceptance_ended,omitempty"` // it was accepted with a better backup than it has now
 
 	Since time.Time `json:"-"` // of a key that is Pending: since when a backup could have been created
 
@@ -84,6 +86,19 @@ func (k Key) Restorable() bool { return k.Status == Good || k.Status == Local }
 // Wanting reports whether the key needs another backup, or a user's decision.
 func (k Key) Wanting() bool { return k.Status == Outdated || k.Status == Missing }
 
+// BackupState returns what a person accepts by accepting the key now.
+func (k Key) BackupState() cluster.BackupState {
+	switch {
+	case k.Backup.File == "":
+		return cluster.BackupNone
+	case k.Restorable() || k.Cause == Unproved:
+		return cluster.BackupCurrent
+	case k.Backup.Local:
+		return cluster.BackupOutdatedLocal
+	}
+	return cluster.BackupOutdated
+}
+
 // Coverage is the backup status of a cluster.
 type Coverage struct {
 	Known  bool     `json:"known"`               // all nodes run a program that reports what its backups contain
@@ -94,12 +109,13 @@ type Coverage struct {
 
 	State     File     `json:"state,omitzero"`      // the backup from which to restore the cluster
 	Obstacles []string `json:"obstacles,omitempty"` // why the people or smart cards do not suffice for a restore
+	Unproved  bool     `json:"unproved,omitempty"`  // the checklist asks for the recovery code or the smart cards
 }
 
 // Complete reports whether stored backups restore all keys, guards and codes as they are now, with the people and cards that
 // there are. The backups may be on the nodes' own machines.
 func (c Coverage) Complete() bool {
-	return c.Known && (c.Guards == Good || c.Guards == Local) && len(c.Codes)+len(c.Obstacles) == 0 && !slices.ContainsFunc(c.Keys, Key.Wanting)
+	return c.Known && !c.Unproved && (c.Guards == Good || c.Guards == Local) && len(c.Codes)+len(c.Obstacles) == 0 && !slices.ContainsFunc(c.Keys, Key.Wanting)
 }
 
 // Survives reports whether the coverage is Complete with the backups on other machines alone. Codes are left out: they are of use only
@@ -123,7 +139,7 @@ func Of(s *cluster.State) Coverage { return new(Cache).Of(s) }
 
 // Of returns the coverage of a cluster.
 func (c *Cache) Of(s *cluster.State) Coverage {
-	v := Coverage{Known: s.Protocol() >= Protocol, Codes: []string{}, Keys: c.OfKeys(s)}
+	v := Coverage{Known: s.Protocol() >= Protocol, Codes: []string{}, Keys: c.OfKeys(s), Unproved: s.Backup.Unproved()}
 	opens := Opens(s)
 	access, guards := guardDigests(s)
 	v.State, v.Guards = bestState(s, guards)
@@ -179,6 +195,7 @@ type evaluator struct {
 	known      bool
 	possible   bool
 	noCards    bool
+	unproved   bool
 	lastResort bool // backups count despite failed drills
 	holders    []string
 	files      []reportedBackup // that open with the current secrets, the newest first
@@ -191,8 +208,8 @@ type reportedBackup struct {
 
 func newEvaluator(s *cluster.State, slot string) evaluator {
 	j := evaluator{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
-	j.noCards = s.Backup.Cards.Lacking() > 0
-	for _, b := range s.UsableBackups(slot) {
+	j.noCards, j.unproved = s.Backup.Cards.Lacking() > 0, s.Backup.Unproved()
+	for _, b := range s.CurrentBackups(slot) {
 		for _, f := range b.Files {
 			j.files = append(j.files, reportedBackup{b.Node, f})
 		}
@@ -246,9 +263,12 @@ func (j evaluator) evaluate(s *keySummary) Key {
 		}
 	}
 	k.DrillFailed = failed && k.Wanting()
-	_, accepted := j.s.Acceptance(j.slot, fp)
+	a, accepted := j.s.Acceptance(j.slot, fp)
+	k.AcceptanceEnded = accepted && !a.Covers(k.BackupState())
 	switch {
-	case accepted && k.Wanting():
+	case j.unproved && k.Restorable():
+		k.Status, k.Cause = Missing, Unproved
+	case accepted && !k.AcceptanceEnded && k.Wanting():
 		k.Status = Accepted
 	case !j.known && j.s.Backup.Code.Digest() != "":
 		k.Status = Unknown

@@ -1,4 +1,4 @@
-// Package checklist derives from the replicated state what is left to do after a cluster was restored from a backup.
+// Package checklist derives from the replicated state what is left to do after a restore, a forced recovery or a rollback.
 package checklist
 
 import (
@@ -18,7 +18,7 @@ const (
 	Dismissed State = "dismissed"
 )
 
-// A List is the checklist of the last restore.
+// A List is the checklist of the last restore, forced recovery or rollback. The fields on the restore are empty if there was none.
 type List struct {
 	Restored time.Time `json:"restored"`
 	By       string    `json:"by"`
@@ -29,11 +29,13 @@ type List struct {
 	Uploaded bool      `json:"uploaded"` // the node that answers has kept the file
 	Open     int       `json:"open"`     // number of open items
 	Items    []Item    `json:"items"`
+
+	Recovered time.Time `json:"recovered,omitzero"` // when a recovery was forced or a rollback was found
 }
 
 // An Item is one step of the checklist.
 type Item struct {
-	Name       string              `json:"name"` // "modules", "slots", "keys", "accounts", "clients", "nodes", "owner" or "backup"
+	Name       string              `json:"name"` // "modules", "slots", "keys", "accounts", "clients", "nodes", "owner", "backup", "changes", "code", "cards" or "people"
 	Title      string              `json:"title"`
 	State      State               `json:"state"`
 	Summary    string              `json:"summary"`
@@ -69,7 +71,9 @@ const (
 	Join         Need = "join"
 	Distribute   Need = "distribute-owner"
 	BackUp       Need = "back-up"
-	Wait         Need = "wait" // for other items
+	EnterCode    Need = "enter-code"
+	Check        Need = "check" // a person checks it, and dismisses the item
+	Wait         Need = "wait"  // for other items
 )
 
 // A rule derives one item.
@@ -98,7 +102,7 @@ func Of(s *cluster.State, running []string) List {
 	f := inputs{s: s, after: s.Backup.After, running: running}
 	l := List{Restored: f.after.Time, By: f.after.By, Backup: f.after.Backup, From: f.after.From, Made: f.after.Made, Finished: f.after.Finished}
 	for _, r := range rules {
-		item := Item{Name: r.name, Title: r.title, State: Done, Summary: r.done, Left: []Task{}, Dismissals: f.dismissals(r.name)}
+		item := Item{Name: r.name, Title: r.title, State: Done, Summary: r.done, Left: []Task{}, Dismissals: dismissalsOf(f.after.Dismissed, r.name)}
 		var tasks []Task
 		var summary string
 		if s.Unfinished() {
@@ -139,11 +143,11 @@ type inputs struct {
 	running []string
 }
 
-func (f inputs) dismissals(item string) []cluster.Dismissal {
-	return slices.DeleteFunc(slices.Clone(f.after.Dismissed), func(d cluster.Dismissal) bool { return d.Item != item })
+func dismissalsOf(all []cluster.Dismissal, item string) []cluster.Dismissal {
+	return slices.DeleteFunc(slices.Clone(all), func(d cluster.Dismissal) bool { return d.Item != item })
 }
 
 // dismissed reports whether an item is dismissed as a whole, which keys never are.
 func (f inputs) dismissed(item string) bool {
-	return item != cluster.ItemKeys && len(f.dismissals(item)) > 0
+	return item != cluster.ItemKeys && len(dismissalsOf(f.after.Dismissed, item)) > 0
 }

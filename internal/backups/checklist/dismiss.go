@@ -11,7 +11,7 @@ import (
 
 // A Dismissal is a request to close an item without completing it.
 type Dismissal struct {
-	Item   string `json:"item"`           // "modules", "slots", "keys", "accounts", "clients", "nodes", "owner" or "backup"; required
+	Item   string `json:"item"`           // "modules", "slots", "keys", "accounts", "clients", "nodes", "owner", "backup", "changes", "cards" or "people"; required
 	Keys   []Key  `json:"keys,omitempty"` // the keys to dismiss; required for the item cluster.ItemKeys, and refused for others
 	Reason string `json:"reason"`         // why, for the audit log; required
 }
@@ -31,8 +31,8 @@ func (l List) Commands(d Dismissal) (commands []*cluster.DismissItem, err error)
 	switch {
 	case item.Name == "":
 		var names []string
-		for _, r := range rules {
-			names = append(names, r.name)
+		for _, i := range l.Items {
+			names = append(names, i.Name)
 		}
 		return nil, acts.Refuse("the checklist has no item %q: choose one of %s", acts.Clipped(d.Item), strings.Join(names, ", "))
 	case item.State != Open:

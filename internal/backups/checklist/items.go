@@ -201,6 +201,9 @@ func (f inputs) backup() (tasks []Task, summary string) {
 	if c.Complete() {
 		return nil, ""
 	}
+	if c.Unproved {
+		return []Task{{Name: "Recovery code and smart cards", Need: Wait, Text: "Finish these items first."}}, "No backup counts yet."
+	}
 	if c.Guards != catalog.Good && c.Guards != catalog.Local {
 		tasks = append(tasks, Task{Name: "Accounts and settings", Need: BackUp, Text: "No stored backup has them as they are now."})
 	}
@@ -227,6 +230,8 @@ func (f inputs) backup() (tasks []Task, summary string) {
 
 // Locate adds the restore plan of the lost cluster to the keys in the backup that was uploaded. from is the node that created it.
 func Locate(lost *cluster.State, from string, uploaded []cluster.FoundKey) []cluster.FoundKey {
+	lost = new(*lost)
+	lost.Backup.Recheck = cluster.Recheck{} // the recovery code has just opened a backup
 	at := map[[2]string]int{}
 	for i, k := range uploaded {
 		at[[2]string{k.Slot, k.Fingerprint}] = i

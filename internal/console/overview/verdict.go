@@ -138,6 +138,8 @@ func (s *survey) backupVerdict() words.Mark {
 		return mark(warn, "There are no backups.")
 	case !c.Known:
 		return mark(mute, "It is not known what the backups contain.")
+	case c.Unproved:
+		return mark(warn, "The recovery code or smart cards for backups must be checked.")
 	case n[catalog.Missing] > 0:
 		return mark(warn, keysAre(n[catalog.Missing])+" in no backup.")
 	case n[catalog.Outdated] > 0:
@@ -302,6 +304,8 @@ func (s *survey) backupTile() Tile {
 	switch {
 	case s.backups.Coverage.Restoring:
 		t.Mark = mark(warn, "Restore not finished")
+	case s.backups.Coverage.Unproved:
+		t.Mark = mark(warn, "Code or cards not checked")
 	case len(s.backups.Coverage.Obstacles) > 0:
 		t.Mark = mark(warn, "Cannot be restored today")
 	case s.backups.Code != nil && s.backups.Coverage.Known && !s.backups.Coverage.Complete:

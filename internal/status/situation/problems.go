@@ -37,7 +37,7 @@ func byUrgency(a, b Problem) int { return rank(a.Severity) - rank(b.Severity) }
 
 // detectors find the problems of a member. Problems of the same severity are listed in this order.
 var detectors = []func(*Situation) []Problem{
-	(*Situation).Obstacles, (*Situation).cloneProblems,
+	(*Situation).Obstacles, (*Situation).cloneProblems, (*Situation).recheckProblems,
 	(*Situation).quorumProblems, (*Situation).theftProblems, (*Situation).restoreProblems, (*Situation).vanishedProblems, (*Situation).tokenProblems,
 	(*Situation).reportProblems, (*Situation).slotProblems, (*Situation).custodyProblems, (*Situation).LimitProblems,
 	(*Situation).admissionProblems, (*Situation).domainProblems,

@@ -140,6 +140,8 @@ func backupCauses(status catalog.Status) func(causeIndex, Problem) []problemKey 
 			case catalog.Vanished:
 			case catalog.FailedDrill:
 				lists = append(lists, []problemKey{{kind: drillFailed}})
+			case catalog.Unproved:
+				lists = append(lists, []problemKey{{kind: recoveryUnchecked}})
 			case catalog.NoCode:
 				lists = append(lists, []problemKey{{kind: codeOutdated}})
 			default:
@@ -302,7 +304,7 @@ func drillPassed(v *Situation, _ Identity) bool {
 	return d != nil && v.Now.Sub(d.Time).Abs() < catalog.DrillInterval
 }
 
-var restoreUnfinished = define(Kind{Code: "restore_unfinished", severity: Warn, link: link{paths.Checklist, "Open checklist"},
+var restoreUnfinished = define(Kind{Code: "restore_unfinished", severity: Warn, link: openChecklist,
 	Says: "The restore is not finished."})
 
 // restoreProblems returns one problem for all open items of the checklist after a restore.

@@ -177,6 +177,7 @@ var actWords = map[string]string{
 	"keys.confirm-loss":    "Loss of keys confirmed",
 	"destruction.withdraw": "Order to destroy a key withdrawn",
 	"destructions.forget":  "Old orders to destroy keys forgotten",
+	"backup.rollback":      "Rollback found",
 	"backup.tested":        "Keys of a drill recorded",
 	"key.purpose":          "Purpose of a key changed",
 	"card.refused":         "Answer of a smart card refused",

@@ -419,6 +419,7 @@ var backupAdvice = map[catalog.Cause]string{
 	catalog.NoRelay: "The HSM wraps keys only with RSA, and the node's admin token refuses RSA-OAEP with SHA-256. " +
 		"Allow that mechanism there and create a backup, or copy the key to another node.",
 	catalog.NoDomain:  "Only the previous recovery code or smart cards open the key domain of the slot. Relock it; then a backup follows automatically.",
+	catalog.Unproved:  "After a forced recovery or a rollback, backups count only once the recovery code and any smart cards are checked. See the checklist.",
 	catalog.NoCards:   "Too few smart cards are left to open backups. A security officer must choose the cards again; then activate each closed slot once.",
 	catalog.NameTaken: "The key has vanished, and another one has its ID, or a label that they may not share. Rename that one before a restore, or confirm the loss.",
 	catalog.Vanished:  "No node has the key any more. Its page says whether it can be restored. If not, confirm its loss.",

@@ -1,0 +1,38 @@
+package situation
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+var (
+	openChecklist = link{paths.Checklist, "Open checklist"}
+
+	rolledBack = define(Kind{Code: "rolled_back", severity: Bad, link: openChecklist,
+		Says: "The cluster was rolled back: a stored backup has changes that it lacks.",
+		remedy: "Revoked clients and removed accounts may work again, and each revocation list needs a decision. " +
+			`Keep that backup, and work through "keyferry backup checklist".`})
+	recoveryUnchecked = define(Kind{Code: "recovery_unchecked", severity: Warn, Plain: true, link: openChecklist,
+		Says:   "The checks after a forced recovery or a rollback are not finished.",
+		remedy: `Work through "keyferry backup checklist".`})
+)
+
+// recheckProblems reports the open items after a forced recovery or a rollback.
+func (v *Situation) recheckProblems() (list []Problem) {
+	p, open := recoveryUnchecked.problem("", ""), false
+	for _, item := range checklist.Rechecks(v.State) {
+		switch {
+		case item.State != checklist.Open:
+		case item.Name == cluster.ItemChanges:
+			list = append(list, rolledBack.problem("", "").
+				withText("The cluster was rolled back: the backup %s has changes that it lacks.", v.State.Backup.Rollback.Later.File))
+		default:
+			p, open = p.addRemedy("%s", item.Summary), true
+		}
+	}
+	if open {
+		list = append(list, p)
+	}
+	return list
+}

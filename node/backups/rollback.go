@@ -1,0 +1,101 @@
+package backups
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+const (
+	maxSuspects     = 3                // how many files on a server are downloaded to look for a rollback
+	rollbackTimeout = 10 * time.Second // for CheckRollback
+)
+
+// A fileID distinguishes a complete file from one that was still being copied.
+type fileID struct {
+	name string
+	size int64
+}
+
+// CheckRollback looks for a later backup now, and tells the cluster. A snapshot can resume with a revocation list that is due before
+// the next survey. Destinations that do not answer are left out, so that they cannot prevent a revocation.
+func (b *Backups) CheckRollback(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, rollbackTimeout)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, t := range b.all() {
+		b.mu.Lock()
+		answers := t.run.Unlisted == ""
+		b.mu.Unlock()
+		if answers {
+			all.Go(func() {
+				if files, err := t.list(limited); err == nil {
+					b.findLater(limited, t, files)
+				}
+			})
+		}
+	}
+	all.Wait()
+	if report := b.rollbackReport(b.h.State()); report != nil {
+		return b.h.Apply(ctx, report, b.h.Self())
+	}
+	return nil
+}
+
+// findLater verifies files that may reveal a rollback, until one does.
+func (b *Backups) findLater(ctx context.Context, t *target, files []File) {
+	s := b.h.State()
+	for _, file := range b.suspects(s, t, files) {
+		id := fileID{file.Name, file.Size}
+		if _, read := t.points.Load(id); read {
+			continue
+		}
+		f, err := b.read(ctx, t, file.Name)
+		if err != nil { // the next survey tries again
+			continue
+		}
+		var p cluster.BackupPoint
+		if f != nil && f.Manifest.Cluster.ID == s.Cluster.ID {
+			p = catalog.PointOf(f.Manifest, cluster.KeyHash(f.Identity))
+			p.File = acts.Line(t.Name + "/" + file.Name)
+		}
+		if t.points.Store(id, p); s.Reveals(p) {
+			return
+		}
+	}
+}
+
+// suspects returns the files that are worth verifying, the newest first. The listing of a directory has their manifests. That of a
+// server has only names, so there they are the last backups of this node that it does not remember.
+func (b *Backups) suspects(s *cluster.State, t *target, files []File) []File {
+	files = slices.SortedFunc(slices.Values(files), newestFirst)
+	if _, near := t.directory(); near {
+		return slices.DeleteFunc(files, func(f File) bool {
+			return f.Manifest.Cluster.ID != s.Cluster.ID || !s.Reveals(catalog.PointOf(f.Manifest, s.Nodes[f.Manifest.Node].Key))
+		})
+	}
+	prefix, records := backup.FilePrefix(s.Cluster.Name, b.h.Name()), b.catalog.get().At(t.Name)
+	files = slices.DeleteFunc(files, func(f File) bool {
+		return !strings.HasPrefix(f.Name, prefix) || slices.ContainsFunc(records, func(r catalog.Record) bool { return r.File == f.Name && !r.Later })
+	})
+	return files[:min(len(files), maxSuspects)]
+}
+
+// rollbackReport returns the report of the newest verified backup that reveals a rollback, or nil.
+func (b *Backups) rollbackReport(s *cluster.State) (report *cluster.ReportRollback) {
+	for _, t := range b.all() {
+		for _, value := range t.points.Range {
+			if p := value.(cluster.BackupPoint); s.Reveals(p) && (report == nil || p.Created.After(report.Later.Created)) {
+				report = &cluster.ReportRollback{Later: p}
+			}
+		}
+	}
+	return report
+}
