@@ -48,6 +48,7 @@ var outOfScope = map[string]string{
 	"seat.put Seat.Node": "the sender", "package.receipt Receipt.Node": "the sender", "escrow.put Escrowed.Node": "the sender",
 	"backup.drilled Drill.Node": "the sender", "certificate.keep Record.Node": "the sender", "certificate.order Order.Node": "the sender",
 	"destination.set Destination.Saved.Node": "the sender", "recipient.set Recipient.Saved.Node": "the sender",
+	"backup.rollback Later.Node": "the signer of a backup", "backup.rollback Later.Key": "an identity",
 	"seat.put Officer.Key": "a wrapped PIN", "seat.carry Officer.Key": "likewise", "seat.carry Domain.Node": "it may have left",
 }
 

@@ -64,4 +64,7 @@ func TestLostMajority(t *testing.T) {
 		t.Error(err)
 	}
 	b.get("/audit").wants(t, http.StatusOK, "Node forced to continue without a majority")
+	b.get("/alerts").wants(t, http.StatusOK, "The checks after a forced recovery")
+	b.get("/backups/checklist").wants(t, http.StatusOK, "A recovery was forced", "Accounts and roles")
+	b.follow(b.post("/backups/checklist", "item", "people", "reason", "all are right")).wants(t, http.StatusOK, "The recovery is finished")
 }

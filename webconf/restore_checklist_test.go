@@ -13,6 +13,9 @@ import (
 
 // checklistPages show the checklist with each item open, with dismissals, and finished.
 func checklistPages(v *situation.Situation, text string) (list []page) {
+	rolledBack, items := *v.State, []string{cluster.ItemChanges, cluster.ItemCode, cluster.ItemCards, cluster.ItemPeople}
+	rolledBack.Backup.Recheck, rolledBack.Backup.Rollback.Later.File = cluster.Recheck{Time: v.Now, Items: items, Open: items}, text
+	list = append(list, checklistPageOf(newChecklistView(v, checklist.Current(&rolledBack, nil), "AB:CD"), nil))
 	after := cluster.Restored{Time: v.Now, By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}, Nodes: append(v.Names(), text), NewOwner: true,
 		Slots: map[string]cluster.LostSlot{text: {Label: text, Mode: cluster.Manual, Module: text, Keys: map[string]cluster.LostKey{
 			"a": {Label: text, Uploaded: true}, "b": {Label: text, Stored: "nas/" + text}, "c": {Bound: true}, "d": {}}}}}
