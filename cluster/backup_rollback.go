@@ -31,9 +31,9 @@ type Rollback struct {
 // Era identifies a part of the history in which the cluster has lost no change. A restore, a forced recovery or a rollback ends it.
 func (s *State) Era() string { return s.Cluster.Generation + s.Backup.Rollback.Later.ID }
 
-// Lacks reports whether a backup of this cluster has changes that s does not have, and that no restore or forced recovery has given
+// LacksChangesOf reports whether a backup of this cluster has changes that s does not have, and that no restore or forced recovery has given
 // up. That is also true on a node that is only behind.
-func (s *State) Lacks(p BackupPoint) bool {
+func (s *State) LacksChangesOf(p BackupPoint) bool {
 	s = s.Whole()
 	if p.Generation != s.Cluster.Generation { // a snapshot can be from before a forced recovery
 		givenUp := func(f Forced) bool { return f.Generation == p.Generation || !p.Created.After(f.Time) }
@@ -48,7 +48,7 @@ func (s *State) Reveals(p BackupPoint) bool {
 	n, member := s.Nodes[p.Node]
 	last := s.Backup.Rollback
 	recorded := p.Hash == last.Later.Hash || !p.Created.After(last.Time) || !p.Created.After(last.Later.Created)
-	return s.Protocol() >= protocolRecheck && member && n.Admits(p.Key) && !recorded && s.Lacks(p)
+	return s.Protocol() >= protocolRecheck && member && n.Admits(p.Key) && !recorded && s.LacksChangesOf(p)
 }
 
 // ReportRollback is a node's report of a verified backup that has changes which the node lacks.

@@ -15,7 +15,7 @@ import (
 func Deduce(m backup.Manifest, s *cluster.State) Record {
 	r := recordOf(m)
 	began, known := timeOf(m.Audit, s)
-	r.Later = len(s.Audit) > 0 && s.Lacks(PointOf(m, ""))
+	r.Later = len(s.Audit) > 0 && s.LacksChangesOf(PointOf(m, ""))
 	if r.Later || !known && m.Cluster.Generation != s.Cluster.Generation {
 		r.Index = 0 // a restore or a snapshot has rolled the cluster back, so this is older than any backup since
 	}
