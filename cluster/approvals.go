@@ -270,7 +270,7 @@ func (c *RequestApproval) describe() (string, string) {
 
 func (c *RequestApproval) validate() error {
 	most := maxApprovalData
-	if c.Command == kindBeginAct {
+	if c.Command == kindBeginAct || c.Command == new(CarrySeat).Kind() { // that has 5 kB for each custodian
 		most = maxApprovalAct
 	}
 	if len(c.Data) > most {

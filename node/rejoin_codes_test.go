@@ -21,7 +21,8 @@ import (
 func shareWithTwo(t *testing.T, m *Member, label string) {
 	t.Helper()
 	generation := m.State().Slots[label].NextGeneration()
-	if err := m.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: label, Threshold: 2, Holders: []string{"anna", "bert"}, Nodes: []string{m.Name()}}); err != nil {
+	if err := m.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: label, Threshold: 2, Holders: []string{"anna", "bert"},
+		Nodes: []string{m.Name()}}); err != nil {
 		t.Fatal(err)
 	}
 	together(t, func() bool { return shared(m, []*Member{m}, label, generation) }, func() { come(t, m, "anna"); come(t, m, "bert") })
@@ -128,7 +129,8 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	for _, c := range []struct {
 		file []byte
 		want string
-	}{{first, "not tried again"}, {second, "tried once"}, {second, "not tried again"}, {backupOf(t, m), "no other"}, {backupOf(t, members[0]), "only in its own"}} {
+	}{{first, "not tried again"}, {second, "tried once"}, {second, "not tried again"},
+		{backupOf(t, m), "no other"}, {backupOf(t, members[0]), "only in its own"}} {
 		if err := restore(c.file, "ca"); !acts.IsRefusal(err) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("want %q: %v", c.want, err)
 		}
