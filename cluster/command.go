@@ -272,7 +272,7 @@ func (s *State) next(index uint64, e *entry) (*State, error) {
 		err = next.passPolicies(e.command, m)
 	}
 	if err == nil {
-		err = next.run(e.command, m)
+		err = next.run(s, e.command, m)
 	}
 	if err != nil {
 		next = *s

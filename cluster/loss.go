@@ -99,9 +99,8 @@ func summarizeLosses(losses []loss) (digest string, final int) {
 // lossID has two parts, so that a new backup does not end a confirmation.
 func lossID(digest string, final int) string { return digest + "-" + strconv.Itoa(final) }
 
-// run applies a command to s, and refuses a loss that nobody has named.
-func (s *State) run(cmd Command, m Meta) error {
-	before := *s
+// run applies a command to s, which is a copy of before, and refuses a loss that nobody has named.
+func (s *State) run(before *State, cmd Command, m Meta) error {
 	if err := cmd.apply(s, m); err != nil {
 		return err
 	}

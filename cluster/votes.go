@@ -225,7 +225,7 @@ func (s *State) carryOut(trial *State, a Approval, cmd Command, m Meta) error {
 	if err := s.authorize(cmd, m); err != nil {
 		return err
 	}
-	return trial.run(cmd, m)
+	return trial.run(s, cmd, m)
 }
 
 // Reject ends a request. It takes one person who could have approved it.
