@@ -1,0 +1,56 @@
+package backups
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/nodetest"
+)
+
+type fixedReplica struct {
+	acts.Replica
+	s *cluster.State
+}
+
+func (r fixedReplica) State() *cluster.State { return r.s }
+
+func TestLaterBackupIsFound(t *testing.T) {
+	content, err := os.ReadFile("../../testdata/protocol5/backup.tar")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, err := backup.Read(bytes.NewReader(content), int64(len(content)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, h, dir, signer := f.Manifest, nodetest.Host(t), t.TempDir(), cluster.KeyHash(f.Identity)
+	if err := os.Mkdir(filepath.Join(dir, "packages"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		cluster, key string
+		found        bool
+	}{{"another", signer, false}, {m.Cluster.ID, "another", false}, {m.Cluster.ID, signer, true}} {
+		// The SFTP server in memory lets only one connection download a file, so each case gets its own.
+		targets := map[string]Target{"nas": {Directory: t.TempDir()}, "s3": s3Settings(t, new(fault), nil), "sftp": sftpSettings(t, new(fault), nil)}
+		for name, target := range targets {
+			target.Name = name
+			if err := newPlace(t, target).Put(t.Context(), bytes.NewReader(content), int64(len(content)), m); err != nil {
+				t.Fatal(err)
+			}
+			s := &cluster.State{Nodes: map[string]cluster.Node{m.Node: {Key: c.key, Protocol: cluster.Protocol}}}
+			s.Cluster.ID, s.Cluster.Name, s.Cluster.Generation = c.cluster, m.Cluster.Name, m.Cluster.Generation
+			early := *h
+			early.Node, early.Cluster = m.Node, fixedReplica{h.Cluster, s}
+			b := New(&early, Around{Dir: dir, Targets: []Target{target}})
+			if !b.survey(t.Context(), b.all()[0]) || (b.rollbackReport(s) != nil) != c.found {
+				t.Errorf("%s, %+v: %+v", name, c, b.rollbackReport(s))
+			}
+		}
+	}
+}
