@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 )
 
 // An action is something that a person, a client or another program does.
@@ -44,7 +45,8 @@ var actions []action
 
 func init() {
 	actions = slices.Concat(keyActions, programActions, clientActions, replicaActions, grantActions(), purposeActions(), slotActions,
-		peopleActions, teamActions, tokenActions, backupActions, outboundActions, nodeActions(), machineActions(), domainActions, crlActions, wholeActions())
+		peopleActions, teamActions, tokenActions, backupActions, outboundActions, nodeActions(), machineActions(), domainActions, crlActions,
+		custodianActions, cardActions, escrowActions, returnActions(), wholeActions())
 }
 
 func actionNamed(name string) *action {
@@ -63,6 +65,9 @@ func (w *world) resolve(s step) (target, bool) {
 	if t.k != nil {
 		t.slot = t.k.slot
 	}
+	if t.m != nil && t.m.failed(t.slot) && s.action != "repair-token" && s.action != "remove-slot" {
+		return t, false
+	}
 	return t, w.fits(t) && (a.when == nil || a.when(w, t))
 }
 
@@ -70,16 +75,16 @@ var errSkipped = errors.New("the step is not possible now")
 
 // do carries out a step, and waits until the cluster has settled. The promises also hold after a refusal.
 func (w *world) do(s step) error {
-	t, possible := w.resolve(s)
-	if !possible {
+	targets := w.targets(s)
+	if len(targets) == 0 {
 		return errSkipped
 	}
 	w.note("# %s", s)
-	err := actionNamed(s.action).run(w, t)
+	err := w.together(actionNamed(s.action), targets)
 	if err != nil && !refused(err) {
 		return err
 	}
-	return cmp.Or(w.check(t), err)
+	return cmp.Or(w.check(targets[0]), err)
 }
 
 // check waits until the cluster has settled after a step, and tries who has access.
@@ -133,13 +138,21 @@ func (w *world) candidates(a action, fresh int) (list []step) {
 type chooser struct {
 	random  *rand.Rand
 	weights []int // for each action
+
+	theme  []string // empty for a history without one
+	slot   string
+	chosen map[string]int // how often, by action of the theme
 }
 
 func newChooser(seed uint64) *chooser {
-	c := &chooser{random: rand.New(rand.NewPCG(seed, 0))}
+	c := &chooser{random: rand.New(rand.NewPCG(seed, 0)), chosen: map[string]int{}}
+	n := int(seed % 10)
+	if n < len(themes) {
+		c.theme, c.slot = strings.Fields(themes[n]), slotNames[min(1, c.random.IntN(4))] // only the second has generated codes and a domain
+	}
 	for _, a := range actions {
 		factor := []int{0, 1, 1, 3}[c.random.IntN(4)]
-		if seed%2 == 0 && aboutAccess(a) {
+		if n > len(themes) && aboutAccess(a) {
 			factor = 4 + 2*factor
 		}
 		c.weights = append(c.weights, a.weight*factor)
@@ -147,7 +160,7 @@ func newChooser(seed uint64) *chooser {
 	return c
 }
 
-// aboutAccess reports whether even seeds favor an action. Faults of access need several such steps, and few others.
+// aboutAccess reports whether seeds that end in 8 or 9 favor an action. Faults of access need several such steps, and few others.
 func aboutAccess(a action) bool {
 	others := []string{"client-create", "import-certificate", "stop-node", "force-lagging-node", "declare-stolen", "set-role", "create-token"}
 	return slices.Contains(others, a.name) ||
@@ -156,6 +169,11 @@ func aboutAccess(a action) bool {
 
 // next returns the step with a number. The first ones create keys.
 func (c *chooser) next(w *world, number int) step {
+	if number > 2 && c.random.IntN(6) > 0 {
+		if s, found := c.themed(w, number); found {
+			return s
+		}
+	}
 	chosen, total := step{action: "mend", fresh: number}, 0
 	for i, a := range actions {
 		weight := c.weights[i]
@@ -167,7 +185,7 @@ func (c *chooser) next(w *world, number int) step {
 		}
 		if list := w.candidates(a, number); len(list) > 0 && weight > 0 {
 			if total += weight; c.random.IntN(total) < weight {
-				chosen = list[c.random.IntN(len(list))]
+				chosen = c.pick(w, list)
 			}
 		}
 	}

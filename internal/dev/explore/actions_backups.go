@@ -23,12 +23,14 @@ var backupActions = []action{
 			return unthrottled(routineRounds+1)(w, t) && len(w.policies) == 0 && !w.routine &&
 				w.find(func(k *key) bool { return len(k.files) > 0 && !k.usable() && k.end != byPerson }) != nil
 		}},
+	{name: "delete-backups", weight: 1, run: (*world).deleteBackups,
+		when: func(w *world, t target) bool { return hasBackups(w, t) && w.allRunning() && !w.nodeLost }},
 	{name: "download-backup", weight: 3, takes: aNode, ops: "DownloadBackup", run: (*world).downloadBackup},
 	{name: "replace-recovery-code", weight: 2, takes: aNode, ops: "CreateRecoveryCode ConfirmRecoveryCode", run: (*world).replaceRecoveryCode},
 	{name: "drill", weight: 4, takes: aNode, hows: append([]string{"all", "all"}, slotNames...), ops: "StartDrill", when: hasBackups, run: (*world).drill},
 	{name: "fail-drill", weight: 2, takes: seatOfKey, ops: "StartDrill", run: (*world).failDrill,
 		when: func(w *world, t target) bool {
-			return isCurrent(w, t) && t.k.kind != fixed && len(w.running()) == len(w.members) && unthrottled(4)(w, t)
+			return isCurrent(w, t) && !t.k.stays() && len(w.running()) == len(w.members) && unthrottled(4)(w, t)
 		}},
 	{name: "restore-key", weight: 10, takes: seatOfKey, ops: "OpenBackup RestoreBackupKeys", run: (*world).restoreKey,
 		when: func(w *world, t target) bool {
@@ -73,7 +75,9 @@ type backups struct {
 
 func (w *world) createRecoveryCode(m *machine, flags ...string) error {
 	args := append([]string{"backup", "code"}, flags...)
-	code, err := w.withApprovals(m, "backup.code", func() (string, error) { return w.typeBack(m, args) })
+	code, err := w.withApprovals(m, "backup.code", func() (string, error) {
+		return w.accepting(args, func(args []string) (string, error) { return w.typeBack(m, args) })
+	})
 	if err == nil {
 		w.code, w.codes = code, append([]string{code}, w.codes...)
 	}
@@ -117,13 +121,42 @@ func (w *world) replaceRecoveryCode(t target) error {
 	if err := w.createRecoveryCode(t.m, "--replace"); err != nil {
 		return err
 	}
-	if err := w.relockDomain(t.m, previous); err != nil {
+	return w.afterNewLock(t.m, previous)
+}
+
+// afterNewLock follows a new recovery code or card.
+func (w *world) afterNewLock(m *machine, previous string) error {
+	if err := w.relockDomain(m, previous); err != nil {
 		return err
 	}
 	for _, k := range w.keys {
 		k.tested, k.opened, k.missed = false, false, false
 	}
-	return w.checkLastDrill(t.m)
+	return w.checkLastDrill(m)
+}
+
+// deleteBackups empties the destination, as a rule of the storage can. Nodes notice that with their next backup.
+func (w *world) deleteBackups(target) error {
+	w.note("All files in nas are deleted.")
+	for _, name := range w.storedFiles() {
+		if err := os.RemoveAll(filepath.Join(w.nas, name)); err != nil {
+			return err
+		}
+	}
+	if err := w.backUp(w.members...); err != nil {
+		return fmt.Errorf("a backup after the deletion: %v", err)
+	}
+	return w.eventually(func() error {
+		var v view
+		err := w.first().get("/backups/coverage", &v.saved)
+		for _, k := range w.keys {
+			k.files = nil
+			if file := v.backup(k).Backup.File; file != "" && !slices.Contains(w.storedFiles(), file) {
+				return w.broken(restoreFails, "the backup of %s is %s, which is gone", k, file)
+			}
+		}
+		return err
+	})
 }
 
 func (w *world) backUp(machines ...*machine) error {
@@ -279,7 +312,7 @@ func (w *world) drill(t target) error {
 		args = []string{"--slot", t.how}
 	}
 	_, failed := w.runDrill(t.m, args...)
-	if k := w.find(func(k *key) bool { return k.usable() && k.kind != fixed }); refused(failed) && t.how == "all" && b.Coverage.Survives && k != nil {
+	if k := w.find(func(k *key) bool { return k.usable() && !k.stays() }); refused(failed) && t.how == "all" && b.Coverage.Survives && k != nil {
 		return w.broken(drillWrong, "%v", failed)
 	}
 	if failed != nil {
@@ -373,7 +406,7 @@ func (w *world) recordDrilled(fingerprint, result string, inSlot bool) {
 	w.drillMissed = w.drillMissed || !verified
 	if k := w.find(func(k *key) bool { return k.fingerprint == fingerprint }); k != nil {
 		k.tested, k.opened = k.tested || verified && inSlot, k.opened || verified
-		k.missed = k.missed || result == "missing" && k.kind != fixed && k.expected() // a destroyed key needs no backup
+		k.missed = k.missed || result == "missing" && !k.stays() && k.expected() // a destroyed key needs no backup
 	}
 }
 
@@ -436,7 +469,7 @@ func (w *world) restoreWith(t target, code string, args ...string) (came []*key,
 		if k.slot != t.slot || !after.has(k) || t.m.holds(k) {
 			continue
 		}
-		if k.ordered && !slices.Contains(args, "--destroyed") {
+		if k.ordered && args[0] != "escrow" && !slices.Contains(args, "--destroyed") {
 			return nil, w.broken(notDestroyed, "%s was restored without --destroyed", k)
 		}
 		if k.revive(); k.use == "other" && k.wasCA {

@@ -54,7 +54,11 @@ func (w *world) relockDomain(m *machine, previous string) error {
 	if err := w.awaitAlert(m, "domain_locked"); err != nil {
 		return err
 	}
-	return w.ceremony(m, "relock", w.code+"\n"+previous)
+	input := w.code
+	if previous != w.code {
+		input += "\n" + previous
+	}
+	return w.ceremony(m, "relock", input)
 }
 
 func (w *world) replaceDomain(t target) error {
@@ -92,7 +96,7 @@ func (w *world) checkDomain(v *view) error {
 			case !has || k.slot != at.slot || k.kind == symmetric: // domains do not protect it
 			case w.inDomain(k.slot) && h.taken:
 				return w.broken(keyTaken, "%s on %s", k, at.node)
-			case !w.inDomain(k.slot) && k.kind != fixed && !h.taken:
+			case !w.inDomain(k.slot) && !k.stays() && !h.taken:
 				return w.broken(notSettled, "the explorer cannot take %s on %s, which nothing protects", k, at.node)
 			}
 		}

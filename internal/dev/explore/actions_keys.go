@@ -28,11 +28,9 @@ var keyActions = []action{
 	{name: "import-certificate", weight: 5, takes: seatOfKey, hows: append([]string{"chain", "chain"}, profiles...), ops: "ImportCertificate",
 		when: isCurrent, run: (*world).importCertificate},
 	{name: "accept-key", weight: 3, takes: seatOfKey, ops: "AcceptKey",
-		when: func(w *world, t target) bool {
-			r, _ := w.last.row(t.k)
-			return t.k.usable() && t.k.kind == fixed && r.Accepted == nil
-		},
+		when: func(w *world, t target) bool { return w.needsAcceptance(w.last, t.k) },
 		run: func(w *world, t target) error {
+			t.k.waived = w.last.backup(t.k).Backup.File == ""
 			return w.onKey(t, "", "accept", "--reason", "it has a backup of the vendor")
 		}},
 	{name: "remove-key", weight: 3, takes: seatOfKey, ops: "RemoveKey", run: (*world).removeKey,
@@ -61,6 +59,12 @@ var keyActions = []action{
 }
 
 func isCurrent(w *world, t target) bool { return w.current(t.m, t.k) }
+
+// needsAcceptance reports whether a node or the backups lack a key that cannot be copied.
+func (w *world) needsAcceptance(v *view, k *key) bool {
+	r, _ := v.row(k)
+	return k.usable() && k.stays() && (r.Accepted == nil || v.backup(k).Ended) && (v.backup(k).Status != "backed-up" || len(w.holders(k)) < len(w.members))
+}
 
 // fewKeys keeps the number of keys small, so that many steps concern the same one.
 func (w *world) fewKeys() bool {

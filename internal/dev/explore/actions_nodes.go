@@ -37,16 +37,18 @@ func nodeActions() []action {
 }
 
 func forcible(w *world, t target) bool {
-	return t.m != nil && len(w.members) > 1 && len(t.m.seats) == len(slotNames)
+	return t.m != nil && len(w.members) > 1 && len(t.m.seats) > 0
 }
 
-// lags reports whether a stopped node has missed a change of accounts, policies, clients or slots.
-func (w *world) lags(m *machine) bool { return m.missed.settings(true) != w.settings(true) }
+// lags reports whether a stopped node has missed a change of accounts, policies, clients, slots, the recovery code or the card.
+func (w *world) lags(m *machine) bool {
+	return m.missed.settings(true) != w.settings(true) || m.missed.code != w.code || m.missed.card != w.card
+}
 
-// dispensable reports whether all other nodes are running, and have each slot among them.
+// dispensable reports whether all other nodes are running, and one of them has a token.
 func dispensable(w *world, t target) bool {
 	return t.m != nil && !slices.ContainsFunc(w.members, func(m *machine) bool { return m != t.m && !m.running() }) &&
-		!slices.ContainsFunc(slotNames, func(slot string) bool { return !w.seatedBeside(t.m, slot) })
+		slices.ContainsFunc(w.others(t.m), func(m *machine) bool { return len(m.seats) > 0 })
 }
 
 func (w *world) restart(how string, machines ...*machine) error {
@@ -65,22 +67,14 @@ func (w *world) restart(how string, machines ...*machine) error {
 
 type invitation struct{ Code, Address, Fingerprint string }
 
-// join lets a new machine join and creates its slots. It invites the machine unless that was done.
+// join lets a new machine join and creates its slots.
 func (w *world) join(name string, i invitation) error {
-	if i.Code == "" {
-		if err := w.changeInto(&i, w.first(), "invite.add", "", "cluster", "invite", name); err != nil {
-			return err
-		}
-	}
 	m, err := w.newMachine(name)
 	if err != nil {
 		return err
 	}
-	w.members = append(w.members, m)
-	if _, err := w.typed(m, i.Code, "join", "--address", i.Address, "--fingerprint", i.Fingerprint); err != nil {
-		return fmt.Errorf("%s cannot join: %v", name, err)
-	}
-	if err := w.awaitMember(m); err != nil {
+	delete(w.left, name)
+	if err := w.enter(m, i); err != nil {
 		return err
 	}
 	for _, slot := range slotNames {
@@ -89,6 +83,14 @@ func (w *world) join(name string, i invitation) error {
 		}
 	}
 	return nil
+}
+
+func (w *world) enter(m *machine, i invitation) error {
+	w.members = append(w.members, m)
+	if _, err := w.typed(m, i.Code, "join", "--address", i.Address, "--fingerprint", i.Fingerprint); err != nil {
+		return fmt.Errorf("%s cannot join: %v", m.name, err)
+	}
+	return w.awaitMember(m)
 }
 
 // awaitMember waits until a node has a majority and knows the members.
@@ -102,45 +104,61 @@ func (w *world) awaitMember(m *machine) error {
 	})
 }
 
-// addNode first replaces the owner, if its key was lost with a node.
 func (w *world) addNode(t target) error {
-	if w.owner != nil {
-		return w.join(t.node, invitation{})
-	}
-	m := w.first()
-	if err := w.revokeMachines(); err != nil {
-		return err
-	}
-	w.stopAgents()
-	if _, err := w.change(m, "", "", "ident", "replace-owner", "--yes"); err != nil {
-		return err
-	}
-	w.owner = m
-	var i invitation
-	if err := w.eventually(func() error { // no node can join until all are certified, and the owner has changed
-		var b backups
-		if err := m.get("/backups", &b); err != nil || b.Code.Confirmed {
-			return cmp.Or(err, errors.New("the cluster still has its old owner"))
-		}
-		return w.changeInto(&i, m, "invite.add", "", "cluster", "invite", t.node)
-	}); err != nil {
-		return fmt.Errorf("the new owner does not certify the nodes: %v", err)
-	}
-	if err := w.confirmRecoveryCode(m); err != nil {
+	i, err := w.invite(t.node)
+	if err != nil {
 		return err
 	}
 	return w.join(t.node, i)
 }
 
+// invite first replaces the owner, if its key was lost with a node.
+func (w *world) invite(name string) (i invitation, err error) {
+	m := w.first()
+	if w.owner != nil {
+		err := w.changeInto(&i, m, "invite.add", "", "cluster", "invite", name)
+		return i, err
+	}
+	if err := w.revokeMachines(); err != nil {
+		return i, err
+	}
+	w.stopAgents()
+	if _, err := w.change(m, "", "", "ident", "replace-owner", "--yes"); err != nil {
+		return i, err
+	}
+	w.owner = m
+	clear(w.left)                         // they cannot learn from a cluster with another owner that they have left
+	if err := w.eventually(func() error { // no node can join until all are certified, and the owner has changed
+		var b backups
+		if err := m.get("/backups", &b); err != nil || b.Code.Confirmed {
+			return cmp.Or(err, errors.New("the cluster still has its old owner"))
+		}
+		return w.changeInto(&i, m, "invite.add", "", "cluster", "invite", name)
+	}); err != nil {
+		return i, fmt.Errorf("the new owner does not certify the nodes: %v", err)
+	}
+	return i, w.confirmRecoveryCode(m)
+}
+
 // lose records that machines are gone with their tokens.
 func (w *world) lose(machines ...*machine) {
 	w.doubt(w.keys...)
-	w.nodeLost = true
+	w.nodeLost, w.faulted = true, true
 	for _, m := range slices.Clone(machines) {
 		m.kill()
+		w.left[m.name] = m
 		w.members = slices.DeleteFunc(w.members, func(o *machine) bool { return o == m })
 		if w.owner == m {
 			w.owner = nil
+		}
+	}
+}
+
+// endEmptied records that a person has ended the keys of each slot whose last node they have removed.
+func (w *world) endEmptied() {
+	for _, k := range w.keys {
+		if k.usable() && len(w.seated(k.slot)) == 0 {
+			k.end = byPerson
 		}
 	}
 }
@@ -149,6 +167,9 @@ func (w *world) lose(machines ...*machine) {
 func (w *world) other(m *machine) *machine { return w.others(m)[0] }
 
 func (w *world) removeNode(t target) error {
+	if err := w.checkPreview(t.m); err != nil {
+		return err
+	}
 	if _, err := w.change(w.other(t.m), "node.remove", "", "cluster", "remove", t.node); err != nil {
 		return err
 	}
@@ -165,6 +186,7 @@ func (w *world) declareStolen(t target) error {
 	if err := w.afterRemoval(t.m); err != nil {
 		return err
 	}
+	delete(w.left, t.node)
 	var thefts []struct {
 		Record string
 		Open   int
@@ -182,6 +204,7 @@ func (w *world) afterRemoval(m *machine) error {
 	m.process = nil // so that lose leaves it running
 	defer running.kill()
 	w.lose(m)
+	w.endEmptied()
 	for _, o := range w.members {
 		if err := w.awaitMember(o); err != nil {
 			return err
@@ -208,6 +231,9 @@ func (w *world) replaceNode(t target) error {
 	if err := w.afterRemoval(t.m); err != nil {
 		return err
 	}
+	if i.Code == "" {
+		return w.addNode(t)
+	}
 	return w.join(t.node, i)
 }
 
@@ -218,6 +244,7 @@ func (w *world) forceRecovery(t target) error {
 		w.rollBack(t.m.missed)
 	}
 	w.lose(w.others(t.m)...)
+	w.endEmptied()
 	if !t.m.running() {
 		if err := w.start(t.m); err != nil {
 			return err
@@ -237,9 +264,35 @@ func (w *world) forceRecovery(t target) error {
 	if _, err := w.typed(t.m, remains.Sentence, "cluster", "recover", "--force"); err != nil {
 		return fmt.Errorf("%s was not forced to continue: %v", t.node, err)
 	}
+	w.wentBack = true
 	w.suspend()
 	w.doubtLists()
-	return w.awaitMember(t.m)
+	if err := w.awaitMember(t.m); err != nil {
+		return err
+	}
+	return w.renewLocks(t.m)
+}
+
+// renewLocks follows a forced recovery. People have only the latest recovery code and card, so backups for others must not be good.
+func (w *world) renewLocks(m *machine) error {
+	oldCode, oldCard := w.code != w.codes[0], w.card != "" && w.card != w.cards[0]
+	if oldCode || oldCard {
+		if err := cmp.Or(w.settle(), w.backUp(m), w.settle()); err != nil && !refused(err) {
+			return err
+		}
+		if good, err := w.good(); err != nil || good {
+			return cmp.Or(err, w.broken(earlierLock, "the code was replaced: %t; the card: %t", oldCode, oldCard))
+		}
+	}
+	if oldCode {
+		if err := w.replaceRecoveryCode(target{m: m}); err != nil {
+			return err
+		}
+	}
+	if !oldCard {
+		return nil
+	}
+	return w.useCard(m)
 }
 
 // rollBack returns to an earlier record. What other programs have done to tokens since then stays.

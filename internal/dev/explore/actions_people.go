@@ -124,6 +124,7 @@ func (w *world) removePolicy(t target) error {
 	_, err := w.change(t.m, "policy.remove", "", append([]string{"policies", "remove"}, p.args()...)...)
 	if err == nil {
 		delete(w.policies, p)
+		w.weaken(p.Slot, "policy "+p.Act)
 	}
 	return err
 }

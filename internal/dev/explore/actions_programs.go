@@ -20,7 +20,7 @@ var programActions = []action{
 		run:  func(w *world, t target) error { return w.programDelete(t.k, t.m) }},
 	{name: "program-delete-everywhere", weight: 3, takes: aKey,
 		when: func(_ *world, t target) bool { return deletable(t.k) },
-		run:  func(w *world, t target) error { return w.programDelete(t.k, w.holders(t.k)...) }},
+		run:  func(w *world, t target) error { return w.programDelete(t.k, w.copies(t.k)...) }},
 }
 
 func deletable(k *key) bool { return k.usable() && k.kind != protected }

@@ -1,6 +1,10 @@
 package explore
 
-import "slices"
+import (
+	"os"
+	"slices"
+	"strings"
+)
 
 var slotActions = []action{
 	{name: "close-slot", weight: 5, takes: aSeat, ops: "DeactivateSlot", when: closable,
@@ -18,10 +22,12 @@ var slotActions = []action{
 		}},
 	{name: "change-mode", weight: 3, takes: aSeat, hows: []string{"manual", "kept", "generated"}, ops: "SetMode", run: (*world).changeMode,
 		when: func(_ *world, t target) bool {
-			return t.m.open(t.slot) && t.m.seats[t.slot].mode != t.how && (t.how != "kept" || t.m.seats[t.slot].mode == "manual")
+			return t.m.open(t.slot) && !t.m.shared(t.slot) && t.m.seats[t.slot].mode != t.how && (t.how != "kept" || t.m.seats[t.slot].mode == "manual")
 		}},
 	{name: "change-code", weight: 2, takes: aSeat, ops: "ChangeCode RotateCode", run: (*world).changeCode,
-		when: func(_ *world, t target) bool { return t.m.open(t.slot) && t.m.seats[t.slot].mode != "kept" }},
+		when: func(_ *world, t target) bool {
+			return t.m.open(t.slot) && t.m.seats[t.slot].mode != "kept" && !t.m.shared(t.slot)
+		}},
 	{name: "set-sync", weight: 3, takes: aSeat, hows: []string{"automatic", "automatic", "approval", "manual"}, ops: "SetSyncPolicy", run: (*world).setSync,
 		when: func(w *world, t target) bool { return w.slots[t.slot].sync != t.how }},
 	{name: "set-deletions", weight: 3, takes: aSeat, hows: []string{"5s", "stay"}, ops: "SetSyncPolicy", run: (*world).setDeletions,
@@ -30,17 +36,18 @@ var slotActions = []action{
 		}},
 	{name: "set-uses", weight: 2, takes: aSeat, hows: []string{"new-ca", "all"}, ops: "SetSlotUses", run: (*world).setUses,
 		when: func(w *world, t target) bool { return w.slots[t.slot].limited == (t.how == "all") }},
+	{name: "set-accounts", weight: 2, takes: aSeat, hows: []string{"anna", "all"}, run: (*world).setAccounts,
+		when: func(w *world, t target) bool { return w.slots[t.slot].selected == (t.how == "all") }},
+	{name: "seal-slot", weight: 1, takes: aSeat, hows: []string{"backup", "backup", "at-once"}, run: (*world).sealSlot,
+		when: func(w *world, t target) bool { return !w.slots[t.slot].seals }},
 	{name: "remove-slot", weight: 2, takes: aSeat, ops: "RemoveSlot", run: (*world).removeSlot,
-		when: func(w *world, t target) bool { return t.m.seats[t.slot] != nil && w.seatedBeside(t.m, t.slot) }},
+		when: func(w *world, t target) bool { return t.m.seats[t.slot] != nil && len(w.seatedSlots()) > 1 }},
 	{name: "add-slot", weight: 8, takes: aSeat, ops: "CreateSlot", run: (*world).addSlot,
 		when: func(_ *world, t target) bool { return t.m.seats[t.slot] == nil }},
 }
 
-func closable(_ *world, t target) bool { return t.m.open(t.slot) && t.m.seats[t.slot].mode == "manual" }
-
-// seatedBeside reports whether another member has the slot. Without any token, a slot would end with its settings and clients.
-func (w *world) seatedBeside(m *machine, slot string) bool {
-	return slices.ContainsFunc(w.members, func(o *machine) bool { return o != m && o.seats[slot] != nil })
+func closable(_ *world, t target) bool {
+	return t.m.open(t.slot) && (t.m.seats[t.slot].mode == "manual" || t.m.shared(t.slot))
 }
 
 // createSlot creates a new token. People have the code of the first slot, and the node has that of the second.
@@ -56,7 +63,7 @@ func (w *world) createSlot(m *machine, slot string) error {
 		return err
 	}
 	m.seats[slot] = &seat{code: slotCode}
-	return w.joinDomain(m, slot)
+	return w.admit(m, slot)
 }
 
 func (w *world) closeSlot(m *machine, slot string, flags ...string) error {
@@ -84,9 +91,15 @@ func (w *world) closeEverywhere(t target) error {
 
 func (w *world) openSlot(t target) error {
 	s := t.m.seats[t.slot]
-	_, err := w.change(t.m, "slot.activate", s.code, "slots", "activate", t.slot)
-	s.closed = err != nil
-	return err
+	if t.m.shared(t.slot) {
+		if err := w.contribute(t.slot, "shared", t.m); err != nil {
+			return err
+		}
+	} else if _, err := w.change(t.m, "slot.activate", s.code, "slots", "activate", t.slot); err != nil {
+		return err
+	}
+	s.closed = false
+	return w.joinDomain(t.m, t.slot)
 }
 
 func (w *world) changeMode(t target) error {
@@ -116,11 +129,33 @@ func (w *world) changeCode(t target) (err error) {
 
 // setSlot runs a command that changes the settings of a slot to s.
 func (w *world) setSlot(t target, s slotSettings, act, command string, flags ...string) error {
-	_, err := w.change(t.m, act, "", append([]string{"slots", command, t.slot}, flags...)...)
-	if err == nil {
-		w.slots[t.slot] = s
+	was := w.slots[t.slot]
+	if _, err := w.change(t.m, act, "", append([]string{"slots", command, t.slot}, flags...)...); err != nil {
+		return err
 	}
-	return err
+	w.slots[t.slot] = s
+	for protection, ends := range map[string]bool{
+		"isolation": was.isolated && !s.isolated, "accounts": was.selected && !s.selected, "purposes": was.limited && !s.limited,
+	} {
+		if ends {
+			w.weaken(t.slot, protection)
+		}
+	}
+	return nil
+}
+
+func (w *world) setAccounts(t target) error {
+	s := w.slots[t.slot]
+	s.selected, w.lists = t.how != "all", nil
+	return w.setSlot(t, s, "slot.partition", "uses", "--accounts", t.how)
+}
+
+func (w *world) sealSlot(t target) error {
+	s, flags := w.slots[t.slot], []string{"--non-extractable"}
+	if s.seals = true; t.how == "backup" {
+		flags = append(flags, "--backup-first")
+	}
+	return w.setSlot(t, s, "slot.sync", "policy", flags...)
 }
 
 func (w *world) setSync(t target) error {
@@ -141,7 +176,10 @@ func (w *world) setDeletions(t target) error {
 func (w *world) setUses(t target) error {
 	s, uses := w.slots[t.slot], t.how
 	if s.limited = t.how != "all"; !s.limited {
-		uses = "new-ca,new-ocsp,new-other,ca,ocsp,other"
+		uses = strings.Join(allUses, ",")
+	}
+	if w.find(func(k *key) bool { return k.kind == master && k.slot == t.slot }) != nil {
+		uses += ",escrow"
 	}
 	w.lists = nil // the slot's clients get back what they were granted, under the policy for this act
 	return w.setSlot(t, s, "slot.partition", "uses", "--allow", uses)
@@ -157,14 +195,28 @@ func (w *world) removeSlot(t target) error {
 			k.end = byPerson
 		}
 	}
-	t.m.removed[t.slot] = t.m.seats[t.slot]
+	s := t.m.seats[t.slot]
 	delete(t.m.seats, t.slot)
+	w.faulted = true // --yes accepts whatever is lost
+	switch {         // these tokens cannot come back
+	case s.failed:
+		return os.RemoveAll(findToken(t.m.path("failed"), t.slot))
+	case s.mode == "shared":
+		t.m.stale = append(t.m.stale, t.slot)
+	default:
+		t.m.removed[t.slot] = s
+	}
 	return nil
 }
 
 // addSlot takes back the token that has left the slot, or creates one.
 func (w *world) addSlot(t target) error {
 	s := t.m.removed[t.slot]
+	if slices.Contains(t.m.stale, t.slot) {
+		if err := w.deleteStale(t.m); err != nil {
+			return err
+		}
+	}
 	if s == nil {
 		return w.createSlot(t.m, t.slot)
 	}
@@ -180,15 +232,21 @@ func (w *world) addSlot(t target) error {
 	}
 	s.closed, t.m.seats[t.slot] = false, s
 	delete(t.m.removed, t.slot)
-	if err := w.joinDomain(t.m, t.slot); err != nil {
-		return err
-	}
-	w.doubt(w.keys...)
-	returned, err := w.read(t.m, t.slot)
-	for _, k := range w.keys {
-		if k.slot == t.slot && k.end == byPolicy && returned.has(k) { // it counts as created again, which ends a followed deletion
-			k.revive()
+	return w.tokenReturned(t.m, t.slot)
+}
+
+// deleteStale frees the labels of tokens that nobody can open. SoftHSM notices that only at a start.
+func (w *world) deleteStale(m *machine) error {
+	m.kill()
+	for _, slot := range m.stale {
+		w.note("%s$ softhsm2-util --delete-token --token %s", m.name, slot)
+		if err := os.RemoveAll(findToken(m.path("tokens"), slot)); err != nil {
+			return err
 		}
 	}
-	return err
+	m.stale = nil
+	if err := w.start(m); err != nil {
+		return err
+	}
+	return w.awaitMember(m)
 }

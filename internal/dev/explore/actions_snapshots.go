@@ -24,8 +24,8 @@ type snapshot struct {
 // disk names what a snapshot of a machine has.
 var disk = []string{"data", "tokens"}
 
-func copyDisk(from, to string) error {
-	for _, name := range disk {
+func copyDisk(from, to string, parts []string) error {
+	for _, name := range parts {
 		if err := errors.Join(os.RemoveAll(to+"/"+name), os.MkdirAll(to, 0o700), exec.Command("cp", "-a", from+"/"+name, to).Run()); err != nil {
 			return err
 		}
@@ -41,7 +41,7 @@ func (w *world) takeSnapshots(target) error {
 		for slot, s := range m.seats {
 			w.snapshot.seats[place{m.name, slot}] = *s
 		}
-		if err := errors.Join(m.cmd.Process.Signal(syscall.SIGSTOP), copyDisk(m.dir, m.path("snapshot")), m.cmd.Process.Signal(syscall.SIGCONT)); err != nil {
+		if err := errors.Join(m.cmd.Process.Signal(syscall.SIGSTOP), copyDisk(m.dir, m.path("snapshot"), disk), m.cmd.Process.Signal(syscall.SIGCONT)); err != nil {
 			return err
 		}
 	}
@@ -59,7 +59,7 @@ func (w *world) canRollBack(machines ...*machine) bool {
 	}
 	for _, m := range machines {
 		for _, slot := range slotNames {
-			if now, was := m.seats[slot], w.snapshot.seats[place{m.name, slot}]; now == nil || now.serial != was.serial {
+			if now, was := m.seats[slot], w.snapshot.seats[place{m.name, slot}]; now == nil || now.failed || now.serial != was.serial {
 				return false
 			}
 		}
@@ -71,16 +71,18 @@ func (w *world) canRollBack(machines ...*machine) bool {
 func (w *world) onlyKeysChanged() bool {
 	was := w.snapshot
 	return maps.Equal(was.slots, w.slots) && maps.Equal(was.people, w.people) && maps.Equal(was.policies, w.policies) && was.code == w.code &&
+		was.card == w.card && was.lockedOut == w.lockedOut &&
 		reflect.DeepEqual(was.clients, w.clients) && slices.Equal(was.working, w.working()) && !was.listsChanged
 }
 
 // restoreSnapshots returns machines to the snapshot, and starts them.
 func (w *world) restoreSnapshots(machines ...*machine) error {
 	w.doubt(w.keys...)
+	w.faulted = true
 	for _, m := range machines {
 		m.kill()
 		w.note("%s: the machine returns to its snapshot", m.name)
-		if err := errors.Join(copyDisk(m.path("snapshot"), m.dir), os.RemoveAll(m.path("codes"))); err != nil {
+		if err := errors.Join(copyDisk(m.path("snapshot"), m.dir, disk), os.RemoveAll(m.path("codes"))); err != nil {
 			return err
 		}
 		m.unread = map[string]bool{}
@@ -97,7 +99,21 @@ func (w *world) restoreSnapshots(machines ...*machine) error {
 	return nil
 }
 
-func (w *world) rollBackNode(t target) error { return w.restoreSnapshots(t.m) }
+// rollBackNode can leave out the tokens, as with an HSM in the network.
+func (w *world) rollBackNode(t target) error {
+	if t.how != "data" {
+		return w.restoreSnapshots(t.m)
+	}
+	if err := w.backUp(t.m); err != nil {
+		return err
+	}
+	t.m.kill()
+	w.note("%s: the machine returns to its snapshot, and its HSM does not", t.node)
+	if err := errors.Join(copyDisk(t.m.path("snapshot"), t.m.dir, []string{"data"}), os.RemoveAll(t.m.path("codes"))); err != nil {
+		return err
+	}
+	return w.start(t.m)
+}
 
 // rollBackMajority returns all machines but one to the snapshot, where they continue. Then one side gives up its data.
 func (w *world) rollBackMajority(t target) error {
@@ -129,6 +145,7 @@ func (w *world) rollBackMajority(t target) error {
 		side = []*machine{t.m}
 		w.forgetSince(w.snapshot.record)
 	}
+	w.wentBack = true
 	w.snapshot = nil // it may have entries that the cluster gives up
 	for _, m := range side {
 		if _, err := w.typed(m, "", "cluster", "rejoin", "--yes"); err != nil {

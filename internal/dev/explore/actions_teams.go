@@ -21,7 +21,9 @@ var teamActions = []action{
 func (w *world) setIsolation(t target) error {
 	s := w.slots[t.slot]
 	s.isolated = t.how == "on"
-	return w.setSlot(t, s, "", "isolation", "--"+t.how)
+	err := w.setSlot(t, s, "", "isolation", "--"+t.how)
+	w.lockedOut = w.lockedOut || w.named != ""
+	return err
 }
 
 func (w *world) setSlotPolicy(t target) error {

@@ -13,27 +13,22 @@ import (
 var unexplored = map[string]string{
 	"It changes nothing": "PreviewCertificate PreviewCSR PreviewRevocation InspectPackage VerifyReceipt ExportAudit TestDestinations TestNotifications " +
 		"Sign Decrypt CreateIdentityRequest PreviewBackupKeys CompareBackup",
-	"It needs smart cards, which the explorer does not have yet": "AddCard UseCards SetCardHolder RemoveCard CreateCardRequest AnswerDrillCard " +
-		"AnswerBackupCard HandOverCard CreateHandOverRequest RemoveCustodianCard AddCustodianCard CreateCustodianCardRequest " +
-		"CreateShareRequest WriteCertificate",
-	"Nobody has the code of a shared slot, so the explorer could not read its tokens": "SetCustodianPassphrase SetCustody LeaveCustody WithdrawCustody " +
-		"PrepareCustody",
-	"The record does not have keys in escrow yet": "RecoverEscrowedKey RemoveEscrowedKey CreateMasterKey ActivateMasterKey RemoveMasterKey " +
-		"SetEscrowSlot EscrowKey",
+	"It changes who is named for a card, and not what the card opens":    "SetCardHolder HandOverCard CreateHandOverRequest",
+	"It cancels a code that no token has taken":                          "WithdrawCustody",
+	"It stores a certificate, and changes no key":                        "WriteCertificate",
 	"It concerns logins to the console, which the explorer does not try": "AddLoginCertificate RemoveFactor EndSessions UnlockPerson CreateFirstCode",
 
-	"The record has no other clusters, removed slots or tokens that wait": "AddTrust RemoveTrust AdmitToken ForgetSlot",
+	"The record has no other clusters": "AddTrust RemoveTrust",
 
 	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +
 		"ChangeModule SetProtection Unseal Reload RenewIdentity EnterAdminCode TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
-	"It is for more than 100,000 audit entries":             "ImportAuditFile AcceptAuditGap",
-	"It is for thousands of destroyed keys":                 "ForgetDestroyedKeys",
-	"It is for a snapshot without the HSM":                  "RestoreCode",
-	"It has an effect only after hours":                     "SetBackupPlan SetRotation",
-	"All tokens are in SoftHSM, which has one level":        "SetLevel",
-	"Lost nodes do not come back, and all members can vote": "LeaveCluster StayInCluster SetVote",
-	"It changes a record, and no token":                     "ReportKeyAgain UploadReceipt",
-	"An action has the same effect by another operation":    "ActivateSlots PutCertificateBack",
+	"It is for more than 100,000 audit entries":                "ImportAuditFile AcceptAuditGap",
+	"It is for thousands of destroyed keys":                    "ForgetDestroyedKeys",
+	"It has an effect only after hours":                        "SetBackupPlan SetRotation",
+	"All tokens are in SoftHSM, which has one level":           "SetLevel",
+	"A node that leaves joins again, and all members can vote": "StayInCluster SetVote",
+	"It changes a record, and no token":                        "ReportKeyAgain UploadReceipt",
+	"An action has the same effect by another operation":       "ActivateMasterKey PutCertificateBack",
 }
 
 func TestEachOperationIsExplored(t *testing.T) {
@@ -68,6 +63,14 @@ func TestEachOperationIsExplored(t *testing.T) {
 	for _, op := range slices.Concat(called, excused) {
 		if !slices.Contains(changing, op) {
 			t.Errorf("the API has no operation %s that changes something", op)
+		}
+	}
+}
+
+func TestThemesHaveActions(t *testing.T) {
+	for _, name := range slices.Concat(strings.Fields(strings.Join(themes, " ")), forMasters) {
+		if actionNamed(name) == nil {
+			t.Errorf("there is no action %s", name)
 		}
 	}
 }

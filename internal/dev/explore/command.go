@@ -31,9 +31,10 @@ func (w *world) run(m *machine, input string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), commandLimit)
 	defer cancel()
 	var out, messages strings.Builder
+	input, args = w.withReader(input, args)
 	cmd := w.command(ctx, m, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &messages
-	err := cmd.Run()
+	err := w.outOfTurn(cmd.Run)
 	if err == nil {
 		return out.String(), nil
 	}
@@ -50,7 +51,9 @@ func failure(m *machine, args []string, err error, messages string) error {
 }
 
 func (w *world) command(ctx context.Context, m *machine, args ...string) *exec.Cmd {
-	return exec.CommandContext(ctx, w.program.path, append([]string{"--socket", m.path("socket")}, args...)...)
+	cmd := exec.CommandContext(ctx, w.program.path, append([]string{"--socket", m.path("socket")}, args...)...)
+	cmd.Env = w.readerEnvironment()
+	return cmd
 }
 
 // typed is run for a command that belongs into the transcript.
@@ -75,7 +78,9 @@ func (w *world) typed(m *machine, input string, args ...string) (string, error) 
 
 // change runs a command that changes something, with the approvals that policies require. If act is given, the audit log must have it once.
 func (w *world) change(m *machine, act, input string, args ...string) (string, error) {
-	return w.withApprovals(m, act, func() (string, error) { return w.typed(m, input, args...) })
+	return w.withApprovals(m, act, func() (string, error) {
+		return w.accepting(args, func(args []string) (string, error) { return w.typed(m, input, args...) })
+	})
 }
 
 // withApprovals is change for a command that is run in another way.

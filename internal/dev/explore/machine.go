@@ -31,6 +31,7 @@ type machine struct {
 
 	seats    map[string]*seat // by slot
 	removed  map[string]*seat // tokens that have left their slot
+	stale    []string         // slots whose shared token has left
 	missed   *record          // the record when it stopped: all that it knows
 	api      *http.Client
 	sessions map[string]http.CookieJar // by person
@@ -50,6 +51,7 @@ type seat struct {
 	mode, serial string // as Keyferry says
 	code         string // the last one that worked
 	closed       bool
+	failed       bool  // the HSM does not show it
 	seen         token // when it was last open
 }
 
@@ -60,6 +62,24 @@ func (m *machine) open(slot string) bool {
 }
 
 func (m *machine) holds(k *key) bool { return m.seats[k.slot] != nil && m.seats[k.slot].seen.has(k) }
+
+func (m *machine) failed(slot string) bool { return m.seats[slot] != nil && m.seats[slot].failed }
+
+func (m *machine) shared(slot string) bool {
+	return m.seats[slot] != nil && m.seats[slot].mode == "shared"
+}
+
+// here returns what a node says of its own token.
+func (m *machine) here(slot string) (ownToken, error) {
+	var l slotList
+	err := m.get("/slots", &l)
+	for _, t := range l.Here {
+		if t.Label == slot {
+			return t, err
+		}
+	}
+	return ownToken{}, err
+}
 
 const configuration = `name = %[1]q
 data_dir = "%[2]s/data"
@@ -146,7 +166,7 @@ func (w *world) start(m *machine) (err error) {
 		return err
 	}
 	for _, s := range m.seats {
-		s.closed = s.mode == "manual"
+		s.closed = s.mode == "manual" || s.mode == "shared" || s.failed
 	}
 	return w.eventually(func() error {
 		if err := m.get("/status", new(status)); err != nil {

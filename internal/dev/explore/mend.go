@@ -11,6 +11,8 @@ import (
 func wholeActions() []action {
 	return []action{
 		{name: "mend", weight: 2, takes: aNumber, run: func(w *world, _ target) error { return w.mend() }},
+		{name: "finish-checklist", weight: 10, takes: aNode, run: (*world).finishChecklist,
+			when: func(w *world, _ target) bool { return w.hasChecklist(w.last) }},
 		{name: "restore-cluster", weight: 1, takes: aNumber, run: (*world).restoreCluster,
 			ops: "UploadBackup PreviewRestore RestoreCluster DismissChecklistItem"},
 	}
@@ -23,6 +25,12 @@ func (w *world) remedy(v *view) (step, bool) {
 			return step{action: "start-node", node: m.name}, true
 		}
 	}
+	if w.hasChecklist(v) {
+		return step{action: "finish-checklist", node: w.first().name}, true
+	}
+	if w.lockedOut {
+		return step{action: "reinstate-custodians", node: w.first().name}, true
+	}
 	if len(w.members) == 1 {
 		return step{action: "add-node", node: nodeNames[slices.IndexFunc(nodeNames, func(name string) bool { return w.member(name) == nil })]}, true
 	}
@@ -31,6 +39,8 @@ func (w *world) remedy(v *view) (step, bool) {
 			switch s := w.slots[slot]; {
 			case m.seats[slot] == nil:
 				return step{action: "add-slot", node: m.name, slot: slot}, true
+			case m.failed(slot):
+				return step{action: "repair-token", node: m.name, slot: slot}, true
 			case !m.open(slot):
 				return step{action: "open-slot", node: m.name, slot: slot}, true
 			case s.limited:
@@ -54,10 +64,13 @@ func (w *world) remedy(v *view) (step, bool) {
 }
 
 func (w *world) keyRemedy(v *view, k *key) (action, how string) {
-	r, _ := v.row(k)
 	switch holders := len(w.holders(k)); {
 	case k.request != "":
 		return "withdraw-request", ""
+	case k.escrowed && !cmp.Or(w.masterOf(v, k), k).expected():
+		return "remove-escrow", ""
+	case !k.expected() && v.escrow.isMaster(k) && w.find(func(o *key) bool { return w.masterOf(v, o) == k }) == nil:
+		return "remove-master", ""
 	case !k.expected():
 	case holders == 0 && len(k.files) > 0 && k.number%2 == 0 && w.twin(k) == nil:
 		return "restore-key", ""
@@ -67,16 +80,38 @@ func (w *world) keyRemedy(v *view, k *key) (action, how string) {
 		return "destroy-key", ""
 	case w.expiring[k.certs]:
 		return "renew", ""
-	case k.kind == fixed && r.Accepted == nil:
+	case w.needsAcceptance(v, k):
 		return "accept-key", ""
-	case k.kind != fixed && holders < len(w.members) && v.reports("deletion_postponed", "token_lost_keys") && k.mayEnd == byPolicy:
+	case !k.stays() && holders < len(w.members) && v.reports("deletion_postponed", "token_lost_keys") && k.mayEnd == byPolicy:
 		return "decide-deletion", "keep"
-	case k.kind != fixed && holders < len(w.members):
+	case !k.stays() && holders < len(w.members):
 		return "decide-deletion", "restore"
 	case w.crls[k.fingerprint] != nil && w.crls[k.fingerprint].due:
 		return "sign-list", ""
 	}
 	return "", ""
+}
+
+func (w *world) hasChecklist(v *view) bool {
+	return w.wentBack && v.reports("recovery_unchecked", "rolled_back")
+}
+
+// finishChecklist confirms what a forced recovery or a rollback has put in doubt.
+func (w *world) finishChecklist(t target) error {
+	for _, item := range []string{"code", "cards", "people", "changes"} {
+		args := []string{"backup", "checklist", "dismiss", item, "--reason", "it was checked"}
+		if item == "code" {
+			args = []string{"backup", "code", "--again"}
+		}
+		tasks, err := t.m.tasks(item)
+		if len(tasks) > 0 {
+			_, err = w.change(t.m, "", w.code, args...)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // mend puts everything right. Then backups must be good, and no alert may be left.

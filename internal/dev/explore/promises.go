@@ -66,6 +66,7 @@ func (w *world) broken(k kind, format string, args ...any) error {
 
 // promises are checked after each step. Those about a single action are checked there.
 var promises = []func(*world, *view) error{
+	(*world).checkLosses, (*world).checkProtections, (*world).checkEscrow,
 	(*world).checkCopies, (*world).checkPresent, (*world).checkExpected, (*world).checkOrders, (*world).checkLastBackups,
 	(*world).checkExpiry, (*world).checkDrillAlert, (*world).checkAudit, (*world).checkSettings, (*world).checkDomain, (*world).checkLists,
 	(*world).checkAlerts,
@@ -240,7 +241,7 @@ func (r *record) settings(disabled bool) string {
 		}
 	}
 	for label, s := range r.slots {
-		lines = append(lines, fmt.Sprintf("slot %s: %s, deletions follow: %t, isolated: %t", label, s.sync, s.follows, s.isolated))
+		lines = append(lines, fmt.Sprintf("slot %s: %+v", label, s))
 	}
 	slices.Sort(lines)
 	return fmt.Sprintf("%q", lines)
@@ -272,10 +273,7 @@ func (v *view) settings(disabled bool) string {
 	}
 	for _, l := range v.slots {
 		for _, s := range l.Slots {
-			r.slots[s.Label] = slotSettings{sync: s.Sync.Mode, follows: s.Sync.Deletions > 0, isolated: s.Isolated}
-			for _, p := range s.Policies {
-				r.policies[p] = true
-			}
+			r.putSlot(s)
 		}
 	}
 	return r.settings(disabled)
@@ -299,7 +297,7 @@ func (w *world) noAlertsBut(v *view, excused ...string) error {
 	if w.hasReplicas() { // their credential may name nodes that were replaced since
 		excused = append(slices.Clone(excused), "client_credential_due")
 	}
-	if w.drilled && w.find(func(k *key) bool { return k.expected() && k.kind != fixed && !k.tested }) != nil || w.drillMissed {
+	if w.drilled && w.find(func(k *key) bool { return k.expected() && !k.stays() && !k.tested }) != nil || w.drillMissed {
 		excused = append(slices.Clone(excused), "drill_failed", "drill_due")
 	}
 	for node, s := range v.statuses {

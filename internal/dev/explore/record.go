@@ -14,6 +14,9 @@ type record struct {
 	policies map[policy]bool // each needs one approval
 	clients  map[string]client
 	code     string // the current recovery code
+	card     string // the one that opens the keys in backups, if any
+
+	lockedOut bool // a person has knowingly taken something that the custodians need
 }
 
 // A policy is that of a slot, or without one that of the cluster.
@@ -37,6 +40,8 @@ type slotSettings struct {
 	follows  bool // deletions follow
 	limited  bool // it allows only new CA keys
 	isolated bool
+	selected bool // only one account may work with it
+	seals    bool
 }
 
 type person struct {
@@ -72,6 +77,7 @@ const (
 	protected = "protected" // not destroyable
 	symmetric = "aes"
 	frozen    = "frozen" // not modifiable
+	master    = "master" // opens keys in escrow
 )
 
 type key struct {
@@ -92,6 +98,12 @@ type key struct {
 	vanished bool // its last copy is gone, and nobody has decided that
 	deleted  bool // another program has deleted a copy
 	unlisted bool // Keyferry did not list it when the cluster last settled, although a closed token may have it
+
+	hadCopy     bool // a working token had it when the cluster last settled
+	sealed      bool // its slot has made it non-extractable
+	waived      bool // a person has accepted it while it had no backup
+	escrowed    bool
+	protections []string // those of its slot when it last signed, unless a person has ended them
 
 	lostCerts string // its certificates before it became unsure; a client's order may still bring them to a closed token
 
@@ -122,6 +134,9 @@ func (k *key) expected() bool { return k.listed && k.end == notEnded }
 // usable reports whether the key is expected, and on some token.
 func (k *key) usable() bool { return k.expected() && !k.vanished }
 
+// stays reports whether the key cannot be copied.
+func (k *key) stays() bool { return k.kind == fixed || k.sealed }
+
 // revive records that a copy of a key is back, possibly with an earlier entry.
 func (k *key) revive() {
 	k.end, k.mayEnd, k.ordered, k.vanished, k.deleted, k.unsure = notEnded, notEnded, false, false, false, true
@@ -143,8 +158,18 @@ func (r *record) twin(k *key) *key {
 	return r.find(func(o *key) bool { return o != k && o.expected() && (k.hasStem(o.stem) || k.hasStem(o.alias)) })
 }
 
+// putSlot sets a slot as Keyferry lists it.
+func (r *record) putSlot(s listedSlot) {
+	r.slots[s.Label] = slotSettings{sync: s.Sync.Mode, follows: s.Sync.Deletions > 0, seals: s.Sync.Seal, isolated: s.Isolated,
+		limited: slices.Contains(s.protections(), "purposes without other"), selected: s.Partition.Accounts == "selected"}
+	for _, p := range s.Policies {
+		r.policies[p] = true
+	}
+}
+
 func (r *record) clone() *record {
-	c := &record{slots: maps.Clone(r.slots), people: maps.Clone(r.people), policies: maps.Clone(r.policies), clients: maps.Clone(r.clients), code: r.code}
+	c := &record{slots: maps.Clone(r.slots), people: maps.Clone(r.people), policies: maps.Clone(r.policies), clients: maps.Clone(r.clients),
+		code: r.code, card: r.card, lockedOut: r.lockedOut}
 	for _, k := range r.keys {
 		c.keys = append(c.keys, new(*k))
 	}

@@ -24,6 +24,10 @@ func (w *world) restoreCluster(t target) error {
 	w.note("Backups are good, and a restore needs %s. All nodes are lost.", strings.Join(files, " "))
 	w.stopAgents()
 	w.lose(w.members...)
+	clear(w.left)
+	if err := w.moveReplacedCards("tokens", "replaced"); err != nil {
+		return err
+	}
 	m, err := w.newMachine(nodeNames[t.fresh%len(nodeNames)])
 	if err != nil {
 		return err
@@ -49,7 +53,7 @@ func (w *world) restoreCluster(t target) error {
 	if err := w.finishRestore(m); err != nil {
 		return fmt.Errorf("the checklist cannot be finished: %v", err)
 	}
-	return nil
+	return w.moveReplacedCards("replaced", "tokens")
 }
 
 // makeGood does as little as is needed for the verdict "good", because the promise is hardest to keep while something else is wrong.
@@ -150,6 +154,7 @@ func (w *world) restoreState(m *machine, file string) error {
 		p.disabled = a.Disabled
 		w.people[a.Name] = p
 	}
+	w.lockedOut = hasCustodians(w, target{}) // their accounts are disabled
 	tasks, err := m.tasks("slots")
 	if err != nil {
 		return err
@@ -159,7 +164,7 @@ func (w *world) restoreState(m *machine, file string) error {
 			return err
 		}
 		m.seats[t.Name] = &seat{code: slotCode}
-		if err := w.joinDomain(m, t.Name); err != nil {
+		if err := w.admit(m, t.Name); err != nil {
 			return err
 		}
 	}
@@ -233,9 +238,11 @@ func (w *world) checkRestored(m *machine, messages []string) error {
 		switch h, back := tokens[k.slot][k.fingerprint]; {
 		case back && k.ordered:
 			return w.broken(notDestroyed, "the restore has brought back %s", k)
-		case !k.expected() || k.kind == fixed || w.twin(k) != nil:
+		case !k.expected() || k.kind == fixed || k.waived && !back || w.twin(k) != nil:
 		case !back:
 			return w.broken(restoreLacks, "%s, which had vanished: %t; the commands said %q", k, k.vanished, messages)
+		case k.sealed: // its last backup lacks later changes
+			k.unsure = true
 		case h.entry != k.entry && k.entry == k.fallback && h.label == k.lost.label && h.id == k.lost.id: // a backup still had what the tokens have lost
 			k.unsure = true
 		case h.entry != k.entry && !k.unsure:

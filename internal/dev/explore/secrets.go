@@ -22,10 +22,17 @@ var unfit = map[string][]string{
 	frozen: {"rename-key", "client-rename", "program-rename", "take-issuer-id", "move-label"},
 }
 
+// forMasters has the only actions for a master escrow key.
+var forMasters = []string{"remove-key", "destroy-key", "program-delete", "program-delete-everywhere", "decide-deletion", "confirm-loss", "accept-key",
+	"restore-key", "remove-master"}
+
 // fits reports whether an action is for the kind of key that a step has or creates.
 func (w *world) fits(t target) bool {
 	if t.how == symmetric || t.how == frozen {
 		return w.program.hasSecrets()
+	}
+	if t.k != nil && t.k.kind == master {
+		return slices.Contains(forMasters, t.action)
 	}
 	return t.k == nil || !slices.Contains(unfit[t.k.kind], t.action)
 }

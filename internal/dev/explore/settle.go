@@ -14,6 +14,7 @@ func (w *world) settle() error {
 		if v, err = w.observe(); err != nil {
 			return err
 		}
+		w.learnEmptied(v)
 		w.learn(v)
 		for _, promise := range promises {
 			if err := promise(w, v); err != nil {
@@ -41,11 +42,14 @@ func (w *world) settle() error {
 // learn records what Keyferry decides itself, and what is true even in a view that is out of date.
 func (w *world) learn(v *view) {
 	for _, k := range w.keys {
-		if r, listed := v.row(k); listed && slices.ContainsFunc(r.Holders, func(node string) bool { return v.tokens[place{node, k.slot}].has(k) }) {
+		if v.signs(k) {
 			k.listed = true
 			if (k.vanished || k.end != notEnded) && !k.ordered {
 				k.revive()
 			}
+		}
+		if holders := w.holders(k); len(holders) > 0 && k.kind != fixed {
+			k.sealed = slices.ContainsFunc(holders, func(m *machine) bool { return m.seats[k.slot].seen[k.fingerprint].sealed })
 		}
 		if k.deleted && !k.vanished && w.slots[k.slot].follows && k.mayEnd == notEnded {
 			k.mayEnd = byPolicy
@@ -61,11 +65,14 @@ func (w *world) learn(v *view) {
 
 // conclude records what is certain only once the cluster has settled.
 func (w *world) conclude(v *view) {
-	w.last, w.mark, w.changes = v, v.audit[0], nil
+	w.last, w.mark, w.changes, w.named, w.faulted = v, v.audit[0], nil, "", false
 	for _, k := range w.keys {
 		w.tighten(k)
 		_, listed := v.row(k)
-		k.unlisted = !listed
+		k.unlisted, k.hadCopy = !listed, len(w.copies(k)) > 0
+		if s, _ := v.slot(w.first(), k.slot); v.signs(k) {
+			k.protections = s.protections()
+		}
 		switch holders := w.holders(k); {
 		case !k.expected():
 		case len(holders) == 0:
@@ -106,6 +113,9 @@ func (w *world) checkSeats(m *machine, l slotList) error {
 	}
 	for _, here := range l.Here {
 		s := m.seats[here.Label]
+		if s != nil && !s.failed && here.State == "failed" {
+			return w.broken(tokenLost, "slot %s on %s: %s", here.Label, m.name, here.Reason)
+		}
 		if s == nil || s.closed == (here.State == "active") {
 			return w.broken(notSettled, "slot %s is %s on %s", here.Label, here.State, m.name)
 		}
@@ -148,6 +158,8 @@ func (w *world) checkCopies(v *view) error {
 			case has != slices.Contains(r.Holders, m.name):
 				return w.broken(notSettled, "%s is on %s: %t, but Keyferry says %q", k, m.name, has, state)
 			case !source || !k.usable() || k.unsure || w.twin(k) != nil:
+			case w.sealDue(v, k) && !m.seats[k.slot].seen[k.fingerprint].sealed:
+				return w.broken(notSettled, "%s stays extractable on %s", k, m.name)
 			case state == "missing" && sync == "automatic", state == "incomplete" && sync != "manual":
 				return w.broken(notCopied, "%s stays %s on %s: %s", k, state, m.name, r.Reasons[m.name])
 			}
@@ -157,6 +169,12 @@ func (w *world) checkCopies(v *view) error {
 		return w.broken(notSettled, "a deletion is neither followed nor postponed")
 	}
 	return nil
+}
+
+// sealDue reports whether a key has all that its slot waits for to make it non-extractable.
+func (w *world) sealDue(v *view, k *key) bool {
+	return w.slots[k.slot].seals && k.kind == plain && len(w.members) > 1 && (v.backup(k).Status == "backed-up" || v.backup(k).Cause == "pending") &&
+		!slices.ContainsFunc(w.members, func(m *machine) bool { return !w.current(m, k) })
 }
 
 // storedFiles returns the names of the backups in the destination.

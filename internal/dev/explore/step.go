@@ -9,7 +9,7 @@ import (
 // A step is one action with its arguments. It names things independently of other steps, so that a history can be shortened.
 type step struct {
 	action string
-	node   string
+	node   string // or several, separated by commas
 	slot   string
 	client string
 	key    int    // the number of an existing key

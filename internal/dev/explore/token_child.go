@@ -62,6 +62,7 @@ type foundKey struct {
 	Signature    []byte // of challenge; empty if the key does not sign
 	Certificates [][]byte
 	Taken        bool // a key of this program wraps it
+	Sealed       bool
 }
 
 // serveCalls answers the calls on standard input and exits, if this process is a child.
@@ -241,7 +242,8 @@ func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
 		if bytes.HasPrefix(id, []byte("keyferry")) {
 			continue
 		}
-		k := foundKey{Label: string(label), ID: id, Taken: s.takes(o)}
+		extractable, _ := s.value(o, pkcs11.CKA_EXTRACTABLE) // a client need not see it
+		k := foundKey{Label: string(label), ID: id, Taken: s.takes(o), Sealed: bytes.Equal(extractable, []byte{0})}
 		if i >= private {
 			k.Public = s.proof(o)
 			k.Signature = k.Public
@@ -273,8 +275,11 @@ func (s session) complete(k *foundKey) error {
 		return err
 	}
 	for _, point := range points {
-		const size = 65 // of a point on P-256, which an octet string may enclose
-		if public, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), point[max(0, len(point)-size):]); err == nil {
+		curve, size := elliptic.P256(), 65 // of a point, which an octet string may enclose
+		if len(point) > 2*size {
+			curve, size = elliptic.P521(), 133
+		}
+		if public, err := ecdsa.ParseUncompressedPublicKey(curve, point[max(0, len(point)-size):]); err == nil {
 			if k.Public, err = x509.MarshalPKIXPublicKey(public); err != nil {
 				return err
 			}

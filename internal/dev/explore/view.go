@@ -16,6 +16,7 @@ type view struct {
 	destroyed []lostKey
 	vanished  []lostKey // read only if a key is gone
 	saved     []savedKey
+	escrow    escrowList
 	people    []account
 	policies  []policy
 	clients   []listedClient
@@ -43,17 +44,47 @@ func (s status) alerts() []problem {
 }
 
 type slotList struct {
-	Here  []struct{ Label, Mode, Serial, State string }
-	Slots []struct {
-		Label    string
-		Isolated bool
-		Policies map[string]policy
-		Seats    map[string]struct{ State, Receiver string }
-		Sync     struct {
-			Mode      string
-			Deletions int `json:"deletions_after"`
+	Here  []ownToken
+	Slots []listedSlot
+}
+
+type ownToken struct {
+	Label, Mode, Serial, State, Reason string
+	Waits                              bool
+	Custodians                         bool `json:"waits_for_custodians"`
+}
+
+type listedSlot struct {
+	Label    string
+	Isolated bool
+	Policies map[string]policy
+	Seats    map[string]struct{ State, Receiver string }
+	Domain   struct{ ID string }
+	Sync     struct {
+		Mode      string
+		Seal      bool
+		Deletions int `json:"deletions_after"`
+	}
+	Partition struct {
+		Uses, Selected []string
+		Accounts       string
+		Version        int
+	}
+}
+
+func (v *view) slot(m *machine, label string) (listedSlot, bool) {
+	for _, s := range v.slots[m.name].Slots {
+		if s.Label == label {
+			return s, true
 		}
 	}
+	return listedSlot{}, false
+}
+
+// signs reports whether Keyferry lists a key on an open token that has it.
+func (v *view) signs(k *key) bool {
+	r, _ := v.row(k)
+	return slices.ContainsFunc(r.Holders, func(node string) bool { return v.tokens[place{node, k.slot}].has(k) })
 }
 
 // A row is a key in the coverage.
@@ -70,6 +101,7 @@ type lostKey struct{ Key struct{ FP string } }
 type savedKey struct {
 	Fingerprint, Status, Cause string
 	Backup                     struct{ File string }
+	Ended                      bool `json:"acceptance_ended"`
 }
 
 type account struct {
@@ -165,7 +197,7 @@ func (w *world) observe() (*view, error) {
 	m := w.first()
 	if err := m.getAll(query{"/coverage", &v.rows}, query{"/keys/destroyed", &v.destroyed}, query{"/backups/coverage", &v.saved},
 		query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/signing-clients", &v.clients},
-		query{"/cluster/agreement", &v.agreement}); err != nil {
+		query{"/cluster/agreement", &v.agreement}, query{"/escrow", &v.escrow}); err != nil {
 		return nil, err
 	}
 	if w.program.has("vanished") && w.find(func(k *key) bool { return k.expected() && len(w.holders(k)) == 0 }) != nil {

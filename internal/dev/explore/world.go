@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -72,6 +73,11 @@ type world struct {
 	owner    *machine // has the owner key
 	snapshot *snapshot
 	codes    []string // all recovery codes, the newest first
+	cards    []string // all cards for backups, the newest first
+
+	left    map[string]*machine // those that were removed or left behind, and can come back
+	emptied map[string]bool     // the slots that have been without tokens
+	turn    *sync.Mutex         // guards the world while a step runs on several nodes
 
 	credentials []*credential     // all that were ever issued
 	lists       map[int][]grant   // who could use each key after the last step
@@ -85,6 +91,7 @@ type world struct {
 	opened   map[string]contents // backups, by path
 	stored   map[string]bool     // the names of all files that the destination has had
 	nodeLost bool                // a machine has left, and with it the knowledge of its backups
+	wentBack bool                // the cluster has given up a part of its history, or may have
 	alarmed  bool                // something has happened that is a security alert
 
 	drilled, drillMissed bool // there was a drill; the last one did not verify all keys
@@ -93,6 +100,8 @@ type world struct {
 	last       *view      // the cluster when it last settled
 	mark       auditEntry // the end of the audit log at that time
 	changes    []string   // the acts that have succeeded since
+	named      string     // the refusals whose losses were accepted since
+	faulted    bool       // a fault has taken tokens or their contents since
 	transcript []string
 }
 
@@ -100,6 +109,7 @@ type world struct {
 func newWorld(c conditions) (*world, error) {
 	w := &world{conditions: c, host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)), port: 10000 + rand.IntN(9000),
 		crls: map[string]*crlRecord{}, issuers: map[string]string{}, expiring: map[string]bool{}, opened: map[string]contents{}, stored: map[string]bool{},
+		left: map[string]*machine{}, emptied: map[string]bool{},
 		record: &record{slots: map[string]slotSettings{}, people: map[string]person{}, policies: map[policy]bool{}, clients: map[string]client{}}}
 	var err, other error
 	w.dir, err = os.MkdirTemp("/dev/shm", "explore")
@@ -109,6 +119,9 @@ func newWorld(c conditions) (*world, error) {
 
 // setUp creates three nodes with both slots, an administrator and a recovery code.
 func (w *world) setUp() error {
+	if err := prepareSoftHSM(w.dir); err != nil { // the reader for cards
+		return err
+	}
 	first, err := w.newMachine(nodeNames[0])
 	if err != nil {
 		return err
@@ -133,15 +146,25 @@ func (w *world) setUp() error {
 			return err
 		}
 	}
-	if _, err := w.change(first, "", "", "apps", "add", application, "--slot", strings.Join(slotNames, ","), "--codes", "file"); err != nil {
+	if err := w.deliverCodes(first); err != nil {
 		return err
 	}
 	for _, name := range nodeNames[1:] {
-		if err := w.join(name, invitation{}); err != nil {
+		if err := w.addNode(target{step: step{node: name}}); err != nil {
 			return err
 		}
 	}
 	return w.settle()
+}
+
+// deliverCodes lets the explorer have the codes that no person has.
+func (w *world) deliverCodes(m *machine) error {
+	args := []string{"apps", "add", application, "--slot", strings.Join(w.seatedSlots(), ","), "--codes", "file"}
+	if hasCustodians(w, target{}) {
+		args = append(args, "--manual-codes")
+	}
+	_, err := w.change(m, "", "", args...)
+	return err
 }
 
 // close ends all processes, and deletes the files unless they are to be kept.
