@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
-	"strings"
 )
 
 // An action is something that a person, a client or another program does.
@@ -139,16 +138,18 @@ type chooser struct {
 	random  *rand.Rand
 	weights []int // for each action
 
-	theme  []string // empty for a history without one
-	slot   string
-	chosen map[string]int // how often, by action of the theme
+	theme      []string // empty for a history without one
+	phase      int
+	slot, node string // those that it prefers
+	key        int    // the last one chosen
 }
 
 func newChooser(seed uint64) *chooser {
-	c := &chooser{random: rand.New(rand.NewPCG(seed, 0)), chosen: map[string]int{}}
+	c := &chooser{random: rand.New(rand.NewPCG(seed, 0))}
 	n := int(seed % 10)
 	if n < len(themes) {
-		c.theme, c.slot = strings.Fields(themes[n]), slotNames[min(1, c.random.IntN(4))] // only the second has generated codes and a domain
+		c.theme, c.slot = themes[n], slotNames[min(1, c.random.IntN(4))] // only the second has generated codes and a domain
+		c.node = nodeNames[c.random.IntN(len(nodeNames))]
 	}
 	for _, a := range actions {
 		factor := []int{0, 1, 1, 3}[c.random.IntN(4)]

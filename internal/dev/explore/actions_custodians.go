@@ -141,14 +141,14 @@ func (w *world) changeCustodian(t target) error {
 		if err != nil {
 			return err
 		}
-		args = []string{"custodians", "cards", "remove", check}
+		args = []string{"custodians", "cards", "remove", check, "--yes"}
 	}
 	if _, err := w.change(t.m, "", "", args...); err != nil {
 		return err
 	}
 	w.people[withPhrase] = p
 	for _, slot := range slotNames {
-		if !w.lockedOut && w.named == "" && slices.ContainsFunc(w.members, func(m *machine) bool { return m.shared(slot) }) {
+		if w.program.carries && !w.lockedOut && w.named == "" && slices.ContainsFunc(w.members, func(m *machine) bool { return m.shared(slot) }) {
 			if err := w.broken(custodianLost, "slot %s", slot); err != nil {
 				return err
 			}

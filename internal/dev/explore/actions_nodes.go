@@ -146,7 +146,9 @@ func (w *world) lose(machines ...*machine) {
 	w.nodeLost, w.faulted = true, true
 	for _, m := range slices.Clone(machines) {
 		m.kill()
-		w.left[m.name] = m
+		if w.program.carries || !slices.ContainsFunc(slotNames, m.shared) {
+			w.left[m.name] = m
+		}
 		w.members = slices.DeleteFunc(w.members, func(o *machine) bool { return o == m })
 		if w.owner == m {
 			w.owner = nil
@@ -154,23 +156,19 @@ func (w *world) lose(machines ...*machine) {
 	}
 }
 
-// endEmptied records that a person has ended the keys of each slot whose last node they have removed.
-func (w *world) endEmptied() {
-	for _, k := range w.keys {
-		if k.usable() && len(w.seated(k.slot)) == 0 {
-			k.end = byPerson
-		}
-	}
-}
-
 // other returns a member that is not m.
 func (w *world) other(m *machine) *machine { return w.others(m)[0] }
+
+// giveUp returns the flag that the removal of a node with a shared token needs.
+func (m *machine) giveUp() string {
+	return fmt.Sprint("--give-up=", slices.ContainsFunc(slotNames, m.shared))
+}
 
 func (w *world) removeNode(t target) error {
 	if err := w.checkPreview(t.m); err != nil {
 		return err
 	}
-	if _, err := w.change(w.other(t.m), "node.remove", "", "cluster", "remove", t.node); err != nil {
+	if _, err := w.change(w.other(t.m), "node.remove", "", "cluster", "remove", t.node, t.m.giveUp()); err != nil {
 		return err
 	}
 	return w.afterRemoval(t.m)
@@ -179,7 +177,7 @@ func (w *world) removeNode(t target) error {
 // declareStolen also marks the keys of the node as dealt with, so that they stay in the history.
 func (w *world) declareStolen(t target) error {
 	m := w.other(t.m)
-	if _, err := w.change(m, "node.remove", "", "cluster", "remove", t.node, "--stolen", "--yes"); err != nil {
+	if _, err := w.change(m, "node.remove", "", "cluster", "remove", t.node, "--stolen", "--yes", t.m.giveUp()); err != nil {
 		return err
 	}
 	w.expose()
@@ -204,7 +202,6 @@ func (w *world) afterRemoval(m *machine) error {
 	m.process = nil // so that lose leaves it running
 	defer running.kill()
 	w.lose(m)
-	w.endEmptied()
 	for _, o := range w.members {
 		if err := w.awaitMember(o); err != nil {
 			return err
@@ -222,7 +219,7 @@ func (w *world) replaceNode(t target) error {
 			return err
 		}
 	}
-	out, err := w.change(w.other(t.m), "node.remove", "", "cluster", "replace", t.node, "--yes", "-o", "json")
+	out, err := w.change(w.other(t.m), "node.remove", "", "cluster", "replace", t.node, "--yes", t.m.giveUp(), "-o", "json")
 	if err != nil {
 		return err
 	}
@@ -244,7 +241,6 @@ func (w *world) forceRecovery(t target) error {
 		w.rollBack(t.m.missed)
 	}
 	w.lose(w.others(t.m)...)
-	w.endEmptied()
 	if !t.m.running() {
 		if err := w.start(t.m); err != nil {
 			return err

@@ -220,9 +220,9 @@ func (w *world) addSlot(t target) error {
 	if s == nil {
 		return w.createSlot(t.m, t.slot)
 	}
-	input, args := "", []string{"slots", "create", t.slot}
+	input, args := "", []string{"slots", "create", t.slot, "--send-keys"}
 	if s.mode != "generated" {
-		input, args = s.code, append(args, "--serial", s.serial, "--send-keys")
+		input, args = s.code, append(args, "--serial", s.serial)
 	}
 	if _, err := w.change(t.m, "slot.create", input, args...); err != nil {
 		return err

@@ -1,12 +1,15 @@
 package explore
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -107,12 +110,50 @@ func (w *world) rollBackNode(t target) error {
 	if err := w.backUp(t.m); err != nil {
 		return err
 	}
+	backup := t.m.path("latest.tar")
+	own := slices.DeleteFunc(w.storedFiles(), func(name string) bool { return !strings.Contains(name, t.node) })
+	if err := copyFile(filepath.Join(w.nas, slices.Max(append(own, ""))), backup); err != nil {
+		return err
+	}
 	t.m.kill()
 	w.note("%s: the machine returns to its snapshot, and its HSM does not", t.node)
 	if err := errors.Join(copyDisk(t.m.path("snapshot"), t.m.dir, []string{"data"}), os.RemoveAll(t.m.path("codes"))); err != nil {
 		return err
 	}
-	return w.start(t.m)
+	if err := cmp.Or(w.start(t.m), w.awaitMember(t.m)); err != nil {
+		return err
+	}
+	for _, slot := range slotNames {
+		if now, was := t.m.seats[slot], w.snapshot.seats[place{t.node, slot}]; now.mode != was.mode || now.code != was.code {
+			if err := w.eventually(func() error { return w.restoreCode(t.m, slot, backup) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// restoreCode gives a node the code that its token has got since the snapshot, unless the node has it.
+func (w *world) restoreCode(m *machine, slot, backup string) error {
+	here, err := m.here(slot)
+	switch s := m.seats[slot]; {
+	case err != nil:
+	case here.Mode == "manual" && (s.mode == "manual" || s.mode == "kept") && here.State == "down": // people have it
+		s.mode, s.closed = "manual", true
+	case here.Mode == s.mode && here.State != "failed" && s.closed != (here.State == "active"):
+	case s.mode == "manual" || s.mode == "kept":
+		if _, err = w.change(m, "", s.code, "slots", "mode", slot, "generated", "--present-code"); err == nil {
+			s.mode, s.closed = "generated", false
+		}
+	case w.program.carries:
+		_, err = w.change(m, "", w.code, "slots", "restore-code", slot, backup)
+	default:
+		err = refusal("no command takes it from a backup")
+	}
+	if refused(err) {
+		return w.broken(tokenLost, "%s lacks the code of %+v: %v", m.name, here, err)
+	}
+	return err
 }
 
 // rollBackMajority returns all machines but one to the snapshot, where they continue. Then one side gives up its data.

@@ -68,7 +68,7 @@ func TestEachOperationIsExplored(t *testing.T) {
 }
 
 func TestThemesHaveActions(t *testing.T) {
-	for _, name := range slices.Concat(strings.Fields(strings.Join(themes, " ")), forMasters) {
+	for _, name := range slices.Concat(strings.Fields(strings.Join(slices.Concat(themes...), " ")), forMasters) {
 		if actionNamed(name) == nil {
 			t.Errorf("there is no action %s", name)
 		}

@@ -72,9 +72,9 @@ func (e *exploration) explore(seed uint64) {
 	began := time.Now()
 	o := playRandom(c, e.keep, seed, e.length)
 	first := e.count(seed, o)
-	e.log("seed %d: %d steps in %s, %d refused", seed, len(o.steps), time.Since(began).Round(time.Second), len(o.refusals))
+	e.log("seed %d: %d steps in %s, %d refused: %v", seed, len(o.steps), time.Since(began).Round(time.Second), len(o.refusals), o.done)
 	for _, r := range o.refusals {
-		e.log("    refused: %.250s", r)
+		e.log("    refused: %.600s", r)
 	}
 	if o.violation != nil || o.err != nil {
 		e.log("seed %d, after %s: %s", seed, time.Since(e.began).Round(time.Second), o)

@@ -1,56 +1,70 @@
 package explore
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
 
-// themes are groups of actions that belong together. A history takes most of its steps from one, and most of those in one slot.
-// An action that is listed twice is chosen twice as often.
-var themes = []string{
-	// copies
-	"remove-key remove-key remove-key fail-token fail-token repair-token remove-slot remove-node stop-node start-node restore-key create-key",
-	// slots and nodes that leave
-	"confine-slot confine-slot set-accounts set-slot-policy set-isolation set-uses back-up remove-slot remove-node remove-node declare-stolen " +
-		"return-node return-node add-slot restore-key restore-key replace-recovery-code",
-	// custodians
-	"appoint-custodians appoint-custodians share-slot share-slot unshare-slot change-custodian reinstate-custodians set-isolation restart-node open-slot " +
-		"remove-node return-node",
-	// snapshots
-	"take-snapshots take-snapshots change-code change-mode appoint-custodians appoint-custodians share-slot roll-back-node roll-back-majority open-slot",
-	// what opens backups
-	"replace-recovery-code use-card stop-node stop-node force-lagging-node return-node drill remove-slot add-slot",
-	// sealing
-	"seal-slot seal-slot certify rename-key accept-key accept-key back-up delete-backups replace-recovery-code create-key",
-	// escrow
-	"create-master escrow-key escrow-key destroy-key program-delete-everywhere recover-key recover-key remove-escrow remove-master remove-key remove-slot",
+// A theme is a cycle of phases: something is set up, changes, is disturbed, and comes back. Each phase lists the actions of which
+// one is chosen. A history takes most of its steps from its theme, and most of those for one slot, key and node.
+var themes = [][]string{
+	{ // copies
+		"remove-key remove-key remove-key remove-slot stop-node", "fail-token fail-token close-slot", "remove-key remove-key remove-node",
+		"repair-token start-node return-node add-slot restore-key", "create-key",
+	},
+	{ // slots and nodes that leave
+		"set-accounts set-slot-policy set-slot-policy set-isolation set-uses", "confine-slot", "back-up", "remove-slot remove-node remove-node declare-stolen",
+		"replace-recovery-code use-card forget-slot return-node add-slot", "return-node add-slot", "restore-key",
+	},
+	{ // custodians
+		"appoint-custodians", "share-slot", "change-custodian set-isolation remove-node unshare-slot", "restart-node close-slot return-node", "open-slot",
+	},
+	{ // snapshots
+		"appoint-custodians", "take-snapshots", "change-code change-code change-mode share-slot share-slot", "roll-back-node roll-back-majority", "open-slot",
+	},
+	{ // what opens backups
+		"stop-node", "replace-recovery-code use-card", "force-lagging-node start-node", "finish-checklist drill return-node", "return-node remove-slot",
+	},
+	{ // sealing
+		"seal-slot", "certify rename-key remove-key", "accept-key", "delete-backups delete-backups replace-recovery-code use-card", "create-key restore-key",
+	},
+	{ // escrow
+		"create-master", "escrow-key", "destroy-key program-delete-everywhere", "remove-escrow remove-master remove-key remove-slot recover-key",
+		"recover-key", "create-key",
+	},
 }
 
-// themed returns a step of the theme, if one is possible. An action becomes less likely each time that it is chosen.
-func (c *chooser) themed(w *world, number int) (chosen step, found bool) {
-	total := 0
-	for _, name := range c.theme {
-		weight := max(1, 16>>c.chosen[name])
-		if list := w.candidates(*actionNamed(name), number); len(list) > 0 {
-			if total += weight; c.random.IntN(total) < weight {
-				chosen = c.pick(w, list)
+// themed returns a step of the next phase that has a possible one.
+func (c *chooser) themed(w *world, number int) (step, bool) {
+	for range c.theme {
+		names := strings.Fields(c.theme[c.phase%len(c.theme)])
+		c.phase++
+		for _, i := range c.random.Perm(len(names)) {
+			if list := w.candidates(*actionNamed(names[i]), number); len(list) > 0 {
+				return c.pick(w, list), true
 			}
 		}
 	}
-	c.chosen[chosen.action]++
-	return chosen, total > 0
+	return step{}, false
 }
 
 // pick chooses among the steps of one action. It may put the step on all nodes at once.
 func (c *chooser) pick(w *world, list []step) step {
-	near := slices.DeleteFunc(slices.Clone(list), func(s step) bool {
-		t, _ := w.resolve(s)
-		return t.slot != c.slot && (t.slot != "" || t.m == nil || t.m.seats[c.slot] == nil)
-	})
-	if c.slot != "" && len(near) > 0 && c.random.IntN(8) > 0 {
-		list = near
+	prefer := func(is func(target) bool) {
+		near := slices.DeleteFunc(slices.Clone(list), func(s step) bool { t, _ := w.resolve(s); return !is(t) })
+		if c.theme != nil && len(near) > 0 && c.random.IntN(8) > 0 {
+			list = near
+		}
 	}
+	prefer(func(t target) bool { return t.slot == c.slot })
+	prefer(func(t target) bool { return t.k != nil && t.key == c.key })
+	prefer(func(t target) bool {
+		return t.m != nil && t.m.open(c.slot) && w.key(c.key) != nil && t.m.holds(w.key(c.key))
+	})
+	prefer(func(t target) bool { return t.node == c.node })
 	one := list[c.random.IntN(len(list))]
+	c.key = cmp.Or(one.key, c.key)
 	all := one
 	if all.node = strings.Join(nodeNames, ","); c.random.IntN(3) == 0 && len(w.targets(all)) > 1 {
 		return all

@@ -33,6 +33,7 @@ type program struct {
 	isolates bool // it has isolated slots, and policies for one slot
 	repairs  bool // it has remedies for the faults of machines
 	domains  bool // it has key domains
+	carries  bool // it names losses, and keeps what opens a token when a node comes back
 }
 
 func loadProgram(path string) (program, error) {
@@ -42,7 +43,8 @@ func loadProgram(path string) (program, error) {
 		return program{}, fmt.Errorf("%s does not run: %w", path, err)
 	}
 	knows := func(args ...string) bool { return exec.Command(path, append(args, "--help")...).Run() == nil }
-	return program{path, string(help), strings.Contains(string(slots), "\n  isolation "), knows("repair", "--dry-run"), knows("slots", "create", "--domain")}, nil
+	return program{path, string(help), strings.Contains(string(slots), "\n  isolation "), knows("repair", "--dry-run"), knows("slots", "create", "--domain"),
+		strings.Contains(string(slots), "\n  restore-code ")}, nil
 }
 
 // has reports whether "keyferry keys" has a command. Earlier releases lack some.
