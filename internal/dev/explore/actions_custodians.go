@@ -128,7 +128,7 @@ func (w *world) contribute(slot, mode string, on ...*machine) error {
 	})
 }
 
-// changeCustodian takes from a custodian what they need. A slot that they share must then be named.
+// changeCustodian takes from a custodian what they need. A slot that they share must then be named, except for a lost card.
 func (w *world) changeCustodian(t target) error {
 	p, args := w.people[withPhrase], []string{"people", "disable", withPhrase}
 	switch t.how {
@@ -148,7 +148,7 @@ func (w *world) changeCustodian(t target) error {
 	}
 	w.people[withPhrase] = p
 	for _, slot := range slotNames {
-		if w.program.carries && !w.lockedOut && w.named == "" && slices.ContainsFunc(w.members, func(m *machine) bool { return m.shared(slot) }) {
+		if t.how != "card" && !w.lockedOut && w.named == "" && slices.ContainsFunc(w.members, func(m *machine) bool { return m.shared(slot) }) {
 			if err := w.broken(custodianLost, "slot %s", slot); err != nil {
 				return err
 			}

@@ -42,7 +42,7 @@ var slotActions = []action{
 		when: func(w *world, t target) bool { return !w.slots[t.slot].seals }},
 	{name: "remove-slot", weight: 2, takes: aSeat, ops: "RemoveSlot", run: (*world).removeSlot,
 		when: func(w *world, t target) bool { return t.m.seats[t.slot] != nil && len(w.seatedSlots()) > 1 }},
-	{name: "add-slot", weight: 8, takes: aSeat, ops: "CreateSlot", run: (*world).addSlot,
+	{name: "add-slot", weight: 8, takes: aSeat, hows: []string{"", "new"}, ops: "CreateSlot", run: (*world).addSlot,
 		when: func(_ *world, t target) bool { return t.m.seats[t.slot] == nil }},
 }
 
@@ -198,24 +198,21 @@ func (w *world) removeSlot(t target) error {
 	s := t.m.seats[t.slot]
 	delete(t.m.seats, t.slot)
 	w.faulted = true // --yes accepts whatever is lost
-	switch {         // these tokens cannot come back
-	case s.failed:
+	if s.failed {
 		return os.RemoveAll(findToken(t.m.path("failed"), t.slot))
-	case s.mode == "shared":
-		t.m.stale = append(t.m.stale, t.slot)
-	default:
-		t.m.removed[t.slot] = s
 	}
+	t.m.removed[t.slot] = s
 	return nil
 }
 
 // addSlot takes back the token that has left the slot, or creates one.
 func (w *world) addSlot(t target) error {
 	s := t.m.removed[t.slot]
-	if slices.Contains(t.m.stale, t.slot) {
-		if err := w.deleteStale(t.m); err != nil {
+	if s != nil && (t.how == "new" || s.mode == "shared") { // nobody can open a shared token that has left
+		if err := w.deleteToken(t.m, t.slot); err != nil {
 			return err
 		}
+		s = nil
 	}
 	if s == nil {
 		return w.createSlot(t.m, t.slot)
@@ -235,16 +232,14 @@ func (w *world) addSlot(t target) error {
 	return w.tokenReturned(t.m, t.slot)
 }
 
-// deleteStale frees the labels of tokens that nobody can open. SoftHSM notices that only at a start.
-func (w *world) deleteStale(m *machine) error {
+// deleteToken frees the label of a token that has left its slot. SoftHSM notices that only at a start.
+func (w *world) deleteToken(m *machine, slot string) error {
 	m.kill()
-	for _, slot := range m.stale {
-		w.note("%s$ softhsm2-util --delete-token --token %s", m.name, slot)
-		if err := os.RemoveAll(findToken(m.path("tokens"), slot)); err != nil {
-			return err
-		}
+	w.note("%s$ softhsm2-util --delete-token --token %s", m.name, slot)
+	if err := os.RemoveAll(findToken(m.path("tokens"), slot)); err != nil {
+		return err
 	}
-	m.stale = nil
+	delete(m.removed, slot)
 	if err := w.start(m); err != nil {
 		return err
 	}

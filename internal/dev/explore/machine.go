@@ -31,7 +31,6 @@ type machine struct {
 
 	seats    map[string]*seat // by slot
 	removed  map[string]*seat // tokens that have left their slot
-	stale    []string         // slots whose shared token has left
 	missed   *record          // the record when it stopped: all that it knows
 	api      *http.Client
 	sessions map[string]http.CookieJar // by person
