@@ -121,6 +121,9 @@ func (w *world) createKey(t target) error {
 	if err := w.changeInto(&made, t.m, "key.create", "", args...); err != nil {
 		return err
 	}
+	if other := w.key(k.number); other != nil {
+		return w.broken(nameTaken, "%s, and %.16s on %s", other, made.Fingerprint, t.node)
+	}
 	return w.eventually(func() error {
 		tokens, err := t.m.readTokens()
 		if h, signs := tokens[t.slot][made.Fingerprint]; signs {

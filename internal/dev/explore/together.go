@@ -7,6 +7,8 @@ import (
 	"sync"
 )
 
+var nameTaken = kind{"commands on several nodes create different keys under one name", false}
+
 // runsTogether reports whether an action can run on several nodes at once. The record cannot follow if each run would issue another
 // secret or certificate, or if the action consists of other steps.
 func runsTogether(a *action) bool {
