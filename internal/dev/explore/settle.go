@@ -113,7 +113,7 @@ func (w *world) checkSeats(m *machine, l slotList) error {
 	}
 	for _, here := range l.Here {
 		s := m.seats[here.Label]
-		if s != nil && !s.failed && here.State == "failed" {
+		if s != nil && !s.failed && (here.State == "failed" || here.Mode == "generated" && here.State != "active") {
 			return w.broken(tokenLost, "slot %s on %s: %s", here.Label, m.name, here.Reason)
 		}
 		if s == nil || s.closed == (here.State == "active") {

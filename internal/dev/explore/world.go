@@ -161,7 +161,8 @@ func (w *world) setUp() error {
 
 // deliverCodes lets the explorer have the codes that no person has.
 func (w *world) deliverCodes(m *machine) error {
-	args := []string{"apps", "add", application, "--slot", strings.Join(w.seatedSlots(), ","), "--codes", "file"}
+	slots := slices.DeleteFunc(slices.Clone(slotNames), func(slot string) bool { return w.slots[slot].sync == "" && len(w.seated(slot)) == 0 })
+	args := []string{"apps", "add", application, "--slot", strings.Join(slots, ","), "--codes", "file"}
 	if hasCustodians(w, target{}) {
 		args = append(args, "--manual-codes")
 	}
