@@ -146,7 +146,9 @@ func (w *world) restoreCode(m *machine, slot, backup string) error {
 			s.mode, s.closed = "generated", false
 		}
 	case w.program.carries:
-		_, err = w.change(m, "", w.code, "slots", "restore-code", slot, backup)
+		if _, err = w.change(m, "", w.code, "slots", "restore-code", slot, backup); err == nil && m.shared(slot) {
+			err = w.contribute(slot, "shared", m) // only then is it listed as shared
+		}
 	default:
 		err = refusal("no command takes it from a backup")
 	}
