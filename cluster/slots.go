@@ -133,6 +133,8 @@ type PutSeat struct {
 	Sync string `json:"sync,omitempty"` // mode of the SyncPolicy of a slot that this makes; empty: ByHand
 
 	Officer Officer `json:"officer,omitzero" since:"5"` // of a token that was created for a domain
+
+	Restrictions *Restrictions `json:"restrictions,omitempty" since:"6"` // for a slot that the cluster does not know
 }
 
 func (c *PutSeat) Kind() string { return "seat.put" }
@@ -156,7 +158,7 @@ func (c *PutSeat) validate() error {
 		checkOneOf("mode", seat.Mode, Generated, Manual, Shared), checkSeat(seat.State, seat.Reason, seat.Receiver),
 		checkRange("shortest code", seat.MinCode, 0, maxCode), checkRange("longest code", seat.MaxCode, seat.MinCode, maxCode), seat.CodeFacts.validate(), seat.Wrapping.validate(), checkOrigins(seat.From),
 		checkRange("generation", seat.Generation, 0, maxGeneration), checkRange("next generation", seat.Next, 0, maxGeneration),
-		checkOneOf("way in which keys travel", c.Sync, "", Automatic, OnApproval, ByHand))
+		c.Restrictions.validate(c.Slot), checkOneOf("way in which keys travel", c.Sync, "", Automatic, OnApproval, ByHand))
 }
 
 func checkSeat(state SeatState, reason, receiver string) error {
@@ -208,7 +210,10 @@ func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 	seat.From = ListOf(slices.Compact(slices.Sorted(slices.Values(append(seat.From.Items(), created.From.Items()...))))...)
 	origins := s.withIDs(seat.From.Items())
 	if !there {
-		slot = s.newSlot(c.Slot, origins, m)
+		unknown := s.Labeled(c.Slot).Label == "" && len(origins) == 0
+		if slot = s.newSlot(c.Slot, origins, m); unknown {
+			s.restrict(&slot, c.Restrictions, m)
+		}
 		narrows := c.Sync == ByHand && slot.Sync.Mode != "" && slot.Created.Equal(m.Time) // the policy of an origin with another label
 		free := !s.GuardsTravel() && len(slot.Policies) == 0
 		if c.Sync != "" && c.Sync != slot.Sync.Mode && (narrows || free) { // else it begins by hand, and another way is asked for

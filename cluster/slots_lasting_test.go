@@ -82,3 +82,17 @@ func TestRolesEndWithTheLastOlderNode(t *testing.T) {
 		t.Errorf("protocol %d, officers %v", s.Protocol(), s.officersOf("root"))
 	}
 }
+
+func TestUnknownSlotBringsItsRestrictions(t *testing.T) {
+	r := rootOfTeam(t, keyDestroy).RestrictionsOf("root")
+	r.Partition.Uses, r.Partition.Selected = []string{UseCA, UseEscrow}, []string{"carl", "nobody"}
+	s := play(t, rootSlot(t, Generated), step{"node2", daemon2, &PutSeat{Slot: "new", Seat: seatIn(Generated, "200"), Restrictions: r}},
+		rootLeaves, step{"node2", daemon2, &PutSeat{Slot: "root", Seat: seatIn(Generated, "201"), Restrictions: r}})
+	if p := s.Slots["new"].Partition; !reflect.DeepEqual([][]string{p.Uses, p.Selected}, [][]string{{UseCA}, {"carl"}}) || !s.Covers("new", keyDestroy) {
+		t.Errorf("the slot is %+v", s.Slots["new"])
+	}
+	if s.Covers("root", keyDestroy) || !s.Slots["root"].Partition.Admits("anna") {
+		t.Error("a node has changed a slot that the cluster knows")
+	}
+	wantSnapshot(t, s)
+}

@@ -56,6 +56,9 @@ func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
 	newCustodians(t, members[0], "anna", "bert")
 	shareWithTwo(t, members[0], "root")
 	newDomain(t, members[0])
+	if _, err := members[0].Cluster.Apply(t.Context(), &cluster.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
+		t.Fatal(err)
+	}
 	domain := members[0].State().Slots[vault].Domain.ID
 	stopAll(members...)
 	rollBack()
@@ -72,6 +75,9 @@ func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
 	one, two := members[0], members[1]
 	openWithTwo(t, one, "root")
 	nodetest.Eventually(t, "the domain is back", func() bool { return one.State().Slots[vault].Seats["node1"].Domain == domain })
+	if !one.State().Slots[vault].Isolated {
+		t.Error("the slot is no longer isolated")
+	}
 	hold(t, one, domains.Replace, code) // needs the SO PIN
 
 	if err := one.Remove(t.Context(), console, "node2", true); err != nil {

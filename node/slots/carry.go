@@ -27,7 +27,7 @@ func (s *table) Pack(ctx context.Context, forked time.Time) error {
 		state := s.h.State()
 		err = s.update(t, func() {
 			if !t.rec.Returns {
-				t.rec.Carried = t.rec.carriedBy(state, s.h.Name())
+				t.rec.Carried, t.rec.Restrictions = t.rec.carriedBy(state, s.h.Name()), state.RestrictionsOf(r.Slot)
 			}
 			t.rec.Returns, t.rec.Forked = true, forked
 		})

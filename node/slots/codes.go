@@ -58,6 +58,8 @@ type seatRecord struct {
 	Carried *cluster.CarrySeat `json:",omitempty"` // a copy of what the cluster has to open the token: see carry.go
 	Returns bool               `json:",omitempty"` // that is from another history, and not merged yet
 	Forked  time.Time          `json:",omitzero"`  // when that history began
+
+	Restrictions *cluster.Restrictions `json:",omitempty"` // of its slot in that history
 }
 
 // facts returns what the cluster is told about the code. The caller holds table.mu.

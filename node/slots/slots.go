@@ -461,6 +461,10 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
 		CodeFacts: facts, Wrapping: s.wrapping(rec), Software: s.software(rec.Module), NoDestroy: s.noDestroy(rec.Module),
 	}}
+	if rec.Returns {
+		put.Restrictions = rec.Restrictions
+	}
+	s.h.State().Spare(put)
 	if s.h.State().Spare(&put.Seat); len(rec.Officer.Key) > 0 {
 		put.Officer = cluster.Officer{Serial: rec.Serial, Lock: rec.Officer.Lock, Key: rec.Officer.Key}
 	}

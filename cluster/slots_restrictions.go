@@ -1,0 +1,57 @@
+package cluster
+
+import "slices"
+
+// Restrictions are what limits the use of a slot. A returning node brings them along for a slot that only its own history had.
+type Restrictions struct {
+	Cluster   string    `json:"cluster"` // the names of accounts mean nothing in another one
+	Partition Partition `json:"partition,omitzero"`
+	Isolated  bool      `json:"isolated,omitempty"`
+	Policies  []Policy  `json:"policies,omitempty"`
+}
+
+// RestrictionsOf returns the restrictions of a slot, or nil if it has none.
+func (s *State) RestrictionsOf(label string) *Restrictions {
+	slot := s.Slots[label]
+	if slot.Partition.Version == 0 && !slot.hasOwnRules() {
+		return nil
+	}
+	return &Restrictions{s.Cluster.ID, slot.Partition, slot.Isolated, slot.ownPolicies()}
+}
+
+func (r *Restrictions) validate(label string) error {
+	if r == nil {
+		return nil
+	}
+	return check(checkRange("number of policies", len(r.Policies), 0, len(slotActs)), checkEach(r.Policies, func(p Policy) error {
+		return (&SetPolicy{Slot: label, Act: p.Act, Needs: p.Needs, Role: p.Role}).validate()
+	}))
+}
+
+// restrict applies restrictions to a new slot. They only narrow its use, so the word of a node is enough.
+func (s *State) restrict(slot *Slot, r *Restrictions, m Meta) {
+	if r == nil || r.Cluster != s.Cluster.ID {
+		return
+	}
+	slot.Isolated = slot.Isolated || r.Isolated
+	for _, p := range r.Policies {
+		p.Slot, p.Set, p.By, p.Version = slot.Label, m.Time, m.Actor.String(), s.Index
+		slot.Policies = with(slot.Policies, p.Act, p)
+	}
+	if r.Partition.Version == 0 {
+		return
+	}
+	p := Partition{Accounts: AllAccounts, Set: m.Time, By: m.Actor.String(), Version: s.Index}
+	for _, use := range Uses() {
+		if r.Partition.Allows(use) && slot.Partition.Allows(use) {
+			p.Uses = append(p.Uses, use)
+		}
+	}
+	if r.Partition.restricted() {
+		p.Accounts = NoAccounts
+		if names := slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !r.Partition.Admits(name) }); len(names) > 0 {
+			p.Accounts, p.Selected = SelectedAccounts, names
+		}
+	}
+	slot.Partition = p
+}
