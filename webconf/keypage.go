@@ -35,6 +35,7 @@ type keyView struct {
 	Escrow  bool // it can be taken into escrow here
 
 	NotOnToken bool // applications do not find its certificate on this node's token
+	Vanished   bool // it had a certificate, and no node has one now
 
 	Updating bool // its new names or certificates are being copied
 
@@ -113,6 +114,7 @@ func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 	if v.Updating {
 		v.Details.Unlike = slices.DeleteFunc(slices.Clone(d.Unlike), func(u coverage.Unlike) bool { return u.Attribute == "label" || u.Attribute == "ID" })
 	}
+	_, v.Vanished = s.State.VanishedCertificate(d.Slot, d.Key.Fingerprint)
 	v.Revoked = s.RevokedKey(d.Slot, d.Key.Fingerprint)
 	v.Closed = slices.Contains(d.Holders, s.Node) && !slices.Contains(openSlots(s), d.Slot)
 	v.Access, v.Purposes = s.WhoCan().Key(d.Slot, d.Key.Fingerprint), otherPurposes(s.State, d.Slot, d.Key.Class, d.Key.Fingerprint)

@@ -128,6 +128,9 @@ A key domain needs it until you have run "keyferry domains relock".`,
 			}
 			a.result = v.Code
 			fmt.Fprintf(a.out, "The recovery code is correct. Its check value is %s: write it on the paper, too.\n", v.Code.Check)
+			if replace {
+				fmt.Fprintln(a.err, "Keep the previous code: only it opens the earlier backups. New ones lack keys that are non-extractable, or only on removed tokens.")
+			}
 			return nil
 		},
 	}

@@ -348,7 +348,7 @@ To bring the node back, run "keyferry cluster leave" on it, restart its daemon, 
 again.
 
 If custodians share authentication codes of its tokens, first end shared mode there. --give-up removes the node
-anyway: nobody can ever activate those tokens again, and the keys in them are lost.
+anyway: unless the node joins again with its data, nobody can activate those tokens, and their keys are lost.
 
 Use --stolen if the node is compromised. Its identity keys and tokens can never join again.
 Packages from it and for it, and all open invitations, are withdrawn. All API tokens are revoked.

@@ -80,7 +80,7 @@ func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) 
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true,
 		Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
 	same, copies := coverage.SameTokens(slot), state.Copies(rec.Slot, gone...)
-	l.Same, l.Remembered = same.Others(me), rememberedOf(state, me, rec.Slot)
+	l.Same, l.Remembered = same.Others(me), rememberedOf(state, me, slot)
 	for name := range slot.Seats {
 		l.Last = l.Last && name == me
 	}

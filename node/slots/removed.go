@@ -275,8 +275,7 @@ func returnWithoutToken(s *cluster.State, label string) Return {
 }
 
 // rememberedOf names what the cluster remembers when a node leaves a slot. Of a slot that guards nothing, it remembers nothing.
-func rememberedOf(s *cluster.State, me, label string) []string {
-	slot := s.Slots[label]
+func rememberedOf(s *cluster.State, me string, slot cluster.Slot) []string {
 	seat, seated := slot.Seats[me]
 	if !seated || s.Protocol() < protocolMemory {
 		return nil
@@ -285,7 +284,7 @@ func rememberedOf(s *cluster.State, me, label string) []string {
 	switch {
 	case len(slot.Seats) > 1:
 		return guards
-	case len(s.Keys[label][me].Keys)+len(slot.Former.Keys) == 0 && slot.Partition.Version == 0 && len(ownRulesOf(slot).OwnRules()) == 0 &&
+	case len(s.Keys[slot.Label][me].Keys)+len(slot.Former.Keys) == 0 && slot.Partition.Version == 0 && len(ownRulesOf(slot).OwnRules()) == 0 &&
 		seat.Mode == cluster.Generated && seat.Level <= cluster.LevelSoftware:
 		return nil
 	}
