@@ -30,6 +30,7 @@ type CarrySeat struct {
 func (s *State) Carried(label, node string, generations ...int) *CarrySeat {
 	slot := s.Slots[label]
 	c := &CarrySeat{Cluster: s.Cluster.ID, Slot: label, Serial: slot.Seats[node].Serial, Domain: slot.Domain}
+	c.Domain.Sealed.Carried = nil
 	if o := slot.Officers[node]; o.Serial == c.Serial {
 		c.Officer = o
 	}
@@ -149,6 +150,7 @@ func (c *CarrySeat) apply(s *State, m Meta) error {
 	if c.hasDomainOf(s, slot) {
 		slot.Domain = c.Domain
 	}
+	c.keepSeal(&slot.Domain, m.Node)
 	_, opens := slot.OfficerOf(m.Node, slot.Domain.Sealed.Lock)
 	if slot.Officers[m.Node].Serial != c.Serial || !opens && c.Officer.Lock == LockID(slot.Domain.Sealed.Lock) {
 		s.keepOfficer(&slot, m.Node, c.Officer)
@@ -245,4 +247,20 @@ func (c *CarrySeat) hasDomainOf(s *State, slot Slot) bool {
 	// A token that was added without a domain has no SO PIN, and could never join.
 	unknown := func(node string) bool { return !slices.Contains(c.Tokens, slot.Seats[node].Serial) }
 	return !s.hasEscrowed(c.Slot) && !slices.ContainsFunc(sorted(slot.Seats), unknown)
+}
+
+// keepSeal keeps a relocked domain key beside the cluster's. Only a person knows which of the two recovery codes still exists.
+func (c *CarrySeat) keepSeal(d *Domain, node string) {
+	theirs := c.Domain.Sealed
+	if d.ID != c.Domain.ID || theirs.Code == d.Sealed.Code || len(theirs.Vouch) == 0 {
+		return
+	}
+	kept := CarriedSeal{Lock: theirs.Lock, Key: theirs.Key, Cards: theirs.Cards, Code: theirs.Code, Vouch: theirs.Vouch}
+	if d.Sealed.Carried != nil {
+		kept = *d.Sealed.Carried
+	}
+	if c.Officer.Lock == LockID(kept.Lock) {
+		kept.Officers = with(kept.Officers, node, c.Officer)
+	}
+	d.Sealed.Carried = &kept
 }

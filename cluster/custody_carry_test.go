@@ -13,6 +13,7 @@ func carriedAll(s *State) {
 	k.Carried = map[string]CarriedKey{"other": {[]byte{4}, testSealed}}
 	slot.Custody = slices.Clone(slot.Custody)
 	slot.Custody[0].SealedAs = 7
+	slot.Domain.Sealed.Carried = &CarriedSeal{[]byte{1}, []byte{2}, true, "code", []byte{3}, map[string]Officer{"node1": {"100", "lock", "ab"}}}
 	s.Custodians, s.Slots = with(s.Custodians, "frida", k), with(s.Slots, "payments", slot)
 }
 

@@ -56,6 +56,27 @@ type SealedDomain struct {
 
 	Code  string `json:"code"`            // the digest of the recovery code at that time
 	Vouch []byte `json:"vouch,omitempty"` // lets that code confirm the domain; only the first domain of a slot may lack it
+
+	Carried *CarriedSeal `json:"carried,omitempty" since:"6"` // the same key for a recovery code that the cluster has forgotten
+}
+
+// A CarriedSeal is a domain key as a returning node had it. People who have relocked it there may have only that recovery code left.
+type CarriedSeal struct {
+	Lock  []byte `json:"lock"`
+	Key   []byte `json:"key"`
+	Cards bool   `json:"cards,omitempty"`
+	Code  string `json:"code"`
+	Vouch []byte `json:"vouch"`
+
+	Officers map[string]Officer `json:"officers,omitempty"` // of the nodes that have returned
+}
+
+// SealedFor returns the slot with the carried seal in place of its own, if that is for the recovery code with a digest.
+func (s Slot) SealedFor(code string) Slot {
+	if c := s.Domain.Sealed.Carried; c != nil && c.Code == code {
+		s.Domain.Sealed, s.Officers = SealedDomain{Lock: c.Lock, Key: c.Key, Cards: c.Cards, Code: c.Code, Vouch: c.Vouch}, c.Officers
+	}
+	return s
 }
 
 // An Officer is the SO PIN of a token that Keyferry has created for a domain, in a form that only the backup key opens.
@@ -184,6 +205,9 @@ func (c *SetDomain) describe() (string, string) {
 }
 
 func (c *SetDomain) validate() error {
+	if c.Sealed.Carried != nil {
+		return errorf(Invalid, "a ceremony seals a domain key only once")
+	}
 	for node, o := range c.Officers {
 		if err := check(checkName("node name", node), o.validate()); err != nil {
 			return err

@@ -134,7 +134,7 @@ type PutSeat struct {
 
 	Officer Officer `json:"officer,omitzero" since:"5"` // of a token that was created for a domain
 
-	Restrictions *Restrictions `json:"restrictions,omitempty" since:"6"` // for a slot that the cluster does not know
+	Restrictions *Restrictions `json:"restrictions,omitempty" since:"6"` // for a slot without tokens
 }
 
 func (c *PutSeat) Kind() string { return "seat.put" }
@@ -210,8 +210,8 @@ func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 	seat.From = ListOf(slices.Compact(slices.Sorted(slices.Values(append(seat.From.Items(), created.From.Items()...))))...)
 	origins := s.withIDs(seat.From.Items())
 	if !there {
-		unknown := s.Labeled(c.Slot).Label == "" && len(origins) == 0
-		if slot = s.newSlot(c.Slot, origins, m); unknown {
+		slot = s.newSlot(c.Slot, origins, m)
+		if !slices.ContainsFunc(origins, func(o Slot) bool { return o.Label != c.Slot }) { // whose guards it would not inherit then
 			s.restrict(&slot, c.Restrictions, m)
 		}
 		narrows := c.Sync == ByHand && slot.Sync.Mode != "" && slot.Created.Equal(m.Time) // the policy of an origin with another label

@@ -83,16 +83,21 @@ func TestRolesEndWithTheLastOlderNode(t *testing.T) {
 	}
 }
 
-func TestUnknownSlotBringsItsRestrictions(t *testing.T) {
+func TestReturningNodeBringsRestrictions(t *testing.T) {
 	r := rootOfTeam(t, keyDestroy).RestrictionsOf("root")
 	r.Partition.Uses, r.Partition.Selected = []string{UseCA, UseEscrow}, []string{"carl", "nobody"}
 	s := play(t, rootSlot(t, Generated), step{"node2", daemon2, &PutSeat{Slot: "new", Seat: seatIn(Generated, "200"), Restrictions: r}},
-		rootLeaves, step{"node2", daemon2, &PutSeat{Slot: "root", Seat: seatIn(Generated, "201"), Restrictions: r}})
+		step{"node2", daemon2, &PutSeat{Slot: "root", Seat: seatIn(Generated, "201"), Restrictions: r}})
 	if p := s.Slots["new"].Partition; !reflect.DeepEqual([][]string{p.Uses, p.Selected}, [][]string{{UseCA}, {"carl"}}) || !s.Covers("new", keyDestroy) {
 		t.Errorf("the slot is %+v", s.Slots["new"])
 	}
 	if s.Covers("root", keyDestroy) || !s.Slots["root"].Partition.Admits("anna") {
-		t.Error("a node has changed a slot that the cluster knows")
+		t.Error("a node has changed a slot that is in use")
+	}
+	r.Partition.Selected, r.Partition.Set = []string{"carl", "dora"}, epoch.AddDate(0, 0, 1)
+	s = play(t, rootSlot(t, Generated), rootLeaves, step{"node1", daemon1, &PutSeat{Slot: "root", Seat: seatIn(Generated, "100"), Restrictions: r}})
+	if p := s.Slots["root"].Partition; !reflect.DeepEqual(p.Selected, []string{"carl"}) || !s.Covers("root", keyDestroy) {
+		t.Errorf("the removed slot comes back as %+v", s.Slots["root"])
 	}
 	wantSnapshot(t, s)
 }

@@ -2,7 +2,7 @@ package cluster
 
 import "slices"
 
-// Restrictions are what limits the use of a slot. A returning node brings them along for a slot that only its own history had.
+// Restrictions are what limits the use of a slot. A returning node brings them along because the cluster may have missed them.
 type Restrictions struct {
 	Cluster   string    `json:"cluster"` // the names of accounts mean nothing in another one
 	Partition Partition `json:"partition,omitzero"`
@@ -28,28 +28,32 @@ func (r *Restrictions) validate(label string) error {
 	}))
 }
 
-// restrict applies restrictions to a new slot. They only narrow its use, so the word of a node is enough.
+// restrict applies restrictions to a slot that gets its first token. They only narrow its use, so the word of a node is enough.
 func (s *State) restrict(slot *Slot, r *Restrictions, m Meta) {
 	if r == nil || r.Cluster != s.Cluster.ID {
 		return
 	}
 	slot.Isolated = slot.Isolated || r.Isolated
 	for _, p := range r.Policies {
+		if _, set := slot.Policies[p.Act]; set {
+			continue
+		}
 		p.Slot, p.Set, p.By, p.Version = slot.Label, m.Time, m.Actor.String(), s.Index
 		slot.Policies = with(slot.Policies, p.Act, p)
 	}
-	if r.Partition.Version == 0 {
+	if !r.Partition.Set.After(slot.Partition.Set) {
 		return
 	}
-	p := Partition{Accounts: AllAccounts, Set: m.Time, By: m.Actor.String(), Version: s.Index}
+	p := Partition{Name: slot.Partition.Name, Accounts: AllAccounts, Set: m.Time, By: m.Actor.String(), Version: s.Index}
 	for _, use := range Uses() {
 		if r.Partition.Allows(use) && slot.Partition.Allows(use) {
 			p.Uses = append(p.Uses, use)
 		}
 	}
-	if r.Partition.restricted() {
+	if r.Partition.restricted() || slot.Partition.restricted() {
+		excluded := func(name string) bool { return !r.Partition.Admits(name) || !slot.Partition.Admits(name) }
 		p.Accounts = NoAccounts
-		if names := slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !r.Partition.Admits(name) }); len(names) > 0 {
+		if names := slices.DeleteFunc(sorted(s.Accounts), excluded); len(names) > 0 {
 			p.Accounts, p.Selected = SelectedAccounts, names
 		}
 	}

@@ -151,3 +151,73 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	restart()
 	openWithTwo(t, m, "reshared")
 }
+
+// The node's data goes back, and its HSM does not. No other node remembers the newer slot.
+func TestSlotThatOnlyABackupKnows(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 1)
+	code, dir, data := recoveryCode(t, members[0]), members[0].node.cfg.Dir, filepath.Join(t.TempDir(), "data")
+	restart := func(between func() error) *Member {
+		stopAll(members...)
+		if err := between(); err != nil {
+			t.Fatal(err)
+		}
+		reopenAll(t, members)
+		awaitWhole(t, members)
+		return members[0]
+	}
+	m := restart(exec.Command("cp", "-a", dir, data).Run)
+	newDomain(t, m)
+	if _, err := m.Cluster.Apply(t.Context(), &cluster.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
+		t.Fatal(err)
+	}
+	domain, file := m.State().Slots[vault].Domain.ID, backupOf(t, m)
+	m = restart(func() error { return errors.Join(os.RemoveAll(dir), os.Rename(data, dir)) })
+	if err := m.Restores.RestoreCode(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), vault); err != nil {
+		t.Fatal(err)
+	}
+	nodetest.Eventually(t, "the slot is back with its protections", func() bool {
+		slot := m.State().Slots[vault]
+		return m.Slots.IsOpen(vault) && slot.Isolated && slot.Seats["node1"].Domain == domain
+	})
+}
+
+// Only node1 has seen the relock, after which people may have destroyed the first recovery code.
+func TestRejoinKeepsRelockedDomain(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 3)
+	relock := func(previous string) string {
+		m := members[0]
+		shown, err := m.Backups.NewCode(console, true)
+		if err = errors.Join(err, m.Backups.ConfirmCode(t.Context(), console, bytes.Clone(shown))); err != nil {
+			t.Fatal(err)
+		}
+		hold(t, m, domains.Relock, string(shown), func(q *domains.Request) { q.Previous = []byte(previous) })
+		return string(shown)
+	}
+	first := recoveryCode(t, members[0])
+	newDomain(t, members[0])
+	awaitWhole(t, members)
+	for _, m := range members {
+		nodetest.Eventually(t, "all know the domain", func() bool { return m.State().Slots[vault].Domain.ID != "" })
+	}
+	stopAll(members[1:]...)
+	rollBack := snapshotMachines(t, members[1:]...)
+	reopenAll(t, members[1:])
+	awaitWhole(t, members)
+	second := relock(first)
+	stopAll(members...)
+	rollBack()
+	reopenAll(t, members[1:])
+	nodetest.Eventually(t, "node2 and node3 make a change", func() bool { return members[1].SetVote(t.Context(), console, "node3", true) == nil })
+	reopenAll(t, members[:1])
+	nodetest.Eventually(t, "node1 differs", func() bool { return members[0].Peers.Seen("node2").Obstacle == acts.Diverged })
+	rejoined(t, members[:1])
+	stopAll(members[0])
+	reopenAll(t, members[:1])
+	awaitWhole(t, members)
+	nodetest.Eventually(t, "the cluster has both seals", func() bool {
+		return members[0].State().Slots[vault].Domain.Sealed.Carried != nil && members[0].Slots.IsOpen(vault)
+	})
+	hold(t, members[0], domains.Replace, relock(second)) // needs the SO PIN
+}

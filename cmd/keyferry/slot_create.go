@@ -132,7 +132,8 @@ func (a *app) ensureSlot(ctx context.Context, n slots.NewSlot) error {
 // lackingSlots returns the labels of the slots in which a node has no token.
 func lackingSlots(list api.ListSlotsResponse) (labels []string) {
 	for _, s := range list.Slots {
-		if _, has := s.Seats[list.Node]; !has {
+		returns := slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == s.Label }) // the cluster may not know that yet
+		if _, has := s.Seats[list.Node]; !has && !returns {
 			labels = append(labels, s.Label)
 		}
 	}

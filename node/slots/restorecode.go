@@ -23,6 +23,7 @@ func (s *changer) RestoreCode(ctx context.Context, actor cluster.Actor, backup s
 	act := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.try-code", Object: "slot/" + from.Slot,
 		Detail: "node " + s.h.Name() + "; from the backup " + backup}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
+		recalled := s.recallFrom(ctx, actor, from.Slot, then)
 		t, unlock, err := s.lock(ctx, from.Slot)
 		if err != nil {
 			return err
@@ -36,6 +37,8 @@ func (s *changer) RestoreCode(ctx context.Context, actor cluster.Actor, backup s
 			return acts.Refuse("slot %q is already active on node %s", from.Slot, s.h.Name())
 		case from.Code != nil || from.Pending != nil:
 			err = s.takeCode(ctx, t, actor, from, since)
+		case recalled && from.Mode == cluster.Shared: // its record has the shares
+			err = s.save(rec)
 		case from.Mode == cluster.Shared && from.Generation != rec.Generation && since.After(rec.CodeSince):
 			err = s.update(t, func() {
 				t.rec.Carried, t.rec.Returns = then.Carried(from.Slot, s.h.Name(), from.Generation), true
@@ -65,31 +68,54 @@ func (s *reporter) recall(ctx context.Context) bool {
 		return false
 	}
 	done := true
-	for label, slot := range s.h.State().Slots {
-		known, listed := slot.Seats[s.h.Name()]
-		has, _ := s.Opened(label)
-		if left, _ := s.leftBy(known.Module, known.Serial); !listed || has || left != "" || known.Mode == cluster.Manual {
-			continue
+	for _, slot := range s.h.State().Slots {
+		rec, found, err := s.forgottenRecord(ctx, slot)
+		if done = done && err == nil; found {
+			s.addRecalled(rec)
 		}
-		var info hsm.Info
-		mod, err := s.around.Module(known.Module)
-		if err == nil {
-			info, err = mod.Info(ctx)
-		}
-		i := slices.IndexFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Serial == known.Serial })
-		if done = done && err == nil; i < 0 {
-			continue
-		}
-		rec := seatRecord{Slot: label, Module: known.Module, Serial: known.Serial, Label: info.Tokens[i].Label, Mode: known.Mode, Told: true,
-			By: s.h.Self(), MinCode: known.MinCode, MaxCode: known.MaxCode, Generation: known.Generation, Next: known.Next,
-			CodeSince: known.CodeSince, Wrapping: known.Wrapping, Refused: known.Mode == cluster.Generated}
-		s.registerToken(rec)
-		s.mu.Lock()
-		s.seats[label] = cmp.Or(s.seats[label], &seat{rec: rec, state: cluster.Down, reason: waitingReason(rec), since: time.Now()})
-		s.mu.Unlock()
-		s.Nudge()
 	}
 	return done
+}
+
+// recallFrom adds a seat that only a backup lists, because all machines went back. It returns like that of a node that joins again.
+func (s *reporter) recallFrom(ctx context.Context, actor cluster.Actor, label string, then *cluster.State) bool {
+	rec, found, _ := s.forgottenRecord(ctx, then.Slots[label]) // the caller reports that the node has no such slot
+	if !found || then.Cluster.ID != s.h.State().Cluster.ID {
+		return false
+	}
+	rec.By, rec.Returns, rec.Restrictions = actor, true, then.RestrictionsOf(label)
+	rec.Carried = rec.carriedBy(then, s.h.Name())
+	s.addRecalled(rec)
+	return true
+}
+
+// forgottenRecord returns a record for this node's token in a slot, if the HSM has that token and the node has no record of it.
+func (s *reporter) forgottenRecord(ctx context.Context, slot cluster.Slot) (rec seatRecord, found bool, err error) {
+	known, listed := slot.Seats[s.h.Name()]
+	if has, _ := s.Opened(slot.Label); !listed || has || known.Mode == cluster.Manual ||
+		slices.ContainsFunc(s.recordsOf(known.Module), func(r seatRecord) bool { return r.Serial == known.Serial }) {
+		return rec, false, nil
+	}
+	var info hsm.Info
+	mod, err := s.around.Module(known.Module)
+	if err == nil {
+		info, err = mod.Info(ctx)
+	}
+	i := slices.IndexFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Serial == known.Serial })
+	if i < 0 {
+		return rec, false, err
+	}
+	return seatRecord{Slot: slot.Label, Module: known.Module, Serial: known.Serial, Label: info.Tokens[i].Label, Mode: known.Mode, Told: true,
+		By: s.h.Self(), MinCode: known.MinCode, MaxCode: known.MaxCode, Generation: known.Generation, Next: known.Next,
+		CodeSince: known.CodeSince, Wrapping: known.Wrapping, Refused: known.Mode == cluster.Generated}, true, nil
+}
+
+func (s *reporter) addRecalled(rec seatRecord) {
+	s.registerToken(rec)
+	s.mu.Lock()
+	s.seats[rec.Slot] = cmp.Or(s.seats[rec.Slot], &seat{rec: rec, state: cluster.Down, reason: waitingReason(rec), since: time.Now()})
+	s.mu.Unlock()
+	s.Nudge()
 }
 
 // takeCode tries each code of a backup that the token has not refused before. The caller holds t.changing.

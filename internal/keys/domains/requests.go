@@ -159,6 +159,7 @@ func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token
 func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *cluster.BeginAct, step step) (*restore.Opened, error) {
 	by := sealedFor(s.Backup)
 	if q.Step == Relock {
+		c.slot = c.slot.SealedFor(digestOf(q.Previous))
 		by = c.slot.Domain.Sealed
 	}
 	_, kept := c.slot.OfficerOf(c.h.Name(), by.Lock)
@@ -259,4 +260,18 @@ func (c ceremony) parse(typed []byte, what string) (code *backup.Code, digest st
 		return nil, "", err
 	}
 	return code, backup.Digest(public), nil
+}
+
+// digestOf returns the digest of a typed recovery code, or "". codeOf reports what is wrong with it.
+func digestOf(typed []byte) string {
+	code, err := backup.ParseCodeAs(typed, "recovery code")
+	if err != nil {
+		return ""
+	}
+	defer code.Clear()
+	public, err := code.Public()
+	if err != nil {
+		return ""
+	}
+	return backup.Digest(public)
 }
