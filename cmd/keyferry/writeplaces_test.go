@@ -198,7 +198,7 @@ var writing = map[string]string{
 
 	"internal/peer/outbound write": "whole or not at all; what is missing is fetched again, or raises an alert",
 
-	"hsm/worker checkRoom":                  "a trial write to a file without a name",
+	"hsm diskFull":                          "a trial write to a file without a name",
 	"hsm/worker add":                        "the journal of new objects: without its entry, none is created",
 	"hsm/worker change":                     "attributes that a module does not store: without them, the import or change fails",
 	"internal/keys/rehearsal start":         "not on a node",
