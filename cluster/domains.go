@@ -206,7 +206,7 @@ func (c *SetDomain) describe() (string, string) {
 
 func (c *SetDomain) validate() error {
 	if c.Sealed.Carried != nil {
-		return errorf(Invalid, "a ceremony seals a domain key only once")
+		return errorf(Invalid, "a ceremony wraps a domain key for one backup key only")
 	}
 	for node, o := range c.Officers {
 		if err := check(checkName("node name", node), o.validate()); err != nil {

@@ -279,7 +279,7 @@ func TestIsolatedSlot(t *testing.T) {
 	w.people["otto"].get("/slots/open").wants(t, http.StatusOK, "both")
 	w.people["otto"].get("/coverage/open/"+w.values["key"][1]).wants(t, http.StatusOK, "ours")
 	w.people["otto"].get("/audit?text=ours").wants(t, http.StatusOK, "Key created")
-	w.people[testAccount].get("/slots/"+goneSlot+"/forget").wants(t, http.StatusOK, "Isolated.")
+	w.people[testAccount].get("/slots/"+goneSlot+"/forget").wants(t, http.StatusOK, "Isolated")
 	w.people["otto"].get("/people/ida").wants(t, http.StatusOK, "(isolated)")
 	for _, name := range []string{"otto", "carl"} {
 		for _, path := range []string{"/slots/%", "/slots/%/activate", "/keys?slot=%", "/signing-clients/%"} {

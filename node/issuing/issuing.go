@@ -74,14 +74,22 @@ func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(cont
 	if err := i.checkPurpose(slot, act); err != nil {
 		return err
 	}
-	err := i.h.Acts.Do(ctx, act, func() error { return f(context.WithoutCancel(ctx)) })
-	if err != nil {
+	report := sync.OnceFunc(func() {
+		if err := i.slots.Look(ctx, slot); err != nil { // the next listing reports it
+			i.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
+		}
+	})
+	err := i.h.Acts.Do(ctx, act, func() error {
+		err := f(context.WithoutCancel(ctx))
+		if err == nil && len(act.Claims) > 0 { // other nodes must know the names before the claims end
+			report()
+		}
 		return err
+	})
+	if err == nil {
+		report()
 	}
-	if err := i.slots.Look(ctx, slot); err != nil { // the next listing reports it
-		i.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
-	}
-	return nil
+	return err
 }
 
 // maxCommonName is the maximum length of a common name, in characters (RFC 5280, appendix A.1).
