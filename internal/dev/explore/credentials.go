@@ -151,7 +151,7 @@ type use struct {
 // attempt tries to sign with each key, and returns what has worked. A signature counts for the key that verifies it.
 func (w *world) attempt(c *credential) (uses []use) {
 	add := func(on *machine, signature []byte) {
-		if k := w.find(func(k *key) bool { return len(signature) > 0 && verifies(k.public, signature) }); k != nil {
+		if k := w.find(func(k *key) bool { return len(signature) > 0 && k.kind != master && verifies(k.public, signature) }); k != nil {
 			uses = append(uses, use{c, k, on})
 		}
 	}
