@@ -75,12 +75,12 @@ func (u *upgrade) test(long bool) {
 		u.enrollClients(dir)
 	}
 	from := u.stopped(0).Protocol()
+	u.replace(0, u.newer)
+	u.works("with one newer node")
 	slotReturns := func() {}
 	if from >= 5 {
 		slotReturns = u.removeSlot()
 	}
-	u.replace(0, u.newer)
-	u.works("with one newer node")
 	if from >= 3 { // names follow, and there are backups
 		u.follows("with one newer node", 0, 1)
 		u.follows("with one newer node", 1, 0)
@@ -243,19 +243,19 @@ func (u *upgrade) stopped(i int) *cluster.State {
 	return c.State()
 }
 
-// removeSlot leaves a removed slot in the data. It returns a check that the slot comes back whole, first with a new token.
+// removeSlot has an older node remove a slot. It returns a check that the slot comes back whole, first with a new token.
 func (u *upgrade) removeSlot() (returns func()) {
-	u.must(0, "", "slots", "create", "safe")
-	u.must(0, "", "keys", "create", "safe", "--label", "stored")
-	u.must(0, "", "slots", "purposes", "safe", "--accounts", "none")
-	purposes := u.must(0, "", "slots", "purposes", "safe")
-	u.must(0, "", "slots", "remove", "safe", "--yes")
+	u.must(2, "", "slots", "create", "safe")
+	u.must(2, "", "keys", "create", "safe", "--label", "stored")
+	u.must(2, "", "slots", "purposes", "safe", "--accounts", "none")
+	purposes := u.must(2, "", "slots", "purposes", "safe")
+	u.must(2, "", "slots", "remove", "safe", "--yes")
 	return func() {
 		u.must(1, "", "slots", "create", "safe")
 		if got := u.must(1, "", "slots", "purposes", "safe"); got != purposes {
 			u.t.Errorf("the removed slot comes back with\n%swant\n%s", got, purposes)
 		}
-		u.must(0, "", "slots", "create", "safe")
+		u.must(2, "", "slots", "create", "safe")
 		u.done(u.Nodes[1].Await(u.t.Context(), "the key of the removed slot is on both tokens", func() (bool, error) {
 			var keys []coverage.KeyCoverage
 			err := json.Unmarshal([]byte(u.must(1, "", "coverage", "-o", "json")), &keys)
