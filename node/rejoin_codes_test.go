@@ -25,6 +25,11 @@ func shareWithTwo(t *testing.T, m *Member, label string) {
 		Nodes: []string{m.Name()}}); err != nil {
 		t.Fatal(err)
 	}
+	if m.State().Slots[label].Seats[m.Name()].Mode == cluster.Manual {
+		if err := m.Slots.Activate(t.Context(), console, label, []byte(manualCode)); err != nil {
+			t.Fatal(err)
+		}
+	}
 	together(t, func() bool { return shared(m, []*Member{m}, label, generation) }, func() { come(t, m, "anna"); come(t, m, "bert") })
 	nodetest.Eventually(t, "the node has the shares", func() bool {
 		r, _ := store.Get[struct{ Carried cluster.CarrySeat }](m.node.store, store.Seats, label)
@@ -106,6 +111,7 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	for _, label := range []string{"ca", "shared", "reshared"} {
 		newSlot(t, members[2:], label, cluster.Generated)
 	}
+	newSlot(t, members[2:], "manual", cluster.Manual)
 	shareWithTwo(t, m, "reshared")
 	first := backupOf(t, m)
 	stopAll(m)
@@ -146,10 +152,19 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	restart()
 	nodetest.Eventually(t, "both open after a restart", func() bool { return m.Slots.IsOpen("ca") && m.Slots.IsOpen("later") })
 
+	shareWithTwo(t, m, "manual")
 	stopAll(m)
 	whole() // now the token has a code whose shares the cluster has dropped
 	restart()
 	openWithTwo(t, m, "reshared")
+	nodetest.Eventually(t, "the shared code that a manual token has refused is not tried again", func() bool {
+		if len(m.Custody.Needs()) > 0 {
+			come(t, m, "anna")
+			come(t, m, "bert")
+		}
+		return m.State().Slots["manual"].Seats["node3"].Mode == cluster.Manual && len(m.Custody.Needs()) == 0
+	})
+	must(m.Slots.Activate(t.Context(), console, "manual", []byte(manualCode)))
 }
 
 // The node's data goes back, and its HSM does not. No other node remembers the newer slot.

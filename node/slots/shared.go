@@ -48,9 +48,9 @@ func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label stri
 			if err == nil {
 				return s.confirmSharedCode(t, c.Generation)
 			}
-			if errors.Is(err, hsm.WrongCode) && rec.Next > 0 && rec.lacksSplit(s.h.State().Slots[label]) { // the token went back, too
-				s.updateOrLog(t, func() { t.rec.Next, t.rec.Told = 0, false })
-				return acts.Refuse("the token of slot %q has returned to an earlier code: the custodians of that code have to activate it", label)
+			if errors.Is(err, hsm.WrongCode) && rec.Next > 0 && (rec.Mode != cluster.Shared || rec.lacksSplit(s.h.State().Slots[label])) {
+				s.updateOrLog(t, func() { t.rec.Told = false; t.expect(0) }) // or each visit of the custodians would try it again
+				return fmt.Errorf("%w. The token has its earlier code: activate it as before", err)
 			}
 			if !errors.Is(err, hsm.WrongCode) || i == len(codes)-1 {
 				return err
