@@ -297,7 +297,7 @@ func (d desk) certify(slot, fp, use string) {
 	d.must(d.m.Issuing.Issue(d.Context(), console, slot, fp, o))
 }
 
-// Keys from a backup bring the guards of their removed slot to a new token. A key that has become a CA key since stays one.
+// A new token gets the keys of a removed slot under its guards. A key that has become a CA key since stays one.
 func TestRestoreAfterRemoval(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newCluster(t, 1)[0])
@@ -315,8 +315,13 @@ func TestRestoreAfterRemoval(t *testing.T) {
 	d.must(d.create(d.carl, slots.NewSlot{Label: "ca", Mode: cluster.Manual, Code: []byte(manualCode)}))
 	opened, err := d.m.Restores.Open(t.Context(), d.carl, bytes.NewReader(file), int64(len(file)), []byte(code))
 	d.must(err)
-	_, err = d.m.Restores.Restore(t.Context(), d.carl, restore.Choice{ID: opened.ID})
-	d.approve(err)
+	if _, err = d.m.Restores.Restore(t.Context(), d.carl, restore.Choice{ID: opened.ID}); err == nil || !strings.Contains(err.Error(), "not admitted") {
+		t.Fatalf("a restore to a token with carl's own code: %v", err)
+	}
+	_, err = d.m.Slots.Admit(t.Context(), console, "ca", d.m.Name())
+	d.must(err)
+	opened, err = d.m.Restores.Open(t.Context(), d.carl, bytes.NewReader(file), int64(len(file)), []byte(code))
+	d.must(err)
 	jobs, err := d.m.Restores.Restore(t.Context(), d.carl, restore.Choice{ID: opened.ID})
 	d.must(err)
 	_, err = finish(t, d.m, jobs[0], nil)
