@@ -255,7 +255,7 @@ func (u *upgrade) removeSlot() (returns func()) {
 		if got := u.must(1, "", "slots", "purposes", "safe"); got != purposes {
 			u.t.Errorf("the removed slot comes back with\n%swant\n%s", got, purposes)
 		}
-		u.must(2, "", "slots", "create", "safe")
+		u.must(2, "", "slots", "create", "safe", "--send-keys")
 		u.done(u.Nodes[1].Await(u.t.Context(), "the key of the removed slot is on both tokens", func() (bool, error) {
 			var keys []coverage.KeyCoverage
 			err := json.Unmarshal([]byte(u.must(1, "", "coverage", "-o", "json")), &keys)
