@@ -29,7 +29,7 @@ var domainSteps = map[string]struct{ Title, Text, done string }{
 		"Keys that exist are protected from now on, and could have been copied before.", "Slot %s has a key domain. Let the other tokens join it."},
 	domains.Join: {"Join key domain", "Root on this node could take all keys of the slot during the ceremony, so make sure that you trust the machine.",
 		"The token is in the key domain of slot %s."},
-	domains.Relock: {"Relock key domain", "The current recovery code or smart cards then open the domain, and new backups have its keys again.",
+	domains.Relock: {"Relock key domain", "The current recovery code or smart cards then open the domain, and new backups have the keys of its current tokens.",
 		"The current recovery code opens the key domain of slot %s."},
 	domains.Replace: {"Replace key domain", "A stolen HSM cannot open what is wrapped for the new domain. The other tokens get no keys until each has joined it.",
 		"Slot %s has a new key domain. Let the other tokens join it."},
