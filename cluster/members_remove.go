@@ -63,5 +63,8 @@ func (c *Cluster) settleMembers(p *part) error {
 	for again := true; again && err == nil; {
 		again, err = c.changeMembers(p, c.State())
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return p.await(p.raft.Barrier(proposeTimeout)) // a new voter may still lack the entry that gives it its vote
 }
