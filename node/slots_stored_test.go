@@ -23,10 +23,16 @@ func storedSeat(t testing.TB, m *Member, label string) seatStored {
 	return rec
 }
 
-// storeSeat changes what is stored, for the next start of the node.
+// storeSeat changes what is stored, for the next start of the node. It stops the node, which could write its own record again.
 func storeSeat(t testing.TB, m *Member, label string, changes map[string]any) {
 	t.Helper()
-	rec, err := store.Get[map[string]any](m.node.store, store.Seats, label)
+	m.node.Close()
+	db, err := store.Open(m.node.cfg.Dir, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	rec, err := store.Get[map[string]any](db, store.Seats, label)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +42,7 @@ func storeSeat(t testing.TB, m *Member, label string, changes map[string]any) {
 		}
 		rec[field] = value
 	}
-	if err := m.node.store.Put(store.Seats, label, rec); err != nil {
+	if err := db.Put(store.Seats, label, rec); err != nil {
 		t.Fatal(err)
 	}
 }

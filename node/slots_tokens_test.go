@@ -137,6 +137,8 @@ func TestReaddress(t *testing.T) {
 		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Module: "tpm", Mode: cluster.Generated}); err != nil {
 			t.Fatal(err)
 		}
+	}
+	for _, label := range []string{"payroll", "invoices"} {
 		storeSeat(t, m, label, map[string]any{"Serial": tpmSerial, "Label": "", "Refused": true, "Told": label == "payroll"})
 	}
 	before := faulty.Logins(t)
