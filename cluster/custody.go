@@ -154,6 +154,9 @@ func (s *State) Holds(slot, account string, p Split) error {
 	if !ok {
 		return errorf(Denied, "%q holds no share of slot %q", account, slot)
 	}
+	if s.Slots[slot].hasReplaced(account, p) {
+		return refuse("custodian-replaced", account, slot)
+	}
 	return s.holds(slot, share)
 }
 

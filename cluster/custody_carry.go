@@ -166,6 +166,7 @@ func (c *CarrySeat) later(carried, current time.Time) bool {
 
 // mergeSplit makes sure that the slot has a split of the secret of p for the seat, and returns it.
 func (c *CarrySeat) mergeSplit(slot *Slot, seat *Seat, p Split) Split {
+	newest, some := slot.Newest()
 	if i := slices.IndexFunc(slot.Custody, p.SameSecret); i >= 0 {
 		old := slot.Custody[i]
 		if old.ID == p.ID {
@@ -174,6 +175,9 @@ func (c *CarrySeat) mergeSplit(slot *Slot, seat *Seat, p Split) Split {
 			p = old
 		}
 		p.Generation, p.SealedAs = old.Generation, old.SealedAs
+		if !slices.Contains(old.Nodes, seat.Node) && i < len(slot.Custody)-1 { // another token has brought it back before
+			seat.Waits = seat.Waits || p.hasOthersThan(newest)
+		}
 		p.Nodes = slices.Compact(slices.Sorted(slices.Values(append([]string{seat.Node}, old.Nodes...))))
 		slot.Custody[i] = p
 		return p
@@ -182,15 +186,29 @@ func (c *CarrySeat) mergeSplit(slot *Slot, seat *Seat, p Split) Split {
 	if _, taken := slot.Generation(p.Generation); taken { // both histories have used the number
 		p.SealedAs, p.Generation = cmp.Or(p.SealedAs, p.Generation), max(slot.NextGeneration(), Slot{Custody: c.Splits}.NextGeneration())
 	}
-	newest, some := slot.Newest()
 	if !some || c.later(p.Created, newest.Created) {
 		slot.Custody = append(slot.Custody, p)
 		return p
 	}
-	// Only its own custodians can open the token. If some of them were replaced, it gets no further keys until an officer admits it.
-	seat.Waits = seat.Waits || slices.ContainsFunc(p.Holders(), func(name string) bool { return !slices.Contains(newest.Holders(), name) })
+	// Only its own custodians can open the token. If some of them were replaced, an officer decides first: see hasReplaced.
+	seat.Waits = seat.Waits || p.hasOthersThan(newest)
 	slot.Custody = slices.Insert(slot.Custody, 0, p)
 	return p
+}
+
+// hasOthersThan reports whether p has a holder that another split lacks.
+func (p Split) hasOthersThan(other Split) bool {
+	return slices.ContainsFunc(p.Holders(), func(name string) bool { return !slices.Contains(other.Holders(), name) })
+}
+
+// hasReplaced reports whether a holder of p is no longer a custodian, and only returning tokens that are not admitted have that code.
+func (s Slot) hasReplaced(account string, p Split) bool {
+	newest, _ := s.Newest()
+	if _, stays := newest.Share(account); stays {
+		return false
+	}
+	nodes := slices.DeleteFunc(sorted(s.Seats), func(n string) bool { return s.Seats[n].Generation != p.Generation && s.Seats[n].Next != p.Generation })
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n string) bool { return s.isAdmitted(s.Seats[n]) })
 }
 
 // withCardsOf returns a split with the copies for spare cards that it has got in another history.

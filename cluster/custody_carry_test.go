@@ -68,6 +68,30 @@ func TestCarriedSplit(t *testing.T) {
 	}
 }
 
+func TestReplacedCustodianStaysOut(t *testing.T) {
+	current := testSplit(1, 2, "anna", "berta")
+	current.Nodes = []string{"node2"}
+	s := play(t, paidUp(t), append(admission("node3", 3), step{"node1", anna, &PutSplit{Slot: "payments", Split: current}},
+		step{"node2", anna, &PutSeat{Slot: "payments", Seat: sharedSeat("200", 1)}})...)
+	old := testSplit(1, 2, "anna", "clara")
+	old.Check = strings.Repeat("d", 64)
+	for _, token := range []Seat{{Node: "node1", Serial: "100"}, {Node: "node3", Serial: "300"}} {
+		s = play(t, s, step{token.Node, anna, &PutSeat{Slot: "payments", Seat: sharedSeat(token.Serial, 1)}},
+			step{token.Node, anna, &CarrySeat{Cluster: s.Cluster.ID, Slot: "payments", Serial: token.Serial, Splits: []Split{old}}})
+		p := s.Slots["payments"].Custody[0]
+		if stays, replaced := s.Holds("payments", "anna", p), s.Holds("payments", "clara", p); stays != nil || replaced == nil {
+			t.Errorf("after %s has returned: %v for the custodian who stays, %v for the replaced one", token.Node, stays, replaced)
+		}
+	}
+	next := testSplit(3, 2, "anna", "berta")
+	next.Nodes = []string{"node1", "node2", "node3"}
+	for _, decision := range []Command{&AdmitSeat{Slot: "payments", Node: "node1", Serial: "100"}, &PutSplit{Slot: "payments", Base: current.ID, Split: next}} {
+		if err := play(t, s, step{"node2", anna, decision}).Holds("payments", "clara", s.Slots["payments"].Custody[0]); err != nil {
+			t.Errorf("after %s: %v", decision.Kind(), err)
+		}
+	}
+}
+
 func TestCarriedCustodians(t *testing.T) {
 	s := play(t, paidUp(t), step{"node1", anna, &PutSeat{Slot: "payments", Seat: sharedSeat("100", 1)}})
 	forked := epoch.AddDate(1, 0, 0)

@@ -260,6 +260,8 @@ var refusals = map[string]refusal{
 	"custodian-needed":   {Conflict, "%q is one of %s custodians of slot %q, and %s are needed to activate it: give the slot other custodians first"},
 
 	// Losses.
+	"custodian-replaced": {Conflict, "%q was replaced as a custodian of slot %q, and a returning token still has the earlier code. " +
+		"The share counts when a security officer gives the slot a new code, or admits that token"},
 	"loss-of-keys": {Conflict, "this would leave {%[1]s key|%[1]s keys} without a usable copy on a token, in a backup or in escrow: %[2]s"},
 	"loss-of-copies": {Conflict, "this would leave {%[1]s key|%[1]s keys} without a usable copy on a token: %[2]s. " +
 		"A backup or escrow can restore {it|%[3]s of them}"},
