@@ -1,7 +1,9 @@
 package backups
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +24,39 @@ const (
 type fileID struct {
 	name string
 	size int64
+}
+
+// pointCache holds the files of a destination that findLater need not read again. The point is zero for a file that proves nothing.
+type pointCache struct {
+	mu     sync.Mutex
+	points map[fileID]cluster.BackupPoint
+}
+
+// add keeps a point that the file already has.
+func (c *pointCache) add(id fileID, p cluster.BackupPoint) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.points == nil {
+		c.points = map[fileID]cluster.BackupPoint{}
+	}
+	c.points[id] = cmp.Or(c.points[id], p)
+}
+
+func (c *pointCache) all() map[fileID]cluster.BackupPoint {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.points)
+}
+
+// prune forgets the files that are no longer listed, unless they reveal a rollback.
+func (c *pointCache) prune(s *cluster.State, files []File) {
+	listed := map[fileID]bool{}
+	for _, f := range files {
+		listed[fileID{f.Name, f.Size}] = true
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.points, func(id fileID, p cluster.BackupPoint) bool { return !listed[id] && !s.Reveals(p) })
 }
 
 // CheckRollback looks for a later backup now, and tells the cluster. A snapshot can resume with a revocation list that is due before
@@ -52,9 +87,11 @@ func (b *Backups) CheckRollback(ctx context.Context) error {
 // findLater verifies files that may reveal a rollback, until one does.
 func (b *Backups) findLater(ctx context.Context, t *target, files []File) {
 	s := b.h.State()
+	t.points.prune(s, files)
+	known := t.points.all()
 	for _, file := range b.suspects(s, t, files) {
 		id := fileID{file.Name, file.Size}
-		if _, read := t.points.Load(id); read {
+		if _, read := known[id]; read {
 			continue
 		}
 		f, err := b.read(ctx, t, file.Name)
@@ -66,7 +103,7 @@ func (b *Backups) findLater(ctx context.Context, t *target, files []File) {
 			p = catalog.PointOf(f.Manifest, cluster.KeyHash(f.Identity))
 			p.File = acts.Line(t.Name + "/" + file.Name)
 		}
-		if t.points.Store(id, p); s.Reveals(p) {
+		if t.points.add(id, p); s.Reveals(p) {
 			return
 		}
 	}
@@ -91,8 +128,8 @@ func (b *Backups) suspects(s *cluster.State, t *target, files []File) []File {
 // rollbackReport returns the report of the newest verified backup that reveals a rollback, or nil.
 func (b *Backups) rollbackReport(s *cluster.State) (report *cluster.ReportRollback) {
 	for _, t := range b.all() {
-		for _, value := range t.points.Range {
-			if p := value.(cluster.BackupPoint); s.Reveals(p) && (report == nil || p.Created.After(report.Later.Created)) {
+		for _, p := range t.points.all() {
+			if s.Reveals(p) && (report == nil || p.Created.After(report.Later.Created)) {
 				report = &cluster.ReportRollback{Later: p}
 			}
 		}

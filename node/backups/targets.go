@@ -22,7 +22,7 @@ type target struct {
 	surveying sync.Mutex      // held while its files are compared with the catalog
 	listing   atomic.Bool     // see target.scan
 	skipped   map[string]bool // files that surveys do not read again
-	points    sync.Map        // cluster.BackupPoint by fileID, for findLater; zero for a file that proves nothing
+	points    pointCache
 	audit     auditCopies
 
 	run           cluster.BackupRun // guarded by Backups.mu, as is the rest

@@ -23,7 +23,7 @@ func (b *Backups) prune(t *target) {
 			}
 		} else if !near {
 			t.skipped[r.File] = true
-			t.points.LoadOrStore(fileID{r.File, r.Size}, cluster.BackupPoint{})
+			t.points.add(fileID{r.File, r.Size}, cluster.BackupPoint{})
 		}
 		b.catalog.drop(r)
 	}
