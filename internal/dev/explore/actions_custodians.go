@@ -25,8 +25,8 @@ var custodianActions = []action{
 		when: func(w *world, t target) bool {
 			return hasCustodians(w, t) && !w.lockedOut && t.m.open(t.slot) && w.allOpen(t.slot)
 		}},
-	{name: "unshare-slot", weight: 2, takes: aSeat, ops: "LeaveCustody", run: (*world).unshareSlot,
-		when: func(w *world, t target) bool { return !w.lockedOut && t.m.open(t.slot) && t.m.shared(t.slot) }},
+	{name: "unshare-slot", weight: 2, takes: aSeat, ops: "LeaveCustody", when: sharedAndOpen, run: (*world).unshareSlot},
+	{name: "replace-shares", weight: 3, takes: aSeat, when: sharedAndOpen, run: (*world).replaceShares},
 	{name: "change-custodian", weight: 3, takes: aNode, hows: []string{"disable", "role", "card"}, ops: "RemoveCustodianCard",
 		when: hasCustodians, run: (*world).changeCustodian},
 	{name: "reinstate-custodians", weight: 6, takes: aNode, when: func(w *world, _ target) bool { return w.lockedOut },
@@ -34,6 +34,10 @@ var custodianActions = []action{
 }
 
 func hasCustodians(w *world, _ target) bool { return w.people[withCard].password != "" }
+
+func sharedAndOpen(w *world, t target) bool {
+	return !w.lockedOut && t.m.open(t.slot) && t.m.shared(t.slot)
+}
 
 func (w *world) allOpen(slot string) bool {
 	return !slices.ContainsFunc(w.members, func(m *machine) bool { return m.seats[slot] != nil && !m.open(slot) })
@@ -79,6 +83,14 @@ func (w *world) shareSlot(t target) error {
 		}
 	}
 	return w.contribute(t.slot, "shared", on...)
+}
+
+// replaceShares splits the current code again, as it is done for other custodians.
+func (w *world) replaceShares(t target) error {
+	if _, err := w.change(t.m, "", "", "slots", "custodians", t.slot, "--holders", strings.Join(custodians, ","), "--replace"); err != nil {
+		return err
+	}
+	return w.contribute(t.slot, "shared", t.m)
 }
 
 func (w *world) unshareSlot(t target) error {

@@ -72,7 +72,7 @@ func (w *world) createMaster(t target) error {
 	if _, err := w.change(t.m, "", "", "slots", "uses", t.slot, "--allow", "escrow,"+strings.Join(allUses, ",")); err != nil {
 		return err
 	}
-	w.lists, w.snapshot = nil, nil // whoever can use a master key is on the lists of the keys in escrow
+	w.lists, w.snapshot = nil, nil // the users of a master key are on the lists of the keys in escrow
 	if _, err := w.change(t.m, "", "", "escrow", "create-master-key", t.slot, k.label, "--activate"); err != nil {
 		return err
 	}

@@ -33,6 +33,10 @@ func machineActions() []action {
 			when: func(w *world, t target) bool {
 				return repairs(w, t) && len(w.running()) == 3 && w.canRollBack(w.members...) && (t.how == "keep" || w.onlyKeysChanged())
 			}},
+		{name: "roll-back-all", weight: 2, takes: aNode, run: (*world).rollBackAll,
+			when: func(w *world, t target) bool {
+				return w.program.carries && wholeCluster(w, t) && w.canRollBack(w.members...) && w.onlyKeysChanged()
+			}},
 	}
 }
 

@@ -198,6 +198,19 @@ func (w *world) rollBackMajority(t target) error {
 	return w.restart("stop", side...)
 }
 
+// rollBackAll returns all machines to the snapshot. A later backup must reveal that.
+func (w *world) rollBackAll(t target) error {
+	if err := cmp.Or(w.appendEntry(t.m), w.backUp(t.m)); err != nil {
+		return err
+	}
+	if err := w.restoreSnapshots(w.members...); err != nil {
+		return err
+	}
+	w.rollBack(w.snapshot.record)
+	w.mark, w.lists, w.snapshot, w.wentBack = auditEntry{}, nil, nil, true
+	return w.awaitAlert(t.m, "rolled_back")
+}
+
 // forgetSince records that the cluster has given up its later history. What was removed from tokens since then looks deleted.
 func (w *world) forgetSince(earlier *record) {
 	for _, k := range w.keys {

@@ -18,10 +18,12 @@ var themes = [][]string{
 		"replace-recovery-code use-card forget-slot return-node add-slot", "return-node add-slot", "restore-key",
 	},
 	{ // custodians
-		"appoint-custodians", "share-slot", "change-custodian set-isolation remove-node unshare-slot", "restart-node close-slot return-node", "open-slot",
+		"appoint-custodians", "share-slot", "change-custodian set-isolation remove-node unshare-slot replace-shares",
+		"restart-node close-slot return-node", "open-slot",
 	},
 	{ // snapshots
-		"appoint-custodians", "take-snapshots", "change-code change-code change-mode share-slot share-slot", "roll-back-node roll-back-majority", "open-slot",
+		"appoint-custodians", "take-snapshots", "change-code change-code change-mode share-slot share-slot replace-shares",
+		"roll-back-node roll-back-majority roll-back-all", "open-slot",
 	},
 	{ // what opens backups
 		"stop-node", "replace-recovery-code use-card", "force-lagging-node start-node", "finish-checklist drill return-node", "return-node remove-slot",
