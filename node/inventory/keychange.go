@@ -95,8 +95,10 @@ func (k *Keys) removeHere(ctx context.Context, actor cluster.Actor, slot, finger
 	same, offline := coverage.SameTokens(s.Slots[slot]), coverage.Offline(s.Slots[slot], k.h.Name(), k.seen)
 	others := same.Without(k.h.Name(), s.Copies(slot, offline...).Others(k.h.Name(), h))
 	if len(others) == 0 && !last {
-		return acts.Refuse("%s. Once removed, it %s: confirm that you want this",
-			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline), catalog.FallbackOf(s, slot, fingerprint).Words())
+		var u acts.Unconfirmed
+		u.Unless(last, "last", fmt.Sprintf("%s. Once removed, it %s: confirm that you want this",
+			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline), catalog.FallbackOf(s, slot, fingerprint).Words()))
+		return u.Refusal()
 	}
 	remove := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
 		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
