@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/config"
@@ -19,6 +21,14 @@ func (a *app) client() *api.Client {
 		}
 		return nil
 	})
+}
+
+// suggestFlag adds the flag that sets a field of the request, if a refusal asks for that field.
+func suggestFlag(err error, field, flag string) error {
+	if e, ok := errors.AsType[*api.Error](err); ok && slices.Contains(e.Confirm, field) {
+		return fmt.Errorf("%w. To accept the loss, add %s", err, flag)
+	}
+	return err
 }
 
 // socketOf returns the socket for a command that reads the daemon's configuration: the one that was asked for, or else that of cfg.

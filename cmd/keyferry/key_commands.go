@@ -225,7 +225,7 @@ Copies on offline nodes and failed tokens do not count, nor do those that are be
 			}
 			done, err := api.RemoveKey.Call(c.Context(), a.client(), api.RemoveKeyRequest{KeyRef: keyRef(args), Name: confirm, Last: last})
 			if err != nil {
-				return err
+				return suggestFlag(err, "last", "--last-copy")
 			}
 			a.result = done
 			fmt.Fprintf(a.out, "The key with the fingerprint %s was removed from %s%s.\n", done.Fingerprint, done.Node, alsoOn(done.SameToken, "it was removed there, too"))

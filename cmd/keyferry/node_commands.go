@@ -261,7 +261,8 @@ synchronizes them.`,
 				return err
 			}
 			q := api.ReplaceNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, GiveUp: giveUp}
-			return a.showInvitation(api.ReplaceNode.Call(c.Context(), a.client(), q))
+			made, err := api.ReplaceNode.Call(c.Context(), a.client(), q)
+			return a.showInvitation(made, suggestFlag(err, "give_up", "--give-up"))
 		},
 	}
 	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share authentication codes of its tokens: the keys in them are lost")
@@ -365,7 +366,7 @@ All client secrets and enrollment codes end.
 				return err
 			}
 			_, err := api.RemoveNode.Call(c.Context(), a.client(), api.RemoveNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Stolen: stolen, GiveUp: giveUp})
-			return a.say(err, "The node "+args[0]+" is removed.")
+			return a.say(suggestFlag(err, "give_up", "--give-up"), "The node "+args[0]+" is removed.")
 		},
 	}
 	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share authentication codes of its tokens: the keys in them are lost")
