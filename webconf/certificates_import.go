@@ -63,7 +63,7 @@ func confirmCertificateLoss(c *call) error {
 	f := c.readForm("loss")
 	slot, fp := c.theKey()
 	if _, err := c.m.Keys.ConfirmCertificateLoss(c.Request().Context(), c.actor, slot, []string{fp}, f.text("reason")); err != nil {
-		return c.again(f, "", err, showCertify)
+		return c.again(f, "reason", err, showCertify)
 	}
 	return c.done(paths.Key(slot, fp), "The loss of the certificate is confirmed.")
 }

@@ -28,6 +28,9 @@ func showRestoreCode(c *call, failed error) error {
 		return httperr.NotFound("%s has no token in slot %q", c.m.Name(), label)
 	}
 	v := restoreCodeView{label, c.offerBackups(paths.Slot(label)+"/restore-code", own)}
+	if len(v.Choice.Stored) > 0 { // no default: after a rollback, the newest backup has the wrong code
+		v.Choice.Stored = slices.Insert(v.Choice.Stored, 0, choice{Words: "Choose a backup from before the rollback"})
+	}
 	var f *form
 	if failed != nil {
 		f = &form{Name: "backup", status: http.StatusUnprocessableEntity}
