@@ -129,6 +129,10 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	stopAll(m)
 	must(errors.Join(os.RemoveAll(dir), os.Rename(data, dir)))
 	restart()
+	nodetest.Eventually(t, "the token that waits for its custodians is shown as shared", func() bool {
+		v, _ := m.Slots.One("shared")
+		return v.AuthMode() == cluster.Shared
+	})
 	openWithTwo(t, m, "shared")
 	openWithTwo(t, m, "reshared")
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
@@ -20,6 +21,7 @@ func slotsDeps(m *Member) slots.Around {
 			w.Relay = m.Backups.Relay(w)
 			return w
 		},
+		Seen:        func(node string) acts.Seen { return m.Peers.Seen(node) },
 		Changed:     func() { m.Keys.Nudge(); m.Sync.Nudge(); m.Apps.Nudge() },
 		CodeChanged: func(ctx context.Context, slot string) { m.Apps.CodeChanged(ctx, slot) }}
 }

@@ -184,3 +184,19 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 		t.Errorf("by somebody who may only open slots: %v", err)
 	}
 }
+
+func TestSlotRemovalLeavesOutOfflineCopies(t *testing.T) {
+	t.Parallel()
+	r := newRetiring(t, 3)
+	r.make("a")
+	m := r.members[0]
+	refusal := func() error {
+		return slots.Unconfirmed(m.Slots.Preview(t.Context(), "zones", []string{"node1", "node2"})...)
+	}
+	nodetest.Eventually(t, "the copy on node3 counts", func() bool { return refusal() == nil })
+	stopAll(r.members[2])
+	nodetest.Eventually(t, "it no longer counts", func() bool {
+		err := refusal()
+		return isUnconfirmed(err, "confirm") && strings.Contains(err.Error(), "offline nodes do not count: node3")
+	})
+}

@@ -32,11 +32,11 @@ func errorPage(c *call, err error) {
 	switch {
 	case httperr.Approval(err) != "":
 		err = c.toApproval(err)
+	case cluster.LossID(err) != "":
+		err = c.confirmLoss(err)
 	case c.answer != nil:
 		c.collectError(err)
 		return
-	case cluster.LossID(err) != "":
-		err = c.confirmLoss(err)
 	case errors.Is(err, errNoSession):
 		err = c.toLogin()
 	case errors.Is(err, errMustChange):

@@ -8,13 +8,15 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/peer/forward"
 )
 
 // A lossView asks whether to send a form again although it loses something.
 type lossView struct {
-	Message, ID, Path string
-	Values            url.Values
-	Secrets           []string // the fields to enter again, because no page may contain them
+	forward.Loss
+	Path    string
+	Values  url.Values
+	Results string // the page that says what other selected nodes have done
 }
 
 // confirmLoss answers any form that the cluster has refused for a loss.
@@ -23,7 +25,29 @@ func (c *call) confirmLoss(err error) error {
 	if f == nil {
 		f = c.readForm("loss")
 	}
-	f.Values.Del(api.LossParam)
-	v := lossView{c.settle(err).Message, cluster.LossID(err), c.Request().URL.RequestURI(), f.Values, slices.Sorted(maps.Keys(f.secrets))}
+	loss := &forward.Loss{ID: cluster.LossID(err), Message: c.settle(err).Message, Secrets: slices.Sorted(maps.Keys(f.secrets))}
+	if c.answer != nil {
+		c.answer.Loss = loss
+	}
+	return c.showLoss(lossView{Loss: *loss, Values: f.Values})
+}
+
+// confirmLossOn asks about the first loss of a run. The form then goes only to the nodes that have refused it for a loss.
+func (c *call) confirmLossOn(run forward.Run, refused []forward.Result) error {
+	first := refused[0]
+	v := lossView{Loss: *first.Loss, Values: c.readForm("loss", first.Loss.Secrets...).Values}
+	v.Message, v.Values[onField] = "On "+first.Node+", "+v.Message, nil
+	for _, r := range refused {
+		v.Values.Add(onField, r.Node)
+	}
+	if len(refused) < len(run.Results) {
+		v.Results = "/results/" + c.srv.runs.Add(run).ID
+	}
+	return c.showLoss(v)
+}
+
+func (c *call) showLoss(v lossView) error {
+	v.Path = c.Request().URL.RequestURI()
+	v.Values.Del(api.LossParam)
 	return c.render(http.StatusConflict, page{Name: "loss", Title: "Confirm the loss", Data: v})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -38,6 +39,11 @@ func (r route) run(c *call) error {
 			nodes[0] = here
 		}
 	}
+	if r.path == "/slots/:label/remove" && sent.Get("confirm") == "" { // otherwise only the last node would ask
+		if f := c.readForm("remove"); f.markUnconfirmed(slots.Unconfirmed(c.m.Slots.Preview(c.Request().Context(), c.Param("label"), nodes)...)) {
+			return showSlotAction("remove")(c, f)
+		}
+	}
 	run := kind.newRun(c)
 	local := *c
 	local.answer = &forward.Answer{}
@@ -53,6 +59,9 @@ func (r route) run(c *call) error {
 		return *local.answer, nil
 	})
 	c.patience(uploadTime)
+	if refused := slices.DeleteFunc(slices.Clone(run.Results), func(r forward.Result) bool { return r.Loss == nil }); len(refused) > 0 {
+		return c.confirmLossOn(run, refused)
+	}
 	form, wrong := forward.Rejection(run.Results)
 	if len(nodes) == 0 {
 		wrong = []forward.FieldError{{Field: onField, Text: noneSelected}}

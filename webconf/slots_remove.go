@@ -2,7 +2,6 @@ package webconf
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -22,16 +21,7 @@ func (v slotActionView) Leaving() situation.SomeNodes { return v.selected() }
 func (v slotActionView) Ends() bool { return len(v.Leavings) == len(v.Tokens) }
 
 // Losses returns what is lost when all selected nodes have removed the slot, and how to restore it.
-func (v slotActionView) Losses() (list []string) {
-	for _, l := range v.Leavings {
-		for _, text := range append(l.Losses(), l.Fallbacks()...) {
-			if !slices.Contains(list, text) {
-				list = append(list, text)
-			}
-		}
-	}
-	return list
-}
+func (v slotActionView) Losses() []string { return slots.Losses(v.Leavings) }
 
 // removeSlot removes a slot from this node. If anything is lost with it, the user must have confirmed that.
 func removeSlot(c *call) error {
@@ -103,22 +93,16 @@ func (removedSlot) TokenGuards(t slots.RemovedToken) string {
 type forgetView struct {
 	Label   string
 	Removed []removedSlot
-}
-
-// Copies lists the copies of the keys that remain.
-func (v forgetView) Copies() []string {
-	var list []slots.Removed
-	for _, r := range v.Removed {
-		list = append(list, r.Removed)
-	}
-	return slots.Copies(list)
+	Keys    []string // that only the removed tokens have
+	Copies  []string // of the keys, which remain
 }
 
 func forgetPage(c *call) error { return showForget(c, newForm("forget", nil)) }
 
 func showForget(c *call, f *form) error {
 	label := c.Param("label")
-	v := forgetView{label, removedSlots(c.glance(), c.m.Slots.Removed(label))}
+	list := c.m.Slots.Removed(label)
+	v := forgetView{label, removedSlots(c.glance(), list), slots.KeysAlone(list), slots.Copies(list)}
 	if len(v.Removed) == 0 {
 		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
 	}

@@ -48,7 +48,7 @@ func slotPages(v *situation.Situation, text string) []page {
 	all.Removed = removedSlots(v, []slots.Removed{{Slot: text, Current: true},
 		{Slot: text, Tokens: []slots.RemovedToken{token}, Partition: cluster.Partition{Version: 1, Uses: cluster.Uses(), Accounts: cluster.SelectedAccounts, Selected: []string{text}}}})
 	list = append(list, slotList(v), page{Name: "slots", Title: "Slots", Nav: "/slots", Data: all},
-		page{Name: "forget", Title: "Forget", Nav: "/slots", Form: failed("forget", text), Data: forgetView{text, all.Removed}})
+		page{Name: "forget", Title: "Forget", Nav: "/slots", Form: failed("forget", text), Data: forgetView{text, all.Removed, []string{text}, []string{text}}})
 
 	elsewhere := *v
 	elsewhere.Slots = nil

@@ -23,12 +23,13 @@ type nodeResult struct {
 }
 
 // onNodes gives a command that acts on one node the flag --node, with which it runs on several. "all" means every node.
-func (a *app) onNodes(c *cobra.Command) *cobra.Command { return a.nodeFlag(c, false) }
+func (a *app) onNodes(c *cobra.Command) *cobra.Command { return a.nodeFlag(c, false, nil) }
 
 // onTokens is onNodes for a command whose argument is a slot. "all" means the nodes that have it.
-func (a *app) onTokens(c *cobra.Command) *cobra.Command { return a.nodeFlag(c, true) }
+func (a *app) onTokens(c *cobra.Command) *cobra.Command { return a.nodeFlag(c, true, nil) }
 
-func (a *app) nodeFlag(c *cobra.Command, ofSlot bool) *cobra.Command {
+// nodeFlag adds --node. If there is a function before, it can stop a command for several nodes before the first has run it.
+func (a *app) nodeFlag(c *cobra.Command, ofSlot bool, before func(ctx context.Context, slot string, nodes []string) error) *cobra.Command {
 	value := c.Flags().String("node", "", "`nodes` on which to do it: all, or names separated by commas (default: this node)")
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -40,6 +41,9 @@ func (a *app) nodeFlag(c *cobra.Command, ofSlot bool) *cobra.Command {
 			slot = args[0]
 		}
 		here, nodes, err := a.selectNodes(c.Context(), *value, slot)
+		if err == nil && before != nil && len(nodes) > 1 {
+			err = before(c.Context(), slot, nodes)
+		}
 		if err != nil {
 			return err
 		}
@@ -103,7 +107,7 @@ func (a *app) runOnEach(here string, nodes []string, run func() error) error {
 	var failed []string
 	var skipped error
 	for i, node := range nodes {
-		if a.node, a.result = own, nil; node != here {
+		if a.node, a.on, a.result = own, node, nil; node != here {
 			a.node = own.On(node)
 		}
 		if a.format != formatJSON {

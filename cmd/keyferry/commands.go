@@ -32,6 +32,7 @@ type app struct {
 
 	progress *progress
 	entered  map[string][]byte // secrets by their prompt, while a command runs on several nodes
+	on       string            // the node whose turn it is then
 
 	adjustNode func(*node.Config) // set only by tests: see daemon.Options
 }

@@ -123,7 +123,7 @@ of keys without a certificate. No token and no key is deleted.`,
 			})
 			return a.show(list, err, func(row func(...any)) {
 				removedRows("FORGOTTEN", list, row)
-				for _, text := range slots.Copies(list) {
+				for _, text := range append(slots.KeysAlone(list), slots.Copies(list)...) {
 					row(text)
 				}
 			})

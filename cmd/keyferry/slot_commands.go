@@ -36,8 +36,8 @@ func (a *app) slotsCommand() *cobra.Command {
 		}),
 	}
 	c.AddCommand(a.slotShow(), a.slotCreate(), a.slotForget(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotIsolation(), a.slotAccess(), a.slotSync(),
-		a.slotActivate(), a.slotContribute(), a.slotCustody(), a.slotCodes(), a.slotRotate(), a.slotTry(), a.slotRestoreCode(), a.slotRotation())
-	for _, verb := range []*cobra.Command{a.slotRemove(), a.slotDeactivate(), a.slotChangeCode(), a.slotMode(), a.slotPrepare(), a.slotTest()} {
+		a.slotActivate(), a.slotContribute(), a.slotCustody(), a.slotCodes(), a.slotRotate(), a.slotTry(), a.slotRestoreCode(), a.slotRotation(), a.slotRemove())
+	for _, verb := range []*cobra.Command{a.slotDeactivate(), a.slotChangeCode(), a.slotMode(), a.slotPrepare(), a.slotTest()} {
 		c.AddCommand(a.onTokens(verb))
 	}
 	return c
@@ -78,7 +78,7 @@ func slotRows(v slots.View, row func(...any)) {
 	row("Slot", v.Label)
 	row("Node", v.Node)
 	row("Token", v.Serial+" in module "+v.Module)
-	row("Mode", modeWord(slots.ModeOf(v.Mode, v.CodeFacts)))
+	row("Mode", modeWord(v.AuthMode()))
 	row("State", slotStateWord(v.State)+" "+v.Reason)
 	if v.Custodians {
 		row("Keys", fmt.Sprintf("none are sent to or from %s until the custodians have taken over this token, within an hour: keyferry slots contribute --as ACCOUNT", v.Node))

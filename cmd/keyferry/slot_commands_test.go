@@ -85,13 +85,16 @@ func slotsByCommand(t *testing.T, d *testDemo) {
 	if got, back := mode(0); got != cluster.Generated || back != serial {
 		t.Errorf("created again it is %q, with the token %s", got, back)
 	}
-	for i := range 2 {
-		d.must(t, i, "", "slots", "remove", "legacy", "--yes")
+	d.says(t, 0, "not removed from node1, node2", "", "slots", "remove", "legacy", "--node", "all")
+	// node2 asks again if the key reaches it after the first question.
+	if out, err := typed("y\ny\n", "slots", "remove", "legacy", "--node", "all"); err != nil || strings.Count(out, "was removed from") != 2 {
+		t.Errorf("answered yes for both nodes: %v\n%s", err, out)
 	}
 	d.says(t, 0, "there is no slot", "", "slots", "remove", "legacy")
 	if out := d.must(t, 1, "", "slots"); !strings.Contains(out, "REMOVED") || !strings.Contains(out, serial) {
 		t.Errorf("the removed token is not listed:\n%s", out)
 	}
+	d.says(t, 1, "only the removed tokens have: legacy-ca", "", "slots", "forget", "legacy")
 	d.says(t, 1, "--yes", "", "slots", "forget", "legacy")
 	if out := d.must(t, 1, "", "slots", "forget", "legacy", "--yes"); !strings.Contains(out, serial) {
 		t.Errorf("the forgotten token is not named:\n%s", out)

@@ -270,6 +270,7 @@ func sendConfirmed[T any](a *app, fields map[string]*bool, flag string, send fun
 
 func (a *app) slotRemove() *cobra.Command {
 	var yes bool
+	agreed := map[string]bool{} // the nodes whose losses were shown
 	c := &cobra.Command{
 		Use:   "remove SLOT",
 		Short: "Remove a slot from this node; its token stays in the HSM",
@@ -278,10 +279,11 @@ the slot again: if only the node knows the authentication code, it keeps it for 
 protections of the token and the slot, until a security officer runs "keyferry slots forget".
 
 The command first says what is lost: applications that no longer get their code, and keys that
-no other node has, with the backups that restore them.`,
+no other node has, with the backups that restore them. Copies on offline nodes do not count.
+For several nodes, it asks before the first of them removes the slot.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			yes := yes // each node asks for itself
+			yes := yes || agreed[a.on] // any other loss is new, so its node asks
 			l, err := sendConfirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() (slots.Leaving, error) {
 				return api.RemoveSlot.Call(c.Context(), a.client(), api.RemoveSlotRequest{SlotRef: slotRef(args), Confirm: yes})
 			})
@@ -299,5 +301,17 @@ no other node has, with the backups that restore them.`,
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "remove it without asking, whatever is lost")
-	return c
+	return a.nodeFlag(c, true, func(ctx context.Context, slot string, nodes []string) error {
+		list, err := api.GetSlotLosses.Call(ctx, a.client(), api.SlotLossesRequest{SlotRef: api.SlotRef{Slot: slot}, Nodes: strings.Join(nodes, ",")})
+		if yes || api.CodeOf(err) == api.NotFound { // also from an older daemon
+			return nil
+		}
+		for _, l := range list {
+			agreed[l.Node] = len(l.Losses()) > 0
+		}
+		if refusal := slots.Unconfirmed(list...); refusal != nil {
+			return a.agree(printable(refusal.Error())+".", "--yes")
+		}
+		return err
+	})
 }

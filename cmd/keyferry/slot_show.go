@@ -81,7 +81,7 @@ func tokenState(t cluster.Seat, online bool) string {
 	return slotStateWord(t.State)
 }
 
-func tokenMode(t cluster.Seat) string { return modeWord(slots.ModeOf(t.Mode, t.CodeFacts)) }
+func tokenMode(t cluster.Seat) string { return modeWord(slots.SeatView(t).AuthMode()) }
 
 func tokenNote(t cluster.Seat) string {
 	if t.Waits {

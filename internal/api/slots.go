@@ -53,6 +53,18 @@ type CreateSlotResponse struct {
 	Domain  string `json:"domain,omitempty"`  // A human-readable description of whether the token is in the key domain of the slot.
 }
 
+// GetSlotLosses returns what is lost if some nodes remove a slot, one after the other.
+var GetSlotLosses = declare[[]slots.Leaving](Spec{
+	Name: "GetSlotLosses", Summary: "Get what is lost if nodes remove a slot",
+	Method: get, Path: "/slots/:slot/losses", May: cluster.MayManageSlots, Reach: Network,
+}, SlotLossesRequest{SlotRef: exampleSlot, Nodes: "node1,node2"})
+
+// SlotLossesRequest is the request of GetSlotLosses.
+type SlotLossesRequest struct {
+	SlotRef
+	Nodes string `query:"nodes" json:"-"` // Their names, separated by commas. Those that do not have the slot are left out.
+}
+
 // RemoveSlot removes a slot from this node. Its token stays in the HSM with its keys.
 var RemoveSlot = declare[slots.Leaving](Spec{
 	Name: "RemoveSlot", Summary: "Remove a slot from this node",

@@ -32,7 +32,8 @@ type Leaving struct {
 	Lost   bool               `json:"code_lost"`       // only custodians could rebuild the code, and they no longer can
 	Delete string             `json:"delete"`          // how to delete the token
 
-	Same []string `json:"same_token,omitempty"` // other nodes that see the token and continue to use it
+	Same    []string `json:"same_token,omitempty"`    // other nodes that see the token and continue to use it
+	Offline []string `json:"offline_nodes,omitempty"` // nodes whose copies do not count
 
 	BackedUp []catalog.Fallback `json:"backed_up,omitempty"` // what can restore the keys in Alone
 	Escrowed int                `json:"escrowed,omitempty"`  // the number of keys in escrow whose master escrow key is in Alone
@@ -46,7 +47,7 @@ func (s *Slots) Leaving(label string) (Leaving, error) {
 	if err != nil {
 		return Leaving{}, err
 	}
-	l := leavingOf(s.h.State(), s.h.Name(), rec)
+	l := s.leavingOf(s.h.State(), s.h.Name(), rec)
 	l.Delete = s.deleteCommand(rec)
 	return l, nil
 }
@@ -57,20 +58,43 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 	for i, name := range nodes {
 		seat := state.Slots[label].Seats[name]
 		if rec, err := s.record(label); err == nil && name == s.h.Name() {
-			l := leavingOf(state, name, rec, nodes[:i]...)
+			l := s.leavingOf(state, name, rec, nodes[:i]...)
 			l.Delete = s.deleteCommand(rec)
 			list = append(list, l)
 			continue
 		}
-		l := leavingOf(state, name, seatRecord{Slot: label, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Next: seat.Next}, nodes[:i]...)
+		l := s.leavingOf(state, name, seatRecord{Slot: label, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Next: seat.Next}, nodes[:i]...)
 		l.Keeps = seat.Mode == cluster.Generated && !seat.CodeRefused
 		list = append(list, l)
 	}
 	return list
 }
 
+// Preview is Leavings just before the removal, for those of the nodes that have the slot.
+func (s *Slots) Preview(ctx context.Context, label string, nodes []string) []Leaving {
+	s.listKeys(ctx, label)
+	seats := s.h.State().Slots[label].Seats
+	list := s.Leavings(label, slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return seats[node].Mode == "" }))
+	for i, l := range list {
+		list[i].Listed = l.Listed || seats[l.Node].State == cluster.Active // that node lists its keys first, and asks if it finds any
+	}
+	return list
+}
+
+// listKeys lets a preview include keys that were just created.
+func (s *Slots) listKeys(ctx context.Context, label string) {
+	if !s.IsOpen(label) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
+	defer cancel()
+	if err := s.around.Keys.Look(ctx, label); err != nil {
+		s.h.Log.Warn("the keys of a slot cannot be listed", "slot", label, "error", err)
+	}
+}
+
 // leavingOf previews the removal for the node me, after the nodes in gone have left the slot.
-func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) Leaving {
+func (s *Slots) leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) Leaving {
 	slot, held := state.Slots[rec.Slot], state.Keys[rec.Slot]
 	slot.Seats = maps.Clone(slot.Seats)
 	for _, name := range gone {
@@ -79,7 +103,8 @@ func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) 
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, Keys: len(held[me].Keys), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true,
 		Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
-	same, copies := coverage.SameTokens(slot), state.Copies(rec.Slot, gone...)
+	l.Offline = coverage.Offline(slot, me, s.around.Seen)
+	same, copies := coverage.SameTokens(slot), state.Copies(rec.Slot, slices.Concat(gone, l.Offline)...)
 	l.Same, l.Remembered = same.Others(me), rememberedOf(state, me, slot)
 	for name := range slot.Seats {
 		l.Last = l.Last && name == me
@@ -95,17 +120,18 @@ func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) 
 			l.Alone = append(l.Alone, name)
 		}
 	}
-	for _, list := range [][]coverage.KeyName{l.Alone, l.Doomed} {
-		slices.SortFunc(list, func(a, b coverage.KeyName) int {
-			return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
-		})
-	}
+	slices.SortFunc(l.Alone, byLabel)
+	slices.SortFunc(l.Doomed, byLabel)
 	var alone []string
 	for _, k := range l.Alone {
 		alone = append(alone, k.Fingerprint)
 	}
 	l.BackedUp = catalog.Fallbacks(state, rec.Slot, alone, "")
 	return l
+}
+
+func byLabel(a, b coverage.KeyName) int {
+	return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 }
 
 // AppsOf lists the applications that use a slot on a node, by name.
@@ -160,6 +186,36 @@ func (l Leaving) Losses() (list []string) {
 // void an approval.
 func (l Leaving) Fallbacks() []string { return catalog.Sentences(l.BackedUp) }
 
+// Losses lists what several removals lose together, and how to restore it.
+func Losses(removals []Leaving) (list []string) {
+	for _, l := range removals {
+		texts := l.Losses()
+		if len(l.Alone) > 0 && len(l.Offline) > 0 {
+			texts = append(texts, "Copies on offline nodes do not count: "+strings.Join(l.Offline, ", "))
+		}
+		for _, text := range append(texts, l.Fallbacks()...) {
+			if !slices.Contains(list, text) {
+				list = append(list, text)
+			}
+		}
+	}
+	return list
+}
+
+// Unconfirmed returns the refusal of removals that nobody has confirmed, or nil if they lose nothing.
+func Unconfirmed(removals ...Leaving) error {
+	var label string
+	var nodes []string
+	for _, l := range removals {
+		label, nodes = l.Slot, append(nodes, l.Node)
+	}
+	var u acts.Unconfirmed
+	losses := Losses(removals)
+	u.Unless(len(losses) == 0, "confirm", fmt.Sprintf("Slot %s was not removed from %s, because of what is lost with it. %s",
+		label, strings.Join(nodes, ", "), strings.Join(losses, ". ")))
+	return u.Refusal()
+}
+
 // WayBack explains how to use the token in a slot again, and how to delete it.
 func (l Leaving) WayBack() string {
 	text := "Anyone who knows its authentication code can use it in a slot again."
@@ -184,7 +240,10 @@ func someKeys(keys []coverage.KeyName) string {
 	const most = 20
 	var names []string
 	for _, k := range keys[:min(len(keys), most)] {
-		names = append(names, cmp.Or(k.Label, "ID "+k.ID)+" ("+acts.Short(k.Fingerprint)+")")
+		if k.Label == "" && k.ID != "" {
+			k.Label = "ID " + k.ID
+		}
+		names = append(names, cmp.Or(k.Label, "no label")+" ("+acts.Short(k.Fingerprint)+")")
 	}
 	if more := len(keys) - most; more > 0 {
 		names = append(names, fmt.Sprintf("%d more", more))
@@ -214,28 +273,18 @@ func (s *Slots) remove(ctx context.Context, actor cluster.Actor, label string, c
 	if j, busy := s.h.Jobs.On("slot/" + label); busy {
 		return Leaving{}, acts.Refuse("a job is running on slot %q (%s, started by %s): remove the slot when it has finished", label, j.Work(), j.Actor)
 	}
-	if s.IsOpen(label) { // include keys that were just created
-		brief, cancel := context.WithTimeout(ctx, tokenTimeout)
-		if err := s.around.Keys.Look(brief, label); err != nil {
-			s.h.Log.Warn("the keys of a slot cannot be listed", "slot", label, "error", err)
-		}
-		cancel()
-	}
+	s.listKeys(ctx, label)
 	l, err := s.Leaving(label)
 	if err != nil {
 		return l, err
 	}
-	losses := l.Losses()
-	var u acts.Unconfirmed
-	u.Unless(confirmed || len(losses) == 0, "confirm", fmt.Sprintf("Slot %s was not removed from %s, because of what is lost with it. %s",
-		label, l.Node, strings.Join(slices.Concat(losses, l.Fallbacks()), ". ")))
-	if err := u.Refusal(); err != nil {
+	if err := Unconfirmed(l); err != nil && !confirmed {
 		return l, err
 	}
 	stays := fmt.Sprintf("node %s; the token %s stays in module %s, with %s", l.Node, l.Serial, l.Module, acts.Plural(l.Keys, "key"))
-	detail := strings.Join(append([]string{stays}, losses...), ". ")
+	detail := strings.Join(append([]string{stays}, l.Losses()...), ". ")
 	remove := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "seat.remove", Object: "slot/" + label, Detail: detail}.Begin("")
-	remove.Keys = cluster.ListOf(l.lost()...)
+	remove.Keys, remove.Offline = cluster.ListOf(l.lost()...), cluster.ListOf(l.Offline...)
 	return l, s.h.Acts.DoAs(ctx, actor, remove, func() error { return s.leave(ctx, t, rec) })
 }
 

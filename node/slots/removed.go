@@ -25,6 +25,7 @@ type Removed struct {
 	Sync      cluster.SyncPolicy `json:"sync"`
 	Tokens    []RemovedToken     `json:"tokens"`
 	Copies    []string           `json:"copies,omitempty"` // of its keys, which stay when it is forgotten; only in the list for one label
+	Alone     []coverage.KeyName `json:"alone,omitempty"`  // the keys that only its removed tokens have; only in the list for one label
 
 	Isolated bool     `json:"isolated,omitempty"`
 	Policies []string `json:"policies,omitempty"` // the actions on which it has its own policies
@@ -95,17 +96,19 @@ func (s *Slots) Removed(label string) []Removed {
 		}
 		r := ownRulesOf(slot)
 		r.Slot, r.Current, r.Partition, r.Sync, r.Tokens = slot.Label, state.Slots[slot.Label].ID() == slot.ID(), slot.Partition, slot.Sync, []RemovedToken{}
-		for _, k := range slot.Former.Keys {
+		var alone []coverage.KeyName
+		for fp, k := range slot.Former.Keys {
 			if !k.Deleted {
-				r.Keys++
+				alone = append(alone, coverage.KeyName{Label: k.Label, Fingerprint: fp})
 			}
 		}
 		for _, t := range slot.Former.Tokens {
 			by, kept := s.leftBy(t.Module, t.Serial)
 			r.Tokens = append(r.Tokens, RemovedToken{t, kept && by == slot.Label && t.Node == s.h.Name(), state.NowIn(slot, t)})
 		}
-		if label != "" {
-			r.Copies = catalog.Remaining(state, slot)
+		if r.Keys = len(alone); label != "" {
+			slices.SortFunc(alone, byLabel)
+			r.Copies, r.Alone = catalog.Remaining(state, slot), alone
 		}
 		list = append(list, r)
 	}
@@ -119,7 +122,7 @@ func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, c
 		"If such a token or one of its keys comes back, its earlier security level, allowed purposes and accounts do not come with it. "+
 		"Nor do the key domain, roles, isolation and policies of a removed slot, or the purposes of keys without a certificate.", label)
 	var u acts.Unconfirmed
-	u.Unless(confirmed || len(list) == 0, "confirm", strings.TrimSuffix(strings.Join(append([]string{text}, Copies(list)...), " "), "."))
+	u.Unless(confirmed || len(list) == 0, "confirm", strings.TrimSuffix(strings.Join(slices.Concat([]string{text}, KeysAlone(list), Copies(list)), " "), "."))
 	if err := u.Refusal(); err != nil {
 		return nil, err
 	}
@@ -127,6 +130,16 @@ func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, c
 		return nil, err
 	}
 	return list, nil
+}
+
+// KeysAlone names the keys that only removed tokens have, in a sentence for each slot.
+func KeysAlone(list []Removed) (sentences []string) {
+	for _, r := range list {
+		if len(r.Alone) > 0 {
+			sentences = append(sentences, "Keys that only the removed tokens have: "+someKeys(r.Alone)+".")
+		}
+	}
+	return sentences
 }
 
 // Copies describes the copies of keys that stay when these slots are forgotten, without duplicates.

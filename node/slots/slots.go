@@ -166,6 +166,7 @@ type View struct {
 	Waits  bool              `json:"waits,omitempty"`     // no keys are copied to or from the token until it is admitted: see Admit
 
 	Custodians bool `json:"waits_for_custodians,omitempty"` // it takes part once the custodians have given it their code
+	SharedCode bool `json:"code_shared,omitempty"`          // it refuses the stored code, and waits for a later one that custodians share
 
 	Fixed     bool                 `json:"code_fixed,omitempty"` // only the tools of the HSM can change its code
 	FixedKeys bool                 `json:"keys_fixed,omitempty"` // its module cannot rename keys
@@ -195,8 +196,8 @@ func (s *table) Here() []View {
 			Since: since, By: by, Keys: len(inv.Keys), Loose: inv.Loose, Listed: inv.Reported, Min: t.rec.MinCode, Max: t.rec.MaxCode,
 			Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module),
 			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, CodeFacts: t.facts(),
-			Unsupported: s.unsupported(t),
-			Custodians:  awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
+			Unsupported: s.unsupported(t), SharedCode: t.rec.Refused && t.rec.Next > 0,
+			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
 		})
 	}
 	return list
@@ -526,6 +527,7 @@ type Around struct {
 	Changed     func()                                                            // a slot was opened or closed
 	CodeChanged func(ctx context.Context, slot string)                            // notifies the applications that get the code
 	CatchUp     func(context.Context) bool                                        // reports whether the state is current
+	Seen        func(node string) acts.Seen
 }
 
 // A Sealer encrypts stored secrets with the node key.

@@ -22,6 +22,7 @@ func slotRoutes() []route {
 		handle(api.ListSlots, listSlots),
 		handle(api.PreviewSlot, previewSlot),
 		handle(api.CreateSlot, createSlot),
+		handle(api.GetSlotLosses, getSlotLosses),
 		handle(api.RemoveSlot, removeSlot),
 		handle(api.ForgetSlot, forgetSlot),
 		handle(api.AdmitToken, admitToken),
@@ -93,6 +94,18 @@ func (c *call) slotAfter(label string, err error) (slots.View, error) {
 		return slots.View{}, err
 	}
 	return c.m.Slots.One(label)
+}
+
+func getSlotLosses(c *call, q api.SlotLossesRequest) ([]slots.Leaving, error) {
+	nodes := strings.Split(q.Nodes, ",")
+	if len(slices.Compact(slices.Sorted(slices.Values(nodes)))) < len(nodes) {
+		return nil, httperr.Invalid("name each node only once")
+	}
+	list := c.m.Slots.Preview(c.ctx, q.Slot, nodes)
+	if len(list) == 0 {
+		return nil, httperr.NotFound("none of the nodes in the parameter \"nodes\" has this slot")
+	}
+	return list, nil
 }
 
 func removeSlot(c *call, q api.RemoveSlotRequest) (slots.Leaving, error) {

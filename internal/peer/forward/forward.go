@@ -95,6 +95,14 @@ type Answer struct {
 	WrongCode bool   `json:"wrong_code,omitempty"` // a token has counted a failed attempt
 	Uncertain bool   `json:"uncertain,omitempty"`  // in spite of the error, the action may have been carried out
 	Unchanged string `json:"unchanged,omitempty"`  // set if the node has refused only because it is already in the requested state
+	Loss      *Loss  `json:"loss,omitempty"`
+}
+
+// A Loss is the reason why a form was refused, if the user can accept it.
+type Loss struct {
+	ID      string   `json:"id"`
+	Message string   `json:"message"`
+	Secrets []string `json:"secrets,omitempty"` // the fields to enter again, because no page may contain them
 }
 
 // A Page is a page without its frame.

@@ -37,6 +37,7 @@ type Result struct {
 	Lines    []string // notes, or reasons
 	Warnings []string
 	Next     string // for Done, the page to which the node has led; for Waiting, the ID of the request
+	Loss     *Loss  // for Refused
 
 	form      string
 	errors    []FieldError // if the node has shown the form again
@@ -71,6 +72,9 @@ func ResultOf(node string, a Answer, err error) Result {
 	case err != nil:
 	case a.Approval != "":
 		r.Outcome, r.Next = Waiting, acts.Line(a.Approval)
+	case a.Loss != nil:
+		r.Outcome, r.Lines = Refused, Lines([]string{a.Loss.Message})
+		r.Loss = &Loss{acts.Line(a.Loss.ID), r.Lines[0], Lines(a.Loss.Secrets)}
 	case a.Unchanged != "":
 		r.Outcome, r.Lines = Unchanged, Lines([]string{a.Unchanged})
 	case a.Redirect != "":

@@ -39,17 +39,13 @@ func (v *Situation) Tokens(label string) (list Tokens) {
 		if name == v.Node {
 			continue
 		}
-		held := v.State.Keys[label][name]
-		list = append(list, Token{slots.View{Label: label, Node: name, Module: s.Module, Serial: s.Serial, Mode: s.Mode, State: s.State, Reason: s.Reason,
-			Keys: len(held.Keys), Loose: held.Loose, Listed: held.Reported,
-			Min: s.MinCode, Max: s.MaxCode, Waits: s.Waits, CodeFacts: s.CodeFacts}, v.Seen[name].Answers})
+		t, held := slots.SeatView(s), v.State.Keys[label][name]
+		t.Label, t.Node, t.Keys, t.Loose, t.Listed = label, name, len(held.Keys), held.Loose, held.Reported
+		list = append(list, Token{t, v.Seen[name].Answers})
 	}
 	slices.SortFunc(list, func(a, b Token) int { return cmp.Compare(a.Node, b.Node) })
 	return list
 }
-
-// AuthMode returns the authentication mode as users choose it, which may be slots.Kept.
-func (t Token) AuthMode() string { return slots.ModeOf(t.Mode, t.CodeFacts) }
 
 // Active reports whether the slot is known to be active on the node.
 func (t Token) Active() bool { return t.Online && t.State == cluster.Active }
