@@ -52,6 +52,8 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 	message := fmt.Sprintf("slot %q has no vanished or destroyed key with the label, ID or fingerprint %q", acts.Clipped(slot), acts.Clipped(name))
 	if _, err := coverage.FindKey(s, slot, name); err == nil {
 		message += `: a node still has that key. If it was removed on another node, copy it back with "keyferry sync restore"`
+	} else if !s.Labeled(slot).Former.IsZero() {
+		message += `. For a key of a removed token, take that token back, or use "keyferry backup restore FILE --slot"`
 	}
 	return AbsentKey{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
 }

@@ -88,6 +88,9 @@ func (w *world) do(s step) error {
 
 // check waits until the cluster has settled after a step, and tries who has access.
 func (w *world) check(t target) error {
+	if err := w.readmit(); err != nil {
+		return err
+	}
 	if err := w.settle(); err != nil {
 		return err
 	}

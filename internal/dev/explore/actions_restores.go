@@ -27,7 +27,8 @@ func (w *world) restoreKey(t target) error {
 		args = append(args, "--destroyed")
 	}
 	came, failed := w.restoreWith(t, c.code, args...)
-	if w.nodeLost && args[0] == "keys" && refused(failed) { // only the node that stored a backup knows its keys
+	// Only the node that stored a backup knows its keys, and those of a removed token have not vanished.
+	if args[0] == "keys" && refused(failed) && (w.nodeLost || w.emptied[t.slot] || strings.Contains(failed.Error(), "backup restore FILE")) {
 		came, failed = w.restoreWith(t, c.code, slices.Concat([]string{"backup", "restore", path, "--slot", t.slot, "--key"}, args[3:])...)
 	}
 	if failed != nil && !refused(failed) || slices.Contains(came, t.k) {

@@ -101,7 +101,9 @@ func (w *world) learnEmptied(v *view) {
 			continue
 		}
 		delete(w.slots, slot)
+		all := len(w.policies)
 		maps.DeleteFunc(w.policies, func(p policy, _ bool) bool { return p.Slot == slot })
+		w.policyLasts = w.policyLasts || len(w.policies) < all
 		maps.DeleteFunc(w.clients, func(name string, c client) bool {
 			return c.slot == slot && !slices.ContainsFunc(v.clients, func(l listedClient) bool { return l.Name == name })
 		})

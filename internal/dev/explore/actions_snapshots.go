@@ -91,12 +91,53 @@ func (w *world) restoreSnapshots(machines ...*machine) error {
 		m.unread = map[string]bool{}
 		for slot, s := range m.seats {
 			*s, m.unread[slot] = w.snapshot.seats[place{m.name, slot}], true
+			s.wentBack = w.program.carries
 		}
 	}
 	w.doubt(w.keys...)
 	for _, m := range machines {
 		if err := w.start(m); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+var modeHidden = kind{"a token has returned to an earlier mode, and the cluster still lists the later one", false}
+
+// readmit waits until the cluster lists the true mode of each token that went back, and admits the token in that mode.
+func (w *world) readmit() error {
+	for _, m := range w.running() {
+		for slot, s := range m.seats {
+			if !s.wentBack || !m.open(slot) {
+				continue
+			}
+			s.wentBack = false
+			if err := cmp.Or(w.appendEntry(m), w.eventually(func() error { return w.checkMode(m, slot) })); err != nil {
+				return err
+			}
+			if here, err := m.here(slot); err != nil {
+				return err
+			} else if !here.Waits {
+				continue
+			}
+			if _, err := w.change(m, "", "", "slots", "admit", slot, m.name); err != nil {
+				return w.broken(remedyFails, "%v", err)
+			}
+		}
+	}
+	return nil
+}
+
+func (w *world) checkMode(m *machine, slot string) error {
+	var l slotList
+	here, err := m.here(slot)
+	if err := cmp.Or(err, m.get("/slots", &l)); err != nil {
+		return err
+	}
+	for _, s := range l.Slots {
+		if listed := s.Seats[m.name]; s.Label == slot && (listed.Mode != here.Mode || listed.Kept != here.Kept) {
+			return w.broken(modeHidden, "%s has %+v, and is listed as %s", m.name, here, listed.Mode)
 		}
 	}
 	return nil
@@ -125,6 +166,7 @@ func (w *world) rollBackNode(t target) error {
 	}
 	for _, slot := range slotNames {
 		if now, was := t.m.seats[slot], w.snapshot.seats[place{t.node, slot}]; now.mode != was.mode || now.code != was.code {
+			now.wentBack = w.program.carries
 			if err := w.eventually(func() error { return w.restoreCode(t.m, slot, backup) }); err != nil {
 				return err
 			}

@@ -86,7 +86,7 @@ func (w *world) change(m *machine, act, input string, args ...string) (string, e
 // withApprovals is change for a command that is run in another way.
 func (w *world) withApprovals(m *machine, act string, command func() (string, error)) (string, error) {
 	out, err := command()
-	for round := 0; len(w.policies) > 0 && (err == nil || refused(err)); round++ {
+	for round := 0; w.hasPolicies() && (err == nil || refused(err)); round++ {
 		requests, failed := w.newRequests(m)
 		if failed != nil {
 			return "", failed
@@ -114,6 +114,9 @@ func (w *world) withApprovals(m *machine, act string, command func() (string, er
 	}
 	return out, err
 }
+
+// hasPolicies reports whether a command may need approvals.
+func (w *world) hasPolicies() bool { return len(w.policies) > 0 || w.policyLasts }
 
 // changeInto is change for a command with a result in JSON.
 func (w *world) changeInto(result any, m *machine, act, input string, args ...string) error {

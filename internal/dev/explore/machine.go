@@ -50,6 +50,7 @@ type seat struct {
 	mode, serial string // as Keyferry says
 	code         string // the last one that worked
 	closed       bool
+	wentBack     bool  // with its machine, and has not been open since
 	failed       bool  // the HSM does not show it
 	seen         token // when it was last open
 }

@@ -22,7 +22,7 @@ func runsTogether(a *action) bool {
 // targets resolves a step for each of its nodes on which it is possible. Under a policy, the approvals put commands in an order.
 func (w *world) targets(s step) (list []target) {
 	nodes := strings.Split(s.node, ",")
-	if len(nodes) > 1 && (s.how == "new" || len(w.policies) > 0 || !runsTogether(actionNamed(s.action))) {
+	if len(nodes) > 1 && (s.how == "new" || w.hasPolicies() || !runsTogether(actionNamed(s.action))) {
 		return nil
 	}
 	for _, s.node = range nodes {

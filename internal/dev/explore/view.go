@@ -50,15 +50,20 @@ type slotList struct {
 
 type ownToken struct {
 	Label, Mode, Serial, State, Reason string
-	Waits                              bool
+	Waits, Kept                        bool
 	Custodians                         bool `json:"waits_for_custodians"`
+}
+
+type listedSeat struct {
+	State, Receiver, Mode string
+	Kept                  bool
 }
 
 type listedSlot struct {
 	Label    string
 	Isolated bool
 	Policies map[string]policy
-	Seats    map[string]struct{ State, Receiver string }
+	Seats    map[string]listedSeat
 	Domain   struct{ ID string }
 	Sync     struct {
 		Mode      string

@@ -89,12 +89,13 @@ type world struct {
 
 	crls map[string]*crlRecord // by fingerprint
 
-	expiring map[string]bool     // certificates, by SHA-256
-	opened   map[string]contents // backups, by path
-	stored   map[string]bool     // the names of all files that the destination has had
-	nodeLost bool                // a machine has left, and with it the knowledge of its backups
-	wentBack bool                // the cluster has given up a part of its history, or may have
-	alarmed  bool                // something has happened that is a security alert
+	expiring    map[string]bool     // certificates, by SHA-256
+	opened      map[string]contents // backups, by path
+	stored      map[string]bool     // the names of all files that the destination has had
+	nodeLost    bool                // a machine has left, and with it the knowledge of its backups
+	policyLasts bool                // a slot without tokens has had a policy, which the record lacks
+	wentBack    bool                // the cluster has given up a part of its history, or may have
+	alarmed     bool                // something has happened that is a security alert
 
 	drilled, drillMissed bool // there was a drill; the last one did not verify all keys
 	routine              bool // routineChanges has run
