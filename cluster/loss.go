@@ -5,10 +5,12 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/internal/access"
 )
@@ -76,6 +78,15 @@ func (s *State) LossWithNode(node string) (id string, indirect int) {
 	}
 	digest, final := summarizeLosses(losses)
 	return lossID(digest, final), indirect
+}
+
+// CheckRejoin refuses to give up the history after a time if keys are only in its escrow, unless ctx accepts that loss.
+func (s *State) CheckRejoin(ctx context.Context, actor Actor, forked time.Time) error {
+	after := s.scratchCopy()
+	after.Escrow.Keys = maps.Clone(s.Escrow.Keys)
+	maps.DeleteFunc(after.Escrow.Keys, func(_ string, e Escrowed) bool { return e.Time.After(forked) })
+	_, err := s.checkLosses(after, new(DropEscrowed), Meta{Actor: actor, Loss: s.acceptedLoss(ctx)})
+	return err
 }
 
 // summarizeLosses returns a digest of what is lost, and how much of it no backup or escrow restores.

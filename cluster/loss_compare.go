@@ -83,7 +83,7 @@ func compareAvailability(before, after *State, offline []string) (losses []loss)
 	for _, v := range after.Vanished {
 		compare(v.Slot, v.Key.Fingerprint, cmp.Or(v.Key.Label, v.Key.ID), anyNode)
 	}
-	for fp, e := range after.Escrow.Keys {
+	for fp, e := range before.Escrow.Keys {
 		compare(e.Slot, fp, e.Label, anyNode)
 	}
 	slices.SortFunc(losses, func(a, b loss) int {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // accepting is try for a request that names a loss.
@@ -172,12 +173,20 @@ func TestLossIDIsChecked(t *testing.T) {
 func TestLossOfEscrow(t *testing.T) {
 	s := play(t, twoCopies(t), holdsKey("node2", "master"), reportsGone("node1"), reportsGone("node2"))
 	s.Escrow = Escrow{Masters: map[string]MasterKey{"master": {Slot: "payments"}},
-		Keys: map[string]Escrowed{"root": {Slot: "payments", Node: "node1", Label: "root", Master: "master", Checks: map[string]EscrowCheck{"node2": {}}}}}
+		Keys: map[string]Escrowed{"root": {Slot: "payments", Node: "node1", Label: "root", Master: "master", Time: epoch, Checks: map[string]EscrowCheck{"node2": {}}}}}
+	s.Vanished = nil // as if a person had removed its last copy
 	if _, indirect := s.LossWithNode("node2"); indirect != 1 {
 		t.Errorf("%d keys depend on the node with the master escrow key", indirect)
 	}
 	if _, err := try(t, s, step{"node1", anna, &DropEscrowed{Key: "root", Label: "root"}}); LossID(err) == "" {
-		t.Errorf("removing a vanished key from escrow: %v", err)
+		t.Errorf("removing the only copy from escrow: %v", err)
+	}
+	refusal := s.CheckRejoin(t.Context(), anna, epoch.Add(-time.Hour))
+	if err := s.CheckRejoin(AcceptLoss(t.Context(), LossID(refusal)), anna, epoch.Add(-time.Hour)); refusal == nil || err != nil {
+		t.Errorf("giving up the history that has the copy: %v, and with its ID: %v", refusal, err)
+	}
+	if err := s.CheckRejoin(t.Context(), anna, epoch); err != nil {
+		t.Errorf("both histories have the copy: %v", err)
 	}
 }
 

@@ -53,6 +53,9 @@ func (m *Member) Rejoin(ctx context.Context, actor cluster.Actor) (Rejoined, err
 	case !slices.ContainsFunc(split.Others, func(name string) bool { return m.keepsHistory(ctx, name) }):
 		return Rejoined{}, acts.Refuse("nothing was done: the other side has already given up its data for that of %s. Restart its daemons", m.Name())
 	}
+	if err := m.State().CheckRejoin(ctx, actor, split.Since); err != nil {
+		return Rejoined{}, err
+	}
 	if _, err := m.Identity.Signer(); err != nil {
 		return Rejoined{}, acts.Refusing(fmt.Errorf("nothing was done, because the audit log cannot be saved: %w", err))
 	}

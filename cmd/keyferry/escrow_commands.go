@@ -60,7 +60,7 @@ being destroyed, only a copy that has failed its check can be replaced.`,
 		&cobra.Command{
 			Use:   "remove KEY",
 			Short: "Remove a key from escrow",
-			Long:  "Delete what the cluster keeps of a key. The key stays on its tokens, but can no longer be recovered from escrow.",
+			Long:  "Delete the copy of a key in escrow. Its other copies stay. If it has none, you must confirm that loss.",
 			Args:  cobra.ExactArgs(1),
 			RunE:  a.saying("The key {} is removed from escrow.", call(a, api.RemoveEscrowedKey, named, nil)),
 		},
