@@ -28,8 +28,13 @@ type CarrySeat struct {
 
 // Carried returns what the State has to open a node's token, whose code is of one of some generations. It is nil if there is nothing.
 func (s *State) Carried(label, node string, generations ...int) *CarrySeat {
-	slot := s.Slots[label]
-	c := &CarrySeat{Cluster: s.Cluster.ID, Slot: label, Serial: slot.Seats[node].Serial, Domain: slot.Domain}
+	return s.CarriedFor(label, node, s.Slots[label].Seats[node].Serial, generations...)
+}
+
+// CarriedFor is Carried for a token that may have left its slot.
+func (s *State) CarriedFor(label, node, serial string, generations ...int) *CarrySeat {
+	slot := s.Labeled(label)
+	c := &CarrySeat{Cluster: s.Cluster.ID, Slot: label, Serial: serial, Domain: slot.Domain}
 	c.Domain.Sealed.Carried = nil
 	if o := slot.Officers[node]; o.Serial == c.Serial {
 		c.Officer = o
@@ -53,6 +58,9 @@ func (s *State) Carried(label, node string, generations ...int) *CarrySeat {
 	if c.Domain.ID != "" {
 		for _, name := range sorted(slot.Seats) {
 			c.Tokens = append(c.Tokens, slot.Seats[name].Serial)
+		}
+		for _, t := range slot.Former.Tokens {
+			c.Tokens = append(c.Tokens, t.Serial)
 		}
 	} else if len(c.Splits) == 0 && c.Officer.Key == "" {
 		return nil

@@ -135,6 +135,7 @@ type PutSeat struct {
 	Officer Officer `json:"officer,omitzero" since:"5"` // of a token that was created for a domain
 
 	Restrictions *Restrictions `json:"restrictions,omitempty" since:"6"` // for a slot without tokens
+	WentBack     bool          `json:"went_back,omitempty" since:"6"`    // the node's data is older than the last change of the mode
 }
 
 func (c *PutSeat) Kind() string { return "seat.put" }
@@ -174,6 +175,7 @@ func (c *PutSeat) apply(s *State, m Meta) error {
 	}
 	seat.Adopted = s.adopted(c.Slot, seat, old, m)
 	seat.Waits = (!seated || old.Serial != seat.Serial || old.Waits) && s.mustWait(slot, seat, m)
+	seat.Waits = seat.Waits || c.WentBack && seated && seat.Mode != old.Mode && !s.choosesMode(c.Slot, m.Node)
 	if seat.Mode != Shared && old.Mode == Shared {
 		slot.leaves(m.Node)
 	}
@@ -276,6 +278,7 @@ func (c *ReportSeat) apply(s *State, m Meta) error {
 	old := seat
 	seat.State, seat.Reason, seat.CodeFacts, seat.Wrapping, seat.Next = c.State, c.Reason, c.CodeFacts, c.Wrapping, c.Next
 	seat.Software, seat.NoDestroy = seat.Software || c.Software, seat.NoDestroy || c.NoDestroy
+	seat.Waits = seat.Waits || seat.Kept && !old.Kept && s.Protocol() >= protocolLasting && !s.choosesMode(c.Slot, m.Node)
 	if c.Next > 0 {
 		if _, ok := slot.Generation(c.Next); !ok { // before the token has a code that nobody could rebuild
 			return refuse("generation-gone", c.Slot, c.Next)

@@ -67,6 +67,17 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	})
 }
 
+// choosesMode reports whether a person is choosing the mode of a node's token. A token that a snapshot has returned to an earlier
+// mode must be admitted again.
+func (s *State) choosesMode(label, node string) bool {
+	for _, act := range s.Acts {
+		if act.Node == node && act.Object == "slot/"+label && (act.Act == slotSetMode || act.Act == slotCreate) {
+			return true
+		}
+	}
+	return false
+}
+
 // adopted reports whether a seat that replaces old is Adopted: its code was changed from one that users had, without the
 // approval of those who decide about codes.
 func (s *State) adopted(label string, seat, old Seat, m Meta) bool {

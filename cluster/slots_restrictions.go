@@ -12,7 +12,7 @@ type Restrictions struct {
 
 // RestrictionsOf returns the restrictions of a slot, or nil if it has none.
 func (s *State) RestrictionsOf(label string) *Restrictions {
-	slot := s.Slots[label]
+	slot := s.Labeled(label)
 	if slot.Partition.Version == 0 && !slot.hasOwnRules() {
 		return nil
 	}

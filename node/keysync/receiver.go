@@ -52,7 +52,7 @@ func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.T
 		}
 		expected[backoffKey(p)] = true
 		slot := s.Slots[p.Slot]
-		if !slot.Sync.ByItself() || !slot.Takes(me) || !y.around.Slots.IsOpen(p.Slot) {
+		if !slot.Sync.ByItself() || !slot.Takes(me) || !y.around.Slots.IsOpen(p.Slot) || y.around.Unreported != nil && y.around.Unreported(p.Slot) {
 			continue
 		}
 		switch until := y.tasks.pause(backoffKey(p)).until; {

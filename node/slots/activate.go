@@ -37,7 +37,7 @@ func (s *opener) ActivateSince(ctx context.Context, actor cluster.Actor, label s
 		return acts.Refuse("slot %q is already active on node %s", label, s.h.Name())
 	}
 	switch {
-	case rec.Mode == cluster.Generated:
+	case rec.Mode == cluster.Generated && !(rec.WentBack && rec.Refused):
 		return acts.Refuse("slot %q has a generated code, which only the node knows: it is activated automatically", label)
 	case rec.Mode == cluster.Shared && !rec.Leaving:
 		return acts.Refuse("the authentication code of slot %q is split among custodians: they activate the slot together", label)
@@ -61,7 +61,7 @@ func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 	if rec.isKept() {
 		return s.keepCode(t, code)
 	}
-	if rec.Mode == cluster.Shared || rec.Mode == cluster.Manual && rec.Next > 0 {
+	if rec.Mode != cluster.Manual || rec.Next > 0 {
 		if err := s.update(t, func() { t.rec.set(cluster.Manual, nil); t.rec.Told = false }); err != nil {
 			return err
 		}

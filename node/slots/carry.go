@@ -35,6 +35,24 @@ func (s *table) Pack(ctx context.Context, forked time.Time) error {
 			return fmt.Errorf("storing what opens the token of slot %q: %w", r.Slot, err)
 		}
 	}
+	return s.packLeft(forked)
+}
+
+// packLeft is Pack for the removed tokens whose codes the node keeps.
+func (s *table) packLeft(forked time.Time) error {
+	state := s.h.State()
+	for _, label := range state.Labels() {
+		for _, r := range s.leftIn(label) {
+			if r.Returns {
+				continue
+			}
+			r.Returns, r.Forked, r.Restrictions = true, forked, state.RestrictionsOf(label)
+			r.Carried = state.CarriedFor(label, s.h.Name(), r.Serial)
+			if err := s.storeLeft(r); err != nil {
+				return fmt.Errorf("storing the protections of the removed slot %q: %w", label, err)
+			}
+		}
+	}
 	return nil
 }
 
@@ -113,6 +131,8 @@ func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
 	switch {
 	case !rec.Told || known.Serial != rec.Serial || rec.ahead(known):
 		return nil
+	case known.Mode != rec.Mode && rec.Mode != cluster.Shared && (open || !rec.WentBack):
+		return change(func() { t.goBack(known) })
 	case shared && !open && rec.Next == 0 && known.Generation != rec.Generation && !own.SameSecret(theirs):
 		return change(func() { t.expect(known.Generation) }) // the node's data went back
 	case rec.Mode == cluster.Shared && known.Mode != cluster.Shared:
@@ -140,6 +160,26 @@ func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
 		})
 	}
 	return nil
+}
+
+const wentBackReason = "the mode of this slot has changed since the snapshot to which the node has returned. " +
+	"If people have the code, activate the slot with it. Otherwise take the code from a later backup with \"keyferry slots restore-code\""
+
+// goBack handles a record with an earlier mode than the cluster's. If the token is open, it has gone back too, and the cluster must
+// know. Otherwise it may have a generated code that only a backup has. The caller holds table.mu.
+func (t *seat) goBack(known cluster.Seat) {
+	t.rec.WentBack, t.rec.Told = true, !t.open
+	t.rec.Refused = t.rec.Refused || !t.open && t.rec.Code == nil && known.Mode == cluster.Generated
+	if t.state == cluster.Down && t.rec.Refused {
+		t.reason = waitingReason(t.rec)
+	}
+}
+
+// InRecordedMode reports whether the cluster knows the mode of a token. Until then, the token must get no keys.
+func (s *Slots) InRecordedMode(label string) bool {
+	rec, err := s.record(label)
+	known := s.h.State().Slots[label].Seats[s.h.Name()]
+	return err == nil && known.Mode == rec.Mode && (known.Kept || !rec.isKept() || s.h.State().Protocol() < protocolLevels)
 }
 
 // expect records that the token may have a shared code which the node has forgotten. The caller holds table.mu.

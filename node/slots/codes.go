@@ -55,6 +55,8 @@ type seatRecord struct {
 
 	Wrong [][]byte `json:",omitempty"` // sealed codes from backups that the token has refused
 
+	WentBack bool `json:",omitempty"` // the cluster has recorded a later mode; cleared when it is told which one the token has
+
 	Carried *cluster.CarrySeat `json:",omitempty"` // a copy of what the cluster has to open the token: see carry.go
 	Returns bool               `json:",omitempty"` // that is from another history, and not merged yet
 	Forked  time.Time          `json:",omitzero"`  // when that history began

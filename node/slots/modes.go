@@ -179,7 +179,7 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 	if err := s.useCode(ctx, t, code); err != nil {
 		return err
 	}
-	if rec.Mode == cluster.Generated {
+	if rec.Mode == cluster.Generated && !rec.WentBack {
 		s.Nudge() // report the age of the new code
 		return nil
 	}

@@ -124,9 +124,10 @@ func (s *sharer) SwitchShared(ctx context.Context, actor cluster.Actor, label st
 // that the node knows after a crash which code the token may have. The caller holds t.changing.
 func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, code []byte) error {
 	s.mu.Lock()
-	rec, state, reason := t.rec, t.state, t.reason
+	report := &cluster.ReportSeat{Slot: t.rec.Slot, State: t.state, Reason: t.reason, Next: p.Generation, CodeFacts: t.facts()}
 	s.mu.Unlock()
-	if _, err := s.h.Cluster.Apply(ctx, &cluster.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Next: p.Generation}, s.h.Self()); err != nil {
+	s.h.State().Spare(&report.CodeFacts)
+	if _, err := s.h.Cluster.Apply(ctx, report, s.h.Self()); err != nil {
 		return err
 	}
 	if err := s.update(t, func() { t.rec.Next = p.Generation }); err != nil {

@@ -133,6 +133,8 @@ func waitingReason(r seatRecord) string {
 		return changedReason(r.ChangedOn)
 	case r.Changing:
 		return "waits for its authentication code. The node stopped while it was being changed: try the new code first, then the old one"
+	case r.WentBack && r.Refused:
+		return wentBackReason
 	case r.Mode == cluster.Manual && !r.isKept():
 		return "waits for somebody to enter its authentication code"
 	case r.Refused && r.Code == nil:
@@ -456,7 +458,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		rec.From = origins(s.h.State(), rec, nil)
 	}
 	s.h.State().Spare(&facts)
-	put := &cluster.PutSeat{Slot: rec.Slot, Sync: rec.Sync, Seat: cluster.Seat{
+	put := &cluster.PutSeat{Slot: rec.Slot, Sync: rec.Sync, WentBack: rec.WentBack, Seat: cluster.Seat{
 		From:   cluster.ListOf(rec.From...),
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
@@ -476,7 +478,9 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	if err != nil {
 		return err
 	}
-	return s.update(t, func() { t.rec.Told, t.rec.Sync, t.rec.From, t.rec.Officer = true, "", nil, cluster.Officer{} })
+	return s.update(t, func() {
+		t.rec.Told, t.rec.WentBack, t.rec.Sync, t.rec.From, t.rec.Officer = true, false, "", nil, cluster.Officer{}
+	})
 }
 
 // updateOrLog is update for what has already happened on the token.

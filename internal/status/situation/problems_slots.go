@@ -267,7 +267,7 @@ func (v *Situation) admissionProblems() (list []Problem) {
 			} else {
 				p = p.withText("%s has not been admitted to slot %s yet.", g.Node, label).withLink(paths.Slot(label)+"#guests", "Show slot").
 					addRemedy("The keys of this slot are copied there only after a security officer has admitted the node, " +
-						"on the slot’s page or with keyferry slots admit.")
+						"on the slot’s page or with keyferry slots admit. If the node has returned to a snapshot, check the token’s mode first.")
 			}
 			list = append(list, p)
 		}

@@ -1,0 +1,99 @@
+package node
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// A machine returns to a snapshot from before its slots changed their modes: first without its tokens, then with them.
+func TestModesAfterSnapshot(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 3)
+	ctx, m, dir := t.Context(), members[2], members[2].node.cfg.Dir
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	seat := func(label string) cluster.Seat { return m.State().Slots[label].Seats["node3"] }
+	restart := func() { reopenAll(t, members[2:]); awaitWhole(t, members); m = members[2] }
+	newCustodians(t, m, "anna", "bert")
+	before := map[string]string{"to-manual": cluster.Generated, "to-shared": cluster.Generated, "to-generated": cluster.Manual, "stored": cluster.Manual}
+	for label, mode := range before {
+		newSlot(t, members[2:], label, mode)
+	}
+	must(m.Slots.SetMode(ctx, console, "stored", slots.Kept, []byte(manualCode), nil))
+	if seat("stored").Waits {
+		t.Error("a token waits in the mode that a person has chosen")
+	}
+	stopAll(m)
+	whole, data := snapshotMachines(t, m), filepath.Join(t.TempDir(), "data")
+	must(exec.Command("cp", "-a", dir, data).Run())
+	restart()
+	nodetest.Eventually(t, "the slots open", func() bool { return len(m.Slots.Active()) == 3 })
+	must(m.Slots.SetMode(ctx, console, "to-manual", cluster.Manual, nil, []byte(manualCode)))
+	must(m.Slots.SetMode(ctx, console, "to-generated", cluster.Generated, []byte(manualCode), nil))
+	must(m.Slots.SetMode(ctx, console, "stored", cluster.Manual, nil, nil))
+	shareWithTwo(t, m, "to-shared")
+
+	stopAll(m)
+	must(errors.Join(os.RemoveAll(dir), os.Rename(data, dir)))
+	restart()
+	nodetest.Eventually(t, "people activate the manual slot", func() bool { return m.Slots.Activate(ctx, console, "to-manual", []byte(manualCode)) == nil })
+	nodetest.Eventually(t, "it is admitted, and the generated code is reported as missing", func() bool {
+		return seat("to-manual").State == cluster.Active && !seat("to-manual").Waits && seat("to-generated").CodeRefused
+	})
+
+	stopAll(m)
+	whole()
+	restart()
+	must(m.Slots.Activate(ctx, console, "to-generated", []byte(manualCode)))
+	for label, mode := range before {
+		nodetest.Eventually(t, label+" waits in its earlier mode", func() bool { return seat(label).Mode == mode && seat(label).Waits })
+	}
+}
+
+// Only the side that rejoins has known a slot, and has removed it.
+func TestRejoinKeepsRemovedSlot(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 3)
+	code := recoveryCode(t, members[0])
+	for _, m := range members {
+		nodetest.Eventually(t, "all know the recovery code", func() bool { return m.State().Backup.Code.Digest() != "" })
+	}
+	stopAll(members[1:]...)
+	rollBack := snapshotMachines(t, members[1:]...)
+	reopenAll(t, members[1:])
+	awaitWhole(t, members)
+	m := members[0]
+	newDomain(t, m)
+	domain := m.State().Slots[vault].Domain.ID
+	need(m.Cluster.Apply(t.Context(), &cluster.SetIsolation{Slot: vault, Isolated: true}, console))(t)
+	need(m.Slots.Remove(t.Context(), console, vault, true))(t)
+	stopAll(members...)
+	rollBack()
+	reopenAll(t, members[1:])
+	nodetest.Eventually(t, "node2 and node3 make a change", func() bool { return members[1].SetVote(t.Context(), console, "node3", true) == nil })
+	reopenAll(t, members[:1])
+	nodetest.Eventually(t, "node1 differs", func() bool { return members[0].Peers.Seen("node2").Obstacle == acts.Diverged })
+	rejoined(t, members[:1])
+	stopAll(members[0])
+	reopenAll(t, members[:1])
+	awaitWhole(t, members)
+	newSlot(t, members[:1], vault, cluster.Generated)
+	nodetest.Eventually(t, "the slot is back with its protections", func() bool {
+		slot := members[0].State().Slots[vault]
+		return slot.Isolated && slot.Seats["node1"].Domain == domain
+	})
+	hold(t, members[0], domains.Replace, code) // needs the SO PIN
+}
