@@ -134,7 +134,7 @@ type PutSeat struct {
 
 	Officer Officer `json:"officer,omitzero" since:"5"` // of a token that was created for a domain
 
-	Restrictions *Restrictions `json:"restrictions,omitempty" since:"6"` // for a slot without tokens
+	Restrictions *Restrictions `json:"restrictions,omitempty" since:"6"` // for a slot without other tokens
 	WentBack     bool          `json:"went_back,omitempty" since:"6"`    // the node's data is older than the last change of the mode
 }
 
@@ -206,6 +206,9 @@ func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 	}
 	if seated && old.Serial == seat.Serial {
 		seat.Level, seat.From, seat.Adopted = old.Level, old.From, old.Adopted
+		if len(slot.Seats) == 1 {
+			s.restrict(&slot, c.Restrictions, m)
+		}
 		return slot, seat, nil
 	}
 	created, _ := s.creatingAct(c.Slot, m.Node)

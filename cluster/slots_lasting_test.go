@@ -99,5 +99,9 @@ func TestReturningNodeBringsRestrictions(t *testing.T) {
 	if p := s.Slots["root"].Partition; !reflect.DeepEqual(p.Selected, []string{"carl"}) || !s.Covers("root", keyDestroy) {
 		t.Errorf("the removed slot comes back as %+v", s.Slots["root"])
 	}
+	rejoins := step{"node1", daemon1, &PutSeat{Slot: "root", Seat: seatIn(Generated, "100"), Restrictions: r}}
+	if !play(t, rootSlot(t, Generated), rejoins).Covers("root", keyDestroy) {
+		t.Error("the only node of a slot rejoins without its policy")
+	}
 	wantSnapshot(t, s)
 }

@@ -28,7 +28,7 @@ func (r *Restrictions) validate(label string) error {
 	}))
 }
 
-// restrict applies restrictions to a slot that gets its first token. They only narrow its use, so the word of a node is enough.
+// restrict applies restrictions to a slot that no other node has. They only narrow its use, so the word of a node is enough.
 func (s *State) restrict(slot *Slot, r *Restrictions, m Meta) {
 	if r == nil || r.Cluster != s.Cluster.ID {
 		return

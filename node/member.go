@@ -137,6 +137,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Modules = modules.New(m.host, modulesDeps(m))
 	m.slots = m.Slots
 	m.Keys = inventory.New(m.host, m.slots, m.Peers.Seen)
+	m.Keys.Carried = m.Slots.CarriedPurpose
 	current := n.currentConfig()
 	m.Readers = cardworker.New(m.cardConfig(current))
 	m.Apps = apps.New(m.host, m.Slots, apps.Config{CodesDir: n.cfg.CodesDir, RestartDir: current.RestartDir, Units: current.Units,

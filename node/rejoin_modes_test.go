@@ -2,14 +2,17 @@ package node
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -78,6 +81,7 @@ func TestRejoinKeepsRemovedSlot(t *testing.T) {
 	m := members[0]
 	newDomain(t, m)
 	domain := m.State().Slots[vault].Domain.ID
+	need(m.Issuing.Create(t.Context(), console, vault, issuing.NewKey{Label: "root", Kind: cluster.UseCA, Uncertified: true}))(t)
 	need(m.Cluster.Apply(t.Context(), &cluster.SetIsolation{Slot: vault, Isolated: true}, console))(t)
 	need(m.Slots.Remove(t.Context(), console, vault, true))(t)
 	stopAll(members...)
@@ -93,7 +97,8 @@ func TestRejoinKeepsRemovedSlot(t *testing.T) {
 	newSlot(t, members[:1], vault, cluster.Generated)
 	nodetest.Eventually(t, "the slot is back with its protections", func() bool {
 		slot := members[0].State().Slots[vault]
-		return slot.Isolated && slot.Seats["node1"].Domain == domain
+		keys := slices.Collect(maps.Values(members[0].State().Keys[vault]["node1"].Keys))
+		return len(keys) == 1 && keys[0].Use == cluster.UseCA && slot.Isolated && slot.Seats["node1"].Domain == domain
 	})
 	hold(t, members[0], domains.Replace, code) // needs the SO PIN
 }

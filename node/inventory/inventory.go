@@ -31,6 +31,8 @@ type Keys struct {
 	Saw func(slot string, o hsm.Objects) // called with a token's content whenever it changed; set before Watch
 
 	Changed func(slot, what string) // called when a user has renamed a key here
+	// Carried returns the purpose that a key had in a history which the node has given up. It may be nil.
+	Carried func(slot, fingerprint string) string
 
 	mu    sync.Mutex
 	scans map[string]*slotScan // by slot label

@@ -51,6 +51,9 @@ func (k *Keys) withPurpose(s *cluster.State, label string, h cluster.Held, undec
 	if !certified {
 		h.Use = keyforms.Stricter("", k.intendedFor(s, label, h.Fingerprint))
 	}
+	if _, listed := s.Keys[label][k.h.Name()].Keys[h.Fingerprint]; !listed && k.Carried != nil && s.LastKnown(label, "", h.Fingerprint).Fingerprint == "" {
+		h.Use = keyforms.Stricter(h.Use, k.Carried(label, h.Fingerprint))
+	}
 	if s.Protocol() >= cluster.ProtocolPurposes {
 		return h
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -28,6 +29,7 @@ func (s *table) Pack(ctx context.Context, forked time.Time) error {
 		err = s.update(t, func() {
 			if !t.rec.Returns {
 				t.rec.Carried, t.rec.Restrictions = t.rec.carriedBy(state, s.h.Name()), state.RestrictionsOf(r.Slot)
+				t.rec.Purposes = purposesIn(state, r.Slot, s.h.Name())
 			}
 			t.rec.Returns, t.rec.Forked = true, forked
 		})
@@ -47,13 +49,32 @@ func (s *table) packLeft(forked time.Time) error {
 				continue
 			}
 			r.Returns, r.Forked, r.Restrictions = true, forked, state.RestrictionsOf(label)
-			r.Carried = state.CarriedFor(label, s.h.Name(), r.Serial)
+			r.Carried, r.Purposes = state.CarriedFor(label, s.h.Name(), r.Serial), purposesIn(state, label, s.h.Name())
 			if err := s.storeLeft(r); err != nil {
 				return fmt.Errorf("storing the protections of the removed slot %q: %w", label, err)
 			}
 		}
 	}
 	return nil
+}
+
+// purposesIn returns the purposes of the keys that a node's token in a slot has or had. A token does not store them.
+func purposesIn(s *cluster.State, label, node string) map[string]string {
+	uses := map[string]string{}
+	for fp, k := range s.Labeled(label).Former.Keys {
+		uses[fp] = k.Use
+	}
+	for fp, h := range s.Keys[label][node].Keys {
+		uses[fp] = h.Use
+	}
+	maps.DeleteFunc(uses, func(_, use string) bool { return use == "" })
+	return uses
+}
+
+// CarriedPurpose returns the purpose that a key had in a history which this node has given up, or "".
+func (s *Slots) CarriedPurpose(label, fingerprint string) string {
+	rec, _ := s.record(label) // a slot that is gone has none
+	return rec.Purposes[fingerprint]
 }
 
 // carriedBy returns what a state has to open the token, or the stored record if the state lacks the token or its shares.
@@ -91,6 +112,10 @@ func (r *seatRecord) split(slot cluster.Slot, generation int) (cluster.Split, bo
 
 // ahead reports whether a returning token has changed in a history that the cluster does not have.
 func (r *seatRecord) ahead(known cluster.Seat) bool {
+	sameCode := known.Mode == r.Mode && known.Kept == r.isKept() && known.Generation == r.Generation && known.Next == r.Next
+	if r.Returns && r.Restrictions != nil && sameCode && !known.Waits { // its restrictions may be newer
+		return true
+	}
 	return r.Returns && (known.Serial != r.Serial || r.CodeSince.After(known.CodeSince) || r.Next > 0 && known.Next == 0 && known.Generation != r.Next)
 }
 

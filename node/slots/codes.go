@@ -61,7 +61,8 @@ type seatRecord struct {
 	Returns bool               `json:",omitempty"` // that is from another history, and not merged yet
 	Forked  time.Time          `json:",omitzero"`  // when that history began
 
-	Restrictions *cluster.Restrictions `json:",omitempty"` // of its slot in that history
+	Restrictions *cluster.Restrictions `json:",omitempty"` // of its slot in that history; cleared once recorded
+	Purposes     map[string]string     `json:",omitempty"` // of its keys there, as cluster.Held.Use by fingerprint
 }
 
 // facts returns what the cluster is told about the code. The caller holds table.mu.

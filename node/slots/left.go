@@ -233,7 +233,7 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	defer clear(code)
 	rec.Label, rec.Mode, rec.Code, rec.CodeSince = kept.Label, cluster.Generated, sealed, kept.CodeSince
 	if kept.Returns {
-		rec.Returns, rec.Forked, rec.Carried, rec.Restrictions = true, kept.Forked, kept.Carried, kept.Restrictions
+		rec.Returns, rec.Forked, rec.Carried, rec.Restrictions, rec.Purposes = true, kept.Forked, kept.Carried, kept.Restrictions, kept.Purposes
 	}
 	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err

@@ -84,7 +84,7 @@ func (s *reporter) recallFrom(ctx context.Context, actor cluster.Actor, label st
 		return false
 	}
 	rec.By, rec.Returns, rec.Restrictions = actor, true, then.RestrictionsOf(label)
-	rec.Carried = rec.carriedBy(then, s.h.Name())
+	rec.Carried, rec.Purposes = rec.carriedBy(then, s.h.Name()), purposesIn(then, label, s.h.Name())
 	s.addRecalled(rec)
 	return true
 }

@@ -227,6 +227,7 @@ func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
 			add(acts.ForOpening, r.Next)
 		case r.Mode == cluster.Shared && r.Next > 0:
 			add(acts.ForOpening, r.Next, r.Generation)
+		case r.Mode == cluster.Shared && slot.Seats[node].Waits && slot.Due(node): // replaced custodians only help to set the new code
 		case r.Mode == cluster.Shared:
 			add(acts.ForOpening, r.Generation)
 		}

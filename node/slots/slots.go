@@ -479,7 +479,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		return err
 	}
 	return s.update(t, func() {
-		t.rec.Told, t.rec.WentBack, t.rec.Sync, t.rec.From, t.rec.Officer = true, false, "", nil, cluster.Officer{}
+		t.rec.Told, t.rec.WentBack, t.rec.Sync, t.rec.From, t.rec.Officer, t.rec.Restrictions = true, false, "", nil, cluster.Officer{}, nil
 	})
 }
 
