@@ -43,6 +43,8 @@ var keyActions = []action{
 		}},
 	{name: "confirm-loss", weight: 3, takes: seatOfKey, ops: "ConfirmKeyLoss", run: (*world).confirmLoss,
 		when: func(w *world, t target) bool { return w.program.has("confirm-loss") && t.k.expected() && t.k.vanished }},
+	{name: "confirm-certificate-loss", weight: 6, takes: seatOfKey, run: (*world).confirmCertificateLoss,
+		when: func(w *world, t target) bool { return w.program.carries && isCurrent(w, t) && t.k.lacksCertificate() }},
 	{name: "decide-deletion", weight: 6, takes: seatOfKey, hows: []string{"restore", "keep", "follow"}, ops: "RestoreRemovedKeys KeepKeys FollowDeletions",
 		run: (*world).decideDeletion,
 		when: func(w *world, t target) bool {
@@ -271,6 +273,16 @@ func (w *world) confirmLoss(t target) error {
 	err := w.onKey(t, "", "confirm-loss", "--reason", "it is no longer needed", "--yes")
 	if err == nil {
 		t.k.end = byPerson
+	}
+	return err
+}
+
+func (k *key) lacksCertificate() bool { return k.certified && k.certs == "" }
+
+func (w *world) confirmCertificateLoss(t target) error {
+	err := w.onKey(t, "", "confirm-loss", "--certificate", "--reason", "it needs none", "--yes")
+	if err == nil {
+		t.k.certified = false
 	}
 	return err
 }

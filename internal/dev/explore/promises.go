@@ -294,6 +294,9 @@ func (w *world) noAlertsBut(v *view, excused ...string) error {
 	if w.alarmed {
 		excused = append(slices.Clone(excused), "security_alerts")
 	}
+	if w.find((*key).lacksCertificate) != nil {
+		excused = append(slices.Clone(excused), "certificate_vanished")
+	}
 	if w.hasReplicas() { // their credential may name nodes that were replaced since
 		excused = append(slices.Clone(excused), "client_credential_due")
 	}

@@ -105,6 +105,7 @@ type key struct {
 	escrowed    bool
 	protections []string // those of its slot when it last signed, unless a person has ended them
 
+	certified bool   // it has had a certificate, and nobody has confirmed the loss of that
 	lostCerts string // its certificates before it became unsure; a client's order may still bring them to a closed token
 
 	lost, fallback entry // its latest entry that no token has kept, and the earlier one that became current instead

@@ -70,6 +70,7 @@ func (w *world) conclude(v *view) {
 		w.tighten(k)
 		_, listed := v.row(k)
 		k.unlisted, k.hadCopy = !listed, len(w.copies(k)) > 0
+		k.certified = k.certified || k.certs != ""
 		if s, _ := v.slot(w.first(), k.slot); v.signs(k) {
 			k.protections = s.protections()
 		}
