@@ -315,7 +315,7 @@ bench-backup: deps-demo ## Benchmarks: backups and a drill with 5,000 keys: to b
 bench-domain: deps-demo ## Benchmarks: from a new key to its first signature on another node, in a key domain beside an ordinary slot: to bench/RESULTS.md, in 1 minute
 	$(GO) test -run '^$$' -bench 'Domain$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
-bench-beside: deps-demo ## Benchmarks: new keys and export on real daemons of this program and of commit OLD, in turns: to bench/RESULTS.md, in 3 minutes
+bench-beside: deps-demo ## Benchmarks: commits, new keys and export on real daemons of this program and of commit OLD, in turns: to bench/RESULTS.md, in 3 minutes
 	$(BUILD_OLD)
 	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Beside$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 

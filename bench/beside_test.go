@@ -24,7 +24,7 @@ var sizes = []struct {
 
 const besideTurns = 7
 
-// BenchmarkBeside measures new keys and export on real daemons of this program and of an older one, which take turns.
+// BenchmarkBeside measures commits, new keys and export on real daemons of this program and of an older one, which take turns.
 // KEYFERRY_OLD is the path of that program, in a directory with the name of its commit.
 func BenchmarkBeside(b *testing.B) {
 	program := os.Getenv("KEYFERRY_OLD")
@@ -43,6 +43,11 @@ func BenchmarkBeside(b *testing.B) {
 			fmt.Sprintf("%s: median %s, worst %s; %s: %s", name, ms(then), ms(slices.Max(took[1])), calls, ms(floor)),
 			fmt.Sprintf("%.2f; %.1f", now.Seconds()/then.Seconds(), now.Seconds()/floor.Seconds()))
 	}
+	for _, clients := range []int{1, 8} {
+		l := commitsInTurns(b, sides, clients)
+		t.add(fmt.Sprintf("commits through the leader's API, %d at a time", clients), l[0].String(), name+": "+l[1].String(),
+			fmt.Sprintf("%.2f", l[0].median().Seconds()/l[1].median().Seconds()))
+	}
 	for _, size := range sizes {
 		took, floor := newKeys(b, sides, size.objects, size.rest)
 		add(fmt.Sprintf("%d objects: from a new key to its first signature on another node", size.objects), took, "find a key and sign", floor)
@@ -50,6 +55,17 @@ func BenchmarkBeside(b *testing.B) {
 	took, floor := exports(b, sides)
 	add("export of 1,000 keys, from the request to the recorded package", took, "`C_WrapKey` for each key", floor)
 	t.save(b)
+}
+
+// commitsInTurns measures audited changes. The turns are short, so that both sides see the same noise.
+func commitsInTurns(b *testing.B, sides [2]*side, clients int) (l [2]load) {
+	for range 40 {
+		for i, s := range sides {
+			leader, _ := s.settled(b)
+			l[i].run(b, clients, 250*time.Millisecond, func(client int) error { return leader.put(b.Context(), fmt.Sprint("bench-", client)) })
+		}
+	}
+	return l
 }
 
 // newKeys measures how soon single keys can be used on the second node.
