@@ -67,6 +67,10 @@ func (s *recordStore) storeLeft(r seatRecord) error {
 		return err
 	}
 	if err := writeLeft(s.h.Store, func(seats, left *bbolt.Bucket) error {
+		var current seatRecord
+		if json.Unmarshal(seats.Get([]byte(r.Slot)), &current) == nil && current.token() != r.token() { // its slot has another token by now
+			return left.Put([]byte(r.token()), b)
+		}
 		return errors.Join(left.Put([]byte(r.token()), b), seats.Delete([]byte(r.Slot)))
 	}); err != nil {
 		return err
