@@ -7,11 +7,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -48,6 +50,10 @@ func TestModesAfterSnapshot(t *testing.T) {
 	must(m.Slots.SetMode(ctx, console, "to-generated", cluster.Generated, []byte(manualCode), nil))
 	must(m.Slots.SetMode(ctx, console, "stored", cluster.Manual, nil, nil))
 	shareWithTwo(t, m, "to-shared")
+	nodetest.Eventually(t, "a node that would get no shares refuses to replace the custodians", func() bool {
+		_, err := members[0].Custody.Replace(ctx, console, custody.NewCustody{Slot: "to-shared", Threshold: 2, Holders: []string{"anna", "bert"}})
+		return acts.IsRefusal(err) && strings.Contains(err.Error(), "do this on node3")
+	})
 
 	stopAll(m)
 	must(errors.Join(os.RemoveAll(dir), os.Rename(data, dir)))

@@ -235,6 +235,12 @@ func (c *Custody) Replace(ctx context.Context, actor cluster.Actor, n NewCustody
 	if !ok {
 		return "", acts.Refuse("slot %q has no custodians yet", n.Slot)
 	}
+	if len(p.Nodes) == 0 {
+		return "", acts.Refuse("no token is meant to have the last shared code of slot %q: give the slot a new code instead", n.Slot)
+	}
+	if !slices.Contains(p.Nodes, c.h.Name()) { // it would get no shares: see splitsFor
+		return "", acts.Refuse("node %s does not have the newest shared code of slot %q: do this on %s", c.h.Name(), n.Slot, strings.Join(p.Nodes, " or "))
+	}
 	if n.Cards && !p.Cards {
 		return "", acts.Refuse("slot %q needs a new authentication code to require smart cards: "+
 			"its current code could still be found by guessing passphrases", n.Slot)
