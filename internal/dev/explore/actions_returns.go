@@ -89,6 +89,7 @@ func (w *world) forgetSlot(t target) error {
 	_, err := w.change(t.m, "", "", "slots", "forget", t.slot, "--yes")
 	if err == nil {
 		w.weaken(t.slot, "")
+		w.lockedOut = w.lockedOut || hasCustodians(w, t) // their roles for it have ended
 	}
 	return err
 }
@@ -101,6 +102,12 @@ func (w *world) learnEmptied(v *view) {
 			continue
 		}
 		delete(w.slots, slot)
+		for _, a := range v.people { // the roles for a label end when its slot is not remembered
+			if p := w.people[a.Name]; len(a.Roles) == 0 && len(w.seated(slot)) == 0 && slices.Contains(slices.Concat(team, custodians), a.Name) {
+				p.role = ""
+				w.people[a.Name] = p
+			}
+		}
 		all := len(w.policies)
 		maps.DeleteFunc(w.policies, func(p policy, _ bool) bool { return p.Slot == slot })
 		w.policyLasts = w.policyLasts || len(w.policies) < all
