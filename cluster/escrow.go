@@ -209,9 +209,20 @@ type RemoveMaster struct {
 }
 
 func (c *RemoveMaster) Kind() string               { return "escrow.master-gone" }
-func (c *RemoveMaster) rules() rules               { return scriptable(ofKey(c.Key), noEffects) }
 func (c *RemoveMaster) describe() (string, string) { return "escrow/" + c.Key, "" }
 func (c *RemoveMaster) validate() error            { return checkToken("key fingerprint", c.Key) }
+
+func (c *RemoveMaster) rules() rules { return scriptable(ofKey(c.Key), effects{access: c.addedAccess}) }
+
+// addedAccess returns the clients that get the key with its ordinary purpose. It still opens the copies in earlier backups.
+func (c *RemoveMaster) addedAccess(s *State, m Meta) []access.Change {
+	slot := s.Escrow.Masters[c.Key].Slot
+	if s.Protocol() < protocolLosses || !s.listsKey(slot, c.Key) || s.checkMasterUnused(c.Key) != nil {
+		return nil
+	}
+	ordinary := SetPurpose{Slot: slot, Key: c.Key, Use: kindOfUse(s.heldPurpose(slot, c.Key))}
+	return slices.DeleteFunc(ordinary.addedAccess(s, m), func(c access.Change) bool { return c.Way != access.Client })
+}
 
 func (c *RemoveMaster) apply(s *State, _ Meta) error {
 	if _, there := s.Escrow.Masters[c.Key]; !there {

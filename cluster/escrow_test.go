@@ -197,3 +197,15 @@ func TestLargeEscrowed(t *testing.T) {
 		}
 	}
 }
+
+func TestFormerMasterKeyGoesToClients(t *testing.T) {
+	client := testClient("build")
+	client.Keys = nil
+	for _, clients := range [][]step{nil, {{"node1", anna, &AddSigningClient{Client: client}}}} {
+		s := play(t, twoCopies(t), append(clients, person("otto", everyRole...), step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: SecurityOfficer}})...)
+		s.Escrow.Masters = map[string]MasterKey{"root": {Slot: "payments"}}
+		if needs := s.NeedsApproval(&RemoveMaster{Key: "root"}, anna, "node1", epoch); needs != (len(clients) > 0) {
+			t.Errorf("with %d clients, it needs approval: %t", len(clients), needs)
+		}
+	}
+}
