@@ -81,12 +81,16 @@ func (s *State) LossWithNode(node string) (id string, indirect int) {
 }
 
 // CheckRejoin refuses to give up the history after a time if keys are only in its escrow, unless ctx accepts that loss.
-func (s *State) CheckRejoin(ctx context.Context, actor Actor, forked time.Time) error {
+// It describes an accepted loss for the audit log.
+func (s *State) CheckRejoin(ctx context.Context, actor Actor, forked time.Time) (accepted string, err error) {
 	after := s.scratchCopy()
 	after.Escrow.Keys = maps.Clone(s.Escrow.Keys)
 	maps.DeleteFunc(after.Escrow.Keys, func(_ string, e Escrowed) bool { return e.Time.After(forked) })
-	_, err := s.checkLosses(after, new(DropEscrowed), Meta{Actor: actor, Loss: s.acceptedLoss(ctx)})
-	return err
+	losses, err := s.checkLosses(after, new(DropEscrowed), Meta{Actor: actor, Loss: s.acceptedLoss(ctx)})
+	if len(losses) > 0 {
+		_, accepted = describeLosses(losses)
+	}
+	return accepted, err
 }
 
 // summarizeLosses returns a digest of what is lost, and how much of it no backup or escrow restores.

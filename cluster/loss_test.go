@@ -181,11 +181,11 @@ func TestLossOfEscrow(t *testing.T) {
 	if _, err := try(t, s, step{"node1", anna, &DropEscrowed{Key: "root", Label: "root"}}); LossID(err) == "" {
 		t.Errorf("removing the only copy from escrow: %v", err)
 	}
-	refusal := s.CheckRejoin(t.Context(), anna, epoch.Add(-time.Hour))
-	if err := s.CheckRejoin(AcceptLoss(t.Context(), LossID(refusal)), anna, epoch.Add(-time.Hour)); refusal == nil || err != nil {
+	_, refusal := s.CheckRejoin(t.Context(), anna, epoch.Add(-time.Hour))
+	if loss, err := s.CheckRejoin(AcceptLoss(t.Context(), LossID(refusal)), anna, epoch.Add(-time.Hour)); refusal == nil || loss != "1 key without a usable copy" {
 		t.Errorf("giving up the history that has the copy: %v, and with its ID: %v", refusal, err)
 	}
-	if err := s.CheckRejoin(t.Context(), anna, epoch); err != nil {
+	if loss, err := s.CheckRejoin(t.Context(), anna, epoch); loss != "" || err != nil {
 		t.Errorf("both histories have the copy: %v", err)
 	}
 }

@@ -53,7 +53,8 @@ func (m *Member) Rejoin(ctx context.Context, actor cluster.Actor) (Rejoined, err
 	case !slices.ContainsFunc(split.Others, func(name string) bool { return m.keepsHistory(ctx, name) }):
 		return Rejoined{}, acts.Refuse("nothing was done: the other side has already given up its data for that of %s. Restart its daemons", m.Name())
 	}
-	if err := m.State().CheckRejoin(ctx, actor, split.Since); err != nil {
+	loss, err := m.State().CheckRejoin(ctx, actor, split.Since)
+	if err != nil {
 		return Rejoined{}, err
 	}
 	if _, err := m.Identity.Signer(); err != nil {
@@ -67,6 +68,9 @@ func (m *Member) Rejoin(ctx context.Context, actor cluster.Actor) (Rejoined, err
 	last := m.replica.Position()
 	act := acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "cluster.rejoin", Object: "node/" + m.Name(),
 		Detail: fmt.Sprintf("its own audit entries after entry %d, up to entry %d with the hash %s, are in %s", split.Common, last.Seq, last.Hash, file)}
+	if loss != "" {
+		act.Detail = "accepted loss: " + loss + "; " + act.Detail
+	}
 	err = m.host.Acts.DoLocally(ctx, act, func() error {
 		if err := errors.Join(m.saveAudit(ctx, file), m.Slots.Pack(ctx, split.Since)); err != nil {
 			return err
