@@ -79,6 +79,9 @@ func TestLossOnAnotherNode(t *testing.T) {
 	}, small}})
 	field := regexp.MustCompile(`type="(?:hidden|checkbox)" name="(on.*?|accept_loss)" value="(.*?)"`)
 	for to, fields := range map[string][]string{"/on/node2" + path: nil, path: selecting("try", "/slots/CA", "node1 node2")} {
+		if fields != nil { // node2 does not call this field secret
+			fields = append(fields, "old", testCode)
+		}
 		asked := b.post(to, append(fields, "code", testCode)...)
 		asked.wants(t, http.StatusConflict, "I accept this loss", "custodians", "Enter the code again")
 		asked.has(t, `action="`+to+`"`)

@@ -85,6 +85,9 @@ var selectable = map[string]selectableForm{
 	"POST " + destinationRoute + "/test": {"Test destination", nil},
 }
 
+// askFirst lists the selectable forms that may first answer with a question about all selected nodes.
+var askFirst = map[string]func(c *call, nodes []string) (asked bool, err error){"POST /slots/:label/remove": askBeforeRemoval}
+
 func (r route) key() string { return r.method + " " + r.path }
 
 // forwards reports whether other nodes can forward requests to a route.

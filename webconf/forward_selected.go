@@ -9,7 +9,6 @@ import (
 
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -39,9 +38,9 @@ func (r route) run(c *call) error {
 			nodes[0] = here
 		}
 	}
-	if r.path == "/slots/:label/remove" && sent.Get("confirm") == "" { // otherwise only the last node would ask
-		if f := c.readForm("remove"); f.markUnconfirmed(slots.Unconfirmed(c.m.Slots.Preview(c.Request().Context(), c.Param("label"), nodes)...)) {
-			return showSlotAction("remove")(c, f)
+	if ask := askFirst[r.key()]; ask != nil {
+		if asked, err := ask(c, nodes); asked {
+			return err
 		}
 	}
 	run := kind.newRun(c)
