@@ -263,6 +263,8 @@ type ReportSeat struct {
 	Software bool `json:"software,omitempty" since:"3"` // its keys are files; false: as it was
 
 	NoDestroy bool `json:"no_destroy,omitempty" since:"4"` // its module cannot destroy keys; false: as it was
+
+	Manual bool `json:"manual,omitempty" since:"6"` // CodeSince is that of a code which people have
 }
 
 func (c *ReportSeat) Kind() string               { return "seat.report" }
@@ -282,6 +284,9 @@ func (c *ReportSeat) apply(s *State, m Meta) error {
 	seat.State, seat.Reason, seat.CodeFacts, seat.Wrapping, seat.Next = c.State, c.Reason, c.CodeFacts, c.Wrapping, c.Next
 	seat.Software, seat.NoDestroy = seat.Software || c.Software, seat.NoDestroy || c.NoDestroy
 	seat.Waits = seat.Waits || seat.Kept && !old.Kept && s.Protocol() >= protocolLasting && !s.choosesMode(c.Slot, m.Node)
+	if c.Manual && seat.Mode == Manual && c.CodeSince.Before(old.CodeSince) { // a snapshot may have brought a replaced code back
+		seat.Waits = true
+	}
 	if c.Next > 0 {
 		if _, ok := slot.Generation(c.Next); !ok { // before the token has a code that nobody could rebuild
 			return refuse("generation-gone", c.Slot, c.Next)

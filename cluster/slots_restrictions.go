@@ -28,7 +28,8 @@ func (r *Restrictions) validate(label string) error {
 	}))
 }
 
-// restrict applies restrictions to a slot that no other node has. They only narrow its use, so the word of a node is enough.
+// restrict applies restrictions to a slot that no other node has. They only narrow its use, so the word of a node is enough:
+// it could as well keep its token closed. If they exclude custodians, an alert says so, and an officer can admit them again.
 func (s *State) restrict(slot *Slot, r *Restrictions, m Meta) {
 	if r == nil || r.Cluster != s.Cluster.ID {
 		return

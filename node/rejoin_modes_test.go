@@ -33,7 +33,8 @@ func TestModesAfterSnapshot(t *testing.T) {
 	seat := func(label string) cluster.Seat { return m.State().Slots[label].Seats["node3"] }
 	restart := func() { reopenAll(t, members[2:]); awaitWhole(t, members); m = members[2] }
 	newCustodians(t, m, "anna", "bert")
-	before := map[string]string{"to-manual": cluster.Generated, "to-shared": cluster.Generated, "to-generated": cluster.Manual, "stored": cluster.Manual}
+	before := map[string]string{"to-manual": cluster.Generated, "to-shared": cluster.Generated, "to-generated": cluster.Manual, "stored": cluster.Manual,
+		"changed": cluster.Manual}
 	for label, mode := range before {
 		newSlot(t, members[2:], label, mode)
 	}
@@ -49,6 +50,10 @@ func TestModesAfterSnapshot(t *testing.T) {
 	must(m.Slots.SetMode(ctx, console, "to-manual", cluster.Manual, nil, []byte(manualCode)))
 	must(m.Slots.SetMode(ctx, console, "to-generated", cluster.Generated, []byte(manualCode), nil))
 	must(m.Slots.SetMode(ctx, console, "stored", cluster.Manual, nil, nil))
+	must(m.Slots.ChangeCode(ctx, console, "changed", []byte(manualCode), []byte(manualCode+"2")))
+	if seat("changed").Waits {
+		t.Error("a token waits with the code that a person has chosen")
+	}
 	shareWithTwo(t, m, "to-shared")
 	nodetest.Eventually(t, "a node that would get no shares refuses to replace the custodians", func() bool {
 		_, err := members[0].Custody.Replace(ctx, console, custody.NewCustody{Slot: "to-shared", Threshold: 2, Holders: []string{"anna", "bert"}})

@@ -178,6 +178,7 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 		return nil, err
 	}
 	for _, s := range c.Secrets.Slots {
+		s.CodeSince = c.State.Slots[s.Slot].Seats[n.cfg.Name].CodeSince
 		seat, err := s.Record(n.cfg.Name, n.sealer)
 		if err != nil {
 			return nil, err

@@ -322,7 +322,8 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 	case known.State != state || known.Reason != reason || known.Next != rec.Next || rec.Receiver != "" && known.Receiver != rec.Receiver,
 		known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy:
 		report := &cluster.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next,
-			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy}
+			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy, Manual: rec.Mode == cluster.Manual}
+		s.h.State().Spare(report)
 		_, err = s.h.Cluster.Apply(ctx, report, s.h.Self())
 	}
 	s.h.Overdue.Tried(acts.DueSlot, rec.Slot, err)

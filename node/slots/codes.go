@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -79,7 +80,7 @@ func (r *seatRecord) set(mode string, sealed []byte) {
 	}
 	r.Mode, r.Code, r.Pending, r.Leaving, r.Changing, r.Refused = mode, sealed, nil, false, false, false
 	r.Generation, r.Next, r.ChangedOn, r.Wrong = 0, 0, "", nil
-	r.CodeSince = time.Now().UTC().Round(0)
+	r.CodeSince = coverage.Latest(time.Now().UTC().Round(0), r.CodeSince.Add(1)) // an earlier time would mean a snapshot
 }
 
 // share makes the shared code of a generation the current one.

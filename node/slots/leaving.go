@@ -103,7 +103,9 @@ func (s *Slots) leavingOf(state *cluster.State, me string, rec seatRecord, gone 
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, Keys: len(held[me].Keys), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true,
 		Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
-	l.Offline = coverage.Offline(slot, me, s.around.Seen)
+	if s.around.Seen != nil {
+		l.Offline = coverage.Offline(slot, me, s.around.Seen)
+	}
 	same, copies := coverage.SameTokens(slot), state.Copies(rec.Slot, slices.Concat(gone, l.Offline)...)
 	l.Same, l.Remembered = same.Others(me), rememberedOf(state, me, slot)
 	for name := range slot.Seats {

@@ -160,17 +160,3 @@ func (s *recordStore) wasRefused(rec seatRecord, code []byte) bool {
 		return err == nil && subtle.ConstantTimeCompare(old, code) == 1
 	})
 }
-
-// AuthMode returns the mode to show. The record keeps the old one until the token has accepted the code of the custodians.
-func (v View) AuthMode() string {
-	if v.SharedCode {
-		return cluster.Shared
-	}
-	return ModeOf(v.Mode, v.CodeFacts)
-}
-
-// SeatView returns what the cluster knows of a token, apart from its keys.
-func SeatView(s cluster.Seat) View {
-	return View{Module: s.Module, Serial: s.Serial, Mode: s.Mode, State: s.State, Reason: s.Reason, Min: s.MinCode, Max: s.MaxCode, Waits: s.Waits,
-		SharedCode: s.CodeRefused && s.Next > 0, CodeFacts: s.CodeFacts}
-}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/store"
@@ -22,6 +23,8 @@ type Secret struct {
 	MaxCode int    `json:"maxCode"`
 
 	Generation int `json:"generation,omitempty"` // of the shared code
+
+	CodeSince time.Time `json:"-"` // for Record; the backup has it in its state
 }
 
 // Secrets returns the tokens of this node, sorted by slot. The caller clears the codes.
@@ -61,7 +64,7 @@ func (s *table) records() []seatRecord {
 // Record returns the stored form of the token, with its codes sealed by key.
 func (s Secret) Record(node string, key Sealer) (json.RawMessage, error) {
 	seat := seatRecord{Slot: s.Slot, Module: s.Module, Serial: s.Serial, Label: s.Label, Mode: s.Mode, MinCode: s.MinCode, MaxCode: s.MaxCode,
-		Generation: s.Generation, Told: true, By: cluster.Actor{Kind: cluster.ByNode, Name: node}}
+		Generation: s.Generation, CodeSince: s.CodeSince, Told: true, By: cluster.Actor{Kind: cluster.ByNode, Name: node}}
 	var err error
 	for _, c := range []struct {
 		plain []byte

@@ -148,38 +148,6 @@ func waitingReason(r seatRecord) string {
 // Nudge wakes the loop that opens and reports slots.
 func (s *table) Nudge() { retry.Wake(s.wake) }
 
-// A View is the current state of this node's token in a slot.
-type View struct {
-	Label  string            `json:"label"`
-	Node   string            `json:"node"`
-	Module string            `json:"module"` // the name of the PKCS#11 module
-	Serial string            `json:"serial"` // the serial number of the token
-	Mode   string            `json:"mode"`   // who has the code: the node (cluster.Generated), users (cluster.Manual) or custodians (cluster.Shared)
-	State  cluster.SeatState `json:"state"`
-	Reason string            `json:"reason,omitempty"`    // why it is in this state
-	Since  time.Time         `json:"since"`               // when the slot was activated, if it is active
-	By     string            `json:"by,omitempty"`        // who opened it
-	Keys   int               `json:"keys"`                // the number of keys on the token, as of Listed
-	Loose  int               `json:"loose,omitempty"`     // the number of incomplete objects on the token
-	Listed time.Time         `json:"listed,omitzero"`     // when the cluster last learned which keys are there
-	Min    int               `json:"min_code"`            // the minimum length of the token's code
-	Max    int               `json:"max_code"`            // the maximum length of the token's code
-	Tried  time.Time         `json:"code_tried,omitzero"` // when the token last accepted the stored code
-	Waits  bool              `json:"waits,omitempty"`     // no keys are copied to or from the token until it is admitted: see Admit
-
-	Custodians bool `json:"waits_for_custodians,omitempty"` // it takes part once the custodians have given it their code
-	SharedCode bool `json:"code_shared,omitempty"`          // it refuses the stored code, and waits for a later one that custodians share
-
-	Fixed     bool                 `json:"code_fixed,omitempty"` // only the tools of the HSM can change its code
-	FixedKeys bool                 `json:"keys_fixed,omitempty"` // its module cannot rename keys
-	Named     string               `json:"code_named,omitempty"` // "user" or "key": its code begins with the name of a user, or the number of a key
-	Same      cluster.List[string] `json:"same_token,omitzero"`  // other nodes that see the same token: a new code has to be entered there, too
-	Unnoticed string               `json:"unnoticed,omitempty"`  // why changes by other programs may not be listed
-
-	Unsupported int `json:"unsupported,omitempty"` // the number of objects that Keyferry cannot read, and leaves alone; only the token's node knows it
-	cluster.CodeFacts
-}
-
 // Here lists the slots of this node.
 func (s *table) Here() []View {
 	state := s.h.State()
@@ -531,7 +499,7 @@ type Around struct {
 	Changed     func()                                                            // a slot was opened or closed
 	CodeChanged func(ctx context.Context, slot string)                            // notifies the applications that get the code
 	CatchUp     func(context.Context) bool                                        // reports whether the state is current
-	Seen        func(node string) acts.Seen
+	Seen        func(node string) acts.Seen                                       // if nil, all nodes count as online
 }
 
 // A Sealer encrypts stored secrets with the node key.
