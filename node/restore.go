@@ -93,6 +93,9 @@ func (n *Node) commitRestore(ctx context.Context, actor cluster.Actor, rec ident
 	if _, err := cluster.Restore(cfg, s, r, actor); err != nil {
 		return acts.Refusing(err)
 	}
+	if err := c.Secrets.RestoreLocks(n.store, s.Backup); err != nil {
+		return fmt.Errorf("storing which backup key is genuine: %w", err)
+	}
 	rec.Cluster, rec.ClusterName, rec.Generation, rec.Complete, rec.Restoring = s.Cluster.ID, s.Cluster.Name, r.Generation, true, &left
 	if err := n.software(&rec); err != nil { // saves it
 		return err

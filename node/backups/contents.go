@@ -26,6 +26,7 @@ type Secrets struct {
 	Node  string         `json:"node"`
 	Admin AdminSecrets   `json:"admin"`
 	Slots []slots.Secret `json:"slots"`
+	Locks []string       `json:"locks,omitempty"` // IDs of the locks that the node knows to be genuine
 }
 
 // AdminSecrets identifies the admin token and its keys, and holds its code.
@@ -156,7 +157,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, er
 	}); err != nil {
 		return none, err
 	}
-	if err := w.Add(backup.Part{Name: "node", Kind: backup.KindNode}, b.writeSecrets); err != nil {
+	if err := w.Add(backup.Part{Name: "node", Kind: backup.KindNode}, func(to io.Writer) error { return b.writeSecrets(to, s) }); err != nil {
 		return none, err
 	}
 	keys, err := b.writeKeys(ctx, w, s)
@@ -182,12 +183,13 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, er
 }
 
 // writeSecrets writes the part "node". The codes are in memory only meanwhile.
-func (b *Backups) writeSecrets(to io.Writer) error {
+func (b *Backups) writeSecrets(to io.Writer, s *cluster.State) error {
 	secrets, err := b.secrets()
 	defer secrets.Clear()
 	if err != nil {
 		return err
 	}
+	secrets.Locks = knownLocks(b.h.Store, s.Backup)
 	text, err := json.Marshal(secrets)
 	defer clear(text)
 	if err != nil {

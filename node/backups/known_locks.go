@@ -1,6 +1,8 @@
 package backups
 
 import (
+	"slices"
+
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -24,4 +26,29 @@ func RememberLock(st *store.Store, lock []byte, code string, cards bool) error {
 func KnowsLock(st *store.Store, b cluster.Backup) bool {
 	known, _ := store.Get[bool](st, store.Domains, lockRecord(b.KeyLock(), b.Code.Digest(), b.Cards.Need > 0))
 	return known
+}
+
+// knownLocks returns the IDs of the genuine locks that a node needs to go on with a state: the current one, if this node knows it.
+func knownLocks(st *store.Store, b cluster.Backup) []string {
+	if !KnowsLock(st, b) {
+		return nil
+	}
+	return []string{cluster.LockID(b.KeyLock())}
+}
+
+// RestoreLocks records the current lock of a restored state as genuine, if it was so for the node that created the backup.
+func (n *Secrets) RestoreLocks(st *store.Store, b cluster.Backup) error {
+	if !slices.Contains(n.Locks, cluster.LockID(b.KeyLock())) {
+		return nil
+	}
+	return RememberLock(st, b.KeyLock(), b.Code.Digest(), b.Cards.Need > 0)
+}
+
+// LacksLock reports whether a restored cluster has a domain to relock, and this node cannot verify the backup key for that.
+// Confirming the recovery code, or choosing the smart cards again, then creates a new one.
+func LacksLock(st *store.Store, s *cluster.State) bool {
+	return s.Backup.After != nil && !KnowsLock(st, s.Backup) && slices.ContainsFunc(s.Labels(), func(label string) bool {
+		d := s.Labeled(label).Domain
+		return d.ID != "" && !d.Opens(s.Backup)
+	})
 }

@@ -99,6 +99,7 @@ type Needs struct {
 	Officer  bool `json:"officer_code"` // the SO PIN, because Keyferry has not created the token for a domain
 	Code     bool `json:"recovery_code"`
 	Previous bool `json:"previous_code"`
+	Spare    bool `json:"spare_code,omitempty"` // for "relock": the spare code can replace the previous recovery code and smart cards
 }
 
 // Marking returns what a step needs if a person marks the key. A new domain then needs the recovery code, because its key is not kept

@@ -30,6 +30,7 @@ type Request struct {
 	Officer  []byte `json:"officer_code,omitempty"`  // the SO PIN, unless Keyferry has created the token for a domain
 	Code     []byte `json:"recovery_code,omitempty"` // the current recovery code
 	Previous []byte `json:"previous_code,omitempty"` // for "relock": the recovery code before it was replaced
+	Spare    []byte `json:"spare_code,omitempty"`    // for "relock": the spare code, instead of the previous recovery code and smart cards
 	Confirm  bool   `json:"confirm,omitempty"`       // confirms "create" or "replace"
 
 	// Mark stores the domain key without the SO PIN. The token stays outside the domain until its security officer has marked that
@@ -40,7 +41,7 @@ type Request struct {
 // Run holds a ceremony for the open token of a slot, and clears the secrets of the request. If it needs smart cards, it returns with
 // Cards set, and continues with the last answer.
 func (d *Domains) Run(ctx context.Context, actor cluster.Actor, label string, q Request) (View, error) {
-	defer func() { clear(q.Officer); clear(q.Code); clear(q.Previous) }()
+	defer func() { clear(q.Officer); clear(q.Code); clear(q.Previous); clear(q.Spare) }()
 	s := d.h.State()
 	if err := cluster.Authorize(s, actor, d.h.Name(), cluster.MayManageSlots, label); err != nil {
 		return View{}, err
@@ -228,8 +229,7 @@ func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
 	switch {
 	case err != nil || q.Step == Create:
 	case q.Step != Join && !backups.KnowsLock(c.h.Store, s.Backup) && !(confirmed && bytes.Equal(sealed.Lock, s.Backup.KeyLock())):
-		err = acts.Refuse("this node cannot verify the current backup key. Do this on the node on which the recovery code was created or the " +
-			"smart cards were chosen, or first do that again here")
+		err = c.unknownLock(s)
 	case q.Step == Replace:
 	case digest != sealed.Code:
 		why := "the previous recovery code is needed too: the one with the check value " + cluster.CheckValue(sealed.Code)
@@ -245,6 +245,14 @@ func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
 		return nil, err
 	}
 	return code, nil
+}
+
+func (c ceremony) unknownLock(s *cluster.State) error {
+	remedy := "Do this on the node on which the recovery code was created or the smart cards were chosen, or first do that again here"
+	if s.Backup.Cards.Need == 0 && backups.LacksLock(c.h.Store, s) {
+		remedy = `First confirm the recovery code here ("keyferry backup code --again"), which creates a new backup key`
+	}
+	return acts.Refuse("this node cannot verify the current backup key. %s", remedy)
 }
 
 func (c ceremony) parse(typed []byte, what string) (code *backup.Code, digest string, err error) {
