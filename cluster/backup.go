@@ -78,6 +78,8 @@ type BackupRun struct {
 	Unlisted string `json:"unlisted,omitempty" since:"4"` // why the node cannot verify that its backups are still there
 
 	Newest NewestBackup `json:"newest,omitzero" since:"5"` // the backup that Opens, Guards and Codes describe
+
+	Address string `json:"address,omitempty" since:"6"` // the directory or URL of the destination
 }
 
 // A NewestBackup is the newest backup at a destination that can be restored.
@@ -199,6 +201,7 @@ func (c *ReportBackups) validate() error {
 		}
 		if err := check(checkName("name of the place for backups", r.Target), checkInstant("the last backup", r.Time), checkInstant("the last good backup", r.Good),
 			checkText("why the backup failed", r.Error, maxText), checkText("the file name of the backup", r.File, maxText),
+			checkText("the address of the destination", r.Address, maxText),
 			checkText("the newest backup", r.Newest.File+r.Newest.ID, maxText), checkInstant("the newest backup", r.Newest.Created),
 			checkText("the digests of the backup", r.Opens+r.Guards+r.Codes, maxText), checkText("why the backups cannot be listed", r.Unlisted, maxText)); err != nil {
 			return err

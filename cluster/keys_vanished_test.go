@@ -281,7 +281,7 @@ func expectedAll(s *State) {
 	seat.NoToken = true
 	slot.Seats = with(slot.Seats, "node1", seat)
 	s.Slots = with(s.Slots, "payments", slot)
-	s.Backup.Runs = with(s.Backup.Runs, "node9", []BackupRun{{Newest: NewestBackup{"b.tar", "b1", epoch, 7}}})
+	s.Backup.Runs = with(s.Backup.Runs, "node9", []BackupRun{{Address: "/nas", Newest: NewestBackup{"b.tar", "b1", epoch, 7}}})
 	inv := s.Keys["payments"]["node1"]
 	inv.Ending, inv.Kept = map[string]time.Time{"key-1": epoch}, map[string]bool{"key-1": true}
 	inv.Removing = map[string]string{"key-1": "act-1"}

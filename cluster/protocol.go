@@ -111,6 +111,9 @@ func protocol(cmd Command) int {
 			need = max(need, ProtocolWrongSecrets)
 		}
 	case *DismissItem:
+		if slices.Contains(setupItems, c.Item) {
+			need = max(need, ProtocolSetup)
+		}
 		if slices.Contains(recheckItems, c.Item) {
 			need = max(need, protocolRecheck)
 		}

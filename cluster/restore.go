@@ -23,6 +23,8 @@ type Restored struct {
 	Slots    map[string]LostSlot `json:"slots,omitempty" since:"4"`     // the slots of the lost cluster, by label
 	NewOwner bool                `json:"new_owner,omitempty" since:"4"` // the restore has replaced the owner certificate
 
+	Setup LostSetup `json:"setup,omitzero" since:"6"`
+
 	Dismissed []Dismissal `json:"dismissed,omitempty" since:"4"` // items of the checklist, oldest first
 	Finished  time.Time   `json:"finished,omitzero" since:"4"`   // when no item was open any more
 }
@@ -38,7 +40,8 @@ type Restoring struct {
 	Made       time.Time
 	Open       []string // accounts whose owners have proved their passwords
 
-	Keys []FoundKey // for the checklist
+	Keys         []FoundKey // for the checklist
+	Destinations []string   // likewise: the names of those that the node has by itself
 }
 
 // The names of a restore and of the creation of a backup in the audit log.
@@ -106,6 +109,9 @@ func (s *State) restored(r Restoring, m Meta) (*State, error) {
 		next.Backup.After.NewOwner, next.SigningClients = r.Owner != nil, clients
 		next.recordLostCluster(s, r.Node.Name)
 		next.beginChecklist(s, r.Node.Name, r.Keys)
+	}
+	if next.Protocol() >= ProtocolSetup {
+		next.Backup.After.Setup = s.lostSetup(r.Destinations)
 	}
 	next.record(m, Entry{Act: actRestored, Object: "backup/" + r.Backup, Result: Done,
 		Detail: "from the backup that node " + r.From + " created at " + r.Made.UTC().Format(time.RFC3339) + "; " + plural(len(closed), "account") + " closed"})

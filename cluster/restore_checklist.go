@@ -20,6 +20,11 @@ const (
 	ItemNodes    = "nodes"
 	ItemOwner    = "owner"
 	ItemBackup   = "backup"
+
+	ItemProtection   = "protection"
+	ItemDestinations = "destinations"
+	ItemRecipients   = "recipients"
+	ItemCRLs         = "crls"
 )
 
 const (
@@ -117,7 +122,8 @@ func (c *DismissItem) describe() (string, string) { return "checklist/" + c.Item
 
 func (c *DismissItem) validate() error {
 	if err := checkOneOf("item of the checklist", c.Item, ItemModules, ItemSlots, ItemKeys,
-		ItemAccounts, ItemClients, ItemNodes, ItemOwner, ItemBackup, ItemChanges, ItemCode, ItemCards, ItemPeople); err != nil {
+		ItemAccounts, ItemClients, ItemNodes, ItemOwner, ItemBackup, ItemChanges, ItemCode, ItemCards, ItemPeople,
+		ItemProtection, ItemDestinations, ItemRecipients, ItemCRLs); err != nil {
 		return err
 	}
 	switch {
@@ -144,7 +150,7 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 	switch {
 	case len(after.Dismissed) >= maxDismissals && c.Item == ItemKeys:
 		return refuse("dismissals-full", len(after.Dismissed))
-	case c.Item != ItemKeys && slices.ContainsFunc(after.Dismissed, func(d Dismissal) bool { return d.Item == c.Item }):
+	case after.ItemDismissed(c.Item):
 		return refuse("dismissed-already", c.Item)
 	}
 	entries := []Entry{{Detail: c.Reason}}

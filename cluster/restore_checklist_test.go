@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,8 @@ import (
 func checklistAll(s *State) {
 	after := s.Backup.After
 	after.Finished, after.Dismissed = epoch, []Dismissal{{Item: ItemKeys, Slot: "payments", Keys: 1, Time: epoch, By: "account/anna", Reason: "retired"}}
+	lost := map[string]LostOutbound{"nas": {Address: "/nas", Node: "node1", Secret: "id"}}
+	after.Setup = LostSetup{Protectors: map[string]string{"node1": ByTPM}, Destinations: lost, Recipients: lost}
 	k := after.Slots["payments"].Keys["key-1"]
 	k.Uploaded, k.Stored, k.Dismissed = true, "nas/backup.tar", true
 	after.Slots["payments"].Keys["key-1"] = k
@@ -109,6 +112,21 @@ func TestRestoredKeyIsRemoved(t *testing.T) {
 			Slots: map[string]LostSlot{"zones": {Label: "zones", Keys: map[string]LostKey{"root": {Label: "ca-2026"}}}}}
 		if got := play(t, s, c.steps...).KeyRestored("zones", "root"); got != c.restored {
 			t.Errorf("%s: it counts as restored: %t", name, got)
+		}
+	}
+}
+
+func TestLostSetup(t *testing.T) {
+	s := &State{Nodes: map[string]Node{"a": {Protector: ByTPM}, "b": {Protector: ByFile}},
+		Backup:       Backup{Runs: map[string][]BackupRun{"b": {{Target: "local"}, {Target: "nas", Address: "/nas"}, {Target: "s3"}}}},
+		Destinations: map[string]Destination{"s3": {Secret: "1"}}, Recipients: map[string]Recipient{"chat": {Secret: "2"}, "relay": {}},
+		Notices: Notices{Recipients: []NoticeRecipient{{Name: "ops", Nodes: []string{"a"}}, {Name: "relay", Nodes: []string{"a"}}}}}
+	want := LostSetup{map[string]string{"a": ByTPM}, map[string]LostOutbound{"nas": {Address: "/nas", Node: "b"}, "s3": {Secret: "1"}},
+		map[string]LostOutbound{"chat": {Secret: "2"}, "ops": {Node: "a"}}}
+	lostAgain := &State{Backup: Backup{After: &Restored{Nodes: []string{"a"}, Setup: want}}}
+	for _, s := range []*State{s, lostAgain} {
+		if got := s.lostSetup([]string{"local"}); !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
 }

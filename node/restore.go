@@ -89,6 +89,10 @@ func (n *Node) commitRestore(ctx context.Context, actor cluster.Actor, rec ident
 		return err
 	}
 	r.Node = n.self(rec, cluster.KeyHash(pic))
+	r.Destinations = []string{backups.BuiltIn}
+	for _, t := range n.currentConfig().Backups {
+		r.Destinations = append(r.Destinations, t.Name)
+	}
 	cfg := cluster.Config{Dir: n.restoredDir(), Log: n.log, Protocol: n.cfg.Protocol, Fault: n.cfg.Fault, Write: n.cfg.Write}
 	if _, err := cluster.Restore(cfg, s, r, actor); err != nil {
 		return acts.Refusing(err)

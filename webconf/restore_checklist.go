@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -47,13 +48,16 @@ type taskRow struct {
 
 const maxTasks = 100
 
+// needsOnNode are the actions whose page differs from node to node.
+var needsOnNode = []checklist.Need{checklist.CreateSlot, checklist.JoinDomain, checklist.Protect}
+
 func newChecklistView(v *situation.Situation, l checklist.List, owner string) checklistView {
 	view := checklistView{List: l, Owner: owner}
 	for _, item := range l.Items {
 		card := itemCard{Item: item, Mark: itemMark(item), More: max(0, len(item.Left)-maxTasks)}
 		for _, t := range item.Left[:len(item.Left)-card.More] {
 			row := taskRow{Task: t}
-			if row.Path, row.Action = taskLink(t); t.Node != "" && t.Node != v.Node && row.Path != "" {
+			if row.Path, row.Action = taskLink(t); t.Node != "" && t.Node != v.Node && slices.Contains(needsOnNode, t.Need) {
 				row.Path = paths.On(t.Node, row.Path)
 			}
 			card.Rows = append(card.Rows, row)
@@ -86,6 +90,16 @@ func taskLink(t checklist.Task) (path, action string) {
 		return paths.Slot(t.Slot), "Show slot"
 	case checklist.ShareCode:
 		return paths.Custody(t.Slot), "Choose custodians"
+	case checklist.JoinDomain:
+		return paths.Domain(t.Slot), "Join key domain"
+	case checklist.Protect:
+		return "/protection", "Change protection"
+	case checklist.ConfirmCRL:
+		return paths.CRL(t.Slot, t.Fingerprint), "Show revocation list"
+	case checklist.AddDestination, checklist.ChangeDestination, checklist.TestDestination:
+		return paths.Destinations, "Show destinations"
+	case checklist.AddRecipient, checklist.ChangeRecipient:
+		return paths.Notifications, "Show recipients"
 	}
 	return "", ""
 }

@@ -19,6 +19,8 @@ func checklistPages(v *situation.Situation, text string) (list []page) {
 	after := cluster.Restored{Time: v.Now, By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}, Nodes: append(v.Names(), text), NewOwner: true,
 		Slots: map[string]cluster.LostSlot{text: {Label: text, Mode: cluster.Manual, Module: text, Keys: map[string]cluster.LostKey{
 			"a": {Label: text, Uploaded: true}, "b": {Label: text, Stored: "nas/" + text}, "c": {Bound: true}, "d": {}}}}}
+	lost := map[string]cluster.LostOutbound{text: {Address: text, Node: text}}
+	after.Setup = cluster.LostSetup{Protectors: map[string]string{"node1": cluster.ByPassphrase}, Destinations: lost, Recipients: lost}
 	dismissed := after
 	dismissed.Dismissed = []cluster.Dismissal{{Item: cluster.ItemKeys, Slot: text, Keys: 1, Time: v.Now, By: "account/" + text, Reason: text}, {Item: cluster.ItemOwner, Time: v.Now, By: "console/root", Reason: text}}
 	finished := dismissed

@@ -62,9 +62,9 @@ func (v slotData) Protection(node string) string {
 // AppsOn returns the applications that use the slot on a node.
 func (v slotData) AppsOn(node string) []string { return slots.AppsOf(v.s.State, v.Label, node) }
 
-// RotationDue returns when a node next replaces its code automatically, or zero for never.
+// RotationDue returns when a node next replaces its code automatically, or zero if that is not planned.
 func (v slotData) RotationDue(t situation.Token) time.Time {
-	if len(t.Same.Items()) > 0 {
+	if len(t.Same.Items()) > 0 || v.s.State.Unfinished() {
 		return time.Time{}
 	}
 	return slots.RotationDue(v.Slot, cluster.Seat{Node: t.Node, Mode: t.Mode, CodeFacts: t.CodeFacts})

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
@@ -13,10 +15,10 @@ func (a *app) backupChecklist() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "checklist",
 		Short: "Show what is left to do after a restore, a forced recovery or a rollback",
-		Long: `Show the checklist of the last restore: modules, slots, keys, accounts, clients, other nodes,
-the owner certificate and a fresh backup. The status has a problem until each item is done or dismissed.
+		Long: `Show the checklist of the last restore: each difference from the lost cluster, and a fresh backup.
+Until each item is done or dismissed, the status has a problem, and nodes start nothing that cannot be undone.
 After a forced recovery or a rollback, it asks for the recovery code, the smart cards and the accounts.
-More in docs/guides/after-a-restore.md.`,
+More in docs/reference/restores.md.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.GetChecklist, nil, checklistTable),
 	}
@@ -36,6 +38,9 @@ func checklistTable(l checklist.List, row func(...any)) {
 				name += fmt.Sprintf(" (slot %s)", t.Slot)
 			}
 			row("", "", "- "+name+": "+t.Text)
+			if t.Command != "" {
+				row("", "", "  On "+cmp.Or(t.Node, "any node")+": "+t.Command)
+			}
 		}
 		for _, d := range item.Dismissals {
 			what := "dismissed"
@@ -46,6 +51,9 @@ func checklistTable(l checklist.List, row func(...any)) {
 		}
 	}
 	row("")
+	if len(l.Held) > 0 {
+		row("What cannot be undone waits until each item is done or dismissed: " + strings.Join(l.Held, "; ") + ".")
+	}
 	switch {
 	case l.Item("code").State == checklist.Open:
 		row(`To enter the recovery code, run "keyferry backup code --again". Confirm other items with "keyferry backup checklist dismiss".`)
@@ -67,7 +75,7 @@ func (a *app) dismissItem() *cobra.Command {
 		Use:   "dismiss ITEM --reason TEXT",
 		Short: "End an item of the checklist without doing it",
 		Long: `End an item of the checklist without doing it. The audit log records who did that, and why. ITEM is
-modules, slots, keys, accounts, clients, nodes, owner or backup. Dismiss the item owner when everybody
+a name in the first column of the checklist, such as nodes. Dismiss the item owner when everybody
 has the new owner certificate. After a forced recovery or a rollback, dismiss changes, cards and people
 when you have checked them. The item code cannot be dismissed.
 

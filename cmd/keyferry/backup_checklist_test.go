@@ -23,6 +23,7 @@ func lostWithKeys(t *testing.T) (file, code, password string) {
 	n.start()
 	n.must("", "init", "--name", "pki")
 	n.must("", "slots", "create", "a")
+	n.must(caCode+caCode+"\n"+caCode+caCode+"\n", "protect", "passphrase")
 	n.must("", "slots", "create", "b")
 	n.must(caCode+"\n", "slots", "create", "c", "--mode", "manual")
 	for _, key := range []string{"a1", "b1", "c1", "c2"} {
@@ -96,6 +97,7 @@ func TestChecklistCommands(t *testing.T) {
 			return strings.Join(got, " ") == want
 		})
 	}
+	left("protection", "node5:protect-node")
 	left("modules", "softhsm:add-module")
 	left("keys", "c1:other-backup c2:other-backup a1:restore-key b1:restore-key")
 
@@ -120,6 +122,7 @@ func TestChecklistCommands(t *testing.T) {
 	n.refuses("name the keys", "", dismiss("keys", "--reason", "x")...)
 	n.refuses(`no key "a1" is missing`, "", dismiss("keys", "--key", "a1", "--reason", "x")...)
 	n.must("", dismiss("slots", "--reason", "c is retired")...)
+	n.must("", dismiss("protection", "--reason", "the disk is encrypted")...)
 	n.must("", dismiss("owner", "--reason", "handed out")...)
 	n.must("", dismiss("keys", "--key", "c1", "--reason", "c1 is retired")...)
 	left("keys", "c2:other-backup")

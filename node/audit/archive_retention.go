@@ -74,7 +74,7 @@ func (a *Archive) agreedTime(s *cluster.State) time.Time {
 func (a *Archive) prune(ctx context.Context, s *cluster.State) error {
 	r := *a.retention.Load()
 	old := r.expired(a.index.chain(s), a.agreedTime(s))
-	if len(old) == 0 || a.h.Member() != nil {
+	if len(old) == 0 || a.h.Member() != nil || s.Unfinished() { // after a restore, no other node may have them
 		return nil
 	}
 	first, last := old[0], old[len(old)-1]

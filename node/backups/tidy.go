@@ -15,7 +15,11 @@ import (
 func (b *Backups) prune(t *target) {
 	t.surveying.Lock()
 	defer t.surveying.Unlock()
-	for _, r := range b.catalog.get().At(t.Name).Spare(b.h.State()) {
+	s := b.h.State()
+	for _, r := range b.catalog.get().At(t.Name).Spare(s) {
+		if s.HeldByRestore(r.Created) { // the restore may still need it
+			continue
+		}
 		if d, near := t.directory(); near && !r.Absent {
 			if err := os.Remove(filepath.Join(d.Path, r.File)); err != nil {
 				b.h.Log.Warn("an old backup cannot be deleted", "destination", t.Name, "error", err)

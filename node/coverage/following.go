@@ -34,7 +34,7 @@ func (d Deletion) String() string {
 	case d.Loss:
 		return text + ", with most keys of that token: it stays on the other nodes until somebody confirms the deletion"
 	case d.Postponed:
-		return fmt.Sprintf("%s; %s was offline or its slot was closed when the delay ended, "+
+		return fmt.Sprintf("%s; %s was offline, its slot was closed or a restore was unfinished when the delay ended, "+
 			"so %s on the other nodes until somebody confirms the deletion", text, d.Node, stay)
 	case len(d.On) == 0:
 		return text

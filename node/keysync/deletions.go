@@ -55,7 +55,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *cluster.State) (again
 				switch {
 				case at.After(now):
 					again = retry.Soonest(again, at)
-				case node == me && since.Before(at):
+				case node == me && since.Before(at) && !s.Unfinished(): // during a restore, a person decides
 					confirm = append(confirm, fp)
 				case node == me || now.Sub(at) >= absentAfter && y.reportsAbsent(s, slot, node):
 					missed = append(missed, cluster.Pair{Key: fp, Node: node})

@@ -24,6 +24,9 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *cluster.State) (aga
 	me := y.h.Name()
 	doomed := map[string][]string{} // by slot
 	for _, d := range s.Destroyed {
+		if s.HeldByRestore(d.Time) { // the order may have been withdrawn after the backup
+			continue
+		}
 		if n, asked := d.Nodes[me]; asked && n.Time.IsZero() && y.around.Slots.IsOpen(d.Slot) {
 			doomed[d.Slot] = append(doomed[d.Slot], d.Key.Fingerprint)
 		}
@@ -35,7 +38,7 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *cluster.State) (aga
 		begin("destroy/"+label, func() error { return y.destroyHere(ctx, label, prints) })
 	}
 	for label, slot := range s.Slots {
-		if slot.Sync.Seal && slot.Sync.ByItself() && y.around.Slots.IsOpen(label) {
+		if slot.Sync.Seal && slot.Sync.ByItself() && y.around.Slots.IsOpen(label) && !s.Unfinished() { // more tokens may be coming back
 			if prints := dueToSeal(s, slot, sealable(s, slot, me)); len(prints) > 0 {
 				begin("seal/"+label, func() error { return y.sealHere(ctx, label, prints) })
 			}
@@ -174,6 +177,8 @@ func SealWaits(s *cluster.State, label, fingerprint string) string {
 	switch {
 	case !slot.Sync.Seal || !open:
 		return ""
+	case s.Unfinished():
+		return "it waits until each item on the checklist of the restore is done or dismissed"
 	case len(dueToSeal(s, slot, []string{fingerprint})) == 1:
 		return "each node makes it non-extractable once all participating nodes have it, on at least two tokens, and its slot is active"
 	case catalog.OfKey(s, label, fingerprint).Restorable():

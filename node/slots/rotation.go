@@ -147,7 +147,7 @@ func (s *changer) tendOnce(ctx context.Context, now time.Time) {
 		}
 		switch {
 		case v.Mode != cluster.Generated && !v.Kept || v.CodeRefused || v.State != cluster.Active:
-		case !due.IsZero() && !now.Before(due):
+		case !due.IsZero() && !now.Before(due) && !s.h.State().Unfinished(): // a restore can be repeated only while the code in its backup works
 			s.rotateBySchedule(ctx, v.Label, now)
 		case now.Sub(v.Tried) >= tryEvery:
 			t, unlock, err := s.lock(ctx, v.Label)

@@ -31,11 +31,15 @@ type List struct {
 	Items    []Item    `json:"items"`
 
 	Recovered time.Time `json:"recovered,omitzero"` // when a recovery was forced or a rollback was found
+
+	Held []string `json:"held,omitempty"` // what nodes do not do automatically until the restore is finished
 }
 
 // An Item is one step of the checklist.
 type Item struct {
-	Name       string              `json:"name"` // "modules", "slots", "keys", "accounts", "clients", "nodes", "owner", "backup", "changes", "code", "cards" or "people"
+	// Name is "protection", "modules", "slots", "keys", "crls", "accounts", "clients", "nodes", "owner", "destinations", "recipients",
+	// "backup", "changes", "code", "cards" or "people".
+	Name       string              `json:"name"`
 	Title      string              `json:"title"`
 	State      State               `json:"state"`
 	Summary    string              `json:"summary"`
@@ -45,12 +49,13 @@ type Item struct {
 
 // A Task is one remaining action of an item.
 type Task struct {
-	Name        string `json:"name"` // the name of the module, slot, key, account, client or node
+	Name        string `json:"name"` // the name of the module, slot, key, account, client, node, destination or recipient
 	Slot        string `json:"slot,omitempty"`
 	Node        string `json:"node,omitempty"`        // the node on which to do it; any if empty
 	Fingerprint string `json:"fingerprint,omitempty"` // the fingerprint, if it is about a key
 	Need        Need   `json:"need"`
 	Text        string `json:"text"`
+	Command     string `json:"command,omitempty"` // a command line for it
 }
 
 // Need is the kind of action that a task takes.
@@ -74,6 +79,15 @@ const (
 	EnterCode    Need = "enter-code"
 	Check        Need = "check" // a person checks it, and dismisses the item
 	Wait         Need = "wait"  // for other items
+
+	JoinDomain        Need = "join-domain"
+	Protect           Need = "protect-node"
+	ConfirmCRL        Need = "confirm-crl"
+	AddDestination    Need = "add-destination"
+	ChangeDestination Need = "change-destination" // to give it new secrets
+	TestDestination   Need = "test-destination"
+	AddRecipient      Need = "add-recipient"
+	ChangeRecipient   Need = "change-recipient" // to give it new secrets
 )
 
 // A rule derives one item.
@@ -84,13 +98,17 @@ type rule struct {
 }
 
 var rules = []rule{
+	{cluster.ItemProtection, "Protection of stored codes", "No node is less protected than before.", inputs.protection},
 	{cluster.ItemModules, "Modules", "No slot waits for a PKCS#11 module.", inputs.modules},
 	{cluster.ItemSlots, "Slots", "Every slot has a token.", inputs.slots},
 	{cluster.ItemKeys, "Keys", "No key of the lost cluster is missing.", inputs.keys},
+	{cluster.ItemCRLs, "Revocation lists", "No revocation list waits for a confirmation.", inputs.crls},
 	{cluster.ItemAccounts, "Accounts", "No account is disabled because of the restore.", inputs.accounts},
 	{cluster.ItemClients, "Clients", "No client is suspended.", inputs.clients},
 	{cluster.ItemNodes, "Other nodes", "The cluster has as many nodes as before.", inputs.nodes},
 	{cluster.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", inputs.owner},
+	{cluster.ItemDestinations, "Destinations", "Each destination has a new backup, or was removed.", inputs.destinations},
+	{cluster.ItemRecipients, "Recipients", "Each recipient is set up again, or was removed.", inputs.recipients},
 	{cluster.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", inputs.backup},
 }
 
@@ -102,6 +120,9 @@ func Of(s *cluster.State, running []string) List {
 	f := inputs{s: s, after: s.Backup.After, running: running}
 	l := List{Restored: f.after.Time, By: f.after.By, Backup: f.after.Backup, From: f.after.From, Made: f.after.Made, Finished: f.after.Finished}
 	for _, r := range rules {
+		if !f.applies(r.name) {
+			continue
+		}
 		item := Item{Name: r.name, Title: r.title, State: Done, Summary: r.done, Left: []Task{}, Dismissals: dismissalsOf(f.after.Dismissed, r.name)}
 		var tasks []Task
 		var summary string
@@ -109,7 +130,7 @@ func Of(s *cluster.State, running []string) List {
 			tasks, summary = r.left(f)
 		}
 		switch {
-		case len(tasks) > 0 && !f.dismissed(r.name):
+		case len(tasks) > 0 && !f.after.ItemDismissed(r.name):
 			item.State, item.Summary, item.Left = Open, summary, tasks
 			l.Open++
 		case len(item.Dismissals) == 0:
@@ -119,6 +140,9 @@ func Of(s *cluster.State, running []string) List {
 			item.State, item.Summary = Dismissed, summary
 		}
 		l.Items = append(l.Items, item)
+	}
+	if l.Open > 0 {
+		l.Held = f.held()
 	}
 	return l
 }
@@ -145,9 +169,4 @@ type inputs struct {
 
 func dismissalsOf(all []cluster.Dismissal, item string) []cluster.Dismissal {
 	return slices.DeleteFunc(slices.Clone(all), func(d cluster.Dismissal) bool { return d.Item != item })
-}
-
-// dismissed reports whether an item is dismissed as a whole, which keys never are.
-func (f inputs) dismissed(item string) bool {
-	return item != cluster.ItemKeys && len(dismissalsOf(f.after.Dismissed, item)) > 0
 }

@@ -11,7 +11,7 @@ import (
 
 // A Dismissal is a request to close an item without completing it.
 type Dismissal struct {
-	Item   string `json:"item"`           // "modules", "slots", "keys", "accounts", "clients", "nodes", "owner", "backup", "changes", "cards" or "people"; required
+	Item   string `json:"item"`           // the name of an open item, except "code"; required
 	Keys   []Key  `json:"keys,omitempty"` // the keys to dismiss; required for the item cluster.ItemKeys, and refused for others
 	Reason string `json:"reason"`         // why, for the audit log; required
 }

@@ -34,7 +34,7 @@ func (f inputs) listed(slot string) bool {
 }
 
 func (f inputs) modules() (tasks []Task, summary string) {
-	if f.dismissed(cluster.ItemSlots) {
+	if f.after.ItemDismissed(cluster.ItemSlots) {
 		return nil, ""
 	}
 	waiting := map[string][]string{}
@@ -54,14 +54,12 @@ func (f inputs) slots() (tasks []Task, summary string) {
 	for _, lost := range f.lostSlots() {
 		seats := slices.Collect(maps.Values(f.s.Slots[lost.Label].Seats))
 		t := Task{Name: lost.Label, Slot: lost.Label}
-		waits := !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return !s.Waits })
-		switch {
+		switch unready := unreadyTokens(f.s.Slots[lost.Label], lost.Mode); {
 		case len(seats) == 0:
 			t.Need, t.Text = CreateSlot, fmt.Sprintf("No node has a token in it. It was in %s mode.", lost.Mode)
-		case waits && lost.Mode == cluster.Shared && slices.ContainsFunc(seats, func(s cluster.Seat) bool { return f.s.Slots[lost.Label].Due(s.Node) }):
-			t.Need, t.Text = AdmitToken, "Its token gets no keys until its custodians have taken part under \"Activation\"."
-		case waits:
-			t.Need, t.Text = AdmitToken, "Its token gets no keys until a security officer lets it take part."
+		case len(unready) > 0:
+			tasks = append(tasks, unready...)
+			continue
 		case !f.listed(lost.Label):
 			t.Need, t.Text = OpenSlot, "Its token has not been read since the restore. Activate the slot if it is closed."
 		case lost.Mode == cluster.Shared && !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == cluster.Shared }):
@@ -71,7 +69,28 @@ func (f inputs) slots() (tasks []Task, summary string) {
 		}
 		tasks = append(tasks, t)
 	}
-	return tasks, summarize(tasks, "slot", "not ready")
+	return tasks, summarize(slices.CompactFunc(slices.Clone(tasks), func(a, b Task) bool { return a.Slot == b.Slot }), "slot", "not ready")
+}
+
+// unreadyTokens returns a task for each token of a slot that cannot get keys. mode is that of the lost token.
+func unreadyTokens(slot cluster.Slot, mode string) (tasks []Task) {
+	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
+		t := Task{Name: slot.Label, Slot: slot.Label, Node: node, Need: AdmitToken}
+		var until string
+		switch waits := slot.Seats[node].Waits; {
+		case waits && mode == cluster.Shared && slot.Due(node):
+			until = `its custodians have taken part under "Activation"`
+		case waits:
+			until, t.Command = "a security officer lets it take part", command("slots admit", slot.Label, node)
+		case slot.OutsideDomain(node):
+			until, t.Need, t.Command = "it joins the key domain", JoinDomain, command("domains join", slot.Label)
+		default:
+			continue
+		}
+		t.Text = fmt.Sprintf("Its token on %s gets no keys until %s.", node, until)
+		tasks = append(tasks, t)
+	}
+	return tasks
 }
 
 func (f inputs) keys() (tasks []Task, summary string) {
@@ -127,11 +146,11 @@ func (f inputs) accounts() (tasks []Task, summary string) {
 
 func (f inputs) clients() (tasks []Task, summary string) {
 	for _, name := range f.s.SuspendedClients() {
-		c, text := f.s.SigningClients[name], "Resume it, or revoke it if it was revoked after the backup."
+		c, verb, text := f.s.SigningClients[name], "resume", "Resume it, or revoke it if it was revoked after the backup."
 		if c.PKCS11 {
-			text = "Create a new enrollment code for it, or revoke it if it was revoked after the backup."
+			verb, text = "new-code", "Create a new enrollment code for it, or revoke it if it was revoked after the backup."
 		}
-		tasks = append(tasks, Task{Name: name, Slot: c.Slot, Need: Resume, Text: text})
+		tasks = append(tasks, Task{Name: name, Slot: c.Slot, Need: Resume, Text: text, Command: command("clients", verb, name)})
 	}
 	return tasks, summarize(tasks, "client", "suspended")
 }
@@ -193,7 +212,7 @@ func some(names []string) string { return text.Some(names, 5) }
 // backup waits until the keys are restored: coverage counts only the cluster's keys, so it is complete while all are missing.
 func (f inputs) backup() (tasks []Task, summary string) {
 	slots, _ := f.slots()
-	if keys, _ := f.keys(); len(keys) > 0 || len(slots) > 0 && !f.dismissed(cluster.ItemSlots) {
+	if keys, _ := f.keys(); len(keys) > 0 || len(slots) > 0 && !f.after.ItemDismissed(cluster.ItemSlots) {
 		return []Task{{Name: "Slots and keys", Need: Wait, Text: "Finish these items first. A backup has only the keys that are on the tokens."}},
 			"No backup has the restored keys yet."
 	}

@@ -279,7 +279,7 @@ func (w *world) finishRestore(m *machine) error {
 	dismiss := func(args ...string) {
 		commands = append(commands, slices.Concat([]string{"backup", "checklist", "dismiss"}, args, []string{"--reason", "not needed"}))
 	}
-	for _, item := range []string{"accounts", "keys", "nodes", "owner"} {
+	for _, item := range []string{"accounts", "keys", "nodes", "owner", "protection", "destinations", "recipients", "crls"} {
 		tasks, err := m.tasks(item)
 		if err != nil {
 			return err

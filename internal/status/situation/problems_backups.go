@@ -329,6 +329,7 @@ func (v *Situation) restoreProblems() []Problem {
 			p = p.addRemedy("%s", v.reported(item.Summary))
 		}
 	}
+	p = p.addRemedy("Until it is finished, nodes start nothing that cannot be undone.")
 	if l.Item(cluster.ItemKeys).State == checklist.Open {
 		p.Severity = Bad
 	}

@@ -75,7 +75,7 @@ func (v *Situation) deletionProblems() (list []Problem) {
 		lost.add(w.Slot, losses)
 		if postponed > 0 {
 			list = append(list, deletionPostponed.problem("", w.Slot).
-				withText("%s in slot %s %s postponed: the node was offline or its slot was closed when the delay ended.",
+				withText("%s in slot %s %s postponed: the node was offline, its slot was closed or a restore was unfinished when the delay ended.",
 					words.Plural(postponed, "deletion"), w.Slot, words.Are(postponed)))
 		}
 	}
