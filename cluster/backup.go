@@ -24,6 +24,8 @@ type Backup struct {
 
 	Recheck  Recheck  `json:"recheck,omitzero" since:"6"`
 	Rollback Rollback `json:"rollback,omitzero" since:"6"` // the last one
+
+	Earlier []EarlierKey `json:"earlier,omitempty" since:"6"` // the newest first
 }
 
 // IsZero reports whether nothing is known of backups.
@@ -152,6 +154,8 @@ func (c *SetRecoveryCode) apply(s *State, m Meta) error {
 		return refuse("recovery-code-exists", old.Set.UTC().Format("2006-01-02"))
 	case old.Digest() != c.Replaces:
 		return refuse("recovery-code-changed")
+	default:
+		s.retireBackupKey()
 	}
 	if s.Backup.Cards.Need > 0 {
 		next.Lock = nil // cards open the keys

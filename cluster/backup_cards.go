@@ -208,6 +208,7 @@ func (c *ProtectBackups) apply(s *State, m Meta) error {
 	if c.Need > len(shares) {
 		return refuse("cards-of-few", fmt.Sprint(c.Need), fmt.Sprint(len(shares)))
 	}
+	s.retireBackupKey()
 	s.Backup.Cards = BackupCards{Known: known, Need: c.Need, Lock: c.Lock, Set: m.Time, By: m.Actor.String()}
 	s.Backup.Code.Lock = nil // no backup is made for the code alone any more
 	s.rechecked(ItemCards)

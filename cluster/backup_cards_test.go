@@ -100,3 +100,26 @@ func TestCardsAskedAgain(t *testing.T) {
 		t.Errorf("the first request is %s, the second %s", a, b)
 	}
 }
+
+// An earlier backup counts, also for the loss rule, while the current recovery code and cards open it.
+func TestEarlierBackupsCount(t *testing.T) {
+	s := play(t, twoCopies(t), append(backsUpRoot("node1", false), reportsGone("node1"), reportsGone("node2"))...)
+	for n, holder := range []string{"Anna", "Bob", "Anna", "Carla"} {
+		s = play(t, s, step{"node1", anna, &PutBackupCard{Point: testCard(byte(n)), Holder: holder}})
+	}
+	for _, c := range []struct {
+		cards []byte
+		open  int
+	}{{[]byte{0, 1}, 1}, {[]byte{0, 1, 2}, 2}, {[]byte{1, 2}, 2}, {[]byte{0, 2, 3}, 1}} {
+		cmd := &ProtectBackups{Need: 2, Lock: c.cards, Replaces: s.Backup.Cards.Digest()}
+		for _, n := range c.cards {
+			cmd.Cards = append(cmd.Cards, testCard(n))
+		}
+		if s = play(t, s, step{"node1", anna, cmd}); len(s.Backup.StillOpen()) != c.open {
+			t.Errorf("the cards %v open %v, want %d", c.cards, s.Backup.StillOpen(), c.open)
+		}
+	}
+	if _, err := try(t, s, step{"node1", anna, testRecoveryCode("second", "first")}); LossID(err) == "" {
+		t.Errorf("replacing the code of the last backup: %v", err)
+	}
+}

@@ -15,6 +15,7 @@ func testPoint() BackupPoint {
 
 func recheckAll(s *State) {
 	s.Backup.Recheck = Recheck{Time: epoch, Items: recheckItems, Open: recheckItems, Dismissed: s.Backup.After.Dismissed}
+	s.Backup.Earlier = []EarlierKey{{"opens", "code", 1, s.Backup.Cards.Known}}
 	s.Backup.Rollback = Rollback{epoch, testPoint()}
 	s.Backup.Rollback.Later.Generation = "g"
 	for name, a := range s.Accepted {

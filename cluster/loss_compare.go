@@ -107,7 +107,8 @@ func lostCodes(before, after *State, slot string) (losses []loss) {
 // changedSlots returns the slots whose keys may be less available, and whether backups or escrow have changed.
 func changedSlots(a, b *State) (slots []string, fallbacks bool) {
 	fallbacks = !cow.Same(a.Backup.Keys, b.Backup.Keys) || !cow.Same(a.Escrow.Keys, b.Escrow.Keys) || a.Backup.Cards.Lacking() != b.Backup.Cards.Lacking() ||
-		!bytes.Equal(a.Backup.Code.Public, b.Backup.Code.Public) || !bytes.Equal(a.Backup.KeyLock(), b.Backup.KeyLock())
+		!bytes.Equal(a.Backup.Code.Public, b.Backup.Code.Public) || !bytes.Equal(a.Backup.KeyLock(), b.Backup.KeyLock()) ||
+		!slices.EqualFunc(a.Backup.Cards.Known, b.Backup.Cards.Known, func(x, y BackupCard) bool { return x.Lost == y.Lost })
 	all := fallbacks || !cow.Same(a.Accounts, b.Accounts) || !cow.Same(a.Custodians, b.Custodians) || !cow.Same(a.Slots, b.Slots)
 	if len(b.Acts) > len(a.Acts) {
 		for _, act := range b.Acts {

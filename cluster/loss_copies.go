@@ -155,12 +155,15 @@ func (s *State) UsableBackups(slot string) []BackedUp {
 
 // CurrentBackups returns the stored backups of a slot that the current recovery code and cards open, by node.
 func (s *State) CurrentBackups(slot string) (list []BackedUp) {
-	if len(s.Backup.Keys) == 0 || s.Backup.Cards.Lacking() > 0 {
+	if len(s.Backup.Keys) == 0 {
 		return nil
 	}
-	opens := BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock())
+	opens := s.Backup.StillOpen()
+	if s.Backup.Cards.Lacking() == 0 {
+		opens = append(opens, BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock()))
+	}
 	for _, node := range sorted(s.Nodes) {
-		files := slices.DeleteFunc(slices.Clone(s.BackedUp(node, slot)), func(f StoredBackup) bool { return f.Opens != opens })
+		files := slices.DeleteFunc(slices.Clone(s.BackedUp(node, slot)), func(f StoredBackup) bool { return !slices.Contains(opens, f.Opens) })
 		list = append(list, BackedUp{Node: node, Slot: slot, Files: files})
 	}
 	return list

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -26,6 +27,10 @@ func backupRoutes() []route {
 		{get, "/backups/code", cluster.MayManageBackups, recoveryCodePage, none},
 		{post, "/backups/code", cluster.MayManageBackups, newRecoveryCode, small},
 		{post, "/backups/code/confirm", cluster.MayManageBackups, confirmRecoveryCode, small},
+		{get, changePath, cluster.MayView, changePage, none},
+		{post, changePath, cluster.MayMakeBackups, submitChange, small},
+		{get, changeCardsPath + ":id", cluster.MayMakeBackups, changeCardsPage, none},
+		{post, changeCardsPath + ":id", cluster.MayMakeBackups, submitChangeCard, small},
 		{get, paths.Drills, cluster.MayView, drillPage, none},
 		{post, paths.Drills, cluster.MayDrill, startDrill, maxBackup},
 		{get, drillCardsPath + ":id", cluster.MayDrill, drillCardsPage, none},
@@ -136,12 +141,13 @@ func planBackups(c *call) error {
 }
 
 type recoveryCodeView struct {
-	Code    string // a new one, which is shown once
-	Replace bool   // the page asks whether to create another
+	Code    string        // a new one, which is shown once
+	Replace bool          // the page asks whether to create another
+	Needs   []change.Task // what that would need
 }
 
 func recoveryCodePage(c *call) error {
-	return c.show(recoveryCodeOf(recoveryCodeView{Replace: c.QueryParams().Has("replace")}, nil))
+	return c.show(recoveryCodeOf(recoveryCodeView{Replace: c.QueryParams().Has("replace"), Needs: c.glance().BackupChange().Another}, nil))
 }
 
 func showRecoveryCode(c *call, f *form) error { return c.show(recoveryCodeOf(recoveryCodeView{}, f)) }
@@ -168,11 +174,15 @@ func newRecoveryCode(c *call) error {
 }
 
 func confirmRecoveryCode(c *call) error {
-	f := c.readForm("code", "code")
+	f, before := c.readForm("code", "code"), c.m.State().Backup.Code.Digest()
 	if err := c.m.Backups.ConfirmCode(c.Request().Context(), c.actor, f.code("code")); err != nil {
 		return c.again(f, "code", err, showRecoveryCode)
 	}
-	return c.done("/backups", "The recovery code is correct. Nodes now create backups. Check value: "+cluster.CheckValue(c.m.State().Backup.Code.Digest()))
+	next, now := paths.Backups, c.m.State().Backup.Code.Digest()
+	if before != "" && before != now {
+		next = changePath
+	}
+	return c.done(next, "The recovery code is correct. Nodes now create backups. Check value: "+cluster.CheckValue(now))
 }
 
 type disabledAccountsView struct {

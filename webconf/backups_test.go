@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
@@ -61,6 +62,8 @@ func backupPages(v *situation.Situation, text string) (list []page) {
 	list = append(list, page{Name: "restorecode", Title: "Restore code", Nav: "/slots", Form: failed("backup", text),
 		Data: restoreCodeView{text, backupChoice{Path: "/slots/ca/restore-code"}}})
 	list = append(list, checklistPages(v, text)...)
+	list = append(list, changeView{OneLoss: text, Plan: change.Plan{Verdict: text, Retired: []string{text}, Code: true, Previous: true,
+		Left: []change.Task{{Kind: change.Activate, Slot: "payments", Text: text}}}}.page(nil))
 	return append(list, append(drillPages(v, text), recoveryCodeOf(recoveryCodeView{Code: "0123-4567"}, nil), recoveryCodeOf(recoveryCodeView{Replace: true}, nil), recoveryCodeOf(recoveryCodeView{}, failed("code", text)))...)
 }
 

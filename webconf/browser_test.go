@@ -300,7 +300,7 @@ func pagesToSee(t *testing.T, first *appliance, made string) []seen {
 		at(first, "newapplication", "/new-application"), at(first, "connect", connectPath), at(first, "approvals", "/approvals"), at(first, "approval", "/approvals/"+firstApproval(first)), at(first, "policies", "/policies"), at(first, "people", "/people"), at(first, "person", "/people/otto"), at(first, "newperson", "/new-person"), at(first, "roles", "/roles"), at(first, "cluster", "/cluster"), at(first, "node", "/cluster/nodes/node2"), at(first, "settings", "/cluster/settings"), at(first, "replace", "/cluster/replace/node2"), at(first, "identity", "/identity"), at(first, "identitykeys", "/identity/keys"), at(first, "trust", "/identity/trust/node3/node1"), at(first, "audit", "/audit"), at(first, "audit-alerts", "/audit?alerts=1&since=2026-01-01"), at(first, "auditentry", "/audit/5"), at(first, "jobs", "/jobs"), at(first, "backups", "/backups"),
 		at(first, "job-build", paths.Job(lastJob(t, first))), at(first, "account", "/account"), at(first, "notifications", "/notifications"),
 		at(first, "destinations", paths.Destinations), at(first, "recipient-kinds", newRecipientPath), at(first, "recipient", newRecipientPath+"?kind=mail"),
-		at(first, "notfound", "/nowhere"),
+		at(first, "notfound", "/nowhere"), at(first, "backup-change", changePath),
 		at(first, "key", paths.Key("ManagementCA", fingerprintOf(t, first, "mgmtca-g3-sign"))),
 		at(first, "crl", paths.CRL("ManagementCA", fingerprintOf(t, first, "mgmtca-g3-sign"))),
 		at(first, "add-slots", "/add-slots"), at(first, "guide", "/guides/backups"), at(first, "slot-domain", "/slots/ManagementCA/domain"),

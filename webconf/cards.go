@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"cmp"
+	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
@@ -55,14 +57,19 @@ type cardsView struct {
 	backups.CardsView
 	Code       bool // there is a recovery code
 	Custodians []custody.Card
+	Needs      []change.Task // what other cards would need
 }
+
+// OneLoss warns if no card may be lost.
+func (v cardsView) OneLoss() string { return change.OneLoss(v.CardsView) }
 
 func cardsPage(c *call) error { return showCards(c, nil) }
 
 func showCards(c *call, f *form) error {
-	v := situation.NewBackups(c.look()).View
+	s := c.look()
+	v := situation.NewBackups(s).View
 	held := slices.DeleteFunc(custody.KnownCards(c.m.State()), func(k custody.Card) bool { return !k.ForSlots() })
-	return c.show(cardsPageOf(cardsView{v.Cards, v.Code != nil, held}, f))
+	return c.show(cardsPageOf(cardsView{v.Cards, v.Code != nil, held, s.BackupChange().Another}, f))
 }
 
 func cardsPageOf(v cardsView, f *form) page {
@@ -126,7 +133,7 @@ func addCard(c *call) error {
 		if err != nil || old.Share == 0 {
 			return c.registered(check, err)
 		}
-		return c.done(cardsPath, "The card "+check+" is registered, and opens new backups. Create a backup now, so that one exists.")
+		return c.done(changePath, "The card "+check+" is registered, and opens new backups.")
 	})
 }
 
@@ -164,7 +171,8 @@ func chooseCards(c *call) error {
 	if err := c.m.Backups.Protect(c.Request().Context(), c.actor, need, f.Values["card"]); err != nil {
 		return c.again(f, "need", err, showCards)
 	}
-	return c.done(cardsPath, "New backups need these cards. Create a backup now, so that one exists.")
+	v := situation.NewBackups(c.look()).Cards
+	return c.done(changePath, fmt.Sprintf("New backups need the cards of %d of %d people.", v.Need, v.People()))
 }
 
 func removeCard(c *call) error {

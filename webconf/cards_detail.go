@@ -51,6 +51,11 @@ func showCardDialog(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
+	if k.Backups && (f.Name == "spare" || f.Name == "replace") {
+		for _, t := range c.glance().BackupChange().Another {
+			d.Text = append(d.Text, "Afterwards: "+t.Text)
+		}
+	}
 	d.Nav, d.Back = cardsPath, paths.Card(k.Check)
 	d.Action, d.Crumbs = d.Back+"/"+f.Name, []crumb{{k.Check, d.Back}}
 	return c.show(d.page(f))

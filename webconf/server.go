@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/api/apiserver"
+	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/status/notify/source"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -53,6 +54,7 @@ type Server struct {
 	pending  *authn.Pending
 	now      situation.Source
 	kept     savedForms
+	changing change.Held
 	runs     forward.Runs
 	streams  streams
 	running  context.Context // ends with EndStreams

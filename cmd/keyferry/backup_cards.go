@@ -1,9 +1,13 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/spf13/cobra"
 )
@@ -95,17 +99,40 @@ choose other cards later, for example when one is lost. Several cards of one per
 			if need > len(args) {
 				return fmt.Errorf("%s cannot be needed, because only %d is named: name more cards, or choose a lower --need", count(need, "card"), len(args))
 			}
+			a.beforeChange(c.Context())
+			if err := a.warnOfOneLoss(c.Context(), need, args); err != nil {
+				return err
+			}
 			question := fmt.Sprintf("From now on, the keys in backups open only with the recovery code and %d of these %s. "+
 				"This cannot be undone. Continue?", need, count(len(args), "card"))
 			if err := a.confirm(yes, question); err != nil {
 				return err
 			}
-			return a.showCards(api.UseCards.Call(c.Context(), cl, api.UseCardsRequest{Need: need, Cards: args}))
+			if err := a.showCards(api.UseCards.Call(c.Context(), cl, api.UseCardsRequest{Need: need, Cards: args})); err != nil {
+				return err
+			}
+			a.afterChange(c.Context())
+			return nil
 		},
 	}
 	c.Flags().IntVar(&need, "need", 0, "how many of the cards are needed (`number`)")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
+}
+
+// warnOfOneLoss warns if none of the named cards may be lost.
+func (a *app) warnOfOneLoss(ctx context.Context, need int, names []string) error {
+	v, err := api.GetBackupStatus.Call(ctx, a.client(), api.None{})
+	for i, k := range v.Cards.Cards {
+		v.Cards.Cards[i].Used = slices.ContainsFunc(names, func(name string) bool {
+			return name == k.Holder || strings.EqualFold(strings.ReplaceAll(name, " ", ""), strings.ReplaceAll(k.Check, " ", ""))
+		})
+	}
+	v.Cards.Need = need
+	if warning := change.OneLoss(v.Cards); warning != "" {
+		a.noteRow(printable(warning))
+	}
+	return err
 }
 
 func (a *app) cardsHolder() *cobra.Command {

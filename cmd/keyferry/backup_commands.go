@@ -30,7 +30,7 @@ More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.GetBackupStatus, nil, backupsTable),
 	}
-	c.AddCommand(a.backupCode(), a.backupCreate(), a.backupList(), a.backupCoverage(), a.backupTest(), a.backupVerify(),
+	c.AddCommand(a.backupCode(), a.backupChange(), a.backupCreate(), a.backupList(), a.backupCoverage(), a.backupTest(), a.backupVerify(),
 		a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards(), a.backupDestinations())
 	addVerb(c, "show", "Show what the stored backups restore, and how each destination works")
 	return c
@@ -95,13 +95,16 @@ typed back. At a terminal, you can type it again after a mistake; an empty line 
 
 With --again, enter the current recovery code. This is needed after the owner of the cluster was
 replaced, and after a forced recovery or a rollback.
-With --replace, create another one. Older backups still need the old one, so keep both.
-A key domain needs it until you have run "keyferry domains relock".`,
+With --replace, create another one. Older backups still need the old one, and so do key domains.
+Keep it until "keyferry backup change" says that you may destroy it.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cl := a.client()
 			if err := cl.Check(api.ConfirmRecoveryCode.Operation); err != nil {
 				return err
+			}
+			if replace {
+				a.beforeChange(c.Context())
 			}
 			if !again {
 				made, err := api.CreateRecoveryCode.Call(c.Context(), cl, api.CreateRecoveryCodeRequest{Replace: replace})
@@ -129,7 +132,7 @@ A key domain needs it until you have run "keyferry domains relock".`,
 			a.result = v.Code
 			fmt.Fprintf(a.out, "The recovery code is correct. Its check value is %s: write it on the paper, too.\n", v.Code.Check)
 			if replace {
-				fmt.Fprintln(a.err, "Keep the previous code: only it opens the earlier backups. New ones lack keys that are non-extractable, or only on removed tokens.")
+				a.afterChange(c.Context())
 			}
 			return nil
 		},

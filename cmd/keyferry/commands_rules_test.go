@@ -59,7 +59,7 @@ var lackedVerbs = map[string]string{
 	"alerts": "show create remove", "approvals": "create", "audit": "create remove", "backup": "remove", "backup cards": "show",
 	"backup checklist": "show create remove", "card": "show create remove", "custodians": "show remove", "custodians cards": "show",
 	"escrow": "show", "hsm": "create remove", "hsm modules": "show", "identity": "show create", "jobs": "create remove",
-	"policies": "show", "programs": "create", "sync": "remove",
+	"backup change": "create remove", "policies": "show", "programs": "create", "sync": "remove",
 	"notifications": "show create remove", "backup destinations": "show", "notifications recipients": "show",
 }
 

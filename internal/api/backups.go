@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -132,3 +133,17 @@ var (
 	exampleRecoveryCode = RecoveryCode{Code: "example-code"}
 	exampleBackupForm   = BackupForm{Code: []byte("example-code"), Stored: "nas/keyferry-pki-node1-20261218T020000Z.tar"}
 )
+
+// GetBackupChange says what is left of the last change of the recovery code or the smart cards, whether the
+// earlier ones may be destroyed, and what another change would need.
+var GetBackupChange = declare[change.Plan](Spec{
+	Name: "GetBackupChange", Summary: "Get the progress of a change of the recovery code or cards",
+	Method: get, Path: "/backups/change", May: cluster.MayView, Reach: Network,
+}, None{})
+
+// ContinueBackupChange relocks each key domain, which needs the permission to manage its slot, and creates a backup.
+// Codes are in base64. If the response has "cards", give their answers to AnswerBackupCard, and repeat the request.
+var ContinueBackupChange = declare[change.Plan](Spec{
+	Name: "ContinueBackupChange", Summary: "Relock all key domains and create a backup",
+	Method: post, Path: "/backups/change", May: cluster.MayMakeBackups, Reach: Network,
+}, change.Codes{})

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
@@ -26,6 +27,8 @@ func backupRoutes() []route {
 		handle(api.TestDestinations, testDestinations),
 		handle(api.CreateRecoveryCode, createRecoveryCode),
 		handle(api.ConfirmRecoveryCode, confirmRecoveryCode),
+		handle(api.GetBackupChange, getBackupChange),
+		handle(api.ContinueBackupChange, continueBackupChange),
 	}
 }
 
@@ -108,4 +111,20 @@ func confirmRecoveryCode(c *call, q api.ConfirmRecoveryCodeRequest) (backups.Vie
 		c.m.Backups.DiscardCode(c.actor)
 	}
 	return c.backupStatus(c.m.Backups.ConfirmCode(c.ctx, c.actor, []byte(q.Code)))
+}
+
+func getBackupChange(c *call, _ api.None) (change.Plan, error) {
+	return c.situation().BackupChange(), nil
+}
+
+func continueBackupChange(c *call, codes change.Codes) (change.Plan, error) {
+	defer codes.Clear()
+	c.extendDeadline(httpserve.TransferTimeout)
+	cards, err := change.Continue(c.ctx, c.m.State(), c.m.Domains, c.m.Backups, c.actor, codes)
+	if err != nil {
+		return change.Plan{}, err
+	}
+	p := c.situation().BackupChange()
+	p.Cards = cards
+	return p, nil
 }

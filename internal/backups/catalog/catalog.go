@@ -86,6 +86,12 @@ func (r Record) FailedAfter(drills []cluster.Drill) bool {
 // usable reports whether the backup exists, and opens with the current recovery code and backup key.
 func (r Record) usable(opens string) bool { return r.Opens == opens && !r.Absent && !r.Failed }
 
+// counts is usable for any of the results of openable.
+func (r Record) counts(opens []string) bool { return slices.ContainsFunc(opens, r.usable) }
+
+// openable returns Opens, and the same for the earlier backups that the current recovery code and cards open.
+func openable(s *cluster.State) []string { return append(s.Backup.StillOpen(), Opens(s)) }
+
 // A Catalog holds the records of a node, the newest first.
 type Catalog []Record
 
@@ -132,8 +138,8 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 		id    keyID
 		local bool
 	}
-	opens, room, marks := Opens(s), cluster.MaxKeyMarks, map[int][]keyMark{} // by the position of the record
-	verified := map[keyID][]uint64{}                                         // log indexes
+	opens, room, marks := openable(s), cluster.MaxKeyMarks, map[int][]keyMark{} // by the position of the record
+	verified := map[keyID][]uint64{}                                            // log indexes
 	for k, drilled := range unrepaired(s) {
 		if k.slot == slot && drilled.Verified > 0 {
 			verified[k.id] = append(verified[k.id], drilled.Verified)
@@ -147,7 +153,7 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 			open[need{id, true}], open[need{id, false}] = true, true
 		}
 		for i, r := range c {
-			if len(open)+len(verified) == 0 || !r.usable(opens) || marks[i] == nil && len(marks) == cluster.MaxStoredFiles {
+			if len(open)+len(verified) == 0 || !r.counts(opens) || marks[i] == nil && len(marks) == cluster.MaxStoredFiles {
 				continue
 			}
 			for m := range r.Keys[slot].all() {
@@ -267,4 +273,6 @@ func Sealable(s *cluster.State, slot string, fingerprints []string) []string {
 	return slices.DeleteFunc(slices.Clone(fingerprints), func(fp string) bool { return !j.key(fp).sufficient(remote) })
 }
 
-func (k Key) sufficient(remote bool) bool { return k.Status == Good || k.Status == Local && !remote }
+func (k Key) sufficient(remote bool) bool {
+	return !k.Earlier && (k.Status == Good || k.Status == Local && !remote)
+}

@@ -42,7 +42,7 @@ func DrilledKeys(s *cluster.State, keys []Key, since, now time.Time) (d Drilled)
 			continue
 		case t.Result == cluster.TestMissing:
 			d.Missed = append(d.Missed, k)
-		case k.Backup.File != "" && (t.Result == cluster.TestVerified || old(since) && old(k.listed)):
+		case k.Backup.File != "" && !k.Earlier && (t.Result == cluster.TestVerified || old(since) && old(k.listed)):
 			d.Overdue = append(d.Overdue, k)
 		}
 		d.Untested++

@@ -110,6 +110,9 @@ func (f Fallback) Words() string {
 	case b.Local:
 		text += ", which is lost if " + b.Node + " is lost"
 	}
+	if f.Earlier {
+		text += ", but not with cards that were added since"
+	}
 	if f.Cause == Unproved {
 		text += ", provided that somebody still has its recovery code and cards"
 	}

@@ -76,6 +76,17 @@ func cardObstacle(c cluster.BackupCards) string {
 	return fmt.Sprintf("the keys in backups need %s, and without those that were reported lost, %d would be missing", text.Plural(c.Need, "smart card"), n)
 }
 
+// domainObstacles names the slots whose keys are in a backup that counts, while the cards in use do not open their domain.
+func domainObstacles(s *cluster.State, keys []Key) (list []string) {
+	for label, slot := range sortedEntries(s.Slots) {
+		if d := slot.Domain; d.ID != "" && !d.Opens(s.Backup) && !slices.Contains(openable(s), cluster.BackupOpens(d.Sealed.Code, d.Sealed.Lock)) &&
+			slices.ContainsFunc(keys, func(k Key) bool { return k.Slot == label && k.Earlier }) {
+			list = append(list, "the key domain of slot "+label+" needs cards that were replaced, until it is relocked")
+		}
+	}
+	return list
+}
+
 // Latest describes a key that a cluster has or expects, for the time when that cluster is lost. from is the node whose backup has s.
 func Latest(s *cluster.State, k Key, from string) cluster.LatestCopy {
 	summary := summarize(s, k.Slot, k.Fingerprint)

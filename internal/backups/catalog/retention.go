@@ -66,11 +66,11 @@ func (c Catalog) needed(s *cluster.State) []bool {
 		age := now.Sub(d.Time)
 		destroyed[markedKey{d.Slot, cluster.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && (d.Ender().Confirmed() && age > KeepDestroyed || age > KeepDeleted)
 	}
-	needed, opens := make([]bool, len(c)), Opens(s)
+	needed, opens := make([]bool, len(c)), openable(s)
 	for _, counts := range []func(Record) bool{
 		func(r Record) bool { return r.Opens != "" && !r.Absent },
 		func(r Record) bool { return r.Opens != "" && !r.Absent && !r.Failed },
-		func(r Record) bool { return r.usable(opens) },
+		func(r Record) bool { return r.counts(opens) },
 	} {
 		seen := map[markedKey]bool{}
 		for i, r := range c {

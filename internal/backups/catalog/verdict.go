@@ -74,6 +74,7 @@ type Key struct {
 
 	DrillFailed     bool `json:"drill_failed,omitempty"`     // it lacks a backup because of a failed drill
 	AcceptanceEnded bool `json:"acceptance_ended,omitempty"` // it was accepted with a better backup than it has now
+	Earlier         bool `json:"earlier_cards,omitempty"`    // its backup is from before the cards were last chosen, so those that were added do not open it
 
 	Since time.Time `json:"-"` // of a key that is Pending: since when a backup could have been created
 
@@ -168,6 +169,7 @@ func (c *Cache) Of(s *cluster.State) Coverage {
 	if v.Obstacles = c.obstacles; s.Backup.Cards.Lacking() > 0 {
 		v.Obstacles = append(slices.Clip(v.Obstacles), cardObstacle(s.Backup.Cards))
 	}
+	v.Obstacles = append(slices.Clip(v.Obstacles), domainObstacles(s, v.Keys)...)
 	return v
 }
 
@@ -198,6 +200,7 @@ type evaluator struct {
 	unproved   bool
 	lastResort bool // backups count despite failed drills
 	holders    []string
+	earlier    []string         // see cluster.Backup.StillOpen
 	files      []reportedBackup // that open with the current secrets, the newest first
 }
 
@@ -208,7 +211,7 @@ type reportedBackup struct {
 
 func newEvaluator(s *cluster.State, slot string) evaluator {
 	j := evaluator{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
-	j.noCards, j.unproved = s.Backup.Cards.Lacking() > 0, s.Backup.Unproved()
+	j.noCards, j.unproved, j.earlier = s.Backup.Cards.Lacking() > 0, s.Backup.Unproved(), s.Backup.StillOpen()
 	for _, b := range s.CurrentBackups(slot) {
 		for _, f := range b.Files {
 			j.files = append(j.files, reportedBackup{b.Node, f})
@@ -257,6 +260,7 @@ func (j evaluator) evaluate(s *keySummary) Key {
 		}
 		if status := rank(slices.Contains(s.current, e), f.Local); found && better(k.Status, status) != k.Status {
 			k.Status, k.Backup = status, File{f.node, f.Target, f.File, f.ID, f.Created, f.Local}
+			k.Earlier = slices.Contains(j.earlier, f.Opens)
 		}
 		if k.Status == Good {
 			break

@@ -37,7 +37,7 @@ func (w *world) insertCard(m *machine, label string) error {
 	return err
 }
 
-var opensKeys = regexp.MustCompile(`^(backup drill|keys restore|domains |backup restore .* --(all-slots|slot))`)
+var opensKeys = regexp.MustCompile(`^(backup drill|backup change finish|keys restore|domains |backup restore .* --(all-slots|slot))`)
 
 // withReader adds the cards to a command that opens the keys of a backup or a domain.
 func (w *world) withReader(input string, args []string) (string, []string) {

@@ -58,7 +58,14 @@ func (w *world) relockDomain(m *machine, previous string) error {
 	if previous != w.code {
 		input += "\n" + previous
 	}
-	return w.ceremony(m, "relock", input)
+	if !w.program.carries || len(w.codes)%2 == 1 { // both ways get their turn
+		return w.ceremony(m, "relock", input)
+	}
+	_, err := w.change(m, "domain.relock", input, "backup", "change", "finish")
+	if refused(err) {
+		return w.broken(remedyFails, "%v", err)
+	}
+	return err
 }
 
 func (w *world) replaceDomain(t target) error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -144,3 +145,6 @@ func (v *Situation) Restorers() *cluster.Restorers {
 	}
 	return v.backedUp().people()
 }
+
+// BackupChange returns the plan for changing the recovery code or the smart cards.
+func (v *Situation) BackupChange() change.Plan { return change.Of(v.State, v.offline()) }

@@ -1,0 +1,49 @@
+package change
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/dev/statetest"
+)
+
+// Each case takes one thing from a finished change, and must then keep the old paper.
+func TestWhenToDestroy(t *testing.T) {
+	slot, node, now := statetest.Slot(0), statetest.Node(0), time.Now()
+	unsaved := func(s *cluster.State, obstacle string) {
+		s.Keys[slot][node].Keys["root"] = cluster.Held{Fingerprint: "root", Obstacle: obstacle}
+	}
+	for want, change := range map[string]func(*cluster.State){
+		"":        func(*cluster.State) {},
+		Drill:     func(s *cluster.State) { s.Backup.Drills[0].Opens = "old" },
+		BackUp:    func(s *cluster.State) { s.Backup.Keys[node+" "+slot].Files[0].Local = true },
+		Keep:      func(s *cluster.State) { unsaved(s, "not-extractable") },
+		Checklist: func(s *cluster.State) { s.Backup.After = &cluster.Restored{Nodes: []string{"node9"}} },
+		Activate: func(s *cluster.State) {
+			unsaved(s, "")
+			seat := s.Slots[slot].Seats[node]
+			seat.State = cluster.Down
+			s.Slots[slot].Seats[node] = seat
+		},
+		"relock keep back-up": func(s *cluster.State) {
+			removed := cluster.Slot{Label: "safe", Domain: cluster.Domain{ID: "d"}, Former: cluster.Former{Keys: map[string]cluster.FormerKey{"root": {}}}}
+			s.Removed = map[string]cluster.Slot{removed.ID(): removed}
+		},
+	} {
+		s := statetest.New(1, 1, 1, now)
+		s.Accounts = map[string]cluster.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}}
+		s.Backup.Runs[node][0].Guards = catalog.Guards(s)
+		s.Backup.Earlier, s.Backup.Drills = []cluster.EarlierKey{{Opens: "old", Code: "old"}}, []cluster.Drill{{Opens: catalog.Opens(s), Proved: 1}}
+		change(s)
+		p, kinds := Of(s, nil), []string{}
+		for _, task := range p.Left {
+			kinds = append(kinds, task.Kind)
+		}
+		if strings.Join(kinds, " ") != want || p.Destroy != (want == "") {
+			t.Errorf("want %q, got %+v", want, p)
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package webconf
+
+import (
+	"crypto/ecdh"
+	"crypto/rand"
+	"net/http"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// TestChangeByPages requires a card, and then replaces the recovery code, with two key domains and a closed slot.
+func TestChangeByPages(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	newCode := func(says string) string {
+		code, err := a.Backups.NewCode(root, true)
+		must(err)
+		must(a.Backups.ConfirmCode(t.Context(), root, []byte(string(code))))
+		b.get(changePath).wants(t, http.StatusOK, says)
+		return string(code)
+	}
+	first := newCode("No change")
+	for _, label := range []string{"one", "two"} {
+		must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: label, Mode: cluster.Generated, Domain: true}))
+	}
+	a.slot(t, "ca", cluster.Manual)
+	generate(t, a.application(t, "ca"), ecKey("root"))
+	a.sees(t, 1)
+	b.post(changePath).wants(t, http.StatusSeeOther)
+	a.verdictOn(t, "root", catalog.Local)
+	must(a.Slots.Deactivate(t.Context(), root, "ca"))
+	eventually(t, "ca is closed", func() bool { return a.State().Slots["ca"].Seats[a.Name()].State != cluster.Active })
+	b.get("/backups/code?replace").wants(t, http.StatusOK, "key domain of slot one", "key domain of slot two", "Activate slot ca")
+
+	card, err := ecdh.P256().GenerateKey(rand.Reader)
+	must(err)
+	answer := func(r reply) reply { return b.post(r.location(), "answer", answers(t, b.follow(r), card)) }
+	answer(b.post(cardsPath+"/request", "holder", "Anna"))
+	b.follow(b.post(cardsPath, "need", "1", "known", "yes", "card", "Anna")).wants(t, http.StatusOK, "not finished", "no spare card for Anna")
+	b.follow(b.post(changePath, "recovery", first)).wants(t, http.StatusOK, "created a new backup", "Activate slot ca")
+	if k := a.verdictOn(t, "root", catalog.Local); !k.Earlier {
+		t.Errorf("the key of the closed slot: %+v", k)
+	}
+
+	second := newCode("Previous recovery code")
+	a.verdictOn(t, "root", catalog.Missing)
+	b.post(changePath, "recovery", first, "previous", second).wants(t, http.StatusUnprocessableEntity, "not the current recovery code")
+	b.post(changePath, "recovery", second, "previous", second).wants(t, http.StatusUnprocessableEntity, "slot one", "not the previous recovery code")
+	b.follow(answer(answer(b.post(changePath, "recovery", second, "previous", first)))).wants(t, http.StatusOK, "created a new backup", "Keep all")
+	for _, label := range []string{"one", "two"} {
+		if s := a.State(); !s.Slots[label].Domain.Opens(s.Backup) {
+			t.Errorf("%s is not relocked", label)
+		}
+	}
+}
