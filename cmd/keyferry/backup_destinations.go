@@ -80,6 +80,10 @@ func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, de
 		}))]
 	}
 	fmt.Fprintf(a.err, "Backup %s in %s\n", printable(chosen.File), chosen.Target)
+	if v.Code != nil && chosen.Created.Before(v.Code.Set.Truncate(time.Second)) {
+		fmt.Fprintln(a.err, `Warning: this backup is older than the current recovery code, so it needs an earlier one. `+
+			`To test the current code, activate the slots and run "keyferry backup now" first.`)
+	}
 	source := backupSource{stored: chosen.Path()}
 	for _, f := range files {
 		if f.File == chosen.File && f.Target != chosen.Target {

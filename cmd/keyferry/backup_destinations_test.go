@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
@@ -102,4 +103,12 @@ func TestDestinationCommands(t *testing.T) {
 	run("", false, "backup verify "+dir+"/again.tgz", "Signature valid")
 	run(code+"\n", false, "backup drill "+dir+"/again.tgz", "signer", "verified")
 	run(code+"\n", true, "backup drill "+dir+"/x", "tar -cf")
+
+	n.must("", "slots", "remove", "payments", "--yes") // later backups have no keys
+	time.Sleep(time.Second)                            // the time of a backup has whole seconds
+	in, typed = io.Pipe()
+	if err := newApp(in, &paper{typed: typed}, io.Discard).run(t.Context(), []string{"--socket", n.socket, "backup", "code", "--replace"}); err != nil {
+		t.Fatal(err)
+	}
+	run("\n", true, "backup drill --from nas", "older than the current recovery code")
 }

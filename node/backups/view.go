@@ -64,6 +64,8 @@ func (v View) ForDrill(list []Stored, limit int) []Stored {
 			return 3
 		case !v.IsLast(f): // this does not depend on a clock
 			return 2
+		case !needed && v.hasRun(func(r cluster.BackupRun) bool { return r.File == f.File && r.Opens != v.Opens }):
+			return 2 // its node has stored none since the recovery code or the cards were replaced
 		case !needed:
 			return 1
 		}
@@ -84,9 +86,11 @@ func (v View) Changed() time.Time {
 
 // IsLast reports whether a file is the last good backup of a node at a destination.
 func (v View) IsLast(f Stored) bool {
-	return slices.ContainsFunc(v.Nodes, func(n NodeView) bool {
-		return slices.ContainsFunc(n.Runs, func(r cluster.BackupRun) bool { return r.File == f.File })
-	})
+	return v.hasRun(func(r cluster.BackupRun) bool { return r.File == f.File })
+}
+
+func (v View) hasRun(is func(cluster.BackupRun) bool) bool {
+	return slices.ContainsFunc(v.Nodes, func(n NodeView) bool { return slices.ContainsFunc(n.Runs, is) })
 }
 
 // CodeView describes the recovery code, without revealing it.
