@@ -236,7 +236,7 @@ func (w *world) replaceCertificate(m *machine, k *key, next string) error {
 func (w *world) removeKey(t target) error {
 	w.doubt(t.k)
 	flags := []string{"--confirm", t.m.seats[t.slot].seen[t.k.fingerprint].label}
-	last := len(w.holders(t.k)) == 1
+	last := w.listedOnlyOn(t.m, t.k)
 	if last {
 		flags = append(flags, "--last-copy")
 	}

@@ -70,11 +70,16 @@ func (w *world) moveAll(target) error {
 	if err := w.move(w.members...); err != nil {
 		return err
 	}
-	m := w.first()
+	return w.locate(w.members)
+}
+
+// locate brings machines together of which none knows the address of another.
+func (w *world) locate(machines []*machine) error {
+	m := machines[0]
 	if err := w.awaitAlert(m, "address_changed"); err != nil {
 		return err
 	}
-	for _, o := range w.others(m) {
+	for _, o := range machines[1:] {
 		if _, err := w.typed(m, "", "cluster", "locate", o.name, o.peer); err != nil {
 			return w.broken(remedyFails, "%v", err)
 		}

@@ -147,7 +147,9 @@ func (w *world) returnNode(t target) error {
 	if err := w.enter(m, i); err != nil {
 		return err
 	}
+	m.unread = map[string]bool{}
 	for _, slot := range slices.Sorted(maps.Keys(m.seats)) {
+		m.unread[slot] = true
 		if err := w.eventually(func() error { return w.checkSeated(m, slot) }); err != nil {
 			return err
 		}

@@ -191,7 +191,7 @@ func (w *world) removeSlot(t target) error {
 		return err
 	}
 	for _, k := range w.keys {
-		if k.slot == t.slot && k.usable() && t.m.holds(k) && len(w.holders(k)) == 1 {
+		if k.slot == t.slot && k.expected() && w.listedOnlyOn(t.m, k) {
 			k.end = byPerson
 		}
 	}

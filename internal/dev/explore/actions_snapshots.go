@@ -19,6 +19,7 @@ type snapshot struct {
 	members []*machine
 	owner   *machine
 	seats   map[place]seat
+	peers   map[*machine]string
 	working []*credential
 
 	listsChanged bool // a person has done something with a revocation list since
@@ -39,12 +40,14 @@ func copyDisk(from, to string, parts []string) error {
 // takeSnapshots copies each running machine while its daemon is paused, as a hypervisor does.
 func (w *world) takeSnapshots(target) error {
 	w.note("Each machine gets a snapshot.")
-	w.snapshot = &snapshot{w.clone(), slices.Clone(w.members), w.owner, map[place]seat{}, w.working(), false}
+	w.snapshot = &snapshot{w.clone(), slices.Clone(w.members), w.owner, map[place]seat{}, map[*machine]string{}, w.working(), false}
 	for _, m := range w.members {
+		w.snapshot.peers[m] = m.peer
 		for slot, s := range m.seats {
 			w.snapshot.seats[place{m.name, slot}] = *s
 		}
-		if err := errors.Join(m.cmd.Process.Signal(syscall.SIGSTOP), copyDisk(m.dir, m.path("snapshot"), disk), m.cmd.Process.Signal(syscall.SIGCONT)); err != nil {
+		save := func() error { return copyDisk(m.dir, m.path("snapshot"), disk) } // its HSM worker may still be deleting a file
+		if err := errors.Join(m.cmd.Process.Signal(syscall.SIGSTOP), w.eventually(save), m.cmd.Process.Signal(syscall.SIGCONT)); err != nil {
 			return err
 		}
 	}
@@ -100,7 +103,10 @@ func (w *world) restoreSnapshots(machines ...*machine) error {
 			return err
 		}
 	}
-	return nil
+	if len(machines) == 1 || slices.ContainsFunc(machines, func(m *machine) bool { return m.peer == w.snapshot.peers[m] }) {
+		return nil
+	}
+	return w.locate(machines) // all have moved since
 }
 
 var modeHidden = kind{"a token has returned to an earlier mode, and the cluster still lists the later one", false}

@@ -36,6 +36,19 @@ func (w *world) copies(k *key) []*machine {
 	return slices.DeleteFunc(w.holders(k), func(m *machine) bool { return m.failed(k.slot) })
 }
 
+// listedOnlyOn reports whether a person sees the last copy of a key on a node. Nobody knows what a token has that has stayed closed
+// since it came back, or went back to a snapshot.
+func (w *world) listedOnlyOn(m *machine, k *key) bool {
+	r, _ := w.last.row(k)
+	listed := slices.DeleteFunc(w.seated(k.slot), func(o *machine) bool {
+		if o.unread[k.slot] {
+			return !slices.Contains(r.Holders, o.name)
+		}
+		return !o.holds(k)
+	})
+	return slices.Equal(listed, []*machine{m})
+}
+
 // checkLosses: only a fault, a program or a person who has named the key takes its last working copy.
 func (w *world) checkLosses(*view) error {
 	for _, k := range w.keys {

@@ -22,7 +22,7 @@ const (
 
 // A machine is a node with its SoftHSM.
 type machine struct {
-	unread map[string]bool // slots that have stayed closed since a rollback, so nobody knows what their tokens have lost
+	unread map[string]bool // slots that have stayed closed since a rollback or a return, so nobody knows what their tokens have
 
 	name, dir string
 	peer      string // its address

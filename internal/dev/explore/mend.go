@@ -126,6 +126,9 @@ func (w *world) mend() error {
 			r, _ := w.last.row(cmp.Or(w.key(s.key), new(key)))
 			return refusal(fmt.Sprintf("the cluster is not mended by %s: %v", s, r.Reasons))
 		}
+		if s.action == "repair-token" || s.action == "add-slot" { // a restart closes the node's other slot again
+			tried = slices.DeleteFunc(tried, func(t step) bool { return t.action == "open-slot" && t.node == s.node })
+		}
 		tried = append(tried, s)
 		err := w.do(s)
 		if errors.Is(err, errSkipped) { // the last step did not wait for the copies of a key that was unsure then

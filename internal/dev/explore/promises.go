@@ -104,11 +104,11 @@ func (w *world) checkExpected(v *view) error {
 		maps.DeleteFunc(m.unread, func(slot string, _ bool) bool { return m.open(slot) })
 	}
 	for _, k := range w.keys {
-		_, listed := v.row(k)
+		r, listed := v.row(k)
 		if !k.expected() || listed && len(w.holders(k)) > 0 {
 			continue
 		}
-		if listed && slices.ContainsFunc(w.members, func(m *machine) bool { return m.unread[k.slot] && !m.open(k.slot) }) {
+		if slices.ContainsFunc(w.members, func(m *machine) bool { return m.unread[k.slot] && slices.Contains(r.Holders, m.name) }) {
 			continue
 		}
 		for node, s := range v.statuses {
@@ -166,7 +166,8 @@ func (w *world) checkLastBackups(*view) error {
 // checkExpiry: an alert names each certificate that expires soon, also while its slot is closed.
 func (w *world) checkExpiry(v *view) error {
 	for _, k := range w.keys {
-		expires := k.usable() && len(w.holders(k)) > 0 && !k.unsure && w.expiring[k.certs]
+		_, listed := v.row(k) // if not, checkExpected requires an alert
+		expires := listed && k.usable() && len(w.holders(k)) > 0 && !k.unsure && w.expiring[k.certs]
 		if expires && !slices.ContainsFunc(slices.Collect(maps.Values(v.statuses)), func(s status) bool {
 			return slices.ContainsFunc(s.alerts(), func(p problem) bool { return p.names(k) && strings.Contains(p.Text, "expire") })
 		}) {

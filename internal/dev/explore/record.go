@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -161,7 +162,7 @@ func (r *record) twin(k *key) *key {
 
 // putSlot sets a slot as Keyferry lists it.
 func (r *record) putSlot(s listedSlot) {
-	r.slots[s.Label] = slotSettings{sync: s.Sync.Mode, follows: s.Sync.Deletions > 0, seals: s.Sync.Seal, isolated: s.Isolated,
+	r.slots[s.Label] = slotSettings{sync: cmp.Or(s.Sync.Mode, "manual"), follows: s.Sync.Deletions > 0, seals: s.Sync.Seal, isolated: s.Isolated,
 		limited: slices.Contains(s.protections(), "purposes without other"), selected: s.Partition.Accounts == "selected"}
 	for _, p := range s.Policies {
 		r.policies[p] = true
