@@ -32,6 +32,8 @@ func (c *BeginAct) intendedAccess(s *State, m Meta) []access.Change {
 		}
 		seat.Adopted = c.Mode == Generated && (seat.Adopted || c.Token != "" && !c.Reclaims)
 		return append(s.joining(slot, seat), s.sharing(slot, seat)...)
+	case c.Act == spareCreate && s.Protocol() >= protocolSpare: // it is approved before anybody sees the code, so it has no name yet
+		return []access.Change{{Grant: access.Grant{Way: access.SpareCode, Slot: c.Slot}}}
 	case !there:
 		return nil
 	case c.Act == escrowCreate:

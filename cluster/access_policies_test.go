@@ -54,6 +54,8 @@ func ways() map[string]way {
 		"a token in a key domain":             {"node1", anna, act("domain.join", ceremony), takesAll},
 		"another key domain":                  {"node1", anna, act("domain.replace", ceremony), takesAll},
 		"a key domain for another code":       {"node1", anna, act("domain.relock", ceremony), takesAll},
+		"a spare code":                        {"node1", anna, act(spareCreate, ceremony), append([]string{recoveryCode, backupCards}, takesAll...)},
+		"a spare code removed":                {"node1", anna, act(spareRemove, ceremony), takesAll},
 		"a security level":                    {"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 1}, []string{seatLevel}},
 		"what a slot is for":                  {"node1", anna, &SetPartition{Slot: "payments", Uses: Uses(), Accounts: AllAccounts}, []string{slotPartition}},
 		"a slot isolated":                     {"node1", anna, &SetIsolation{Slot: "payments", Isolated: true}, []string{slotPartition}},

@@ -47,6 +47,7 @@ var guards = map[access.Way]guard{
 	access.RecoveryCode: {append([]string{slotSetMode}, wrapActs...), true},
 	access.BackupKey:    {wrapActs, true},
 	access.Cards:        {wrapActs, true},
+	access.SpareCode:    {append([]string{recoveryCode, backupCards}, wrapActs...), true}, // it stands in for both
 	access.Escrow:       {wrapActs, false},
 }
 

@@ -155,6 +155,7 @@ func (c *CarrySeat) apply(s *State, m Meta) error {
 	if len(slot.Custody) > maxSplits {
 		return refuse("generations-full", c.Slot, len(slot.Custody)-1)
 	}
+	before := slot
 	if c.hasDomainOf(s, slot) {
 		slot.Domain = c.Domain
 	}
@@ -163,6 +164,7 @@ func (c *CarrySeat) apply(s *State, m Meta) error {
 	if slot.Officers[m.Node].Serial != c.Serial || !opens && c.Officer.Lock == LockID(slot.Domain.Sealed.Lock) {
 		s.keepOfficer(&slot, m.Node, c.Officer)
 	}
+	c.mergeSpare(&slot, before, m.Node)
 	s.putSeat(slot, seat)
 	return nil
 }

@@ -13,7 +13,7 @@ func carriedAll(s *State) {
 	k.Carried = map[string]CarriedKey{"other": {[]byte{4}, testSealed}}
 	slot.Custody = slices.Clone(slot.Custody)
 	slot.Custody[0].SealedAs = 7
-	slot.Domain.Sealed.Carried = &CarriedSeal{[]byte{1}, []byte{2}, true, "code", []byte{3}, map[string]Officer{"node1": {"100", "lock", "ab"}}}
+	slot.Domain.Sealed.Carried = &CarriedSeal{[]byte{1}, []byte{2}, true, "code", []byte{3}, map[string]Officer{"node1": {"100", "lock", "ab", "spare", "cd"}}}
 	s.Custodians, s.Slots = with(s.Custodians, "frida", k), with(s.Slots, "payments", slot)
 }
 
@@ -131,7 +131,7 @@ func TestCarriedDomain(t *testing.T) {
 		return Domain{strings.Repeat(id, domainID), epoch.AddDate(0, 0, day), "account/anna", "node1", testDomain("", replaces).Sealed}
 	}
 	s, both := paidUp(t), []string{"100", "200"}
-	officer := Officer{"100", LockID(nil), strings.Repeat("ab", wrappedForBackups)}
+	officer := Officer{Serial: "100", Lock: LockID(nil), Key: strings.Repeat("ab", wrappedForBackups)}
 	for _, c := range []struct {
 		name string
 		CarrySeat

@@ -58,6 +58,7 @@ type SealedDomain struct {
 	Vouch []byte `json:"vouch,omitempty"` // lets that code confirm the domain; only the first domain of a slot may lack it
 
 	Carried *CarriedSeal `json:"carried,omitempty" since:"6"` // the same key for a recovery code that the cluster has forgotten
+	Spare   SpareSeal    `json:"spare,omitzero" since:"6"`
 }
 
 // A CarriedSeal is a domain key as a returning node had it. People who have relocked it there may have only that recovery code left.
@@ -74,16 +75,19 @@ type CarriedSeal struct {
 // SealedFor returns the slot with the carried seal in place of its own, if that is for the recovery code with a digest.
 func (s Slot) SealedFor(code string) Slot {
 	if c := s.Domain.Sealed.Carried; c != nil && c.Code == code {
-		s.Domain.Sealed, s.Officers = SealedDomain{Lock: c.Lock, Key: c.Key, Cards: c.Cards, Code: c.Code, Vouch: c.Vouch}, c.Officers
+		s.Domain.Sealed, s.Officers = SealedDomain{Lock: c.Lock, Key: c.Key, Cards: c.Cards, Code: c.Code, Vouch: c.Vouch, Spare: s.Domain.Sealed.Spare}, c.Officers
 	}
 	return s
 }
 
-// An Officer is the SO PIN of a token that Keyferry has created for a domain, in a form that only the backup key opens.
+// An Officer is the SO PIN of a token that Keyferry has created for a domain, in a form that only the backup key and the spare code open.
 type Officer struct {
 	Serial string `json:"serial"`
 	Lock   string `json:"lock"` // the SHA-256 of the lock of the backup key
 	Key    string `json:"key"`  // the key from which the PIN is derived, wrapped for that; in hexadecimal, so that this type is comparable
+
+	SpareLock string `json:"spare_lock,omitempty" since:"6"` // like Lock, for the spare code
+	SpareKey  string `json:"spare_key,omitempty" since:"6"`  // like Key, for the spare code
 }
 
 // Wrapped returns the bytes of Key, or nil if that is malformed.
@@ -127,9 +131,12 @@ func (s Slot) OfficerOf(node string, lock []byte) (Officer, bool) {
 }
 
 // InCeremony reports whether a node runs an act that may handle the domain key of a slot.
-func (s *State) InCeremony(label, node string) bool {
+func (s *State) InCeremony(label, node string) bool { return s.inCeremony(label, node, "") }
+
+// inCeremony is InCeremony for the act with a name, or for any if that is empty.
+func (s *State) inCeremony(label, node, name string) bool {
 	for _, act := range s.Acts {
-		if act.Domain && act.Node == node && act.Object == "slot/"+label {
+		if act.Domain && act.Node == node && act.Object == "slot/"+label && (name == "" || act.Act == name) {
 			return true
 		}
 	}
@@ -179,6 +186,11 @@ func (s *State) hasEscrowed(label string) bool {
 const wrappedForBackups = 133 + 40
 
 func (o Officer) validate() error {
+	if o.SpareLock != "" || o.SpareKey != "" {
+		if err := o.ForSpare().validate(); err != nil {
+			return err
+		}
+	}
 	return check(checkLine("token serial", o.Serial, maxSerial), checkHash("ID of the lock", o.Lock),
 		checkRange("size of the wrapped SO PIN", len(o.Wrapped()), wrappedForBackups, wrappedForBackups))
 }
@@ -201,6 +213,9 @@ func (c *SetDomain) describe() (string, string) {
 	if c.Replaces != "" && c.Replaces != c.ID {
 		detail += ", instead of " + CheckValue(c.Replaces)
 	}
+	if spare := c.Sealed.Spare.Code; spare != "" {
+		detail += "; spare code with the check value " + CheckValue(spare)
+	}
 	return "slot/" + c.Slot, detail
 }
 
@@ -213,7 +228,7 @@ func (c *SetDomain) validate() error {
 			return err
 		}
 	}
-	return check(checkLabel(c.Slot), c.By.validate(), checkID("check value of the domain", c.ID, domainID),
+	return check(checkLabel(c.Slot), c.By.validate(), c.Sealed.Spare.validate(), checkID("check value of the domain", c.ID, domainID),
 		checkRange("length of the check value", len(c.ID), domainID, domainID),
 		checkText("domain to replace", c.Replaces, domainID), checkRange("size of the lock", len(c.Sealed.Lock), 1, maxKeyLock),
 		checkRange("size of the wrapped domain key", len(c.Sealed.Key), wrappedForBackups, wrappedForBackups),
@@ -223,6 +238,7 @@ func (c *SetDomain) validate() error {
 func (c *SetDomain) apply(s *State, m Meta) error {
 	slot, err := s.labeled(c.Slot)
 	seat, seated := slot.Seats[m.Node]
+	spare, refused := c.nextSpare(s, m, slot.Domain.Sealed.Spare)
 	switch next := (Domain{c.ID, m.Time, c.By.String(), m.Node, c.Sealed}); {
 	case err != nil:
 		return err
@@ -232,6 +248,8 @@ func (c *SetDomain) apply(s *State, m Meta) error {
 		return refuse("domain-no-ceremony", m.Node, c.Slot)
 	case slot.Domain.ID != c.Replaces || !next.Opens(s.Backup):
 		return refuse("domain-changed", c.Slot)
+	case refused != nil:
+		return refused
 	case c.ID == c.Replaces:
 		slot.Domain.Sealed = c.Sealed
 	default:
@@ -242,6 +260,8 @@ func (c *SetDomain) apply(s *State, m Meta) error {
 			slot.Officers = with(slot.Officers, node, c.Officers[node])
 		}
 	}
+	slot.Domain.Sealed.Spare = spare
+	slot.dropStaleSpares()
 	s.putLabeled(slot)
 	return nil
 }

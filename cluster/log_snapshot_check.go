@@ -92,7 +92,7 @@ func auditObjectOf(c access.Change) string {
 		if c.Was == nil || c.Was.Terms != c.Terms {
 			return "backup/cards"
 		}
-	case access.Node, access.Code, access.Custodians, access.Accounts, access.Use, access.Travel:
+	case access.Node, access.Code, access.Custodians, access.Accounts, access.Use, access.Travel, access.SpareCode:
 		return "slot/" + c.Slot
 	}
 	return ""

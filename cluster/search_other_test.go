@@ -40,6 +40,7 @@ var otherActs = []struct {
 	{MayManageKeys, "crl.sign crl.import"},                      // a list gives nobody a signature of their choice
 	{MayManageSlots, "module.register module.change module.remove module.reload slot.test"},
 	{MayManageSlots, "domain.create domain.join domain.replace domain.relock"}, // the search lets each token's code take its keys anyway
+	{MayManageSlots, "domain.spare domain.remove-spare"},                       // likewise
 	{MayActivate, "slot.activate slot.deactivate slot.prepare node.unseal"},    // the search takes every slot to be open
 	{MayTendCodes, "slot.try-code"},
 	{MayManageCodes, "custody.request node.protect"},

@@ -12,7 +12,7 @@ const slotRules = `
 	brings    key.import
 	works     certificate.issue certificate.request certificate.import sync.build sync.import sync.release package.record keys.restore backup.restore signing.add signing.change signing.resume signing.code
 	accounts  key.rename certificate.change key.try-management key.remove-here key.destroy key.accept key.report-again keys.keep deletions.confirm keys.confirm-loss destruction.withdraw slot.sync slot.create seat.remove slot.change-code receipt.bring backup.open backup.ask-cards backup.read-card module.reload slot.test signing.revoke escrow.put escrow.take
-	accounts  domain.create domain.join domain.replace domain.relock
+	accounts  domain.create domain.join domain.replace domain.relock domain.spare domain.remove-spare
 	works     crl.set crl.sign
 	accounts  certificate.revoke crl.import crl.confirm
 	escrows   escrow.create escrow.master

@@ -171,7 +171,8 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Outbound = outbound.NewManager(n.outbound, m.host, outboundDeps(m))
 	m.Trail.Archive, m.Archive.Copies = m.Archive, m.Backups.AuditCopies
 	m.Restores = restore.New(m.host, restoreDeps(m))
-	m.Domains = domains.New(m.host, domains.Around{Slots: m.Slots, Peers: m.Peers, Restores: m.Restores, Admin: id.adminToken, Keys: m.Keys})
+	m.Domains = domains.New(m.host, domains.Around{Slots: m.Slots, Peers: m.Peers, Restores: m.Restores, Admin: id.adminToken, Keys: m.Keys,
+		MakeLock: m.Backups.MakeLock})
 	m.HSMs = hsms.New(m.host, m.Peers, m.ownHSMs)
 	m.Forward = forward.New(m.host, forwardDeps(m))
 	m.serveClients()

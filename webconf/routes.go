@@ -182,6 +182,7 @@ func slotRoutes() []route {
 		{post, "/slots/:label/isolation", cluster.MayManageCodes, setIsolation, small},
 		{get, "/slots/:label/domain", cluster.MayView, domainPage, none},
 		{post, "/slots/:label/domain", cluster.MayManageSlots, holdCeremony, small},
+		{post, "/slots/:label/domain/spare", cluster.MayManageSlots, newSpareCode, small},
 		{get, "/slots/:label/domain/cards/:id", cluster.MayManageSlots, domainCardsPage, none},
 		{post, "/slots/:label/domain/cards/:id", cluster.MayManageSlots, submitDomainCard, small},
 		{get, "/slots/:label/rotate", cluster.MayTendCodes, slotActionPage("rotate"), none},

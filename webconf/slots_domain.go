@@ -19,20 +19,29 @@ type domainView struct {
 	Step string // of the form; empty if this node has none
 	Path string
 
+	NewSpare string // a spare code to write down
+	BySpare  bool   // the form relocks with the spare code
+
 	Open   *restore.Opened // waits for smart cards
 	Prompt *cardPrompt
 }
 
 // domainSteps has the title, the explanation and the result of each ceremony.
 var domainSteps = map[string]struct{ Title, Text, done string }{
-	domains.Create: {"Create key domain", "The private keys of this slot can then go only to tokens in the domain. Each token needs its SO PIN to join. " +
-		"Keys that exist are protected from now on, and could have been copied before.", "Slot %s has a key domain. Let the other tokens join it."},
+	domains.Create: {"Create key domain", "The private keys of this slot can then go only to tokens in the domain, which join with their SO PINs. " +
+		"Keys that exist are protected from now on, and could have been copied before. " +
+		"Until you add a spare code, a lost recovery code would keep them out of new backups and tokens.",
+		"Slot %s has a key domain. Let the other tokens join it, and then create a spare code."},
 	domains.Join: {"Join key domain", "Root on this node could take all keys of the slot during the ceremony, so make sure that you trust the machine.",
 		"The token is in the key domain of slot %s."},
 	domains.Relock: {"Relock key domain", "The current recovery code or smart cards then open the domain, and new backups have the keys of its current tokens.",
 		"The current recovery code opens the key domain of slot %s."},
 	domains.Replace: {"Replace key domain", "A stolen HSM cannot open what is wrapped for the new domain. The other tokens get no keys until each has joined it.",
 		"Slot %s has a new key domain. Let the other tokens join it."},
+	domains.AddSpare: {"Confirm spare code", "Type the new spare code from the paper. It counts only after this step, and replaces any earlier one.",
+		"The spare code opens the key domain of slot %s. Write its check value on the paper, too."},
+	domains.RemoveSpare: {"Remove spare code", "If the recovery code or a required smart card is then lost, the private keys cannot reach a new backup or token. " +
+		"Destroy the paper, because it still works with earlier copies of the cluster's data.", "The key domain of slot %s no longer has a spare code."},
 }
 
 // newDomainView shows the form for a step, or for the one that is due on this node.
@@ -51,7 +60,15 @@ func newDomainView(s *situation.Situation, d domains.View, step string) domainVi
 func (v domainView) Asks() domains.Needs { return v.Needs[v.Step] }
 
 // Confirms reports whether the form needs a confirmation.
-func (v domainView) Confirms() bool { return v.Step == domains.Create || v.Step == domains.Replace }
+func (v domainView) Confirms() bool {
+	return v.Step == domains.Create || v.Step == domains.Replace || v.Step == domains.RemoveSpare
+}
+
+// Offers reports whether the page offers a step: it is possible, and no other form is shown.
+func (v domainView) Offers(step string) bool {
+	_, possible := v.Needs[step]
+	return possible && (v.Step == "" || v.Step == domains.Join && !domains.ChangesToken(step))
+}
 
 // Title and Text describe the form.
 func (v domainView) Title() string { return domainSteps[v.Step].Title }
@@ -74,7 +91,7 @@ func (v domainView) page(f *form) page {
 }
 
 func domainPage(c *call) error {
-	return showDomain(c, newForm("domain", map[string]string{"step": c.QueryParam("step")}))
+	return showDomain(c, newForm("domain", map[string]string{"step": c.QueryParam("step"), "with": c.QueryParam("with")}))
 }
 
 func showDomain(c *call, f *form) error {
@@ -82,12 +99,32 @@ func showDomain(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	return c.show(newDomainView(c.glance(), d, f.text("step")).page(f))
+	if d.Opens { // also without a token here: a new code is shown only on the node of the login
+		d.Needs[domains.AddSpare] = domains.Needs{Code: true}
+		if d.Spare != nil {
+			d.Needs[domains.RemoveSpare] = domains.Needs{Code: true}
+		}
+	}
+	v := newDomainView(c.glance(), d, f.text("step"))
+	v.BySpare = v.Asks().Spare && f.text("with") == "spare"
+	return c.show(v.page(f))
+}
+
+// newSpareCode shows a new spare code, once. It is typed back on another page, so that it cannot be copied from this one.
+func newSpareCode(c *call) error {
+	label, f := c.Param("label"), c.readForm("domain")
+	code, err := c.m.Domains.NewSpare(c.Request().Context(), c.actor, label)
+	if err != nil {
+		return err
+	}
+	defer clear(code)
+	return c.show(domainView{View: domains.ViewOf(c.m.State(), label), Path: paths.Domain(label), NewSpare: string(code)}.page(f))
 }
 
 func holdCeremony(c *call) error {
-	label, f := c.Param("label"), c.readForm("domain", "recovery", "previous", "officer")
-	q := domains.Request{Step: f.text("step"), Code: f.code("recovery"), Previous: f.code("previous"), Officer: f.code("officer"), Confirm: f.text("confirm") != ""}
+	label, f := c.Param("label"), c.readForm("domain", "recovery", "previous", "spare", "officer")
+	q := domains.Request{Step: f.text("step"), Code: f.code("recovery"), Previous: f.code("previous"), Officer: f.code("officer"),
+		Spare: f.code("spare"), Confirm: f.text("confirm") != ""}
 	v, err := c.m.Domains.Run(c.Request().Context(), c.actor, label, q)
 	switch {
 	case f.markUnconfirmed(err):
@@ -104,6 +141,9 @@ func holdCeremony(c *call) error {
 func ceremonyField(err error) string {
 	if _, is := errors.AsType[domains.WrongPrevious](err); is {
 		return "previous"
+	}
+	if _, is := errors.AsType[domains.WrongSpare](err); is {
+		return "spare"
 	}
 	if _, is := errors.AsType[restore.WrongCode](err); is {
 		return "recovery"

@@ -101,6 +101,9 @@ func (a *app) showCustody(v api.Custody, err error) error {
 			return
 		}
 		row("Custodians", fmt.Sprintf("%d of %s", v.Threshold, strings.Join(v.Holders, ", ")))
+		if v.Threshold == len(v.Holders) {
+			row("", "If one of them loses their passphrase or only card, the slot cannot be activated again, and its keys must come from a backup.")
+		}
 		if v.Cards {
 			row("Smart cards", "required")
 			row("Nodes that activate without them", cmp.Or(strings.Join(v.WithoutCards, ", "), "none"))
@@ -126,6 +129,8 @@ activate the slot, and fewer can do nothing. The slot gets a new authentication 
 Each token takes it as soon as enough custodians have taken part, with "keyferry
 slots contribute" or under "Activation" in WebConf. For a slot in manual mode, first enter the
 current code on each node: "keyferry slots prepare SLOT".
+
+Name more holders than --threshold: if all are needed, one lost passphrase or card closes the slot for good.
 
 --cards requires a smart card of each custodian; then one custodian can be enough.
 --replace keeps the code: the current custodians have to agree that these people replace them.

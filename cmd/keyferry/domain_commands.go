@@ -15,6 +15,7 @@ func (a *app) domainsCommand() *cobra.Command {
 		Short: "Keep the keys of a slot in its HSMs, even from those who have its authentication code",
 		Long: `In a slot with a key domain, keys are still copied and backed up. Its authentication code can use the
 private keys, but cannot take them out of the HSMs. The recovery code or the smart cards open the domain.
+If they are lost, only a spare code does: create one with "keyferry domains spare SLOT".
 
 Create a new slot with "keyferry slots create SLOT --domain --node all", or on each node within 15 minutes.
 The other commands hold a ceremony on this node, whose slot must be active. They ask for the recovery
@@ -34,20 +35,22 @@ with the HSM's tool, and run "keyferry domains join SLOT", which verifies it.`,
 		a.ceremonyCommand(domains.Join, "Let this node's token join the key domain of its slot"),
 		a.ceremonyCommand(domains.Relock, "Let a new recovery code or new smart cards open a key domain"),
 		a.ceremonyCommand(domains.Replace, "Give a slot a new key domain, as after the theft of an HSM"),
+		a.spareCommand(),
+		a.ceremonyCommand(domains.RemoveSpare, "Remove the spare code of a key domain"),
 	)
 	return c
 }
 
 func (a *app) ceremonyCommand(step, short string) *cobra.Command {
 	var cards cardFlags
-	var reader bool
+	var reader, spare bool
 	q := api.CeremonyRequest{Request: domains.Request{Step: step}}
 	c := &cobra.Command{
 		Use: step + " SLOT", Short: short, Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			ctx, client := c.Context(), a.client()
 			q.SlotRef = slotRef(args)
-			if err := a.askForCeremony(ctx, &q); err != nil {
+			if err := a.askForCeremony(ctx, &q, spare); err != nil {
 				return err
 			}
 			v, err := sendConfirmed(a, map[string]*bool{"confirm": &q.Confirm}, "--yes", func() (domains.View, error) {
@@ -61,10 +64,13 @@ func (a *app) ceremonyCommand(step, short string) *cobra.Command {
 			return a.showDomain(v, err)
 		},
 	}
-	if step == domains.Create || step == domains.Replace {
+	if step == domains.Create || step == domains.Replace || step == domains.RemoveSpare {
 		c.Flags().BoolVar(&q.Confirm, "yes", false, "do not ask for confirmation")
 	}
-	if step != domains.Relock {
+	if step == domains.Relock {
+		c.Flags().BoolVar(&spare, "spare", false, "ask for the spare code instead of the previous recovery code and smart cards")
+	}
+	if domains.ChangesToken(step) {
 		c.Flags().BoolVar(&q.Mark, "mark", false, "ask for no SO PIN: you mark the key as trusted with the HSM's tool, and then run \"keyferry domains join\"")
 	}
 	c.Flags().BoolVar(&reader, "reader", false, "read the smart cards that open the domain in readers of this machine")
@@ -73,7 +79,7 @@ func (a *app) ceremonyCommand(step, short string) *cobra.Command {
 }
 
 // askForCeremony asks for the secrets that the node needs.
-func (a *app) askForCeremony(ctx context.Context, q *api.CeremonyRequest) error {
+func (a *app) askForCeremony(ctx context.Context, q *api.CeremonyRequest, spare bool) error {
 	v, err := api.GetDomain.Call(ctx, a.client(), q.SlotRef)
 	if err != nil {
 		return err
@@ -82,11 +88,22 @@ func (a *app) askForCeremony(ctx context.Context, q *api.CeremonyRequest) error 
 	if possible && q.Mark {
 		needs = needs.Marking(q.Step)
 	}
+	if q.Step == domains.AddSpare || q.Step == domains.RemoveSpare && v.Spare != nil {
+		needs.Code = true // also on a node without a token
+	}
+	if q.Step == domains.AddSpare {
+		if q.Spare, err = a.typeBackSpare(ctx, q.SlotRef); err != nil {
+			return err
+		}
+	}
 	for _, secret := range []struct {
 		needed bool
 		prompt string
 		to     *[]byte
-	}{{needs.Code, "Recovery code", &q.Code}, {needs.Previous, "Previous recovery code", &q.Previous}, {needs.Officer, "SO PIN of the token", &q.Officer}} {
+	}{
+		{needs.Code, "Recovery code", &q.Code}, {needs.Previous && !spare, "Previous recovery code", &q.Previous},
+		{spare, "Spare code", &q.Spare}, {needs.Officer, "SO PIN of the token", &q.Officer},
+	} {
 		if !secret.needed {
 			continue
 		}
@@ -107,8 +124,18 @@ func (a *app) showDomain(v domains.View, err error) error {
 		}
 		row("Key domain", v.Check)
 		row("Created", fmt.Sprintf("%s on %s by %s", v.Domain.Created.UTC().Format("2006-01-02 15:04 UTC"), v.Domain.Node, v.Domain.By))
-		if !v.Opens {
+		if !v.Opens && v.Spare != nil {
+			row("Opens", `not with the current recovery code or smart cards: run "keyferry domains relock", with --spare if the previous ones are lost`)
+		} else if !v.Opens {
 			row("Opens", `only with the previous recovery code or smart cards: run "keyferry domains relock"`)
+		}
+		if v.Spare == nil {
+			row("Spare code", `none: create one with "keyferry domains spare"`)
+		} else {
+			row("Spare code", "check value "+v.Spare.Check+", created "+v.Spare.Created.UTC().Format("2006-01-02 15:04 UTC"))
+		}
+		if v.Risk != "" {
+			row("", v.Risk)
 		}
 		for _, t := range v.Tokens {
 			row(t.Node, t.Words())

@@ -74,6 +74,11 @@ func InDomain(s *cluster.State, label, node string, now time.Time) string {
 	case slot.OutsideDomain(node):
 		return "The token gets no keys until it has joined the key domain, with the recovery code (\"keyferry domains join\")."
 	default:
-		return strings.TrimSpace("The token is in the key domain with the check value " + slot.Domain.Check() + ". " + s.DomainOfferWords(label, now))
+		words := strings.TrimSpace("The token is in the key domain with the check value " + slot.Domain.Check() + ". " + s.DomainOfferWords(label, now))
+		if !slot.Domain.HasSpare() && slot.Domain.Node == node {
+			words += ` Once all nodes have joined, create a spare code ("keyferry domains spare"): ` +
+				"without one, a lost recovery code keeps its keys out of new backups and tokens."
+		}
+		return words
 	}
 }

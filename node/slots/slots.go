@@ -437,7 +437,9 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 	}
 	s.h.State().Spare(put)
 	if s.h.State().Spare(&put.Seat); len(rec.Officer.Key) > 0 {
-		put.Officer = cluster.Officer{Serial: rec.Serial, Lock: rec.Officer.Lock, Key: rec.Officer.Key}
+		put.Officer = rec.Officer
+		put.Officer.Serial = rec.Serial
+		s.h.State().Spare(&put.Officer)
 	}
 	_, err := s.h.Cluster.Apply(ctx, put, rec.By)
 	if errors.Is(err, cluster.Denied) {

@@ -217,7 +217,7 @@ func headingOf(g access.Grant, label string) (heading, bool) {
 		return limits, g.Slot == label && !g.Removed
 	case g.Way == access.Escrow || g.ViaEscrow:
 		return inEscrow, true
-	case g.Way == access.RecoveryCode || g.Way == access.BackupKey || g.Way == access.Cards:
+	case g.Way == access.RecoveryCode || g.Way == access.BackupKey || g.Way == access.Cards || g.Way == access.SpareCode:
 		return backups, true
 	case g.Lost:
 		return lost, true

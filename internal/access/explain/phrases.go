@@ -121,6 +121,13 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 		return phrase{who: fmt.Sprintf("Any %d of the smart cards of %%s", g.Together), noun: "holder",
 			how: restore + " on any HSM, together with the recovery code. " +
 				"Backups from before these cards were chosen still open as they did then, possibly with the recovery code alone."}, g.Members
+	case access.SpareCode:
+		how := "With a copy of the cluster's data, can open the key domain and its SO PINs, without the recovery code or smart cards. " +
+			"Can then take extractable keys from a token of the slot."
+		if g.Name == "" {
+			return phrase{who: "Anyone with the new spare code", how: how}, nil
+		}
+		return phrase{who: "Anyone with the spare code (check value %s)", how: how}, name
 	case access.Escrow:
 		return describeEscrow(g)
 	}

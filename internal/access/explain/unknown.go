@@ -28,6 +28,9 @@ func (m Snapshot) unknown(grants []access.Grant) []string {
 	if has(grants, access.RecoveryCode) {
 		list = append(list, "Who has seen the recovery code. Earlier recovery codes and smart cards still open the backups of their time.")
 	}
+	if has(grants, access.SpareCode) {
+		list = append(list, "Who has seen the spare code. Earlier spare codes still work with the cluster's data of their time.")
+	}
 	if r := m.State.Backup.After; r != nil {
 		list = append(list, "Who has the tokens from before the restore on "+r.Time.UTC().Format(time.DateOnly)+
 			". They may still have their keys, even where new tokens have replaced them.")

@@ -52,6 +52,9 @@ func guardDigests(s *cluster.State) (access, all string) {
 		if slot.Domain.ID != "" {
 			d.line("domain %s %x", slot.Domain.ID, slot.Domain.Sealed.Key)
 		}
+		if slot.Domain.HasSpare() {
+			d.line("spare %s", slot.Domain.Sealed.Spare.Code)
+		}
 		if slot.Isolated {
 			d.line("isolated")
 		}

@@ -84,8 +84,8 @@ func (w *world) createRecoveryCode(m *machine, flags ...string) error {
 	return err
 }
 
-// typeBack runs a command that prints a code and asks for it. It returns the code, also if the command fails.
-func (w *world) typeBack(m *machine, args []string) (string, error) {
+// typeBack runs a command that prints a code and asks for it, and then for more. It returns the code, also if the command fails.
+func (w *world) typeBack(m *machine, args []string, more ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), commandLimit)
 	defer cancel()
 	w.note("%s$ keyferry %s", m.name, strings.Join(args, " "))
@@ -99,6 +99,9 @@ func (w *world) typeBack(m *machine, args []string) (string, error) {
 	}
 	code, _ := bufio.NewReader(out).ReadString('\n') // Wait reports a failure
 	io.WriteString(in, code)
+	for _, line := range more {
+		io.WriteString(in, line+"\n")
+	}
 	io.Copy(io.Discard, out)
 	if err = cmd.Wait(); err != nil {
 		err = failure(m, args, err, messages.String())

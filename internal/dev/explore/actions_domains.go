@@ -13,6 +13,9 @@ var domainActions = []action{
 	{name: withDomain, when: func(w *world, _ target) bool { return w.domain }, run: func(*world, target) error { return nil }},
 	{name: "replace-domain", weight: 3, takes: aNode, ops: "HoldCeremony", when: wholeDomain, run: (*world).replaceDomain},
 	{name: "delete-domain-key", weight: 3, takes: aNode, when: wholeDomain, run: (*world).deleteDomainKey},
+	{name: "spare-code", weight: 4, takes: aNode, ops: "CreateSpareCode HoldCeremony", when: maySpare, run: (*world).createSpare},
+	{name: "remove-spare-code", weight: 1, takes: aNode, ops: "HoldCeremony", run: (*world).removeSpare,
+		when: func(w *world, t target) bool { return maySpare(w, t) && len(w.spares) > 0 }},
 }
 
 func (w *world) inDomain(slot string) bool { return w.domain && slot == slotNames[1] }
@@ -45,7 +48,37 @@ func (w *world) ceremony(m *machine, step, input string, flags ...string) error 
 	return err
 }
 
-// relockDomain follows a new recovery code.
+func maySpare(w *world, t target) bool { return w.program.spares && w.card == "" && wholeDomain(w, t) }
+
+// spareCheck returns the check value of the spare code that a node promises to accept, or "".
+func spareCheck(m *machine) (string, error) {
+	var d struct{ Spare struct{ Check string } }
+	err := m.get("/slots/"+slotNames[1]+"/domain", &d)
+	return d.Spare.Check, err
+}
+
+func (w *world) createSpare(t target) error {
+	code, err := w.withApprovals(t.m, "domain.spare", func() (string, error) {
+		return w.typeBack(t.m, []string{"domains", "spare", slotNames[1]}, w.code)
+	})
+	if err != nil {
+		return err
+	}
+	if w.spares == nil {
+		w.spares = map[string]string{}
+	}
+	check, err := spareCheck(t.m)
+	w.spares[check], w.snapshot = code, nil
+	return err
+}
+
+func (w *world) removeSpare(t target) error {
+	w.snapshot = nil
+	_, err := w.change(t.m, "domain.remove-spare", w.code, "domains", "remove-spare", slotNames[1], "--yes")
+	return err
+}
+
+// relockDomain follows a new recovery code. If there is a spare code, it acts as if the previous one were lost.
 func (w *world) relockDomain(m *machine, previous string) error {
 	if !w.domain {
 		return nil
@@ -53,6 +86,11 @@ func (w *world) relockDomain(m *machine, previous string) error {
 	w.snapshot = nil // the record does not say which code opens the domain
 	if err := w.awaitAlert(m, "domain_locked"); err != nil {
 		return err
+	}
+	if check, err := spareCheck(m); err != nil {
+		return err
+	} else if check != "" {
+		return w.ceremony(m, "relock", w.code+"\n"+w.spares[check], "--spare")
 	}
 	input := w.code
 	if previous != w.code {

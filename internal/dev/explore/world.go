@@ -34,6 +34,7 @@ type program struct {
 	repairs  bool // it has remedies for the faults of machines
 	domains  bool // it has key domains
 	carries  bool // it names losses, and keeps what opens a token when a node comes back
+	spares   bool // its key domains have spare codes
 }
 
 func loadProgram(path string) (program, error) {
@@ -44,7 +45,7 @@ func loadProgram(path string) (program, error) {
 	}
 	knows := func(args ...string) bool { return exec.Command(path, append(args, "--help")...).Run() == nil }
 	return program{path, string(help), strings.Contains(string(slots), "\n  isolation "), knows("repair", "--dry-run"), knows("slots", "create", "--domain"),
-		strings.Contains(string(slots), "\n  restore-code ")}, nil
+		strings.Contains(string(slots), "\n  restore-code "), knows("domains", "relock", "--spare")}, nil
 }
 
 // has reports whether "keyferry keys" has a command. Earlier releases lack some.
@@ -74,8 +75,9 @@ type world struct {
 	members  []*machine
 	owner    *machine // has the owner key
 	snapshot *snapshot
-	codes    []string // all recovery codes, the newest first
-	cards    []string // all cards for backups, the newest first
+	codes    []string          // all recovery codes, the newest first
+	spares   map[string]string // all spare codes, by check value
+	cards    []string          // all cards for backups, the newest first
 
 	left    map[string]*machine // those that were removed or left behind, and can come back
 	emptied map[string]bool     // the slots that have been without tokens

@@ -3,7 +3,11 @@
 package domainkey
 
 import (
+	"cmp"
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -49,6 +53,19 @@ func Pass(ctx context.Context, by rewrap.Opener, at rewrap.Address, wrapped, tra
 	}
 	defer key.Close()
 	return Wrap(ctx, key, at.Via(transport))
+}
+
+// Open opens the key of a domain that is wrapped for a backup key, and verifies its check value. Close the result.
+func Open(ctx context.Context, by rewrap.Opener, domain string, public, wrapped []byte) (*hsm.Export, error) {
+	key, err := by.HandOn(ctx, Envelope(For(domain, public), wrapped))
+	if err != nil {
+		return nil, err
+	}
+	if id, err := key.Domain(ctx); err != nil || id != domain {
+		key.Close()
+		return nil, cmp.Or(err, errors.New("the key has another check value than the domain"))
+	}
+	return key, nil
 }
 
 // OpenIn opens a domain key as the package key of an export in a token. It passes only through a key that ends with this call, so
@@ -107,4 +124,38 @@ func (v Voucher) Check(domain string, lock, wrapped, vouch []byte) error {
 		return ErrNotVouched
 	}
 	return nil
+}
+
+// Link encrypts the voucher of the spare code with a digest. So v confirms that code, and can confirm a new domain in its name.
+func (v Voucher) Link(spare Voucher, digest string) ([]byte, error) {
+	aead, err := v.linkCipher()
+	if err != nil {
+		return nil, err
+	}
+	return aead.Seal(nil, nil, spare, []byte(digest)), nil
+}
+
+// Linked opens a result of Link.
+func (v Voucher) Linked(link []byte, digest string) (Voucher, error) {
+	aead, err := v.linkCipher()
+	if err != nil {
+		return nil, err
+	}
+	return aead.Open(nil, nil, link, []byte(digest))
+}
+
+func (v Voucher) linkCipher() (cipher.AEAD, error) {
+	if len(v) == 0 { // anyone could derive that key
+		return nil, ErrNotVouched
+	}
+	key, err := hkdf.Key(sha256.New, v, nil, "keyferry domain/1 spare", 32)
+	if err != nil {
+		return nil, err
+	}
+	defer clear(key)
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithRandomNonce(block)
 }

@@ -26,6 +26,20 @@ type ceremony struct {
 	mark    bool           // there is none: a person marks the key afterwards
 	opening *hsm.Opening   // the backup key; nil where none was opened
 	voucher domainkey.Voucher
+
+	spare        []byte            // the spare code as it was entered, if it was
+	spareVoucher domainkey.Voucher // nil unless the spare code is known to be genuine
+}
+
+func (c ceremony) clear() { clear(c.officer); clear(c.spare) }
+
+// opened returns the seal that a relocking opens, and the form of an SO PIN that belongs to it.
+func (c ceremony) opened() (cluster.SealedDomain, func(cluster.Officer) cluster.Officer) {
+	sealed := c.slot.Domain.Sealed
+	if len(c.spare) > 0 {
+		return cluster.SealedDomain{Lock: sealed.Spare.Lock, Key: sealed.Spare.Key}, cluster.Officer.ForSpare
+	}
+	return sealed, func(o cluster.Officer) cluster.Officer { return o }
 }
 
 // currentLock returns the lock of the backup key, for which a new domain is wrapped.
@@ -86,6 +100,12 @@ func (c ceremony) create(ctx context.Context) error {
 	}
 	if c.voucher != nil {
 		set.Sealed.Vouch = c.voucher.Vouch(set.ID, set.Sealed.Lock, set.Sealed.Key)
+	}
+	old := c.slot.Domain
+	if set.Sealed.Spare.Set = old.Sealed.Spare.Set; c.spareVoucher != nil && c.checkNext(token.Serial, old) == nil {
+		if set.Sealed.Spare, err = c.sealSpare(ctx, old.Sealed.Spare, set.ID, key); err != nil {
+			return err
+		}
 	}
 	own := domainkey.For(set.ID, session.Public)
 	wrapped, err := domainkey.Wrap(ctx, key, own)
@@ -182,35 +202,49 @@ func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) e
 	return nil
 }
 
-// relock wraps the domain key and the SO PINs, which the open backup key has, for the current one.
+// relock wraps the domain key and the SO PINs, which the previous backup key or the spare code opens, for the current backup key.
 func (c ceremony) relock(ctx context.Context) error {
 	d := c.slot.Domain
 	to, err := currentLock(c.backup)
 	if err != nil {
 		return err
 	}
-	from, err := backups.ReadLock(d.Sealed.Lock)
+	sealed, formOf := c.opened()
+	from, err := backups.ReadLock(sealed.Lock)
 	if err != nil {
 		return err
 	}
 	set := &cluster.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Officers: map[string]cluster.Officer{},
 		Sealed: sealedFor(c.backup)}
-	if set.Sealed.Key, err = domainkey.Pass(ctx, c.opening, domainkey.For(d.ID, from.Public), d.Sealed.Key, to.Public); err != nil {
+	if set.Sealed.Key, err = domainkey.Pass(ctx, c.opening, domainkey.For(d.ID, from.Public), sealed.Key, to.Public); err != nil {
 		return fmt.Errorf("wrapping the domain key of slot %q for the current backup key: %w", c.slot.Label, err)
 	}
 	set.Sealed.Vouch = c.voucher.Vouch(d.ID, set.Sealed.Lock, set.Sealed.Key)
+	if set.Sealed.Spare = d.Sealed.Spare; c.spareVoucher != nil {
+		if set.Sealed.Spare.Link, err = c.voucher.Link(c.spareVoucher, d.Sealed.Spare.Code); err != nil {
+			return err
+		}
+	}
 	for node, o := range c.slot.Officers {
-		if o.Lock != cluster.LockID(d.Sealed.Lock) {
+		if formOf(o).Lock != cluster.LockID(sealed.Lock) {
 			continue
 		}
-		wrapped, err := domainkey.Pass(ctx, c.opening, domainkey.OfficerFor(node, from.Public), o.Wrapped(), to.Public)
-		if err != nil {
-			return fmt.Errorf("the SO PIN of the token on %s: %w", node, err)
+		if o.Key, err = c.passOfficer(ctx, node, formOf(o), from, to); err != nil {
+			return err
 		}
-		o.Lock, o.Key = cluster.LockID(set.Sealed.Lock), hex.EncodeToString(wrapped)
+		o.Lock = cluster.LockID(set.Sealed.Lock)
 		set.Officers[node] = o
 	}
 	return c.h.Apply(ctx, set, c.h.Self())
+}
+
+// passOfficer returns the key of an SO PIN, which the open lock has, for another lock.
+func (c ceremony) passOfficer(ctx context.Context, node string, o cluster.Officer, from, to hsm.Lock) (string, error) {
+	wrapped, err := domainkey.Pass(ctx, c.opening, domainkey.OfficerFor(node, from.Public), o.Wrapped(), to.Public)
+	if err != nil {
+		return "", fmt.Errorf("the SO PIN of the token on %s: %w", node, err)
+	}
+	return hex.EncodeToString(wrapped), nil
 }
 
 // NewOfficer creates the SO PIN for a new token of a slot, with the form of it that the backup key opens. limit is the most
@@ -239,12 +273,19 @@ func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code
 	if err != nil {
 		return nil, o, err
 	}
+	o = cluster.Officer{Lock: cluster.LockID(text), Key: hex.EncodeToString(wrapped)}
+	if err := d.spareOfficer(ctx, label, s.Labeled(label).Domain, key, &o); err != nil {
+		return nil, o, fmt.Errorf("wrapping the SO PIN for the spare code of slot %q: %w", label, err)
+	}
 	code, err = domainkey.OfficerCode(ctx, key, limit)
-	return code, cluster.Officer{Lock: cluster.LockID(text), Key: hex.EncodeToString(wrapped)}, err
+	return code, o, err
 }
 
 // keptOfficer opens the SO PIN that Keyferry has created for this node's token.
 func (c ceremony) keptOfficer(ctx context.Context, lock hsm.Lock) ([]byte, error) {
+	if err := c.confirmOfficer(); err != nil {
+		return nil, err
+	}
 	me := c.h.Name()
 	key, err := c.opening.HandOn(ctx, domainkey.Envelope(domainkey.OfficerFor(me, lock.Public), c.slot.Officers[me].Wrapped()))
 	if err != nil {
@@ -260,6 +301,11 @@ func (d *Domains) Enter(ctx context.Context, actor cluster.Actor, label string, 
 	d.running.Lock()
 	defer d.running.Unlock()
 	c := ceremony{Domains: d, actor: actor, slot: d.h.State().Slots[label], backup: d.h.State().Backup, officer: officer}
+	if err := c.confirmOfficer(); acts.IsRefusal(err) { // that takes the recovery code
+		return nil
+	} else if err != nil {
+		return err
+	}
 	if c.slot.Domain.ID == "" {
 		err := c.create(ctx)
 		if c.slot = d.h.State().Slots[label]; err == nil || c.slot.Domain.ID == "" || c.slot.Domain.Node == d.h.Name() {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -27,6 +28,7 @@ type Domains struct {
 	offers map[string]*offer  // by slot
 	seen   map[string]listing // by slot
 	missed map[string]bool    // by ID: domains that this node has asked for
+	shown  map[shownTo]string // digests of spare codes that were not typed back yet
 }
 
 // Around holds the dependencies of Domains on the rest of the node.
@@ -36,6 +38,7 @@ type Around struct {
 	Restores *restore.Restores // opens backup keys
 	Admin    func() (*hsm.Token, error)
 	Keys     *inventory.Keys
+	MakeLock func(context.Context, *backup.Code) ([]byte, error)
 }
 
 // Slots are the slots of this node.
@@ -53,7 +56,7 @@ type Peers interface {
 
 // New returns the domains of a node. Keys are protected once Watch runs.
 func New(h *acts.Host, around Around) *Domains {
-	return &Domains{h: h, around: around, offers: map[string]*offer{}, seen: map[string]listing{}, missed: map[string]bool{}}
+	return &Domains{h: h, around: around, offers: map[string]*offer{}, seen: map[string]listing{}, missed: map[string]bool{}, shown: map[shownTo]string{}}
 }
 
 // A View describes the domain of a slot.
@@ -62,6 +65,8 @@ type View struct {
 	Check  string `json:"check,omitempty"` // the check value of the domain key; missing if the slot has no domain
 	Opens  bool   `json:"opens"`           // the current recovery code or smart cards open it
 	Tokens []Seat `json:"tokens"`
+	Spare  *Spare `json:"spare,omitempty"` // missing if the domain has no spare code
+	Risk   string `json:"risk,omitempty"`  // what one lost paper or card would cost, in words
 
 	Domain cluster.Domain   `json:"domain,omitzero"`
 	Needs  map[string]Needs `json:"needs,omitempty"` // by the steps that are possible on this node
@@ -114,6 +119,7 @@ func ViewOf(s *cluster.State, label string) View {
 	slot := s.Labeled(label)
 	v := View{Slot: label, Check: cluster.CheckValue(slot.Domain.ID), Domain: slot.Domain, Opens: slot.Domain.ID != "" && slot.Domain.Opens(s.Backup), Tokens: []Seat{}}
 	v.Domain.Sealed = cluster.SealedDomain{}
+	v.Spare, v.Risk = spareOf(s, slot)
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		seat := slot.Seats[node]
 		one := Seat{Node: node, Joined: slot.Domain.ID != "" && !slot.OutsideDomain(node), Check: cluster.CheckValue(seat.Domain), Software: seat.Software}
@@ -145,9 +151,14 @@ func (d *Domains) View(s *cluster.State, label string) (View, error) {
 	v, me, domain := ViewOf(s, label), d.h.Name(), slot.Domain
 	v.Needs, v.Offer = map[string]Needs{}, s.DomainOfferWords(label, d.h.Now())
 	if domain.ID != "" && !v.Opens {
-		v.Needs[Relock] = Needs{Code: true, Previous: domain.Sealed.Code != s.Backup.Code.Digest()}
+		v.Needs[Relock] = Needs{Code: true, Previous: domain.Sealed.Code != s.Backup.Code.Digest(), Spare: domain.HasSpare()}
 	}
 	_, seated := slot.Seats[me]
+	if seated && v.Opens {
+		if v.Needs[AddSpare] = (Needs{Code: true}); domain.HasSpare() {
+			v.Needs[RemoveSpare] = Needs{Code: true}
+		}
+	}
 	_, kept := slot.OfficerOf(me, s.Backup.KeyLock())
 	_, earlier := slot.OfficerOf(me, domain.Sealed.Lock)
 	switch {

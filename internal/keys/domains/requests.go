@@ -21,17 +21,20 @@ const (
 	Join    = "join"    // give this node's token the key of the domain
 	Replace = "replace" // give the slot a new domain, which the other tokens must join
 	Relock  = "relock"  // let the current recovery code or smart cards open the domain
+
+	AddSpare    = "spare" // let the code from NewSpare open the domain, instead of any earlier spare code
+	RemoveSpare = "remove-spare"
 )
 
 // A Request asks for a ceremony on this node.
 type Request struct {
-	Step string `json:"step"` // "create", "join", "replace" or "relock"
+	Step string `json:"step"` // "create", "join", "replace", "relock", "spare" or "remove-spare"
 
 	Officer  []byte `json:"officer_code,omitempty"`  // the SO PIN, unless Keyferry has created the token for a domain
 	Code     []byte `json:"recovery_code,omitempty"` // the current recovery code
 	Previous []byte `json:"previous_code,omitempty"` // for "relock": the recovery code before it was replaced
-	Spare    []byte `json:"spare_code,omitempty"`    // for "relock": the spare code, instead of the previous recovery code and smart cards
-	Confirm  bool   `json:"confirm,omitempty"`       // confirms "create" or "replace"
+	Spare    []byte `json:"spare_code,omitempty"`    // for "spare": the new spare code; for "relock": instead of the previous code and cards
+	Confirm  bool   `json:"confirm,omitempty"`       // confirms "create", "replace" or "remove-spare"
 
 	// Mark stores the domain key without the SO PIN. The token stays outside the domain until its security officer has marked that
 	// key as trusted with the HSM's tool, and a further "join" has verified that. "create" then needs the recovery code.
@@ -43,31 +46,15 @@ type Request struct {
 func (d *Domains) Run(ctx context.Context, actor cluster.Actor, label string, q Request) (View, error) {
 	defer func() { clear(q.Officer); clear(q.Code); clear(q.Previous); clear(q.Spare) }()
 	s := d.h.State()
-	if err := cluster.Authorize(s, actor, d.h.Name(), cluster.MayManageSlots, label); err != nil {
-		return View{}, err
-	}
-	token, err := d.around.Slots.Token(label)
-	if err != nil && (q.Step != Relock || s.Labeled(label).Label == "") { // relocking changes no token
-		return View{}, err
-	}
-	c := ceremony{Domains: d, actor: actor, slot: s.Labeled(label), backup: s.Backup, officer: bytes.Clone(q.Officer), mark: q.Mark}
+	c := ceremony{Domains: d, actor: actor, slot: s.Labeled(label), backup: s.Backup, officer: bytes.Clone(q.Officer), spare: bytes.Clone(q.Spare), mark: q.Mark}
 	var waits *restore.Opened
 	defer func() {
-		if waits == nil { // otherwise the last card needs it
-			clear(c.officer)
+		if waits == nil { // otherwise the last card needs them
+			c.clear()
 		}
 	}()
-	step, err := c.choose(ctx, s, token, q)
+	step, begin, err := c.authorize(ctx, s, label, q)
 	if err != nil {
-		return View{}, err
-	}
-	act := actOf(q.Step)
-	act.Actor, act.Permission, act.Object, act.Detail = actor, cluster.MayManageSlots, "slot/"+label, c.detail(q.Step, token)
-	begin := act.Begin("")
-	if begin.Domain = true; s.Follows(begin) != nil { // a record without the field would pass for another act
-		return View{}, s.Follows(begin)
-	}
-	if err := d.h.Acts.AskFor(ctx, actor, begin); err != nil { // before anyone fetches a card
 		return View{}, err
 	}
 	if waits, err = c.run(ctx, s, q, begin, step); err != nil {
@@ -78,6 +65,31 @@ func (d *Domains) Run(ctx context.Context, actor cluster.Actor, label string, q 
 	return v, err
 }
 
+// authorize returns the step of a request and its act, if the cluster would allow that. It is asked before anyone fetches a card.
+func (c ceremony) authorize(ctx context.Context, s *cluster.State, label string, q Request) (step, *cluster.BeginAct, error) {
+	if err := cluster.Authorize(s, c.actor, c.h.Name(), cluster.MayManageSlots, label); err != nil {
+		return step{}, nil, err
+	}
+	token, err := c.around.Slots.Token(label)
+	if err != nil && (ChangesToken(q.Step) || c.slot.Label == "") {
+		return step{}, nil, err
+	}
+	chosen, err := c.choose(ctx, s, token, q)
+	if err != nil {
+		return step{}, nil, err
+	}
+	act := actOf(q.Step)
+	act.Actor, act.Permission, act.Object, act.Detail = c.actor, cluster.MayManageSlots, "slot/"+label, c.detail(q.Step, token)
+	begin := act.Begin("")
+	if begin.Domain = true; s.Follows(begin) != nil { // a record without the field would pass for another act
+		return step{}, nil, s.Follows(begin)
+	}
+	return chosen, begin, c.h.Acts.AskFor(ctx, c.actor, begin)
+}
+
+// ChangesToken reports whether a step stores a domain key on this node's token.
+func ChangesToken(step string) bool { return step == Create || step == Join || step == Replace }
+
 // actOf names the act of a step.
 func actOf(step string) acts.Act {
 	switch step {
@@ -87,6 +99,10 @@ func actOf(step string) acts.Act {
 		return acts.Act{Name: "domain.join"}
 	case Replace:
 		return acts.Act{Name: "domain.replace"}
+	case AddSpare:
+		return acts.Act{Name: "domain.spare"}
+	case RemoveSpare:
+		return acts.Act{Name: "domain.remove-spare"}
 	}
 	return acts.Act{Name: "domain.relock"}
 }
@@ -96,10 +112,18 @@ func (c ceremony) detail(step string, token *hsm.Token) string {
 	if c.mark {
 		risk = ", to be marked with the HSM's tool" + risk
 	}
+	switch spare := cluster.CheckValue(c.slot.Domain.Sealed.Spare.Code); {
+	case step == AddSpare:
+		risk = "; a new spare code opens it without the recovery code or smart cards" + risk
+	case step == Relock && len(c.spare) > 0:
+		risk = ", opened with the spare code " + spare + risk
+	case spare != "" && (step == Replace || step == RemoveSpare):
+		risk = ", spare code " + spare + risk
+	}
 	switch step {
 	case Create:
 		return "token " + token.Serial + risk
-	case Relock:
+	case Relock, AddSpare, RemoveSpare:
 		return "domain " + c.slot.Domain.Check() + risk
 	}
 	return "token " + token.Serial + ", domain " + c.slot.Domain.Check() + risk
@@ -117,10 +141,10 @@ func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token
 	label, d := c.slot.Label, c.slot.Domain
 	var ask acts.Unconfirmed
 	switch {
-	case !slices.Contains([]string{Create, Join, Replace, Relock}, q.Step):
-		return step{}, acts.Refuse("the step is %q, %q, %q or %q, not %q", Create, Join, Replace, Relock, acts.Clipped(q.Step))
-	case q.Mark && q.Step == Relock:
-		return step{}, acts.Refuse("relocking changes no token, so there is no key to mark")
+	case !slices.Contains([]string{Create, Join, Replace, Relock, AddSpare, RemoveSpare}, q.Step):
+		return step{}, acts.Refuse("the step is %q, %q, %q, %q, %q or %q, not %q", Create, Join, Replace, Relock, AddSpare, RemoveSpare, acts.Clipped(q.Step))
+	case q.Mark && !ChangesToken(q.Step):
+		return step{}, acts.Refuse("this step changes no token, so there is no key to mark")
 	case q.Mark && len(q.Officer) > 0:
 		return step{}, acts.Refuse("either give the SO PIN, or mark the key with the HSM's tool")
 	case q.Step == Create && d.ID != "":
@@ -135,9 +159,21 @@ func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token
 		return step{do: ceremony.create, officer: true, vouches: q.Mark}, ask.Refusal()
 	case d.ID == "":
 		return step{}, acts.Refuse("slot %q has no key domain: create one first", label)
+	case q.Step == AddSpare || q.Step == RemoveSpare:
+		return c.chooseSpare(s, token, q)
+	case len(q.Spare) > 0 && (q.Step != Relock || len(q.Previous) > 0):
+		return step{}, acts.Refuse("the spare code only relocks a domain, instead of the previous recovery code: enter one of the two")
+	case len(q.Spare) > 0 && !d.HasSpare():
+		return step{}, acts.Refuse("the key domain of slot %q has no spare code: relock it with the previous recovery code or smart cards", label)
 	case q.Step == Replace:
-		ask.Unless(q.Confirm, "confirm", "The other tokens of slot "+label+" would get no keys until each has joined the new domain, with the recovery code")
+		spare := ""
+		if d.HasSpare() {
+			spare = ". The spare code " + cluster.CheckValue(d.Sealed.Spare.Code) + " opens it too if the recovery code confirms that, and is removed otherwise"
+		}
+		ask.Unless(q.Confirm, "confirm", "The other tokens of slot "+label+" would get no keys until each has joined the new domain, with the recovery code"+spare)
 		return step{do: ceremony.create, officer: true, vouches: true}, ask.Refusal()
+	case len(q.Spare) > 0 && d.Opens(s.Backup):
+		return step{}, acts.Refuse("the key domain of slot %q needs no relocking yet: first replace the recovery code or the smart card that is lost", label)
 	case q.Step == Relock && d.Opens(s.Backup):
 		return step{}, acts.Refuse("the current recovery code already opens the key domain of slot %q", label)
 	case q.Step == Relock:
@@ -147,7 +183,7 @@ func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token
 		return step{do: func(c ceremony, ctx context.Context) error { return explain(c.finish(ctx, token, d.ID)) }}, nil
 	}
 	if !d.Opens(s.Backup) {
-		return step{}, acts.Refuse("the key domain of slot %q opens only with the previous recovery code or smart cards: relock it first", label)
+		return step{}, mustRelock(label)
 	}
 	if err := c.checkNext(token.Serial, d); err != nil {
 		return step{}, err
@@ -156,12 +192,16 @@ func (c ceremony) choose(ctx context.Context, s *cluster.State, token *hsm.Token
 	return step{do: ceremony.join, officer: true, opened: needsCode, vouches: needsCode}, nil
 }
 
+func mustRelock(label string) error {
+	return acts.Refuse("the key domain of slot %q opens only with the previous recovery code or smart cards: relock it first", label)
+}
+
 // run gathers the secrets for a step, and runs it as an act.
 func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *cluster.BeginAct, step step) (*restore.Opened, error) {
 	by := sealedFor(s.Backup)
 	if q.Step == Relock {
 		c.slot = c.slot.SealedFor(digestOf(q.Previous))
-		by = c.slot.Domain.Sealed
+		by, _ = c.opened()
 	}
 	_, kept := c.slot.OfficerOf(c.h.Name(), by.Lock)
 	opensOfficer := step.officer && !c.mark && len(c.officer) == 0
@@ -176,7 +216,7 @@ func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *c
 			if c.opening = opening; opensOfficer {
 				c.officer, err = c.keptOfficer(ctx, lock)
 			}
-			defer clear(c.officer)
+			defer c.clear()
 			if err != nil {
 				return err
 			}
@@ -191,6 +231,16 @@ func (c ceremony) run(ctx context.Context, s *cluster.State, q Request, begin *c
 		return nil, err
 	}
 	defer code.Clear()
+	if q.Step == AddSpare || len(c.spare) > 0 {
+		spare, err := c.typedSpare(q.Step)
+		if err != nil {
+			return nil, err
+		}
+		defer spare.Clear()
+		if q.Step == Relock {
+			code = spare
+		}
+	}
 	if !step.opened && !opensOfficer {
 		return nil, act(ctx, nil)
 	}
@@ -208,7 +258,7 @@ func (c ceremony) noOfficer() error {
 		"replace the token, as the guide on key domains describes")})
 }
 
-// codeOf verifies the recovery codes of a request, and sets the voucher. It returns the code that opens the domain.
+// codeOf verifies the recovery codes of a request, and sets the vouchers. It returns the code that opens the domain.
 func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
 	code, digest, err := c.parse(q.Code, "recovery code")
 	if err != nil {
@@ -225,16 +275,20 @@ func (c *ceremony) codeOf(s *cluster.State, q Request) (*backup.Code, error) {
 		}
 		confirms, err = domainkey.NewVoucher(code, c.slot.Label)
 	}
+	c.spareVoucher = confirmedSpare(c.slot.Domain, c.voucher, confirms)
 	confirmed := err == nil && confirms.Check(c.slot.Domain.ID, sealed.Lock, sealed.Key, sealed.Vouch) == nil
 	switch {
 	case err != nil || q.Step == Create:
-	case q.Step != Join && !backups.KnowsLock(c.h.Store, s.Backup) && !(confirmed && bytes.Equal(sealed.Lock, s.Backup.KeyLock())):
+	case (q.Step == Relock || q.Step == Replace) && !backups.KnowsLock(c.h.Store, s.Backup) && !(confirmed && bytes.Equal(sealed.Lock, s.Backup.KeyLock())):
 		err = c.unknownLock(s)
-	case q.Step == Replace:
+	case q.Step == Replace, q.Step == Relock && len(c.spare) > 0:
 	case digest != sealed.Code:
 		why := "the previous recovery code is needed too: the one with the check value " + cluster.CheckValue(sealed.Code)
 		if len(q.Previous) > 0 {
 			why = "this is not the previous recovery code, which has the check value " + cluster.CheckValue(sealed.Code)
+		}
+		if c.slot.Domain.HasSpare() {
+			why += ". If it is lost, relock the domain with its spare code"
 		}
 		err = WrongPrevious{c.around.Restores.WrongCode(c.actor, c.slot.Label, why)}
 	case len(sealed.Vouch) > 0 && !confirmed:
@@ -269,6 +323,9 @@ func (c ceremony) parse(typed []byte, what string) (code *backup.Code, digest st
 	}
 	return code, backup.Digest(public), nil
 }
+
+// SameCode reports whether a typed code is the one that was shown, in any spelling.
+func SameCode(typed, shown []byte) bool { return digestOf(typed) == digestOf(shown) }
 
 // digestOf returns the digest of a typed recovery code, or "". codeOf reports what is wrong with it.
 func digestOf(typed []byte) string {

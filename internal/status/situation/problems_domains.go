@@ -14,8 +14,8 @@ var (
 	domainLocked = define(Kind{Code: "domain_locked", severity: Bad, Plain: true,
 		Says:   "Only the previous recovery code or smart cards open the key domain of slot {subject}.",
 		plural: "Only the previous recovery code or smart cards open the key domains of {subjects}.",
-		remedy: "Keep them: without them, its keys can no longer be restored, or copied to a new token. " +
-			"Run keyferry domains relock on the node on which they were replaced."})
+		remedy: "Keep them: without them or a spare code, its keys can no longer be restored, or copied to a new token. " +
+			"Run keyferry domains relock on the node on which they were replaced. If they are lost, add --spare and enter the domain’s spare code."})
 	keysExposed = define(Kind{Code: "keys_exposed", severity: Warn, Plain: true,
 		Says:   "The key domain of slot {subject} does not protect all private keys on {node}.",
 		plural: "The key domains of {subjects} do not protect all private keys on {nodes}.",

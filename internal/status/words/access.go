@@ -91,6 +91,8 @@ var policyWords = map[string]string{
 	"domain.join":          "Let a token join a key domain",
 	"domain.replace":       "Replace a key domain",
 	"domain.relock":        "Let the current recovery code open a key domain",
+	"domain.spare":         "Create spare code of a key domain",
+	"domain.remove-spare":  "Remove spare code of a key domain",
 	"slot.isolate":         "Isolate a slot, or end that",
 	"slot.forget":          "Forget removed tokens of a slot",
 }

@@ -66,6 +66,8 @@ var actWords = map[string]string{
 	"domain.join":          "Token joined a key domain",
 	"domain.replace":       "Key domain replaced",
 	"domain.relock":        "Key domain relocked",
+	"domain.spare":         "Spare code of a key domain created",
+	"domain.remove-spare":  "Spare code of a key domain removed",
 	"slot.forget":          "Protections of removed tokens forgotten",
 	"slot.isolate":         "Isolation of a slot changed",
 	"slot.partition":       "Allowed purposes and accounts of a slot set",

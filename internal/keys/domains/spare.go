@@ -1,0 +1,271 @@
+package domains
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/domainkey"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/store"
+)
+
+// A Spare describes the spare code of a domain, with which it can be relocked after the recovery code or a smart card is lost.
+type Spare struct {
+	Check   string    `json:"check"` // its check value
+	Created time.Time `json:"created"`
+	Lacks   []string  `json:"lacks,omitempty"` // nodes whose SO PIN Keyferry keeps, but not for this code
+}
+
+// spareOf returns the spare code of a slot's domain, and what one loss would cost.
+func spareOf(s *cluster.State, slot cluster.Slot) (spare *Spare, risk string) {
+	if slot.Domain.ID == "" {
+		return nil, ""
+	}
+	if !slot.Domain.HasSpare() {
+		lost := "the recovery code is lost"
+		if lock, err := backups.ReadLock(s.Backup.Cards.Lock); err == nil && lock.Need == len(lock.Shares) {
+			lost = "the recovery code or one person's only smart card is lost"
+		}
+		return nil, "If " + lost + ", the private keys keep working, but cannot reach a new backup or token."
+	}
+	p := slot.Domain.Sealed.Spare
+	spare = &Spare{Check: cluster.CheckValue(p.Code), Created: p.Set}
+	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
+		if o, kept := slot.OfficerOf(node, slot.Domain.Sealed.Lock); kept && !p.Opens(o) {
+			spare.Lacks = append(spare.Lacks, node)
+		}
+	}
+	if len(spare.Lacks) > 0 {
+		risk = "The spare code does not open the SO PIN on " + text.And(spare.Lacks) + ". Replace the spare code to include it."
+	}
+	return spare, risk
+}
+
+// WrongSpare marks an error about the entered spare code.
+type WrongSpare struct{ error }
+
+func (w WrongSpare) Unwrap() error { return w.error }
+
+// shownTo says who was shown a new spare code, and for which slot.
+type shownTo struct {
+	actor cluster.Actor
+	slot  string
+}
+
+// NewSpare creates a spare code for a person to write down, once that is approved. The node keeps only its digest, and nothing
+// changes before the step AddSpare. The caller clears the result.
+func (d *Domains) NewSpare(ctx context.Context, actor cluster.Actor, label string) ([]byte, error) {
+	if err := actor.InPerson(); err != nil {
+		return nil, err
+	}
+	s := d.h.State()
+	c := ceremony{Domains: d, actor: actor, slot: s.Labeled(label), backup: s.Backup}
+	if _, _, err := c.authorize(ctx, s, label, Request{Step: AddSpare}); err != nil {
+		return nil, err
+	}
+	code := backup.NewCode()
+	defer code.Clear()
+	written := code.Text()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.shown[shownTo{actor, label}] = digestOf(written)
+	return written, nil
+}
+
+// chooseSpare is choose for AddSpare and RemoveSpare. Removing opens the backup key too, which proves that a way in remains.
+func (c ceremony) chooseSpare(s *cluster.State, token *hsm.Token, q Request) (step, error) {
+	label, d := c.slot.Label, c.slot.Domain
+	serial := c.slot.Seats[c.h.Name()].Serial
+	if token != nil {
+		serial = token.Serial
+	}
+	switch err := c.checkNext(serial, d); {
+	case err != nil:
+		return step{}, err
+	case !d.Opens(s.Backup):
+		return step{}, mustRelock(label)
+	case len(d.Sealed.Vouch) == 0 && !backups.KnowsLock(c.h.Store, s.Backup): // the ceremony would confirm that lock
+		return step{}, acts.Refuse("this node cannot verify the key domain of slot %q: do this on a node whose token has joined it", label)
+	case q.Step == RemoveSpare && !d.HasSpare():
+		return step{}, acts.Refuse("the key domain of slot %q has no spare code", label)
+	case q.Step == RemoveSpare:
+		var ask acts.Unconfirmed
+		ask.Unless(q.Confirm, "confirm", "If the recovery code or a required smart card is then lost, the private keys of slot "+label+
+			" cannot reach a new backup or token")
+		return step{do: ceremony.removeSpare, opened: true, vouches: true}, ask.Refusal()
+	}
+	if err := s.Follows(&cluster.SetDomain{Sealed: cluster.SealedDomain{Spare: cluster.SpareSeal{Set: c.h.Now()}}}); err != nil {
+		return step{}, err
+	}
+	return step{do: ceremony.addSpare, opened: true, vouches: true}, nil
+}
+
+// typedSpare verifies the entered spare code: the one that was shown for AddSpare, and otherwise that of the domain. It sets its voucher.
+func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
+	d, p := c.slot.Domain, c.slot.Domain.Sealed.Spare
+	want, why := p.Code, "this is not the spare code of this domain, which has the check value "+cluster.CheckValue(p.Code)
+	if step == AddSpare {
+		c.mu.Lock()
+		want, why = c.shown[shownTo{c.actor, c.slot.Label}], "this is not the spare code that was shown last: compare it with your paper, or create another"
+		c.mu.Unlock()
+		if want == "" {
+			return nil, acts.Refuse("no new spare code waits to be confirmed by you on node %s: create one first", c.h.Name())
+		}
+	}
+	code, digest, err := c.parse(c.spare, "spare code")
+	if err != nil {
+		return nil, WrongSpare{err}
+	}
+	switch c.spareVoucher, err = domainkey.NewVoucher(code, c.slot.Label); {
+	case err != nil:
+	case digest != want:
+		err = WrongSpare{c.around.Restores.WrongCode(c.actor, c.slot.Label, why)}
+	case step == Relock && c.spareVoucher.Check(d.ID, p.Lock, p.Key, p.Vouch) != nil:
+		err = acts.Refuse("the spare code does not confirm this domain, so a node may have forged it: find out who has recorded it")
+	default:
+		return code, nil
+	}
+	code.Clear()
+	return nil, err
+}
+
+// confirmedSpare returns the voucher of a domain's spare code, if one of the recovery codes confirms that.
+func confirmedSpare(d cluster.Domain, codes ...domainkey.Voucher) domainkey.Voucher {
+	p := d.Sealed.Spare
+	for _, code := range codes {
+		if v, err := code.Linked(p.Link, p.Code); err == nil && v.Check(d.ID, p.Lock, p.Key, p.Vouch) == nil {
+			return v
+		}
+	}
+	return nil
+}
+
+// sealSpare wraps a domain key for the lock of the ceremony's spare code, and lets both codes confirm the result.
+func (c ceremony) sealSpare(ctx context.Context, p cluster.SpareSeal, domain string, key *hsm.Export) (cluster.SpareSeal, error) {
+	lock, err := backups.ReadLock(p.Lock)
+	if err == nil {
+		p.Key, err = domainkey.Wrap(ctx, key, domainkey.For(domain, lock.Public))
+	}
+	if err != nil {
+		return p, fmt.Errorf("wrapping the domain key of slot %q for the spare code: %w", c.slot.Label, err)
+	}
+	p.Vouch = c.spareVoucher.Vouch(domain, p.Lock, p.Key)
+	p.Link, err = c.voucher.Link(c.spareVoucher, p.Code)
+	return p, err
+}
+
+// withoutSpare returns the report of the domain without a spare code. The recovery code confirms it, which ends its offer.
+func (c ceremony) withoutSpare() *cluster.SetDomain {
+	d := c.slot.Domain
+	d.Sealed.Carried, d.Sealed.Spare = nil, cluster.SpareSeal{Set: d.Sealed.Spare.Set}
+	d.Sealed.Vouch = c.voucher.Vouch(d.ID, d.Sealed.Lock, d.Sealed.Key)
+	return &cluster.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Sealed: d.Sealed, Officers: map[string]cluster.Officer{}}
+}
+
+func (c ceremony) removeSpare(ctx context.Context) error {
+	return c.h.Apply(ctx, c.withoutSpare(), c.h.Self())
+}
+
+// addSpare wraps the domain key and the SO PINs, which the open backup key has, for the spare code that was typed back.
+func (c ceremony) addSpare(ctx context.Context) error {
+	code, err := c.typedSpare(AddSpare)
+	if err != nil {
+		return err
+	}
+	defer code.Clear()
+	set := c.withoutSpare()
+	p := cluster.SpareSeal{Code: digestOf(c.spare), Set: set.Sealed.Spare.Set}
+	if p.Lock, err = c.around.MakeLock(ctx, code); err != nil {
+		return err
+	}
+	from, err := backups.ReadLock(set.Sealed.Lock)
+	to, other := backups.ReadLock(p.Lock)
+	if err := errors.Join(err, other); err != nil {
+		return err
+	}
+	key, err := domainkey.Open(ctx, c.opening, set.ID, from.Public, set.Sealed.Key)
+	if err != nil {
+		return fmt.Errorf("opening the domain key of slot %q: %w", c.slot.Label, err)
+	}
+	defer key.Close()
+	if set.Sealed.Spare, err = c.sealSpare(ctx, p, set.ID, key); err != nil {
+		return err
+	}
+	for node, o := range c.slot.Officers {
+		if o.Lock != cluster.LockID(set.Sealed.Lock) {
+			continue
+		}
+		o.SpareLock = cluster.LockID(p.Lock)
+		if o.SpareKey, err = c.passOfficer(ctx, node, o, from, to); err != nil {
+			return err
+		}
+		set.Officers[node] = o
+	}
+	try := func(ctx context.Context, opening *hsm.Opening) error {
+		key, err := domainkey.Open(ctx, opening, set.ID, to.Public, set.Sealed.Spare.Key)
+		if err == nil {
+			key.Close()
+		}
+		return err
+	}
+	if _, err := c.around.Restores.Unlock(ctx, restore.Unlocking{Actor: c.actor, Slot: set.Slot, Lock: to, Code: code, Use: try}); err != nil {
+		return fmt.Errorf("testing the spare code of slot %q: %w", set.Slot, err)
+	}
+	if err := c.h.Apply(ctx, set, c.h.Self()); err != nil {
+		return err
+	}
+	c.withdraw(set.Slot)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.shown, shownTo{c.actor, set.Slot})
+	return nil
+}
+
+// A token is created without the recovery code, so its SO PIN is wrapped for a spare code that root on another node may have forged.
+// The node remembers which one, and the token joins no domain until a recovery code has confirmed it.
+
+func unconfirmedRecord(label string) string { return "spare/" + label }
+
+// spareOfficer wraps the key of a new SO PIN for the spare code of a domain, if it has one.
+func (d *Domains) spareOfficer(ctx context.Context, label string, domain cluster.Domain, key *hsm.Export, o *cluster.Officer) error {
+	if !domain.HasSpare() {
+		return d.h.Store.Drop(store.Domains, unconfirmedRecord(label))
+	}
+	lock, err := backups.ReadLock(domain.Sealed.Spare.Lock)
+	if err != nil {
+		return err
+	}
+	wrapped, err := domainkey.Wrap(ctx, key, domainkey.OfficerFor(d.h.Name(), lock.Public))
+	if err != nil {
+		return err
+	}
+	o.SpareLock, o.SpareKey = cluster.LockID(domain.Sealed.Spare.Lock), hex.EncodeToString(wrapped)
+	return d.h.Store.Put(store.Domains, unconfirmedRecord(label), domain)
+}
+
+// confirmOfficer refuses a token whose SO PIN was wrapped for a spare code that the ceremony cannot confirm.
+func (c ceremony) confirmOfficer() error {
+	then, err := store.Get[cluster.Domain](c.h.Store, store.Domains, unconfirmedRecord(c.slot.Label))
+	current := c.spareVoucher != nil && slices.Equal(then.Sealed.Spare.Lock, c.slot.Domain.Sealed.Spare.Lock)
+	switch {
+	case errors.Is(err, store.ErrAbsent):
+		return nil
+	case err != nil:
+		return err
+	case !current && confirmedSpare(then, c.voucher) == nil:
+		return acts.Refuse("the SO PIN of this token opens with a spare code (check value %s) that the recovery code does not confirm. "+
+			"Find out who has recorded that, and replace or remove it. Then delete this token, and create it again", cluster.CheckValue(then.Sealed.Spare.Code))
+	}
+	return c.h.Store.Drop(store.Domains, unconfirmedRecord(c.slot.Label))
+}
