@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/change"
+	"github.com/keyferry/keyferry/internal/backups/sheet"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -21,6 +22,7 @@ import (
 func backupRoutes() []route {
 	return []route{
 		{get, "/backups", cluster.MayView, backupsPage, none},
+		{get, "/backups/sheet", cluster.MayView, sheetPage, none},
 		{post, "/backups", cluster.MayMakeBackups, createBackup, small},
 		{post, "/backups/file", cluster.MayMakeBackups, fileOf(api.DownloadBackup), small},
 		{post, "/backups/plan", cluster.MayManageBackups, planBackups, small},
@@ -51,6 +53,7 @@ type backupsView struct {
 	Best   nodeBackups // the node whose download has the most keys
 
 	ThroughSoftware []string // see slotsThroughSoftware
+	Edition         string   // of the recovery sheet
 }
 
 type nodeBackups struct {
@@ -87,6 +90,7 @@ func showBackups(c *call, f *form) error {
 func backupsPageOf(s *situation.Situation, people *cluster.Restorers, choice nodeChoice, r listing.Request, f *form) page {
 	v, lacks := backupsView{Backups: situation.NewBackups(s), Choice: choice, ThroughSoftware: slotsThroughSoftware(s.State)}, s.BackupLacks()
 	v.Coverage.People = people
+	v.Edition = sheet.Of(s.State, v.Coverage, s.Now).Edition
 	var rows []nodeBackups
 	for i, n := range v.Nodes {
 		row := nodeBackups{Node: n.Node, Newest: n.Good, Lacks: lacks[n.Node], Reached: reaches(s, n.Node)}

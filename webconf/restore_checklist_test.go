@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/backups/sheet"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -34,6 +35,7 @@ func checklistPages(v *situation.Situation, text string) (list []page) {
 		l.Uploaded = true
 		list = append(list, checklistPageOf(newChecklistView(v, l, "AB:CD"), nil), checklistPageOf(newChecklistView(v, l, "AB:CD"), failed(cluster.ItemKeys, text)))
 	}
+	list = append(list, sheetPageOf(sheet.Of(v.State, situation.NewBackups(v).Coverage, v.Now, sheet.Row{Name: text, Detail: text})))
 	return append(list, page{Name: "restorekeys", Title: "Restore keys", Nav: "/backups", Form: failed("uploaded", text), Data: openedView{Uploaded: &after}})
 }
 

@@ -47,6 +47,9 @@ func lostWithKeys(t *testing.T) (file, code, password string) {
 	code, _, _ = strings.Cut(shown.all.String(), "\n")
 	file = filepath.Join(dir, "pki.tar")
 	n.must("", "backup", "now", "--file", file)
+	if out := n.must("", "backup", "sheet"); strings.Contains(out, code) || !strings.Contains(out, "machine: c1") || !strings.Contains(out, "factors of anna") {
+		t.Errorf("the recovery sheet:\n%s", out)
+	}
 	n.refuses("there is no checklist", "", "backup", "checklist")
 	n.daemon.stop()
 	return file, code, anna.own()

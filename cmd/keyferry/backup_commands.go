@@ -31,7 +31,7 @@ More in docs/guides/backups.md.`,
 		RunE: call(a, api.GetBackupStatus, nil, backupsTable),
 	}
 	c.AddCommand(a.backupCode(), a.backupChange(), a.backupCreate(), a.backupList(), a.backupCoverage(), a.backupTest(), a.backupVerify(),
-		a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards(), a.backupDestinations())
+		a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupSheet(), a.backupDrill(), a.backupCards(), a.backupDestinations())
 	addVerb(c, "show", "Show what the stored backups restore, and how each destination works")
 	return c
 }
@@ -57,6 +57,7 @@ func backupsTable(v backups.View, row func(...any)) {
 	default:
 		row("Recovery code", "created "+v.Code.Set.UTC().Format("2006-01-02")+", check value "+v.Code.Check)
 	}
+	row("Recovery sheet", `print "keyferry backup sheet", and keep it away from the nodes`)
 	row("Schedule", fmt.Sprintf("every %s, counted from %02d:00 UTC", count(v.Every, "hour"), v.At))
 	switch verdict, d := words.DrillVerdict(v); {
 	case d == nil && v.Code != nil:

@@ -6,6 +6,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/change"
+	"github.com/keyferry/keyferry/internal/backups/sheet"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -14,6 +15,14 @@ import (
 var GetBackupStatus = declare[backups.View](Spec{
 	Name: "GetBackupStatus", Summary: "Get the state of the cluster's backups",
 	Method: get, Path: "/backups", May: cluster.MayView, Reach: Network,
+}, None{})
+
+// GetRecoverySheet returns what people need to restore the cluster after the loss of all nodes. It
+// has no secrets, and only the slots that the caller sees. Keep a copy outside the cluster, and
+// replace it when the edition changes.
+var GetRecoverySheet = declare[sheet.Sheet](Spec{
+	Name: "GetRecoverySheet", Summary: "Get the recovery sheet",
+	Method: get, Path: "/backups/sheet", May: cluster.MayView, Reach: Network,
 }, None{})
 
 // CreateBackup creates a backup of this node, and responds once it is stored in the node's

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/change"
+	"github.com/keyferry/keyferry/internal/backups/sheet"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
@@ -18,6 +19,7 @@ import (
 func backupRoutes() []route {
 	return []route{
 		handle(api.GetBackupStatus, getBackupStatus),
+		handle(api.GetRecoverySheet, getRecoverySheet),
 		handle(api.CreateBackup, createBackup),
 		handleFile(api.DownloadBackup, downloadBackup),
 		handle(api.CompareBackup, compareBackup),
@@ -41,6 +43,10 @@ func (c *call) backupStatus(err error) (backups.View, error) {
 }
 
 func getBackupStatus(c *call, _ api.None) (backups.View, error) { return c.backupStatus(nil) }
+
+func getRecoverySheet(c *call, _ api.None) (sheet.Sheet, error) {
+	return c.m.RecoverySheet(c.ctx, c.actor, c.cfg.Situation.Backups(c.m.State()).Coverage), nil
+}
 
 func createBackup(c *call, _ api.None) (backups.NodeView, error) {
 	c.extendDeadline(httpserve.TransferTimeout)
