@@ -21,7 +21,10 @@ const answersDir = "../../testdata/answers"
 var recordedCommits = []string{"b7f3075", "b2e9777", "c22d4f5", "0fd0f92"}
 
 // corrections are the recorded facts that no longer hold, on purpose.
-var corrections = []struct{ step, fact, reason string }{}
+var corrections = []struct{ step, fact, reason string }{
+	{"GET /backups/checklist: after a restore", "$.open = 5", "the checklist has new items for what the lost machines had"},
+	{"POST /backups/checklist/dismiss: dismiss", "$.open = 4", "likewise"},
+}
 
 // onlyErrors are the routes that no step calls successfully, with the reason.
 var onlyErrors = map[string]string{
