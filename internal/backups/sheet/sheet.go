@@ -179,7 +179,8 @@ func people(s *cluster.State, c backups.Coverage) (rows []Row) {
 				holders = append(holders, fmt.Sprintf("%s (card %s)", k.Holder, k.Check()))
 			}
 		}
-		rows = append(rows, Row{Name: "Smart cards", Text: fmt.Sprintf("%d of these people, with their PINs and a card reader: %s.", cards.Need, text.And(holders))})
+		rows = append(rows, Row{Name: "Smart cards", Detail: "A card opens only the backups since it was chosen.",
+			Text: fmt.Sprintf("%d of these people, with their PINs and a card reader: %s.", cards.Need, text.And(holders))})
 	}
 	return rows
 }
@@ -225,6 +226,9 @@ func checkValues(s *cluster.State) (rows []Row) {
 			row.Text += "; it is not relocked, and needs the recovery code " + cluster.CheckValue(d.Sealed.Code) + " with any cards of that time"
 		}
 		rows = append(rows, row)
+		if d.HasSpare() {
+			rows = append(rows, Row{Name: "Spare code of " + label, Text: cluster.CheckValue(d.Sealed.Spare.Code)})
+		}
 	}
 	return rows
 }

@@ -33,6 +33,9 @@ func TestEdition(t *testing.T) {
 			s.Slots["ca"] = cluster.Slot{Custody: []cluster.Split{{Threshold: 2, Shares: []cluster.Share{{Account: "eve"}, {Account: "finn"}}}}}
 		}},
 		{"0123 4567 89ab cdef; it is not relocked", true, func() { s.Slots["tls"] = cluster.Slot{Domain: cluster.Domain{ID: "0123456789abcdef"}} }},
+		{"Spare code of tls fedc ba98", true, func() {
+			s.Slots["tls"] = cluster.Slot{Domain: cluster.Domain{ID: "1", Sealed: cluster.SealedDomain{Spare: cluster.SpareSeal{Code: "fedcba9876543210"}}}}
+		}},
 	} {
 		before := Of(s, c, time.Time{})
 		step.change()
