@@ -1,6 +1,8 @@
 package webconf
 
 import (
+	"fmt"
+
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -33,8 +35,12 @@ func showChange(c *call, f *form) error {
 }
 
 func submitChange(c *call) error {
-	f := c.readForm("change", "recovery", "previous")
-	return continueChange(c, f, change.Codes{Code: f.code("recovery"), Previous: f.code("previous")})
+	f := c.readForm("change", "recovery", "previous", "spare-*")
+	codes := change.Codes{Code: f.code("recovery"), Previous: f.code("previous"), Spares: map[string][]byte{}}
+	for _, label := range c.m.State().Labels() {
+		codes.Spares[label] = f.code(fmt.Sprintf("spare-%x", label))
+	}
+	return continueChange(c, f, codes)
 }
 
 // continueChange clears the codes, or holds them until the cards have answered.
@@ -47,7 +53,11 @@ func continueChange(c *call, f *form, codes change.Codes) error {
 	}
 	codes.Clear()
 	if err != nil {
-		return c.again(f, ceremonyField(err), err, showChange)
+		field := ceremonyField(err)
+		if field == "spare" { // there are several, and the message names the slot
+			field = ""
+		}
+		return c.again(f, field, err, showChange)
 	}
 	return c.done(changePath, "This node has created a new backup. Other nodes follow automatically.")
 }

@@ -3,15 +3,17 @@ package webconf
 import (
 	"crypto/ecdh"
 	"crypto/rand"
+	"fmt"
 	"net/http"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// TestChangeByPages requires a card, and then replaces the recovery code, with two key domains and a closed slot.
+// TestChangeByPages requires a card, and then replaces the recovery code, with three key domains and a closed slot.
 func TestChangeByPages(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
@@ -31,7 +33,7 @@ func TestChangeByPages(t *testing.T) {
 		return string(code)
 	}
 	first := newCode("No change")
-	for _, label := range []string{"one", "two"} {
+	for _, label := range []string{"one", "spared", "two"} {
 		must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: label, Mode: cluster.Generated, Domain: true}))
 	}
 	a.slot(t, "ca", cluster.Manual)
@@ -43,6 +45,12 @@ func TestChangeByPages(t *testing.T) {
 	eventually(t, "ca is closed", func() bool { return a.State().Slots["ca"].Seats[a.Name()].State != cluster.Active })
 	b.get("/backups/code?replace").wants(t, http.StatusOK, "key domain of slot one", "key domain of slot two", "Activate slot ca")
 
+	shown, err := a.Domains.NewSpare(t.Context(), root, "spared")
+	must(err)
+	spare, field := string(shown), fmt.Sprintf("spare-%x", "spared")
+	_, err = a.Domains.Run(t.Context(), root, "spared", domains.Request{Step: domains.AddSpare, Code: []byte(first), Spare: shown})
+	must(err)
+
 	card, err := ecdh.P256().GenerateKey(rand.Reader)
 	must(err)
 	answer := func(r reply) reply { return b.post(r.location(), "answer", answers(t, b.follow(r), card)) }
@@ -53,12 +61,12 @@ func TestChangeByPages(t *testing.T) {
 		t.Errorf("the key of the closed slot: %+v", k)
 	}
 
-	second := newCode("Previous recovery code")
+	second := newCode("Spare code of slot spared")
 	a.verdictOn(t, "root", catalog.Missing)
 	b.post(changePath, "recovery", first, "previous", second).wants(t, http.StatusUnprocessableEntity, "not the current recovery code")
 	b.post(changePath, "recovery", second, "previous", second).wants(t, http.StatusUnprocessableEntity, "slot one", "not the previous recovery code")
-	b.follow(answer(answer(b.post(changePath, "recovery", second, "previous", first)))).wants(t, http.StatusOK, "created a new backup", "Keep all")
-	for _, label := range []string{"one", "two"} {
+	b.follow(answer(answer(b.post(changePath, "recovery", second, "previous", first, field, spare)))).wants(t, http.StatusOK, "created a new backup", "Keep all")
+	for _, label := range []string{"one", "spared", "two"} {
 		if s := a.State(); !s.Slots[label].Domain.Opens(s.Backup) {
 			t.Errorf("%s is not relocked", label)
 		}

@@ -63,7 +63,8 @@ func backupPages(v *situation.Situation, text string) (list []page) {
 		Data: restoreCodeView{text, backupChoice{Path: "/slots/ca/restore-code"}}})
 	list = append(list, checklistPages(v, text)...)
 	list = append(list, changeView{OneLoss: text, Plan: change.Plan{Verdict: text, Retired: []string{text}, Code: true, Previous: true,
-		Left: []change.Task{{Kind: change.Activate, Slot: "payments", Text: text}}}}.page(nil))
+		Slots: []string{"payments"},
+		Left:  []change.Task{{Kind: change.Activate, Slot: "payments", Text: text}}}}.page(nil))
 	return append(list, append(drillPages(v, text), recoveryCodeOf(recoveryCodeView{Code: "0123-4567"}, nil), recoveryCodeOf(recoveryCodeView{Replace: true}, nil), recoveryCodeOf(recoveryCodeView{}, failed("code", text)))...)
 }
 

@@ -11,7 +11,7 @@ import (
 
 func (a *app) backupChange() *cobra.Command {
 	var cards cardFlags
-	var reader bool
+	var reader, spare bool
 	finish := &cobra.Command{
 		Use:   "finish",
 		Short: "Relock all key domains, and create a backup",
@@ -20,11 +20,12 @@ code or the cards were changed. If a domain needs them, it asks once for the rec
 previous one. Smart cards answer once for each domain. You can repeat it at any time.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			p, err := a.finishChange(c.Context(), cards, reader)
+			p, err := a.finishChange(c.Context(), cards, reader, spare)
 			return a.show(p, err, func(row func(...any)) { changeTable(p, row) })
 		},
 	}
 	finish.Flags().BoolVar(&reader, "reader", false, "read the smart cards that open the domains in readers of this machine")
+	finish.Flags().BoolVar(&spare, "spare", false, "ask for the spare code of each domain that has one, and not for the previous recovery code")
 	cards.library(finish)
 	c := &cobra.Command{
 		Use:   "change",
@@ -50,6 +51,9 @@ func changeTable(p change.Plan, row func(...any)) {
 		row("Replaced: " + printable(what))
 	}
 	taskRows("What is left:", p.Left, row)
+	if p.Finished {
+		row(`Print a new recovery sheet with "keyferry backup sheet".`)
+	}
 }
 
 func taskRows(title string, tasks []change.Task, row func(...any)) {
@@ -61,16 +65,21 @@ func taskRows(title string, tasks []change.Task, row func(...any)) {
 	}
 }
 
-func (a *app) finishChange(ctx context.Context, cards cardFlags, reader bool) (change.Plan, error) {
-	var codes change.Codes
+func (a *app) finishChange(ctx context.Context, cards cardFlags, reader, spare bool) (change.Plan, error) {
+	codes := change.Codes{Spares: map[string][]byte{}}
 	defer func() { codes.Clear() }()
 	client := a.client()
 	p, err := api.GetBackupChange.Call(ctx, client, api.None{})
 	if err == nil && p.Code {
 		codes.Code, err = a.readSecret("Current recovery code")
 	}
-	if err == nil && p.Previous {
+	if err == nil && p.Previous && !spare {
 		codes.Previous, err = a.readSecret("Previous recovery code")
+	}
+	for _, slot := range p.Slots {
+		if err == nil && spare {
+			codes.Spares[slot], err = a.readSecret("Spare code of slot " + printable(slot))
+		}
 	}
 	for err == nil {
 		if p, err = api.ContinueBackupChange.Call(ctx, client, codes); err != nil || p.Cards == nil {
@@ -98,7 +107,7 @@ func (a *app) afterChange(ctx context.Context) {
 	p, err := api.GetBackupChange.Call(ctx, a.client(), api.None{})
 	if err == nil && p.Code && a.isTerminal() {
 		if now, _ := a.offer("Relock the key domains now?"); now {
-			p, err = a.finishChange(ctx, cardFlags{}, false)
+			p, err = a.finishChange(ctx, cardFlags{}, false, false)
 		}
 	}
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,25 +20,37 @@ import (
 type Codes struct {
 	Code     []byte `json:"recovery_code,omitempty"` // the current recovery code
 	Previous []byte `json:"previous_code,omitempty"` // the one before it was replaced
+
+	Spares map[string][]byte `json:"spare_codes,omitempty"` // by slot: the spare code of its domain, instead of the previous code and cards
 }
 
 // Clear overwrites the codes.
-func (c Codes) Clear() { clear(c.Code); clear(c.Previous) }
+func (c Codes) Clear() {
+	clear(c.Code)
+	clear(c.Previous)
+	for _, code := range c.Spares {
+		clear(code)
+	}
+}
 
 // Continue relocks each domain in s, and then creates a backup; the other nodes follow automatically. A domain that fails or waits for
 // approval does not stop the others. If one needs smart cards, it returns their request, and must be called again after the last answer.
 func Continue(ctx context.Context, s *cluster.State, d *domains.Domains, b *backups.Backups, actor cluster.Actor, codes Codes) (*restore.Opened, error) {
 	var first error
-	for _, label := range locked(s) {
-		q := domains.Request{Step: domains.Relock, Code: bytes.Clone(codes.Code)}
-		if needsPrevious(s, label) {
+	labels := locked(s)
+	// Those with a spare code come first, because the others may wait for cards that are lost.
+	slices.SortStableFunc(labels, func(a, b string) int { return len(codes.Spares[b]) - len(codes.Spares[a]) })
+	for _, label := range labels {
+		q := domains.Request{Step: domains.Relock, Code: bytes.Clone(codes.Code), Spare: bytes.Clone(codes.Spares[label])}
+		if len(q.Spare) == 0 && needsPrevious(s, label) {
 			q.Previous = bytes.Clone(codes.Previous)
 		}
 		v, err := d.Run(ctx, actor, label, q)
 		_, wrong := errors.AsType[restore.WrongCode](err)
 		_, previous := errors.AsType[domains.WrongPrevious](err) // it may be right for another domain
+		_, spare := errors.AsType[domains.WrongSpare](err)
 		switch {
-		case wrong && !previous:
+		case wrong && !previous && !spare:
 			return nil, err
 		case err != nil:
 			first = cmp.Or(first, fmt.Errorf("relocking the key domain of slot %s: %w", label, err))

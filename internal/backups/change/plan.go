@@ -15,15 +15,17 @@ import (
 
 // A Plan says what is left of the last change of the recovery code or the smart cards, and what another one would need.
 type Plan struct {
-	Left    []Task   `json:"left,omitempty"`
-	Retired []string `json:"retired,omitempty"` // the recovery codes and cards that open no new backups
-	Destroy bool     `json:"destroy"`           // there are such, and no key depends on them
-	Verdict string   `json:"verdict"`           // what to do with them, in words
-	Another []Task   `json:"another,omitempty"` // what another change would need
+	Left     []Task   `json:"left,omitempty"`
+	Finished bool     `json:"finished"`          // there was a change, and no step of it is left
+	Retired  []string `json:"retired,omitempty"` // the recovery codes and cards that open no new backups
+	Destroy  bool     `json:"destroy"`           // there are such, and no key depends on them
+	Verdict  string   `json:"verdict"`           // what to do with them, in words
+	Another  []Task   `json:"another,omitempty"` // what another change would need
 
-	Code     bool            `json:"recovery_code"`   // continuing needs the recovery code
-	Previous bool            `json:"previous_code"`   // and the previous one
-	Cards    *restore.Opened `json:"cards,omitempty"` // a key domain waits for smart cards: give their answers to this opened backup
+	Code     bool            `json:"recovery_code"`         // continuing needs the recovery code
+	Previous bool            `json:"previous_code"`         // and the previous one
+	Slots    []string        `json:"spare_codes,omitempty"` // the slots whose spare codes can stand in for the previous code and cards
+	Cards    *restore.Opened `json:"cards,omitempty"`       // a key domain waits for smart cards: give their answers to this opened backup
 }
 
 // Of returns the plan for a state, which may be a view. offline names the nodes that do not answer.
@@ -31,6 +33,9 @@ func Of(s *cluster.State, offline []string) Plan {
 	p := Plan{Retired: retired(s.Backup), Another: survey{s, offline, true}.tasks()}
 	for _, label := range locked(s) {
 		p.Code, p.Previous = true, p.Previous || needsPrevious(s, label)
+		if s.Labeled(label).Domain.HasSpare() {
+			p.Slots = append(p.Slots, label)
+		}
 	}
 	if len(s.Backup.Earlier) == 0 && !p.Code {
 		p.Verdict = "No change of the recovery code or the smart cards is recorded."
@@ -40,8 +45,8 @@ func Of(s *cluster.State, offline []string) Plan {
 	if whole := s.Whole(); whole != s && len(survey{whole, offline, false}.tasks()) > len(p.Left) {
 		p.Left = append(p.Left, Task{Kind: Hidden, Text: "Slots that you cannot see are not finished. Root on a node can list them with \"keyferry backup change\"."})
 	}
-	switch {
-	case p.Open():
+	switch p.Finished = !p.Open(); {
+	case !p.Finished:
 		p.Verdict = "The change is not finished. Keep all recovery codes and cards that you still have."
 	case len(p.Retired) == 0:
 		p.Verdict = "The change is finished. The recovery code and all cards are still in use, so destroy none of them."

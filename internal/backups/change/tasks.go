@@ -43,8 +43,11 @@ func (s survey) tasks() (list []Task) {
 	c := catalog.Of(s.State)
 	for _, label := range s.Labels() {
 		if d := s.Labeled(label).Domain; d.ID != "" && (s.ahead || !d.Opens(s.Backup)) {
-			list = append(list, Task{Relock, label, fmt.Sprintf("Relock the key domain of slot %s, which needs %s. "+
-				"If that is lost first, its private keys never reach a new token or backup, unless you have the SO PINs.", label, s.opens(d))})
+			otherwise := "If that is lost first, its private keys never reach a new token or backup, unless you have the SO PINs."
+			if d.HasSpare() {
+				otherwise = "If that is lost, use its spare code."
+			}
+			list = append(list, Task{Relock, label, fmt.Sprintf("Relock the key domain of slot %s, which needs %s. %s", label, s.opens(d), otherwise)})
 		}
 		list = append(list, s.keyTasks(label, c)...)
 	}

@@ -26,7 +26,8 @@ var backupActions = []action{
 	{name: "delete-backups", weight: 1, run: (*world).deleteBackups,
 		when: func(w *world, t target) bool { return hasBackups(w, t) && w.allRunning() && !w.nodeLost }},
 	{name: "download-backup", weight: 3, takes: aNode, ops: "DownloadBackup", run: (*world).downloadBackup},
-	{name: "replace-recovery-code", weight: 2, takes: aNode, ops: "CreateRecoveryCode ConfirmRecoveryCode ContinueBackupChange", run: (*world).replaceRecoveryCode},
+	{name: "replace-recovery-code", weight: 2, takes: aNode, ops: "CreateRecoveryCode ConfirmRecoveryCode ContinueBackupChange",
+		run: (*world).replaceRecoveryCode},
 	{name: "drill", weight: 4, takes: aNode, hows: append([]string{"all", "all"}, slotNames...), ops: "StartDrill", when: hasBackups, run: (*world).drill},
 	{name: "fail-drill", weight: 2, takes: seatOfKey, ops: "StartDrill", run: (*world).failDrill,
 		when: func(w *world, t target) bool {
