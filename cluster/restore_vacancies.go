@@ -64,6 +64,12 @@ func (s Slot) Vacancy(node string) (Vacancy, bool) {
 	}), true
 }
 
+// VacancyAfterLoss returns the place that a node takes once all tokens of the slot are lost.
+func (s Slot) VacancyAfterLoss(node string) Vacancy {
+	v, _ := s.vacated(func(string) bool { return true }).Vacancy(node)
+	return v
+}
+
 // vacancyOf returns the place that a lost node has left.
 func (s Slot) vacancyOf(node string) (Vacancy, bool) {
 	if at := slices.IndexFunc(s.Vacant, func(v Vacancy) bool { return v.Node == node }); at >= 0 {

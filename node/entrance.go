@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/node/restore"
@@ -40,6 +41,7 @@ type Entrance struct {
 	sealed   net.Listener // see startSealedProbe; set once, when the node starts
 
 	backup *restore.Upload // of a lost cluster
+	flow   *restoreflow.Flow
 
 	mu   sync.Mutex
 	leaf *tls.Certificate
@@ -65,6 +67,8 @@ const (
 func newEntrance(n *Node) *Entrance {
 	e := &Entrance{n: n}
 	e.backup = restore.NewUpload(restore.UploadAround{Dir: n.cfg.Dir, PeerAddress: n.cfg.PeerAddress, PasskeyDomain: n.cfg.PasskeyDomain, MayEnter: e.open, HasHSM: n.hasHSM})
+	e.flow = restoreflow.New(restoreflow.Node{Name: n.cfg.Name, Dir: n.cfg.Dir, Upload: e.backup, MayEnter: e.open, HasHSM: n.hasHSM,
+		Modules: n.modulesUp, Module: n.module})
 	e.ctx, e.stop = context.WithCancel(context.Background())
 	return e
 }
@@ -241,6 +245,9 @@ func (e *Entrance) Join(address, fingerprint, code string, c *Certified) error {
 // Backup is the backup of a lost cluster that somebody has brought to this node.
 func (e *Entrance) Backup() *restore.Upload { return e.backup }
 
+// RestoreFlow returns the guided restore of a lost cluster on this node.
+func (n *Node) RestoreFlow() *restoreflow.Flow { return n.entrance.flow }
+
 // Restore begins to restore the backup that was unlocked. What people have entered is checked before.
 func (e *Entrance) Restore(ctx context.Context, who []restore.Credentials) error {
 	return e.backup.Begin(ctx, who, func(code []byte) error {
@@ -295,6 +302,7 @@ func (e *Entrance) close() {
 	e.stop()
 	e.stopSealedProbe()
 	e.tasks.Wait()
+	e.flow.Stop()
 }
 
 // end takes away what only a new node needs. Nothing of it opens anything any more.

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/internal/cards"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/keys/domains"
@@ -183,6 +184,8 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 		}
 	}
 	n.recordName(rec)
+	n.RestoreFlow().Enter(restoreflow.Member{Host: m.host, Slots: m.Slots, Keys: m.Keys, Domains: m.Domains,
+		Backups: m.Backups, Restores: m.Restores, Approvals: m.Approvals})
 	m.ready.Store(true)
 	m.run()
 	n.mu.Lock()
@@ -354,6 +357,7 @@ func (m *Member) run() {
 		m.Peers.watch,    // who answers
 		m.standing.watch, // whether the cluster still knows this node
 	)
+	restoring := m.node.RestoreFlow()
 	start(sync.OnceValue(func() bool { return repaired() && m.awaitJoin(ctx) }),
 		m.recordMembers,      // for the day on which the Raft data is lost
 		m.maintain,           // admin token, TLS certificate
@@ -374,6 +378,7 @@ func (m *Member) run() {
 		m.Outbound.Follow,    // destinations and recipients that people have added
 		m.Backups.Watch,      // by schedule
 		m.Restores.Finish,    // the checklist after a restore
+		restoring.Run,        // the slots and keys of a lost cluster
 		m.Trail.Watch,        // checks and signs the audit trail
 		m.Archive.Watch,      // writes it to files
 		m.Syslog.Watch,       // copies audit entries to the queue for syslog

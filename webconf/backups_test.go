@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/change"
+	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
@@ -90,7 +91,10 @@ func restorePages(text string) (list []page) {
 	same.SameHSM, same.Slots, same.Approval = true, []string{text}, &restore.Approval{Needs: 1, Role: cluster.Auditor}
 	same.Restorers, same.Clients = cluster.Restorers{Needed: []string{text, "b", "c"}, Instead: []string{text}, Beyond: []string{text}}, []string{text}
 	obstacle.Obstacle = text
-	for _, one := range []restoreView{{Here: text}, {ClusterView: v, Brought: true}, {ClusterView: v, Open: true}, {ClusterView: same, Open: true}, {ClusterView: obstacle, Open: true}} {
+	files, texts := []restoreflow.File{{Name: text, Node: text, Created: v.Created}}, []string{text}
+	plan := &restoreflow.Plan{Files: files, Officers: texts, Cards: texts, Warnings: texts, Missing: 1, Slots: []restoreflow.SlotPlan{{Slot: text, Needs: texts, Gaps: texts}}}
+	list = flowPages(text)
+	for _, one := range []restoreView{{}, {Files: files}, {v, files, plan}, {same, files, plan}, {obstacle, files, plan}} {
 		for _, f := range []*form{newForm("restore", nil), failed("restore", text), failed("code", text), failed("file", text)} {
 			list = append(list, restorePageOf(one, f))
 		}

@@ -202,7 +202,7 @@ func (f *form) Of(name string) *form {
 // An input is one field of a form as the template draws it.
 type input struct {
 	ID, Name, Type, Label, Hint, Value, Error, Autocomplete string
-	Optional, Readonly                                      bool
+	Optional, Readonly, Multiple                            bool
 	Mark                                                    bool // say that it is optional
 	Min, Max                                                int  // characters, or the number itself; 0: no limit
 	Pattern                                                 string
@@ -245,6 +245,8 @@ func newInput(f *form, formName, name, label string, options ...any) (input, err
 			in.Mark, ok = options[i+1].(bool)
 		case "readonly":
 			in.Readonly, ok = options[i+1].(bool)
+		case "multiple":
+			in.Multiple, ok = options[i+1].(bool)
 		case "accept":
 			in.Accept, ok = options[i+1].(string)
 		case "rows":

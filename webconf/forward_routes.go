@@ -51,6 +51,7 @@ var forwardable = []string{
 
 	"POST /backups/file", "POST " + testDestinationPath,
 	"GET " + restorePath, "POST " + restorePath, "GET " + restorePath + "/:id", "POST " + restorePath + "/:id", "POST " + restorePath + "/:id/card",
+	"GET " + flowPath, "POST " + flowPath, "POST " + flowPath + "/files", "POST " + flowPath + "/card", "POST " + flowPath + "/stop",
 	"GET /slots/:label/restore-code", "POST /slots/:label/restore-code",
 	"GET /backups/drills", "POST /backups/drills", "GET " + drillCardsPath + ":id", "POST " + drillCardsPath + ":id",
 	"POST /escrow/master-keys", "POST /escrow/keys/:fingerprint/recover", "POST /coverage/:label/:fingerprint/escrow",

@@ -13,8 +13,8 @@ import (
 var guideOfTemplate = map[string]string{
 	"absentkey":    "restore-keys",
 	"certconfirm":  "import-certificates",
-	"checklist":    "after-a-restore",
-	"closed":       "after-a-restore",
+	"checklist":    "restore-a-cluster#4-finish-the-checklist",
+	"closed":       "restore-a-cluster#4-finish-the-checklist",
 	"conflict":     "key-states#states-of-a-key-on-a-node",
 	"crl":          "revocation-lists",
 	"crlrevoke":    "revocation-lists",

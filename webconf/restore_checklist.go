@@ -20,9 +20,12 @@ func checklistRoutes() []route {
 	}
 }
 
-// landingPath returns the page after a login: the checklist of an unfinished restore, unless the user asked for a page.
+// landingPath returns the page after a login: the next step of an unfinished restore, unless the user asked for a page.
 func (c *call) landingPath(next string) string {
 	if next = localPath(next); next == "/" && c.m.State().Unfinished() {
+		if c.restoresSlots() {
+			return flowPath
+		}
 		return paths.Checklist
 	}
 	return next
@@ -31,7 +34,8 @@ func (c *call) landingPath(next string) string {
 type checklistView struct {
 	checklist.List
 	Cards []itemCard
-	Owner string // fingerprint of the owner certificate
+	Flows []crumb // the nodes that lack slots or keys
+	Owner string  // fingerprint of the owner certificate
 }
 
 type itemCard struct {
@@ -63,6 +67,12 @@ func newChecklistView(v *situation.Situation, l checklist.List, owner string) ch
 			card.Rows = append(card.Rows, row)
 		}
 		view.Cards = append(view.Cards, card)
+	}
+	for _, node := range v.Names() {
+		first := node == v.Node && (l.Item(cluster.ItemSlots).State == checklist.Open || l.Item(cluster.ItemKeys).State == checklist.Open)
+		if first || slices.ContainsFunc(l.Item(cluster.ItemNodes).Left, func(t checklist.Task) bool { return t.Node == node }) {
+			view.Flows = append(view.Flows, crumb{node, v.PageOn(node, flowPath)})
+		}
 	}
 	return view
 }

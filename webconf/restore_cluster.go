@@ -2,10 +2,9 @@ package webconf
 
 import (
 	"fmt"
-	"net/http"
 
+	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/restore"
 )
 
@@ -13,30 +12,34 @@ import (
 func restoreRoutes() []route {
 	return []route{
 		{get, "/restore", started, restorePage, none},
-		{post, "/restore/file", started, uploadBackup, maxBackup},
-		{post, "/restore/code", started, throttled(unlockBackup), small},
+		{post, "/restore/file", started, beforeRestore(uploadBackups), maxBackup},
+		{post, "/restore/discard", started, discardBackups, small},
+		{post, "/restore/code", started, beforeRestore(throttled(unlockBackup)), small},
 		{post, "/restore", started, throttled(restoreCluster), small},
 	}
 }
 
 type restoreView struct {
 	restore.ClusterView
-	Here    string // this node
-	Brought bool
-	Open    bool // the recovery code was right
+	Files []restoreflow.File
+	Plan  *restoreflow.Plan // nil until a recovery code opens a file
 }
 
-func restorePage(c *call) error { return showRestore(c, newForm("restore", nil)) }
+func restorePage(c *call) error { return showRestore(c, c.readForm("restore")) }
 
 func showRestore(c *call, f *form) error {
 	if c.m != nil {
 		return c.redirect("/")
 	}
-	e := c.srv.node.Entrance().Backup()
-	v := restoreView{Here: c.srv.node.Name()}
-	v.ClusterView, v.Open = e.Unlocked()
-	if !v.Open {
-		v.ClusterView, v.Brought = e.Current()
+	now, err := c.flow()
+	if err != nil {
+		if err := f.blame("", httperr.Expose(err)); err != nil {
+			return err
+		}
+	}
+	v := restoreView{Files: now.Files, Plan: now.Plan}
+	if v.Plan != nil {
+		v.ClusterView = v.Plan.Cluster
 	}
 	return c.show(restorePageOf(v, f))
 }
@@ -45,23 +48,32 @@ func restorePageOf(v restoreView, f *form) page {
 	return page{Name: "restore", Title: "Restore a lost cluster", Crumbs: startCrumbs(), Form: f, Data: v}
 }
 
-// uploadBackup streams the uploaded file to disk, and checks it there.
-func uploadBackup(c *call) error {
-	c.patience(uploadTime)
-	part, err := c.streamedFile()
-	if err == nil {
-		_, err = c.srv.node.Entrance().Backup().Take(part)
+// beforeRestore keeps the setup code from reaching the flow of a member, which needs an account.
+func beforeRestore(handle func(*call) error) func(*call) error {
+	return func(c *call) error {
+		if c.m != nil {
+			return c.redirect("/")
+		}
+		return handle(c)
 	}
-	if err != nil {
-		httpserve.DrainBody(c)
-		return c.again(&form{Name: "file", status: http.StatusUnprocessableEntity}, "package", httperr.Expose(err), showRestore)
+}
+
+func uploadBackups(c *call) error { return c.addBackups("/restore", showRestore) }
+
+func discardBackups(c *call) error {
+	if err := c.srv.node.RestoreFlow().Discard(); err != nil {
+		return err
 	}
 	return c.redirect("/restore")
 }
 
 func unlockBackup(c *call) error {
 	f := c.readForm("code", "code")
-	if err := c.srv.node.Entrance().Backup().Unlock(c.Request().Context(), f.code("code")); err != nil {
+	err := c.srv.node.RestoreFlow().Unlock(c.actor, f.code("code"))
+	if err == nil {
+		_, err = c.flow() // chooses the backup
+	}
+	if err != nil {
 		return c.again(f, "code", httperr.Expose(err), showRestore)
 	}
 	return c.redirect("/restore")

@@ -75,7 +75,7 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	fresh, empty := newAppliance(t, "node9")
 	b = withCode(t, fresh, empty)
 	b.follow(b.upload("/restore/file", "package", "pki.tar", string(file))).wants(t, http.StatusOK, "The file is intact")
-	b.follow(b.post("/restore/code", "code", code)).wants(t, http.StatusOK, "This is a new HSM")
+	b.follow(b.post("/restore/code", "code", code)).wants(t, http.StatusOK, "This is a new HSM", "2 of Anna, Bob and Carla")
 	b.post("/restore", "name1", testAccount, "password1", testPassword).wants(t, http.StatusSeeOther)
 	b.arrives()
 	var err error
@@ -85,15 +85,15 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	b = fresh.loggedIn(t)
 	b.get("/slots").wants(t, http.StatusOK, "on any node since the restore", "Create again : slot CA")
 	b.get("/slots/CA").wants(t, http.StatusOK, "No node has a token in this slot")
-	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode)).wants(t, http.StatusOK, "Slot CA is ready")
-	opened := b.sendBackup(file, code)
-	asked := b.follow(opened)
-	asked.wants(t, http.StatusOK, "ca-2026", "2 cards still needed", "Read the smart cards first")
+	b.post(flowPath, "new-code-4341", testCode, "again-new-code-4341", "other").wants(t, http.StatusUnprocessableEntity, "differ")
+	b.post(flowPath, "new-code-4341", testCode, "again-new-code-4341", testCode).wants(t, http.StatusSeeOther)
+	fresh.rests(t, 0)
+	asked := b.get(flowPath)
+	asked.wants(t, http.StatusOK, "2 cards still needed")
 	for _, card := range []ecdh.KeyExchanger{cards[2], cards[0]} {
-		asked = b.follow(b.post(opened.location()+"/card", "answer", answers(t, asked, card)))
+		asked = b.follow(b.post(flowPath+"/card", "answer", answers(t, asked, card)))
 	}
-	asked.wants(t, http.StatusOK, "Enough cards have been read")
-	b.post(opened.location(), "key", printsOn(asked.body)[0]).wants(t, http.StatusSeeOther)
+	fresh.rests(t, 1)
 	fresh.sees(t, 1)
 
 	ca = fresh.application(t, "CA")

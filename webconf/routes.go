@@ -57,7 +57,7 @@ func withList(path string, handle func(*call, listing.Request) error) func(*call
 
 // consoleRoutes is every page and form of WebConf.
 func consoleRoutes() []route {
-	return slices.Concat(loginRoutes(), guideRoutes(), slotRoutes(), keyRoutes(), crlRoutes(), peopleRoutes(), clusterRoutes(), backupRoutes(), checklistRoutes(), destinationRoutes(), cardRoutes(), escrowRoutes(), notificationRoutes(), recipientRoutes(), remoteRoutes())
+	return slices.Concat(loginRoutes(), guideRoutes(), slotRoutes(), keyRoutes(), crlRoutes(), peopleRoutes(), clusterRoutes(), backupRoutes(), checklistRoutes(), flowRoutes(), destinationRoutes(), cardRoutes(), escrowRoutes(), notificationRoutes(), recipientRoutes(), remoteRoutes())
 }
 
 // loginRoutes is how people come in, and what they keep for themselves.

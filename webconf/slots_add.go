@@ -54,6 +54,9 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 	case slot.Sync.Mode == cluster.ByDevice || sharesToken(slot):
 		o.Notes, o.Link = []string{"Its HSMs share keys themselves, so take over the token that has them."}, crumb{"Show tokens", "/hsm"}
 		return o
+	case vacant && s.State.Unfinished():
+		o.Notes, o.Link = []string{"It replaces a token of the lost cluster."}, crumb{"Continue restore", flowPath}
+		return o
 	case vacant:
 		return separate("It replaces a token that was lost before the restore.")
 	case back.Serial != "":

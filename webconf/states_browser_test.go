@@ -137,7 +137,7 @@ func statesToSee(t *testing.T) (states []drawnState) {
 			name += map[bool]string{true: "-good", false: "-doubtful"}[d.Code.Confirmed]
 		}
 		if d, ok := p.Data.(restoreView); ok {
-			name += map[bool]string{true: "-brought"}[d.Brought] + map[bool]string{true: "-open"}[d.Open] + map[bool]string{true: "-obstacle"}[d.Obstacle != ""]
+			name += map[bool]string{true: "-brought"}[len(d.Files) > 0] + map[bool]string{true: "-open"}[d.Plan != nil] + map[bool]string{true: "-obstacle"}[d.Obstacle != ""]
 		}
 		if d, ok := p.Data.(settingsView); ok {
 			name += d.state()

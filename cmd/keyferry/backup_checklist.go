@@ -61,8 +61,8 @@ func checklistTable(l checklist.List, row func(...any)) {
 		row("The checklist is finished.")
 	case l.Open == 0:
 		row("The restore is finished.")
-	case l.Uploaded && l.Item("keys").Needs(checklist.RestoreKey):
-		row(`To restore keys from the uploaded backup, run "keyferry backup restore --uploaded --all-slots".`)
+	case l.Item("keys").Needs(checklist.RestoreKey) || l.Item("slots").Needs(checklist.CreateSlot) || l.Item("nodes").Needs(checklist.CreateSlot):
+		row(`To give a node its slots and keys, run "keyferry cluster restore" on it.`)
 	default:
 		row(`To end an item without doing it, run "keyferry backup checklist dismiss".`)
 	}

@@ -64,7 +64,7 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 		return err
 	}
 	fmt.Fprintln(a.out, `The cluster is restored, with this node as its only one. `+
-		`Log in to WebConf, or run "keyferry backup checklist", to see what is left to do.`)
+		`Log in to WebConf, or run "keyferry cluster restore", to get the slots and keys back. "keyferry backup checklist" shows all that is left to do.`)
 	return nil
 }
 

@@ -190,7 +190,7 @@ func (a *app) clusterCommand() *cobra.Command {
 	c := &cobra.Command{Use: "cluster", Short: "Show and set the settings of the cluster; compare its nodes, recover from a lost majority"}
 	show := a.statusCommand()
 	show.Use = "show"
-	c.AddCommand(show, a.clusterSettings(), a.clusterSet(), a.clusterCompare(), a.clusterRejoin(), a.clusterRecover(), a.clusterLeave(), a.clusterStay())
+	c.AddCommand(show, a.clusterSettings(), a.clusterSet(), a.clusterCompare(), a.clusterRejoin(), a.clusterRecover(), a.clusterRestore(), a.clusterLeave(), a.clusterStay())
 	for _, verb := range a.nodeVerbs() {
 		verb.Aliases, verb.Hidden = nil, true // they were released here
 		c.AddCommand(verb)

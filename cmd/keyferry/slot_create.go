@@ -170,6 +170,8 @@ func (a *app) noteLackingSlots(ctx context.Context) {
 	switch lacking := lackingSlots(list); {
 	case err != nil:
 		a.note(`A node gets keys only in its own slots. To create those that this one lacks, run "keyferry slots create --all".`)
+	case len(lacking) > 0 && a.isRestoring(ctx):
+		a.note(`The cluster is being restored. To give this node its slots and keys, run "keyferry cluster restore".`)
 	case len(lacking) > 0:
 		a.note(fmt.Sprintf(`This node lacks %s, and gets no keys there: %s. To create them all, run "keyferry slots create --all".`,
 			count(len(lacking), "slot"), strings.Join(lacking, ", ")))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/node/slots"
@@ -119,6 +120,46 @@ type RestoreClusterRequest struct {
 	// be a security officer, and policies can require more.
 	People []restore.Credentials `json:"people"`
 }
+
+// AddRestoreFile gives the node a backup for the restore of a lost cluster. The node verifies it as far
+// as it can without the recovery code, and keeps it until the restore is finished.
+var AddRestoreFile = declare[restoreflow.File](Spec{
+	Name: "AddRestoreFile", Summary: "Add a backup to the restore of a cluster",
+	Method: post, Path: "/restore/files", May: cluster.MayCreateCluster, Always: true, MaxBody: MaxBackup,
+}, UploadBackupRequest{})
+
+// DiscardRestoreFiles removes those backups from a node that has not restored the cluster yet.
+var DiscardRestoreFiles = declare[None](Spec{
+	Name: "DiscardRestoreFiles", Summary: "Remove the backups of a restore",
+	Method: del, Path: "/restore/files", May: cluster.MayCreateCluster, Always: true,
+}, None{})
+
+// UnlockRestore gives the node a recovery code, which it keeps in memory for at most two hours. A node
+// without a cluster then has a plan, and RestoreCluster restores the first file of that plan.
+var UnlockRestore = declare[restoreflow.View](Spec{
+	Name: "UnlockRestore", Summary: "Enter a recovery code for a restore",
+	Method: post, Path: "/restore/code", May: cluster.MayCreateCluster, Always: true,
+}, exampleRecoveryCode)
+
+// GetRestore returns how far the restore of a cluster has come on this node. The error is not_found if
+// the node is in a cluster without an open restore.
+var GetRestore = declare[restoreflow.View](Spec{
+	Name: "GetRestore", Summary: "Get the progress of a restore",
+	Method: get, Path: "/restore/progress", May: cluster.MayCreateCluster, Always: true,
+}, None{})
+
+// ContinueRestore lets a node of a restored cluster create its tokens, join key domains and import keys
+// in the background. Steps that have failed are tried once more.
+var ContinueRestore = declare[restoreflow.View](Spec{
+	Name: "ContinueRestore", Summary: "Restore the slots and keys of this node",
+	Method: post, Path: "/restore/progress", May: cluster.MayManageSlots,
+}, restoreflow.Answers{Module: "softhsm"})
+
+// StopRestore makes the node forget the codes of a restore, and start no further step. It keeps the files.
+var StopRestore = declare[None](Spec{
+	Name: "StopRestore", Summary: "Stop a restore, and forget its codes",
+	Method: del, Path: "/restore/progress", May: cluster.MayCreateCluster, Always: true,
+}, None{})
 
 // GetChecklist returns the remaining tasks after the last restore, forced recovery or rollback. The
 // error is not_found if there was none.

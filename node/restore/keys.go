@@ -168,6 +168,8 @@ type Choice struct {
 	Outdated bool `json:"outdated"`
 	// Foreign confirms restoring from the backup of another cluster.
 	Foreign bool `json:"other_cluster"`
+	// Only hides the other keys of the backup from the choice, unless it is nil.
+	Only func(slot, fingerprint string) bool `json:"-"`
 }
 
 // Restore imports keys from an opened backup, and returns the imports. If some slots cannot be restored now, it returns the other
@@ -245,6 +247,9 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 	for _, s := range r.view.Slots {
 		concerned := len(names) == 0
 		for _, k := range s.Keys {
+			if q.Only != nil && !q.Only(s.Slot, k.Key.Fingerprint) {
+				continue
+			}
 			named := false
 			for _, n := range names {
 				if n != "" && coverage.HasName(cluster.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: strings.ToLower(k.Key.ID)}, n) {

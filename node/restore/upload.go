@@ -106,6 +106,13 @@ func (u *Upload) Take(r io.Reader) (ClusterView, error) {
 	return u.publicView(), nil
 }
 
+// Forget discards the backup and its recovery code.
+func (u *Upload) Forget() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.forget()
+}
+
 func (u *Upload) forget() {
 	if u.file != nil {
 		u.file.Close()
@@ -123,7 +130,7 @@ func (u *Upload) forgetCode() {
 }
 
 // unlockTimeout bounds how long Unlock keeps the recovery code.
-const unlockTimeout = 15 * time.Minute
+const unlockTimeout = 2 * time.Hour
 
 // Unlock is Preview for a browser: the next step, Begin, does not need the recovery code again.
 func (u *Upload) Unlock(ctx context.Context, code []byte) error {

@@ -9,11 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -23,11 +20,12 @@ import (
 // Uploaded names that file wherever a stored backup can be chosen. The names of stored backups contain a slash.
 const Uploaded = "uploaded"
 
-func uploadedPath(dir string) string { return filepath.Join(dir, "uploaded-backup.tar") }
+// UploadedPath returns the path of that file in a data directory.
+func UploadedPath(dir string) string { return filepath.Join(dir, "uploaded-backup.tar") }
 
 // keepUploaded copies a backup to the data directory. It comes before the restore is decided, so an incomplete copy is never used.
 func keepUploaded(dir string, from io.ReaderAt) error {
-	f, err := os.OpenFile(uploadedPath(dir), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	f, err := os.OpenFile(UploadedPath(dir), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -41,7 +39,7 @@ func keepUploaded(dir string, from io.ReaderAt) error {
 }
 
 func removeUploaded(dir string) error {
-	if err := os.Remove(uploadedPath(dir)); !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(UploadedPath(dir)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
@@ -49,7 +47,7 @@ func removeUploaded(dir string) error {
 
 // HasUploaded reports whether this node has the backup from which the cluster was restored.
 func (rs *Restores) HasUploaded() bool {
-	_, err := os.Stat(uploadedPath(rs.around.Dir))
+	_, err := os.Stat(UploadedPath(rs.around.Dir))
 	return err == nil && rs.h.State().Unfinished()
 }
 
@@ -59,7 +57,7 @@ func (rs *Restores) OpenUploaded() (f *os.File, size int64, err error) {
 		return nil, 0, acts.Refuse("node %s has no uploaded backup: only the node that restored the cluster keeps it, until the checklist is finished. "+
 			"Choose a file or a stored backup", rs.h.Name())
 	}
-	if f, err = os.Open(uploadedPath(rs.around.Dir)); err != nil {
+	if f, err = os.Open(UploadedPath(rs.around.Dir)); err != nil {
 		return nil, 0, err
 	}
 	info, err := f.Stat()
@@ -73,12 +71,7 @@ func (rs *Restores) OpenUploaded() (f *os.File, size int64, err error) {
 // keep keeps the file of a backup that is about to be restored, and notes which backups have the keys.
 func (u *Upload) keep(c *Contents) error {
 	// Keys that cannot be read do not stop the restore of the cluster. The checklist then asks for another backup.
-	b, _ := keysOf(c.From, c.Code, nil)
-	for _, p := range b.packages {
-		for _, k := range p.Content.Keys {
-			c.Keys = append(c.Keys, cluster.FoundKey{Slot: p.Head.Header.Slot, Fingerprint: k.Fingerprint(), Label: hsm.Shown(keyforms.Label(k)), Uploaded: true})
-		}
-	}
+	c.Keys, _ = KeysIn(c.From, c.Code)
 	c.Keys = checklist.Locate(c.State, c.From.Manifest.Node, c.Keys)
 	return keepUploaded(u.around.Dir, u.file)
 }

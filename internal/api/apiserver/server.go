@@ -69,7 +69,7 @@ func allRoutes() []route {
 		applicationRoutes(), approvalRoutes(), auditRoutes(), backupRoutes(), cardRoutes(), certificateRoutes(), crlRoutes(),
 		clusterRoutes(), codeRoutes(), coverageRoutes(), custodyRoutes(), domainRoutes(), drillRoutes(), escrowRoutes(),
 		hsmRoutes(), identityRoutes(), isolationRoutes(), jobRoutes(), keyRoutes(), notificationRoutes(), openAPIRoutes(), outboundRoutes(),
-		packageRoutes(), peopleRoutes(), restoreRoutes(), settingsRoutes(), setupRoutes(), signingClientRoutes(),
+		packageRoutes(), peopleRoutes(), restoreRoutes(), restoreFlowRoutes(), settingsRoutes(), setupRoutes(), signingClientRoutes(),
 		signRoutes(), slotRoutes(), statusRoutes(), tokenRoutes(), waitingRoutes(),
 	)
 }

@@ -37,14 +37,14 @@ func (w *world) insertCard(m *machine, label string) error {
 	return err
 }
 
-var opensKeys = regexp.MustCompile(`^(backup drill|backup change finish|keys restore|domains |backup restore .* --(all-slots|slot))`)
+var opensKeys = regexp.MustCompile(`^(backup drill|backup change finish|keys restore|cluster restore|domains |backup restore .* --(all-slots|slot))`)
 
 // withReader adds the cards to a command that opens the keys of a backup or a domain.
 func (w *world) withReader(input string, args []string) (string, []string) {
 	if len(w.cards) == 0 || !opensKeys.MatchString(strings.Join(args, " ")) {
 		return input, args
 	}
-	return input + strings.Repeat(cardPIN+"\n", 4), append(slices.Clone(args), "--reader")
+	return input + strings.Repeat(cardPIN+"\n", 12), append(slices.Clone(args), "--reader")
 }
 
 // useCard lets a new card open the keys in backups, in the place of the earlier one.

@@ -41,13 +41,13 @@ func (w *world) restoreCluster(t target) error {
 	}
 	w.suspend()
 	w.doubtLists()
-	if err := w.restoreState(m, files[0]); refused(err) {
+	restore := w.restoreGuided
+	if !w.program.guides() {
+		restore = w.restoreByHand
+	}
+	if err := restore(m, files, t.fresh); refused(err) {
 		return w.broken(restoreFails, "%v", err)
 	} else if err != nil {
-		return err
-	}
-	rand.New(rand.NewPCG(uint64(t.fresh), 0)).Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
-	if err := w.restoreKeys(m, files); err != nil {
 		return err
 	}
 	if err := w.finishRestore(m); err != nil {
@@ -123,20 +123,49 @@ func (m *machine) tasks(item string) ([]task, error) {
 	return nil, err
 }
 
-// restoreState restores the cluster with the people whom the preview names, and creates the slots.
-func (w *world) restoreState(m *machine, file string) error {
+// asRestorers adds people to a command, and returns its input.
+func (w *world) asRestorers(names []string, args ...string) (input string, _ []string) {
+	input = w.code
+	for _, name := range names {
+		input, args = input+"\n"+w.people[name].password, append(args, "--as", name)
+	}
+	return input, args
+}
+
+// restoreByHand restores the cluster with the commands of earlier releases, and takes the files in a random order.
+func (w *world) restoreByHand(m *machine, files []string, seed int) error {
+	file := files[0]
 	out, err := w.typed(m, w.code, "backup", "restore", file, "--dry-run", "-o", "json")
 	var preview struct{ Restorers struct{ Needed []string } }
 	if failed := json.Unmarshal([]byte(out), &preview); failed != nil {
 		return errors.Join(err, failed)
 	}
-	input, args := w.code, []string{"backup", "restore", file, "--yes"}
-	for _, name := range preview.Restorers.Needed {
-		input, args = input+"\n"+w.people[name].password, append(args, "--as", name)
-	}
+	input, args := w.asRestorers(preview.Restorers.Needed, "backup", "restore", file, "--yes")
 	if _, err := w.typed(m, input, args...); err != nil {
 		return err
 	}
+	if err := w.checkRestoredState(m); err != nil {
+		return err
+	}
+	tasks, err := m.tasks("slots")
+	if err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		if _, err := w.change(m, "", slotCode, "slots", "create", t.Name); err != nil {
+			return err
+		}
+		m.seats[t.Name] = &seat{code: slotCode}
+		if err := w.admit(m, t.Name); err != nil {
+			return err
+		}
+	}
+	rand.New(rand.NewPCG(uint64(seed), 0)).Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
+	return w.restoreKeys(m, files)
+}
+
+// checkRestoredState compares the accounts and settings with the record, and notes who is disabled.
+func (w *world) checkRestoredState(m *machine) error {
 	if err := w.awaitMember(m); err != nil {
 		return err
 	}
@@ -155,19 +184,6 @@ func (w *world) restoreState(m *machine, file string) error {
 		w.people[a.Name] = p
 	}
 	w.lockedOut = hasCustodians(w, target{}) // their accounts are disabled
-	tasks, err := m.tasks("slots")
-	if err != nil {
-		return err
-	}
-	for _, t := range tasks {
-		if _, err := w.change(m, "", slotCode, "slots", "create", t.Name); err != nil {
-			return err
-		}
-		m.seats[t.Name] = &seat{code: slotCode}
-		if err := w.admit(m, t.Name); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 

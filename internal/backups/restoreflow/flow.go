@@ -1,0 +1,258 @@
+// Package restoreflow leads from the backups of a lost cluster to tokens that have its keys. See DESIGN.md.
+package restoreflow
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/inventory"
+	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// lifetime bounds how long the flow keeps codes, and acts for a person.
+const lifetime = 2 * time.Hour
+
+// A Flow is the restore on one node, before and after that becomes a member.
+type Flow struct {
+	node  Node
+	files fileSet
+	wake  chan struct{}
+
+	planning sync.Mutex
+	plan     *Plan // the last one
+
+	mu      sync.Mutex
+	member  *Member
+	session session
+	busy    []Step // what is running now
+}
+
+// Node holds what a Flow needs of a node in any state.
+type Node struct {
+	Name, Dir string
+	Upload    *restore.Upload
+	MayEnter  func() error // fails if the node belongs to a cluster
+	HasHSM    func(context.Context, backups.Secrets) (bool, error)
+	Modules   func() []string // those that respond
+	Module    func(name string) (*hsm.Module, error)
+}
+
+// Member holds the parts whose actions the flow takes.
+type Member struct {
+	*acts.Host
+	Slots     *slots.Slots
+	Keys      *inventory.Keys
+	Domains   *domains.Domains
+	Backups   *backups.Backups
+	Restores  *restore.Restores
+	Approvals *approvals.Approvals
+}
+
+// A session holds what people have entered. It exists only in memory.
+type session struct {
+	until time.Time
+	end   *time.Timer
+	codes map[string]*backup.Code // recovery codes, by digest
+
+	actor     cluster.Actor // for whom the flow acts; zero until somebody continues it
+	slotCodes map[string][]byte
+	module    string
+	outdated  bool
+
+	attempts map[task]attempt
+	open     *opening
+}
+
+// New returns the flow of a node.
+func New(n Node) *Flow {
+	return &Flow{node: n, files: fileSet{dataDir: n.Dir}, wake: make(chan struct{}, 1)}
+}
+
+// Enter gives the flow the parts of a node that has become a member.
+func (f *Flow) Enter(m Member) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.member = &m
+}
+
+// current returns the member, or nil on a node that can still restore a cluster. It fails if there is nothing to restore.
+func (f *Flow) current() (*Member, error) {
+	f.mu.Lock()
+	m := f.member
+	f.mu.Unlock()
+	switch {
+	case m == nil:
+		return nil, f.node.MayEnter()
+	case !m.State().Unfinished():
+		return nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: "node " + f.node.Name +
+			` belongs to a cluster in which no restore is open. To restore keys, use "keyferry backup restore"`})
+	}
+	return m, nil
+}
+
+// begin starts a session unless there is one. The caller holds f.mu.
+func (f *Flow) begin() *session {
+	if f.session.end == nil {
+		f.session = session{until: time.Now().UTC().Add(lifetime), end: time.AfterFunc(lifetime, f.Stop),
+			codes: map[string]*backup.Code{}, slotCodes: map[string][]byte{}, attempts: map[task]attempt{}}
+	}
+	return &f.session
+}
+
+// Stop forgets all codes, and starts no further step. The files stay.
+func (f *Flow) Stop() {
+	f.mu.Lock()
+	if f.session.end != nil {
+		f.session.end.Stop()
+	}
+	for _, code := range f.session.codes {
+		code.Clear()
+	}
+	f.session.clearSlotCodes()
+	f.session = session{}
+	f.mu.Unlock()
+	f.node.Upload.Forget()
+}
+
+func (s *session) clearSlotCodes() {
+	for _, code := range s.slotCodes {
+		clear(code)
+	}
+	clear(s.slotCodes)
+}
+
+// Unlock keeps a recovery code if a file or a key domain needs it. It clears typed.
+func (f *Flow) Unlock(actor cluster.Actor, typed []byte) error {
+	defer clear(typed)
+	m, err := f.current()
+	if err != nil {
+		return err
+	}
+	list, err := f.files.list()
+	if err != nil {
+		return err
+	}
+	var needed []string
+	for _, file := range list {
+		needed = append(needed, file.Domain)
+	}
+	if m != nil {
+		needed = append(needed, m.State().Backup.Code.Digest())
+		for _, slot := range m.State().Slots {
+			needed = append(needed, slot.Domain.Sealed.Code)
+		}
+	} else if len(list) == 0 {
+		return acts.Refuse("this node has no backups yet: give it the files first")
+	}
+	if err = f.keepCode(typed, needed); err == nil {
+		return nil
+	}
+	if m != nil {
+		m.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: cluster.NoteWrongToOpen, Object: "node/" + m.Name(), Detail: "wrong recovery code"})
+	}
+	return restore.RefuseCode(err.Error())
+}
+
+func (f *Flow) keepCode(typed []byte, needed []string) error {
+	code, err := backup.ParseCode(typed)
+	if err != nil {
+		return err
+	}
+	public, err := code.Public()
+	digest := backup.Digest(public)
+	if err != nil || !slices.Contains(needed, digest) {
+		code.Clear()
+		return cmp.Or(err, backup.ErrCode)
+	}
+	defer f.changed()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if earlier := f.begin().codes[digest]; earlier != nil {
+		earlier.Clear()
+	}
+	f.session.codes[digest] = code
+	return nil
+}
+
+// code returns a copy of a recovery code for the caller to clear, or nil.
+func (f *Flow) code(digest string) []byte {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if code := f.session.codes[digest]; code != nil {
+		return code.Text()
+	}
+	return nil
+}
+
+func (f *Flow) hasCode(digest string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.session.codes[digest] != nil
+}
+
+// Answers are a person's answers to the steps that wait.
+type Answers struct {
+	Codes    []SlotCode `json:"codes,omitempty"`    // for the steps that ask for an authentication code
+	Module   string     `json:"module,omitempty"`   // the PKCS#11 module for slots whose earlier one is not on this node
+	Outdated bool       `json:"outdated,omitempty"` // restore keys with earlier names or certificates, if no file has the current ones
+}
+
+// A SlotCode is the authentication code of this node's token in a slot.
+type SlotCode struct {
+	Slot string `json:"slot"`
+	Code []byte `json:"code"`
+}
+
+// Continue lets the flow take every possible step in the name of actor, also those that have failed or become possible later.
+func (f *Flow) Continue(actor cluster.Actor, a Answers) error {
+	m, err := f.current()
+	switch {
+	case err != nil:
+		return err
+	case m == nil:
+		return acts.Refuse("restore the cluster on this node first")
+	case a.Module != "" && !slices.Contains(f.node.Modules(), a.Module):
+		return acts.Refuse("no module %q runs on this node: choose from %s", acts.Clipped(a.Module), text.And(slices.Sorted(slices.Values(f.node.Modules()))))
+	}
+	if err := cluster.Authorize(m.State(), actor, m.Name(), cluster.MayManageSlots, cluster.AnySlot); err != nil {
+		return err
+	}
+	defer f.changed()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := f.begin()
+	if s.actor != actor { // nobody acts on the answers of another
+		s.clearSlotCodes()
+		s.actor, s.module, s.outdated, s.open = actor, "", false, nil
+	}
+	for _, c := range a.Codes {
+		clear(s.slotCodes[c.Slot])
+		s.slotCodes[c.Slot] = c.Code
+	}
+	s.module, s.outdated = cmp.Or(a.Module, s.module), s.outdated || a.Outdated
+	s.attempts = map[task]attempt{}
+	return nil
+}
+
+// changed follows new files, codes and answers.
+func (f *Flow) changed() {
+	f.planning.Lock()
+	f.plan = nil
+	f.planning.Unlock()
+	select {
+	case f.wake <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,186 @@
+package restoreflow
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/restore"
+)
+
+const (
+	pause      = time.Second      // between rounds: cards and tokens answer without a change of state
+	settleTime = 30 * time.Second // for the result of an action to show in the state
+)
+
+// A task is an action for a slot, or for one of its keys.
+type task struct {
+	slotKey
+	action Action
+}
+
+// An attempt is the result of a task. Only a person or an approval makes the flow repeat it.
+type attempt struct {
+	ended    time.Time
+	problem  string
+	approval string // the request that it waits for
+}
+
+func attemptOf(err error) attempt {
+	a := attempt{ended: time.Now()}
+	if e, ok := errors.AsType[*cluster.Error](err); ok && e.Code == cluster.NeedsApproval && e.Approval != "" {
+		a.approval = e.Approval
+	} else if err != nil {
+		a.problem = err.Error()
+	}
+	return a
+}
+
+// A round derives the steps from the state and the session as they are at one moment. It has no codes.
+type round struct {
+	f *Flow
+	m *Member
+	s *cluster.State
+
+	session
+	unlocked bool
+	entered  []string // the slots with an authentication code
+	busy     []Step
+	cards    *restore.Opened
+}
+
+func (f *Flow) newRound(m *Member) *round {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r := &round{f: f, m: m, session: f.session, busy: f.busy, unlocked: len(f.session.codes) > 0, entered: slices.Collect(maps.Keys(f.session.slotCodes))}
+	r.codes, r.slotCodes, r.attempts = nil, nil, maps.Clone(r.attempts)
+	if m != nil {
+		r.s = m.State()
+	}
+	return r
+}
+
+// update changes the session, unless it has ended or another person has taken over. It reports whether it did.
+func (r *round) update(change func(*session)) bool {
+	r.f.mu.Lock()
+	defer r.f.mu.Unlock()
+	same := r.f.session.end == r.end && r.f.session.actor == r.actor
+	if same {
+		change(&r.f.session)
+	}
+	return same
+}
+
+func (r *round) record(t task, a attempt) { r.update(func(s *session) { s.attempts[t] = a }) }
+
+// Run takes the steps until the restore is finished, and then deletes the files. Enter must have been called.
+func (f *Flow) Run(ctx context.Context) {
+	defer f.Stop()
+	f.mu.Lock()
+	m := f.member
+	f.mu.Unlock()
+	for ctx.Err() == nil {
+		if s := m.State(); s.Nodes[m.Name()].Status == cluster.Connected && !s.Unfinished() {
+			if err := f.files.removeAll(); err != nil {
+				m.Log.Error("the backups for the restore cannot be deleted", "error", err)
+			}
+			return
+		}
+		if r := f.newRound(m); r.actor.Kind == "" || !r.advance(ctx) {
+			_ = retry.SleepOr(ctx, pause, f.wake) // the loop checks ctx
+		}
+	}
+}
+
+// advance takes one step, and reports whether there was one. Imports come last, so that a file is opened once for all its slots.
+func (r *round) advance(ctx context.Context) bool {
+	list, err := r.f.files.list()
+	if err != nil { // View reports it
+		return false
+	}
+	v := View{Restored: true, Steps: r.steps(ctx, list)}
+	if v.Complete() {
+		r.f.Stop()
+		return false
+	}
+	var imports []Step
+	for _, step := range v.Steps {
+		switch {
+		case step.State != Pending:
+		case step.Action != Import:
+			return r.work([]Step{step}, func() { r.record(step.task(), attemptOf(step.do(ctx))) })
+		case len(imports) == 0 || imports[0].from == step.from:
+			imports = append(imports, step)
+		}
+	}
+	settling := slices.ContainsFunc(v.Steps, func(s Step) bool { return s.State == Working && s.Action != Copy })
+	return len(imports) > 0 && !settling && r.work(imports, func() { r.importKeys(ctx, imports) })
+}
+
+func (s Step) task() task { return task{slotKey{slot: s.Slot}, s.Action} }
+
+// work shows steps as running while do runs.
+func (r *round) work(steps []Step, do func()) bool {
+	if !r.update(func(*session) { r.f.busy = steps }) {
+		return false
+	}
+	do()
+	r.f.mu.Lock()
+	defer r.f.mu.Unlock()
+	r.f.busy = nil
+	return true
+}
+
+// withSlotCode gives use the code that was entered for a slot. It is used once, unless the action has only asked for approval.
+func (r *round) withSlotCode(label string, use func(code []byte) error) error {
+	var code []byte
+	r.update(func(s *session) { code = s.slotCodes[label]; delete(s.slotCodes, label) })
+	if len(code) == 0 {
+		return errors.New("the authentication code was not entered")
+	}
+	defer clear(code)
+	err := use(bytes.Clone(code))
+	r.update(func(s *session) {
+		if errors.Is(err, cluster.NeedsApproval) && s.slotCodes[label] == nil {
+			s.slotCodes[label] = bytes.Clone(code)
+		}
+	})
+	return err
+}
+
+// after applies the last attempt to a step.
+func (r *round) after(step Step, a attempt) Step {
+	if a.approval != "" && step.State == Pending {
+		switch request, err := r.m.Approvals.Get(r.actor, a.approval); {
+		case err == nil && request.Ready() && time.Since(a.ended) > pause:
+			return step
+		case err == nil && request.Ready():
+		case err == nil && request.State == cluster.ApprovalWaiting && !request.Outdated:
+			step.State, step.Need, step.Approval = Waiting, Approval, a.approval
+			step.Text += fmt.Sprintf(" This has %d of %s.", request.Has, text.Plural(request.Needs, "approval"))
+			a.problem = request.Stalled
+		default:
+			a.problem = "its request for approval has ended: continue to ask again"
+		}
+	}
+	if a.problem != "" {
+		step.Problems = append(step.Problems, a.problem)
+	}
+	switch {
+	case step.State != Pending || a.ended.IsZero():
+	case a.problem != "":
+		step.State = Failed
+	case time.Since(a.ended) < settleTime:
+		step.State = Working
+	default:
+		step.State, step.Need, step.Problems = Waiting, Person, []string{"this takes longer than usual: check the slot and the alerts"}
+	}
+	return step
+}

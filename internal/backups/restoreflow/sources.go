@@ -1,0 +1,151 @@
+package restoreflow
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/restore"
+)
+
+// This file finds the backup for each key. The plan and the steps use the same search.
+
+type slotKey struct{ slot, fingerprint string }
+
+// A source says where a key of the lost cluster comes from.
+type source struct {
+	cluster.FoundKey
+	file     *file // nil if no file that could be opened has it
+	outdated bool  // that file has earlier names or certificates
+	closed   *file // the newest file with keys of its slot that could not be opened
+	why      error // of closed
+}
+
+func (k source) name() string { return cmp.Or(k.Label, acts.Short(k.Fingerprint)) }
+
+func (f *file) hasSlot(label string) bool {
+	return slices.ContainsFunc(f.Parts, func(p backup.Part) bool { return p.Kind == backup.KindKeys && p.Slot == label })
+}
+
+// keysIn returns the keys in a file, which it reads only once.
+func (f *Flow) keysIn(from *file) (map[slotKey]cluster.FoundKey, error) {
+	from.mu.Lock()
+	defer from.mu.Unlock()
+	if from.keys == nil && (from.err == nil || errors.Is(from.err, errNoCode)) {
+		from.err = f.read(from, func(b *backup.File, code *backup.Code) error {
+			list, err := restore.KeysIn(b, code)
+			from.keys = map[slotKey]cluster.FoundKey{}
+			for _, k := range list {
+				from.keys[slotKey{k.Slot, k.Fingerprint}] = k
+			}
+			return err
+		})
+	}
+	return from.keys, from.err
+}
+
+// isLatest reports whether a file has a key with its last names and certificates.
+func (f *Flow) isLatest(from *file, k cluster.FoundKey) bool {
+	from.mu.Lock()
+	defer from.mu.Unlock()
+	if from.then == nil {
+		c, err := f.inspect(from)
+		if err != nil { // the import checks this again, and reports the error
+			return true
+		}
+		from.then = &cluster.State{Keys: c.State.Keys}
+	}
+	return catalog.IsLatest(k.Latest, from.Manifest, from.then, k.Slot, k.Fingerprint)
+}
+
+// locate finds the newest file that has a key as the lost cluster had it, or else the newest that has it at all.
+func (f *Flow) locate(k cluster.FoundKey, list []*file, base *file) source {
+	found := source{FoundKey: k}
+	for _, from := range list {
+		if !from.hasSlot(k.Slot) {
+			continue
+		}
+		keys, err := f.keysIn(from)
+		switch _, has := keys[slotKey{k.Slot, k.Fingerprint}]; {
+		case err != nil && found.closed == nil:
+			found.closed, found.why = from, err
+		case err != nil || !has:
+		case from.follows(base) || f.isLatest(from, k):
+			return source{FoundKey: k, file: from}
+		case found.file == nil:
+			found.file, found.outdated = from, true
+		}
+	}
+	return found
+}
+
+// follows reports whether a file has a later state than base, which may be nil.
+func (f *file) follows(base *file) bool {
+	return base != nil && f.Cluster == base.Cluster && f.Created.After(base.Created) && f.Index > base.Index
+}
+
+// laterKeys returns the keys in files that follow base. The restored state may not know them.
+func (f *Flow) laterKeys(list []*file, base *file) map[slotKey]cluster.FoundKey {
+	later := map[slotKey]cluster.FoundKey{}
+	for _, from := range list {
+		if from.follows(base) {
+			keys, _ := f.keysIn(from) // the plan warns of later files
+			maps.Copy(later, keys)
+		}
+	}
+	return later
+}
+
+// ofCluster returns the files of one cluster.
+func ofCluster(list []*file, id string) []*file {
+	return slices.DeleteFunc(slices.Clone(list), func(f *file) bool { return f.Cluster.ID != id })
+}
+
+// gap says why a key cannot be restored as it was, or returns "". bound means that it could not leave its HSM.
+func (k source) gap(s *cluster.State, bound bool) string {
+	_, escrowed := s.Escrow.Keys[k.Fingerprint]
+	_, stored, _ := strings.Cut(k.Stored, "/")
+	switch {
+	case k.file != nil && !k.outdated:
+		return ""
+	case errors.Is(k.why, errNoCode):
+		return "maybe in a file that needs the recovery code with the check value " + cluster.CheckValue(k.closed.Domain)
+	case k.closed != nil:
+		return fmt.Sprintf("maybe in %s, which cannot be opened: %v", k.closed.FileName(), k.why)
+	case k.outdated:
+		return "only with earlier names or certificates in these files. Add " + cmp.Or(stored, "the newest backup of each node")
+	case stored != "":
+		return "not in these files. Add " + stored
+	case escrowed:
+		return "not in these files, but in escrow. Recover from there afterwards"
+	case bound:
+		return "not extractable, and not in these files. Add an earlier backup, or use the tools of the HSM"
+	}
+	return "not in these files. Add older backups, or those of other nodes"
+}
+
+// gaps collects the names of keys by what is wrong with them.
+type gaps map[string][]string
+
+func (g gaps) add(k source, why string) {
+	if why != "" {
+		g[why] = append(g[why], k.name())
+	}
+}
+
+func (g gaps) sentences() (list []string) {
+	for why, names := range g {
+		slices.Sort(names)
+		list = append(list, text.Some(names, 10)+": "+why+".")
+	}
+	slices.Sort(list)
+	return list
+}

@@ -1,0 +1,227 @@
+package restoreflow
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// This file has the steps that prepare a token for its keys.
+
+func pending(a Action, text string, do func(context.Context) error) Step {
+	return Step{State: Pending, Action: a, Text: text, do: do}
+}
+
+func waiting(a Action, n Need, text string) Step {
+	return Step{State: Waiting, Action: a, Need: n, Text: text}
+}
+
+func waitingForCode(a Action, digest string) Step {
+	return waiting(a, RecoveryCode, "Enter the recovery code with the check value "+cluster.CheckValue(digest)+".")
+}
+
+// steps returns the next step for each slot of the lost cluster that belongs on this node.
+func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
+	missing := r.missingKeys(list)
+	for _, label := range slices.Sorted(maps.Keys(r.s.Backup.After.Slots)) {
+		slot := r.s.Slots[label]
+		if i := slices.IndexFunc(r.busy, func(s Step) bool { return s.Slot == label }); i >= 0 {
+			steps = append(steps, Step{Slot: label, State: Working, Action: r.busy[i].Action, Text: r.busy[i].Text})
+			continue
+		}
+		if !r.belongsHere(slot) {
+			continue
+		}
+		step := r.next(ctx, slot, missing[label])
+		asks := step.State == Pending || step.Need == Code || step.Need == NewCode
+		if asks && cluster.Authorize(r.s, r.actor, r.m.Name(), cluster.MayManageSlots, label) != nil {
+			step = waiting(step.Action, Account, "A crypto officer of this slot has to log in and continue.")
+		}
+		step.Slot = label
+		steps = append(steps, r.after(step, r.attempts[step.task()]))
+	}
+	r.takeTurns(steps)
+	return steps
+}
+
+// belongsHere reports whether this node has or gets a token in a slot. The first node gets all slots, so that all keys come back.
+func (r *round) belongsHere(slot cluster.Slot) bool {
+	me, after := r.m.Name(), r.s.Backup.After
+	if _, seated := slot.Seats[me]; seated {
+		return true
+	}
+	v, vacant := slot.Vacancy(me)
+	if len(slot.Seats) == 0 {
+		return vacant && !slices.ContainsFunc(after.Dismissed, func(d cluster.Dismissal) bool { return d.Item == cluster.ItemSlots })
+	}
+	return vacant && (v.Node == me || !slices.Contains(after.Nodes, me) || len(slot.Seats)+len(slot.Vacant) >= len(after.Nodes))
+}
+
+func (r *round) next(ctx context.Context, slot cluster.Slot, missing []source) Step {
+	label, me := slot.Label, r.m.Name()
+	here, err := r.m.Slots.One(label)
+	seat, seated := slot.Seats[me]
+	list := pending(List, "The node reads the token.", func(ctx context.Context) error { return r.m.Keys.Look(ctx, label) })
+	switch {
+	case err != nil:
+		return r.createStep(ctx, slot)
+	case here.State == cluster.Broken || here.CodeRefused && !here.SharedCode:
+		return Step{State: Failed, Action: Activate, Text: "The token does not open.", Problems: []string{here.Reason}}
+	case here.Custodians || here.State != cluster.Active && here.AuthMode() == cluster.Shared:
+		return r.shareStep(slot, here)
+	case here.State != cluster.Active && here.AuthMode() == cluster.Manual:
+		return r.codeStep(label, waiting(Activate, Code, "Enter its authentication code."), "The node activates the slot.",
+			func(ctx context.Context, code []byte) error { return r.m.Slots.Activate(ctx, r.actor, label, code) })
+	case here.State != cluster.Active || !seated || seat.Mode != here.Mode:
+		return pending(Activate, "The node activates the slot.", func(context.Context) error { r.m.Slots.Nudge(); return nil })
+	case seat.Waits:
+		return waiting(Admit, Person, "The token is protected differently than the lost one. A security officer has to admit it.")
+	case slot.OutsideDomain(me):
+		return r.domainStep(slot)
+	case r.s.Keys[label][me].Reported.IsZero():
+		return list
+	case len(missing) > 0:
+		return r.importStep(label, missing)
+	}
+	return r.lastStep(slot)
+}
+
+// codeStep returns ask until the authentication code of a slot is entered.
+func (r *round) codeStep(label string, ask Step, text string, use func(context.Context, []byte) error) Step {
+	if !slices.Contains(r.entered, label) {
+		return ask
+	}
+	return pending(ask.Action, text, func(ctx context.Context) error {
+		return r.withSlotCode(label, func(code []byte) error { return use(ctx, code) })
+	})
+}
+
+// createStep gives the slot a token with the mode of the lost one. It takes a token that already has the label.
+func (r *round) createStep(ctx context.Context, slot cluster.Slot) Step {
+	was, _ := slot.Vacancy(r.m.Name())
+	n := slots.NewSlot{Label: slot.Label, Module: was.Module, Mode: cluster.Manual, OpenAlone: !was.Guarded()}
+	if !slices.Contains(r.f.node.Modules(), n.Module) {
+		if n.Module = r.module; n.Module == "" {
+			return waiting(Create, Module, "Its module "+was.Module+" is not running on this node. Add it, or choose another one.")
+		}
+	}
+	var err error
+	if n.Serial, err = r.existingToken(ctx, n); err != nil {
+		return Step{State: Failed, Action: Create, Text: "Module " + n.Module + " does not list its tokens.", Problems: []string{err.Error()}}
+	}
+	create := func(ctx context.Context, code []byte) error { n.Code = code; return r.m.Slots.Create(ctx, r.actor, n) }
+	ask := waiting(Create, Code, fmt.Sprintf("Module %s already has a token with this label (%s). Enter its authentication code.", n.Module, n.Serial))
+	inUse := slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(s cluster.Seat) bool { return s.Serial == n.Serial })
+	switch {
+	case n.Serial == "" && was.Mode == cluster.Generated:
+		n.Mode = cluster.Generated
+		return pending(Create, "The node creates the token.", func(ctx context.Context) error { return create(ctx, nil) })
+	case n.Serial == "" && was.Mode == cluster.Shared:
+		ask = waiting(Create, NewCode, "Choose a temporary authentication code, and keep it until the custodians have replaced it.")
+	case n.Serial == "" && was.Kept:
+		ask = waiting(Create, NewCode, "Choose an authentication code. The node does not store it until you set stored mode again.")
+	case n.Serial == "":
+		ask = waiting(Create, NewCode, "Choose an authentication code for the new token.")
+	case was.Mode == cluster.Generated && inUse:
+		return waiting(Create, Person, "Another node uses the same token, so this one must not replace its code. Create the slot yourself.")
+	case was.Mode == cluster.Generated:
+		n.Mode, n.ReplaceCode, ask.Text = cluster.Generated, true, ask.Text+" A generated code replaces it."
+	case was.Kept:
+		n.Mode = slots.Kept
+	}
+	return r.codeStep(slot.Label, ask, "The node sets up the token.", create)
+}
+
+// existingToken returns the serial number of a token with the label of a slot, or "".
+func (r *round) existingToken(ctx context.Context, n slots.NewSlot) (string, error) {
+	mod, err := r.f.node.Module(n.Module)
+	if err != nil {
+		return "", err
+	}
+	info, err := mod.Info(ctx)
+	if i := slices.IndexFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Label == n.Label }); i >= 0 {
+		return info.Tokens[i].Serial, nil
+	}
+	return "", err
+}
+
+func (r *round) shareStep(slot cluster.Slot, here slots.View) Step {
+	label := slot.Label
+	split, _ := slot.Newest()
+	asked := slices.ContainsFunc(r.m.Slots.AwaitShares(), func(n acts.ShareNeed) bool { return n.Slot == label })
+	who := fmt.Sprintf("%d of the custodians %s have to give their shares.", split.Threshold, text.And(split.Holders()))
+	switch {
+	case !asked && here.Mode == cluster.Manual:
+		return r.codeStep(label, waiting(Share, Code, "Enter its temporary authentication code again."), "The node asks the custodians.",
+			func(ctx context.Context, code []byte) error { return r.m.Slots.Prepare(ctx, r.actor, label, code) })
+	case r.s.Live(label, split) < split.Threshold:
+		return waiting(Share, Account, who+" Enable their accounts first.")
+	}
+	return waiting(Share, Person, who)
+}
+
+// domainStep never uses the recovery code together with an SO PIN that a person knows, because they could then take the keys.
+func (r *round) domainStep(slot cluster.Slot) Step {
+	v, _ := r.m.Domains.View(r.s, slot.Label) // the slot exists
+	action, step, text := Join, domains.Join, "The token joins the key domain."
+	if !v.Opens {
+		action, step, text = Relock, domains.Relock, "The node relocks the key domain for the current recovery code."
+	}
+	needs, current, previous := v.Needs[step], r.s.Backup.Code.Digest(), slot.Domain.Sealed.Code
+	switch {
+	case needs.Officer:
+		return waiting(action, Person, "The token needs its SO PIN to join the key domain.")
+	case needs.Code && !r.f.hasCode(current):
+		return waitingForCode(action, current)
+	case needs.Previous && !r.f.hasCode(previous):
+		return waitingForCode(action, previous)
+	}
+	return pending(action, text, func(ctx context.Context) error {
+		if action == Relock && r.s.Backup.Cards.Need == 0 && backups.LacksLock(r.m.Store, r.s) { // the backup is of another node than the code
+			if err := r.m.Backups.ConfirmCode(ctx, r.actor, r.f.code(current)); err != nil {
+				return fmt.Errorf("verifying the backup key: %w", err)
+			}
+		}
+		q := domains.Request{Step: step, Code: r.f.code(current)}
+		if needs.Previous {
+			q.Previous = r.f.code(previous)
+		}
+		v, err := r.m.Domains.Run(ctx, r.actor, slot.Label, q)
+		if v.Cards != nil {
+			r.update(func(s *session) { s.open = &opening{id: v.Cards.ID, slots: []string{slot.Label}} })
+		}
+		return err
+	})
+}
+
+// lastStep waits for the keys that other nodes already have.
+func (r *round) lastStep(slot cluster.Slot) Step {
+	me, lacking := r.m.Name(), map[string]bool{}
+	own := r.s.Keys[slot.Label][me]
+	for _, other := range r.s.Keys[slot.Label] {
+		for fp, h := range other.Keys {
+			_, destroyed := r.s.Destruction(slot.Label, fp)
+			_, removed := own.Gone[fp]
+			if _, has := own.Keys[fp]; !has && !destroyed && !removed && h.Extractable && slot.Takes(me) {
+				lacking[fp] = true
+			}
+		}
+	}
+	lacks := "The token lacks " + text.Plural(len(lacking), "key") + " of other nodes."
+	switch {
+	case len(lacking) == 0:
+		return Step{State: Done, Text: "The token has " + text.Plural(len(own.Keys), "key") + "."}
+	case slot.Sync.Mode == cluster.Automatic:
+		return pending(Copy, lacks, func(context.Context) error { return nil })
+	}
+	return waiting(Copy, Person, lacks+" This slot is not synchronized automatically.")
+}

@@ -1,0 +1,140 @@
+package restoreflow
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/restore"
+)
+
+// A View says how far the restore has come on one node.
+type View struct {
+	Files    []File    `json:"files"`          // the backups that the node has, the newest first
+	Unlocked bool      `json:"unlocked"`       // it has a recovery code in memory
+	Until    time.Time `json:"until,omitzero"` // when it forgets all codes, and stops
+	Plan     *Plan     `json:"plan,omitempty"` // until the cluster is restored, if a recovery code opens a file
+
+	Restored bool            `json:"restored"`        // the node is a member of the restored cluster
+	By       cluster.Actor   `json:"by,omitzero"`     // in whose name it continues automatically
+	Steps    []Step          `json:"steps"`           // the next one for each slot
+	Cards    *restore.Opened `json:"cards,omitempty"` // it waits for smart cards: give their answers to this opened backup
+}
+
+// A Step is the next thing to do for this node's token in a slot.
+type Step struct {
+	Slot     string   `json:"slot"`
+	State    State    `json:"state"`
+	Action   Action   `json:"action,omitempty"`
+	Need     Need     `json:"need,omitempty"` // what it waits for
+	Text     string   `json:"text"`
+	Problems []string `json:"problems,omitempty"` // why the last attempt has failed, or which keys are missing
+	Approval string   `json:"approval,omitempty"` // the ID of the request that it waits for
+	Outdated bool     `json:"outdated,omitempty"` // the files have missing keys with earlier names or certificates
+
+	do   func(context.Context) error
+	from *file    // of an import
+	keys []string // its fingerprints
+}
+
+// State is the progress of a step: "pending", "working", "waiting", "failed" or "done".
+type State string
+
+// The states of a step.
+const (
+	Pending State = "pending" // it runs when somebody continues the flow
+	Working State = "working"
+	Waiting State = "waiting"
+	Failed  State = "failed"
+	Done    State = "done"
+)
+
+// Action is what a step does: "create", "activate", "share", "admit", "relock", "join", "list", "import" or "copy".
+type Action string
+
+// The actions, in the order in which a token takes them.
+const (
+	Create   Action = "create"
+	Activate Action = "activate"
+	Share    Action = "share"
+	Admit    Action = "admit"
+	Relock   Action = "relock"
+	Join     Action = "join"
+	List     Action = "list"
+	Import   Action = "import"
+	Copy     Action = "copy"
+)
+
+// Need is what a step waits for: "recovery-code", "new-code", "code", "module", "account", "approval", "cards", "files"
+// or "person".
+type Need string
+
+// What a step can wait for.
+const (
+	RecoveryCode Need = "recovery-code"
+	NewCode      Need = "new-code" // an authentication code that a person chooses
+	Code         Need = "code"     // the one that the token has
+	Module       Need = "module"
+	Account      Need = "account" // one that the restore has disabled
+	Approval     Need = "approval"
+	Cards        Need = "cards"
+	Files        Need = "files"
+	Person       Need = "person" // who takes the action outside the flow
+)
+
+// Count returns the number of steps in a state.
+func (v View) Count(state State) (n int) {
+	for _, s := range v.Steps {
+		if s.State == state {
+			n++
+		}
+	}
+	return n
+}
+
+// Complete reports whether each token of this node has its keys.
+func (v View) Complete() bool { return v.Restored && v.Count(Done) == len(v.Steps) }
+
+// Needs reports whether a step waits for something.
+func (v View) Needs(n Need) bool {
+	return slices.ContainsFunc(v.Steps, func(s Step) bool { return s.Need == n })
+}
+
+// View returns the progress, without the slots that an actor does not see. It has the files also if there can be no plan for them.
+func (f *Flow) View(ctx context.Context, actor cluster.Actor) (View, error) {
+	v := View{Files: []File{}, Steps: []Step{}}
+	m, err := f.current()
+	if err != nil {
+		return v, err
+	}
+	list, err := f.files.list()
+	if err != nil {
+		return v, err
+	}
+	for _, file := range list {
+		v.Files = append(v.Files, file.view())
+	}
+	r := f.newRound(m)
+	v.Unlocked, v.Until, v.By, v.Restored = r.unlocked, r.until, r.actor, m != nil
+	if m == nil {
+		if v.Plan, err = f.currentPlan(ctx, list); err != nil {
+			f.Stop() // so that people can begin again with other files
+		}
+		return v, err
+	}
+	r.actor = cmp.Or(r.actor, actor)
+	for _, step := range r.steps(ctx, list) {
+		if step.State == Pending && v.By == r.actor {
+			step.State = Working
+		}
+		if r.s.Sees(actor, step.Slot) {
+			v.Steps = append(v.Steps, step)
+		}
+	}
+	if v.By == actor {
+		v.Cards = r.cards
+	}
+	return v, nil
+}

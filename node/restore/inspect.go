@@ -1,0 +1,28 @@
+package restore
+
+import (
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+// Inspect verifies a backup, and returns its state and the description of its node, without any code.
+func Inspect(from *backup.File, code *backup.Code) (*Contents, error) {
+	typed := code.Text()
+	defer clear(typed)
+	c, err := unlock(from, typed)
+	c.clear()
+	return c, err
+}
+
+// KeysIn verifies a backup, and lists its keys. With an error, it returns those that it has read.
+func KeysIn(from *backup.File, code *backup.Code) (keys []cluster.FoundKey, err error) {
+	b, err := keysOf(from, code, nil)
+	for _, p := range b.packages {
+		for _, k := range p.Content.Keys {
+			keys = append(keys, cluster.FoundKey{Slot: p.Head.Header.Slot, Fingerprint: k.Fingerprint(), Label: hsm.Shown(keyforms.Label(k)), Uploaded: true})
+		}
+	}
+	return keys, err
+}

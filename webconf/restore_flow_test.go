@@ -1,0 +1,240 @@
+package webconf
+
+import (
+	"crypto"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/node/escrow"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+func flowPages(text string) []page {
+	v := restoreflow.View{Restored: true, Unlocked: true, Until: time.Now().Add(time.Hour), By: cluster.Actor{Kind: cluster.ByAccount, Name: text}}
+	done := flowPageOf(newFlowView(v, nil), nil)
+	for _, need := range []restoreflow.Need{restoreflow.NewCode, restoreflow.Code, restoreflow.Module, restoreflow.Files, restoreflow.Person} {
+		v.Steps = append(v.Steps, restoreflow.Step{Slot: text, State: restoreflow.Waiting, Need: need, Outdated: true, Text: text, Problems: []string{text}})
+	}
+	return []page{done, flowPageOf(newFlowView(v, []string{text}), nil)}
+}
+
+var eightSlots = []string{"code", "domain", "escrow", "manual", "root", "sealed", "shared", "web"}
+
+func succeeds(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// giveShares lets the custodians come until the shared slot is open on all nodes that have it.
+func (a *appliance) giveShares(t *testing.T) {
+	t.Helper()
+	eventually(t, "the custodians have set their code", func() bool {
+		for _, name := range []string{"anna", "bert"} {
+			if job, err := a.Custody.Activate(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: name}, custody.Activation{Passphrase: []byte(testPassphrase)}); err == nil {
+				_, _ = a.Jobs.Wait(t.Context(), job) // the seats show the result
+			}
+		}
+		return !slices.ContainsFunc(slices.Collect(maps.Values(a.State().Slots["shared"].Seats)), func(s cluster.Seat) bool { return s.Mode != cluster.Shared })
+	})
+}
+
+// protections describes the tokens and keys of a cluster.
+func protections(s *cluster.State) string {
+	var lines []string
+	for label, slot := range s.Slots {
+		for node, seat := range slot.Seats {
+			for fp, h := range s.Keys[label][node].Keys {
+				lines = append(lines, fmt.Sprintln(label, node, seat.Mode, seat.Domain, seat.Waits, fp, h.Label, h.Use, h.Extractable, h.Protected, s.Escrow.Keys[fp].Slot))
+			}
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "")
+}
+
+// loseEightSlots sets up three nodes, and destroys them. The newest backups lack the root key and the sealed one.
+func loseEightSlots(t *testing.T) (nas, code string, lost *cluster.State) {
+	ctx, nas := t.Context(), t.TempDir()
+	nodes := newCluster(t, 3, storingIn(nas))
+	a := nodes[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	code = shownCode.FindString(b.post("/backups/code").body)
+	b.follow(b.post("/backups/code/confirm", "code", code)).wants(t, http.StatusOK, "The recovery code is correct")
+	for _, label := range eightSlots {
+		for _, n := range nodes {
+			nodetest.CatchUp(t, a.Member, n.Member)
+			slot := slots.NewSlot{Label: label, Mode: cluster.Generated, Sync: cluster.Automatic, Domain: label == "domain"}
+			if label == "manual" || label == "root" {
+				slot.Mode, slot.Code = cluster.Manual, []byte(testCode)
+			}
+			succeeds(t, n.Slots.Create(ctx, root, slot))
+		}
+		_, err := a.Issuing.Create(ctx, root, label, issuing.NewKey{Label: label, Kind: cluster.UseCA, Uncertified: true})
+		succeeds(t, err)
+	}
+	_, err := a.Slots.SetPartition(ctx, root, &cluster.SetPartition{Slot: "escrow", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
+	succeeds(t, err)
+	_, err = a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "escrow", Label: "master", Active: true})
+	succeeds(t, err, a.Escrow.Take(ctx, root, "web", catalog.OfSlot(a.State(), "web")[0].Fingerprint))
+	for _, name := range []string{"anna", "bert"} {
+		c := a.colleague(t, name, cluster.RoleGrant{Role: cluster.CryptoUser})
+		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase))
+	}
+	succeeds(t, a.Custody.Publish(ctx, root, custody.NewCustody{Slot: "shared", Threshold: 2, Holders: []string{"anna", "bert"}}))
+	a.giveShares(t)
+	eventually(t, "each node has all keys", func() bool { return strings.Count(protections(a.State()), "\n") == 3*9 })
+	succeeds(t, os.WriteFile(nas+"/earlier.tar", []byte(b.post("/backups/file").body), 0o600),
+		a.Sync.SetPolicy(ctx, root, "sealed", cluster.SyncPolicy{Mode: cluster.Automatic, Seal: true}, nil))
+	eventually(t, "the key is sealed", func() bool { return strings.Count(protections(a.State()), "sealed ca false") == 3 })
+	for _, n := range nodes {
+		succeeds(t, n.Slots.Deactivate(ctx, root, "root"))
+	}
+	succeeds(t, os.WriteFile(nas+"/newest.tar", []byte(b.post("/backups/file").body), 0o600))
+	lost = a.State()
+	for _, n := range nodes {
+		n.Node().Close()
+		succeeds(t, os.RemoveAll(filepath.Dir(n.soft.Env["SOFTHSM2_CONF"])))
+	}
+	return nas, code, lost
+}
+
+// rests waits until the flow has finished some slots, and works on none.
+func (a *appliance) rests(t *testing.T, done int) {
+	t.Helper()
+	var v restoreflow.View
+	defer func() {
+		if t.Failed() {
+			t.Logf("%s: %+v", a.Name(), v.Steps)
+		}
+	}()
+	eventually(t, fmt.Sprint(done, " slots are restored"), func() bool {
+		v, _ = a.Node().RestoreFlow().View(t.Context(), root)
+		return v.Count(restoreflow.Done) == done && v.Count(restoreflow.Working) == 0
+	})
+}
+
+func (v visit) chooseCodes() {
+	v.t.Helper()
+	for _, label := range []string{"manual", "root", "shared"} {
+		v.fill(fmt.Sprintf("flow-new-code-%x", label), testCode, fmt.Sprintf("flow-again-new-code-%x", label), testCode)
+	}
+}
+
+// TestGuidedRestoreInABrowser: the first node gets eight slots with one entry of the recovery code and nine clicks, apart from the
+// custodians. Then all keys sign on three nodes, with their protections.
+func TestGuidedRestoreInABrowser(t *testing.T) {
+	t.Parallel()
+	c := newChromium(t)
+	c.do(chromedp.EmulateViewport(1440, 900))
+	nas, code, lost := loseEightSlots(t)
+	a, empty := newAppliance(t, "node1", storingIn(nas))
+	v := visit{c, a.site.URL}
+	setup, err := empty.Entrance().NewCode()
+	files, _ := filepath.Glob(nas + "/*.tar")
+	succeeds(t, err)
+	v.open("/")
+	v.fill("start-code", setup)
+	v.press("main", "Continue")
+	v.press("main", "Restore a cluster")
+	v.do(chromedp.SetUploadFiles(chromedp.ID("file-package"), files))
+	v.press("main", "Upload backups")
+	v.inspect("restore-files")
+	v.fill("code-code", code)
+	v.press("main", "Open backups")
+	v.sees("main", "No key is missing", "2 of the custodians anna and bert")
+	v.inspect("restore-plan")
+	v.fill("restore-name1", testAccount, "restore-password1", testPassword)
+	v.press("main", "Restore cluster")
+	v.do(chromedp.WaitVisible(chromedp.ID("next")))
+	openConsole(c)
+	a.Member, err = empty.Member()
+	succeeds(t, err)
+	v.fill("login-name", testAccount, "login-password", testPassword)
+	v.press("main", "Log in")
+	v.inspect("restore-slots")
+	v.chooseCodes()
+	v.press("main", "Continue restore")
+	v.open(paths.Checklist) // the page is not needed
+	a.rests(t, 7)
+	v.open(flowPath)
+	v.sees("main", "7 of 8 slots finished", "Enable their accounts first")
+	v.inspect("restore-waiting")
+	a.loggedIn(t).post("/backups/accounts", "account", "anna", "account", "bert").wants(t, http.StatusSeeOther)
+	a.giveShares(t)
+	a.rests(t, 8)
+
+	nodes := []*appliance{a}
+	for _, name := range []string{"node2", "node3"} {
+		n, empty := newAppliance(t, name, storingIn(nas))
+		invitation, err := a.Invite(t.Context(), root, name, time.Hour)
+		succeeds(t, err)
+		_, err = empty.Join(t.Context(), invitation.Address, invitation.Fingerprint, invitation.Code)
+		succeeds(t, err)
+		n.Member, err = empty.Member()
+		succeeds(t, err)
+		nodes = append(nodes, n)
+		eventually(t, name+" answers", func() bool { return a.Peers.Answers(name) && n.State().Nodes[name].Status == cluster.Connected })
+		v.open(paths.Checklist)
+		v.press("main", "Continue on "+name)
+		v.chooseCodes()
+		v.fill("flow-recovery", code) // for the key domain
+		v.press("main", "Continue restore")
+		v.open(paths.Checklist)
+		n.rests(t, 7)
+		a.giveShares(t)
+		n.rests(t, 8)
+	}
+	succeeds(t, a.Restores.Dismiss(t.Context(), root, checklist.Dismissal{Item: cluster.ItemOwner, Reason: "handed out"}))
+	defer func() {
+		if list, _ := a.Restores.Checklist(); t.Failed() {
+			t.Logf("before:\n%safter:\n%s%+v", protections(lost), protections(a.State()), list.Items)
+		}
+	}()
+	for _, n := range nodes {
+		n.loggedIn(t).post("/backups").wants(t, http.StatusSeeOther)
+	}
+	eventually(t, "the keys have their protections", func() bool { return protections(a.State()) == protections(lost) })
+	for _, n := range nodes {
+		for _, label := range eightSlots {
+			n.signsWith(t, label)
+		}
+	}
+}
+
+// signsWith signs with the key that has the label of its slot.
+func (a *appliance) signsWith(t *testing.T, label string) {
+	t.Helper()
+	token, err := a.Slots.Token(label)
+	succeeds(t, err)
+	o, err := token.Objects(t.Context(), 0, true)
+	succeeds(t, err)
+	key := o.Keys[slices.IndexFunc(o.Keys, func(k hsm.Key) bool { return k.Label == label && k.Class == hsm.PrivateKey })]
+	signer, err := token.Signer(key)
+	succeeds(t, err)
+	digest := sha256.Sum256([]byte(label))
+	signature, err := signer.Sign(nil, digest[:], crypto.SHA256)
+	succeeds(t, err)
+	verifies(t, key.Public, []byte(label), signature)
+}
