@@ -72,7 +72,7 @@ func newFlowView(v restoreflow.View, modules []string) flowView {
 
 // stepLink returns the page that helps a step that waits or has failed.
 func stepLink(s restoreflow.Step) crumb {
-	if s.State == restoreflow.Failed || s.Need == restoreflow.Person || s.Action == restoreflow.Relock && s.Need == restoreflow.RecoveryCode {
+	if s.State == restoreflow.Failed || s.Need == restoreflow.Person || s.Action == restoreflow.Relock && (s.Need == restoreflow.RecoveryCode || s.Need == restoreflow.Cards) {
 		return cmp.Or(map[restoreflow.Action]crumb{
 			restoreflow.Create: {"Create slot", "/new-slot?label=" + url.QueryEscape(s.Slot)},
 			restoreflow.Share:  {"Give shares", "/activate"},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 )
@@ -49,8 +50,14 @@ func (r *guidedRestore) restoreSlots(ctx context.Context) error {
 		return fmt.Errorf("%d of %s finished. The node continues automatically when others have acted. For anything else, run \"keyferry cluster restore\" again",
 			v.Count(restoreflow.Done), count(len(v.Steps), "slot"))
 	}
-	r.note(`This node has its keys. "keyferry backup checklist" shows what is left, such as accounts, clients and other nodes.`)
-	return nil
+	list, err := api.GetChecklist.Call(ctx, cl, api.None{})
+	r.note(`This node has its keys. "keyferry backup checklist" explains what is left.`)
+	for _, item := range list.Items {
+		if item.State == checklist.Open {
+			fmt.Fprintln(r.err, printable("- "+item.Title+": "+item.Summary))
+		}
+	}
+	return err
 }
 
 // answer gives the node the codes or cards that it waits for, and reports whether there were any.

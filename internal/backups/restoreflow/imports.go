@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
@@ -53,8 +52,8 @@ func (r *round) takeTurns(steps []Step) {
 }
 
 // missingKeys returns the keys that no node has yet, by slot.
-func (r *round) missingKeys(list []*file) map[string][]source {
-	after, list := r.s.Backup.After, ofCluster(list, r.s.Cluster.ID)
+func (r *round) missingKeys() map[string][]source {
+	after, list := r.s.Backup.After, r.files
 	var base *file
 	if i := slices.IndexFunc(list, func(f *file) bool { return f.ID == after.Backup }); i >= 0 {
 		base = list[i]
@@ -74,7 +73,7 @@ func (r *round) missingKeys(list []*file) map[string][]source {
 	return missing
 }
 
-// importStep imports the keys of the newest file that has some. When no file has more, it says what is left.
+// importStep imports the keys of the best file that has some. When no file has more, it says what is left.
 func (r *round) importStep(label string, missing []source) Step {
 	left, why := waiting(Import, Files, "Not restored: "+text.Plural(len(missing), "key")+"."), gaps{}
 	byFile, locked := map[*file][]string{}, ""
@@ -104,7 +103,7 @@ func (r *round) importStep(label string, missing []source) Step {
 	default:
 		return left
 	}
-	from := slices.MaxFunc(slices.Collect(maps.Keys(byFile)), func(a, b *file) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID)) })
+	from := r.files[slices.IndexFunc(r.files, func(f *file) bool { return len(byFile[f]) > 0 })]
 	if !r.f.hasCode(from.Domain) {
 		return waitingForCode(Import, from.Domain)
 	}

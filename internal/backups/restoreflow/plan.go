@@ -63,7 +63,10 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 	}
 	p.Cluster, _ = f.node.Upload.Unlocked()
 	p.use(base)
-	f.planSlots(p, lost, ofCluster(list, base.Cluster.ID), base)
+	f.planSlots(p, lost, candidates(list, lost), base)
+	if by := lost.Nodes[base.Node].Protector; by != "" && by != cluster.ByFile {
+		p.warn("%s protected its stored codes (%s), which no backup restores. The checklist asks for that again.", base.Node, by)
+	}
 	for _, name := range slices.Sorted(maps.Keys(lost.Accounts)) {
 		if a := lost.Accounts[name]; !a.Disabled && slices.ContainsFunc(a.Roles, func(g cluster.RoleGrant) bool { return g.Role == cluster.CryptoOfficer }) {
 			p.Officers = append(p.Officers, name)

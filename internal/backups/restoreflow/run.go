@@ -53,6 +53,7 @@ type round struct {
 	unlocked bool
 	entered  []string // the slots with an authentication code
 	busy     []Step
+	files    []*file
 	cards    *restore.Opened
 }
 
@@ -99,7 +100,7 @@ func (f *Flow) Run(ctx context.Context) {
 	}
 }
 
-// advance takes one step, and reports whether there was one. Imports come last, so that a file is opened once for all its slots.
+// advance takes one step, and reports whether there was one.
 func (r *round) advance(ctx context.Context) bool {
 	list, err := r.f.files.list()
 	if err != nil { // View reports it
@@ -110,18 +111,27 @@ func (r *round) advance(ctx context.Context) bool {
 		r.f.Stop()
 		return false
 	}
-	var imports []Step
-	for _, step := range v.Steps {
-		switch {
-		case step.State != Pending:
-		case step.Action != Import:
-			return r.work([]Step{step}, func() { r.record(step.task(), attemptOf(step.do(ctx))) })
-		case len(imports) == 0 || imports[0].from == step.from:
-			imports = append(imports, step)
-		}
+	steps := slices.DeleteFunc(slices.Clone(v.Steps), func(s Step) bool { return s.State != Pending })
+	if len(steps) == 0 {
+		return false
 	}
-	settling := slices.ContainsFunc(v.Steps, func(s Step) bool { return s.State == Working && s.Action != Copy })
-	return len(imports) > 0 && !settling && r.work(imports, func() { r.importKeys(ctx, imports) })
+	first := slices.MinFunc(steps, func(a, b Step) int { return r.order(a) - r.order(b) })
+	if r.order(first) >= 0 && slices.ContainsFunc(v.Steps, func(s Step) bool { return s.State == Working && s.Action != Copy }) {
+		return false // another token is about to be ready
+	}
+	if first.Action != Import {
+		return r.work([]Step{first}, func() { r.record(first.task(), attemptOf(first.do(ctx))) })
+	}
+	steps = slices.DeleteFunc(steps, func(s Step) bool { return s.from != first.from })
+	return r.work(steps, func() { r.importKeys(ctx, steps) })
+}
+
+// order puts tokens before imports, so that a file is opened once for all its slots. Relocking comes last: its cards may be lost.
+func (r *round) order(s Step) int {
+	if s.Action == Relock {
+		return len(r.files)
+	}
+	return slices.Index(r.files, s.from)
 }
 
 func (s Step) task() task { return task{slotKey{slot: s.Slot}, s.Action} }

@@ -66,7 +66,7 @@ func (f *Flow) isLatest(from *file, k cluster.FoundKey) bool {
 	return catalog.IsLatest(k.Latest, from.Manifest, from.then, k.Slot, k.Fingerprint)
 }
 
-// locate finds the newest file that has a key as the lost cluster had it, or else the newest that has it at all.
+// locate finds the first file that has a key as the lost cluster had it, or else the first that has it at all.
 func (f *Flow) locate(k cluster.FoundKey, list []*file, base *file) source {
 	found := source{FoundKey: k}
 	for _, from := range list {
@@ -107,6 +107,23 @@ func (f *Flow) laterKeys(list []*file, base *file) map[slotKey]cluster.FoundKey 
 // ofCluster returns the files of one cluster.
 func ofCluster(list []*file, id string) []*file {
 	return slices.DeleteFunc(slices.Clone(list), func(f *file) bool { return f.Cluster.ID != id })
+}
+
+// effort is 1 for a file that needs smart cards which were lost or replaced, and otherwise 0. Such a file comes last, because a request
+// for cards holds up the others.
+func (f *file) effort(s *cluster.State) int {
+	opens := catalog.OpensOf(f.Manifest)
+	if f.Level != backup.LevelCards || opens == catalog.Opens(s) && s.Backup.Cards.Lacking() == 0 || slices.Contains(s.Backup.StillOpen(), opens) {
+		return 0
+	}
+	return 1
+}
+
+// candidates returns the files of a cluster, the best first.
+func candidates(list []*file, s *cluster.State) []*file {
+	list = ofCluster(list, s.Cluster.ID)
+	slices.SortStableFunc(list, func(a, b *file) int { return a.effort(s) - b.effort(s) })
+	return list
 }
 
 // gap says why a key cannot be restored as it was, or returns "". bound means that it could not leave its HSM.

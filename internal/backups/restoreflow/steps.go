@@ -31,7 +31,8 @@ func waitingForCode(a Action, digest string) Step {
 
 // steps returns the next step for each slot of the lost cluster that belongs on this node.
 func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
-	missing := r.missingKeys(list)
+	r.files = candidates(list, r.s)
+	missing := r.missingKeys()
 	for _, label := range slices.Sorted(maps.Keys(r.s.Backup.After.Slots)) {
 		slot := r.s.Slots[label]
 		if i := slices.IndexFunc(r.busy, func(s Step) bool { return s.Slot == label }); i >= 0 {
