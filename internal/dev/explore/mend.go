@@ -67,13 +67,14 @@ func (w *world) keyRemedy(v *view, k *key) (action, how string) {
 	switch holders := len(w.holders(k)); {
 	case k.request != "":
 		return "withdraw-request", ""
-	case k.escrowed && !cmp.Or(w.masterOf(v, k), k).expected():
+	case k.escrowed && !cmp.Or(w.masterOf(v, k), k).usable():
 		return "remove-escrow", ""
 	case !k.expected() && v.escrow.isMaster(k) && w.find(func(o *key) bool { return w.masterOf(v, o) == k }) == nil:
 		return "remove-master", ""
 	case !k.expected():
 	case holders == 0 && len(k.files) > 0 && k.number%2 == 0 && w.twin(k) == nil:
 		return "restore-key", ""
+	case k.vanished && w.find(func(o *key) bool { return o.escrowed && w.masterOf(v, o) == k }) != nil: // those leave escrow first
 	case holders == 0:
 		return "confirm-loss", ""
 	case k.unsure || w.twin(k) != nil:
