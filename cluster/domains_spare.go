@@ -22,7 +22,7 @@ type SpareSeal struct {
 	Key   []byte    `json:"key,omitempty"`   // the domain key, wrapped for that lock
 	Vouch []byte    `json:"vouch,omitempty"` // lets the spare code confirm the domain
 	Link  []byte    `json:"link,omitempty"`  // lets the recovery code confirm the spare code
-	Set   time.Time `json:"set,omitzero"`    // in SetDomain: of the spare code that the ceremony has seen
+	Set   time.Time `json:"set,omitzero"`    // when it was created or removed; a ceremony reports the time that it has seen
 }
 
 // HasSpare reports whether the domain has a spare code.

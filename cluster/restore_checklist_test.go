@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -93,6 +94,10 @@ func TestRestoredKeysAreListedAgain(t *testing.T) {
 	}
 	if s = play(t, s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Complete: true}}); !s.KeyRestored("payments", "key-1") {
 		t.Error("a key that was listed again does not count")
+	}
+	again, err := s.restored(Restoring{Generation: NewID(), Node: node, Open: s.Restorers(nil).Needed}, Meta{Time: epoch, Node: "node1", Actor: daemon1})
+	if err != nil || len(again.Backup.After.Nodes) != len(lost.Nodes) || !slices.Equal(again.StillClosed(), s.StillClosed()) {
+		t.Errorf("a second restore forgets the nodes or accounts that the first still waits for: %v", err)
 	}
 }
 

@@ -39,6 +39,12 @@ type LatestCopy struct {
 func (s *State) recordLostCluster(lost *State, node string) {
 	after := s.Backup.After
 	after.Nodes = sorted(lost.Nodes)
+	if earlier := lost.Backup.After; lost.Unfinished() { // what that restore still waits for
+		after.Closed = append(after.Closed, lost.StillClosed()...)
+		if slices.Sort(after.Closed); len(earlier.Nodes) > len(after.Nodes) && !earlier.ItemDismissed(ItemNodes) {
+			after.Nodes = earlier.Nodes
+		}
+	}
 	for _, label := range sorted(lost.Slots) {
 		slot := s.Slots[label]
 		vacated := lost.Slots[label].vacated(func(name string) bool { _, stays := slot.Seats[name]; return !stays })

@@ -148,7 +148,8 @@ func findAdmin(ctx context.Context, m *hsm.Module) (hsm.TokenInfo, error) {
 }
 
 func foreignAdmin(m *hsm.Module) error {
-	return fmt.Errorf("module %s already has a token %q that this node did not create: remove it, or use another module", m.Name(), identity.AdminLabel)
+	return fmt.Errorf("module %s already has a token %q that this node did not create: remove it, or use another module. "+
+		"If it is that of a lost node, it may have the owner key, so first read the guide on restoring a cluster", m.Name(), identity.AdminLabel)
 }
 
 // hsmPatience is how long a daemon that starts waits for its HSM before it goes on without. The module may be slow, hang, or

@@ -167,7 +167,7 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 	}
 	*rec = identityRecord{Module: old.Module, Serial: old.Serial, Label: old.Label, Code: code, MLKEM: seal,
 		IdentityKey: old.Identity, OwnerKey: old.Owner, HoldsOwner: old.HoldsOwner,
-		Owner: c.From.Manifest.Owner, Identity: c.From.Manifest.Identity}
+		Owner: c.Own.Manifest.Owner, Identity: c.Own.Manifest.Identity}
 	m, err := n.module(old.Module)
 	if err != nil {
 		return nil, acts.Refuse("the backup names the PKCS#11 module %q: give the module of this HSM that name in the configuration", old.Module)
@@ -181,7 +181,7 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 		}
 		return nil, err
 	}
-	if err := checkIdentityKey(ctx, admin, old.Identity, c.From.Identity); err != nil {
+	if err := checkIdentityKey(ctx, admin, old.Identity, c.Own.Identity); err != nil {
 		return nil, err
 	}
 	for _, s := range c.Secrets.Slots {

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // smartCards are tokens of SoftHSM, each with a key that can agree on secrets, as "keyferry card prepare" creates it.
@@ -64,6 +65,7 @@ func TestLostClusterSignsAgain(t *testing.T) {
 		choice = append(choice, "card", cluster.CardCheck(cards[i].PublicKey().Bytes()))
 	}
 	b.follow(b.post("/backups/cards", choice...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")
+	succeeds(t, a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Bank", Mode: cluster.Generated, Domain: true}))
 	file := []byte(b.post("/backups/file").body)
 	for _, a := range lost {
 		a.Node().Close()
@@ -85,15 +87,19 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	b = fresh.loggedIn(t)
 	b.get("/slots").wants(t, http.StatusOK, "on any node since the restore", "Create again : slot CA")
 	b.get("/slots/CA").wants(t, http.StatusOK, "No node has a token in this slot")
+	b.post(flowPath).wants(t, http.StatusSeeOther)
+	fresh.rests(t, 0) // the domain waits for cards, and the next token restarts the module
 	b.post(flowPath, "new-code-4341", testCode, "again-new-code-4341", "other").wants(t, http.StatusUnprocessableEntity, "differ")
 	b.post(flowPath, "new-code-4341", testCode, "again-new-code-4341", testCode).wants(t, http.StatusSeeOther)
-	fresh.rests(t, 0)
-	asked := b.get(flowPath)
-	asked.wants(t, http.StatusOK, "2 cards still needed")
-	for _, card := range []ecdh.KeyExchanger{cards[2], cards[0]} {
-		asked = b.follow(b.post(flowPath+"/card", "answer", answers(t, asked, card)))
+	for done := range 2 {
+		fresh.rests(t, done)
+		asked := b.get(flowPath)
+		asked.wants(t, http.StatusOK, "2 cards still needed")
+		for _, card := range []ecdh.KeyExchanger{cards[2], cards[0]} {
+			asked = b.follow(b.post(flowPath+"/card", "answer", answers(t, asked, card)))
+		}
 	}
-	fresh.rests(t, 1)
+	fresh.rests(t, 2)
 	fresh.sees(t, 1)
 
 	ca = fresh.application(t, "CA")

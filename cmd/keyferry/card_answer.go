@@ -200,6 +200,11 @@ func (a *app) collectCards(ctx context.Context, c *api.Client, op api.Op[api.Ans
 		}
 		next, err := op.Call(ctx, c, api.AnswerCardRequest{ID: open.ID, CardAnswer: api.CardAnswer{Answer: answer}})
 		if err != nil {
+			if op.Operation == api.AnswerBackupCard.Operation {
+				if _, ended := api.GetOpenedBackup.Call(ctx, c, api.OpenedBackupRef{ID: open.ID}); ended != nil {
+					return open, err
+				}
+			}
 			if _, refused := errors.AsType[*api.Error](err); refused && a.isTerminal() {
 				fmt.Fprintf(a.err, "%v\n", err)
 				continue

@@ -17,6 +17,11 @@ import (
 func (r *guidedRestore) restoreSlots(ctx context.Context) error {
 	cl, shown := r.client(), map[string]bool{}
 	v, err := api.GetRestore.Call(ctx, cl, api.None{})
+	for slot := range r.slotCodes {
+		if err == nil && !slices.ContainsFunc(v.Steps, func(s restoreflow.Step) bool { return s.Slot == slot }) {
+			fmt.Fprintf(r.err, "Warning: --code-file names the slot %q, which this node does not restore.\n", slot)
+		}
+	}
 	var answers restoreflow.Answers
 	if err == nil { // first, so that each file is opened once for all slots
 		answers, err = r.withSlotCodes(v)

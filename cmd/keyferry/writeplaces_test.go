@@ -173,7 +173,8 @@ var writing = map[string]string{
 
 	"node/restore keepUploaded": "before a restore is decided: people begin again, and the next attempt overwrites it",
 
-	"internal/backups/restoreflow store": "whole or not at all, and people give the file again",
+	"internal/backups/restoreflow tryOnce": "before the code is tried, which a failure prevents",
+	"internal/backups/restoreflow store":   "whole or not at all, and people give the file again",
 
 	"cluster mayLead":   "raft log: a trial write, which is removed at once",
 	"node saveAudit":    "before a rejoin is decided: whole or not at all, and the command says so",

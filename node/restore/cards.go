@@ -177,6 +177,9 @@ func (rs *Restores) GiveCard(ctx context.Context, actor cluster.Actor, id string
 		r.round, r.use = nil, nil
 		return nil
 	}); err != nil {
+		if c := hsm.CodeOf(err); c == hsm.Stale || c == hsm.Down { // no further card can succeed
+			rs.waiting.drop(id)
+		}
 		return Opened{}, err
 	}
 	return rs.Opened(actor, id)

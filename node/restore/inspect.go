@@ -1,10 +1,15 @@
 package restore
 
 import (
+	"encoding/json"
+	"io"
+
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // Inspect verifies a backup, and returns its state and the description of its node, without any code.
@@ -25,4 +30,14 @@ func KeysIn(from *backup.File, code *backup.Code) (keys []cluster.FoundKey, err 
 		}
 	}
 	return keys, err
+}
+
+// WithTokens verifies a backup, and calls use with the tokens of its node. It clears their codes afterwards.
+func WithTokens(from *backup.File, code *backup.Code, use func([]slots.Secret) error) error {
+	var secrets backups.Secrets
+	defer secrets.Clear()
+	if err := readPart(from, backup.KindNode, code, func(r io.Reader) error { return json.NewDecoder(r).Decode(&secrets) }); err != nil {
+		return err
+	}
+	return use(secrets.Slots)
 }

@@ -26,6 +26,7 @@ type Upload struct {
 	mu   sync.Mutex // one step at a time
 	file *os.File   // unlinked
 	from *backup.File
+	own  string // see UseOwn
 
 	code *backup.Code // kept between two pages of a browser
 	view ClusterView
@@ -117,7 +118,7 @@ func (u *Upload) forget() {
 	if u.file != nil {
 		u.file.Close()
 	}
-	u.file, u.from, u.view = nil, nil, ClusterView{}
+	u.file, u.from, u.own, u.view = nil, nil, "", ClusterView{}
 	u.forgetCode()
 }
 
@@ -171,7 +172,7 @@ func (u *Upload) Begin(ctx context.Context, who []Credentials, begin func(code [
 		return acts.Refuse("the recovery code was entered too long ago: enter it again")
 	}
 	code := u.code.Text()
-	c, err := unlock(u.from, code)
+	c, err := u.unlock(code)
 	if c != nil {
 		defer c.clear()
 	}
@@ -196,7 +197,7 @@ func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, de
 	if err := u.around.MayEnter(); err != nil {
 		return err
 	}
-	c, err := unlock(u.from, code)
+	c, err := u.unlock(code)
 	if c != nil {
 		defer c.clear()
 	}
@@ -237,7 +238,8 @@ func (u *Upload) Current() (ClusterView, bool) {
 type Contents struct {
 	From    *backup.File
 	State   *cluster.State
-	Secrets backups.Secrets // of the node that created it
+	Secrets backups.Secrets // of the node that created Own
+	Own     *backup.File    // From, unless UseOwn has named another; its parts cannot be read
 	Code    *backup.Code
 	Keys    []cluster.FoundKey // which backups have the keys
 
@@ -256,7 +258,7 @@ func unlock(from *backup.File, typed []byte) (*Contents, error) {
 	if from == nil {
 		return nil, acts.Refuse("no backup was brought to this node, or it was too long ago: bring the file first")
 	}
-	c := &Contents{From: from}
+	c := &Contents{From: from, Own: from}
 	var err error
 	if c.Code, err = backup.ParseCode(typed); err != nil {
 		return c, acts.Refusing(err)
@@ -318,7 +320,7 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	c, err := unlock(u.from, code)
+	c, err := u.unlock(code)
 	if c != nil {
 		defer c.clear()
 	}

@@ -47,7 +47,11 @@ func (s survey) tasks() (list []Task) {
 			if d.HasSpare() {
 				otherwise = "If that is lost, use its spare code."
 			}
-			list = append(list, Task{Relock, label, fmt.Sprintf("Relock the key domain of slot %s, which needs %s. %s", label, s.opens(d), otherwise)})
+			needs := s.opens(d)
+			if len(s.AllPolicies()) > 0 {
+				needs += ", and any approvals that your policies require"
+			}
+			list = append(list, Task{Relock, label, fmt.Sprintf("Relock the key domain of slot %s, which needs %s. %s", label, needs, otherwise)})
 		}
 		list = append(list, s.keyTasks(label, c)...)
 	}

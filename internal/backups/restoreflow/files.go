@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 const maxFiles = 2000
@@ -37,10 +38,11 @@ type file struct {
 	backup.Manifest
 	path string
 
-	mu   sync.Mutex
-	keys map[slotKey]cluster.FoundKey // nil until it was opened
-	then *cluster.State               // only its inventories; nil until they are needed
-	err  error                        // why it cannot be opened
+	mu     sync.Mutex
+	keys   map[slotKey]cluster.FoundKey // nil until it was opened
+	then   *cluster.State               // only its inventories; nil until they are needed
+	tokens []slots.Secret               // likewise
+	err    error                        // why it cannot be opened
 }
 
 // A File describes a backup that the node has for the restore.

@@ -229,6 +229,11 @@ func (f *Flow) Continue(actor cluster.Actor, a Answers) error {
 	if err := cluster.Authorize(m.State(), actor, m.Name(), cluster.MayManageSlots, cluster.AnySlot); err != nil {
 		return err
 	}
+	if r := f.newRound(m); r.open != nil {
+		if _, ended := m.Restores.Opened(r.actor, r.open.id); ended != nil {
+			r.update((*session).dropOpening)
+		}
+	}
 	defer f.changed()
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -16,13 +16,24 @@ import (
 
 // An opening is a backup key for which smart cards were asked. A person has one at a time, and another would need the cards again.
 type opening struct {
-	id    string // of the restore.Opened
-	from  *file  // nil for a key domain, whose ceremony runs with the last card
-	slots []string
+	id     string // of the restore.Opened
+	action Action
+	from   *file // nil for a key domain, whose ceremony runs with the last card
+	slots  []string
 }
 
 func (o *opening) covers(s Step) bool {
-	return o != nil && s.from == o.from && slices.Contains(o.slots, s.Slot)
+	return o != nil && s.Action == o.action && s.from == o.from && slices.Contains(o.slots, s.Slot)
+}
+
+// dropOpening makes the steps of the opening ask for cards again.
+func (s *session) dropOpening() {
+	if s.open != nil {
+		for _, label := range s.open.slots {
+			delete(s.attempts, task{slotKey{slot: label}, s.open.action})
+		}
+	}
+	s.open = nil
 }
 
 // takeTurns holds back the steps that open a backup key, as long as an opening is in use.
@@ -32,6 +43,11 @@ func (r *round) takeTurns(steps []Step) {
 	}
 	opens := func(s Step) bool { return s.Action == Relock || s.Action == Join || s.from != nil }
 	opened, err := r.m.Restores.Opened(r.actor, r.open.id)
+	for i, s := range steps {
+		if err != nil && r.open.covers(s) { // asking again could replace a backup that the person has opened by hand
+			steps[i].State, steps[i].Need, steps[i].Problems = Failed, "", []string{"the request for smart cards has ended: continue to ask again"}
+		}
+	}
 	inUse := slices.ContainsFunc(steps, func(s Step) bool { return opens(s) && r.open.covers(s) && s.State != Failed })
 	if err != nil || !inUse || opened.Cards.Missing == 0 && r.open.from == nil {
 		r.open = nil
@@ -51,19 +67,19 @@ func (r *round) takeTurns(steps []Step) {
 	}
 }
 
+// base returns the file from which the cluster was restored, or nil.
+func (r *round) base() *file {
+	if i := slices.IndexFunc(r.files, func(f *file) bool { return f.ID == r.s.Backup.After.Backup }); i >= 0 {
+		return r.files[i]
+	}
+	return nil
+}
+
 // missingKeys returns the keys that no node has yet, by slot.
 func (r *round) missingKeys() map[string][]source {
-	after, list := r.s.Backup.After, r.files
-	var base *file
-	if i := slices.IndexFunc(list, func(f *file) bool { return f.ID == after.Backup }); i >= 0 {
-		base = list[i]
-	}
+	after, list, base := r.s.Backup.After, r.files, r.base()
 	wanted := r.f.laterKeys(list, base)
-	for label, lost := range after.Slots {
-		for fp, k := range lost.Keys {
-			wanted[slotKey{label, fp}] = cluster.FoundKey{Slot: label, Fingerprint: fp, Label: k.Label, Stored: k.Stored, Latest: k.Latest}
-		}
-	}
+	maps.Copy(wanted, unrestored(r.s))
 	missing := map[string][]source{}
 	for _, k := range wanted {
 		if !after.Slots[k.Slot].Keys[k.Fingerprint].Dismissed && !r.s.KeyRestored(k.Slot, k.Fingerprint) {
@@ -128,7 +144,7 @@ func (r *round) importKeys(ctx context.Context, steps []Step) {
 	}
 	opened, err := r.openFile(ctx, steps[0], slots)
 	if err == nil && opened.Cards != nil && opened.Cards.Missing > 0 {
-		r.update(func(s *session) { s.open = &opening{opened.ID, steps[0].from, slots} })
+		r.update(func(s *session) { s.open = &opening{opened.ID, Import, steps[0].from, slots} })
 		return
 	}
 	if err == nil {

@@ -3,7 +3,6 @@ package restoreflow
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -11,9 +10,9 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/sys/text"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
 )
@@ -46,10 +45,11 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 		return f.plan, nil
 	}
 	p := &Plan{Slots: []SlotPlan{}, Officers: []string{}}
-	base, lost, err := f.chooseBase(ctx, list, p)
-	if base == nil {
+	chosen, own, err := f.chooseBase(ctx, list, p)
+	if chosen.file == nil {
 		return nil, err
 	}
+	base, lost := chosen.file, chosen.State
 	r, err := os.Open(base.path)
 	if err != nil {
 		return nil, err
@@ -58,12 +58,21 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 	if _, err := f.node.Upload.Take(r); err != nil {
 		return nil, err
 	}
+	if p.use(base); own.file != nil && own.file != base {
+		p.use(own.file)
+		f.node.Upload.UseOwn(own.path)
+	}
 	if err := f.node.Upload.Unlock(ctx, f.code(base.Domain)); err != nil {
 		return nil, err
 	}
 	p.Cluster, _ = f.node.Upload.Unlocked()
-	p.use(base)
-	f.planSlots(p, lost, candidates(list, lost), base)
+	f.planSlots(ctx, p, lost, candidates(list, lost), base)
+	for _, module := range f.node.Modules() {
+		if serial, _ := f.existingToken(ctx, module, identity.AdminLabel); serial != "" && !p.Cluster.SameHSM {
+			p.warn("Module %s has an admin token that these backups do not name. If it is that of a lost node, do not delete it: "+
+				"use that node's backup, with the recovery code of its time.", module)
+		}
+	}
 	if by := lost.Nodes[base.Node].Protector; by != "" && by != cluster.ByFile {
 		p.warn("%s protected its stored codes (%s), which no backup restores. The checklist asks for that again.", base.Node, by)
 	}
@@ -74,56 +83,6 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 	}
 	f.plan = p
 	return p, nil
-}
-
-// chooseBase returns the file with the latest state, unless this machine has the HSM of a node: only its own backup has the codes for that.
-func (f *Flow) chooseBase(ctx context.Context, list []*file, p *Plan) (base *file, lost *cluster.State, err error) {
-	seen, unusable := map[string]bool{}, map[*file]error{}
-	for _, from := range list {
-		if seen[from.Node] || base != nil && from.Cluster.ID != base.Cluster.ID {
-			continue
-		}
-		c, why := f.inspect(from)
-		if why != nil {
-			if unusable[from] = why; !errors.Is(why, errNoCode) {
-				err = cmp.Or(err, acts.Refuse("%s: %w", from.FileName(), why))
-			}
-			continue
-		}
-		seen[from.Node] = true
-		own, _ := f.node.HasHSM(ctx, c.Secrets) // the preview reports the error
-		if own && base != nil && base.Audit.Seq > from.Audit.Seq {
-			p.warn("%s is newer, but this machine has the HSM of %s, whose codes are only in its own backups. Repeat later changes to accounts and settings.",
-				base.FileName(), from.Node)
-		}
-		if base == nil || own || continues(c.State, base.Audit) {
-			base, lost = from, c.State
-		}
-		if own {
-			break
-		}
-	}
-	if base == nil {
-		return nil, nil, err
-	}
-	switch newest := ofCluster(list, base.Cluster.ID)[0]; {
-	case errors.Is(unusable[newest], errNoCode):
-		p.warn("%s is newer, and needs the recovery code with the check value %s. Without it, later keys and settings are lost.",
-			newest.FileName(), cluster.CheckValue(newest.Domain))
-	case unusable[newest] != nil:
-		p.warn("%s is newer, but cannot be used: %v.", newest.FileName(), unusable[newest])
-	}
-	if others := len(list) - len(ofCluster(list, base.Cluster.ID)); others > 0 {
-		p.warn("Not used: %s of another cluster.", text.Plural(others, "file"))
-	}
-	return base, lost, nil
-}
-
-// continues reports whether a state has audit entries after the last one of a backup. Times do not show that: the backup may be from
-// a node that was cut off, or whose clock was wrong.
-func continues(s *cluster.State, last backup.Audit) bool {
-	i := slices.IndexFunc(s.Audit, func(e cluster.Entry) bool { return e.Seq == last.Seq && e.Hash == last.Hash })
-	return i >= 0 && i < len(s.Audit)-1
 }
 
 func (p *Plan) warn(format string, args ...any) {
@@ -151,9 +110,10 @@ func (p *Plan) needCards(lost *cluster.State, encoded []byte) {
 	}
 }
 
-func (f *Flow) planSlots(p *Plan, lost *cluster.State, list []*file, base *file) {
+func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list []*file, base *file) {
 	inBase, _ := f.keysIn(base) // locate reports the error for each key
 	wanted, used := f.laterKeys(list, base), map[*file]bool{}
+	maps.Copy(wanted, unrestored(lost)) // it was lost again during a restore
 	for _, k := range checklist.Locate(lost, base.Node, slices.Collect(maps.Values(inBase))) {
 		wanted[slotKey{k.Slot, k.Fingerprint}] = k
 	}
@@ -163,14 +123,14 @@ func (f *Flow) planSlots(p *Plan, lost *cluster.State, list []*file, base *file)
 			p.warn("Slot %s had been removed, so it is not created again. If you need its keys, restore them afterwards.", label)
 			continue
 		}
-		_, kept := slot.Seats[base.Node]
+		_, kept := slot.Seats[f.node.Name]
 		kept = kept && p.Cluster.SameHSM
-		one, missing := SlotPlan{Slot: label, Needs: f.needsOf(lost, slot, kept)}, gaps{}
+		one, missing := SlotPlan{Slot: label, Needs: f.needsOf(ctx, lost, slot, kept)}, gaps{}
 		for _, k := range wanted {
 			if _, destroyed := lost.Destruction(label, k.Fingerprint); k.Slot != label || destroyed {
 				continue
 			}
-			if _, there := lost.Keys[label][base.Node].Keys[k.Fingerprint]; there && kept {
+			if _, there := lost.Keys[label][f.node.Name].Keys[k.Fingerprint]; there && kept {
 				one.Keys++
 				continue
 			}
@@ -190,6 +150,16 @@ func (f *Flow) planSlots(p *Plan, lost *cluster.State, list []*file, base *file)
 		one.Gaps = missing.sentences()
 		p.Slots = append(p.Slots, one)
 	}
+	later := map[string]int{}
+	for k := range wanted {
+		if lost.Labeled(k.slot).Label == "" {
+			later[k.slot]++
+		}
+	}
+	for _, label := range slices.Sorted(maps.Keys(later)) {
+		p.Missing += later[label]
+		p.Slots = append(p.Slots, SlotPlan{Slot: label, Gaps: []string{text.Plural(later[label], "key") + ". " + newerSlot}})
+	}
 	for _, from := range list {
 		if !used[from] {
 			continue
@@ -201,7 +171,7 @@ func (f *Flow) planSlots(p *Plan, lost *cluster.State, list []*file, base *file)
 }
 
 // needsOf lists what people have to give for a slot. kept says that this machine still has its token.
-func (f *Flow) needsOf(lost *cluster.State, slot cluster.Slot, kept bool) (needs []string) {
+func (f *Flow) needsOf(ctx context.Context, lost *cluster.State, slot cluster.Slot, kept bool) (needs []string) {
 	was := slot.VacancyAfterLoss(f.node.Name)
 	split, _ := slot.Newest()
 	switch {
@@ -211,6 +181,9 @@ func (f *Flow) needsOf(lost *cluster.State, slot cluster.Slot, kept bool) (needs
 		needs = append(needs, "a new authentication code")
 	case was.Guarded():
 		needs = append(needs, "its authentication code")
+	}
+	if serial, _ := f.existingToken(ctx, was.Module, slot.Label); serial != "" && !kept { // the step reports an error
+		needs = append(needs, "the code of the existing token "+serial+", which it takes over")
 	}
 	if was.Module != "" && !slices.Contains(f.node.Modules(), was.Module) {
 		needs = append(needs, "the module "+was.Module+", or another one")

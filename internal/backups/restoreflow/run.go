@@ -126,9 +126,13 @@ func (r *round) advance(ctx context.Context) bool {
 	return r.work(steps, func() { r.importKeys(ctx, steps) })
 }
 
-// order puts tokens before imports, so that a file is opened once for all its slots. Relocking comes last: its cards may be lost.
+// order puts new tokens first, because they restart the module. Imports follow the other steps, so that a file is opened once for all
+// its slots. Relocking comes last: its cards may be lost.
 func (r *round) order(s Step) int {
-	if s.Action == Relock {
+	switch s.Action {
+	case Create:
+		return -2
+	case Relock:
 		return len(r.files)
 	}
 	return slices.Index(r.files, s.from)

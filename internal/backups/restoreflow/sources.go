@@ -104,6 +104,22 @@ func (f *Flow) laterKeys(list []*file, base *file) map[slotKey]cluster.FoundKey 
 	return later
 }
 
+// unrestored returns the keys that an open restore still waits for.
+func unrestored(s *cluster.State) map[slotKey]cluster.FoundKey {
+	keys := map[slotKey]cluster.FoundKey{}
+	if !s.Unfinished() {
+		return keys
+	}
+	for label, lost := range s.Backup.After.Slots {
+		for fp, k := range lost.Keys {
+			if !k.Dismissed && !s.KeyRestored(label, fp) {
+				keys[slotKey{label, fp}] = cluster.FoundKey{Slot: label, Fingerprint: fp, Label: k.Label, Stored: k.Stored, Latest: k.Latest}
+			}
+		}
+	}
+	return keys
+}
+
 // ofCluster returns the files of one cluster.
 func ofCluster(list []*file, id string) []*file {
 	return slices.DeleteFunc(slices.Clone(list), func(f *file) bool { return f.Cluster.ID != id })

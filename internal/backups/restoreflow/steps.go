@@ -2,6 +2,7 @@ package restoreflow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,6 +17,8 @@ import (
 )
 
 // This file has the steps that prepare a token for its keys.
+
+const newerSlot = "The slot is newer than the restored settings. Create it with its protections, and it gets its keys."
 
 func pending(a Action, text string, do func(context.Context) error) Step {
 	return Step{State: Pending, Action: a, Text: text, do: do}
@@ -33,13 +36,18 @@ func waitingForCode(a Action, digest string) Step {
 func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 	r.files = candidates(list, r.s)
 	missing := r.missingKeys()
-	for _, label := range slices.Sorted(maps.Keys(r.s.Backup.After.Slots)) {
-		slot := r.s.Slots[label]
+	labels := slices.AppendSeq(slices.Collect(maps.Keys(missing)), maps.Keys(r.s.Backup.After.Slots))
+	for _, label := range slices.Compact(slices.Sorted(slices.Values(labels))) {
+		slot, exists := r.s.Slots[label]
+		if _, lost := r.s.Backup.After.Slots[label]; !lost && !exists {
+			steps = append(steps, Step{Slot: label, State: Waiting, Action: Create, Need: Person, Text: newerSlot})
+			continue
+		}
 		if i := slices.IndexFunc(r.busy, func(s Step) bool { return s.Slot == label }); i >= 0 {
 			steps = append(steps, Step{Slot: label, State: Working, Action: r.busy[i].Action, Text: r.busy[i].Text})
 			continue
 		}
-		if !r.belongsHere(slot) {
+		if !r.belongsHere(ctx, slot) {
 			continue
 		}
 		step := r.next(ctx, slot, missing[label])
@@ -55,7 +63,7 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 }
 
 // belongsHere reports whether this node has or gets a token in a slot. The first node gets all slots, so that all keys come back.
-func (r *round) belongsHere(slot cluster.Slot) bool {
+func (r *round) belongsHere(ctx context.Context, slot cluster.Slot) bool {
 	me, after := r.m.Name(), r.s.Backup.After
 	if _, seated := slot.Seats[me]; seated {
 		return true
@@ -64,7 +72,11 @@ func (r *round) belongsHere(slot cluster.Slot) bool {
 	if len(slot.Seats) == 0 {
 		return vacant && !slices.ContainsFunc(after.Dismissed, func(d cluster.Dismissal) bool { return d.Item == cluster.ItemSlots })
 	}
-	return vacant && (v.Node == me || !slices.Contains(after.Nodes, me) || len(slot.Seats)+len(slot.Vacant) >= len(after.Nodes))
+	if !vacant { // the first node has taken its place, but its token may have keys that are in no backup
+		serial, _ := r.f.existingToken(ctx, after.Slots[slot.Label].Module, slot.Label)
+		return serial != "" && !slices.ContainsFunc(slot.Former.Tokens, func(t cluster.FormerToken) bool { return t.Serial == serial })
+	}
+	return v.Node == me || !slices.Contains(after.Nodes, me) || len(slot.Seats)+len(slot.Vacant) >= len(after.Nodes)
 }
 
 func (r *round) next(ctx context.Context, slot cluster.Slot, missing []source) Step {
@@ -108,7 +120,10 @@ func (r *round) codeStep(label string, ask Step, text string, use func(context.C
 
 // createStep gives the slot a token with the mode of the lost one. It takes a token that already has the label.
 func (r *round) createStep(ctx context.Context, slot cluster.Slot) Step {
-	was, _ := slot.Vacancy(r.m.Name())
+	was, vacant := slot.Vacancy(r.m.Name())
+	if lost := r.s.Backup.After.Slots[slot.Label]; !vacant {
+		was = cluster.Vacancy{Module: lost.Module, Mode: lost.Mode}
+	}
 	n := slots.NewSlot{Label: slot.Label, Module: was.Module, Mode: cluster.Manual, OpenAlone: !was.Guarded()}
 	if !slices.Contains(r.f.node.Modules(), n.Module) {
 		if n.Module = r.module; n.Module == "" {
@@ -116,12 +131,17 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot) Step {
 		}
 	}
 	var err error
-	if n.Serial, err = r.existingToken(ctx, n); err != nil {
+	if n.Serial, err = r.f.existingToken(ctx, n.Module, n.Label); err != nil {
 		return Step{State: Failed, Action: Create, Text: "Module " + n.Module + " does not list its tokens.", Problems: []string{err.Error()}}
 	}
-	create := func(ctx context.Context, code []byte) error { n.Code = code; return r.m.Slots.Create(ctx, r.actor, n) }
+	create := func(ctx context.Context, code []byte) error { n.Code = code; return r.create(ctx, n) }
 	ask := waiting(Create, Code, fmt.Sprintf("Module %s already has a token with this label (%s). Enter its authentication code.", n.Module, n.Serial))
 	inUse := slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(s cluster.Seat) bool { return s.Serial == n.Serial })
+	if n.Serial != "" && !inUse {
+		if step, survived := r.survivorStep(n); survived {
+			return step
+		}
+	}
 	switch {
 	case n.Serial == "" && was.Mode == cluster.Generated:
 		n.Mode = cluster.Generated
@@ -134,6 +154,9 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot) Step {
 		ask = waiting(Create, NewCode, "Choose an authentication code for the new token.")
 	case was.Mode == cluster.Generated && inUse:
 		return waiting(Create, Person, "Another node uses the same token, so this one must not replace its code. Create the slot yourself.")
+	case !inUse && r.m.Slots.Shown(ctx, n.Module, n.Serial) > 0:
+		return waiting(Create, Person, "The HSM already has a token with this label ("+n.Serial+"), and keys on it. "+
+			"If it is this node's earlier one, add the backups. Otherwise decide whether to take it over.")
 	case was.Mode == cluster.Generated:
 		n.Mode, n.ReplaceCode, ask.Text = cluster.Generated, true, ask.Text+" A generated code replaces it."
 	case was.Kept:
@@ -142,14 +165,22 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot) Step {
 	return r.codeStep(slot.Label, ask, "The node sets up the token.", create)
 }
 
+func (r *round) create(ctx context.Context, n slots.NewSlot) error {
+	err := r.m.Slots.Create(ctx, r.actor, n)
+	if err == nil && n.Serial == "" { // a new token restarts the module, which forgets the cards
+		r.update((*session).dropOpening)
+	}
+	return err
+}
+
 // existingToken returns the serial number of a token with the label of a slot, or "".
-func (r *round) existingToken(ctx context.Context, n slots.NewSlot) (string, error) {
-	mod, err := r.f.node.Module(n.Module)
+func (f *Flow) existingToken(ctx context.Context, module, label string) (string, error) {
+	mod, err := f.node.Module(module)
 	if err != nil {
 		return "", err
 	}
 	info, err := mod.Info(ctx)
-	if i := slices.IndexFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Label == n.Label }); i >= 0 {
+	if i := slices.IndexFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Label == label }); i >= 0 {
 		return info.Tokens[i].Serial, nil
 	}
 	return "", err
@@ -198,7 +229,7 @@ func (r *round) domainStep(slot cluster.Slot) Step {
 		}
 		v, err := r.m.Domains.Run(ctx, r.actor, slot.Label, q)
 		if v.Cards != nil {
-			r.update(func(s *session) { s.open = &opening{id: v.Cards.ID, slots: []string{slot.Label}} })
+			r.update(func(s *session) { s.open = &opening{id: v.Cards.ID, action: action, slots: []string{slot.Label}} })
 		}
 		return err
 	})
@@ -206,6 +237,13 @@ func (r *round) domainStep(slot cluster.Slot) Step {
 
 // lastStep waits for the keys that other nodes already have.
 func (r *round) lastStep(slot cluster.Slot) Step {
+	for _, from := range r.files { // the restored state knows neither this code nor the keys that came with it
+		if from.follows(r.base()) && from.Domain != r.base().Domain && from.hasSlot(slot.Label) {
+			if _, err := r.f.keysIn(from); errors.Is(err, errNoCode) {
+				return waitingForCode(Import, from.Domain)
+			}
+		}
+	}
 	me, lacking := r.m.Name(), map[string]bool{}
 	own := r.s.Keys[slot.Label][me]
 	for _, other := range r.s.Keys[slot.Label] {

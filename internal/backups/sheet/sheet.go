@@ -108,6 +108,9 @@ func gaps(s *cluster.State, c backups.Coverage) (rows []Row) {
 	for _, slot := range sorted(lasting) {
 		rows = append(rows, Row{Name: "Slot " + slot, Text: "In no backup on another machine: " + text.Some(lasting[slot], maxNames)})
 	}
+	if len(lasting) > 0 && len(s.Backup.Earlier) > 0 {
+		rows = append(rows, Row{Name: "Earlier backups", Text: "They may have these keys, and need the recovery code and cards of their time. Keep the earlier sheet."})
+	}
 	for _, slot := range sorted(pending) {
 		rows = append(rows, Row{Name: "Slot " + slot, Detail: "Waiting for the next backup: " + text.Some(pending[slot], maxNames)})
 	}

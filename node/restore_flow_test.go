@@ -1,0 +1,82 @@
+package node
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/nodetest"
+)
+
+// Both HSMs survive. The first machine has the one whose node has missed a slot, and the second takes its tokens back.
+func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
+	t.Parallel()
+	ctx, members := t.Context(), newCluster(t, 2)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	newSlot(t, members, "early", cluster.Generated)
+	own, code := saved(t, members[0])
+	nodetest.CatchUp(t, members[0], members[1])
+	newSlot(t, members[1:], "late", cluster.Generated)
+	need(members[1].Issuing.Create(ctx, console, "late", issuing.NewKey{Label: "key", Uncertified: true}))(t)
+	fixed := ecKey("fixed")
+	fixed.Extractable = false
+	newKey(t, members[1], "late", fixed)
+	must(members[1].Keys.Look(ctx, "late"))
+	later, lost := backupOf(t, members[1]), members[1].State()
+	stopAll(members...)
+	machine := func(m *Member) *Node {
+		must(os.RemoveAll(m.node.cfg.Dir))
+		return open(t, m.node.cfg)
+	}
+	give := func(n *Node) restoreflow.View {
+		need(n.RestoreFlow().Add(bytes.NewReader(own)))(t)
+		need(n.RestoreFlow().Add(bytes.NewReader(later)))(t)
+		must(n.RestoreFlow().Unlock(console, []byte(code)))
+		return need(n.RestoreFlow().View(ctx, console))(t)
+	}
+	finish := func(n *Node) {
+		var v restoreflow.View
+		defer func() { t.Logf("%s: %+v", n.Name(), v.Steps) }()
+		must(n.RestoreFlow().Continue(console, restoreflow.Answers{}))
+		nodetest.Eventually(t, "the flow rests", func() bool {
+			v, _ = n.RestoreFlow().View(ctx, console) // fails once the restore is finished
+			return v.Count(restoreflow.Working) == 0
+		})
+	}
+
+	first := machine(members[0])
+	if p := give(first).Plan; !p.Cluster.SameHSM || len(p.Files) != 2 || len(p.Slots) != 2 || p.Missing != 1 || len(p.Warnings) > 0 {
+		t.Fatalf("the plan: %+v", p)
+	}
+	must(first.Restore(ctx, console, []byte(code), anna))
+	finish(first)
+	m := need(first.Member())(t)
+	if len(m.State().Keys["late"]["node1"].Keys) != 1 {
+		t.Error("the key of the later slot is missing")
+	}
+
+	remove := exec.Command(hsmtest.Tool(t, "softhsm2-util"), "--delete-token", "--token", identity.AdminLabel)
+	remove.Env = []string{"SOFTHSM2_CONF=" + members[1].node.cfg.Modules[0].Env["SOFTHSM2_CONF"]}
+	must(remove.Run())
+	second, invitation := machine(members[1]), need(m.Invite(ctx, console, "node2", time.Hour))(t)
+	need(second.Join(ctx, invitation.Address, invitation.Fingerprint, invitation.Code))(t)
+	give(second)
+	finish(second)
+	nodetest.Eventually(t, "the key that no backup has is back", func() bool { return len(m.State().Keys["late"]["node2"].Keys) == 2 })
+	seat := need(second.Member())(t).State().Slots["early"].Seats["node2"]
+	if seat.Serial != lost.Slots["early"].Seats["node2"].Serial || seat.Mode != cluster.Generated || seat.Waits {
+		t.Errorf("the surviving token: %+v", seat)
+	}
+}
