@@ -78,6 +78,13 @@ func (s Slot) vacancyOf(node string) (Vacancy, bool) {
 	return Vacancy{}, false
 }
 
+// standsIn reports whether a lost node is back, and creates the first token of a slot that it did not have. The nodes that had it are
+// still expected.
+func (s *State) standsIn(slot Slot, node string) bool {
+	_, own := slot.vacancyOf(node)
+	return s.Protocol() >= ProtocolSetup && s.Unfinished() && !own && len(without(slot.Seats, node)) == 0 && slices.Contains(s.Backup.After.Nodes, node)
+}
+
 // fillVacancy ends the vacancy that the token of a node takes, if there is one.
 func (s *Slot) fillVacancy(node string) {
 	v, vacant := s.Vacancy(node)

@@ -100,7 +100,9 @@ var officersActs = []string{slotSetMode, seatLevel, slotPartition, accountPut}
 
 // putAdmittedSeat stores an admitted token. It fills a vacancy, and is no longer a former token.
 func (s *State) putAdmittedSeat(slot Slot, seat Seat) {
-	slot.fillVacancy(seat.Node)
+	if !s.standsIn(slot, seat.Node) {
+		slot.fillVacancy(seat.Node)
+	}
 	slot.Former.Tokens = slot.Former.without(seat.Node, seat.Serial)
 	seat.Waits = false
 	s.putSeat(slot, seat)

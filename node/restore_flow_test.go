@@ -57,14 +57,14 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	}
 
 	first := machine(members[0])
-	if p := give(first).Plan; !p.Cluster.SameHSM || len(p.Files) != 2 || len(p.Slots) != 2 || p.Missing != 1 || len(p.Warnings) > 0 {
+	if p := give(first).Plan; !p.Cluster.SameHSM || len(p.Files) != 2 || len(p.Slots) != 2 || p.Missing != 1 || len(p.Warnings) != 1 {
 		t.Fatalf("the plan: %+v", p)
 	}
 	must(first.Restore(ctx, console, []byte(code), anna))
 	finish(first)
 	m := need(first.Member())(t)
-	if len(m.State().Keys["late"]["node1"].Keys) != 1 {
-		t.Error("the key of the later slot is missing")
+	if len(m.State().Keys["late"]["node1"].Keys) != 1 || len(m.State().Slots["late"].Vacant) != 1 {
+		t.Error("the later slot lacks its key, or no longer expects node2")
 	}
 
 	remove := exec.Command(hsmtest.Tool(t, "softhsm2-util"), "--delete-token", "--token", identity.AdminLabel)

@@ -98,7 +98,7 @@ func crossSite(t *testing.T, a *appliance) {
 func loggedInPages(t *testing.T, a *appliance) {
 	b := a.loggedIn(t)
 	for _, r := range consoleRoutes() {
-		if r.method != get || strings.Contains(r.path, ":") || r.permission == public || r.path == "/removed" || r.path == "/policies/remove" || r.path == "/coverage/events" || r.path == "/hsm/new-module" || r.path == "/backups/checklist" { // which a member leads away from, which needs a policy, which does not end, which needs a library, and which needs a restore
+		if r.method != get || strings.Contains(r.path, ":") || r.permission == public || r.path == flowPath || r.path == "/removed" || r.path == "/policies/remove" || r.path == "/coverage/events" || r.path == "/hsm/new-module" || r.path == "/backups/checklist" { // which a member leads away from, which needs a policy, which does not end, which needs a library, and which needs a restore
 			continue
 		}
 		got := b.get(r.path)

@@ -124,6 +124,9 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list
 			continue
 		}
 		_, kept := slot.Seats[f.node.Name]
+		if _, member := lost.Nodes[f.node.Name]; member && !kept && len(slot.Seats) > 0 {
+			p.warn("Slot %s was only on %s. This node gets it too, so that its keys come back.", label, text.And(slices.Sorted(maps.Keys(slot.Seats))))
+		}
 		kept = kept && p.Cluster.SameHSM
 		one, missing := SlotPlan{Slot: label, Needs: f.needsOf(ctx, lost, slot, kept)}, gaps{}
 		for _, k := range wanted {

@@ -179,7 +179,11 @@ func (r *round) after(step Step, a attempt) Step {
 		case err == nil && request.State == cluster.ApprovalWaiting && !request.Outdated:
 			step.State, step.Need, step.Approval = Waiting, Approval, a.approval
 			step.Text += fmt.Sprintf(" This has %d of %s.", request.Has, text.Plural(request.Needs, "approval"))
-			a.problem = request.Stalled
+			if a.problem = request.Stalled; r.actor.Kind == cluster.ByConsole {
+				step.Text += " It needs one fewer if a crypto officer continues in WebConf."
+			}
+		case err == nil && request.Result != "":
+			a.problem = fmt.Sprintf("its request for approval is %s (%s): continue to ask again", request.State, request.Result)
 		default:
 			a.problem = "its request for approval has ended: continue to ask again"
 		}
