@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
-// addFiles sends the backups to the node. Unusable files in a directory are named, and do not stop the restore.
+// addFiles sends the backups to the node. Unusable ones among several are named, and do not stop the restore.
 func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bool) error {
 	found, err := r.findBackups(paths)
 	if err == nil && replace {

@@ -83,12 +83,13 @@ func (r *round) next(ctx context.Context, slot cluster.Slot, missing []source) S
 	label, me := slot.Label, r.m.Name()
 	here, err := r.m.Slots.One(label)
 	seat, seated := slot.Seats[me]
-	list := pending(List, "The node reads the token.", func(ctx context.Context) error { return r.m.Keys.Look(ctx, label) })
 	switch {
 	case err != nil:
 		return r.createStep(ctx, slot)
 	case here.State == cluster.Broken || here.CodeRefused && !here.SharedCode:
 		return Step{State: Failed, Action: Activate, Text: "The token does not open.", Problems: []string{here.Reason}}
+	case here.ClosedBy != "" && len(missing) == 0 && !seat.Waits && !r.s.Keys[label][me].Reported.IsZero() && r.lastStep(slot).State == Done:
+		return r.lastStep(slot) // a person has closed it again, as that of a root CA
 	case here.Custodians || here.State != cluster.Active && here.AuthMode() == cluster.Shared:
 		return r.shareStep(slot, here)
 	case here.State != cluster.Active && here.AuthMode() == cluster.Manual:
@@ -101,7 +102,7 @@ func (r *round) next(ctx context.Context, slot cluster.Slot, missing []source) S
 	case slot.OutsideDomain(me):
 		return r.domainStep(slot)
 	case r.s.Keys[label][me].Reported.IsZero():
-		return list
+		return pending(List, "The node reads the token.", func(ctx context.Context) error { return r.m.Keys.Look(ctx, label) })
 	case len(missing) > 0:
 		return r.importStep(label, missing)
 	}
