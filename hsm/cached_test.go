@@ -201,3 +201,21 @@ func TestNShieldVariable(t *testing.T) {
 		}
 	}
 }
+
+// Without Quirks.RacySessions, some of these sessions are invalid or not logged in.
+func TestConcurrentSessionsOnTPM(t *testing.T) {
+	t.Parallel()
+	tok := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.TPM(t, t.TempDir())), "ca")
+	var work sync.WaitGroup
+	for range 8 {
+		work.Go(func() {
+			for range 3000 {
+				if _, err := tok.Objects(t.Context(), 0, false); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	work.Wait()
+}

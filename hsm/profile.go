@@ -79,6 +79,8 @@ type Quirks struct {
 	NISTCurves bool
 	// KeepsLoaded is true where the device has room for few keys at a time, and the module unloads none.
 	KeepsLoaded bool
+	// RacySessions is true where sessions must not be opened or closed concurrently.
+	RacySessions bool
 	// Creation is the way in which the module creates key pairs.
 	Creation Creation
 	// NoOwnKeys is true where Keyferry creates no key for itself, not even for a test: it would be of no use, and would take a

@@ -132,7 +132,7 @@ var profiles = []Profile{
 		Maker:  Maker{Name: "TPM 2.0", Measured: true, Guide: "tpm"},
 		Source: "tested with tpm2-pkcs11 1.9 on a software TPM", keywords: []string{"tpm2"},
 		KeysStay: true, cache: caches,
-		Quirks: Quirks{NoOwnKeys: true, SharedUsages: true, RSADecrypts: true, NoP521: true, NISTCurves: true, KeepsLoaded: true},
+		Quirks: Quirks{NoOwnKeys: true, SharedUsages: true, RSADecrypts: true, NoP521: true, NISTCurves: true, KeepsLoaded: true, RacySessions: true},
 		advice: map[uint]string{
 			rvGeneralError: "The TPM may have no room for more objects. " +
 				"Use its resource manager (TPM2_PKCS11_TCTI=device:/dev/tpmrm0), and restart the machine to free the room",

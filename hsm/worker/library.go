@@ -34,6 +34,8 @@ type ledger struct {
 	// session object, so this is known before a key would reach the token.
 	unprotects atomic.Bool
 
+	sessions sync.Mutex // see Quirks.RacySessions
+
 	mu         sync.Mutex
 	temporary  map[pkcs11.SessionHandle][]created
 	rehearsals map[pkcs11.SessionHandle]bool
@@ -52,6 +54,21 @@ func (l *library) withoutChecks() *library {
 	other := *l
 	other.unverified = true
 	return &other
+}
+
+// lockSessions keeps other sessions from opening or closing, if the module does not.
+func (l *library) lockSessions() (unlock func()) {
+	if !l.profile.RacySessions {
+		return func() {}
+	}
+	l.sessions.Lock()
+	return l.sessions.Unlock
+}
+
+// OpenSession is safe for concurrent use with any module.
+func (l *library) OpenSession(slot, flags uint) (pkcs11.SessionHandle, error) {
+	defer l.lockSessions()()
+	return l.Ctx.OpenSession(slot, flags)
 }
 
 // A callError is a return value with the function that gave it.

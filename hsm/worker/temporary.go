@@ -200,6 +200,7 @@ func (l *library) CloseSession(s pkcs11.SessionHandle) error {
 	delete(l.temporary, s)
 	delete(l.rehearsals, s)
 	l.mu.Unlock()
+	defer l.lockSessions()()
 	return l.Ctx.CloseSession(s)
 }
 
