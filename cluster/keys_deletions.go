@@ -223,7 +223,9 @@ func (s *State) handleNewKey(slot, fp string, m Meta) {
 		}
 	}
 	slices.Sort(pending)
-	if !followed && len(pending) == 0 || s.Trips(slot, []string{fp}, m.Time).To(m.Node, fp, time.Time{}).Package != "" {
+	// Nothing is sent to a token before its first report, so it has brought the key, whatever packages were for its node.
+	brought := s.Keys[slot][m.Node].Reported.IsZero() && s.Protocol() >= protocolLasting
+	if !followed && len(pending) == 0 || !brought && s.Trips(slot, []string{fp}, m.Time).To(m.Node, fp, time.Time{}).Package != "" {
 		return
 	}
 	if followed {

@@ -187,6 +187,22 @@ func TestLoss(t *testing.T) {
 	}
 }
 
+// TestDeletedKeyReturnsWithToken: a package from before a token left does not make its copy one that was on its way.
+func TestDeletedKeyReturnsWithToken(t *testing.T) {
+	put := &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}
+	p := testPackage("pkg-1", "node3")
+	p.Slot, p.Keys, p.Auto = "zones", []string{"ksk"}, true
+	s := play(t, zones(t, "zsk"), step{"node2", daemon2, put}, step{"node2", daemon2, &RecordPackage{Package: p}}, step{"node3", daemon3, put},
+		step{"node3", daemon3, &RecordReceipt{Package: p.ID, Receipt: Receipt{Imported: 1}}},
+		step{"node3", daemon3, &LeaveSlot{Slot: "zones", Serial: "300"}}, deletes("node2", "ksk"))
+	s = play(t, later(t, s, 10), follows("node2", "ksk"), step{"node3", anna, &PutSeat{Slot: "zones", Seat: testSeat("300")}})
+	for s, want := range map[*State]bool{s: false, beforeLasting(s): true} {
+		if _, ordered := play(t, s, step{"node3", daemon3, put}).Destruction("zones", "ksk"); ordered != want {
+			t.Errorf("in protocol %d, the copy is to be destroyed: %t", s.Protocol(), ordered)
+		}
+	}
+}
+
 // TestDeletedKeyAgain: a key that a program creates again after all have deleted it is a new one, and stays. What was on its way,
 // or on a node that was away, is destroyed.
 func TestDeletedKeyAgain(t *testing.T) {
