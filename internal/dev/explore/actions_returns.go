@@ -181,7 +181,7 @@ func (w *world) tokenReturned(m *machine, slot string) error {
 		return err
 	}
 	w.doubt(w.keys...)
-	if m.failed(slot) {
+	if !m.open(slot) { // learn does the rest when it opens
 		return nil
 	}
 	returned, err := w.read(m, slot)

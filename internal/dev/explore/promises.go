@@ -100,15 +100,14 @@ func (w *world) checkPresent(v *view) error {
 // checkExpected: each key that was ever listed is on a token, or an alert names it on each node, or somebody has decided its end.
 // The policy of a slot decides only when its delay has ended: until then, another step can still make the key a vanished one.
 func (w *world) checkExpected(v *view) error {
-	for _, m := range w.members {
-		maps.DeleteFunc(m.unread, func(slot string, _ bool) bool { return m.open(slot) })
-	}
 	for _, k := range w.keys {
 		r, listed := v.row(k)
 		if !k.expected() || listed && len(w.holders(k)) > 0 {
 			continue
 		}
-		if slices.ContainsFunc(w.members, func(m *machine) bool { return m.unread[k.slot] && slices.Contains(r.Holders, m.name) }) {
+		if slices.ContainsFunc(w.members, func(m *machine) bool {
+			return m.unread[k.slot] && !m.open(k.slot) && slices.Contains(r.Holders, m.name)
+		}) {
 			continue
 		}
 		for node, s := range v.statuses {

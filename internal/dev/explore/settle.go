@@ -2,6 +2,7 @@ package explore
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"slices"
 )
@@ -42,6 +43,9 @@ func (w *world) settle() error {
 // learn records what Keyferry decides itself, and what is true even in a view that is out of date.
 func (w *world) learn(v *view) {
 	for _, k := range w.keys {
+		if k.end == byPolicy && slices.ContainsFunc(w.holders(k), func(m *machine) bool { return w.reveals(m, k) }) {
+			k.revive() // it counts as created again, which ends a followed deletion
+		}
 		if v.signs(k) {
 			k.listed = true
 			if (k.vanished || k.end != notEnded) && !k.ordered {
@@ -63,9 +67,18 @@ func (w *world) learn(v *view) {
 	}
 }
 
+// reveals reports whether a holder of a key has just opened its token, on which Keyferry did not know of that copy.
+func (w *world) reveals(m *machine, k *key) bool {
+	r, _ := w.last.row(k)
+	return m.unread[k.slot] && m.open(k.slot) && !slices.Contains(r.Holders, m.name)
+}
+
 // conclude records what is certain only once the cluster has settled.
 func (w *world) conclude(v *view) {
 	w.last, w.mark, w.changes, w.named, w.faulted = v, v.audit[0], nil, "", false
+	for _, m := range w.members {
+		maps.DeleteFunc(m.unread, func(slot string, _ bool) bool { return m.open(slot) })
+	}
 	for _, k := range w.keys {
 		w.tighten(k)
 		_, listed := v.row(k)
