@@ -130,7 +130,7 @@ func (a *app) showDomain(v domains.View, err error) error {
 			row("Opens", `only with the previous recovery code or smart cards: run "keyferry domains relock"`)
 		}
 		if v.Spare == nil {
-			row("Spare code", `none: create one with "keyferry domains spare"`)
+			row("Spare code", `not set: create it with "keyferry domains spare"`)
 		} else {
 			row("Spare code", "check value "+v.Spare.Check+", created "+v.Spare.Created.UTC().Format("2006-01-02 15:04 UTC"))
 		}
