@@ -99,6 +99,28 @@ func (d *scanHistory) early(slot string, held, known map[string]cluster.Held, no
 	return early, again
 }
 
+// successors returns the new keys with a name of a missing key that does not count as gone yet. If the cluster listed both, other
+// nodes would see no conflict, and import the new one beside the old one.
+func (d *scanHistory) successors(slot string, held, known map[string]cluster.Held) map[string]bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	ids, labels, found := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	for k := range d.unseen {
+		if old, listed := known[k.fingerprint]; k.slot == slot && listed {
+			ids[old.ID], labels[old.Label] = old.ID != "", old.Label != ""
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	for fp, h := range held {
+		if _, listed := known[fp]; !listed && (ids[h.ID] || labels[h.Label]) {
+			found[fp] = true
+		}
+	}
+	return found
+}
+
 // obstruct remembers that the token refused to wrap a key. It ignores a module that ended meanwhile, and an object that is
 // gone: another program may be changing it, and the next scan will show that.
 func (d *scanHistory) obstruct(slot, fp string, why error, now time.Time) {

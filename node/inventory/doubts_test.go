@@ -72,3 +72,15 @@ func TestObstructedForAWhile(t *testing.T) {
 		t.Errorf("after its time the obstacle is %q", got)
 	}
 }
+
+func TestSuccessorWaitsForTheRemoval(t *testing.T) {
+	d, now := newScanHistory(), time.Now()
+	known := map[string]cluster.Held{"old": {ID: "01"}}
+	held := map[string]cluster.Held{"new": {ID: "01"}, "other": {ID: "02"}}
+	for _, at := range []time.Duration{0, goneAfter} {
+		gone, _ := d.removed("demo", []string{"old"}, func(string) bool { return false }, now.Add(at))
+		if waits := d.successors("demo", held, known); waits["new"] != (len(gone) == 0) || waits["other"] {
+			t.Errorf("after %v, %v are gone, and %v wait", at, gone, waits)
+		}
+	}
+}

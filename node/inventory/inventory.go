@@ -270,6 +270,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 		}
 	}
 	remove, again = k.history.removed(label, remove, func(fp string) bool { _, ok := s.held[fp]; return ok }, now)
+	maps.Copy(early, k.history.successors(label, s.held, known))
 	compare := state.Report
 	if s.agreed {
 		compare = state.ReportAgain
