@@ -7,7 +7,6 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/tokens"
 )
 
 // Kept is the mode in which users know the code of a token and the node stores it too, so the slot opens after a restart and the
@@ -73,7 +72,7 @@ func (s *changer) setKept(ctx context.Context, actor cluster.Actor, t *seat, cod
 				return err
 			}
 		}
-		if err := s.login(ctx, t, code, actor.String(), tokens.JustNow()); err != nil {
+		if err := s.login(ctx, t, code, actor.String(), time.Now()); err != nil { // even a module that has just started may have cached the old one
 			return err
 		}
 		return s.keepAndReport(ctx, t, code)
