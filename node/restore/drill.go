@@ -157,11 +157,11 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 	if err != nil {
 		return err
 	}
+	if err := h.Store.Keep(store.Drills, maxStoredDrills-1); err != nil { // first, because the new ID need not sort last
+		h.Log.Warn("old results of drills cannot be removed", "error", err)
+	}
 	if err := h.Store.Put(store.Drills, id, jws); err != nil {
 		return fmt.Errorf("the result of the drill cannot be stored: %w", err)
-	}
-	if err := h.Store.Keep(store.Drills, maxStoredDrills); err != nil {
-		h.Log.Warn("old results of drills cannot be removed", "error", err)
 	}
 	told := drills.Summary(id, actor, result)
 	told.Excused, told.Opens, told.Partial = excused, catalog.OpensOf(r.backup.file.Manifest), r.partial
