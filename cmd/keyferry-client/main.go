@@ -12,8 +12,10 @@ import (
 	"os"
 	"regexp"
 	"runtime/debug"
+	"strings"
 
 	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/internal/sys/flaghelp"
 	"github.com/keyferry/keyferry/internal/sys/proc"
 	"github.com/spf13/cobra"
 )
@@ -42,6 +44,8 @@ func redact(text string) string { return codePattern.ReplaceAllString(text, "kfc
 // buildCommands is empty except in the programs that the build runs.
 var buildCommands []func() *cobra.Command
 
+func init() { cobra.AddTemplateFunc("usages", flaghelp.Usages) }
+
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "keyferry-client",
@@ -55,6 +59,7 @@ with its enrollment code, and give the module and the PIN to the program.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", " | usages"))
 	root.AddCommand(enrollCommand(), credentialCommand(), agentCommand(), runCommand(), statusCommand(), copyModuleCommand(), pingCommand(), versionCommand())
 	for _, command := range buildCommands {
 		root.AddCommand(command())

@@ -61,6 +61,7 @@ func TestOffersByCommand(t *testing.T) {
 		return strings.Contains(n.must("", "keys", "show", "ca", "next"), "lost if node1 is lost")
 	})
 	says(script, true, `"status": "local"`, "keys", "show", "ca", "next", "-o", "json")
+	says(script, true, "lost if node1 is lost", "key", "show", "next")
 	n.must(caCode+"\n", "slots", "activate", "ca")
 
 	says(script, false, "--host-key", "backup", "destinations", "create", "vault", "sftp://backup@127.0.0.1/keyferry")

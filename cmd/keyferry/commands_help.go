@@ -9,14 +9,17 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/keyferry/keyferry/internal/sys/flaghelp"
 	"github.com/spf13/cobra"
 )
 
 // aliasesInUsage matches the part of cobra's usage template that lists aliases. They include released names that are no longer used.
 var aliasesInUsage = regexp.MustCompile(`(?s)\{\{if gt \(len \.Aliases\) 0\}\}.*?\{\{end\}\}`)
 
+func init() { cobra.AddTemplateFunc("usages", flaghelp.Usages) }
+
 func setHelp(root *cobra.Command) {
-	root.SetUsageTemplate(aliasesInUsage.ReplaceAllString(root.UsageTemplate(), ""))
+	root.SetUsageTemplate(strings.ReplaceAll(aliasesInUsage.ReplaceAllString(root.UsageTemplate(), ""), ".FlagUsages", " | usages"))
 	usual := root.HelpFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
 		if c.HasParent() {
@@ -39,7 +42,7 @@ func helpCommand() *cobra.Command {
 			topic, rest := find(c.Root(), args)
 			switch {
 			case len(rest) > 0 && topic.HasSubCommands():
-				return &exitError{exitUsage, unknownCommand(topic, rest[0])}
+				return &exitError{exitUsage, unknownCommand(topic, rest)}
 			case all:
 				return printAll(c.OutOrStdout(), topic)
 			}
@@ -95,7 +98,7 @@ func printAll(out io.Writer, top *cobra.Command) error {
 	}
 	fmt.Fprintln(w, "Commands:")
 	list(top)
-	fmt.Fprintf(w, "\nGlobal flags:\n%s\nExit status:\n%s\n", top.Root().PersistentFlags().FlagUsages(), exitStatuses)
+	fmt.Fprintf(w, "\nGlobal flags:\n%s\nExit status:\n%s\n", flaghelp.Usages(top.Root().PersistentFlags()), exitStatuses)
 	return w.Flush()
 }
 

@@ -177,7 +177,7 @@ func (a *app) checkUsage(c *cobra.Command) {
 			err = a.checkFlags(c)
 		}
 		if err != nil {
-			return &exitError{exitUsage, err}
+			return &exitError{exitUsage, withHint(c, err)}
 		}
 		return nil
 	}
@@ -188,7 +188,7 @@ func explainArguments(c *cobra.Command, args []string, err error) error {
 	switch {
 	case err == nil:
 	case strings.HasPrefix(err.Error(), "unknown command") && c.HasSubCommands():
-		return unknownCommand(c, args[0])
+		return unknownCommand(c, args)
 	case strings.HasPrefix(err.Error(), "unknown command"):
 		return fmt.Errorf("the argument %q is not expected. %s", args[0], usageLine(c))
 	case strings.Contains(err.Error(), "arg(s)"):
@@ -224,7 +224,7 @@ func (a *app) checkFlags(c *cobra.Command) error {
 // flagError explains a flag that cannot be parsed. After a mistyped verb, the verb is the cause.
 func flagError(c *cobra.Command, err error) error {
 	if before := c.Flags().Args(); len(before) > 0 && c.HasSubCommands() {
-		return &exitError{exitUsage, unknownCommand(c, before[0])}
+		return &exitError{exitUsage, unknownCommand(c, before)}
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedShortnames() == "" {
 		name := unknown.GetSpecifiedName()
@@ -235,7 +235,7 @@ func flagError(c *cobra.Command, err error) error {
 			return usageError("%w. Did you mean --%s? See \"%s --help\"", err, strings.Join(meant, " or --"), c.CommandPath())
 		}
 	}
-	return usageError("%w. See \"%s --help\"", err, c.CommandPath())
+	return withHint(c, usageError("%w. See \"%s --help\"", err, c.CommandPath()))
 }
 
 // foreignFlags maps the flags of other programs, such as openssl, to ours. They are only suggested, because their values differ.
@@ -265,8 +265,11 @@ func usageLine(c *cobra.Command) string {
 	return "Usage: " + strings.TrimSuffix(c.UseLine(), " [flags]")
 }
 
-func unknownCommand(c *cobra.Command, word string) error {
-	meant := suggestions(c, word)
+func unknownCommand(c *cobra.Command, words []string) error {
+	word, meant := words[0], guessed(c, words)
+	if len(meant) == 0 {
+		meant = suggestions(c, word)
+	}
 	if len(meant) == 0 {
 		return fmt.Errorf("unknown command %q for %q. See \"%[2]s --help\"", word, c.CommandPath())
 	}

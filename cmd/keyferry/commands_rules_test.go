@@ -170,8 +170,15 @@ func TestExamplesParse(t *testing.T) {
 func TestHelpNamesCommands(t *testing.T) {
 	t.Parallel()
 	root := newApp(nil, nil, nil).root()
+	for _, g := range guesses {
+		for command := range strings.SplitSeq(g.commands, ", ") {
+			if meant, _ := find(root, strings.Fields(command)); meant.CommandPath() != "keyferry "+command {
+				t.Errorf("the guess %s leads to %q", g.pattern, command)
+			}
+		}
+	}
 	walk(root, func(c *cobra.Command) {
-		for _, m := range regexp.MustCompile(`"keyferry\s([a-z\s-]+)`).FindAllStringSubmatch(c.Long+c.LocalFlags().FlagUsages(), -1) {
+		for _, m := range regexp.MustCompile(`"keyferry\s([a-z\s-]+)`).FindAllStringSubmatch(c.Long+mistaken[c.CommandPath()]+c.LocalFlags().FlagUsages(), -1) {
 			words := strings.Fields(m[1])
 			meant, rest := find(root, words)
 			unknown := meant.HasSubCommands() && len(rest) > 0 && !strings.HasPrefix(rest[0], "-")
@@ -201,6 +208,9 @@ func TestHelp(t *testing.T) {
 			t.Errorf("%q is hidden: %t, and help --all disagrees", c.CommandPath(), c.Hidden)
 		}
 	})
+	if text := help("ident", "list", "--help"); !strings.Contains(text, "--yes  ") || strings.Contains(text+all, "false") {
+		t.Errorf("switches are shown with values:\n%s", text)
+	}
 	if text := help("signing", "add", "--help"); !strings.Contains(text, "keyferry clients create") || strings.Contains(text, "Aliases") {
 		t.Errorf("the help of a released name:\n%s", text)
 	}
@@ -272,29 +282,35 @@ func TestOutputNamesAFormatOrAReleasedFile(t *testing.T) {
 func TestWrongUsage(t *testing.T) {
 	t.Parallel()
 	for command, says := range map[string]string{
-		"nodes remvoe node3":           `Did you mean "remove"?`,
-		"nodes remvoe node3 --yes":     `Did you mean "remove"?`,
-		"sync improt x.keyferry":       `Did you mean "import"?`,
-		"keys delete ca root":          `Did you mean "destroy" or "remove"?`,
-		"keys crl frobnicate":          `See "keyferry keys crl --help"`,
-		"cluster remvoe node3":         `Did you mean "keyferry nodes remove"?`,
-		"keys certify a b --subject x": "Did you mean --name?",
-		"keys request a b --hots x":    "Did you mean --host?",
-		"keys request a b --org x":     "Did you mean --organization?",
-		"keys list --frobnicate":       `--frobnicate. See "keyferry keys list --help"`,
-		"audit export -o yaml":         "Name the file to write with --file",
-		"stauts":                       `Did you mean "status"?`,
-		"whoami":                       `Did you mean "api-tokens whoami"?`,
-		"help stauts":                  `Did you mean "status"?`,
-		"completion tcsh":              "unknown command",
-		"status now":                   `"now" is not expected`,
-		"slots show":                   "Usage: keyferry slots show SLOT",
-		"sync release --all":           "name the slot",
-		"clients create ci":            "--slot is missing",
-		"keys list --json":             "use -o json",
-		"people remove anna -o yaml":   "table or json",
-		"slots create ca --node ,":     "--node is empty",
-		"slots mode ca sometimes":      "generated, manual or stored",
+		"nodes remvoe node3":            `Did you mean "remove"?`,
+		"nodes remvoe node3 --yes":      `Did you mean "remove"?`,
+		"sync improt x.keyferry":        `Did you mean "import"?`,
+		"keys delete ca root":           `Did you mean "destroy" or "remove"?`,
+		"keys crl frobnicate":           `See "keyferry keys crl --help"`,
+		"cluster remvoe node3":          `Did you mean "keyferry nodes remove"?`,
+		"keys certify a b --subject x":  "Did you mean --name?",
+		"keys request a b --hots x":     "Did you mean --host?",
+		"keys request a b --org x":      "Did you mean --organization?",
+		"keys list --frobnicate":        `--frobnicate. See "keyferry keys list --help"`,
+		"audit export -o yaml":          "Name the file to write with --file",
+		"slot change-pin ca":            `"keyferry slots change-code"?`,
+		"audit log":                     `"keyferry audit list"?`,
+		"cert revoke --serial 01":       `"keyferry keys crl revoke"?`,
+		"sync export ca":                "keyferry sync create SLOT",
+		"sync export --slot ca":         "keyferry sync create SLOT",
+		"key show --slot ca --socket s": "name the key",
+		"stauts":                        `Did you mean "status"?`,
+		"whoami":                        `Did you mean "api-tokens whoami"?`,
+		"help stauts":                   `Did you mean "status"?`,
+		"completion tcsh":               "unknown command",
+		"status now":                    `"now" is not expected`,
+		"slots show":                    "Usage: keyferry slots show SLOT",
+		"sync release --all":            "name the slot",
+		"clients create ci":             "--slot is missing",
+		"keys list --json":              "use -o json",
+		"people remove anna -o yaml":    "table or json",
+		"slots create ca --node ,":      "--node is empty",
+		"slots mode ca sometimes":       "generated, manual or stored",
 	} {
 		var out bytes.Buffer
 		err := newApp(nil, &out, io.Discard).run(t.Context(), strings.Fields(command))

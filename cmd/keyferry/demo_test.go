@@ -113,6 +113,7 @@ func badInput(t *testing.T, d *testDemo) {
 		{"a custodian without account", "some passphrase\n", "no account", []string{"slots", "contribute", "--as", "zoe"}},
 		{"a slot that is open everywhere", "some code\n", "not closed", []string{"slots", "activate", "demo-ca", "--node", "all"}},
 		{"a key that is not there", "", "no node holds", []string{"keys", "show", "demo-ca", "x"}},
+		{"a slot instead of a key", "", "name the slot and the key", []string{"keys", "show", "demo-ca"}},
 		{"keys of what kind", "", "cannot show", []string{"coverage", "--show", "all"}},
 		{"a key without a new name", "", "new label", []string{"keys", "rename", "demo-ca", "x"}},
 		{"removing without a word", "", "--confirm", []string{"keys", "remove", "demo-ca", "x"}},

@@ -193,6 +193,7 @@ func receiptByCommands(t *testing.T, d *testDemo, id, packageFile string) {
 	}{
 		{"the receipt is refused", []string{"sync", "receipt", "import", half}},
 		{"the file is a package", []string{"sync", "receipt", "import", packageFile}},
+		{"keyferry sync create SLOT", []string{"sync", "export", "demo-ca", "--file", filepath.Join(dir, "x")}},
 		{"does not have this package", []string{"sync", "export", "nothing", "-o", filepath.Join(dir, "x")}},
 		{"no such file", []string{"sync", "receipt", "import", filepath.Join(dir, "absent")}},
 		{"no receipt of node node9", []string{"sync", "receipt", "export", id, "--node", "node9", "-o", filepath.Join(dir, "x")}},

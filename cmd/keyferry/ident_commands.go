@@ -22,6 +22,13 @@ daemon nor a cluster is needed. So you can keep the owner key on a machine witho
   owner:   import-csr, sign, export, then carry owner.crt and SERIAL.crt back
   device:  store-owner, store-identity
 
+ProtectServer and its tool ctident have these names:
+
+  POK, POC     the owner key and the owner certificate
+  PIK, PIC     the identity key and the identity certificate
+  POC-Pending  "pending": the owner key has not certified its own device yet
+  PIK-Pending  "pending": the identity key is waiting for its certificate
+
 Name devices by their number in "list" or as sn:SERIAL, several separated by commas, or "all".
 Numbers can change when devices are connected or removed. The authentication code of an admin token is entered
 on the terminal or read from standard input, one per line, and tried once. Never use --module on
@@ -75,8 +82,8 @@ func (a *app) identList(f *identFlags) *cobra.Command {
 and the certificates of both. The states of a certificate:
 
   none           does not exist
-  pending        the owner key has not certified its own device yet, or the identity key is
-                 waiting for its certificate
+  pending        the owner key has not certified its own device yet (POC-Pending), or the
+                 identity key is waiting for its certificate (PIK-Pending)
   valid
   expiring       expires within 90 days
   expired

@@ -166,11 +166,31 @@ func (a *app) keysList() *cobra.Command {
 
 func (a *app) keysShow() *cobra.Command {
 	return &cobra.Command{
-		Use:   "show SLOT KEY",
+		Use:   "show [SLOT] KEY",
 		Short: "Show a key: its nodes, its newest backup, and its certificates",
-		Args:  cobra.ExactArgs(2),
-		RunE:  call(a, api.GetKey, keyArgs, keyTable),
+		Args:  cobra.RangeArgs(1, 2),
+		RunE:  call(a, api.GetKey, a.findKey, keyTable),
 	}
+}
+
+// findKey returns the key that the arguments [SLOT] KEY name. Without a slot, only one may have that label.
+func (a *app) findKey(c *cobra.Command, args []string) (api.KeyRef, error) {
+	if len(args) == 2 {
+		return keyRef(args), nil
+	}
+	if c.Flags().Changed("slot") {
+		return api.KeyRef{}, usageError("name the key. %s", usageLine(c))
+	}
+	list, err := api.ListKeys.Call(c.Context(), a.client(), api.ListKeysRequest{Text: args[0]})
+	if err != nil {
+		return api.KeyRef{}, err
+	}
+	list = slices.DeleteFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label != args[0] })
+	slots := slices.Compact(each(list, func(k coverage.KeyCoverage) string { return k.Slot }))
+	if len(slots) != 1 {
+		return api.KeyRef{}, usageError(`%d slots have a key with the label %q: name the slot and the key, as "keyferry keys list" shows them`, len(slots), args[0])
+	}
+	return api.KeyRef{Slot: slots[0], Key: args[0]}, nil
 }
 
 func (a *app) keysRename() *cobra.Command {

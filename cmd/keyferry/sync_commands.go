@@ -90,7 +90,11 @@ func (a *app) syncExport() *cobra.Command {
 "keyferry sync list" shows the packages.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return download(c.Context(), a, api.DownloadPackage, api.PackageRef{Package: args[0]}, file)
+			err := download(c.Context(), a, api.DownloadPackage, api.PackageRef{Package: args[0]}, file)
+			if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.NotFound {
+				return withHint(c, err)
+			}
+			return err
 		},
 	}
 	a.fileFlag(c, &file)

@@ -70,8 +70,8 @@ func (r release) addHelp() error {
 	return r.addManPages(pages)
 }
 
-// manOption finds a flag that the generator has put into one paragraph with its description.
-var manOption = regexp.MustCompile(`(?m)^(?:\.PP\n)?(\\fB-.*)\n\t`)
+// manOption finds a flag that the generator has put into one paragraph with its description. The group omits the value of a switch.
+var manOption = regexp.MustCompile(`(?m)^(?:\.PP\n)?(\\fB-.*?)(?:\[=false\])?\n\t`)
 
 func (r release) addManPages(dir string) error {
 	pages, err := os.ReadDir(dir)
