@@ -3,10 +3,8 @@ package webconf
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/restore"
 )
 
@@ -79,15 +77,7 @@ func showChangeCards(c *call, f *form) error {
 // submitChangeCard accepts the answer of a card. The last one relocks its domain, and the next domain follows.
 func submitChangeCard(c *call) error {
 	id := c.Param("id")
-	asked := func() (card.Asked, error) { return cardRequestOfBackup(c.m.Restores.Opened(c.actor, id)) }
-	return c.withCard(asked, showChangeCards, func(answer []byte) error {
-		r, err := c.m.Restores.GiveCard(c.Request().Context(), c.actor, id, answer)
-		if err != nil {
-			return err
-		}
-		if r.Cards.Missing > 0 {
-			return c.done(changeCardsPath+id, "The card has been read. "+words.Plural(r.Cards.Missing, "card")+" still needed.")
-		}
+	return c.giveCard(id, changeCardsPath+id, showChangeCards, func() error {
 		if codes, held := c.srv.changing.Take(id); held {
 			return continueChange(c, newForm("change", nil), codes)
 		}

@@ -211,17 +211,25 @@ func (c *call) backupPrompt(r restore.Opened, path string, f *form) *cardPrompt 
 	return c.prompt(cardPrompt{Asked: &a, Button: "Read card", Path: path, read: read}, f)
 }
 
-// submitRestoreCard accepts the answer of a card while keys are restored.
-func submitRestoreCard(c *call) error {
-	asked := func() (card.Asked, error) { return cardRequestOfBackup(c.m.Restores.Opened(c.actor, c.Param("id"))) }
-	return c.withCard(asked, showOpenedBackup, func(answer []byte) error {
-		r, err := c.m.Restores.GiveCard(c.Request().Context(), c.actor, c.Param("id"), answer)
+// giveCard accepts the answer of a card for the opened backup id. It returns to path while cards are missing, and then calls enough.
+func (c *call) giveCard(id, path string, show func(*call, *form) error, enough func() error) error {
+	asked := func() (card.Asked, error) { return cardRequestOfBackup(c.m.Restores.Opened(c.actor, id)) }
+	return c.withCard(asked, show, func(answer []byte) error {
+		r, err := c.m.Restores.GiveCard(c.Request().Context(), c.actor, id, answer)
 		if err != nil {
 			return err
 		}
 		if r.Cards.Missing > 0 {
-			return c.done(restorePath+"/"+r.ID, "The card has been read. "+words.Plural(r.Cards.Missing, "card")+" still needed.")
+			return c.done(path, "The card has been read. "+words.Plural(r.Cards.Missing, "card")+" still needed.")
 		}
-		return c.done(restorePath+"/"+r.ID, "Enough cards have been read. Select the keys to restore.")
+		return enough()
+	})
+}
+
+// submitRestoreCard accepts the answer of a card while keys are restored.
+func submitRestoreCard(c *call) error {
+	path := restorePath + "/" + c.Param("id")
+	return c.giveCard(c.Param("id"), path, showOpenedBackup, func() error {
+		return c.done(path, "Enough cards have been read. Select the keys to restore.")
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -191,13 +190,7 @@ func submitFlowCard(c *call) error {
 	if err != nil || v.Cards == nil {
 		return cmp.Or(err, acts.Refuse("the restore needs no smart card from you now: open its page again"))
 	}
-	asked := func() (card.Asked, error) { return cardRequestOfBackup(c.m.Restores.Opened(c.actor, v.Cards.ID)) }
-	return c.withCard(asked, showFlow, func(answer []byte) error {
-		if _, err := c.m.Restores.GiveCard(c.Request().Context(), c.actor, v.Cards.ID, answer); err != nil {
-			return err
-		}
-		return c.done(flowPath, "The card has been read.")
-	})
+	return c.giveCard(v.Cards.ID, flowPath, showFlow, func() error { return c.done(flowPath, "The card has been read.") })
 }
 
 func stopFlow(c *call) error {
