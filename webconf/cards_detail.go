@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -186,25 +185,26 @@ func pinPage(c *call) error { return showPIN(c, nil) }
 
 func showPIN(c *call, f *form) error {
 	step := cardStep{Title: "Change the PIN of a card", Nav: cardsPath, Guide: "custodians-and-cards#change-a-pin",
-		Text: "The card can be a custodian’s, one for backups, or one from another cluster."}
+		Text: "The card can be a custodian’s, one for backups, or any other, such as that of an HSM’s administrator. It need not be registered."}
 	step.Prompt = c.prompt(cardPrompt{NewPIN: true, Button: "Change PIN", Path: pinPath, Back: cardsPath}, f)
 	return c.show(step.page(f))
 }
 
 func changeCardPIN(c *call) error {
 	f := c.readCardForm()
-	point := f.chosenCard()
+	id := f.chosenCard()
 	if f.checkNewPIN(); !f.ok() {
 		return showPIN(c, f)
 	}
-	if err := c.m.Cards.ChangePIN(c.Request().Context(), c.actor, point, f.code("pin"), f.code("new")); err != nil {
+	name, err := c.m.Cards.ChangePIN(c.Request().Context(), c.actor, id, f.code("pin"), f.code("new"))
+	if err != nil {
 		field := f.pinField()
 		if reader.CodeOf(err) == reader.BadPIN { // either PIN can have the wrong length
 			field = ""
 		}
 		return c.again(f, field, err, showPIN)
 	}
-	return c.done(cardsPath, "The PIN of the card "+card.Check(point)+" has been changed.")
+	return c.done(cardsPath, "The PIN of the card "+name+" has been changed, and the new one works.")
 }
 
 func (f *form) checkNewPIN() {

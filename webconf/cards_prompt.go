@@ -95,9 +95,10 @@ func (c *call) prompt(p cardPrompt, f *form) *cardPrompt {
 			usable++
 		}
 	}
-	for _, in := range cards { // of several, none is preselected: a PIN for the wrong one would use up a try
-		value := hex.EncodeToString(in.Known.Point)
-		p.Cards = append(p.Cards, promptedCard{in, value, in.Refusal == nil && (usable == 1 || f.Value("inserted") == value)})
+	before := f.Value("inserted")
+	for _, in := range cards { // of several, or after a swap, none is preselected: a PIN for the wrong one would use up a try
+		value := hex.EncodeToString(in.ID)
+		p.Cards = append(p.Cards, promptedCard{in, value, in.Refusal == nil && (usable == 1 && before == "" || before == value)})
 	}
 	if f.Of(cardForm) != nil && !p.Keyboard() { // the card has gone, and its fields with it
 		for i := range f.Errors {
@@ -120,13 +121,13 @@ func (c *call) readCardForm() *form {
 	return c.readForm(cardForm, "answer", "pin", "new", "again")
 }
 
-// chosenCard returns the public key of the card that was chosen.
+// chosenCard returns the ID of the card that was chosen.
 func (f *form) chosenCard() []byte {
-	point, err := hex.DecodeString(f.text("inserted"))
-	if err != nil || len(point) == 0 {
+	id, err := hex.DecodeString(f.text("inserted"))
+	if err != nil || len(id) == 0 {
 		f.fail("inserted", "Select a card.")
 	}
-	return point
+	return id
 }
 
 // cardAnswer returns the pasted answer, or gets one from the chosen card. It records errors in the form.

@@ -103,7 +103,7 @@ func handOver(c *call, a card.Asked) error {
 		note := "The card has been handed over."
 		if !changes {
 			c.warn("Its PIN has not changed yet. Let both people change it now.")
-		} else if err := c.m.Cards.ChangePIN(ctx, c.actor, point, f.code("pin"), f.code("new")); err != nil {
+		} else if _, err := c.m.Cards.ChangePIN(ctx, c.actor, point, f.code("pin"), f.code("new")); err != nil {
 			c.warn(words.Sentence(httperr.Classify(err).Message) + " Choose “Change PIN” while both people are present.")
 		} else {
 			note = "The card has been handed over, and has its new PIN."

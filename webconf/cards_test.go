@@ -41,7 +41,7 @@ func cardPages(v *situation.Situation, opened restore.Opened, text string) (list
 	step, prompt := stepOf(asked)
 	inserted := func(k reader.Card, refusal error) promptedCard {
 		k.Label, k.Reader, k.Tries = text, text, reader.TriesFewer
-		return promptedCard{Inserted: cards.Inserted{Card: k, Known: held[0], Refusal: refusal}, Value: "01"}
+		return promptedCard{Inserted: cards.Inserted{Card: k, ID: []byte{1}, Known: held[0], Refusal: refusal}, Value: "01"}
 	}
 	for _, p := range []cardPrompt{{AtDesk: true}, {AtDesk: true, HasReader: true, NewPIN: true}, {}, {Trouble: text},
 		{Cards: []promptedCard{inserted(reader.Card{PINPad: true}, nil)}},

@@ -85,8 +85,21 @@ func testAgreement(key ecdh.KeyExchanger) error {
 	return err
 }
 
-// ChangePIN gives the card another PIN. With a PIN pad, both are empty.
+// ChangePIN gives the card another PIN, and proves it by a login. With a PIN pad, both are empty.
 func (r *Reader) ChangePIN(c Card, old, next []byte) error {
+	if c.YubiKey != "" && c.readYubiKeySerial() != c.YubiKey {
+		return c.swapped()
+	}
+	if err := r.setPIN(c, old, next); err != nil {
+		return err
+	}
+	if err := r.use(c, false, func(pkcs11.SessionHandle) error { return nil }, next); err != nil {
+		return Errorf(Uncertain, "the card reports that its PIN has changed, but keep both PINs, because the test of the new one has failed: %w", err)
+	}
+	return nil
+}
+
+func (r *Reader) setPIN(c Card, old, next []byte) error {
 	return r.use(c, true, func(s pkcs11.SessionHandle) (err error) {
 		if len(old) == 0 {
 			err = r.setPINAtPad(s)

@@ -85,6 +85,10 @@ func (c Card) removed(cause error) *Error {
 	return &Error{Removed, fmt.Sprintf("card %s was removed, or does not answer: insert it and try again", c.Name()), cause}
 }
 
+func (c Card) swapped() *Error {
+	return Errorf(Removed, "no PIN was tried: card %s was removed, or another one is in its reader", c.Name())
+}
+
 // Interrupted returns the error for a change of the PIN whose result is unknown. The advice is safe because a change begins with a
 // login, which restores all tries.
 func (c Card) Interrupted() *Error {

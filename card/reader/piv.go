@@ -2,6 +2,8 @@ package reader
 
 import (
 	"bytes"
+	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"github.com/keyferry/keyferry/card"
@@ -90,6 +92,17 @@ func (c Card) readPolicies() {
 			}
 		}
 	})
+}
+
+// readYubiKeySerial returns "" for other cards. Yubico's library identifies tokens by this number.
+func (c Card) readYubiKeySerial() (serial string) {
+	c.talk(func(send sender) {
+		send(0x00, 0xa4, 0x04, 0x00, 5, 0xa0, 0x00, 0x00, 0x03, 0x08, 0x00) // selects PIV, in case the card was reset
+		if data, status := send(0x00, 0xf8, 0x00, 0x00, 0x00); status == statusOK && len(data) == 4 {
+			serial = fmt.Sprint(binary.BigEndian.Uint32(data))
+		}
+	})
+	return serial
 }
 
 // field finds a value among those with one byte each for tag and length, which is enough for EC keys.

@@ -40,6 +40,7 @@ type Card struct {
 	Unreadable bool   `json:"unreadable,omitempty"` // only Reader and State are certain
 	PIV        bool   `json:"piv,omitempty"`        // its keys are created with the tool of its manufacturer
 	OnlyMarked bool   `json:"onlyMarked,omitempty"` // the library lets only keys with Derives agree on secrets
+	YubiKey    string `json:"yubiKey,omitempty"`    // the serial number that is printed on a YubiKey; OpenSC shows another
 
 	slot uint
 }
@@ -122,6 +123,7 @@ func (r *Reader) Inserted(readers ...string) ([]Card, error) {
 			c.Unreadable, c.Keys, c.State = true, []Key{}, "it cannot be read: insert it again, and check that the PKCS#11 library supports it"
 		} else if c.PIV {
 			c.readPolicies()
+			c.YubiKey = c.readYubiKeySerial()
 		}
 		list = append(list, c)
 	}
@@ -197,7 +199,7 @@ func (c Card) Name() string {
 	if c.Label == "" {
 		return cmp.Or(c.Serial, "in "+c.Reader)
 	}
-	return fmt.Sprintf("%s (%s)", c.Label, c.Serial)
+	return fmt.Sprintf("%s (%s)", c.Label, cmp.Or(c.YubiKey, c.Serial))
 }
 
 // keys finds the EC keys by their public halves, which can be read without a PIN.
@@ -318,7 +320,7 @@ func (r *Reader) mayTry(c Card, s pkcs11.SessionHandle, pins [][]byte) error {
 	}
 	lost := func(k Key) bool { _, ok := now.Key(k.Point); return !ok }
 	if strings.TrimSpace(info.SerialNumber) != c.Serial || slices.ContainsFunc(c.Keys, lost) {
-		return Errorf(Removed, "no PIN was tried: card %s was removed, and another one is in its reader", c.Name())
+		return c.swapped()
 	}
 	if code, why := pinRefusal(info.Flags); code != "" {
 		return Errorf(code, "no PIN was tried on card %s: %s", c.Name(), why)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/ecdh"
+	"errors"
 	"io"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/cards"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
@@ -176,4 +178,22 @@ func TestOperatorProtectsWithCards(t *testing.T) {
 	if keys := ca.token("--list-objects", "--type", "privkey"); !strings.Contains(keys, "ca-2026") {
 		t.Errorf("the key is not back after the cards were read at the node:\n%s", keys)
 	}
+}
+
+// TestCardPINOnANode uses a library that shows the node's tokens beside a card without keys.
+func TestCardPINOnANode(t *testing.T) {
+	dir := t.TempDir()
+	soft := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm"))
+	t.Setenv("SOFTHSM2_CONF", soft.Env["SOFTHSM2_CONF"])
+	n := configured(t, dir, "node1", soft, func(*config.File, int) {})
+	n.start()
+	n.must("", "init", "--name", "pki")
+	n.must(caCode+"\n", "slots", "create", "payments", "--mode", "manual")
+	certificateAuthority{t, soft}.run("softhsm2-util", "--init-token", "--free", "--label", "officer", "--so-pin", "12345678", "--pin", caCode)
+	for label, want := range map[string]error{"payments": cards.ErrSlotToken, "keyferry-admin": cards.ErrAdminToken, "officer": nil} {
+		if _, err := commandLine(n.socket, caCode+"\n135790\n", "card", "pin", "--module", soft.Path, "--card", label); !errors.Is(err, want) {
+			t.Errorf("%s: %v", label, err)
+		}
+	}
+	holder{t: t, name: "officer", module: soft.Path}.card("135790\n246810\n", "pin")
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +14,10 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
+	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cards"
+	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 )
@@ -58,7 +62,7 @@ func (q cardFlags) withCards(f func(*reader.Reader, []reader.Card) error) error 
 		return err
 	}
 	if q.card != "" {
-		cards = slices.DeleteFunc(cards, func(c reader.Card) bool { return c.Label != q.card && c.Serial != q.card })
+		cards = slices.DeleteFunc(cards, func(c reader.Card) bool { return c.Label != q.card && c.Serial != q.card && c.YubiKey != q.card })
 	}
 	return f(r, cards)
 }
@@ -189,11 +193,18 @@ func (a *app) cardPIN() *cobra.Command {
 	return q.all(&cobra.Command{
 		Use:   "pin",
 		Short: "Change the PIN of a card",
-		Long: `Change the PIN of a card. When a card gets another holder, the old holder enters the current PIN, and
-the new one chooses another.`,
+		Long: `Change the PIN of any card that the library can open, also that of an HSM's administrator, and test
+the new PIN. The card need not be registered. When it gets another holder, the old holder enters the
+current PIN, and the new one chooses another.
+
+For the token of a slot, use "keyferry slots change-code". Only a running node recognizes such a token.`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			return q.withCard(func(r *reader.Reader, c reader.Card) error {
+				if err := a.checkNoToken(cmd.Context(), c); err != nil {
+					return fmt.Errorf("no PIN was tried on card %s: %w", printable(c.Name()), err)
+				}
+				fmt.Fprintf(a.err, "Changing the PIN of card %s in %s. Tries left: %s.\n", printable(c.Name()), printable(c.Reader), c.TriesLeft())
 				err := a.changePIN(r, c)
 				if reader.CodeOf(err) == reader.NoPadChange {
 					fmt.Fprintf(a.err, "%v.\n", err)
@@ -210,6 +221,32 @@ the new one chooses another.`,
 	})
 }
 
+// checkNoToken refuses a card that is a token of the cluster. At a desk there is no node to ask, and only its label can tell.
+func (a *app) checkNoToken(ctx context.Context, c reader.Card) error {
+	if c.Label == identity.AdminLabel {
+		return cards.ErrAdminToken
+	}
+	if _, err := os.Stat(a.socket); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	all, err := api.ListHSMs.Call(ctx, api.NewSocketClient(a.socket), api.ListHSMsRequest{})
+	if err != nil {
+		return fmt.Errorf("use WebConf or another machine, because this node cannot say whether it is the token of a slot: %w", err)
+	}
+	for _, h := range all.HSMs {
+		for _, t := range h.Tokens {
+			switch {
+			case !cardworker.IsToken(c, t.Serial):
+			case t.Slot != "":
+				return cards.ErrSlotToken
+			case t.Admin:
+				return cards.ErrAdminToken
+			}
+		}
+	}
+	return nil
+}
+
 func (a *app) changePIN(r *reader.Reader, c reader.Card) error {
 	old, err := a.promptPIN(c)
 	if err != nil {
@@ -217,10 +254,10 @@ func (a *app) changePIN(r *reader.Reader, c reader.Card) error {
 	}
 	defer clear(old)
 	var next []byte
-	if !c.PINPad {
-		if next, err = a.newSecret("New PIN"); err != nil {
-			return err
-		}
+	if c.PINPad {
+		fmt.Fprintln(a.err, "At the end, it asks for the new PIN once more, to test it.")
+	} else if next, err = a.newSecret("New PIN"); err != nil {
+		return err
 	}
 	defer clear(next)
 	if !c.PINPad && bytes.Equal(old, next) {

@@ -3,6 +3,7 @@
 package cards
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 )
@@ -18,7 +20,7 @@ import (
 type Readers interface {
 	Cards(ctx context.Context) ([]reader.Card, error)
 	Answer(ctx context.Context, point, pin []byte, request card.Asked) (string, error)
-	ChangePIN(ctx context.Context, point, old, next []byte) error
+	ChangePIN(ctx context.Context, id, old, next []byte) error
 }
 
 // Cards are the cards in the readers of a node.
@@ -33,10 +35,14 @@ func New(h *acts.Host, readers Readers) *Cards { return &Cards{h, readers} }
 // An Inserted card is in a reader now.
 type Inserted struct {
 	reader.Card
+	ID      []byte       // selects it: the key that would answer, or for a change of the PIN its cardworker.ID
 	Known   custody.Card // of the key that would be used; without a Point if there is none
 	Refusal error        // why no PIN would be tried on it
 	Touch   bool         // the holder has to touch it to answer the request
 }
+
+// Number returns the serial number that its holder knows.
+func (in Inserted) Number() string { return cmp.Or(in.YubiKey, in.Serial) }
 
 // Inserted lists the cards, and whether the actor can use each for a request. Without a request, it is for a change of the PIN.
 func (c *Cards) Inserted(ctx context.Context, actor cluster.Actor, asked *card.Asked) ([]Inserted, error) {
@@ -47,8 +53,11 @@ func (c *Cards) Inserted(ctx context.Context, actor cluster.Actor, asked *card.A
 	s, list := c.h.State(), make([]Inserted, len(cards))
 	for i, k := range cards {
 		in := Inserted{Card: k}
-		if in.Known, in.Refusal = keyOf(s, k, asked); in.Refusal == nil {
-			in.Refusal = c.mayUse(s, actor, in.Known, asked)
+		if in.Known, in.Refusal = keyOf(s, k, asked); asked == nil { // needs no key
+			in.ID = cardworker.ID(k)
+			in.Refusal = c.mayChangePIN(s, actor, in)
+		} else if in.Refusal == nil {
+			in.ID, in.Refusal = in.Known.Point, c.mayUse(s, actor, in.Known, asked)
 		}
 		if key, found := k.Key(in.Known.Point); found && asked != nil {
 			if err := k.CheckFor(key, *asked); err != nil && in.Refusal == nil {
@@ -125,39 +134,45 @@ func (c *Cards) mayUse(s *cluster.State, actor cluster.Actor, k custody.Card, as
 // Answer answers the actor's request with the card that has a public key. It clears the PIN, which is empty for a PIN pad.
 func (c *Cards) Answer(ctx context.Context, actor cluster.Actor, asked card.Asked, point, pin []byte) (answer string, err error) {
 	defer clear(pin)
-	err = c.do(ctx, acts.Act{Actor: actor, Name: "card.answer", Detail: "; request number " + asked.Number()}, point, &asked, func() error {
+	err = c.do(ctx, acts.Act{Actor: actor, Name: "card.answer", Detail: "; request number " + asked.Number()}, point, &asked, func(string) error {
 		answer, err = c.readers.Answer(ctx, point, pin, asked)
 		return err
 	})
 	return answer, err
 }
 
-// ChangePIN gives the card with a public key another PIN. It clears both, which are empty for a PIN pad.
-func (c *Cards) ChangePIN(ctx context.Context, actor cluster.Actor, point, old, next []byte) error {
+// ChangePIN gives the card with an ID or a public key another PIN, and returns its check value or serial number. It clears both PINs,
+// which are empty for a PIN pad.
+func (c *Cards) ChangePIN(ctx context.Context, actor cluster.Actor, id, old, next []byte) (changed string, err error) {
 	defer clear(old)
 	defer clear(next)
-	return c.do(ctx, acts.Act{Actor: actor, Name: "card.pin"}, point, nil, func() error { return c.readers.ChangePIN(ctx, point, old, next) })
+	err = c.do(ctx, acts.Act{Actor: actor, Name: "card.pin"}, id, nil, func(name string) error {
+		changed = name
+		return c.readers.ChangePIN(ctx, id, old, next)
+	})
+	return changed, err
 }
 
 // do authorizes and records an operation, also without a majority. Card errors are shown to the actor.
-func (c *Cards) do(ctx context.Context, act acts.Act, point []byte, asked *card.Asked, f func() error) error {
+func (c *Cards) do(ctx context.Context, act acts.Act, id []byte, asked *card.Asked, f func(name string) error) error {
 	// The card is checked as a whole, so that another of its keys gives no access to its PIN.
 	cards, err := c.Inserted(ctx, act.Actor, asked)
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(cards, func(in Inserted) bool { return slices.Equal(in.Known.Point, point) })
-	if i < 0 || len(point) == 0 {
+	i := slices.IndexFunc(cards, func(in Inserted) bool { return slices.Equal(in.ID, id) || slices.Equal(in.Known.Point, id) })
+	if i < 0 || len(id) == 0 {
 		return acts.Refuse("no PIN was tried: the card is no longer in a reader of node %s", c.h.Name())
 	}
 	in := cards[i]
-	act.Permission, act.Object = cluster.MayKeepAccount, "card/"+in.Known.Check
+	name := cmp.Or(in.Known.Check, in.Number())
+	act.Permission, act.Object = cluster.MayKeepAccount, "card/"+name
 	act.Detail = in.Known.Owner() + ", in a reader of node " + c.h.Name() + act.Detail
 	err = c.h.Acts.DoLocally(ctx, act, func() error {
 		if in.Refusal != nil {
-			return acts.Refuse("no PIN was tried on the card %s: %w", in.Known.Check, in.Refusal)
+			return acts.Refuse("no PIN was tried on the card %s: %w", name, in.Refusal)
 		}
-		err := f()
+		err := f(name)
 		if code := reader.CodeOf(err); code == "" || code == reader.Uncertain || code == reader.Failed || code == reader.Hangs {
 			return err
 		}

@@ -29,7 +29,7 @@ type workerRequest struct {
 	Module  string
 	Readers []string
 	Hidden  []string // see Own.Serials
-	Point   []byte   // of the card
+	Card    []byte   // one of its public keys; for doChange, also its ID
 	Request string   // for doAnswer
 }
 

@@ -132,13 +132,13 @@ func (r *Readers) currentScan() *scan {
 // Answer answers a request with the card that has this public key, and returns the text of the answer. It clears pin, which is empty
 // for a PIN pad.
 func (r *Readers) Answer(ctx context.Context, point, pin []byte, request card.Asked) (string, error) {
-	return r.operate(ctx, workerRequest{Do: doAnswer, Point: point, Request: request.Text()}, pin, nil)
+	return r.operate(ctx, workerRequest{Do: doAnswer, Card: point, Request: request.Text()}, pin, nil)
 }
 
-// ChangePIN gives the card with this public key another PIN. It clears both PINs, which are empty for a PIN pad. After an error the
+// ChangePIN gives the card with this ID or public key another PIN. It clears both PINs, which are empty for a PIN pad. After an error the
 // card has its old PIN, unless the code is reader.Uncertain.
-func (r *Readers) ChangePIN(ctx context.Context, point, old, next []byte) error {
-	_, err := r.operate(ctx, workerRequest{Do: doChange, Point: point}, old, next)
+func (r *Readers) ChangePIN(ctx context.Context, id, old, next []byte) error {
+	_, err := r.operate(ctx, workerRequest{Do: doChange, Card: id}, old, next)
 	return err
 }
 

@@ -129,6 +129,9 @@ func TestPINs(t *testing.T) {
 				}
 			}
 
+			if !cardworker.IsToken(look(t, readers.Config(t))[0], look(t, cfg)[0].Serial) {
+				t.Error("behind OpenSC, a token of this library is not recognized")
+			}
 			shows(reader.TriesNotLow, false)
 			step("the right PIN", "", "", 1, with(pin))
 			for _, bad := range []string{"", "123", "123456789", "\x00\x00\x00\x00\x00\x00", strings.Repeat("1", 262)} {
@@ -148,7 +151,7 @@ func TestPINs(t *testing.T) {
 				step("a new PIN with letters", reader.BadPIN, "keeps the old one", 1, from(pin, "letters"))
 				step("a new PIN of four digits", reader.BadPIN, "keeps the old one", 1, from(pin, "1234"))
 			}
-			step("a change", "", "", 2, from(pin, newPIN))
+			step("a change", "", "", 3, from(pin, newPIN))
 			if c.PIN() != newPIN {
 				t.Errorf("the card has the PIN %s", c.PIN())
 			}
@@ -167,7 +170,7 @@ func TestTwoReaders(t *testing.T) {
 		t.Errorf("the cards are %+v", cards)
 	}
 	want(t, "the second card", answer(t, r, second.Point(), newPIN), "", "")
-	want(t, "an absent card", answer(t, r, absent.Point(), pin), reader.NoCard, card.Check(absent.Point()))
+	want(t, "an absent card", answer(t, r, absent.Point(), pin), reader.NoCard, "in no reader")
 
 	// The first card now stands for the token of a slot.
 	cfg.Own = func() cardworker.Own { return cardworker.Own{OnCards: "nitrokey"} }
@@ -230,6 +233,7 @@ func TestPulledOut(t *testing.T) {
 		{pivcard.Fault{At: pivcard.UseKey, Do: pivcard.PullAfter}, false, reader.Removed, pin},
 		{pivcard.Fault{At: pivcard.ChangePIN, Do: pivcard.PullBefore}, true, reader.Uncertain, pin},
 		{pivcard.Fault{At: pivcard.ChangePIN, Do: pivcard.PullAfter}, true, reader.Uncertain, newPIN},
+		{pivcard.Fault{At: pivcard.VerifyPIN, Skip: 1, Do: pivcard.PullBefore}, true, reader.Uncertain, newPIN}, // the proof
 	} {
 		t.Run(fmt.Sprint(c.fault), func(t *testing.T) {
 			t.Parallel()
@@ -441,7 +445,7 @@ func TestChangeAtPINPad(t *testing.T) {
 		fmt.Sprintf("-DBEHIND=%q", soft.Module), fmt.Sprintf("-DOLD_PIN=%q", pin), fmt.Sprintf("-DNEW_PIN=%q", newPIN), "-o", cfg.Module, "testdata/pad.c", "-ldl").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	want(t, "the change", change(t, cardworker.New(cfg), c.Point, "", ""), "", "")
+	want(t, "the change", change(t, cardworker.New(cfg), cardworker.ID(look(t, cfg)[0]), "", ""), "", "")
 	want(t, "the new PIN", answer(t, cardworker.New(soft.Config()), c.Point, newPIN), "", "")
 }
 

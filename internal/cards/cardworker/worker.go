@@ -85,12 +85,12 @@ func (w *worker) work() (reply, error) {
 	}
 	cards, err := w.library.Inserted(w.Readers...)
 	cards = slices.DeleteFunc(cards, func(c reader.Card) bool {
-		return slices.Contains(w.Hidden, c.Serial) || slices.Contains(w.Hidden, hsm.Address(c.Serial, c.Label))
+		return slices.ContainsFunc(w.Hidden, func(serial string) bool { return IsToken(c, serial) })
 	})
 	if err != nil || w.Do == doList {
 		return reply{Cards: cards}, err
 	}
-	c, key, err := find(cards, w.Point)
+	c, key, err := find(cards, w.Card)
 	if err != nil {
 		return reply{}, err
 	}
@@ -111,21 +111,19 @@ func (w *worker) work() (reply, error) {
 }
 
 // find refuses to choose between tokens with the same key, because each may have another PIN.
-func find(cards []reader.Card, point []byte) (c reader.Card, key reader.Key, err error) {
+func find(cards []reader.Card, id []byte) (c reader.Card, key reader.Key, err error) {
 	found := 0
 	for _, candidate := range cards {
-		if k, ok := candidate.Key(point); ok {
+		if k, ok := candidate.Key(id); ok || len(id) > 0 && slices.Equal(ID(candidate), id) {
 			c, key = candidate, k
 			found++
 		}
 	}
 	switch {
 	case found == 0:
-		err = reader.Errorf(reader.NoCard, "no PIN was tried: the card with the check value %s is in no reader of this node. Insert it and try again",
-			card.Check(point))
+		err = reader.Errorf(reader.NoCard, "no PIN was tried: the chosen card is in no reader of this node. Insert it and try again")
 	case found > 1:
-		err = reader.Errorf(reader.Ambiguous, "no PIN was tried: %d cards have the key with the check value %s. Leave only one of them inserted",
-			found, card.Check(point))
+		err = reader.Errorf(reader.Ambiguous, "no PIN was tried: %d cards have the same key or serial number. Leave only one of them inserted", found)
 	}
 	return c, key, err
 }

@@ -165,7 +165,7 @@ func (c *Card) SetTries(n int) {
 	c.pin.tries = n
 }
 
-// PINsSeen counts the commands that carried a PIN to compare, right or wrong. Keyferry sends two to change a PIN.
+// PINsSeen counts the commands that carried a PIN to compare, right or wrong. Keyferry sends three to change a PIN.
 func (c *Card) PINsSeen() int { return locked(c, func() int { return c.pinsSeen }) }
 
 // Open reports whether the card would use its keys now without being given the PIN.

@@ -5,6 +5,7 @@
 #include <string.h>
 
 static CK_FUNCTION_LIST functions, *behind;
+static const char *current = OLD_PIN;
 
 #define TYPED(pin) (CK_BYTE_PTR)pin, strlen(pin)
 
@@ -15,10 +16,11 @@ static CK_RV token_info(CK_SLOT_ID slot, CK_TOKEN_INFO_PTR info) {
 }
 
 static CK_RV login(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_BYTE_PTR pin, CK_ULONG size) {
-	return pin || size ? CKR_ARGUMENTS_BAD : behind->C_Login(session, user, TYPED(OLD_PIN));
+	return pin || size ? CKR_ARGUMENTS_BAD : behind->C_Login(session, user, TYPED(current));
 }
 
 static CK_RV set_pin(CK_SESSION_HANDLE session, CK_BYTE_PTR old, CK_ULONG old_size, CK_BYTE_PTR next, CK_ULONG next_size) {
+	current = NEW_PIN;
 	return old || old_size || next || next_size ? CKR_ARGUMENTS_BAD : behind->C_SetPIN(session, TYPED(OLD_PIN), TYPED(NEW_PIN));
 }
 

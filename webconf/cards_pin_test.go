@@ -1,0 +1,62 @@
+package webconf
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/internal/dev/pivcard"
+	"github.com/keyferry/keyferry/node"
+)
+
+// TestPINOfAnyCard uses cards without keys, for which OpenSC shows the same serial number.
+func TestPINOfAnyCard(t *testing.T) {
+	t.Parallel()
+	readers := pivcard.Start(t)
+	var hsms []cardworker.Config
+	nodes := newCluster(t, 2, func(cfg *node.Config) {
+		cfg.Cards, hsms = readers.Config(t), append(hsms, cardworker.Config{Module: cfg.Modules[0].Path, Env: cfg.Modules[0].Env})
+	})
+	a := nodes[0]
+	a.administrator(t)
+	r, officer, user := cardRoom{a, t, readers}, a.loggedIn(t), a.colleague(t, "anna", cluster.RoleGrant{Role: cluster.CryptoUser})
+	admins, other := pivcard.NewYubiKey(t, pivcard.Firmware54), pivcard.NewYubiKey(t, pivcard.Firmware54)
+	choice := regexp.MustCompile(`(?s)name="inserted" value="(\w+)".*?Serial number <code>(\w+)`)
+	readers.Insert(t, 0, admins)
+	shown := choice.FindStringSubmatch(r.shows(officer, pinPath, "Serial number").body)
+	change := func(b *browser, pin string) reply {
+		return b.post(pinPath, "inserted", shown[1], "pin", pin, "new", "24494897", "again", "24494897")
+	}
+	change(user, pivcard.DefaultPIN).wants(t, http.StatusUnprocessableEntity, "only a security officer")
+	readers.Insert(t, 0, other)
+	swapped := change(officer, pivcard.DefaultPIN)
+	if swapped.wants(t, http.StatusUnprocessableEntity, "No PIN was tried"); strings.Contains(swapped.body, " checked") {
+		t.Error("the other card is selected")
+	}
+	readers.Insert(t, 0, admins)
+	r.shows(officer, pinPath, shown[2])
+	change(officer, "55667788").wants(t, http.StatusUnprocessableEntity, "Wrong PIN")
+	if admins.PINsSeen() != 1 || other.PINsSeen() != 0 {
+		t.Errorf("the card has seen %d PINs, and the other one %d", admins.PINsSeen(), other.PINsSeen())
+	}
+	officer.follow(change(officer, pivcard.DefaultPIN)).wants(t, http.StatusOK, shown[2], "has been changed")
+	recorded := func(e cluster.Entry) bool {
+		return e.Act == "card.pin" && e.Result == cluster.Done && e.Object == "card/"+shown[2]
+	}
+	if admins.PIN() != "24494897" || !slices.ContainsFunc(a.State().Audit, recorded) {
+		t.Errorf("the change is not recorded, or the PIN is wrong: %s", admins.PIN())
+	}
+
+	// The library for cards shows the tokens of the other node.
+	nodes[1].slot(t, "CA", cluster.Manual)
+	a.Readers.Configure(hsms[1])
+	page := r.shows(officer, pinPath, "is the token of a slot")
+	page.wants(t, http.StatusOK, "is an admin token")
+	for _, shown = range choice.FindAllStringSubmatch(page.body, -1) {
+		change(officer, "55667788").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
+	}
+}
