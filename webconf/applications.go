@@ -26,6 +26,16 @@ type applicationRow struct {
 // Restartable reports whether Keyferry restarts the application.
 func (a applicationRow) Restartable() bool { return a.Restart.Kind != cluster.RestartNone }
 
+// NoCode returns the distinct reasons why the application lacks a code on some node.
+func (a applicationRow) NoCode() (list []string) {
+	for _, r := range a.Runs {
+		if r.NoCode != "" && !slices.Contains(list, r.NoCode) {
+			list = append(list, r.NoCode)
+		}
+	}
+	return list
+}
+
 // An appStateGroup is the nodes on which an application has the same state.
 type appStateGroup struct {
 	Mark  words.Mark
@@ -55,25 +65,14 @@ type applicationView struct {
 	Files    []apps.CodeFile
 	Obstacle error           // why this node cannot restart it
 	Online   map[string]bool // by node
-	NoCode   []string        // slots whose authentication code it cannot get
 }
 
 func applicationPageOf(s *situation.Situation, a cluster.App, files []apps.CodeFile, obstacle error) page {
-	v := applicationView{newApplicationRow(s, a), files, obstacle, map[string]bool{}, slotsWithoutCode(s, a)}
+	v := applicationView{newApplicationRow(s, a), files, obstacle, map[string]bool{}}
 	for _, r := range v.Runs {
 		v.Online[r.Node] = s.Seen[r.Node].Answers
 	}
 	return page{Name: "application", Title: "Application " + a.Name, Nav: programsPath, Live: true, Data: v}
-}
-
-// slotsWithoutCode returns the slots that are in generated mode where an application runs, if it gets no codes from Keyferry.
-func slotsWithoutCode(s *situation.Situation, a cluster.App) []string {
-	if a.Delivery.Delivers() {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(a.Slots), func(label string) bool {
-		return !slices.ContainsFunc(s.Tokens(label), func(t situation.Token) bool { return t.Generated() && a.On(t.Node) })
-	})
 }
 
 // An applicationFormView is the form that adds or changes an application.
@@ -283,6 +282,8 @@ func restartApplication(c *call, a cluster.App) error {
 // runMark is how an application stands on a node.
 func runMark(r situation.AppState) words.Mark {
 	switch {
+	case r.NoCode != "" && (r.OK || r.Time.IsZero()):
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Lacks a code"}
 	case r.Restarting:
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Restarting"}
 	case r.Hold.Stopped():

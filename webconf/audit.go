@@ -37,7 +37,10 @@ func (r auditRow) Took() string {
 func (r auditRow) Noun() string { return objectNoun(r.Object) }
 func (r auditRow) Name() string { return objectName(r.Object) }
 
-func objectNoun(object string) string { noun, _, _ := strings.Cut(object, "/"); return noun }
+func objectNoun(object string) string {
+	noun, _, _ := strings.Cut(object, "/")
+	return words.Noun(noun)
+}
 
 func objectName(object string) string {
 	noun, name, found := strings.Cut(object, "/")
@@ -53,10 +56,7 @@ func objectName(object string) string {
 // objectWords name an object in full, for people who have to know exactly which it is.
 func objectWords(object string) string {
 	noun, name, _ := strings.Cut(object, "/")
-	if noun == "app" {
-		noun = "application"
-	}
-	return strings.TrimSpace(noun + " " + name)
+	return strings.TrimSpace(words.Noun(noun) + " " + name)
 }
 
 // auditRowsOf lists rows with sequence numbers below before (0: from the newest on), the newest first,

@@ -151,6 +151,9 @@ func (c *call) withCertifyRequest(act func(f *form, slot, fingerprint string, o 
 		return showCertify(c, f)
 	} else if f.text("signer") == byOthers {
 		if _, err = c.m.Issuing.Request(c.Request().Context(), c.actor, slot, fp, contentOf(f)); err == nil {
+			if warning := certs.CountryWarning(contentOf(f).Country); warning != "" {
+				c.warn(warning)
+			}
 			return c.showCertificate(nil, true)
 		}
 	} else if o := c.certifyRequestOf(f); !f.ok() {
@@ -273,7 +276,7 @@ type splitDetail struct {
 
 func detailParts(act, detail string) splitDetail {
 	about, parts := issuing.PartsIn(act, words.Detail(act, detail))
-	return splitDetail{about, parts}
+	return splitDetail{words.Plain(about), parts}
 }
 
 // shortDetail returns the detail of an act for a list: of a certificate only the names and the type.

@@ -102,6 +102,9 @@ func (b *browser) crawl(t *testing.T, who string, s *Server) (forms []offer, pag
 			t.Errorf("%s: %s links to %s, which answers %d", who, o.from, o.to, r.status)
 		case strings.HasPrefix(r.header.Get("Content-Type"), "text/html") && !strings.HasPrefix(o.to.Path, "/guides"): // their links have their own test
 			pages++
+			if word := internalWord.FindString(r.text()); word != "" {
+				t.Errorf("%s: %s shows the internal words %q", who, o.to, word)
+			}
 			queue = append(queue, offersOf(t, o.to, r.body)...)
 		}
 	}

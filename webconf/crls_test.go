@@ -63,6 +63,9 @@ func TestRevokeInTheConsole(t *testing.T) {
 		t.Fatal(err)
 	}
 	certify := paths.Certificate("CA", sub.Fingerprint)
+	for country, want := range map[string]string{"uk": "United Kingdom is GB", "EU": "does not assign this country code"} {
+		alice.post(certify+"/preview", "signer", ca, "use", "ca", "common_name", "CA", "country", country).wants(t, http.StatusOK, want)
+	}
 	preview := alice.post(certify+"/preview", "signer", ca, "use", "ca", "common_name", "Issuing <CA>", "days", "")
 	preview.wants(t, http.StatusOK, "1825 days from signing", "no CRL address")
 	alice.follow(alice.post(certify, hiddenIn(preview)...)).wants(t, http.StatusOK, "The certificate was created")

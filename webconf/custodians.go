@@ -214,6 +214,9 @@ func setCustody(c *call) error {
 				return "", nil
 			}
 			_, err := c.m.Custody.Replace(ctx, c.actor, n)
+			if err == nil && threshold == len(n.Holders) { // the page still shows the current ones
+				c.warn("After this change: " + words.AllNeeded)
+			}
 			return "The current custodians have been asked. The change takes effect once enough of them have agreed on the Activation page, within an hour.", err
 		}
 		return "The custodians have been set. Each token gets its new authentication code once enough of them have taken part on the Activation page.",

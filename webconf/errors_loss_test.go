@@ -20,7 +20,7 @@ func TestLossIsConfirmed(t *testing.T) {
 		c := a.colleague(t, name, cluster.RoleGrant{Role: cluster.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase)).wants(t, http.StatusOK, "You are a custodian")
 	}
-	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert"))
+	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert")).wants(t, http.StatusOK, "Every custodian is needed")
 
 	const path = "/slots/CA/isolation"
 	isolated := func(when string, want bool) {

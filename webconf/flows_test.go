@@ -357,7 +357,7 @@ func TestApplicationForms(t *testing.T) {
 	b.post("/new-application", "name", "ejbca", "kind", "none", "slots", "none").wants(t, http.StatusUnprocessableEntity, "There is no slot")
 	b.follow(b.post("/new-application", "name", "new", "kind", "command", "target", "restart-ok", "slots", "CA")).wants(t, http.StatusOK, "Application new has been saved.")
 	b.post("/new-application", "name", "new", "kind", "none").wants(t, http.StatusUnprocessableEntity, "already exists")
-	b.follow(b.post("/applications/new/restart")).wants(t, http.StatusOK, "Application new has been restarted on node1.", "Restarted")
+	b.follow(b.post("/applications/new/restart")).wants(t, http.StatusOK, "Application new has been restarted on node1.", "Lacks a code")
 	b.follow(b.post("/applications/new", "kind", "command", "target", "restart-broken", "slots", "CA", "nodes", "node1")).wants(t, http.StatusOK, "has been saved")
 	b.post("/applications/new/restart").wants(t, http.StatusUnprocessableEntity, "was not restarted: exit status 3: the program is not installed", "CA", "Keyferry tries again in", "attempt 1 of 4")
 	b.get("/alerts").wants(t, http.StatusOK, "Application new was not restarted on node1")

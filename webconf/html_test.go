@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -23,6 +24,9 @@ type htmlReader struct {
 }
 
 var void = map[string]bool{"meta": true, "link": true, "input": true, "br": true, "hr": true, "img": true}
+
+// internalWord matches stored names and states, which pages put into words.
+var internalWord = regexp.MustCompile(`(^|[\s(])(account|console|node|slot|app|signing-client)/\w\S*|(closed|down) waits for`)
 
 // inspect reads HTML and returns what is wrong with it.
 func inspect(html string) []string {
@@ -49,6 +53,9 @@ func inspect(html string) []string {
 		case xml.EndElement:
 			r.end(token.Name.Local)
 		case xml.CharData:
+			if word := internalWord.Find(token); word != nil && !slices.Contains(r.open, "code") && !slices.Contains(r.open, "pre") {
+				r.complain("it shows the internal words %q", word)
+			}
 			if len(r.open) > 0 && r.open[len(r.open)-1] == "title" {
 				r.title += string(token)
 			}
@@ -178,6 +185,7 @@ func TestInspect(t *testing.T) {
 		strings.Replace(good, "text", `<b onclick="x">y</b>`, 1), strings.Replace(good, "text", `<b id="x">y</b>`, 1), strings.Replace(good, "text", `<input id="y" type="text">`, 1),
 		strings.Replace(good, "text", `<h1>y</h1>`, 1), strings.Replace(good, "text", `<h3>y</h3>`, 1), strings.Replace(good, "A –", `–`, 1), strings.Replace(good, "text", `<label for="z">y</label>`, 1),
 		strings.Replace(good, "text", `<a href="">y</a>`, 1), strings.Replace(good, "text", `<form>y</form>`, 1), strings.Replace(good, "</body>", "", 1),
+		strings.Replace(good, "text", "by console/root@n1", 1),
 	} {
 		if len(inspect(broken)) == 0 {
 			t.Errorf("nothing is found wrong with %s", broken)

@@ -280,3 +280,14 @@ func BenchmarkKeyLists(b *testing.B) {
 		})
 	}
 }
+
+func TestSearchFindsTasks(t *testing.T) {
+	v := plainSituation(3, 2, 4)
+	v.CAs = []issuing.CA{{Slot: "Slot01", Label: "root", Fingerprint: "0a"}}
+	for text, want := range map[string]string{"change PIN": pinPath, "How do I change the PIN of Slot02?": "/slots/Slot02/rotate",
+		"CRLs": "/certificates", "revoke root": paths.CRL("Slot01", "0a"), "delete key": "/keys", "Slot02": "/slots/Slot02"} {
+		if groups := newSearchPage(v, keylist.ParseQuery(text), mayAll).Data.(searchView).Groups; len(groups) == 0 || groups[0].Hits[0].Path != want {
+			t.Errorf("%q finds %+v, want %s first", text, groups, want)
+		}
+	}
+}

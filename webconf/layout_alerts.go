@@ -109,7 +109,6 @@ func newAlertsView(v *situation.Situation, alerts []situation.Alert) alertsView 
 		Recipients: len(v.State.Recipients)+len(v.State.Notices.Recipients)+len(v.Outlets) > 0}
 	for _, a := range alerts {
 		if a.Note() {
-			a.Severity = situation.Info // also a backup that is about to follow
 			view.Notes = append(view.Notes, newAlertView(a))
 		} else {
 			view.Alerts = append(view.Alerts, newAlertView(a))
@@ -119,17 +118,12 @@ func newAlertsView(v *situation.Situation, alerts []situation.Alert) alertsView 
 }
 
 func newAlertView(a situation.Alert) alertView {
-	view := alertView{Problem: a.Causes[0], Effects: newProblemList(a.Effects)}
+	view := alertView{Problem: a.Link(), Effects: newProblemList(a.Effects)}
 	view.Severity, view.Text, view.Remedy = a.Severity, a.Text(), a.Remedy()
 	if len(a.Causes) == 1 {
 		return view
 	}
 	causes := slices.Clone(a.Causes)
-	for _, p := range causes {
-		if p.Path != view.Path {
-			view.Path = ""
-		}
-	}
 	for i := range causes {
 		if view.Remedy != "" {
 			causes[i].Remedy = ""

@@ -82,6 +82,13 @@ func TestPagesGiveReasons(t *testing.T) {
 			k.Nodes["node2"], k.Ways, k.Lacking = coverage.Incomplete, map[string]coverage.WayState{"node2": way}, map[string]time.Time{"node2": v.Now.Add(-age)}
 		}
 	}
+	created := func(age time.Duration) func(sit) {
+		return func(v sit) {
+			renamed(age, coverage.WayDue)(v)
+			k := &v.Coverage[0]
+			k.Nodes["node2"], k.Nodes["node3"], k.Holders, k.Alone = coverage.Missing, coverage.LeftOut, []string{"node1"}, true
+		}
+	}
 	client := func(v sit) page {
 		until, seen := v.Now.AddDate(1, 0, 0), cluster.Contact{Seen: v.Now}
 		return clientPageOf(newClientView(v, cluster.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
@@ -107,14 +114,20 @@ func TestPagesGiveReasons(t *testing.T) {
 			[]string{"3 of 3", "Present on node1, node2 and node3.", "node2 still has its earlier name."}, []string{"differ between nodes", "Incomplete"}},
 		"overview after a rename": {renamed(time.Second, coverage.WayGoing), front,
 			[]string{"1 being updated", "A change is being copied", "All healthy"}, []string{"incomplete", "On all their nodes"}},
+		"a new key is being copied": {created(time.Second), front, []string{"verdict mute", "being copied"}, []string{"missing", "one copy", "Show alert"}},
+		"a new key does not arrive": {created(time.Hour), front, []string{"verdict bad", "1 missing", "Show alert"}, nil},
+		"a restart has closed slots in two modes": {func(v sit) { closeEverywhere(v, "Slot01", ""); closeSeat(v, "Slot02", "node2", cluster.Shared, "") }, front,
+			[]string{`<a href="/activate">Activate</a>`}, []string{"Show details"}},
+		"no address is allowed": {func(sit) {}, func(sit) page { return page{Name: "outboundkinds", Nav: paths.Destinations, Data: kindsView{}} },
+			[]string{"/mnt/nas"}, []string{"mail."}},
 		"a rename does not arrive":         {renamed(time.Hour, coverage.WayDue), key, []string{"2 of 3", "Incomplete: node2", "differ between nodes"}, nil},
 		"a rename cannot be copied":        {renamed(time.Second, coverage.WayBlocked), alerts, []string{"key-001 is incomplete on node2"}, nil},
 		"a client in contact":              {func(sit) {}, client, []string{"In contact"}, []string{"banner warn"}},
 		"a client of an offline node":      {func(v sit) { takeOffline(v, "node3") }, client, []string{"Misses a node", "offline: node3"}, []string{"In contact"}},
 		"a client of a closed slot":        {func(v sit) { closeEverywhere(v, "Slot01", "") }, client, []string{"Slot not active", "cannot use its keys"}, nil},
 		"a client of a partly closed slot": {func(v sit) { closeSeat(v, "Slot01", "node2", cluster.Manual, "") }, client, []string{"Slot closed on node2"}, nil},
-		"an application without a code":    {func(sit) {}, application(cluster.DeliverNone), []string{"cannot log in to Slot01", "requested by admin"}, nil},
-		"an application with a code":       {func(sit) {}, application(cluster.DeliverFile), nil, []string{"cannot log in"}},
+		"an application without a code":    {func(sit) {}, application(cluster.DeliverNone), []string{"gets no authentication code for slot Slot01", "requested by admin"}, nil},
+		"an application with a code":       {func(sit) {}, application(cluster.DeliverFile), nil, []string{"gets no"}},
 		"a recipient exists": {func(v sit) { v.State.Notices.Recipients = []cluster.NoticeRecipient{{Name: "ops"}} }, alerts,
 			[]string{"who is notified of new ones"}, []string{"To hear of new ones"}},
 		"an offline and a faulty node": {func(v sit) {

@@ -79,6 +79,11 @@ func TestOverview(t *testing.T) {
 			closeEverywhere(v, "Slot01", "")
 			v.State.Keys["Slot01"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"0a": {Fingerprint: "0a", Label: "root", Extractable: true}}}}
 		}, "bad: 2 of 4 keys are not usable on any node. 1 key is in no backup.", "warn bad mute warn", "warn warn warn", []string{"slot_closed > keys_not_backed_up"}},
+		"a key cannot leave its HSM": {func(v *situation.Situation) {
+			k := &v.Coverage[0]
+			k.Nodes["node2"], k.Stays = coverage.Missing, true
+			v.State.Keys[k.Slot] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"0a": {Fingerprint: "0a", Obstacle: "not extractable"}}}}
+		}, "warn: All 4 keys are usable, but 1 is missing on some nodes. 1 key is in no backup.", "warn ok bad warn", "ok warn ok", []string{"keys_not_copyable > keys_not_backed_up"}},
 		"a root slot is deactivated": {func(v *situation.Situation) { closeEverywhere(v, "Slot01", "account/alice") },
 			"ok: 2 keys are usable, and 2 are in a deactivated slot. All are backed up.", "ok mute mute ok", "ok ok ok", []string{"note slot_closed"}},
 		"only an offline node has a key, and the others have deactivated its slot": {func(v *situation.Situation) {

@@ -50,3 +50,26 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 	b.post("/signing-clients/revoke", "name", "remote").wants(t, http.StatusSeeOther)
 	b.post("/applications/local/remove", "name", "local").wants(t, http.StatusSeeOther)
 }
+
+// An application that loses its code has an alert, and "Programs" agrees.
+func TestApplicationLacksCode(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	b := a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor})
+	a.slot(t, "tls", cluster.Generated)
+	put := func(d cluster.Delivery) {
+		if err := a.Apps.Put(t.Context(), root, cluster.App{Name: "web", Slots: []string{"tls"}, Restart: cluster.Restart{Kind: cluster.RestartNone}, Delivery: d}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	put(cluster.Delivery{Kind: cluster.DeliverFile, Owner: "nobody-at-all"})
+	eventually(t, "the failed delivery", func() bool { return strings.Contains(b.get("/alerts").text(), "web cannot log in on node1") })
+	if err := a.Slots.SetMode(t.Context(), root, "tls", cluster.Manual, nil, []byte(testPassword)); err != nil {
+		t.Fatal(err)
+	}
+	b.get("/alerts").wants(t, http.StatusOK, "web gets no authentication code for slot tls on node1", "Before it restarts")
+	b.get(programsPath).wants(t, http.StatusOK, "Lacks a code", "but it lacks an authentication code")
+	put(cluster.Delivery{Kind: cluster.DeliverFile, Manual: true})
+	eventually(t, "the end of the alert", func() bool { return !strings.Contains(b.get("/alerts").text(), "Application web") })
+}

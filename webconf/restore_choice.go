@@ -36,7 +36,7 @@ func (c *call) offerBackups(path string, best func(list []backups.Stored, most i
 		if s.Cluster != c.m.State().Cluster.Name {
 			where += ", cluster " + s.Cluster
 		}
-		created := s.Created.In(cmp.Or(c.zone(), time.UTC)).Format("2006-01-02 15:04 MST") // an option cannot contain a <time>
+		created := s.Created.In(cmp.Or(c.zone(), time.UTC)).Format("2006-01-02 15:04:05 MST") // an option cannot contain a <time>
 		b.Stored = append(b.Stored, choice{Value: s.Path(), Words: fmt.Sprintf("%s, %s (%s)", s.Node, created, where)})
 	}
 	b.Unlisted = slices.DeleteFunc(list, func(s backups.Stored) bool { return s.File != "" })

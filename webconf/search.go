@@ -18,7 +18,7 @@ var tasks = []struct {
 	text, path, words string
 	needs             cluster.Permission
 }{
-	{"Change the authentication mode of a slot", "/slots", "PIN code generated manual stored kept shared", cluster.MayManageCodes},
+	{"Change the authentication mode of a slot", "/slots", "auto-activation generated manual stored kept shared", cluster.MayManageCodes},
 	{"Download a key synchronization package", "/sync", "create export copy keys file", cluster.MaySynchronize},
 	{"Upload a key synchronization package", "/sync", "import copy keys file", cluster.MaySynchronize},
 	{"Download a protected backup", paths.Backups, "create export file", cluster.MayView},
@@ -26,10 +26,56 @@ var tasks = []struct {
 	{"Import a key", "/import-key", "upload private file p12 pfx pem", cluster.MayManageKeys},
 	{"Renew a certificate", "/certificates", "expired expiry expiring", cluster.MayManageKeys},
 	{"Create a slot", "/new-slot", "new add token partition", cluster.MayManageSlots},
-	{"Activate slots", "/activate", "open unlock closed enter PIN code", cluster.MayActivate},
+	{"Activate slots", "/activate", "open unlock closed enter PIN code login restart reboot", cluster.MayActivate},
 	{"Add a node", "/cluster", "new invite invitation join", cluster.MayManageNodes},
 	{"Add a person", "/new-person", "new create user account", cluster.MayManageAccounts},
+	{"Change the PIN of a smart card", pinPath, "smartcard YubiKey PIV", cluster.MayView},
+	{"Replace the recovery code", changePath, "change new lost backup", cluster.MayView},
+	{"Destroy or rename a key", "/keys", "delete remove label", cluster.MayManageKeys},
+	{"Remove a node", "/cluster", "delete replace stolen", cluster.MayManageNodes},
+	{"Connect a program", connectPath, "add new create application client PKCS#11 pkcs11 EJBCA nginx", cluster.MayView},
 	{"Change your password", "/account", "passkey one-time authenticator API token", loggedIn},
+}
+
+// synonyms has, by path, what readers call the pages of the menu.
+var synonyms = map[string]string{
+	"/certificates":     "CA CRL revoke revocation list X.509",
+	"/custody":          "custodians quorum m-of-n shares",
+	"/hsm":              "module library driver partition",
+	"/people":           "users accounts reset password",
+	"/policies":         "four eyes dual control approval",
+	programsPath:        "applications revoke clients",
+	restorePath:         "recover keys backup",
+	paths.Destinations:  "backup S3 SFTP NAS",
+	paths.Drills:        "test verify backup",
+	paths.Notifications: "email SMTP webhook Slack Teams Alertmanager",
+}
+
+// objectTasks returns the tasks that have a page for each slot or CA.
+func objectTasks(s *situation.Situation, may func(cluster.Permission, string) bool) (pages []search.Page) {
+	add := func(needs cluster.Permission, slot, title, of, path, terms string) {
+		if may(needs, slot) {
+			pages = append(pages, search.Page{Hit: search.Hit{Title: title, Path: path}, Of: of, Words: terms})
+		}
+	}
+	for _, label := range s.SlotLabels() {
+		const title, terms = "Change the authentication code of slot", "PIN password token partition new rotate replace"
+		for _, mode := range s.Tokens(label).Modes() {
+			switch mode.Value {
+			case cluster.Manual:
+				add(cluster.MayManageSlots, label, title, label, paths.Slot(label)+"/code", terms)
+			case cluster.Generated:
+				add(cluster.MayTendCodes, label, title, label, paths.Slot(label)+"/rotate", terms)
+			case cluster.Shared:
+				add(cluster.MayManageCodes, label, title, label, paths.Custody(label), terms+" custodians")
+			}
+		}
+	}
+	for _, ca := range s.CAs {
+		of := ca.Label + " (slot " + ca.Slot + ")"
+		add(cluster.MayView, ca.Slot, "Revocation list (CRL) of", of, paths.CRL(ca.Slot, ca.Fingerprint), "revoke certificate sign create publish download")
+	}
+	return pages
 }
 
 type searchView struct {
@@ -56,12 +102,12 @@ func newSearchPage(s *situation.Situation, q keylist.Query, may func(cluster.Per
 	for _, entry := range append([]section{{Tabs: headerTabs}}, menu...) {
 		for _, t := range entry.Tabs {
 			if may(t.needs, cluster.AnySlot) {
-				pages = append(pages, search.Page{Hit: search.Hit{Title: t.Text, Path: t.Path}})
+				pages = append(pages, search.Page{Hit: search.Hit{Title: t.Text, Path: t.Path}, Words: synonyms[t.Path]})
 			}
 		}
 	}
 	f := newForm("search", map[string]string{"q": q.Text})
-	groups, err := search.Find(s, q, pages)
+	groups, err := search.Find(s, q, append(pages, objectTasks(s, may)...))
 	if err != nil {
 		f.Values, f.status = nil, http.StatusBadRequest
 		f.fail("q", "%s", words.Stopped(words.Sentence(err.Error())))

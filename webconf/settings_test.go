@@ -153,7 +153,7 @@ func TestSettings(t *testing.T) {
 	again := alice.post("/cluster/settings/begin", "notice", "mine", "session_idle", "25")
 	keeps(t, again, `value="mine"`, `value="25"`).wants(t, http.StatusOK, "reserved for you until")
 	alice.follow(alice.post("/cluster/settings/release", "lease", leaseIn(t, again))).wants(t, http.StatusOK, "Nothing was changed")
-	alice.get("/audit").wants(t, http.StatusOK, "Editing of cluster settings taken over", "from account/alice", "Cluster settings changed")
+	alice.get("/audit").wants(t, http.StatusOK, "Editing of cluster settings taken over", "from alice", "Cluster settings changed")
 
 	for _, n := range nodes {
 		eventually(t, "the settings hold on both nodes", func() bool { return n.Settings.Notice() == evil })

@@ -109,7 +109,7 @@ func degraded(v *situation.Situation) *situation.Situation {
 		s := &v.Slots[i]
 		switch i % 3 {
 		case 0:
-			s.Mode, s.State, s.Reason, s.By = cluster.Manual, cluster.Down, "waits for somebody to enter its authentication code", ""
+			s.Mode, s.State, s.Reason, s.By = cluster.Manual, cluster.Down, "waits for its authentication code", ""
 		case 1:
 			s.State, s.Reason = cluster.Broken, "module softhsm is not running: its process ended"
 		case 2:

@@ -39,8 +39,18 @@ func alertRows(list []situation.Problem, row func(...any)) {
 	if len(list) == 0 {
 		row("No alerts.")
 	}
+	var first situation.Problem // of the alert
 	for _, p := range list {
-		printParagraph("", severityWord(p)+": "+p.Text, row)
-		printParagraph("    ", p.Remedy, row)
+		if p.PartOf == "" || p.PartOf != first.ID {
+			first = p
+			printParagraph("", severityWord(p)+": "+p.Text, row)
+		} else if p.Severity == first.Severity {
+			printParagraph("    ", "Also: "+p.Text, row)
+		} else {
+			printParagraph("    ", severityWord(p)+": "+p.Text, row)
+		}
+		if p == first || needsAttention(p) {
+			printParagraph("    ", p.Remedy, row)
+		}
 	}
 }

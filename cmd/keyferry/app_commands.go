@@ -109,6 +109,9 @@ func stateText(s api.GetApplicationResponse, n string) string {
 	if h := s.States[n].Hold; h.Cause != "" {
 		parts = append(parts, strings.TrimSpace("the next restart is postponed, because "+h.Cause+". "+h.Remedy))
 	}
+	if why := s.States[n].NoCode; why != "" {
+		parts = append(parts, why)
+	}
 	return orDash(strings.Join(parts, "; "))
 }
 

@@ -128,6 +128,15 @@ func TestOperatorProtectsWithCards(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	for line, want := range map[string]string{ // neither takes effect: one is not confirmed, and the other names no accounts
+		"backup cards use --need 2 Anna Bob": "Every holder is needed", "slots custodians payments --holders x,y": "Every custodian is needed",
+	} {
+		var said strings.Builder
+		err := newApp(strings.NewReader(""), io.Discard, &said).run(t.Context(), append([]string{"--socket", n.socket}, strings.Fields(line)...))
+		if err == nil || !strings.Contains(said.String(), want) {
+			t.Errorf("%s: %v\n%s", line, err, &said)
+		}
+	}
 	if out := n.must("", "backup", "cards", "use", "--need", "2", "Anna", "Bob", "Carla", "--yes"); !strings.Contains(out, "2 of 3 cards open them") {
 		t.Errorf("the cards are chosen, and it says:\n%s", out)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
@@ -145,6 +146,9 @@ Name more holders than --threshold: if all are needed, one lost passphrase or ca
 			}
 			if q.SlotRef = slotRef(args); c.Flags().Changed("cards") {
 				q.Cards = &cards
+			}
+			if q.Threshold == len(q.Holders) {
+				fmt.Fprintln(a.err, "Warning:", words.AllNeeded)
 			}
 			return a.showCustody(api.SetCustody.Call(c.Context(), a.client(), q))
 		},

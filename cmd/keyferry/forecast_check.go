@@ -122,7 +122,7 @@ func (f restartInputs) objections() []string {
 		object(`A job is running: see "keyferry jobs".`)
 	}
 	for _, p := range f.status.Problems {
-		if p.Severity == situation.Bad {
+		if p.Severity == situation.Bad || p.Kind == "keys_missing" && p.Severity == situation.Info { // a restart would interrupt the copying
 			object("There is a problem: %s", p.Text)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/spf13/cobra"
 )
@@ -180,6 +181,9 @@ import-certificate". If the key has a certificate, the request has its subject a
 			}
 			if len(before.Chain) > 0 && before.Chain[0].CA && !hasSubject(made.Request, before.Chain[0].Subject) {
 				fmt.Fprintln(a.err, "Warning: The subject changes. The certificates that this CA has issued will not verify under a certificate for this request.")
+			}
+			if warning := certs.CountryWarning(w.Country); warning != "" {
+				fmt.Fprintln(a.err, "Warning:", warning)
 			}
 			if before.SerialNamed {
 				fmt.Fprintf(a.err, "Warning: Certificates that this CA has issued appear to name its serial number. Ask the issuer to keep it: %s.\n",

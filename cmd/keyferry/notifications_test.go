@@ -19,7 +19,7 @@ import (
 )
 
 // hasty is the timing of daemons that tests start with "serve-until". Warnings wait long, so that only urgent problems arrive.
-var hasty = notify.Timing{Every: 200 * time.Millisecond, Bad: time.Second, Other: time.Hour, Passing: time.Hour, Clear: 500 * time.Millisecond,
+var hasty = notify.Timing{Every: 200 * time.Millisecond, Bad: time.Second, Other: time.Hour, Clear: 500 * time.Millisecond,
 	Settle: time.Second, Retry: time.Second, MaxRetry: time.Second, Expire: time.Hour}
 
 type hookMessage struct {

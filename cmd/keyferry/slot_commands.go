@@ -79,7 +79,7 @@ func slotRows(v slots.View, row func(...any)) {
 	row("Node", v.Node)
 	row("Token", v.Serial+" in module "+v.Module)
 	row("Mode", modeWord(v.AuthMode()))
-	row("State", slotStateWord(v.State)+" "+v.Reason)
+	row("State", strings.TrimSuffix(slotStateWord(v.State)+": "+v.Reason, ": "))
 	if v.Custodians {
 		row("Keys", fmt.Sprintf("none are sent to or from %s until the custodians have taken over this token, within an hour: keyferry slots contribute --as ACCOUNT", v.Node))
 	} else if v.Waits {

@@ -32,6 +32,8 @@ type ApplicationState struct {
 	Waits string    `json:"waits_for,omitempty" isolation:"message"` // The condition that the restart is waiting for.
 	Again time.Time `json:"again,omitzero"`                          // When a failed restart is repeated. It is known only for this node.
 	Hold  apps.Hold `json:"postponed,omitzero"`                      // Why a restart that is due is postponed.
+
+	NoCode string `json:"lacks_code,omitempty" isolation:"message"` // Why it gets no authentication code for a slot, and what to do.
 }
 
 // PutApplication adds an application, or replaces all its settings. With a version, it does so only if the

@@ -98,6 +98,11 @@ func (j *Jobs) StartImport(slot, id string, actor cluster.Actor, f func(context.
 	job := &Job{Kind: "import", Object: "slot/" + slot, Actor: actor}
 	if b := j.h.State().Packages[id].Backup; b != nil && b.Escrow {
 		job.From = "escrow"
+		// The node imports the key for the person whose recovery was approved.
+		log := j.h.State().Audit
+		if i := slices.IndexFunc(log, func(e cluster.Entry) bool { return e.ActID == b.ID }); i >= 0 && actor.Kind == cluster.ByNode {
+			job.Actor = log[i].Actor
+		}
 	} else if b != nil {
 		job.From = "backup"
 	}

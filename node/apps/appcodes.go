@@ -126,8 +126,8 @@ func (a *Apps) deliverFile(ctx context.Context, app cluster.App, label string) e
 	})
 }
 
-// fileProblem returns an error if a code of the application could not be delivered.
-func (a *Apps) fileProblem(app cluster.App) error {
+// FileProblem returns an error if a code of the application could not be delivered.
+func (a *Apps) FileProblem(app cluster.App) error {
 	a.delivery.mu.Lock()
 	defer a.delivery.mu.Unlock()
 	for _, label := range app.Slots {

@@ -48,7 +48,7 @@ func (a *Apps) restartBy(ctx context.Context, app cluster.App, reason string) er
 	defer cancel()
 	if app.Delivery.Kind == cluster.DeliverFile {
 		a.deliver(ctx)
-		if err := a.fileProblem(app); err != nil {
+		if err := a.FileProblem(app); err != nil {
 			return err
 		}
 	}

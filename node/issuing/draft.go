@@ -131,6 +131,10 @@ func (d *draft) complete(w Wanted, now time.Time) (err error) {
 		return acts.Refuse("the key %s cannot sign certificates: %v", d.signingKey.key.Name(), err)
 	}
 	d.nameAuthority()
+	renewed := d.old != nil && bytes.Equal(d.old.Subject, c.Subject) // a CA must keep its name
+	if warning := certs.CountryWarning(c.Subject.Get(certs.Country)); warning != "" && !renewed {
+		d.warn("%s", warning)
+	}
 	if d.self {
 		return nil
 	}

@@ -104,13 +104,14 @@ func (k AbsentKey) Name() string { return cmp.Or(k.Key.Label, k.Key.ID) }
 // destroyedWords says how a key has ended.
 func destroyedWords(d cluster.Destruction) string {
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+	by := d.By[strings.Index(d.By, "/")+1:] // without the kind of actor
 	switch d.Ender() {
 	case cluster.EndedByLoss:
-		return fmt.Sprintf("confirmed as lost by %s at %s", d.By, at(d.Time))
+		return fmt.Sprintf("confirmed as lost by %s at %s", by, at(d.Time))
 	case cluster.EndedByDeletion:
 		return fmt.Sprintf("deleted on node %s at %s by another program, and then on every node", d.DeletedOn, at(d.DeletedAt))
 	case cluster.EndedByClient:
-		return fmt.Sprintf("deleted on every node by the PKCS#11 client %s at %s", strings.TrimPrefix(d.By, cluster.ByClient+"/"), at(d.Time))
+		return fmt.Sprintf("deleted on every node by the PKCS#11 client %s at %s", by, at(d.Time))
 	}
-	return fmt.Sprintf("destroyed on every node by order of %s at %s", d.By, at(d.Time))
+	return fmt.Sprintf("destroyed on every node by order of %s at %s", by, at(d.Time))
 }

@@ -136,7 +136,7 @@ func waitingReason(r seatRecord) string {
 	case r.WentBack && r.Refused:
 		return wentBackReason
 	case r.Mode == cluster.Manual && !r.isKept():
-		return "waits for somebody to enter its authentication code"
+		return "waits for its authentication code"
 	case r.Refused && r.Code == nil:
 		return forgottenReason
 	case r.Refused:

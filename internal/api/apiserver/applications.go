@@ -29,7 +29,7 @@ func getApplication(c *call, q api.ApplicationRef) (api.GetApplicationResponse, 
 	}
 	r := api.GetApplicationResponse{App: app, States: map[string]api.ApplicationState{}, Files: c.m.Apps.Files(app)}
 	for _, s := range c.situation().AppStates(app) {
-		r.States[s.Node] = api.ApplicationState{Waits: s.Waits, Again: s.Again, Hold: s.Hold}
+		r.States[s.Node] = api.ApplicationState{Waits: s.Waits, Again: s.Again, Hold: s.Hold, NoCode: s.NoCode}
 	}
 	return r, nil
 }

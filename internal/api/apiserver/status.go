@@ -66,6 +66,9 @@ func nodeStatus(v *situation.Situation, name string) api.NodeStatus {
 func listAlerts(c *call, _ api.None) ([]situation.Problem, error) {
 	list := []situation.Problem{}
 	for _, alert := range c.situation().Alerts() {
+		for i := range alert.Effects {
+			alert.Effects[i].PartOf = alert.Causes[len(alert.Causes)-1].ID
+		}
 		list = append(list, alert.Problems()...)
 	}
 	return list, nil

@@ -50,7 +50,7 @@ type tally struct {
 	missing     int // on a node that should have it
 	incomplete  int // on such a node
 	unconfirmed int // a node is offline, or the slot is closed there
-	updating    int // its new names or certificates are being copied
+	updating    int // it, or its new names or certificates, are being copied
 	unchecked   int // the slot is deactivated on a node
 	accepted    int // seen on the others, but missing on some where people have accepted that
 	verified    int // seen on each node that should have it
@@ -122,12 +122,14 @@ func (s *survey) countKeys() {
 }
 
 // keyStates records the states that a key has on at least one node of its slot.
-type keyStates struct{ usable, deactivated, missing, incomplete, updating, accepted, unknown bool }
+type keyStates struct{ usable, deactivated, missing, incomplete, updating, copying, accepted, unknown bool }
 
 func (s *survey) statesOf(k coverage.KeyCoverage) (r keyStates) {
 	for name, seat := range s.seats[k.Slot] {
 		switch p := k.Nodes[name]; {
 		case p == coverage.LeftOut:
+		case p.Gap() && s.Copying(&k):
+			r.copying = true
 		case p.Gap():
 			r.missing, r.accepted = k.Accepted == nil && !k.Leaves(), k.Accepted != nil
 		case seat == deactivated && slices.Contains(k.Holders, name):
@@ -152,7 +154,7 @@ func (t *tally) add(k coverage.Group, r keyStates) {
 		t.incomplete += k.Keys
 	case r.unknown || !r.usable && !r.deactivated:
 		t.unconfirmed += k.Keys
-	case r.updating:
+	case r.updating || r.copying:
 		t.updating += k.Keys
 	case r.deactivated:
 		t.unchecked += k.Keys
@@ -172,7 +174,7 @@ func (t *tally) add(k coverage.Group, r keyStates) {
 	if k.Hidden {
 		t.hidden += k.Keys
 	}
-	if k.Accepted == nil && len(k.LastCopies()) > 0 {
+	if k.Accepted == nil && !r.copying && len(k.LastCopies()) > 0 {
 		t.atRisk += k.Keys
 	}
 	if n := copies(*k.KeyCoverage); t.all == 0 || n < t.fewest {

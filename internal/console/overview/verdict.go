@@ -115,7 +115,7 @@ func (s *survey) awaitsBackup(alerts []situation.Alert) bool {
 	if !s.justChanged() || !s.backups.Coverage.Remote || len(alerts) == 0 || !alerts[0].Note() {
 		return false
 	}
-	return slices.ContainsFunc(alerts, func(a situation.Alert) bool { return slices.ContainsFunc(a.Problems(), situation.Problem.Passing) })
+	return slices.ContainsFunc(alerts, func(a situation.Alert) bool { return slices.ContainsFunc(a.Problems(), situation.Problem.AwaitsBackup) })
 }
 
 func (s *survey) justChanged() bool {

@@ -25,7 +25,8 @@ const (
 	MaxText = 1000
 
 	// maxHits limits the hits of each kind.
-	maxHits = 5
+	maxHits  = 5
+	maxPages = 20
 )
 
 // A Hit is one search result.
@@ -45,6 +46,7 @@ type Group struct {
 type Page struct {
 	Hit
 	Words string // additional search terms
+	Of    string // the slot or key of a task, which narrows a search but is not enough to find it
 }
 
 // Find returns the groups that have hits. They show what any user with cluster.MayView can see, and the given pages.
@@ -93,10 +95,22 @@ func named[T any](q keylist.Query, things map[string]T, describe func(string, T)
 	return hits
 }
 
+// fillers are the words of a question that say nothing about its task.
+var fillers = strings.Fields("a an the my of for to how do i can where is")
+
 func pageHits(q keylist.Query, pages []Page) (hits []Hit) {
+	var terms []string
+	for word := range strings.FieldsSeq(strings.ToLower(strings.Trim(q.Text, `?"`))) {
+		if !slices.Contains(fillers, word) {
+			terms = append(terms, cmp.Or(strings.TrimSuffix(word, "s"), word))
+		}
+	}
 	for _, p := range pages {
-		if q.In(p.Title + " " + p.Words) {
-			hits = append(hits, p.Hit)
+		task, of := strings.ToLower(p.Title+" "+p.Words), strings.ToLower(p.Of)
+		inTask := func(term string) bool { return strings.Contains(task, term) }
+		absent := func(term string) bool { return !inTask(term) && !strings.Contains(of, term) }
+		if len(hits) < maxPages && slices.ContainsFunc(terms, inTask) && !slices.ContainsFunc(terms, absent) {
+			hits = append(hits, Hit{Title: strings.TrimSpace(p.Title + " " + p.Of), Note: p.Note, Path: p.Path})
 		}
 	}
 	return hits

@@ -291,6 +291,7 @@ func (w *world) checkAlerts(v *view) error {
 }
 
 func (w *world) noAlertsBut(v *view, excused ...string) error {
+	excused = append(slices.Clone(excused), "application_lacks_code") // the explorer's own has all slots, and knows the manual codes
 	if w.alarmed {
 		excused = append(slices.Clone(excused), "security_alerts")
 	}

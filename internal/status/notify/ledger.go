@@ -189,8 +189,6 @@ func (t Timing) reportDelay(f Problem) time.Duration {
 	switch {
 	case f.Kind == KindApproval:
 		return 0
-	case f.Passing:
-		return t.Passing
 	case f.Severity == "bad":
 		return t.Bad
 	}

@@ -123,7 +123,6 @@ type Problem struct {
 	Subject  string  `json:"subject,omitempty"`
 	Severity string  `json:"severity"`
 	Witness  string  `json:"witness,omitempty"` // the node that found it, if no other node can
-	Passing  bool    `json:"passing,omitempty"` // it usually ends without intervention
 	Wording  Wording `json:"wording"`           // without key labels
 	Labeled  Wording `json:"labeled,omitzero"`  // as on the status page, if that can name keys
 }
@@ -197,7 +196,6 @@ type Timing struct {
 	Every    time.Duration // between two checks
 	Bad      time.Duration // how long a problem of that severity must last to be reported
 	Other    time.Duration // likewise for lower severities
-	Passing  time.Duration // likewise for problems that usually end without intervention
 	Clear    time.Duration // how long a problem must be resolved for its end to be reported
 	Settle   time.Duration // how long a node must have run to know that a problem is resolved
 	Retry    time.Duration // after the first failure; it doubles with each further one
@@ -206,5 +204,5 @@ type Timing struct {
 }
 
 // Default is the timing of a daemon.
-var Default = Timing{Every: 10 * time.Second, Bad: 2 * time.Minute, Other: 5 * time.Minute, Passing: 15 * time.Minute, Clear: time.Minute,
+var Default = Timing{Every: 10 * time.Second, Bad: 2 * time.Minute, Other: 5 * time.Minute, Clear: time.Minute,
 	Settle: 2 * time.Minute, Retry: 15 * time.Second, MaxRetry: 5 * time.Minute, Expire: 7 * 24 * time.Hour}

@@ -26,7 +26,7 @@ func (a Alert) Problems() []Problem { return slices.Concat(a.Causes, a.Effects) 
 // Note reports whether the alert needs no attention, so that it is not counted.
 func (a Alert) Note() bool { return a.Causes[0].note() }
 
-func (p Problem) note() bool { return p.Severity == Info || p.Passing() }
+func (p Problem) note() bool { return p.Severity == Info }
 
 // Text says in one sentence what is wrong.
 func (a Alert) Text() string {
@@ -63,19 +63,32 @@ func (a Alert) Remedy() string {
 	return cmp.Or(KindOf(first.Kind).pluralRemedy, "In each case: "+first.Remedy)
 }
 
+// Link returns the problem whose link resolves all causes. Its Path is empty if there is none.
+func (a Alert) Link() Problem {
+	p := a.Causes[0]
+	switch {
+	case p.Path == "" || !slices.ContainsFunc(a.Causes, func(q Problem) bool { return q.Path != p.Path }):
+	case p.Kind == slotClosed.Code:
+		p.Path = slotClosed.link.path
+	default:
+		p.Path = ""
+	}
+	return p
+}
+
 // Alerts groups the problems of all nodes by cause. The most urgent come first, and notes last.
 func (v *Situation) Alerts() []Alert { return v.group(v.withPeers(v.Problems())) }
 
 // group puts each problem into exactly one alert.
 func (v *Situation) group(problems []Problem) (list []Alert) {
 	type heading struct {
-		kind string
+		kind string // or the work that resolves it
 		note bool
 	}
 	causes, at := newCauseIndex(v, problems), map[heading]int{}
 	for i, p := range problems {
 		root := causes.root(i)
-		h := heading{problems[root].Kind, problems[root].note()}
+		h := heading{cmp.Or(string(problems[root].awaits), problems[root].Kind), problems[root].note()}
 		if _, has := at[h]; !has {
 			at[h], list = len(list), append(list, Alert{Severity: p.Severity})
 		}
@@ -83,7 +96,7 @@ func (v *Situation) group(problems []Problem) (list []Alert) {
 		if rank(p.Severity) < rank(a.Severity) {
 			a.Severity = p.Severity
 		}
-		if root == i {
+		if root == i && (len(a.Causes) == 0 || a.Causes[0].Kind == p.Kind) {
 			a.Causes = append(a.Causes, p)
 		} else {
 			a.Effects = append(a.Effects, p)
@@ -133,7 +146,7 @@ func (c causeIndex) root(i int) int {
 	cause := -1
 	for _, p := range Separate(c.problems[i : i+1]) {
 		var keys []problemKey
-		if causes := KindOf(p.Kind).causes; causes != nil {
+		if causes := KindOf(p.Kind).causes; causes != nil && !p.Passing() {
 			keys = causes(c, p)
 		}
 		j := slices.IndexFunc(keys, c.has)
@@ -240,7 +253,7 @@ func (v *Situation) AlertsOf(name string, alerts []Alert) (list []Alert) {
 		switch k := &v.Coverage[i]; {
 		case k.Nodes[name] == coverage.Incomplete && !v.Updating(k):
 			incomplete = append(incomplete, k)
-		case k.Nodes[name].Gap() && openGap(k):
+		case k.Nodes[name].Gap() && v.openGap(k):
 			missing = append(missing, k)
 		}
 	}
@@ -263,8 +276,10 @@ func keyAlerts(kind *Kind, state, name string, keys []*coverage.KeyCoverage) []A
 	return []Alert{{Severity: p.Severity, Causes: []Problem{p}}}
 }
 
-// openGap reports whether some node lacks a key, and the gap is not accepted.
-func openGap(k *coverage.KeyCoverage) bool { return k.Accepted == nil && k.Lacks() }
+// openGap reports whether some node lacks a key, and the gap is neither accepted nor about to close.
+func (v *Situation) openGap(k *coverage.KeyCoverage) bool {
+	return k.Accepted == nil && k.Lacks() && !v.Copying(k)
+}
 
 // lackingKeys returns the nodes that lack a key or a part of one, unless that is accepted.
 func (v *Situation) lackingKeys() map[string]bool {
@@ -274,7 +289,7 @@ func (v *Situation) lackingKeys() map[string]bool {
 	}
 	for _, g := range coverage.Groups(v.Coverage) {
 		k := g.KeyCoverage
-		gap, incomplete := openGap(k), v.StaysIncomplete(k)
+		gap, incomplete := v.openGap(k), v.StaysIncomplete(k)
 		if !gap && !incomplete {
 			continue
 		}

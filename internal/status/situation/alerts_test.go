@@ -27,7 +27,7 @@ func TestGroupingLosesNothing(t *testing.T) {
 				p.Identity = ofAll([]Problem{p, {Identity: kind.of(pick("a", "b"), "ca"), Severity: p.Severity}})
 			}
 			if random.IntN(10) == 0 {
-				p.Severity, p.Path = Warn, showPending.path
+				p = p.until(nextBackup, p.Parts == nil)
 			}
 			problems = append(problems, p)
 		}
@@ -35,7 +35,7 @@ func TestGroupingLosesNothing(t *testing.T) {
 		alerts, seen, headings := v.group(problems), map[string]int{}, map[string]bool{}
 		for i, a := range alerts {
 			effects += len(a.Effects)
-			heading := fmt.Sprint(a.Causes[0].Kind, a.Note())
+			heading := fmt.Sprint(a.Causes[0].Kind, a.Note(), a.Causes[0].Passing())
 			if headings[heading] || a.Text() == "" {
 				t.Fatalf("%s is listed twice, or has no text", heading)
 			}

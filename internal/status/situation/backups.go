@@ -1,6 +1,7 @@
 package situation
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -17,6 +18,8 @@ type Backups struct {
 	backups.View
 	Rows   []BackupRow
 	Newest time.Time // the last good backup of any node
+
+	v *Situation
 }
 
 // A BackupRow holds the state of one destination of one node.
@@ -28,7 +31,7 @@ type BackupRow struct {
 }
 
 func NewBackups(v *Situation) Backups {
-	b := Backups{Here: v.Node, View: backups.OverviewWith(v.State, v.BackedUp(), v.Now)}
+	b := Backups{v: v, Here: v.Node, View: backups.OverviewWith(v.State, v.BackedUp(), v.Now)}
 	for _, n := range b.Nodes {
 		if n.Good.After(b.Newest) && !inFuture(n.Good, v.Now) {
 			b.Newest = n.Good
@@ -42,6 +45,9 @@ func NewBackups(v *Situation) Backups {
 	}
 	return b
 }
+
+// situation returns the argument of NewBackups, or else a situation in which no backup follows.
+func (b Backups) situation() *Situation { return cmp.Or(b.v, &Situation{State: &cluster.State{}}) }
 
 // Stores reports whether this node has a destination for backups.
 func (b Backups) Stores() bool {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
@@ -18,7 +19,11 @@ type Problem struct {
 	Path     string `json:"-"`        // the page where it can be resolved
 	Action   string `json:"-"`        // the label of the link to that page
 
-	remoteText, remoteRemedy string // see ForOthers
+	PartOf string `json:"part_of,omitempty"` // in the list of alerts: the ID of the problem below which it is listed
+
+	remoteText, remoteRemedy string        // see ForOthers
+	awaits                   work          // see Passing
+	backupCause              catalog.Cause // of keys that lack a backup
 }
 
 // Severities.
@@ -42,7 +47,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).reportProblems, (*Situation).slotProblems, (*Situation).custodyProblems, (*Situation).LimitProblems,
 	(*Situation).admissionProblems, (*Situation).domainProblems,
 	(*Situation).conflictProblems, (*Situation).vanishedCertificateProblems,
-	(*Situation).restartProblems, (*Situation).postponedRestarts, (*Situation).missingKeyProblems,
+	(*Situation).appCodeProblems, (*Situation).restartProblems, (*Situation).postponedRestarts, (*Situation).missingKeyProblems,
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,
 	(*Situation).inventoryProblems, (*Situation).CertificateProblems, (*Situation).unknownExpiryProblems, (*Situation).historyProblems,
 	(*Situation).crlProblems, (*Situation).revokedProblems, (*Situation).WaitingProblems, (*Situation).destructionProblems,

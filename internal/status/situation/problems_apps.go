@@ -20,11 +20,13 @@ type AppState struct {
 	Again      time.Time // when a failed restart is repeated; known only for this node
 	Hold       apps.Hold // why a restart that is due is postponed
 	Restarting bool      // it is the node's turn to restart
+	NoCode     string    // why it lacks an authentication code, in sentences
 	cluster.Run
 }
 
 // AppStates returns the state of an application on each node where it runs or was restarted.
 func (v *Situation) AppStates(a cluster.App) (list []AppState) {
+	lacking := v.withPeers(Separate(v.codeProblemsOf(a)))
 	for _, name := range v.Names() {
 		run, ran := a.Runs[name]
 		if !a.On(name) && !ran {
@@ -39,12 +41,65 @@ func (v *Situation) AppStates(a cluster.App) (list []AppState) {
 				s.Again = v.AppAgain[a.Name]
 			}
 		}
+		for _, p := range lacking {
+			if p.Node == name && p.Subject == a.Name && (p.Kind == appLacksCode.Code || p.Kind == deliveryFailed.Code) {
+				s.NoCode = p.Text + " " + p.Remedy
+			}
+		}
 		list = append(list, s)
 	}
 	return list
 }
 
+var (
+	appLacksCode = define(Kind{Code: "application_lacks_code", severity: Warn, Plain: true,
+		Says:   "Application {subject} lacks an authentication code on {node}.",
+		plural: "Applications lack authentication codes on {nodes}: {subjects}."})
+	deliveryFailed = define(Kind{Code: "code_not_delivered", severity: Warn, Local: true, visible: ownSlotsOpen,
+		Says:   "An authentication code was not delivered to application {subject} on {node}.",
+		remedy: "Do not restart it yet. Check the owner and group in its settings, and the directory for codes on {node}."})
+)
+
+// appCodeProblems reports the applications that get no code for a slot even while it is active.
+func (v *Situation) appCodeProblems() (list []Problem) {
+	for _, name := range slices.Sorted(maps.Keys(v.State.Apps)) {
+		list = append(list, v.codeProblemsOf(v.State.Apps[name])...)
+	}
+	return list
+}
+
+func (v *Situation) codeProblemsOf(a cluster.App) (list []Problem) {
+	if why := v.Undelivered[a.Name]; why != "" {
+		list = append(list, deliveryFailed.problem(v.Node, a.Name).withLink(paths.Application(a.Name), "Show application").
+			withText("Application %s cannot log in on %s: %s", a.Name, v.Node, words.Stopped(why)))
+	}
+	remedy := "Nobody knows a generated code. Choose a code delivery for the application (--codes), or change the mode of the slot."
+	lacks := Token.Generated
+	if a.Delivery.Delivers() {
+		remedy = "Before it restarts, let Keyferry also deliver codes that people enter (--manual-codes), or change the slot to generated mode. " +
+			"If it gets the code in another way, list the slot under an application without code delivery."
+		lacks = func(t Token) bool { return t.Mode != cluster.Generated && !a.Delivery.Manual }
+	}
+	for _, label := range a.Slots {
+		var parts []Problem
+		tokens := v.Tokens(label).Where(func(t Token) bool { return a.On(t.Node) && lacks(t) })
+		for _, t := range tokens {
+			parts = append(parts, appLacksCode.problem(t.Node, a.Name, label).addRemedy("%s", remedy).withLink(paths.Application(a.Name), "Show application").
+				withText("Application %s gets no authentication code for slot %s on %s.", a.Name, label, tokens.Nodes()))
+		}
+		if len(parts) > 0 {
+			p := parts[0]
+			p.Identity = ofAll(parts)
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
 var restartFailed = define(Kind{Code: "restart_failed", severity: Bad, Local: true,
+	causes: func(_ causeIndex, p Problem) []problemKey {
+		return []problemKey{{deliveryFailed, p.Node, p.Subject}, {appLacksCode, p.Node, p.Subject}}
+	},
 	Says:    "Application {subject} was not restarted on {node}.",
 	plural:  "Restarts of {subjects} have failed on {nodes}.",
 	visible: func(v *Situation, id Identity) bool { return v.AppWaits[id.Subject] == "" }})

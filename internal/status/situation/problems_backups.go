@@ -20,11 +20,8 @@ const backupDelay = 10 * time.Minute
 
 var (
 	showBackups = link{paths.Backups, "Show backups"}
-	showPending = link{paths.BackupsPending, "Show backups"} // marks a problem that the next automatic backup resolves
+	showPending = link{paths.BackupsPending, "Show backups"}
 )
-
-// Passing reports whether the problem is expected to end within moments, so that other pages need not show it.
-func (p Problem) Passing() bool { return p.Path == paths.BackupsPending }
 
 var (
 	accountsDisabled = define(Kind{Code: "accounts_disabled", severity: Info, Plain: true, link: link{"/backups/accounts", "Show accounts"},
@@ -58,7 +55,7 @@ func (v *Situation) backupProblems() (list []Problem) {
 	if !b.Code.Confirmed {
 		list = append(list, codeOutdated.problem("", ""))
 	}
-	return slices.Concat(list, b.keyProblems(v.Now), b.stateProblems(), b.destinationProblems(v.Now), b.drillProblems(v.Now))
+	return slices.Concat(list, b.keyProblems(), b.stateProblems(), b.destinationProblems(v.Now), b.drillProblems(v.Now))
 }
 
 func backupsKnown(v *Situation, _ Identity) bool {
@@ -86,7 +83,7 @@ var (
 )
 
 // keyProblems reports the keys that lack a good backup, with one problem for each status and cause.
-func (b Backups) keyProblems(now time.Time) (list []Problem) {
+func (b Backups) keyProblems() (list []Problem) {
 	for _, status := range []catalog.Status{catalog.Missing, catalog.Outdated} {
 		kind, state := keysNotBackedUp, "in no backup that can be restored"
 		if status == catalog.Outdated {
@@ -99,14 +96,13 @@ func (b Backups) keyProblems(now time.Time) (list []Problem) {
 				continue
 			}
 			p := kind.problem("", "").withText("%s", keysAre(keys, state)).addRemedy("%s", words.BackupAdvice(cause))
-			if cause == catalog.Pending && !slices.ContainsFunc(keys, func(k catalog.Key) bool { return now.Sub(k.Since) > backupDelay }) {
-				p.Path = showPending.path
-			}
-			list = append(list, p)
+			p.backupCause = cause
+			list = append(list, p.until(nextBackup, cause == catalog.Pending && b.situation().keysFollow(keys)))
 		}
 	}
 	if keys := b.Coverage.With(catalog.Local); len(keys) > 0 && b.Coverage.Remote {
-		list = append(list, keysBackupLocal.problem("", "").withText("%s", keysAre(keys, "backed up only on the machines of nodes")))
+		list = append(list, keysBackupLocal.problem("", "").withText("%s", keysAre(keys, "backed up only on the machines of nodes")).
+			until(nextBackup, b.situation().keysFollow(keys)))
 	}
 	return list
 }
@@ -131,13 +127,19 @@ func keysBackedUpElsewhere(v *Situation, id Identity) bool {
 
 // backupCauses returns the Kind.causes for the keys with a status.
 func backupCauses(status catalog.Status) func(causeIndex, Problem) []problemKey {
-	return func(c causeIndex, _ Problem) []problemKey {
+	return func(c causeIndex, p Problem) []problemKey {
 		var lists [][]problemKey
 		for _, k := range c.v.BackedUp().With(status) {
+			if k.Cause != p.backupCause {
+				continue
+			}
 			switch k.Cause {
 			case catalog.Closed:
 				lists = append(lists, []problemKey{{slotClosed, "", k.Slot}, {slotBroken, "", k.Slot}})
-			case catalog.Vanished:
+			case catalog.Stays:
+				lists = append(lists, []problemKey{{kind: keysStuck}})
+			case catalog.Pending:
+				return failedBackups(c, p)
 			case catalog.FailedDrill:
 				lists = append(lists, []problemKey{{kind: drillFailed}})
 			case catalog.Unproved:
@@ -165,7 +167,7 @@ var (
 	restoreBlocked = define(Kind{Code: "restore_not_possible", severity: Warn, link: showBackups, visible: backupsKnown,
 		Says:   "The people or smart cards do not suffice to restore the cluster.",
 		remedy: "Add the people who are missing, change the policy, or choose the smart cards again. A backup follows automatically."})
-	stateNotBackedUp = define(Kind{Code: "state_not_backed_up", severity: Warn, Plain: true, link: showPending, visible: backupsKnown,
+	stateNotBackedUp = define(Kind{Code: "state_not_backed_up", severity: Warn, Plain: true, link: showPending, visible: backupsKnown, causes: failedBackups,
 		Says:   "The latest changes to accounts, policies or slots lack a backup.",
 		remedy: words.BackupAdvice(catalog.Pending)})
 	codesNotBackedUp = define(Kind{Code: "codes_not_backed_up", severity: Warn, Plain: true, link: showPending, visible: backupStored, causes: codeBackupCauses,
@@ -175,7 +177,7 @@ var (
 
 // stateProblems reports the accounts, policies, slots and codes that a restore would not bring back.
 func (b Backups) stateProblems() (list []Problem) {
-	c := b.Coverage
+	c, v := b.Coverage, b.situation()
 	if !c.Known {
 		return []Problem{backupsUnknown.problem("", "")}
 	}
@@ -189,7 +191,8 @@ func (b Backups) stateProblems() (list []Problem) {
 	for _, why := range c.Obstacles {
 		list = append(list, restoreBlocked.problem("", "", why).withText("The cluster could not be restored from its backups today: %s.", why))
 	}
-	switch p := stateNotBackedUp.problem("", ""); {
+	follows := slices.ContainsFunc(v.Names(), func(node string) bool { return v.backsUp(node, c.Guards, v.unsavedSince()) })
+	switch p := stateNotBackedUp.problem("", "").until(nextBackup, follows); {
 	case !b.Code.Confirmed: // codeOutdated covers it
 	case c.Guards == catalog.Missing && b.Cards.Need > 0:
 		list = append(list, p.withText("No stored backup opens with the current recovery code and smart cards."))
@@ -201,16 +204,20 @@ func (b Backups) stateProblems() (list []Problem) {
 		list = append(list, p.withText("The latest changes to accounts, policies or slots are in no backup on another machine."))
 	}
 	if len(c.Codes) > 0 && b.Code.Confirmed && c.Guards != catalog.Missing {
-		list = append(list, codesNotBackedUp.problem("", "").withText("The current authentication codes of %s are in no backup.", words.And(c.Codes)))
+		list = append(list, codesNotBackedUp.problem("", "").withText("The current authentication codes of %s are in no backup.", words.And(c.Codes)).
+			until(nextBackup, !slices.ContainsFunc(c.Codes, v.codesStayUnsaved)))
 	}
 	return list
 }
 
+func failedBackups(causeIndex, Problem) []problemKey { return []problemKey{{kind: backupFails}} }
+
 func codeBackupCauses(c causeIndex, _ Problem) []problemKey {
-	if nodes := c.v.BackedUp().Codes; len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n string) bool { return c.v.Seen[n].Answers }) {
-		return []problemKey{{nodeOffline, nodes[0], ""}}
+	var lists [][]problemKey
+	for _, node := range c.v.BackedUp().Codes {
+		lists = append(lists, []problemKey{{nodeOffline, node, ""}, {codeRefused, node, ""}, {backupFails, node, ""}})
 	}
-	return nil
+	return c.forAll(lists)
 }
 
 var backupFails = define(Kind{Code: "backup_fails", severity: Warn, link: showBackups, visible: destinationWorks,

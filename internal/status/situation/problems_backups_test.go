@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 func TestBackupProblems(t *testing.T) {
@@ -98,6 +99,30 @@ func TestCopyProblems(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+// What the next backup resolves is one note, until that backup fails or is late.
+func TestPendingBackup(t *testing.T) {
+	for _, c := range []struct {
+		age           time.Duration
+		failure, want string
+	}{{time.Second, "", "info"}, {time.Second, "no space", "warn"}, {time.Hour, "", "warn warn warn"}} {
+		now := time.Now()
+		s := &cluster.State{Nodes: map[string]cluster.Node{"a": {Protocol: catalog.Protocol}}, Audit: []cluster.Entry{{Time: now.Add(-c.age)}},
+			Accounts: map[string]cluster.Account{"anna": {Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}}}},
+			Slots:    map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"a": {Mode: cluster.Generated, State: cluster.Active}}}},
+			Keys:     map[string]map[string]cluster.Inventory{"ca": {"a": {Keys: map[string]cluster.Held{"ab": {Fingerprint: "ab", Since: now.Add(-c.age)}}}}}}
+		s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: now.AddDate(0, 0, -1), Lock: []byte("1")}
+		s.Backup.Runs = map[string][]cluster.BackupRun{"a": {{Target: "nas", Good: now, Error: c.failure, Opens: catalog.Opens(s), Guards: "old", Codes: "old"}}}
+		v := &Situation{Now: now, Node: "a", State: s, Seen: map[string]acts.Seen{"a": {Answers: true}}}
+		var got []string
+		for _, a := range v.group(v.backupProblems()) {
+			got = append(got, a.Severity)
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%+v: %+v", c, v.group(v.backupProblems()))
 		}
 	}
 }

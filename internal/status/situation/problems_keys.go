@@ -52,7 +52,7 @@ func (v *Situation) missingKeyProblems() []Problem {
 		"Use an HSM with ML-DSA there, or leave ML-DSA out of the key types in the slot’s synchronization settings.", words.And(slices.Sorted(maps.Keys(unable))))
 	switch {
 	case len(unable) == 0:
-		return []Problem{p.addRemedy("%s", v.gapRemedy(false))}
+		return []Problem{p.addRemedy("%s", v.gapRemedy(false)).until(nextCopy, v.allCopying(copyableGap))}
 	case closable:
 		return []Problem{p.addRemedy("%s But %s", v.gapRemedy(true), why)}
 	}
@@ -169,7 +169,7 @@ func (v *Situation) incompleteProblems() []Problem {
 		return []Problem{p.withText("The key %s is incomplete on %s.", KeyName(k.Key), words.And(nodes)).
 			addRemedy("%s", words.Stopped(k.Reasons[nodes[0]])).withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")}
 	}
-	return []Problem{keysIncomplete.problem("", "").withSeverity(Info).
+	return []Problem{keysIncomplete.problem("", "").until(nextCopy, true).
 		withText("The new names or certificates of %s are being copied to other nodes.", words.Plural(v.Summary.Incomplete, "key")).
 		addRemedy("That usually takes a few seconds.").withLink(KeyFilter{Show: string(coverage.Incomplete)}.Path("/coverage"), "Show keys")}
 }
@@ -222,6 +222,7 @@ var keysAlone = define(Kind{Code: "keys_on_one_node", severity: Warn, visible: n
 func (v *Situation) AloneProblems() []Problem {
 	const scope = "Offline nodes and closed slots are not included."
 	alone, p := v.alone(), keysAlone.problem("", "")
+	p = p.until(nextCopy, len(alone) > 0 && v.allCopying(copyableLast))
 	switch len(alone) {
 	case 0:
 		return nil
@@ -244,9 +245,14 @@ func (v *Situation) AloneProblems() []Problem {
 		addRemedy("%s %s", all.Remedy(), scope).withLink(KeyFilter{Show: ShowAlone}.Path("/coverage"), "Show keys")}
 }
 
+// copyableLast reports whether a key has only one copy although it can be copied, and that is not accepted.
+func copyableLast(k coverage.KeyCoverage) bool {
+	return !k.Stays && k.Accepted == nil && !k.Leaves() && len(k.LastCopies()) > 0
+}
+
 func aloneCauses(c causeIndex, _ Problem) []problemKey {
 	for _, k := range c.v.Coverage {
-		if !k.Stays && k.Accepted == nil && !k.Leaves() && len(k.LastCopies()) > 0 && !k.Lacks() {
+		if copyableLast(k) && !k.Lacks() {
 			return nil
 		}
 	}

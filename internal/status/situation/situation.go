@@ -59,7 +59,8 @@ type Situation struct {
 	AppWaits map[string]string    // application -> what it waits for on this node
 	AppAgain map[string]time.Time // when a restart that failed is tried again on this node
 
-	AppHolds map[string]map[string]apps.Hold // application -> node -> why its restart is postponed
+	Undelivered map[string]string               // application -> why this node could not write a file with a code
+	AppHolds    map[string]map[string]apps.Hold // application -> node -> why its restart is postponed
 
 	Coverage []coverage.KeyCoverage
 	Summary  coverage.Summary
@@ -103,7 +104,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 		Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(), AdminTrouble: m.Identity.Trouble(),
 		Failing: failingRecipients(m), Audit: m.Trail.Status(), ClockLimit: m.Settings.ClockLimit(),
 		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},
-		Catalogs: map[string]issuing.Catalog{}, Reloaded: m.Node().LastReload(), OwnerEnds: m.Identity.Owner().NotAfter,
+		Undelivered: map[string]string{}, Catalogs: map[string]issuing.Catalog{}, Reloaded: m.Node().LastReload(), OwnerEnds: m.Identity.Owner().NotAfter,
 	}
 	s, v.Slots = s.of(v.State), access.Shown(v.State.Hidden(), v.Slots)
 	if s.Console != nil {
@@ -119,6 +120,9 @@ func (s *Source) gather(m *node.Member) *Situation {
 		}
 		if why := m.Apps.Waits(name, v.Node); why != "" {
 			v.AppWaits[name] = why
+		}
+		if err := m.Apps.FileProblem(a); err != nil {
+			v.Undelivered[name] = err.Error()
 		}
 		if again := m.Apps.Again(name); !again.IsZero() {
 			v.AppAgain[name] = again

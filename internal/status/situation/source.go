@@ -93,6 +93,7 @@ type backupsCache struct {
 type backedUp struct {
 	catalog.Coverage
 	restorers func() *cluster.Restorers // slow; nil without a recovery code
+	noticed   time.Time                 // see unsavedSince
 }
 
 func (b backedUp) people() *cluster.Restorers {
@@ -108,7 +109,11 @@ func (c *backupsCache) of(s *cluster.State) func() backedUp {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if s != c.state {
+			before, possible := c.verdict.Coverage, c.state != nil && catalog.Possible(c.state)
 			c.state, c.verdict.Coverage = s, c.keys.Of(s)
+			if now := c.verdict; now.State.ID != before.State.ID || now.Guards != before.Guards || !slices.Equal(now.Codes, before.Codes) || !possible {
+				c.verdict.noticed = time.Now()
+			}
 			c.verdict.restorers = c.keys.Restorers()
 		}
 		return c.verdict

@@ -44,6 +44,7 @@ var Functions = template.FuncMap{
 	"jobWord":         JobWord,
 	"actWord":         ActWord,
 	"actorWord":       actorWord,
+	"allNeeded":       func() string { return AllNeeded },
 	"byWord":          ByWord,
 	"restartWord":     restartWord,
 	"requirement":     Requirement,

@@ -450,3 +450,7 @@ var backupCauses = map[catalog.Cause]string{
 
 // BackupCause says why one key lacks a backup. BackupAdvice continues it.
 func BackupCause(c catalog.Cause) string { return backupCauses[c] }
+
+// AllNeeded warns of n of n custodians.
+const AllNeeded = "Every custodian is needed. If one of them loses their passphrase or only card, the slot cannot be activated again, " +
+	"and its keys must come from a backup. Name more custodians than are needed."

@@ -21,7 +21,7 @@ import (
 func observe(v *situation.Situation, all bool, open []cluster.Notice) (s notify.Observation) {
 	console, listed := v.State.Nodes[v.Node].WebURL, map[string]bool{}
 	for _, p := range situation.Separate(v.Problems()) {
-		if local := v.IsLocal(p.Kind); !listed[p.ID] && (all || local) {
+		if local := v.IsLocal(p.Kind); !listed[p.ID] && !p.Passing() && (all || local) {
 			f := convert(p, v.Node, console)
 			if local {
 				f.Witness = v.Node
@@ -52,7 +52,7 @@ const genericRemedy = "WebConf shows the details and what to do."
 func convert(p situation.Problem, node, console string) notify.Problem {
 	kind := situation.KindOf(p.Kind)
 	p = p.ForOthers(node)
-	f := notify.Problem{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: acts.Line(p.Subject), Severity: p.Severity, Passing: p.Passing(),
+	f := notify.Problem{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: acts.Line(p.Subject), Severity: p.Severity,
 		Wording: notify.Wording{Text: p.Text, Remedy: p.Remedy, URL: p.Path}}
 	if path := cmp.Or(p.Path, "/"); strings.HasPrefix(path, "/") && console != "" {
 		f.Wording.URL = console + path
