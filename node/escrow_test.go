@@ -151,8 +151,8 @@ func TestEscrow(t *testing.T) {
 	try := func(approvers ...cluster.Actor) error {
 		job, err := recovered(t, a, carl, back, approvers...)
 		if err == nil {
-			if job.Actor.Name != carl.Name {
-				t.Errorf("the recovery was started by %s", job.Actor)
+			if job.For.Name != carl.Name {
+				t.Errorf("the recovery was started by %s", job.For)
 			}
 			begun <- job
 		}

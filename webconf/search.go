@@ -41,7 +41,7 @@ var tasks = []struct {
 var synonyms = map[string]string{
 	"/certificates":     "CA CRL revoke revocation list X.509",
 	"/custody":          "custodians quorum m-of-n shares",
-	"/hsm":              "module library driver partition",
+	"/hsm":              "module library driver",
 	"/people":           "users accounts reset password",
 	"/policies":         "four eyes dual control approval",
 	programsPath:        "applications revoke clients",

@@ -68,7 +68,7 @@ func jobRows(j acts.Job, row func(...any)) {
 	row("Job", j.ID)
 	row("Kind", j.Work())
 	row("Object", j.Object)
-	row("Started", ago(j.Began)+" by "+j.Actor.String())
+	row("Started", ago(j.Began)+" by "+j.Starter().String())
 	row("State", fmt.Sprintf("%s, %d of %d", j.State, j.Done, j.Total))
 	for _, line := range j.Log {
 		row("", line.Text)

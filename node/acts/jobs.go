@@ -1,6 +1,7 @@
 package acts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -25,10 +26,11 @@ type Jobs struct {
 // A Job is work that continues on a node after the request that started it. Only that node knows it.
 type Job struct {
 	ID     string        `json:"id"`
-	Kind   string        `json:"kind"`   // "build" (of a package), "import", "activate", "restart" or "drill"
-	Object string        `json:"object"` // what it works on, such as "slot/payments"
-	Actor  cluster.Actor `json:"actor"`  // who started it
-	State  string        `json:"state"`  // JobRunning, JobDone or JobFailed; it also fails if only some keys or slots do
+	Kind   string        `json:"kind"`         // "build" (of a package), "import", "activate", "restart" or "drill"
+	Object string        `json:"object"`       // what it works on, such as "slot/payments"
+	Actor  cluster.Actor `json:"actor"`        // who started it
+	For    cluster.Actor `json:"for,omitzero"` // the person for whom a node has started it
+	State  string        `json:"state"`        // JobRunning, JobDone or JobFailed; it also fails if only some keys or slots do
 	Began  time.Time     `json:"began"`
 	Ended  time.Time     `json:"ended,omitzero"`   // zero while it is running
 	Done   int           `json:"done"`             // how many of Total are finished
@@ -75,6 +77,9 @@ const (
 	maxJobs     = 200 // that are stored
 )
 
+// Starter returns who has asked for the job.
+func (j Job) Starter() cluster.Actor { return cmp.Or(j.For, j.Actor) }
+
 func newJobs(h *Host) *Jobs {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Jobs{h: h, ctx: ctx, cancel: cancel, running: map[string]*Job{}}
@@ -101,7 +106,7 @@ func (j *Jobs) StartImport(slot, id string, actor cluster.Actor, f func(context.
 		// The node imports the key for the person whose recovery was approved.
 		log := j.h.State().Audit
 		if i := slices.IndexFunc(log, func(e cluster.Entry) bool { return e.ActID == b.ID }); i >= 0 && actor.Kind == cluster.ByNode {
-			job.Actor = log[i].Actor
+			job.For = log[i].Actor
 		}
 	} else if b != nil {
 		job.From = "backup"
