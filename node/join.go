@@ -227,9 +227,12 @@ type Invitation struct {
 	Certified bool `json:"certified,omitempty"`
 }
 
-// Command is what the administrator of the new node runs.
+// Command is what the administrator of the new node runs. Without an address, it is the command that asks for Text.
 func (i Invitation) Command() string {
-	c := "keyferry join --address " + i.Address + " --fingerprint " + i.Fingerprint
+	c := "keyferry join"
+	if i.Address != "" {
+		c += " --address " + i.Address + " --fingerprint " + i.Fingerprint
+	}
 	if i.Certified {
 		c += " --owner owner.crt --identity SERIAL.crt"
 	}

@@ -52,6 +52,7 @@ var ownPassword = input{Name: "password", Label: "Your password", Type: "passwor
 type secretView struct {
 	Text     string // what to do with it
 	Facts    []secretFact
+	Parts    []secretFact // of an invitation, folded
 	Notes    []string
 	Commands []given // each after a sentence
 	Links    []crumb // the last one leaves the page

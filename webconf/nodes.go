@@ -185,10 +185,13 @@ func invitationPage(made node.Invitation, err error) page {
 	if made.Expires.IsZero() {
 		valid += " once it is approved"
 	}
-	v := secretView{Text: "Open WebConf on the new node, and enter the setup code that “keyferry setup-code” prints there. " +
-		"To join, it asks for the values below. Do not send the invitation code the same way as the fingerprint: tell it by telephone, for example.",
-		Facts:    []secretFact{{"Address", made.Address, "copy"}, {"Fingerprint", made.Fingerprint, "block"}, {"Invitation code", made.Code, "code"}, {"Valid for", valid, ""}},
-		Commands: []given{{"Without a browser, run this on the new node:", made.Command()}}, Links: []crumb{{"Back to overview", "/"}}}
+	v := secretView{Text: "Open WebConf on the new node. Enter the setup code that “keyferry setup-code” prints there, and paste this invitation. " +
+		"Anyone who has it can add a node, so treat it like a password.",
+		Facts: []secretFact{{"Invitation", made.Text(), "block"}, {"Valid for", valid, ""}},
+		Parts: []secretFact{{"Address", made.Address, "copy"}, {"Fingerprint", made.Fingerprint, "block"}, {"Invitation code", made.Code, "code"},
+			{"Command", made.Command(), "block"}},
+		Commands: []given{{"Without a browser, run this on the new node:", node.Invitation{Certified: made.Certified}.Command()}},
+		Links:    []crumb{{"Back to overview", "/"}}}
 	if made.Certified {
 		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. "+
 			"If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry identity gen-csr” there.")

@@ -33,6 +33,7 @@ func startRoutes() []route {
 		{post, "/found", started, found, small},
 		{get, "/join", started, joinPage, none},
 		{post, "/join/look", started, lookAtMember, small},
+		{post, "/join/invitation", started, joinInvited, small},
 		{post, "/join", started, join, small},
 		{get, "/leave", public, leaveStart, none},
 	})
@@ -98,6 +99,7 @@ type startState struct {
 	address     string // of the member to join through
 	fingerprint string // that it showed
 	requested   string // SHA-256 of the key for which a certificate was requested
+	joining     *form  // the form of the attempt to join, without its secrets, until its failure was shown
 	left        bool   // the browser has been told of the other certificate
 }
 
@@ -159,6 +161,8 @@ func showStart(c *call, f *form) error {
 		return showDone(c, now)
 	case c.alone != nil && !errors.Is(c.alone, node.ErrNotMember):
 		return c.alone
+	case c.started && c.start.Data.joining != nil && now.Err != nil && !now.Founding && !now.Restoring:
+		return showFailedJoin(c, now.Err)
 	}
 	v := startView{Node: c.srv.node.Name(), Version: c.srv.node.Version(), Peer: c.srv.node.PeerAddress(), Web: c.srv.node.WebURL(), Module: c.srv.node.AdminModule(),
 		Entered: c.started, Entry: now, Life: words.Span(authn.DefaultSessionIdle)}
@@ -212,9 +216,9 @@ func showDone(c *call, now node.Entry) error {
 	return c.show(page{Name: "entered", Title: "This node is now in cluster " + v.Cluster, Data: v})
 }
 
-// enterStart takes the one-time code, once.
+// enterStart takes the one-time code, once, and continues with what the form has chosen.
 func enterStart(c *call) error {
-	f := c.readForm("start", "code")
+	f := c.readForm("start", "code", "invitation")
 	if c.m != nil || c.started {
 		return c.redirect("/")
 	}
@@ -225,6 +229,12 @@ func enterStart(c *call) error {
 	c.start.Data.entered = true
 	if err := c.saveStart(); err != nil {
 		return err
+	}
+	switch c.started = true; {
+	case f.text("next") == "found":
+		return c.redirect("/found")
+	case f.secret("invitation") != "":
+		return joinInvited(c)
 	}
 	return c.redirect("/")
 }
@@ -301,17 +311,17 @@ type joinView struct {
 const endDigits = 8
 
 func joinPage(c *call) error {
-	return showJoin(c, newForm("look", map[string]string{"address": c.start.Data.address}), false)
+	return showJoin(c, newForm("look", map[string]string{"address": c.start.Data.address}))
 }
 
-// showJoin shows the first step, or with compare the second.
-func showJoin(c *call, f *form, compare bool) error {
+// showJoin shows the ways to join or, for the form "join", the fingerprint to compare.
+func showJoin(c *call, f *form) error {
 	if c.m != nil {
 		return c.redirect("/")
 	}
 	v := joinView{Node: c.srv.node.Name(), End: endDigits}
 	title := "Join a cluster"
-	if compare {
+	if f.Name == "join" {
 		v.Address, v.Seen, title = c.start.Data.address, withoutEnd(c.start.Data.fingerprint), "Is this your cluster?"
 	}
 	return c.show(page{Name: "join", Title: title, Crumbs: startCrumbs(), Form: f, Data: v})
@@ -335,13 +345,13 @@ func lookAtMember(c *call) error {
 	address := f.text("address")
 	fingerprint, err := c.srv.node.Entrance().Look(c.Request().Context(), address)
 	if err != nil {
-		return c.again(f, "address", err, func(c *call, f *form) error { return showJoin(c, f, false) })
+		return c.again(f, "address", err, showJoin)
 	}
 	c.start.Data.address, c.start.Data.fingerprint = address, fingerprint
 	if err := c.saveStart(); err != nil {
 		return err
 	}
-	return showJoin(c, newForm("join", nil), true)
+	return showJoin(c, newForm("join", nil))
 }
 
 // join begins to join, once somebody has compared the fingerprint.
@@ -353,18 +363,47 @@ func join(c *call) error {
 	}
 	if !sameEnd(f.text("end"), fingerprint) {
 		f.fail("end", "These are not the last digits of the fingerprint of %s. Check the invitation. If they still differ, this is not the right node: stop here and find out which machine uses this address.", address)
-		return showJoin(c, f, true)
 	}
+	return c.beginJoin(f, "code", node.Invitation{Address: address, Fingerprint: fingerprint, Code: f.secret("code")}, under)
+}
+
+// joinInvited begins to join with a pasted invitation. That has the whole fingerprint, so nobody needs to compare it.
+func joinInvited(c *call) error {
+	f, under := c.readCertified("invited", "invitation", "code", "admin_code")
+	i, err := node.ParseInvitation(f.secret("invitation"))
+	if err != nil {
+		return c.again(f, "invitation", err, showJoin)
+	}
+	return c.beginJoin(f, "invitation", i, under)
+}
+
+// beginJoin begins to join, unless the form has an error. field has the code.
+func (c *call) beginJoin(f *form, field string, i node.Invitation, under *node.Certified) error {
 	if f.ok() {
 		c.takeAdmin(f)
 	}
 	if !f.ok() {
-		return showJoin(c, f, true)
+		return showJoin(c, f)
 	}
-	if err := c.srv.node.Entrance().Join(address, fingerprint, f.secret("code"), under); err != nil {
-		return c.again(f, "code", err, func(c *call, f *form) error { return showJoin(c, f, true) })
+	if err := c.srv.node.Entrance().Join(i.Address, i.Fingerprint, i.Code, under); err != nil {
+		return c.again(f, field, err, showJoin)
+	}
+	c.start.Data.joining = &form{Name: f.Name, Values: f.Values, status: http.StatusOK}
+	if err := c.saveStart(); err != nil {
+		return err
 	}
 	return c.redirect("/")
+}
+
+// showFailedJoin shows the form of a failed attempt again. It does so once, so that the other ways to start stay within reach.
+func showFailedJoin(c *call, cause error) error {
+	f := *c.start.Data.joining
+	f.fail("", "This node did not join the cluster. %s", words.Sentence(httperr.Expose(cause).Error()))
+	c.start.Data.joining = nil
+	if err := c.saveStart(); err != nil {
+		return err
+	}
+	return showJoin(c, &f)
 }
 
 // leaveStart ends the connection, so that the browser makes a new one and meets the other certificate. The

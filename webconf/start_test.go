@@ -33,7 +33,7 @@ func (b *browser) arrives() reply {
 	var r reply
 	eventually(b.t, "the node is in a cluster", func() bool {
 		r = b.get("/")
-		return strings.Contains(r.body, "the certificate changes") || strings.Contains(r.body, "banner bad")
+		return strings.Contains(r.body, "the certificate changes") || strings.Contains(r.body, "banner bad") || strings.Contains(r.body, "did not join")
 	})
 	return r
 }
@@ -158,8 +158,18 @@ func joinByPages(t *testing.T, first *appliance) {
 		}
 	}
 	unknown, _ := cluster.NewJoinCode()
+	for pasted, want := range map[string]string{inv.Code: "not an invitation", inv.Text()[:100]: "incomplete"} {
+		r := b.post("/join/invitation", "invitation", pasted, "admin_token", "mine")
+		if r.has(t, want, `value="mine"`); strings.Contains(r.body, pasted) {
+			t.Error("the invitation is shown again")
+		}
+	}
+	other := inv
+	other.Fingerprint = cluster.Fingerprint(nil)
+	b.post("/join/invitation", "invitation", other.Text())
+	b.arrives().wants(t, http.StatusOK, "This node did not join the cluster.", other.Fingerprint)
 	b.post("/join", "end", end, "code", unknown)
-	b.arrives().wants(t, http.StatusOK, "This node did not join the cluster.", "is not known", "Join a cluster")
+	b.arrives().has(t, "This node did not join the cluster.", "is not known", inv.Address, `value="`+end+`"`)
 	if r := b.get("/join"); !strings.Contains(r.body, inv.Address) {
 		t.Error("the address has to be entered again")
 	}
@@ -258,7 +268,7 @@ func TestFingerprintEnds(t *testing.T) {
 	}
 }
 
-// TestStartInABrowser does it all with two new nodes, and looks at each page.
+// TestStartInABrowser does it all with three new nodes, and looks at each page.
 func TestStartInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
@@ -267,21 +277,20 @@ func TestStartInABrowser(t *testing.T) {
 		c.unfold()
 		c.check(name, threeLooks...)
 	}
-	enter := func(a *appliance, n *node.Node, name string) {
+	enter := func(a *appliance, n *node.Node, invitation, button, next string) {
 		code, err := n.Entrance().NewCode()
 		if err != nil {
 			t.Fatal(err)
 		}
 		c.do(chromedp.Navigate(a.site.URL+"/"), chromedp.WaitVisible(chromedp.ID("start-code")))
-		if name != "" {
-			look(name)
+		if n.Name() == "node1" {
+			look("start-code")
 		}
-		c.do(chromedp.SendKeys(chromedp.ID("start-code"), code), chromedp.Submit(chromedp.ID("start-code")), chromedp.WaitVisible(chromedp.CSS(".ways")))
+		c.do(chromedp.SendKeys(chromedp.ID("start-code"), code), chromedp.SendKeys(chromedp.ID("start-invitation"), invitation),
+			chromedp.Click(chromedp.CSS("main "+button)), chromedp.WaitVisible(chromedp.CSS(next)))
 	}
 	first, n := newAppliance(t, "node1")
-	enter(first, n, "start-code")
-	look("start-choice")
-	c.do(chromedp.Click(chromedp.CSS(`a[href="/found"]`)), chromedp.WaitVisible(chromedp.ID("found-name")))
+	enter(first, n, "", "[value=found]", "#found-name")
 	look("start-found")
 	c.do(chromedp.SendKeys(chromedp.ID("found-cluster"), "PKI production"), chromedp.SendKeys(chromedp.ID("found-name"), testAccount), chromedp.SendKeys(chromedp.ID("found-password"), testPassword),
 		chromedp.SendKeys(chromedp.ID("found-again"), testPassword), chromedp.Submit(chromedp.ID("found-name")), chromedp.WaitVisible(chromedp.ID("next")))
@@ -297,7 +306,10 @@ func TestStartInABrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	second, n2 := newAppliance(t, "node2")
-	enter(second, n2, "")
+	enter(second, n2, "", ".primary", ".ways")
+	look("start-choice")
+	c.do(chromedp.Click(chromedp.CSS(`a[href="/join"]`)), chromedp.WaitVisible(chromedp.ID("look-address")))
+	look("start-join")
 	c.do(chromedp.SendKeys(chromedp.ID("look-address"), inv.Address), chromedp.Submit(chromedp.ID("look-address")), chromedp.WaitVisible(chromedp.ID("join-end")))
 	look("start-compare")
 	c.do(chromedp.SendKeys(chromedp.ID("join-end"), "00000000"), chromedp.SendKeys(chromedp.ID("join-code"), inv.Code), chromedp.Submit(chromedp.ID("join-end")), chromedp.WaitVisible(chromedp.CSS(".errors")))
@@ -307,6 +319,12 @@ func TestStartInABrowser(t *testing.T) {
 	look("start-joined")
 	openConsole(c)
 	c.do(chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword), chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitReady(chromedp.CSS("nav.side")))
+
+	// The third node takes one pasted value, and one click.
+	c.do(chromedp.Navigate(second.site.URL+"/cluster/invitations"), chromedp.Submit(chromedp.ID("invite-node")), chromedp.WaitVisible(chromedp.ID("secret")))
+	c.screenshot("start-invitation")
+	third, n3 := newAppliance(t, "node3")
+	enter(third, n3, evaluate[string](c, `document.querySelector("main code").textContent`), ".primary", "#next")
 	c.quiet("at the end")
 }
 

@@ -124,7 +124,7 @@ func newCardCluster(t *testing.T) *cardCluster {
 		n := c.machine(name, nil)
 		var invitation node.Invitation
 		c.read(first, &invitation, "cluster", "invite", name)
-		n.must(invitation.Code+"\n", "join", "--address", invitation.Address, "--fingerprint", invitation.Fingerprint)
+		n.must(invitation.Text()+"\n", "join")
 		c.nodes = append(c.nodes, n)
 	}
 	custodian := func(name string, curve elliptic.Curve, pin string, roles ...string) cardCustodian {

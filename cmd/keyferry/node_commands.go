@@ -128,23 +128,27 @@ func (a *app) joinCommand() *cobra.Command {
 	var address, fingerprint string
 	var under certifiedFlags
 	c := &cobra.Command{
-		Use:   "join --address HOST:PORT --fingerprint SHA256",
+		Use:   "join",
 		Short: "Join a cluster with this new node",
 		Long: `Join a cluster with this new node. First run "keyferry nodes invite" on a node of the cluster.
-It prints the address, the fingerprint to compare, and the invitation code that this command asks
-for. If the owner key of the cluster is not on one of its nodes, give the certificates that it
+It prints the invitation that this command asks for. With --address and --fingerprint, it asks only
+for the invitation code, which is short enough to type.
+
+If the owner key of the cluster is not on one of its nodes, give the certificates that it
 issued with --owner and --identity (see "keyferry identity gen-csr").`,
-		Args: cobra.NoArgs,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return usageError("other users can see arguments: run \"keyferry join\" without any, and paste the invitation when it asks")
+			}
+			return nil
+		},
 		RunE: call(a, api.JoinCluster, func(*cobra.Command, []string) (q api.JoinClusterRequest, err error) {
 			id, err := under.read(a)
 			if err != nil {
 				return q, err
 			}
-			code, err := a.secrets("Invitation code")
-			if err != nil {
-				return q, err
-			}
-			return api.JoinClusterRequest{Address: address, Fingerprint: fingerprint, Code: string(code[0]), NewIdentity: id}, nil
+			i, err := a.askInvitation(address, fingerprint)
+			return api.JoinClusterRequest{Address: i.Address, Fingerprint: i.Fingerprint, Code: i.Code, NewIdentity: id}, err
 		}, func(m api.Membership, row func(...any)) {
 			row("Cluster", m.Cluster)
 			row("Node", m.Node)
@@ -154,10 +158,29 @@ issued with --owner and --identity (see "keyferry identity gen-csr").`,
 	}
 	c.Flags().StringVar(&address, "address", "", "`host:port` from the invitation")
 	c.Flags().StringVar(&fingerprint, "fingerprint", "", "`SHA-256` fingerprint from the invitation")
-	c.MarkFlagRequired("address")
-	c.MarkFlagRequired("fingerprint")
+	c.MarkFlagsRequiredTogether("address", "fingerprint")
 	under.add(c)
 	return c
+}
+
+// askInvitation asks for a whole invitation or, if flags have given the rest, for its code.
+func (a *app) askInvitation(address, fingerprint string) (node.Invitation, error) {
+	if address+fingerprint != "" {
+		code, err := a.readSecret("Invitation code")
+		if whole, err := node.ParseInvitation(string(code)); err == nil {
+			code = []byte(whole.Code)
+		}
+		return node.Invitation{Address: address, Fingerprint: fingerprint, Code: string(code)}, err
+	}
+	pasted, err := a.readSecret("Invitation")
+	if err != nil {
+		return node.Invitation{}, err
+	}
+	i, err := node.ParseInvitation(string(pasted))
+	if err != nil {
+		return i, usageError("%v. To enter only the invitation code, add --address and --fingerprint", err)
+	}
+	return i, nil
 }
 
 func (a *app) hsmCommand() *cobra.Command {
@@ -236,6 +259,7 @@ func (a *app) showInvitation(i api.Invitation, err error) error {
 			until = fmt.Sprintf("for %s once it is approved", time.Duration(i.Seconds)*time.Second)
 		}
 		row("Valid for", cmp.Or(i.Node, "any name")+", "+until)
+		row("Invitation to paste", i.Text())
 	})
 	if err == nil && i.Waits != "" { // not done yet, so no success
 		return errors.New(i.Waits)

@@ -1,16 +1,14 @@
 package p11client
 
 import (
-	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/base32"
 	"encoding/hex"
 	"errors"
 	"slices"
-	"strings"
 	"time"
-	"unicode"
+
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // Operations on the client itself.
@@ -124,18 +122,11 @@ type EnrollmentCode struct {
 	Address string
 }
 
-const (
-	codePrefix = "kfc_"
-	codeCheck  = 4 // bytes of checksum
-)
-
-var codeEncoding = base32.StdEncoding.WithPadding(base32.NoPadding)
+const codePrefix = "kfc_"
 
 // Text encodes the code for users to copy.
 func (c EnrollmentCode) Text() string {
-	b := bytes.Join([][]byte{c.Secret[:], c.Key[:], []byte(c.Address)}, nil)
-	sum := sha256.Sum256(b)
-	return codePrefix + codeEncoding.EncodeToString(append(b, sum[:codeCheck]...))
+	return text.Pack(codePrefix, c.Secret[:], c.Key[:], []byte(c.Address))
 }
 
 // Node returns the node to contact. Its name is not known yet.
@@ -144,25 +135,13 @@ func (c EnrollmentCode) Node() Node {
 }
 
 // ParseEnrollmentCode reads a code. It ignores case, and the spaces, line breaks and quotes that copying adds.
-func ParseEnrollmentCode(text string) (c EnrollmentCode, err error) {
-	text = strings.Map(func(r rune) rune {
-		if r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) {
-			return unicode.ToUpper(r)
-		}
-		return -1
-	}, text)
-	text, ok := strings.CutPrefix(text, strings.ToUpper(codePrefix))
+func ParseEnrollmentCode(pasted string) (c EnrollmentCode, err error) {
+	b, ok := text.Unpack(codePrefix, pasted)
 	if !ok {
 		return c, errors.New("this is not an enrollment code: it starts with " + codePrefix + ", and WebConf shows it when a PKCS#11 client is added")
 	}
-	damaged := errors.New("the enrollment code is incomplete or was changed: copy it again")
-	b, err := codeEncoding.DecodeString(text)
-	if err != nil || len(b) <= len(c.Secret)+len(c.Key)+codeCheck {
-		return c, damaged
-	}
-	b, check := b[:len(b)-codeCheck], b[len(b)-codeCheck:]
-	if sum := sha256.Sum256(b); !bytes.Equal(sum[:codeCheck], check) {
-		return c, damaged
+	if len(b) <= len(c.Secret)+len(c.Key) {
+		return c, errors.New("the enrollment code is incomplete or was changed: copy it again")
 	}
 	b = b[copy(c.Secret[:], b):]
 	c.Address = string(b[copy(c.Key[:], b):])

@@ -48,7 +48,7 @@ func invitation(i node.Invitation, err error) (api.Invitation, error) {
 		return api.Invitation{}, err
 	}
 	p, err := pending(err)
-	return api.Invitation{Invitation: i, Pending: p}, err
+	return api.Invitation{Invitation: i, Whole: i.Text(), Pending: p}, err
 }
 
 func setVote(c *call, q api.SetVoteRequest) (api.None, error) {

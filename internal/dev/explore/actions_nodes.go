@@ -65,7 +65,7 @@ func (w *world) restart(how string, machines ...*machine) error {
 	return nil
 }
 
-type invitation struct{ Code, Address, Fingerprint string }
+type invitation struct{ Code, Address, Fingerprint, Invitation string }
 
 // join lets a new machine join and creates its slots.
 func (w *world) join(name string, i invitation) error {
@@ -87,7 +87,11 @@ func (w *world) join(name string, i invitation) error {
 
 func (w *world) enter(m *machine, i invitation) error {
 	w.members = append(w.members, m)
-	if _, err := w.typed(m, i.Code, "join", "--address", i.Address, "--fingerprint", i.Fingerprint); err != nil {
+	secret, args := i.Invitation, []string{"join"}
+	if secret == "" { // an older program
+		secret, args = i.Code, append(args, "--address", i.Address, "--fingerprint", i.Fingerprint)
+	}
+	if _, err := w.typed(m, secret, args...); err != nil {
 		return fmt.Errorf("%s cannot join: %v", m.name, err)
 	}
 	return w.awaitMember(m)
