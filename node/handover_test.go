@@ -20,9 +20,10 @@ func codesEverywhere(t *testing.T, members []*Member) {
 		t.Fatal(err)
 	}
 	closeAll(t, members, "hand")
+	tryAll := false
 	activate := func(codes ...custody.CodeFor) []acts.Opening {
 		t.Helper()
-		job, err := a.Custody.Activate(t.Context(), console, custody.Activation{Codes: codes})
+		job, err := a.Custody.Activate(t.Context(), console, custody.Activation{Codes: codes, TryAll: tryAll})
 		done, _ := finish(t, a, job, err)
 		for _, c := range codes {
 			if !bytes.Equal(c.Code, make([]byte, len(c.Code))) {
@@ -31,6 +32,22 @@ func codesEverywhere(t *testing.T, members []*Member) {
 		}
 		return done.Openings
 	}
+	// A typing error reaches one token, unless the person asks for more.
+	wantResults(t, activate(custody.CodeFor{Slot: "hand", Code: []byte("a typing error")}),
+		map[string]string{"node1": acts.NotOpened, "node2": acts.NotTried, "node3": acts.NotTried})
+	for i, m := range members {
+		if v, err := m.Slots.One("hand"); err != nil || strings.Contains(v.Reason, "wrong") != (i == 0) {
+			t.Errorf("the token of %s: %q, %v", m.Name(), v.Reason, err)
+		}
+	}
+	job, err := a.Custody.Activate(t.Context(), console,
+		custody.Activation{Codes: []custody.CodeFor{{Slot: "hand", Code: []byte("a typing error")}}, Nodes: []string{"node2", "node3"}})
+	elsewhere, _ := finish(t, a, job, err)
+	wantResults(t, elsewhere.Openings, map[string]string{"node2": acts.NotOpened, "node3": acts.NotTried})
+	tryAll = true
+	wantResults(t, activate(custody.CodeFor{Slot: "hand", Code: []byte("a typing error")}),
+		map[string]string{"node1": acts.NotOpened, "node2": acts.NotOpened, "node3": acts.NotOpened})
+	tryAll = false
 	// node3 has another code: what is tried there is told, and only there nothing opens.
 	list := activate(custody.CodeFor{Slot: "hand", Code: []byte(manualCode)})
 	wantResults(t, list, map[string]string{"node1": acts.Opened, "node2": acts.Opened, "node3": acts.NotOpened})

@@ -34,8 +34,8 @@ type activateView struct {
 type closedSlot struct {
 	Label string
 	Seats []closedSeat
-	Apps  []string
-	Named string // hsm.Maker.Named, where this node has a token in the slot
+	Apps  []string // and clients
+	Named string   // hsm.Maker.Named, where this node has a token in the slot
 }
 
 // Field is the name of the field for a code: labels may contain anything.
@@ -53,6 +53,20 @@ func (s closedSlot) Names() situation.SomeNodes {
 		}
 	}
 	return names
+}
+
+// programs returns the applications on the nodes where the slot is closed, and its clients.
+func (s closedSlot) programs(state *cluster.State) (names []string) {
+	for _, seat := range s.Seats {
+		names = append(names, slots.AppsOf(state, s.Label, seat.Node)...)
+	}
+	for name, client := range state.SigningClients {
+		if client.Slot == s.Label {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 type closedSeat struct {
@@ -113,7 +127,7 @@ func newActivateView(v *situation.Situation, account string) activateView {
 			to   *[]closedSlot
 		}{{manual, &a.Manual}, {shared, &a.Shared}} {
 			if len(found.slot.Seats) > 0 {
-				found.slot.Apps, found.slot.Named = slots.AppsOf(v.State, label, v.Node), namedSlot(v, label)
+				found.slot.Apps, found.slot.Named = found.slot.programs(v.State), namedSlot(v, label)
 				*found.to = append(*found.to, found.slot)
 			}
 		}
@@ -230,6 +244,8 @@ func openingMark(result string) words.Mark {
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Changed"}
 	case acts.Waits:
 		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Waiting for custodians"}
+	case acts.NotTried:
+		return words.Mark{Tone: words.Mute, Icon: "info", Word: "Not tried"}
 	case acts.Unreachable:
 		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Offline"}
 	}

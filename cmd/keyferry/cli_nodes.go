@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/spf13/cobra"
 )
 
@@ -73,16 +74,12 @@ func (a *app) selectNodes(ctx context.Context, value, slot string) (here string,
 	if len(nodes) == 0 {
 		return "", nil, fmt.Errorf("no node has the slot %q. \"keyferry slots list\" shows the slots", slot)
 	}
-	for i, node := range nodes {
+	for _, node := range nodes {
 		if !slices.Contains(members, node) {
 			return "", nil, fmt.Errorf("nothing was done, because there is no node %q. The nodes are %s", node, strings.Join(members, ", "))
 		}
-		if node == s.Node {
-			copy(nodes[1:], nodes[:i])
-			nodes[0] = node
-		}
 	}
-	return s.Node, nodes, nil
+	return s.Node, guess.HereFirst(nodes, s.Node), nil
 }
 
 func hasToken(list []cluster.Slot, label, node string) bool {
@@ -105,18 +102,14 @@ func (a *app) runOnEach(here string, nodes []string, run func() error) error {
 
 	var results []nodeResult
 	var failed []string
-	var skipped error
-	for i, node := range nodes {
+	runOn := func(node string, run func() error) error {
 		if a.node, a.on, a.result = own, node, nil; node != here {
 			a.node = own.On(node)
 		}
 		if a.format != formatJSON {
-			fmt.Fprintf(a.out, "%sOn %s:\n", strings.Repeat("\n", min(i, 1)), node)
+			fmt.Fprintf(a.out, "%sOn %s:\n", strings.Repeat("\n", min(len(results), 1)), node)
 		}
-		err := skipped
-		if err == nil {
-			err = run()
-		}
+		err := run()
 		if exitStatus(err) == exitUsage {
 			return err
 		}
@@ -125,10 +118,19 @@ func (a *app) runOnEach(here string, nodes []string, run func() error) error {
 			r.Error, failed = err.Error(), append(failed, node)
 			fmt.Fprintf(a.err, "Error on %s: %s\n", node, printable(r.Error))
 		}
-		if err != nil && len(a.entered) > 0 && !leavesCodeUntried(err) {
-			skipped = errNotTried
-		}
 		results = append(results, r)
+		return err
+	}
+	var last error
+	left := guess.InTurn(nodes, func(node string) bool {
+		last = runOn(node, run)
+		return exitStatus(last) == exitUsage || last != nil && len(a.entered) > 0 && !leavesCodeUntried(last)
+	})
+	if exitStatus(last) == exitUsage {
+		return last
+	}
+	for _, node := range left {
+		_ = runOn(node, func() error { return errNotTried }) // it is in the results
 	}
 	if a.result = results; len(failed) > 0 {
 		return fmt.Errorf("the command has not succeeded on %s. To repeat it there, use --node %s", strings.Join(failed, ", "), strings.Join(failed, ","))

@@ -66,6 +66,8 @@ func (w workstation) testOtherNodes(t *testing.T) {
 		t.Errorf("the slot: %+v", v.Seats)
 	}
 
+	w.testNodesLeftOut(t)
+
 	w.remote(t, 1, "slots", "remove", "wide", "--node", "node3", "--yes")
 	entries := asJSON[[]cluster.Entry](t, w.testDemo, 2, "audit", "--action", cluster.NoteForwarded)
 	if e := entries[0]; e.Node != "node3" || !strings.HasPrefix(e.Actor.Token, "ci.") || e.Detail != "through node2: call /api/v1/slots/wide/remove" {
@@ -86,6 +88,42 @@ func (w workstation) testOtherNodes(t *testing.T) {
 	if _, err := api.ListSlots.Call(t.Context(), joined.node.On("node1").On("node2"), api.None{}); err == nil {
 		t.Error("a call was passed on twice")
 	}
+}
+
+// testNodesLeftOut: without --node, a script is told which nodes remain, and a person is offered them.
+func (w workstation) testNodesLeftOut(t *testing.T) {
+	says := func(in io.Reader, out io.Writer, want string, args ...string) {
+		t.Helper()
+		var remarks bytes.Buffer
+		err := newApp(in, out, &remarks).run(t.Context(), slices.Concat([]string{"slots"}, args, []string{"--socket", w.Nodes[0].Socket}))
+		if err != nil || !strings.Contains(remarks.String(), want) {
+			t.Fatalf("%v: %v\n%s", args, err, &remarks)
+		}
+	}
+	states := func(here, others cluster.SeatState) {
+		t.Helper()
+		w.settle(t, "the tokens are in their states", func() bool {
+			s := asJSON[slotOutput](t, w.testDemo, 0, "slots", "show", "my root").Seats
+			return s["node1"].State == here && s["node2"].State == others && s["node3"].State == others
+		})
+	}
+	says(strings.NewReader("first code\n"), io.Discard, "keyferry slots create 'my root' --mode=manual", "create", "my root", "--mode", "manual")
+	w.must(t, 0, "first code\n", "slots", "create", "my root", "--node", "node2,node3")
+	states(cluster.Active, cluster.Active)
+	says(strings.NewReader("first code\nsecond code\n"), io.Discard, " --node node2,node3\n", "change-code", "my root")
+	terminal, person := newTerminal(t)
+	says(terminal, io.Discard, "leaves out node2 and node3", "deactivate", "my root") // its output is captured, so it does not ask
+	states(cluster.Down, cluster.Active)
+	w.must(t, 0, "second code\n", "slots", "activate", "my root")
+	states(cluster.Active, cluster.Active)
+	if _, err := person.WriteString("y\n"); err != nil {
+		t.Fatal(err)
+	}
+	says(terminal, terminal, "Also do it on node2 and node3? [y/N]", "deactivate", "my root")
+	states(cluster.Down, cluster.Down)
+	w.says(t, 0, "use --node node1,node2,node3", "first code\n", "slots", "activate", "my root", "--node", "all")
+	w.says(t, 0, "1 of 3", "first code\n", "slots", "activate", "my root", "--node", "all", "--try-all")
+	w.must(t, 0, "", "slots", "remove", "my root", "--node", "all", "--yes")
 }
 
 func (w workstation) testNouns(t *testing.T) {

@@ -40,6 +40,9 @@ func (a *app) slotsCommand() *cobra.Command {
 	for _, verb := range []*cobra.Command{a.slotDeactivate(), a.slotChangeCode(), a.slotMode(), a.slotPrepare(), a.slotTest()} {
 		c.AddCommand(a.onTokens(verb))
 	}
+	for _, verb := range c.Commands() {
+		a.mindOtherNodes(verb)
+	}
 	return c
 }
 
@@ -89,12 +92,13 @@ func slotRows(v slots.View, row func(...any)) {
 
 func (a *app) slotActivate() *cobra.Command {
 	var nodes string
+	var tryAll bool
 	c := &cobra.Command{
 		Use:   "activate SLOT",
 		Short: "Activate a manual slot with its authentication code",
 		Long: `Activate a manual slot with its authentication code, on this node or with --node on others. The code
-is sent to them encrypted and tried once on each token where the slot is closed. A wrong code therefore
-counts as a failed attempt on each of them. The command fails if one of the nodes is offline.
+is sent to them encrypted, and tried on one closed token after the other, until one refuses it.
+The command fails if one of the nodes is offline.
 
 Slots that custodians share are activated with "keyferry slots contribute".`,
 		Args: cobra.ExactArgs(1),
@@ -104,12 +108,13 @@ Slots that custodians share are activated with "keyferry slots contribute".`,
 				return err
 			}
 			if nodes != "" {
-				return a.activate(c.Context(), api.ActivateSlotsRequest{Codes: []api.SlotCode{{Slot: args[0], Code: code}}, Nodes: nodeList(nodes)})
+				return a.activate(c.Context(), api.ActivateSlotsRequest{Codes: []api.SlotCode{{Slot: args[0], Code: code}}, Nodes: nodeList(nodes), TryAll: tryAll})
 			}
 			return a.showSlot(api.ActivateSlot.Call(c.Context(), a.client(), api.CodeRequest{SlotRef: slotRef(args), Code: code}))
 		},
 	}
 	c.Flags().StringVar(&nodes, "node", "", "`nodes` on which to activate it: all, or names separated by commas (default: this node)")
+	c.Flags().BoolVar(&tryAll, "try-all", false, "with --node: continue after a token has refused the code; a wrong one uses up an attempt on each")
 	return c
 }
 

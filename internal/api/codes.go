@@ -23,7 +23,8 @@ type CodeRequest struct {
 }
 
 // ActivateSlots activates slots on several nodes. The job has a result for each slot and node. Each code is
-// sent to the nodes encrypted, and tried once on each token.
+// sent to the nodes encrypted, and tried on one token after the other. After a token has refused it, or may have, the
+// remaining ones have the result "skipped".
 //
 // The job fails if one of the nodes has the slot in manual mode and is offline. With one code, it also fails if the slot
 // does not become active on a node that "nodes" names. A node on which the slot is active already has no result.
@@ -43,6 +44,7 @@ type ActivateSlotsRequest struct {
 	Passphrase []byte     `json:"passphrase,omitzero"` // The custodian passphrase of that account.
 	Answer     string     `json:"answer,omitzero"`     // Instead of the passphrase: the answer of its smart card. Its request decides nodes and requests.
 	Requests   []string   `json:"requests,omitzero"`   // The IDs of changes that the custodian agrees to, from ListCustodianNeeds.
+	TryAll     bool       `json:"try_all,omitzero"`    // Continue after a token has refused a code. A wrong code then uses up an attempt on each token.
 }
 
 // A SlotCode is the authentication code of a slot's tokens.

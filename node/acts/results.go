@@ -32,8 +32,8 @@ type RestartResult struct {
 type Opening struct {
 	Slot string `json:"slot"`
 	Node string `json:"node"`
-	// Result is Opened, Waits (for more custodians), Changed (the code or the custodians, as requested), NotOpened or Unreachable
-	// (nothing was sent).
+	// Result is Opened, Waits (for more custodians), Changed (the code or the custodians, as requested), NotOpened, Unreachable
+	// (nothing was sent) or NotTried (another token has refused the code).
 	Result string `json:"result"`
 	Detail string `json:"detail,omitempty" isolation:"message"` // an explanation, for display
 }
@@ -45,6 +45,7 @@ const (
 	Changed     = "changed"     // a code or custodians, as requested
 	NotOpened   = "refused"     // Detail says why
 	Unreachable = "unreachable" // nothing was sent
+	NotTried    = "skipped"     // another token has refused the code, or may have
 )
 
 // OK reports whether nothing went wrong.

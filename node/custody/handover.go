@@ -133,6 +133,7 @@ func (h handover) check(clusterID, from, to, kind string, now time.Time) error {
 type peerAnswer struct {
 	Error    string         `json:"error,omitempty"`
 	Refused  bool           `json:"refused,omitempty"` // nothing was done
+	Untried  bool           `json:"untried,omitempty"` // no token has checked the code; older nodes never say so
 	Openings []acts.Opening `json:"openings,omitempty"`
 }
 
@@ -140,7 +141,7 @@ func answerOf(err error) peerAnswer {
 	if err == nil {
 		return peerAnswer{}
 	}
-	return peerAnswer{Error: err.Error(), Refused: acts.IsRefusal(err) || errors.Is(err, cluster.Denied)}
+	return peerAnswer{Error: err.Error(), Refused: acts.IsRefusal(err) || errors.Is(err, cluster.Denied), Untried: leftUntried(err)}
 }
 
 func (a peerAnswer) err() error {

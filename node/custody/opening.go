@@ -3,6 +3,7 @@ package custody
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 )
@@ -23,6 +26,7 @@ type Activation struct {
 	As         string    // account of the custodian, where the actor is at a node's console
 	Nodes      []string  // only these; empty: all
 	Requests   []string  // of other custodians' changes that the person agrees to, by id
+	TryAll     bool      // try a code on the other tokens of its slot even after one has refused it
 }
 
 // A CodeFor is a code that a user entered.
@@ -32,14 +36,20 @@ type CodeFor struct {
 	Code []byte
 }
 
+// A target is a code with the nodes on which it is tried in turn.
+type target struct {
+	CodeFor
+	nodes []string
+}
+
 // maxConcurrent bounds the nodes and tokens that are asked at the same time.
 const maxConcurrent = 8
 
 // openTimeout bounds one node's answer: an HSM may take seconds for a login.
 const openTimeout = 90 * time.Second
 
-// Activate opens slots on all nodes, in parallel, as a job with a result for each slot and node. A code is
-// tried once on each token that it is for. Codes and passphrase are wiped.
+// Activate opens slots on all nodes, as a job with a result for each slot and node. Codes are tried in parallel, but each on one token
+// after the other, until one refuses it. Codes and passphrase are wiped.
 func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activation) (*acts.Job, error) {
 	wipe := func() {
 		for _, code := range a.Codes {
@@ -72,7 +82,12 @@ func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activatio
 	entered := tokens.JustNow()
 	return c.h.Jobs.Start("activate", "cluster/"+acts.Line(c.deps.ClusterName()), actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer wipe()
-		r := &openings{pr: pr, list: missed, total: len(targets) + len(missed)}
+		r := &openings{pr: pr, list: missed, total: len(missed)}
+		online := probes{} // asked at once, so that the waits for offline nodes do not add up
+		for _, t := range targets {
+			r.total += len(t.nodes)
+			online.start(ctx, t.nodes, c.h.Name(), c.deps.Peers.AnswersNow)
+		}
 		r.publish()
 		var work sync.WaitGroup
 		turn := make(chan struct{}, maxConcurrent)
@@ -80,7 +95,14 @@ func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activatio
 			work.Go(func() {
 				turn <- struct{}{}
 				defer func() { <-turn }()
-				r.add(c.openOne(ctx, actor, t, entered))
+				left := guess.InTurn(guess.HereFirst(t.nodes, c.h.Name()), func(node string) bool {
+					o, refused := c.openOne(ctx, actor, CodeFor{t.Slot, node, t.Code}, online[node](), entered)
+					r.add(o)
+					return refused && !a.TryAll
+				})
+				for _, node := range left {
+					r.add(acts.Opening{Slot: t.Slot, Node: node, Result: acts.NotTried, Detail: guess.NotTried})
+				}
 			})
 		}
 		if keys != nil {
@@ -93,7 +115,7 @@ func (c *Custody) Activate(ctx context.Context, actor cluster.Actor, a Activatio
 
 // targets finds the tokens that the entered codes are for. missed has the nodes that get no code, although the slot is not known to be
 // active there.
-func (c *Custody) targets(ctx context.Context, a Activation) (list []CodeFor, missed []acts.Opening, _ error) {
+func (c *Custody) targets(ctx context.Context, a Activation) (list []target, missed []acts.Opening, _ error) {
 	s := c.h.State()
 	for _, name := range a.Nodes {
 		if _, ok := s.Nodes[name]; !ok {
@@ -115,25 +137,26 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []CodeFor, mi
 		if len(code.Code) == 0 {
 			return nil, nil, acts.Refuse("enter the authentication code of slot %q", code.Slot)
 		}
-		before := len(list) + len(missed)
-		var others []string
+		before := len(missed)
+		var nodes, others []string
 		for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 			seat, has := seats[name]
 			switch {
 			case len(a.Nodes) > 0 && !slices.Contains(a.Nodes, name):
 			case code.Node != "":
 				if has && code.Node == name {
-					list = append(list, code)
+					nodes = append(nodes, name)
 				}
 			case own[code.Slot+"\x00"+name]:
 			case has && c.closed(s, code.Slot, name):
-				list = append(list, CodeFor{code.Slot, name, code.Code})
+				nodes = append(nodes, name)
 			case named || seat.Mode == cluster.Manual && !seat.Waits:
 				others = append(others, name)
 			}
 		}
 		missed = append(missed, c.notActive(ctx, s, code.Slot, others, answers)...)
-		if len(list)+len(missed) == before {
+		list = append(list, target{code, nodes})
+		if len(nodes)+len(missed) == before {
 			return nil, nil, acts.Refuse("slot %q is not closed on any of these nodes", code.Slot)
 		}
 	}
@@ -143,15 +166,20 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []CodeFor, mi
 // probes tells for each node that was asked whether it answers.
 type probes map[string]func() bool
 
+// start asks the nodes that were not asked yet, without waiting for them.
+func (p probes) start(ctx context.Context, nodes []string, here string, ask func(context.Context, string) bool) {
+	for _, name := range nodes {
+		if p[name] == nil {
+			p[name] = sync.OnceValue(func() bool { return name == here || ask(ctx, name) })
+			go p[name]()
+		}
+	}
+}
+
 // notActive returns a result for each of the nodes on which a slot is not known to be active. They are asked, because the last report of a
 // node that has stopped still says "active".
 func (c *Custody) notActive(ctx context.Context, s *cluster.State, label string, nodes []string, answers probes) (list []acts.Opening) {
-	for _, name := range nodes {
-		if answers[name] == nil {
-			answers[name] = sync.OnceValue(func() bool { return name == c.h.Name() || c.deps.Probe(ctx, name) })
-			go answers[name]()
-		}
-	}
+	answers.start(ctx, nodes, c.h.Name(), c.deps.Probe)
 	for _, name := range nodes {
 		seat, has := s.Slots[label].Seats[name]
 		if name == c.h.Name() {
@@ -189,31 +217,42 @@ func (c *Custody) closed(s *cluster.State, label, node string) bool {
 	return seat.Mode == cluster.Manual && seat.State != cluster.Active && !seat.Waits // the code of a waiting token is another one
 }
 
-// openOne gives one token its code, here or on the other node.
-func (c *Custody) openOne(ctx context.Context, actor cluster.Actor, t CodeFor, entered time.Time) acts.Opening {
+// openOne gives one token its code, here or on the other node. refused says that the token may have counted a failed attempt.
+func (c *Custody) openOne(ctx context.Context, actor cluster.Actor, t CodeFor, online bool, entered time.Time) (o acts.Opening, refused bool) {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
-	o := acts.Opening{Slot: t.Slot, Node: t.Node}
+	o = acts.Opening{Slot: t.Slot, Node: t.Node}
 	var err error
 	switch {
 	case t.Node == c.h.Name():
 		err = c.deps.Slots.ActivateSince(ctx, actor, t.Slot, bytes.Clone(t.Code), entered)
-	case !c.deps.Peers.AnswersNow(ctx, t.Node):
+		refused = !leftUntried(err)
+	case !online:
 		o.Result, o.Detail = acts.Unreachable, offlineDetail
-		return o
+		return o, false
 	default:
 		var a peerAnswer
 		h := handover{Kind: handCode, To: t.Node, Slot: t.Slot, Actor: actor, Age: min(time.Since(entered), handoverLife)}
 		if err = c.handovers.send(ctx, ActivatePath, h, t.Code, &a); err == nil {
 			err = a.err()
 		}
+		_, unsent := errors.AsType[*cluster.DialError](err)
+		refused = !a.Untried && !unsent
 	}
 	if err != nil {
 		o.Result, o.Detail = acts.NotOpened, acts.Line(err.Error())
-		return o
+		return o, refused
 	}
 	o.Result = acts.Opened
-	return o
+	return o, false
+}
+
+// leftUntried reports whether an error of an activation is certain to have come before a token checked the code.
+func leftUntried(err error) bool {
+	if errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || errors.Is(err, hsm.CodeLength) {
+		return false
+	}
+	return acts.IsRefusal(err) || errors.Is(err, hsm.NoToken) || errors.Is(err, hsm.ModuleNotLoaded)
 }
 
 // openings collects the results of an activation.
