@@ -124,7 +124,7 @@ func tryCode(c *call) error {
 		})
 	}
 	return slotForm{name: "rotate"}.run(c, func(ctx context.Context, label string, _ *form) (string, error) {
-		return fmt.Sprintf("The token of slot %s accepts the stored code, so %s activates the slot automatically after a restart.", label, c.m.Name()), c.m.Slots.TryCode(ctx, c.actor, label)
+		return fmt.Sprintf("The token of slot %s accepts the stored code, so the slot is activated automatically on %s after a restart.", label, c.m.Name()), c.m.Slots.TryCode(ctx, c.actor, label)
 	})
 }
 

@@ -245,8 +245,8 @@ func leaveCustody(c *call) error {
 
 func prepareCode(c *call) error {
 	return custodyForm(c, "prepare", []string{"code"}, func(ctx context.Context, label string, f *form) (string, error) {
-		return fmt.Sprintf("The current authentication code is correct. "+
-			"%s keeps it in memory for an hour, until the custodians take part.", c.m.Name()), c.m.Slots.Prepare(ctx, c.actor, label, f.code("code"))
+		return fmt.Sprintf("The current authentication code is correct on %s. "+
+			"It is kept in memory for an hour, until the custodians take part.", c.m.Name()), c.m.Slots.Prepare(ctx, c.actor, label, f.code("code"))
 	}, "code")
 }
 

@@ -65,7 +65,7 @@ func TestLossOnAnotherNode(t *testing.T) {
 	a.sees(t, 1)
 	const remove = "/slots/web/remove"
 	b.post(remove, selecting("remove", remove, "node1 node2")...).wants(t, http.StatusUnprocessableEntity, "not removed from node1, node2", "fixed")
-	b.follow(b.post(remove, selecting("remove", remove, "node1 node2", "confirm", "yes")...)).wants(t, http.StatusOK, "Done on 2 of 2")
+	b.follow(b.post(remove, selecting("remove", remove, "node1 node2", "confirm", "yes")...)).wants(t, http.StatusOK, "removed from node1 and node2")
 	b.get("/slots/web/forget").wants(t, http.StatusOK, "only the removed tokens have: fixed")
 
 	// The real forms for several nodes meet a loss only in a race.

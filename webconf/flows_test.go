@@ -141,7 +141,7 @@ func TestSlotForms(t *testing.T) {
 	b.post(slot+"/rotate").wants(t, http.StatusUnprocessableEntity, "People have the authentication code")
 	b.post(slot+"/try").wants(t, http.StatusUnprocessableEntity, "no stored code to test")
 	b.post(slot+"/mode", "mode", "kept", "old", "wrong code").wants(t, http.StatusUnprocessableEntity, "is wrong; it was tried once")
-	b.follow(b.post(slot+"/mode", "mode", "kept", "old", testCode)).wants(t, http.StatusOK, "node1 now stores the authentication code of slot CA")
+	b.follow(b.post(slot+"/mode", "mode", "kept", "old", testCode)).wants(t, http.StatusOK, "code of slot CA is now stored on node1")
 	b.get(slot+"/token").wants(t, http.StatusOK, "Stored: people have it")
 	b.get(slot+"/mode").wants(t, http.StatusOK, "the node deletes its stored copy")
 	b.get("/custody").wants(t, http.StatusOK, "People and the node")

@@ -106,7 +106,7 @@ func (o oneLogin) selectedNodes(t *testing.T) {
 	}
 
 	// These nodes have no slot yet, and so no sealing key in the state.
-	o.alice.follow(create("node3 node2", "payments", testCode)).wants(t, http.StatusOK, "Done on 2 of 2 nodes", "ready on node2", "ready on node3")
+	o.alice.follow(create("node3 node2", "payments", testCode)).wants(t, http.StatusOK, "Slot payments is ready on node2 and node3.")
 	mixed := create("node1 node2", "payments", testCode)
 	o.alice.follow(mixed).wants(t, http.StatusOK, "Done on 1 of 2 nodes", "node1 Done", "node2 Refused")
 	o.alice.follow(mixed).has(t, `href="/on/node2/new-slot"`)
@@ -135,14 +135,25 @@ func (o oneLogin) wrongCode(t *testing.T) {
 		}
 		return n
 	}
-	o.alice.follow(send("deactivate", all)).wants(t, http.StatusOK, "Done on 3 of 3 nodes")
+	o.alice.follow(send("deactivate", all)).wants(t, http.StatusOK, "deactivated on node1, node2 and node3.")
 	if r := send("activate", all, "code", "a typing error"); !strings.Contains(r.text(), "not tried on the other nodes") || attempts("node2")+attempts("node3") > 0 {
 		t.Errorf("a wrong code has left node1: %s", r.text())
 	}
 	if r := o.alice.follow(send("activate", "node2 node3", "code", "a typing error")); !strings.Contains(r.text(), "node2: ") || attempts("node2") != 1 || attempts("node3") > 0 {
 		t.Errorf("a wrong code was not tried on node2 alone: %s", r.text())
 	}
-	o.alice.follow(send("activate", all, "code", testCode)).wants(t, http.StatusOK, "Done on 3 of 3 nodes")
+	eventually(t, "all tokens are known to be closed", func() bool {
+		return strings.Contains(o.alice.get("/activate").text(), "Tried on node1, node2 and node3 in turn")
+	})
+	started := o.alice.post("/activate", codeField("payments", ""), "a typing error")
+	if _, err := o.one.Jobs.Await(t.Context(), path.Base(started.location())); err != nil {
+		t.Fatal(err)
+	}
+	o.alice.follow(started).wants(t, http.StatusOK, "node1 Not activated", "node2 Not tried", "node3 Not tried")
+	done := send("activate", all, "code", testCode)
+	if o.alice.follow(done).has(t, "<p>Slot payments is active on node1, node2 and node3.</p>"); done.location() != "/slots/payments" {
+		t.Errorf("success leads to %s", done.location())
+	}
 }
 
 func (o oneLogin) mixedModes(t *testing.T) {
@@ -242,7 +253,7 @@ func (o oneLogin) packages(t *testing.T) {
 		}
 		return job
 	}
-	digest := finish(o.two, o.alice.post("/on/node2/sync/packages", "slot", "payments", "to", "node3")).Result
+	digest := finish(o.two, o.alice.post("/on/node2/sync/packages", "slot", "payments", "to", "node3", "to", "node1")).Result
 	file := o.alice.get(paths.On("node2", paths.Package(digest)+"/file"))
 	if fmt.Sprintf("%x", sha256.Sum256([]byte(file.body))) != digest || !strings.HasPrefix(file.header.Get("Content-Disposition"), "attachment; filename=") {
 		t.Fatalf("the download: %d, %v", file.status, file.header)
@@ -250,7 +261,24 @@ func (o oneLogin) packages(t *testing.T) {
 	o.alice.upload("/on/node3/sync/uploads", "package", "a", strings.Repeat("no package ", 100_000)).wants(t, http.StatusUnprocessableEntity, "There is a problem", "on node3")
 	uploaded := o.alice.upload("/on/node3/sync/uploads", "package", "a", file.body)
 	o.alice.follow(uploaded).wants(t, http.StatusOK, "has been uploaded", "on node3")
-	finish(o.three, o.alice.post(uploaded.location()+"/import"))
+
+	// A receiver that takes nothing through node1 is named, and not offered.
+	o.three.Node().Reconfigure(node.Config{RefuseForwarded: true})
+	previews := o.alice.follow(o.alice.upload("/sync/uploads?to=receivers", "package", "a", file.body))
+	previews.wants(t, http.StatusOK, "The upload to node3 has not succeeded", "configured to refuse", "node1 1 key to import")
+	if on := selectedNodes(previews); !slices.Equal(on, []string{"node1"}) {
+		t.Errorf("the import is offered on %v", on)
+	}
+	o.three.Node().Reconfigure(node.Config{})
+
+	started := o.alice.post(uploaded.location() + "/import")
+	finish(o.three, started)
+	o.alice.follow(started).has(t, "not imported on node1 yet", `href="/on/node1/sync"`)
+
+	// An import that has only begun is not done: this one ends with a conflict.
+	generate(t, o.one.application(t, "payments"), ecKey("one"))
+	mixed := o.alice.post(paths.Package(digest)+"/import", selecting("import", "", "node1 node3", "wait", "yes")...)
+	o.alice.follow(mixed).wants(t, http.StatusOK, "node1 Failed", "1 conflict", "node3 Done")
 }
 
 func (o oneLogin) backups(t *testing.T) {
@@ -261,7 +289,7 @@ func (o oneLogin) backups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.alice.follow(o.alice.post("/backups", onField, "node1", onField, "node2")).wants(t, http.StatusOK, "Done on 2 of 2 nodes")
+	o.alice.follow(o.alice.post("/backups", onField, "node1", onField, "node2")).wants(t, http.StatusOK, "Done on node1 and node2.")
 	file := o.alice.post("/on/node2/backups/file")
 	if name := file.header.Get("Content-Disposition"); !strings.Contains(name, "node2") {
 		t.Fatalf("%d, %s: %.300s", file.status, name, file.text())

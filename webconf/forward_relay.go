@@ -43,7 +43,7 @@ func relay(c *call) error {
 		}
 	}
 	c.patience(uploadTime)
-	answer, file, err := c.forward(node, there.RequestURI(), req.Body)
+	answer, file, err := c.forward(node, c.requestFor(there.RequestURI()), req.Body)
 	switch {
 	case err != nil:
 		return c.showRelayError(there, err)
@@ -53,14 +53,19 @@ func relay(c *call) error {
 	return c.relayAnswer(answer, c.srv.confinement(node, there))
 }
 
-// forward sends this request to another node, on behalf of the logged-in user.
-func (c *call) forward(node, uri string, body io.Reader) (forward.Answer, *forward.File, error) {
+// requestFor returns this request with another address.
+func (c *call) requestFor(uri string) forward.Request {
+	return forward.Request{Method: c.Request().Method, URI: uri, ContentType: c.Request().Header.Get("Content-Type")}
+}
+
+// forward sends a request to another node, on behalf of the logged-in user.
+func (c *call) forward(node string, q forward.Request, body io.Reader) (forward.Answer, *forward.File, error) {
 	req, login := c.Request(), c.session.Data
 	if !c.m.Peers.AnswersNow(req.Context(), node) {
 		return forward.Answer{}, nil, forward.ErrOffline
 	}
-	return c.m.Forward.Send(req.Context(), node, forward.Request{Method: req.Method, URI: uri, ContentType: req.Header.Get("Content-Type"),
-		Login: forward.Login{Account: login.Account, Hash: login.Hash, Epoch: login.Epoch, Origin: c.origin()}}, body)
+	q.Login = forward.Login{Account: login.Account, Hash: login.Hash, Epoch: login.Epoch, Origin: c.origin()}
+	return c.m.Forward.Send(req.Context(), node, q, body)
 }
 
 func (s *Server) confinement(node string, page *url.URL) forward.Confinement {

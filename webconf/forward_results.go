@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -131,7 +132,7 @@ func newResultRow(s *situation.Situation, r forward.Result, page string) resultR
 		say("Node " + r.Node + " runs an older version that cannot be used through another node, so nothing was done there.")
 	case forward.Skipped:
 		row.Mark, row.Link = words.Mark{Tone: words.Mute, Icon: "info", Word: "Not tried"}, crumb{}
-		say("Another token has refused the authentication code, or may have, so it was not tried here.")
+		say(guess.NotTried)
 	case forward.Unknown:
 		row.Mark, row.Link = words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outcome unknown"}, crumb{"Open audit log", "/audit"}
 		say("It is not known whether " + r.Node + " has carried out the action. Check before you repeat it.")

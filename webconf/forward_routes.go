@@ -46,7 +46,7 @@ var forwardable = []string{
 	"POST /coverage/:label/:fingerprint/conflict/:other/remove",
 
 	"GET /sync", "GET /sync/packages", "GET /sync/packages.csv", "POST /sync/packages", "POST /sync/certificates", "POST /sync/uploads",
-	"GET /sync/packages/:digest", "GET /sync/packages/:digest/file", "POST /sync/packages/:digest/import",
+	"GET /sync/packages/:digest", "GET /sync/packages/:digest/file",
 	"POST /sync/release", "POST /sync/restore", "POST /sync/keep", "POST /sync/follow",
 
 	"POST /backups/file", "POST " + testDestinationPath,
@@ -84,6 +84,7 @@ var selectable = map[string]selectableForm{
 	"POST /backups":                    {"Back up now", nil},
 
 	"POST " + destinationRoute + "/test": {"Test destination", nil},
+	"POST /sync/packages/:digest/import": {"Import package", nil},
 }
 
 // askFirst lists the selectable forms that may first answer with a question about all selected nodes.

@@ -2,12 +2,14 @@ package webconf
 
 import (
 	"cmp"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -29,15 +31,12 @@ func (r route) run(c *call) error {
 	if c.via != nil { // otherwise that node could make a form on its page act on other nodes
 		return httperr.Invalid("a form under %s acts only on that node: to select nodes, open its page from the menu", paths.On(here, "/"))
 	}
-	for i, node := range nodes {
+	for _, node := range nodes {
 		if _, member := c.m.State().Nodes[node]; !member {
 			return httperr.Invalid("nothing was done, because there is no node %q in this cluster", clipped(node, 60))
 		}
-		if node == here { // first, so that a code that its own token refuses goes no further
-			copy(nodes[1:], nodes[:i])
-			nodes[0] = here
-		}
 	}
+	nodes = guess.HereFirst(nodes, here)
 	if ask := askFirst[r.key()]; ask != nil {
 		if asked, err := ask(c, nodes); asked {
 			return err
@@ -74,6 +73,13 @@ func (r route) run(c *call) error {
 		return c.redirect(formAgain(c.srv.runs.Add(run), nodes))
 	case len(nodes) == 0:
 		return httperr.Invalid("select at least one node")
+	case !slices.ContainsFunc(run.Results, func(r forward.Result) bool { return r.Outcome != forward.Done }):
+		for _, r := range run.Results {
+			for _, warning := range r.Warnings {
+				c.warn(r.Node + ": " + warning)
+			}
+		}
+		return c.done(localPath(run.Results[0].Next), forward.Summary(run.Results))
 	}
 	return c.redirect("/results/" + c.srv.runs.Add(run).ID)
 }
@@ -93,7 +99,12 @@ func (kind selectableForm) newRun(c *call) forward.Run {
 
 // sendForm sends the form of this request to another node, as a form without a selection.
 func (c *call) sendForm(node string) (forward.Answer, error) {
-	answer, file, err := c.forward(node, c.Request().URL.RequestURI(), strings.NewReader(withoutSelection(c.Request().PostForm).Encode()))
+	return c.askNode(node, c.requestFor(c.Request().URL.RequestURI()), strings.NewReader(withoutSelection(c.Request().PostForm).Encode()))
+}
+
+// askNode is forward for a request that is not answered with a file.
+func (c *call) askNode(node string, q forward.Request, body io.Reader) (forward.Answer, error) {
+	answer, file, err := c.forward(node, q, body)
 	if file != nil {
 		file.Close()
 	}

@@ -58,7 +58,16 @@ func jobPage(c *call) error {
 	if s, err := c.m.Sync.Get(j.Result); err == nil {
 		staged = &s
 	}
-	p := page{Name: "job", Title: words.JobWord(j.Work()), Nav: "/jobs", Data: newJobView(j, staged)}
+	v := newJobView(j, staged)
+	if staged != nil && !staged.Auto && j.Report != nil {
+		s := c.glance()
+		for _, on := range coverage.ViewPackage(s.State, s.State.Packages[staged.Header.ID], staged, s.Node, s.Now).On {
+			if on.State == coverage.PackageWaiting && on.Node != s.Node {
+				v.Waiting = append(v.Waiting, on.Node)
+			}
+		}
+	}
+	p := page{Name: "job", Title: words.JobWord(j.Work()), Nav: "/jobs", Data: v}
 	if j.State == acts.JobRunning {
 		p.Refresh, p.Live = 1, true
 	}
@@ -89,6 +98,7 @@ type jobView struct {
 	Keys     []syncpkg.KeyResult // those with trouble first
 	MoreKeys int                 // that are not shown
 	Total    int
+	Waiting  []string // the other receivers that have not imported the package
 }
 
 func newJobView(j acts.Job, staged *coverage.Staged) jobView {

@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -60,9 +61,13 @@ func showPackage(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	return c.show(page{Name: "package", Title: "Package " + v.Row.ID[:min(8, len(v.Row.ID))] + " of slot " + v.Row.Slot, Nav: "/sync",
+	err = c.show(page{Name: "package", Title: "Package " + v.Row.ID[:min(8, len(v.Row.ID))] + " of slot " + v.Row.Slot, Nav: "/sync",
 		Live: v.Inspection == nil && v.Preview == nil, // those read the whole file
 		Form: f, Data: v})
+	if err == nil && c.via != nil && c.QueryParams().Has(previewParam) {
+		c.answer.JSON, err = json.Marshal(c.collected.Data.(packageView).ofReceiver()) // without what the user may not see
+	}
+	return err
 }
 
 func newPackageView(c *call) (packageView, error) {
@@ -150,6 +155,9 @@ func importPackage(c *call) error {
 	f := c.readForm("import")
 	digest := c.Param("digest")
 	job, err := c.m.Sync.Import(c.Request().Context(), c.actor, digest)
+	if err == nil && c.answer != nil && f.text("wait") != "" {
+		return c.awaitImport(job)
+	}
 	if err == nil {
 		return c.redirect(paths.Job(job.ID))
 	}

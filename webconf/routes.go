@@ -233,6 +233,7 @@ func keyRoutes() []route {
 		{post, "/sync/certificates", cluster.MaySynchronize, createCertificatePackage, small},
 		{post, "/sync/uploads", cluster.MaySynchronize, uploadFile, stream},
 		{get, "/sync/packages/:digest", cluster.MayView, packagePage, none},
+		{get, "/sync/packages/:digest/receivers", cluster.MayView, receiversPage, none},
 		{get, "/sync/packages/:digest/file", cluster.MaySynchronize, fileOf(api.DownloadPackage), none},
 		{head, "/sync/packages/:digest/file", cluster.MaySynchronize, fileOf(api.HeadPackage), none},
 		{post, "/sync/packages/:digest/import", cluster.MaySynchronize, importPackage, small},

@@ -41,5 +41,5 @@ func TestNamedCode(t *testing.T) {
 	b.get("/activate").wants(t, http.StatusOK, "Number of the authentication key for hard", "Password for hard")
 	b.follow(b.post("/slots/hard/activate", "named-code", "key", "name-code", "0x0001", "code", password)).wants(t, http.StatusOK, "Slot hard is active on node1.")
 	b.follow(b.post("/slots/hard/mode", "mode", slots.Kept, "named-old", "key", "name-old", "1", "old", password)).wants(t, http.StatusOK,
-		"node1 now stores the authentication code of slot hard")
+		"code of slot hard is now stored on node1")
 }

@@ -86,7 +86,7 @@ func setMode(c *call) error {
 			return "", err
 		}
 		mode, old := f.text("mode"), f.fullCode("old")
-		done := fmt.Sprintf("Node %s now stores the authentication code of slot %s and activates the slot automatically after every restart.", c.m.Name(), label)
+		done := fmt.Sprintf("The authentication code of slot %s is now stored on %s. The slot is activated automatically after every restart.", label, c.m.Name())
 		switch mode {
 		case "":
 			f.fail("mode", "Choose an authentication mode.")

@@ -208,7 +208,7 @@ func TestSlotOnAllNodes(t *testing.T) {
 		action, _, _ := strings.Cut(page, "?")
 		return b.follow(b.post(action, selecting(form, page, strings.Join(on, " "), fields...)...))
 	}
-	const done = "Done on 2 of 2 nodes"
+	const done = " node1 and node2. "
 	send("slot", "/new-slot", "label", "ca", "mode", cluster.Generated, "sync", cluster.Automatic).wants(t, http.StatusOK, done)
 	if _, err := one.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"}); err != nil {
 		t.Fatal(err)
@@ -245,7 +245,7 @@ func TestSlotOnAllNodes(t *testing.T) {
 		return b.post("/on/node2"+slot+"/mode", "repair", "yes", "mode", slots.Kept, "old", code)
 	}
 	repair("a typing error").wants(t, http.StatusUnprocessableEntity, "is wrong", "Store code on node2")
-	b.follow(repair(testCode)).wants(t, http.StatusOK, "node2 now stores the authentication code")
+	b.follow(repair(testCode)).wants(t, http.StatusOK, "is now stored on node2")
 
 	const last = "Keys that no other node has: root"
 	if r := b.get(slot + "/remove?on=node2"); strings.Contains(r.text(), last) || !strings.Contains(r.text(), "The other nodes keep it") {

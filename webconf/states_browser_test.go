@@ -98,7 +98,7 @@ func statesToSee(t *testing.T) (states []drawnState) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	templates := []string{"account", "alerts", "approvals", "overview", "application", "applicationform", "client", "clientform", "dialog", "secret", "backups", "cards", "certificates", "certify", "closed", "cluster", "conflict", "coverage", "custodians", "destination", "destroy", "destroyed", "gone", "key", "keys", "keys-replace", "login", "newkey", "newpackage", "newslot", "package", "packages", "policies", "recover", "recoverycode", "removed", "restore", "settings", "programs", "connect", "slot", "slotcodes", "slotmode", "slotremove", "slottoken", "slotsync", "start", "sync", "thefts"}
+	templates := []string{"account", "receivers", "alerts", "approvals", "overview", "application", "applicationform", "client", "clientform", "dialog", "secret", "backups", "cards", "certificates", "certify", "closed", "cluster", "conflict", "coverage", "custodians", "destination", "destroy", "destroyed", "gone", "key", "keys", "keys-replace", "login", "newkey", "newpackage", "newslot", "package", "packages", "policies", "recover", "recoverycode", "removed", "restore", "settings", "programs", "connect", "slot", "slotcodes", "slotmode", "slotremove", "slottoken", "slotsync", "start", "sync", "thefts"}
 	for _, p := range everyPage("degraded") {
 		if !slices.Contains(templates, p.Name) {
 			continue

@@ -65,9 +65,12 @@ func packagePages(v *situation.Situation, text string) []page {
 		certified, certify := closed, before
 		certify.Certificates, certify.Keys = 1, []keysync.PreviewKey{{Key: coverage.KeyName{Label: text, ID: "01"}, Action: keysync.ActionSkip, Why: "1 certificate added to it"}}
 		open.Preview, again.Preview, certified.Preview = &preview, &before, &certify
+		all := receiversView{Row: row, CanImport: true}
 		for _, one := range []packageView{p, closed, open, again, certified, {Node: v.Node, Row: row}} {
 			list = append(list, page{Name: "package", Title: "Package", Nav: "/sync", Form: failed("import", text), Data: one})
+			all.Receivers = append(all.Receivers, one.ofReceiver())
 		}
+		list = append(list, page{Name: "receivers", Title: "Import preview", Nav: "/sync", Data: all})
 	}
 	r := receiptOf(text)
 	brought := newReceiptView(r, text)

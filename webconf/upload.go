@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/labstack/echo/v4"
@@ -21,7 +22,10 @@ import (
 const uploadScript = "upload.js"
 
 // uploaded is a file that was taken in: where to see it, and what is said of it there and in a list of several.
-type uploaded struct{ path, note, line string }
+type uploaded struct {
+	path, note, line string
+	staged           *coverage.Staged // nil for a receipt
+}
 
 // uploadFile takes in a package from a form, or a receipt that was carried here. A package goes from the network to
 // disk and is checked on the way; nothing of it is held here.
@@ -33,6 +37,9 @@ func uploadFile(c *call) error {
 	}
 	if c.Request().Header.Get("Accept") == "application/json" {
 		return c.tellScript(u, err)
+	}
+	if u.staged != nil && c.QueryParam("to") == "receivers" && c.via == nil {
+		return c.passOn(*u.staged)
 	}
 	if err == nil {
 		return c.done(u.path, u.note)
@@ -64,7 +71,7 @@ func (c *call) upload() (uploaded, error) {
 			return uploaded{}, err
 		}
 		return uploaded{paths.Receipt(r.Package, r.Node), "The receipt has been uploaded. It is signed by " + r.Node + ", and the cluster has recorded it.",
-			fmt.Sprintf("receipt of %s for %s of slot %s", r.Node, words.Plural(len(r.Keys), "key"), r.Slot)}, nil
+			fmt.Sprintf("receipt of %s for %s of slot %s", r.Node, words.Plural(len(r.Keys), "key"), r.Slot), nil}, nil
 	}
 	s, err := c.m.Sync.Stage(ctx, c.actor, file)
 	if err != nil {
@@ -72,7 +79,7 @@ func (c *call) upload() (uploaded, error) {
 	}
 	h := s.Header
 	return uploaded{paths.Package(s.SHA256), "The package has been uploaded. Its signature and contents are exactly as " + h.Source + " created them.",
-		fmt.Sprintf("%s of slot %s from %s for %s", words.Plural(h.Keys, "key"), h.Slot, h.Source, words.And(h.Receivers))}, nil
+		fmt.Sprintf("%s of slot %s from %s for %s", words.Plural(h.Keys, "key"), h.Slot, h.Source, words.And(h.Receivers)), &s}, nil
 }
 
 // streamedFile returns the file of a form that is too large for memory.

@@ -58,7 +58,7 @@ func uploadsByScript(t *testing.T, c *chromium, page string) {
 			t.Fatal(err)
 		}
 	}
-	const button = `form[data-upload] .btn.primary`
+	const button = `form[data-upload] .row button:not([formaction])`
 	c.theme("light")
 	c.do(chromedp.EmulateViewport(1280, 900))
 	c.load(page)

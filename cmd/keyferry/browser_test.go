@@ -21,9 +21,10 @@ import (
 
 // A tab is a person with a browser that trusts the cluster's owner certificate and nothing else.
 type tab struct {
-	t   testing.TB
-	ctx context.Context
-	dir string // where downloads go
+	t      testing.TB
+	ctx    context.Context
+	dir    string // where downloads go
+	clicks int
 }
 
 func openBrowser(t testing.TB, caFile string) *tab {
@@ -49,7 +50,7 @@ func openBrowser(t testing.TB, caFile string) *tab {
 	if err := chromedp.Do(ctx); err != nil { // the browser lives as long as the context that starts it
 		t.Fatal(err)
 	}
-	b := &tab{t, ctx, t.TempDir()}
+	b := &tab{t, ctx, t.TempDir(), 0}
 	b.do("allow downloads", chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		_, err := chromedp.CallBrowser(ctx, browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{Behavior: browser.SetDownloadBehaviorBehaviorAllow, DownloadPath: b.dir})
 		return err
@@ -74,6 +75,7 @@ func (b *tab) visit(url string) { b.t.Helper(); b.do("visit "+url, chromedp.Navi
 func (b *tab) click(words string) {
 	b.t.Helper()
 	x := chromedp.Search(fmt.Sprintf(`(//main|//header)//*[self::a or self::button][contains(normalize-space(.), %q)]`, words))
+	b.clicks++
 	b.do("click "+words, chromedp.Click(x, chromedp.NodeVisible))
 }
 
@@ -167,7 +169,7 @@ func (b *tab) downloaded() string {
 }
 
 // browserStory is the main job as an administrator does it: the key that another program has made on
-// node1 is carried to node2, and from there the other programs can use it.
+// node1 is carried to the other nodes, and from there the other programs can use it.
 func browserStory(t *testing.T, d *testDemo) {
 	b := openBrowser(t, d.CAFile)
 	b.visit(d.Nodes[0].WebConf) // a wrong password first
@@ -187,7 +189,9 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.see("Only on node1")
 	b.screenshot("story-3-coverage")
 
-	b.visit(d.Nodes[0].WebConf + "/sync")
+	b.visit(d.Nodes[0].WebConf)
+	b.clicks = 0
+	b.send("Download or upload a package")
 	b.see("1 key from node1 for node2 and node3")
 	b.screenshot("story-4-plan")
 	b.click("Download package")
@@ -196,7 +200,8 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.screenshot("story-5-package")
 
 	b.do("choose the file", chromedp.SetUploadFiles(chromedp.CSS(`input[type=file]`), []string{file}))
-	b.send("Upload to node2")
+	b.clicks++
+	b.send("Send to all receivers over the network")
 	b.see("Import preview")
 	b.see(demo.RootLabel)
 	b.see("1 key to import")
@@ -204,10 +209,13 @@ func browserStory(t *testing.T, d *testDemo) {
 	if k, _ := d.coverage(t, 1, demo.RootLabel); k.Nodes["node2"] != coverage.Missing {
 		t.Errorf("after the preview the key is %s", k.Nodes["node2"])
 	}
-	b.send("Import 1 key")
-	b.reloadUntil("Imported 1 Already there 0")
+	b.send("Import on these nodes")
+	b.see("The package has been imported on node2 and node3.")
+	if b.clicks > 6 {
+		t.Errorf("a package takes %d clicks to reach two nodes", b.clicks)
+	}
 	b.screenshot("story-7-imported")
-	d.must(t, 2, "", "sync", "import", file) // node3, by command line
+	d.must(t, 2, "", "sync", "import", file) // an import can be repeated
 	b.visit(d.Nodes[0].WebConf + "/coverage")
 	b.reloadUntil("Any one node can fail without losing a key")
 	b.screenshot("story-8-complete")

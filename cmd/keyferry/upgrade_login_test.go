@@ -43,7 +43,7 @@ func (u *upgrade) oneLogin() {
 
 	u.replace(1, u.newer)
 	u.works("with two newer nodes")
-	shows(create(older.Name), "Done on 1 of 1 node")
+	shows(create(older.Name), "is ready on "+older.Name)
 	u.works("after a forwarded form")
 	if out := u.must(2, "", "audit", "--act", cluster.NoteLogin, "-o", "json"); !strings.Contains(out, "through "+u.Nodes[0].Name) {
 		u.t.Errorf("the older node's audit log does not show the forwarded form:\n%s", out)
@@ -55,7 +55,7 @@ func (u *upgrade) oneLogin() {
 func (u *upgrade) forwards() {
 	v, older := u.administrator(), u.Nodes[1].Name
 	posted := v.post(http.StatusSeeOther, "/new-slot", "label", "Everywhere", "mode", cluster.Generated, "on", u.Nodes[0].Name, "on", older)
-	if text := v.read(v.do(http.MethodGet, posted.Header.Get("Location"), nil)); !strings.Contains(text, "Done on 2 of 2 nodes") {
+	if text := v.read(v.do(http.MethodGet, posted.Header.Get("Location"), nil)); !strings.Contains(text, "is ready on "+u.Nodes[0].Name+" and "+older) {
 		u.t.Errorf("a form for a newer and an older node:\n%s", text)
 	}
 	if text := v.read(v.do(http.MethodGet, "/on/"+older+"/hsm", nil)); !strings.Contains(text, "Everywhere") {

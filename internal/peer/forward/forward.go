@@ -89,7 +89,7 @@ type Answer struct {
 	Page     *Page    `json:"page,omitempty"`
 	Error    string   `json:"error,omitempty"` // in place of a page
 
-	JSON json.RawMessage `json:"json,omitempty"` // the response of the API; "null" if it has no body
+	JSON json.RawMessage `json:"json,omitempty"` // the response of the API ("null" if it has no body), or data of a page
 
 	Approval  string `json:"approval,omitempty"`   // ID of the request for which the action waits
 	WrongCode bool   `json:"wrong_code,omitempty"` // a token has counted a failed attempt

@@ -276,6 +276,7 @@ func TestEach(t *testing.T) {
 		{"done wrong done", "done refused skipped", ""},
 		{"wrong done", "refused skipped", "wrong: Wrong.|The authentication code was not tried on the other nodes, so that their tokens count no failed attempt."},
 		{"unsure done", "unknown skipped", ""},
+		{"down done", "failed skipped", ""},
 		{"off off", "offline offline", ""},
 	} {
 		results := Each(strings.Fields(c.nodes), strings.HasSuffix(c.outcomes, "skipped"), func(node string) (Answer, error) {
@@ -294,6 +295,18 @@ func TestEach(t *testing.T) {
 		}
 		if strings.Join(outcomes, " ") != c.outcomes || strings.Join(texts, "|") != c.errors {
 			t.Errorf("%s: %v, %q", c.nodes, outcomes, texts)
+		}
+	}
+}
+
+func TestSummary(t *testing.T) {
+	for want, notes := range map[string][2]string{
+		"Closed on n1 and n10. It stays so.":                      {"Closed on n1. It stays so.", "Closed on n10. It stays so."},
+		"Ready on n1 and n10. n10: It waits. Admit it.":           {"Ready on n1.", "Ready on n10. It waits. Admit it."},
+		"Done on n1 and n10. n1: Works on n1. n10: Fails on n10.": {"Works on n1.", "Fails on n10."},
+	} {
+		if got := Summary([]Result{{Node: "n1", Lines: notes[:1]}, {Node: "n10", Lines: notes[1:]}}); got != want {
+			t.Errorf("%q, not %q", got, want)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -39,9 +40,8 @@ type Result struct {
 	Next     string // for Done, the page to which the node has led; for Waiting, the ID of the request
 	Loss     *Loss  // for Refused
 
-	form      string
-	errors    []FieldError // if the node has shown the form again
-	wrongCode bool
+	form   string
+	errors []FieldError // if the node has shown the form again
 }
 
 // maxLines limits the lines that are kept of each kind of text from a node.
@@ -61,7 +61,7 @@ func Lines(texts []string) []string {
 
 // ResultOf classifies a node's answer to a form, or the error of Send. The outcome is Done only if the node says so.
 func ResultOf(node string, a Answer, err error) Result {
-	r := Result{Node: node, Outcome: Unknown, Reached: err == nil, Warnings: Lines(a.Warnings), wrongCode: a.WrongCode}
+	r := Result{Node: node, Outcome: Unknown, Reached: err == nil, Warnings: Lines(a.Warnings)}
 	switch {
 	case errors.Is(err, ErrOffline):
 		r.Outcome = Offline
@@ -105,19 +105,16 @@ func (r *Result) classifyError(a Answer) {
 	}
 }
 
-// Each runs a form on one node after the other, so that each sees the earlier changes. If the form tries a code, it stops once a token
-// has refused that, or may have: a typing error must not use up an attempt on every token.
-func Each(nodes []string, triesCode bool, run func(node string) (Answer, error)) []Result {
-	var results []Result
-	stop := false
-	for _, node := range nodes {
-		r := Result{Node: node, Outcome: Skipped}
-		if !stop {
-			a, err := run(node)
-			r = ResultOf(node, a, err)
-			stop = r.wrongCode || triesCode && r.Outcome == Unknown
-		}
+// Each runs a form on one node after the other, so that each sees the earlier changes. It stops as guess.InTurn does.
+func Each(nodes []string, triesCode bool, run func(node string) (Answer, error)) (results []Result) {
+	left := guess.InTurn(nodes, func(node string) bool {
+		a, err := run(node)
+		r := ResultOf(node, a, err)
 		results = append(results, r)
+		return a.WrongCode || triesCode && (r.Outcome == Unknown || r.Outcome == Failed)
+	})
+	for _, node := range left {
+		results = append(results, Result{Node: node, Outcome: Skipped})
 	}
 	return results
 }
