@@ -23,7 +23,7 @@ type InviteNodeRequest struct {
 // An Invitation holds the data that a new node needs to join. Its code is shown only once.
 type Invitation struct {
 	node.Invitation
-	Whole string `json:"invitation"` // The address, fingerprint and code in one value, for "keyferry join" and WebConf.
+	Whole string `json:"invitation,omitzero"` // The address, fingerprint and code in one value, for "keyferry join" and WebConf.
 	Pending
 }
 
