@@ -45,7 +45,7 @@ func showApprovals(c *call, f *form) error {
 		return err
 	}
 	v := newApprovalsView(r, c.m.Approvals.List(c.actor), overview.Waits(c.look(), c.actor), approvals.AllPolicies(c.m.State()))
-	v.Keys = allWaitingKeys(c.look().Waiting, c.may)
+	v.Keys = allWaitingKeys(c.look().Waiting, f, c.may)
 	return c.show(page{Name: "approvals", Title: "Approvals", Nav: paths.Approvals, Live: true, Form: f, Data: v})
 }
 

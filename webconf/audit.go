@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -112,6 +113,10 @@ func auditPage(c *call) error {
 }
 
 func exportAuditPage(c *call) error {
+	return showAuditExport(c, newForm("export", map[string]string{"since": c.QueryParam("since"), "until": c.QueryParam("until")}))
+}
+
+func showAuditExport(c *call, f *form) error {
 	text := []string{"The HSM of " + c.m.Name() + " signs the file, and “keyferry audit verify” checks it on any machine. The export is recorded in the audit log."}
 	if lacks := c.m.Archive.Status().Lacks(); lacks != "" {
 		text = append(text, "On "+c.m.Name()+", "+lacks+".")
@@ -119,13 +124,15 @@ func exportAuditPage(c *call) error {
 	return c.show(dialog{Title: "Export audit log", Nav: "/audit", Guide: "audit#verify-it", Action: "/audit/export", Button: "Export audit log",
 		Text:   text,
 		Fields: []input{{Name: "since", Label: "From (UTC)", Type: "date", Optional: true}, {Name: "until", Label: "Until (UTC)", Type: "date", Optional: true}},
-	}.page(newForm("export", map[string]string{"since": c.QueryParam("since"), "until": c.QueryParam("until")})))
+	}.page(f))
 }
 
 func exportAudit(c *call) error {
-	f, err := auditlog.ParseFilter(c.readForm("export").Values)
+	sent := c.readForm("export")
+	f, err := auditlog.ParseFilter(sent.Values)
 	if err != nil {
-		return err
+		sent.status = http.StatusBadRequest
+		return c.again(sent, "", err, showAuditExport)
 	}
 	return auditlog.Export(c, c.srv.log, c.m, c.actor, f.Since, f.Until)
 }

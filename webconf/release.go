@@ -30,9 +30,10 @@ type waitingKeys struct {
 	ID, Title, Effect string
 	Head              tableHead
 	May, MayDelete    bool
+	Sent              *form // if it was refused
 }
 
-func allWaitingKeys(waiting []keysync.Waiting, may func(cluster.Permission, string) bool) (list []waitingKeys) {
+func allWaitingKeys(waiting []keysync.Waiting, f *form, may func(cluster.Permission, string) bool) (list []waitingKeys) {
 	for _, slot := range waiting {
 		add := func(keys []keysync.WaitingKey, do, title, where, next, effect string) {
 			if len(keys) == 0 {
@@ -40,6 +41,9 @@ func allWaitingKeys(waiting []keysync.Waiting, may func(cluster.Permission, stri
 			}
 			w := newWaitingKeys(slot.Slot, keys)
 			w.Do, w.ID, w.Title, w.Effect = do, overview.KeysAnchor(do, slot.Slot), title, effect
+			if f.Value("slot") == slot.Slot {
+				w.Sent = f.Of(do)
+			}
 			w.May, w.MayDelete = may(cluster.MaySynchronize, slot.Slot), may(cluster.MayManageKeys, slot.Slot)
 			if w.Head = columns(w.ID+"-h", "Select|pick", "Key", "Fingerprint|extra", where, next+"|loose"); !w.May {
 				w.Head.Headings = w.Head.Headings[1:]

@@ -58,7 +58,7 @@ func waitingPages(v *situation.Situation, text string) []page {
 	var list []page
 	for _, l := range [][]keysync.Waiting{nil, {waitingOf(text, cluster.OnApproval, text, 5, v.Now), waitingOf("b", cluster.ByHand, text, 1, v.Now)}, {waitingOf("c", cluster.Automatic, text, 300, v.Now)}, {deletedOf(text, text, v.Now)}} {
 		for _, f := range []*form{nil, failed("release", text)} {
-			keys := allWaitingKeys(l, func(cluster.Permission, string) bool { return f == nil })
+			keys := allWaitingKeys(l, f, func(cluster.Permission, string) bool { return f == nil })
 			list = append(list, page{Name: "approvals", Title: "Approvals", Nav: "/approvals", Form: f, Data: approvalsView{Keys: keys}})
 		}
 	}
