@@ -185,6 +185,8 @@ func confirmRecoveryCode(c *call) error {
 	next, now := paths.Backups, c.m.State().Backup.Code.Digest()
 	if before != "" && before != now {
 		next = changePath
+	} else if before == "" && len(c.m.State().Slots) == 0 && c.may(cluster.MayManageSlots, "") { // the next of the first steps
+		next = "/new-slot"
 	}
 	return c.done(next, "The recovery code is correct. Nodes now create backups. Check value: "+cluster.CheckValue(now))
 }

@@ -25,6 +25,7 @@ type certifyView struct {
 	issuing.Status
 	CAs       []issuing.CA // that can sign it
 	Uses      []choice
+	Guide     caGuide
 	Certify   *form  // the form for a new certificate
 	Requested bool   // the pending request was just created
 	Task      string // the form that is shown: "certify", "import", "sign" or none
@@ -51,7 +52,8 @@ func (c *call) showCertificate(f *form, requested bool) error {
 	if err != nil {
 		return err
 	}
-	return c.show(newCertifyPage(st, c.usableCAs(), f, requested))
+	cas := c.usableCAs()
+	return c.show(newCertifyPage(st, cas, c.guideCA(st, cas), f, requested))
 }
 
 // usableCAs returns the CA keys with which the user may sign on this node.
@@ -71,10 +73,13 @@ func openSlots(v *situation.Situation) []string {
 	return labels
 }
 
-func newCertifyPage(st issuing.Status, cas []issuing.CA, f *form, requested bool) page {
-	v := certifyView{Status: st, Uses: certificateUses(), Requested: requested}
+func newCertifyPage(st issuing.Status, cas []issuing.CA, guide caGuide, f *form, requested bool) page {
+	v := certifyView{Status: st, Uses: certificateUses(), Guide: guide, Requested: requested}
 	v.CAs = slices.DeleteFunc(cas, func(ca issuing.CA) bool { return ca.Fingerprint == st.Fingerprint })
 	v.Certify = defaultCertifyForm(st, v.CAs)
+	if guide.Signer != "" {
+		v.Certify.Values.Set("signer", guide.Signer)
+	}
 	switch {
 	case f != nil && slices.Contains([]string{"certify", "import", "sign"}, f.Name):
 		v.Task = f.Name

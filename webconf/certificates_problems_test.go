@@ -43,10 +43,10 @@ func issuingPages(v *situation.Situation, text string) []page {
 	return append(append(recordPages(v.Now, text), crlPages(v.Now, text)...), []page{
 		newKeyForm(v.State, here, issuing.Offer{Types: types}, newForm("key", map[string]string{"certificate": "yes"})),
 		newKeyForm(v.State, both, issuing.Offer{}, failed("key", text)), newKeyForm(v.State, keyForm{}, issuing.Offer{}, newForm("key", nil)),
-		newKeyForm(v.State, here, yubiKey, taken), newCertifyPage(kept, nil, nil, false),
+		newKeyForm(v.State, here, yubiKey, taken), newCertifyPage(kept, nil, caGuide{}, nil, false),
 		newImportKeyPage(v.State, here, map[string]string{"Slot01": "point"}, newForm("key", nil)), newImportKeyPage(v.State, both, map[string]string{"Slot01": "point", text: text}, failed("key", text)),
-		newCertifyPage(key, cas, nil, false), newCertifyPage(done, nil, nil, true), newCertifyPage(key, nil, refused, false), newCertifyPage(done, cas, brought, false),
-		newCertifyPage(ca, nil, failed("sign", text), false), newSignPage(ca, issuing.Asked{PEM: text, Parts: parts}, failed("sign", text)),
+		newCertifyPage(key, cas, caGuide{}, nil, false), newCertifyPage(done, nil, caGuide{}, nil, true), newCertifyPage(key, nil, caGuide{}, refused, false), newCertifyPage(done, cas, caGuide{}, brought, false),
+		newCertifyPage(ca, nil, caGuide{}, failed("sign", text), false), newSignPage(ca, issuing.Asked{PEM: text, Parts: parts}, failed("sign", text)),
 		newPreviewPage(ca, plan, defaultCertifyForm(ca, cas), "/sign"), newSignedPage(v, ca, issuing.Signed{Chain: text, SHA256: "0b", Plan: plan}),
 	}...)
 }

@@ -16,7 +16,7 @@ func recordPages(now time.Time, text string) []page {
 		Request: &issuing.PendingRequest{Subject: text, Hosts: []string{text}, Created: now, By: text, PEM: text}}
 	change := issuing.Unconfirmed{Before: &c, After: c, Was: cluster.UseCA, Becomes: cluster.UseOther, Consequences: []string{text}}
 	return []page{
-		newCertifyPage(st, nil, nil, false),
+		newCertifyPage(st, nil, caGuide{}, nil, false),
 		newConfirmPage(confirmView{Unconfirmed: &change, Action: "put-back", Button: "Put certificate back", Name: "sha256", Value: text}, "/coverage/CA/0a/certificate"),
 	}
 }

@@ -33,12 +33,7 @@ func offersOf(t *testing.T, at *url.URL, body string) (list []offer) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	attr := func(n *html.Node, key string) string {
-		if i := slices.IndexFunc(n.Attr, func(a html.Attribute) bool { return a.Key == key }); i >= 0 {
-			return n.Attr[i].Val
-		}
-		return ""
-	}
+	attr := func(n *html.Node, key string) string { return attributes(n).Get(key) }
 	add := func(method, ref, slot string, marker bool) {
 		if to, err := at.Parse(ref); err != nil {
 			t.Errorf("%s has the address %q", at, ref)

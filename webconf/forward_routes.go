@@ -70,7 +70,7 @@ type selectableForm struct {
 
 // selectable lists the routes whose forms can have the template "onnodes".
 var selectable = map[string]selectableForm{
-	"POST /new-slot":                   {"Create slot", []string{"label", "module", "mode", "sync", "domain", "replace_code", "open_alone", "send_keys"}},
+	"POST /new-slot":                   {"Create slot", []string{"for", "label", "module", "mode", "sync", "domain", "use", "replace_code", "open_alone", "send_keys"}},
 	"POST /slots/:label/activate":      {"Activate slot", []string{namePrefix + "code"}},
 	"POST /slots/:label/deactivate":    {"Deactivate slot", []string{"backup"}},
 	"POST /slots/:label/code":          {"Change the authentication code of slot", nil},

@@ -64,44 +64,44 @@ func TestFirstSteps(t *testing.T) {
 		"two nodes":          {func(v sit) { withoutSlot(v, "Slot01", "node3"); delete(v.State.Nodes, "node3") }, "1 open /cluster/invitations"},
 		"a node is offline":  {func(v sit) { takeOffline(v, "node3") }, "1 unconfirmed /cluster"},
 		"a node has no vote": {func(v sit) { v.Status.Voters = v.Status.Voters[:2] }, "1 unconfirmed /cluster"},
-		"a node has no slot": {func(v sit) { withoutSlot(v, "Slot01", "node3") }, "2 open /on/node3/add-slots"},
-		"no slot":            {func(v sit) { v.State.Slots, v.Slots, v.Coverage = nil, nil, nil }, "2 open /new-slot, 3 open , 5 open "},
-		"no key":             {func(v sit) { v.Coverage = nil }, "3 open /new-key, 5 open "},
-		"the slot is closed": {func(v sit) { closeEverywhere(v, "Slot01", "") }, "2 unconfirmed /slots, 3 unconfirmed /keys"},
+		"a node has no slot": {func(v sit) { withoutSlot(v, "Slot01", "node3") }, "3 open /on/node3/add-slots"},
+		"no slot":            {func(v sit) { v.State.Slots, v.Slots, v.Coverage = nil, nil, nil }, "3 open /new-slot, 4 open , 6 open "},
+		"no key":             {func(v sit) { v.Coverage = nil }, "4 open /new-key, 6 open "},
+		"the slot is closed": {func(v sit) { closeEverywhere(v, "Slot01", "") }, "3 unconfirmed /slots, 4 unconfirmed /keys"},
 
-		"no recovery code":       {func(v sit) { v.State.Backup = cluster.Backup{} }, "4 open /backups, 5 open "},
-		"backups on the nodes":   {runs(func(r *cluster.BackupRun) { r.Local = true }), "4 open /backups/new-destination"},
-		"nothing was written":    {runs(func(r *cluster.BackupRun) { r.Good, r.Error = time.Time{}, "refused" }), "4 open /backups/destinations, 5 open "},
-		"the destination is off": {runs(func(r *cluster.BackupRun) { r.Unlisted = "refused" }), "4 unconfirmed /backups"},
-		"no drill":               {func(v sit) { v.State.Backup.Drills = nil }, "5 open /backups/drills"},
-		"a drill of no keys":     {func(v sit) { v.State.Backup.Drills[0].Proved = 0 }, "5 open /backups/drills"},
-		"a failed drill":         {func(v sit) { v.State.Backup.Drills[0].Failed = 1 }, "5 open /backups/drills"},
-		"a drill of an old code": {func(v sit) { v.State.Backup.Drills[0].Opens = "old" }, "5 open /backups/drills"},
+		"no recovery code":       {func(v sit) { v.State.Backup = cluster.Backup{} }, "2 open /backups/code, 5 open , 6 open "},
+		"backups on the nodes":   {runs(func(r *cluster.BackupRun) { r.Local = true }), "5 open /backups/new-destination"},
+		"nothing was written":    {runs(func(r *cluster.BackupRun) { r.Good, r.Error = time.Time{}, "refused" }), "5 open /backups/destinations, 6 open "},
+		"the destination is off": {runs(func(r *cluster.BackupRun) { r.Unlisted = "refused" }), "5 unconfirmed /backups"},
+		"no drill":               {func(v sit) { v.State.Backup.Drills = nil }, "6 open /backups/drills"},
+		"a drill of no keys":     {func(v sit) { v.State.Backup.Drills[0].Proved = 0 }, "6 open /backups/drills"},
+		"a failed drill":         {func(v sit) { v.State.Backup.Drills[0].Failed = 1 }, "6 open /backups/drills"},
+		"a drill of an old code": {func(v sit) { v.State.Backup.Drills[0].Opens = "old" }, "6 open /backups/drills"},
 		"a later drill failed": {func(v sit) {
 			v.State.Backup.Drills = append(v.State.Backup.Drills, cluster.Drill{Time: v.Now, Failed: 1, Opens: catalog.Opens(v.State)})
-		}, "5 unconfirmed /backups/drills"},
+		}, "6 unconfirmed /backups/drills"},
 
 		"an added destination on a node": {func(v sit) {
 			runs(func(r *cluster.BackupRun) { r.Local = true })(v)
 			v.State.Destinations = map[string]cluster.Destination{"nas": {}}
-		}, "4 open /backups/destinations"},
+		}, "5 open /backups/destinations"},
 		"a recipient that no node can use": {func(v sit) {
 			v.State.Notices.Recipients, v.State.Recipients = nil, map[string]cluster.Recipient{"ops": {}}
-		}, "6 open /notifications"},
+		}, "7 open /notifications"},
 
-		"no recipient":          {func(v sit) { v.State.Notices.Recipients = nil }, "6 open /notifications/new"},
-		"an untested recipient": {untested, "6 open /notifications"},
+		"no recipient":          {func(v sit) { v.State.Notices.Recipients = nil }, "7 open /notifications/new"},
+		"an untested recipient": {untested, "7 open /notifications"},
 		"a test has arrived":    {func(v sit) { untested(v); v.Outlets = []notify.Outlet{{Name: "ops", Delivered: v.Now}} }, ""},
-		"a test has failed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Failed: v.Now}} }, "6 unconfirmed /notifications"},
-		"no longer allowed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Unusable: "not allowed"}} }, "6 unconfirmed /notifications"},
-		"the recipient fails":   {func(v sit) { v.State.Notices.Recipients[0].Failures = 1 }, "6 unconfirmed /notifications"},
+		"a test has failed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Failed: v.Now}} }, "7 unconfirmed /notifications"},
+		"no longer allowed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Unusable: "not allowed"}} }, "7 unconfirmed /notifications"},
+		"the recipient fails":   {func(v sit) { v.State.Notices.Recipients[0].Failures = 1 }, "7 unconfirmed /notifications"},
 
-		"a disabled officer":   {account("second", func(a *cluster.Account) { a.Disabled = true }), "7 open /new-person?role=" + cluster.SecurityOfficer},
+		"a disabled officer":   {account("second", func(a *cluster.Account) { a.Disabled = true }), "8 open /new-person?role=" + cluster.SecurityOfficer},
 		"the founder":          {account("officer", func(a *cluster.Account) { a.Given.By = "root" }), ""},
-		"a temporary password": {account("second", func(a *cluster.Account) { a.MustChange = true }), "7 open /people"},
+		"a temporary password": {account("second", func(a *cluster.Account) { a.MustChange = true }), "8 open /people"},
 		"only a passkey": {account("officer", func(a *cluster.Account) { a.Factors = cluster.Factors{Passkeys: []cluster.Passkey{{}}} }),
-			"8 open /account/totp"},
-		"the other has no factor": {account("second", func(a *cluster.Account) { a.Factors = cluster.Factors{} }), "8 open /people"},
+			"9 open /account/totp"},
+		"the other has no factor": {account("second", func(a *cluster.Account) { a.Factors = cluster.Factors{} }), "9 open /people"},
 	} {
 		v := safeSituation()
 		c.change(v)
@@ -137,7 +137,7 @@ func TestBackupFollows(t *testing.T) {
 			t.Errorf("after %v: %+v, %+v", age, o.Verdict, o.Tiles[3])
 		}
 		takeOffline(v, "node3") // an alert about something else
-		step := overview.Of(v, v.Alerts()).FirstSteps("officer")[3]
+		step := overview.Of(v, v.Alerts()).FirstSteps("officer")[4]
 		if follows := want == "mute"; (step.State == overview.Done) != follows || strings.Contains(step.Detail, "latest changes follows") != follows {
 			t.Errorf("after %v: %+v", age, step)
 		}

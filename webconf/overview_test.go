@@ -235,7 +235,7 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	alice, auditor := a.loggedIn(t), a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor})
 	links := func(b *browser, path string) bool { return strings.Contains(b.get("/").body, `href="`+path+`"`) }
 
-	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "First steps", "0 of 8 done", "2 so far", "Create slot")
+	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "First steps", "0 of 9 done", "2 so far", "Create slot")
 	if !links(alice, "/new-slot") || links(auditor, "/new-slot") {
 		t.Error("the next step is not offered to exactly those who may take it")
 	}

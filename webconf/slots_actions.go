@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,14 +153,23 @@ func (v slotActionView) MinCode() int {
 // A codeChange lists the side effects of new codes on some tokens.
 type codeChange struct {
 	Apps   []string // with the nodes on which they use the slot
+	Lose   []string // applications that expect the code from Keyferry, and would not get it; they are not in Apps
 	Shared []string // for each token that several nodes see, these nodes
 }
 
 // Change returns the effects of new codes on some tokens.
-func (v slotData) Change(tokens situation.Tokens) codeChange {
+func (v slotData) Change(tokens situation.Tokens) codeChange { return v.ChangeTo("", tokens) }
+
+// ChangeTo is Change for tokens that also get another mode.
+func (v slotData) ChangeTo(mode string, tokens situation.Tokens) codeChange {
 	var c codeChange
 	for _, name := range v.Apps {
-		if on := tokens.Where(func(t situation.Token) bool { return v.s.State.Apps[name].On(t.Node) }); len(on) > 0 {
+		app := v.s.State.Apps[name]
+		on := tokens.Where(func(t situation.Token) bool { return app.On(t.Node) })
+		entered := on.Where(func(t situation.Token) bool { return cmp.Or(mode, t.Mode) != cluster.Generated })
+		if len(entered) > 0 && cmp.Or(app.Delivery.Kind, cluster.DeliverNone) != cluster.DeliverNone && !app.Delivery.Manual {
+			c.Lose = append(c.Lose, name)
+		} else if len(on) > 0 {
 			c.Apps = append(c.Apps, name+" on "+on.Nodes().String())
 		}
 	}

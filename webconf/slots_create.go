@@ -4,16 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 type slotFormView struct {
@@ -28,6 +29,13 @@ type slotFormView struct {
 	Covered bool                // automatic synchronization needs approval
 	Lost    []cluster.Vacancy   // tokens whose places are free after a restore
 
+	For    presets.Preset // zero if none is chosen
+	Notes  []string       // on its proposal
+	Uses   []choice       // empty if the form does not set the purposes
+	Unused []crumb        // tokens that can be taken over
+	Sent   bool           // the form shows what was entered, whatever a slot with that label has
+
+	NoCode    bool   // the cluster has no recovery code
 	HasDomain bool   // the slot has a key domain
 	NoDomain  string // why it cannot get one here
 	Hardware  bool   // the module has passed the test for one, and is not software
@@ -42,10 +50,14 @@ type slotFormView struct {
 }
 
 func newSlotPage(c *call) error {
-	f := newForm("slot", map[string]string{"label": c.QueryParam("label"), "module": c.QueryParam("module"),
-		"serial": c.QueryParam("serial"), "mode": c.QueryParam("mode")})
-	if run, ok := c.resumedRun(); ok { // what the form asks depends on the label
-		f.Values.Set("label", run.Values.Get("label"))
+	f := newForm("slot", nil)
+	for _, field := range []string{"for", "label", "module", "serial", "mode"} {
+		if value := c.QueryParam(field); value != "" {
+			f.Values.Set(field, value)
+		}
+	}
+	if run, ok := c.resumedRun(); ok { // what the form asks depends on them
+		maps.Copy(f.Values, run.Values)
 	}
 	if c.m.Slots.KeepsCode(f.text("label"), f.text("serial")) { // no user knows that code
 		f.Values.Del("serial")
@@ -62,10 +74,26 @@ func showNewSlot(c *call, f *form) error {
 	} else if len(s.State.Nodes) > 1 {
 		title += " on " + s.Node
 	}
+	_, resumed := c.resumedRun()
+	sent := resumed || c.Request().Method == post
+	var notes []string
+	if !sent && f.text("for") != "" {
+		var err error
+		if notes, err = c.propose(f, n); err != nil {
+			return err
+		}
+	}
 	v := newSlotFormView(s, f, nodes, c.m.Node().Modules(), c.m.Slots.Return(ctx, n))
+	v.Sent, v.Notes = sent, notes
+	if v.For, _ = presets.Named(f.text("for")); v.For.Name != "" && v.Sets() && c.m.Slots.UsesObstacle(c.actor) == "" {
+		v.Uses = useChoices(f)
+	}
+	if v.Serial == "" && v.Travels == "" {
+		v.Unused = c.unusedTokens(v.For.Name)
+	}
 	v.HasDomain = s.State.Labeled(n.Label).Domain.ID != ""
 	if v.Hardware, v.NoDomain = c.m.Modules.ForDomains(v.Module); len(s.State.Backup.KeyLock()) == 0 {
-		v.NoDomain = "it needs a recovery code, which a security officer creates under Backups"
+		v.NoCode, v.NoDomain = true, "it needs a recovery code, which a security officer creates under Backups"
 	}
 	if v.Serial != "" {
 		title = "Take over token"
@@ -115,11 +143,11 @@ func newSlotFormView(s *situation.Situation, f *form, nodes nodeChoice, modules 
 		v.GoTo = slots.GoAtOnce(s.State, label, s.Node, v.Serial)
 	}
 	if there {
-		v.Travels = words.TravelWords(slot.Sync)
+		v.Travels, usual = words.TravelWords(slot.Sync), cmp.Or(slot.Sync.Mode, cluster.ByHand)
 	} else if back.Sync != nil {
-		v.Travels = words.TravelWords(*back.Sync)
+		v.Travels, usual = words.TravelWords(*back.Sync), cmp.Or(back.Sync.Mode, cluster.ByHand)
 	}
-	if f.Value("sync") == "" {
+	if f.Value("sync") == "" && usual != cluster.ByDevice {
 		f.Values.Set("sync", usual)
 	}
 	if f.Value("mode") == "" {
@@ -155,6 +183,15 @@ func moduleChoices(s *situation.Situation, here []string, several bool, chosen s
 	}
 	return list
 }
+
+// Sets reports whether the form has the settings that belong to the whole slot.
+func (v slotFormView) Sets() bool { return v.Travels == "" || v.Sent }
+
+// Asks reports whether the page asks what the slot is for.
+func (v slotFormView) Asks() bool { return v.For.Name == "" && v.Travels == "" && !v.Sent }
+
+// Proposes reports whether the page sums up a proposal, and folds its fields.
+func (v slotFormView) Proposes() bool { return v.For.Name != "" && v.Travels == "" && !v.Sent }
 
 // ModeChoices returns the modes of a new token, or of one that is taken over.
 func (v slotFormView) ModeChoices(f *form) []modeChoice {
@@ -197,7 +234,7 @@ func (v slotFormView) WasGuarded() bool { return slices.ContainsFunc(v.Lost, clu
 func newSlot(c *call) error {
 	f := c.readForm("slot", "code", "again", "present")
 	n := slots.NewSlot{Label: f.text("label"), Module: f.text("module"), Mode: f.text("mode"), Serial: f.text("serial"),
-		Code: f.fullCode("present"), Sync: f.text("sync"), Domain: f.text("domain") != "",
+		Code: f.fullCode("present"), Sync: f.text("sync"), Domain: f.text("domain") != "", Uses: f.Values["use"],
 		ReplaceCode: f.text("replace_code") != "", OpenAlone: f.text("open_alone") != "", SendKeys: f.text("send_keys") != ""}
 	switch back := c.m.Slots.Return(c.Request().Context(), n); {
 	case back.Sync != nil: // the form offered a choice only if it did not know the label yet
@@ -212,6 +249,9 @@ func newSlot(c *call) error {
 		}
 		f.twice("code", "again", "authentication code")
 	}
+	if f.text("for") != "" {
+		c.checkProposed(f, n)
+	}
 	if !f.ok() {
 		return showNewSlot(c, f)
 	}
@@ -221,7 +261,10 @@ func newSlot(c *call) error {
 		}
 		return c.again(f, newSlotField(n, err), err, showNewSlot)
 	}
-	return c.done(paths.Slot(n.Label), newSlotNote(c, n))
+	if len(n.Uses) > 0 && !slices.Equal(n.Uses, c.m.State().Slots[n.Label].Partition.Uses) {
+		c.warn("Slot " + n.Label + " keeps its earlier allowed purposes.")
+	}
+	return c.done(afterNewSlot(f.text("for"), n), newSlotNote(c, n))
 }
 
 // newSlotNote describes the result of creating a slot, and the next step.

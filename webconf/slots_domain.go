@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"net/url"
 
-	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -175,15 +173,7 @@ func showDomainCards(c *call, f *form) error {
 
 // submitDomainCard accepts the answer of a card. The last one completes the ceremony.
 func submitDomainCard(c *call) error {
-	asked := func() (card.Asked, error) { return cardRequestOfBackup(c.m.Restores.Opened(c.actor, c.Param("id"))) }
-	return c.withCard(asked, showDomainCards, func(answer []byte) error {
-		r, err := c.m.Restores.GiveCard(c.Request().Context(), c.actor, c.Param("id"), answer)
-		switch {
-		case err != nil:
-			return err
-		case r.Cards.Missing > 0:
-			return c.done(domainCardsPath(c.Param("label"), r.ID), "The card has been read. "+words.Plural(r.Cards.Missing, "card")+" still needed.")
-		}
+	return c.giveCard(c.Param("id"), domainCardsPath(c.Param("label"), c.Param("id")), showDomainCards, func() error {
 		return c.done(paths.Domain(c.Param("label")), "The ceremony is complete.")
 	})
 }

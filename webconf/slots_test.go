@@ -144,6 +144,7 @@ func TestSlotStates(t *testing.T) {
 	mixed.Seen["node3"] = acts.Seen{}
 	delete(mixed.State.Slots["Slot01"].Seats, "node4")
 	mixed.State.Apps["ejbca"] = cluster.App{Name: "ejbca", Slots: []string{"Slot01"}, Nodes: []string{"node2"}}
+	healthy.State.Apps["web"] = cluster.App{Name: "web", Slots: []string{"Slot01"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}
 	change(large, "node99", func(s *cluster.Seat) { s.State = cluster.Broken })
 	for _, c := range []struct {
 		v           *situation.Situation
@@ -157,7 +158,8 @@ func TestSlotStates(t *testing.T) {
 		{large, slotMain(large, "Slot01"), []string{"Not working", "1 to 20 of 100"}, nil, ""},
 		{mixed, slotMain(mixed, "Slot01"), []string{"The node is offline", "Repair : token on node5", "Create here : on node4", "activated without people"}, nil, ""},
 		{mixed, slotFormPage(mixed, "Slot01", "mode", nil), []string{"Manual on node2", "Plan a restart of ejbca on node2", "only needed if another program"}, nil, "node1 node2 node3 node5"},
-		{healthy, slotFormPage(healthy, "Slot01", "mode", nil), []string{"current mode", "switch to manual mode first"}, nil, "node1 node2 node3"},
+		{healthy, slotFormPage(healthy, "Slot01", "mode", nil), []string{"current mode", "switch to manual mode first",
+			"with the current code. web would be left without an authentication code"}, nil, "node1 node2 node3"},
 		{mixed, slotFormPage(mixed, "Slot01", "activate", nil), nil, nil, "node2"},
 		{mixed, slotFormPage(mixed, "Slot01", "rotate", nil), []string{"No application is known"}, nil, "node1"},
 		{mixed, slotFormPage(mixed, "Slot01", "remove", nil), []string{"Continue"}, nil, ""},

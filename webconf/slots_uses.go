@@ -67,10 +67,7 @@ func newUsesView(s *cluster.State, label string, f *form) *usesView {
 		}
 		values = shown
 	}
-	u := &usesView{Values: values}
-	for _, use := range cluster.Uses() {
-		u.Uses = append(u.Uses, choice{use, useWords[use], values.Has("use", use)})
-	}
+	u := &usesView{Values: values, Uses: useChoices(values)}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r cluster.RoleGrant) bool {
 			return r.Role == cluster.CryptoOfficer && r.Reaches(s.Slots[label])
@@ -80,6 +77,13 @@ func newUsesView(s *cluster.State, label string, f *form) *usesView {
 		}
 	}
 	return u
+}
+
+func useChoices(f *form) (list []choice) {
+	for _, use := range cluster.Uses() {
+		list = append(list, choice{use, useWords[use], f.Has("use", use)})
+	}
+	return list
 }
 
 func accountsOf(p cluster.Partition) string {

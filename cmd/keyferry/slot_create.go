@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
 )
@@ -17,12 +18,17 @@ import (
 func (a *app) slotCreate() *cobra.Command {
 	var n slots.NewSlot
 	var all bool
+	var preset, uses string
 	c := &cobra.Command{
 		Use:   "create (SLOT | --all)",
 		Short: "Create a slot on this node, or with --node on others",
 		Long: `Create a slot on this node, with a new token or with an existing one (--serial). A slot is a
 name that all nodes share, with a token on each node. --node all creates it on every node that lacks
 it, and asks for an authentication code only once. --all creates the slots that a new node lacks.
+
+--for says what a new slot is for, and stands for these flags. Flags that you give take precedence.
+` + presetHelp() + `The command leaves out what is not possible, and says so. A key domain is final, and a new token
+without one cannot get one later.
 
 --mode says who has the token's authentication code (user PIN):
   generated  the node creates the code and stores it encrypted. The slot becomes active automatically
@@ -60,7 +66,15 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 			if n.Mode = modeValue(n.Mode); all {
 				return a.createLackingSlots(c.Context(), n)
 			}
-			if n.Label = strings.TrimSpace(args[0]); c.Flags().Changed("node") {
+			if n.Label, n.Uses = strings.TrimSpace(args[0]), splitList(uses); c.Flags().Changed("allow") && len(n.Uses) == 0 {
+				return usageError("--allow is empty: name at least one purpose")
+			}
+			if c.Flags().Changed("for") {
+				if err := a.applyPreset(c, preset, &n); err != nil {
+					return err
+				}
+			}
+			if c.Flags().Changed("node") {
 				return a.ensureSlot(c.Context(), n)
 			}
 			_, err = a.createSlot(c.Context(), n)
@@ -68,6 +82,8 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 		},
 	}
 	c.Flags().BoolVar(&all, "all", false, "create all slots of the cluster that the node lacks")
+	c.Flags().StringVar(&preset, "for", "", "what a new slot is for: `offline-root, online-ca, servers or escrow`")
+	c.Flags().StringVar(&uses, "allow", "", "all allowed `purposes` of a new slot, separated by commas")
 	c.Flags().StringVar(&n.Mode, "mode", "", "who has the authentication code: `generated, manual or stored` (default: as on the other nodes)")
 	c.Flags().StringVar(&n.Sync, "sync", "", "how keys of a new slot are synchronized: `automatic, approval or files`")
 	c.Flags().StringVar(&n.Module, "module", "", "`name` of the PKCS#11 module (default: the first one)")
@@ -78,12 +94,64 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 	c.Flags().BoolVar(&n.OpenAlone, "open-alone", false,
 		"with --mode generated: let this node alone activate the slot, although people have its code on other nodes")
 	c.Flags().BoolVar(&n.SendKeys, "send-keys", false, "with --serial: copy the keys of the token to the other nodes at once")
+	choices(c, "for", presets.Names()...)
 	choices(c, "mode", cluster.Generated, cluster.Manual, storedMode)
 	choices(c, "sync", cluster.Automatic, cluster.OnApproval, syncByFiles)
-	for _, flag := range []string{"serial", "sync", "domain"} {
+	for _, flag := range []string{"serial", "sync", "domain", "for", "allow"} {
 		c.MarkFlagsMutuallyExclusive("all", flag)
 	}
 	return a.onNodes(c)
+}
+
+func presetHelp() (text string) {
+	for _, p := range presets.All() {
+		text += fmt.Sprintf("  %-13s %s\n", p.Name, flagsOfSlot(p.Proposal))
+	}
+	return text
+}
+
+// flagsOfSlot returns the flags that create a slot with some settings.
+func flagsOfSlot(p presets.Proposal) string {
+	if p.Sync == cluster.ByHand {
+		p.Sync = syncByFiles
+	}
+	flags := "--mode " + slots.ModeName(p.Mode) + " --sync " + p.Sync
+	if p.Domain {
+		flags += " --domain"
+	}
+	if len(p.Uses) > 0 {
+		flags += " --allow " + strings.Join(p.Uses, ",")
+	}
+	return flags
+}
+
+// applyPreset takes the settings that no flag has set from the node's proposal.
+func (a *app) applyPreset(c *cobra.Command, preset string, n *slots.NewSlot) error {
+	if _, known := presets.Named(preset); !known {
+		return usageError("--for must be one of " + strings.Join(presets.Names(), ", "))
+	}
+	back, err := api.PreviewSlot.Call(c.Context(), a.client(), api.PreviewSlotRequest{Label: n.Label, Module: n.Module, Serial: n.Serial, For: preset})
+	if err != nil {
+		return err
+	}
+	p := back.Proposal
+	if p == nil {
+		return errors.New("the node runs an older version, which does not know --for: upgrade it, or give --mode and --sync instead")
+	}
+	n.Mode, n.Sync = cmp.Or(n.Mode, p.Mode), cmp.Or(n.Sync, p.Sync)
+	if !c.Flags().Changed("domain") {
+		n.Domain = p.Domain
+	}
+	if len(n.Uses) == 0 {
+		n.Uses = p.Uses
+	}
+	if p.Sync != "" { // the slot is new
+		a.note("Settings: " + flagsOfSlot(presets.Proposal{Mode: n.Mode, Sync: n.Sync, Domain: n.Domain, Uses: n.Uses}))
+	}
+	for _, note := range p.Notes {
+		a.note(printable(note))
+	}
+	return nil
 }
 
 func (a *app) createSlot(ctx context.Context, n slots.NewSlot) (v api.CreateSlotResponse, err error) {

@@ -35,6 +35,9 @@ type NewSlot struct {
 	// code. A slot that has a domain always creates its tokens for that.
 	Domain bool `json:"domain,omitempty"`
 
+	// Uses are the allowed purposes, if this creates the slot; otherwise they are ignored. Setting them needs a security officer.
+	Uses []string `json:"uses,omitempty"`
+
 	// Confirmations that may be required: see acts.Unconfirmed.
 
 	ReplaceCode bool `json:"replace_code,omitempty"` // confirms that the token gets a new code, which programs that use it do not know
@@ -83,7 +86,13 @@ func checkMode(n NewSlot) error {
 // and discarded, so that nobody can use it to reset the user PIN. In a key domain, the backup key opens it.
 func (s *Slots) Create(ctx context.Context, actor cluster.Actor, n NewSlot) error {
 	defer clear(n.Code)
-	n.Label = strings.TrimSpace(n.Label)
+	if n.Label = strings.TrimSpace(n.Label); len(n.Uses) > 0 && s.h.State().Labeled(n.Label).Label == "" {
+		return s.createWithUses(ctx, actor, n)
+	}
+	return s.create(ctx, actor, n)
+}
+
+func (s *Slots) create(ctx context.Context, actor cluster.Actor, n NewSlot) error {
 	if n.Label == identity.AdminLabel {
 		return acts.Refuse("%q is the name of the admin token", identity.AdminLabel)
 	}

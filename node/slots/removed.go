@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -189,6 +190,8 @@ type Return struct {
 	KeepsCode bool                `json:"keeps_code,omitempty"` // only this node knows its code
 	Sync      *cluster.SyncPolicy `json:"sync,omitempty"`       // the policy of the removed slot that comes back with it
 	Note      string              `json:"note,omitempty"`       // the same as text; also set if only keys could come back
+
+	Proposal *presets.Proposal `json:"proposal,omitempty"` // the settings to create it with, if the request says what the slot is for
 }
 
 // Return previews what is restored if a slot is created with the label, module and serial number in n.

@@ -66,7 +66,14 @@ func previewSlot(c *call, q api.PreviewSlotRequest) (slots.Return, error) {
 	if err := c.authorize(cluster.MayManageSlots, cmp.Or(strings.TrimSpace(q.Label), cluster.AnySlot)); err != nil {
 		return slots.Return{}, err
 	}
-	return c.m.Slots.Return(c.ctx, slots.NewSlot{Label: q.Label, Module: q.Module, Serial: q.Serial}), nil
+	n := slots.NewSlot{Label: q.Label, Module: q.Module, Serial: q.Serial}
+	back := c.m.Slots.Return(c.ctx, n)
+	if q.For == "" {
+		return back, nil
+	}
+	proposal, err := c.m.ProposeSlot(c.ctx, c.actor, q.For, n)
+	back.Proposal = &proposal
+	return back, err
 }
 
 func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {

@@ -32,6 +32,7 @@ type Step struct {
 	Detail string // what was verified, what is lacking, or why it matters
 	Action string // the text of the link
 	Path   string // of the page for the next action; empty if there is none yet
+	Posts  bool   // the action is a form without fields, which is sent to Path
 }
 
 // Steps are the first steps, in the order in which they can be taken.
@@ -55,7 +56,7 @@ func (o Overview) FirstSteps(account string) Steps {
 		return nil
 	}
 	return Steps{
-		s.nodesStep().titled("Three nodes"), s.slotStep().titled("A slot"), s.keyStep().titled("A key"),
+		s.nodesStep().titled("Three nodes"), s.codeStep().titled("A recovery code"), s.slotStep().titled("A slot"), s.keyStep().titled("A key"),
 		s.backupStep().titled("A backup on another machine"), s.drillStep().titled("A drill"), s.recipientStep().titled("A recipient for alerts"),
 		s.officerStep().titled("A second security officer"), s.factorStep(account).titled("A second factor"),
 	}
@@ -102,6 +103,16 @@ func (s *survey) nodesStep() Step {
 func (s *survey) survivesLoss() bool {
 	voting := slices.DeleteFunc(slices.Clone(s.Status.Voters), func(name string) bool { return !s.Seen[name].Votes() })
 	return len(voting)-1 > len(s.Status.Voters)/2
+}
+
+// codeStep comes before the first slot, whose tokens could otherwise never have a key domain.
+func (s *survey) codeStep() Step {
+	if s.backups.Code != nil {
+		return done("It opens the backups.")
+	}
+	step := open("Backups and the slots of CAs need it. Have paper ready.", "Create recovery code", paths.Backups+"/code")
+	step.Posts = true
+	return step
 }
 
 func (s *survey) slotStep() Step {
@@ -158,7 +169,7 @@ func (s *survey) backupStep() Step {
 	working := slices.IndexFunc(b.Rows, func(r situation.BackupRow) bool { return !r.Local && !r.Good.IsZero() && r.Mark.Tone == mute })
 	switch {
 	case b.Code == nil:
-		return open("It begins with a recovery code on paper.", "Create recovery code", paths.Backups)
+		return open("It needs a recovery code first.", "", "")
 	case !b.Coverage.Remote && len(s.State.Destinations) == 0:
 		return open("Backups on a node are lost with it.", "Add destination", "/backups/new-destination")
 	case stored < 0:

@@ -58,6 +58,9 @@ func (w *world) createSlot(m *machine, slot string) error {
 	}
 	if w.inDomain(slot) {
 		flags = append(flags, "--domain")
+		if w.program.presets { // histories put keys of all kinds there
+			flags = append(flags, "--for", "online-ca", "--allow", "new-ca,new-ocsp,new-other,ca,ocsp,other")
+		}
 	}
 	if _, err := w.change(m, "slot.create", input, append([]string{"slots", "create", slot}, flags...)...); err != nil {
 		return err

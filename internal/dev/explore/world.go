@@ -35,6 +35,7 @@ type program struct {
 	domains  bool // it has key domains
 	carries  bool // it names losses, and keeps what opens a token when a node comes back
 	spares   bool // its key domains have spare codes
+	presets  bool // it proposes the settings of a slot
 }
 
 func loadProgram(path string) (program, error) {
@@ -45,7 +46,7 @@ func loadProgram(path string) (program, error) {
 	}
 	knows := func(args ...string) bool { return exec.Command(path, append(args, "--help")...).Run() == nil }
 	return program{path, string(help), strings.Contains(string(slots), "\n  isolation "), knows("repair", "--dry-run"), knows("slots", "create", "--domain"),
-		strings.Contains(string(slots), "\n  restore-code "), knows("domains", "relock", "--spare")}, nil
+		strings.Contains(string(slots), "\n  restore-code "), knows("domains", "relock", "--spare"), knows("slots", "create", "--for=servers")}, nil
 }
 
 // has reports whether "keyferry keys" has a command. Earlier releases lack some.

@@ -1,0 +1,105 @@
+// Package presets derives the settings of a new slot from what it is for. The preset itself is not stored, so it cannot contradict
+// settings that were changed later.
+package presets
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// The names of the presets.
+const (
+	OfflineRoot = "offline-root"
+	OnlineCA    = "online-ca"
+	Servers     = "servers"
+	Escrow      = "escrow"
+)
+
+// A Preset is one thing that a slot can be for.
+type Preset struct {
+	Name, Title, About string
+	Proposal
+}
+
+// A Proposal has the settings that suit a new slot. Those that it lacks keep their defaults.
+type Proposal struct {
+	Mode   string   `json:"mode,omitempty"`   // the authentication mode
+	Sync   string   `json:"sync,omitempty"`   // the synchronization mode
+	Domain bool     `json:"domain,omitempty"` // whether the slot gets a key domain
+	Uses   []string `json:"uses,omitempty"`   // the allowed purposes
+	Notes  []string `json:"notes,omitempty"`  // why settings differ from the usual ones, as text
+}
+
+// All returns the presets in display order.
+func All() []Preset {
+	return []Preset{
+		{OfflineRoot, "Offline root", "A root CA that signs rarely, and stays closed in between.",
+			Proposal{Mode: cluster.Manual, Sync: cluster.OnApproval, Domain: true, Uses: []string{cluster.UseNewCA, cluster.UseCA}}},
+		// CA programs also create keys without a CA certificate, which would not be copied without UseOther.
+		{OnlineCA, "Online CA", "An issuing CA that must sign at any time, on each node.",
+			Proposal{Mode: cluster.Generated, Sync: cluster.Automatic, Domain: true,
+				Uses: []string{cluster.UseNewCA, cluster.UseNewOCSP, cluster.UseCA, cluster.UseOCSP, cluster.UseOther}}},
+		{Servers, "Servers", "Keys for TLS, code signing and other programs.",
+			Proposal{Mode: cluster.Generated, Sync: cluster.Automatic, Uses: []string{cluster.UseNewOther, cluster.UseOther}}},
+		// With a generated code, root on a node could open the copies of keys from manual slots.
+		{Escrow, "Escrow", "The key that recovers lost keys of other slots.",
+			Proposal{Mode: cluster.Manual, Sync: cluster.Automatic, Uses: []string{cluster.UseEscrow}}},
+	}
+}
+
+// Names returns the names of all presets.
+func Names() (names []string) {
+	for _, p := range All() {
+		names = append(names, p.Name)
+	}
+	return names
+}
+
+// Named returns the preset with a name.
+func Named(name string) (Preset, bool) {
+	if i := slices.Index(Names(), name); i >= 0 {
+		return All()[i], true
+	}
+	return Preset{}, false
+}
+
+// Of returns the name of the preset that allows the same new keys as a slot, or "".
+func Of(slot cluster.Slot) string {
+	for _, p := range All() {
+		differs := func(use string) bool { return slot.Partition.Allows(use) != slices.Contains(p.Uses, use) }
+		if !slices.ContainsFunc([]string{cluster.UseNewCA, cluster.UseNewOCSP, cluster.UseNewOther, cluster.UseEscrow}, differs) {
+			return p.Name
+		}
+	}
+	return ""
+}
+
+// Facts limit what can be proposed.
+type Facts struct {
+	Adopted     bool   // the token exists, and programs may depend on its code and keys
+	SyncCovered bool   // a policy requires approval to copy keys over the network
+	NoDomain    string // why a key domain is not known to work
+	NoUses      string // why the purposes cannot be set now
+}
+
+// Propose returns the settings of the preset, as far as the facts allow them.
+func (p Preset) Propose(f Facts) Proposal {
+	s := p.Proposal
+	if f.Adopted {
+		s.Mode, s.Sync, f.NoDomain = cluster.Manual, cluster.ByHand, "an existing token gets one afterwards, with its SO PIN"
+		s.Uses = slices.DeleteFunc(cluster.Uses(), func(use string) bool {
+			return !slices.Contains(p.Uses, use) && !slices.Contains(cluster.KeyKinds(), use)
+		})
+		s.Notes = append(s.Notes, "By default, the token keeps its authentication code, and its keys stay usable and on this node.")
+	} else if f.SyncCovered {
+		s.Sync, s.Notes = cluster.ByHand, append(s.Notes, "A policy requires approval to copy keys over the network: request that afterwards.")
+	}
+	if s.Domain && f.NoDomain != "" {
+		s.Domain, s.Notes = false, append(s.Notes, "No key domain is proposed: "+f.NoDomain+".")
+	}
+	if f.NoUses != "" {
+		s.Uses, s.Notes = nil, append(s.Notes, "The allowed purposes must be set afterwards: "+f.NoUses+".")
+	}
+	return s
+}

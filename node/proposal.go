@@ -1,0 +1,70 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/presets"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/hsms"
+	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// ProposeSlot returns the settings of a preset for the label, module and serial number in n. It changes nothing.
+func (m *Member) ProposeSlot(ctx context.Context, actor cluster.Actor, preset string, n slots.NewSlot) (presets.Proposal, error) {
+	p, known := presets.Named(preset)
+	if !known {
+		return presets.Proposal{}, acts.Refuse("a slot cannot be for %q: choose one of %s", acts.Clipped(preset), strings.Join(presets.Names(), ", "))
+	}
+	s := m.State()
+	slot := s.Labeled(strings.TrimSpace(n.Label))
+	if slot.Label != "" || m.Slots.Return(ctx, n).Serial != "" {
+		var kept presets.Proposal
+		if p.Mode == cluster.Manual { // a generated code could weaken the slot
+			kept.Mode = p.Mode
+		}
+		if presets.Of(slot) != preset {
+			kept.Notes = []string{"The cluster already knows this slot or token, so its synchronization, key domain and purposes stay."}
+		}
+		return kept, nil
+	}
+	facts := presets.Facts{Adopted: n.Serial != "", SyncCovered: s.GuardsTravel(), NoUses: m.Slots.UsesObstacle(actor)}
+	if p.Domain {
+		facts.NoDomain = m.doubtOfDomain(ctx, n.Module)
+	}
+	return p.Propose(facts), nil
+}
+
+// doubtOfDomain returns why a key domain is not known to work on a module, or "". A domain is final, and a node knows only its own
+// self-tests, so each other node must have the same kind of HSM.
+func (m *Member) doubtOfDomain(ctx context.Context, module string) string {
+	s := m.State()
+	if len(s.Backup.KeyLock()) == 0 {
+		return "it needs a recovery code first"
+	}
+	if s.Follows(&cluster.BeginAct{Domain: true}) != nil {
+		return "some nodes must be upgraded first"
+	}
+	module = cmp.Or(module, cmp.Or(m.Node().Modules()...))
+	if !slices.ContainsFunc(m.Overview(ctx), func(v modules.View) bool {
+		return v.Name == module && slices.ContainsFunc(v.Abilities, func(a hsm.Ability) bool { return a.Name == hsm.KeepDomain && a.OK })
+	}) {
+		return fmt.Sprintf("module %s has not passed the test for it", acts.Clipped(module))
+	}
+	all := m.HSMs.List(ctx, true).HSMs
+	own := slices.IndexFunc(all, func(h hsms.HSM) bool { return h.Node == m.Name() && h.Module == module })
+	for name := range s.Nodes {
+		if own < 0 || !slices.ContainsFunc(all, func(h hsms.HSM) bool {
+			return h.Node == name && h.Manufacturer == all[own].Manufacturer && h.Model == all[own].Model
+		}) {
+			return "not all nodes are known to have the same kind of HSM"
+		}
+	}
+	return ""
+}

@@ -1,0 +1,48 @@
+package slots
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// UsesObstacle returns why an actor cannot set the allowed purposes while creating a slot, or "".
+func (s *Slots) UsesObstacle(actor cluster.Actor) string {
+	switch state, set := s.h.State(), new(cluster.SetPartition); {
+	case cluster.Authorize(state, actor, s.h.Name(), cluster.MayManageCodes, "") != nil:
+		return "that needs a security officer"
+	case state.Covers("", set.Kind()):
+		return "a policy requires approval for that"
+	case state.Follows(set) != nil:
+		return "some nodes must be upgraded first"
+	}
+	return ""
+}
+
+// createWithUses creates a slot, and sets its allowed purposes. It checks those first, because the token cannot be taken back.
+func (s *Slots) createWithUses(ctx context.Context, actor cluster.Actor, n NewSlot) error {
+	if why := s.UsesObstacle(actor); why != "" {
+		return acts.Refuse("create the slot without allowed purposes, and have them set afterwards: %s", why)
+	}
+	for _, use := range n.Uses {
+		if !slices.Contains(cluster.Uses(), use) {
+			return acts.Refuse("there is no purpose %q: choose from %s", acts.Clipped(use), strings.Join(cluster.Uses(), ", "))
+		}
+	}
+	if err := s.create(ctx, actor, n); err != nil {
+		return err
+	}
+	if s.h.State().Slots[n.Label].Partition.Version != 0 { // the token has brought those of its earlier slot
+		return nil
+	}
+	set := &cluster.SetPartition{Slot: n.Label, Uses: slices.Compact(slices.Sorted(slices.Values(n.Uses))),
+		Accounts: cluster.AllAccounts, Replaces: new(uint64)}
+	if _, err := s.SetPartition(ctx, actor, set); err != nil {
+		return fmt.Errorf("the slot was created, but its allowed purposes are not set: %w", err)
+	}
+	return nil
+}

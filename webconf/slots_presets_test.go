@@ -1,0 +1,134 @@
+package webconf
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/node"
+)
+
+// A walk is a visit that counts its clicks.
+type walk struct {
+	visit
+	clicks int
+}
+
+// click fills in fields, and presses a link or button.
+func (w *walk) click(words string, fields ...string) {
+	w.t.Helper()
+	w.clicks++
+	w.fill(fields...)
+	w.press("main", words)
+}
+
+// TestRootAndIssuingCA follows the pages from a new cluster to two CAs that are backed up, and changes no proposal.
+func TestRootAndIssuingCA(t *testing.T) {
+	t.Parallel()
+	c := newChromium(t)
+	a := newCluster(t, 3, func(c *node.Config) { c.BackupQuiet = time.Second })[0]
+	a.administrator(t)
+	w := &walk{visit: visit{c, a.site.URL}}
+	w.open("/login")
+	w.fill("login-name", testAccount, "login-password", testPassword)
+	w.press("main", "Log in")
+	w.inspect("ca-first-steps")
+	w.click(w.text(".nextsteps li:not([class]) :is(a, button)")) // the first open step
+	code := w.text(".paper")
+	w.click("Continue")
+	w.click("Confirm recovery code", "code-code", code)
+	w.inspect("ca-slot-for")
+	w.click("Offline root")
+	w.sees("main", "This is final", "never be kept in escrow")
+	w.inspect("ca-slot-proposed")
+	createCA := func(name string) {
+		w.click("Create key", "key-label", name)
+		w.click("Continue", "certify-common_name", name)
+		w.click("Sign CA certificate")
+		w.sees("main", "Issued by CN=root")
+		w.inspect("ca-" + name)
+	}
+	w.click("Create slot", "slot-label", "RootCA", "slot-code", testCode, "slot-again", testCode)
+	createCA("root")
+	w.click("Create issuing CA")
+	w.click("Create slot", "slot-label", "IssuingCA")
+	createCA("issuing")
+	w.sees("main", "Deactivate RootCA")
+	w.click("Release keys")
+	w.do(chromedp.Click(chromedp.CSS(`[name="key"]`)))
+	w.clicks++
+	w.click("Release selected key")
+	t.Logf("%d clicks", w.clicks)
+
+	for label, want := range map[string]string{"RootCA": "manual approval", "IssuingCA": "generated automatic"} {
+		eventually(t, label+" is backed up", func() bool {
+			keys := catalog.OfSlot(a.State(), label)
+			return len(keys) == 1 && keys[0].Status == catalog.Local && len(a.State().Keys[label]["node3"].Keys) == 1
+		})
+		slot := a.State().Slots[label]
+		if got := slot.Seats["node3"].Mode + " " + slot.Sync.Mode; got != want || slot.Domain.ID == "" || slot.OutsideDomain("node3") {
+			t.Errorf("%s is %s, in the domain %q", label, got, slot.Domain.ID)
+		}
+		w.open("/slots/" + label)
+		if words := len(strings.Fields(w.text("main"))); words > 300 {
+			t.Errorf("the page of %s has %d words before anything is unfolded", label, words)
+		}
+	}
+	w.inspect("ca-slot")
+}
+
+func TestSlotForm(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	create := func(b *browser, page reply, fields ...string) reply {
+		t.Helper()
+		f := formTo(t, page.body, "/new-slot")
+		for pair := range slices.Chunk(append(fields, "code", testCode, "again", testCode, "present", testCode), 2) {
+			f.values.Set(pair[0], pair[1])
+		}
+		return b.submit(f)
+	}
+	has := func(label, want string) {
+		t.Helper()
+		s := a.State().Slots[label]
+		if got := strings.Join(append([]string{s.Seats["node1"].Mode, s.Sync.Mode}, s.Partition.Uses...), " "); got != want || s.Domain.ID != "" {
+			t.Errorf("%s is %q in the domain %q, want %q in none", label, got, s.Domain.ID, want)
+		}
+	}
+	early := b.get("/new-slot?for=offline-root")
+	early.wants(t, http.StatusOK, "needs a recovery code first", "These tokens can never get one")
+	create(b, early, "label", "root")
+	has("root", "manual approval new-ca ca")
+	create(b, b.get("/new-slot?for=escrow"), "label", "vault")
+	has("vault", "manual automatic escrow")
+	b.get("/new-slot?for=fun").wants(t, http.StatusConflict, "choose one of offline-root")
+
+	// Correcting the label does not make the synchronization automatic.
+	refused := create(b, b.get("/new-slot"), "label", "vault", "sync", cluster.ByHand)
+	refused.wants(t, http.StatusUnprocessableEntity, "already has a slot")
+	create(b, refused, "label", "files")
+	has("files", "generated manual")
+	create(b, b.get("/new-slot?label=files"), "label", "renamed")
+	has("renamed", "generated manual")
+
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	form := carl.get("/new-slot?for=servers")
+	create(carl, form, "label", "web", "use", cluster.UseEscrow).wants(t, http.StatusUnprocessableEntity, "needs a security officer")
+	create(carl, form, "label", "web")
+	has("web", "generated automatic")
+
+	a.firstBackup(t)
+	create(b, b.get("/new-slot?for=online-ca"), "label", "web").wants(t, http.StatusUnprocessableEntity, "already exists, without a key domain")
+	b.get("/new-slot?for=online-ca&module=untested").wants(t, http.StatusOK, "has not passed the test")
+	link := takeLink(t, b, a.legacy(t, "legacy").Serial) + "&for=online-ca"
+	eventually(t, "the form offers the token", func() bool { return strings.Contains(unescape(b.get("/new-slot?for=online-ca").body), link) })
+	create(b, b.get(link))
+	has("legacy", "manual manual new-ca new-ocsp ca ocsp other")
+}
