@@ -71,6 +71,7 @@ type slotScan struct {
 	undecided  map[string]bool // keys whose certificates do not say what they are for
 	loose      int
 	settled    bool // the cluster knows all of it
+	withheld   bool // a new key is not reported until the one that it replaces counts as gone
 	agreed     bool // a report has found no difference under this protocol; see cluster.State.ReportAgain
 	memo       keyforms.Memo
 
@@ -117,7 +118,11 @@ func (k *Keys) Look(ctx context.Context, label string) error {
 	k.mu.Lock()
 	s := k.scanOf(label)
 	k.mu.Unlock()
-	_, err := k.scanSlot(ctx, label, s, hsm.LookAll, 0)
+	o, err := k.scanSlot(ctx, label, s, hsm.LookAll, 0)
+	if err == nil && o.withheld {
+		time.Sleep(goneAfter)
+		_, err = k.scanSlot(ctx, label, s, hsm.LookAll, 0)
+	}
 	return err
 }
 
@@ -174,7 +179,7 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 	}
 	if o.changed || depth == hsm.LookNames || depth == hsm.LookAll || depth == hsm.LookFound && !s.settled {
 		o.again, err = k.publish(ctx, label, s, token)
-		s.settled = err == nil && o.again.IsZero()
+		s.settled, o.withheld = err == nil && o.again.IsZero(), s.withheld
 	}
 	o.again = retry.Soonest(o.again, objects.Due)
 	if err == nil {
@@ -270,7 +275,9 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 		}
 	}
 	remove, again = k.history.removed(label, remove, func(fp string) bool { _, ok := s.held[fp]; return ok }, now)
-	maps.Copy(early, k.history.successors(label, s.held, known))
+	successors := k.history.successors(label, s.held, known)
+	maps.Copy(early, successors)
+	s.withheld = len(successors) > 0
 	compare := state.Report
 	if s.agreed {
 		compare = state.ReportAgain

@@ -51,6 +51,7 @@ func period(cost time.Duration, part float64) time.Duration {
 
 // An outcome holds the results of a scan that affect the next one.
 type outcome struct {
+	withheld  bool // see slotScan
 	cost      time.Duration
 	changed   bool
 	overtaken bool      // the token was written to again before the scan ended
