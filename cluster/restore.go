@@ -41,7 +41,7 @@ type Restoring struct {
 	Open       []string // accounts whose owners have proved their passwords
 
 	Keys         []FoundKey // for the checklist
-	Destinations []string   // likewise: the names of those that the node has by itself
+	Destinations []string   // likewise: the names of those in the node's own configuration
 }
 
 // The names of a restore and of the creation of a backup in the audit log.

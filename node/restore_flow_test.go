@@ -35,6 +35,7 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	newKey(t, members[1], "late", fixed)
 	must(members[1].Keys.Look(ctx, "late"))
 	later, lost := backupOf(t, members[1]), members[1].State()
+	codes := need(members[1].Slots.Secrets())(t)
 	stopAll(members...)
 	machine := func(m *Member) *Node {
 		must(os.RemoveAll(m.node.cfg.Dir))
@@ -78,5 +79,8 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	seat := need(second.Member())(t).State().Slots["early"].Seats["node2"]
 	if seat.Serial != lost.Slots["early"].Seats["node2"].Serial || seat.Mode != cluster.Generated || seat.Waits {
 		t.Errorf("the surviving token: %+v", seat)
+	}
+	if now := need(need(second.Member())(t).Slots.Secrets())(t); len(now[0].Code) == 0 || !bytes.Equal(now[0].Code, codes[0].Code) {
+		t.Error("the backup no longer opens the surviving token")
 	}
 }

@@ -43,6 +43,8 @@ type NewSlot struct {
 	ReplaceCode bool `json:"replace_code,omitempty"` // confirms that the token gets a new code, which programs that use it do not know
 	OpenAlone   bool `json:"open_alone,omitempty"`   // confirms that this node activates the slot automatically, although users have its code on others
 	SendKeys    bool `json:"send_keys,omitempty"`    // confirms that the keys of the token are copied to other nodes immediately
+
+	reclaimed bool // see Reclaim
 }
 
 // UsualMode returns the default mode of a new token, given the seats of other nodes: a slot that users guard there is guarded here
@@ -141,6 +143,13 @@ func (s *Slots) create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 	return s.h.Acts.DoAs(ctx, actor, create, func() error { return s.initialize(ctx, mod, rec, n.Code, create.Domain) })
 }
 
+// Reclaim is Create for a token of a lost node, with the generated code from that node's backup. The token keeps the code, so that the
+// backup still opens it.
+func (s *Slots) Reclaim(ctx context.Context, actor cluster.Actor, n NewSlot) error {
+	n.Mode, n.reclaimed = cluster.Generated, true
+	return s.Create(ctx, actor, n)
+}
+
 // createAct returns the act that creates a seat. back says that only the node knows the code of its token.
 func createAct(rec seatRecord, back bool) *cluster.BeginAct {
 	detail := "mode " + rec.Mode + ", module " + rec.Module
@@ -222,7 +231,7 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 		if apps := AppsOf(state, n.Label, me); len(apps) > 0 {
 			who = "Applications that use the slot here: " + strings.Join(apps, ", ")
 		}
-		u.Unless(n.ReplaceCode, "replace_code", fmt.Sprintf("The current authentication code of token %s would be replaced by a generated one, "+
+		u.Unless(n.ReplaceCode || n.reclaimed, "replace_code", fmt.Sprintf("The current authentication code of token %s would be replaced by a generated one, "+
 			"and programs that use it would get CKR_PIN_INCORRECT. %s. In manual mode the code stays", n.Label, who))
 	}
 	if len(guards) > 0 {
@@ -251,6 +260,9 @@ func guardedOn(s *cluster.State, label, me string) (nodes []string) {
 func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n NewSlot) error {
 	mode := rec.Mode
 	rec.Mode = cluster.Manual // a user knows its code until it is changed
+	if n.reclaimed {          // its code is stored as it is
+		mode, rec.Mode = Kept, cluster.Generated
+	}
 	token := mod.Token(rec.Serial)
 	if err := token.Login(ctx, n.Code, true); err != nil {
 		return codeError(rec.Slot, err)

@@ -245,19 +245,27 @@ func (r *round) lastStep(slot cluster.Slot) Step {
 			}
 		}
 	}
-	me, lacking := r.m.Name(), map[string]bool{}
+	me, lacking, fixed := r.m.Name(), map[string]bool{}, map[string]bool{}
 	own := r.s.Keys[slot.Label][me]
 	for _, other := range r.s.Keys[slot.Label] {
 		for fp, h := range other.Keys {
 			_, destroyed := r.s.Destruction(slot.Label, fp)
 			_, removed := own.Gone[fp]
-			if _, has := own.Keys[fp]; !has && !destroyed && !removed && h.Extractable && slot.Takes(me) {
+			if _, has := own.Keys[fp]; has || destroyed || removed || !slot.Takes(me) {
+				continue
+			}
+			if h.Extractable {
 				lacking[fp] = true
+			} else {
+				fixed[fp] = true
 			}
 		}
 	}
 	lacks := "The token lacks " + text.Plural(len(lacking), "key") + " of other nodes."
 	switch {
+	case len(lacking) == 0 && len(fixed) > 0:
+		return Step{State: Done, Text: "The token has " + text.Plural(len(own.Keys), "key") + ". It lacks " +
+			text.Plural(len(fixed), "non-extractable key") + " of other nodes."}
 	case len(lacking) == 0:
 		return Step{State: Done, Text: "The token has " + text.Plural(len(own.Keys), "key") + "."}
 	case slot.Sync.Mode == cluster.Automatic:

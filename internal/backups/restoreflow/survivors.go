@@ -2,6 +2,7 @@ package restoreflow
 
 import (
 	"context"
+	"crypto/hmac"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -33,29 +34,40 @@ func (f *Flow) tokensIn(from *file) (_ []slots.Secret, err error) {
 
 // survivorStep takes back an existing token. It reports whether that may be one of the lost node.
 func (r *round) survivorStep(n slots.NewSlot) (Step, bool) {
-	i := slices.IndexFunc(r.files, func(f *file) bool { return f.Node == r.m.Name() && f.Cluster.Generation != r.s.Cluster.Generation })
-	if i < 0 {
-		return Step{}, false
+	first := true
+	for _, from := range r.files {
+		if from.Node != r.m.Name() || from.Cluster.Generation == r.s.Cluster.Generation {
+			continue
+		}
+		list, err := r.f.tokensIn(from)
+		i := slices.IndexFunc(list, func(t slots.Secret) bool { return t.Slot == n.Label && t.Serial == n.Serial })
+		switch {
+		case i >= 0:
+			return r.takeBackStep(n, from, list, i), true
+		case first && errors.Is(err, errNoCode): // an earlier file may have an outdated code
+			return waitingForCode(Create, from.Domain), true
+		case first && err != nil:
+			return Step{State: Failed, Action: Create, Text: "The last backup of this node cannot be opened.", Problems: []string{err.Error()}}, true
+		}
+		first = false
 	}
-	from, same := r.files[i], func(t slots.Secret) bool { return t.Slot == n.Label && t.Serial == n.Serial }
-	list, err := r.f.tokensIn(from)
-	if errors.Is(err, errNoCode) {
-		return waitingForCode(Create, from.Domain), true
-	}
-	if i = slices.IndexFunc(list, same); i < 0 {
-		return Step{}, false
-	}
+	return Step{}, false
+}
+
+// takeBackStep takes back the token with the index i in the list of a file.
+func (r *round) takeBackStep(n slots.NewSlot, from *file, list []slots.Secret, i int) Step {
 	const text = "The node takes its earlier token back."
+	create := r.m.Slots.Create
 	switch n.SendKeys = true; {
 	case list[i].Mode == cluster.Shared:
-		return waiting(Create, Person, "The custodians can no longer open this node's earlier token. Once another node has all keys, delete it with the HSM's tool."), true
+		return waiting(Create, Person, "The custodians can no longer open this node's earlier token. Once another node has all keys, delete it with the HSM's tool.")
 	case list[i].Code == nil:
 		return r.codeStep(n.Label, waiting(Create, Code, "Enter the authentication code of its earlier token."), text,
-			func(ctx context.Context, code []byte) error { n.Code = code; return r.create(ctx, n) }), true
+			func(ctx context.Context, code []byte) error { n.Code = code; return r.create(ctx, n) })
 	case !r.f.hasCode(from.Domain):
-		return waitingForCode(Create, from.Domain), true
+		return waitingForCode(Create, from.Domain)
 	case list[i].Mode == cluster.Generated:
-		n.Mode, n.ReplaceCode = cluster.Generated, true
+		create = r.m.Slots.Reclaim
 	default:
 		n.Mode = slots.Kept
 	}
@@ -63,15 +75,25 @@ func (r *round) survivorStep(n slots.NewSlot) (Step, bool) {
 		return r.f.read(from, func(b *backup.File, code *backup.Code) error {
 			return restore.WithTokens(b, code, func(list []slots.Secret) error {
 				n.Code = list[i].Code
-				return r.f.files.tryOnce(from.ID+n.Serial, func() error { return r.create(ctx, n) })
+				return r.f.files.tryOnce(attemptName(code, list[i]), func() error { return create(ctx, r.actor, n) })
 			})
 		})
-	}), true
+	})
+}
+
+// attemptName identifies the code of a token. Without the recovery code, it does not help to guess that.
+func attemptName(recovery *backup.Code, t slots.Secret) string {
+	key := recovery.Text()
+	defer clear(key)
+	mac := hmac.New(sha256.New, key)
+	fmt.Fprintf(mac, "%q", t.Serial)
+	mac.Write(t.Code)
+	return fmt.Sprintf("%x", mac.Sum(nil))
 }
 
 // tryOnce keeps a code from a backup from reaching a token that may have refused it, also after a restart.
 func (s *fileSet) tryOnce(name string, try func() error) error {
-	mark := filepath.Join(s.dir(), fmt.Sprintf("%x.tried", sha256.Sum256([]byte(name))))
+	mark := filepath.Join(s.dir(), name+".tried")
 	if _, err := os.Stat(mark); err == nil {
 		return errors.New("the code in the backup was already tried on this token: add a later backup of this node")
 	}

@@ -188,7 +188,7 @@ func people(s *cluster.State, c backups.Coverage) (rows []Row) {
 	return rows
 }
 
-// codeHolders lists who opens the slots that nodes do not open by themselves.
+// codeHolders lists who opens the slots that nodes do not open automatically.
 func codeHolders(s *cluster.State) (rows []Row) {
 	var manual []string
 	for _, label := range sorted(s.Slots) {
