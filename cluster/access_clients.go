@@ -143,3 +143,9 @@ func (s *State) hasLabel(slot, label string) bool {
 	}
 	return false
 }
+
+// Serves reports whether a client may use a key of its slot.
+func (s *State) Serves(c SigningClient, fp string) bool {
+	slot, there := s.Slots[c.Slot]
+	return there && !c.Suspended && s.keyFacts(slot, fp).signsFor(c, slot)
+}

@@ -338,16 +338,22 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 		return effectiveGrants(grants, now)
 	}
 	grants = append(grants, s.escrowGrant(e.Slot, e.Master))
-	for _, slot := range s.allSlots() { // the code of a token with the master escrow key is enough to unwrap the copy there
-		if s.knows(slot, e.Master) {
-			for _, g := range s.accessIn(slot, e.Master) {
+	return effectiveGrants(append(grants, s.EscrowHolders(e.Master)...), now)
+}
+
+// EscrowHolders returns who can open the copies in escrow for a master escrow key without approval: the code of a token that has it is
+// enough to unwrap them there.
+func (s *State) EscrowHolders(master string) (grants []access.Grant) {
+	for _, slot := range s.allSlots() {
+		if s.knows(slot, master) {
+			for _, g := range s.accessIn(slot, master) {
 				if g.ViaEscrow = true; g.Token != "" || g.Lost || g.Way == access.Custodians || g.Way == access.App || g.Way == access.AppManual {
 					grants = append(grants, g)
 				}
 			}
 		}
 	}
-	return effectiveGrants(grants, now)
+	return grants
 }
 
 // accessIn returns the grants of a slot as they apply to one key.

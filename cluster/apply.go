@@ -51,12 +51,15 @@ const retryPause = 100 * time.Millisecond
 // Apply has the cluster carry out cmd in the name of actor, and returns the index of its log entry. It
 // goes through the leader, wherever that is, and returns once this node's State includes the result.
 //
-// The error is an *Error. Denied, NotFound, Conflict, Expired, Full: refused, nothing changed. Invalid,
+// The error is that of a Reviewer, or an *Error. Denied, NotFound, Conflict, Expired, Full: refused, nothing changed. Invalid,
 // Upgrade: not proposed. NeedsApproval: not done, and other people are asked to approve it. NoLeader: not done. Uncertain: may or may not be done; look before repeating it.
 // Behind: done, not seen here yet.
 func (c *Cluster) Apply(ctx context.Context, cmd Command, actor Actor) (uint64, error) {
 	if err := check(actor.validate(), cmd.validate(), c.State().follows(cmd, actor)); err != nil { // an older leader could not say who is too old
 		return 0, asError(err)
+	}
+	if err := c.State().Review(ctx, cmd, actor); err != nil {
+		return 0, err
 	}
 	data, err := json.Marshal(cmd)
 	if err != nil {
@@ -93,6 +96,9 @@ func (c *Cluster) Ask(ctx context.Context, cmd Command, actor Actor) error {
 		return errorf(NoLeader, "this node is not part of a cluster yet")
 	}
 	s := *c.State()
+	if err := s.Review(ctx, cmd, actor); err != nil {
+		return err
+	}
 	err := s.CheckUses(cmd, actor)
 	if err == nil {
 		err = s.passPolicies(cmd, Meta{Time: c.cfg.now(), Node: p.Node, Actor: actor})

@@ -262,6 +262,12 @@ func answering(s acts.Seen) bool {
 // Answers reports whether another node answers.
 func (p *Peers) Answers(node string) bool { return p.Seen(node).Answers }
 
+// HoldsOwner reports whether a node had the owner key when it last answered, and whether it has answered at all.
+func (p *Peers) HoldsOwner(node string) (holds, known bool) {
+	seen := p.Seen(node)
+	return seen.Health.HoldsOwner, !seen.Last.IsZero()
+}
+
 // AnswersNow asks a node that has not answered lately once more. After a power cut somebody may enter a code before the nodes
 // have found each other again.
 func (p *Peers) AnswersNow(ctx context.Context, node string) bool {

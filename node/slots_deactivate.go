@@ -32,6 +32,9 @@ func (m *Member) Unsaved(ctx context.Context, slot string) backups.Unsaved {
 // leaves the slot open if that fails.
 func (m *Member) Deactivate(ctx context.Context, actor cluster.Actor, slot string, backUp bool) (backups.Unsaved, error) {
 	if backUp && m.Slots.IsOpen(slot) {
+		if err := m.Slots.CheckDeactivate(ctx, actor, slot); err != nil {
+			return backups.Unsaved{}, err
+		}
 		saving, cancel := context.WithTimeout(ctx, finalBackupTimeout)
 		defer cancel()
 		err := m.Keys.Look(saving, slot)

@@ -29,6 +29,7 @@ type call struct {
 	form    *form                       // that was read
 	files   map[string][]byte           // those chosen in a small form, by field
 	needs   cluster.Permission          // of the route
+	review  forward.Reviewing
 
 	on        string            // the other node whose answer is shown
 	via       *forward.Incoming // if the person is logged in on another node; there is no session then

@@ -170,6 +170,9 @@ func requestSpare(as string) func(*call) error {
 		if err == nil {
 			err = forBackups(k)
 		}
+		if err == nil && k.Backups {
+			err = c.m.Backups.ReviewSpare(c.Request().Context(), c.actor)
+		}
 		if err != nil {
 			return err
 		}

@@ -32,8 +32,8 @@ func errorPage(c *call, err error) {
 	switch {
 	case httperr.Approval(err) != "":
 		err = c.toApproval(err)
-	case cluster.LossID(err) != "":
-		err = c.confirmLoss(err)
+	case needsReview(err):
+		err = c.askReview(err)
 	case c.answer != nil:
 		c.collectError(err)
 		return

@@ -88,7 +88,7 @@ func (f *form) blame(field string, err error) error {
 	if errors.Is(err, hsm.MaybeWritten) { // the form needs the card, and its own failure would hide this one
 		return err
 	}
-	if httperr.Approval(err) != "" || cluster.LossID(err) != "" || v.Code == "internal" || v.Code == "denied" && v.Status != http.StatusUnauthorized {
+	if httperr.Approval(err) != "" || needsReview(err) || v.Code == "internal" || v.Code == "denied" && v.Status != http.StatusUnauthorized {
 		return err
 	}
 	if v.Status == http.StatusUnauthorized || v.Status == http.StatusTooManyRequests || v.Status >= http.StatusInternalServerError {

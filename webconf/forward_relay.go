@@ -64,6 +64,7 @@ func (c *call) forward(node string, q forward.Request, body io.Reader) (forward.
 	if !c.m.Peers.AnswersNow(req.Context(), node) {
 		return forward.Answer{}, nil, forward.ErrOffline
 	}
+	q.Review = c.review
 	q.Login = forward.Login{Account: login.Account, Hash: login.Hash, Epoch: login.Epoch, Origin: c.origin()}
 	return c.m.Forward.Send(req.Context(), node, q, body)
 }

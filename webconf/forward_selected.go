@@ -21,12 +21,12 @@ const againParam = "again"
 func (r route) run(c *call) error {
 	kind, selects := selectable[r.key()]
 	if !selects {
-		return r.handle(c)
+		return r.handleReviewed(c)
 	}
 	sent, here := c.Request().PostForm, c.m.Name()
 	nodes := slices.Compact(slices.Sorted(slices.Values(sent[onField])))
 	if len(nodes) == 0 && !sent.Has(onFormField) || slices.Equal(nodes, []string{here}) {
-		return r.handle(c)
+		return r.handleReviewed(c)
 	}
 	if c.via != nil { // otherwise that node could make a form on its page act on other nodes
 		return httperr.Invalid("a form under %s acts only on that node: to select nodes, open its page from the menu", paths.On(here, "/"))
@@ -43,22 +43,24 @@ func (r route) run(c *call) error {
 		}
 	}
 	run := kind.newRun(c)
+	c.review.Nodes = nodes
 	local := *c
 	local.answer = &forward.Answer{}
 	triesCode := sent.Get("old") != "" || sent.Get("code") != "" && r.path != "/new-slot" // a new slot sets the code
-	run.Results = forward.Each(nodes, triesCode, func(node string) (forward.Answer, error) {
+	run.Results = forward.Each(nodes, triesCode, func(node string) (a forward.Answer, _ error) {
+		defer func() { c.review.Wanted = c.review.Wanted && a.Redirect == "" }() // the first node that acts has reviewed for all
 		c.patience(uploadTime)
 		if node != here {
 			return c.sendForm(node)
 		}
-		if err := r.handle(&local); err != nil {
+		if err := r.handleReviewed(&local); err != nil {
 			errorPage(&local, err)
 		}
 		return *local.answer, nil
 	})
 	c.patience(uploadTime)
-	if refused := slices.DeleteFunc(slices.Clone(run.Results), func(r forward.Result) bool { return r.Loss == nil }); len(refused) > 0 {
-		return c.confirmLossOn(run, refused)
+	if at := slices.IndexFunc(run.Results, func(r forward.Result) bool { return r.Review != nil }); at >= 0 {
+		return c.askReviewOn(run, at)
 	}
 	form, wrong := forward.Rejection(run.Results)
 	if len(nodes) == 0 {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -12,9 +11,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/console/overview"
-	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -99,8 +98,8 @@ func plainPages(v *situation.Situation, text string) []page {
 		{Name: "alerts", Title: "Alerts", Nav: "/alerts", Data: newAlertsView(v, v.Alerts()), Compared: v.Now.Add(-time.Minute)},
 		{Name: "comparing", Title: "Overview", Nav: "/"},
 		{Name: "error", Title: text, Data: errorView{500, text}},
-		{Name: "loss", Title: "Confirm the loss", Data: lossView{forward.Loss{ID: "0123456789ab-1", Message: text, Secrets: []string{"code"}},
-			"/people/anna/remove", url.Values{"name": {text}, onField: {"node2"}}, "/results/1"}},
+		reviewView{Review: review.Review{Loss: "0123456789ab-1", Warning: text, Consequences: []review.Consequence{{Kind: review.Keys, Subject: text, Text: text}}},
+			Path: "/people/anna/remove", Back: "/people", Nodes: []string{"node2"}, Results: "/results/1"}.page(),
 	}
 	for _, l := range []coverage.Losses{{Node: "node2", Member: true, Owner: true, Alone: 1, Keys: 2, Apps: []string{text}, Slots: []coverage.LossesSlot{{Slot: text, Keys: 1, Alone: 1, Shared: true}, {Slot: "b", Others: []string{"node1", text}}}},
 		{Node: "node2", Member: true, Answers: true}, {Node: "node9"}} {

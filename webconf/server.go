@@ -54,6 +54,7 @@ type Server struct {
 	pending  *authn.Pending
 	now      situation.Source
 	kept     savedForms
+	reviewed pendingForms
 	changing change.Held
 	runs     forward.Runs
 	streams  streams
@@ -213,8 +214,11 @@ func (s *Server) guard(r route) echo.HandlerFunc {
 		if err != nil {
 			return err
 		}
-		if r.body != none && r.body < stream {
+		if c.beginReview(); r.body != none && r.body < stream {
 			if err := c.parseForm(); err != nil {
+				return err
+			}
+			if err := c.resumeReviewed(); err != nil {
 				return err
 			}
 			if err := c.checkForm(); err != nil {

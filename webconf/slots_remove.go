@@ -118,3 +118,12 @@ func forgetSlot(c *call) error {
 		return c.done("/slots", fmt.Sprintf("The protections of the removed tokens of slot %s are forgotten.", label))
 	})
 }
+
+// askBeforeRemoval asks about what several nodes lose with a slot. Otherwise only the last one would.
+func askBeforeRemoval(c *call, nodes []string) (asked bool, err error) {
+	f := c.readForm("remove")
+	if f.text("confirm") != "" || !f.markUnconfirmed(slots.Unconfirmed(c.m.Slots.Preview(c.Request().Context(), c.Param("label"), nodes)...)) {
+		return false, nil
+	}
+	return true, showSlotAction("remove")(c, f)
+}

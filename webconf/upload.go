@@ -8,8 +8,6 @@ import (
 	"mime/multipart"
 	"net/http"
 
-	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -100,9 +98,6 @@ func (c *call) parseForm() error {
 	r := c.Request()
 	if r.ParseForm() != nil {
 		return httpserve.ErrMalformed
-	}
-	if id := r.PostForm.Get(api.LossParam); id != "" {
-		c.SetRequest(r.WithContext(cluster.AcceptLoss(r.Context(), id)))
 	}
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != echo.MIMEMultipartForm {
 		return nil

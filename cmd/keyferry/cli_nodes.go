@@ -92,7 +92,7 @@ func hasToken(list []cluster.Slot, label, node string) bool {
 // runOnEach calls run for one node after the other, with the client of that node. Each code is asked for once.
 func (a *app) runOnEach(here string, nodes []string, run func() error) error {
 	own := a.node
-	a.entered = map[string][]byte{}
+	a.entered, a.review.nodes = map[string][]byte{}, nodes
 	defer func() {
 		for _, secret := range a.entered {
 			clear(secret)
@@ -106,11 +106,11 @@ func (a *app) runOnEach(here string, nodes []string, run func() error) error {
 		if a.node, a.on, a.result = own, node, nil; node != here {
 			a.node = own.On(node)
 		}
-		if a.format != formatJSON {
+		if a.format != formatJSON && !a.review.dryRun {
 			fmt.Fprintf(a.out, "%sOn %s:\n", strings.Repeat("\n", min(len(results), 1)), node)
 		}
 		err := run()
-		if exitStatus(err) == exitUsage {
+		if a.endsAll(err) {
 			return err
 		}
 		r := nodeResult{Node: node, Result: a.result}
@@ -124,9 +124,9 @@ func (a *app) runOnEach(here string, nodes []string, run func() error) error {
 	var last error
 	left := guess.InTurn(nodes, func(node string) bool {
 		last = runOn(node, run)
-		return exitStatus(last) == exitUsage || last != nil && len(a.entered) > 0 && !leavesCodeUntried(last)
+		return a.endsAll(last) || last != nil && len(a.entered) > 0 && !leavesCodeUntried(last)
 	})
-	if exitStatus(last) == exitUsage {
+	if a.endsAll(last) {
 		return last
 	}
 	for _, node := range left {
@@ -137,6 +137,9 @@ func (a *app) runOnEach(here string, nodes []string, run func() error) error {
 	}
 	return nil
 }
+
+// endsAll reports whether the result of one node is that of the whole command.
+func (a *app) endsAll(err error) bool { return exitStatus(err) == exitUsage || a.review.stopped != nil }
 
 var errNotTried = errors.New("not tried, so that a wrong authentication code does not use up an attempt on every token")
 

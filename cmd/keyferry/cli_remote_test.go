@@ -98,6 +98,7 @@ func TestRemote(t *testing.T) {
 	t.Run("only on the node", w.testOnlyOnNode)
 	t.Run("other nodes", w.testOtherNodes)
 	t.Run("nouns", w.testNouns)
+	t.Run("reviews", w.testReviews)
 	t.Run("without a majority", w.testWithoutMajority)
 	t.Run("offline nodes", w.testOfflineNodes)
 }

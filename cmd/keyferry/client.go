@@ -15,7 +15,7 @@ func (a *app) client() *api.Client {
 	if a.node == nil {
 		return nil
 	}
-	return a.node.Accepting(a.loss, func(e *api.Error) error {
+	return a.node.Reviewing(a.reviewCall).Accepting(a.loss, func(e *api.Error) error {
 		if err := a.agree(printable(e.Message)+".", "--accept-loss "+e.Loss); err != nil {
 			return &api.Error{Code: e.Code, Message: err.Error(), Loss: e.Loss}
 		}

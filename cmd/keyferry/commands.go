@@ -25,6 +25,7 @@ type app struct {
 	remote remoteFlags
 	node   *api.Client // chosen by these
 	loss   string      // ID of the loss that the user accepts
+	review reviewing
 
 	format   string // formatTable or formatJSON
 	result   any    // what -o json prints when the command ends
@@ -108,6 +109,7 @@ act on this node, or with --url on another one. They ask for codes and passwords
 		plain(shell)
 	}
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
+	a.addReviews(root)
 	a.applyRules(root)
 	addExamples(root)
 

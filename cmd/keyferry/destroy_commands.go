@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,8 +34,11 @@ Only a backup or escrow can bring the key back, and its backups may be deleted a
 then on. Without --confirm, the command says which of them has the key, and destroys nothing.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			means := destructionWarning(a.lookupKey(c.Context(), keyRef(args)))
-			if !c.Flags().Changed("confirm") {
+			key := a.lookupKey(c.Context(), keyRef(args))
+			means := destructionWarning(key)
+			if a.review.dryRun {
+				label = cmp.Or(label, key.Key.Label)
+			} else if !c.Flags().Changed("confirm") {
 				return fmt.Errorf("nothing was destroyed.%s To destroy the key, repeat its label with --confirm", means)
 			}
 			d, err := api.DestroyKey.Call(c.Context(), a.client(), api.DestroyKeyRequest{KeyRef: keyRef(args), Label: label, Reason: reason})

@@ -99,6 +99,7 @@ func (a *app) agree(question, flags string) error {
 	}
 	line, err := a.ask(question + " [y/N] ")
 	if answer := strings.ToLower(strings.TrimSpace(line)); err == nil && (answer == "y" || answer == "yes") {
+		a.review.confirmed = true
 		return nil
 	}
 	return errors.New("nothing was changed")

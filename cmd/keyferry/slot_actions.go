@@ -51,7 +51,7 @@ one at a terminal. Without a terminal it closes the slot and names those keys.
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q := api.DeactivateSlotRequest{SlotRef: slotRef(args), Backup: backup}
-			if !c.Flags().Changed("backup") && a.isTerminal() {
+			if !c.Flags().Changed("backup") && a.isTerminal() && !a.review.dryRun {
 				// An error here must not keep the slot open.
 				if u, err := api.GetUnsavedKeys.Call(c.Context(), a.client(), q.SlotRef); err == nil && len(u.Keys) > 0 && !u.NoCode {
 					if q.Backup, err = a.offer(printable(u.String()) + ". Back up first?"); err != nil {

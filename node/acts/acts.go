@@ -238,6 +238,9 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	if a.needsApproval(act) {
 		return Refuse("this needs approval, which is not possible while the cluster has no majority: wait until it has")
 	}
+	if err := a.h.State().Review(ctx, act.Begin(""), act.Actor); err != nil {
+		return err
+	}
 	began := time.Now().UTC().Format(time.RFC3339)
 	id := a.begin()
 	begin := &cluster.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: cluster.ListOf(act.Kinds...),

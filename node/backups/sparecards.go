@@ -58,3 +58,15 @@ func (b *Backups) AddSpare(ctx context.Context, actor cluster.Actor, answer []by
 	}
 	return check, err
 }
+
+// ReviewSpare shows what the new backup key of AddSpare leads to, before anybody presents a card.
+func (b *Backups) ReviewSpare(ctx context.Context, actor cluster.Actor) error {
+	s := b.h.State()
+	cmd := &cluster.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest(), Lock: []byte("{}")}
+	for _, k := range s.Backup.Cards.Known {
+		if k.Share > 0 {
+			cmd.Cards, cmd.Holders = append(cmd.Cards, k.Point), append(cmd.Holders, k.Holder)
+		}
+	}
+	return s.Review(ctx, cmd, actor)
+}

@@ -77,9 +77,31 @@ func (c *Custody) checkTokens(slot cluster.Slot, nodes []string) error {
 
 // publish splits a secret and replicates the split. base is the split that it follows.
 func (c *Custody) publish(ctx context.Context, actor cluster.Actor, n NewCustody, base cluster.Split, generation int, secret []byte) error {
-	holders, err := c.holders(n)
+	cmd, err := c.split(n, base, generation, secret)
 	if err != nil {
 		return err
+	}
+	return c.h.Apply(ctx, cmd, actor)
+}
+
+// reviewReplacement shows what follows once the custodians agree. Only they have the secret, so it splits a random one.
+func (c *Custody) reviewReplacement(ctx context.Context, actor cluster.Actor, n NewCustody, base cluster.Split) error {
+	secret, err := newSecret()
+	if err != nil {
+		return err
+	}
+	cmd, err := c.split(n, base, base.Generation, secret)
+	if err != nil {
+		return err
+	}
+	cmd.Split.Check = base.Check
+	return c.h.State().Review(ctx, cmd, actor)
+}
+
+func (c *Custody) split(n NewCustody, base cluster.Split, generation int, secret []byte) (*cluster.PutSplit, error) {
+	holders, err := c.holders(n)
+	if err != nil {
+		return nil, err
 	}
 	sealedAs := 0
 	if generation == base.Generation {
@@ -88,10 +110,10 @@ func (c *Custody) publish(ctx context.Context, actor cluster.Actor, n NewCustody
 	name := c.nameOf(n.Slot, cluster.Split{ID: cluster.NewID(), Generation: generation, SealedAs: sealedAs})
 	p, err := name.makeSplit(secret, n.Threshold, holders, n.Nodes)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	p.Cards, p.Generation, p.SealedAs = n.Cards, generation, sealedAs
-	return c.h.Apply(ctx, &cluster.PutSplit{Slot: n.Slot, Base: base.ID, Split: p}, actor)
+	return &cluster.PutSplit{Slot: n.Slot, Base: base.ID, Split: p}, nil
 }
 
 // holders validates the custodians and returns their keys.
@@ -247,7 +269,7 @@ func (c *Custody) Replace(ctx context.Context, actor cluster.Actor, n NewCustody
 	}
 	n.Nodes, n.Cards = p.Nodes, p.Cards
 	slices.Sort(n.Holders)
-	if _, err := c.holders(n); err != nil {
+	if err := c.reviewReplacement(ctx, actor, n, p); err != nil {
 		return "", err
 	}
 	r := &request{purpose: acts.ForReplacing, slot: n.Slot, split: p.ID, actor: actor, custody: n}
@@ -257,6 +279,9 @@ func (c *Custody) Replace(ctx context.Context, actor cluster.Actor, n NewCustody
 // Leave asks the custodians of a shared slot to let this node's token have its own code again, generated or chosen by the user.
 func (c *Custody) Leave(ctx context.Context, actor cluster.Actor, label, mode string, code []byte) (string, error) {
 	generation, err := c.deps.Slots.MayLeaveShared(label, mode, code)
+	if err == nil { // the act that follows once the custodians agree
+		err = c.h.State().Review(ctx, &cluster.BeginAct{Act: "slot.set-mode", Permission: cluster.MayManageCodes, Slot: label, Mode: mode}, actor)
+	}
 	if err != nil {
 		clear(code)
 		return "", err

@@ -85,23 +85,45 @@ func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label stri
 	}
 	defer unlock()
 	rec := s.recordOf(t)
-	if rec.Mode == cluster.Generated {
-		return acts.Refuse("slot %q has a generated code, so the node would activate it again at once: switch it to manual mode first", label)
-	}
-	if rec.isKept() {
-		return acts.Refuse("the node stores the authentication code of slot %q, so it would activate it again at once: switch it to manual mode first", label)
+	act, err := s.deactivation(actor, rec)
+	if err != nil {
+		return err
 	}
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {
 		return err
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		err := mod.Token(rec.Serial).Logout(ctx)
 		s.updateOrLog(t, func() { t.rec.ClosedBy = actor.String() })
 		s.set(t, cluster.Down, waitingReason(rec), nil, "")
 		return err
 	})
+}
+
+// CheckDeactivate returns what would stop Deactivate, for a caller that takes other steps first.
+func (s *opener) CheckDeactivate(ctx context.Context, actor cluster.Actor, label string) error {
+	t, unlock, err := s.lock(ctx, label)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	act, err := s.deactivation(actor, s.recordOf(t))
+	if err != nil {
+		return err
+	}
+	return s.h.State().Review(ctx, act.Begin(""), actor)
+}
+
+func (s *opener) deactivation(actor cluster.Actor, rec seatRecord) (act acts.Act, err error) {
+	label := rec.Slot
+	if rec.Mode == cluster.Generated {
+		return act, acts.Refuse("slot %q has a generated code, so the node would activate it again at once: switch it to manual mode first", label)
+	}
+	if rec.isKept() {
+		return act, acts.Refuse("the node stores the authentication code of slot %q, so it would activate it again at once: switch it to manual mode first", label)
+	}
+	return acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}, nil
 }
 
 // login tries a code once and prepares the token to receive packages. entered is the time at which a user entered the code, or zero.

@@ -22,7 +22,23 @@ type Outlook struct {
 
 // Request returns the outlook of a pending request.
 func Request(s *cluster.State, a cluster.Approval) Outlook {
-	changes, label := s.AccessChanges(a), keyLabels(s, a)
+	changes := s.AccessChanges(a)
+	sh := describeChanges(s, a, a.Asks(), slices.Concat(changes, s.BarredChanges(a)))
+	addForgottenGuards(&sh, s, a)
+	o := Outlook{Warning: enforcementWarning(s), Sections: sh.build(nil), Changes: append([]access.Change{}, changes...)}
+	o.Summary = o.summary()
+	return o
+}
+
+// Changes describes the access that a command adds.
+func Changes(s *cluster.State, cmd cluster.Command, changes []access.Change) []Section {
+	sh := describeChanges(s, cluster.Approval{}, cmd, changes)
+	return sh.build(nil)
+}
+
+// describeChanges takes the request for cmd, if there is one.
+func describeChanges(s *cluster.State, a cluster.Approval, cmd cluster.Command, changes []access.Change) (sh sectionBuilder) {
+	label := keyLabels(s, cmd)
 	// A change of an account is one for each slot, so the slots are collected first.
 	type gain struct {
 		phrase
@@ -32,18 +48,19 @@ func Request(s *cluster.State, a cluster.Approval) Outlook {
 	}
 	var gains []gain
 	slots := map[gain][]string{}
-	for _, c := range distinct(slices.Concat(changes, s.BarredChanges(a)), func(c access.Change) access.Grant { return c.Grant }) {
+	for _, c := range distinct(changes, func(c access.Change) access.Grant { return c.Grant }) {
 		p, names := describeChange(c)
 		g := gain{phrase: p, names: strings.Join(names, "\n"), from: c.From, named: len(c.KeyNames) > 0}
 		if c.Key != "" {
 			g.key = label(c)
+		} else if g.named && a.Act == "" {
+			g.key = text.Some(c.KeyNames, maxNames)
 		}
 		if slots[g] == nil {
 			gains = append(gains, g)
 		}
 		slots[g] = append(slots[g], c.Slot)
 	}
-	var sh sectionBuilder
 	for _, g := range gains {
 		title := whichKeys(s, slots[g], g.key, g.from)
 		if g.key == "" && g.from == "" && (g.named || sendsKeys(a)) { // tokens keep their guards, and get more keys
@@ -51,10 +68,7 @@ func Request(s *cluster.State, a cluster.Approval) Outlook {
 		}
 		sh.add(heading{title: title}, g.phrase, strings.Split(g.names, "\n")...)
 	}
-	addForgottenGuards(&sh, s, a)
-	o := Outlook{Warning: enforcementWarning(s), Sections: sh.build(nil), Changes: append([]access.Change{}, changes...)}
-	o.Summary = o.summary()
-	return o
+	return sh
 }
 
 // sendsKeys reports whether a request is for putting keys on tokens that a slot already has.
@@ -139,9 +153,9 @@ func whichKeys(s *cluster.State, slots []string, key, from string) string {
 }
 
 // keyLabels returns a function that names the key of a change.
-func keyLabels(s *cluster.State, a cluster.Approval) func(access.Change) string {
+func keyLabels(s *cluster.State, cmd cluster.Command) func(access.Change) string {
 	var named []cluster.ActKey
-	if act, ok := a.Asks().(*cluster.BeginAct); ok {
+	if act, ok := cmd.(*cluster.BeginAct); ok {
 		named = act.Keys.Items()
 	}
 	return func(c access.Change) string {

@@ -30,6 +30,7 @@ type call struct {
 
 	stale    bool // the node could not catch up with a leader
 	fromPage bool // the body is a form of WebConf, not the operation's
+	dryRun   bool // the response is a review
 }
 
 // authorize checks a permission. A handler calls it if the path does not name the slot that a request is about.

@@ -103,7 +103,7 @@ func admitForwarded(c *call, op *api.Operation) error {
 	if err := c.m.State().CheckAPIToken(c.actor, time.Now()); err != nil {
 		return err
 	}
-	if err := c.admitActor(op); err != nil || op.Method == http.MethodGet {
+	if err := c.admitActor(op); err != nil || op.Method == http.MethodGet || strings.HasPrefix(c.http.Path(), api.Prefix+api.DryRunPrefix) {
 		return err
 	}
 	return c.m.Forward.Record(c.http.Request())

@@ -100,12 +100,17 @@ func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(
 			return r.serve(c)
 		})
 	}
+	mount := func(prefix string, r route) {
+		if add(api.Prefix+prefix, r); r.op.Forwards() {
+			add(api.Prefix+api.OnPrefix+":"+onParam+prefix, route{r.op, relay})
+		}
+	}
 	for _, r := range s.routes {
 		if serves(r.op) {
-			add(api.Prefix, r)
+			mount("", r)
 		}
-		if serves(r.op) && r.op.Forwards() {
-			add(api.Prefix+api.OnPrefix+":"+onParam, route{r.op, relay})
+		if serves(r.op) && r.op.HasDryRun() {
+			mount(api.DryRunPrefix, r.dryRun())
 		}
 	}
 	return e

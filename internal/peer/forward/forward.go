@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/peer/replay"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -58,6 +59,15 @@ type Request struct {
 
 	// Caller makes it a call of the API, in place of Login: by an API token, or by a user of the sender's socket.
 	Caller *cluster.Actor `json:"caller,omitempty"`
+
+	Review Reviewing `json:"review,omitzero"`
+}
+
+// Reviewing says how a form is reviewed. An older node ignores it, and acts.
+type Reviewing struct {
+	Wanted bool     `json:"wanted,omitempty"`
+	Nodes  []string `json:"nodes,omitempty"` // that the form selects; the sender then shows the review
+	Seen   string   `json:"seen,omitempty"`  // see review.Gate
 }
 
 // A Login is a session of an account.
@@ -95,14 +105,8 @@ type Answer struct {
 	WrongCode bool   `json:"wrong_code,omitempty"` // a token has counted a failed attempt
 	Uncertain bool   `json:"uncertain,omitempty"`  // in spite of the error, the action may have been carried out
 	Unchanged string `json:"unchanged,omitempty"`  // set if the node has refused only because it is already in the requested state
-	Loss      *Loss  `json:"loss,omitempty"`
-}
 
-// A Loss is the reason why a form was refused, if the user can accept it.
-type Loss struct {
-	ID      string   `json:"id"`
-	Message string   `json:"message"`
-	Secrets []string `json:"secrets,omitempty"` // the fields to enter again, because no page may contain them
+	Review *review.Review `json:"review,omitempty"` // nothing was done, and the user can confirm this
 }
 
 // A Page is a page without its frame.

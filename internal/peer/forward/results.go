@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/sys/guess"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -37,8 +38,8 @@ type Result struct {
 	Reached  bool     // the console of the node has answered
 	Lines    []string // notes, or reasons
 	Warnings []string
-	Next     string // for Done, the page to which the node has led; for Waiting, the ID of the request
-	Loss     *Loss  // for Refused
+	Next     string         // for Done, the page to which the node has led; for Waiting, the ID of the request
+	Review   *review.Review // for Refused
 
 	form   string
 	errors []FieldError // if the node has shown the form again
@@ -72,9 +73,8 @@ func ResultOf(node string, a Answer, err error) Result {
 	case err != nil:
 	case a.Approval != "":
 		r.Outcome, r.Next = Waiting, acts.Line(a.Approval)
-	case a.Loss != nil:
-		r.Outcome, r.Lines = Refused, Lines([]string{a.Loss.Message})
-		r.Loss = &Loss{acts.Line(a.Loss.ID), r.Lines[0], Lines(a.Loss.Secrets)}
+	case a.Review != nil:
+		r.Outcome, r.Review = Refused, a.Review
 	case a.Unchanged != "":
 		r.Outcome, r.Lines = Unchanged, Lines([]string{a.Unchanged})
 	case a.Redirect != "":
@@ -105,13 +105,13 @@ func (r *Result) classifyError(a Answer) {
 	}
 }
 
-// Each runs a form on one node after the other, so that each sees the earlier changes. It stops as guess.InTurn does.
+// Each runs a form on one node after the other, so that each sees the earlier changes. It stops as guess.InTurn does, and at a review.
 func Each(nodes []string, triesCode bool, run func(node string) (Answer, error)) (results []Result) {
 	left := guess.InTurn(nodes, func(node string) bool {
 		a, err := run(node)
 		r := ResultOf(node, a, err)
 		results = append(results, r)
-		return a.WrongCode || triesCode && (r.Outcome == Unknown || r.Outcome == Failed)
+		return a.WrongCode || r.Review != nil || triesCode && (r.Outcome == Unknown || r.Outcome == Failed)
 	})
 	for _, node := range left {
 		results = append(results, Result{Node: node, Outcome: Skipped})

@@ -18,6 +18,7 @@ import (
 type Incoming struct {
 	From   string // the node of the login
 	Login  Login
+	Review Reviewing
 	Caller *cluster.Actor // of the API
 	Answer Answer
 }
@@ -99,7 +100,7 @@ func (p *Peer) receive(r *http.Request) (*http.Request, error) {
 			return nil, err
 		}
 	}
-	ctx := context.WithValue(r.Context(), incomingKey{}, &Incoming{From: h.From, Login: h.Login, Caller: h.Caller})
+	ctx := context.WithValue(r.Context(), incomingKey{}, &Incoming{From: h.From, Login: h.Login, Review: h.Review, Caller: h.Caller})
 	req, err := http.NewRequestWithContext(ctx, h.Method, "https://"+h.To+h.URI, body)
 	if err != nil {
 		return nil, errors.New("the address is not well-formed")

@@ -1,0 +1,81 @@
+package review
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/text"
+)
+
+// declared has the consequences that two states do not show, by action.
+var declared = map[string][]Consequence{
+	"key.destroy":     {{Final, "The key is destroyed", "Only a backup or escrow can bring it back, and its backups may be deleted from now on."}},
+	"key.remove-here": {{Final, "The key is deleted from this token", "It comes back only from another node, a backup or escrow."}},
+	"certificate.revoke": {{Final, "The certificate is revoked", "This cannot be undone."},
+		{Next, "Sign and publish a new CRL", "Programs accept the certificate until they have it."}},
+	"keys.confirm-loss":   {{Final, "The keys are given up", "Their last backups may be deleted from now on."}},
+	"deletions.confirm":   {{Final, "The keys are destroyed on the other nodes", "Only a backup or escrow can bring them back."}},
+	"destructions.forget": {{Final, "The orders to destroy are forgotten", "Those keys can come back."}},
+	"slot.forget":         {{Final, "The protections of the removed tokens are forgotten", "Their keys can come back into any slot."}},
+	"signing.revoke":      {{Final, "The client's credential ends", "A new client has to be set up again on its machine."}},
+	"account.remove":      {{Final, "The account is deleted", "So are its second factors, its API tokens and its shares as a custodian."}},
+	"escrow.master-gone":  {{Final, "The master escrow key is no longer listed", "No key can be kept in escrow for it."}},
+	"destination.remove":  {{Keys, "The destination gets no more backups", "Its files stay, but no longer count as backups."}},
+}
+
+func (c *comparison) compareSettings(label string) {
+	was, is := c.Before.Slots[label], c.After.Slots[label]
+	if is.Sync.Seal && !was.Sync.Seal {
+		c.add(Final, "Slot "+label, "Its keys become non-extractable. No further node or backup can get them after that.")
+	}
+	if is.Sync.Deletions > 0 && was.Sync.Deletions == 0 {
+		c.add(Keys, "Slot "+label, "A key that a program deletes on one node will be destroyed on all.")
+	}
+	unattended := func(s cluster.Seat) bool { return s.Mode == cluster.Generated || s.Kept }
+	waiting := slices.DeleteFunc(sorted(is.Seats), func(node string) bool {
+		seat, _ := c.seatAfter(label, node)
+		return !unattended(was.Seats[node]) || unattended(seat)
+	})
+	if len(waiting) > 0 {
+		c.add(Next, "Slot "+label, "Stays closed after each restart of %s, until people activate it.", text.Some(waiting, maxNames))
+	}
+}
+
+func (c *comparison) compareCluster() {
+	if loss, _ := c.Command.(*cluster.ConfirmLoss); loss == nil || !loss.Certificates {
+		c.review.Consequences = append(c.review.Consequences, declared[c.Act]...)
+	}
+	for _, node := range sorted(c.Before.Nodes) {
+		if _, stays := c.After.Nodes[node]; stays {
+			continue
+		}
+		if remove, _ := c.Command.(*cluster.RemoveNode); remove != nil && remove.Stolen {
+			c.add(Final, "Node "+node, "Its HSM can never join again. All API tokens, client secrets and enrollment codes end at once.")
+		} else {
+			c.add(Final, "Node "+node, "Leaves the cluster, and needs a new invitation to come back. Its HSM keeps its keys.")
+		}
+		c.checkOwner(node)
+	}
+	was, is := c.Before.Backup, c.After.Backup
+	if was.Cards.Need == 0 && is.Cards.Need > 0 {
+		c.add(Final, "Backups need smart cards", "The recovery code alone never again opens the keys in new backups.")
+	}
+	if was.Code.Digest() != "" && was.Code.Digest() != is.Code.Digest() {
+		c.add(Next, "Keep the previous recovery code", "Earlier backups open only with it.")
+	}
+	if c.Waits {
+		c.add(Next, "Approval", "The action waits until other people have approved it.")
+	}
+}
+
+// checkOwner says if the owner key leaves with a node.
+func (c *comparison) checkOwner(node string) {
+	const effect = "Without it, no node can join or renew its certificate until you replace the owner."
+	switch holds, known := c.holdsOwner(node); {
+	case slices.ContainsFunc(sorted(c.After.Nodes), func(other string) bool { has, _ := c.holdsOwner(other); return has }):
+	case holds:
+		c.add(Final, "Owner key", "Only %s has it. "+effect, node)
+	case !known:
+		c.add(Final, "Owner key", "No other online node has it, so %s may. "+effect, node)
+	}
+}

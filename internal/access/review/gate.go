@@ -1,0 +1,59 @@
+package review
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// A Gate stops a request before its first command, until a person has seen the consequences.
+type Gate struct {
+	Node       string   // that serves the request
+	Others     []string // nodes that get the same request
+	HoldsOwner func(node string) (holds, known bool)
+
+	DryRun    bool   // stop in any case
+	Confirmed []Kind // what the request itself confirms
+	Seen      string // Digest of the review that the person has confirmed
+}
+
+// Guard returns the context for a request. If its first command passes, so do the others: an action must not stop halfway.
+func (g Gate) Guard(ctx context.Context) context.Context {
+	var first sync.Once
+	var verdict error
+	return cluster.WithReviewer(ctx, func(s *cluster.State, cmd cluster.Command, actor cluster.Actor) error {
+		first.Do(func() { verdict = g.check(s, cmd, actor) })
+		return verdict
+	})
+}
+
+func (g Gate) check(s *cluster.State, cmd cluster.Command, actor cluster.Actor) (err error) {
+	others := slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || !slices.Contains(g.Others, node) })
+	c := comparison{now: time.Now(), holdsOwner: g.HoldsOwner}
+	c.Preview, err = s.Preview(cmd, actor, append([]string{g.Node}, others...), c.now)
+	switch {
+	case !g.DryRun && (err != nil || c.Approved): // the cluster refuses it, and records that
+		return nil
+	case err != nil:
+		return err
+	}
+	r := c.run()
+	if g.DryRun || r.Asks(g.Confirmed...) && r.Digest() != g.Seen {
+		return stopped{r}
+	}
+	return nil
+}
+
+type stopped struct{ review Review }
+
+func (stopped) Error() string { return "the consequences have not been confirmed" }
+
+// Of returns the review for which a Gate has stopped a request.
+func Of(err error) (Review, bool) {
+	s, ok := errors.AsType[stopped](err)
+	return s.review, ok
+}

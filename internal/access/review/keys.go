@@ -1,0 +1,112 @@
+package review
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/cow"
+	"github.com/keyferry/keyferry/internal/sys/text"
+)
+
+// keysOn yields the fingerprint and name of each key that a node has, and is not about to remove.
+func keysOn(s *cluster.State, label, node string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		inv := s.Keys[label][node]
+		for fp, h := range inv.Keys {
+			if _, ordered := s.Destruction(label, fp); !ordered && inv.Removing[fp] == "" && !yield(fp, cmp.Or(h.Label, h.ID, fp)) {
+				return
+			}
+		}
+	}
+}
+
+func someKeys(names map[string]string) string {
+	return text.Plural(len(names), "key") + " (" + text.Some(slices.Sorted(maps.Values(names)), maxNames) + ")"
+}
+
+// sameKeys is a quick test that most commands pass, however large the slot is.
+func (c *comparison) sameKeys(label string) bool {
+	before := c.Before.Whole()
+	return cow.Same(before.Keys[label], c.After.Keys[label]) && (cow.Same(before.Destroyed, c.After.Destroyed) || label != c.Slot)
+}
+
+func (c *comparison) listLosses() {
+	if c.Loss != nil {
+		c.review.Loss, c.review.Warning = c.Loss.Loss, strings.ToUpper(c.Loss.Message[:1])+c.Loss.Message[1:]+"."
+	}
+	var saved, gone []string
+	for _, k := range c.Lost {
+		if k.Restorable {
+			saved = append(saved, k.Slot+"/"+k.Name)
+		} else {
+			gone = append(gone, k.Slot+"/"+k.Name)
+		}
+	}
+	if slices.Sort(gone); len(gone) > 0 {
+		c.add(Keys, "No usable copy and no backup", "%s.", text.Some(gone, maxNames))
+	}
+	if slices.Sort(saved); len(saved) > 0 {
+		c.add(Keys, "Only in a backup or in escrow", "%s.", text.Some(saved, maxNames))
+	}
+	for _, fp := range sorted(c.Before.Escrow.Keys) {
+		if _, stays := c.After.Escrow.Keys[fp]; !stays {
+			c.add(Keys, "Key "+c.Before.Escrow.Keys[fp].Label, "Loses its copy in escrow.")
+		}
+	}
+}
+
+func (c *comparison) compareCopies(label string) {
+	if c.sameKeys(label) {
+		return
+	}
+	var nodes []string
+	lost := map[string]string{}
+	for _, node := range sorted(c.Before.Keys[label]) {
+		gone := maps.Collect(keysOn(c.Before, label, node))
+		for fp := range keysOn(c.After, label, node) {
+			delete(gone, fp)
+		}
+		if maps.Copy(lost, gone); len(gone) > 0 {
+			nodes = append(nodes, node)
+		}
+	}
+	if len(lost) > 0 {
+		c.add(Keys, "Slot "+label, "Loses the copies of %s on %s.", someKeys(lost), text.Some(nodes, maxNames))
+	}
+}
+
+func (c *comparison) compareBackups(label string) {
+	if c.Before.Slots[label].Domain.ID != "" && c.Before.Slots[label].Domain.Opens(c.Before.Backup) {
+		if d := c.After.Slots[label].Domain; d.ID != "" && !d.Opens(c.After.Backup) {
+			c.add(Keys, "Key domain of slot "+label, "New backups lack its keys until you relock it. That needs the recovery code and any cards of today.")
+		}
+	}
+	was, is := backupFiles(c.Before, label), backupFiles(c.After, label)
+	if _, stays := c.After.Slots[label]; !stays || len(is) >= len(was) {
+		return
+	}
+	lost := map[string]string{}
+	for node := range c.After.Keys[label] {
+		maps.Insert(lost, keysOn(c.After, label, node))
+	}
+	maps.DeleteFunc(lost, func(fp, _ string) bool { return !inAny(was, fp) || inAny(is, fp) })
+	if len(lost) > 0 {
+		c.add(Keys, "Backups of slot "+label, "The stored ones no longer count for %s. A new backup needs the slot to be active.", someKeys(lost))
+	}
+}
+
+func backupFiles(s *cluster.State, label string) (files []cluster.StoredBackup) {
+	for _, b := range s.CurrentBackups(label) {
+		files = append(files, b.Files...)
+	}
+	return files
+}
+
+func inAny(files []cluster.StoredBackup, fp string) bool {
+	id := cluster.MarkID(fp)
+	return slices.ContainsFunc(files, func(f cluster.StoredBackup) bool { _, has := id.Find(f.Keys); return has })
+}

@@ -1,0 +1,122 @@
+package review
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/cow"
+	"github.com/keyferry/keyferry/internal/sys/text"
+)
+
+// An appEffect is what happens to an application on a node. Its text takes the slot and the nodes.
+type appEffect struct {
+	kind Kind
+	text string
+}
+
+var (
+	codeWithheld = appEffect{Programs, "Loses the authentication code of slot %s on %s, and cannot log in after its next restart. " +
+		"To avoid that, first let the application get codes that people enter."}
+	codeRemoved   = appEffect{Programs, "No longer gets the authentication code of slot %s on %s, so it cannot log in again."}
+	codeOutdated  = appEffect{Programs, "Keeps the old authentication code of slot %s on %s. Give it the new one: its attempts could lock the token."}
+	codeSecret    = appEffect{Programs, "Keeps the old authentication code of slot %s on %s, and nobody will know the new one. First let Keyferry deliver it."}
+	codeDelivered = appEffect{Next, "Gets the new authentication code of slot %s on %s, and may need a restart."}
+)
+
+func (c *comparison) compareApplications(label string) {
+	for _, name := range sorted(c.Before.Apps) {
+		app, nodes := c.Before.Apps[name], map[appEffect][]string{}
+		for _, node := range sorted(c.Before.Slots[label].Seats) {
+			if uses(app, label, node) {
+				effect := c.effectOn(app, label, node)
+				nodes[effect] = append(nodes[effect], node)
+			}
+		}
+		for _, e := range []appEffect{codeWithheld, codeRemoved, codeOutdated, codeSecret, codeDelivered} {
+			if len(nodes[e]) > 0 {
+				c.add(e.kind, "Application "+name, e.text, label, text.Some(nodes[e], maxNames))
+			}
+		}
+	}
+}
+
+func uses(app cluster.App, label, node string) bool {
+	return slices.Contains(app.Slots, label) && app.On(node)
+}
+
+func getsCode(app cluster.App, seat cluster.Seat) bool {
+	return app.Delivery.Delivers() && (seat.Mode == cluster.Generated || app.Delivery.Manual)
+}
+
+func (c *comparison) effectOn(app cluster.App, label, node string) appEffect {
+	was, then := c.Before.Slots[label].Seats[node], c.After.Apps[app.Name]
+	is, newCode := c.seatAfter(label, node)
+	ends := is.Mode == "" || !uses(then, label, node) || !then.Delivery.Delivers() || was.State == cluster.Active && is.State != cluster.Active
+	switch {
+	case getsCode(app, was) && ends:
+		return codeRemoved
+	case getsCode(app, was) && !getsCode(then, is):
+		return codeWithheld
+	case !newCode:
+		return appEffect{}
+	case getsCode(then, is):
+		return codeDelivered
+	case was.Mode != cluster.Manual: // it has no code now
+		return appEffect{}
+	case is.Mode == cluster.Manual:
+		return codeOutdated
+	}
+	return codeSecret
+}
+
+// seatAfter returns a token as it will be, also once its custodians have taken part, and whether it gets another code.
+func (c *comparison) seatAfter(label, node string) (seat cluster.Seat, newCode bool) {
+	before, after := c.Before.Slots[label], c.After.Slots[label]
+	seat, seated := after.Seats[node]
+	was, _ := before.Newest()
+	if is, _ := after.Newest(); seated && is.Generation > was.Generation && slices.Contains(is.Nodes, node) {
+		seat.Mode, seat.Kept = cluster.Shared, false
+		return seat, true
+	}
+	changes := (c.Act == "slot.change-code" || c.Act == "slot.rotate") && c.Slot == label && slices.Contains(c.Nodes, node)
+	return seat, seated && (changes || seat.Mode != before.Seats[node].Mode)
+}
+
+func (c *comparison) compareClients(label string) {
+	sameSlot := c.sameKeys(label) && cow.Same(c.Before.Whole().Slots, c.After.Slots) && c.Act != "key.purpose"
+	var was, is map[string]string
+	for _, name := range sorted(c.Before.SigningClients) {
+		client, then := c.Before.SigningClients[name], c.After.SigningClients[name]
+		if client.Slot != label || !c.now.Before(client.Until) || sameSlot && reflect.DeepEqual(client, then) {
+			continue
+		}
+		if was == nil {
+			was, is = activeKeys(c.Before, label), activeKeys(c.After, label)
+		}
+		lost := maps.Clone(was)
+		maps.DeleteFunc(lost, func(fp, _ string) bool {
+			_, stays := is[fp]
+			return stays && c.After.Serves(then, fp) || !c.Before.Serves(client, fp)
+		})
+		rights := slices.DeleteFunc(slices.Clone(client.Granted()), func(r string) bool { return slices.Contains(then.Granted(), r) })
+		switch {
+		case len(lost) > 0:
+			c.add(Programs, "Client "+name, "Can no longer use %s.", someKeys(lost))
+		case then.Name != "" && len(rights) > 0:
+			c.add(Programs, "Client "+name, "Loses these rights: %s.", text.And(rights))
+		}
+	}
+}
+
+// activeKeys returns the names of the keys on the active tokens of a slot, by fingerprint.
+func activeKeys(s *cluster.State, label string) map[string]string {
+	keys := map[string]string{}
+	for node, seat := range s.Slots[label].Seats {
+		if seat.State == cluster.Active {
+			maps.Insert(keys, keysOn(s, label, node))
+		}
+	}
+	return keys
+}

@@ -1,0 +1,109 @@
+// Package review tells a person the consequences of an action before it runs. See DESIGN.md.
+package review
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
+)
+
+// A Kind is a kind of consequence.
+type Kind string
+
+// Kinds of consequences.
+const (
+	Access   Kind = "access"   // Somebody gains access to keys.
+	Programs Kind = "programs" // A program stops working.
+	Keys     Kind = "keys"     // Keys lose a copy or a backup.
+	Final    Kind = "final"    // Something cannot be undone.
+	Next     Kind = "next"     // A step follows. This alone needs no confirmation.
+)
+
+var titles = []struct {
+	kind  Kind
+	title string
+}{{Access, "Who gains access"}, {Programs, "Programs that stop"}, {Keys, "Copies and backups"}, {Final, "What is final"}, {Next, "What follows"}}
+
+// A Review lists the consequences of an action.
+type Review struct {
+	Action       string        `json:"action,omitempty"`  // its name in the audit log; empty if there is nothing to do
+	Warning      string        `json:"warning,omitempty"` // a protection that it undoes, or a loss
+	Consequences []Consequence `json:"consequences"`
+	Loss         string        `json:"loss,omitempty"` // the ID that the action needs as accept_loss
+}
+
+// A Consequence is one effect of an action.
+type Consequence struct {
+	Kind    Kind   `json:"kind"`
+	Subject string `json:"subject"` // whom or what it affects
+	Text    string `json:"text"`
+}
+
+// Asks reports whether a person has to confirm the review, who has already confirmed some kinds of consequences.
+func (r Review) Asks(confirmed ...Kind) bool {
+	return r.Loss != "" || slices.ContainsFunc(r.Consequences, func(c Consequence) bool { return c.Kind != Next && !slices.Contains(confirmed, c.Kind) })
+}
+
+// Digest identifies who and what is affected. It leaves out the texts, or a slot that gets keys all the time could never be confirmed.
+func (r Review) Digest() string {
+	h := sha256.New()
+	for _, c := range r.Consequences {
+		if c.Kind != Next {
+			fmt.Fprintf(h, "%s %q\n", c.Kind, c.Subject)
+		}
+	}
+	return fmt.Sprintf("%x", h.Sum(nil))
+}
+
+// Sections groups the consequences by kind.
+func (r Review) Sections() (list []explain.Section) {
+	for _, t := range titles {
+		section := explain.Section{Title: t.title}
+		for _, c := range r.Consequences {
+			if c.Kind == t.kind {
+				section.Lines = append(section.Lines, explain.Line{Who: c.Subject, How: c.Text})
+			}
+		}
+		if len(section.Lines) > 0 {
+			list = append(list, section)
+		}
+	}
+	return list
+}
+
+// A comparison derives a Review from a preview. It names only what Before has, since the actor may not see the rest.
+type comparison struct {
+	cluster.Preview
+	now        time.Time
+	holdsOwner func(node string) (holds, known bool)
+	review     Review
+}
+
+func (c *comparison) run() Review {
+	c.review = Review{Action: c.Act, Consequences: []Consequence{}}
+	c.compareAccess()
+	c.listLosses()
+	for _, label := range sorted(c.Before.Slots) {
+		c.compareApplications(label)
+		c.compareClients(label)
+		c.compareCopies(label)
+		c.compareBackups(label)
+		c.compareSettings(label)
+	}
+	c.compareCluster()
+	return c.review
+}
+
+func (c *comparison) add(kind Kind, subject, format string, args ...any) {
+	c.review.Consequences = append(c.review.Consequences, Consequence{kind, subject, fmt.Sprintf(format, args...)})
+}
+
+// maxNames limits the names in a sentence.
+const maxNames = 6
+
+func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

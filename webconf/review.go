@@ -1,0 +1,139 @@
+package webconf
+
+import (
+	"maps"
+	"net/http"
+	"path"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/review"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// Any form with consequences is answered with their review. Confirming that sends the form again.
+
+var (
+	lossKinds = []review.Kind{review.Keys, review.Final}
+	allKinds  = []review.Kind{review.Access, review.Programs, review.Keys, review.Final}
+)
+
+// confirms lists the forms whose own pages show some kinds of consequences, so that nobody is asked twice.
+var confirms = map[string][]review.Kind{
+	"/approvals/:id/approve": allKinds, "/slots/:label/sync": allKinds, "/coverage/:label/:fingerprint/destroy": allKinds,
+	signingPath + "/revoke": allKinds, "/applications/:name/remove": allKinds, "/cluster/stolen/:node": allKinds,
+	"/add-slots": allKinds, "/backups/accounts": allKinds, changePath: allKinds,
+
+	"/cluster/remove/:node": lossKinds, "/cluster/replace/:node": lossKinds, "/slots/:label/remove": lossKinds, "/slots/:label/forget": lossKinds,
+	"/coverage/vanished": lossKinds, "/coverage/:label/:fingerprint/confirm-loss": lossKinds, "/people/:name/remove": lossKinds,
+	"/coverage/:label/:fingerprint/conflict/:other/remove": lossKinds, crlRoute + "/revoke": lossKinds, destinationRoute + "/remove": lossKinds,
+	paths.Escrow + "/keys/:fingerprint/remove": lossKinds,
+
+	cardsPath: {review.Access, review.Final}, "/cards/:card/spare": {review.Access}, "/cards/:card/replace": {review.Access},
+	"/backups/code/confirm": {review.Access}, "/slots/:label/domain/spare": {review.Access}, "/slots/:label/domain": {review.Access},
+	signingPath + "/:name/code": {review.Access}, cardRequestsPath + ":id": allKinds,
+}
+
+// reviewedField has the ID of a pending form.
+const reviewedField = "reviewed"
+
+// beginReview decides whether a request gets a review. A script that posts a form does not ask for HTML, and gets none.
+func (c *call) beginReview() {
+	if c.via != nil {
+		c.review = c.via.Review
+		return
+	}
+	c.review.Wanted = strings.Contains(c.Request().Header.Get("Accept"), "text/html")
+}
+
+// resumeReviewed replaces the confirmation of a review by the form that waits for it.
+func (c *call) resumeReviewed() error {
+	r := c.Request()
+	if id := r.PostForm.Get(reviewedField); id != "" {
+		p, err := c.srv.reviewed.take(c.actor.Name, id, r.URL.Path)
+		if err != nil {
+			return err
+		}
+		if loss := r.PostForm.Get(api.LossParam); loss != "" {
+			p.values.Set(api.LossParam, loss)
+		}
+		r.PostForm, c.files, c.review.Seen = p.values, p.files, p.digest
+		maps.Copy(r.Form, p.values)
+	}
+	c.SetRequest(r.WithContext(cluster.AcceptLoss(r.Context(), r.PostForm.Get(api.LossParam))))
+	return nil
+}
+
+// handleReviewed runs the handler of a route, which stops before an action with consequences that the user has not seen.
+func (r route) handleReviewed(c *call) error {
+	if c.review.Wanted && c.m != nil && c.actor.Kind != "" && r.body != none && r.body < stream {
+		gate := review.Gate{Node: c.m.Name(), Others: c.review.Nodes, HoldsOwner: c.m.Peers.HoldsOwner, Confirmed: confirms[r.path], Seen: c.review.Seen}
+		c.SetRequest(c.Request().WithContext(gate.Guard(c.Request().Context())))
+	}
+	return r.handle(c)
+}
+
+// needsReview reports whether a form was stopped for its consequences, or refused for a loss.
+func needsReview(err error) bool {
+	_, stopped := review.Of(err)
+	return stopped || cluster.LossID(err) != ""
+}
+
+type reviewView struct {
+	review.Review
+	ID, Path, Back string
+	Again          bool     // the user has confirmed other consequences
+	Nodes          []string // that the form selects
+	Results        string   // the page that says what other selected nodes have done
+}
+
+// Harms reports whether the action does more than give access.
+func (v reviewView) Harms() bool { return v.Warning != "" || v.Asks(review.Access) }
+
+func (v reviewView) page() page {
+	title := "Review the consequences"
+	if v.Action != "" {
+		title = "Review: " + PolicyWord(v.Action)
+	}
+	return page{Name: "review", Title: title, Guide: "reviews", Data: v}
+}
+
+// askReview answers a form for which needsReview is true.
+func (c *call) askReview(err error) error {
+	r, stopped := review.Of(err)
+	if !stopped {
+		r = review.Review{Loss: cluster.LossID(err), Warning: words.Sentence(c.settle(err).Message)}
+	}
+	if len(c.review.Nodes) > 0 { // the node with the whole form asks
+		c.answer.Status, c.answer.Review = http.StatusConflict, &r
+		return nil
+	}
+	return c.showReview(reviewView{Review: r})
+}
+
+// askReviewOn asks about the review that has stopped a run at a result. The form then goes only to the nodes from there on.
+func (c *call) askReviewOn(run forward.Run, at int) error {
+	v := reviewView{Review: *run.Results[at].Review, Nodes: c.review.Nodes}
+	if !c.review.Wanted && at > 0 {
+		v.Nodes, run.Results = v.Nodes[at:], run.Results[:at]
+		c.Request().PostForm[onField], v.Results = v.Nodes, "/results/"+c.srv.runs.Add(run).ID
+	}
+	return c.showReview(v)
+}
+
+func (c *call) showReview(v reviewView) error {
+	r := c.Request()
+	for v.Back = r.URL.EscapedPath(); v.Back != "/" && c.srv.routeOf(get, v.Back).handle == nil; {
+		v.Back = path.Dir(v.Back)
+	}
+	digest := v.Digest()
+	if v.Action == "" { // only the loss is new
+		digest = c.review.Seen
+	}
+	v.Path, v.Again = r.URL.RequestURI(), c.review.Seen != "" && c.review.Seen != digest
+	v.ID = c.srv.reviewed.put(c.actor.Name, pendingForm{path: r.URL.Path, digest: digest, values: r.PostForm, files: c.files})
+	return c.render(http.StatusConflict, v.page())
+}

@@ -1,0 +1,208 @@
+package webconf
+
+import (
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/signing"
+)
+
+// Isolation takes a slot from custodians whose roles are for all slots.
+func TestLossIsConfirmed(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	b, s := a.loggedIn(t), newSocket(t, a.web)
+	a.slot(t, "CA", cluster.Manual)
+	for _, name := range []string{"anna", "bert"} {
+		c := a.colleague(t, name, cluster.RoleGrant{Role: cluster.CryptoUser})
+		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase)).wants(t, http.StatusOK, "You are a custodian")
+	}
+	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert")).wants(t, http.StatusOK, "Every custodian is needed")
+
+	const path = "/slots/CA/isolation"
+	isolated := func(when string, want bool) {
+		t.Helper()
+		if got := a.State().Slots["CA"].Isolated; got != want {
+			t.Fatalf("%s, the slot is isolated: %v", when, got)
+		}
+	}
+	asked := b.post(path, "isolated", "yes", "accept_loss", "0123456789ab-1")
+	asked.wants(t, http.StatusConflict, "I accept this loss", "custodians")
+	s.refused(s.asks(put, path, map[string]bool{"isolated": true}), http.StatusConflict, "conflict")
+	isolated("without the right ID", false)
+
+	id := regexp.MustCompile(`name="accept_loss" value="(.*?)"`).FindStringSubmatch(asked.body)[1]
+	b.post(path, "isolated", "yes", "accept_loss", id)
+	isolated("after the confirmation", true)
+	s.ask(put, path, map[string]bool{"isolated": false}, http.StatusOK, nil)
+	s.ask(put, path+"?accept_loss="+id, map[string]bool{"isolated": true}, http.StatusOK, nil)
+	isolated("after the call with the ID", true)
+}
+
+func TestLossOnAnotherNode(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 2)
+	a := nodes[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	a.slot(t, "CA", cluster.Manual)
+	for _, name := range []string{"anna", "bert"} {
+		c := a.colleague(t, name, cluster.RoleGrant{Role: cluster.CryptoUser})
+		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase))
+	}
+	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert"))
+
+	// node1 loses nothing, but keeps the slot until the loss on node2 is confirmed.
+	for _, n := range nodes {
+		n.slot(t, "web", cluster.Manual)
+	}
+	key := ecKey("fixed")
+	key.Extractable = false
+	generate(t, nodes[1].application(t, "web"), key)
+	a.sees(t, 1)
+	const remove = "/slots/web/remove"
+	b.post(remove, selecting("remove", remove, "node1 node2")...).wants(t, http.StatusUnprocessableEntity, "not removed from node1, node2", "fixed")
+	b.follow(b.post(remove, selecting("remove", remove, "node1 node2", "confirm", "yes")...)).wants(t, http.StatusOK, "removed from node1 and node2")
+	b.get("/slots/web/forget").wants(t, http.StatusOK, "only the removed tokens have: fixed")
+
+	// The real forms for several nodes meet a loss only in a race.
+	const path = "/slots/CA/try"
+	nodes[1].web.serveForwarded([]route{{post, "/slots/:label/try", cluster.MayView, func(c *call) error {
+		if c.readForm("try", "code").secret("code") != testCode {
+			t.Error("the form has lost its code")
+		}
+		if _, err := c.m.Cluster.Apply(c.Request().Context(), &cluster.SetIsolation{Slot: "CA", Isolated: true}, c.actor); err != nil {
+			return err
+		}
+		return c.done("/slots", "It is isolated.")
+	}, small}})
+	field := regexp.MustCompile(`type="(?:hidden|checkbox)" name="(reviewed|accept_loss)" value="(.*?)"`)
+	for to, fields := range map[string][]string{"/on/node2" + path: nil, path: selecting("try", "/slots/CA", "node1 node2")} {
+		asked := b.post(to, append(fields, "code", testCode)...)
+		asked.wants(t, http.StatusConflict, "I accept this loss", "custodians")
+		asked.has(t, `action="`+to+`"`)
+		if strings.Contains(asked.body, testCode) {
+			t.Errorf("%s: the page has the code", to)
+		}
+		var again []string
+		for _, m := range field.FindAllStringSubmatch(asked.body, -1) {
+			again = append(again, m[1:]...)
+		}
+		b.follow(b.post(to, again...)).wants(t, http.StatusOK, "It is isolated.")
+		if _, err := a.Cluster.Apply(t.Context(), &cluster.SetIsolation{Slot: "CA"}, root); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// submit is post as a browser does it.
+func (b *browser) submit(path string, fields ...string) reply {
+	b.t.Helper()
+	v := url.Values{}
+	for pair := range slices.Chunk(fields, 2) {
+		v.Add(pair[0], pair[1])
+	}
+	return b.do(post, path, strings.NewReader(v.Encode()), "Content-Type", "application/x-www-form-urlencoded", "Accept", "text/html")
+}
+
+func (b *browser) confirmReview(r reply) reply {
+	b.t.Helper()
+	m := regexp.MustCompile(`(?s)action="([^"]*)"[^<]*<input type="hidden" name="reviewed" value="(.*?)"`).FindStringSubmatch(r.body)
+	if m == nil {
+		b.t.Fatalf("no review: %s", r.text())
+	}
+	return b.submit(m[1], reviewedField, m[2])
+}
+
+func TestReviewOfPrograms(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 2)
+	a := nodes[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	for _, n := range nodes {
+		n.slot(t, "web", cluster.Generated)
+	}
+	settle := func() { nodetest.Settle(t, a.Member, nodes[1].Member) }
+	addApp := func(name string) {
+		_, err := a.Cluster.Apply(t.Context(), &cluster.PutApp{App: cluster.App{Name: name, Slots: []string{"web"}, Nodes: []string{"node2"},
+			Restart: cluster.Restart{Kind: cluster.RestartNone}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}}, root)
+		succeeds(t, err)
+	}
+	addApp("nginx")
+	settle()
+	b.follow(b.submit("/slots/web/new-key", "label", "tls", "type", issuing.DefaultType)) // it has no consequences
+	_, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "builds", Slot: "web", Uses: cluster.KeyKinds()})
+	succeeds(t, err)
+	settle()
+
+	const mode = "/slots/web/mode"
+	fields := []string{"mode", cluster.Manual, "new", testCode, "again", testCode}
+	b.submit("/on/node2"+mode, fields...).wants(t, http.StatusConflict, "Application nginx")
+	b.submit(mode, selecting("mode", mode, "node2", fields...)...).wants(t, http.StatusConflict, "Application nginx")
+	asked := b.submit(mode, selecting("mode", mode, "node1 node2", fields...)...)
+	asked.wants(t, http.StatusConflict, "Anyone who knows the authentication code on node1 and node2", "Loses the authentication code of slot web on node2")
+	addApp("haproxy")
+	again := b.confirmReview(asked)
+	again.wants(t, http.StatusConflict, "The consequences have changed", "Application haproxy")
+	b.confirmReview(asked).wants(t, http.StatusConflict, "already confirmed")
+	if strings.Contains(again.body, testCode) || a.State().Slots["web"].Seats["node1"].Mode != cluster.Generated {
+		t.Fatal("the review has the code, or comes too late")
+	}
+	b.follow(b.confirmReview(again))
+	settle()
+	if seats := a.State().Slots["web"].Seats; seats["node1"].Mode != cluster.Manual || seats["node2"].Mode != cluster.Manual {
+		t.Fatalf("after the confirmation: %+v", seats)
+	}
+
+	const deactivate = "/slots/web/deactivate"
+	b.submit(deactivate, selecting("deactivate", deactivate, "node1 node2", "backup", "yes")...).wants(t, http.StatusConflict, "Client builds", "1 key (tls)")
+	b.follow(b.submit("/on/node2" + deactivate)) // node1 serves the client
+}
+
+func TestReviewOfEscrowInABrowser(t *testing.T) {
+	t.Parallel()
+	c := newChromium(t)
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	a.slot(t, "CA", cluster.Manual)
+	a.slot(t, "vault", cluster.Generated)
+	_, err := a.Cluster.Apply(t.Context(), &cluster.SetPartition{Slot: "vault", Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts}, root)
+	succeeds(t, err)
+	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "escrow-2026"))
+	const undone = "This undoes the protection of slot CA: root on a node can open the copy at any time."
+	key := []string{"label", "root-2026", "type", issuing.DefaultType}
+	b.submit("/slots/CA/new-key", append(key, "escrow", "yes")...).wants(t, http.StatusConflict, undone, "The new key")
+	b.follow(b.submit("/slots/CA/new-key", key...))
+
+	v := visit{c, a.site.URL}
+	v.open("/coverage/CA/" + a.fingerprint(t, "root-2026"))
+	v.fill("login-name", testAccount, "login-password", testPassword)
+	v.press("main", "Log in")
+	v.press("main", "Keep in escrow")
+	v.sees("main", undone, "Root on node1")
+	v.inspect("review")
+	v.press("main", "Cancel")
+	if len(a.State().Escrow.Keys) > 0 {
+		t.Fatal("the key is in escrow without a confirmation")
+	}
+	v.press("main", "Keep in escrow")
+	v.press("main", "Confirm")
+	v.sees("main", "The key is in escrow.")
+	b.submit("/slots/vault/mode", "mode", cluster.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "access to 1 key in escrow")
+
+	for path := range confirms {
+		if a.web.routes[post+" "+path].handle == nil {
+			t.Errorf("there is no form %s", path)
+		}
+	}
+}
