@@ -597,6 +597,8 @@ func (s *scenario) cardSteps(n *scenarioNode, code string) {
 	give := "POST /backups/drills/cards/" + drill.get("waits.id")
 	n.ok("first card", give, `{"answer":%q}`, holders[0].answer(drill.get("waits.cards.request")))
 	n.finish("drill with cards", n.ok("last card", give, `{"answer":%q}`, holders[1].answer(drill.get("waits.cards.request"))).get("drill"))
+	// On a slow machine, automatic backups are throttled by now.
+	n.lone.wait("a backup for the cards", func() bool { _, err := n.lone.keyferry("", "backup", "create"); return err == nil })
 }
 
 func (s *scenario) auditSteps(n *scenarioNode) {
