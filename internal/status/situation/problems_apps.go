@@ -80,7 +80,11 @@ func (v *Situation) codeProblemsOf(a cluster.App) (list []Problem) {
 			"If it gets the code in another way, list the slot under an application without code delivery."
 		lacks = func(t Token) bool { return t.Mode != cluster.Generated && !a.Delivery.Manual }
 	}
+	clients := slices.Collect(maps.Values(v.State.SigningClients))
 	for _, label := range a.Slots {
+		if !a.Delivery.Delivers() && slices.ContainsFunc(clients, func(c cluster.SigningClient) bool { return c.Slot == label && c.Enrolled() }) {
+			continue // it may be that PKCS#11 client, which needs no code
+		}
 		var parts []Problem
 		tokens := v.Tokens(label).Where(func(t Token) bool { return a.On(t.Node) && lacks(t) })
 		for _, t := range tokens {
