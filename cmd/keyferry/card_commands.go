@@ -231,7 +231,7 @@ func (a *app) checkNoToken(ctx context.Context, c reader.Card) error {
 	}
 	all, err := api.ListHSMs.Call(ctx, api.NewSocketClient(a.socket), api.ListHSMsRequest{})
 	if err != nil {
-		return fmt.Errorf("use WebConf or another machine, because this node cannot say whether it is the token of a slot: %w", err)
+		fmt.Fprintf(a.err, "Warning: this node cannot say whether the card is the token of a slot: %s\n", printable(err.Error()))
 	}
 	for _, h := range all.HSMs {
 		for _, t := range h.Tokens {
