@@ -128,7 +128,7 @@ func flagsOfSlot(p presets.Proposal) string {
 // applyPreset takes the settings that no flag has set from the node's proposal.
 func (a *app) applyPreset(c *cobra.Command, preset string, n *slots.NewSlot) error {
 	if _, known := presets.Named(preset); !known {
-		return usageError("--for must be one of " + strings.Join(presets.Names(), ", "))
+		return usageError("--for must be one of %s", strings.Join(presets.Names(), ", "))
 	}
 	back, err := api.PreviewSlot.Call(c.Context(), a.client(), api.PreviewSlotRequest{Label: n.Label, Module: n.Module, Serial: n.Serial, For: preset})
 	if err != nil {
