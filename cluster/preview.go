@@ -32,6 +32,7 @@ type Preview struct {
 	Command Command
 	Act     string   // its name in the audit log
 	Slot    string   // that it is about, if any
+	Detail  string   // as in the audit log
 	Nodes   []string // on which it runs
 	Before  *State   // as the actor sees it
 	After   *State   // with the intended result of an act on an HSM; it has hidden slots, too
@@ -51,9 +52,10 @@ type KeyLoss struct {
 }
 
 // Preview tries a command that the first of some nodes sends. An act on an HSM is then repeated on the others.
-func (s *State) Preview(cmd Command, actor Actor, nodes []string, now time.Time) (Preview, error) {
+func (s *State) Preview(cmd Command, actor Actor, nodes, offline []string, now time.Time) (Preview, error) {
 	m, r := Meta{Time: now, Node: nodes[0], Actor: actor}, cmd.rules()
 	p := Preview{Command: cmd, Act: actName(cmd), Slot: r.slot, Nodes: nodes, Before: new(Views).For(s, actor), After: s.scratchCopy()}
+	_, p.Detail = cmd.describe()
 	if err := s.authorize(cmd, m); err != nil {
 		return p, err
 	}
@@ -77,7 +79,7 @@ func (s *State) Preview(cmd Command, actor Actor, nodes []string, now time.Time)
 	p.Access = slices.DeleteFunc(p.Access, func(c access.Change) bool {
 		return c.Barred || slices.Contains(hidden, c.Slot) || slices.Contains(hidden, c.From)
 	})
-	for _, l := range compareAvailability(s, p.After, r.loss.offline) {
+	for _, l := range compareAvailability(s, p.After, offline) {
 		if slices.Contains(hidden, l.slot) {
 			l.slot, l.name = access.Concealed, access.Concealed
 		}

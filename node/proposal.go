@@ -38,7 +38,15 @@ func (m *Member) ProposeSlot(ctx context.Context, actor cluster.Actor, preset st
 	if p.Domain {
 		facts.NoDomain = m.doubtOfDomain(ctx, n.Module)
 	}
-	return p.Propose(facts), nil
+	officer := cluster.Authorize(s, actor, m.Name(), cluster.MayManageCodes, "") == nil
+	if p.Mode == cluster.Manual && len(s.Nodes) > 1 && !officer { // further tokens would wait for admission, and miss the domain
+		facts.NoDomain = cmp.Or(facts.NoDomain, "for that, somebody who is also a security officer should create the slot")
+	}
+	proposal := p.Propose(facts)
+	if s.Covers("", "slot.create") && len(s.Nodes) > 1 {
+		proposal.Notes = append(proposal.Notes, "A policy covers new tokens. Create the slot on one node first: that outdates the requests for the others.")
+	}
+	return proposal, nil
 }
 
 // doubtOfDomain returns why a key domain is not known to work on a module, or "". A domain is final, and a node knows only its own

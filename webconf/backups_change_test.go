@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // TestChangeByPages requires a card, and then replaces the recovery code, with three key domains and a closed slot.
@@ -55,11 +56,15 @@ func TestChangeByPages(t *testing.T) {
 	must(err)
 	answer := func(r reply) reply { return b.post(r.location(), "answer", answers(t, b.follow(r), card)) }
 	answer(b.post(cardsPath+"/request", "holder", "Anna"))
-	b.follow(b.post(cardsPath, "need", "1", "known", "yes", "card", "Anna")).wants(t, http.StatusOK, "not finished", "no spare card for Anna")
+	asked := b.send(cardsPath, "need", "1", "known", "yes", "card", "Anna")
+	asked.wants(t, http.StatusConflict, "Key domain of slot one", "Backups need smart cards")
+	b.follow(b.confirmReview(asked)).wants(t, http.StatusOK, "not finished", "no spare card for Anna")
 	b.follow(b.post(changePath, "recovery", first)).wants(t, http.StatusOK, "created a new backup", "Activate slot ca")
 	if k := a.verdictOn(t, "root", catalog.Local); !k.Earlier {
 		t.Errorf("the key of the closed slot: %+v", k)
 	}
+
+	b.send(paths.Card(a.State().Backup.Cards.Known[0].Check())+"/spare").wants(t, http.StatusConflict, "Key domain of slot two")
 
 	second := newCode("Spare code of slot spared")
 	a.verdictOn(t, "root", catalog.Missing)

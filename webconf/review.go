@@ -1,9 +1,11 @@
 package webconf
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -25,7 +27,7 @@ var (
 var confirms = map[string][]review.Kind{
 	"/approvals/:id/approve": allKinds, "/slots/:label/sync": allKinds, "/coverage/:label/:fingerprint/destroy": allKinds,
 	signingPath + "/revoke": allKinds, "/applications/:name/remove": allKinds, "/cluster/stolen/:node": allKinds,
-	"/add-slots": allKinds, "/backups/accounts": allKinds, changePath: allKinds,
+	"/add-slots": allKinds, "/policies/remove": allKinds, "/backups/accounts": allKinds, changePath: allKinds,
 
 	"/cluster/remove/:node": lossKinds, "/cluster/replace/:node": lossKinds, "/slots/:label/remove": lossKinds, "/slots/:label/forget": lossKinds,
 	"/coverage/vanished": lossKinds, "/coverage/:label/:fingerprint/confirm-loss": lossKinds, "/people/:name/remove": lossKinds,
@@ -34,7 +36,7 @@ var confirms = map[string][]review.Kind{
 
 	cardsPath: {review.Access, review.Final}, "/cards/:card/spare": {review.Access}, "/cards/:card/replace": {review.Access},
 	"/backups/code/confirm": {review.Access}, "/slots/:label/domain/spare": {review.Access}, "/slots/:label/domain": {review.Access},
-	signingPath + "/:name/code": {review.Access}, cardRequestsPath + ":id": allKinds,
+	signingPath + "/:name/code": {review.Access}, "/slots/:label/isolation": {review.Programs}, cardRequestsPath + ":id": allKinds,
 }
 
 // reviewedField has the ID of a pending form.
@@ -69,8 +71,8 @@ func (c *call) resumeReviewed() error {
 
 // handleReviewed runs the handler of a route, which stops before an action with consequences that the user has not seen.
 func (r route) handleReviewed(c *call) error {
-	if c.review.Wanted && c.m != nil && c.actor.Kind != "" && r.body != none && r.body < stream {
-		gate := review.Gate{Node: c.m.Name(), Others: c.review.Nodes, HoldsOwner: c.m.Peers.HoldsOwner, Confirmed: confirms[r.path], Seen: c.review.Seen}
+	if c.review.Wanted && c.m != nil && c.actor.Kind != "" && r.body != none && r.body < stream && !slices.Equal(confirms[r.path], allKinds) {
+		gate := review.Gate{Node: c.m.Name(), Others: c.review.Nodes, Peers: c.m.Peers, Confirmed: confirms[r.path], Seen: c.review.Seen}
 		c.SetRequest(c.Request().WithContext(gate.Guard(c.Request().Context())))
 	}
 	return r.handle(c)
@@ -91,12 +93,12 @@ type reviewView struct {
 }
 
 // Harms reports whether the action does more than give access.
-func (v reviewView) Harms() bool { return v.Warning != "" || v.Asks(review.Access) }
+func (v reviewView) Harms() bool { return v.Asks(review.Access) }
 
 func (v reviewView) page() page {
 	title := "Review the consequences"
-	if v.Action != "" {
-		title = "Review: " + PolicyWord(v.Action)
+	if action := PolicyWord(v.Action); action != words.ActWord(v.Action) { // those words say that it has happened
+		title = "Review: " + action
 	}
 	return page{Name: "review", Title: title, Guide: "reviews", Data: v}
 }
@@ -111,7 +113,20 @@ func (c *call) askReview(err error) error {
 		c.answer.Status, c.answer.Review = http.StatusConflict, &r
 		return nil
 	}
-	return c.showReview(reviewView{Review: r})
+	return c.showReview(reviewView{Review: r, Back: c.backFromReview()})
+}
+
+// backFromReview returns the nearest page above a form's address. If that is the form itself, it shows what was entered.
+func (c *call) backFromReview() string {
+	sent := c.Request().URL.EscapedPath()
+	back := sent
+	for back != "/" && c.srv.routeOf(get, back).handle == nil {
+		back = path.Dir(back)
+	}
+	if back != sent || c.form == nil || c.via != nil {
+		return back
+	}
+	return formAgain(c.srv.runs.Add(forward.Run{Account: c.actor.Name, Page: back, Form: c.form.Name, Values: c.form.Values}), []string{c.m.Name()})
 }
 
 // askReviewOn asks about the review that has stopped a run at a result. The form then goes only to the nodes from there on.
@@ -121,14 +136,13 @@ func (c *call) askReviewOn(run forward.Run, at int) error {
 		v.Nodes, run.Results = v.Nodes[at:], run.Results[:at]
 		c.Request().PostForm[onField], v.Results = v.Nodes, "/results/"+c.srv.runs.Add(run).ID
 	}
+	run.Results = nil
+	v.Back = cmp.Or(formAgain(c.srv.runs.Add(run), v.Nodes), "/slots")
 	return c.showReview(v)
 }
 
 func (c *call) showReview(v reviewView) error {
 	r := c.Request()
-	for v.Back = r.URL.EscapedPath(); v.Back != "/" && c.srv.routeOf(get, v.Back).handle == nil; {
-		v.Back = path.Dir(v.Back)
-	}
 	digest := v.Digest()
 	if v.Action == "" { // only the loss is new
 		digest = c.review.Seen

@@ -103,8 +103,8 @@ func TestLossOnAnotherNode(t *testing.T) {
 	}
 }
 
-// submit is post as a browser does it.
-func (b *browser) submit(path string, fields ...string) reply {
+// send is post as a browser does it.
+func (b *browser) send(path string, fields ...string) reply {
 	b.t.Helper()
 	v := url.Values{}
 	for pair := range slices.Chunk(fields, 2) {
@@ -119,7 +119,7 @@ func (b *browser) confirmReview(r reply) reply {
 	if m == nil {
 		b.t.Fatalf("no review: %s", r.text())
 	}
-	return b.submit(m[1], reviewedField, m[2])
+	return b.send(m[1], reviewedField, m[2])
 }
 
 func TestReviewOfPrograms(t *testing.T) {
@@ -139,16 +139,16 @@ func TestReviewOfPrograms(t *testing.T) {
 	}
 	addApp("nginx")
 	settle()
-	b.follow(b.submit("/slots/web/new-key", "label", "tls", "type", issuing.DefaultType)) // it has no consequences
+	b.follow(b.send("/slots/web/new-key", "label", "tls", "type", issuing.DefaultType)) // it has no consequences
 	_, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "builds", Slot: "web", Uses: cluster.KeyKinds()})
 	succeeds(t, err)
 	settle()
 
 	const mode = "/slots/web/mode"
 	fields := []string{"mode", cluster.Manual, "new", testCode, "again", testCode}
-	b.submit("/on/node2"+mode, fields...).wants(t, http.StatusConflict, "Application nginx")
-	b.submit(mode, selecting("mode", mode, "node2", fields...)...).wants(t, http.StatusConflict, "Application nginx")
-	asked := b.submit(mode, selecting("mode", mode, "node1 node2", fields...)...)
+	b.send("/on/node2"+mode, fields...).wants(t, http.StatusConflict, "Application nginx")
+	b.send(mode, selecting("mode", mode, "node2", fields...)...).wants(t, http.StatusConflict, "Application nginx")
+	asked := b.send(mode, selecting("mode", mode, "node1 node2", fields...)...)
 	asked.wants(t, http.StatusConflict, "Anyone who knows the authentication code on node1 and node2", "Loses the authentication code of slot web on node2")
 	addApp("haproxy")
 	again := b.confirmReview(asked)
@@ -164,8 +164,13 @@ func TestReviewOfPrograms(t *testing.T) {
 	}
 
 	const deactivate = "/slots/web/deactivate"
-	b.submit(deactivate, selecting("deactivate", deactivate, "node1 node2", "backup", "yes")...).wants(t, http.StatusConflict, "Client builds", "1 key (tls)")
-	b.follow(b.submit("/on/node2" + deactivate)) // node1 serves the client
+	b.send(deactivate, selecting("deactivate", deactivate, "node1 node2", "backup", "yes")...).wants(t, http.StatusConflict, "Client builds", "1 key (tls)")
+	b.follow(b.send(deactivate)).wants(t, http.StatusOK, "Nothing was changed on node2") // which serves the client
+	b.follow(b.send("/slots/web/activate", "code", testCode))
+	settle()
+	nodes[1].Node().Close()
+	eventually(t, "node2 is offline", func() bool { return !a.Peers.Answers("node2") })
+	b.send(deactivate).wants(t, http.StatusConflict, "Client builds")
 }
 
 func TestReviewOfEscrowInABrowser(t *testing.T) {
@@ -181,8 +186,10 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "escrow-2026"))
 	const undone = "This undoes the protection of slot CA: root on a node can open the copy at any time."
 	key := []string{"label", "root-2026", "type", issuing.DefaultType}
-	b.submit("/slots/CA/new-key", append(key, "escrow", "yes")...).wants(t, http.StatusConflict, undone, "The new key")
-	b.follow(b.submit("/slots/CA/new-key", key...))
+	asked := b.send("/slots/CA/new-key", append(key, "escrow", "yes")...)
+	asked.wants(t, http.StatusConflict, undone, "The new key")
+	b.get(regexp.MustCompile(`/slots/CA/new-key\?again=\w+`).FindString(asked.body)).has(t, `value="root-2026"`)
+	b.follow(b.send("/slots/CA/new-key", key...))
 
 	v := visit{c, a.site.URL}
 	v.open("/coverage/CA/" + a.fingerprint(t, "root-2026"))
@@ -198,7 +205,10 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	v.press("main", "Keep in escrow")
 	v.press("main", "Confirm")
 	v.sees("main", "The key is in escrow.")
-	b.submit("/slots/vault/mode", "mode", cluster.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "access to 1 key in escrow")
+	b.send("/slots/vault/mode", "mode", cluster.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "access to 1 key in escrow")
+	b.follow(b.post("/slots/CA/mode", "mode", cluster.Generated, "old", testCode))
+	nodetest.Settle(t, a.Member)
+	b.send("/slots/CA/mode", "mode", cluster.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Escrow undoes the protection")
 
 	for path := range confirms {
 		if a.web.routes[post+" "+path].handle == nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -222,6 +223,10 @@ func (s slotForm) run(c *call, act func(ctx context.Context, label string, f *fo
 	}
 	switch {
 	case f.ok():
+		others := slices.DeleteFunc(slices.Sorted(maps.Keys(c.m.State().Slots[label].Seats)), func(node string) bool { return node == c.m.Name() })
+		if len(others) > 0 && c.review.Wanted && len(c.review.Nodes) == 0 && slices.Contains([]string{"mode", "code", "deactivate"}, s.name) {
+			done += " Nothing was changed on " + words.And(others) + "."
+		}
 		return c.done(paths.Slot(label), done)
 	case s.show != nil:
 		return s.show(c, f)

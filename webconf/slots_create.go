@@ -273,7 +273,10 @@ func newSlotNote(c *call, n slots.NewSlot) string {
 	if resumed := slots.Resumed(c.m.State(), n.Label, c.m.Name()); resumed != "" {
 		note += " " + resumed
 	}
-	if domain := slots.InDomain(c.m.State(), n.Label, c.m.Name(), time.Now()); domain != "" {
+	slot, onAll := c.m.State().Slots[n.Label], len(c.review.Nodes) == len(c.m.State().Nodes)
+	if onAll && slot.Domain.ID != "" && !slot.OutsideDomain(c.m.Name()) && !slot.Domain.HasSpare() { // no node is left to join in time
+		note += " It has a key domain, for which you should create a spare code under “Domain settings”."
+	} else if domain := slots.InDomain(c.m.State(), n.Label, c.m.Name(), time.Now()); domain != "" {
 		note += " " + domain
 	}
 	if n.Serial != "" && c.m.Keys.Look(c.Request().Context(), n.Label) == nil {

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node"
@@ -60,8 +59,6 @@ func TestRootAndIssuingCA(t *testing.T) {
 	createCA("issuing")
 	w.sees("main", "Deactivate RootCA")
 	w.click("Release keys")
-	w.do(chromedp.Click(chromedp.CSS(`[name="key"]`)))
-	w.clicks++
 	w.click("Release selected key")
 	t.Logf("%d clicks", w.clicks)
 

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -108,24 +107,17 @@ func (a *app) nodesToChange(c *cobra.Command, label string, changes func(cluster
 	return here, others
 }
 
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
 // commandOn returns the command line that repeats a command on other nodes. Confirmations are not repeated, because more may be lost there.
 func commandOn(c *cobra.Command, args, nodes []string) string {
-	line := slices.Clone(args)
+	line := each(args, text.ShellWord)
 	c.Flags().Visit(func(f *pflag.Flag) {
 		value := f.Value.String()
 		if list, ok := f.Value.(pflag.SliceValue); ok {
 			value = strings.Join(list.GetSlice(), ",")
 		}
 		if !slices.Contains([]string{"slot", "yes", "accept-loss", "open-alone"}, f.Name) {
-			line = append(line, "--"+f.Name+"="+value)
+			line = append(line, "--"+f.Name+"="+text.ShellWord(value))
 		}
 	})
-	for i, word := range line {
-		if !plainWord.MatchString(word) {
-			line[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-	}
 	return c.CommandPath() + " " + strings.Join(line, " ") + " --node " + strings.Join(nodes, ",")
 }

@@ -10,13 +10,14 @@ import (
 
 	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/spf13/cobra"
 )
 
 // riskyCommands show their consequences at a terminal, and have --yes and --dry-run. Their operations must have a dry run.
 var riskyCommands = []string{
-	"slots mode", "slots change-code", "slots deactivate", "slots custodians", "slots remove", "slots forget", "slots admit", "slots level",
-	"slots purposes", "slots isolation", "slots sync", "sync follow",
+	"slots mode", "slots change-code", "slots rotate-code", "slots deactivate", "slots custodians", "slots remove", "slots forget", "slots admit", "slots level",
+	"slots create", "slots purposes", "slots isolation", "slots sync", "sync follow",
 	"keys create", "keys import", "keys rename", "keys purpose", "keys remove", "keys destroy", "keys confirm-loss", "keys forget-destroyed", "keys crl revoke",
 	"escrow add", "escrow remove", "escrow remove-master-key", "backup cards use", "backup cards remove", "backup destinations remove",
 	"applications create", "applications remove", "clients create", "clients change", "clients resume", "clients remove", "programs remove",
@@ -26,7 +27,8 @@ var riskyCommands = []string{
 // reviewing is the state of the review in one command.
 type reviewing struct {
 	ask, dryRun bool
-	confirmed   bool     // the user has confirmed what is lost, by a flag or an answer
+	confirmed   bool     // the user has confirmed what is lost, by typing its name
+	question    string   // the command's own, which is asked together with the review
 	nodes       []string // that --node selects
 
 	stopped error          // the command must not go on
@@ -86,23 +88,28 @@ func (a *app) reviewCall(o *api.Operation, dryRun func(alsoOn []string) (review.
 		return "", v.stopped
 	case v.dryRun && !o.HasDryRun():
 		return "", errors.New("nothing was changed: with these arguments, the command has no dry run")
-	case !v.dryRun && !(v.ask && o.HasDryRun()):
+	case !v.dryRun && !v.ask:
 		return "", nil
 	}
-	r, err := dryRun(v.nodes)
+	var r review.Review
+	if o.HasDryRun() {
+		r, err = dryRun(v.nodes)
+	}
 	switch {
-	case err != nil && (v.dryRun || api.CodeOf(err) == ""):
+	case err != nil && (v.dryRun || api.CodeOf(err) == ""): // otherwise the node is older, or refuses the call itself, and records that
 		return "", err
-	case err != nil: // the node is older, or refuses the call itself, and records that
-		return "", nil
 	case v.dryRun:
 		v.result, v.stopped = &r, errDryRun
-	case v.confirmed && r.Asks(review.Keys, review.Final), !v.confirmed && r.Asks():
-		var text strings.Builder
-		printReview(&text, r)
-		v.stopped = a.agree(text.String()+"Continue?", "--yes")
+	case v.question != "", r.Asks(review.Keys, review.Final), r.Asks() && !v.confirmed:
+		var prompt strings.Builder
+		printReview(&prompt, r)
+		question := "Continue?"
+		if len(v.nodes) > 1 {
+			question = "Continue on " + text.And(v.nodes) + "?"
+		}
+		v.stopped, v.question = a.askToGoOn(prompt.String()+cmp.Or(v.question, question), "--yes"), ""
 	}
-	v.ask = false // the review covers all nodes
+	v.ask = r.Action == "" || len(v.nodes) == 0 // one review covers all nodes
 	return r.Loss, v.stopped
 }
 

@@ -38,6 +38,11 @@ func (w workstation) testReviews(t *testing.T) {
 		"programs remove builds":                     "credential ends",
 		"people roles bert --role crypto-officer":    "As crypto officer: bert",
 		"people create carl --role security-officer": "As security officer: carl",
+		"keys rename risky signer other":             "Application ejbca",
+		"slots isolation risky --on":                 "role that names it",
+		"slots remove risky --node node1,node2":      "Its credential ends",
+		"slots deactivate risky":                     "Nothing changes on node2",
+		"slots create risky --node node3":            "Root on node3",
 		"people remove bert":                         "The account is deleted",
 		"nodes remove node2 --stolen":                "can never join again",
 	} {
@@ -61,6 +66,9 @@ func (w workstation) testReviews(t *testing.T) {
 	}
 	if out, err := typing(1, "n\n", "nodes remove node1"); err == nil || !strings.Contains(out, "Owner key\n    Only node1 has it") {
 		t.Fatalf("removing the node with the owner key: %v\n%s", err, out)
+	}
+	if out, err := typing(0, "n\n", "slots remove risky --node all"); err == nil || !strings.Contains(out, "Client builds") || !strings.Contains(out, "what is lost") {
+		t.Fatalf("the command's own question with the review: %v\n%s", err, out)
 	}
 	for _, e := range byPeople() {
 		if !slices.ContainsFunc(before, func(earlier cluster.Entry) bool { return earlier.Hash == e.Hash }) {

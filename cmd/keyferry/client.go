@@ -16,7 +16,7 @@ func (a *app) client() *api.Client {
 		return nil
 	}
 	return a.node.Reviewing(a.reviewCall).Accepting(a.loss, func(e *api.Error) error {
-		if err := a.agree(printable(e.Message)+".", "--accept-loss "+e.Loss); err != nil {
+		if err := a.askToGoOn(printable(e.Message)+".", "--accept-loss "+e.Loss); err != nil {
 			return &api.Error{Code: e.Code, Message: err.Error(), Loss: e.Loss}
 		}
 		return nil

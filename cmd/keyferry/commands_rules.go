@@ -27,6 +27,10 @@ func (a *app) applyRules(c *cobra.Command) {
 	if !isPlain(c) {
 		a.dataFlag(c).RunE = a.withOutput(c.RunE)
 	}
+	if !isPlain(c) && c.Flag("yes") == nil { // a script need not know which commands ask
+		c.Flags().Bool("yes", false, "do not ask for confirmation")
+		c.Flag("yes").Hidden = true
+	}
 	acceptOldFlags(c)
 	a.checkUsage(c)
 	a.addCompletion(c)
@@ -243,7 +247,7 @@ var foreignFlags = map[string]string{"subject": "name", "subj": "name", "cn": "n
 
 // similarFlags returns the flags of a command that somebody may have meant by a name.
 func similarFlags(c *cobra.Command, name string) (meant []string) {
-	if ours := foreignFlags[name]; c.Flag(ours) != nil {
+	if ours := foreignFlags[name]; c.Flag(ours) != nil && !c.Flag(ours).Hidden {
 		return []string{ours}
 	}
 	c.Flags().VisitAll(func(f *pflag.Flag) {

@@ -386,7 +386,7 @@ All client secrets and enrollment codes end.
 			if !stolen {
 				a.loss, question = cmp.Or(a.loss, shown), "Remove "+args[0]+" anyway?"
 			}
-			if err := a.confirm(yes || !stolen && (a.review.ask || !(loses && a.isTerminal())), question); err != nil {
+			if err := a.confirm(yes || !stolen && !(loses && a.isTerminal()), question); err != nil {
 				return err
 			}
 			_, err := api.RemoveNode.Call(c.Context(), a.client(), api.RemoveNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Stolen: stolen, GiveUp: giveUp})

@@ -94,12 +94,22 @@ func (a *app) confirm(yes bool, question string) error {
 
 // agree asks whether to go on. flags say so beforehand.
 func (a *app) agree(question, flags string) error {
+	if a.review.ask { // the next call that changes something asks
+		a.review.question = strings.TrimSpace(a.review.question + "\n" + question)
+		return nil
+	}
+	return a.askToGoOn(question, flags)
+}
+
+func (a *app) askToGoOn(question, flags string) error {
 	if !a.isTerminal() {
 		return fmt.Errorf("%s Nothing was changed, because there is no terminal to ask on. To confirm, add %s", question, flags)
 	}
+	if !strings.HasSuffix(question, "?") {
+		question += " Continue?"
+	}
 	line, err := a.ask(question + " [y/N] ")
 	if answer := strings.ToLower(strings.TrimSpace(line)); err == nil && (answer == "y" || answer == "yes") {
-		a.review.confirmed = true
 		return nil
 	}
 	return errors.New("nothing was changed")

@@ -63,6 +63,9 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 			if n.Sync, err = readSync(n.Sync); err != nil {
 				return err
 			}
+			if all && a.review.dryRun {
+				return usageError("--dry-run shows one slot: name it instead of --all")
+			}
 			if n.Mode = modeValue(n.Mode); all {
 				return a.createLackingSlots(c.Context(), n)
 			}

@@ -80,7 +80,7 @@ func TestIdentAtTerminal(t *testing.T) {
 	if owner() != before {
 		t.Error("the owner was replaced against the answer")
 	}
-	must("all certificates that it signed become invalid. [y/N] ", "y\none code\n", "gen-owner", "1")
+	must("all certificates that it signed become invalid. Continue? [y/N] ", "y\none code\n", "gen-owner", "1")
 	if owner() == before {
 		t.Error("the owner was not replaced")
 	}

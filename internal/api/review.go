@@ -21,8 +21,8 @@ const (
 // HasDryRun reports whether the operation is served under DryRunPrefix. Add only one that changes nothing before its first command.
 func (o *Operation) HasDryRun() bool {
 	return slices.Contains([]*Operation{
-		SetMode.Operation, ChangeCode.Operation, DeactivateSlot.Operation, SetCustody.Operation, LeaveCustody.Operation,
-		RemoveSlot.Operation, ForgetSlot.Operation, AdmitToken.Operation, SetLevel.Operation, SetSlotUses.Operation, SetIsolation.Operation,
+		SetMode.Operation, ChangeCode.Operation, RotateCode.Operation, DeactivateSlot.Operation, SetCustody.Operation, LeaveCustody.Operation,
+		CreateSlot.Operation, RemoveSlot.Operation, ForgetSlot.Operation, AdmitToken.Operation, SetLevel.Operation, SetSlotUses.Operation, SetIsolation.Operation,
 		SetSyncPolicy.Operation, FollowDeletions.Operation,
 		CreateKey.Operation, ImportKey.Operation, RenameKey.Operation, SetKeyPurpose.Operation, RemoveKey.Operation, DestroyKey.Operation,
 		ConfirmKeyLoss.Operation, ForgetDestroyedKeys.Operation, RevokeCertificate.Operation,

@@ -213,7 +213,7 @@ func Unconfirmed(removals ...Leaving) error {
 	}
 	var u acts.Unconfirmed
 	losses := Losses(removals)
-	u.Unless(len(losses) == 0, "confirm", fmt.Sprintf("Slot %s was not removed from %s, because of what is lost with it. %s",
+	u.Unless(len(losses) == 0, "confirm", fmt.Sprintf("Slot %s is not removed from %s until you confirm what is lost with it. %s",
 		label, strings.Join(nodes, ", "), strings.Join(losses, ". ")))
 	return u.Refusal()
 }

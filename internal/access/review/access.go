@@ -1,6 +1,7 @@
 package review
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -11,20 +12,25 @@ import (
 
 func (c *comparison) compareAccess() {
 	changes := slices.DeleteFunc(c.Access, c.harmless)
-	for _, change := range slices.Clone(changes) {
+	act, _ := c.Command.(*cluster.BeginAct)
+	for i, change := range slices.Clone(changes) {
+		if change.Way == access.Node && act != nil && act.Mode == cluster.Generated { // the comparison omits what all tokens have in common
+			changes[i].Way = access.Unattended
+		}
 		switch change.Way {
 		case access.Escrow:
 			for _, g := range c.Before.EscrowHolders(change.Terms) {
 				g.Slot = change.Slot
 				changes = append(changes, access.Change{Grant: g, Key: change.Key})
 			}
-			c.warnOfWeakerEscrow(change.Slot, change.Terms)
+			c.warnOfWeakerEscrow("This", change.Slot, change.Terms)
 		case access.Node, access.Unattended, access.Code, access.Custodians, access.App, access.AppManual:
 			if n := escrowedWith(c.Before, change.Slot); n > 0 {
 				c.review.Warning = "Slot " + change.Slot + " has the master escrow key, so this also gives access to " + text.Plural(n, "key") + " in escrow."
 			}
 		}
 	}
+	changes = slices.DeleteFunc(changes, func(ch access.Change) bool { return ch.Way == access.Escrow && ch.Approvals == 0 }) // nobody can recover it
 	for _, section := range explain.Changes(c.Before, c.Command, changes) {
 		if c.Act == "key.create" || c.Act == "key.import" {
 			section.Title = "The new key"
@@ -44,6 +50,11 @@ func (c *comparison) harmless(change access.Change) bool {
 		return true
 	case access.Escrow:
 		return false
+	case access.App:
+		seats := slices.Collect(maps.Values(c.After.Slots[change.Slot].Seats))
+		if !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == cluster.Generated }) {
+			return true
+		}
 	}
 	for _, inv := range c.Before.Keys[change.Slot] {
 		if len(inv.Keys) > 0 {
@@ -58,9 +69,42 @@ func (c *comparison) harmless(change access.Change) bool {
 	return change.Key == "" && change.From == ""
 }
 
+// compareWithEscrow warns if a slot gets a stricter mode, which the copies of its keys in escrow do not have.
+func (c *comparison) compareWithEscrow(label string) {
+	if label != c.Slot || len(c.Before.Escrow.Keys) == 0 || c.peopleAfter(label) <= fewestPeople(c.Before.SlotAccess(label, c.now)) {
+		return
+	}
+	masters := map[string]bool{}
+	for _, e := range c.Before.Escrow.Keys {
+		if e.Slot == label && c.After.Escrow.Masters[e.Master].Slot != label && !masters[e.Master] {
+			masters[e.Master] = true
+			c.warnOfWeakerEscrow("Escrow", label, e.Master)
+		}
+	}
+}
+
+// peopleAfter is fewestPeople for a slot after the action.
+func (c *comparison) peopleAfter(label string) int {
+	var grants []access.Grant
+	split, _ := c.After.Slots[label].Newest()
+	for node := range c.After.Slots[label].Seats {
+		switch seat, _ := c.seatAfter(label, node); {
+		case unattended(seat):
+			return 0
+		case seat.Mode == cluster.Shared:
+			grants = append(grants, access.Grant{Way: access.Custodians, Together: split.Threshold})
+		default:
+			grants = append(grants, access.Grant{Way: access.Code})
+		}
+	}
+	return fewestPeople(grants)
+}
+
+func unattended(s cluster.Seat) bool { return s.Mode == cluster.Generated || s.Kept }
+
 // warnOfWeakerEscrow warns if fewer people open the copy in escrow than the key in its slot.
-func (c *comparison) warnOfWeakerEscrow(slot, master string) {
-	own, escrow := fewestPeople(c.Before.SlotAccess(slot, c.now)), fewestPeople(c.After.EscrowHolders(master))
+func (c *comparison) warnOfWeakerEscrow(cause, slot, master string) {
+	own, escrow := c.peopleAfter(slot), fewestPeople(c.After.EscrowHolders(master))
 	if escrow >= own {
 		return
 	}
@@ -68,7 +112,7 @@ func (c *comparison) warnOfWeakerEscrow(slot, master string) {
 	if escrow > 0 {
 		who = "fewer people can open the copy than the slot"
 	}
-	c.review.Warning = "This undoes the protection of slot " + slot + ": " + who + ". " +
+	c.review.Warning = cause + " undoes the protection of slot " + slot + ": " + who + ". " +
 		"To avoid that, first give the escrow slot an authentication mode that is at least as strict."
 }
 
@@ -98,4 +142,18 @@ func escrowedWith(s *cluster.State, slot string) (n int) {
 		}
 	}
 	return n
+}
+
+// comparePolicies lists those that need fewer approvals. where names their slot.
+func (c *comparison) comparePolicies(where string, was, is map[string]cluster.Policy) {
+	for _, act := range sorted(was) {
+		switch subject, needs := "Policy for "+act+where, is[act].Needs; {
+		case needs == 0 && act == "escrow.recover":
+			c.add(Keys, subject, "Without it, nobody can recover a key from escrow.")
+		case needs < was[act].Needs:
+			c.add(Access, subject, "The action needs %s instead of %d.", text.Plural(needs, "approval"), was[act].Needs)
+		case was[act].Signed && !is[act].Signed:
+			c.add(Access, subject, "Approvals no longer need a passkey.")
+		}
+	}
 }

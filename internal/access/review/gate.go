@@ -12,13 +12,19 @@ import (
 
 // A Gate stops a request before its first command, until a person has seen the consequences.
 type Gate struct {
-	Node       string   // that serves the request
-	Others     []string // nodes that get the same request
-	HoldsOwner func(node string) (holds, known bool)
+	Node   string   // that serves the request
+	Others []string // nodes that get the same request
+	Peers  Peers
 
 	DryRun    bool   // stop in any case
 	Confirmed []Kind // what the request itself confirms
 	Seen      string // Digest of the review that the person has confirmed
+}
+
+// Peers has what the replicated state does not know about nodes.
+type Peers interface {
+	Answers(node string) bool
+	HoldsOwner(node string) (holds, known bool)
 }
 
 // Guard returns the context for a request. If its first command passes, so do the others: an action must not stop halfway.
@@ -33,8 +39,9 @@ func (g Gate) Guard(ctx context.Context) context.Context {
 
 func (g Gate) check(s *cluster.State, cmd cluster.Command, actor cluster.Actor) (err error) {
 	others := slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || !slices.Contains(g.Others, node) })
-	c := comparison{now: time.Now(), holdsOwner: g.HoldsOwner}
-	c.Preview, err = s.Preview(cmd, actor, append([]string{g.Node}, others...), c.now)
+	c := comparison{now: time.Now(), peers: g.Peers}
+	c.offline = slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || g.Peers.Answers(node) })
+	c.Preview, err = s.Preview(cmd, actor, append([]string{g.Node}, others...), c.offline, c.now)
 	switch {
 	case !g.DryRun && (err != nil || c.Approved): // the cluster refuses it, and records that
 		return nil

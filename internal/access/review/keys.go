@@ -110,3 +110,22 @@ func inAny(files []cluster.StoredBackup, fp string) bool {
 	id := cluster.MarkID(fp)
 	return slices.ContainsFunc(files, func(f cluster.StoredBackup) bool { _, has := id.Find(f.Keys); return has })
 }
+
+// listUncopied names the keys whose token closes before a second node has them.
+func (c *comparison) listUncopied() {
+	slot := c.Before.Slots[c.Slot]
+	if c.Act != "slot.deactivate" || len(slot.Seats) < 2 {
+		return
+	}
+	copies, single := c.Before.Copies(c.Slot), map[string]string{}
+	for _, node := range c.Nodes {
+		for fp, name := range keysOn(c.Before, c.Slot, node) {
+			if h := c.Before.Keys[c.Slot][node].Keys[fp]; h.Extractable && slot.Seats[node].State == cluster.Active && len(copies.Others(node, h)) == 0 {
+				single[fp] = name
+			}
+		}
+	}
+	if len(single) > 0 {
+		c.add(Keys, "Slot "+c.Slot, "Only one node has %s, and nothing is copied while the slot is closed.", someKeys(single))
+	}
+}

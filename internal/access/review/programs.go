@@ -42,6 +42,30 @@ func (c *comparison) compareApplications(label string) {
 	}
 }
 
+// compareApplicationKeys lists the applications whose token loses a key, or its name. Keyferry does not know which keys they use.
+func (c *comparison) compareApplicationKeys(label string) {
+	if c.sameKeys(label) {
+		return
+	}
+	for _, name := range sorted(c.Before.Apps) {
+		gone := map[string]string{}
+		for node := range c.After.Slots[label].Seats {
+			if !uses(c.Before.Apps[name], label, node) {
+				continue
+			}
+			stays := maps.Collect(keysOn(c.After, label, node))
+			for fp, key := range keysOn(c.Before, label, node) {
+				if stays[fp] != key || c.After.Keys[label][node].Keys[fp].ID != c.Before.Keys[label][node].Keys[fp].ID {
+					gone[fp] = key
+				}
+			}
+		}
+		if len(gone) > 0 {
+			c.add(Programs, "Application "+name, "Uses slot %s, and may no longer find %s.", label, someKeys(gone))
+		}
+	}
+}
+
 func uses(app cluster.App, label, node string) bool {
 	return slices.Contains(app.Slots, label) && app.On(node)
 }
@@ -92,8 +116,11 @@ func (c *comparison) compareClients(label string) {
 		if client.Slot != label || !c.now.Before(client.Until) || sameSlot && reflect.DeepEqual(client, then) {
 			continue
 		}
+		if then.Name == "" {
+			c.add(Final, "Client "+name, "Its credential ends. A new client has to be set up again on its machine.")
+		}
 		if was == nil {
-			was, is = activeKeys(c.Before, label), activeKeys(c.After, label)
+			was, is = c.activeKeys(c.Before, label), c.activeKeys(c.After, label)
 		}
 		lost := maps.Clone(was)
 		maps.DeleteFunc(lost, func(fp, _ string) bool {
@@ -110,13 +137,23 @@ func (c *comparison) compareClients(label string) {
 	}
 }
 
-// activeKeys returns the names of the keys on the active tokens of a slot, by fingerprint.
-func activeKeys(s *cluster.State, label string) map[string]string {
+// activeKeys returns the names of the keys that online nodes serve in a slot, by fingerprint.
+func (c *comparison) activeKeys(s *cluster.State, label string) map[string]string {
 	keys := map[string]string{}
 	for node, seat := range s.Slots[label].Seats {
-		if seat.State == cluster.Active {
+		if seat.State == cluster.Active && !slices.Contains(c.offline, node) {
 			maps.Insert(keys, keysOn(s, label, node))
 		}
 	}
 	return keys
+}
+
+func (c *comparison) compareAPITokens() {
+	for _, name := range sorted(c.Before.Accounts) {
+		was, is := c.Before.Accounts[name], c.After.Accounts[name]
+		valid := slices.ContainsFunc(was.APITokens, func(t cluster.APIToken) bool { return c.now.Before(t.Expires) })
+		if valid && !was.Disabled && (is.Name == "" || is.Disabled) {
+			c.add(Programs, "API tokens of "+name, "Scripts can no longer use them.")
+		}
+	}
 }

@@ -46,12 +46,13 @@ type Consequence struct {
 
 // Asks reports whether a person has to confirm the review, who has already confirmed some kinds of consequences.
 func (r Review) Asks(confirmed ...Kind) bool {
-	return r.Loss != "" || slices.ContainsFunc(r.Consequences, func(c Consequence) bool { return c.Kind != Next && !slices.Contains(confirmed, c.Kind) })
+	return r.Warning != "" || slices.ContainsFunc(r.Consequences, func(c Consequence) bool { return c.Kind != Next && !slices.Contains(confirmed, c.Kind) })
 }
 
 // Digest identifies who and what is affected. It leaves out the texts, or a slot that gets keys all the time could never be confirmed.
 func (r Review) Digest() string {
 	h := sha256.New()
+	fmt.Fprintln(h, r.Warning != "")
 	for _, c := range r.Consequences {
 		if c.Kind != Next {
 			fmt.Fprintf(h, "%s %q\n", c.Kind, c.Subject)
@@ -79,23 +80,30 @@ func (r Review) Sections() (list []explain.Section) {
 // A comparison derives a Review from a preview. It names only what Before has, since the actor may not see the rest.
 type comparison struct {
 	cluster.Preview
-	now        time.Time
-	holdsOwner func(node string) (holds, known bool)
-	review     Review
+	now     time.Time
+	peers   Peers
+	offline []string
+	review  Review
 }
 
 func (c *comparison) run() Review {
 	c.review = Review{Action: c.Act, Consequences: []Consequence{}}
 	c.compareAccess()
-	c.listLosses()
+	c.comparePolicies("", c.Before.Policies, c.After.Policies)
 	for _, label := range sorted(c.Before.Slots) {
 		c.compareApplications(label)
+		c.compareApplicationKeys(label)
 		c.compareClients(label)
+		c.compareWithEscrow(label)
 		c.compareCopies(label)
 		c.compareBackups(label)
 		c.compareSettings(label)
 	}
+	c.compareAPITokens()
+	c.listUncopied()
 	c.compareCluster()
+	c.listLosses()
+	c.listNodesLeftOut()
 	return c.review
 }
 
