@@ -45,6 +45,12 @@ func TestRootAndIssuingCA(t *testing.T) {
 	w.click("Offline root")
 	w.sees("main", "This is final", "never be kept in escrow")
 	w.inspect("ca-slot-proposed")
+	for _, mode := range []string{cluster.Generated, cluster.Manual} { // while the settings are folded
+		evaluate[bool](c, `document.querySelector("[name=mode][value=`+mode+`]").checked = true`)
+		if shown := strings.Contains(w.text("main"), "Proposed settings"); shown != (mode == cluster.Manual) {
+			t.Errorf("in %s mode, the proposal is shown: %v", mode, shown)
+		}
+	}
 	createCA := func(name string) {
 		w.click("Create key", "key-label", name)
 		w.click("Continue", "certify-common_name", name)

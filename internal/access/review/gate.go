@@ -32,6 +32,12 @@ func (g Gate) Guard(ctx context.Context) context.Context {
 	var first sync.Once
 	var verdict error
 	return cluster.WithReviewer(ctx, func(s *cluster.State, cmd cluster.Command, actor cluster.Actor) error {
+		if act, _ := cmd.(*cluster.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token
+			if g.DryRun {
+				return &cluster.Error{Code: cluster.Conflict, Message: "the module must first be reloaded to see the current tokens, which a dry run does not do"}
+			}
+			return nil
+		}
 		first.Do(func() { verdict = g.check(s, cmd, actor) })
 		return verdict
 	})
