@@ -85,6 +85,13 @@ func (r *seatRecord) carriedBy(s *cluster.State, node string) *cluster.CarrySeat
 	return s.Carried(r.Slot, node, r.Generation, r.Next)
 }
 
+// announce records the shared code that the token is about to get, with its shares: the node may be removed before carry stores them.
+func (r *seatRecord) announce(generation int, s *cluster.State, node string) {
+	if r.Next = generation; !r.Returns {
+		r.Carried = r.carriedBy(s, node)
+	}
+}
+
 func (r *seatRecord) lacksSplit(slot cluster.Slot) bool {
 	_, there := r.split(slot, r.Generation)
 	return r.Mode == cluster.Shared && !there

@@ -130,7 +130,7 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, co
 	if _, err := s.h.Cluster.Apply(ctx, report, s.h.Self()); err != nil {
 		return err
 	}
-	if err := s.update(t, func() { t.rec.Next = p.Generation }); err != nil {
+	if err := s.update(t, func() { t.rec.announce(p.Generation, s.h.State(), s.h.Name()) }); err != nil {
 		return err
 	}
 	s.h.Fault("shared: next stored")
