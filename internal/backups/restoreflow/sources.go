@@ -153,6 +153,8 @@ func (k source) gap(s *cluster.State, bound bool) string {
 		return "maybe in a file that needs the recovery code with the check value " + cluster.CheckValue(k.closed.Domain)
 	case k.closed != nil:
 		return fmt.Sprintf("maybe in %s, which cannot be opened: %v", k.closed.FileName(), k.why)
+	case k.outdated && stored == k.file.FileName():
+		return "only with earlier names or certificates, even in the last known backup"
 	case k.outdated:
 		return "only with earlier names or certificates in these files. Add " + cmp.Or(stored, "the newest backup of each node")
 	case stored != "":

@@ -15,6 +15,7 @@ import (
 type restoreStep struct {
 	Slot, State, Action, Need, Approval string
 	Problems                            []string
+	Outdated                            bool
 }
 
 // restoreGuided restores the cluster with one command, which it repeats after doing what that asks for. By the number choice, the command
@@ -67,6 +68,8 @@ func (w *world) restoreGuided(m *machine, files []string, choice int) error {
 				_, err = w.change(m, "", "", "slots", "admit", s.Slot, m.name)
 			case slices.Contains(w.storedFiles(), filepath.Base(named)) && !slices.Contains(args, named):
 				args = append(args, named)
+			case s.Outdated && !slices.Contains(args, "--outdated"): // checkRestored accepts the result only for a sealed key
+				args = append(args, "--outdated")
 			default:
 				continue
 			}
