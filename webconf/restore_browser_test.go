@@ -310,6 +310,7 @@ func (v visit) finishChecklist(a *appliance) {
 	v.open(paths.Checklist)
 	v.press(item("clients"), "Show clients")
 	v.press("main", "Resume")
+	v.press("#review", "Confirm")
 
 	_, second := newAppliance(t, "node9", storingIn(t.TempDir()))
 	invitation, err := a.Invite(t.Context(), root, "node9", time.Hour)

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // Isolation takes a slot from custodians whose roles are for all slots.
@@ -129,7 +130,7 @@ func TestReviewOfPrograms(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	for _, n := range nodes {
-		n.slot(t, "web", cluster.Generated)
+		succeeds(t, n.Slots.Create(t.Context(), root, slots.NewSlot{Label: "web", Mode: cluster.Generated, Sync: cluster.Automatic}))
 	}
 	settle := func() { nodetest.Settle(t, a.Member, nodes[1].Member) }
 	addApp := func(name string) {
