@@ -40,7 +40,7 @@ var confirms = map[string][]review.Kind{
 }
 
 // reviewedField has the ID of a pending form.
-const reviewedField = "reviewed"
+const reviewedField = "review_id"
 
 // beginReview decides whether a request gets a review. A script that posts a form does not ask for HTML, and gets none.
 func (c *call) beginReview() {

@@ -85,7 +85,7 @@ func TestLossOnAnotherNode(t *testing.T) {
 		}
 		return c.done("/slots", "It is isolated.")
 	}, small}})
-	field := regexp.MustCompile(`type="(?:hidden|checkbox)" name="(reviewed|accept_loss)" value="(.*?)"`)
+	field := regexp.MustCompile(`type="(?:hidden|checkbox)" name="(review_id|accept_loss)" value="(.*?)"`)
 	for to, fields := range map[string][]string{"/on/node2" + path: nil, path: selecting("try", "/slots/CA", "node1 node2")} {
 		asked := b.post(to, append(fields, "code", testCode)...)
 		asked.wants(t, http.StatusConflict, "I accept this loss", "custodians")
@@ -116,7 +116,7 @@ func (b *browser) send(path string, fields ...string) reply {
 
 func (b *browser) confirmReview(r reply) reply {
 	b.t.Helper()
-	m := regexp.MustCompile(`(?s)action="([^"]*)"[^<]*<input type="hidden" name="reviewed" value="(.*?)"`).FindStringSubmatch(r.body)
+	m := regexp.MustCompile(`(?s)action="([^"]*)"[^<]*<input type="hidden" name="review_id" value="(.*?)"`).FindStringSubmatch(r.body)
 	if m == nil {
 		b.t.Fatalf("no review: %s", r.text())
 	}
