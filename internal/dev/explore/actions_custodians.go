@@ -71,6 +71,9 @@ func (w *world) shareSlot(t target) error {
 		on, args = []*machine{t.m}, append(args, "--node", t.node)
 	}
 	if _, err := w.change(t.m, "", "", args...); err != nil {
+		if refused(err) && strings.Contains(err.Error(), "for other slots") { // it was isolated before it had custodians
+			w.alarmed, w.lockedOut = true, true
+		}
 		return err
 	}
 	for _, m := range on {
