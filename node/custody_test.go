@@ -433,6 +433,10 @@ func TestSharedCutOff(t *testing.T) {
 			if stopAt != "" {
 				t.Fatalf("%s was not reached", c.step)
 			}
+			rec := storedSeat(t, m, c.label)
+			if rec.Next > 0 && (rec.Carried == nil || !slices.ContainsFunc(rec.Carried.Splits, func(p cluster.Split) bool { return p.Generation == rec.Next })) {
+				t.Errorf("%s, cut off at %s: the node lacks the shares of the new code", c.label, c.step)
+			}
 		}
 	}
 	n.Close()
