@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"html"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -41,7 +42,7 @@ func TestLossIsConfirmed(t *testing.T) {
 	isolated("without the right ID", false)
 
 	id := regexp.MustCompile(`name="accept_loss" value="(.*?)"`).FindStringSubmatch(asked.body)[1]
-	b.post(path, "isolated", "yes", "accept_loss", id)
+	b.do(post, path, strings.NewReader("isolated=yes&accept_loss="+id), "Content-Type", "application/x-www-form-urlencoded") // a script gets no review
 	isolated("after the confirmation", true)
 	s.ask(put, path, map[string]bool{"isolated": false}, http.StatusOK, nil)
 	s.ask(put, path+"?accept_loss="+id, map[string]bool{"isolated": true}, http.StatusOK, nil)
@@ -104,7 +105,7 @@ func TestLossOnAnotherNode(t *testing.T) {
 	}
 }
 
-// send is post as a browser does it.
+// send is post without a confirmation.
 func (b *browser) send(path string, fields ...string) reply {
 	b.t.Helper()
 	v := url.Values{}
@@ -120,7 +121,7 @@ func (b *browser) confirmReview(r reply) reply {
 	if m == nil {
 		b.t.Fatalf("no review: %s", r.text())
 	}
-	return b.send(m[1], reviewedField, m[2])
+	return b.send(html.UnescapeString(m[1]), reviewedField, m[2])
 }
 
 func TestReviewOfPrograms(t *testing.T) {

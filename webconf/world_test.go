@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -303,14 +302,14 @@ func (b *browser) get(path string, header ...string) reply {
 	return b.do(http.MethodGet, path, nil, header...)
 }
 
-// post sends a form with the given names and values.
+// post sends a form with the given names and values, and confirms its review unless that names a loss.
 func (b *browser) post(path string, fields ...string) reply {
 	b.t.Helper()
-	v := url.Values{}
-	for i := 0; i+1 < len(fields); i += 2 {
-		v.Add(fields[i], fields[i+1])
+	r := b.send(path, fields...)
+	if strings.Contains(r.body, `name="`+reviewedField+`"`) && !strings.Contains(r.body, `name="accept_loss"`) {
+		return b.confirmReview(r)
 	}
-	return b.do(http.MethodPost, path, strings.NewReader(v.Encode()), "Content-Type", "application/x-www-form-urlencoded")
+	return r
 }
 
 // follow goes where a form leads to.

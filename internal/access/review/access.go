@@ -50,6 +50,10 @@ func (c *comparison) harmless(change access.Change) bool {
 		return true
 	case access.Escrow:
 		return false
+	case access.Copy:
+		if c.Act == "slot.create" { // the new token is a change of its own
+			return true
+		}
 	case access.App:
 		seats := slices.Collect(maps.Values(c.After.Slots[change.Slot].Seats))
 		if !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == cluster.Generated }) {
