@@ -37,6 +37,7 @@ type Flow struct {
 	member  *Member
 	session session
 	busy    []Step // what is running now
+	started int    // counts the steps that have begun
 }
 
 // Node holds what a Flow needs of a node in any state.

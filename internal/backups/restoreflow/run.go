@@ -53,6 +53,7 @@ type round struct {
 	unlocked bool
 	entered  []string // the slots with an authentication code
 	busy     []Step
+	started  int
 	files    []*file
 	cards    *restore.Opened
 }
@@ -62,6 +63,7 @@ func (f *Flow) newRound(m *Member) *round {
 	defer f.mu.Unlock()
 	r := &round{f: f, m: m, session: f.session, busy: f.busy, unlocked: len(f.session.codes) > 0, entered: slices.Collect(maps.Keys(f.session.slotCodes))}
 	r.codes, r.slotCodes, r.attempts = nil, nil, maps.Clone(r.attempts)
+	r.started = f.started
 	if m != nil {
 		r.s = m.State()
 	}
@@ -142,7 +144,7 @@ func (s Step) task() task { return task{slotKey{slot: s.Slot}, s.Action} }
 
 // work shows steps as running while do runs.
 func (r *round) work(steps []Step, do func()) bool {
-	if !r.update(func(*session) { r.f.busy = steps }) {
+	if !r.update(func(*session) { r.f.busy, r.f.started = steps, r.f.started+1 }) {
 		return false
 	}
 	do()

@@ -125,7 +125,11 @@ func (f *Flow) View(ctx context.Context, actor cluster.Actor) (View, error) {
 		return v, err
 	}
 	r.actor = cmp.Or(r.actor, actor)
-	for _, step := range r.steps(ctx, list) {
+	steps := r.steps(ctx, list)
+	if f.newRound(m).started != r.started && ctx.Err() == nil { // they may describe a token that is half created
+		return f.View(ctx, actor)
+	}
+	for _, step := range steps {
 		if step.State == Pending && v.By == r.actor {
 			step.State = Working
 		}
