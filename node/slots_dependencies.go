@@ -48,8 +48,8 @@ func (d slotDomains) Enter(ctx context.Context, actor cluster.Actor, slot string
 func syncDeps(m *Member) keysync.Around {
 	dir := m.node.cfg.Dir
 	return keysync.Around{Dir: dir, Full: func() bool { return full(dir) }, Slots: m.slots, Keys: m.Keys, Peers: m.Peers,
-		Unreported: func(slot string) bool { return !m.Slots.InRecordedMode(slot) },
-		Identity:   m.Identity, Settings: m.Settings, Apps: m.Apps, MemberKeys: m.Trust.memberKeys, KeyNamed: m.Trust.keyNamed}
+		CatchUp: m.CatchUp, Unreported: func(slot string) bool { return !m.Slots.InRecordedMode(slot) },
+		Identity: m.Identity, Settings: m.Settings, Apps: m.Apps, MemberKeys: m.Trust.memberKeys, KeyNamed: m.Trust.keyNamed}
 }
 
 func modulesDeps(m *Member) modules.Around {

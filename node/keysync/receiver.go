@@ -172,6 +172,16 @@ func (y *engine) receive(ctx context.Context, p cluster.Package) error {
 	if kept, err := store.Get[storedReceipt](y.h.Store, store.Receipts, p.ID); err == nil { // imported, but not recorded yet
 		return y.receipts.recordReceipt(ctx, kept)
 	}
+	// A machine that has returned to a snapshot replays the log. It sees packages before their receipts, and would bring back old names.
+	if !y.caughtUp.Load() && y.around.CatchUp != nil {
+		if !y.around.CatchUp(ctx) {
+			return errs.Mark(errs.ErrUnavailable, "this node has not caught up with the cluster yet")
+		}
+		y.caughtUp.Store(true)
+	}
+	if _, answered := y.h.State().Packages[p.ID].Receipts[y.h.Name()]; answered {
+		return nil
+	}
 	if err := checkStillWanted(y.h.State(), p, y.h.Name()); err != nil {
 		return y.retryOrRefuse(ctx, p, err)
 	}

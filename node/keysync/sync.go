@@ -41,6 +41,8 @@ type Around struct {
 
 	// Unreported reports whether the cluster does not know the mode of a token yet. It may be nil.
 	Unreported func(slot string) bool
+
+	CatchUp func(context.Context) bool // reports whether the state is current; may be nil
 	// MemberKeys returns a Trust that accepts the signatures of current members.
 	MemberKeys func(now time.Time) syncpkg.Trust
 	// KeyNamed returns a member's identity key by its thumbprint, and whether it has since been replaced.
