@@ -43,6 +43,8 @@ const (
 	UseWrap
 	UseUnwrap
 	UseDerive
+
+	UseWrapping = UseWrap | UseUnwrap
 )
 
 // Details are further attributes of a key. Nodes of earlier releases leave them out.

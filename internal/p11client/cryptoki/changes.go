@@ -88,7 +88,7 @@ func keyToGenerate(typ uint64, public, private template) (g p11client.Generate, 
 			return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an ML-DSA key needs CKA_PARAMETER_SET, from 1 to 3")
 		}
 	}
-	if g.Usage, err = usageOfPair(public, private, g.Type == pubkey.RSA); err != nil {
+	if g.Usage, err = usageOfPair(public, private, g.Type); err != nil {
 		return g, err
 	}
 	g.Subject = private.bytes(pkcs11.CKA_SUBJECT, public.bytes(pkcs11.CKA_SUBJECT, nil))

@@ -358,15 +358,15 @@ func testAttributes(p program) {
 	// What EJBCA asks for, and worse.
 	k := p.ec(onToken, attr(pkcs11.CKA_SENSITIVE, false), attr(pkcs11.CKA_EXTRACTABLE, true), attr(pkcs11.CKA_UNWRAP, true), attr(pkcs11.CKA_DERIVE, true))
 	for typ, want := range map[uint][]byte{pkcs11.CKA_SENSITIVE: yes, pkcs11.CKA_PRIVATE: yes, pkcs11.CKA_SIGN: yes, pkcs11.CKA_EXTRACTABLE: no,
-		pkcs11.CKA_UNWRAP: no, pkcs11.CKA_DERIVE: no, pkcs11.CKA_DECRYPT: no, pkcs11.CKA_EC_PARAMS: p256.Value} {
+		pkcs11.CKA_UNWRAP: no, pkcs11.CKA_DERIVE: yes, pkcs11.CKA_DECRYPT: no, pkcs11.CKA_EC_PARAMS: p256.Value} {
 		if got := p.value(k.private, typ); !bytes.Equal(got, want) {
 			p.Errorf("attribute %#x is %x", typ, got)
 		}
 	}
 	p.want(pkcs11.CKR_ATTRIBUTE_SENSITIVE, second(p.GetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_VALUE, nil)})))
 	p.want(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, second(p.GetAttributeValue(p.session, k.public, attributes{attr(pkcs11.CKA_SIGN, nil)})))
-	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, p.SetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_LABEL, "x"), attr(pkcs11.CKA_DERIVE, true)}))
-	p.ok(p.SetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_LABEL, ""), attr(pkcs11.CKA_DERIVE, false)}))
+	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, p.SetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_LABEL, "x"), attr(pkcs11.CKA_DERIVE, false)}))
+	p.ok(p.SetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_LABEL, ""), attr(pkcs11.CKA_DERIVE, true)}))
 	if n := p.agent.slot.count("rename"); n != 0 {
 		p.Errorf("%d renames", n)
 	}

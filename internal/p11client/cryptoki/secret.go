@@ -201,7 +201,7 @@ func secretToGenerate(typ uint64, t template) (g p11client.Generate, err error) 
 	g = p11client.Generate{Type: p11client.Generic, Label: t.label(""), ID: t.bytes(pkcs11.CKA_ID, nil), Temporary: !t.flag(pkcs11.CKA_TOKEN, false)}
 	possible := p11client.UseSign | p11client.UseVerify
 	if typ == pkcs11.CKK_AES {
-		g.Type, possible = p11client.AES, p11client.UseEncrypt|p11client.UseDecrypt
+		g.Type, possible = p11client.AES, p11client.UseEncrypt|p11client.UseDecrypt|p11client.UseWrapping
 	}
 	size := t.number(pkcs11.CKA_VALUE_LEN)
 	if size == unavailable {
@@ -209,12 +209,12 @@ func secretToGenerate(typ uint64, t template) (g p11client.Generate, err error) 
 	}
 	g.Bits = 8 * int(min(size, 1<<20))
 	for attribute, usage := range usageAttributes {
-		if t.flag(attribute, true) {
+		if t.flag(attribute, usage&p11client.UseWrapping == 0) {
 			g.Usage |= usage & possible
 		}
 	}
 	if g.Usage&^p11client.UseVerify == 0 {
-		return g, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "clients could not use this secret key: an AES key must encrypt or decrypt, and an HMAC key must sign")
+		return g, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "clients could not use this secret key: an AES key must encrypt, decrypt or wrap, and an HMAC key must sign")
 	}
 	return g, nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/miekg/pkcs11"
 
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/pubkey"
 )
 
 // A template is honored or refused. Only extra permissions are ignored, and three things that nearly all programs ask for:
@@ -77,12 +78,12 @@ func (c *call) checkTemplate(t template, class p11client.Class, keyType uint64) 
 }
 
 // usageOfPair returns what a new pair may do. Both halves have the same usages, so a template that forbids one decides for both.
-func usageOfPair(public, private template, decrypts bool) (u p11client.Usage, err error) {
+func usageOfPair(public, private template, typ string) (u p11client.Usage, err error) {
 	for _, use := range []struct {
 		usage           p11client.Usage
 		private, public uint64
 		possible        bool
-	}{{p11client.UseSign, pkcs11.CKA_SIGN, pkcs11.CKA_VERIFY, true}, {p11client.UseDecrypt, pkcs11.CKA_DECRYPT, pkcs11.CKA_ENCRYPT, decrypts}} {
+	}{{p11client.UseSign, pkcs11.CKA_SIGN, pkcs11.CKA_VERIFY, true}, {p11client.UseDecrypt, pkcs11.CKA_DECRYPT, pkcs11.CKA_ENCRYPT, typ == pubkey.RSA}} {
 		switch {
 		case !use.possible || !private.flag(use.private, true):
 		case public.flag(use.public, true):
@@ -91,8 +92,11 @@ func usageOfPair(public, private template, decrypts bool) (u p11client.Usage, er
 			return 0, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "a public key must verify or encrypt if its private key signs or decrypts")
 		}
 	}
+	if typ == pubkey.EC && private.flag(pkcs11.CKA_DERIVE, false) {
+		u |= p11client.UseDerive
+	}
 	if u == 0 {
-		return 0, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "clients could not use this key: it must sign, or be an RSA key that decrypts")
+		return 0, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "clients could not use this key: it must sign, decrypt (RSA) or derive (EC)")
 	}
 	return u, nil
 }

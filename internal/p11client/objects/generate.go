@@ -73,7 +73,7 @@ func notCreated(err error) error {
 	return refusalIfUnwritten(err)
 }
 
-// template takes only the type, the subject and two usages from a request. The key is sensitive and private like all that the node creates, and
+// template takes only the type, the subject and the usages from a request. The key is sensitive and private like all that the node creates, and
 // extractable wherever the device allows that: the slot's policy seals it once it is copied.
 func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
 	if c.token.Profile().Creation != hsm.ByTemplate {
@@ -96,6 +96,9 @@ func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpe
 		if r.Usage&p11client.UseDecrypt != 0 && spec.Type == pubkey.RSA {
 			spec.Usage = hsm.UseDecrypt
 		}
+		if r.Usage&p11client.UseDerive != 0 && spec.Type == pubkey.EC {
+			spec.Usage = hsm.UseDerive
+		}
 		if r.Usage&p11client.UseSign != 0 || spec.Usage == 0 {
 			spec.Usage |= hsm.UseSign
 		}
@@ -107,7 +110,7 @@ func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpe
 		c.node, acts.Clipped(asked.Kind()), c.client.Slot, strings.Join(kinds, ", "))
 }
 
-// secretTemplate is template for a secret key, which never wraps, unwraps or derives.
+// secretTemplate is template for a secret key. One that wraps or unwraps does nothing else, or a client could read what it has wrapped.
 func (c *change) secretTemplate(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
 	if right := cluster.SecretRight(r.Type); !c.client.May(right) {
 		return hsm.KeySpec{}, p11client.Errorf(p11client.RightDenied,
@@ -122,10 +125,17 @@ func (c *change) secretTemplate(ctx context.Context, r p11client.Generate) (hsm.
 		if kinds = append(kinds, spec.Kind()); spec.Type != r.Type || spec.Bits != r.Bits {
 			continue
 		}
+		if r.Type == hsm.AES && r.Usage&p11client.UseWrapping != 0 && !r.Temporary && c.client.May("wrap") {
+			spec.Usage = hsm.UseWrap | hsm.UseUnwrap
+		}
 		for theirs, ours := range usages {
 			if r.Usage&ours == 0 {
 				spec.Usage &^= theirs
 			}
+		}
+		if spec.Usage == 0 && r.Usage&p11client.UseWrapping != 0 {
+			return spec, p11client.Errorf(p11client.RightDenied,
+				"a key that only wraps needs CKA_TOKEN=true, and the client %s needs the right %q: a crypto officer can grant it", c.client.Name, "wrap")
 		}
 		return spec, nil
 	}
