@@ -173,11 +173,8 @@ func (y *engine) receive(ctx context.Context, p cluster.Package) error {
 		return y.receipts.recordReceipt(ctx, kept)
 	}
 	// A machine that has returned to a snapshot replays the log. It sees packages before their receipts, and would bring back old names.
-	if !y.caughtUp.Load() && y.around.CatchUp != nil {
-		if !y.around.CatchUp(ctx) {
-			return errs.Mark(errs.ErrUnavailable, "this node has not caught up with the cluster yet")
-		}
-		y.caughtUp.Store(true)
+	if y.around.CatchUp != nil && !y.around.CatchUp(ctx) {
+		return errs.Mark(errs.ErrUnavailable, "this node has not caught up with the cluster yet")
 	}
 	if _, answered := y.h.State().Packages[p.ID].Receipts[y.h.Name()]; answered {
 		return nil

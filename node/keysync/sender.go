@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -32,8 +31,6 @@ type engine struct {
 	transferer transferer
 
 	uptime uptime
-
-	caughtUp atomic.Bool // the state has been current since the start
 }
 
 // A transferer moves keys between tokens and package files. The engine implements it; simulations with more nodes than HSMs replace it.
