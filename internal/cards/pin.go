@@ -2,6 +2,8 @@ package cards
 
 import (
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/cluster"
@@ -18,7 +20,10 @@ var (
 
 // checkNoToken refuses the tokens of all nodes, because a card can be carried from one to another.
 func checkNoToken(s *cluster.State, k reader.Card) error {
-	for _, slot := range s.Slots {
+	for _, slot := range slices.AppendSeq(slices.Collect(maps.Values(s.Slots)), maps.Values(s.Removed)) {
+		if slices.ContainsFunc(slot.Former.Tokens, func(t cluster.FormerToken) bool { return t.Serial != "" && cardworker.IsToken(k, t.Serial) }) {
+			return ErrSlotToken
+		}
 		for _, seat := range slot.Seats {
 			if cardworker.IsToken(k, seat.Serial) {
 				return ErrSlotToken
