@@ -51,13 +51,16 @@ func (b *Backups) AddCard(ctx context.Context, actor cluster.Actor, answer []byt
 	return cluster.CardCheck(point), b.h.Apply(ctx, &cluster.PutBackupCard{Point: point, Holder: r.Holder}, actor)
 }
 
+// futureLock stands for a lock in a review, which comes before the HSM creates the backup key.
+const futureLock = "{}"
+
 // Protect creates a backup key that any need of the cards can open, and uses it for later backups. cards are check values.
 func (b *Backups) Protect(ctx context.Context, actor cluster.Actor, need int, cards []string) error {
 	s := b.h.State()
 	if err := cluster.Authorize(s, actor, b.h.Name(), cluster.MayManageBackups, ""); err != nil {
 		return err
 	}
-	cmd := &cluster.ProtectBackups{Need: need, Replaces: s.Backup.Cards.Digest()}
+	cmd := &cluster.ProtectBackups{Need: need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
 	var people []string // each has a share, and all their cards open it
 	var points [][]byte
 	var copies []hsm.Copy
@@ -76,6 +79,9 @@ func (b *Backups) Protect(ctx context.Context, actor cluster.Actor, need int, ca
 	if need < 1 || need > len(people) || len(people) > hsm.MaxShares {
 		return acts.Refuse("%d of %d people cannot open the keys in backups: choose cards of up to %d people, and how many of them are needed. "+
 			"Several cards of one person count as one", need, len(people), hsm.MaxShares)
+	}
+	if err := s.Review(ctx, cmd, actor); err != nil {
+		return err
 	}
 	admin, err := b.deps.Admin()
 	if err != nil {

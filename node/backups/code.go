@@ -128,6 +128,10 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []
 		cmd.Replaces = old
 	}
 	if s.Backup.Cards.Need == 0 && (cmd.Replaces != "" || len(s.Backup.Code.Lock) == 0 || LacksLock(b.h.Store, s)) { // a new code needs a new backup key
+		cmd.Lock = []byte(futureLock)
+		if err := s.Review(ctx, cmd, actor); err != nil {
+			return err
+		}
 		if cmd.Lock, err = b.MakeLock(ctx, c); err == nil {
 			err = RememberLock(b.h.Store, cmd.Lock, backup.Digest(public), false)
 		}

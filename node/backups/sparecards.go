@@ -62,7 +62,7 @@ func (b *Backups) AddSpare(ctx context.Context, actor cluster.Actor, answer []by
 // ReviewSpare shows what the new backup key of AddSpare leads to, before anybody presents a card.
 func (b *Backups) ReviewSpare(ctx context.Context, actor cluster.Actor) error {
 	s := b.h.State()
-	cmd := &cluster.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest(), Lock: []byte("{}")}
+	cmd := &cluster.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
 	for _, k := range s.Backup.Cards.Known {
 		if k.Share > 0 {
 			cmd.Cards, cmd.Holders = append(cmd.Cards, k.Point), append(cmd.Holders, k.Holder)
