@@ -19,9 +19,11 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/node/tokens"
 	"golang.org/x/crypto/ssh"
 )
@@ -213,6 +215,11 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 		if err := m.Backups.ConfirmCode(t.Context(), console, []byte(typed)); !acts.IsRefusal(err) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%d characters: %v", len(typed), err)
 		}
+	}
+	dryRun := review.Gate{Node: m.Name(), Peers: m.Peers, Log: m, DryRun: true}.Guard(t.Context())
+	_, stopped := review.Of(m.Backups.ConfirmCode(dryRun, console, bytes.Clone(shown)))
+	if locks, err := store.All[bool](m.node.store, store.Domains); err != nil || !stopped || len(locks) > 0 {
+		t.Errorf("a dry run stops: %v, and leaves %d locks: %v", stopped, len(locks), err)
 	}
 	if err := m.Backups.ConfirmCode(t.Context(), console, bytes.Clone(shown)); err != nil {
 		t.Fatal(err)

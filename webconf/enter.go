@@ -112,6 +112,7 @@ func login(c *call) error {
 }
 
 func logout(c *call) error {
+	c.srv.reviewed.drop(c.actor.Name)
 	if err := c.m.Accounts.Left(c.Request().Context(), c.actor, c.origin()); err != nil {
 		return err
 	}

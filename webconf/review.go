@@ -72,7 +72,7 @@ func (c *call) resumeReviewed() error {
 // handleReviewed runs the handler of a route, which stops before an action with consequences that the user has not seen.
 func (r route) handleReviewed(c *call) error {
 	if c.review.Wanted && c.m != nil && c.actor.Kind != "" && r.body != none && r.body < stream && !slices.Equal(confirms[r.path], allKinds) {
-		gate := review.Gate{Node: c.m.Name(), Others: c.review.Nodes, Peers: c.m.Peers, Confirmed: confirms[r.path], Seen: c.review.Seen}
+		gate := review.Gate{Node: c.m.Name(), Others: c.review.Nodes, Peers: c.m.Peers, Log: c.m, Confirmed: confirms[r.path], Seen: c.review.Seen}
 		c.SetRequest(c.Request().WithContext(gate.Guard(c.Request().Context())))
 	}
 	return r.handle(c)

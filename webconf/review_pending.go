@@ -53,3 +53,9 @@ func (p *pendingForms) take(account, id, path string) (pendingForm, error) {
 	delete(p.forms, account)
 	return f, nil
 }
+
+func (p *pendingForms) drop(account string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.forms, account)
+}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/signing"
@@ -216,5 +217,17 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 		if a.web.routes[post+" "+path].handle == nil {
 			t.Errorf("there is no form %s", path)
 		}
+	}
+}
+
+func TestGate(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	gate := review.Gate{Node: a.Name(), Peers: a.Peers, Log: a.Member}
+	outdated := a.State()
+	a.slot(t, "CA", cluster.Generated)
+	err := outdated.Review(gate.Guard(t.Context()), &cluster.SetIsolation{Slot: "CA", Isolated: true}, root)
+	if _, stopped := review.Of(err); !stopped {
+		t.Errorf("a command that only an outdated state refuses is not reviewed: %v", err)
 	}
 }

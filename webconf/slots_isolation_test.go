@@ -227,7 +227,10 @@ func (p probe) pages(write bool) {
 // operations calls the operations of the API that read, or those that write, with a token.
 func (p probe) operations(t *testing.T, token string, write bool) {
 	for _, op := range api.Operations() {
-		if (op.Method != get) != write || op.Path == "/backups/file" {
+		prefix := api.Prefix
+		if op.DryRun && !write {
+			prefix += api.DryRunPrefix
+		} else if (op.Method != get) != write || op.Path == "/backups/file" {
 			continue
 		}
 		var body []byte
@@ -241,7 +244,7 @@ func (p probe) operations(t *testing.T, token string, write bool) {
 		for _, path := range p.paths(op.Path) {
 			for _, query := range queries(op.Path) {
 				if query == "" || op.Method == get {
-					p.ask(op.Path, op.Method, api.Prefix+path+query, string(body), "Authorization", "Bearer "+token, "Content-Type", api.JSON)
+					p.ask(op.Path, op.Method, prefix+path+query, string(body), "Authorization", "Bearer "+token, "Content-Type", api.JSON)
 				}
 			}
 		}
@@ -306,6 +309,8 @@ func TestIsolatedSlot(t *testing.T) {
 		t.Errorf("a token for the other slot finds %s:%.1500s", secret, where)
 	}
 	tokens := map[string]string{"otto": token("otto"), "carl": token("carl")}
+	w.people["otto"].do(post, api.Prefix+api.DryRunPrefix+"/slots/open/remove", strings.NewReader(`{"confirm":true}`),
+		"Content-Type", api.JSON, "Authorization", "Bearer "+tokens["otto"]).has(t, `"action"`)
 	var trust coverage.Severed
 	body := w.people["otto"].do(get, api.Prefix+"/identity/trust/node2/node1", nil, "Authorization", "Bearer "+tokens["otto"]).body
 	whole, _ := a.Trust.Severed("node2", "node1")

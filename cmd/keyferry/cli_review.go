@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/access/review"
@@ -78,6 +79,9 @@ func (a *app) addReview(c *cobra.Command) {
 	}
 }
 
+// lastingRefusals of a dry run let the real call follow, so that the node records its refusal. An older node answers NotFound, and acts.
+var lastingRefusals = []api.Code{api.Denied, api.NotFound, api.Conflict, api.Invalid}
+
 // reviewCall is the api.Reviewer of all commands.
 func (a *app) reviewCall(o *api.Operation, dryRun func(alsoOn []string) (review.Review, error)) (loss string, err error) {
 	v := &a.review
@@ -86,31 +90,47 @@ func (a *app) reviewCall(o *api.Operation, dryRun func(alsoOn []string) (review.
 		return "", nil
 	case v.stopped != nil:
 		return "", v.stopped
-	case v.dryRun && !o.HasDryRun():
+	case v.dryRun && !o.DryRun:
 		return "", errors.New("nothing was changed: with these arguments, the command has no dry run")
 	case !v.dryRun && !v.ask:
 		return "", nil
 	}
 	var r review.Review
-	if o.HasDryRun() {
+	if o.DryRun {
 		r, err = dryRun(v.nodes)
 	}
 	switch {
-	case err != nil && (v.dryRun || api.CodeOf(err) == ""): // otherwise the node is older, or refuses the call itself, and records that
+	case err != nil && (v.dryRun || !slices.Contains(lastingRefusals, api.CodeOf(err))):
 		return "", err
 	case v.dryRun:
 		v.result, v.stopped = &r, errDryRun
 	case v.question != "", r.Asks(review.Keys, review.Final), r.Asks() && !v.confirmed:
-		var prompt strings.Builder
-		printReview(&prompt, r)
-		question := "Continue?"
-		if len(v.nodes) > 1 {
-			question = "Continue on " + text.And(v.nodes) + "?"
-		}
-		v.stopped, v.question = a.askToGoOn(prompt.String()+cmp.Or(v.question, question), "--yes"), ""
+		r, v.stopped = a.confirmReview(r, dryRun)
 	}
 	v.ask = r.Action == "" || len(v.nodes) == 0 // one review covers all nodes
 	return r.Loss, v.stopped
+}
+
+// confirmReview asks until the consequences are the same after the answer as before it, and returns those.
+func (a *app) confirmReview(r review.Review, dryRun func([]string) (review.Review, error)) (review.Review, error) {
+	v := &a.review
+	question := "Continue?"
+	if len(v.nodes) > 1 {
+		question = "Continue on " + text.And(v.nodes) + "?"
+	}
+	question, v.question = cmp.Or(v.question, question), ""
+	for lead := ""; ; lead = "The consequences have changed.\n\n" {
+		var prompt strings.Builder
+		printReview(&prompt, r)
+		if err := a.askToGoOn(lead+prompt.String()+question, "--yes"); err != nil || r.Action == "" {
+			return r, err
+		}
+		current, err := dryRun(v.nodes)
+		if err != nil || !current.Asks() || current.Digest() == r.Digest() {
+			return r, err
+		}
+		r = current
+	}
 }
 
 func printReview(to io.Writer, r review.Review) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/review"
+	"github.com/keyferry/keyferry/internal/api"
 )
 
 func (w workstation) testReviews(t *testing.T) {
@@ -82,4 +83,32 @@ func (w workstation) testReviews(t *testing.T) {
 		t.Errorf("with --yes: %v\n%s", err, out)
 	}
 	w.must(t, 0, "", "people", "remove", "bert") // a script is not asked
+}
+
+func TestNoCallAfterAFailedReview(t *testing.T) {
+	for code, stops := range map[api.Code]bool{api.Unavailable: true, api.NoLeader: true, api.Internal: true, api.Refused: true, api.Denied: false} {
+		a := app{review: reviewing{ask: true}}
+		_, err := a.reviewCall(api.RemoveNode.Operation, func([]string) (review.Review, error) { return review.Review{}, &api.Error{Code: code} })
+		if (err != nil) != stops {
+			t.Errorf("after a dry run with %s: %v", code, err)
+		}
+	}
+}
+
+func TestChangedReviewIsShownAgain(t *testing.T) {
+	terminal, person := newTerminal(t)
+	if _, err := person.WriteString("y\nn\n"); err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	a := newApp(terminal, terminal, &out)
+	a.review.ask = true
+	r := review.Review{Action: "account.roles", Consequences: []review.Consequence{{Kind: review.Access, Subject: "bert"}}}
+	_, err := a.reviewCall(api.ChangePerson.Operation, func([]string) (review.Review, error) {
+		r.Slots = append(r.Slots, "one more")
+		return r, nil
+	})
+	if err == nil || !strings.Contains(out.String(), "The consequences have changed") {
+		t.Errorf("%v\n%s", err, &out)
+	}
 }

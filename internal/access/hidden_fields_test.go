@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -49,7 +50,7 @@ var onlyInPages = []response{{reflect.TypeFor[hsms.Report](), true}, {reflect.Ty
 
 // TestResponseFields makes isolation fail closed: each text in a response has a class, and the filter does what that class says.
 func TestResponseFields(t *testing.T) {
-	responses := slices.Clone(onlyInPages)
+	responses := append(slices.Clone(onlyInPages), response{reflect.TypeFor[review.Review](), true}) // of dry runs
 	for _, op := range api.Operations() {
 		responses = append(responses, response{op.Response, op.Reach == api.Network || op.Reach == api.Public})
 	}

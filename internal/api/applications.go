@@ -40,7 +40,7 @@ type ApplicationState struct {
 // application still has that version. The fields runs and turns are ignored.
 var PutApplication = declare[cluster.App](Spec{
 	Name: "PutApplication", Summary: "Add or change an application",
-	Method: put, Path: "/applications/:name", May: cluster.MayManageApps, Reach: Network,
+	Method: put, Path: "/applications/:name", May: cluster.MayManageApps, Reach: Network, DryRun: true,
 }, PutApplicationRequest{
 	ApplicationRef: exampleApplication,
 	App:            cluster.App{Slots: []string{"payments"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartSystemd, Target: "nginx.service"}},
@@ -56,7 +56,7 @@ type PutApplicationRequest struct {
 // RemoveApplication removes an application from Keyferry. The program itself is not changed.
 var RemoveApplication = declare[None](Spec{
 	Name: "RemoveApplication", Summary: "Remove an application",
-	Method: del, Path: "/applications/:name", May: cluster.MayManageApps, Reach: Network,
+	Method: del, Path: "/applications/:name", May: cluster.MayManageApps, Reach: Network, DryRun: true,
 }, exampleApplication)
 
 // RestartApplication restarts an application on this node now, without waiting for its slots or for other

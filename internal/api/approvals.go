@@ -45,7 +45,7 @@ var ListPolicies = declare[[]approvals.PolicyView](Spec{
 // the current policy requires.
 var SetPolicy = declare[[]approvals.PolicyView](Spec{
 	Name: "SetPolicy", Summary: "Set a policy",
-	Method: put, Path: "/policies/:act", May: cluster.MayManagePolicies, Reach: Network,
+	Method: put, Path: "/policies/:act", May: cluster.MayManagePolicies, Reach: Network, DryRun: true,
 }, SetPolicyRequest{PolicyRef: examplePolicy, Needs: 1, Role: cluster.SecurityOfficer})
 
 // SetPolicyRequest is the request of SetPolicy.
@@ -63,7 +63,7 @@ type SetPolicyRequest struct {
 // RemovePolicy removes a policy. That needs the approvals that the policy requires.
 var RemovePolicy = declare[None](Spec{
 	Name: "RemovePolicy", Summary: "Remove a policy",
-	Method: del, Path: "/policies/:act", May: cluster.MayManagePolicies, Reach: Network,
+	Method: del, Path: "/policies/:act", May: cluster.MayManagePolicies, Reach: Network, DryRun: true,
 }, examplePolicy)
 
 // PolicyRef names a policy.

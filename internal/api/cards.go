@@ -36,7 +36,7 @@ type CardAnswer struct {
 // opens those keys again.
 var UseCards = declare[backups.View](Spec{
 	Name: "UseCards", Summary: "Choose the smart cards that protect backups",
-	Method: put, Path: "/backups/cards", May: cluster.MayManageBackups,
+	Method: put, Path: "/backups/cards", May: cluster.MayManageBackups, DryRun: true,
 }, UseCardsRequest{Need: 2, Cards: []string{"Anna Berg", "Bob", "Carla"}})
 
 // UseCardsRequest is the request of UseCards.
@@ -61,7 +61,7 @@ type SetCardHolderRequest struct {
 // RemoveCard removes a smart card that does not open the keys in new backups.
 var RemoveCard = declare[backups.View](Spec{
 	Name: "RemoveCard", Summary: "Remove a smart card",
-	Method: post, Path: "/backups/cards/remove", May: cluster.MayManageBackups,
+	Method: post, Path: "/backups/cards/remove", May: cluster.MayManageBackups, DryRun: true,
 }, RemoveCardRequest{Card: "Bob"})
 
 // RemoveCardRequest is the request of RemoveCard.

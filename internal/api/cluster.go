@@ -84,7 +84,7 @@ type NodeLosses struct {
 // then missing in the cluster: see GetNodeLosses.
 var RemoveNode = declare[None](Spec{
 	Name: "RemoveNode", Summary: "Remove a node, or declare it stolen",
-	Method: del, Path: "/cluster/nodes/:node", May: cluster.MayManageNodes, Reach: Network,
+	Method: del, Path: "/cluster/nodes/:node", May: cluster.MayManageNodes, Reach: Network, DryRun: true,
 }, RemoveNodeRequest{NodeRef: exampleNode})
 
 // RemoveNodeRequest is the request of RemoveNode.
@@ -101,7 +101,7 @@ type RemoveNodeRequest struct {
 // name. The invitation is valid for 24 hours.
 var ReplaceNode = declare[Invitation](Spec{
 	Name: "ReplaceNode", Summary: "Replace a broken node",
-	Method: post, Path: "/cluster/nodes/:node/replace", May: cluster.MayManageNodes,
+	Method: post, Path: "/cluster/nodes/:node/replace", May: cluster.MayManageNodes, DryRun: true,
 }, ReplaceNodeRequest{NodeRef: exampleNode})
 
 // ReplaceNodeRequest is the request of ReplaceNode.

@@ -65,7 +65,7 @@ var GetUnsavedKeys = declare[backups.Unsaved](Spec{
 // applications have opened continue.
 var DeactivateSlot = declare[DeactivateSlotResponse](Spec{
 	Name: "DeactivateSlot", Summary: "Close a slot on this node",
-	Method: post, Path: "/slots/:slot/deactivate", May: cluster.MayActivate, Reach: Network,
+	Method: post, Path: "/slots/:slot/deactivate", May: cluster.MayActivate, Reach: Network, DryRun: true,
 }, DeactivateSlotRequest{SlotRef: exampleSlot, Backup: true})
 
 // DeactivateSlotRequest is the request of DeactivateSlot.
@@ -83,7 +83,7 @@ type DeactivateSlotResponse struct {
 // ChangeCode changes the code of a manual slot on this node. Open sessions of applications may break.
 var ChangeCode = declare[slots.View](Spec{
 	Name: "ChangeCode", Summary: "Change the authentication code of a manual slot",
-	Method: post, Path: "/slots/:slot/code", May: cluster.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots/:slot/code", May: cluster.MayManageSlots, Reach: Network, DryRun: true,
 }, ChangeCodeRequest{SlotRef: exampleSlot, Old: exampleCode, New: []byte("new-example-code")})
 
 // ChangeCodeRequest is the request of ChangeCode.
@@ -97,7 +97,7 @@ type ChangeCodeRequest struct {
 // LeaveCustody.
 var SetMode = declare[slots.View](Spec{
 	Name: "SetMode", Summary: "Change who has the authentication code of a slot",
-	Method: post, Path: "/slots/:slot/mode", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/mode", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
 }, SetModeRequest{SlotRef: exampleSlot, Mode: cluster.Generated, Old: exampleCode})
 
 // SetModeRequest is the request of SetMode.
@@ -116,7 +116,7 @@ type SetModeRequest struct {
 // Keyferry get the new one.
 var RotateCode = declare[slots.View](Spec{
 	Name: "RotateCode", Summary: "Replace a generated authentication code",
-	Method: post, Path: "/slots/:slot/rotate", May: cluster.MayTendCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/rotate", May: cluster.MayTendCodes, Reach: Network, DryRun: true,
 }, exampleSlot)
 
 // TryCode logs in to this node's token once with the stored code, as after a restart. It fails if the

@@ -35,7 +35,7 @@ type SetCRLRequest struct {
 // undone. Programs learn of it from the next list: see SignCRL.
 var RevokeCertificate = declare[CRLResult](Spec{
 	Name: "RevokeCertificate", Summary: "Revoke a certificate",
-	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
 }, exampleRevoking)
 
 // PreviewRevocation returns what RevokeCertificate would do, and changes nothing.

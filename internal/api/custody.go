@@ -35,7 +35,7 @@ type Custody struct {
 // once enough of them have taken part. Tokens in manual mode need PrepareCustody first.
 var SetCustody = declare[Custody](Spec{
 	Name: "SetCustody", Summary: "Set the custodians of a slot",
-	Method: post, Path: "/slots/:slot/custody", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/custody", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
 }, SetCustodyRequest{SlotRef: exampleSlot, Threshold: 2, Holders: []string{"alice", "bob", "carol"}})
 
 // SetCustodyRequest is the request of SetCustody.
@@ -65,7 +65,7 @@ var WithdrawCustody = declare[Custody](Spec{
 // The change is made once enough of them have agreed to the request in the response.
 var LeaveCustody = declare[Custody](Spec{
 	Name: "LeaveCustody", Summary: "Ask custodians to agree to another mode",
-	Method: post, Path: "/slots/:slot/custody/leave", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/custody/leave", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
 }, LeaveCustodyRequest{SlotRef: exampleSlot, Mode: cluster.Generated})
 
 // LeaveCustodyRequest is the request of LeaveCustody.

@@ -48,7 +48,7 @@ var ActivateMasterKey = declare[escrow.View](Spec{
 // as an ordinary key.
 var RemoveMasterKey = declare[escrow.View](Spec{
 	Name: "RemoveMasterKey", Summary: "Remove a master escrow key",
-	Method: post, Path: "/escrow/master-keys/remove", May: cluster.MayManageEscrow, Reach: Network,
+	Method: post, Path: "/escrow/master-keys/remove", May: cluster.MayManageEscrow, Reach: Network, DryRun: true,
 }, EscrowKeyRef{Key: "escrow-2025"})
 
 // EscrowKeyRef names a master escrow key or a key in escrow.
@@ -61,7 +61,7 @@ type EscrowKeyRef struct {
 // once the response or GetEscrow shows it as verified.
 var EscrowKey = declare[escrow.View](Spec{
 	Name: "EscrowKey", Summary: "Put a key into escrow",
-	Method: post, Path: "/slots/:slot/key/:key/escrow", May: cluster.MayManageKeys, Reach: Network, Lenient: true,
+	Method: post, Path: "/slots/:slot/key/:key/escrow", May: cluster.MayManageKeys, Reach: Network, Lenient: true, DryRun: true,
 }, exampleKey)
 
 // RecoverEscrowedKey imports a key from escrow into a slot of this node, by default the one where it
@@ -75,5 +75,5 @@ var RecoverEscrowedKey = declare[StartedJob](Spec{
 // RemoveEscrowedKey deletes the copy of a key in escrow. The key stays on its tokens.
 var RemoveEscrowedKey = declare[escrow.View](Spec{
 	Name: "RemoveEscrowedKey", Summary: "Remove a key from escrow",
-	Method: post, Path: "/escrow/keys/remove", May: cluster.MayManageEscrow, Reach: Network,
+	Method: post, Path: "/escrow/keys/remove", May: cluster.MayManageEscrow, Reach: Network, DryRun: true,
 }, EscrowKeyRef{Key: "root-ca"})

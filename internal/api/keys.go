@@ -54,7 +54,7 @@ var GetKeyOffer = declare[issuing.Offer](Spec{
 // before you rely on it.
 var CreateKey = declare[issuing.Created](Spec{
 	Name: "CreateKey", Summary: "Create a key",
-	Method: post, Path: "/slots/:slot/keys", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/keys", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
 }, CreateKeyRequest{SlotRef: exampleSlot, NewKey: issuing.NewKey{Type: "ec-p384", Label: "root-ca"}})
 
 // CreateKeyRequest is the request of CreateKey.
@@ -81,7 +81,7 @@ type GetTransportKeyResponse struct {
 // binary values of the example are placeholders.
 var ImportKey = declare[issuing.Created](Spec{
 	Name: "ImportKey", Summary: "Import a wrapped private key",
-	Method: post, Path: "/slots/:slot/keys/import", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/keys/import", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
 }, ImportKeyRequest{exampleSlot, issuing.BroughtKey{
 	NewKey:  issuing.NewKey{Label: "www"},
 	Carried: hsm.Carried{Ephemeral: []byte("example-point"), PackageKey: []byte("example-package-key"), Blob: []byte("example-blob")},
@@ -98,7 +98,7 @@ type ImportKeyRequest struct {
 // certificates. Other nodes follow if the keys of the slot are copied automatically or after release.
 var RenameKey = declare[KeyChange](Spec{
 	Name: "RenameKey", Summary: "Rename a key",
-	Method: post, Path: "/slots/:slot/key/:key/rename", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/rename", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
 }, RenameKeyRequest{exampleKey, inventory.NewNames{Label: "root-ca-2026"}})
 
 // RenameKeyRequest is the request of RenameKey.
@@ -119,7 +119,7 @@ type KeyChange struct {
 // keep it, and it is not copied back before RestoreRemovedKeys.
 var RemoveKey = declare[KeyChange](Spec{
 	Name: "RemoveKey", Summary: "Remove a key from one node",
-	Method: post, Path: "/slots/:slot/key/:key/remove", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/remove", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
 }, RemoveKeyRequest{KeyRef: exampleKey, Name: "root-ca"})
 
 // RemoveKeyRequest is the request of RemoveKey.
@@ -133,7 +133,7 @@ type RemoveKeyRequest struct {
 // ListDestroyedKeys shows the progress. Only a backup or escrow can restore the key.
 var DestroyKey = declare[cluster.Destruction](Spec{
 	Name: "DestroyKey", Summary: "Destroy a key on every node",
-	Method: post, Path: "/slots/:slot/key/:key/destroy", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/destroy", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
 }, DestroyKeyRequest{KeyRef: exampleKey, Label: "root-ca", Reason: "The CA has been retired."})
 
 // DestroyKeyRequest is the request of DestroyKey.
@@ -154,7 +154,7 @@ var ListDestroyedKeys = declare[[]cluster.Destruction](Spec{
 // approvals as adding a client. A key cannot get a less strict purpose than its certificate states.
 var SetKeyPurpose = declare[SetKeyPurposeResponse](Spec{
 	Name: "SetKeyPurpose", Summary: "Change the purpose of a key",
-	Method: post, Path: "/slots/:slot/key/:key/purpose", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/purpose", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
 }, SetKeyPurposeRequest{exampleKey, cluster.UseOther})
 
 // SetKeyPurposeRequest is the request of SetKeyPurpose.

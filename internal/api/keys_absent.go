@@ -25,7 +25,7 @@ var GetAbsentKey = declare[restore.AbsentKey](Spec{
 // their last backups may be deleted. It is for people, so API tokens cannot use it.
 var ConfirmKeyLoss = declare[[]cluster.Vanished](Spec{
 	Name: "ConfirmKeyLoss", Summary: "Confirm the loss of vanished keys",
-	Method: post, Path: "/slots/:slot/keys/confirm-loss", May: cluster.MayManageKeys, MaxBody: MaxKeyList,
+	Method: post, Path: "/slots/:slot/keys/confirm-loss", May: cluster.MayManageKeys, MaxBody: MaxKeyList, DryRun: true,
 }, ConfirmKeyLossRequest{SlotRef: exampleSlot, Keys: []string{"test-2025"}, Reason: "The test has ended."})
 
 // ConfirmKeyLossRequest is the request of ConfirmKeyLoss.
@@ -47,7 +47,7 @@ var WithdrawDestruction = declare[cluster.Destruction](Spec{
 // of their keys that appear later are no longer destroyed.
 var ForgetDestroyedKeys = declare[ForgetDestroyedKeysResponse](Spec{
 	Name: "ForgetDestroyedKeys", Summary: "Forget old orders to destroy keys",
-	Method: post, Path: "/keys/destroyed/forget", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/keys/destroyed/forget", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
 }, ForgetDestroyedKeysRequest{Before: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)})
 
 // ForgetDestroyedKeysRequest is the request of ForgetDestroyedKeys.

@@ -36,7 +36,7 @@ type PutDestinationRequest struct {
 // count as backups.
 var RemoveDestination = declare[None](Spec{
 	Name: "RemoveDestination", Summary: "Remove a destination for backups",
-	Method: del, Path: "/backups/destinations/:name", May: cluster.MayManageBackups, Reach: Network,
+	Method: del, Path: "/backups/destinations/:name", May: cluster.MayManageBackups, Reach: Network, DryRun: true,
 }, DestinationRef{"nas"})
 
 // DestinationRef names a destination for backups.

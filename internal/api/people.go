@@ -26,7 +26,7 @@ var ListPeople = declare[[]people.Person](Spec{
 // AddPerson creates an account with a temporary password.
 var AddPerson = declare[TemporaryPassword](Spec{
 	Name: "AddPerson", Summary: "Create an account",
-	Method: post, Path: "/people", May: cluster.MayManageAccounts,
+	Method: post, Path: "/people", May: cluster.MayManageAccounts, DryRun: true,
 }, AddPersonRequest{Name: "anna", Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser, Slots: []string{"payments"}}}})
 
 // AddPersonRequest is the request of AddPerson.
@@ -49,7 +49,7 @@ type TemporaryPassword struct {
 // ChangePerson changes the fields of an account that the request has, and leaves the others.
 var ChangePerson = declare[people.Person](Spec{
 	Name: "ChangePerson", Summary: "Change an account",
-	Method: put, Path: "/people/:name", May: cluster.MayManageAccounts, Reach: Network,
+	Method: put, Path: "/people/:name", May: cluster.MayManageAccounts, Reach: Network, DryRun: true,
 }, ChangePersonRequest{PersonRef: examplePerson, Disabled: new(true)})
 
 // ChangePersonRequest is the request of ChangePerson.
@@ -70,7 +70,7 @@ var ResetPassword = declare[TemporaryPassword](Spec{
 // RemovePerson removes an account. Its name stays in the audit log.
 var RemovePerson = declare[None](Spec{
 	Name: "RemovePerson", Summary: "Remove an account",
-	Method: del, Path: "/people/:name", May: cluster.MayManageAccounts, Reach: Network,
+	Method: del, Path: "/people/:name", May: cluster.MayManageAccounts, Reach: Network, DryRun: true,
 }, examplePerson)
 
 // UnlockPerson lets another user log in again after too many wrong passwords, on all nodes.

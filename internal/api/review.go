@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/keyferry/keyferry/internal/access/review"
 )
@@ -17,23 +16,6 @@ const (
 	// AlsoOnParam is the query parameter of a dry run for each further node that gets the same call.
 	AlsoOnParam = "also_on"
 )
-
-// HasDryRun reports whether the operation is served under DryRunPrefix. Add only one that changes nothing before its first command.
-func (o *Operation) HasDryRun() bool {
-	return slices.Contains([]*Operation{
-		SetMode.Operation, ChangeCode.Operation, RotateCode.Operation, DeactivateSlot.Operation, SetCustody.Operation, LeaveCustody.Operation,
-		CreateSlot.Operation, RemoveSlot.Operation, ForgetSlot.Operation, AdmitToken.Operation, SetLevel.Operation, SetSlotUses.Operation, SetIsolation.Operation,
-		SetSyncPolicy.Operation, FollowDeletions.Operation,
-		CreateKey.Operation, ImportKey.Operation, RenameKey.Operation, SetKeyPurpose.Operation, RemoveKey.Operation, DestroyKey.Operation,
-		ConfirmKeyLoss.Operation, ForgetDestroyedKeys.Operation, RevokeCertificate.Operation,
-		EscrowKey.Operation, RemoveEscrowedKey.Operation, RemoveMasterKey.Operation, UseCards.Operation, RemoveCard.Operation, RemoveDestination.Operation,
-		PutApplication.Operation, RemoveApplication.Operation,
-		AddSigningClient.Operation, ChangeSigningClient.Operation, ResumeSigningClient.Operation, RevokeSigningClient.Operation,
-		AddPerson.Operation, ChangePerson.Operation, RemovePerson.Operation,
-		SetPolicy.Operation, RemovePolicy.Operation, SetSlotPolicy.Operation, RemoveSlotPolicy.Operation,
-		RemoveNode.Operation, ReplaceNode.Operation,
-	}, o)
-}
 
 // A Reviewer is called before an operation, and stops it with an error. It returns the ID of a loss that the user accepts.
 type Reviewer func(o *Operation, dryRun func(alsoOn []string) (review.Review, error)) (loss string, err error)

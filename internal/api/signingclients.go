@@ -28,7 +28,7 @@ type GetSigningClientResponse struct {
 // applies, they work once the request is approved. An API token cannot do this, because the new credential would outlast it.
 var AddSigningClient = declare[AddSigningClientResponse](Spec{
 	Name: "AddSigningClient", Summary: "Add a client",
-	Method: post, Path: "/signing-clients", May: cluster.MayManageKeys,
+	Method: post, Path: "/signing-clients", May: cluster.MayManageKeys, DryRun: true,
 }, signing.NewClient{Name: "build-server", Slot: "payments", Keys: []string{"release-2026"}, Uses: []string{cluster.UseOther}, Days: 90, PerMinute: 600})
 
 // AddSigningClientResponse is the response of AddSigningClient and CreateEnrollmentCode.
@@ -52,7 +52,7 @@ var CreateEnrollmentCode = declare[AddSigningClientResponse](Spec{
 // as adding a client. An API token cannot do this.
 var ChangeSigningClient = declare[ChangeSigningClientResponse](Spec{
 	Name: "ChangeSigningClient", Summary: "Change a client",
-	Method: put, Path: "/signing-clients/:name", May: cluster.MayManageKeys,
+	Method: put, Path: "/signing-clients/:name", May: cluster.MayManageKeys, DryRun: true,
 }, ChangeSigningClientRequest{SigningClientRef: exampleSigningClient, ClientChange: signing.ClientChange{Keys: &[]string{"release-2027"}, Days: 90}})
 
 // ChangeSigningClientRequest is the request of ChangeSigningClient.
@@ -72,13 +72,13 @@ type ChangeSigningClientResponse struct {
 // It needs the same approvals as adding a client.
 var ResumeSigningClient = declare[None](Spec{
 	Name: "ResumeSigningClient", Summary: "Resume a client",
-	Method: post, Path: "/signing-clients/:name/resume", May: cluster.MayManageKeys, Lenient: true,
+	Method: post, Path: "/signing-clients/:name/resume", May: cluster.MayManageKeys, Lenient: true, DryRun: true,
 }, exampleSigningClient)
 
 // RevokeSigningClient revokes a client on all nodes.
 var RevokeSigningClient = declare[None](Spec{
 	Name: "RevokeSigningClient", Summary: "Revoke a client",
-	Method: del, Path: "/signing-clients/:name", May: cluster.MayManageKeys, Reach: Network,
+	Method: del, Path: "/signing-clients/:name", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
 }, exampleSigningClient)
 
 // SigningClientRef names a client.

@@ -44,7 +44,7 @@ type PreviewSlotRequest struct {
 // tokens need the code, in base64. If the request must be confirmed, the error lists the fields to set.
 var CreateSlot = declare[CreateSlotResponse](Spec{
 	Name: "CreateSlot", Summary: "Create a slot on this node",
-	Method: post, Path: "/slots", May: cluster.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots", May: cluster.MayManageSlots, Reach: Network, DryRun: true,
 }, slots.NewSlot{Label: "payments", Mode: cluster.Generated})
 
 // CreateSlotResponse is the response of CreateSlot.
@@ -69,7 +69,7 @@ type SlotLossesRequest struct {
 // RemoveSlot removes a slot from this node. Its token stays in the HSM with its keys.
 var RemoveSlot = declare[slots.Leaving](Spec{
 	Name: "RemoveSlot", Summary: "Remove a slot from this node",
-	Method: post, Path: "/slots/:slot/remove", May: cluster.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots/:slot/remove", May: cluster.MayManageSlots, Reach: Network, DryRun: true,
 }, RemoveSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
 // RemoveSlotRequest is the request of RemoveSlot.
@@ -82,7 +82,7 @@ type RemoveSlotRequest struct {
 // returns it. No token and no key is deleted.
 var ForgetSlot = declare[[]slots.Removed](Spec{
 	Name: "ForgetSlot", Summary: "Forget the protections of removed tokens",
-	Method: post, Path: "/slots/:slot/forget", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/forget", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
 }, ForgetSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
 // ForgetSlotRequest is the request of ForgetSlot.
@@ -95,7 +95,7 @@ type ForgetSlotRequest struct {
 // keys are copied to or from that token.
 var AdmitToken = declare[cluster.Seat](Spec{
 	Name: "AdmitToken", Summary: "Admit a token to a slot",
-	Method: post, Path: "/slots/:slot/admit", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/admit", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
 }, AdmitTokenRequest{SlotRef: exampleSlot, Node: "node2"})
 
 // AdmitTokenRequest is the request of AdmitToken.
@@ -107,7 +107,7 @@ type AdmitTokenRequest struct {
 // SetLevel sets the security level of a node's token. A key is never copied to a token of a lower level.
 var SetLevel = declare[cluster.Seat](Spec{
 	Name: "SetLevel", Summary: "Set the security level of a token",
-	Method: post, Path: "/slots/:slot/level", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/level", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
 }, SetLevelRequest{SlotRef: exampleSlot, Node: "node2", Level: 3})
 
 // SetLevelRequest is the request of SetLevel.
@@ -140,7 +140,7 @@ var GetSlotUses = declare[cluster.Partition](Spec{
 // stay as they are. Programs that use the token through PKCS#11 are not restricted.
 var SetSlotUses = declare[cluster.Partition](Spec{
 	Name: "SetSlotUses", Summary: "Change the allowed purposes of a slot",
-	Method: put, Path: "/slots/:slot/uses", May: cluster.MayManageCodes, Reach: Network,
+	Method: put, Path: "/slots/:slot/uses", May: cluster.MayManageCodes, Reach: Network, DryRun: true,
 }, SetSlotUsesRequest{SlotRef: exampleSlot, Name: new("Payments 2026"), Uses: &[]string{"new-other", "other"}})
 
 // SetSlotUsesRequest is the request of SetSlotUses.
@@ -163,7 +163,7 @@ var GetSyncPolicy = declare[keysync.SlotSync](Spec{
 // Fields that are left out stay as they are. A dry run returns what would happen to the keys instead.
 var SetSyncPolicy = declare[SetSyncPolicyResponse](Spec{
 	Name: "SetSyncPolicy", Summary: "Change the synchronization settings of a slot",
-	Method: put, Path: "/slots/:slot/sync", May: cluster.MayManageSlots, Reach: Network,
+	Method: put, Path: "/slots/:slot/sync", May: cluster.MayManageSlots, Reach: Network, DryRun: true,
 }, SetSyncPolicyRequest{SlotRef: exampleSlot, Mode: new(cluster.Automatic), Most: new(50)})
 
 // SetSyncPolicyRequest is the request of SetSyncPolicy.

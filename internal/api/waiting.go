@@ -41,7 +41,7 @@ var KeepKeys = declare[keysync.Decided](Spec{
 // in the synchronization settings of the slot. Give either keys or all.
 var FollowDeletions = declare[keysync.Decided](Spec{
 	Name: "FollowDeletions", Summary: "Delete keys on all nodes that were deleted on one",
-	Method: post, Path: "/sync/follow", May: cluster.MayManageKeys, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/sync/follow", May: cluster.MayManageKeys, Reach: Network, MaxBody: MaxKeyList, DryRun: true,
 }, exampleKeyChoice)
 
 var exampleKeyChoice = keysync.Choice{Slot: "payments", Keys: []string{"root-ca"}}

@@ -26,11 +26,16 @@ func (c *comparison) compareAccess() {
 			c.warnOfWeakerEscrow("This", change.Slot, change.Terms)
 		case access.Node, access.Unattended, access.Code, access.Custodians, access.App, access.AppManual:
 			if n := escrowedWith(c.Before, change.Slot); n > 0 {
-				c.review.Warning = "Slot " + change.Slot + " has the master escrow key, so this also gives access to " + text.Plural(n, "key") + " in escrow."
+				c.warn("Slot " + change.Slot + " has the master escrow key, so this also gives access to " + text.Plural(n, "key") + " in escrow.")
 			}
 		}
 	}
 	changes = slices.DeleteFunc(changes, func(ch access.Change) bool { return ch.Way == access.Escrow && ch.Approvals == 0 }) // nobody can recover it
+	slots := map[string]bool{}
+	for _, change := range changes {
+		slots[change.Slot] = true
+	}
+	c.review.Slots = sorted(slots)
 	for _, section := range explain.Changes(c.Before, c.Command, changes) {
 		if c.Act == "key.create" || c.Act == "key.import" {
 			section.Title = "The new key"
@@ -116,8 +121,8 @@ func (c *comparison) warnOfWeakerEscrow(cause, slot, master string) {
 	if escrow > 0 {
 		who = "fewer people can open the copy than the slot"
 	}
-	c.review.Warning = cause + " undoes the protection of slot " + slot + ": " + who + ". " +
-		"To avoid that, first give the escrow slot an authentication mode that is at least as strict."
+	c.warn(cause + " undoes the protection of slot " + slot + ": " + who + ". " +
+		"To avoid that, first give the escrow slot an authentication mode that is at least as strict.")
 }
 
 // fewestPeople returns how many people have to enter something to open a current token.

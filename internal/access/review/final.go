@@ -63,7 +63,7 @@ func (c *comparison) compareCluster() {
 		}
 		c.checkOwner(node)
 		if away := slices.DeleteFunc(slices.Clone(c.offline), func(other string) bool { return other == node }); 2*len(away) >= len(c.After.Nodes) {
-			c.review.Warning = "The cluster may lose its majority, because these nodes are offline: " + text.Some(away, maxNames) + "."
+			c.warn("The cluster may lose its majority, because these nodes are offline: " + text.Some(away, maxNames) + ".")
 		}
 	}
 	was, is := c.Before.Backup, c.After.Backup

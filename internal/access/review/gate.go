@@ -15,6 +15,7 @@ type Gate struct {
 	Node   string   // that serves the request
 	Others []string // nodes that get the same request
 	Peers  Peers
+	Log    Log
 
 	DryRun    bool   // stop in any case
 	Confirmed []Kind // what the request itself confirms
@@ -27,6 +28,14 @@ type Peers interface {
 	HoldsOwner(node string) (holds, known bool)
 }
 
+// Log has the replicated state.
+type Log interface {
+	CatchUp(context.Context) bool
+	State() *cluster.State
+}
+
+const catchUpTimeout = 5 * time.Second
+
 // Guard returns the context for a request. If its first command passes, so do the others: an action must not stop halfway.
 func (g Gate) Guard(ctx context.Context) context.Context {
 	var first sync.Once
@@ -34,20 +43,26 @@ func (g Gate) Guard(ctx context.Context) context.Context {
 	return cluster.WithReviewer(ctx, func(s *cluster.State, cmd cluster.Command, actor cluster.Actor) error {
 		if act, _ := cmd.(*cluster.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token
 			if g.DryRun {
-				return &cluster.Error{Code: cluster.Conflict, Message: "the module must first be reloaded to see the current tokens, which a dry run does not do"}
+				return stopped{Review{Action: act.Act, Consequences: []Consequence{},
+					Warning: "The consequences are not known: the module must first be reloaded to see the current tokens."}}
 			}
 			return nil
 		}
-		first.Do(func() { verdict = g.check(s, cmd, actor) })
+		first.Do(func() { verdict = g.check(ctx, s, cmd, actor) })
 		return verdict
 	})
 }
 
-func (g Gate) check(s *cluster.State, cmd cluster.Command, actor cluster.Actor) (err error) {
-	others := slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || !slices.Contains(g.Others, node) })
-	c := comparison{now: time.Now(), peers: g.Peers}
-	c.offline = slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || g.Peers.Answers(node) })
-	c.Preview, err = s.Preview(cmd, actor, append([]string{g.Node}, others...), c.offline, c.now)
+func (g Gate) check(ctx context.Context, s *cluster.State, cmd cluster.Command, actor cluster.Actor) error {
+	c, err := g.try(s, cmd, actor)
+	if err != nil { // only the current state shows that the cluster will refuse it, too
+		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		defer cancel()
+		if !g.Log.CatchUp(ctx) {
+			return &cluster.Error{Code: cluster.NoLeader, Message: "this node cannot reach the leader, and its own state does not allow this: " + err.Error()}
+		}
+		c, err = g.try(g.Log.State().Whole(), cmd, actor)
+	}
 	switch {
 	case !g.DryRun && (err != nil || c.Approved): // the cluster refuses it, and records that
 		return nil
@@ -59,6 +74,14 @@ func (g Gate) check(s *cluster.State, cmd cluster.Command, actor cluster.Actor) 
 		return stopped{r}
 	}
 	return nil
+}
+
+func (g Gate) try(s *cluster.State, cmd cluster.Command, actor cluster.Actor) (c comparison, err error) {
+	others := slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || !slices.Contains(g.Others, node) })
+	c = comparison{now: time.Now(), peers: g.Peers}
+	c.offline = slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || g.Peers.Answers(node) })
+	c.Preview, err = s.Preview(cmd, actor, append([]string{g.Node}, others...), c.offline, c.now)
+	return c, err
 }
 
 type stopped struct{ review Review }

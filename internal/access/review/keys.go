@@ -36,7 +36,8 @@ func (c *comparison) sameKeys(label string) bool {
 
 func (c *comparison) listLosses() {
 	if c.Loss != nil {
-		c.review.Loss, c.review.Warning = c.Loss.Loss, strings.ToUpper(c.Loss.Message[:1])+c.Loss.Message[1:]+"."
+		c.review.Loss = c.Loss.Loss
+		c.warn(strings.ToUpper(c.Loss.Message[:1]) + c.Loss.Message[1:] + ".")
 	}
 	var saved, gone []string
 	for _, k := range c.Lost {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -34,7 +35,8 @@ type Review struct {
 	Action       string        `json:"action,omitempty"`  // its name in the audit log; empty if there is nothing to do
 	Warning      string        `json:"warning,omitempty"` // a protection that it undoes, or a loss
 	Consequences []Consequence `json:"consequences"`
-	Loss         string        `json:"loss,omitempty"` // the ID that the action needs as accept_loss
+	Slots        []string      `json:"slots,omitempty"` // to which somebody gains access
+	Loss         string        `json:"loss,omitempty"`  // the ID that the action needs as accept_loss
 }
 
 // A Consequence is one effect of an action.
@@ -52,7 +54,7 @@ func (r Review) Asks(confirmed ...Kind) bool {
 // Digest identifies who and what is affected. It leaves out the texts, or a slot that gets keys all the time could never be confirmed.
 func (r Review) Digest() string {
 	h := sha256.New()
-	fmt.Fprintln(h, r.Warning != "")
+	fmt.Fprintf(h, "%t %q\n", r.Warning != "", r.Slots)
 	for _, c := range r.Consequences {
 		if c.Kind != Next {
 			fmt.Fprintf(h, "%s %q\n", c.Kind, c.Subject)
@@ -109,6 +111,13 @@ func (c *comparison) run() Review {
 
 func (c *comparison) add(kind Kind, subject, format string, args ...any) {
 	c.review.Consequences = append(c.review.Consequences, Consequence{kind, subject, fmt.Sprintf(format, args...)})
+}
+
+// warn adds to the warning what it does not say yet.
+func (c *comparison) warn(sentences string) {
+	if !strings.Contains(c.review.Warning, sentences) {
+		c.review.Warning = strings.TrimSpace(c.review.Warning + " " + sentences)
+	}
 }
 
 // maxNames limits the names in a sentence.

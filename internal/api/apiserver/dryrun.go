@@ -8,7 +8,7 @@ import (
 // dryRun returns a route that runs the handler of r up to its first command.
 func (r route) dryRun() route {
 	return route{r.op, func(c *call) error {
-		gate := review.Gate{Node: c.m.Name(), Others: c.http.QueryParams()[api.AlsoOnParam], Peers: c.m.Peers, DryRun: true}
+		gate := review.Gate{Node: c.m.Name(), Others: c.http.QueryParams()[api.AlsoOnParam], Peers: c.m.Peers, Log: c.m, DryRun: true}
 		c.ctx, c.dryRun = gate.Guard(c.ctx), true
 		return r.serve(c)
 	}}

@@ -109,7 +109,7 @@ func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(
 		if serves(r.op) {
 			mount("", r)
 		}
-		if serves(r.op) && r.op.HasDryRun() {
+		if serves(r.op) && r.op.DryRun {
 			mount(api.DryRunPrefix, r.dryRun())
 		}
 	}
