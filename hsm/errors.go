@@ -48,6 +48,10 @@ const (
 	Unmarked    Code = 31 // the token has the key of the domain, but its security officer has not marked it
 
 	DiskFull Code = 32 // the module was not asked, because a failed write could destroy a token or key
+
+	NoWrappingKey Code = 33 // the token lacks the owner's wrapping key, or has another with its name
+	Occupied      Code = 34 // the blob of a key fixes its place, which is taken
+	NoCapability  Code = 35 // the device forbids it to this login or wrapping key
 )
 
 var codeTexts = map[Code]string{
@@ -87,6 +91,10 @@ var codeTexts = map[Code]string{
 	Unmarked:    "its domain key is not marked as trusted",
 
 	DiskFull: "the disk with the tokens is full, so a login or change could destroy keys",
+
+	NoWrappingKey: "the device does not have the wrapping key",
+	Occupied:      "another key has its number on the device",
+	NoCapability:  "a capability is missing",
 }
 
 func (c Code) String() string {

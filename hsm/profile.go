@@ -18,6 +18,9 @@ type Profile struct {
 	KeysStay bool // no private key can leave or come through PKCS#11
 	Quirks
 
+	Family        string // of devices that copy keys by SchemeOwner
+	UniqueSerials bool   // no two devices have the same serial number
+
 	cache    caching
 	before   *revision
 	least    minimum
@@ -134,6 +137,9 @@ func ProfileOf(i Info) Profile {
 		}
 		if found = p; !own && i.Tokens[at].Manufacturer != i.Manufacturer { // behind another module, such as OpenSC or a proxy
 			found.Quirks = Quirks{NoOwnKeys: p.NoOwnKeys} // that one is about the device
+			if p.Terse {                                  // its adapter reads the handles of the maker's module
+				found.Family = ""
+			}
 		} else if p.before != nil && olderThan(i.Version, p.before.version) {
 			p.before.change(&found.Quirks)
 		}

@@ -82,8 +82,9 @@ var profiles = []Profile{
 			Code:   "The number of the authentication key in four hexadecimal digits, and its password: 0001password.",
 			Named:  ByKey,
 			form:   regexp.MustCompile(`^[0-9A-Fa-f]{4}.`),
-			Own:    "yubihsm-shell copies keys between devices that have the same wrap key."},
+			Own:    "Devices with the same wrap key copy keys under that: choose it as the wrapping key of the slot."},
 		Source: "tested with Yubico's module 2.8 on an emulated device", keywords: []string{"yubihsm"},
+		Family: FamilyYubiHSM, UniqueSerials: true,
 		Quirks: Quirks{Terse: true},
 		least:  minimum{description: "YubiHSM PKCS#11 Library", module: "2.72", firmware: "2.40"},
 		advice: map[uint]string{
@@ -91,7 +92,7 @@ var profiles = []Profile{
 				"If it has room, its audit log is full: fetch that with yubihsm-shell",
 			rvSessionCount: "The YubiHSM has 16 sessions, and all are in use. It closes idle ones after 30 seconds",
 			rvFunctionRejected: "The authentication key lacks a capability, or the device forbids this use of the key. " +
-				"Copies and backups need an authentication key with all capabilities, also as delegated ones",
+				"Copies and backups need an authentication key with all capabilities, also as delegated ones, or a wrapping key for the slot",
 		},
 	},
 	{

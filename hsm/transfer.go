@@ -17,6 +17,7 @@ type Wrapped struct {
 	Err  *Error
 
 	Domain string // whose key has wrapped it instead of the package key
+	Under  string // with SchemeOwner: the name of the wrapping key
 }
 
 // Incoming is a key to import, with all that the blob does not carry.
@@ -36,6 +37,9 @@ type Arrived struct {
 	Proof []byte
 	Final bool
 	Err   *Error // nothing was left on the token
+
+	// Original says that a trial has made no copy: the token has accepted the blob, and the proof is from the key that was there.
+	Original bool
 }
 
 // Export is an export in progress: a fresh package key in the source's token, and what Scheme takes besides.
@@ -94,6 +98,7 @@ type Envelope struct {
 type Import struct {
 	lease   *lease
 	session uint64
+	card    *cardImport // see Finish
 }
 
 // Import opens the package key inside the token. Close the result.
@@ -108,7 +113,7 @@ func (t *Token) Import(ctx context.Context, e Envelope) (*Import, error) {
 		l.leave()
 		return nil, err
 	}
-	return &Import{l, r.Session}, nil
+	return &Import{lease: l, session: r.Session}, nil
 }
 
 // Rewrap opens a package key with a key of the token, and returns it as an export that can be addressed to others by the same
@@ -130,9 +135,15 @@ func (t *Token) Rewrap(ctx context.Context, e Envelope) (*Export, error) {
 // its promised public key (or check value) before it is put on the token, and signs the challenge
 // again from there. A key that fails says so in its own result and leaves nothing behind.
 func (i *Import) Unwrap(ctx context.Context, challenge []byte, keys []Incoming) ([]Arrived, error) {
-	return inBatch(len(keys), func() (UnwrapReply, error) {
+	arrived, err := inBatch(len(keys), func() (UnwrapReply, error) {
 		return call[UnwrapReply](ctx, i.lease, OpUnwrap, UnwrapArgs{Session: i.session, Challenge: challenge, Keys: keys}, batchDeadline)
 	})
+	for n, a := range arrived {
+		if i.card != nil && a.Err == nil {
+			i.card.keys = append(i.card.keys, keys[n])
+		}
+	}
+	return arrived, err
 }
 
 // Close forgets the package key.

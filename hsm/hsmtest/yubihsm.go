@@ -1,6 +1,7 @@
 package hsmtest
 
 import (
+	"bytes"
 	"crypto/rand"
 	"fmt"
 	"net/http/httptest"
@@ -99,6 +100,17 @@ func (y *YubiHSM) AddOwnersKeys(t testing.TB, id uint16) {
 			t.Errorf("the owner's keys were %v, and are %v", before, after)
 		}
 	})
+}
+
+// YubiHSMWrapKey is the name of the key that LoadWrapKey stores.
+const YubiHSMWrapKey = "yubihsm:0010"
+
+// LoadWrapKey stores or replaces the owner's wrap key. Devices that get the same secret share it.
+func (y *YubiHSM) LoadWrapKey(t testing.TB, secret byte) {
+	t.Helper()
+	y.Delete("Wrap key")
+	y.put(t, yubihsm.Object{Type: yubihsm.WrapKey, ID: 0x10, Label: "Wrap key", Algorithm: yubihsm.WrapAES256, Value: bytes.Repeat([]byte{secret}, 32),
+		Can: yubihsm.CanExport | yubihsm.CanImport, Delegated: yubihsm.All})
 }
 
 // LeaveRoom adds or removes objects until there is room for n more, or as near to that as possible. The module does not list them.

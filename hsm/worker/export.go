@@ -32,6 +32,8 @@ type transfer struct {
 	domain  string              // of the token: see hsm.Token.In
 	trusted pkcs11.ObjectHandle // its key, once it was needed
 
+	under hsm.WrappingKey // with SchemeOwner
+
 	beside    map[besideID]bool // on import: public keys and certificates that are on the token already
 	added     []besideID        // on import: those that the current key has brought
 	intact    bool              // on import: the token had no unfinished object
@@ -203,6 +205,9 @@ func (w *worker) wrap(a hsm.WrapArgs) (hsm.WrapReply, error) {
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
+	if tr.scheme == hsm.SchemeOwner {
+		return w.wrapUnder(tr, a.Keys)
+	}
 	reply.Keys = w.wrapKeys(tr, a.Keys)
 	return reply, nil
 }

@@ -20,25 +20,30 @@ func (w *worker) importKeys(a hsm.ImportArgs) (hsm.OpenedReply, error) {
 		if err := w.writing(func() error { return w.openPackageKey(tr, transport, a) }); err != nil {
 			return err
 		}
-		tr.token.listing.Lock()
-		defer tr.token.listing.Unlock()
-		if err := w.list(tr.token, tr.session, onlyNew); err != nil {
-			return err
-		}
-		tr.intact = w.profile.Overlooks && tr.token.cache.finished()
-		tr.beside = make(map[besideID]bool, len(tr.token.cache.objects))
-		for _, o := range tr.token.cache.objects {
-			switch o.class {
-			case pkcs11.CKO_PUBLIC_KEY:
-				tr.beside[besideKey(o.class, o.values[pkcs11.CKA_ID], o.public)] = true
-			case pkcs11.CKO_CERTIFICATE:
-				tr.beside[besideKey(o.class, o.values[pkcs11.CKA_ID], o.values[pkcs11.CKA_VALUE])] = true
-				tr.beside[besideKey(o.class, nil, o.values[pkcs11.CKA_VALUE])] = true
-			}
-		}
-		return nil
+		return w.noteBeside(tr)
 	})
 	return hsm.OpenedReply{Session: id}, err
+}
+
+// noteBeside lists the token, and notes the objects that an import need not store.
+func (w *worker) noteBeside(tr *transfer) error {
+	tr.token.listing.Lock()
+	defer tr.token.listing.Unlock()
+	if err := w.list(tr.token, tr.session, onlyNew); err != nil {
+		return err
+	}
+	tr.intact = w.profile.Overlooks && tr.token.cache.finished()
+	tr.beside = make(map[besideID]bool, len(tr.token.cache.objects))
+	for _, o := range tr.token.cache.objects {
+		switch o.class {
+		case pkcs11.CKO_PUBLIC_KEY:
+			tr.beside[besideKey(o.class, o.values[pkcs11.CKA_ID], o.public)] = true
+		case pkcs11.CKO_CERTIFICATE:
+			tr.beside[besideKey(o.class, o.values[pkcs11.CKA_ID], o.values[pkcs11.CKA_VALUE])] = true
+			tr.beside[besideKey(o.class, nil, o.values[pkcs11.CKA_VALUE])] = true
+		}
+	}
+	return nil
 }
 
 // A besideID tells public key objects and certificates apart.
@@ -98,6 +103,9 @@ func (w *worker) unwrap(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
+	if tr.scheme == hsm.SchemeOwner {
+		return w.unwrapUnder(tr, a, true), nil
+	}
 	if e := (&entry{Token: tr.serial, Importing: true}); tr.intact && w.ctx.journal.add(e) == nil { // otherwise nothing is swept
 		defer w.ctx.journal.end(e, true)
 	}

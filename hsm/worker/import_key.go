@@ -15,10 +15,7 @@ import (
 func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arrived hsm.Arrived, made []created, err error) {
 	tr.added = nil
 	undo := func(err error) (hsm.Arrived, []created, error) {
-		for _, key := range tr.added { // the next key may need the same certificate
-			delete(tr.beside, key)
-		}
-		return hsm.Arrived{}, nil, notRemoved(err, w.writing(func() error { return w.ctx.removeAll(tr.session, made) }))
+		return hsm.Arrived{}, nil, w.undo(tr, made, err)
 	}
 	if err := w.checkRestrictions(k); err != nil {
 		return undo(err)
@@ -45,6 +42,14 @@ func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arri
 		arrived.Final = true
 	}
 	return arrived, made, nil
+}
+
+// undo removes the objects of a key whose import has failed with err.
+func (w *worker) undo(tr *transfer, made []created, err error) error {
+	for _, key := range tr.added { // the next key may need the same certificate
+		delete(tr.beside, key)
+	}
+	return notRemoved(err, w.writing(func() error { return w.ctx.removeAll(tr.session, made) }))
 }
 
 // storeAll stores a proved key after its companions. It returns the new objects, with the key first, also after an error.

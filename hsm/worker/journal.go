@@ -32,6 +32,9 @@ type entry struct {
 	CopyOf    []byte   `json:",omitempty"`
 	Before    []string `json:",omitempty"` // the objects that could be mistaken for the new one, and were there before
 
+	// Place is the number at which a family unwraps a key. It was free.
+	Place uint `json:",omitempty"`
+
 	// Importing stands instead for a batch of keys, on a token that had no unfinished object. See sweep.
 	Importing bool `json:",omitempty"`
 

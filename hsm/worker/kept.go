@@ -114,11 +114,15 @@ func (w *worker) keepSubject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hs
 	})
 }
 
+func (w *worker) keepAttributes(tr *transfer, k hsm.Incoming) error {
+	return w.keep(tr.session, k.Key, func(p *keptPair) {
+		*p = keptPair{Subject: k.PublicStored.Subject, HasRules: w.profile.Terse, Rules: k.Rules & constantRules, PublicRules: k.PublicStored.Rules & constantRules}
+	})
+}
+
 // keepAndImport keeps the attributes first, so that no listing shows the key without them.
 func (w *worker) keepAndImport(tr *transfer, k hsm.Incoming, challenge []byte) (hsm.Arrived, error) {
-	if err := w.keep(tr.session, k.Key, func(p *keptPair) {
-		*p = keptPair{Subject: k.PublicStored.Subject, HasRules: w.profile.Terse, Rules: k.Rules & constantRules, PublicRules: k.PublicStored.Rules & constantRules}
-	}); err != nil {
+	if err := w.keepAttributes(tr, k); err != nil {
 		return hsm.Arrived{}, err
 	}
 	arrived, made, err := w.importOne(tr, k, challenge)

@@ -20,6 +20,9 @@ func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
+	if tr.scheme == hsm.SchemeOwner {
+		return w.unwrapUnder(tr, a, false), nil
+	}
 	return w.tryKeys(tr, a)
 }
 

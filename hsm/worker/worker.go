@@ -51,6 +51,7 @@ type openToken struct {
 	misread atomic.Bool            // C_GetTokenInfo has failed; see intact
 	agrees  atomic.Bool            // it derives keys as other HSMs do; see checkAgreement
 	signing []pkcs11.SessionHandle // kept for the next signatures; guarded by worker.mu
+	shares  string                 // see opensTestKey; guarded by worker.lock
 }
 
 func newWorker() *worker {
@@ -129,6 +130,10 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpDropDomains:   operation((*worker).dropDomains),
 	hsm.OpProtect:       operation((*worker).protectKeys),
 	hsm.OpWrapForDomain: operation((*worker).convert),
+
+	hsm.OpWrappingKeys:    operation((*worker).wrappingKeys),
+	hsm.OpTestWrappingKey: operation((*worker).testWrappingKey),
+	hsm.OpBeginUnder:      operation((*worker).beginUnder),
 }
 
 func operation[A, R any](f func(*worker, A) (R, error)) func(*worker, func(any) error) (any, error) {

@@ -59,6 +59,10 @@ func (s *session) run(c Command, in *input) (out []byte) {
 		gone := s.get(in.uint16(), in.typ())
 		s.user.needs(types[gone.Type].deletion)
 		s.objects = slices.DeleteFunc(s.objects, func(o *Object) bool { return o == gone })
+	case ExportObject:
+		return s.exportObject(in)
+	case ImportObject:
+		return s.importObject(in)
 	case ExportKey:
 		return s.exportKey(in)
 	case ImportKey:

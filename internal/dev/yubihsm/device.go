@@ -1,7 +1,7 @@
 // Package yubihsm emulates a YubiHSM 2 behind its connector, so that tests can run Yubico's own PKCS#11 module.
 //
 // It has sessions, capabilities, domains, the limit of 256 objects, RSA, NIST curves, Ed25519, AES, HMAC, and the wrapping of keys
-// by RSA. It lacks the audit log, the limit on bytes, the wrapping of whole objects and the device's timing. It protects nothing.
+// by RSA and of objects by AES. It lacks the audit log, the limit on bytes and the device's timing. It protects nothing.
 package yubihsm
 
 import (

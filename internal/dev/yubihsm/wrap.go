@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"crypto"
 	"crypto/aes"
+	"crypto/cipher"
 	"crypto/rand"
 	"crypto/rsa"
+	"encoding/gob"
 	"slices"
 )
 
@@ -30,6 +32,29 @@ func (s *session) importKey(in *input) []byte {
 	o.Value = unwrapKWP(must(k.Decrypt(nil, head, in.oaep(hash, mgf))), blob)
 	require(o.Type == PrivateKey && o.public() != nil || o.Type == AESKey && len(o.Value) == secretSizes[o.Algorithm], badData)
 	return append([]byte{byte(o.Type)}, s.add(o, unwrapped)...)
+}
+
+// exportObject wraps an object with its ID, label and capabilities. Hosts do not read the result, so it is not in the device's format.
+func (s *session) exportObject(in *input) []byte {
+	by, t := s.use(in.uint16(), WrapKey, CanExport), in.typ()
+	o := s.get(in.uint16(), t)
+	o.needs(Exportable)
+	by.delegates(o)
+	var plain bytes.Buffer
+	require(gob.NewEncoder(&plain).Encode(o) == nil, badData)
+	return by.sealer().Seal(nil, nil, plain.Bytes(), nil)
+}
+
+// importObject reverses exportObject.
+func (s *session) importObject(in *input) []byte {
+	by, o := s.use(in.uint16(), WrapKey, CanImport), new(Object)
+	require(gob.NewDecoder(bytes.NewReader(must(by.sealer().Open(nil, nil, *in, nil)))).Decode(o) == nil, badData)
+	by.delegates(o)
+	return append([]byte{byte(o.Type)}, s.add(o, unwrapped)...)
+}
+
+func (o *Object) sealer() cipher.AEAD {
+	return must(cipher.NewGCMWithRandomNonce(must(aes.NewCipher(o.Value))))
 }
 
 // oaep reads the hash of the label, which ends the message. Go needs the label itself, so it must be empty.

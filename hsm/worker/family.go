@@ -1,0 +1,213 @@
+package worker
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// A family moves key pairs between devices of one maker, under a wrapping key that their owner has put on each. It is made for one
+// session, and is called with the lock held for writing. It never creates, changes or reads a wrapping key.
+type family interface {
+	// wrappingKeys lists those of the token. Their names lack the prefix for the family.
+	wrappingKeys() ([]hsm.FoundKey, error)
+	// wrap returns a blob that only this family reads.
+	wrap(under hsm.FoundKey, k hsm.Key) ([]byte, error)
+	// testKey wraps a new P-256 key that may sign, and removes it. public is its SubjectPublicKeyInfo.
+	testKey(under hsm.FoundKey) (blob, public []byte, err error)
+	// unwrap opens k.Blob in a free place, and calls prove. With keep, a proved key stays, with its names and its public key. Nothing
+	// else stays, or the journal has it. If the token has the key and no place for a test copy, the original proves itself instead.
+	unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove func(signer) error) (original bool, err error)
+	// sweep removes what a journal entry with a Place proves to be left over.
+	sweep(e *entry) error
+}
+
+// A signer signs with a key that may have no handle yet.
+type signer func(m hsm.Mechanism, data []byte) ([]byte, error)
+
+// family returns the adapter for the module's devices, or nil.
+func (w *worker) family(s pkcs11.SessionHandle) family {
+	switch w.profile.Family {
+	case hsm.FamilyYubiHSM:
+		return yubiHSM{w.inside(), s}
+	}
+	return nil
+}
+
+// foundKeys lists the wrapping keys of a token. The caller holds the lock for writing.
+func (w *worker) foundKeys(s pkcs11.SessionHandle) ([]hsm.FoundKey, error) {
+	f := w.family(s)
+	if f == nil {
+		return nil, nil
+	}
+	found, err := f.wrappingKeys()
+	for i := range found {
+		found[i].Name = w.profile.Family + ":" + found[i].Name
+	}
+	return found, err
+}
+
+// under runs f with a wrapping key, under the lock.
+func (w *worker) under(s pkcs11.SessionHandle, name string, f func(family, hsm.FoundKey) error) error {
+	return w.writing(func() error {
+		found, err := w.foundKeys(s)
+		switch i := slices.IndexFunc(found, func(k hsm.FoundKey) bool { return k.Name == name }); {
+		case err != nil:
+			return err
+		case i >= 0:
+			return f(w.family(s), found[i])
+		case hsm.FamilyOf(name) != w.profile.Family:
+			return &hsm.Error{Code: hsm.NoWrappingKey, Detail: "it is another kind of HSM", Advice: "Use a " + hsm.DevicesOf(name)}
+		}
+		return &hsm.Error{Code: hsm.NoWrappingKey, Advice: fmt.Sprintf("Load %s from its shares with the maker's tools", name)}
+	})
+}
+
+func (w *worker) wrappingKeys(a hsm.TokenArgs) (reply hsm.FoundReply, err error) {
+	err = w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
+		return w.writing(func() (err error) {
+			reply.Keys, err = w.foundKeys(s)
+			return err
+		})
+	})
+	return reply, failure("token "+a.Serial, err)
+}
+
+// testWrappingKey opens the test key of a wrapping key, which it creates first if there is none.
+func (w *worker) testWrappingKey(a hsm.UnderArgs) (hsm.WrappingKey, error) {
+	k := a.Key
+	err := w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		return w.under(s, k.Name, func(f family, found hsm.FoundKey) (err error) {
+			if k.Blob == nil {
+				if k.Blob, k.Public, err = f.testKey(found); err != nil {
+					return err
+				}
+			}
+			return t.opensTestKey(f, found, k)
+		})
+	})
+	return k, failure("", err)
+}
+
+// opensTestKey proves that a wrapping key is the chosen one, and not another with its name. That writes to the device, so it is
+// repeated only after a login, or when the wrapping key was replaced.
+func (t *openToken) opensTestKey(f family, found hsm.FoundKey, k hsm.WrappingKey) error {
+	both := fmt.Sprint(found, k)
+	if t.shares == both {
+		return nil
+	}
+	test := hsm.Incoming{Blob: k.Blob, Key: hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-256", Label: hsm.Temporary, Public: k.Public, Usage: hsm.UseSign}}
+	_, err := arrive(f, found, test, false, challenge())
+	if err == nil {
+		t.shares = both
+	}
+	return err
+}
+
+// arrive unwraps a key, and verifies its signature of a challenge.
+func arrive(f family, under hsm.FoundKey, k hsm.Incoming, keep bool, challenge []byte) (a hsm.Arrived, err error) {
+	m, data, err := hsm.ProofInput(k.Key, challenge)
+	if err != nil {
+		return a, err
+	}
+	a.Original, err = f.unwrap(under, k, keep, func(sign signer) (err error) {
+		if a.Proof, err = sign(m, data); err != nil {
+			return explain(err, hsm.NotProved, "", "it does not sign: ")
+		}
+		return hsm.VerifyProof(k.Public, challenge, a.Proof)
+	})
+	a.Final = keep
+	return a, err
+}
+
+// beginUnder begins an export or import by hsm.SchemeOwner.
+func (w *worker) beginUnder(a hsm.UnderArgs) (hsm.OpenedReply, error) {
+	id, err := w.begin(a.Serial, func(tr *transfer) error {
+		tr.scheme, tr.under = hsm.SchemeOwner, a.Key
+		return w.noteBeside(tr)
+	})
+	return hsm.OpenedReply{Session: id}, err
+}
+
+// wrapUnder is wrapKeys for hsm.SchemeOwner.
+func (w *worker) wrapUnder(tr *transfer, keys []hsm.Ref) (reply hsm.WrapReply, err error) {
+	tr.token.listing.Lock()
+	listed := slices.Clone(tr.token.cache.reply.Keys)
+	tr.token.listing.Unlock()
+	for _, r := range keys {
+		if _, err := w.check(r); err != nil {
+			return reply, err
+		}
+		one := hsm.Wrapped{Under: tr.under.Name}
+		if err := w.under(tr.session, one.Under, func(f family, found hsm.FoundKey) error {
+			err := tr.token.opensTestKey(f, found, tr.under)
+			switch i := slices.IndexFunc(listed, func(k hsm.Key) bool { return k.Ref == r }); {
+			case err != nil:
+				return err
+			case i < 0:
+				err = &hsm.Error{Code: hsm.NoKey}
+			case !listed[i].Extractable: // a card would wrap it
+				err = &hsm.Error{Code: hsm.NotExtractable}
+			default:
+				if err = provable(listed[i]); err == nil {
+					one.Blob, err = f.wrap(found, listed[i])
+				}
+			}
+			if interrupted(err) { // which says nothing about this key
+				return err
+			}
+			one.Err, _ = failure("", err).(*hsm.Error)
+			return nil
+		}); err != nil {
+			return reply, failure("token "+tr.serial, err)
+		}
+		reply.Keys = append(reply.Keys, one)
+	}
+	return reply, nil
+}
+
+// provable refuses a key that could not prove itself. A blob fixes the usages, so there is no copy that may sign in its place.
+func provable(k hsm.Key) error {
+	if k.Class != hsm.PrivateKey || k.Usage&hsm.UseSign == 0 || !mayProve(k) {
+		return &hsm.Error{Code: hsm.Unsupported, Detail: "under a wrapping key, Keyferry copies only key pairs that may sign, and RSA keys only if they allow PKCS #1 v1.5",
+			Advice: "Copy this key with the maker's tools"}
+	}
+	kt, _ := keyTypeOf(k.Type)
+	return movable(kt)
+}
+
+// unwrapUnder imports keys by hsm.SchemeOwner, or only tries them.
+func (w *worker) unwrapUnder(tr *transfer, a hsm.UnwrapArgs, keep bool) (reply hsm.UnwrapReply) {
+	for _, k := range a.Keys {
+		one, err := w.unwrapOneUnder(tr, k, keep, a.Challenge)
+		one.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
+		reply.Keys = append(reply.Keys, one)
+	}
+	return reply
+}
+
+func (w *worker) unwrapOneUnder(tr *transfer, k hsm.Incoming, keep bool, challenge []byte) (one hsm.Arrived, err error) {
+	if n := len(k.Blob); n < 16 || n > hsm.MaxWrapped || !fits(k.Public, k.Type, k.Curve) {
+		return one, &hsm.Error{Code: hsm.BadWrapped, Detail: "its length or public key is impossible"}
+	}
+	if err = cmp.Or(provable(k.Key), checkNames(k)); err == nil && keep {
+		err = w.keepAttributes(tr, k)
+	}
+	var certificates []created
+	if tr.added = nil; err == nil && keep && !w.profile.OnCard() { // see hsm.Import.Finish
+		certificates, err = w.storeCompanions(tr, hsm.Incoming{Key: hsm.Key{ID: k.ID}, Certificates: k.Certificates})
+	}
+	if err == nil {
+		err = w.under(tr.session, tr.under.Name, func(f family, found hsm.FoundKey) (err error) {
+			one, err = arrive(f, found, k, keep, challenge)
+			return err
+		})
+	}
+	if err != nil {
+		return hsm.Arrived{}, w.undo(tr, certificates, err)
+	}
+	return one, nil
+}

@@ -1,0 +1,191 @@
+package worker
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// yubiHSM copies whole objects under an AES wrap key. An object keeps its number, so a blob begins with that in two bytes: the journal
+// needs it before the device tells it.
+type yubiHSM struct {
+	w *worker
+	s pkcs11.SessionHandle
+}
+
+const yubicoCCMWrap = 0xD9554204 // CKM_YUBICO_AES_CCM_WRAP
+
+// Only the handles of Yubico's module show the type and number of each object. From the highest byte, they have a count of the
+// earlier objects with that number, the type, and the number.
+const (
+	yubiPrivateKey = 0x03
+	yubiWrapKey    = 0x04
+	yubiPublicKey  = 0x83
+)
+
+func yubiType(h pkcs11.ObjectHandle) byte { return byte(h >> 16) }
+
+func yubiHalf(key pkcs11.ObjectHandle) pkcs11.ObjectHandle { return key | yubiPublicKey<<16 }
+
+func (y yubiHSM) find(class uint, typ byte) ([]pkcs11.ObjectHandle, error) {
+	found, err := y.w.ctx.search(y.s, attributes{attr(pkcs11.CKA_CLASS, class)})
+	return slices.DeleteFunc(found, func(h pkcs11.ObjectHandle) bool { return yubiType(h) != typ }), err
+}
+
+func (y yubiHSM) wrappingKeys() (keys []hsm.FoundKey, err error) {
+	found, err := y.find(pkcs11.CKO_SECRET_KEY, yubiWrapKey)
+	for _, h := range found {
+		names, err := y.w.ctx.namesOf(y.s, h)
+		if err != nil {
+			return nil, err
+		}
+		if (created{names: names}).class() == pkcs11.CKO_SECRET_KEY { // and no RSA wrap key
+			keys = append(keys, hsm.FoundKey{Name: fmt.Sprintf("%04x", uint16(h)), Label: clean(string(names[pkcs11.CKA_LABEL])), Handle: uint(h)})
+		}
+	}
+	return keys, err
+}
+
+// lacking names the capabilities for a call that the device has rejected. It does not say which of them is missing.
+func lacking(err error, needs string) error {
+	if returned(err, pkcs11.CKR_FUNCTION_REJECTED, pkcs11.CKR_WRAPPING_KEY_TYPE_INCONSISTENT, pkcs11.CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT) {
+		return &hsm.Error{Code: hsm.NoCapability, Detail: needs}
+	}
+	return err
+}
+
+const (
+	bothNeed   = "the authentication key and the wrap key need %s, and the wrap key must delegate all capabilities of the key"
+	namesNeed  = "get-opaque, put-opaque and delete-opaque"
+	loginNeeds = "the authentication key needs "
+)
+
+func (y yubiHSM) wrap(under hsm.FoundKey, k hsm.Key) ([]byte, error) {
+	h := pkcs11.ObjectHandle(k.Ref.Handle)
+	if yubiType(h) != yubiPrivateKey {
+		return nil, &hsm.Error{Code: hsm.Unsupported, Detail: "it is a wrap key itself"}
+	}
+	blob, err := y.w.direct.wrapKey(y.s, yubicoCCMWrap, pkcs11.ObjectHandle(under.Handle), h, hsm.MaxWrapped-2)
+	if err != nil {
+		return nil, lacking(err, fmt.Sprintf(bothNeed, "export-wrapped"))
+	}
+	return append(binary.BigEndian.AppendUint16(nil, uint16(h)), blob...), nil
+}
+
+func (y yubiHSM) testKey(under hsm.FoundKey) (blob, public []byte, err error) {
+	_, h, err := y.w.generateIn(y.s, hsm.KeySpec{Type: "EC", Curve: "P-256", Label: hsm.Temporary, Usage: hsm.UseSign, Extractable: true}, true)
+	if err != nil {
+		return nil, nil, lacking(err, loginNeeds+"generate-asymmetric-key, "+namesNeed+", and must delegate sign-ecdsa and exportable-under-wrap")
+	}
+	if public, err = y.publicKey(h); err == nil {
+		blob, err = y.wrap(under, hsm.Key{Ref: y.w.ref(h)})
+	}
+	return blob, public, cmp.Or(err, lacking(y.w.ctx.discard(y.s), loginNeeds+"delete-asymmetric-key and delete-opaque"))
+}
+
+func (y yubiHSM) publicKey(key pkcs11.ObjectHandle) ([]byte, error) {
+	values, err := y.w.direct.attributes(y.s, yubiHalf(key), readPublic)
+	return publicOf(object{values: values}), from("C_GetAttributeValue", err)
+}
+
+// at returns the key with a number, or 0, and whether it has a public key.
+func (y yubiHSM) at(number uint, public []byte) (h pkcs11.ObjectHandle, same bool, err error) {
+	found, err := y.find(pkcs11.CKO_PRIVATE_KEY, yubiPrivateKey)
+	i := slices.IndexFunc(found, func(h pkcs11.ObjectHandle) bool { return uint16(h) == uint16(number) })
+	if err != nil || i < 0 {
+		return 0, false, err
+	}
+	has, err := y.publicKey(found[i])
+	return found[i], err == nil && bytes.Equal(has, public), err
+}
+
+func (y yubiHSM) unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove func(signer) error) (original bool, err error) {
+	l, number := y.w.ctx, uint(binary.BigEndian.Uint16(k.Blob))
+	there, same, err := y.at(number, k.Public)
+	if err != nil {
+		return false, err
+	}
+	var e *entry // none for a number that is taken: a sweep must never find the original
+	if there == 0 {
+		session, err := l.GetSessionInfo(y.s)
+		if err != nil {
+			return false, from("C_GetSessionInfo", err)
+		}
+		e = &entry{Token: l.serialOf(session.SlotID), Place: number, Identity: k.Public, Temporary: !keep, Intent: intent{Want: yubiNames(k.ID, k.Label)}}
+		if err := l.journal.add(e); err != nil {
+			return false, err
+		}
+	}
+	h, err := l.Ctx.UnwrapKey(y.s, mechanism(yubicoCCMWrap, nil), pkcs11.ObjectHandle(under.Handle), k.Blob[2:], nil)
+	if returned(err, pkcs11.CKR_ATTRIBUTE_VALUE_INVALID) && same && !keep { // the device has decrypted the blob to find its number
+		return true, prove(y.signer(there))
+	}
+	if err != nil {
+		l.journal.end(e, !interrupted(err) || returned(err, pkcs11.CKR_DEVICE_MEMORY))
+		return false, notUnwrapped(from(callUnwrap, err), under, number)
+	}
+	if err = prove(y.signer(h)); err == nil && keep {
+		err = y.name(h, k.Key)
+	}
+	var left error
+	if err != nil || !keep {
+		left = lacking(l.remove(y.s, created{handle: h}), loginNeeds+"delete-asymmetric-key")
+	}
+	if l.journal.end(e, left == nil); err != nil {
+		return false, notRemoved(err, left)
+	}
+	return false, left
+}
+
+func notUnwrapped(err error, under hsm.FoundKey, number uint) error {
+	switch returnValue(err) {
+	case pkcs11.CKR_ATTRIBUTE_VALUE_INVALID:
+		return &hsm.Error{Code: hsm.Occupied, Detail: fmt.Sprintf("asymmetric key 0x%04x, which may be in another domain", number),
+			Advice: "A copy keeps its number, so replace one of the two keys"}
+	case pkcs11.CKR_DEVICE_ERROR:
+		return &hsm.Error{Code: hsm.NoWrappingKey, Detail: "its " + under.Name + " is another key", Advice: "Load the right one from its shares with the maker's tools"}
+	case pkcs11.CKR_OBJECT_HANDLE_INVALID:
+		return &hsm.Error{Code: hsm.NoCapability, Detail: fmt.Sprintf("the authentication key is in no domain of asymmetric key 0x%04x, which may have been stored", number)}
+	}
+	return lacking(err, fmt.Sprintf(bothNeed, "import-wrapped"))
+}
+
+func (y yubiHSM) signer(h pkcs11.ObjectHandle) signer {
+	return func(m hsm.Mechanism, data []byte) ([]byte, error) {
+		signature, err := y.w.signIn(y.s, h, m, data)
+		needs := map[hsm.Mechanism]string{hsm.ECDSA: "sign-ecdsa", hsm.EdDSA: "sign-eddsa", hsm.RSAPKCS1: "sign-pkcs"}
+		return signature, lacking(from("C_Sign", err), loginNeeds+needs[m])
+	}
+}
+
+func yubiNames(id []byte, label string) attributes {
+	return slices.DeleteFunc(attributes{attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_LABEL, label)}, func(a *pkcs11.Attribute) bool { return !isName(a) })
+}
+
+// name sets the names that the module keeps outside the object. The key comes last: once that is right, all is.
+func (y yubiHSM) name(h pkcs11.ObjectHandle, k hsm.Key) (err error) {
+	if names := yubiNames(k.PublicStored.ID, k.PublicStored.Label); len(names) > 0 {
+		err = y.w.ctx.rename(y.s, yubiHalf(h), names)
+	}
+	if names := yubiNames(k.ID, k.Label); len(names) > 0 && err == nil {
+		err = y.w.ctx.rename(y.s, h, names)
+	}
+	return lacking(err, loginNeeds+namesNeed)
+}
+
+func (y yubiHSM) sweep(e *entry) error {
+	h, same, err := y.at(e.Place, e.Identity)
+	if !same {
+		return err
+	}
+	names, err := y.w.ctx.namesOf(y.s, h)
+	if err != nil || !e.Temporary && len(e.Intent.differences(names)) == 0 {
+		return err
+	}
+	return y.w.ctx.remove(y.s, created{handle: h})
+}
