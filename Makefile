@@ -204,7 +204,7 @@ test-suites: deps-demo build ## Other-programs: the suites of crypto11, miekg/pk
 # Debian 12 and 13 have no module with ML-DSA, and no openCryptoki that wraps keys. DEVICES is filled once, from Debian unstable.
 # Remove it to get current versions. A test that needs it has a name that DEVICE_TESTS matches.
 DEVICES      ?= bin/devices
-DEVICE_TESTS := Newer|OpenCryptoki|MLDSA|YubiKey|YubiHSM|WhichHSMs
+DEVICE_TESTS := Newer|OpenCryptoki|MLDSA|YubiKey|YubiHSM|SmartCardHSM|WhichHSMs
 deps-devices: deps-test
 	@.ci/install debian-archive-keyring util-linux mount
 	@test -e $(DEVICES)/versions || .ci/devices $(DEVICES)

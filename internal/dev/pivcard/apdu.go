@@ -56,6 +56,12 @@ func parseAPDU(b []byte) (a apdu, valid bool) {
 	return a, len(b) == 0 || len(b) == width
 }
 
+// Body returns the data of a command, and the size of the response that it expects.
+func Body(command []byte) (data []byte, expected int, valid bool) {
+	a, valid := parseAPDU(command)
+	return a.data, a.expected, valid
+}
+
 func number(b []byte) (n int) {
 	for _, digit := range b {
 		n = n<<8 | int(digit)
@@ -65,21 +71,6 @@ func number(b []byte) (n int) {
 
 func response(data []byte, s status) []byte {
 	return binary.BigEndian.AppendUint16(bytes.Clone(data), uint16(s))
-}
-
-// tlv encodes a value with a tag of one or two bytes.
-func tlv(tag uint16, parts ...[]byte) []byte {
-	value := bytes.Join(parts, nil)
-	head := bytes.TrimPrefix(binary.BigEndian.AppendUint16(nil, tag), []byte{0})
-	switch n := len(value); {
-	case n < 0x80:
-		head = append(head, byte(n))
-	case n < 0x100:
-		head = append(head, 0x81, byte(n))
-	default:
-		head = append(head, 0x82, byte(n>>8), byte(n))
-	}
-	return append(head, value...)
 }
 
 // fields decodes values with one-byte tags, up to the first truncated one. An empty value is not nil.

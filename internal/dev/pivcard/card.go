@@ -10,6 +10,8 @@ import (
 	"encoding/hex"
 	"sync"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/sys/tlv"
 )
 
 // The codes of a new YubiKey.
@@ -83,7 +85,7 @@ func NewYubiKey(t testing.TB, firmware Firmware) *Card {
 	if c.attester, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		t.Fatal(err)
 	}
-	c.objects[discoveryObject] = tlv(discoveryObject, tlv(0x4f, pivAID), tlv(0x5f2f, []byte{0x40, 0}))
+	c.objects[discoveryObject] = tlv.Encode(discoveryObject, tlv.Encode(0x4f, pivAID), tlv.Encode(0x5f2f, []byte{0x40, 0}))
 	c.storeCertificate(t, attesterObject, attesterName, c.attester.Public(), x509.KeyUsageCertSign)
 	return c
 }
@@ -104,7 +106,7 @@ func NewCard(t testing.TB, curve elliptic.Curve, pin string) *Card {
 	c.storeCertificate(t, KeyManagement.object(), "Emulated card", private.Public(), x509.KeyUsageKeyAgreement)
 	// If the FASC-N begins with 9999, OpenSC takes the serial number from the GUID.
 	fascn := unhex("d4e739da739ced39ce739d836858210842108421c84210c3eb")
-	c.objects[holderObject] = tlv(0x53, tlv(0x30, fascn), tlv(0x34, random(16)), tlv(0x35, []byte("20991231")), tlv(0x3e), tlv(0xfe))
+	c.objects[holderObject] = tlv.Encode(0x53, tlv.Encode(0x30, fascn), tlv.Encode(0x34, random(16)), tlv.Encode(0x35, []byte("20991231")), tlv.Encode(0x3e), tlv.Encode(0xfe))
 	return c
 }
 
@@ -120,7 +122,7 @@ func (c *Card) storeCertificate(t testing.TB, object int, name string, public cr
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.objects[object] = tlv(0x53, tlv(0x70, der), tlv(0x71, []byte{0}), tlv(0xfe))
+	c.objects[object] = tlv.Encode(0x53, tlv.Encode(0x70, der), tlv.Encode(0x71, []byte{0}), tlv.Encode(0xfe))
 }
 
 // locked calls f with the card's lock held.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"crypto/des"
 	"strings"
+
+	"github.com/keyferry/keyferry/internal/sys/tlv"
 )
 
 // Key references that identify the codes in commands.
@@ -111,13 +113,13 @@ func (c *Card) authenticateManager(a apdu) ([]byte, status) {
 	case len(f[tagWitness]) == 0:
 		c.witness = random(des.BlockSize)
 		cipher.Encrypt(encrypted, c.witness)
-		return tlv(tagTemplate, tlv(tagWitness, encrypted)), ok
+		return tlv.Encode(tagTemplate, tlv.Encode(tagWitness, encrypted)), ok
 	case !bytes.Equal(f[tagWitness], witness) || len(f[tagChallenge]) != des.BlockSize:
 		return nil, notAllowed
 	}
 	c.manager = true
 	cipher.Encrypt(encrypted, f[tagChallenge])
-	return tlv(tagTemplate, tlv(tagResponse, encrypted)), ok
+	return tlv.Encode(tagTemplate, tlv.Encode(tagResponse, encrypted)), ok
 }
 
 func (c *Card) setManagementKey(a apdu) status {

@@ -3,6 +3,8 @@ package pivcard
 import (
 	"bytes"
 	"slices"
+
+	"github.com/keyferry/keyferry/internal/sys/tlv"
 )
 
 // The instructions of PIV, and from 0xf6 those of Yubico.
@@ -44,8 +46,8 @@ var (
 	managementAID = unhex("a000000527471117") // which ykcs11 selects to end a login
 )
 
-// transmit processes one command. The response is valid only if there is no action.
-func (c *Card) transmit(command []byte) ([]byte, Action) {
+// Transmit processes one command. The response is valid only if there is no action.
+func (c *Card) Transmit(command []byte) ([]byte, Action) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a, valid := parseAPDU(command)
@@ -78,8 +80,16 @@ func (c *Card) transmit(command []byte) ([]byte, Action) {
 	return response(data[:n], s), action
 }
 
-// reset simulates a loss of power.
-func (c *Card) reset() {
+// ATR returns the answer to reset.
+func (c *Card) ATR() []byte {
+	if c.other {
+		return otherATR
+	}
+	return yubiKeyATR
+}
+
+// Reset simulates a loss of power.
+func (c *Card) Reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.session = session{}
@@ -136,7 +146,7 @@ func (c *Card) selectApplication(a apdu) ([]byte, status) {
 	switch {
 	case len(a.data) >= providerID && bytes.HasPrefix(pivAID, a.data):
 		c.elsewhere = false
-		return tlv(0x61, tlv(0x4f, pivAID[providerID:]), tlv(0x79, tlv(0x4f, pivAID[:providerID]))), ok
+		return tlv.Encode(0x61, tlv.Encode(0x4f, pivAID[providerID:]), tlv.Encode(0x79, tlv.Encode(0x4f, pivAID[:providerID]))), ok
 	case bytes.Equal(a.data, managementAID):
 		c.session = session{elsewhere: true}
 		return nil, ok
@@ -167,7 +177,7 @@ func (c *Card) putData(a apdu) status {
 	case len(content) == 0:
 		delete(c.objects, tag)
 	default:
-		c.objects[tag] = tlv(0x53, content)
+		c.objects[tag] = tlv.Encode(0x53, content)
 	}
 	return ok
 }

@@ -14,6 +14,8 @@ import (
 	"fmt"
 	"math/big"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/sys/tlv"
 )
 
 // Algorithms.
@@ -102,7 +104,7 @@ func (c *Card) generate(a apdu) ([]byte, status) {
 		return nil, wrongData
 	}
 	c.put(Slot(a.p2), k, f[tagPINPolicy])
-	return tlv(0x7f49, k.public()), ok
+	return tlv.Encode(0x7f49, k.public()), ok
 }
 
 func (c *Card) importKey(a apdu) status {
@@ -160,9 +162,9 @@ func (k *key) point() (point []byte) {
 
 func (k *key) public() []byte {
 	if public, isRSA := k.private.Public().(*rsa.PublicKey); isRSA {
-		return append(tlv(0x81, public.N.Bytes()), tlv(0x82, big.NewInt(int64(public.E)).Bytes())...)
+		return append(tlv.Encode(0x81, public.N.Bytes()), tlv.Encode(0x82, big.NewInt(int64(public.E)).Bytes())...)
 	}
-	return tlv(0x86, k.point())
+	return tlv.Encode(0x86, k.point())
 }
 
 func (c *Card) useKey(a apdu) ([]byte, status) {
@@ -178,7 +180,7 @@ func (c *Card) useKey(a apdu) ([]byte, status) {
 	if err != nil {
 		return nil, wrongData
 	}
-	return tlv(tagTemplate, tlv(tagResponse, result)), ok
+	return tlv.Encode(tagTemplate, tlv.Encode(tagResponse, result)), ok
 }
 
 // apply agrees on a secret with a point, or else signs. With RSA the host pads, so signing and decrypting are the same.
@@ -209,7 +211,7 @@ func (k *key) apply(input, point []byte) ([]byte, error) {
 
 func (c *Card) metadata(a apdu) ([]byte, status) {
 	const tagAlgorithm, tagPolicy, tagOrigin, tagPublic, tagDefault, tagTries = 1, 2, 3, 4, 5, 6
-	item := func(tag uint16, value ...byte) []byte { return tlv(tag, value) }
+	item := func(tag uint16, value ...byte) []byte { return tlv.Encode(tag, value) }
 	bit := map[bool]byte{true: 1}
 	ofCode := func(c code, usual string) []byte {
 		return bytes.Join([][]byte{item(tagAlgorithm, 0xff), item(tagDefault, bit[bytes.Equal(c.value, padded(usual))]),
@@ -225,7 +227,7 @@ func (c *Card) metadata(a apdu) ([]byte, status) {
 			item(tagDefault, bit[bytes.Equal(c.management, unhex(ManagementKey))])}, nil), ok
 	case k != nil:
 		return bytes.Join([][]byte{item(tagAlgorithm, k.algorithm), item(tagPolicy, k.policy, c.rules.touchPolicy()),
-			item(tagOrigin, 1+bit[k.imported]), tlv(tagPublic, k.public())}, nil), ok
+			item(tagOrigin, 1+bit[k.imported]), tlv.Encode(tagPublic, k.public())}, nil), ok
 	}
 	return nil, noReference
 }

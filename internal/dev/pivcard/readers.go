@@ -165,7 +165,7 @@ func environ(env map[string]string) []string {
 }
 
 // Insert puts a card into a reader, in place of the one that is there, and returns when pcscd has noticed. That takes up to 0.4 s.
-func (r *Readers) Insert(t testing.TB, reader int, c *Card) {
+func (r *Readers) Insert(t testing.TB, reader int, c Chip) {
 	t.Helper()
 	r.Remove(t, reader)
 	before := r.log.count(inserted + ReaderName(reader))

@@ -8,6 +8,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// A Chip is what a reader needs of an emulated card. See the methods of [Card].
+type Chip interface {
+	ATR() []byte
+	Transmit(command []byte) ([]byte, Action)
+	Reset()
+}
+
 // An insertion is a card's connection to vpcd. Each message has a two-byte length prefix. A one-byte message asks for the ATR,
 // or switches the power.
 type insertion struct {
@@ -17,13 +24,13 @@ type insertion struct {
 
 const askATR = 4
 
-func insert(c *Card, conn *net.TCPConn) *insertion {
+func insert(c Chip, conn *net.TCPConn) *insertion {
 	in := &insertion{conn, make(chan struct{})}
 	conn.SetLinger(0) // vpcd mistakes an orderly close for an empty response
 	go func() {
 		defer close(in.done)
 		defer conn.Close()
-		defer c.reset()
+		defer c.Reset()
 		for in.serve(c) {
 		}
 	}()
@@ -36,21 +43,18 @@ func (in *insertion) pull() {
 }
 
 // serve handles one message, and reports whether the card is still in the reader.
-func (in *insertion) serve(c *Card) bool {
+func (in *insertion) serve(c Chip) bool {
 	message, err := in.read()
 	if err != nil {
 		return false
 	}
-	answer := yubiKeyATR
-	if c.other {
-		answer = otherATR
-	}
+	answer := c.ATR()
 	var action Action
 	switch {
 	case len(message) != 1:
-		answer, action = c.transmit(message)
+		answer, action = c.Transmit(message)
 	case message[0] != askATR:
-		c.reset()
+		c.Reset()
 		return true
 	}
 	if action == Hang {
