@@ -61,7 +61,7 @@ static entry *find(CK_ULONG handle, bool session)
 static entry *add(CK_ULONG handle, CK_SLOT_ID slot, CK_SESSION_HANDLE owner)
 {
 	if (entry_count == entry_room) {
-		entry *grown = reallocarray(entries, 2 * entry_room + 8, sizeof *entries);
+		entry *grown = realloc(entries, (2 * entry_room + 8) * sizeof *entries); // not reallocarray: see DESIGN.md
 		if (!grown)
 			return NULL;
 		entries = grown;
@@ -105,8 +105,9 @@ CK_RV state_open(void)
 	return rv;
 }
 
-static void clear(void)
+void state_close(void)
 {
+	lock();
 	while (entry_count)
 		drop(entries);
 	free(entries);
@@ -117,12 +118,6 @@ static void clear(void)
 	memos_clear();
 	sockets_close(false);
 	initialized = false;
-}
-
-void state_close(void)
-{
-	lock();
-	clear();
 	unlock();
 }
 
@@ -137,25 +132,8 @@ static void in_child(void)
 	unlock();
 }
 
-// The handlers for fork must be removed when the module is unloaded. With pthread_atfork, only the start files of GCC do that, which the
-// compiler of releases does not link. These two functions of the Linux Standard Base are what they call. musl unloads no library.
-#ifdef __GLIBC__
-int __register_atfork(void (*prepare)(void), void (*parent)(void), void (*child)(void), void *owner);
-void __cxa_finalize(void *owner);
-__attribute__((constructor)) static void watch_forks(void) { __register_atfork(lock, unlock, in_child, &mutex); }
-__attribute__((destructor)) static void ignore_forks(void) { __cxa_finalize(&mutex); }
-#else
+// These handlers are never removed, because the module is never unloaded.
 __attribute__((constructor)) static void watch_forks(void) { pthread_atfork(lock, unlock, in_child); }
-#endif
-
-// This also runs in exit, which a signal handler may call while its thread has the lock.
-__attribute__((destructor)) static void unload(void)
-{
-	if (pthread_mutex_trylock(&mutex) == 0) {
-		clear();
-		unlock();
-	}
-}
 
 CK_RV session_add(CK_SLOT_ID slot, CK_FLAGS flags, CK_SESSION_HANDLE *handle)
 {

@@ -27,6 +27,7 @@ typedef struct connection {
 	dev_t device;
 	ino_t inode;
 	bool busy;
+	bool closing; // C_Finalize has found it busy
 } connection;
 
 static connection *connections; // under the lock
@@ -70,6 +71,8 @@ void sockets_close(bool forked)
 		next = c->next;
 		if (forked || !c->busy)
 			discard(c);
+		else
+			c->closing = true;
 	}
 	for (size_t slot = 0; slot < SLOTS && !forked; slot++)
 		agents[slot].state = NEVER_SEEN;
@@ -79,7 +82,7 @@ static void release(connection *c, bool usable)
 {
 	lock();
 	c->busy = false;
-	if (!usable)
+	if (!usable || c->closing)
 		discard(c);
 	unlock();
 }
@@ -150,7 +153,7 @@ static connection *acquire(CK_SLOT_ID slot, bool *reused)
 	} else if ((c = malloc(sizeof *c))) {
 		int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 		if (fd >= 0 && fstat(fd, &s) == 0) {
-			*c = (connection){connections, slot, fd, s.st_dev, s.st_ino, true};
+			*c = (connection){connections, slot, fd, s.st_dev, s.st_ino, true, false};
 			connections = c;
 		} else {
 			if (fd >= 0)

@@ -211,6 +211,7 @@ static void forks_and_restarts(void)
 	in_child(closes_all);
 	in_child(enters_chroot);
 	CHECK(sign(session, temporary) == CKR_OK); // the children have left it alone
+	OK(C_DestroyObject(session, temporary));
 
 	pthread_t threads[4];
 	CHECK(sigaction(SIGUSR1, &(struct sigaction){.sa_handler = ignore}, NULL) == 0);
@@ -250,12 +251,32 @@ static void without_agent(void)
 	inherits();
 }
 
-static void nothing(void) {}
+static void *signs_late(void *)
+{
+	CK_RV rv = sign(session, key);
+	CHECK(rv == CKR_OK || rv == CKR_DEVICE_ERROR); // a slow machine thaws the agent too late
+	return NULL;
+}
+
+// OpenSSL unloads its modules in exit, while other threads may still wait for a signature.
+static void unloads(void *library)
+{
+	pthread_t thread;
+	agent("freeze");
+	CHECK(pthread_create(&thread, NULL, signs_late, NULL) == 0);
+	agent("await a call");
+	OK(C_Finalize(NULL));
+	CHECK(dlclose(library) == 0);
+	in_child(has_no_sockets);
+	agent("thaw");
+	pthread_join(thread, NULL);
+	has_no_sockets();
+}
 
 int main(int, char **argv)
 {
 	without_sockets = descriptors();
-	void *library = dlopen(argv[1], RTLD_NOW);
+	void *library = dlopen(argv[1], RTLD_NOW | BINDING);
 	CHECK(library && ((CK_C_GetFunctionList)dlsym(library, "C_GetFunctionList"))(&p) == CKR_OK);
 	CHECK(p->C_CloseSession(1) == CKR_CRYPTOKI_NOT_INITIALIZED);
 	OK(C_Initialize(NULL));
@@ -272,10 +293,6 @@ int main(int, char **argv)
 	large_digest();
 	forks_and_restarts();
 	without_agent();
-
-	// Without C_Finalize. A handler for fork that stayed would crash the child, and LeakSanitizer finds memory that stayed.
-	CHECK(dlclose(library) == 0 && !dlopen(argv[1], RTLD_NOW | RTLD_NOLOAD));
-	has_no_sockets();
-	in_child(nothing);
+	unloads(library);
 	return 0;
 }

@@ -3,6 +3,7 @@ package cryptoki
 import (
 	"bufio"
 	"context"
+	"debug/elf"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,14 +26,23 @@ func compileProgram(t *testing.T, source string, flags ...[]string) string {
 
 // TestProcess runs pkcs11/test/process.c: forks, threads, signals, closed descriptors, unloading, and an agent that stops or freezes.
 func TestProcess(t *testing.T) {
+	t.Parallel()
+	t.Run("sanitizers", func(t *testing.T) { testProcess(t, sanitized, "RTLD_LOCAL") })
+	// As HAProxy and BIND load it through pkcs11-provider.
+	t.Run("jemalloc", func(t *testing.T) {
+		testProcess(t, []string{"-DSECOND=100"}, "RTLD_DEEPBIND", "LD_PRELOAD=libjemalloc.so.2")
+	})
+}
+
+func testProcess(t *testing.T, flags []string, binding string, env ...string) {
 	t.Parallel() // it mostly waits
 	library := filepath.Join(t.TempDir(), "module.so")
-	compile(t, append([]string{sources + "/build", library}, sanitized...)...)
+	compile(t, append([]string{sources + "/build", library}, flags...)...)
 	a := newAgent(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, compileProgram(t, "process", sanitized), library)
-	cmd.Env = append(os.Environ(), "KEYFERRY_CLIENT_SOCKET="+a.socket)
+	cmd := exec.CommandContext(ctx, compileProgram(t, "process", flags, []string{"-DBINDING=" + binding}), library)
+	cmd.Env = slices.Concat(os.Environ(), env, []string{"KEYFERRY_CLIENT_SOCKET=" + a.socket})
 	var messages strings.Builder
 	cmd.Stderr = &messages
 	done, _ := cmd.StdinPipe()
@@ -40,8 +50,8 @@ func TestProcess(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	frozen, thaw := context.WithCancel(ctx)
-	defer thaw()
+	var called context.Context
+	var thaw func()
 	var last string
 	for lines := bufio.NewScanner(commands); lines.Scan(); done.Write([]byte{0}) {
 		switch last = lines.Text(); last {
@@ -52,13 +62,42 @@ func TestProcess(t *testing.T) {
 		case "refuse", "admit":
 			a.refuse.Store(last == "refuse")
 		case "freeze":
-			a.slot.setFault(func(context.Context, string) error { <-frozen.Done(); return nil })
+			frozen, release := context.WithCancel(ctx)
+			waiting, arrive := context.WithCancel(ctx)
+			called, thaw = waiting, release
+			a.slot.setFault(func(context.Context, string) error { arrive(); <-frozen.Done(); return nil })
+		case "await a call":
+			<-called.Done()
 		case "thaw":
 			thaw()
 		}
 	}
 	if err := cmd.Wait(); err != nil || messages.Len() > 0 || last != "thaw" {
 		t.Fatalf("after %q: %v\n%s\n%s", last, err, &messages, a.log.String())
+	}
+}
+
+// TestModuleImports limits what the module takes from the process. Read "In any process" in pkcs11/DESIGN.md before you add a function.
+func TestModuleImports(t *testing.T) {
+	t.Parallel()
+	allowed := strings.Fields(`malloc realloc free explicit_bzero memcmp memcpy memmove memset snprintf strcpy strlen
+		clock_gettime close connect fstat nanosleep recv secure_getenv send setsockopt socket stat
+		pthread_mutex_lock pthread_mutex_unlock register_atfork errno_location getauxval stack_chk_fail stack_chk_guard`)
+	library := filepath.Join(t.TempDir(), "module.so")
+	compile(t, sources+"/build", library)
+	f, err := elf.Open(library)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	symbols, err := f.ImportedSymbols()
+	if len(symbols) == 0 {
+		t.Fatalf("the module imports nothing: %v", err)
+	}
+	for _, s := range symbols {
+		if plain := strings.TrimSuffix(strings.TrimPrefix(s.Name, "__"), "_chk"); !slices.Contains(allowed, plain) {
+			t.Errorf("the module imports %s from %s", s.Name, s.Library)
+		}
 	}
 }
 

@@ -37,7 +37,7 @@ int main(int argc, char **argv)
 	OK(C_Verify(s, message, sizeof message, signature, n));
 	OK(C_Finalize(NULL));
 
-	// A handler for fork that stayed would crash here.
+	// The handlers for fork would crash here if the linker had ignored nodelete.
 	CHECK(dlclose(library) == 0);
 	pid_t child = fork();
 	if (child == 0)
