@@ -48,6 +48,10 @@ func testSavedState(p program) {
 	p.ok(p.SignUpdate(clone, message))
 	state, err = p.GetOperationState(clone)
 	p.ok(err)
+	p.want(pkcs11.CKR_KEY_NOT_NEEDED, p.SetOperationState(p.session, state, k.private, k.private)) // as pkcs11-provider does
+	if got := p.agent.slot.refusals.String(); strings.Contains(got, "CKR_KEY_NOT_NEEDED") {
+		p.Errorf("the status has a failure:\n%s", got)
+	}
 	p.ok(p.SetOperationState(p.session, state, 0, 0))
 	signature, err := p.SignFinal(p.session)
 	p.ok(err)

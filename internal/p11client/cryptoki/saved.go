@@ -31,7 +31,9 @@ func (c *call) restoreOperation() error {
 		return refusal(pkcs11.CKR_SAVED_STATE_INVALID, "this is not a state from C_GetOperationState")
 	}
 	if encryptionKey != 0 || signingKey != 0 {
-		return refusal(pkcs11.CKR_KEY_NOT_NEEDED, "a saved state names its key: pass no handle")
+		// pkcs11-provider tries this for each signature, and continues without the copy. Do not accept the state's own key:
+		// version 1.0 would abandon the copy, and a parallel signature that gets its session would fail.
+		return status(pkcs11.CKR_KEY_NOT_NEEDED)
 	}
 	storeRecord(c, recordOperation, &op)
 	return nil
