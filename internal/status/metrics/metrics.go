@@ -82,7 +82,7 @@ var (
 
 	counterSigned  = gauge("signatures_total", "Signatures that this node has created for the client since it started.", "client")
 	counterRefused = gauge("signing_refused_total", "Requests for signatures that this node has refused since it started, by the code of the error. "+
-		"client is empty where the credentials are not known.", "client", "code")
+		"client is empty where the credentials are not known. Each client has about 20 series, which begin at 0.", "client", "code")
 	counters = []*prometheus.Desc{counterSigned, counterRefused}
 )
 
@@ -146,14 +146,10 @@ func measureNode(n *node.Node, source *situation.Source, put Sink) {
 		put(gaugeMember, 0)
 		return
 	}
-	MeasureSituation(source.Look(m), put)
+	v := source.Look(m)
+	MeasureSituation(v, put)
 	signed, refused := m.Signing.Counts()
-	for client, n := range signed {
-		put(counterSigned, float64(n), client)
-	}
-	for r, n := range refused {
-		put(counterRefused, float64(n), r.Client, r.Code)
-	}
+	measureClients(v.State.SigningClients, signed, refused, put)
 }
 
 // MeasureSituation reports the series of a member.
