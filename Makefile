@@ -185,9 +185,12 @@ bin/step-ca:
 test-step-ca: deps-test $(STEP_CA) ## Other-programs: step-ca issues certificates through a PKCS#11 client while nodes fail; STEP_CA names a build with PKCS#11
 	KEYFERRY_STEP_CA=$(abspath $(STEP_CA)) $(GO) test -run '^TestStepCA$$' -count=1 -v ./cmd/keyferry
 
-test-servers: deps-test ## Other-programs: Apache serves TLS and Knot signs a zone through a PKCS#11 client while nodes fail
-	@.ci/install apache2-bin knot knot-dnssecutils
-	KEYFERRY_SERVERS=1 $(GO) test -run '^TestServers$$' -count=1 -v ./cmd/keyferry
+DEBIAN13      ?= bin/debian13
+DEBIAN13_PKGS := coreutils dash openssl pkcs11-provider haproxy bind9 bind9-dnsutils systemd-cryptsetup cryptsetup-bin libp11-kit0 python3-barbican
+test-servers: deps-test ## Other-programs: Apache, HAProxy, BIND and other servers on a PKCS#11 client while nodes fail; unpacks programs of Debian 13 in DEBIAN13
+	@.ci/install apache2-bin knot knot-dnssecutils debian-archive-keyring util-linux mount
+	@test -e $(DEBIAN13)/versions || .ci/unpack $(DEBIAN13) trixie $(DEBIAN13_PKGS)
+	KEYFERRY_SERVERS=$(abspath $(DEBIAN13)) $(GO) test -run '^TestServers' -count=1 -v -timeout 30m ./cmd/keyferry
 
 # MinIO is not in Debian, so make test-all leaves this out.
 MINIO ?= bin/minio/bin/minio

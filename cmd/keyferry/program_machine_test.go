@@ -37,7 +37,7 @@ type machine struct {
 func newMachine(t *testing.T, c demo.ReadyClient) *machine {
 	m := &machine{ReadyClient: c, dir: t.TempDir()}
 	m.write(t, "pin", c.PIN)
-	m.write(t, "openssl.cnf", m.block(t, "openssl_conf"))
+	m.write(t, "openssl.cnf", m.block(t, "MODULE_PATH"))
 	m.write(t, "keyferry.cfg", m.block(t, "library ="))
 	m.write(t, "message", "a release")
 	return m
@@ -179,7 +179,7 @@ type busyServer struct {
 }
 
 func (m *machine) startNginx(t *testing.T) *busyServer {
-	m.recipe(t, "openssl req")
+	m.recipe(t, "-keyform engine")
 	roots := x509.NewCertPool()
 	if pem, err := os.ReadFile(m.file("web.pem")); !roots.AppendCertsFromPEM(pem) {
 		t.Fatalf("the certificate: %v", err)

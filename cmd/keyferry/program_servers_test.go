@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,15 +18,34 @@ import (
 
 // TestServers has Apache serve TLS and Knot sign a zone, while nodes fail.
 func TestServers(t *testing.T) {
-	if os.Getenv("KEYFERRY_SERVERS") == "" {
-		t.Skip("needs Apache and Knot: run make test-servers")
-	}
+	needServers(t)
 	d, m := startWithClient(t)
 	apache, knot := m.startApache(t), m.startKnot(t)
 	d.harass(t, m, func(t *testing.T, _ string) {
 		apache(t)
 		knot(t)
 	})
+}
+
+func needServers(t *testing.T) {
+	if os.Getenv("KEYFERRY_SERVERS") == "" {
+		t.Skip("needs Apache, Knot and programs of Debian 13: run make test-servers")
+	}
+}
+
+// debian13 returns the command line for a program of Debian 13, which make test-servers has unpacked.
+func debian13(name string, args ...string) []string {
+	return append([]string{noError(filepath.Abs("../../.ci/within")), os.Getenv("KEYFERRY_SERVERS"), name}, args...)
+}
+
+// command13 prepares a program of Debian 13, which finds the module through p11-kit.
+func (m *machine) command13(name string, args ...string) *exec.Cmd {
+	return m.command("env", append([]string{"OPENSSL_CONF=" + os.DevNull, "PKCS11_MODULE_PATH=" + m.Module}, debian13(name, args...)...)...)
+}
+
+func (m *machine) run13(t *testing.T, name string, args ...string) string {
+	t.Helper()
+	return m.output(t, m.command13(name, args...))
 }
 
 // startServer starts a program with the environment of the machine, without the PIN.
@@ -52,7 +73,7 @@ func shakeHands(t *testing.T, address string, suites ...uint16) {
 // startApache returns a function that makes handshakes before and after a graceful restart.
 func (m *machine) startApache(t *testing.T) func(*testing.T) {
 	m.recipe(t, "--keypairgen")
-	m.recipe(t, "openssl req")
+	m.recipe(t, "-keyform engine")
 	address := fmt.Sprint("127.0.0.1:", hsmtest.Ports(t, 1))
 	config := fmt.Sprintf("ServerName localhost\nListen %s\nPidFile apache.pid\nErrorLog apache.log\nUser nobody\nGroup nogroup\n", address)
 	for _, module := range []string{"mpm_event", "authz_core", "ssl"} {
