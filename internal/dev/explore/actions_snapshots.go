@@ -37,17 +37,24 @@ func copyDisk(from, to string, parts []string) error {
 	return nil
 }
 
-// takeSnapshots copies each running machine while its daemon is paused, as a hypervisor does.
-func (w *world) takeSnapshots(target) error {
+// takeSnapshots copies the running machines while all daemons are paused, as a hypervisor does for a group. If one snapshot had a
+// later entry, its node would rightly stop after a rollback: rollBackMajority explores that.
+func (w *world) takeSnapshots(target) (err error) {
 	w.note("Each machine gets a snapshot.")
 	w.snapshot = &snapshot{w.clone(), slices.Clone(w.members), w.owner, map[place]seat{}, map[*machine]string{}, w.working(), false}
+	for _, m := range w.members {
+		if err := m.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, m.cmd.Process.Signal(syscall.SIGCONT)) }()
+	}
 	for _, m := range w.members {
 		w.snapshot.peers[m] = m.peer
 		for slot, s := range m.seats {
 			w.snapshot.seats[place{m.name, slot}] = *s
 		}
 		save := func() error { return copyDisk(m.dir, m.path("snapshot"), disk) } // its HSM worker may still be deleting a file
-		if err := errors.Join(m.cmd.Process.Signal(syscall.SIGSTOP), w.eventually(save), m.cmd.Process.Signal(syscall.SIGCONT)); err != nil {
+		if err := w.eventually(save); err != nil {
 			return err
 		}
 	}
