@@ -84,7 +84,7 @@ func (m *Module) Unnoticed() string {
 	if why := m.cache.staleReason.Load(); why != nil {
 		return *why
 	}
-	if m.caching() == cachesOnCard {
+	if m.caching() == cachesOnCard && m.Profile().Family != FamilySmartCardHSM {
 		return cardAdvice
 	}
 	return ""
@@ -137,6 +137,9 @@ func (m *Module) followCache(ctx context.Context) {
 		if s == nil {
 			continue
 		}
+		if m.Profile().Family == FamilySmartCardHSM {
+			m.recordStale(m.followCards(ctx), true)
+		}
 		suspect := m.cache.suspect.Load()
 		if suspect {
 			kind, asked = caches, asked || time.Since(last.ended) >= last.rest
@@ -177,6 +180,21 @@ func (m *Module) followCache(ctx context.Context) {
 		}
 		last, asked = next, false
 	}
+}
+
+// OpCardChanged takes TokenArgs, and returns whether a SmartCard-HSM has changed since the login.
+const OpCardChanged = "card-changed"
+
+// followCards restarts the child if a SmartCard-HSM has changed. Most programs end its login, which leads to a restart too.
+func (m *Module) followCards(ctx context.Context) error {
+	for _, serial := range m.openTokens() {
+		if changed, _ := once[bool](ctx, m, OpCardChanged, TokenArgs{serial}, listDeadline); changed { // see findShut for errors
+			if err := m.restartIfIdle(ctx); !errors.Is(err, errInUse) {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // recordStale records a failure for Unnoticed, if the module is known to hide objects. Others may just allow no second process.

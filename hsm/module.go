@@ -449,7 +449,7 @@ func (m *Module) Restart(ctx context.Context) error {
 // killed, and has only a few.
 func (m *Module) dismiss(p *process) {
 	p.asked.Store(true)
-	if m.caching() == caches {
+	if m.caching() == caches || m.Profile().Family == FamilySmartCardHSM { // after a kill, pcscd resets the card under the next child
 		p.conn.rw.Close()
 	} else {
 		p.kill()

@@ -191,6 +191,8 @@ func (p *Probe) addKeyFindings(add func(string, string, ...string)) {
 	switch {
 	case piv:
 		add("Create keys", answer, why, "This needs the management key.", stay)
+	case p.profile.Family == FamilySmartCardHSM:
+		add("Create keys", answer, why, "Copies and backups need a DKEK on the card.")
 	case p.profile.KeysStay && p.profile.NoOwnKeys:
 		add("Create keys", answer, why, stay)
 	}
@@ -217,7 +219,11 @@ func (p *Probe) addCacheFinding(add func(string, string, ...string)) {
 	case caches:
 		add(what, answer, why, "The module caches its objects. Keyferry checks them in a second process, and restarts the module when they have changed.")
 	case cachesOnCard:
-		add(what, Fails, cardAdvice)
+		if p.profile.Family == FamilySmartCardHSM {
+			add(what, answer, why, "Keyferry restarts OpenSC's module when another program has used the card.")
+		} else {
+			add(what, Fails, cardAdvice)
+		}
 	case mayCache:
 		add(what, Unknown, fmt.Sprintf("If the module caches its objects, "+
 			"Keyferry finds that out within %.0f minutes of a new public key or certificate, and then restarts the module when they have changed.",

@@ -109,10 +109,10 @@ var profiles = []Profile{
 		Maker: Maker{Name: "SmartCard-HSM or Nitrokey HSM 2", Guide: "smartcard-hsm-and-nitrokey-hsm-2",
 			Tokens: "sc-hsm-tool initializes the card.",
 			Code:   "6 to 15 characters. Three wrong authentication codes lock the card.",
-			Own:    "sc-hsm-tool copies keys between cards that have the same DKEK."},
-		Source:   "the sources of CardContact/sc-hsm-embedded and OpenSC",
+			Own:    "Cards with the same DKEK copy keys under that: choose it as the wrapping key of the slot."},
+		Source:   "tested with OpenSC on an emulated card",
 		keywords: []string{"smartcard-hsm", "cardcontact", "pol henarejos"}, // the last one makes the Pico HSM, which imitates it
-		KeysStay: true, cache: cachesOnCard,
+		KeysStay: true, cache: cachesOnCard, Family: FamilySmartCardHSM,
 		Quirks: Quirks{NoOwnKeys: true},
 	},
 	{

@@ -65,6 +65,12 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.Objec
 			Detail: "its label and ID cannot be changed (CKA_MODIFIABLE is false): remove it on this node, and restore it from another"}
 		a.Like = withNames(a.Like, a.Key.ID, a.Key.Label)
 	}
+	if w.profile.Family == hsm.FamilySmartCardHSM {
+		if err := w.dropCardCertificate(s, view, a); err != nil {
+			return err
+		}
+		a.Like.PublicObject = a.Like.PublicObject && a.Key.PublicObject && len(a.Replaced) == 0 // the module derives it from the certificate
+	}
 	own := view.companions(a.Key)
 	moving := slices.Concat(own, view.chain(a.Key, own))
 	if err := w.adaptNames(s, view, h, own, moving, a); err != nil {

@@ -106,6 +106,11 @@ func (w *worker) put(s pkcs11.SessionHandle, a attributes) ([]created, error) {
 			o.values[one.Type] = one.Value
 		}
 		c.identity = o.ownPairing().public
+		if o.class == pkcs11.CKO_CERTIFICATE {
+			if err := w.beforeCardCertificate(s, o.values[pkcs11.CKA_ID], c.identity); err != nil {
+				return nil, err
+			}
+		}
 		return w.ctx.create(s, c)
 	}
 	h, err := w.ctx.CreateObject(s, append(a, attr(pkcs11.CKA_TOKEN, false)))

@@ -220,7 +220,7 @@ func (w *worker) sealOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.Object
 	case err != nil:
 	case !there:
 		err = &hsm.Error{Code: hsm.NoKey}
-	case w.profile.NoSeal:
+	case w.profile.NoSeal, w.profile.Family == hsm.FamilySmartCardHSM && k.Extractable:
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "this module lets keys leave the token although CKA_EXTRACTABLE is false; nothing was changed"}
 	case view[h].bool(pkcs11.CKA_EXTRACTABLE) && !w.recognizable(s, h, view[h], k):
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "once it is not extractable, this key could no longer prove which one it is; nothing was changed"}

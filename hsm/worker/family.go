@@ -29,19 +29,25 @@ type family interface {
 type signer func(m hsm.Mechanism, data []byte) ([]byte, error)
 
 // family returns the adapter for the module's devices, or nil.
-func (w *worker) family(s pkcs11.SessionHandle) family {
+func (w *worker) family(s pkcs11.SessionHandle) (family, error) {
 	switch w.profile.Family {
 	case hsm.FamilyYubiHSM:
-		return yubiHSM{w.inside(), s}
+		return yubiHSM{w.inside(), s}, nil
+	case hsm.FamilySmartCardHSM:
+		c, err := w.ctx.cardOf(s)
+		if c == nil {
+			return nil, err
+		}
+		return c, nil
 	}
-	return nil
+	return nil, nil
 }
 
 // foundKeys lists the wrapping keys of a token. The caller holds the lock for writing.
 func (w *worker) foundKeys(s pkcs11.SessionHandle) ([]hsm.FoundKey, error) {
-	f := w.family(s)
+	f, err := w.family(s)
 	if f == nil {
-		return nil, nil
+		return nil, err
 	}
 	found, err := f.wrappingKeys()
 	for i := range found {
@@ -58,7 +64,11 @@ func (w *worker) under(s pkcs11.SessionHandle, name string, f func(family, hsm.F
 		case err != nil:
 			return err
 		case i >= 0:
-			return f(w.family(s), found[i])
+			adapter, err := w.family(s)
+			if err != nil {
+				return err
+			}
+			return f(adapter, found[i])
 		case hsm.FamilyOf(name) != w.profile.Family:
 			return &hsm.Error{Code: hsm.NoWrappingKey, Detail: "it is another kind of HSM", Advice: "Use a " + hsm.DevicesOf(name)}
 		}

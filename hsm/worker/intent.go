@@ -53,6 +53,9 @@ func (l *library) attainable(i intent) intent {
 	if l.profile.KeysStay {
 		i.Want = without(i.Want, pkcs11.CKA_EXTRACTABLE)
 	}
+	if l.profile.Family == hsm.FamilySmartCardHSM && class == pkcs11.CKO_PRIVATE_KEY { // OpenSC 0.23 shows none as sensitive, but all are
+		i.Want = without(i.Want, pkcs11.CKA_SENSITIVE)
+	}
 	return i
 }
 

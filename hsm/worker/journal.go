@@ -34,6 +34,8 @@ type entry struct {
 
 	// Place is the number at which a family unwraps a key. It was free.
 	Place uint `json:",omitempty"`
+	// Replaced says instead that the key in that place is getting another certificate, and is the old one.
+	Replaced []byte `json:",omitempty"`
 
 	// Importing stands instead for a batch of keys, on a token that had no unfinished object. See sweep.
 	Importing bool `json:",omitempty"`

@@ -180,7 +180,9 @@ const leftoverPause = 10 * time.Second
 func (w *worker) removeLeftovers(t *openToken, s pkcs11.SessionHandle, pause time.Duration) (err error) {
 	for _, e := range w.ctx.journal.due(w.ctx.serialOf(t.slot), false, pause) {
 		failed := w.writing(func() error {
-			if f := w.family(s); f != nil && e.Place != 0 {
+			if f, err := w.family(s); err != nil {
+				return err
+			} else if f != nil && e.Place != 0 {
 				return f.sweep(e)
 			}
 			left, err := w.leftBy(s, e)

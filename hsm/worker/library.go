@@ -36,6 +36,8 @@ type ledger struct {
 
 	sessions sync.Mutex // see Quirks.RacySessions
 
+	cards sync.Map // *smartCard by slot
+
 	mu         sync.Mutex
 	temporary  map[pkcs11.SessionHandle][]created
 	rehearsals map[pkcs11.SessionHandle]bool

@@ -193,7 +193,7 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		u.readRelated()
 	}
 	if c.stale || d == whole || c.generation == 0 || !c.due.IsZero() && u.now.After(c.due) {
-		w.conclude(t, s)
+		return w.conclude(t, s)
 	}
 	return nil
 }
@@ -221,18 +221,23 @@ func (w *worker) identifyAll(s pkcs11.SessionHandle, c *listing) {
 }
 
 // conclude gives what was read a new generation.
-func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) {
+func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) error {
 	c := &t.cache
 	w.identifyAll(s, c)
-	c.generation = w.generations.Add(1)
-	c.stale = false
-	c.reply = w.assemble(w.withoutSynthetic(c.objects))
+	reply := w.assemble(w.withoutSynthetic(c.objects))
+	if card := w.ctx.cardIn(t.slot); card != nil {
+		if err := w.reading(func() error { return card.setExtractable(reply.Keys) }); err != nil {
+			return err
+		}
+	}
+	c.generation, c.stale, c.reply = w.generations.Add(1), false, reply
 	w.kept.addTo(w.ctx.serialOf(t.slot), c.reply.Keys)
 	c.reply.Unkept.Certificates = w.profile.NoCertificates
 	if w.profile.Creation == hsm.InCloudKMS {
 		w.readKMSAlgorithms(s, c.reply.Keys)
 	}
 	c.reply.Generation = w.epoch<<32 | c.generation // generations of different children differ
+	return nil
 }
 
 // An object that is not found is looked for again, this often and this long after. While another process writes an

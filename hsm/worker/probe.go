@@ -66,6 +66,12 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 			if err != nil {
 				return err
 			}
+			var dkek []hsm.FoundKey
+			if card := w.ctx.cardIn(t.slot); card != nil {
+				if dkek, err = card.wrappingKeys(); err != nil {
+					return err
+				}
+			}
 			for _, one := range offeredKeys {
 				generator, _, _ := shapeOf(one.spec) // all of them have one
 				i := slices.IndexFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == generator })
@@ -76,7 +82,7 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 				if err == nil && one.size != 0 && info.MaxKeySize != 0 && (one.size < info.MinKeySize || one.size > info.MaxKeySize) {
 					continue
 				}
-				one.spec.Extractable = !w.profile.KeysStay && !(one.spec.Type == pubkey.Ed25519 && w.profile.NoEdwards)
+				one.spec.Extractable = dkek != nil || !w.profile.KeysStay && !(one.spec.Type == pubkey.Ed25519 && w.profile.NoEdwards)
 				reply.Kinds = append(reply.Kinds, one.spec)
 			}
 			return nil

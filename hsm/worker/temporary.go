@@ -145,6 +145,9 @@ func (l *library) DestroyObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) e
 	own := l.createdIn(s)
 	i := slices.IndexFunc(own, func(o created) bool { return o.handle == h })
 	if i < 0 {
+		if err := l.keepCardCertificate(s, h); err != nil {
+			return err
+		}
 		return l.remove(s, created{handle: h})
 	}
 	if err := l.remove(s, own[i]); err != nil {

@@ -67,6 +67,9 @@ func (w *worker) names() (hsm.Info, error) {
 // close lets the module write what it holds back. No call is inside it any more.
 func (w *worker) close() {
 	if w.ctx != nil {
+		for slot := range w.ctx.cards.Range {
+			w.ctx.disconnectCard(slot)
+		}
 		w.ctx.Finalize()
 	}
 }
@@ -253,6 +256,7 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 		}
 		w.ctx.opened(t.SlotID, a.Serial)
 		open = &openToken{slot: t.SlotID, held: s, cache: listing{folder: folderOf(w.files, t.Number)}}
+		w.connectCard(open, t, a.Serial)
 		w.mu.Lock()
 		w.open[a.Serial] = open
 		w.mu.Unlock()
@@ -288,6 +292,7 @@ func (w *worker) logout(a hsm.TokenArgs) (hsm.Empty, error) {
 		for _, s := range t.signing {
 			w.ctx.CloseSession(s)
 		}
+		w.ctx.disconnectCard(t.slot)
 		err := w.ctx.Logout(t.held)
 		w.ctx.CloseSession(t.held)
 		return err

@@ -18,7 +18,8 @@ func (w *worker) withKeptSession(serial string, f func(pkcs11.SessionHandle) err
 		return loggedOut(serial)
 	}
 	if kept {
-		if f(s) == nil {
+		// After a lost login, OpenSC would try its copy of the code, which may have changed.
+		if (w.profile.Family != hsm.FamilySmartCardHSM || w.loggedIn(s)) && f(s) == nil {
 			w.keepSession(serial, t, s)
 			return nil
 		}

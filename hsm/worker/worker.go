@@ -124,6 +124,7 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpWritePIV:  operation((*worker).writePIV),
 	hsm.OpProbe:     operation((*worker).probe),
 
+	hsm.OpCardChanged:   operation((*worker).cardChanged),
 	hsm.OpOfficer:       operation((*worker).officer),
 	hsm.OpOfficerStore:  operation((*worker).storeDomain),
 	hsm.OpProveDomain:   operation((*worker).proveDomain),

@@ -46,6 +46,7 @@ func (i *Issuing) Offer(ctx context.Context, slot string) (Offer, error) {
 	if o.Types, err = typesOf(ctx, token); err == nil && profile.Creation == hsm.InPIVSlot {
 		o.PIVSlots, err = offeredPIVSlots(ctx, token)
 	}
+	o.KeysStay = o.KeysStay && !slices.ContainsFunc(o.Types, func(t KeyType) bool { return !t.Stays }) // as on a card with a DKEK
 	return o, err
 }
 

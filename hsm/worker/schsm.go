@@ -1,0 +1,183 @@
+package worker
+
+import (
+	"cmp"
+	"encoding/hex"
+	"errors"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/schsm"
+	"github.com/keyferry/keyferry/pubkey"
+	"github.com/miekg/pkcs11"
+)
+
+// The methods in this file make a smartCard a family.
+
+func (c *smartCard) wrappingKeys() (found []hsm.FoundKey, err error) {
+	err = c.do(func() error {
+		dkek, err := c.DKEK()
+		if dkek != nil {
+			found = []hsm.FoundKey{{Name: hex.EncodeToString(dkek), Label: "DKEK"}}
+		}
+		return err
+	})
+	return found, err
+}
+
+func (c *smartCard) wrap(_ hsm.FoundKey, k hsm.Key) (blob []byte, err error) {
+	err = c.do(func() error {
+		p, found, err := c.placeOf(k.ID, k.Public)
+		if !found {
+			return cmp.Or(err, another())
+		}
+		if blob, err = p.Wrap(); err != nil {
+			return cardError(err, hsm.NotExtractable)
+		}
+		return c.checkDKEK(blob)
+	})
+	return blob, err
+}
+
+// checkDKEK refuses a blob under another DKEK than the first. A card can have several.
+func (c *smartCard) checkDKEK(blob []byte) error {
+	dkek, err := c.DKEK()
+	if err == nil && (dkek == nil || !schsm.IsUnder(blob, dkek)) {
+		return &hsm.Error{Code: hsm.NoWrappingKey, Detail: "the key belongs to another DKEK", Advice: "Copy this key with the maker's tools"}
+	}
+	return err
+}
+
+func (c *smartCard) testKey(hsm.FoundKey) (blob, public []byte, err error) {
+	err = c.do(func() error {
+		return c.inFreePlace(nil, false, func(p schsm.Place) error {
+			point, err := p.GenerateTestKey()
+			key, invalid := pubkey.NewEC(pubkey.Params("P-256"), point)
+			if err = cmp.Or(err, invalid); err == nil {
+				public = key.DER()
+				blob, err = p.Wrap()
+			}
+			return err
+		})
+	})
+	return blob, public, err
+}
+
+func (c *smartCard) unwrap(_ hsm.FoundKey, k hsm.Incoming, keep bool, prove func(signer) error) (original bool, err error) {
+	if keep && !k.Extractable {
+		if err := c.mark(k.Public, k.Public); err != nil {
+			return false, err
+		}
+	}
+	return false, c.do(func() error {
+		if err := c.checkDKEK(k.Blob); err != nil {
+			return err
+		}
+		if keep { // the module does not show a key that has just arrived
+			if p, found, err := c.placeOf(k.ID, k.Public); err != nil {
+				return err
+			} else if found {
+				return prove(signerAt(p, k.Public))
+			}
+		}
+		return c.inFreePlace(k.Public, keep, func(p schsm.Place) error {
+			if err := p.Unwrap(k.Blob); err != nil {
+				return cardError(err, hsm.BadWrapped)
+			}
+			if err := prove(signerAt(p, k.Public)); err != nil || !keep {
+				return err
+			}
+			return p.Publish(k.Blob, k.ID, k.Label)
+		})
+	})
+}
+
+// inFreePlace lets f create a key, which stays only with keep and without an error. No other program can take the place meanwhile.
+func (c *smartCard) inFreePlace(public []byte, keep bool, f func(schsm.Place) error) error {
+	p, err := c.Free()
+	if err != nil {
+		return err
+	}
+	e := &entry{Token: c.serial, Place: uint(p.Reference), Identity: public}
+	if err := c.journal.add(e); err != nil {
+		return err
+	}
+	var left error
+	if err = f(p); err != nil || !keep {
+		left = p.Clear()
+	}
+	c.journal.end(e, left == nil)
+	return cmp.Or(err, left)
+}
+
+func (c *smartCard) sweep(e *entry) error {
+	return c.do(func() error {
+		p := schsm.Place{Card: c.Card, Reference: byte(e.Place)}
+		if e.Replaced != nil {
+			return c.restoreCertificate(p, e)
+		}
+		if left, err := p.Unfinished(func() (bool, error) { return holds(p, e.Identity) }); !left {
+			return err
+		}
+		if id, _, _ := p.Names(); id != nil { // the module would go on showing the key
+			defer c.token.removed.Store(true)
+		}
+		return p.Clear()
+	})
+}
+
+// placeOf finds a key by a signature, because the module does not tell its reference.
+func (c *smartCard) placeOf(id, public []byte) (_ schsm.Place, found bool, _ error) {
+	places, err := c.WithID(id)
+	for _, p := range places {
+		if found, err := holds(p, public); found || err != nil {
+			return p, found, err
+		}
+	}
+	return schsm.Place{}, false, err
+}
+
+// holds reports whether the key in a place signs for a public key.
+func holds(p schsm.Place, public []byte) (bool, error) {
+	m, data, err := hsm.ProofInput(hsm.Key{Public: public}, challenge())
+	if err != nil {
+		return false, nil
+	}
+	signature, err := signerAt(p, public)(m, data)
+	if interrupted(err) {
+		return false, err
+	}
+	return hsm.VerifyProof(public, challenge(), signature) == nil, nil
+}
+
+func signerAt(p schsm.Place, public []byte) signer {
+	return func(m hsm.Mechanism, data []byte) (signature []byte, err error) {
+		k, err := pubkey.Parse(public)
+		switch {
+		case err != nil:
+		case m == hsm.RSAPKCS1:
+			signature, err = p.SignRSA(data, (k.Bits+7)/8)
+		case m == hsm.ECDSA:
+			signature, err = p.SignECDSA(data, len(k.Point())/2)
+		default:
+			err = &hsm.Error{Code: hsm.Unsupported, Detail: "only RSA and EC keys are copied between these cards"}
+		}
+		return signature, cardError(err, hsm.NotProved)
+	}
+}
+
+// cardError returns the error that a module would. A refusal without a known cause is of the given kind.
+func cardError(err error, kind hsm.Code) error {
+	switch status, refused := errors.AsType[schsm.Status](err); {
+	case errors.Is(err, schsm.ErrGone):
+		return &hsm.Error{Code: hsm.NoToken, Detail: err.Error(), RV: pkcs11.CKR_DEVICE_REMOVED}
+	case errors.Is(err, schsm.ErrNames):
+		return &hsm.Error{Code: hsm.BadInput, Detail: err.Error()}
+	case status == schsm.NotLoggedIn:
+		return pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
+	case status == schsm.Full:
+		return pkcs11.Error(pkcs11.CKR_DEVICE_MEMORY)
+	case refused:
+		return &hsm.Error{Code: kind, Detail: err.Error()}
+	}
+	return err
+}

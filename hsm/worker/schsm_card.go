@@ -1,0 +1,110 @@
+package worker
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/schsm"
+	"github.com/miekg/pkcs11"
+)
+
+// A smartCard is a second connection to a SmartCard-HSM that OpenSC has logged in to.
+type smartCard struct {
+	*schsm.Card
+	token   *openToken
+	serial  string
+	journal *journal
+	files   map[schsm.File]bool // at the login
+}
+
+// cardPatience ends the wait for a card that OpenSC never releases, as with its option lock_login.
+const cardPatience = 10 * time.Second
+
+// connectCard connects to the card of a token, if it is a SmartCard-HSM. Without that the token works, but has no wrapping key.
+func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
+	if w.epoch == 0 || hsm.ProfileOf(hsm.Info{Tokens: []hsm.TokenInfo{info}}).Family != hsm.FamilySmartCardHSM {
+		return
+	}
+	module, _ := w.ctx.GetInfo()
+	slot, _ := w.ctx.GetSlotInfo(t.slot) // no reader fits an empty name
+	if !strings.HasPrefix(module.ManufacturerID, "OpenSC") {
+		return
+	}
+	c, done := &smartCard{token: t, serial: serial, journal: w.ctx.journal}, make(chan error, 1)
+	go func() {
+		var err error
+		c.Card, err = schsm.Open(strings.TrimSuffix(slot.SlotDescription, "..."), info.Number) // OpenSC shortens long names
+		done <- err
+	}()
+	err := errors.New("the card stays locked; switch off lock_login in opensc.conf")
+	select {
+	case err = <-done:
+	case <-time.After(cardPatience):
+	}
+	if err == nil {
+		c.Do(func() (err error) { c.files, err = c.Files(); return err }) // a failure counts as a change
+		w.ctx.cards.Store(t.slot, c)
+	} else if !errors.Is(err, errors.ErrUnsupported) {
+		fmt.Fprintf(os.Stderr, "the DKEK of token %s cannot be used: %v\n", serial, err)
+	}
+}
+
+// disconnectCard must precede the end of the process, or pcscd resets the card.
+func (l *library) disconnectCard(slot any) {
+	if c, found := l.cards.LoadAndDelete(slot); found {
+		c.(*smartCard).Close()
+	}
+}
+
+// cardIn returns nil unless the slot has a connected card.
+func (l *library) cardIn(slot uint) *smartCard {
+	found, _ := l.cards.Load(slot)
+	c, _ := found.(*smartCard)
+	return c
+}
+
+// cardOf is cardIn for a session.
+func (l *library) cardOf(s pkcs11.SessionHandle) (*smartCard, error) {
+	if l.profile.Family != hsm.FamilySmartCardHSM {
+		return nil, nil
+	}
+	session, err := l.GetSessionInfo(s)
+	if err != nil { // OpenSC closes the sessions when it notices that
+		return nil, pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
+	}
+	return l.cardIn(session.SlotID), nil
+}
+
+// do has the card to itself while f runs, so f must not call the module.
+func (c *smartCard) do(f func() error) error {
+	if c.token.removed.Load() {
+		return pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
+	}
+	return c.token.note(cardError(c.Do(func() error {
+		if err := c.CheckLogin(); err != nil {
+			return err
+		}
+		return f()
+	}), hsm.Device))
+}
+
+// cardChanged reports whether a card has other files than those that the module has read.
+func (w *worker) cardChanged(a hsm.TokenArgs) (changed bool, err error) {
+	err = w.session(a.Serial, func(t *openToken, _ pkcs11.SessionHandle) error {
+		c := w.ctx.cardIn(t.slot)
+		if c == nil {
+			return nil
+		}
+		return c.do(func() error {
+			files, err := c.Files()
+			changed = !maps.Equal(files, c.files)
+			return err
+		})
+	})
+	return changed, failure("token "+a.Serial, err)
+}

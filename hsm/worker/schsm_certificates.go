@@ -1,0 +1,92 @@
+package worker
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/schsm"
+	"github.com/miekg/pkcs11"
+)
+
+// A key on a SmartCard-HSM has one file for its certificate or request, and OpenSC cannot list the key without it. OpenSC deletes that
+// file before it stores any certificate with the key's ID. The callers of these functions hold the lock for writing.
+
+// beforeCardCertificate refuses a certificate with the ID of another key. It journals the file that will be replaced, so that the next
+// listing restores that after a failure.
+func (w *worker) beforeCardCertificate(s pkcs11.SessionHandle, id, public []byte) error {
+	c, err := w.ctx.cardOf(s)
+	if c == nil {
+		return err
+	}
+	return c.eachCertificate(id, func(p schsm.Place, old []byte) error {
+		if own, err := holds(p, public); !own {
+			return cmp.Or[error](err, &hsm.Error{Code: hsm.Unsupported, Detail: "under the ID of a key, this card stores only the key's own certificate"})
+		}
+		if len(old) == 0 {
+			return nil
+		}
+		e := &entry{Token: c.serial, Place: uint(p.Reference), Identity: public, Replaced: old}
+		defer c.journal.end(e, false)
+		return c.journal.add(e)
+	})
+}
+
+func (c *smartCard) eachCertificate(id []byte, f func(schsm.Place, []byte) error) error {
+	return c.do(func() error {
+		places, err := c.WithID(id)
+		for _, p := range places {
+			content, err := p.Certificate()
+			if err == nil {
+				err = f(p, content)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return err
+	})
+}
+
+// restoreCertificate is sweep for an entry of beforeCardCertificate.
+func (c *smartCard) restoreCertificate(p schsm.Place, e *entry) error {
+	if content, err := p.Certificate(); err != nil || schsm.IsWhole(content) {
+		return err
+	}
+	if own, err := holds(p, e.Identity); !own {
+		return err
+	}
+	defer c.token.removed.Store(true) // the module must read the card again
+	return p.SetCertificate(e.Replaced)
+}
+
+// dropCardCertificate removes a replaced certificate before its successor is stored, because OpenSC takes no second one.
+func (w *worker) dropCardCertificate(s pkcs11.SessionHandle, view tokenView, a hsm.Adaptation) error {
+	own := view.companions(a.Key)
+	i := slices.IndexFunc(own, func(h pkcs11.ObjectHandle) bool { return view[h].isCertificateIn(a.Replaced) })
+	succeeds := func(c hsm.Certificate) bool { return bytes.Equal(c.ID, a.Key.ID) }
+	if c, err := w.ctx.cardOf(s); c == nil || i < 0 || !slices.ContainsFunc(a.Like.Certificates, succeeds) {
+		return err
+	}
+	if err := w.beforeCardCertificate(s, a.Key.ID, a.Key.Public); err != nil {
+		return err
+	}
+	delete(view, own[i])
+	return w.ctx.remove(s, created{handle: own[i]})
+}
+
+// keepCardCertificate refuses to destroy the certificate of a key.
+func (l *library) keepCardCertificate(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) error {
+	c, err := l.cardOf(s)
+	if c == nil {
+		return err
+	}
+	names, err := l.namesOf(s, h)
+	if err != nil || (created{names: names}).class() != pkcs11.CKO_CERTIFICATE {
+		return err
+	}
+	return c.eachCertificate(names[pkcs11.CKA_ID], func(schsm.Place, []byte) error {
+		return &hsm.Error{Code: hsm.Unsupported, Detail: "on this card, a key would lose its public key with its certificate", Advice: "Replace the certificate instead"}
+	})
+}
