@@ -113,7 +113,8 @@ func (u *upgrade) clientsSign(when string) {
 	u.t.Logf("%s: the PKCS#11 clients sign", when)
 }
 
-// upgradeAgent has the older agent create a key on the upgraded nodes, and then replaces it. Its module and enrollment stay.
+// upgradeAgent has the older agent create a key on the upgraded nodes, and another one enroll there. It then replaces the first,
+// whose module and enrollment stay.
 func (u *upgrade) upgradeAgent() {
 	u.t.Helper()
 	c := u.clients
@@ -121,6 +122,7 @@ func (u *upgrade) upgradeAgent() {
 		return
 	}
 	u.createWith(c.older, "by-older-agent", "c2")
+	u.enrollClient("late", filepath.Dir(c.older.program)).signWithTool(u.t, "ECDSA-SHA256", clientKeyID)
 	c.older.agent.stop()
 	c.older.program = c.newer.program
 	c.older.startAgent(u.t)
