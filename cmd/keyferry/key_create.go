@@ -75,7 +75,7 @@ from the terminal or from standard input, and is not stored.`,
 	c.Flags().StringVar(&n.Label, "label", "", "`name` of the key (CKA_LABEL)")
 	c.Flags().StringVar(&n.Kind, "purpose", "", "its `purpose`: ca, ocsp or other; by default the first that the slot allows")
 	c.Flags().StringVar(&n.Type, "type", issuing.DefaultType, "`type` of the key")
-	c.Flags().StringVar(&n.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; random by default")
+	c.Flags().StringVar(&n.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; by default made from the label of a key pair")
 	c.Flags().BoolVar(&n.Decrypt, "decrypt", false, "also use it for decryption")
 	c.Flags().BoolVar(&n.Uncertified, "no-certificate", false, "the key needs no certificate")
 	c.Flags().BoolVar(&n.Escrow, "escrow", false, "also keep the key in escrow, or create none")

@@ -77,7 +77,7 @@ its backups afterwards. If the file needs a password, it is read from the termin
 	c.Flags().StringVar(&b.Label, "label", "", "`name` of the key (CKA_LABEL)")
 	c.Flags().StringVar(&choice, "key", "", "`name` or number of the key, if the file contains several")
 	c.Flags().StringVar(&b.Kind, "purpose", "", "its `purpose`: ca, ocsp or other; by default as its certificate says")
-	c.Flags().StringVar(&b.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; random by default")
+	c.Flags().StringVar(&b.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; by default made from the label")
 	c.Flags().BoolVar(&b.Decrypt, "decrypt", false, "also use it for decryption")
 	c.Flags().BoolVar(&b.Uncertified, "no-certificate", false, "the key needs no certificate")
 	confirmFlag(c, &consent)

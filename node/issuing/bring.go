@@ -136,6 +136,12 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
+	if b.ID == "" {
+		if key.ID, err = i.defaultID(ctx, token, slot, b.Label); err != nil {
+			return Created{}, err
+		}
+		key.PublicStored.ID = key.ID
+	}
 	made := Created{slot, i.h.Name(), key.Kind(), b.Label, hex.EncodeToString(key.ID), keyforms.Fingerprint(key)}
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {

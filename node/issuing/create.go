@@ -25,7 +25,7 @@ import (
 type NewKey struct {
 	Type  string `json:"type"`         // the name of a key type that the token can create; DefaultType by default, and ignored in an import
 	Label string `json:"label"`        // the label (CKA_LABEL), by which programs find the key
-	ID    string `json:"id,omitempty"` // the ID (CKA_ID) in hexadecimal; by default 8 random bytes
+	ID    string `json:"id,omitempty"` // the ID (CKA_ID) in hexadecimal; by default made from the label of a key pair, and random for a secret key
 	// Decrypt lets an RSA key decrypt and an EC key agree on secrets, besides signing.
 	Decrypt bool `json:"decrypt,omitempty"`
 	// Uncertified is true if the key gets no certificate in Keyferry, because the program that uses it has its own, or needs none.
@@ -37,7 +37,7 @@ type NewKey struct {
 	Escrow bool `json:"escrow,omitempty"`
 }
 
-// names returns label and ID for the audit log. With escrow, a random ID is left out: the act may need approval, and is then repeated.
+// names returns label and ID for the audit log. With escrow, a default ID is left out: the act may need approval, and is then repeated.
 func (n NewKey) names(id []byte) string {
 	if n.Escrow && n.ID == "" || len(id) == 0 {
 		return fmt.Sprintf("%q", n.Label)
@@ -73,6 +73,10 @@ func (i *Issuing) CreateWith(ctx context.Context, actor cluster.Actor, slot stri
 	}
 	if spec.Secret() {
 		n.Kind, n.Uncertified = cluster.UseOther, true
+	} else if n.ID == "" && len(spec.ID) > 0 { // some devices choose it
+		if spec.ID, err = i.defaultID(ctx, token, slot, spec.Label); err != nil {
+			return made, err
+		}
 	}
 	what, err := i.resolvePurpose(slot, n.Kind, cluster.NewKeyUse)
 	if err != nil {
@@ -151,6 +155,9 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 	var key hsm.Key
 	act.Creates = func() string { return keyforms.Fingerprint(key) }
 	act.Claims = []string{keyforms.Claim(hsm.Shown(spec.Label))} // a script may repeat its request on another node
+	if len(spec.ID) > 0 {
+		act.Claims = append(act.Claims, keyforms.Claim(hex.EncodeToString(spec.ID)))
+	}
 	err = i.change(ctx, slot, "a key was created", act, func(ctx context.Context) error {
 		if err := i.checkNamesFree(ctx, token, slot, spec); err != nil { // another node may have had the claim until now
 			return err

@@ -2,7 +2,9 @@ package issuing
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -84,7 +86,7 @@ func TestCreate(t *testing.T) {
 		want, waiting := hsm.UseSign, true
 		if k.Label == "tls" {
 			want, waiting = hsm.UseSign|hsm.UseDecrypt|hsm.UseUnwrap, false
-		} else if keyforms.Fingerprint(k) != made.Fingerprint || len(k.ID) != 8 {
+		} else if keyforms.Fingerprint(k) != made.Fingerprint || string(k.ID) != k.Label {
 			t.Errorf("created %+v, and the token has %s with ID %x", made, keyforms.Fingerprint(k), k.ID)
 		}
 		if k.Usage != want || !k.Extractable || !k.Sensitive || !k.PublicObject || k.PublicStored.Label != k.Label || awaitsCertificate(o, k) != waiting {
@@ -122,6 +124,25 @@ func TestCreate(t *testing.T) {
 	}
 	if strings.Join(told, " ") != "started done started done" {
 		t.Errorf("the audit log says of the keys: %v", told)
+	}
+}
+
+func TestDefaultID(t *testing.T) {
+	t.Parallel()
+	i, token := newIssuing(t)
+	if _, err := i.Create(t.Context(), nodetest.Console, "CA", NewKey{Label: "renamed", ID: hex.EncodeToString([]byte("web"))}); err != nil {
+		t.Fatal(err)
+	}
+	for label, want := range map[string]string{"signKey": "signKey", "web": "web-.{5}", "ca": "ca-.{5}", "keyferry:x": "_keyferry:x",
+		"a" + strings.Repeat("ä", 20): "aä{6}-.{5}"} {
+		if id, err := i.defaultID(t.Context(), token, "CA", label); err != nil || !regexp.MustCompile("^"+want+"$").Match(id) {
+			t.Errorf("%s gets the ID %q: %v", label, id, err)
+		}
+	}
+	s := &cluster.State{Destroyed: map[string]cluster.Destruction{"a": {Slot: "CA", Key: cluster.Held{ID: "01"}}, "b": {Slot: "TLS", Key: cluster.Held{ID: "02"}}},
+		SigningClients: map[string]cluster.SigningClient{"app": {Slot: "CA", Keys: []string{"03"}}}}
+	if used := usedNames(s, "CA"); !used["01"] || used["02"] || !used["03"] {
+		t.Errorf("used: %v", used)
 	}
 }
 

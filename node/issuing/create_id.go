@@ -1,0 +1,86 @@
+package issuing
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/text"
+)
+
+// The lengths of a default ID. It must also fit the HSMs that get a copy later.
+const (
+	minDefaultID = 3  // a YubiHSM takes a shorter one as the number of an object
+	maxDefaultID = 20 // as a SHA-1 hash, which many programs use as the ID
+)
+
+// defaultID returns the ID for a new key pair, which EJBCA's P11NG shows as its alias. That is its label if possible, and otherwise
+// the start of the label with a random suffix.
+func (i *Issuing) defaultID(ctx context.Context, token *hsm.Token, slot, label string) ([]byte, error) {
+	objects, err := token.Objects(ctx, 0, false)
+	if err != nil {
+		return nil, fmt.Errorf("listing the keys to choose an ID: %w", err)
+	}
+	public, err := token.Public(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing the public keys to choose an ID: %w", err)
+	}
+	used := usedNames(i.h.State(), slot)
+	for _, k := range objects.Keys {
+		used[hex.EncodeToString(k.ID)] = true
+	}
+	for _, k := range public.Keys {
+		used[hex.EncodeToString(k.ID)] = true
+	}
+	for _, c := range objects.Certificates {
+		used[hex.EncodeToString(c.ID)] = true
+	}
+	if identity.IsOwn([]byte(label)) {
+		label = "_" + label
+	}
+	id := []byte(label)
+	for len(id) < minDefaultID || len(id) > maxDefaultID || used[hex.EncodeToString(id)] {
+		suffix := "-" + strings.ToLower(rand.Text()[:5])
+		id = []byte(text.Clip(label, maxDefaultID-len(suffix), "") + suffix)
+	}
+	return id, nil
+}
+
+// usedNames returns the names that an ID in hexadecimal should not repeat. A key that is gone can be restored only while its ID is
+// free, and a name in a client's list would give it the new key.
+func usedNames(s *cluster.State, slot string) map[string]bool {
+	used := map[string]bool{}
+	for _, inv := range s.Keys[slot] {
+		for _, h := range inv.Keys {
+			used[h.ID], used[h.Label] = true, true
+		}
+		for _, gone := range inv.Gone {
+			used[gone.Key.ID] = true
+		}
+	}
+	for _, d := range s.Destroyed {
+		used[d.Key.ID] = used[d.Key.ID] || d.Slot == slot
+	}
+	for _, v := range s.Vanished {
+		used[v.Key.ID] = used[v.Key.ID] || v.Slot == slot
+	}
+	for _, k := range s.Slots[slot].Former.Keys { // these records have only the label
+		used[hex.EncodeToString([]byte(k.Label))] = true
+	}
+	if restored := s.Backup.After; restored != nil {
+		for _, k := range restored.Slots[slot].Keys {
+			used[hex.EncodeToString([]byte(k.Label))] = true
+		}
+	}
+	for _, c := range s.SigningClients {
+		for _, name := range c.Keys {
+			used[name] = used[name] || c.Slot == slot
+		}
+	}
+	return used
+}
