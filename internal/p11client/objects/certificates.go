@@ -20,12 +20,14 @@ import (
 
 func (o *Objects) store(ctx context.Context, caller p11client.Caller, r p11client.Store) (p11client.Changed, error) {
 	client, err := o.deps.Clients.Admit(caller, p11client.RightCertificates)
-	n := names{r.Object.Label, r.Object.ID}
-	if err = cmp.Or(err, n.check()); err != nil {
+	if err != nil {
 		return p11client.Changed{}, err
 	}
-	value := bytes.Clone(r.Object.Value)
-	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
+	n, value := names{r.Object.Label, r.Object.ID}, bytes.Clone(r.Object.Value)
+	return o.step(ctx, client, r.Request, r.Object, func(c *change) (plan, error) {
+		if err := n.check(); err != nil {
+			return plan{}, err
+		}
 		switch r.Object.Class {
 		case p11client.Certificate:
 			return c.planStoreCertificate(value, n)

@@ -37,7 +37,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 	if client, err = o.deps.Clients.Admit(caller, right); err != nil {
 		return p11client.Changed{}, err
 	}
-	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
+	return o.step(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref}, func(c *change) (plan, error) {
 		switch {
 		case r.Class == p11client.Certificate:
 			return c.planRemoveCertificate(r.Ref)

@@ -39,11 +39,19 @@ func (k *key) names() pairNames {
 
 func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11client.Rename) (p11client.Changed, error) {
 	to := names{r.Label, r.ID}
-	client, err := o.deps.Clients.Admit(caller, p11client.RightRename)
+	client, err := o.deps.Clients.Identify(caller)
+	if err != nil {
+		return p11client.Changed{}, err
+	}
+	right := p11client.RightRename
+	if r.Class == p11client.PrivateKey && !client.May(cluster.RightRename) && client.May(cluster.RightCertificates) {
+		right = p11client.RightCertificates
+	}
+	client, err = o.deps.Clients.Admit(caller, right)
 	if err = cmp.Or(err, checkClass(r.Class), to.check()); err != nil {
 		return p11client.Changed{}, err
 	}
-	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
+	return o.step(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref, ID: r.ID}, func(c *change) (plan, error) {
 		if r.Class == p11client.Certificate {
 			return c.planRenameCertificate(r.Ref, to)
 		}
@@ -52,12 +60,25 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 			return plan{}, err
 		}
 		n := k.names().with(r.Class, to)
+		if right != p11client.RightRename {
+			return c.planJoinCertificate(k, n)
+		}
 		detail := fmt.Sprintf("%s becomes %s", k, n.names)
 		if k.Class == hsm.PrivateKey {
 			detail += fmt.Sprintf(", with the public key %q", hsm.Shown(n.public))
 		}
 		return c.planNames(k, n, acts.Act{Name: "key.rename", Key: k.named(), Renamed: cluster.KeyNames{Label: n.held("").Label, ID: n.held("").ID}, Detail: detail})
 	})
+}
+
+// planJoinCertificate plans the last step of Java's import, which needs only the right for certificates: a key takes its own label
+// as its ID, where its new certificate is waiting. No client may depend on the previous ID.
+func (c *change) planJoinCertificate(k *key, n pairNames) (plan, error) {
+	if n.label != k.Label || string(n.id) != k.Label || !c.waitsUnder(k, n.id) || c.listed(k.held().ID) || c.state.Covers(c.client.Slot, "key.rename") {
+		return plan{}, p11client.Errorf(p11client.RightDenied, "the client %s does not have the right %q: a crypto officer can grant it",
+			c.client.Name, p11client.RightRename)
+	}
+	return c.planNames(k, n, acts.Act{Name: "certificate.change", Key: k.named(), Detail: fmt.Sprintf("%s gets the ID %x of its new certificate", k, n.id)})
 }
 
 func checkClass(c p11client.Class) error {

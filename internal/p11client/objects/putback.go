@@ -1,0 +1,132 @@
+package objects
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+// Java replaces a certificate in steps: it removes the chain, stores the new one with the alias as its ID, and gives the key that
+// ID. It undoes nothing if a step fails, and no longer finds a key without a certificate. So the node that refuses a step undoes
+// the earlier ones, as further changes of the client.
+
+// replacementTime limits how long after the removal of a certificate a request counts as a step of its replacement.
+const replacementTime = time.Minute
+
+// step is change for a request that may be a step of a replacement. target is the object that it stores, renames or removes.
+func (o *Objects) step(ctx context.Context, client cluster.SigningClient, id p11client.RequestID, target p11client.Object,
+	planner func(*change) (plan, error)) (p11client.Changed, error) {
+	changed, err := o.change(ctx, client, id, planner)
+	code := p11client.CodeOf(err)
+	if err == nil || code.Local() || code == p11client.Incomplete || !client.May(cluster.RightCertificates) {
+		return changed, err
+	}
+	ctx = context.WithoutCancel(ctx)
+	if failed := o.undoReplacement(ctx, client, target); failed != nil {
+		o.h.Log.Warn("a certificate was not put back after its replacement was refused", "client", client.Name, "error", failed)
+	}
+	return changed, err
+}
+
+// undoReplacement puts back the chain whose replacement a refused request was part of, if there is one.
+func (o *Objects) undoReplacement(ctx context.Context, client cluster.SigningClient, target p11client.Object) error {
+	var removed cluster.CertificateRecords // the latest first
+	for _, r := range slices.Backward(o.h.State().Certificates) {
+		if r.As == cluster.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < replacementTime {
+			removed = append(removed, r)
+		}
+	}
+	if len(removed) == 0 {
+		return nil
+	}
+	c, err := o.begin(ctx, client)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(removed, func(r cluster.CertificateRecord) bool { return c.interrupts(target, r) })
+	if i < 0 {
+		return nil
+	}
+	r := removed[i]
+	for _, der := range r.DER {
+		err = errors.Join(err, o.insist(ctx, client, func(c *change) (plan, error) { return c.planPutBack(der, removed) }))
+	}
+	for _, stray := range c.certificatesOf(r.Key) {
+		if err == nil && stray.Label == string(r.Label) && !bytes.Equal(stray.DER, r.DER[0]) { // Java needs unique aliases
+			err = o.insist(ctx, client, func(c *change) (plan, error) { return c.planRemoveCertificate(stray.ref) })
+		}
+	}
+	return err
+}
+
+// insist repeats a change while the node is busy, as an agent does.
+func (o *Objects) insist(ctx context.Context, client cluster.SigningClient, planner func(*change) (plan, error)) error {
+	for start := time.Now(); ; time.Sleep(busyRetryAfter) {
+		if _, err := o.change(ctx, client, p11client.RequestID{}, planner); p11client.CodeOf(err) != p11client.Busy || time.Since(start) > o.CopyLimit {
+			return err
+		}
+	}
+}
+
+// interrupts reports whether a request for target continues the removal r, whose key is still without a certificate.
+func (v *view) interrupts(target p11client.Object, r cluster.CertificateRecord) bool {
+	k := v.keys[r.Key]
+	switch {
+	case k == nil || !v.sees(k) || v.hasCertificate(k):
+		return false
+	case target.Class != p11client.Certificate:
+		return target.Ref == r.Key && v.waitsUnder(k, target.ID)
+	case len(target.Value) == 0:
+		return slices.ContainsFunc(r.DER[1:], func(der []byte) bool { return keyforms.Digest(der) == target.Ref })
+	}
+	ref, order := keyforms.Digest(target.Value), cluster.CertificateOrder{DER: target.Value}
+	with := withOrders(v.objects, map[string]cluster.CertificateOrder{ref: order})
+	return keyforms.Certified(stored(order)) == r.Key || len(k.ID) > 0 && bytes.Equal(target.ID, k.ID) ||
+		slices.ContainsFunc(v.certificatesOf(r.Key), func(leaf *certificate) bool { // it is an issuer of the new certificate
+			chain := newObjectIndex(withRename(with, k.Key, names{k.Label, leaf.ID})).keys[r.Key].certs
+			return slices.ContainsFunc(chain, func(c *certificate) bool { return c.ref == ref })
+		})
+}
+
+// planPutBack plans to store a certificate of a removed chain again: beside the key that it was taken from, or else as an issuer.
+func (c *change) planPutBack(der []byte, removed cluster.CertificateRecords) (plan, error) {
+	for _, r := range removed {
+		if k := c.keys[r.Key]; k != nil && bytes.Equal(r.DER[0], der) {
+			if c.hasCertificate(k) { // it has got one in the meantime
+				return unchanged(), nil
+			}
+			return c.planStoreCertificate(der, names{string(r.Label), k.ID})
+		}
+	}
+	ref := keyforms.Digest(der)
+	if c.certs[ref] != nil {
+		return unchanged(), nil
+	}
+	return c.planStoreCertificate(der, names{id: []byte(ref[:16])}) // programs find issuers by their subject
+}
+
+// certificatesOf returns the certificates for a key, under any ID.
+func (s *objectIndex) certificatesOf(fingerprint string) (found []*certificate) {
+	for _, c := range s.certs {
+		if c.certifies == fingerprint {
+			found = append(found, c)
+		}
+	}
+	return found
+}
+
+// hasCertificate reports whether a certificate for a key has its ID.
+func (s *objectIndex) hasCertificate(k *key) bool {
+	return slices.ContainsFunc(k.certs, func(c *certificate) bool { return s.owner(c) == k })
+}
+
+// waitsUnder reports whether a certificate for a key has an ID that the key does not have yet.
+func (s *objectIndex) waitsUnder(k *key, id []byte) bool {
+	return !bytes.Equal(id, k.ID) && slices.ContainsFunc(s.certificatesOf(k.fingerprint), func(c *certificate) bool { return bytes.Equal(c.ID, id) })
+}
