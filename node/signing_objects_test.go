@@ -147,6 +147,11 @@ func (p pkcs11Program) signs(key p11client.Object) {
 func certificateFor(t *testing.T, spki []byte, subject, issuer string, ca bool) []byte {
 	t.Helper()
 	signer, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	return certificateBy(t, signer, spki, subject, issuer, ca)
+}
+
+func certificateBy(t *testing.T, signer *ecdsa.PrivateKey, spki []byte, subject, issuer string, ca bool) []byte {
+	t.Helper()
 	public := signer.Public()
 	if spki != nil {
 		public, _ = x509.ParsePKIXPublicKey(spki)
@@ -265,6 +270,43 @@ func TestClientObjects(t *testing.T) {
 		unused := granted(p, p11client.OpGenerate, session)[0]
 		granted(p, p11client.OpDestroy, destroying(unused))
 		nodetest.Eventually(t, "the temporary key is gone", func() bool { return holding(t, members, unused) == 0 })
+	})
+
+	t.Run("a refused step of Java's import is undone", func(t *testing.T) {
+		p := newPKCS11Program(t, members, cluster.SigningClient{Name: "java", Uses: []string{cluster.UseOther}, Rights: []string{"create", "certificates"}})
+		key := granted(p, p11client.OpGenerate, p256("jar", "17"))[0]
+		signer, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // the history keeps only true issuers
+		old := granted(p, p11client.OpStore, storing(certificateBy(t, signer, key.Value, "jar", "Old", false), "jar", "17"))[0]
+		issuer := granted(p, p11client.OpStore, storing(certificateBy(t, signer, nil, "Old", "Old", true), "", "CN=Old"))[0]
+		next := storing(certificateFor(t, key.Value, "jar", "New", false), "jar", "jar")
+		denied(p, p11client.RightDenied, "rename", p11client.OpRename, renaming(key, "jar", "jar"))
+		for _, refused := range []func(){
+			func() {
+				denied(p, p11client.UseDenied, "", p11client.OpStore, storing(certificateFor(t, key.Value, "jar", "New", true), "jar", "jar"))
+			},
+			func() {
+				granted(p, p11client.OpStore, next)
+				denied(p, p11client.Invalid, "", p11client.OpStore, storing(certificateFor(t, nil, "New", "New", true), "", "keyferry:"))
+			},
+			func() {
+				granted(p, p11client.OpStore, storing(old.Value, "war", "war"))
+				denied(p, p11client.RightDenied, "rename", p11client.OpRename, renaming(key, "jar", "war"))
+			},
+		} {
+			granted(p, p11client.OpDestroy, destroying(old))
+			granted(p, p11client.OpDestroy, destroying(issuer))
+			refused()
+			p.finds(members, "17", "private:jar public:jar certificate:jar")
+			p.finds(members, issuer.Ref[:16], "certificate:")
+			p.finds(members, "jar", "")
+		}
+		granted(p, p11client.OpDestroy, destroying(old))
+		granted(p, p11client.OpDestroy, destroying(issuer))
+		denied(p, p11client.Invalid, "", p11client.OpStore, storing([]byte("unrelated"), "", ""))
+		p.finds(members, "17", "private:jar public:jar")
+		granted(p, p11client.OpStore, next)
+		granted(p, p11client.OpRename, renaming(key, "jar", "jar"))
+		p.finds(members, "jar", "private:jar public:jar certificate:jar")
 	})
 
 	t.Run("the node builds the template, and a request counts once", func(t *testing.T) {
@@ -406,6 +448,8 @@ func TestClientObjects(t *testing.T) {
 	t.Run("a manual slot", func(t *testing.T) {
 		p := all.in(t)
 		single := newPKCS11Program(t, members, cluster.SigningClient{Name: "single", Rights: []string{"create", "create-single"}})
+		renewed := p.create("renewed")
+		old := granted(p, p11client.OpStore, storing(certificateFor(t, renewed.Value, "renewed", "renewed", true), "renewed", "renewed"))[0]
 		p.finds(members, "none", "")
 		policy(t, cluster.SyncPolicy{Mode: cluster.ByHand, Ready: 1})
 		defer policy(t, automatic)
@@ -414,6 +458,15 @@ func TestClientObjects(t *testing.T) {
 		if n := holding(t, members, key); n != 1 || p.on(members[1]).list().Complete {
 			t.Errorf("the key is on %d tokens, or a node without it has a complete listing", n)
 		}
+		renewal := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "renewed"}, SelfSigned: true, Replaces: old.Ref}
+		if err := p.m.Issuing.Issue(t.Context(), console, objectSlot, renewed.Ref, renewal); err != nil {
+			t.Fatal(err)
+		}
+		nodetest.Eventually(t, "node2 says what it lacks, and what is replaced", func() bool {
+			l := p.on(members[1]).list()
+			there := func(ref string) bool { return slices.Contains(l.Gaps.Elsewhere["node1"], ref) }
+			return l.Current && there(key.Ref) && slices.ContainsFunc(l.Gaps.Outdated[old.ShortRef()], there) && p.list().Gaps.IsZero()
+		})
 		denied(p.on(members[1]), p11client.NoKey, "", p11client.OpRename, renaming(key, "other", "other"))
 	})
 

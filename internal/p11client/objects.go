@@ -90,13 +90,17 @@ type List struct {
 
 // A Listing holds the objects of one node.
 type Listing struct {
-	Version string   `cbor:"1,keyasint"`           // changes with the objects
+	Version string   `cbor:"1,keyasint"`           // changes with the objects and the gaps
 	Objects []Object `cbor:"2,keyasint,omitempty"` // left out if Version is List.Known
 	Index   uint64   `cbor:"3,keyasint"`           // of the replicated state
 
-	// Complete means that the node has verified that it has every change that was confirmed to any client. Only then can an
-	// unlisted object be considered deleted.
+	// Complete means that the node has verified that it has every change that was confirmed to any client.
 	Complete bool `cbor:"4,keyasint,omitempty"`
+
+	// Current means that the node has caught up with the leader, so an object that is neither listed nor in Gaps is gone. Nodes of
+	// earlier releases send neither.
+	Current bool `cbor:"5,keyasint,omitempty"`
+	Gaps    Gaps `cbor:"6,keyasint,omitzero"` // left out with Objects
 }
 
 // A RequestID lets a node recognize a change that it has already made, when the request is sent again after a lost reply.

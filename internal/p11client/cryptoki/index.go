@@ -2,9 +2,11 @@ package cryptoki
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"sync"
+	"time"
 
 	"github.com/miekg/pkcs11"
 
@@ -111,14 +113,33 @@ func (x *index) candidates(t template) []*object {
 // current returns the objects, including every change that was confirmed to any client.
 func (c *call) current() (*index, error) {
 	objects, err := c.slot.Objects(c.ctx)
+	c.listed.Store(new(time.Now()))
 	if err != nil {
 		return nil, err
 	}
 	return c.indexOf(objects), nil
 }
 
+const (
+	listingTTL     = time.Second
+	refreshTimeout = 750 * time.Millisecond
+)
+
+// refresh lets a program that keeps its handles see changes without a search.
+func (c *call) refresh() {
+	if at := c.listed.Load(); at == nil || time.Since(*at) >= listingTTL {
+		ctx, cancel := context.WithTimeout(c.ctx, refreshTimeout)
+		defer cancel()
+		c.slot.Objects(ctx) // after an error, the known objects serve
+		c.listed.Store(new(time.Now()))
+	}
+}
+
 // object returns the object of a handle if the program may see it, and otherwise fails with the given return value.
 func (c *call) object(handle, invalid uint64) (*object, error) {
+	if handle&tokenBit != 0 && c.function == "C_GetAttributeValue" { // where a key is used, a node checks it
+		c.refresh()
+	}
 	var o *object
 	if handle&tokenBit == 0 {
 		for _, record := range c.objects {

@@ -43,6 +43,7 @@ type Token struct {
 
 	indexing sync.Mutex
 	index    atomic.Pointer[index]
+	listed   atomic.Pointer[time.Time] // see refresh
 
 	decryptable sync.Map // see checkDecryptable
 

@@ -2,23 +2,16 @@ package failover
 
 import (
 	"context"
-	"sync"
 
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
 // Abilities implements p11client.Slot. A node that is down counts with what it told last, because programs read the list only once.
+// It also brings the rights in Welcome up to date.
 func (s *Slot) Abilities(ctx context.Context) *p11client.Abilities {
 	_, holders := s.members()
-	var asked sync.WaitGroup
-	s.mu.Lock()
-	for _, n := range holders {
-		if !n.greeted && n.down.IsZero() {
-			asked.Go(func() { n.hello(ctx, helloTimeout) })
-		}
-	}
-	s.mu.Unlock()
-	asked.Wait()
+	s.greet(ctx, holders)
+	_, holders = s.members()
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -36,6 +36,7 @@ type fake struct {
 	index    uint64
 	alone    bool // without a majority
 	listing  p11client.Listing
+	can      *p11client.Abilities
 	calls    map[string]int
 	requests []p11client.RequestID
 	during   func(op string) // runs in each request
@@ -133,7 +134,7 @@ func newFake(name string) *fake {
 		return p11client.Changed{Objects: objects, Index: 20}, nil
 	}
 	handle(f, p11client.OpHello, func(p11client.Caller, p11client.None) (p11client.Welcome, error) {
-		return p11client.Welcome{Node: name, Index: f.index, Current: !f.alone}, nil
+		return p11client.Welcome{Node: name, Index: f.index, Current: !f.alone, Abilities: f.can}, nil
 	})
 	handle(f, p11client.OpLogin, func(c p11client.Caller, _ p11client.None) (none p11client.None, err error) {
 		if !slices.Equal(c.Proof, proof) {
@@ -146,8 +147,8 @@ func newFake(name string) *fake {
 	})
 	handle(f, p11client.OpList, func(_ p11client.Caller, r p11client.List) (p11client.Listing, error) {
 		l := f.listing
-		if l.Version = fmt.Sprint(name, l.Objects); l.Version == r.Known {
-			l.Objects = nil
+		if l.Version = fmt.Sprint(name, l.Objects, l.Gaps); l.Version == r.Known {
+			l.Objects, l.Gaps = nil, p11client.Gaps{}
 		}
 		return l, nil
 	})

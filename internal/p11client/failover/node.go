@@ -39,6 +39,7 @@ type node struct {
 	down        time.Time            // when it became unreachable; zero if it is reachable
 	problem     string               // why it cannot use the slot, as it last reported
 	greeted     bool                 // it has answered a hello
+	asked       time.Time            // when greet last waited for it
 	abilities   *p11client.Abilities // as it last told them
 	waiting     int                  // requests without an answer
 	silentSince time.Time            // when it last answered, or when the wait began

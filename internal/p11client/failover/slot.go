@@ -35,7 +35,7 @@ type Dialer func(context.Context, p11client.Node, *tls.Certificate) (*p11client.
 type Config struct {
 	Secret []byte // see p11client.NewProof
 	Log    *slog.Logger
-	Heard  func(p11client.Welcome) // receives the replies to background checks of the nodes; may be nil
+	Heard  func(p11client.Welcome) // receives the replies to checks of the nodes; may be nil
 
 	Dial Dialer // p11client.Dial if nil
 }

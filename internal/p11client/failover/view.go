@@ -76,7 +76,7 @@ func (v *view) raiseFloor(index uint64) {
 
 // replace makes a listing the view, and reports whether it is complete and recent enough for that.
 func (v *view) replace(l p11client.Listing, since mark) bool {
-	if !l.Complete || l.Index < since.floor {
+	if !l.Complete || !l.Gaps.IsZero() || l.Index < since.floor {
 		return false
 	}
 	v.mu.Lock()
@@ -99,7 +99,7 @@ func (v *view) replace(l p11client.Listing, since mark) bool {
 	return true
 }
 
-// merge adds the listings of nodes that may be behind. It removes nothing, and accepts new names only if all listings agree.
+// merge adds listings of which none is current. It removes nothing, and accepts new names only if all listings agree.
 func (v *view) merge(listings []p11client.Listing) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -240,11 +240,15 @@ func (s *Slot) Objects(ctx context.Context) (*p11client.Objects, error) {
 	return s.Known(), nil
 }
 
-// refresh updates the view from the first complete listing, or else from all that arrive. The caller holds view.refreshing.
+// firstListFrame is for a node that gets the slot during a refresh. It cannot be too large.
+var firstListFrame, _ = p11client.OpList.Encode(nil, p11client.List{Secrets: true})
+
+// refresh updates the view from the first listing without gaps, or else from all that arrive. The caller holds view.refreshing.
 func (s *Slot) refresh(ctx context.Context) error {
 	v := &s.view
 	_, holders := s.members()
 	q := query[p11client.List, p11client.Listing]{slot: s, op: p11client.OpList, nodes: holders, frames: map[*node][]byte{}, once: s.Known() != nil}
+	q.frame = firstListFrame
 	last := map[*node]p11client.Listing{}
 	for _, n := range holders {
 		frame, err := p11client.OpList.Encode(nil, p11client.List{Known: v.last[n].Version, Secrets: true})
@@ -261,12 +265,12 @@ func (s *Slot) refresh(ctx context.Context) error {
 	}
 
 	since := v.mark()
-	var partial []p11client.Listing
+	partial := map[string]p11client.Listing{}
 	accept := func(n *node, l p11client.Listing) (complete bool) {
 		if known := last[n]; l.Version != "" && l.Version == known.Version {
-			l.Objects = known.Objects
+			l.Objects, l.Gaps = known.Objects, known.Gaps
 		}
-		last[n], partial = l, append(partial, l)
+		last[n], partial[n.name] = l, l
 		return v.replace(l, since)
 	}
 	first, by, err := q.send(ctx)
@@ -274,6 +278,8 @@ func (s *Slot) refresh(ctx context.Context) error {
 		return err
 	}
 
+	s.greet(ctx, []*node{by.node}) // the rest may be on a node that has just got the slot
+	_, holders = s.members()
 	ctx, cancel := context.WithTimeout(ctx, quickTimeout)
 	defer cancel()
 	others := s.responsive(q.kind(), holders, by.node)
@@ -291,7 +297,9 @@ func (s *Slot) refresh(ctx context.Context) error {
 			return nil
 		}
 	}
-	v.merge(partial)
+	if !v.replace(combine(partial, s.Known(), since.floor), since) {
+		v.merge(slices.Collect(maps.Values(partial)))
+	}
 	return nil
 }
 

@@ -39,6 +39,38 @@ func TestListings(t *testing.T) {
 		r.c.lists(10, true, three)
 		r.wantLabels("three")
 	})
+	inRig(t, "current ones remove what is gone, and keep what a stopped node has", func(r *rig) {
+		type refs = map[string][]string
+		current := func(f *fake, elsewhere, outdated refs, objects ...p11client.Object) {
+			gaps := p11client.Gaps{Elsewhere: elsewhere, Outdated: outdated}
+			f.set(func() { f.listing = p11client.Listing{Index: 10, Current: true, Objects: objects, Gaps: gaps} })
+		}
+		old, renewed := key("4", "old"), key("5", "renewed")
+		all(r, 10, true, one, old, key("6", "destroyed"))
+		r.wantLabels("one old destroyed")
+		current(r.a, refs{"b": {"1", "2", "5"}, "c": {"3"}}, refs{"1": nil, "4": {"5"}}, one, old)
+		current(r.b, refs{"c": {"3"}}, nil, key("1", "first"), two, renewed)
+		r.c.lists(10, false, one, three, old) // of an earlier release
+		r.wantLabels("first two three renewed")
+		r.b.stop()
+		r.wantLabels("first two three renewed")
+		current(r.a, refs{"b": {"1", "5"}, "c": {"3"}}, refs{"1": nil, "4": {"5"}}, one, old)
+		r.wantLabels("first three renewed")
+		r.restart()
+		r.wantLabels("one three old")
+	})
+	inRig(t, "mechanisms follow within two seconds", func(r *rig) {
+		r.Abilities(r.Context())
+		r.a.set(func() { r.a.can = &p11client.Abilities{Mechanisms: map[uint64]p11client.Sizes{1: {}}} })
+		r.b.freeze()
+		start := time.Now()
+		time.Sleep(welcomeTTL)
+		for range 50 {
+			if r.Abilities(r.Context()) == nil || time.Since(start) > 2*time.Second {
+				r.Fatalf("after %v: %v", time.Since(start), r.Abilities(r.Context()))
+			}
+		}
+	})
 	inRig(t, "a name changes when all agree", func(r *rig) {
 		all(r, 10, false, one)
 		r.wantLabels("one")

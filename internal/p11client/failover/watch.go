@@ -13,6 +13,7 @@ import (
 
 const (
 	helloInterval   = 10 * time.Second
+	welcomeTTL      = time.Second            // how long the answer to a hello serves programs
 	minHelloBackoff = 100 * time.Millisecond // after a failure; doubles up to maxHelloBackoff
 	maxHelloBackoff = 2 * time.Second
 	helloTimeout    = 3 * time.Second
@@ -44,6 +45,32 @@ func (n *node) hello(ctx context.Context, limit time.Duration) (p11client.Welcom
 	case <-ctx.Done():
 	}
 	return p11client.Welcome{}, errNoAnswer
+}
+
+// greet asks nodes for the client's rights and their abilities, unless it has just done so. It runs on demand, because the replicas
+// of a client share its limit on requests, and most are idle.
+func (s *Slot) greet(ctx context.Context, nodes []*node) {
+	var asked sync.WaitGroup
+	defer asked.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, n := range nodes {
+		limit := quickTimeout
+		if !n.greeted {
+			limit = helloTimeout
+		}
+		if !n.down.IsZero() || n.greeted && time.Since(n.asked) < welcomeTTL {
+			continue
+		}
+		asked.Go(func() {
+			if w, err := n.hello(ctx, limit); err == nil && s.config.Heard != nil {
+				s.config.Heard(w)
+			}
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			n.asked = time.Now()
+		})
+	}
 }
 
 // watch detects when the node fails or recovers, and keeps connections ready, so that failover needs no handshake.

@@ -30,9 +30,9 @@ func (o *Objects) list(ctx context.Context, c p11client.Caller, r p11client.List
 		return p11client.Listing{}, err
 	}
 	l := o.listing(state, latestClient(state, client), token)
-	l.Complete = l.Complete && caughtUp
+	l.Complete, l.Current = l.Complete && caughtUp, caughtUp && state.Slots[client.Slot].Takes(o.h.Name())
 	if l.Version == r.Known {
-		l.Objects = nil
+		l.Objects, l.Gaps = nil, p11client.Gaps{}
 	} else if !r.Secrets {
 		l.Objects = slices.DeleteFunc(slices.Clone(l.Objects), func(o p11client.Object) bool { return o.Class == p11client.SecretKey })
 	}
@@ -64,16 +64,18 @@ func (o *Objects) listing(s *cluster.State, client cluster.SigningClient, token 
 	if !known || !l.from.valid(s, client) {
 		v := o.view(s, client, token.index())
 		l = cachedListing{p11client.Listing{Objects: v.list(), Complete: v.complete()}, v}
-		l.Version = version(l.Objects)
+		l.Gaps = v.gaps(l.Objects)
+		l.Version = version(l.Objects, l.Gaps)
 		token.cache[client.Name] = l
 	}
 	l.Index = s.Index
 	return l.Listing
 }
 
-// version depends only on the objects, so it stays the same when the agent asks another node. Ref stands for the value.
-func version(list []p11client.Object) string {
+// version depends only on the content, so it stays the same when the agent asks another node. Ref stands for the value.
+func version(list []p11client.Object, gaps p11client.Gaps) string {
 	h := sha256.New()
+	fmt.Fprint(h, gaps)
 	var b []byte
 	for _, o := range list {
 		b = append(b[:0], byte(o.Class), byte(o.Usage))

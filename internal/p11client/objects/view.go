@@ -96,7 +96,7 @@ func (v *view) list() (list []p11client.Object) {
 		}
 	}
 	for _, c := range v.certs {
-		if v.seesCertificate(c) && !v.hidden()[c.certifies] {
+		if v.seesCertificate(c) && !v.hidden()[c.certifies] && !v.removes(v.node, c.ref) {
 			list = append(list, c.object())
 		}
 	}

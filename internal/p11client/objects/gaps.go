@@ -1,0 +1,115 @@
+package objects
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// gaps compares this node's list with the reports of all participating nodes, including its own and those that are down.
+func (v *view) gaps(list []p11client.Object) p11client.Gaps {
+	g := p11client.Gaps{Outdated: v.outdated(v.node), Elsewhere: map[string][]string{}}
+	listed := make(map[string]bool, len(list))
+	for _, o := range list {
+		listed[o.ShortRef()] = true
+	}
+	maps.DeleteFunc(g.Outdated, func(ref string, _ []string) bool { return !listed[ref] })
+	for _, node := range coverage.TakesPart(v.slot) {
+		outdated := v.outdated(node)
+		for ref := range v.objectsOn(node) {
+			_, oldHere := g.Outdated[ref]
+			successors, oldThere := outdated[ref]
+			if oldHere && !oldThere || !listed[ref] && len(successors) == 0 {
+				g.Elsewhere[node] = append(g.Elsewhere[node], ref)
+			}
+		}
+		slices.Sort(g.Elsewhere[node])
+	}
+	return g
+}
+
+// objectsOn returns the short references of the client's objects that a node has reported, and is not ordered to remove.
+func (v *view) objectsOn(node string) map[string]bool {
+	inv, refs := v.inventories()[node], map[string]bool{}
+	for fp, h := range inv.Keys {
+		mine, has := v.inventories()[v.node].Keys[fp]
+		if !v.allows(h) || v.hidden()[fp] || has && !v.allows(mine) && !v.current(node, fp) { // an earlier name gives no key
+			continue
+		}
+		for _, ref := range slices.Concat([]string{fp}, h.Certs.List(), h.Astray.List()) {
+			refs[ref] = true
+		}
+	}
+	for ref := range inv.Keyless.Held {
+		if c := v.certs[ref]; c == nil || v.seesCertificate(c) {
+			refs[shortRef(ref)] = true
+		}
+	}
+	for ref := range inv.Orders {
+		if v.removes(node, ref) {
+			delete(refs, shortRef(ref))
+		}
+	}
+	return refs
+}
+
+// removes reports whether a node has yet to remove a certificate by order.
+func (v *view) removes(node, ref string) bool {
+	order, pending := v.inventories()[node].Orders[ref]
+	return pending && len(order.DER) == 0
+}
+
+// outdated returns Gaps.Outdated for the report of a node.
+func (v *view) outdated(node string) map[string][]string {
+	inv, old := v.inventories()[node], map[string][]string{}
+	mark := func(ref string, successors ...string) { old[ref] = append(old[ref], successors...) }
+	for ref := range inv.Orders {
+		mark(shortRef(ref))
+	}
+	for fp := range inv.Freezing {
+		mark(fp)
+	}
+	for fp, h := range inv.Keys {
+		if v.sameEverywhere(h) { // nearly all
+			continue
+		}
+		for _, d := range v.reports.Differences(node, fp) {
+			switch {
+			case d.Part == reconcile.PartIssuer:
+			case d.Part == reconcile.PartID:
+				for _, ref := range append(h.Certs.List(), fp) {
+					mark(ref)
+				}
+			case d.Part != reconcile.PartCertificate:
+				mark(fp)
+			case d.Kind == reconcile.Obsolete:
+				for _, o := range v.reports.Goal(v.node, fp).Objects {
+					if o.Held() {
+						mark(d.Digest, o.Digest)
+					}
+				}
+			default:
+				mark(d.Digest)
+			}
+		}
+	}
+	return old
+}
+
+// sameEverywhere reports whether all copies of a key have the same names and certificates.
+func (v *view) sameEverywhere(h cluster.Held) bool {
+	for _, inv := range v.inventories() {
+		if other, has := inv.Keys[h.Fingerprint]; has && (other.Stored != h.Stored || other.Certs != h.Certs || other.Entry != h.Entry) {
+			return false
+		}
+	}
+	return true
+}
+
+func shortRef(sha256 string) string {
+	return p11client.Object{Class: p11client.Certificate, Ref: sha256}.ShortRef()
+}
