@@ -63,7 +63,10 @@ func (w *world) checkAccess(t target) error {
 		return cmp.Or(w.checkGrowth(lists), w.checkServed(uses), w.checkAPITokens(), w.checkHidden())
 	})
 	w.lists, w.approvers = lists, nil
-	return err
+	if err != nil {
+		return err
+	}
+	return w.checkAgents()
 }
 
 func (w *world) attemptAll() []use {

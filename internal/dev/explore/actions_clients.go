@@ -140,6 +140,13 @@ func (w *world) clientCertify(t target) error {
 	if _, err = w.asClient(t, "certificate.import", call{Do: certify, ID: unhex(t.k.id), Label: t.k.label, Certificate: der}); err == nil {
 		t.k.certs = digest(der)
 	}
+	if refused(err) && t.k.certified { // a certificate that the client has just removed is put back
+		for _, m := range w.servers(t.slot) {
+			if now, _ := w.read(m, t.slot); now[t.k.fingerprint].certs != digest(der) {
+				t.k.certs = cmp.Or(t.k.certs, now[t.k.fingerprint].certs)
+			}
+		}
+	}
 	return err
 }
 

@@ -64,6 +64,7 @@ func (w *world) keep(owner, printed string) (c *credential, err error) {
 type agent struct {
 	*process
 	socket, pin string
+	dir         string
 	nodes       []*machine // those that it may have heard of
 	file        string     // the credential of replicas
 	replaced    bool       // the file has its second credential
@@ -110,7 +111,7 @@ func (w *world) runAgent(a *agent, dir string) (err error) {
 	if a.file != "" {
 		source = "--credential=" + a.file
 	}
-	a.socket = dir + ".sock"
+	a.dir, a.socket = dir, dir+".sock"
 	if a.process, err = startProcess(dir+".log", w.program.beside("keyferry-client"), "agent", source, "--socket", a.socket); err != nil {
 		return err
 	}

@@ -38,6 +38,7 @@ type verb string
 
 const (
 	create    verb = "create"
+	survey    verb = "survey" // list the keys without using them
 	rename    verb = "rename"
 	freeze    verb = "freeze"  // replace both halves by unmodifiable copies
 	certify   verb = "certify" // store a certificate, and delete the earlier ones
@@ -108,6 +109,7 @@ type session struct {
 	p    *pkcs11.Ctx
 	h    pkcs11.SessionHandle
 	code string
+	idle bool // it uses no key
 }
 
 func logIn(p *pkcs11.Ctx, c call) (s session, err error) {
@@ -145,6 +147,8 @@ func (s session) do(c call) ([]foundKey, error) {
 			return nil, err
 		}
 		return s.list(attribute(pkcs11.CKA_ID, c.ID))
+	case survey:
+		s.idle = true
 	case rename:
 		names := []*pkcs11.Attribute{attribute(pkcs11.CKA_LABEL, c.Label)}
 		if c.NewID != nil {
@@ -243,11 +247,11 @@ func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
 			continue
 		}
 		extractable, _ := s.value(o, pkcs11.CKA_EXTRACTABLE) // a client need not see it
-		k := foundKey{Label: string(label), ID: id, Taken: s.takes(o), Sealed: bytes.Equal(extractable, []byte{0})}
-		if i >= private {
+		k := foundKey{Label: string(label), ID: id, Taken: !s.idle && s.takes(o), Sealed: bytes.Equal(extractable, []byte{0})}
+		if !s.idle && i >= private {
 			k.Public = s.proof(o)
 			k.Signature = k.Public
-		} else if s.p.SignInit(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}, o) == nil {
+		} else if !s.idle && s.p.SignInit(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}, o) == nil {
 			k.Signature, _ = s.p.Sign(s.h, challenge[:])
 		}
 		if err := s.complete(&k); err != nil {
