@@ -81,6 +81,8 @@ type Part struct {
 	Guard  int    `json:"securityLevel,omitempty"` // of the token that they were on, 1 to 3; 0 if not set
 	Size   int64  `json:"size"`
 	SHA256 string `json:"sha256"`
+
+	Under string `json:"wrappingKey,omitempty"` // of KindKeys: the ID of the owner's wrapping key that they need
 }
 
 // Kinds of parts.

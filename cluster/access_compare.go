@@ -44,7 +44,7 @@ func compareAccess(before, after *State) (changes []access.Change) {
 
 // terms returns a slot with only what holderGrants depends on.
 func (s Slot) terms(label string) Slot {
-	return Slot{Label: label, Partition: s.Partition, Sync: s.Sync, Isolated: s.Isolated, Policies: s.Policies, Domain: s.Domain}
+	return Slot{Label: label, Partition: s.Partition, Sync: s.Sync, Isolated: s.Isolated, Policies: s.Policies, Domain: s.Domain, WrappingKeys: s.WrappingKeys}
 }
 
 // changedAccessInputs returns both inputs without the accounts, applications, clients and edges that are the same in both.

@@ -43,7 +43,7 @@ func (g accessInputs) all(slot Slot, key *keyFacts) []access.Grant {
 // holderGrants returns the people and programs with access to a slot on any node, and its limits.
 func (g accessInputs) holderGrants(slot Slot, key *keyFacts) []access.Grant {
 	return inSlot(slot.Label, slices.Concat(g.accountGrants(slot), g.appGrants(slot), g.signerGrants(slot, key), g.backupGrants(),
-		slot.Domain.spareGrants(), slot.limits()))
+		slot.Domain.spareGrants(), slot.wrappingGrants(), slot.limits()))
 }
 
 func inSlot(label string, grants []access.Grant) []access.Grant {

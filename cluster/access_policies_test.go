@@ -58,6 +58,7 @@ func ways() map[string]way {
 		"a spare code removed":                {"node1", anna, act(spareRemove, ceremony), takesAll},
 		"a security level":                    {"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 1}, []string{seatLevel}},
 		"what a slot is for":                  {"node1", anna, &SetPartition{Slot: "payments", Uses: Uses(), Accounts: AllAccounts}, []string{slotPartition}},
+		"a wrapping key":                      {"node1", anna, testWrappingKey(1), append([]string{recoveryCode, backupCards}, travel...)},
 		"a slot isolated":                     {"node1", anna, &SetIsolation{Slot: "payments", Isolated: true}, []string{slotPartition}},
 		"a level that lets keys travel":       {"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}, append([]string{seatLevel}, travel...)},
 		"a token let in by its custodians":    {"node1", anna, &PutSplit{Slot: "payments", Base: base, Split: admitting}, append([]string{custodyPut, slotChangeCode, seatAdmit, slotCreate, slotSetMode}, travel...)},

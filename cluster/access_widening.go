@@ -48,6 +48,7 @@ var guards = map[access.Way]guard{
 	access.BackupKey:    {wrapActs, true},
 	access.Cards:        {wrapActs, true},
 	access.SpareCode:    {append([]string{recoveryCode, backupCards}, wrapActs...), true}, // it stands in for both
+	access.WrappingKey:  {append([]string{recoveryCode, backupCards}, copyActs...), true}, // its shares stand in for the backup key
 	access.Escrow:       {wrapActs, false},
 }
 

@@ -27,6 +27,8 @@ type StoredBackup struct {
 	Local   bool      `json:"local,omitempty"` // it is on the machine of its node
 	Opens   string    `json:"opens"`           // digest of the recovery code and the backup key that it needs
 	Keys    []byte    `json:"keys"`            // those for which it is the newest, KeyMarkSize bytes each
+
+	Under string `json:"under,omitempty" since:"6"` // the ID of the wrapping key that they need as well
 }
 
 // Limits of a ReportBackedUp, which fits one command: a key is listed twice at most, for its own machine and for others.
@@ -96,7 +98,8 @@ func (c *ReportBackedUp) validate() error {
 			return errorf(Invalid, "the list of the keys in a backup has %d bytes", len(f.Keys))
 		}
 		marks += len(f.Keys) / KeyMarkSize
-		if err := check(checkName("name of the destination", f.Target), checkText("the file name of the backup", f.File, maxText),
+		if err := check(checkText("wrapping key", f.Under, maxText),
+			checkName("name of the destination", f.Target), checkText("the file name of the backup", f.File, maxText),
 			checkToken("id of the backup", f.ID), checkInstant("time of the backup", f.Created), checkHash("digest of what opens the backup", f.Opens)); err != nil {
 			return err
 		}

@@ -79,6 +79,7 @@ var kinds = map[string]kind{
 	seatAdmit:             {func() Command { return new(AdmitSeat) }, 3, MayManageCodes, false},
 	seatLevel:             {func() Command { return new(SetLevel) }, 3, MayManageCodes, false},
 	slotPartition:         {func() Command { return new(SetPartition) }, 3, MayManageCodes, false},
+	slotWrappingKey:       {func() Command { return new(SetWrappingKey) }, 6, MayManageCodes, false},
 	slotIsolate:           {func() Command { return new(SetIsolation) }, 5, MayManageCodes, false},
 	slotForget:            {func() Command { return new(ForgetSlot) }, 4, MayManageCodes, false},
 	"domain.set":          {func() Command { return new(SetDomain) }, 5, MayReport, false},

@@ -186,6 +186,7 @@ func TestAuthorization(t *testing.T) {
 		"seat.remove":         {&RemoveSeat{Slot: "payments", Node: "node2"}, operators},
 		seatAdmit:             {&AdmitSeat{Slot: "payments", Node: "node2", Serial: "200"}, operators},
 		slotPartition:         {&SetPartition{Slot: "payments", Uses: Uses(), Accounts: AllAccounts}, operators},
+		slotWrappingKey:       {&SetWrappingKey{Slot: "payments"}, operators},
 		slotIsolate:           {&SetIsolation{Slot: "payments"}, operators},
 		slotForget:            {&ForgetSlot{Slot: "payments"}, operators},
 		seatLevel:             {&SetLevel{Slot: "payments", Node: "node2", Serial: "200", Level: 3}, operators},

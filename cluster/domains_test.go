@@ -29,6 +29,8 @@ func domainsAll(s *State) {
 	slot.Domain.Sealed.Spare = testSpare(epoch)
 	seat := slot.Seats["node1"]
 	seat.Domain, seat.NoDomain = slot.Domain.ID, "no reason"
+	seat.Family, seat.WrappingKey, seat.NoWrappingKey = "yubihsm", "1", "no reason"
+	slot.WrappingKeys = []WrappingKey{{"1", "yubihsm:0010", "Ann", []byte{1}, []byte{2}, epoch, "anna", true}}
 	slot.Seats = with(slot.Seats, "node1", seat)
 	s.Slots = with(s.Slots, "payments", slot)
 	s.Acts = with(s.Acts, "ceremony", Act{ID: "ceremony", Started: epoch, Domain: true})

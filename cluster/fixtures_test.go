@@ -267,7 +267,7 @@ func backupHistory() []step {
 		{"node1", anna, &SetRecipient{Recipient: testRecipient("pki")}},
 		{"node1", daemon1, &ReportBackups{Runs: []BackupRun{{Target: "nas", Time: epoch, Error: "the disk is full", Good: epoch, File: "keyferry.tar", Size: 2, Before: 1, Local: true,
 			Opens: "c0de", Guards: "9a4d", Codes: "c0d5", Unlisted: "no answer"}}}},
-		{"node1", daemon1, &ReportBackedUp{Slot: "payments", Files: []StoredBackup{{Target: "nas", File: "keyferry.tar", ID: "backup-1", Created: epoch, Index: 7, Local: true,
+		{"node1", daemon1, &ReportBackedUp{Slot: "payments", Files: []StoredBackup{{Target: "nas", File: "keyferry.tar", ID: "backup-1", Created: epoch, Index: 7, Local: true, Under: "1",
 			Opens: strings.Repeat("c0", 32), Keys: make([]byte, KeyMarkSize)}}}},
 		{"node1", daemon1, &RecordDrill{testDrill("drill-1")}},
 		{"node1", daemon1, testNotices()},

@@ -92,7 +92,7 @@ func auditObjectOf(c access.Change) string {
 		if c.Was == nil || c.Was.Terms != c.Terms {
 			return "backup/cards"
 		}
-	case access.Node, access.Code, access.Custodians, access.Accounts, access.Use, access.Travel, access.SpareCode:
+	case access.Node, access.Code, access.Custodians, access.Accounts, access.Use, access.Travel, access.SpareCode, access.WrappingKey:
 		return "slot/" + c.Slot
 	}
 	return ""

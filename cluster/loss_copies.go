@@ -17,7 +17,7 @@ type availability int
 
 const (
 	unreachable availability = iota
-	lockedOut                // too few custodians may activate its token; an account or role could be given back
+	lockedOut                // too few custodians may activate its token; or only the shares of a wrapping key open its backup
 	stranded                 // its token has failed, and may be repaired
 	restorable               // a backup or escrow has it
 	usable                   // it is on a working token that enough people can activate
@@ -138,7 +138,7 @@ func (c Copies) best(fp string, holds func(node string) bool) (a availability) {
 	for _, b := range c.backups() {
 		for _, f := range b.Files {
 			if _, has := id.Find(f.Keys); has && c.s.Tested(c.slot, fp).Counts(c.s, b.Node, f.Index) {
-				return restorable
+				a = max(a, c.ofBackup(f))
 			}
 		}
 	}
@@ -153,7 +153,7 @@ func (s *State) UsableBackups(slot string) []BackedUp {
 	return s.CurrentBackups(slot)
 }
 
-// CurrentBackups returns the stored backups of a slot that the current recovery code and cards open, by node.
+// CurrentBackups returns the stored backups of a slot that the current recovery code, cards and wrapping key open, by node.
 func (s *State) CurrentBackups(slot string) (list []BackedUp) {
 	if len(s.Backup.Keys) == 0 {
 		return nil
@@ -163,7 +163,9 @@ func (s *State) CurrentBackups(slot string) (list []BackedUp) {
 		opens = append(opens, BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock()))
 	}
 	for _, node := range sorted(s.Nodes) {
-		files := slices.DeleteFunc(slices.Clone(s.BackedUp(node, slot)), func(f StoredBackup) bool { return !slices.Contains(opens, f.Opens) })
+		files := slices.DeleteFunc(slices.Clone(s.BackedUp(node, slot)), func(f StoredBackup) bool {
+			return !slices.Contains(opens, f.Opens) || !s.Labeled(slot).Unwraps(f.Under)
+		})
 		list = append(list, BackedUp{Node: node, Slot: slot, Files: files})
 	}
 	return list

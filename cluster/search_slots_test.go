@@ -127,6 +127,13 @@ var slotMoves = []generator{
 			add(label, sends(&ForgetSlot{Slot: label}))
 		}
 	}},
+	{"choose a wrapping key", onCopies, func(w *world, add adder) {
+		for _, label := range w.slots() {
+			if len(w.s.Slots[label].WrappingKeys) == 0 {
+				add("for "+label, sends(&SetWrappingKey{Slot: label, Name: "yubihsm:0010", Holders: "Ann", Public: make([]byte, 16), Blob: make([]byte, 16)}))
+			}
+		}
+	}},
 	{"switch isolation", onClients, func(w *world, add adder) {
 		for _, label := range w.slots() {
 			add("of "+label, sends(&SetIsolation{Slot: label, Isolated: !w.s.Slots[label].Isolated}))

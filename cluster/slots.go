@@ -26,6 +26,8 @@ type Slot struct {
 
 	Domain   Domain             `json:"domain,omitzero" since:"5"`    // its key domain: see domains.go
 	Officers map[string]Officer `json:"officers,omitempty" since:"5"` // by node: sealed SO PINs; left out of lists
+
+	WrappingKeys []WrappingKey `json:"wrapping_keys,omitempty" since:"6"` // those that it has had, the latest last
 }
 
 // A Seat is the token that one node has in a slot.
@@ -73,7 +75,7 @@ type CodeFacts struct {
 	NoToken     bool      `json:"no_token,omitempty" since:"6"`  // the slot is closed, and the HSM did not show its token at the last attempt
 }
 
-// Wrapping is how a token exchanges keys with others, where that is not by ECDH alone. The cluster carries it unread.
+// Wrapping is how a token exchanges keys with others, where that is not by ECDH alone.
 type Wrapping struct {
 	Sends       string `json:"sends,omitempty" since:"3"`        // schemes by which it wraps keys for others, separated by spaces; ECDH if empty
 	Opens       string `json:"opens,omitempty" since:"3"`        // schemes by which it unwraps keys from others; ECDH if empty
@@ -87,10 +89,15 @@ type Wrapping struct {
 
 	Domain   string `json:"domain,omitempty" since:"5"`    // the check value of the key domain that it has proved to be in
 	NoDomain string `json:"no_domain,omitempty" since:"5"` // or why that has failed
+
+	Family        string `json:"family,omitempty" since:"6"`          // of devices that can share a wrapping key of their owner
+	WrappingKey   string `json:"wrapping_key,omitempty" since:"6"`    // the ID of the slot's wrapping key, if it has proved to have that
+	NoWrappingKey string `json:"no_wrapping_key,omitempty" since:"6"` // or why that has failed
 }
 
 func (w *Wrapping) validate() error {
 	return check(checkText("domain", w.Domain, maxText), checkText("why it is in no domain", w.NoDomain, maxText),
+		checkText("family", w.Family, maxText), checkText("wrapping key", w.WrappingKey, maxText), checkText("why it lacks that", w.NoWrappingKey, maxText),
 		checkText("schemes to send", w.Sends, maxText), checkText("schemes to receive", w.Opens, maxText),
 		checkText("types of ML-DSA keys", w.MLDSA, maxText), checkText("relay", w.Relay, maxText), checkText("key ring", w.KeyRing, maxText), checkBlob("receiver statement for RSA", w.ReceiverRSA, maxStatement))
 }

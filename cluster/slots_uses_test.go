@@ -17,7 +17,7 @@ const slotRules = `
 	accounts  certificate.revoke crl.import crl.confirm
 	escrows   escrow.create escrow.master
 
-	decides   slot.partition slot.isolate policy.set policy.remove seat.admit seat.level slot.set-mode custody.request slot.rotation
+	decides   slot.partition slot.isolate slot.wrapping-key policy.set policy.remove seat.admit seat.level slot.set-mode custody.request slot.rotation
 	recovers  escrow.recover
 	opens     custody.ask-card slot.activate slot.deactivate slot.share slot.prepare slot.rotate slot.try-code
 	follows   key.destroy-here key.seal key.protect key.freeze key.freeze-here data.take certs.take certs.obey seat.put

@@ -2,6 +2,7 @@ package hsm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -64,6 +65,12 @@ type (
 func (t *Token) WrappingKeys(ctx context.Context) ([]FoundKey, error) {
 	r, err := once[FoundReply](ctx, t.module, OpWrappingKeys, TokenArgs{t.Serial}, listDeadline)
 	return r.Keys, err
+}
+
+// NeedsWrappingKey reports whether an error is that of a limited login, on a device that can copy keys by SchemeOwner anyway.
+func (t *Token) NeedsWrappingKey(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.RV == rvFunctionRejected && t.Profile().Family != ""
 }
 
 // TestWrappingKey has the token unwrap the test key, sign with it and remove it. If k has only a name, the result has a new test key.

@@ -10,7 +10,7 @@ import (
 
 // Content is the encrypted part of a package. Its version is the version of the file.
 type Content struct {
-	Scheme      string       `json:"scheme"`      // SchemeECDHP521, SchemeRSA, SchemeWhole, SchemeECDHPerKey, SchemeCertificates or SchemeAttributes
+	Scheme      string       `json:"scheme"`      // one for which Wraps is true, SchemeCertificates or SchemeAttributes
 	Ephemeral   []byte       `json:"ephemeral"`   // the source's ephemeral P-521 point, uncompressed: 133 bytes; none by RSA
 	PackageKeys []PackageKey `json:"packageKeys"` // one for each receiver, in the order of the header
 	Keys        []Key        `json:"keys"`        // no two of the same fingerprint
@@ -27,6 +27,19 @@ func Certificates(keys []Key) Content { return unwrapped(SchemeCertificates, key
 
 // Attributes returns the content that brings names, public key objects and certificates to who has the keys.
 func Attributes(keys []Key) Content { return unwrapped(SchemeAttributes, keys) }
+
+// UnderWrappingKey returns the content with keys that all have the same Key.WrappingKey.
+func UnderWrappingKey(keys []Key) Content {
+	return Content{Scheme: SchemeOwner, Ephemeral: []byte{}, PackageKeys: []PackageKey{}, Keys: keys}
+}
+
+// WrappingKey returns the name of the wrapping key under SchemeOwner, and otherwise "".
+func (c Content) WrappingKey() string {
+	if c.Scheme != SchemeOwner || len(c.Keys) == 0 {
+		return ""
+	}
+	return c.Keys[0].WrappingKey
+}
 
 func unwrapped(scheme string, keys []Key) Content {
 	c := Content{Scheme: scheme, Ephemeral: []byte{}, PackageKeys: []PackageKey{}}
@@ -82,6 +95,10 @@ func (c Content) version() int {
 func (c Content) validate(h Header, version int) error {
 	var err error
 	switch {
+	case c.Scheme == SchemeOwner:
+		if !blank(c.Ephemeral) || c.PackageKeys == nil || len(c.PackageKeys) > 0 || c.WrappingKey() == "" {
+			err = h.fail(ErrContent, "its scheme takes a wrapping key, and neither an ephemeral key nor package keys")
+		}
 	case Wraps(c.Scheme):
 		err = c.validateWrapping(h)
 	case c.Scheme == SchemeCertificates, c.Scheme == SchemeAttributes && version >= 2:
@@ -152,6 +169,9 @@ func (c Content) validateKeys(h Header, version int) error {
 		if err := k.validate(version, c.Scheme); err != nil {
 			return h.fail(ErrContent, "key %d (id %.40s, label %.80q): %w", i+1, k.ID, k.Label, err)
 		}
+		if k.WrappingKey != c.WrappingKey() {
+			return h.fail(ErrContent, "key %d names a wrapping key that is not that of the package", i+1)
+		}
 		f := k.Fingerprint()
 		if j, twice := seen[f]; twice {
 			return h.fail(ErrContent, "keys %d and %d are the same key (fingerprint %s)", j, i+1, f)
@@ -163,6 +183,9 @@ func (c Content) validateKeys(h Header, version int) error {
 
 // checkTransport checks the public transport key of a receiver.
 func checkTransport(scheme string, key []byte) error {
+	if scheme == SchemeOwner && key != nil {
+		return checkText(string(key), MaxLabel)
+	}
 	if scheme != SchemeRSA {
 		return checkPoint(key)
 	}

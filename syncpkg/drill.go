@@ -34,6 +34,9 @@ type DrillToken struct {
 	Unproved string `json:"unproved,omitempty"`
 	// Keys has the sorted fingerprints of the keys that the admin token opened, if the token of the slot opened the others.
 	Keys []string `json:"keys,omitempty"`
+	// WrappingKey names the owner's key under which the keys are wrapped. The token is then that of the slot, and Unproved is about
+	// keys whose blob it has accepted without making a copy: their proofs are from the originals.
+	WrappingKey string `json:"wrappingKey,omitempty"`
 }
 
 // TokenOf returns the token that a key was tested in, or the zero DrillToken.
@@ -59,7 +62,7 @@ func (d Drill) OpenedOnly(k DrilledKey) bool {
 
 func (t DrillToken) validate() error {
 	errs := []error{checkName(t.Slot, MaxSlot)}
-	for _, text := range []string{t.HSM, t.Module, t.Serial, t.Unproved} {
+	for _, text := range []string{t.HSM, t.Module, t.Serial, t.Unproved, t.WrappingKey} {
 		errs = append(errs, checkText(text, MaxReason))
 	}
 	for _, fingerprint := range t.Keys {

@@ -58,6 +58,8 @@ type Key struct {
 	Wrapped      []byte        `json:"wrapped"`                // the key under the package key, RFC 5649; empty, not nil, under SchemeCertificates
 
 	Domain string `json:"domain,omitempty"` // version 4: the check value of the domain key that has wrapped it instead; see SchemeDomain
+
+	WrappingKey string `json:"wrappingKey,omitempty"` // version 5, under SchemeOwner: the family of devices, a colon, and the key's name there
 }
 
 // PublicObject says that a public key object with the same CKA_ID and CKA_LABEL stands beside the private key on the

@@ -7,6 +7,7 @@ import (
 	"encoding/asn1"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -35,6 +36,8 @@ func (k Key) ValidateCertificates() error { return k.validate(FormatVersion, Sch
 // Version is the lowest version of the format that can say all of the key. Only the newest programs read the newest one.
 func (k Key) Version() int {
 	switch {
+	case k.WrappingKey != "":
+		return 5
 	case k.Domain != "":
 		return 4
 	case pubkey.IsMLDSA(k.Type):
@@ -68,7 +71,7 @@ func (k Key) validate(version int, scheme string) error {
 }
 
 func (k Key) checkVersion(version int) error {
-	if version < 2 && k.usesVersion2() || version < 4 && k.Domain != "" {
+	if version < 2 && k.usesVersion2() || version < 4 && k.Domain != "" || version < 5 && k.WrappingKey != "" {
 		return errors.New("it has fields of a later version")
 	}
 	return nil
@@ -152,7 +155,15 @@ func checkUsage(usage []string, class string) error {
 	return nil
 }
 
+var wrappingKeyName = regexp.MustCompile(`^[a-z0-9-]{1,31}:[a-z0-9]{1,32}$`)
+
 func (k Key) checkWrapped() error {
+	if n := len(k.Wrapped); k.WrappingKey != "" {
+		if !wrappingKeyName.MatchString(k.WrappingKey) || k.Class != ClassPrivate || k.Domain != "" || n < MinWrapped || n > MaxWrapped {
+			return fmt.Errorf("a wrapping key has a family and a name, and wraps only private keys without a domain, in %d to %d bytes", MinWrapped, MaxWrapped)
+		}
+		return nil
+	}
 	if n := len(k.Wrapped); n < MinWrapped || n > MaxWrapped || n%8 != 0 {
 		return fmt.Errorf("the wrapped key has %d bytes; RFC 5649 gives multiples of 8, and allowed are %d to %d",
 			n, MinWrapped, MaxWrapped)

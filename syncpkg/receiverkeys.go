@@ -15,7 +15,7 @@ type ReceiverKeys struct {
 	Cluster   string    `json:"cluster"`
 	Node      string    `json:"node"` // the node that signs and will receive
 	Slot      string    `json:"slot"`
-	Scheme    string    `json:"scheme"`    // SchemeECDHP521 or SchemeRSA
+	Scheme    string    `json:"scheme"`    // SchemeECDHP521 or SchemeRSA; or SchemeOwner, with the name of the device or nothing as Transport
 	Transport []byte    `json:"transport"` // public key in the slot's HSM: uncompressed P-521 point, 133 bytes; with SchemeRSA SubjectPublicKeyInfo
 	Seal      SealKey   `json:"seal"`
 	Created   time.Time `json:"created"`  // UTC, whole seconds

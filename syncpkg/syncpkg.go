@@ -12,7 +12,7 @@ package syncpkg
 
 // FormatVersion is the newest version of the file format that this package reads and writes. A package is written in the
 // lowest version that can say what is in it: see [Key.Version].
-const FormatVersion = 4
+const FormatVersion = 5
 
 // Suite names every algorithm of a package but the KEMs, which each seal names for itself: the
 // signature (RFC 7518), HPKE's KDF and AEAD (RFC 9180), and the cipher of the body.
@@ -40,12 +40,16 @@ const SchemeECDHPerKey = "ecdh-p521-per-key"
 // domain share. The other keys of its package follow the package's scheme.
 const SchemeDomain = "domain+rfc5649"
 
+// SchemeOwner has no package key: each key is a blob in the format of its device, under a wrapping key that the owner has put on source
+// and receivers. Version 5.
+const SchemeOwner = "owner-wrapping-key"
+
 // KeyByKey reports whether each key has a package key of its own under a scheme.
 func KeyByKey(scheme string) bool { return scheme == SchemeWhole || scheme == SchemeECDHPerKey }
 
 // Wraps reports whether packages of a scheme bring key material.
 func Wraps(scheme string) bool {
-	return scheme == SchemeECDHP521 || scheme == SchemeRSA || KeyByKey(scheme)
+	return scheme == SchemeECDHP521 || scheme == SchemeRSA || scheme == SchemeOwner || KeyByKey(scheme)
 }
 
 // SchemeCertificates names packages without key material: they bring certificates for keys that the receivers have. So

@@ -29,6 +29,7 @@ var forwardable = []string{
 	"POST /slots/:label/level", "POST /slots/:label/uses", "POST /slots/:label/rotation",
 	"GET /slots/:label/mode", "GET /slots/:label/activate", "GET /slots/:label/test", "GET /slots/:label/remove",
 	"GET /slots/:label/deactivate", "GET /slots/:label/code", "GET /slots/:label/rotate",
+	"GET /slots/:label/wrapping-key", "POST /slots/:label/wrapping-key",
 	"GET /slots/:label/domain", "POST /slots/:label/domain", "GET /slots/:label/domain/cards/:id", "POST /slots/:label/domain/cards/:id",
 
 	"GET /certificates",

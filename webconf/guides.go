@@ -35,6 +35,7 @@ var guideOfTemplate = map[string]string{
 	"restorekeys":  "restore-keys",
 	"restorecode":  "machines",
 	"search":       "keys#find-a-key",
+	"wrappingkey":  "wrapping-keys",
 	"slotdomain":   "key-domains",
 	"slotsync":     "change-synchronization",
 	"start":        "set-up-in-a-browser",

@@ -180,6 +180,8 @@ func slotRoutes() []route {
 		{post, "/slots/:label/uses", cluster.MayManageCodes, setUses, small},
 		{get, "/slots/:label/isolation", cluster.MayManageCodes, isolationPage, none},
 		{post, "/slots/:label/isolation", cluster.MayManageCodes, setIsolation, small},
+		{get, "/slots/:label/wrapping-key", cluster.MayView, wrappingKeyPage, none},
+		{post, "/slots/:label/wrapping-key", cluster.MayManageCodes, setWrappingKey, small},
 		{get, "/slots/:label/domain", cluster.MayView, domainPage, none},
 		{post, "/slots/:label/domain", cluster.MayManageSlots, holdCeremony, small},
 		{post, "/slots/:label/domain/spare", cluster.MayManageSlots, newSpareCode, small},

@@ -24,8 +24,12 @@ smart cards open it. Downloads do not count.`,
 		RunE: call(a, api.ListBackupCoverage, fromArgs(func([]string) api.ListBackupCoverageRequest { return q }), func(keys []catalog.Key, row func(...any)) {
 			row("SLOT", "KEY", "FINGERPRINT", "STATE", "NEWEST BACKUP")
 			for _, k := range keys {
+				stored := storedWords(k.Backup)
+				if k.WrappingKey != "" {
+					stored += ", under the wrapping key " + k.WrappingKey
+				}
 				row(k.Slot, orDash(k.Label), fmt.Sprintf("%.16s", k.Fingerprint), strings.ToLower(words.BackedUpMark(k.Status).Word),
-					orDash(strings.TrimSpace(storedWords(k.Backup)+" "+words.BackupAdvice(k.Cause))))
+					orDash(strings.TrimSpace(stored+" "+words.BackupAdvice(k.Cause))))
 			}
 		}),
 	}
@@ -58,6 +62,9 @@ func coverageRows(c backups.Coverage, row func(...any)) {
 		row("Backups", "complete, but they would be lost with the nodes: store them on another machine")
 	default:
 		row("Backups", "good")
+	}
+	for _, d := range c.Devices {
+		row("Device needed", "for slot "+d.Slot+", "+d.Needs)
 	}
 	row("Keys", orDash(strings.Join(counts, ", ")))
 }

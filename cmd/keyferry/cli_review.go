@@ -18,7 +18,7 @@ import (
 // riskyCommands show their consequences at a terminal, and have --yes and --dry-run. Their operations must have a dry run.
 var riskyCommands = []string{
 	"slots mode", "slots change-code", "slots rotate-code", "slots deactivate", "slots custodians", "slots remove", "slots forget", "slots admit", "slots level",
-	"slots create", "slots purposes", "slots isolation", "slots sync", "sync follow",
+	"slots create", "slots purposes", "slots isolation", "slots wrapping-key", "slots sync", "sync follow",
 	"keys create", "keys import", "keys rename", "keys purpose", "keys remove", "keys destroy", "keys confirm-loss", "keys forget-destroyed", "keys crl revoke",
 	"escrow add", "escrow remove", "escrow remove-master-key", "backup cards use", "backup cards remove", "backup destinations remove",
 	"applications create", "applications remove", "clients create", "clients change", "clients resume", "clients remove", "programs remove",

@@ -34,8 +34,9 @@ import (
 type deviceNode struct {
 	*loneNode
 	name        string
-	device      *hsmtest.YubiHSM // nil for SoftHSM
+	device      *hsmtest.YubiHSM // nil for others
 	module      hsm.Config
+	serial      string // empty for SoftHSM
 	token, code string
 }
 
@@ -45,7 +46,7 @@ func startDeviceNode(t *testing.T, name string, device *hsmtest.YubiHSM) *device
 	n := &deviceNode{name: name, device: device, module: soft, token: "ca", code: hsmtest.YubiHSMCode}
 	n.loneNode = configured(t, dir, name, soft, func(c *config.File, _ int) {
 		if device != nil {
-			n.module, n.token = device.Config, hsmtest.YubiHSMLabel
+			n.module, n.serial, n.token = device.Config, device.Serial, hsmtest.YubiHSMLabel
 			c.Modules = append(c.Modules, config.Module{Name: n.module.Name, Path: n.module.Path, Env: n.module.Env})
 		}
 	})
@@ -56,24 +57,31 @@ func startDeviceNode(t *testing.T, name string, device *hsmtest.YubiHSM) *device
 // deviceCluster has a node for each device, with an automatic slot.
 func deviceCluster(t *testing.T, devices ...*hsmtest.YubiHSM) (nodes []*deviceNode) {
 	for i, device := range devices {
-		n := startDeviceNode(t, fmt.Sprint("node", i+1), device)
-		if nodes = append(nodes, n); i == 0 {
-			n.must("", "init", "--name", "pki")
-			n.createSlot("--sync", "automatic")
-			continue
-		}
-		var invite struct{ Code, Fingerprint string }
-		nodes[0].decode(&invite, "nodes", "invite", n.name)
-		n.must(invite.Code+"\n", "join", "--address", fmt.Sprint("127.0.0.1:", nodes[0].base), "--fingerprint", invite.Fingerprint)
-		n.createSlot()
+		nodes = append(nodes, startDeviceNode(t, fmt.Sprint("node", i+1), device))
 	}
+	formDeviceCluster(nodes...)
 	return nodes
+}
+
+func formDeviceCluster(nodes ...*deviceNode) {
+	nodes[0].must("", "init", "--name", "pki")
+	nodes[0].createSlot("--sync", "automatic")
+	for _, n := range nodes[1:] {
+		n.join(nodes[0])
+	}
+}
+
+func (n *deviceNode) join(member *deviceNode) {
+	var invite struct{ Code, Fingerprint string }
+	member.decode(&invite, "nodes", "invite", n.name)
+	n.must(invite.Code+"\n", "join", "--address", fmt.Sprint("127.0.0.1:", member.base), "--fingerprint", invite.Fingerprint)
+	n.createSlot()
 }
 
 func (n *deviceNode) createSlot(flags ...string) {
 	n.t.Helper()
-	if n.device != nil {
-		flags = append(flags, "--serial", n.device.Serial, "--mode", "stored", "--open-alone")
+	if n.serial != "" {
+		flags = append(flags, "--serial", n.serial, "--mode", "stored", "--open-alone")
 	} else {
 		flags = append(flags, "--mode", "manual")
 	}

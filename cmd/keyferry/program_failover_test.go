@@ -147,18 +147,29 @@ func (d *testDemo) addEdwardsKey(t *testing.T) {
 func startWithClient(t *testing.T) (*testDemo, *machine) {
 	testenv.Large(t)
 	hsmtest.SoftHSMLibrary(t)
-	bin := t.TempDir()
-	module, program := filepath.Join(bin, "keyferry-pkcs11.so"), filepath.Join(bin, "keyferry-client")
-	for _, build := range [][]string{{"../../pkcs11/build", module}, {hsmtest.Tool(t, "go"), "build", "-buildvcs=false", "-o", program, "../keyferry-client"}} {
-		if out, err := exec.CommandContext(t.Context(), build[0], build[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", build, err, out)
-		}
-	}
+	module, program := buildClient(t)
 	d := startDemo(t, t.TempDir(), hsmtest.Ports(t, demo.PortCount), "--client-module", module)
 	if d.Client == nil || d.Client.Module != module || d.Client.PIN == "" {
 		t.Fatalf("the ready file has the client %+v", d.Client)
 	}
 
+	added := d.must(t, 0, "", "signing", "add", "server", "--slot", demoCA, "--pkcs11", "--use", "ca,other", "--rights", "sign,decrypt,aes,create,certificates,rename,delete")
+	return d, enrolledMachine(t, module, program, added)
+}
+
+func buildClient(t *testing.T) (module, program string) {
+	bin := t.TempDir()
+	module, program = filepath.Join(bin, "keyferry-pkcs11.so"), filepath.Join(bin, "keyferry-client")
+	for _, build := range [][]string{{"../../pkcs11/build", module}, {hsmtest.Tool(t, "go"), "build", "-buildvcs=false", "-o", program, "../keyferry-client"}} {
+		if out, err := exec.CommandContext(t.Context(), build[0], build[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v\n%s", build, err, out)
+		}
+	}
+	return module, program
+}
+
+// enrolledMachine takes the output of the command that has added a client.
+func enrolledMachine(t *testing.T, module, program, added string) *machine {
 	const pin = "the PIN of the test"
 	sockets, err := os.MkdirTemp("", "agent") // short, and open to the workers of nginx
 	if err != nil || os.Chmod(sockets, 0o755) != nil {
@@ -168,9 +179,8 @@ func startWithClient(t *testing.T) (*testDemo, *machine) {
 	m := newMachine(t, demo.ReadyClient{Module: module, PIN: pin, Env: map[string]string{"KEYFERRY_CLIENT_SOCKET": filepath.Join(sockets, "agent.sock")}})
 	m.program = program
 	m.startAgent(t)
-	added := d.must(t, 0, "", "signing", "add", "server", "--slot", demoCA, "--pkcs11", "--use", "ca,other", "--rights", "sign,decrypt,aes,create,certificates,rename,delete")
 	enroll := m.command(program, "enroll", "--dir", m.file("state"), "--pin-file", m.file("pin"))
 	enroll.Stdin = strings.NewReader(enrollmentCode.FindString(added))
 	m.output(t, enroll)
-	return d, m
+	return m
 }

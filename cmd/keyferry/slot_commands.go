@@ -35,7 +35,7 @@ func (a *app) slotsCommand() *cobra.Command {
 			}
 		}),
 	}
-	c.AddCommand(a.slotShow(), a.slotCreate(), a.slotForget(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotIsolation(), a.slotAccess(), a.slotSync(),
+	c.AddCommand(a.slotShow(), a.slotCreate(), a.slotForget(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotIsolation(), a.slotWrappingKey(), a.slotAccess(), a.slotSync(),
 		a.slotActivate(), a.slotContribute(), a.slotCustody(), a.slotCodes(), a.slotRotate(), a.slotTry(), a.slotRestoreCode(), a.slotRotation(), a.slotRemove())
 	for _, verb := range []*cobra.Command{a.slotDeactivate(), a.slotChangeCode(), a.slotMode(), a.slotPrepare(), a.slotTest()} {
 		c.AddCommand(a.onTokens(verb))

@@ -117,6 +117,9 @@ func (y yubiHSM) unwrap(under hsm.FoundKey, k hsm.Incoming, keep bool, prove fun
 			return false, from("C_GetSessionInfo", err)
 		}
 		e = &entry{Token: l.serialOf(session.SlotID), Place: number, Identity: k.Public, Temporary: !keep, Intent: intent{Want: yubiNames(k.ID, k.Label)}}
+		for _, old := range l.journal.due(e.Token, false, 0) {
+			l.journal.end(old, old.Place == number) // it has left nothing, and must not stand for the new key
+		}
 		if err := l.journal.add(e); err != nil {
 			return false, err
 		}

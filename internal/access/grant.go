@@ -28,6 +28,7 @@ const (
 	BackupKey    Way = "backup-key"         // the recovery code also opens the keys in backups
 	Cards        Way = "cards"              // Together of the card holders in Members open the keys in backups, with the recovery code
 	SpareCode    Way = "spare-code"         // the code with the check value Name opens the key domain, without the recovery code or cards
+	WrappingKey  Way = "wrapping-key"       // Members hold the shares of the wrapping key Name, which opens what devices have wrapped under it
 	Escrow       Way = "escrow"             // the key is in escrow for the master escrow key Name; Approvals of Members recover it
 )
 

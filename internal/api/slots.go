@@ -186,3 +186,29 @@ type SetSyncPolicyRequest struct {
 
 // SetSyncPolicyResponse is the new settings, or the result of a dry run.
 type SetSyncPolicyResponse = Either[keysync.SlotSync, keysync.Foresight]
+
+// GetWrappingKey returns the wrapping key of a slot, the tokens that have it, and those that this node's token offers.
+var GetWrappingKey = declare[slots.WrappingView](Spec{
+	Name: "GetWrappingKey", Summary: "Get the wrapping key of a slot",
+	Method: get, Path: "/slots/:slot/wrapping-key", May: cluster.MayView, Reach: Network,
+}, exampleSlot)
+
+// SetWrappingKey lets the tokens of a slot copy and back up keys under a key that their owner has put on each
+// device. This node's token must have it. The holders of its shares can open all that it wraps.
+var SetWrappingKey = declare[slots.WrappingView](Spec{
+	Name: "SetWrappingKey", Summary: "Choose the wrapping key of a slot",
+	Method: put, Path: "/slots/:slot/wrapping-key", May: cluster.MayManageCodes, DryRun: true,
+}, SetWrappingKeyRequest{SlotRef: exampleSlot, Name: "yubihsm:0010", Holders: "2 of Ann, Bob and Eve"})
+
+// SetWrappingKeyRequest is the request of SetWrappingKey.
+type SetWrappingKeyRequest struct {
+	SlotRef
+	Name    string `json:"name"`    // The name of a key that GetWrappingKey has found.
+	Holders string `json:"holders"` // Who has its shares. This appears on the recovery sheet.
+}
+
+// EndWrappingKey stops using the wrapping key of a slot. It stays on the devices, but backups that need it no longer count.
+var EndWrappingKey = declare[slots.WrappingView](Spec{
+	Name: "EndWrappingKey", Summary: "Stop using the wrapping key of a slot",
+	Method: del, Path: "/slots/:slot/wrapping-key", May: cluster.MayManageCodes, DryRun: true,
+}, exampleSlot)

@@ -81,7 +81,7 @@ var noExpiry = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 // triedKeys remembers the keys that have passed a trial unwrap from a backup.
 type triedKeys struct {
 	mu   sync.Mutex
-	keys map[[2]string]bool // slot and fingerprint
+	keys map[[2]string]bool // slot, and fingerprint with the ID of any wrapping key
 }
 
 func (t *triedKeys) has(slot, fp string) bool {
@@ -111,6 +111,7 @@ type keyPart struct {
 	file  []byte
 	keys  []string // fingerprints
 	level int      // security level of the token
+	under string   // the ID of the wrapping key that they need
 }
 
 // AddKeys adds packages with the keys of all slots of this node to a backup, and returns which keys are left out and why.
@@ -126,7 +127,7 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 	add := func(p keyPart) error {
 		n++
 		written[p.slot] = append(written[p.slot], p.keys...)
-		part := backup.Part{Name: fmt.Sprintf("slot-%02d", n), Kind: backup.KindKeys, Slot: p.slot, Keys: len(p.keys), Guard: p.level}
+		part := backup.Part{Name: fmt.Sprintf("slot-%02d", n), Kind: backup.KindKeys, Slot: p.slot, Keys: len(p.keys), Guard: p.level, Under: p.under}
 		return w.Add(part, func(to io.Writer) error {
 			_, err := to.Write(p.file)
 			return err
@@ -138,7 +139,7 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 		if _, mine := s.Slots[slot].Seats[me]; !mine {
 			continue
 		}
-		k := slotBackup{Backups: b, slot: slot, lock: lock, to: to, left: map[string]int{}}
+		k := slotBackup{Backups: b, slot: slot, lock: lock, to: to, under: coverage.BackupUnder(s.Slots[slot], me), left: map[string]int{}}
 		if d := s.Slots[slot].Domain; d.Opens(s.Backup) {
 			k.domain = d.ID
 		}
@@ -157,7 +158,7 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 			case errors.Is(err, rewrap.ErrNoRelay):
 				why = rewrap.ErrNoRelay.Error()
 				b.h.Log.Error("keys of a slot are not in the backup", "slot", slot, "error", err)
-			case acts.IsRefusal(err), errors.Is(err, rewrap.ErrNoScheme):
+			case acts.IsRefusal(err), errors.Is(err, rewrap.ErrNoScheme), errors.Is(err, hsm.NoWrappingKey):
 				why = err.Error()
 			default:
 				b.h.Log.Error("keys of a slot are not in the backup", "slot", slot, "error", err)
@@ -181,6 +182,7 @@ type slotBackup struct {
 	slot   string
 	lock   hsm.Lock
 	to     hpke.PublicKey
+	under  cluster.WrappingKey
 	domain string         // of the slot, if the backup opens it
 	left   map[string]int // keys that are not in the backup, by the reason
 	done   int            // keys that were dealt with
@@ -249,7 +251,7 @@ const Batch = 16
 func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key, shelf *keyforms.Shelf) (keyPart, error) {
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: b.h.State().Cluster.ID, Source: b.h.Name(), Slot: b.slot, Created: b.h.Now().UTC(), Expires: noExpiry}
 	seat := b.h.State().Slots[b.slot].Seats[b.h.Name()]
-	source := rewrap.Source{Token: token, Node: b.h.Name(), Schemes: coverage.Schemes(seat.Sends), Admin: b.deps.Admin}
+	source := rewrap.Source{Token: token, Node: b.h.Name(), Schemes: coverage.Schemes(seat.Sends), Admin: b.deps.Admin, Under: coverage.TestKey(b.under)}
 	exp, err := source.Export(ctx, rewrap.Address{Header: h, Receiver: Receiver, Transport: b.lock.Public})
 	if err != nil {
 		return keyPart{}, err
@@ -280,7 +282,7 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 		return keyPart{}, err
 	}
 	b.done += len(content.Keys)
-	part := keyPart{slot: b.slot, file: file, level: seat.Level}
+	part := keyPart{slot: b.slot, file: file, level: seat.Level, under: b.under.ID}
 	for _, k := range content.Keys {
 		part.keys = append(part.keys, k.Fingerprint())
 	}
@@ -306,7 +308,7 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 			b.reject(batch[i], err)
 			continue
 		}
-		if b.tried.has(b.slot, key.Fingerprint()) {
+		if b.tried.has(b.slot, key.Fingerprint()+b.under.ID) {
 			good = append(good, key)
 			continue
 		}
@@ -331,7 +333,7 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 			b.reject(hsm.Key{ID: try[i].ID, Label: try[i].Label}, errors.New(res.Error))
 			continue
 		}
-		b.tried.add(b.slot, k.Fingerprint())
+		b.tried.add(b.slot, k.Fingerprint()+b.under.ID)
 		good = append(good, k)
 	}
 	return good, nil

@@ -40,6 +40,9 @@ func splitSchemes(schemes string) []string {
 // Scheme returns the scheme for keys from one node of a slot to another, or "" if there is none.
 func Scheme(slot cluster.Slot, from, to string) string {
 	sends, opens := splitSchemes(slot.Seats[from].Sends), splitSchemes(slot.Seats[to].Opens)
+	if slot.HasWrappingKey(from) && slot.HasWrappingKey(to) && !mayShareScheme(slot, from, to) {
+		return hsm.SchemeOwner
+	}
 	if slot.Seats[to].ReceiverRSA == "" { // it is just being created
 		opens = slices.DeleteFunc(opens, byRSA)
 	}
@@ -103,7 +106,8 @@ const ProtocolRelay = 4
 // BacksUp reports whether a node can put the keys of a slot into its backups. Older programs need ECDH for that.
 func BacksUp(s *cluster.State, slot, node string) bool {
 	seat := s.Slots[slot].Seats[node]
-	return ForBackups(seat) && (s.Nodes[node].Protocol >= ProtocolRelay || seat.Sends == Untested || slices.Contains(splitSchemes(seat.Sends), hsm.Scheme))
+	return BackupUnder(s.Slots[slot], node).ID != "" ||
+		ForBackups(seat) && (s.Nodes[node].Protocol >= ProtocolRelay || seat.Sends == Untested || slices.Contains(splitSchemes(seat.Sends), hsm.Scheme))
 }
 
 // schemeNames are the display names of the schemes.
@@ -120,6 +124,8 @@ func NoScheme(slot cluster.Slot, from, to string) string {
 		return fmt.Sprintf("the HSM of %s is being tested", from)
 	case opens == Untested:
 		return fmt.Sprintf("the HSM of %s is being tested", to)
+	case !mayShareScheme(slot, from, to) && NoWrappingKey(slot, from, to) != "":
+		return NoWrappingKey(slot, from, to)
 	case sends == noScheme:
 		return fmt.Sprintf("the HSM of %s does not wrap keys for others", from)
 	case opens == noScheme:
@@ -135,8 +141,13 @@ func NoScheme(slot cluster.Slot, from, to string) string {
 // Settling reports whether it will be known within seconds how keys get from one node of a slot to another: an HSM is being
 // tested, or creates the key to receive them with.
 func Settling(slot cluster.Slot, from, to string) bool {
+	return Scheme(slot, from, to) == "" && mayShareScheme(slot, from, to)
+}
+
+// mayShareScheme reports whether two tokens have one of hsm.Schemes in common, or are still being tested.
+func mayShareScheme(slot cluster.Slot, from, to string) bool {
 	sends, opens := slot.Seats[from].Sends, slot.Seats[to].Opens
-	return Scheme(slot, from, to) == "" && (sends == Untested || opens == Untested || hsm.CommonScheme(splitSchemes(sends), splitSchemes(opens)) != "")
+	return sends == Untested || opens == Untested || hsm.CommonScheme(splitSchemes(sends), splitSchemes(opens)) != ""
 }
 
 // A Gap says that keys cannot get from some nodes of a slot to others, also not through a third one.

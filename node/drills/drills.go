@@ -77,7 +77,13 @@ func (l *List) OpenedBy(t syncpkg.DrillToken) {
 // TokenWords names the token that has opened keys, and says what that leaves open.
 func TokenWords(t syncpkg.DrillToken) string {
 	name := fmt.Sprintf("%s (module %s, serial %s)", t.HSM, t.Module, t.Serial)
-	if t.Unproved == "" {
+	switch {
+	case t.WrappingKey != "" && t.Unproved != "":
+		return acts.Plural(len(t.Keys), "key") + " only accepted as intact by " + name + ". That does not prove a restore, because " + t.Unproved
+	case t.WrappingKey != "":
+		return "tested in the slot's token on " + name + ". That does not prove that the shares of the wrapping key " + t.WrappingKey +
+			" still exist: load them into a spare device to test that"
+	case t.Unproved == "":
 		return "tested in the slot's token on " + name
 	}
 	text := "tested only in the admin token on " + name + ". That shows whether the keys in the backup are intact. " +

@@ -96,7 +96,7 @@ func Wrapped(k hsm.Key, w hsm.Wrapped, certs *Shelf) (syncpkg.Key, error) {
 		return syncpkg.Key{}, acts.Refuse("%s", coverage.ObstacleWords(coverage.ObstacleUpgrade))
 	}
 	p := Packaged(Known(k, certs.protocol))
-	p.Wrapped, p.Domain = w.Blob, w.Domain
+	p.Wrapped, p.Domain, p.WrappingKey = w.Blob, w.Domain, w.Under
 	if p.Type == syncpkg.TypeAES && p.Bits == 0 { // the token does not report it; RFC 5649 adds eight bytes
 		p.Bits = 8 * (len(w.Blob) - 8)
 	}

@@ -252,6 +252,10 @@ func countFitting(shelf *keyforms.Shelf, keys []hsm.Key, pr *acts.Progress) int 
 // because each receiver's context contains it.
 func (y *Builder) BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg.Header, receivers []coverage.Receiver,
 	content *syncpkg.Content) (*hsm.Export, error) {
+	if slot := y.h.State().Slots[h.Slot]; coverage.Scheme(slot, h.Source, receivers[0].Node) == hsm.SchemeOwner {
+		*content = syncpkg.UnderWrappingKey(nil)
+		return token.ExportUnder(ctx, coverage.TestKey(slot.WrappingKey()))
+	}
 	scheme := cmp.Or(receivers[0].Keys.Scheme, hsm.Scheme) // all have the same: see checkSameScheme
 	if scheme == hsm.SchemeRSA {
 		scheme = cmp.Or(coverage.Scheme(y.h.State().Slots[h.Slot], h.Source, receivers[0].Node), scheme)

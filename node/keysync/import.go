@@ -286,6 +286,9 @@ const sweepDelay = 2 * time.Second
 // open unwraps, inside the token, the package key for the key at index. It tries each transport key of the token.
 func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*hsm.Import, error) {
 	me, content := r.y.h.Name(), r.pkg.Content
+	if content.Scheme == syncpkg.SchemeOwner {
+		return r.token.ImportUnder(ctx, content.WrappingKey())
+	}
 	if _, ok := content.PackageKey(me); !ok {
 		return nil, acts.Refuse("the package has no key for node %s", me)
 	}

@@ -1,6 +1,7 @@
 package keysync
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -31,12 +32,12 @@ func (r *importRun) importBatches(ctx context.Context, objects hsm.Objects, todo
 }
 
 // importGroup imports keys that one hsm.Import opens. after is the number of keys that follow them.
-func (r *importRun) importGroup(ctx context.Context, objects hsm.Objects, some []int, after int) error {
+func (r *importRun) importGroup(ctx context.Context, objects hsm.Objects, some []int, after int) (err error) {
 	imp, err := r.open(ctx, objects, some[0])
 	if err != nil {
 		return err
 	}
-	defer imp.Close()
+	defer func() { err = cmp.Or(err, imp.Finish(ctx)) }()
 	total, left := len(r.pkg.Content.Keys), len(some)+after
 	for batch := range slices.Chunk(some, hsm.MaxBatch) {
 		if err := r.importBatch(ctx, imp, batch); err != nil {

@@ -2,6 +2,7 @@ package keysync
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"fmt"
 	"slices"
@@ -80,7 +81,7 @@ func (y *trustChecker) receiver(s *cluster.State, slot, name string, certs bool)
 	case s.Slots[slot].Sync.Mode == cluster.ByDevice:
 		return syncpkg.ReceiverKeys{}, "the HSMs copy the keys of this slot themselves"
 	case seat.Receiver == "" && seat.Opens == coverage.TellSchemes(nil):
-		return syncpkg.ReceiverKeys{}, "its HSM receives no packages"
+		return syncpkg.ReceiverKeys{}, cmp.Or(coverage.NoWrappingKey(s.Slots[slot], y.h.Name(), name), "its HSM receives no packages")
 	case seat.Receiver == "":
 		return syncpkg.ReceiverKeys{}, "its slot has never been active, so it has no key to receive packages with: activate it there"
 	case !s.Trusts(name, y.h.Name()):
@@ -96,7 +97,8 @@ func (y *trustChecker) receiver(s *cluster.State, slot, name string, certs bool)
 	if err != nil {
 		return keys, "its receiver keys are not trusted: " + err.Error()
 	}
-	if keys.Node != name || keys.Slot != slot || keys.Scheme != scheme {
+	sealOnly := certs || scheme == hsm.SchemeOwner // such a package uses no transport key
+	if keys.Node != name || keys.Slot != slot || keys.Scheme != scheme && !sealOnly {
 		return keys, "its receiver keys are for another node, slot or scheme"
 	}
 	return keys, ""

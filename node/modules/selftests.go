@@ -150,7 +150,7 @@ func (m *Modules) KeyLimits() []KeyLimit {
 	var limits []KeyLimit
 	for _, s := range m.around.Slots.Here() {
 		if t, err := m.testOf(s.Module, s.Serial); err == nil { // otherwise not tested yet
-			limits = append(limits, t.keyLimits(s)...)
+			limits = append(limits, t.keyLimits(s, m.h.State().Slots[s.Label], m.h.Name())...)
 		}
 	}
 	return limits
@@ -165,11 +165,17 @@ func (m *Modules) testOf(module, serial string) (testResult, error) {
 	return t, err
 }
 
-func (t testResult) keyLimits(s slots.View) (limits []KeyLimit) {
+func (t testResult) keyLimits(s slots.View, slot cluster.Slot, node string) (limits []KeyLimit) {
+	if slot.HasWrappingKey(node) {
+		return nil
+	}
 	maker := hsm.ProfileNamed(t.Maker)
 	for _, way := range []struct{ way, remedy string }{{hsm.OnlySend, maker.Send}, {hsm.OnlyReceive, maker.Receive}} {
 		if why := hsm.Travels(t.Abilities, way.way); why != "" {
-			limits = append(limits, KeyLimit{s.Label, s.Module, way.way, why, cmp.Or(way.remedy, maker.Own), maker.KeysStay})
+			if failed := slot.Seats[node].NoWrappingKey; failed != "" && maker.Family != "" {
+				why, maker.Own = "The test of the slot's wrapping key has failed: "+failed+".", ""
+			}
+			limits = append(limits, KeyLimit{s.Label, s.Module, way.way, why, cmp.Or(way.remedy, maker.Own), maker.KeysStay && maker.Family == ""})
 		}
 	}
 	return limits
@@ -193,7 +199,7 @@ func (m *Modules) SlotTest(label string) (SlotTest, error) {
 	}
 	v := SlotTest{Slot: label, Node: m.h.Name(), Module: here.Module, Abilities: []hsm.Ability{}, Limits: []KeyLimit{}}
 	if t, err := m.testOf(here.Module, here.Serial); err == nil {
-		v.Tested, v.Abilities, v.Limits = t.Time, append(v.Abilities, t.Abilities...), append(v.Limits, t.keyLimits(here)...)
+		v.Tested, v.Abilities, v.Limits = t.Time, append(v.Abilities, t.Abilities...), append(v.Limits, t.keyLimits(here, m.h.State().Slots[label], m.h.Name())...)
 	}
 	return v, nil
 }

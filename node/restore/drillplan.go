@@ -49,6 +49,9 @@ func (rs *Restores) planDrillTokens(actor cluster.Actor, b backupKeys, then func
 				plan.obstacle = rs.drillObstacle(b, slot)
 			}
 		}
+		if k, needed := b.under[slot]; needed && plan.obstacle != "" {
+			return nil, acts.Refuse("only %s can test the keys of slot %q, and %s. Or name other slots", coverage.DeviceWith(k), slot, plan.obstacle)
+		}
 		if lacks != "" && plan.obstacle != "" {
 			return nil, acts.Refuse("the keys of slot %q would be opened by the module %s, which %s, because %s. "+
 				"Or run the drill on another node, or name other slots", slot, module, lacks, plan.obstacle)
@@ -139,7 +142,7 @@ func (rs *Restores) drillObstacle(b backupKeys, slot string) string {
 	if err != nil {
 		return "the slot is closed: activate the slot"
 	}
-	if opens := coverage.Schemes(seat.Opens); token.Profile().KeysStay || opens != nil && len(opens) == 0 {
+	if opens := coverage.Schemes(seat.Opens); b.under[slot].ID == "" && (token.Profile().KeysStay || opens != nil && len(opens) == 0) {
 		return "the slot's HSM does not unwrap keys: allow that on the HSM"
 	}
 	for _, p := range b.packages {

@@ -48,6 +48,9 @@ func (r *drillRun) slot(ctx context.Context, p *syncpkg.Package) error {
 	if err != nil {
 		return err
 	}
+	if underWrappingKey(p) {
+		return r.slotUnder(ctx, p, admin)
+	}
 	standIn := syncpkg.DrillToken{Slot: slot, Unproved: plan.obstacle}
 	if plan.obstacle == "" {
 		token, err := r.rs.around.Slots.Token(slot)
@@ -107,12 +110,13 @@ func (r *drillRun) test(ctx context.Context, t trial, keys []syncpkg.Key, named 
 	}
 	named.Module, named.Serial, named.Unproved = t.token.Module().Name(), acts.Line(t.token.Serial), acts.Line(named.Unproved)
 	r.list.OpenedBy(named)
+	t.named = named
 	for range 2 {
 		if t.attempt(ctx, keys); len(t.failed) == 0 {
 			return nil, nil
 		}
 		for _, token := range []*hsm.Token{t.token, t.admin} {
-			if _, err := token.Random(ctx, 1); err != nil && !errors.Is(err, hsm.Unsupported) {
+			if _, err := token.Random(ctx, 1); err != nil && !errors.Is(err, hsm.Unsupported) && !token.NeedsWrappingKey(err) {
 				return nil, unavailable(err)
 			}
 		}
@@ -153,6 +157,7 @@ type trial struct {
 	run          *drillRun
 	pkg          *syncpkg.Package
 	admin, token *hsm.Token
+	named        syncpkg.DrillToken
 	inSlot       bool        // otherwise token is admin
 	failed       []failedKey // in the last attempt
 }
@@ -180,6 +185,10 @@ func (t *trial) attempt(ctx context.Context, keys []syncpkg.Key) {
 	opening, err := t.run.open(ctx)
 	if err != nil {
 		t.fail(fmt.Errorf("opening the backup key in the admin token: %w", err), keys...)
+		return
+	}
+	if underWrappingKey(t.pkg) {
+		t.attemptUnder(ctx, keys)
 		return
 	}
 	keys = t.checkDomainKey(ctx, opening, keys)
@@ -249,6 +258,9 @@ func (t *trial) prove(ctx context.Context, tester keyTester, keys, sent []syncpk
 			case result.Result != syncpkg.Imported:
 				t.fail(errors.New(result.Error), able[i])
 			default:
+				if a.Original {
+					t.onlyAccepted(able[i])
+				}
 				good(able[i], result)
 			}
 		}

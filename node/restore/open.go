@@ -67,7 +67,7 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 			slot.Problem = err.Error()
 		}
 		if slot.Problem == "" { // fail before any card is fetched
-			if err := rs.checkRewrap(ctx, slot.Slot); err != nil {
+			if err := rs.checkRewrap(ctx, b, slot.Slot); err != nil {
 				slot.Problem = err.Error()
 			}
 		}
@@ -180,16 +180,17 @@ func (rs *Restores) mayRestore(actor cluster.Actor, slots []string) error {
 	return nil
 }
 
-// backupSchemes are those of packages for the backup key.
-var backupSchemes = []string{syncpkg.SchemeECDHP521, syncpkg.SchemeECDHPerKey}
+// backupSchemes are those of packages in backups.
+var backupSchemes = []string{syncpkg.SchemeECDHP521, syncpkg.SchemeECDHPerKey, syncpkg.SchemeOwner}
 
 // backupKeys holds the verified and decrypted packages of a backup. Each key is still wrapped for the backup key.
 type backupKeys struct {
 	file     *backup.File
 	lock     hsm.Lock
 	packages []*syncpkg.Package
-	levels   map[string]int            // by slot: security level of the token that the keys were on
-	domains  map[string]cluster.Domain // by slot
+	levels   map[string]int                 // by slot: security level of the token that the keys were on
+	domains  map[string]cluster.Domain      // by slot
+	under    map[string]cluster.WrappingKey // by slot
 }
 
 // readKeys verifies a backup, its origin, and each package with keys.
@@ -257,6 +258,9 @@ func keysOf(file *backup.File, code *backup.Code, slots []string) (b backupKeys,
 	}
 	if len(b.packages) == 0 {
 		return b, errors.New("this backup contains no keys")
+	}
+	if b.under, err = wrappingKeysIn(b.file, code, b.packages); err != nil {
+		return b, err
 	}
 	b.domains, err = domainsIn(b.file, code, b.packages)
 	return b, err
@@ -341,11 +345,14 @@ func (rs *Restores) rewrapPackages(ctx context.Context, opening *hsm.Opening, b 
 // rewrapPackage readdresses a package from the backup key to this node. Its keys stay wrapped as they are, unless their domain was replaced.
 func (rs *Restores) rewrapPackage(ctx context.Context, opening *hsm.Opening, b backupKeys, p *syncpkg.Package) (part, error) {
 	h, me := p.Head.Header, rs.h.Name()
+	next := syncpkg.Header{ID: syncpkg.NewID(), Cluster: rs.h.State().Cluster.ID, Source: me, Slot: h.Slot}
+	if underWrappingKey(p) {
+		return part{header: next, parcels: []rewrap.Parcel{{Keys: p.Content.Keys}}, level: b.levels[h.Slot]}, nil
+	}
 	inlet, err := rs.inlet(ctx, h.Slot)
 	if err != nil {
 		return part{}, err
 	}
-	next := syncpkg.Header{ID: syncpkg.NewID(), Cluster: rs.h.State().Cluster.ID, Source: me, Slot: h.Slot}
 	to := rewrap.Address{Header: next, Receiver: me, Transport: inlet.Public}
 	content := p.Content
 	if content.Keys, err = rs.convertKeys(ctx, opening, b, h.Slot, content.Keys); err != nil {
@@ -356,7 +363,10 @@ func (rs *Restores) rewrapPackage(ctx context.Context, opening *hsm.Opening, b b
 }
 
 // checkRewrap returns an error if keys cannot be rewrapped from the backup key to the token of a slot.
-func (rs *Restores) checkRewrap(ctx context.Context, slot string) error {
+func (rs *Restores) checkRewrap(ctx context.Context, b backupKeys, slot string) error {
+	if k, needed := b.under[slot]; needed {
+		return rs.checkWrappingKey(ctx, slot, k)
+	}
 	inlet, err := rs.inlet(ctx, slot)
 	if err != nil {
 		return err

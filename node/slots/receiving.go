@@ -34,9 +34,14 @@ func (k *receiverStatement) isCurrent(transport, seal []byte, now time.Time) boo
 // ensureReceiverKeys ensures that the token has a transport key, and that each of keys has a valid statement signed by the identity key.
 func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Token, keys []tokens.TransportKey) error {
 	public := tokens.Transport(keys, hsm.Scheme)
+	scheme := syncpkg.SchemeECDHP521
+	if public == nil && s.needsNoTransport(s.recordOf(t).Slot, token) {
+		scheme, public = syncpkg.SchemeOwner, deviceName(token)
+	}
 	if public == nil && !token.Profile().NoOwnKeys {
 		var err error
-		if public, err = tokens.EnsureTransport(ctx, token, s.h.Name()); err != nil {
+		public, err = tokens.EnsureTransport(ctx, token, s.h.Name())
+		if err != nil && !token.NeedsWrappingKey(err) {
 			return err
 		}
 	}
@@ -80,7 +85,7 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 			Created: now, NotAfter: now.Add(receiverLife),
 		}, pik)
 	}
-	first, err := statement(&t.stated, rec.Receiver, syncpkg.SchemeECDHP521, public)
+	first, err := statement(&t.stated, rec.Receiver, scheme, public)
 	if err != nil {
 		return err
 	}
@@ -93,6 +98,10 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 		return err
 	}
 	if w.Domain, w.NoDomain, err = s.proveDomain(ctx, rec.Slot, token); err != nil {
+		return err
+	}
+	w.Family = token.Profile().Family
+	if w.WrappingKey, w.NoWrappingKey, err = s.proveWrappingKey(ctx, rec, token); err != nil {
 		return err
 	}
 	if w.KeyRing = ring; inCloud && ring == "" { // its first key must not count as a copy on each node for a minute
@@ -137,8 +146,9 @@ func (s *opener) attestPause(t *seat) time.Duration {
 func (s *opener) attest(ctx context.Context, t *seat) {
 	now := s.h.Now()
 	s.mu.Lock()
-	if domain := s.h.State().Labeled(t.rec.Slot).Domain.ID; domain != t.tested {
-		t.tested, t.attested = domain, time.Time{}
+	slot := s.h.State().Labeled(t.rec.Slot)
+	if keys := slot.Domain.ID + slot.WrappingKey().ID; keys != t.tested {
+		t.tested, t.attested = keys, time.Time{}
 	}
 	rec, due := t.rec, s.around.Identity.Open() && t.state == cluster.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)
 	if due {
@@ -173,7 +183,7 @@ const initializedReason = "another program has initialized the token again, so i
 func (s *opener) reopenIfEmptied(ctx context.Context, t *seat, mod *hsm.Module) ([]tokens.TransportKey, error) {
 	rec := s.recordOf(t)
 	token := mod.Token(rec.Serial)
-	if keys, err := tokens.TransportKeys(ctx, token); err != nil || len(keys) > 0 || rec.Receiver == "" || token.Profile().NoOwnKeys {
+	if keys, err := tokens.TransportKeys(ctx, token); err != nil || len(keys) > 0 || rec.Receiver == "" || token.Profile().NoOwnKeys || s.needsNoTransport(rec.Slot, token) {
 		return keys, err
 	}
 	s.mu.Lock()

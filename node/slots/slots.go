@@ -85,7 +85,7 @@ type seat struct {
 	changes     int               // of the code, since the node started
 	stated      receiverStatement // the statement of its receiver keys, as it was last verified
 	statedRSA   receiverStatement // the same for RSA
-	tested      string            // the domain of the slot when the token was last tested for it
+	tested      string            // the domain and wrapping key of the slot when the token was last tested
 	attested    time.Time         // when that statement was last checked, by Config.Now
 	rotateAfter time.Time         // earliest retry of a failed scheduled change
 	carryAfter  time.Time         // earliest retry of a refused cluster.CarrySeat

@@ -46,6 +46,7 @@ var (
 	removed  = heading{6, "Removed tokens"}
 	lost     = heading{6, "Tokens from before the restore"}
 	backups  = heading{7, "Backups"}
+	shares   = heading{7, "Wrapping keys"}
 	inEscrow = heading{8, "Escrow"}
 	limits   = heading{9, "Limits of the slot"}
 )
@@ -199,6 +200,9 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. " +
 		"By taking the node over, root can also act and approve as any account, unless approvals are signed with passkeys."})
 	notes[removed] = "Keyferry no longer sees these tokens. They stay in the list until a security officer tells it to forget them."
+	if has(grants, access.WrappingKey) {
+		notes[backups] = strings.TrimSpace(notes[backups] + " Keys that are backed up under a wrapping key also need its shares, or a device that has it.")
+	}
 	notes[lost] = "They may still have their keys. Each is listed until a new token takes its place."
 	return Answer{Slot: label, Warning: enforcementWarning(m.State), Enforced: m.State.ComparesAccess(),
 		Sections: s.build(notes), Unknown: m.unknown(grants), Grants: append([]access.Grant{}, grants...)}
@@ -219,6 +223,8 @@ func headingOf(g access.Grant, label string) (heading, bool) {
 		return inEscrow, true
 	case g.Way == access.RecoveryCode || g.Way == access.BackupKey || g.Way == access.Cards || g.Way == access.SpareCode:
 		return backups, true
+	case g.Way == access.WrappingKey:
+		return shares, true
 	case g.Lost:
 		return lost, true
 	case g.Removed && g.Node != "":

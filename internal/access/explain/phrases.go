@@ -128,6 +128,13 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 			return phrase{who: "Anyone with the new spare code", how: how}, nil
 		}
 		return phrase{who: "Anyone with the spare code (check value %s)", how: how}, name
+	case access.WrappingKey:
+		how := "Together, can take a key that is wrapped under it, without an HSM or smart cards. " +
+			"They get that from a backup with the recovery code, or from a token with its authentication code."
+		if g.Removed {
+			how += " The slot no longer uses it, but earlier backups and the devices may."
+		}
+		return phrase{who: "Holders of the shares of the wrapping key " + g.Name + ": %s", how: how}, g.Members
 	case access.Escrow:
 		return describeEscrow(g)
 	}

@@ -28,6 +28,9 @@ func (m Snapshot) unknown(grants []access.Grant) []string {
 	if has(grants, access.RecoveryCode) {
 		list = append(list, "Who has seen the recovery code. Earlier recovery codes and smart cards still open the backups of their time.")
 	}
+	if has(grants, access.WrappingKey) {
+		list = append(list, "Who really has the shares of a wrapping key, and which other devices have it. An officer has entered the names.")
+	}
 	if has(grants, access.SpareCode) {
 		list = append(list, "Who has seen the spare code. Earlier spare codes still work with the cluster's data of their time.")
 	}

@@ -27,6 +27,9 @@ func slotRoutes() []route {
 		handle(api.ForgetSlot, forgetSlot),
 		handle(api.AdmitToken, admitToken),
 		handle(api.SetLevel, setLevel),
+		handle(api.GetWrappingKey, getWrappingKey),
+		handle(api.SetWrappingKey, setWrappingKey),
+		handle(api.EndWrappingKey, endWrappingKey),
 		handle(api.TestSlot, testSlot),
 		handle(api.GetSlotAccess, getSlotAccess),
 		handle(api.GetSlotUses, getSlotUses),
@@ -205,4 +208,22 @@ func setSyncPolicy(c *call, current keysync.SlotSync, q api.SetSyncPolicyRequest
 	}
 	changed, err := getSyncPolicy(c, q.SlotRef)
 	return api.SetSyncPolicyResponse{First: &changed}, err
+}
+
+func getWrappingKey(c *call, q api.SlotRef) (slots.WrappingView, error) {
+	return c.m.Slots.Wrapping(c.ctx, q.Slot)
+}
+
+func setWrappingKey(c *call, q api.SetWrappingKeyRequest) (slots.WrappingView, error) {
+	if err := c.m.Slots.UseWrappingKey(c.ctx, c.actor, q.Slot, q.Name, q.Holders); err != nil {
+		return slots.WrappingView{}, err
+	}
+	return getWrappingKey(c, q.SlotRef)
+}
+
+func endWrappingKey(c *call, q api.SlotRef) (slots.WrappingView, error) {
+	if _, err := c.m.Cluster.Apply(c.ctx, &cluster.SetWrappingKey{Slot: q.Slot}, c.actor); err != nil {
+		return slots.WrappingView{}, err
+	}
+	return getWrappingKey(c, q)
 }

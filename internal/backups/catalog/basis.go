@@ -55,6 +55,9 @@ func guardDigests(s *cluster.State) (access, all string) {
 		if slot.Domain.HasSpare() {
 			d.line("spare %s", slot.Domain.Sealed.Spare.Code)
 		}
+		for _, k := range slot.WrappingKeys {
+			d.line("wrapping key %s %q %t", k.ID, k.Holders, k.Ended)
+		}
 		if slot.Isolated {
 			d.line("isolated")
 		}

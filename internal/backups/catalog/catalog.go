@@ -27,6 +27,8 @@ type Record struct {
 	Keys    map[string]Keys `json:"keys,omitempty"`    // by slot
 	Partial bool            `json:"partial,omitempty"` // it has more keys than are known
 
+	Under map[string]string `json:"under,omitempty"` // by slot: the ID of the wrapping key that its keys need
+
 	Automatic bool      `json:"automatic,omitempty"` // triggered by a change, not by the schedule or a user
 	Local     bool      `json:"local,omitempty"`     // it is on the machine of the node
 	Read      time.Time `json:"read"`                // when it was last read as a whole
@@ -53,7 +55,16 @@ func (r Record) Learn(m backup.Manifest, s *cluster.State, found map[string][]st
 }
 
 func recordOf(m backup.Manifest) Record {
-	return Record{File: m.FileName(), ID: m.ID, Created: m.Created, Index: m.Index, Opens: OpensOf(m), Keys: map[string]Keys{}}
+	r := Record{File: m.FileName(), ID: m.ID, Created: m.Created, Index: m.Index, Opens: OpensOf(m), Keys: map[string]Keys{}}
+	for _, p := range m.Parts {
+		if p.Under != "" {
+			if r.Under == nil {
+				r.Under = map[string]string{}
+			}
+			r.Under[p.Slot] = p.Under
+		}
+	}
+	return r
 }
 
 // lacksKeysOf reports whether the manifest counts more keys than the record names.
@@ -119,6 +130,11 @@ func (c Catalog) Where(is func(Record) bool) Catalog {
 	return slices.DeleteFunc(slices.Clone(c), func(r Record) bool { return !is(r) })
 }
 
+// forSlot leaves out the records whose keys of a slot need a wrapping key that it no longer uses.
+func (c Catalog) forSlot(slot cluster.Slot) Catalog {
+	return c.Where(func(r Record) bool { return slot.Unwraps(r.Under[slot.Label]) })
+}
+
 // Newest returns the newest backup that can be restored, or the zero Record.
 func (c Catalog) Newest(s *cluster.State) Record {
 	opens := Opens(s)
@@ -134,6 +150,7 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 	if _, exists := s.Slots[slot]; !exists || len(c) == 0 {
 		return nil
 	}
+	c = c.forSlot(s.Slots[slot])
 	type need struct {
 		id    keyID
 		local bool
@@ -167,7 +184,7 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 	for _, i := range slices.Sorted(maps.Keys(marks)) {
 		r := c[i]
 		files = append(files, cluster.StoredBackup{Target: r.Target, File: r.File, ID: r.ID, Created: r.Created, Index: r.Index,
-			Local: r.Local, Opens: r.Opens, Keys: sortedKeys(marks[i])})
+			Local: r.Local, Opens: r.Opens, Keys: sortedKeys(marks[i]), Under: r.Under[slot]})
 	}
 	return files
 }
@@ -217,13 +234,14 @@ func (c Catalog) Lacks(s *cluster.State, node string) string {
 		if seat := slot.Seats[node]; seat.State != cluster.Active || !coverage.BacksUp(s, label, node) {
 			continue
 		}
+		usable, under := usable.forSlot(slot), coverage.BackupUnder(slot, node).ID
 		for fp, h := range sortedEntries(s.Keys[label][node].Keys) {
 			counting, since := usable, countsSince(s, label, fp, node)
 			if since > 0 { // a drill may have verified a download
 				counting = usable.Where(func(r Record) bool { return r.Index >= since })
 			}
 			if _, destroyed := s.Destruction(label, fp); h.Obstacle == "" && !destroyed && counting.edition(label, fp) != editionOf(h) {
-				d.line("%q %s %x %d", label, fp, editionOf(h), since)
+				d.line("%q %s %x %d%s", label, fp, editionOf(h), since, under)
 				lacks = true
 			}
 		}
@@ -255,7 +273,7 @@ func (c Catalog) Unsaved(s *cluster.State, node, slot string, remote bool) []Key
 		return nil
 	}
 	opens := Opens(s)
-	own := c.Where(func(r Record) bool { return r.usable(opens) && !(remote && r.Local) })
+	own := c.forSlot(s.Slots[slot]).Where(func(r Record) bool { return r.usable(opens) && !(remote && r.Local) })
 	return slices.DeleteFunc(OfSlot(s, slot), func(k Key) bool {
 		h, has := s.Keys[slot][node].Keys[k.Fingerprint]
 		return !has || h.Obstacle != "" || k.sufficient(remote) || own.edition(slot, k.Fingerprint) == editionOf(h)

@@ -110,6 +110,9 @@ func (f Fallback) Words() string {
 	case b.Local:
 		text += ", which is lost if " + b.Node + " is lost"
 	}
+	if f.WrappingKey != "" {
+		text += ", but only to a device with the wrapping key " + f.WrappingKey
+	}
 	if f.Earlier {
 		text += ", but not with cards that were added since"
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // The restore plan has one file for the state, one for each key, and the people and cards that open them. The verdict, the restore
@@ -45,6 +46,22 @@ func (c Coverage) Needed() []Needed {
 		list = slices.Delete(list, i, i+1)
 	}
 	return slices.Insert(list, 0, first)
+}
+
+// A Device is an HSM without which the backups do not restore keys of a slot.
+type Device struct {
+	Slot  string `json:"slot"`
+	Needs string `json:"needs"` // its kind, its wrapping key and who has the shares, for display
+}
+
+// neededDevices expects keys in the order of their slots.
+func neededDevices(s *cluster.State, keys []Key) (list []Device) {
+	for _, k := range keys {
+		if k.WrappingKey != "" && (list == nil || list[len(list)-1].Slot != k.Slot) {
+			list = append(list, Device{k.Slot, coverage.DeviceWith(s.Labeled(k.Slot).WrappingKey())})
+		}
+	}
+	return list
 }
 
 // bestState returns the backup from which the cluster should be restored, and how well it has the guards. Of equally good ones

@@ -72,14 +72,18 @@ func (c Catalog) needed(s *cluster.State) []bool {
 		func(r Record) bool { return r.Opens != "" && !r.Absent && !r.Failed },
 		func(r Record) bool { return r.counts(opens) },
 	} {
-		seen := map[markedKey]bool{}
+		type wrapped struct {
+			markedKey
+			under string // a backup that needs a wrapping key replaces only those that need the same
+		}
+		seen := map[wrapped]bool{}
 		for i, r := range c {
 			if !counts(r) {
 				continue
 			}
 			for slot, keys := range r.Keys {
 				for m := range keys.all() {
-					if k := (markedKey{slot, m.id}); !seen[k] && !destroyed[k] {
+					if k := (wrapped{markedKey{slot, m.id}, r.Under[slot]}); !seen[k] && !destroyed[k.markedKey] {
 						seen[k], needed[i] = true, true
 					}
 				}

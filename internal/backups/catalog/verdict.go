@@ -76,6 +76,8 @@ type Key struct {
 	AcceptanceEnded bool `json:"acceptance_ended,omitempty"` // it was accepted with a better backup than it has now
 	Earlier         bool `json:"earlier_cards,omitempty"`    // its backup is from before the cards were last chosen, so those that were added do not open it
 
+	WrappingKey string `json:"wrapping_key,omitempty"` // its backup restores it only to a device with this wrapping key
+
 	Since time.Time `json:"-"` // of a key that is Pending: since when a backup could have been created
 
 	listed time.Time // since when a node has had it
@@ -111,6 +113,8 @@ type Coverage struct {
 	State     File     `json:"state,omitzero"`      // the backup from which to restore the cluster
 	Obstacles []string `json:"obstacles,omitempty"` // why the people or smart cards do not suffice for a restore
 	Unproved  bool     `json:"unproved,omitempty"`  // the checklist asks for the recovery code or the smart cards
+
+	Devices []Device `json:"devices,omitempty"` // those that a restore needs besides the recovery code
 }
 
 // Complete reports whether stored backups restore all keys, guards and codes as they are now, with the people and cards that
@@ -154,6 +158,7 @@ func (c *Cache) Of(s *cluster.State) Coverage {
 			v.Codes = append(v.Codes, node)
 		}
 	}
+	v.Devices = neededDevices(s, v.Keys)
 	if !v.Known {
 		v.Guards = Unknown
 	}
@@ -261,6 +266,9 @@ func (j evaluator) evaluate(s *keySummary) Key {
 		if status := rank(slices.Contains(s.current, e), f.Local); found && better(k.Status, status) != k.Status {
 			k.Status, k.Backup = status, File{f.node, f.Target, f.File, f.ID, f.Created, f.Local}
 			k.Earlier = slices.Contains(j.earlier, f.Opens)
+			if k.WrappingKey = ""; f.Under != "" {
+				k.WrappingKey = j.s.Labeled(j.slot).WrappingKey().Name
+			}
 		}
 		if k.Status == Good {
 			break
@@ -316,6 +324,7 @@ func (j evaluator) cause(fp string) (Cause, time.Time) {
 // slotCause returns the cause, if any, that keeps all keys of the slot out of a node's backups.
 func (j evaluator) slotCause(node string) Cause {
 	switch seat := j.s.Slots[j.slot].Seats[node]; {
+	case coverage.BackupUnder(j.s.Slots[j.slot], node).ID != "":
 	case !coverage.BacksUp(j.s, j.slot, node):
 		return NoWrap
 	case coverage.FailsTrial(seat.Wrapping):

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/restore"
 )
 
@@ -146,6 +147,9 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list
 			}
 			one.Keys++
 			used[from.file] = true
+			if need := from.file.device(slot); need != "" && !slices.Contains(one.Needs, need) {
+				one.Needs = append(one.Needs, need)
+			}
 		}
 		if slot.Domain.Sealed.Cards && !kept {
 			p.needCards(lost, slot.Domain.Sealed.Lock)
@@ -173,6 +177,16 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list
 	}
 }
 
+// device describes the device that the keys of a slot in a file need, or returns "" if any HSM will do.
+func (f *file) device(slot cluster.Slot) string {
+	for _, k := range slot.WrappingKeys {
+		if slices.ContainsFunc(f.Parts, func(p backup.Part) bool { return p.Slot == slot.Label && p.Under == k.ID }) {
+			return coverage.DeviceWith(k)
+		}
+	}
+	return ""
+}
+
 // needsOf lists what people have to give for a slot. kept says that this machine still has its token.
 func (f *Flow) needsOf(ctx context.Context, lost *cluster.State, slot cluster.Slot, kept bool) (needs []string) {
 	was := slot.VacancyAfterLoss(f.node.Name)
@@ -180,6 +194,8 @@ func (f *Flow) needsOf(ctx context.Context, lost *cluster.State, slot cluster.Sl
 	switch {
 	case was.Mode == cluster.Shared:
 		needs = append(needs, fmt.Sprintf("%d of the custodians %s", split.Threshold, text.And(split.Holders())))
+	case !kept && slot.WrappingKey().ID != "":
+		needs = append(needs, "the authentication code of the new device")
 	case was.Mode == cluster.Manual && !kept:
 		needs = append(needs, "a new authentication code")
 	case was.Guarded():

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -137,6 +138,12 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot) Step {
 	}
 	create := func(ctx context.Context, code []byte) error { n.Code = code; return r.create(ctx, n) }
 	ask := waiting(Create, Code, fmt.Sprintf("Module %s already has a token with this label (%s). Enter its authentication code.", n.Module, n.Serial))
+	if free, prepared := r.ownersDevices(ctx, n.Module, slot); prepared && n.Serial == "" {
+		if len(free) != 1 { // a code must not go to the wrong device
+			return waiting(Create, Person, "Connect "+coverage.DeviceWith(slot.WrappingKey())+". If several are free, create the slot on the right one yourself.")
+		}
+		n.Serial, ask.Text = free[0], "Enter the authentication code of the device "+free[0]+"."
+	}
 	inUse := slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(s cluster.Seat) bool { return s.Serial == n.Serial })
 	if n.Serial != "" && !inUse {
 		if step, survived := r.survivorStep(n); survived {
@@ -172,6 +179,22 @@ func (r *round) create(ctx context.Context, n slots.NewSlot) error {
 		r.update((*session).dropOpening)
 	}
 	return err
+}
+
+// ownersDevices reports whether a module's tokens are devices that the owner prepares with the slot's wrapping key, and returns those
+// that are in no slot here. Their labels are the maker's.
+func (r *round) ownersDevices(ctx context.Context, module string, slot cluster.Slot) (free []string, prepared bool) {
+	mod, err := r.f.node.Module(module)
+	if k := slot.WrappingKey(); err != nil || k.ID == "" || mod.Profile().Family != hsm.FamilyOf(k.Name) {
+		return nil, false
+	}
+	info, _ := mod.Info(ctx) // existingToken has reported an error
+	for _, t := range info.Tokens {
+		if t.Initialized && !slices.ContainsFunc(r.m.Slots.Here(), func(v slots.View) bool { return v.Serial == t.Serial }) {
+			free = append(free, t.Serial)
+		}
+	}
+	return free, true
 }
 
 // existingToken returns the serial number of a token with the label of a slot, or "".

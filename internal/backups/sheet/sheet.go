@@ -175,6 +175,10 @@ func people(s *cluster.State, c backups.Coverage) (rows []Row) {
 		}
 		rows = append(rows, row)
 	}
+	for _, d := range c.Devices {
+		rows = append(rows, Row{Name: "Wrapping key of " + d.Slot, Text: "The recovery code is not enough. The keys need " + d.Needs + ".",
+			Detail: "Load it into the new device with the maker's tools first. No backup has it."})
+	}
 	if cards := s.Backup.Cards; cards.Need > 0 {
 		var holders []string
 		for _, k := range cards.Known {

@@ -131,7 +131,7 @@ func (s *survey) unlessFollowing(m words.Mark) words.Mark {
 	return m
 }
 
-// backupVerdict has no word if everything is backed up on another machine.
+// backupVerdict has no word if everything is backed up on another machine, for any HSM.
 func (s *survey) backupVerdict() words.Mark {
 	switch c, n := s.backups.Coverage, s.keys.backups; {
 	case s.backups.Code == nil:
@@ -152,6 +152,8 @@ func (s *survey) backupVerdict() words.Mark {
 		return mark(warn, "Some backups are on the nodes only.")
 	case n[catalog.Accepted] > 0:
 		return mark(mute, keysAre(n[catalog.Accepted])+" accepted without a backup.")
+	case len(c.Devices) > 0:
+		return mark(ok, "Backups are complete, and a restore needs a device with the wrapping key.")
 	}
 	return mark(ok, "")
 }

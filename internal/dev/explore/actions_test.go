@@ -25,6 +25,7 @@ var unexplored = map[string]string{
 	"It is for more than 100,000 audit entries":                "ImportAuditFile AcceptAuditGap",
 	"It is for thousands of destroyed keys":                    "ForgetDestroyedKeys",
 	"It has an effect only after hours":                        "SetBackupPlan SetRotation",
+	"SoftHSM has no wrapping key of an owner":                  "SetWrappingKey EndWrappingKey",
 	"All tokens are in SoftHSM, which has one level":           "SetLevel",
 	"A node that leaves joins again, and all members can vote": "StayInCluster SetVote",
 	"It changes a record, and no token":                        "ReportKeyAgain UploadReceipt",

@@ -59,7 +59,7 @@ const (
 // Writes reports whether the command creates or deletes an object.
 func (c Command) Writes() bool {
 	_, creates := creators[c]
-	return creates || c == ImportKey || c == DeleteObject
+	return creates || c == ImportKey || c == ImportObject || c == DeleteObject
 }
 
 // A refusal is an error code of the device. A command ends by panicking with it, and try recovers.

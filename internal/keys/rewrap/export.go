@@ -16,6 +16,7 @@ type Source struct {
 	Node    string
 	Schemes []string                   // by which it wraps keys; nil: not known yet
 	Admin   func() (*hsm.Token, error) // for a relay
+	Under   hsm.WrappingKey            // if it is set, the token wraps by hsm.SchemeOwner, and for no address
 }
 
 // ErrNoScheme says that a token has no scheme by which it wraps keys.
@@ -36,6 +37,10 @@ type Export struct {
 
 // Export begins an export, without a relay if the token has the scheme of the address. Close the result.
 func (s Source) Export(ctx context.Context, to Address) (*Export, error) {
+	if s.Under.Name != "" {
+		exp, err := s.Token.ExportUnder(ctx, s.Under)
+		return &Export{exp: exp}, err
+	}
 	if s.Token.Profile().KeysStay {
 		return nil, ErrNoScheme
 	}

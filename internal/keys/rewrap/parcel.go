@@ -99,6 +99,9 @@ func Split(c syncpkg.Content, receiver string) (parcels []Parcel) {
 // Join returns the content of a package with one parcel, or with several of one key each.
 func Join(receiver string, parcels []Parcel) syncpkg.Content {
 	first := parcels[0]
+	if c := syncpkg.UnderWrappingKey(first.Keys); c.WrappingKey() != "" {
+		return c
+	}
 	c := syncpkg.Content{Scheme: syncpkg.SchemeRSA, Ephemeral: []byte{}}
 	byECDH := len(first.Ephemeral) > 0
 	if len(parcels) == 1 {

@@ -93,6 +93,7 @@ var policyWords = map[string]string{
 	"domain.relock":        "Let the current recovery code open a key domain",
 	"domain.spare":         "Create spare code of a key domain",
 	"domain.remove-spare":  "Remove spare code of a key domain",
+	"slot.wrapping-key":    "Choose the wrapping key of a slot",
 	"slot.isolate":         "Isolate a slot, or end that",
 	"slot.forget":          "Forget removed tokens of a slot",
 }

@@ -69,6 +69,7 @@ var actWords = map[string]string{
 	"domain.spare":         "Spare code of a key domain created",
 	"domain.remove-spare":  "Spare code of a key domain removed",
 	"slot.forget":          "Protections of removed tokens forgotten",
+	"slot.wrapping-key":    "Wrapping key of a slot changed",
 	"slot.isolate":         "Isolation of a slot changed",
 	"slot.partition":       "Allowed purposes and accounts of a slot set",
 	"keys.report":          "Keys reported",
