@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -68,7 +69,7 @@ func (n *deviceNode) chooseWrappingKey() []string {
 	if n.decode(&v, "slots", "wrapping-key", "ca"); len(v.Found) != 1 {
 		n.t.Fatalf("%+v", v)
 	}
-	return []string{"slots", "wrapping-key", "ca", "--holders", shareHolders, "--use", v.Found[0].Name}
+	return []string{"slots", "wrapping-key", "ca", "--holders", shareHolders, "--name", v.Found[0].Name}
 }
 
 // testMainJob: keys of another program reach a second device, automatically and in a file. A client signs while the first is unplugged.
@@ -167,7 +168,7 @@ func TestWrappingKeyObstaclesOnYubiHSMs(t *testing.T) {
 	second.daemon.stop()
 	second.start()
 	first.says("the slot has no wrapping key", why...)
-	first.refuses("it has yubihsm:0010", "", append(first.chooseWrappingKey(), "--use", "0010")...)
+	first.refuses("it has yubihsm:0010", "", append(first.chooseWrappingKey(), "--name", "0010")...)
 	first.says("Holders of the shares", append(first.chooseWrappingKey(), "--dry-run")...)
 	first.must("", first.chooseWrappingKey()...)
 	first.says("node2: the device does not have the wrapping key: its yubihsm:0010 is another key", why...)
@@ -175,7 +176,9 @@ func TestWrappingKeyObstaclesOnYubiHSMs(t *testing.T) {
 
 	first.must("", "slots", "sync", "ca", "--sync", "files")
 	second.device.LoadWrapKey(t, 1)
-	t.Log(second.must("", "slots", "test", "ca"))
+	if out := second.must("", "slots", "test", "ca"); !regexp.MustCompile(`under the wrapping key \S+ +yes`).MatchString(out) {
+		t.Errorf("the test of the slot:\n%s", out)
+	}
 	second.says("node2 has it", "slots", "wrapping-key", "ca")
 	code, file := first.recoveryCode(), filepath.Join(t.TempDir(), "backup.tar")
 	first.must("", "backup", "create", "--file", file)

@@ -13,7 +13,7 @@ func (a *app) slotWrappingKey() *cobra.Command {
 	var q api.SetWrappingKeyRequest
 	var none bool
 	c := &cobra.Command{
-		Use:   "wrapping-key SLOT [--use NAME --holders TEXT | --none]",
+		Use:   "wrapping-key SLOT [--name NAME --holders TEXT | --none]",
 		Short: "Show or choose the key under which small HSMs copy and back up keys",
 		Long: `A YubiHSM 2 with a limited login, a SmartCard-HSM and a Nitrokey HSM 2 export keys only under a
 wrapping key that you have loaded into each device. A restore then needs such a device, as well as
@@ -26,7 +26,7 @@ Without a flag, this shows the wrapping keys on this node's token, and which tok
 			switch q.SlotRef = slotRef(args); {
 			case none:
 				v, err = api.EndWrappingKey.Call(c.Context(), a.client(), q.SlotRef)
-			case c.Flags().Changed("use"):
+			case c.Flags().Changed("name"):
 				v, err = api.SetWrappingKey.Call(c.Context(), a.client(), q)
 			default:
 				v, err = api.GetWrappingKey.Call(c.Context(), a.client(), q.SlotRef)
@@ -47,10 +47,10 @@ Without a flag, this shows the wrapping keys on this node's token, and which tok
 			})
 		},
 	}
-	c.Flags().StringVar(&q.Name, "use", "", "choose the wrapping key with this `name`")
+	c.Flags().StringVar(&q.Name, "name", "", "choose the wrapping key with this `name`")
 	c.Flags().StringVar(&q.Holders, "holders", "", "`text` that says who has its shares, for the recovery sheet")
 	c.Flags().BoolVar(&none, "none", false, "stop using it; backups that need it no longer count")
-	c.MarkFlagsRequiredTogether("use", "holders")
-	c.MarkFlagsMutuallyExclusive("use", "none")
+	c.MarkFlagsRequiredTogether("name", "holders")
+	c.MarkFlagsMutuallyExclusive("name", "none")
 	return c
 }

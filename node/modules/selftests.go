@@ -201,6 +201,10 @@ func (m *Modules) SlotTest(label string) (SlotTest, error) {
 	if t, err := m.testOf(here.Module, here.Serial); err == nil {
 		v.Tested, v.Abilities, v.Limits = t.Time, append(v.Abilities, t.Abilities...), append(v.Limits, t.keyLimits(here, m.h.State().Slots[label], m.h.Name())...)
 	}
+	if slot := m.h.State().Slots[label]; slot.WrappingKey().ID != "" {
+		v.Abilities = slices.Insert(v.Abilities, 0, hsm.Ability{Name: "copy under the wrapping key " + slot.WrappingKey().Name,
+			OK: slot.HasWrappingKey(v.Node), Note: slot.Seats[v.Node].NoWrappingKey})
+	}
 	return v, nil
 }
 
@@ -241,6 +245,10 @@ func (m *Modules) TestSlot(ctx context.Context, actor cluster.Actor, label strin
 		return nil
 	}); err != nil {
 		return SlotTest{}, err
+	}
+	if k := m.h.State().Slots[label].WrappingKey(); k.ID != "" { // the result comes from the seat, which must not be from before the test
+		_, err := mod.Token(here.Serial).TestWrappingKey(ctx, coverage.TestKey(k))
+		acts.AwaitState(ctx, m.h.Cluster, 30*time.Second, func(s *cluster.State) bool { return s.Slots[label].HasWrappingKey(m.h.Name()) == (err == nil) })
 	}
 	return m.SlotTest(label)
 }
