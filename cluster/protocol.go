@@ -81,12 +81,12 @@ func protocol(cmd Command) int {
 			need = max(need, protocol(asked))
 		}
 	case *AddSigningClient:
-		if slices.ContainsFunc(c.Client.Rights, isSecretRight) {
-			need = max(need, ProtocolSecrets)
-		}
+		need = max(need, protocolOfRights(c.Client.Rights))
 	case *ChangeSigningClient:
-		if slices.ContainsFunc(c.Rights, isSecretRight) {
-			need = max(need, ProtocolSecrets)
+		need = max(need, protocolOfRights(c.Rights))
+	case *ReportSigned:
+		if slices.Contains([]string{Agreements, Wrappings, Unwrappings}, c.Operation) {
+			need = max(need, protocolDataKeys)
 		}
 	case *SetSync:
 		if c.Sync.Mode == ByDevice {

@@ -294,13 +294,16 @@ type ReportSigned struct {
 
 	Decrypted bool `json:"decrypted,omitempty" since:"4"` // it counts decryptions, not signatures
 
-	Operation string `json:"operation,omitempty" since:"5"` // or else it counts Encryptions or MACs
+	Operation string `json:"operation,omitempty" since:"5"` // or else what it counts, such as Encryptions
 }
 
 // The values of ReportSigned.Operation.
 const (
 	Encryptions = "encryption"
 	MACs        = "MAC"
+	Agreements  = "key agreement"
+	Wrappings   = "wrapping"
+	Unwrappings = "unwrapping"
 )
 
 // SignedKey counts the signatures of one key.
@@ -327,7 +330,7 @@ func (c *ReportSigned) validate() error {
 		}
 	}
 	return check(checkName("name of the client", c.Client), checkTime("the beginning", c.Since),
-		checkOneOf("operation", c.Operation, "", Encryptions, MACs))
+		checkOneOf("operation", c.Operation, "", Encryptions, MACs, Agreements, Wrappings, Unwrappings))
 }
 
 // apply also records signatures for a client that was revoked in the meantime.

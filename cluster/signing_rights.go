@@ -9,7 +9,9 @@ import (
 const (
 	RightSign         = "sign"
 	RightDecrypt      = "decrypt"
+	RightDerive       = "derive"        // compute shared secrets with EC keys, by ECDH
 	RightAES          = "aes"           // see AES keys, and encrypt and decrypt with them
+	RightWrap         = "wrap"          // with RightAES: wrap its own session keys, and use wrapped keys
 	RightHMAC         = "hmac"          // see HMAC keys, and compute MACs with them
 	RightCreate       = "create"        // key pairs, and the secret keys that it has the right for
 	RightSingleCopies = "create-single" // with RightCreate: also where keys are not copied automatically
@@ -20,7 +22,7 @@ const (
 
 // ClientRights lists the rights in display order.
 func ClientRights() []string {
-	return []string{RightSign, RightDecrypt, RightAES, RightHMAC, RightCreate, RightSingleCopies, RightCertificates, RightRename, RightDelete}
+	return []string{RightSign, RightDecrypt, RightDerive, RightAES, RightWrap, RightHMAC, RightCreate, RightSingleCopies, RightCertificates, RightRename, RightDelete}
 }
 
 // Granted returns the rights of a client.
@@ -38,9 +40,27 @@ func (c SigningClient) May(right string) bool { return slices.Contains(c.Granted
 func NeedsModule(right string) bool { return right != RightSign && right != RightDecrypt }
 
 // ChangesSlot reports whether a right lets a client change its slot.
-func ChangesSlot(right string) bool { return NeedsModule(right) && !isSecretRight(right) }
+func ChangesSlot(right string) bool {
+	return NeedsModule(right) && !isSecretRight(right) && !isDataKeyRight(right)
+}
 
 func isSecretRight(right string) bool { return right == RightAES || right == RightHMAC }
+
+func isDataKeyRight(right string) bool { return right == RightDerive || right == RightWrap }
+
+// protocolDataKeys is the first protocol whose clients derive and wrap.
+const protocolDataKeys = 6
+
+// protocolOfRights returns the protocol that some rights need, beyond that of their field.
+func protocolOfRights(rights []string) int {
+	switch {
+	case slices.ContainsFunc(rights, isDataKeyRight):
+		return protocolDataKeys
+	case slices.ContainsFunc(rights, isSecretRight):
+		return ProtocolSecrets
+	}
+	return 0
+}
 
 // ProtocolSecrets is the first protocol whose clients use secret keys.
 const ProtocolSecrets = 5
@@ -72,6 +92,9 @@ func checkRights(rights []string) error {
 	}
 	if slices.Contains(rights, RightSingleCopies) && !slices.Contains(rights, RightCreate) {
 		return errorf(Invalid, "the right %q needs the right %q", RightSingleCopies, RightCreate)
+	}
+	if slices.Contains(rights, RightWrap) && !slices.Contains(rights, RightAES) {
+		return errorf(Invalid, "the right %q needs the right %q", RightWrap, RightAES)
 	}
 	return nil
 }

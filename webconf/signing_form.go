@@ -98,6 +98,10 @@ func clientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 		words := clientRightWords[right]
 		r := rightChoice{choice: choice{right, strings.ToUpper(words[:1]) + words[1:], f.Has("rights", right)}, Module: cluster.NeedsModule(right)}
 		switch {
+		case right == cluster.RightDerive:
+			r.Note = "ECDH, which is how EC keys decrypt and unlock disks."
+		case right == cluster.RightWrap:
+			r.Note = "Only its own session keys. Includes the use of AES keys."
 		case right == cluster.RightSingleCopies:
 			r.Note = "Keys that stay in one HSM, because the slot does not copy them automatically."
 		case right == cluster.RightDelete && s.GuardsDestruction():

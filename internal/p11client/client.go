@@ -58,7 +58,9 @@ type Right string
 const (
 	RightSign         Right = "sign"
 	RightDecrypt      Right = "decrypt"
+	RightDerive       Right = "derive"        // ECDH
 	RightAES          Right = "aes"           // see and use AES keys
+	RightWrap         Right = "wrap"          // wrap its own session keys, and use wrapped keys
 	RightHMAC         Right = "hmac"          // see and use HMAC keys
 	RightCreate       Right = "create"        // keys
 	RightSingleCopies Right = "create-single" // keys, also where they are not copied automatically

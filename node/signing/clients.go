@@ -28,8 +28,10 @@ type NewClient struct {
 
 	UsesOfKeys bool `json:"uses_of_keys,omitempty"` // without uses, allow the purposes that the named keys have now
 
-	PKCS11 bool     `json:"pkcs11,omitempty"` // it uses the PKCS#11 module, and gets an enrollment code instead of a client secret
-	Rights []string `json:"rights,omitempty"` // "sign" by default, or "decrypt"; with PKCS11 also "create", "create-single", "certificates", "rename" and "delete"
+	PKCS11 bool `json:"pkcs11,omitempty"` // it uses the PKCS#11 module, and gets an enrollment code instead of a client secret
+	// Rights are "sign" by default, or "decrypt"; with PKCS11 also "derive", "aes", "wrap", "hmac", "create", "create-single",
+	// "certificates", "rename" and "delete".
+	Rights []string `json:"rights,omitempty"`
 
 	NewKeys string `json:"new_keys,omitempty"` // the purpose of the keys that it creates; by default the strictest of its uses that the slot allows
 
@@ -124,6 +126,9 @@ func normalizeRights(rights []string) []string {
 	rights = slices.Clone(rights)
 	if slices.Contains(rights, cluster.RightSingleCopies) {
 		rights = append(rights, cluster.RightCreate)
+	}
+	if slices.Contains(rights, cluster.RightWrap) {
+		rights = append(rights, cluster.RightAES)
 	}
 	all := cluster.ClientRights()
 	slices.SortStableFunc(rights, func(a, b string) int { return slices.Index(all, a) - slices.Index(all, b) })

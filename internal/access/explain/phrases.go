@@ -154,6 +154,7 @@ func clientRights(rights []string) string {
 var rightWords = map[string]string{
 	cluster.RightSign: "have anything signed", cluster.RightDecrypt: "have anything decrypted", cluster.RightCreate: "create keys",
 	cluster.RightAES: "encrypt and decrypt with AES", cluster.RightHMAC: "have any HMAC computed",
+	cluster.RightDerive: "have any shared secret derived", cluster.RightWrap: "wrap data keys and use wrapped ones",
 	cluster.RightCertificates: "replace certificates", cluster.RightRename: "rename keys", cluster.RightDelete: "destroy keys (unless a policy covers that)",
 }
 
