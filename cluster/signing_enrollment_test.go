@@ -111,7 +111,7 @@ func TestGrantingRights(t *testing.T) {
 	https := testClient("web")
 	https.Rights = []string{RightSign, RightDelete}
 	wantReason(t, "an HTTPS client", base, step{"node1", anna, &AddSigningClient{Client: https}}, "client-right-kind delete")
-	for _, rights := range [][]string{{"wrap"}, {RightSign, RightSign}, {RightSingleCopies}} {
+	for _, rights := range [][]string{{"export"}, {RightWrap}, {RightSign, RightSign}, {RightSingleCopies}} {
 		wantCode(t, (&AddSigningClient{Client: pkcs11Client("app", rights...)}).validate(), Invalid)
 	}
 
@@ -125,8 +125,17 @@ func TestGrantingRights(t *testing.T) {
 	ruled := play(t, s, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
 	wantReason(t, "fewer rights", ruled, grant(RightRename), "")
 	wantReason(t, "no list, which means signing", ruled, grant(), "needs-approval")
-	for _, right := range []string{RightSign, RightCreate, RightCertificates, RightDelete} {
+	for _, right := range []string{RightSign, RightDerive, RightCreate, RightCertificates, RightDelete} {
 		wantReason(t, right, ruled, grant(RightDecrypt, right), "needs-approval")
+	}
+	s = play(t, s, grant(RightAES), step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
+	wantReason(t, RightWrap, s, grant(RightAES, RightWrap), "needs-approval")
+
+	mixed, n := *s, s.Nodes["node1"]
+	n.Protocol = 5
+	mixed.Nodes = with(mixed.Nodes, "node1", n)
+	for _, cmd := range []Command{&AddSigningClient{Client: pkcs11Client("disk", RightDerive)}, grant(RightAES, RightWrap).cmd, &ReportSigned{Operation: Wrappings}} {
+		wantCode(t, mixed.Follows(cmd), Upgrade)
 	}
 }
 

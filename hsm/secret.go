@@ -96,13 +96,20 @@ type SecretArgs struct {
 // UseSecret encrypts, decrypts or computes a MAC. The error is BadCiphertext for a wrong tag, and NoKey if the key's handle now
 // refers to an object with other names, or to one that has any usage of ProtectsKeys.
 func (t *Token) UseSecret(ctx context.Context, key Key, op SecretOp) ([]byte, error) {
-	if op.Number() == 0 || op.Tag < 0 || op.Size() < 0 || len(op.Data)+len(op.AAD)+len(op.IV)+op.Tag > MaxSecretInput {
-		return nil, &Error{Code: BadInput, Object: "key " + key.Name(), Detail: fmt.Sprintf("%.20q with these parameters is not offered", op.Mechanism)}
+	if err := op.check(key); err != nil {
+		return nil, err
 	}
 	return t.withLoaded(ctx, key, func(ref Ref) ([]byte, error) {
 		r, err := once[BytesReply](ctx, t.module, OpSecret, SecretArgs{t.Serial, ref, key.ID, key.Label, op}, keyDeadline)
 		return r.Bytes, err
 	})
+}
+
+func (op SecretOp) check(key Key) error {
+	if op.Number() == 0 || op.Tag < 0 || op.Size() < 0 || len(op.Data)+len(op.AAD)+len(op.IV)+op.Tag > MaxSecretInput {
+		return &Error{Code: BadInput, Object: "key " + key.Name(), Detail: fmt.Sprintf("%.20q with these parameters is not offered", op.Mechanism)}
+	}
+	return nil
 }
 
 // Catalog is what a token says that it can do.

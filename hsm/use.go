@@ -27,7 +27,7 @@ type Method struct {
 }
 
 // mechanismNumbers are those of PKCS#11.
-var mechanismNumbers = map[Mechanism]uint32{RSAPKCS1: 0x01, RSAOAEP: 0x09, RSAPSS: 0x0D, MLDSA: 0x1D, ECDSA: 0x1041, EdDSA: 0x1057}
+var mechanismNumbers = map[Mechanism]uint32{RSAPKCS1: 0x01, RSAOAEP: 0x09, RSAPSS: 0x0D, MLDSA: 0x1D, ECDSA: 0x1041, ECDH: 0x1050, EdDSA: 0x1057}
 
 // Allows reports whether the key's CKA_ALLOWED_MECHANISMS, if it has any, include the mechanism of a Method.
 func (k Key) Allows(m Mechanism) bool {

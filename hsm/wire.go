@@ -24,7 +24,7 @@ type head struct {
 
 // frequent are the operations whose bodies are in CBOR. All others are in gob, which describes its types in each frame: that makes a
 // listing of thousands of keys small, but takes longer than a signature.
-var frequent = map[string]bool{OpSign: true, OpDecrypt: true, OpSecret: true, OpRandom: true}
+var frequent = map[string]bool{OpSign: true, OpDecrypt: true, OpSecret: true, OpRandom: true, OpDerive: true, OpUseDataKey: true}
 
 // Errors can quote labels, which need not be UTF-8. The options are constants, so there is no error.
 var (

@@ -1,4 +1,5 @@
 // The state of the application, and the calls that carry it to the agent and back.
+#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,6 +38,15 @@ static struct {
 	buffer request, reply;
 } memos[MEMOS];
 static size_t next_memo;
+
+// The program's name is copied at once, because servers overwrite their arguments.
+static char program[32];
+__attribute__((constructor)) static void note_program(void)
+{
+	const char *name = program_invocation_short_name;
+	for (size_t i = 0; name && name[i] && i < sizeof program - 1; i++)
+		program[i] = name[i];
+}
 
 void lock(void) { pthread_mutex_lock(&mutex); }
 void unlock(void) { pthread_mutex_unlock(&mutex); }
@@ -269,7 +279,7 @@ call call_begin(const char *function, unsigned traits, CK_ULONG session_or_slot,
 		c.rv = has_slot ? CKR_OK : CKR_SLOT_ID_INVALID;
 	buffer_append(&c.request, &(uint64_t){0}, sizeof(uint64_t)); // the length
 	call_put(&c, PROTOCOL, function, strlen(function));
-	call_put(&c, s ? s->flags : 0, NULL, 0);
+	call_put(&c, s ? s->flags : 0, program, strlen(program));
 	if (s) {
 		if (!(traits & NEW_LOGIN && logins[c.slot].inherited))
 			call_put(&c, RECORD_LOGIN, logins[c.slot].record.data, logins[c.slot].record.len);
@@ -281,7 +291,7 @@ call call_begin(const char *function, unsigned traits, CK_ULONG session_or_slot,
 			}
 	}
 	call_put(&c, 0, NULL, 0); // ends the records
-	if (traits & CHANGE) {
+	if (traits & (CHANGE | CREATES)) {
 		c.fresh = next_handle;
 		next_handle += 2;
 	}

@@ -15,7 +15,7 @@ static void put_template(call *c, const CK_ATTRIBUTE *attributes, CK_ULONG count
 		call_put(c, attributes[i].type, attributes[i].pValue, values ? attributes[i].ulValueLen : 0);
 }
 
-// The only pointers in parameters that are followed are the label of OAEP, and the IV and the additional data of GCM.
+// The only pointers in parameters that are followed are the label of OAEP, the point of ECDH, and the IV and the additional data of GCM.
 static void put_mechanism(call *c, const CK_MECHANISM *m)
 {
 	call_require(c, m, CKR_ARGUMENTS_BAD);
@@ -35,6 +35,13 @@ static void put_mechanism(call *c, const CK_MECHANISM *m)
 		}
 		call_put(c, 1, iv.data, iv.len);
 		call_put(c, 0, aad.data, aad.len);
+		return;
+	}
+	if (m->mechanism == CKM_ECDH1_DERIVE) {
+		CK_ECDH1_DERIVE_PARAMS ecdh = {0};
+		if (len == sizeof ecdh)
+			memcpy(&ecdh, m->pParameter, sizeof ecdh);
+		call_put(c, 1, ecdh.pPublicData, ecdh.ulPublicDataLen);
 		return;
 	}
 	CK_RSA_PKCS_OAEP_PARAMS oaep = {0};
@@ -340,6 +347,41 @@ CK_RV C_GenerateKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRI
 	return finish(&c, key, sizeof *key);
 }
 
+static CK_RV key_from(const char *function, CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE base,
+		      const CK_BYTE *data, CK_ULONG len, const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_OBJECT_HANDLE *key)
+{
+	call c = call_begin(function, CREATES, session, base);
+	put_number(&c, c.fresh);
+	put_mechanism(&c, mechanism);
+	call_put(&c, base, data, len);
+	put_template(&c, attributes, count, true);
+	return finish(&c, key, sizeof *key);
+}
+
+CK_RV C_DeriveKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE base, CK_ATTRIBUTE *attributes, CK_ULONG count, CK_OBJECT_HANDLE *key)
+{
+	return key_from("DeriveKey", session, mechanism, base, NULL, 0, attributes, count, key);
+}
+
+CK_RV C_UnwrapKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping, CK_BYTE *wrapped, CK_ULONG len,
+		  CK_ATTRIBUTE *attributes, CK_ULONG count, CK_OBJECT_HANDLE *key)
+{
+	return key_from("UnwrapKey", session, mechanism, wrapping, wrapped, len, attributes, count, key);
+}
+
+CK_RV C_WrapKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping, CK_OBJECT_HANDLE key, CK_BYTE *to, CK_ULONG *len)
+{
+	call c = call_begin("WrapKey", 0, session, key);
+	call_require(&c, len, CKR_ARGUMENTS_BAD);
+	put_mechanism(&c, mechanism);
+	put_number(&c, wrapping);
+	put_number(&c, key);
+	put_number(&c, to && len ? *len : 0);
+	if (call_run(&c) && !c.rv)
+		c.rv = copy_out(field_next(&c.results), to, len, 1);
+	return call_end(&c);
+}
+
 // Operations
 
 static CK_RV start(const char *function, CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
@@ -476,7 +518,6 @@ static CK_RV refuse(const char *function, unsigned traits, CK_ULONG session_or_s
 	CK_RV name(CK_ULONG s __VA_OPT__(,) __VA_ARGS__) { return refuse(#name, traits, s); }
 #define IN CK_BYTE *, CK_ULONG
 #define OUT CK_BYTE *, CK_ULONG *
-#define TEMPLATE CK_ATTRIBUTE *, CK_ULONG
 
 REFUSE(C_InitToken, SLOT, IN, CK_BYTE *)
 REFUSE(C_InitPIN, 0, IN)
@@ -490,9 +531,6 @@ REFUSE(C_DigestEncryptUpdate, 0, IN, OUT)
 REFUSE(C_DecryptDigestUpdate, 0, IN, OUT)
 REFUSE(C_SignEncryptUpdate, 0, IN, OUT)
 REFUSE(C_DecryptVerifyUpdate, 0, IN, OUT)
-REFUSE(C_WrapKey, 0, CK_MECHANISM *, CK_OBJECT_HANDLE, CK_OBJECT_HANDLE, OUT)
-REFUSE(C_UnwrapKey, 0, CK_MECHANISM *, CK_OBJECT_HANDLE, IN, TEMPLATE, CK_OBJECT_HANDLE *)
-REFUSE(C_DeriveKey, 0, CK_MECHANISM *, CK_OBJECT_HANDLE, TEMPLATE, CK_OBJECT_HANDLE *)
 REFUSE(C_SeedRandom, 0, IN)
 REFUSE(C_GetFunctionStatus, 0)
 REFUSE(C_CancelFunction, 0)

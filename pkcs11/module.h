@@ -64,6 +64,7 @@ enum trait {
 	ALL_OBJECTS = 1 << 3,  // the agent needs all session objects
 	RELEASE = 1 << 4,      // it destroys session objects, but never those of the parent process
 	NEW_LOGIN = 1 << 5,    // a login of the parent process does not count
+	CREATES = 1 << 6,      // it creates a session object that no node has, and may be repeated
 };
 
 // After a failure, which is kept in rv, the functions of a call do nothing.
@@ -73,7 +74,7 @@ typedef struct {
 	unsigned traits;
 	CK_SLOT_ID slot;
 	CK_SESSION_HANDLE session;
-	CK_OBJECT_HANDLE fresh; // a CHANGE may create this session object and the next
+	CK_OBJECT_HANDLE fresh; // with CHANGE or CREATES, it may create this session object and the next
 	size_t objects;         // in the request
 	buffer request, reply;
 	reader results;

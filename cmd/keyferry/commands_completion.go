@@ -84,7 +84,7 @@ func recipientNames(ctx context.Context, c *api.Client, _ string) []string {
 func keyTypes(ctx context.Context, c *api.Client, slot string) []string {
 	offer, err := api.GetKeyOffer.Call(ctx, c, api.SlotRef{Slot: slot})
 	if err != nil {
-		return []string{"ec-p256", "ec-p384", "ec-p521", "rsa-2048", "rsa-3072", "rsa-4096", "ed25519", "aes-256", "hmac-256"}
+		return []string{"ec-p256", "ec-p384", "ec-p521", "rsa-2048", "rsa-3072", "rsa-4096", "ed25519", "aes-256", "aes-256-wrap", "hmac-256"}
 	}
 	return each(offer.Types, func(t issuing.KeyType) string { return t.Name })
 }

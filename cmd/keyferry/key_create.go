@@ -33,7 +33,7 @@ func (a *app) keysCreate() *cobra.Command {
 and it can be backed up. Types are those that the HSM offers: ec-p256, ec-p384, ec-p521, rsa-2048,
 rsa-3072, rsa-4096, ed25519, ml-dsa-44, ml-dsa-65, ml-dsa-87, ec-secp256k1, and the Brainpool curves
 from ec-brainpoolp256r1 to ec-brainpoolp512t1. Secret keys are aes-128, aes-192, aes-256, hmac-256,
-hmac-384 or hmac-512.
+hmac-384 or hmac-512. A key of the type aes-256-wrap only wraps the data keys of PKCS#11 clients.
 
 With --non-extractable, Keyferry can neither copy the key nor back it up. The HSM's own tools may still
 copy it, as sc-hsm-tool does on a card with a DKEK. A TPM, a YubiKey and Cloud KMS

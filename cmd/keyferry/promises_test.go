@@ -27,9 +27,10 @@ var promises = map[string]string{
 	"approve, or create a login, an API token, a client or an invitation":           "cluster/TestAuthorization cluster/TestAPITokenRefusals internal/api/apiserver/TestServer",
 	"use the token after it has expired, or on a node that knows of its revocation": "cluster/TestAPITokenEnds internal/api/apiserver/TestServer cmd/keyferry/TestRemote",
 
-	"change other keys, or use a right that the client lacks": "cluster/TestClientActs node/signing/TestPKCS11Clients",
-	"do what needs approval":                                  search + " cluster/TestClientActs",
-	"extend the client's validity":                            "cluster/TestEnrollment node/signing/TestPKCS11Clients",
+	"change other keys, or use a right that the client lacks":                                 "cluster/TestClientActs node/signing/TestPKCS11Clients",
+	"do what needs approval":                                                                  search + " cluster/TestClientActs",
+	"extend the client's validity":                                                            "cluster/TestEnrollment node/signing/TestPKCS11Clients",
+	"wrap a key of the token, or read a key that it has wrapped":                              "node/TestDataKeys",
 	"use the client's certificate for anything else, or use keys with it but without the PIN": "node/signing/TestPKCS11Clients",
 
 	"renew or replace the credential without a new enrollment code": "cluster/TestReplicas node/signing/TestReplicas",

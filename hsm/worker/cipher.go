@@ -18,21 +18,11 @@ func (w *worker) useSecret(a hsm.SecretArgs) (hsm.BytesReply, error) {
 	}
 	var result []byte
 	var bad bool // not returned as an error, which would close the session and repeat the call
-	err = w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) error {
-		out, begun, err := w.direct.secret(s, key, a.Op)
-		result = out
-		switch {
-		case err == pkcs11.Error(pkcs11.CKR_KEY_SIZE_RANGE):
-			return &hsm.Error{Code: hsm.Unsupported, Detail: "the key is too short for this mechanism"}
-		case !begun || returned(err, lacksParameters...):
-			return unsupported(err)
-		case err == nil && len(out) != a.Op.Size():
-			return &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("the result has %d bytes instead of %d", len(out), a.Op.Size())}
-		case err != nil && (!a.Op.Decrypt || returned(err, notByCiphertext...)):
+	err = w.withKeptSession(a.Serial, func(s pkcs11.SessionHandle) (err error) {
+		if result, bad, err = w.applySecret(s, key, a.Op); err != nil {
 			return err
 		}
-		bad = err != nil
-		return w.checkSecret(s, key, a)
+		return w.checkNamed(s, key, hsm.NamedRef{ID: a.ID, Label: a.Label}, hsm.ProtectsKeys)
 	})
 	if err == nil && bad {
 		err = &hsm.Error{Code: hsm.BadCiphertext}
@@ -44,17 +34,38 @@ func (w *worker) useSecret(a hsm.SecretArgs) (hsm.BytesReply, error) {
 	return hsm.BytesReply{Bytes: result}, nil
 }
 
-// checkSecret runs after a key was used, because a result cannot be verified: another program may have replaced or changed the key.
-func (w *worker) checkSecret(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, a hsm.SecretArgs) error {
-	types := []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_WRAP, pkcs11.CKA_UNWRAP, pkcs11.CKA_DERIVE}
+// applySecret uses a secret key. bad means that a ciphertext does not decrypt.
+func (w *worker) applySecret(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, op hsm.SecretOp) (out []byte, bad bool, err error) {
+	out, begun, err := w.direct.secret(s, key, op)
+	switch {
+	case err == pkcs11.Error(pkcs11.CKR_KEY_SIZE_RANGE):
+		err = &hsm.Error{Code: hsm.Unsupported, Detail: "the key is too short for this mechanism"}
+	case !begun || returned(err, lacksParameters...):
+		err = unsupported(err)
+	case err == nil && len(out) != op.Size():
+		err = &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("the result has %d bytes instead of %d", len(out), op.Size())}
+	case err != nil && op.Decrypt && !returned(err, notByCiphertext...):
+		return out, true, nil
+	}
+	return out, false, err
+}
+
+// checkNamed runs after a key was used, because a result cannot be verified: another program may have replaced or changed the key.
+func (w *worker) checkNamed(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, a hsm.NamedRef, forbidden hsm.Usage) error {
+	types := []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
+	for _, u := range usageAttributes {
+		if u.use&forbidden != 0 {
+			types = append(types, u.attribute)
+		}
+	}
 	values, err := w.direct.attributes(s, key, types)
 	switch o := (object{values: values}); {
 	case err != nil:
 		return err
 	case !bytes.Equal(values[pkcs11.CKA_ID], a.ID) || label(o) != a.Label:
 		return &hsm.Error{Code: hsm.NoKey, Detail: "the object does not have the names of the key"}
-	case usage(o)&hsm.ProtectsKeys != 0:
-		return &hsm.Error{Code: hsm.NoKey, Detail: "the key may now wrap, unwrap or derive keys"}
+	case usage(o)&forbidden != 0:
+		return &hsm.Error{Code: hsm.NoKey, Detail: fmt.Sprint("the key may now ", usage(o)&forbidden)}
 	}
 	return nil
 }

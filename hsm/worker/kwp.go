@@ -68,6 +68,10 @@ func (w *worker) findKWP(s pkcs11.SessionHandle, listed []uint) (number uint, ce
 
 // testKWP compares the output of a mechanism with the test vector. The caller holds the lock for writing.
 func (w *worker) testKWP(s pkcs11.SessionHandle, number uint) error {
+	return w.testWrapping(s, number, kwpBlob)
+}
+
+func (w *worker) testWrapping(s pkcs11.SessionHandle, number uint, want []byte) error {
 	kek, err := w.knownKey(s, kwpKey, hsm.UseWrap, false)
 	if err != nil {
 		return err
@@ -79,7 +83,7 @@ func (w *worker) testKWP(s pkcs11.SessionHandle, number uint) error {
 	}
 	defer w.ctx.DestroyObject(s, secret)
 	blob, err := w.direct.wrapKey(s, number, kek, secret, 64)
-	if err == nil && !bytes.Equal(blob, kwpBlob) {
+	if err == nil && !bytes.Equal(blob, want) {
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "its wrapping is not RFC 5649"}
 	}
 	return err

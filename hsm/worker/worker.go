@@ -135,6 +135,11 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpWrappingKeys:    operation((*worker).wrappingKeys),
 	hsm.OpTestWrappingKey: operation((*worker).testWrappingKey),
 	hsm.OpBeginUnder:      operation((*worker).beginUnder),
+
+	hsm.OpDerive:      operation((*worker).derive),
+	hsm.OpWrapDataKey: operation((*worker).wrapDataKey),
+	hsm.OpUseDataKey:  operation((*worker).useDataKey),
+	hsm.OpTestDataKey: operation((*worker).testDataKeys),
 }
 
 func operation[A, R any](f func(*worker, A) (R, error)) func(*worker, func(any) error) (any, error) {

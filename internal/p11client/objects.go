@@ -31,7 +31,7 @@ const (
 	Generic = "generic"
 )
 
-// Usage is a set of permitted key operations. Clients never wrap, unwrap or derive, whatever a key permits.
+// Usage is a set of permitted key operations.
 type Usage uint8
 
 // The usage flags.
@@ -76,6 +76,8 @@ type Object struct {
 
 	// Temporary marks a key that exists on one node only, until it is kept or destroyed: a session object of PKCS#11.
 	Temporary bool `cbor:"8,keyasint,omitempty"`
+
+	Wrapped *Wrapped `cbor:"20,keyasint,omitempty"` // of an unwrapped key; only in the records of a module
 
 	Details    Details  `cbor:"9,keyasint,omitzero"`
 	Mechanisms []uint32 `cbor:"10,keyasint,omitempty"` // CKA_ALLOWED_MECHANISMS

@@ -28,6 +28,9 @@ type Slot interface {
 	Decrypt(ctx context.Context, p Proof, r Decrypt) ([]byte, error)
 	TryDecrypt(ctx context.Context, r Decrypt) error
 	Secret(ctx context.Context, p Proof, r Secret) ([]byte, error)
+	Derive(ctx context.Context, p Proof, r Derive) ([]byte, error)
+	Wrap(ctx context.Context, p Proof, r Wrap) ([]byte, error)
+	Unwrap(ctx context.Context, p Proof, r Unwrap) ([]byte, error)
 	Random(ctx context.Context, length int) ([]byte, error)
 
 	// These set the RequestID, and return Changed.Objects.

@@ -58,21 +58,37 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 // Undestroyable reports whether a copy of a key has CKA_DESTROYABLE set to false.
 func Undestroyable(h cluster.Held) bool { return hsm.Rules(traitBits(h, "r"))&hsm.NotDestroyable != 0 }
 
-// ProtectsKeys reports whether a secret key may wrap, unwrap or derive keys on any node of a slot. No client may use it then.
+// ProtectsKeys reports whether a secret key may wrap, unwrap or derive keys on any node of a slot. No client may apply it to data then.
 func ProtectsKeys(s *cluster.State, slot, fingerprint string) bool {
+	return usages(s, slot, fingerprint, cluster.SecretKey, "")&hsm.ProtectsKeys != 0
+}
+
+// OnlyWraps reports whether an AES key wraps or unwraps, and has no usage on any node that would open what it has wrapped.
+func OnlyWraps(s *cluster.State, slot, fingerprint string) bool {
+	u := usages(s, slot, fingerprint, cluster.SecretKey, hsm.AES)
+	return u&hsm.ProtectsKeys != 0 && u&hsm.OpensWrapped == 0
+}
+
+// Derives reports whether an EC key may derive on any node of a slot.
+func Derives(s *cluster.State, slot, fingerprint string) bool {
+	return usages(s, slot, fingerprint, cluster.PrivateKey, "EC")&hsm.UseDerive != 0
+}
+
+// usages returns the usages of all copies of a key, if it has the class and its type begins with family.
+func usages(s *cluster.State, slot, fingerprint, class, family string) (u hsm.Usage) {
 	for _, inv := range s.Keys[slot] {
-		if h := inv.Keys[fingerprint]; h.Class == cluster.SecretKey && hsm.Usage(traitBits(h, "u"))&hsm.ProtectsKeys != 0 {
-			return true
+		if h := inv.Keys[fingerprint]; h.Class == class && strings.HasPrefix(h.Type, family) {
+			u |= hsm.Usage(traitBits(h, "u"))
 		}
 	}
-	return false
+	return u
 }
 
 // traitBits returns the value of an attribute that Traits has encoded as bits.
 func traitBits(h cluster.Held, letter string) uint64 {
 	for trait := range strings.FieldsSeq(h.Traits) {
 		if value, found := strings.CutPrefix(trait, letter); found {
-			bits, _ := strconv.ParseUint(value, 16, 16)
+			bits, _ := strconv.ParseUint(strings.TrimSuffix(value, "~"), 16, 16)
 			return bits
 		}
 	}

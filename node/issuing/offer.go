@@ -76,9 +76,15 @@ func typesOf(ctx context.Context, token *hsm.Token) ([]KeyType, error) {
 	for _, s := range catalog.Secrets {
 		words := strings.Replace(s.Kind(), hsm.Generic, "HMAC", 1)
 		types = append(types, KeyType{strings.ToLower(strings.Replace(words, " ", "-", 1)), words, !s.Extractable, s})
+		if s.Type == hsm.AES && s.Bits == 256 && slices.ContainsFunc(catalog.Mechanisms, wrapsKeys) {
+			s.Usage = hsm.UseWrap | hsm.UseUnwrap
+			types = append(types, KeyType{"aes-256-wrap", "AES 256 wrapping", !s.Extractable, s})
+		}
 	}
 	return types, nil
 }
+
+func wrapsKeys(m hsm.MechanismInfo) bool { return slices.Contains(hsm.Wrappings, m.Number) }
 
 // IsSecret reports whether the name of a type, such as "aes-256", is that of secret keys.
 func IsSecret(typeName string) bool {
@@ -120,6 +126,8 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		return s, fieldError{"use", invalid("%s keys cannot sign certificates or OCSP responses: choose the purpose %q", t.Words, cluster.UseOther)}
 	case s.Secret() && n.Escrow:
 		return s, fieldError{"type", invalid("escrow takes only private keys: backups have %s keys", t.Words)}
+	case s.Secret() && s.Usage&hsm.UseWrap != 0 && n.Decrypt:
+		return s, fieldError{"decrypt", invalid("a wrapping key never decrypts, because that would reveal the keys that it has wrapped: choose AES 256")}
 	case s.Type == hsm.Generic && n.Decrypt:
 		return s, fieldError{"decrypt", invalid("%s keys only compute MACs: to decrypt, choose AES", t.Words)}
 	case !s.Secret() && n.Decrypt && (preset || s.Type != pubkey.RSA && s.Type != pubkey.EC):

@@ -194,7 +194,13 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 				"list a fingerprint instead, or rename the others", len(named), c.Slot, name))
 		case err != nil:
 			list = append(list, err.Error())
-		case refusesSecret(state, c.Slot, h):
+		case !refusesSecret(state, c, h):
+			if c.May(cluster.RightDecrypt) && !c.May(cluster.RightDerive) && coverage.Derives(state, c.Slot, h.Fingerprint) {
+				list = append(list, fmt.Sprintf("the EC key %q decrypts by ECDH: that needs a PKCS#11 client with the right %q", name, cluster.RightDerive))
+			}
+		case coverage.OnlyWraps(state, c.Slot, h.Fingerprint):
+			list = append(list, fmt.Sprintf("the key %q only wraps other keys: that needs the right %q", name, cluster.RightWrap))
+		default:
 			list = append(list, fmt.Sprintf("no client can use the key %q, because it may wrap, unwrap or derive keys: create another one in Keyferry", name))
 		}
 	}
@@ -210,19 +216,20 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 	return []string{fmt.Sprintf("the client %s can use no key of slot %q: none has a purpose that both the client and the slot allow", c.Name, c.Slot)}
 }
 
-func refusesSecret(s *cluster.State, slot string, h cluster.Held) bool {
-	return h.Class == cluster.SecretKey && coverage.ProtectsKeys(s, slot, h.Fingerprint)
+func refusesSecret(s *cluster.State, c cluster.SigningClient, h cluster.Held) bool {
+	return coverage.ProtectsKeys(s, c.Slot, h.Fingerprint) && !(c.May(cluster.RightWrap) && coverage.OnlyWraps(s, c.Slot, h.Fingerprint))
 }
 
 // ClientsOf returns the names of the clients that may use a key, in order.
 func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names []string) {
 	h, err := coverage.HeldIn(s, slot, fingerprint)
-	if err != nil || refusesSecret(s, slot, h) {
+	if err != nil {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
 		c := s.SigningClients[name]
-		if c.Slot == slot && !c.Suspended && now.Before(c.Until) && hasKey(c, h) && c.SeesType(h) && slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
+		if c.Slot == slot && !c.Suspended && now.Before(c.Until) && hasKey(c, h) && c.SeesType(h) && !refusesSecret(s, c, h) &&
+			slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
 			names = append(names, name)
 		}
 	}

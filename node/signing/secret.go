@@ -32,7 +32,7 @@ func (s *Signing) secretForAgent(ctx context.Context, caller p11client.Caller, r
 	if err != nil {
 		return s.refuse(c, err)
 	}
-	op := hsm.SecretOp{Mechanism: hsm.Mechanism(r.Scheme), Decrypt: r.Decrypt, Hash: r.Hash, IV: r.IV, AAD: r.AAD, Tag: r.Tag, Data: r.Data}
+	op := secretOp(r)
 	var result []byte
 	began := time.Now()
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
@@ -56,6 +56,10 @@ func (s *Signing) secretForAgent(ctx context.Context, caller p11client.Caller, r
 	}
 	s.succeeded(c, tally, t.Held, began)
 	return p11client.Data{Bytes: result}, nil
+}
+
+func secretOp(r p11client.Secret) hsm.SecretOp {
+	return hsm.SecretOp{Mechanism: hsm.Mechanism(r.Scheme), Decrypt: r.Decrypt, Hash: r.Hash, IV: r.IV, AAD: r.AAD, Tag: r.Tag, Data: r.Data}
 }
 
 // checkSecret refuses an operation that does not fit the key. right is the one that the operation needs.

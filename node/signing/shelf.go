@@ -21,6 +21,7 @@ type keyCache struct {
 	listing sync.Mutex                   // held while it is
 
 	mechanisms atomic.Pointer[knownMechanisms]
+	trial      trial
 }
 
 // A tokenListing is one listing of a token. If it is outdated, or the slot has another token now, a request fails and lists again.

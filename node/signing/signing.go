@@ -17,6 +17,8 @@ import (
 type Signing struct {
 	// Temporary returns a key that exists only in a session on this node, if it is that of the client. Set it before the first request.
 	Temporary func(c cluster.SigningClient, fingerprint string) (hsm.Key, bool)
+	// Release is Temporary for a key that is about to be wrapped, which must never become permanent. Set it with Temporary.
+	Release func(c cluster.SigningClient, fingerprint string) (hsm.Key, bool)
 
 	h     *acts.Host
 	slots Slots

@@ -16,6 +16,9 @@ func (s *Signing) handleUse(m *p11client.Mux) {
 	p11client.OpDecrypt.Handle(m, s.decryptForAgent)
 	p11client.OpTryDecrypt.Handle(m, s.tryDecrypt)
 	p11client.OpSecret.Handle(m, s.secretForAgent)
+	p11client.OpDerive.Handle(m, s.deriveForAgent)
+	p11client.OpWrap.Handle(m, s.wrapForAgent)
+	p11client.OpUnwrap.Handle(m, s.unwrapForAgent)
 	p11client.OpRandom.Handle(m, s.randomForAgent)
 }
 

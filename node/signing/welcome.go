@@ -34,7 +34,7 @@ func (s *Signing) welcome(ctx context.Context, c cluster.SigningClient) p11clien
 	if err := s.checkSlot(ctx, c.Slot); err != nil {
 		w.Problem = err.Error()
 	} else {
-		w.Abilities = s.abilities(ctx, state, c.Slot)
+		w.Abilities = s.withTested(ctx, c, s.abilities(ctx, state, c.Slot))
 	}
 	return w
 }

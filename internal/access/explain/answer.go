@@ -110,7 +110,8 @@ func (m Snapshot) holds(label, fp string) bool {
 func (m Snapshot) clientRightsFor(key copies, fp string, grants []access.Grant) (left []access.Grant) {
 	others := []string{cluster.RightAES, cluster.RightHMAC}
 	if key.secret {
-		others = append(slices.DeleteFunc(others, func(r string) bool { return r == key.right }), cluster.RightSign, cluster.RightDecrypt, cluster.RightCertificates)
+		others = append(slices.DeleteFunc(others, func(r string) bool { return r == key.right }),
+			cluster.RightSign, cluster.RightDecrypt, cluster.RightDerive, cluster.RightCertificates)
 	}
 	for _, g := range grants {
 		if g.Way != access.Client {
@@ -124,6 +125,9 @@ func (m Snapshot) clientRightsFor(key copies, fp string, grants []access.Grant) 
 		}
 		if coverage.ProtectsKeys(m.State, g.Slot, fp) {
 			g.Rights = slices.DeleteFunc(g.Rights, func(r string) bool { return r == key.right })
+		}
+		if !coverage.OnlyWraps(m.State, g.Slot, fp) {
+			g.Rights = slices.DeleteFunc(g.Rights, func(r string) bool { return r == cluster.RightWrap })
 		}
 		if had == 0 || len(g.Rights) > 0 {
 			left = append(left, g)

@@ -143,6 +143,15 @@ func TestKey(t *testing.T) {
 			s.Apps = map[string]cluster.App{"ejbca": {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile, Manual: true}}, "no-code": {Slots: []string{"ca"}}}
 		}, want: []string{"As client: ci (until 2031-01-01) | Can have anything decrypted and rename keys,", "As application: ejbca | Gets the authentication " +
 			"code on node1, even one that people enter", "!if it is a generated one", "!suspended", "!expired", "!tls-only", "!no-code"}},
+		{name: "deriving", change: func(s *cluster.State) {
+			addClients(s)
+			edit(s.SigningClients, "ci", func(c *cluster.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
+		}, want: []string{"| Can have any shared secret derived,", "!wrap data keys"}},
+		{name: "wrapping", change: func(s *cluster.State) {
+			addClients(s)
+			edit(s.SigningClients, "ci", func(c *cluster.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
+			editKey(s, func(h *cluster.Held) { h.Class, h.Type, h.Traits = cluster.SecretKey, "AES 256", "u60" })
+		}, want: []string{"| Can wrap data keys and use wrapped ones,", "!with AES", "!shared secret"}},
 		{name: "secret", change: func(s *cluster.State) {
 			addClients(s)
 			editKey(s, func(h *cluster.Held) { h.Class, h.Sensitive = cluster.SecretKey, false })

@@ -12,6 +12,8 @@ var clientActions = []action{
 		when: func(w *world, t target) bool { return !w.clients[appOf(t.slot)].inForce() && w.serves(t.slot) },
 		run:  (*world).enroll},
 	{name: "client-sign", weight: 3, takes: aKey, when: clientSees, run: (*world).clientSign},
+	{name: "client-derive", weight: 4, takes: aKey, run: (*world).clientDerive,
+		when: func(w *world, t target) bool { return t.k.derives && clientSees(w, t) }},
 	{name: "client-create", weight: 3, takes: aSlot | aNumber, hows: []string{"", "", "", symmetric, symmetric, frozen},
 		when: func(w *world, t target) bool { return w.serves(t.slot) && w.fewKeys() },
 		run:  func(w *world, t target) error { return w.clientCreate(t, newKey(t, cmp.Or(t.how, plain))) }},
@@ -106,6 +108,7 @@ func (w *world) clientCreate(t target, k *key) error {
 	if k.use = "ca"; k.kind == symmetric { // the strictest purpose of the client, or the only one
 		k.use = "other"
 	}
+	k.derives = k.kind != symmetric && w.program.derives()
 	a, err := w.asClient(t, "key.create", creation(k))
 	if err != nil {
 		return err

@@ -132,6 +132,8 @@ func (w *world) granting(name string, to terms) (act string, args []string) {
 		command = "change"
 	case name == server:
 		flags = append(flags, "--pkcs11", "--rights", "sign,create-single,delete")
+	case name == appOf(to.slot) && w.program.derives():
+		flags = append(flags, "--pkcs11", "--rights", "sign,derive,wrap,create-single,certificates,rename,delete")
 	case name == appOf(to.slot) && w.program.hasSecrets():
 		flags = append(flags, "--pkcs11", "--rights", "sign,aes,create-single,certificates,rename,delete")
 	case name == appOf(to.slot):

@@ -94,6 +94,7 @@ type key struct {
 	fingerprint string
 	entry
 
+	derives  bool // a client has created it with CKA_DERIVE
 	listed   bool // Keyferry has listed it
 	unsure   bool // its latest entry may be lost, so another one may become the current one
 	vanished bool // its last copy is gone, and nobody has decided that

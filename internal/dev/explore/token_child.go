@@ -164,6 +164,8 @@ func (s session) do(c call) ([]foundKey, error) {
 		})
 	case certify:
 		return nil, s.each(c.ID, certificates, func() error { return s.store(c) }, remove)
+	case derive:
+		return nil, s.each(c.ID, []uint{pkcs11.CKO_PRIVATE_KEY}, nil, s.derive)
 	case uncertify:
 		return nil, s.each(c.ID, certificates, nil, remove)
 	case destroy:
@@ -310,7 +312,7 @@ func (s session) create(c call) error {
 	both := []*pkcs11.Attribute{attribute(pkcs11.CKA_TOKEN, true), attribute(pkcs11.CKA_LABEL, c.Label), attribute(pkcs11.CKA_ID, c.ID)}
 	public := append(slices.Clone(both), attribute(pkcs11.CKA_PRIVATE, false), attribute(pkcs11.CKA_EC_PARAMS, p256), attribute(pkcs11.CKA_VERIFY, true))
 	private := append(both, attribute(pkcs11.CKA_PRIVATE, true), attribute(pkcs11.CKA_SENSITIVE, true), attribute(pkcs11.CKA_SIGN, true),
-		attribute(pkcs11.CKA_EXTRACTABLE, c.Kind != fixed))
+		attribute(pkcs11.CKA_DERIVE, true), attribute(pkcs11.CKA_EXTRACTABLE, c.Kind != fixed))
 	if c.Kind == protected {
 		private = append(private, attribute(pkcs11.CKA_DESTROYABLE, false))
 	}

@@ -212,12 +212,13 @@ func (r *Report) checkKeys(w p11client.Welcome, keys []p11client.Object) {
 	for _, k := range keys {
 		r.Keys = append(r.Keys, cmp.Or(k.Label, k.Ref))
 		usable = usable || k.Class == p11client.SecretKey && k.Usage&(p11client.UseWrap|p11client.UseUnwrap|p11client.UseDerive) == 0 ||
+			k.Wrapping() && w.May(p11client.RightWrap) || k.Class == p11client.PrivateKey && k.Usage&p11client.UseDerive != 0 && w.May(p11client.RightDerive) ||
 			k.Class == p11client.PrivateKey && (k.Usage&p11client.UseSign != 0 && w.May(p11client.RightSign) || k.Usage&p11client.UseDecrypt != 0 && w.May(p11client.RightDecrypt))
 	}
 	slices.Sort(r.Keys)
 	switch {
 	case usable:
-	case !slices.ContainsFunc([]p11client.Right{p11client.RightSign, p11client.RightDecrypt, p11client.RightAES, p11client.RightHMAC}, w.May):
+	case !slices.ContainsFunc([]p11client.Right{p11client.RightSign, p11client.RightDecrypt, p11client.RightDerive, p11client.RightAES, p11client.RightHMAC}, w.May):
 		r.problem("no_right", "This client may neither sign nor decrypt. A crypto officer can grant that.")
 	case w.May(p11client.RightCreate) || w.May(p11client.RightSingleCopies):
 		r.warn("no_key", "This client has no key that it can use yet. It may create one.")
@@ -231,6 +232,9 @@ const sha256Prefix = "\x30\x31\x30\x0d\x06\x09\x60\x86\x48\x01\x65\x03\x04\x02\x
 
 // testSignature signs a text that has no other use, and verifies the result.
 func testSignature(ctx context.Context, slot p11client.Slot, proof p11client.Proof, key p11client.Object) error {
+	if key.Wrapping() {
+		return errors.New("this key only wraps other keys: test it with its program")
+	}
 	if key.Class == p11client.SecretKey {
 		return testSecret(ctx, slot, proof, key)
 	}

@@ -139,8 +139,8 @@ func (o *object) attribute(typ uint64) ([]byte, bool) {
 		}
 		return list, true
 
-	case pkcs11.CKA_SENSITIVE: // no node reveals a value, whatever its HSM would allow
-		return yes, hidden
+	case pkcs11.CKA_SENSITIVE: // no node reveals a key, whatever its HSM would allow
+		return boolean(!o.readable()), hidden
 	case pkcs11.CKA_EXTRACTABLE:
 		return boolean(o.Details.Extractable), hidden
 	case pkcs11.CKA_WRAP_WITH_TRUSTED:
@@ -159,6 +159,8 @@ func (o *object) attribute(typ uint64) ([]byte, bool) {
 	switch {
 	case o.Class != p11client.SecretKey:
 		return o.keyAttribute(typ)
+	case typ == pkcs11.CKA_VALUE && o.readable():
+		return o.Value, true
 	case typ == pkcs11.CKA_KEY_TYPE:
 		return ulongs(secretTypes[o.Details.Type]), true
 	}
@@ -254,7 +256,11 @@ func (c *call) attributes() error {
 	if err != nil {
 		return err
 	}
-	for _, a := range c.arguments.template() {
+	asked := c.arguments.template()
+	if err := c.guardDisk(o, asked); err != nil {
+		return err
+	}
+	for _, a := range asked {
 		if value, ok := o.attribute(a.number); ok {
 			c.result(value)
 			continue

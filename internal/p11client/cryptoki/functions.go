@@ -1,6 +1,10 @@
 package cryptoki
 
-import "github.com/miekg/pkcs11"
+import (
+	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
 
 // A function is a PKCS#11 function that the module forwards to the agent.
 type function struct {
@@ -55,9 +59,14 @@ var functions = map[string]function{
 	"RestoreOperation": {run: (*call).restoreOperation, arguments: "fff"},
 	"TooLarge":         {run: (*call).tooLarge, arguments: "f"},
 
-	"C_WrapKey":           unsupported("clients cannot wrap keys, because that could reveal them"),
-	"C_UnwrapKey":         unsupported("clients cannot unwrap keys: import the key in WebConf"),
-	"C_DeriveKey":         unsupported("clients cannot derive keys, because that could reveal them"),
+	// Earlier modules do the same for these three.
+	"DeriveKey":   needs(p11client.RightDerive, "C_DeriveKey", (*call).derive, "fmft"),
+	"WrapKey":     needs(p11client.RightWrap, "C_WrapKey", (*call).wrap, "mfff"),
+	"UnwrapKey":   needs(p11client.RightWrap, "C_UnwrapKey", (*call).unwrap, "fmft"),
+	"C_DeriveKey": needs(p11client.RightDerive, "C_DeriveKey", (*call).earlierModule, ""),
+	"C_WrapKey":   needs(p11client.RightWrap, "C_WrapKey", (*call).earlierModule, ""),
+	"C_UnwrapKey": needs(p11client.RightWrap, "C_UnwrapKey", (*call).earlierModule, ""),
+
 	"C_DigestKey":         unsupported("clients cannot digest keys, because that could reveal them"),
 	"C_InitToken":         unsupported("clients cannot initialize a token: slots are managed in WebConf"),
 	"C_InitPIN":           unsupported("the PIN is set when the client enrolls"),

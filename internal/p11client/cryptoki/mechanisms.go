@@ -79,6 +79,12 @@ var algorithms = func() map[uint64]algorithm {
 		pkcs11.CKM_SHA384_HMAC:            {signs, pkcs11.CKK_GENERIC_SECRET, p11client.HMAC, crypto.SHA384},
 		pkcs11.CKM_SHA512_HMAC:            {signs, pkcs11.CKK_GENERIC_SECRET, p11client.HMAC, crypto.SHA512},
 	}
+	for number, scheme := range p11client.DataKeySchemes {
+		all[number] = algorithm{pkcs11.CKF_HW | pkcs11.CKF_WRAP | pkcs11.CKF_UNWRAP, pkcs11.CKK_AES, scheme, 0}
+		if scheme == p11client.ECDH {
+			all[number] = algorithm{pkcs11.CKF_HW | pkcs11.CKF_DERIVE | curves, pkcs11.CKK_EC, scheme, 0}
+		}
+	}
 	for _, h := range hashFamilies {
 		all[h.digest] = algorithm{pkcs11.CKF_DIGEST, unavailable, "", h.hash}
 		all[h.pkcs1] = algorithm{signs, pkcs11.CKK_RSA, p11client.RSAPKCS1, h.hash}

@@ -32,6 +32,7 @@ type memorySlot struct {
 	fault    func(ctx context.Context, request string) error
 
 	abilities atomic.Pointer[p11client.Abilities]
+	dataKeys  atomic.Bool // the client has the rights of a program that protects data keys
 }
 
 func newMemorySlot() *memorySlot {
@@ -73,7 +74,11 @@ func (s *memorySlot) ask(ctx context.Context, request string, p p11client.Proof)
 var rightProof = p11client.NewProof(nil, []byte(pin))
 
 func (s *memorySlot) Welcome() p11client.Welcome {
-	return p11client.Welcome{Cluster: "test", Slot: "memory", Rights: []p11client.Right{p11client.RightAES}}
+	w := p11client.Welcome{Cluster: "test", Slot: "memory", Rights: []p11client.Right{p11client.RightAES}}
+	if s.dataKeys.Load() {
+		w.Rights = append(w.Rights, p11client.RightDerive, p11client.RightWrap, p11client.RightHMAC)
+	}
+	return w
 }
 
 func (s *memorySlot) Abilities(context.Context) *p11client.Abilities { return s.abilities.Load() }
@@ -194,7 +199,7 @@ func (s *memorySlot) Generate(ctx context.Context, p p11client.Proof, r p11clien
 	case err != nil:
 	case r.Type == p11client.AES || r.Type == p11client.Generic:
 		o := p11client.Object{Class: p11client.SecretKey, Ref: rand.Text(), Label: r.Label, ID: r.ID, Value: []byte{}, Usage: r.Usage,
-			Details: p11client.Details{Type: r.Type, Bits: r.Bits}}
+			Details: p11client.Details{Type: r.Type, Bits: r.Bits, Extractable: r.Temporary}}
 		if r.Temporary {
 			return []p11client.Object{o}, nil
 		}

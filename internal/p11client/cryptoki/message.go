@@ -99,7 +99,7 @@ func (r *fields) template() (t template) {
 type mechanism struct {
 	typ       uint64
 	parameter []byte
-	label     []byte // of OAEP, or the IV of GCM
+	label     []byte // of OAEP, the IV of GCM, or the point of ECDH
 	aad       []byte // of GCM
 	complete  bool   // the first module follows no pointers of GCM, and does not tell the size of input when it asks for that of output
 }

@@ -126,6 +126,7 @@ func TestModule(t *testing.T) {
 		test func(program)
 	}{
 		{"token", testToken}, {"login", testLogin}, {"signatures", testSignatures}, {"decryption", testDecryption},
+		{"deriving", testDeriving}, {"wrapping", testWrapping},
 		{"round trips", testRoundTrips}, {"attributes", testAttributes}, {"token objects", testTokenObjects},
 		{"session objects", testSessionObjects}, {"freeze", testFreeze}, {"refusals", testRefusals}, {"failures", testFailures},
 		{"restart", testRestart}, {"many", testMany}, {"saved state", testSavedState}, {"large calls", testLargeCalls},

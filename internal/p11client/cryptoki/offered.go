@@ -1,6 +1,7 @@
 package cryptoki
 
 import (
+	"cmp"
 	"crypto"
 	"fmt"
 	"maps"
@@ -11,9 +12,9 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// keySizes are the smallest and largest keys: in bits, for AES in bytes, and for ML-DSA in bytes of the public key.
+// keySizes are the smallest and largest keys: in bits, for AES and HMAC in bytes, and for ML-DSA in bytes of the public key.
 var keySizes = map[uint64]p11client.Sizes{pkcs11.CKK_RSA: {1024, 16384}, pkcs11.CKK_EC: {224, 521}, ckkEdwards: {255, 256}, ckkMLDSA: {1312, 2592},
-	pkcs11.CKK_AES: {16, 32}}
+	pkcs11.CKK_AES: {16, 32}, pkcs11.CKK_GENERIC_SECRET: {32, 512}}
 
 // newKeySizes replace keySizes for the mechanisms that create keys.
 var newKeySizes = map[uint64]p11client.Sizes{pkcs11.CKK_RSA: {2048, 4096}, pkcs11.CKK_EC: {256, 521}, pkcs11.CKK_GENERIC_SECRET: {256, 512}}
@@ -24,13 +25,13 @@ var onHSM = map[p11client.Scheme]uint64{p11client.RSAPKCS1: pkcs11.CKM_RSA_PKCS,
 
 var secretRights = map[uint64]p11client.Right{pkcs11.CKK_AES: p11client.RightAES, pkcs11.CKK_GENERIC_SECRET: p11client.RightHMAC}
 
-// offered returns the mechanisms that at least one HSM of the slot has, with their key sizes. Those for secret keys need their right.
+// offered returns the mechanisms that at least one HSM of the slot has, with their key sizes. Those for secret and data keys need their right.
 // If no node has told, it assumes all that HSMs commonly have.
 func (c *call) offered() map[uint64]p11client.Sizes {
 	hsms, client, all := c.slot.Abilities(c.ctx), c.slot.Welcome(), map[uint64]p11client.Sizes{}
 	for number, a := range algorithms {
 		sizes, has := keySizes[a.keyType], a.keyType != ckkMLDSA
-		if own, limited := newKeySizes[a.keyType]; limited && a.scheme == "" {
+		if own, limited := newKeySizes[a.keyType]; limited && (a.scheme == "" || a.scheme == p11client.ECDH) {
 			sizes = own
 		}
 		if hsms != nil && a.flags != pkcs11.CKF_DIGEST {
@@ -43,7 +44,7 @@ func (c *call) offered() map[uint64]p11client.Sizes {
 				sizes = p11client.Sizes{max(sizes[0], theirs[0]), min(sizes[1], theirs[1])}
 			}
 		}
-		if right, needed := secretRights[a.keyType]; has && sizes[0] <= sizes[1] && (!needed || client.May(right)) {
+		if right := cmp.Or(dataKeyRights[a.scheme], secretRights[a.keyType]); has && sizes[0] <= sizes[1] && (right == "" || client.May(right)) {
 			all[number] = sizes
 		}
 	}

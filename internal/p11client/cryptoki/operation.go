@@ -50,6 +50,8 @@ type operation struct {
 
 	Unhashed bool   `cbor:"15,keyasint,omitempty"` // the key allows only a mechanism that hashes, so the node needs the message
 	Message  []byte `cbor:"16,keyasint,omitempty"`
+
+	Wrapped *p11client.Wrapped `cbor:"20,keyasint,omitempty"` // instead of Key
 }
 
 // resultSize returns the size of a key's signatures and ciphertexts.

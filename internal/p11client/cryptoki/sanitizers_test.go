@@ -82,7 +82,8 @@ func TestModuleImports(t *testing.T) {
 	t.Parallel()
 	allowed := strings.Fields(`malloc realloc free explicit_bzero memcmp memcpy memmove memset snprintf strcpy strlen
 		clock_gettime close connect fstat nanosleep recv secure_getenv send setsockopt socket stat
-		pthread_mutex_lock pthread_mutex_unlock register_atfork errno_location getauxval stack_chk_fail stack_chk_guard`)
+		pthread_mutex_lock pthread_mutex_unlock register_atfork errno_location getauxval stack_chk_fail stack_chk_guard
+		program_invocation_short_name progname`)
 	library := filepath.Join(t.TempDir(), "module.so")
 	compile(t, sources+"/build", library)
 	f, err := elf.Open(library)

@@ -28,13 +28,15 @@ func (op *operation) chooseSecret(o *object, a algorithm) error {
 	switch need := secretUsages[op.Kind]; {
 	case o.Class != p11client.SecretKey || (o.Details.Type == p11client.AES) != (a.keyType == pkcs11.CKK_AES):
 		return refusal(pkcs11.CKR_KEY_TYPE_INCONSISTENT, "mechanism %#x does not fit the type of the key %q", op.Mechanism, o.Label)
+	case o.readable():
+		return refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "no HSM has a derived secret: read its CKA_VALUE, and use it in the program")
 	case o.Usage&(p11client.UseWrap|p11client.UseUnwrap|p11client.UseDerive) != 0:
 		return refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "the key %q may wrap, unwrap or derive keys, so its use could reveal them: "+
 			"use a key whose CKA_WRAP, CKA_UNWRAP and CKA_DERIVE are false, as Keyferry creates it", o.Label)
 	case o.Usage&need != need:
 		return refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "the attributes of the key %q do not allow this use", o.Label)
 	}
-	if op.Key, op.Hash = o.Ref, a.hash; a.scheme == p11client.HMAC {
+	if op.Key, op.Wrapped, op.Hash = o.Ref, o.Wrapped, a.hash; a.scheme == p11client.HMAC {
 		op.Size = a.hash.Size()
 	}
 	return nil
@@ -66,11 +68,15 @@ func (op *operation) request(data []byte) p11client.Secret {
 }
 
 // ask has a node apply the key, and checks the size of the result.
-func (c *call) ask(op *operation, data []byte, size int) ([]byte, error) {
+func (c *call) ask(op *operation, data []byte, size int) (result []byte, err error) {
 	if len(c.proof) == 0 {
 		return nil, c.requireLogin()
 	}
-	result, err := c.slot.Secret(c.ctx, c.proof, op.request(data))
+	if r := op.request(data); op.Wrapped != nil {
+		result, err = c.slot.Unwrap(c.ctx, c.proof, p11client.Unwrap{Key: *op.Wrapped, Use: &r})
+	} else {
+		result, err = c.slot.Secret(c.ctx, c.proof, r)
+	}
 	if err == nil && len(result) != size {
 		return nil, refusal(pkcs11.CKR_DEVICE_ERROR, "a node returned %d bytes instead of %d", len(result), size)
 	}
@@ -235,6 +241,10 @@ func (c *call) generateSecret() error {
 	objects, err := c.generateOnNode(g)
 	if err != nil {
 		return err
+	}
+	if g.Temporary && len(objects) == 1 && !t.flag(pkcs11.CKA_EXTRACTABLE, true) { // its node keeps it extractable, in case it is made permanent
+		objects = slices.Clone(objects)
+		objects[0].Details.Extractable = false
 	}
 	return c.createdKey(objects, p11client.SecretKey, g.Temporary, fresh)
 }

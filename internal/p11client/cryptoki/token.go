@@ -129,6 +129,7 @@ type call struct {
 	*Token
 	ctx       context.Context
 	function  string
+	program   string // its name; empty from earlier modules
 	change    bool
 	writable  bool            // the session is a read/write session
 	proof     p11client.Proof // empty unless the program is logged in
@@ -157,7 +158,8 @@ func (c *call) run(ctx context.Context) error {
 		return refusal(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, "Keyferry does not offer %q", c.function)
 	}
 	c.change = f.change
-	c.writable = c.arguments.next().number&pkcs11.CKF_RW_SESSION != 0
+	session := c.arguments.next()
+	c.writable, c.program = session.number&pkcs11.CKF_RW_SESSION != 0, nameIn(session)
 	for r := c.arguments.next(); r.number != 0; r = c.arguments.next() {
 		switch r.number {
 		case recordLogin:

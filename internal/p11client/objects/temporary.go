@@ -38,6 +38,7 @@ type temporary struct {
 	ref    string
 	used   time.Time
 	kept   bool // it is being made permanent
+	left   bool // it may have been wrapped, and must not become a key of the token
 }
 
 func (t temporary) of(c cluster.SigningClient) bool {
@@ -185,6 +186,12 @@ func (o *Objects) Temporary(c cluster.SigningClient, fingerprint string) (hsm.Ke
 	return t.key, found
 }
 
+// Release returns a temporary key of a client for wrapping, unless it is being kept. It cannot be kept afterwards.
+func (o *Objects) Release(c cluster.SigningClient, fingerprint string) (hsm.Key, bool) {
+	t, found := o.temporaries.use(c, fingerprint, o.h.Now(), func(t *temporary) { t.left = t.left || !t.kept })
+	return t.key, found && !t.kept
+}
+
 // Sweep destroys expired temporary keys until ctx ends.
 func (o *Objects) Sweep(ctx context.Context) {
 	for {
@@ -269,8 +276,10 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 		}
 		spec := hsm.KeySpec{Type: k.Type, Bits: k.Bits, Curve: k.Curve, Extractable: k.Extractable && !k.NoWrap}
 		return c.planKey(spec, n, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
-			if was, found := o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporary) { t.kept = true }); !found || was.kept {
+			if was, found := o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporary) { t.kept = !t.left }); !found || was.kept {
 				return hsm.Key{}, acts.Refusing(missing)
+			} else if was.left {
+				return hsm.Key{}, acts.Refusing(p11client.Errorf(p11client.KeyUnusable, "a key that was wrapped cannot become a key of the token: create another one"))
 			}
 			o.deps.Keys.Intend(r.Key, purpose)
 			err := c.setNames(ctx, k, n)

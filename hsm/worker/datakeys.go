@@ -1,0 +1,154 @@
+package worker
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/pubkey"
+	"github.com/miekg/pkcs11"
+)
+
+// withNamed runs f with a key that has none of some usages. It checks the key before and after, because the result cannot be verified,
+// and another program may replace or change the key. The caller holds the lock for writing.
+func (w *worker) withNamed(s pkcs11.SessionHandle, key hsm.NamedRef, forbidden hsm.Usage, f func(pkcs11.ObjectHandle) ([]byte, error)) ([]byte, error) {
+	h, err := w.check(key.Ref)
+	if err == nil {
+		err = w.checkNamed(s, h, key, forbidden)
+	}
+	if err != nil {
+		return nil, err
+	}
+	result, err := f(h)
+	if err = cmp.Or(w.checkNamed(s, h, key, forbidden), err); err != nil {
+		clear(result)
+		return nil, err
+	}
+	return result, nil
+}
+
+// withDataKey runs f with the key of a request. It excludes other calls, so no listing sees the objects that f creates.
+func (w *worker) withDataKey(a hsm.DataKeyArgs, forbidden hsm.Usage,
+	f func(pkcs11.SessionHandle, pkcs11.ObjectHandle) ([]byte, error)) (r hsm.BytesReply, err error) {
+	err = w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
+		return w.writing(func() (err error) {
+			r.Bytes, err = w.withNamed(s, a.Key, forbidden, func(h pkcs11.ObjectHandle) ([]byte, error) { return f(s, h) })
+			return err
+		})
+	})
+	return r, failure("token "+a.Serial, err)
+}
+
+func (w *worker) derive(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
+	return w.withDataKey(a, 0, func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
+		secret, err := w.agreeIn(s, key, a.Input)
+		defer clear(secret)
+		if err != nil {
+			return nil, refusedUse(err)
+		}
+		zeros := len(a.Input)/2 - len(secret) // some modules leave out leading zeros
+		if zeros < 0 || zeros > 8 {
+			return nil, &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("ECDH gave %d bytes", len(secret))}
+		}
+		return append(make([]byte, zeros), secret...), nil
+	})
+}
+
+// refusedUse marks a failure that another attempt on this token would repeat.
+func refusedUse(err error) error {
+	if returned(err, lacksParameters...) || refusesTemplate(err) ||
+		returned(err, pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, pkcs11.CKR_KEY_NOT_WRAPPABLE, pkcs11.CKR_KEY_UNEXTRACTABLE) {
+		return explain(err, hsm.Unsupported, "", "")
+	}
+	return err
+}
+
+func (w *worker) wrappingNumber(s pkcs11.SessionHandle, m hsm.Mechanism) uint {
+	if m == hsm.AESKW {
+		return pkcs11.CKM_AES_KEY_WRAP
+	}
+	return w.kwp(s)
+}
+
+func (w *worker) wrapDataKey(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
+	return w.withDataKey(a, hsm.OpensWrapped, func(s pkcs11.SessionHandle, kek pkcs11.ObjectHandle) ([]byte, error) {
+		return w.withNamed(s, a.Target, hsm.ProtectsKeys, func(key pkcs11.ObjectHandle) ([]byte, error) {
+			blob, err := w.direct.wrapKey(s, w.wrappingNumber(s, a.Mechanism), kek, key, 64)
+			return blob, refusedUse(err)
+		})
+	})
+}
+
+func (w *worker) useDataKey(a hsm.DataKeyArgs) (hsm.BytesReply, error) {
+	defer clear(a.Op.Data)
+	return w.withDataKey(a, hsm.OpensWrapped, func(s pkcs11.SessionHandle, kek pkcs11.ObjectHandle) ([]byte, error) {
+		key, err := w.ctx.UnwrapKey(s, mechanism(w.wrappingNumber(s, a.Mechanism), nil), kek, a.Input,
+			sessionSecret(pkcs11.CKK_AES, hsm.UseEncrypt|hsm.UseDecrypt, attr(pkcs11.CKA_EXTRACTABLE, false)))
+		if err = refusedUse(err); hsm.CodeOf(err) == hsm.Unsupported || returned(err, notByCiphertext...) {
+			return nil, err
+		} else if err != nil {
+			return nil, explain(err, hsm.BadWrapped, "", "")
+		}
+		defer w.ctx.DestroyObject(s, key)
+		if a.Op.Mechanism == "" {
+			return nil, nil
+		}
+		result, bad, err := w.applySecret(s, key, a.Op)
+		if bad {
+			err = &hsm.Error{Code: hsm.BadCiphertext}
+		}
+		return result, err
+	})
+}
+
+// kwBlob is kwpSecret under kwpKey, by RFC 3394.
+var kwBlob = []byte{
+	0x0f, 0x4b, 0x75, 0x29, 0xe0, 0x80, 0x67, 0xfd, 0x92, 0xd5, 0x9e, 0xf1, 0x49, 0xce, 0xc3, 0x0d, 0x22, 0x25, 0x9c, 0x9a,
+	0xfa, 0x18, 0xf0, 0x62, 0xa3, 0xfb, 0x97, 0x93, 0x20, 0x31, 0x01, 0x9d, 0x1d, 0xb0, 0xde, 0x04, 0x4f, 0x64, 0xf6, 0x8a,
+}
+
+// testDataKeys implements hsm.Token.DataKeyMechanisms. A list of mechanisms shows neither whether an HSM releases a shared secret,
+// nor whether other HSMs can unwrap what it wraps.
+func (w *worker) testDataKeys(a hsm.TokenArgs) (passed []hsm.Mechanism, err error) {
+	if w.profile.NoOwnKeys {
+		return nil, nil
+	}
+	err = w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
+		return w.writing(func() error {
+			for m, err := range map[hsm.Mechanism]error{hsm.ECDH: w.testECDH(s),
+				hsm.AESKW: w.testWrapping(s, pkcs11.CKM_AES_KEY_WRAP, kwBlob), hsm.AESKWP: w.testKWP(s, w.kwp(s))} {
+				if err == nil {
+					passed = append(passed, m)
+				} else if interrupted(err) {
+					return err
+				}
+			}
+			return nil
+		})
+	})
+	return passed, failure("token "+a.Serial, err)
+}
+
+func (w *worker) testECDH(s pkcs11.SessionHandle) error {
+	const curve = "P-256"
+	public, private, err := w.generateIn(s, hsm.KeySpec{Type: pubkey.EC, Curve: curve, Usage: hsm.UseDerive}, false)
+	if err != nil {
+		return err
+	}
+	defer w.dropHalf(s, public)
+	defer w.ctx.DestroyObject(s, private)
+	numbers, err := w.numbers(s, public)
+	if err != nil {
+		return err
+	}
+	key, err := pubkey.Parse(publicOf(numbers))
+	if err != nil {
+		return err
+	}
+	secret, err := w.agreeIn(s, private, partner(curve).Point())
+	if err == nil && !bytes.Equal(pubkey.Trim(secret), partner(curve).Secret(key)) {
+		err = &hsm.Error{Code: hsm.Unsupported, Detail: "it does not release the secret of ECDH"}
+	}
+	return err
+}

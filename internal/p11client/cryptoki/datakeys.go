@@ -1,0 +1,204 @@
+package cryptoki
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+// Derived and unwrapped keys are only records, so they outlive any node. A derived key has its value, for the program to read. An
+// unwrapped key has the wrapped bytes, which go to a node with each use.
+
+var dataKeyRights = map[p11client.Scheme]p11client.Right{p11client.ECDH: p11client.RightDerive,
+	p11client.AESKW: p11client.RightWrap, p11client.AESKWP: p11client.RightWrap}
+
+var withoutRight = map[string]string{
+	"C_DeriveKey": `ECDH needs the right "derive", which a crypto officer can grant`,
+	"C_WrapKey":   `clients cannot wrap keys of the token, and need the right "wrap" for their own session keys`,
+	"C_UnwrapKey": `unwrapping with AES needs the right "wrap"; no client unwraps with RSA, and EJBCA then decrypts instead`,
+}
+
+// needs returns a function that a token lacks without a right. Programs such as Java then take another way.
+func needs(right p11client.Right, name string, run func(*call) error, arguments string) function {
+	return function{arguments: arguments, run: func(c *call) error {
+		if c.function = name; !c.slot.Welcome().May(right) {
+			c.slot.Abilities(c.ctx) // renews the Welcome
+		}
+		if !c.slot.Welcome().May(right) {
+			return refusal(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, "%s", withoutRight[name])
+		}
+		if len(c.arguments.rest) > maxTemplate {
+			return refusal(pkcs11.CKR_DEVICE_MEMORY, "the arguments have more than %d bytes", maxTemplate)
+		}
+		return run(c)
+	}}
+}
+
+func (*call) earlierModule() error {
+	return refusal(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, "the program has loaded an earlier module, which neither derives nor wraps: restart it")
+}
+
+// readable reports whether the object is a derived secret.
+func (o *object) readable() bool {
+	return o.Class == p11client.SecretKey && !o.onToken() && len(o.Value) > 0
+}
+
+// recordOf returns the secret session key that a template describes.
+func (c *call) recordOf(t template, typ string) (p11client.Object, error) {
+	o := p11client.Object{Class: p11client.SecretKey, Label: t.label(""), ID: t.bytes(pkcs11.CKA_ID, nil), Details: p11client.Details{Type: typ}}
+	if t.flag(pkcs11.CKA_TOKEN, false) {
+		return o, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "clients cannot derive or unwrap a key onto the token: set CKA_TOKEN=false")
+	}
+	o.Details.Extractable = t.flag(pkcs11.CKA_EXTRACTABLE, true)
+	return o, c.checkTemplate(t, p11client.SecretKey, secretTypes[typ])
+}
+
+func (c *call) derive() error {
+	fresh, m, handle, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.next().number, c.arguments.template()
+	if _, err := m.algorithm(pkcs11.CKF_DERIVE); err != nil {
+		return err
+	}
+	if p := m.words(5); p == nil || p[0] != pkcs11.CKD_NULL || p[1] != 0 { // CK_ECDH1_DERIVE_PARAMS
+		return refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "ECDH is offered only with CKD_NULL, and without shared data")
+	}
+	key, err := c.object(handle, pkcs11.CKR_KEY_HANDLE_INVALID)
+	if err != nil {
+		return err
+	}
+	if key.Class != p11client.PrivateKey {
+		return refusal(pkcs11.CKR_KEY_TYPE_INCONSISTENT, "%q is not a private key", key.Label)
+	}
+	typ := p11client.Generic
+	if t.number(pkcs11.CKA_KEY_TYPE) == pkcs11.CKK_AES {
+		typ = p11client.AES
+	}
+	o, err := c.recordOf(t, typ)
+	if err != nil {
+		return err
+	}
+	if t.flag(pkcs11.CKA_SENSITIVE, false) || !o.Details.Extractable {
+		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "a derived secret is in the program's memory: set CKA_SENSITIVE=false and CKA_EXTRACTABLE=true")
+	}
+	secret, err := c.slot.Derive(c.ctx, c.proof, p11client.Derive{Key: key.Ref, Point: m.label})
+	if err != nil {
+		return reword(err, p11client.Invalid, pkcs11.CKR_MECHANISM_PARAM_INVALID)
+	}
+	defer clear(secret)
+	size := t.number(pkcs11.CKA_VALUE_LEN)
+	if size == unavailable || size == 0 {
+		size = uint64(len(secret))
+	}
+	if size > uint64(len(secret)) || typ == p11client.AES && !slices.Contains([]uint64{16, 24, 32}, size) {
+		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "CKA_VALUE_LEN must fit the type of the key, and the %d bytes of the secret", len(secret))
+	}
+	o.Value, o.Details.Bits = secret[len(secret)-int(size):], 8*int(size) // PKCS#11 drops leading bytes
+	c.createdInSession(o, fresh)
+	return nil
+}
+
+// reword gives a node's error the return value that this function has for it.
+func reword(err error, code p11client.Code, rv uint64) error {
+	if p11client.CodeOf(err) == code {
+		return status(rv) // the slot has recorded the reason
+	}
+	return err
+}
+
+// wrappingKey returns the key and the scheme of a call that wraps or unwraps. The node judges the key's usages.
+func (c *call) wrappingKey(m mechanism, handle uint64) (*object, p11client.Scheme, error) {
+	a := algorithms[m.typ]
+	if a.flags&pkcs11.CKF_WRAP == 0 {
+		return nil, "", refusal(pkcs11.CKR_MECHANISM_INVALID, "keys are not wrapped with mechanism %#x: use CKM_AES_KEY_WRAP or CKM_AES_KEY_WRAP_KWP", m.typ)
+	}
+	if len(m.parameter) > 0 {
+		return nil, "", refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "keys are wrapped without an IV: in Barbican, set key_wrap_generate_iv = false")
+	}
+	if handle&tokenBit == 0 || classOf(handle) != 0 {
+		return nil, "", refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "a wrapping key must be an AES key on the token")
+	}
+	key, err := c.object(handle, pkcs11.CKR_KEY_HANDLE_INVALID)
+	return key, a.scheme, err
+}
+
+func (c *call) wrap() error {
+	m, under, handle, room := c.arguments.mechanism(), c.arguments.next().number, c.arguments.next().number, c.arguments.next().number
+	wrapping, scheme, err := c.wrappingKey(m, under)
+	if err != nil {
+		return err
+	}
+	key, err := c.object(handle, pkcs11.CKR_KEY_HANDLE_INVALID)
+	if err != nil {
+		return err
+	}
+	switch w, size := key.Wrapped, uint64(key.Details.Bits/8+p11client.WrapOverhead); {
+	case w == nil && (!key.Temporary || key.Details.Type != p11client.AES):
+		return refusal(pkcs11.CKR_KEY_NOT_WRAPPABLE, "clients can wrap only AES session keys from C_GenerateKey, and never a key of the token")
+	case !key.Details.Extractable:
+		return refusal(pkcs11.CKR_KEY_UNEXTRACTABLE, "the session key has CKA_EXTRACTABLE=false")
+	case w != nil && (w.Under != wrapping.Ref || w.Scheme != scheme):
+		return refusal(pkcs11.CKR_KEY_NOT_WRAPPABLE, "a data key cannot get another wrapping key or mechanism: keep the one that has wrapped it")
+	case room < size:
+		c.results = []field{{number: size}}
+		return nil
+	case w != nil:
+		c.result(w.Bytes)
+		return nil
+	}
+	blob, err := c.slot.Wrap(c.ctx, c.proof, p11client.Wrap{Key: key.Ref, Scheme: scheme, Under: wrapping.Ref})
+	if err == nil && wrapping.Usage&p11client.UseUnwrap != 0 {
+		err = c.detach(key, p11client.Wrapped{Bytes: blob, Scheme: scheme, Under: wrapping.Ref})
+	}
+	if err == nil {
+		c.result(blob)
+	}
+	return err
+}
+
+// detach replaces a session key by its wrapped form, which needs no particular node. Barbican goes on using the keys that it has wrapped.
+func (c *call) detach(key *object, w p11client.Wrapped) error {
+	if _, err := c.slot.Unwrap(c.ctx, c.proof, p11client.Unwrap{Key: w}); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, time.Second)
+	defer cancel()
+	c.slot.Destroy(ctx, c.proof, p11client.Destroy{Class: key.Class, Ref: key.Ref, Temporary: true}) // otherwise it expires
+	o := key.Object
+	o.Ref, o.Temporary, o.Wrapped = "", false, &w
+	storeRecord(c, key.handle, &o)
+	return nil
+}
+
+func (c *call) unwrap() error {
+	fresh, m, blob, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.next(), c.arguments.template()
+	wrapping, scheme, err := c.wrappingKey(m, blob.number)
+	if err != nil {
+		return err
+	}
+	o, err := c.recordOf(t, p11client.AES)
+	if err != nil {
+		return err
+	}
+	o.Wrapped = &p11client.Wrapped{Bytes: blob.data, Scheme: scheme, Under: wrapping.Ref}
+	if err := o.Wrapped.Check(); err != nil {
+		return &failure{pkcs11.CKR_WRAPPED_KEY_LEN_RANGE, err.Error()}
+	}
+	size := len(blob.data) - p11client.WrapOverhead
+	if asked := t.number(pkcs11.CKA_VALUE_LEN); asked != unavailable && asked != uint64(size) || !t.flag(pkcs11.CKA_SENSITIVE, true) {
+		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "the unwrapped key would be sensitive, and have %d bytes: ask for that", size)
+	}
+	o.Details.Bits = 8 * size
+	for _, attribute := range []uint64{pkcs11.CKA_ENCRYPT, pkcs11.CKA_DECRYPT} {
+		if t.flag(attribute, true) {
+			o.Usage |= usageAttributes[attribute]
+		}
+	}
+	if _, err := c.slot.Unwrap(c.ctx, c.proof, p11client.Unwrap{Key: *o.Wrapped}); err != nil {
+		return reword(err, p11client.BadCiphertext, pkcs11.CKR_WRAPPED_KEY_INVALID)
+	}
+	c.createdInSession(o, fresh)
+	return nil
+}

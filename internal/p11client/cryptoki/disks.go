@@ -1,0 +1,74 @@
+package cryptoki
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"slices"
+
+	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+// diskLocker locks a disk with a public key, and can remove its passphrase, without ever trying the private key. Its calls look like
+// those of any program that reads a public key, so it is recognized by its name.
+const diskLocker = "systemd-cryptenroll"
+
+var publicParts = []uint64{pkcs11.CKA_PUBLIC_KEY_INFO, pkcs11.CKA_VALUE, pkcs11.CKA_EC_POINT, pkcs11.CKA_MODULUS}
+
+// guardDisk keeps a public key or certificate from diskLocker unless this client can unlock with it.
+func (c *call) guardDisk(o *object, asked template) error {
+	if c.program != diskLocker || !slices.ContainsFunc(asked, func(a field) bool { return slices.Contains(publicParts, a.number) }) {
+		return nil
+	}
+	if err := c.tryUnlocking(o); err != nil {
+		return refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "%s does not get the key %q, which could not unlock the disk: %v", diskLocker, o.Label, err)
+	}
+	return nil
+}
+
+// tryUnlocking recovers a new secret as systemd does.
+func (c *call) tryUnlocking(o *object) error {
+	if err := c.requireLogin(); err != nil {
+		return err
+	}
+	public := o.Value
+	if certificate, err := x509.ParseCertificate(o.Value); err == nil {
+		public = certificate.RawSubjectPublicKeyInfo
+	}
+	x, err := c.current()
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(x.all, func(k *object) bool {
+		return k.Class == p11client.PrivateKey && bytes.Equal(k.Value, public) && k.key() != nil
+	})
+	if i < 0 {
+		return errors.New("the client has no private key for it")
+	}
+	var want, got []byte
+	switch key := x.all[i]; key.key().Type {
+	case pubkey.EC:
+		partner := pubkey.NewPartner(key.key().Curve)
+		got, err = c.slot.Derive(c.ctx, c.proof, p11client.Derive{Key: key.Ref, Point: partner.Point()})
+		want, got = partner.Secret(key.key()), pubkey.Trim(got)
+		if _, listed := c.offered()[pkcs11.CKM_ECDH1_DERIVE]; err == nil && !listed { // systemd asks for that first
+			err = errors.New("the token does not list ECDH yet, so try again in a moment")
+		}
+	case pubkey.RSA:
+		want = []byte(rand.Text())
+		op := operation{Mechanism: pkcs11.CKM_RSA_PKCS, Public: public, Size: resultSize(key.key()), Input: want}
+		if got, err = op.encrypt(); err == nil {
+			got, err = c.slot.Decrypt(c.ctx, c.proof, p11client.Decrypt{Key: key.Ref, Scheme: p11client.RSAPKCS1, Data: got})
+		}
+	default:
+		err = errors.New("use an EC or RSA key")
+	}
+	if err == nil && !bytes.Equal(got, want) {
+		err = errors.New("the HSM has returned a wrong secret")
+	}
+	return err
+}

@@ -1,0 +1,150 @@
+package signing
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r p11client.Derive) (p11client.Data, error) {
+	c, err := s.Admit(caller, p11client.RightDerive)
+	if err != nil {
+		return p11client.Data{}, err
+	}
+	return s.useForData(ctx, c, r.Key, hsm.ECDH, tallyKey{operation: cluster.Agreements}, func(token *hsm.Token, objects []*key) ([]byte, error) {
+		k, err := firstThat(objects, (*key).checkDerive)
+		if err != nil {
+			return nil, err
+		}
+		// The state does not know a master escrow key that is being created, was removed, or came with a token.
+		unsigning := slices.ContainsFunc(objects, func(k *key) bool { return k.Usage&hsm.UseSign == 0 })
+		if k.Curve == "P-521" && (unsigning || token.Profile().NoUsages || s.h.State().Slots[c.Slot].Partition.Allows(cluster.UseEscrow)) {
+			return nil, unusable("the key %s is on P-521, and could be a master escrow key: use a key on P-256 or P-384", k.Name())
+		}
+		secret, err := s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) { return token.Derive(ctx, *k.Key, r.Point) })
+		if errors.Is(err, hsm.BadInput) {
+			err = invalid("the other public key is not an uncompressed point on %s", k.Curve)
+		}
+		return secret, err
+	})
+}
+
+func (k *key) checkDerive() error {
+	if k.Type != pubkey.EC || k.Usage&hsm.UseDerive == 0 {
+		return unusable("the key %s is not an EC key with CKA_DERIVE: create one that is also for decryption", k.Name())
+	}
+	if err := k.checkUsable(hsm.UseDerive); err != nil {
+		return err
+	}
+	return k.checkMechanism(p11client.ECDH)
+}
+
+func (s *Signing) wrapForAgent(ctx context.Context, caller p11client.Caller, r p11client.Wrap) (p11client.Data, error) {
+	c, err := s.Admit(caller, p11client.RightWrap)
+	if err != nil {
+		return p11client.Data{}, err
+	}
+	t, err := s.byFingerprint(c, r.Key)
+	if err != nil {
+		return s.refuse(c, err)
+	}
+	denied := fail(403, "key_denied", "a client can wrap only its own AES session keys, and never a key of the token")
+	if t.temporary == nil || t.temporary.Type != hsm.AES {
+		return s.refuse(c, denied)
+	}
+	return s.useWrapping(ctx, c, r.Under, r.Scheme, hsm.UseWrap, tallyKey{operation: cluster.Wrappings},
+		func(ctx context.Context, token *hsm.Token, wrapping hsm.Key) ([]byte, error) {
+			key, released := s.Release(c, r.Key)
+			if !released {
+				return nil, denied
+			}
+			return token.WrapDataKey(ctx, wrapping, hsm.Mechanism(r.Scheme), key)
+		})
+}
+
+func (s *Signing) unwrapForAgent(ctx context.Context, caller p11client.Caller, r p11client.Unwrap) (p11client.Data, error) {
+	c, err := s.Admit(caller, p11client.RightWrap)
+	if err != nil {
+		return p11client.Data{}, err
+	}
+	if err := r.Key.Check(); err != nil {
+		return s.refuse(c, err)
+	}
+	var op hsm.SecretOp
+	if r.Use != nil {
+		defer clear(r.Use.Data)
+		if err := r.Use.Check(); err != nil {
+			return s.refuse(c, err)
+		}
+		if op = secretOp(*r.Use); op.Mechanism == hsm.HMAC {
+			return s.refuse(c, invalid("an unwrapped key only encrypts and decrypts"))
+		}
+	}
+	return s.useWrapping(ctx, c, r.Key.Under, r.Key.Scheme, hsm.UseUnwrap, tallyKey{operation: cluster.Unwrappings},
+		func(ctx context.Context, token *hsm.Token, wrapping hsm.Key) ([]byte, error) {
+			result, err := token.UseDataKey(ctx, wrapping, hsm.Mechanism(r.Key.Scheme), r.Key.Bytes, op)
+			if errors.Is(err, hsm.BadWrapped) || errors.Is(err, hsm.BadCiphertext) {
+				err = errCiphertext
+			}
+			return result, err
+		})
+}
+
+// useWrapping calls f with a wrapping key.
+func (s *Signing) useWrapping(ctx context.Context, c cluster.SigningClient, fingerprint string, scheme p11client.Scheme, use hsm.Usage, tally tallyKey,
+	f func(context.Context, *hsm.Token, hsm.Key) ([]byte, error)) (p11client.Data, error) {
+	if scheme != p11client.AESKW && scheme != p11client.AESKWP {
+		return s.refuse(c, invalid("keys are wrapped by RFC 3394 or RFC 5649, not with %.20q", scheme))
+	}
+	return s.useForData(ctx, c, fingerprint, hsm.Mechanism(scheme), tally, func(token *hsm.Token, objects []*key) ([]byte, error) {
+		k, err := firstThat(objects, func(k *key) error {
+			if k.Type != hsm.AES || len(k.Check) == 0 || k.Usage&use == 0 {
+				return unusable("the key %s is not an AES key that may %s: %s", k.Name(), use, createWrapping)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+		// Any object with the same value counts, here or on another node.
+		if !coverage.OnlyWraps(s.h.State(), c.Slot, fingerprint) || slices.ContainsFunc(objects, func(k *key) bool { return k.Usage&hsm.OpensWrapped != 0 }) {
+			return nil, unusable("the key %s may also encrypt, decrypt or derive, which could reveal what it wraps: %s", k.Name(), createWrapping)
+		}
+		return s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) { return f(ctx, token, *k.Key) })
+	})
+}
+
+const createWrapping = "create a key of the type aes-256-wrap"
+
+// useForData authorizes a key, calls f with its objects if the token has passed the test of the mechanism, and counts the result.
+func (s *Signing) useForData(ctx context.Context, c cluster.SigningClient, fingerprint string, m hsm.Mechanism, tally tallyKey,
+	f func(*hsm.Token, []*key) ([]byte, error)) (result p11client.Data, err error) {
+	t, err := s.byFingerprint(c, fingerprint)
+	if err != nil {
+		return s.refuse(c, err)
+	}
+	began := time.Now()
+	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
+		passed, err := s.cacheFor(c.Slot).trial.result(ctx, token)
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(passed, m) {
+			return &hsm.Error{Code: hsm.Unsupported, Detail: "it has not passed the test of " + string(m)}
+		}
+		result.Bytes, err = f(token, objects)
+		return err
+	})
+	if err != nil {
+		return s.refuse(c, err)
+	}
+	s.succeeded(c, tally, t.Held, began)
+	return result, nil
+}

@@ -1,0 +1,159 @@
+package node
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+func answered[Q any](p pkcs11Program, op p11client.Op[Q, p11client.Data], q Q) []byte {
+	p.Helper()
+	r, err := request(p, op, q)
+	if err != nil {
+		p.Fatalf("%s on %s: %v", op.Name, p.m.Name(), err)
+	}
+	return r.Bytes
+}
+
+// TestDataKeys derives and wraps with keys that node1 has created, node2 has received, and node3 has restored from a backup.
+func TestDataKeys(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 3)
+	first, restoring := members[0], members[2]
+	newSlot(t, members, objectSlot, cluster.Manual)
+	for _, n := range []issuing.NewKey{{Label: "disk", Decrypt: true}, {Label: "signs"}, {Label: "master", Type: "aes-256-wrap"}, {Label: "data", Type: "aes-256"}} {
+		n.Kind, n.Uncertified = cluster.UseOther, true
+		if _, err := first.Issuing.Create(t.Context(), console, objectSlot, n); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, spec := range []hsm.KeySpec{{Label: "like escrow", Type: "EC", Curve: "P-521", Usage: hsm.UseDerive},
+		{Label: "both", Type: hsm.AES, Bits: 256, Usage: hsm.UseWrap | hsm.UseUnwrap | hsm.UseDecrypt}} {
+		spec.ID, spec.Extractable = []byte(spec.Label), true
+		newKey(t, first, objectSlot, spec)
+	}
+	keys, ref := map[string]hsm.Key{}, map[string]string{}
+	for _, k := range tokenObjects(t, first).Keys {
+		if identity.IsOwn(k.ID) && k.Type == "EC" {
+			k.Label = "transport"
+		}
+		keys[k.Label], ref[k.Label] = k, keyforms.Fingerprint(k)
+	}
+	arrived := func(m *Member) {
+		nodetest.Eventually(t, m.Name()+" has all keys", func() bool { return len(m.State().Keys[objectSlot][m.Name()].Keys) == 6 })
+		for _, k := range tokenObjects(t, m).Keys {
+			if want := keys[k.Label].Usage; !identity.IsOwn(k.ID) && k.Usage != want {
+				t.Errorf("%s may %s on %s, want %s", k.Label, k.Usage, m.Name(), want)
+			}
+		}
+	}
+	travellers(t, first, objectSlot, cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node2"}})
+	arrived(members[1])
+	code := recoveryCode(t, first)
+	file := downloaded(t, first)
+	nodetest.CatchUp(t, first, restoring)
+	opened, err := restoring.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
+	if err == nil {
+		_, err = restoreKeys(t, restoring, restore.Choice{ID: opened.ID})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	arrived(restoring)
+
+	enroll := func(name string, rights ...string) pkcs11Program {
+		return newPKCS11Program(t, members, cluster.SigningClient{Name: name, Rights: rights})
+	}
+	other := newPKCS11Program(t, members, cluster.SigningClient{Name: "other", Keys: []string{"master", "late"}, Rights: []string{"aes", "wrap", "create"}})
+	all, earlier := enroll("all", "derive", "aes", "wrap", "create"), enroll("earlier", "sign", "decrypt", "aes")
+
+	t.Run("derive", func(t *testing.T) {
+		p, partner := all.in(t), pubkey.NewPartner("P-256")
+		with := func(key string, point []byte) p11client.Derive { return p11client.Derive{Key: ref[key], Point: point} }
+		public, _ := pubkey.Parse(keys["disk"].Public)
+		for _, m := range members {
+			if got := answered(p.on(m), p11client.OpDerive, with("disk", partner.Point())); len(got) != 32 || !bytes.Equal(pubkey.Trim(got), partner.Secret(public)) {
+				t.Errorf("%s derives %x", m.Name(), got)
+			}
+		}
+		off, large := partner.Point(), pubkey.NewPartner("P-521").Point()
+		off[64] ^= 1
+		for _, point := range [][]byte{off, large, nil, {0}, append([]byte{4}, make([]byte, 64)...), pubkey.NewPartner("secp256k1").Point()} {
+			denied(p, p11client.Invalid, "point on P-256", p11client.OpDerive, with("disk", point))
+		}
+		denied(earlier.in(t), p11client.RightDenied, `"derive"`, p11client.OpDerive, with("disk", partner.Point()))
+		denied(p, p11client.KeyUnusable, "CKA_DERIVE", p11client.OpDerive, with("signs", partner.Point()))
+		denied(p, p11client.KeyUnusable, "master escrow key", p11client.OpDerive, with("like escrow", large))
+		denied(p, p11client.NoKey, ref["transport"][:8], p11client.OpDerive, with("transport", large))
+	})
+
+	session := func(p pkcs11Program) string {
+		return granted(p, p11client.OpGenerate, p11client.Generate{Type: p11client.AES, Bits: 256, Usage: p11client.UseEncrypt, Temporary: true})[0].Ref
+	}
+	t.Run("wrap", func(t *testing.T) {
+		p, text := other.in(t), []byte("a secret")
+		for _, scheme := range []p11client.Scheme{p11client.AESKW, p11client.AESKWP} {
+			use := p11client.Secret{Key: session(p), Scheme: p11client.AESGCM, IV: make([]byte, 12), Tag: 16, Data: text}
+			w := p11client.Wrapped{Scheme: scheme, Under: ref["master"]}
+			w.Bytes = answered(p, p11client.OpWrap, p11client.Wrap{Key: use.Key, Scheme: scheme, Under: w.Under})
+			ciphertext := answered(p, p11client.OpSecret, use)
+			use.Data, use.Decrypt = ciphertext, true
+			for _, m := range members {
+				if got := answered(p.on(m), p11client.OpUnwrap, p11client.Unwrap{Key: w, Use: &use}); !bytes.Equal(got, text) {
+					t.Errorf("%s decrypts %q", m.Name(), got)
+				}
+			}
+			denied(earlier.in(t), p11client.RightDenied, `"wrap"`, p11client.OpUnwrap, p11client.Unwrap{Key: w})
+			denied(p, p11client.KeyUnusable, "was wrapped", p11client.OpKeep, p11client.Keep{Key: use.Key, Label: "late"})
+			w.Bytes[9] ^= 1
+			denied(p, p11client.BadCiphertext, "", p11client.OpUnwrap, p11client.Unwrap{Key: w})
+		}
+	})
+
+	t.Run("no key is revealed", func(t *testing.T) {
+		p, pair := all.in(t), p256("", "")
+		wrap := func(key, under string) p11client.Wrap {
+			return p11client.Wrap{Key: key, Scheme: p11client.AESKWP, Under: ref[under]}
+		}
+		own, kept := session(p), session(p)
+		granted(p, p11client.OpKeep, p11client.Keep{Key: kept, Label: "kept"})
+		pair.Temporary = true
+		for _, key := range []string{ref["data"], ref["master"], ref["disk"], kept, granted(p, p11client.OpGenerate, pair)[0].Ref} {
+			denied(p, p11client.KeyDenied, "never a key of the token", p11client.OpWrap, wrap(key, "master"))
+		}
+		denied(p, p11client.NoKey, "no key", p11client.OpWrap, wrap(ref["transport"], "master"))
+		denied(other.in(t), p11client.NoKey, "no key", p11client.OpWrap, wrap(own, "master"))
+		denied(earlier.in(t), p11client.RightDenied, `"wrap"`, p11client.OpWrap, wrap(own, "master"))
+		for _, under := range []string{"data", "both", "disk"} {
+			denied(p, p11client.KeyUnusable, "aes-256-wrap", p11client.OpWrap, wrap(own, under))
+		}
+		block := make([]byte, 16)
+		for _, r := range []p11client.Secret{{Key: ref["master"]}, {Key: ref["master"], Decrypt: true}, {Key: ref["both"], Decrypt: true}} {
+			r.Scheme, r.IV, r.Data = p11client.AESCBC, block, block
+			denied(p, p11client.KeyUnusable, "", p11client.OpSecret, r)
+		}
+	})
+
+	s := first.State()
+	if got := signing.ClientsOf(s, objectSlot, ref["master"], time.Now()); !slices.Equal(got, []string{"all", "other"}) {
+		t.Errorf("the wrapping key has the clients %q", got)
+	}
+	disk := s.SigningClients["earlier"]
+	disk.Keys = []string{"disk", "master", "signs"}
+	if got := first.Signing.Warnings(disk); len(got) != 2 || !strings.Contains(got[0], `"derive"`) || !strings.Contains(got[1], `"wrap"`) {
+		t.Errorf("a client without the rights gets the warnings %q", got)
+	}
+}
