@@ -18,3 +18,17 @@ func TestDomainNeedsVersion4(t *testing.T) {
 	k.Domain = "0123"
 	wantKind(t, k.Validate(), ErrContent)
 }
+
+func TestWrappingKeyNeedsVersion5(t *testing.T) {
+	public, err := os.ReadFile("../testdata/mldsa/ML-DSA-44.pub")
+	must(t, err)
+	k, h := Key{Class: ClassPrivate, Type: "ML-DSA-44", Public: public, Wrapped: make([]byte, 64), WrappingKey: "yubihsm:0010"}, Header{Keys: 1}
+	c := UnderWrappingKey([]Key{k})
+	must(t, c.validate(h, c.version()))
+	wantKind(t, c.validate(h, 4), ErrContent)
+	c.Scheme = SchemeRSA
+	wantKind(t, c.validate(h, 5), ErrContent)
+	for _, k.WrappingKey = range []string{"", "0010", "yubihsm:\n"} {
+		wantKind(t, UnderWrappingKey([]Key{k}).validate(h, 5), ErrContent)
+	}
+}

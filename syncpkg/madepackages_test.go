@@ -71,7 +71,7 @@ func (w *world) madeLater(t testing.TB) []madePackage {
 	return []madePackage{
 		vector("second-version", "ok", second),
 		vector("second-as-first", "bad signature", swapBytes("/2\n", "/1\n")(second)),
-		vector("version-5", "unsupported", swapBytes("/2\n", "/5\n")(second)),
+		vector("version-6", "unsupported", swapBytes("/2\n", "/6\n")(second)),
 		vector("first-with-later-field", "bad content", w.forge(t, forgery{header: func(_ *Header, c *Content) {
 			c.Keys[0].Rules = []string{RuleCopyable}
 		}})),

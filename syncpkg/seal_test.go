@@ -165,7 +165,7 @@ func TestMessages(t *testing.T) {
 		{"empty", nil, late, []string{"the file is empty"}},
 		{"text", []byte("Dear colleague,\n"), late, []string{"not a key synchronization package", "does not begin with"}},
 		{"CRLF", bytes.Replace(file, []byte("\n"), []byte("\r\n"), 1), late, []string{"CRLF", "binary"}},
-		{"newer", swapBytes("/1\n", "/5\n")(file), late, []string{"format version 5", "newer Keyferry", "update this node"}},
+		{"newer", swapBytes("/1\n", "/6\n")(file), late, []string{"format version 6", "newer Keyferry", "update this node"}},
 		{"cut", file[:len(file)-7], w.opener("node3"), []string{w.header().ID, "cut short", "copy it again"}},
 		{"for others", file, w.opener("node2"), []string{w.header().ID, "node1", "node2", "node3"}},
 		{"expired", file, late, []string{w.header().ID, "2026-03-02T12:00:00Z", "make a new one"}},

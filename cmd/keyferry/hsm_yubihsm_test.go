@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -238,4 +239,52 @@ func TestYubiHSMThatCannotCopy(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Under a wrapping key and on old firmware, a node is killed after each write for a key with a long ID and a certificate.
+func TestKilledImportUnderWrappingKeyOnYubiHSM(t *testing.T) {
+	t.Parallel()
+	prepare := func() *hsmtest.YubiHSM {
+		y := hsmtest.NewYubiHSM(t, hsmtest.YubiHSMOptions{OldFirmware: true})
+		y.LoadWrapKey(t, 1)
+		return y
+	}
+	nodes := deviceCluster(t, prepare(), prepare())
+	source, n := nodes[0], nodes[1]
+	source.must("", source.chooseWrappingKey()...)
+	n.says("node2 has it", "slots", "wrapping-key", "ca")
+	var keys []toolKey
+	for killed := true; killed; {
+		source.must("", "slots", "sync", "ca", "--sync", "files")
+		id, before := fmt.Sprintf("ca%06x", len(keys)), n.device.Objects()
+		keys = append(keys, source.generate(toolEC, id))
+		source.says("key "+id, "keys", "list", "ca")
+		source.must("", "keys", "certify", "ca", "key "+id, "--purpose", "ca", "--name", id)
+		var left atomic.Int32
+		var dead atomic.Bool
+		left.Store(int32(len(keys)))
+		n.device.After(func(c yubihsm.Command) {
+			if c.Writes() && left.Add(-1) == 0 {
+				n.cutPower()
+				dead.Store(true)
+			}
+		})
+		source.must("", "slots", "sync", "ca", "--sync", "automatic")
+		source.until("node2 is killed, or has the key", func() bool {
+			return dead.Load() || strings.Count(source.must("", "keys", "list", "ca"), "present") == 2*len(keys)
+		})
+		if n.device.After(nil); dead.Load() {
+			n.start()
+		}
+		killed = dead.Load()
+		n.covered(len(keys))
+		if after := n.device.Objects(); !reflect.DeepEqual(before, after[:min(len(before), len(after))]) {
+			t.Fatalf("killed after write %d, %v became %v", len(keys), before, after)
+		}
+	}
+	n.signs(keys...)
+	if listed := string(n.tool("", "--list-objects", "--type", "cert")); strings.Count(listed, "Certificate Object") != len(keys) || len(keys) < 4 {
+		t.Errorf("for %d keys:\n%s", len(keys), listed)
+	}
+	n.calm("no_backups")
 }

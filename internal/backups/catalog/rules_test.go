@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -274,5 +275,17 @@ func TestSize(t *testing.T) {
 	after := size()
 	if t.Logf("%d bytes without coverage, %d with it", before, after); len(Of(w.s).With(Good)) != 5000 || after > before*3/2 {
 		t.Errorf("%d keys are backed up, and the state has grown from %d to %d bytes", len(Of(w.s).With(Good)), before, after)
+	}
+}
+
+// The last backup of a key that needs no wrapping key stays, and so does the last under each.
+func TestWrappingKeysDisplaceOnlyTheirOwn(t *testing.T) {
+	s := newWorld().s
+	var c Catalog
+	for _, under := range []string{"new", "old", "old", "", ""} {
+		c = append(c, Record{Opens: Opens(s), Keys: map[string]Keys{"ca": KeysOf([]string{"root"}, nil)}, Under: map[string]string{"ca": under}})
+	}
+	if got := c.needed(s); !slices.Equal(got, []bool{true, true, false, true, false}) {
+		t.Errorf("needed: %v", got)
 	}
 }
