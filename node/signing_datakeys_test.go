@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -156,4 +157,18 @@ func TestDataKeys(t *testing.T) {
 	if got := first.Signing.Warnings(disk); len(got) != 2 || !strings.Contains(got[0], `"derive"`) || !strings.Contains(got[1], `"wrap"`) {
 		t.Errorf("a client without the rights gets the warnings %q", got)
 	}
+}
+
+// TestClientsLackTheDomainKey names a domain key, which is also an AES key that only wraps.
+func TestClientsLackTheDomainKey(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	saved(t, m)
+	newDomain(t, m)
+	terms := cluster.SigningClient{Name: "all", Slot: vault, Rights: []string{"aes", "wrap", "create"}}
+	p := pkcs11Program{t, p11clienttest.Enroll(t, m.Cluster, m.Remote, terms), m}
+	domain := keyforms.Fingerprint(listed(t, tokenIn(t, m, vault), hsm.DomainKey))
+	own := granted(p, p11client.OpGenerate, p11client.Generate{Type: p11client.AES, Bits: 256, Usage: p11client.UseEncrypt, Temporary: true})[0].Ref
+	denied(p, p11client.NoKey, domain[:8], p11client.OpWrap, p11client.Wrap{Key: own, Scheme: p11client.AESKWP, Under: domain})
+	denied(p, p11client.NoKey, domain[:8], p11client.OpUnwrap, p11client.Unwrap{Key: p11client.Wrapped{Bytes: make([]byte, 40), Scheme: p11client.AESKWP, Under: domain}})
 }
