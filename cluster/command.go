@@ -88,6 +88,7 @@ var kinds = map[string]kind{
 	keyDestroy:            {func() Command { return new(DestroyKey) }, 1, MayManageKeys, false},
 	"key.destroyed":       {func() Command { return new(ReportDestroyed) }, 1, MayReport, true},
 	"key.abandon":         {func() Command { return new(AbandonKey) }, 4, MayReport, false},
+	"key.unmet":           {func() Command { return new(ReportUnmet) }, 6, MayReport, true},
 	"key.order-freeze":    {func() Command { return new(FreezeKey) }, 5, MayReport, true},
 	"certificate.order":   {func() Command { return new(OrderCertificate) }, 4, MayReport, true},
 	"certificate.report":  {func() Command { return new(ReportOrders) }, 4, MayReport, true},

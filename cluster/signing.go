@@ -87,7 +87,8 @@ type AddSigningClient struct {
 func (c *AddSigningClient) Kind() string { return signingAdd }
 
 func (c *AddSigningClient) rules() rules {
-	return personal(ofSlot(c.Client.Slot), effects{secret: c.Client.credential() != SigningCerts})
+	p := &c.Client
+	return personal(ofSlot(p.Slot), effects{secret: p.credential() != SigningCerts, alsoNow: sealingActs(p.Name, p.Slot, p.Rights)})
 }
 
 func (c *AddSigningClient) describe() (string, string) {

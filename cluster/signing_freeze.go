@@ -40,6 +40,7 @@ func (c *FreezeKey) apply(s *State, m Meta) error {
 	if err := s.CheckFreeze(c.Slot, c.Key, m.Time); err != nil {
 		return err
 	}
+	s.neverSeal(c.Slot, c.Key)
 	for _, node := range c.Nodes {
 		inv, err := s.inventoryToOrder(c.Slot, node, m)
 		if err != nil {
@@ -57,6 +58,9 @@ func (c *FreezeKey) apply(s *State, m Meta) error {
 func (s *State) CheckFreeze(slot, fingerprint string, now time.Time) error {
 	if s.Slots[slot].Sync.Seal {
 		return errorf(Conflict, "slot %q seals its keys, and a key with CKA_MODIFIABLE=false cannot be sealed", slot)
+	}
+	if s.SealRequested(slot, fingerprint) {
+		return errorf(Conflict, "a key with CKA_MODIFIABLE=false stays extractable: leave it modifiable, or take the right %q from its client", RightSeal)
 	}
 	for _, inv := range s.Keys[slot] {
 		if h, has := inv.Keys[fingerprint]; has && now.Sub(h.Since) > FreezeWithin {

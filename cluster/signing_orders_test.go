@@ -24,6 +24,7 @@ func ordersAll(s *State) {
 	h := inv.Keys["key-1"]
 	h.FromClients, s.Certificates[0].Label, s.Certificates[0].Evictable = h.Certs, []byte("ca"), true
 	inv.Keys["key-1"], s.Keys["payments"]["node1"] = h, inv
+	s.Unmet = map[string]Unmet{"key-1 payments": {"payments", "key-1", "app", []string{NotExtractable}, true}}
 	act := s.Acts["act-2"]
 	act.Claims = ListOf("name")
 	s.Acts["act-2"] = act

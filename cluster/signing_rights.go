@@ -9,20 +9,22 @@ import (
 const (
 	RightSign         = "sign"
 	RightDecrypt      = "decrypt"
-	RightDerive       = "derive"        // compute shared secrets with EC keys, by ECDH
-	RightAES          = "aes"           // see AES keys, and encrypt and decrypt with them
-	RightWrap         = "wrap"          // with RightAES: wrap its own session keys, and use wrapped keys
-	RightHMAC         = "hmac"          // see HMAC keys, and compute MACs with them
-	RightCreate       = "create"        // key pairs, and the secret keys that it has the right for
-	RightSingleCopies = "create-single" // with RightCreate: also where keys are not copied automatically
-	RightCertificates = "certificates"  // store and remove certificates and public key objects
-	RightRename       = "rename"        // change labels and IDs
-	RightDelete       = "delete"        // destroy keys
+	RightDerive       = "derive"          // compute shared secrets with EC keys, by ECDH
+	RightAES          = "aes"             // see AES keys, and encrypt and decrypt with them
+	RightWrap         = "wrap"            // with RightAES: wrap its own session keys, and use wrapped keys
+	RightHMAC         = "hmac"            // see HMAC keys, and compute MACs with them
+	RightCreate       = "create"          // key pairs, and the secret keys that it has the right for
+	RightSingleCopies = "create-single"   // with RightCreate: also where keys are not copied automatically
+	RightSeal         = "non-extractable" // have the keys sealed that it has asked to be non-extractable
+	RightCertificates = "certificates"    // store and remove certificates and public key objects
+	RightRename       = "rename"          // change labels and IDs
+	RightDelete       = "delete"          // destroy keys
 )
 
 // ClientRights lists the rights in display order.
 func ClientRights() []string {
-	return []string{RightSign, RightDecrypt, RightDerive, RightAES, RightWrap, RightHMAC, RightCreate, RightSingleCopies, RightCertificates, RightRename, RightDelete}
+	return []string{RightSign, RightDecrypt, RightDerive, RightAES, RightWrap, RightHMAC,
+		RightCreate, RightSingleCopies, RightSeal, RightCertificates, RightRename, RightDelete}
 }
 
 // Granted returns the rights of a client.
@@ -54,6 +56,8 @@ const protocolDataKeys = 6
 // protocolOfRights returns the protocol that some rights need, beyond that of their field.
 func protocolOfRights(rights []string) int {
 	switch {
+	case slices.Contains(rights, RightSeal):
+		return ProtocolUnmet
 	case slices.ContainsFunc(rights, isDataKeyRight):
 		return protocolDataKeys
 	case slices.ContainsFunc(rights, isSecretRight):

@@ -193,6 +193,7 @@ func (s *State) encodeLost(w *recordWriter) {
 	putAll(w, "accepted", s.Accepted)
 	putAll(w, "vanished", s.Vanished)
 	putAll(w, "uncertified", s.Uncertified)
+	putAll(w, "unmet", s.Unmet)
 }
 
 // decodeState reads what encode wrote. It takes at most maxSnapshot bytes, and nothing that it does not
@@ -299,6 +300,8 @@ func (r *reader) record(n int, line []byte) error {
 		return set(&s.Accepted, raw.Key, raw.Value)
 	case "vanished":
 		return set(&s.Vanished, raw.Key, raw.Value)
+	case "unmet":
+		return set(&s.Unmet, raw.Key, raw.Value)
 	case "uncertified":
 		return set(&s.Uncertified, raw.Key, raw.Value)
 	case "tested":

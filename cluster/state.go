@@ -41,6 +41,8 @@ type State struct {
 
 	Uncertified map[string]Vanished `json:"uncertified,omitempty" since:"6"` // likewise: keys whose last certificate is gone
 
+	Unmet map[string]Unmet `json:"unmet,omitempty" since:"6"` // likewise: keys that lack attributes which their clients have asked for
+
 	Removed map[string]Slot `json:"removed,omitempty" since:"4"` // by Slot.ID: slots that have lost their last token
 
 	Backup Backup `json:"backup,omitzero" since:"3"`

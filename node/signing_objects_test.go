@@ -24,6 +24,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -224,6 +225,26 @@ func TestClientObjects(t *testing.T) {
 		}
 	})
 
+	t.Run("attributes", func(t *testing.T) {
+		const extractable, encrypt, wrap = 0x162, 0x104, 0x106
+		r := p11client.Generate{Type: "AES", Bits: 192, Usage: p11client.UseEncrypt | p11client.UseWrap, Asked: []p11client.Asked{
+			{Class: p11client.SecretKey, Type: extractable}, {Class: p11client.SecretKey, Type: encrypt, Value: 1}, {Class: p11client.SecretKey, Type: wrap, Value: 1}}}
+		for right, want := range map[string][2]string{
+			"wrap":            {"CKA_ENCRYPT=true, CKA_EXTRACTABLE=false", ""},
+			"non-extractable": {"CKA_EXTRACTABLE=false, CKA_WRAP=true", "it waits for a backup"},
+		} {
+			p := newPKCS11Program(t, members, cluster.SigningClient{Name: "may-" + right, Rights: []string{"aes", "create", right}})
+			r.Label = right
+			key := granted(p, p11client.OpGenerate, r)[0]
+			nodetest.Eventually(t, "the copies have the key's size", func() bool {
+				return !slices.ContainsFunc(members, func(m *Member) bool { return p.m.State().Keys[objectSlot][m.Name()].Keys[key.Ref].Type != "AES 192" })
+			})
+			if got := [2]string{key.Details.Unmet, keysync.SealWaits(p.m.State(), objectSlot, key.Ref)}; got != want {
+				t.Errorf("with the right %s: %q", right, got)
+			}
+		}
+	})
+
 	t.Run("keytool", func(t *testing.T) {
 		p, other := all.in(t), newPKCS11Program(t, members, cluster.SigningClient{Name: "other"})
 		session := p256("", "")
@@ -317,7 +338,7 @@ func TestClientObjects(t *testing.T) {
 			t.Error("the repeated request has created another key")
 		}
 		k := keyforms.ByFingerprint(tokenObjects(t, p.m), []string{key.Ref})[key.Ref]
-		if k.Usage != hsm.UseSign || !k.Sensitive || !k.Extractable || k.Rules&hsm.NotPrivate != 0 {
+		if k.Usage != hsm.UseSign|hsm.UseDerive || !k.Sensitive || !k.Extractable || k.Rules&hsm.NotPrivate != 0 {
 			t.Errorf("the key is %+v", k)
 		}
 		p.finds(members, string(key.ID), "private:once public:its public key")

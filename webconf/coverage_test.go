@@ -40,7 +40,9 @@ func keyPages(v *situation.Situation, text string) []page {
 	accepted.Stays, accepted.Accepted = true, &cluster.Acceptance{Slot: k.Slot, Key: k.Key.Fingerprint, Nodes: []string{"node1"}, Time: v.Now, By: "account/" + text, Reason: text}
 	var list []page
 	for _, d := range []coverage.KeyDetails{plain, full, stuck, accepted} {
-		list = append(list, page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/keys", Data: newKeyView(waitingFor(v, d), d)})
+		view := newKeyView(waitingFor(v, d), d)
+		view.Unmet = cluster.Unmet{Client: text, Attributes: []string{cluster.NotExtractable, text}, Sealable: true}
+		list = append(list, page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/keys", Data: view})
 	}
 	return list
 }

@@ -42,6 +42,7 @@ type keyView struct {
 	BackedUp catalog.Fallback
 	Backup   words.Mark
 	Sealing  string // what it waits for before it is made non-extractable
+	Unmet    cluster.Unmet
 
 	Revoked *issuing.Revoked   // of its current certificate
 	CRL     *issuing.CRLStatus // nil unless it is the key of a CA
@@ -115,7 +116,7 @@ func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 		v.Details.Unlike = slices.DeleteFunc(slices.Clone(d.Unlike), func(u coverage.Unlike) bool { return u.Attribute == "label" || u.Attribute == "ID" })
 	}
 	_, v.Vanished = s.State.VanishedCertificate(d.Slot, d.Key.Fingerprint)
-	v.Revoked = s.RevokedKey(d.Slot, d.Key.Fingerprint)
+	v.Revoked, v.Unmet = s.RevokedKey(d.Slot, d.Key.Fingerprint), s.State.UnmetOf(d.Slot, d.Key.Fingerprint)
 	v.Closed = slices.Contains(d.Holders, s.Node) && !slices.Contains(openSlots(s), d.Slot)
 	v.Access, v.Purposes = s.WhoCan().Key(d.Slot, d.Key.Fingerprint), otherPurposes(s.State, d.Slot, d.Key.Class, d.Key.Fingerprint)
 	for _, copy := range d.Copies {

@@ -90,6 +90,7 @@ var clientRightWords = map[string]string{
 	cluster.RightSign: "sign", cluster.RightDecrypt: "decrypt", cluster.RightCreate: "create keys", cluster.RightSingleCopies: "create single copies",
 	cluster.RightAES: "use AES keys", cluster.RightHMAC: "use HMAC keys", cluster.RightDerive: "derive secrets", cluster.RightWrap: "wrap data keys",
 	cluster.RightCertificates: "manage certificates", cluster.RightRename: "rename keys", cluster.RightDelete: "destroy keys",
+	cluster.RightSeal: "have its keys made non-extractable",
 }
 
 // clientStateWords are for the states that need attention.

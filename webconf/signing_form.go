@@ -102,6 +102,8 @@ func clientFormOf(s *cluster.State, client *cluster.SigningClient, slots []strin
 			r.Note = "ECDH, which is how EC keys decrypt and unlock disks."
 		case right == cluster.RightWrap:
 			r.Note = "Only its own session keys. Includes the use of AES keys."
+		case right == cluster.RightSeal:
+			r.Note = "If the program asks for that, once they are copied and backed up. This is final."
 		case right == cluster.RightSingleCopies:
 			r.Note = "Keys that stay in one HSM, because the slot does not copy them automatically."
 		case right == cluster.RightDelete && s.GuardsDestruction():

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -200,6 +201,16 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 	}
 	for _, n := range r.Nodes {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", printable(n.Name), printable(n.Address), strings.ReplaceAll(n.State, "_", " "))
+	}
+	objects := map[string][]string{}
+	for _, d := range r.Differences {
+		objects[d.Attributes] = append(objects[d.Attributes], d.Object)
+	}
+	if len(objects) > 0 {
+		fmt.Fprintln(w, "\nAttributes that programs have asked for, and did not get:")
+	}
+	for _, attributes := range slices.Sorted(maps.Keys(objects)) {
+		fmt.Fprintf(w, "%s: %s\n", some(objects[attributes], keysShown), printable(attributes))
 	}
 	if len(r.Failures) > 0 {
 		fmt.Fprintln(w, "\nThe latest requests that have failed:\nTIME\tCOUNT\tUID\tREQUEST\tREASON")

@@ -289,6 +289,9 @@ func keyTable(d api.GetKeyResponse, row func(...any)) {
 	if d.Sealing != "" {
 		row("Non-extractable", "not yet: "+d.Sealing)
 	}
+	if u := d.Unmet; u.Client != "" {
+		row("Not as requested", "the client "+u.Client+" asked for "+strings.Join(u.Attributes, ", "))
+	}
 	if len(d.Clients) > 0 {
 		row("Clients", strings.Join(d.Clients, ", "))
 	}

@@ -210,7 +210,8 @@ func newKeysValue(flag string) string {
 	return flag
 }
 
-const rightsUsage = "its `rights`: sign, decrypt; for a PKCS#11 client also derive, aes, wrap, hmac, create, create-single, certificates, rename, delete"
+const rightsUsage = "its `rights`: sign, decrypt; for a PKCS#11 client also derive, aes, wrap, hmac, " +
+	"create, create-single, non-extractable, certificates, rename, delete"
 
 // showCredential prints a token or code, also while its approval is pending.
 func (a *app) showCredential(made api.AddSigningClientResponse, err error) error {

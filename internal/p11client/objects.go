@@ -58,6 +58,14 @@ type Details struct {
 	Lasting     bool   `cbor:"7,keyasint,omitempty"` // it cannot be destroyed
 	Start       string `cbor:"8,keyasint,omitempty"` // eight digits, as the next
 	End         string `cbor:"9,keyasint,omitempty"`
+	Unmet       string `cbor:"10,keyasint,omitempty"` // the attributes that the key was created without, although its program asked for them
+}
+
+// Asked is an attribute of a program's template. It is compared with the new object, and has no part in creating that.
+type Asked struct {
+	Class Class  `cbor:"1,keyasint"`
+	Type  uint64 `cbor:"2,keyasint"`
+	Value uint64 `cbor:"3,keyasint,omitempty"` // 0 for false or empty, 1 for true, or else a digest
 }
 
 // An Object is a key or certificate as a client sees it.
@@ -81,6 +89,8 @@ type Object struct {
 
 	Details    Details  `cbor:"9,keyasint,omitzero"`
 	Mechanisms []uint32 `cbor:"10,keyasint,omitempty"` // CKA_ALLOWED_MECHANISMS
+
+	Asked []Asked `cbor:"11,keyasint,omitempty"` // of a session key, for the copy that makes it permanent; nodes do not send it
 }
 
 // List requests the objects that the client may see.
@@ -121,6 +131,7 @@ type Generate struct {
 	PublicID    []byte    `cbor:"9,keyasint,omitempty"`
 	Temporary   bool      `cbor:"10,keyasint,omitempty"`
 	Subject     []byte    `cbor:"11,keyasint,omitempty"`
+	Asked       []Asked   `cbor:"12,keyasint,omitempty"`
 }
 
 // Keep makes a temporary key of the same client permanent.
@@ -129,6 +140,7 @@ type Keep struct {
 	Key     string    `cbor:"2,keyasint"`
 	Label   string    `cbor:"3,keyasint,omitempty"`
 	ID      []byte    `cbor:"4,keyasint,omitempty"`
+	Asked   []Asked   `cbor:"5,keyasint,omitempty"`
 }
 
 // Store adds a certificate or a public key. The node sets Ref.

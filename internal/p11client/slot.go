@@ -12,6 +12,8 @@ type Slot interface {
 
 	// Refused records for "keyferry-client status" why the agent has refused a call without asking a node.
 	Refused(ctx context.Context, function, reason string)
+	// Differs records there the attributes that a kind of object did not get.
+	Differs(kind, attributes string)
 
 	// Login checks a PIN, and returns the proof for other calls.
 	Login(ctx context.Context, pin []byte) (Proof, error)

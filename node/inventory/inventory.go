@@ -39,6 +39,8 @@ type Keys struct {
 
 	intended map[string]intention // the purposes of keys that were just created, by fingerprint
 
+	types sync.Map // see ExpectType
+
 	waiters atomic.Int32 // of Ready
 
 	history  scanHistory
@@ -263,7 +265,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 			if state.Protocol() < coverage.ProtocolObstacles {
 				h.Obstacle = coverage.ObstacleBefore(h.Obstacle)
 			}
-			if !early[fp] && !yield(h) {
+			if !early[fp] && !yield(k.withSize(state, label, h)) {
 				return
 			}
 		}

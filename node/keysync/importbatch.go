@@ -64,6 +64,9 @@ func (r *importRun) importBatch(ctx context.Context, imp *hsm.Import, batch []in
 		if r.pkg.Content.Scheme == hsm.SchemeWhole {
 			in.Head = r.pkg.Content.KeyOf(i, r.y.h.Name())
 		}
+		if k.Class == syncpkg.ClassSecret {
+			r.y.around.Keys.ExpectType(k.Fingerprint(), in.Kind())
+		}
 		marks[i] = journal.Key{ID: k.ID, Fingerprint: k.Fingerprint()}
 		send, which = append(send, in), append(which, i)
 	}

@@ -38,7 +38,7 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *cluster.State) (aga
 		begin("destroy/"+label, func() error { return y.destroyHere(ctx, label, prints) })
 	}
 	for label, slot := range s.Slots {
-		if slot.Sync.Seal && slot.Sync.ByItself() && y.around.Slots.IsOpen(label) && !s.Unfinished() { // more tokens may be coming back
+		if sealsAny(s, slot) && slot.Sync.ByItself() && y.around.Slots.IsOpen(label) && !s.Unfinished() { // more tokens may be coming back
 			if prints := dueToSeal(s, slot, sealable(s, slot, me)); len(prints) > 0 {
 				begin("seal/"+label, func() error { return y.sealHere(ctx, label, prints) })
 			}
@@ -90,7 +90,17 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 	return errors.Join(errs...)
 }
 
-// sealable returns the extractable keys of a node that every participating node certainly has. A node that the policy names and that
+// sealsAny reports whether a slot seals keys, by its policy or for a client.
+func sealsAny(s *cluster.State, slot cluster.Slot) bool {
+	for _, c := range s.SigningClients {
+		if c.SealsIn(slot.Label) {
+			return true
+		}
+	}
+	return slot.Sync.Seal
+}
+
+// sealable returns a node's keys to be sealed that every participating node certainly has. A node that the policy names and that
 // has no token yet blocks all sealing. So does having only one token, however many nodes see it: no other token could ever receive
 // the keys.
 func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
@@ -106,7 +116,7 @@ func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 	held := s.Keys[slot.Label]
 	var prints []string
 	for fp, h := range held[me].Keys {
-		all := h.Extractable && slot.Sync.Moves(h) && h.Obstacle == ""
+		all := h.Extractable && slot.Sync.Moves(h) && h.Obstacle == "" && (slot.Sync.Seal || s.SealRequested(slot.Label, fp))
 		for i := 0; all && i < len(part); i++ {
 			all = coverage.Certain(held[part[i]].Keys[fp])
 		}
@@ -120,8 +130,12 @@ func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 
 // sealHere makes keys on this node's token not extractable.
 func (y *engine) sealHere(ctx context.Context, label string, prints []string) error {
+	why := "by the synchronization settings of the slot: "
+	if !y.h.State().Slots[label].Sync.Seal {
+		why = "as their clients have asked: "
+	}
 	seal := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
-		Detail: "by the synchronization settings of the slot: " + acts.ListKeys(prints)}
+		Detail: why + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, seal, prints, (*hsm.Token).Seal)
 	if err != nil {
 		return err
@@ -138,9 +152,9 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 	return errors.Join(errs...)
 }
 
-// dueToSeal returns the sealable keys among prints that do not wait for a backup.
+// dueToSeal returns the sealable keys among prints that do not wait for a backup. Only the policy of the slot can do without one.
 func dueToSeal(s *cluster.State, slot cluster.Slot, prints []string) []string {
-	if !slot.Sync.BackupFirst || len(prints) == 0 {
+	if slot.Sync.Seal && !slot.Sync.BackupFirst || len(prints) == 0 {
 		return prints
 	}
 	return catalog.Sealable(s, slot.Label, prints)
@@ -175,8 +189,10 @@ func SealWaits(s *cluster.State, label, fingerprint string) string {
 		open = open || h.Extractable && h.Obstacle == "" && slot.Takes(node) && slot.Sync.Moves(h)
 	}
 	switch {
-	case !slot.Sync.Seal || !open:
+	case !open || !slot.Sync.Seal && !s.SealRequested(label, fingerprint):
 		return ""
+	case !slot.Sync.ByItself():
+		return "it waits until the slot is set to copy its keys"
 	case s.Unfinished():
 		return "it waits until each item on the checklist of the restore is done or dismissed"
 	case len(dueToSeal(s, slot, []string{fingerprint})) == 1:

@@ -121,6 +121,8 @@ func resumable(w *world, t target) bool {
 		(c.credential.agent == nil || t.client == server && c.credential.agent.knows(w.members))
 }
 
+const appRights = "sign,derive,wrap,create-single,certificates,rename,delete"
+
 // granting returns the act and the command that give a client other terms.
 func (w *world) granting(name string, to terms) (act string, args []string) {
 	command, flags := "add", []string{"--slot", to.slot, "--use", to.uses}
@@ -133,7 +135,7 @@ func (w *world) granting(name string, to terms) (act string, args []string) {
 	case name == server:
 		flags = append(flags, "--pkcs11", "--rights", "sign,create-single,delete")
 	case name == appOf(to.slot) && w.program.derives():
-		flags = append(flags, "--pkcs11", "--rights", "sign,derive,wrap,create-single,certificates,rename,delete")
+		flags = append(flags, "--pkcs11", "--rights", appRights)
 	case name == appOf(to.slot) && w.program.hasSecrets():
 		flags = append(flags, "--pkcs11", "--rights", "sign,aes,create-single,certificates,rename,delete")
 	case name == appOf(to.slot):

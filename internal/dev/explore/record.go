@@ -103,6 +103,7 @@ type key struct {
 
 	hadCopy     bool // a working token had it when the cluster last settled
 	sealed      bool // its slot has made it non-extractable
+	sealAsked   bool // its client is waiting for that
 	waived      bool // a person has accepted it while it had no backup
 	escrowed    bool
 	protections []string // those of its slot when it last signed, unless a person has ended them

@@ -187,7 +187,8 @@ func (w *world) checkCopies(v *view) error {
 
 // sealDue reports whether a key has all that its slot waits for to make it non-extractable.
 func (w *world) sealDue(v *view, k *key) bool {
-	return w.slots[k.slot].seals && k.kind == plain && len(w.members) > 1 && (v.backup(k).Status == "backed-up" || v.backup(k).Cause == "pending") &&
+	return (w.slots[k.slot].seals || k.sealAsked) && k.kind == plain && len(w.members) > 1 &&
+		(v.backup(k).Status == "backed-up" || v.backup(k).Cause == "pending") &&
 		!v.reports("restore_unfinished") && !slices.ContainsFunc(w.members, func(m *machine) bool { return !w.current(m, k) })
 }
 

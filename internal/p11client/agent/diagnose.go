@@ -30,7 +30,7 @@ const keyVisibilityHint = "A client sees only the keys and purposes (ca, ocsp, o
 
 // diagnose fills a report. It stops at the first step that fails, since later ones would only repeat that.
 func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
-	r.Failures = c.slot.FailuresFor(ctx)
+	r.Failures, r.Differences = c.slot.FailuresFor(ctx), c.slot.Differences()
 	nodes := c.slot.Probe(ctx)
 	for _, n := range nodes {
 		c.handleWelcome(n.Welcome)
@@ -63,6 +63,7 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	}
 	keys := namedKeys(objects.All)
 	r.checkKeys(e.welcome(), keys)
+	r.listDifferences(keys)
 	if check.PIN == nil {
 		return
 	}

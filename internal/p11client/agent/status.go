@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,6 +46,8 @@ type Report struct {
 	Keys        []string           `json:"keys,omitempty"` // the labels of private keys, or the fingerprints of those without one
 	PINAccepted bool               `json:"pin_accepted"`
 	Failures    []failover.Failure `json:"failures,omitempty"`
+
+	Differences []failover.Difference `json:"unmet_attributes,omitempty"`
 
 	enroll string // the command that enrolls this slot
 }
@@ -105,6 +108,14 @@ func (r *Report) problem(code, format string, args ...any) {
 
 func (r *Report) warn(code, format string, args ...any) {
 	r.Warnings = append(r.Warnings, Finding{code, fmt.Sprintf(format, args...)})
+}
+
+func (r *Report) listDifferences(keys []p11client.Object) {
+	for _, k := range keys {
+		if k.Details.Unmet != "" {
+			r.Differences = append(r.Differences, failover.Difference{Object: cmp.Or(k.Label, k.Ref), Attributes: k.Details.Unmet})
+		}
+	}
 }
 
 func (r *Report) notEnrolled() {

@@ -20,9 +20,10 @@ func (c *call) requireWritable() error {
 }
 
 // created replies with the handle of the token object of the given class among objects.
-func (c *call) created(objects []p11client.Object, class p11client.Class) error {
+func (c *call) created(objects []p11client.Object, class p11client.Class, asked []p11client.Asked) error {
 	o, err := ofClass(objects, class)
 	if err == nil {
+		c.compare(asked, o, handleOf(o))
 		c.result(ulongs(handleOf(o)))
 	}
 	return err
@@ -36,7 +37,10 @@ func ofClass(objects []p11client.Object, class p11client.Class) (p11client.Objec
 }
 
 // createdInSession makes the module store a session object, and replies with its handle.
-func (c *call) createdInSession(o p11client.Object, handle uint64) {
+func (c *call) createdInSession(o p11client.Object, handle uint64, asked []p11client.Asked) {
+	if c.compare(asked, o, handle); o.Temporary {
+		o.Asked = asked
+	}
 	storeRecord(c, handle, &o)
 	c.result(ulongs(handle))
 }
@@ -95,6 +99,9 @@ func keyToGenerate(typ uint64, public, private template) (g p11client.Generate, 
 	g.Label, g.ID = private.label(""), private.bytes(pkcs11.CKA_ID, nil)
 	g.PublicLabel, g.PublicID = public.label(""), public.bytes(pkcs11.CKA_ID, nil)
 	g.Temporary = !private.flag(pkcs11.CKA_TOKEN, false)
+	if g.Asked = private.asked(p11client.PrivateKey); public.flag(pkcs11.CKA_TOKEN, false) {
+		g.Asked = append(g.Asked, public.asked(p11client.PublicKey)...)
+	}
 	return g, nil
 }
 
@@ -120,12 +127,13 @@ func (c *call) generate() error {
 		return err
 	}
 	if stored, err := ofClass(objects, p11client.PublicKey); err == nil && !g.Temporary && public.flag(pkcs11.CKA_TOKEN, false) {
+		c.compare(g.Asked, stored, handleOf(stored))
 		c.result(ulongs(handleOf(stored)))
 	} else {
 		c.createdInSession(p11client.Object{Class: p11client.PublicKey, Ref: key.Ref, Label: g.PublicLabel, ID: g.PublicID, Subject: g.Subject,
-			Value: key.Value, Usage: key.Usage}, fresh)
+			Value: key.Value, Usage: key.Usage}, fresh, public.asked(p11client.PublicKey))
 	}
-	return c.createdKey(objects, p11client.PrivateKey, g.Temporary, fresh+1)
+	return c.createdKey(objects, p11client.PrivateKey, g, fresh+1)
 }
 
 func (c *call) generateOnNode(g p11client.Generate) ([]p11client.Object, error) {
@@ -140,13 +148,13 @@ func (c *call) generateOnNode(g p11client.Generate) ([]p11client.Object, error) 
 }
 
 // createdKey replies with the handle of a new private or secret key. A temporary one gets the fresh handle.
-func (c *call) createdKey(objects []p11client.Object, class p11client.Class, temporary bool, fresh uint64) error {
+func (c *call) createdKey(objects []p11client.Object, class p11client.Class, g p11client.Generate, fresh uint64) error {
 	key, err := ofClass(objects, class)
-	if err != nil || !temporary {
-		return c.created(objects, class)
+	if err != nil || !g.Temporary {
+		return c.created(objects, class, g.Asked)
 	}
 	key.Temporary = true
-	c.createdInSession(key, fresh)
+	c.createdInSession(key, fresh, g.Asked)
 	return nil
 }
 
@@ -201,21 +209,21 @@ func (c *call) create() error {
 		return err
 	}
 	if !t.flag(pkcs11.CKA_TOKEN, false) {
-		c.createdInSession(o, fresh)
+		c.createdInSession(o, fresh, t.asked(o.Class))
 		return nil
 	}
 	if err := cmp.Or(c.checkRestrictions(t, o.Class), c.requireWritable()); err != nil {
 		return err
 	}
-	return c.store(o)
+	return c.store(o, t)
 }
 
-func (c *call) store(o p11client.Object) error {
+func (c *call) store(o p11client.Object, t template) error {
 	objects, err := c.slot.Store(c.ctx, c.proof, p11client.Store{Object: o})
 	if err != nil {
 		return err
 	}
-	return c.created(objects, o.Class)
+	return c.created(objects, o.Class, t.asked(o.Class))
 }
 
 // named returns the object with the label and the ID of a template.
@@ -279,21 +287,22 @@ func (c *call) copy() error {
 	}
 	named := o.named(t)
 	if !o.Class.Hidden() {
-		return c.store(named)
+		return c.store(named, t)
 	}
 	for attribute := range usageAttributes {
 		if has, _ := o.attribute(attribute); bytes.Equal(has, yes) && !t.flag(attribute, true) {
 			return refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "a key keeps the usages that it was created with: clear attribute %#x when it is created", attribute)
 		}
 	}
-	objects, err := c.slot.Keep(c.ctx, c.proof, p11client.Keep{Key: o.Ref, Label: named.Label, ID: named.ID})
+	asked := o.askedOfCopy(t)
+	objects, err := c.slot.Keep(c.ctx, c.proof, p11client.Keep{Key: o.Ref, Label: named.Label, ID: named.ID, Asked: asked})
 	if err != nil {
 		return err
 	}
 	original := o.Object
 	original.Temporary = false // it still works, and destroying it leaves the key alone
 	storeRecord(c, handle, &original)
-	return c.created(objects, o.Class)
+	return c.created(objects, o.Class, asked)
 }
 
 // freeze serves Fabric, which copies each half of a new pair with CKA_MODIFIABLE=false, and destroys the original. The nodes replace
@@ -314,7 +323,7 @@ func (c *call) freeze(o *object, t template) error {
 	if err != nil {
 		return err
 	}
-	return c.created(objects, o.Class)
+	return c.created(objects, o.Class, t.asked(o.Class))
 }
 
 func (c *call) destroy() error {

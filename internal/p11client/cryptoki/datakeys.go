@@ -96,7 +96,7 @@ func (c *call) derive() error {
 		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "CKA_VALUE_LEN must fit the type of the key, and the %d bytes of the secret", len(secret))
 	}
 	o.Value, o.Details.Bits = secret[len(secret)-int(size):], 8*int(size) // PKCS#11 drops leading bytes
-	c.createdInSession(o, fresh)
+	c.createdInSession(o, fresh, t.asked(o.Class))
 	return nil
 }
 
@@ -199,6 +199,6 @@ func (c *call) unwrap() error {
 	if _, err := c.slot.Unwrap(c.ctx, c.proof, p11client.Unwrap{Key: *o.Wrapped}); err != nil {
 		return reword(err, p11client.BadCiphertext, pkcs11.CKR_WRAPPED_KEY_INVALID)
 	}
-	c.createdInSession(o, fresh)
+	c.createdInSession(o, fresh, t.asked(o.Class))
 	return nil
 }

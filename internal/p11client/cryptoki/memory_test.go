@@ -31,6 +31,8 @@ type memorySlot struct {
 	refusals lockedBuffer
 	fault    func(ctx context.Context, request string) error
 
+	differences lockedBuffer
+
 	abilities atomic.Pointer[p11client.Abilities]
 	dataKeys  atomic.Bool // the client has the rights of a program that protects data keys
 }

@@ -213,7 +213,7 @@ func secretToGenerate(typ uint64, t template) (g p11client.Generate, err error) 
 	if size == unavailable {
 		return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "a secret key needs CKA_VALUE_LEN")
 	}
-	g.Bits = 8 * int(min(size, 1<<20))
+	g.Bits, g.Asked = 8*int(min(size, 1<<20)), t.asked(p11client.SecretKey)
 	for attribute, usage := range usageAttributes {
 		if t.flag(attribute, usage&p11client.UseWrapping == 0) {
 			g.Usage |= usage & possible
@@ -246,5 +246,5 @@ func (c *call) generateSecret() error {
 		objects = slices.Clone(objects)
 		objects[0].Details.Extractable = false
 	}
-	return c.createdKey(objects, p11client.SecretKey, g.Temporary, fresh)
+	return c.createdKey(objects, p11client.SecretKey, g, fresh)
 }

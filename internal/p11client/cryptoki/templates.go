@@ -10,8 +10,8 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// A template is honored or refused. Only extra permissions are ignored, and three things that nearly all programs ask for:
-// CKA_EXTRACTABLE=false, which would prevent copies, and CKA_PRIVATE and an ID of its own for a public key.
+// A restriction that would not hold is refused, unless programs commonly ask for it, as for CKA_EXTRACTABLE=false. Whatever an
+// object then lacks is listed: see unmet.go.
 
 // A restriction is a value of an attribute that no object of a client can get.
 type restriction struct {
@@ -46,8 +46,7 @@ func (c *call) checkRestrictions(t template, class p11client.Class) error {
 	return nil
 }
 
-// understood are the other attributes that a template for a new key may have. No client can wrap or unwrap with a key, so the
-// templates for that always hold. Nor can it get a second copy: the one that freezes a pair replaces the original.
+// understood are the other attributes that a template for a new key may have.
 var understood = []uint64{pkcs11.CKA_TOKEN, pkcs11.CKA_PRIVATE, pkcs11.CKA_LABEL, pkcs11.CKA_ID, pkcs11.CKA_SUBJECT,
 	pkcs11.CKA_SENSITIVE, pkcs11.CKA_EXTRACTABLE, pkcs11.CKA_WRAP_WITH_TRUSTED, pkcs11.CKA_COPYABLE, pkcs11.CKA_WRAP_TEMPLATE, pkcs11.CKA_UNWRAP_TEMPLATE,
 	pkcs11.CKA_SIGN_RECOVER, pkcs11.CKA_VERIFY_RECOVER, pkcs11.CKA_MODULUS_BITS, pkcs11.CKA_EC_PARAMS, pkcs11.CKA_VALUE_LEN, ckaParameterSet}

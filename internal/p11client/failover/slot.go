@@ -59,6 +59,8 @@ type Slot struct {
 	credit   int   // for asking a second node although the first is not silent
 	failures []Failure
 	refusals []Failure // see Refused
+
+	differences []Difference
 }
 
 var _ p11client.Slot = (*Slot)(nil)

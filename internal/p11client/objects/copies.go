@@ -55,7 +55,9 @@ func (c *change) unavailableReason(node string) string {
 // copiesOfNew returns the number of tokens that a new key must reach, or refuses to create it. It simulates the
 // synchronization of such a key.
 func (c *change) copiesOfNew(key cluster.Held) (int, error) {
-	key.Fingerprint = "new"
+	if key.Fingerprint = "new"; !key.Extractable { // because of the HSM, whatever the program has asked for
+		return 1, c.checkSingleCopy(key, []string{fmt.Sprintf("the HSM of %s cannot wrap %s keys", c.node, key.Type)})
+	}
 	trial, held := *c.state, map[string]cluster.Inventory{}
 	for node, inv := range c.inventories() {
 		held[node] = cluster.Inventory{Reported: inv.Reported}

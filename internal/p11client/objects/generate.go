@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -50,9 +50,9 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 		if r.Temporary {
 			return c.planTemporary(spec, n)
 		}
-		return c.planKey(spec, c.withoutRepeatedID(n, r.PublicID), func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
+		return c.planKey(spec, c.withoutRepeatedID(n, r.PublicID), r.Asked, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
 			spec.Label, spec.ID = n.label, n.id
-			k, err := c.token.Generate(ctx, spec)
+			k, err := c.create(ctx, spec)
 			if err != nil {
 				return k, notCreated(err)
 			}
@@ -63,6 +63,19 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 			return k, err
 		})
 	})
+}
+
+// refusedTemplate has CKR_ATTRIBUTE_VALUE_INVALID and CKR_TEMPLATE_INCONSISTENT.
+var refusedTemplate = []uint{0x13, 0xD1}
+
+// create creates a key on the token. Many programs ask for CKA_DERIVE without need, so a signing key does without it where an HSM refuses that.
+func (c *change) create(ctx context.Context, spec hsm.KeySpec) (hsm.Key, error) {
+	k, err := c.token.Generate(ctx, spec)
+	if e, failed := errors.AsType[*hsm.Error](err); failed && spec.Usage == hsm.UseSign|hsm.UseDerive && slices.Contains(refusedTemplate, e.RV) {
+		spec.Usage = hsm.UseSign
+		return c.token.Generate(ctx, spec)
+	}
+	return k, err
 }
 
 // notCreated wraps the error of an HSM that refused or failed to create a key.
@@ -125,7 +138,7 @@ func (c *change) secretTemplate(ctx context.Context, r p11client.Generate) (hsm.
 		if kinds = append(kinds, spec.Kind()); spec.Type != r.Type || spec.Bits != r.Bits {
 			continue
 		}
-		if r.Type == hsm.AES && r.Usage&p11client.UseWrapping != 0 && !r.Temporary && c.client.May("wrap") {
+		if r.Type == hsm.AES && r.Usage&p11client.UseWrapping != 0 && !r.Temporary && c.client.May(cluster.RightWrap) {
 			spec.Usage = hsm.UseWrap | hsm.UseUnwrap
 		}
 		for theirs, ours := range usages {
@@ -135,7 +148,7 @@ func (c *change) secretTemplate(ctx context.Context, r p11client.Generate) (hsm.
 		}
 		if spec.Usage == 0 && r.Usage&p11client.UseWrapping != 0 {
 			return spec, p11client.Errorf(p11client.RightDenied,
-				"a key that only wraps needs CKA_TOKEN=true, and the client %s needs the right %q: a crypto officer can grant it", c.client.Name, "wrap")
+				"a key that only wraps needs CKA_TOKEN=true, and the client %s needs the right %q: a crypto officer can grant it", c.client.Name, cluster.RightWrap)
 		}
 		return spec, nil
 	}
@@ -177,7 +190,8 @@ func (v *view) checkNewNames(n names, class string) error {
 }
 
 // planKey plans a permanent key, which put places on the token. If put fails, it must still return the key if one exists.
-func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context, pairNames, string) (hsm.Key, error)) (plan, error) {
+func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
+	put func(context.Context, pairNames, string) (hsm.Key, error)) (plan, error) {
 	purpose, err := c.purposeOfNew(spec)
 	if err != nil {
 		return plan{}, err
@@ -188,9 +202,6 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context
 	}
 	if err := c.checkNewNames(n.names, like.Class); err != nil {
 		return plan{}, err
-	}
-	if !spec.Extractable {
-		like.Obstacle = coverage.ObstacleExtractable
 	}
 	need, err := c.copiesOfNew(like)
 	if err != nil {
@@ -215,13 +226,15 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context
 		case after.keys[fingerprint] == nil:
 			err = fmt.Errorf("the token of %s does not list it", c.node)
 		default:
-			err = c.awaitKey(ctx, fingerprint, need)
+			if err = c.reportUnmet(ctx, act, after.keys[fingerprint], asked); err == nil {
+				err = c.awaitKey(ctx, fingerprint, need)
+			}
 		}
 		if err != nil {
 			return nil, c.abandon(ctx, act, fingerprint, n.names, err)
 		}
 		c.o.deps.Changed(c.client.Slot, "a key was created")
-		return objectsOf(after.keys[fingerprint].Key, fingerprint), nil
+		return withUnmet(c.o.h.State(), c.client.Slot, objectsOf(after.keys[fingerprint].Key, fingerprint)), nil
 	}}, nil
 }
 

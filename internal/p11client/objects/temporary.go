@@ -243,7 +243,7 @@ func (c *change) planTemporary(spec hsm.KeySpec, n pairNames) (plan, error) {
 			return nil, acts.Refusing(err)
 		}
 		spec.ID, spec.Label = []byte(id), id
-		k, err := c.token.Generate(ctx, spec)
+		k, err := c.create(ctx, spec)
 		if err != nil || string(k.ID) != id {
 			c.o.temporaries.forget(id)
 			return nil, acts.Refusing(notCreated(cmp.Or(err, errors.New("it does not keep the ID")))) // the sweep removes any remains
@@ -275,7 +275,7 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 			n.id = r.ID
 		}
 		spec := hsm.KeySpec{Type: k.Type, Bits: k.Bits, Curve: k.Curve, Extractable: k.Extractable && !k.NoWrap}
-		return c.planKey(spec, n, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
+		return c.planKey(spec, n, r.Asked, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
 			if was, found := o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporary) { t.kept = !t.left }); !found || was.kept {
 				return hsm.Key{}, acts.Refusing(missing)
 			} else if was.left {

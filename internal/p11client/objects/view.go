@@ -39,7 +39,7 @@ func (o *Objects) view(s *cluster.State, client cluster.SigningClient, st *objec
 func (v *view) valid(s *cluster.State, c cluster.SigningClient) bool {
 	was := v.state
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
-		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) &&
+		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) && cow.Same(s.Unmet, was.Unmet) &&
 		cow.Same(s.Destroyed, was.Destroyed) && cow.Same(s.Escrow.Masters, was.Escrow.Masters) && cow.Same(s.Accepted, was.Accepted)
 }
 
@@ -92,7 +92,7 @@ func (v *view) seesCertificate(c *certificate) bool {
 func (v *view) list() (list []p11client.Object) {
 	for _, k := range v.keys {
 		if v.sees(k) && !v.hidden()[k.fingerprint] {
-			list = append(list, objectsOf(v.withSize(k), k.fingerprint)...)
+			list = append(list, withUnmet(v.state, v.client.Slot, objectsOf(v.withSize(k), k.fingerprint))...)
 		}
 	}
 	for _, c := range v.certs {

@@ -210,6 +210,7 @@ var actWords = map[string]string{
 	"certificate.refuse":  "Change of a certificate refused by a node",
 	"key.freeze":          "Key made unmodifiable by a client",
 	"key.freeze-here":     "Key made unmodifiable on a node as ordered",
+	"key.unmet":           "Missing attributes of a key reported",
 	"key.order-freeze":    "Change of a key to unmodifiable ordered",
 	"certs.obey":          "Certificates changed on a node as ordered",
 	"certificate.order":   "Change of a certificate ordered",

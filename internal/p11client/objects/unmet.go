@@ -1,0 +1,36 @@
+package objects
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
+)
+
+// reportUnmet compares a new key, as the HSM shows it, with what its program has asked for.
+func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p11client.Asked) error {
+	unmet := cryptoki.Unmet(asked, objectsOf(k.Key, k.fingerprint))
+	if len(unmet) == 0 || c.state.Protocol() < cluster.ProtocolUnmet { // the agent then lists them
+		return nil
+	}
+	if len(unmet) > cluster.MaxUnmet {
+		unmet = append(unmet[:cluster.MaxUnmet-1], "others")
+	}
+	report := &cluster.ReportUnmet{Act: act, Slot: c.client.Slot, Key: k.fingerprint, Attributes: unmet, NoSeal: c.token.Profile().NoSeal}
+	if _, err := c.o.h.Cluster.Apply(ctx, report, c.o.h.Self()); err != nil {
+		return fmt.Errorf("the attributes that it lacks were not recorded: %w", err)
+	}
+	return nil
+}
+
+// withUnmet adds to the objects of a key what it still lacks.
+func withUnmet(s *cluster.State, slot string, objects []p11client.Object) []p11client.Object {
+	unmet := strings.Join(s.UnmetOf(slot, objects[0].Ref).Attributes, ", ")
+	for i := range objects {
+		objects[i].Details.Unmet = unmet
+	}
+	return objects
+}
