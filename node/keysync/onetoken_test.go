@@ -20,7 +20,9 @@ func TestSealOneToken(t *testing.T) {
 			h.Extractable, h.Traits = true, "k"+"0"
 			inv.Keys["f1"] = h
 		}
-		if got := sealable(s, s.Slots["ca"], "node1"); len(got) != want {
+		slot := s.Slots["ca"]
+		slot.Sync.Seal = true
+		if got := sealable(s, slot, "node1"); len(got) != want {
 			t.Errorf("where one token is seen by %q: %v", tokens, got)
 		}
 	}
