@@ -149,6 +149,12 @@ func TestSmartCardHSMCopies(t *testing.T) {
 		t.Error("a key that was created to stay can leave")
 	}
 
+	first.LeaveRoom(200)
+	if _, err := a.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{5}, Usage: hsm.UseSign}); err == nil {
+		t.Error("a full card has created a key")
+	}
+	a.key("stays")
+
 	file := t.TempDir() + "/blob"
 	a.must(os.WriteFile(file, ec.Blob, 0o600))
 	second.Run(t, "sc-hsm-tool", "--unwrap-key", file, "--key-reference", "7") // which leaves the card logged in

@@ -107,9 +107,7 @@ func (w *worker) put(s pkcs11.SessionHandle, a attributes) ([]created, error) {
 		}
 		c.identity = o.ownPairing().public
 		if o.class == pkcs11.CKO_CERTIFICATE {
-			if err := w.beforeCardCertificate(s, o.values[pkcs11.CKA_ID], c.identity); err != nil {
-				return nil, err
-			}
+			return w.ctx.createCertificate(s, c)
 		}
 		return w.ctx.create(s, c)
 	}

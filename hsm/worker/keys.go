@@ -68,6 +68,9 @@ func (w *worker) generate(a hsm.GenerateArgs) (hsm.Key, error) {
 		if err == nil {
 			key, err = w.listed(t, s, made)
 		}
+		if err == nil && card != nil {
+			err = card.checkStored(key)
+		}
 		if err == nil && marked && len(key.Public) > 0 {
 			err = card.mark(a.Spec.ID, key.Public) // its ID can change
 		}

@@ -11,15 +11,33 @@ import (
 )
 
 // A key on a SmartCard-HSM has one file for its certificate or request, and OpenSC cannot list the key without it. OpenSC deletes that
-// file before it stores any certificate with the key's ID. The callers of these functions hold the lock for writing.
+// file before it stores any certificate with the key's ID.
 
-// beforeCardCertificate refuses a certificate with the ID of another key. It journals the file that will be replaced, so that the next
-// listing restores that after a failure.
-func (w *worker) beforeCardCertificate(s pkcs11.SessionHandle, id, public []byte) error {
-	c, err := w.ctx.cardOf(s)
-	if c == nil {
-		return err
+// createCertificate is create for a certificate, on any token.
+func (l *library) createCertificate(s pkcs11.SessionHandle, certificate creation) ([]created, error) {
+	id := valueIn(certificate.template, pkcs11.CKA_ID)
+	c, err := l.cardOf(s)
+	if c != nil {
+		err = c.beforeCertificate(id, certificate.identity)
 	}
+	if err != nil {
+		return nil, err
+	}
+	made, err := l.create(s, certificate)
+	if c == nil || err != nil {
+		return made, err
+	}
+	return made, c.eachCertificate(id, func(_ schsm.Place, content []byte) error {
+		if !schsm.IsWhole(content) { // OpenSC 0.26 ignores a refused write
+			return &hsm.Error{Code: hsm.Device, Detail: "the card has not stored the certificate", Advice: "Check whether it is full"}
+		}
+		return nil
+	})
+}
+
+// beforeCertificate refuses a certificate with the ID of another key. It journals the file that will be replaced, so that the next
+// listing restores that after a failure.
+func (c *smartCard) beforeCertificate(id, public []byte) error {
 	return c.eachCertificate(id, func(p schsm.Place, old []byte) error {
 		if own, err := holds(p, public); !own {
 			return cmp.Or[error](err, &hsm.Error{Code: hsm.Unsupported, Detail: "under the ID of a key, this card stores only the key's own certificate"})
@@ -49,7 +67,23 @@ func (c *smartCard) eachCertificate(id []byte, f func(schsm.Place, []byte) error
 	})
 }
 
-// restoreCertificate is sweep for an entry of beforeCardCertificate.
+// checkStored refuses a new key whose files are incomplete. The module would show it only until its restart.
+func (c *smartCard) checkStored(k hsm.Key) error {
+	return c.do(func() error {
+		p, found, err := c.placeOf(k.ID, k.Public)
+		if found {
+			var request []byte
+			if request, err = p.Certificate(); err != nil || schsm.IsWhole(request) {
+				return err
+			}
+			err = p.Clear()
+		}
+		c.token.removed.Store(true)
+		return cmp.Or[error](err, schsm.Full)
+	})
+}
+
+// restoreCertificate is sweep for an entry of beforeCertificate.
 func (c *smartCard) restoreCertificate(p schsm.Place, e *entry) error {
 	if content, err := p.Certificate(); err != nil || schsm.IsWhole(content) {
 		return err
@@ -66,10 +100,11 @@ func (w *worker) dropCardCertificate(s pkcs11.SessionHandle, view tokenView, a h
 	own := view.companions(a.Key)
 	i := slices.IndexFunc(own, func(h pkcs11.ObjectHandle) bool { return view[h].isCertificateIn(a.Replaced) })
 	succeeds := func(c hsm.Certificate) bool { return bytes.Equal(c.ID, a.Key.ID) }
-	if c, err := w.ctx.cardOf(s); c == nil || i < 0 || !slices.ContainsFunc(a.Like.Certificates, succeeds) {
+	c, err := w.ctx.cardOf(s)
+	if c == nil || i < 0 || !slices.ContainsFunc(a.Like.Certificates, succeeds) {
 		return err
 	}
-	if err := w.beforeCardCertificate(s, a.Key.ID, a.Key.Public); err != nil {
+	if err := c.beforeCertificate(a.Key.ID, a.Key.Public); err != nil {
 		return err
 	}
 	delete(view, own[i])
