@@ -28,7 +28,7 @@ type cardToken struct {
 
 func cardModule(t *testing.T, d *hsmcard.Device) *hsm.Module {
 	cfg := d.Config
-	cfg.Name, cfg.Lock = "card", t.TempDir()+"/lock"
+	cfg.Lock = t.TempDir() + "/lock"
 	return hsmtest.Start(t, cfg)
 }
 

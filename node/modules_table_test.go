@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/hsmcard"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -52,7 +53,7 @@ var tableRows = []tableRow{
 	{"Securosys Primus with key import", "Securosys Primus", standIn, standInRig("securosys"), true},
 	{"Securosys Primus with key import and export", "Securosys Primus", standIn, standInRig("securosys", "keeps-private"), true},
 	{"AWS CloudHSM", cloudHSMs, standIn, standInRig("cloudhsm"), true},
-	{"SmartCard-HSM, Nitrokey HSM 2", "SmartCard-HSM or Nitrokey HSM 2", standIn, standInRig("sc-hsm"), true},
+	{"SmartCard-HSM, Nitrokey HSM 2 without a DKEK", "SmartCard-HSM or Nitrokey HSM 2", emulated, smartCardHSMRig, true},
 }
 
 // yubiKeyRig has Debian's ykcs11, or the current one in make test-devices. Both must give the same row.
@@ -69,6 +70,10 @@ func yubiKeyRig(t testing.TB) (hsm.Config, string) {
 
 func yubiHSMRig(t testing.TB) (hsm.Config, string) {
 	return hsmtest.NewYubiHSM(t, hsmtest.YubiHSMOptions{}).Config, hsmtest.YubiHSMCode
+}
+
+func smartCardHSMRig(t testing.TB) (hsm.Config, string) {
+	return hsmcard.New(t, "").Config, hsmcard.PIN
 }
 
 func cloudKMSRig(t testing.TB) (hsm.Config, string) {

@@ -165,12 +165,18 @@ func (n *deviceNode) tool(in string, args ...string) []byte {
 			return out
 		}
 		n.t.Logf("pkcs11-tool %v on %s: %v\n%s", args, n.name, err, &errs)
+		if try < 10 && n.module.Name == "opensc" && loginEnded.Match(errs.Bytes()) {
+			continue
+		}
 		crashed := cmd.ProcessState != nil && cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() == syscall.SIGSEGV
 		if !crashed || n.device == nil || try == 10 || slices.Contains(args, "--keypairgen") {
 			n.t.FailNow()
 		}
 	}
 }
+
+// loginEnded is what a program gets if a node opens its card meanwhile.
+var loginEnded = regexp.MustCompile(`CKR_(USER_NOT_LOGGED_IN|SESSION_HANDLE_INVALID)`)
 
 // A toolKey is a key pair that pkcs11-tool has created.
 type toolKey struct {

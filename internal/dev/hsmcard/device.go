@@ -45,7 +45,7 @@ func initialized(dkek string) *Card {
 }
 
 func plugged(t testing.TB, readers *pivcard.Readers, reader int, c *Card) *Device {
-	d := &Device{c, hsm.Config{Path: pivcard.OpenSC(t), Env: readers.Env}, readers, reader}
+	d := &Device{c, hsm.Config{Name: "opensc", Path: pivcard.OpenSC(t), Env: readers.Env}, readers, reader}
 	d.Plug(t)
 	return d
 }
