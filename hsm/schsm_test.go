@@ -116,7 +116,8 @@ func TestSmartCardHSMCopies(t *testing.T) {
 	b.must(b.receive(ec, rsa, ec))
 	for _, sent := range []hsm.Incoming{ec, rsa} {
 		k := b.key(sent.Label)
-		if _, err := b.Prove(k, []byte("again")); err != nil || !bytes.Equal(k.Public, sent.Public) || !bytes.Equal(k.ID, sent.ID) || len(second.Files()) != len(before)+6 {
+		if _, err := b.Prove(k, []byte("again")); err != nil || !bytes.Equal(k.Public, sent.Public) || !bytes.Equal(k.ID, sent.ID) ||
+			len(second.Files()) != len(before)+6 {
 			t.Errorf("%+v: %v", k, err)
 		}
 	}
@@ -133,7 +134,8 @@ func TestSmartCardHSMCopies(t *testing.T) {
 		}
 		second.LeaveRoom(1 << 16) // for the old one, which the next round needs
 	}
-	if o, err := b.Objects(t.Context(), 0, false); err != nil || !bytes.Equal(o.Certificates[0].DER, renewed.DER) || b.Destroy(t.Context(), o.Certificates[0].Ref) == nil {
+	if o, err := b.Objects(t.Context(), 0, false); err != nil || !bytes.Equal(o.Certificates[0].DER, renewed.DER) ||
+		b.Destroy(t.Context(), o.Certificates[0].Ref) == nil {
 		t.Errorf("the new certificate is not listed, or was destroyed: %v", err)
 	}
 	if old.ID = rsa.ID; b.StoreCertificates(t.Context(), []hsm.Certificate{old}) == nil {
@@ -153,7 +155,11 @@ func TestSmartCardHSMCopies(t *testing.T) {
 	if _, err := a.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{5}, Usage: hsm.UseSign}); err == nil {
 		t.Error("a full card has created a key")
 	}
-	a.key("stays")
+	first.LeaveRoom(1 << 16)
+	a.must(m.Restart(t.Context()))
+	if k, err := a.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{5}, Usage: hsm.UseSign, Extractable: true}); !k.Extractable {
+		t.Errorf("the next key with that ID is not extractable: %v", err)
+	}
 
 	file := t.TempDir() + "/blob"
 	a.must(os.WriteFile(file, ec.Blob, 0o600))

@@ -2,7 +2,6 @@ package worker
 
 import (
 	"bytes"
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,25 +53,18 @@ func sessionSecret(keyType uint, u hsm.Usage, more ...*pkcs11.Attribute) attribu
 func (w *worker) generate(a hsm.GenerateArgs) (hsm.Key, error) {
 	var key hsm.Key
 	err := w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		card := w.ctx.cardIn(t.slot)
-		marked := card != nil && !a.Spec.Extractable
-		if marked { // first, so that no crash leaves the key unmarked
-			if len(a.Spec.ID) == 0 { // OpenSC would choose one
-				a.Spec.ID = []byte(rand.Text())
+		create := func(spec hsm.KeySpec) (hsm.Key, error) {
+			made, err := w.generateOnToken(s, spec, a.Domain)
+			if err != nil {
+				return hsm.Key{}, err
 			}
-			if err := card.mark(a.Spec.ID, a.Spec.ID); err != nil {
-				return err
-			}
+			return w.listed(t, s, made)
 		}
-		made, err := w.generateOnToken(s, a.Spec, a.Domain)
-		if err == nil {
-			key, err = w.listed(t, s, made)
-		}
-		if err == nil && card != nil {
-			err = card.checkStored(key)
-		}
-		if err == nil && marked && len(key.Public) > 0 {
-			err = card.mark(a.Spec.ID, key.Public) // its ID can change
+		var err error
+		if card := w.ctx.cardIn(t.slot); card != nil {
+			key, err = card.generate(a.Spec, create)
+		} else {
+			key, err = create(a.Spec)
 		}
 		return err
 	})

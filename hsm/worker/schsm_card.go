@@ -48,6 +48,9 @@ func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
 	}
 	if err == nil {
 		c.Do(func() (err error) { c.files, err = c.Files(); return err }) // a failure counts as a change
+		if w.profile.Family == "" {                                       // and so does a card that was absent when the profile was chosen
+			c.files = nil
+		}
 		w.ctx.cards.Store(t.slot, c)
 	} else if !errors.Is(err, errors.ErrUnsupported) {
 		fmt.Fprintf(os.Stderr, "the DKEK of token %s cannot be used: %v\n", serial, err)

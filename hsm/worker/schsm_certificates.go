@@ -122,6 +122,7 @@ func (l *library) keepCardCertificate(s pkcs11.SessionHandle, h pkcs11.ObjectHan
 		return err
 	}
 	return c.eachCertificate(names[pkcs11.CKA_ID], func(schsm.Place, []byte) error {
-		return &hsm.Error{Code: hsm.Unsupported, Detail: "on this card, a key would lose its public key with its certificate", Advice: "Replace the certificate instead"}
+		return &hsm.Error{Code: hsm.Unsupported, Detail: "on this card, a key would lose its public key with its certificate",
+			Advice: "Replace the certificate instead"}
 	})
 }

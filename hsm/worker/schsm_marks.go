@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"crypto/sha256"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -33,7 +34,7 @@ func (c *smartCard) setExtractable(keys []hsm.Key) error {
 	})
 }
 
-// mark marks a key by a name, in place of the mark for an earlier name if it has one.
+// mark marks a key by a name, in place of the mark for an earlier name if it has one. Without a name, it only erases that.
 func (c *smartCard) mark(earlier, name []byte) error {
 	return c.do(func() error {
 		taken, err1 := c.Read(marksDescription)
@@ -41,7 +42,41 @@ func (c *smartCard) mark(earlier, name []byte) error {
 		if err := cmp.Or(err1, err2); err != nil || len(taken) > 0 {
 			return cmp.Or(err, error(schsm.Full))
 		}
-		before, after, _ := bytes.Cut(marks, markOf(earlier))
-		return c.Write(marksFile, len(before), append(markOf(name), after...))
+		before, after, found := bytes.Cut(marks, markOf(earlier))
+		mark := markOf(name)
+		if name == nil && !found {
+			return nil
+		} else if name == nil {
+			clear(mark)
+		}
+		return c.Write(marksFile, len(before), append(mark, after...))
 	})
+}
+
+// generate has the module create a key. One that must stay is marked first, so that no crash leaves it unmarked.
+func (c *smartCard) generate(spec hsm.KeySpec, create func(hsm.KeySpec) (hsm.Key, error)) (hsm.Key, error) {
+	if len(spec.ID) == 0 { // OpenSC would choose one
+		spec.ID = []byte(rand.Text())
+	}
+	err := c.eachCertificate(spec.ID, func(schsm.Place, []byte) error {
+		return &hsm.Error{Code: hsm.BadInput, Detail: "another key on the card has this ID"}
+	})
+	switch {
+	case err != nil:
+	case spec.Extractable:
+		err = c.mark(spec.ID, nil) // a failed attempt may have left one
+	default:
+		err = c.mark(spec.ID, spec.ID)
+	}
+	if err != nil {
+		return hsm.Key{}, err
+	}
+	k, err := create(spec)
+	if err != nil || len(k.Public) == 0 {
+		return k, err
+	}
+	if err := c.checkStored(k); err != nil || spec.Extractable {
+		return k, err
+	}
+	return k, c.mark(spec.ID, k.Public) // its ID can change
 }
