@@ -15,7 +15,7 @@ func preparedCard(t *testing.T, d *hsmcard.Device) preparedDevice {
 
 func TestWrappingKeyOnSmartCardHSMs(t *testing.T) {
 	hsmtest.NeedNewer(t, "more time")
-	deviceFamily{drill: "Passed: 3 verified", prepare: func(t *testing.T, secret byte) preparedDevice {
+	deviceFamily{drill: "verified", prepare: func(t *testing.T, secret byte) preparedDevice {
 		return preparedCard(t, hsmcard.New(t, fmt.Sprint(secret)))
 	}}.testMainJob(t)
 }
