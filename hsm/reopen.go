@@ -177,7 +177,8 @@ func (m *Module) tryShut(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case err == nil:
-			again = true
+			open, _ := m.holds(serial, nil) // beside an open card, the test has restarted the child
+			again = again || !open || !m.Profile().OnCard()
 		default:
 			m.stays(serial, err)
 			m.cfg.Changed(Event{Serial: serial, Err: err})
