@@ -76,6 +76,7 @@ func (c *counter) Write(p []byte) (int, error) {
 func (w *Writer) Finish(out io.Writer, m Manifest, signer crypto.Signer) (Manifest, error) {
 	m.Format, m.ID, m.Domain = Format, w.ID, w.domain
 	m.Created = m.Created.UTC().Truncate(time.Second)
+	m.Parts = w.parts
 	text := readme(m)
 	m.Parts = slices.Insert(slices.Clone(w.parts), 0, Part{Name: readmeName, Kind: KindReadme, Size: int64(len(text)), SHA256: Digest(text)})
 	manifest, err := m.encode()
@@ -138,6 +139,9 @@ func readme(m Manifest) []byte {
 	b.WriteString("- the recovery code of this cluster: eight groups of four characters, on paper\n")
 	if m.Level == LevelCards {
 		b.WriteString("- for the keys: the smart cards for backups of this cluster\n")
+	}
+	if slices.ContainsFunc(m.Parts, func(p Part) bool { return p.Under != "" }) {
+		b.WriteString("- for some keys: an HSM of the same kind with your wrapping key (wrap key or DKEK), or its shares\n")
 	}
 	b.WriteString("- a new machine with an HSM and this version of Keyferry, or a later one\n")
 	b.WriteString("- for an account of a security officer: its password\n")

@@ -250,6 +250,8 @@ func (c *SetDomain) apply(s *State, m Meta) error {
 		return refuse("domain-changed", c.Slot)
 	case refused != nil:
 		return refused
+	case slot.Domain.ID == "" && slot.WrappingKey().ID != "":
+		return refuse("wrapping-key-in-domain", c.Slot)
 	case c.ID == c.Replaces:
 		slot.Domain.Sealed = c.Sealed
 	default:

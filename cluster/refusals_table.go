@@ -232,7 +232,7 @@ var refusals = map[string]refusal{
 	"level-missing": {Conflict,
 		"keys of slot %q are not copied from %s (security level %s) to %s, whose token has no security level yet: " +
 			"a security officer has to set it first"},
-	"wrapping-key-in-domain": {Conflict, "slot %q has a key domain, whose keys no other key may wrap: use another slot for these devices"},
+	"wrapping-key-in-domain": {Conflict, "slot %q cannot have both a key domain and a wrapping key: use another slot for one of them"},
 	"wrapping-keys-full":     {Conflict, "slot %q has had %s wrapping keys, which is the limit: choose one of them again, or use a new slot"},
 	"level-software":         {Conflict, "the token of node %q in slot %q is software, so its security level is 1"},
 	"slot-of-others":         {Denied, "the account %q is not one of those that may use slot %q: a security officer can select it on the page of the slot"},

@@ -45,7 +45,9 @@ func (s Slot) HasWrappingKey(node string) bool {
 }
 
 // Unwraps reports whether a backup counts that needs the wrapping key with an ID, or none.
-func (s Slot) Unwraps(id string) bool { return id == "" || id == s.WrappingKey().ID }
+func (s Slot) Unwraps(id string) bool {
+	return id == "" || id == s.WrappingKey().ID && s.Domain.ID == ""
+}
 
 func (s Slot) wrappingGrants() (grants []access.Grant) {
 	for _, k := range s.WrappingKeys {

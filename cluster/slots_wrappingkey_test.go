@@ -62,3 +62,15 @@ func TestBackupUnderWrappingKey(t *testing.T) {
 		t.Errorf("the last backup of a vanished key stops counting: %v", err)
 	}
 }
+
+func TestWrappingKeyOutlivesTokens(t *testing.T) {
+	s := playLosing(t, twoCopies(t), step{"node1", anna, testWrappingKey(1)})
+	was := s.Slots["payments"]
+	for _, node := range sorted(was.Seats) {
+		s = playLosing(t, s, step{node, anna, &RemoveSeat{Slot: "payments", Node: node}})
+	}
+	s = play(t, s, step{"node1", anna, &PutSeat{Slot: "payments", Seat: was.Seats["node1"]}})
+	if got := s.Slots["payments"].WrappingKey(); got.ID != was.WrappingKey().ID {
+		t.Errorf("the slot comes back with %+v", got)
+	}
+}

@@ -58,6 +58,7 @@ type cardsView struct {
 	Code       bool // there is a recovery code
 	Custodians []custody.Card
 	Needs      []change.Task // what other cards would need
+	Wrapped    bool          // backups have keys under a wrapping key
 }
 
 // OneLoss warns if no card may be lost.
@@ -69,7 +70,7 @@ func showCards(c *call, f *form) error {
 	s := c.look()
 	v := situation.NewBackups(s).View
 	held := slices.DeleteFunc(custody.KnownCards(c.m.State()), func(k custody.Card) bool { return !k.ForSlots() })
-	return c.show(cardsPageOf(cardsView{v.Cards, v.Code != nil, held, s.BackupChange().Another}, f))
+	return c.show(cardsPageOf(cardsView{v.Cards, v.Code != nil, held, s.BackupChange().Another, len(v.Coverage.Devices) > 0}, f))
 }
 
 func cardsPageOf(v cardsView, f *form) page {

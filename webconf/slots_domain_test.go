@@ -4,6 +4,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // domainPages returns the page of a key domain with each form, and without one.
@@ -20,6 +21,12 @@ func domainPages(v *situation.Situation, text string) (list []page) {
 			d.Tokens = []domains.Seat{{Node: "node1", Joined: true, Check: d.Check}, {Node: "node2", Joined: true, Exposed: 2}, {Node: "node3", Problem: text}}
 		}
 		list = append(list, newDomainView(v, d, step).page(newForm("domain", nil)))
+	}
+	for _, w := range []wrappingKeyView{{WrappingView: slots.WrappingView{Slot: "payments", Problem: "the slot is closed"}},
+		{Choices: []choice{{Value: "yubihsm:0010", Words: "yubihsm:0010"}}, WrappingView: slots.WrappingView{Slot: "payments", Name: "yubihsm:0010",
+			Holders: "Ann", Tokens: []slots.WrappingToken{{Node: "node1", Proved: true}, {Node: "node2", Problem: "it has another key"}}}}} {
+		w.Path = wrappingKeyPath(w.Slot)
+		list = append(list, w.page(newForm("wrapping", nil)))
 	}
 	shown := newDomainView(v, domains.View{Slot: "payments"}, "")
 	shown.NewSpare = "0123-4567-89AB-CDEF-GHJK-MNPQ-RSTV-WXYZ"

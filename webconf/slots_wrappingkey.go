@@ -30,7 +30,11 @@ func showWrappingKey(c *call, f *form) error {
 	for _, k := range w.Found {
 		v.Choices = append(v.Choices, choice{Value: k.Name, Words: strings.TrimSpace(k.Name + " " + k.Label)})
 	}
-	return c.show(page{Name: "wrappingkey", Title: "Wrapping key", Nav: "/slots", Crumbs: []crumb{{w.Slot, paths.Slot(w.Slot)}}, Form: f, Data: v})
+	return c.show(v.page(f))
+}
+
+func (v wrappingKeyView) page(f *form) page {
+	return page{Name: "wrappingkey", Title: "Wrapping key", Nav: "/slots", Crumbs: []crumb{{v.Slot, paths.Slot(v.Slot)}}, Form: f, Data: v}
 }
 
 func setWrappingKey(c *call) (err error) {

@@ -173,6 +173,7 @@ func TestWrappingKeyObstaclesOnYubiHSMs(t *testing.T) {
 	first.must("", first.chooseWrappingKey()...)
 	first.says("node2: the device does not have the wrapping key: its yubihsm:0010 is another key", why...)
 	second.says("is another key", "status")
+	first.refuses("has a wrapping key", "12345678\n12345678\n", "domains", "create", "ca", "--yes")
 
 	first.must("", "slots", "sync", "ca", "--sync", "files")
 	second.device.LoadWrapKey(t, 1)

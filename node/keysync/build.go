@@ -142,6 +142,10 @@ func (y *Builder) build(ctx context.Context, actor cluster.Actor, o buildRequest
 		if !y.h.State().Trusts(r.Node, y.h.Name()) {
 			return acts.Refuse("no package was created: node %s no longer trusts node %s", r.Node, y.h.Name())
 		}
+		if at := y.h.State().Slots[slot]; content.Scheme == hsm.SchemeOwner &&
+			(coverage.Scheme(at, y.h.Name(), r.Node) != hsm.SchemeOwner || at.WrappingKey().ID != from.State.Slots[slot].WrappingKey().ID) {
+			return acts.Refuse("no package was created: the wrapping key of the slot, or the token of %s, has just changed", r.Node)
+		}
 		if at := y.h.State().Slots[slot]; !o.certs && at.Lowers(y.h.Name(), r.Node) {
 			return acts.Refuse("no package was created: %s", at.TooLow(y.h.Name(), r.Node))
 		}

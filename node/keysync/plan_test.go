@@ -42,3 +42,12 @@ func TestSameTypes(t *testing.T) {
 		}
 	}
 }
+
+func TestWrappingKeyNeedsItsOwnPackage(t *testing.T) {
+	slot := cluster.Slot{WrappingKeys: []cluster.WrappingKey{{ID: "1"}}, Seats: map[string]cluster.Seat{
+		"source": {Wrapping: cluster.Wrapping{WrappingKey: "1"}}, "able": {Wrapping: cluster.Wrapping{WrappingKey: "1"}}, "other": {},
+		"limited": {Wrapping: cluster.Wrapping{WrappingKey: "1", Opens: coverage.TellSchemes(nil)}}}}
+	if got := fmt.Sprint(byScheme(slot, "source", []string{"able", "limited", "other"}, false)); got != "[[able other] [limited]]" {
+		t.Error(got)
+	}
+}

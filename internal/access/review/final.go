@@ -75,6 +75,11 @@ func (c *comparison) compareCluster() {
 	was, is := c.Before.Backup, c.After.Backup
 	if was.Cards.Need == 0 && is.Cards.Need > 0 {
 		c.add(Final, "Backups need smart cards", "The recovery code alone never again opens the keys in new backups.")
+		for _, label := range c.After.Labels() {
+			if c.After.Slots[label].WrappingKey().ID != "" {
+				c.add(Keys, "Backups of slot "+label, "The cards do not protect keys under its wrapping key: its shares open them, with the recovery code.")
+			}
+		}
 	}
 	if was.Code.Digest() != "" && was.Code.Digest() != is.Code.Digest() {
 		c.add(Next, "Keep the previous recovery code", "Earlier backups open only with it.")

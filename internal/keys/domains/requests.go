@@ -74,6 +74,9 @@ func (c ceremony) authorize(ctx context.Context, s *cluster.State, label string,
 	if err != nil && (ChangesToken(q.Step) || c.slot.Label == "") {
 		return step{}, nil, err
 	}
+	if q.Step == Create && c.slot.WrappingKey().ID != "" {
+		return step{}, nil, acts.Refuse("slot %q has a wrapping key, which a key domain rules out: stop using it first, or use another slot", label)
+	}
 	chosen, err := c.choose(ctx, s, token, q)
 	if err != nil {
 		return step{}, nil, err
