@@ -245,3 +245,21 @@ func TestSmartCardHSMInterrupted(t *testing.T) {
 		})
 	}
 }
+
+func TestSmartCardHSMWithoutSecondConnection(t *testing.T) {
+	t.Parallel()
+	d, conf := hsmcard.New(t, "ours"), t.TempDir()+"/opensc.conf"
+	if err := os.WriteFile(conf, []byte("app default { reader_driver pcsc { connect_exclusive = true; } }\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d.Config.Env["OPENSC_CONF"] = conf
+	c := cardToken{Token: cardModule(t, d).Token(d.Serial), t: t}
+	c.must(c.Login(t.Context(), []byte(hsmcard.PIN), false))
+	_, listing := c.WrappingKeys(t.Context())
+	_, creating := c.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", Label: "stays", ID: []byte{1}, Usage: hsm.UseSign})
+	for _, err := range []error{listing, creating} {
+		if err == nil || !strings.Contains(err.Error(), "connect_exclusive") {
+			t.Errorf("the cause is not named: %v", err)
+		}
+	}
+}

@@ -77,10 +77,10 @@ func (w *worker) under(s pkcs11.SessionHandle, name string, f func(family, hsm.F
 }
 
 func (w *worker) wrappingKeys(a hsm.TokenArgs) (reply hsm.FoundReply, err error) {
-	err = w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
+	err = w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		return w.writing(func() (err error) {
 			reply.Keys, err = w.foundKeys(s)
-			return err
+			return cmp.Or(t.checkCard(), err)
 		})
 	})
 	return reply, failure("token "+a.Serial, err)
@@ -90,6 +90,9 @@ func (w *worker) wrappingKeys(a hsm.TokenArgs) (reply hsm.FoundReply, err error)
 func (w *worker) testWrappingKey(a hsm.UnderArgs) (hsm.WrappingKey, error) {
 	k := a.Key
 	err := w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		if err := t.checkCard(); err != nil {
+			return err
+		}
 		return w.under(s, k.Name, func(f family, found hsm.FoundKey) (err error) {
 			if k.Blob == nil {
 				if k.Blob, k.Public, err = f.testKey(found); err != nil {

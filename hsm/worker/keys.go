@@ -63,7 +63,7 @@ func (w *worker) generate(a hsm.GenerateArgs) (hsm.Key, error) {
 		var err error
 		if card := w.ctx.cardIn(t.slot); card != nil {
 			key, err = card.generate(a.Spec, create)
-		} else {
+		} else if err = t.checkCard(); err == nil { // a key that must stay would lack its mark
 			key, err = create(a.Spec)
 		}
 		return err

@@ -2,9 +2,7 @@ package worker
 
 import (
 	"errors"
-	"fmt"
 	"maps"
-	"os"
 	"strings"
 	"time"
 
@@ -25,7 +23,7 @@ type smartCard struct {
 // cardPatience ends the wait for a card that OpenSC never releases, as with its option lock_login.
 const cardPatience = 10 * time.Second
 
-// connectCard connects to the card of a token, if it is a SmartCard-HSM. Without that the token works, but has no wrapping key.
+// connectCard connects to the card of a token, if it is a SmartCard-HSM. Without that the token signs, but neither copies nor creates keys.
 func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
 	if w.epoch == 0 || hsm.ProfileOf(hsm.Info{Tokens: []hsm.TokenInfo{info}}).Family != hsm.FamilySmartCardHSM {
 		return
@@ -41,7 +39,7 @@ func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
 		c.Card, err = schsm.Open(strings.TrimSuffix(slot.SlotDescription, "..."), info.Number) // OpenSC shortens long names
 		done <- err
 	}()
-	err := errors.New("the card stays locked; switch off lock_login in opensc.conf")
+	err := errors.New("it stays locked")
 	select {
 	case err = <-done:
 	case <-time.After(cardPatience):
@@ -53,8 +51,17 @@ func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
 		}
 		w.ctx.cards.Store(t.slot, c)
 	} else if !errors.Is(err, errors.ErrUnsupported) {
-		fmt.Fprintf(os.Stderr, "the DKEK of token %s cannot be used: %v\n", serial, err)
+		t.noCard = err
 	}
+}
+
+// checkCard returns an error if connectCard has failed.
+func (t *openToken) checkCard() error {
+	if t.noCard == nil {
+		return nil
+	}
+	return &hsm.Error{Code: hsm.Unsupported, Detail: "no second connection to the card: " + t.noCard.Error(),
+		Advice: "Switch off lock_login and connect_exclusive in opensc.conf, and restart Keyferry"}
 }
 
 // disconnectCard must precede the end of the process, or pcscd resets the card.

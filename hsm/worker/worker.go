@@ -51,6 +51,7 @@ type openToken struct {
 	misread atomic.Bool            // C_GetTokenInfo has failed; see intact
 	agrees  atomic.Bool            // it derives keys as other HSMs do; see checkAgreement
 	signing []pkcs11.SessionHandle // kept for the next signatures; guarded by worker.mu
+	noCard  error                  // see checkCard
 	shares  string                 // see opensTestKey; guarded by worker.lock
 }
 
