@@ -138,3 +138,9 @@ func (i *Import) Finish(ctx context.Context) error {
 	}
 	return nil
 }
+
+// SignsProof reports whether a key may itself make the signature that proves a copy, as SchemeOwner requires.
+func (k Key) SignsProof() bool {
+	m, _, err := ProofInput(k, []byte("any"))
+	return k.Class == PrivateKey && k.Usage&UseSign != 0 && err == nil && k.Allows(m)
+}

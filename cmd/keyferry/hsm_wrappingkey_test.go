@@ -201,6 +201,8 @@ func TestWrappingKeyObstaclesOnYubiHSMs(t *testing.T) {
 	first.generate(toolEC, "0011")
 	first.says("another key has its number", why...)
 	first.says("not extractable", why...)
+	first.tool("", "--keypairgen", "--key-type", toolRSA, "--id", "0012", "--label", "decrypts", "--extractable", "--usage-decrypt")
+	first.says("allow PKCS #1 v1.5: copy it", why...)
 	startDeviceNode(t, "node3", nil).join(first)
 	first.says("another kind of HSM", why...)
 

@@ -184,7 +184,7 @@ func (w *worker) wrapUnder(tr *transfer, keys []hsm.Ref) (reply hsm.WrapReply, e
 
 // provable refuses a key that could not prove itself. A blob fixes the usages, so there is no copy that may sign in its place.
 func provable(k hsm.Key) error {
-	if k.Class != hsm.PrivateKey || k.Usage&hsm.UseSign == 0 || !mayProve(k) {
+	if !k.SignsProof() {
 		return &hsm.Error{Code: hsm.Unsupported, Detail: "under a wrapping key, Keyferry copies only key pairs that may sign, and RSA keys only if they allow PKCS #1 v1.5",
 			Advice: "Copy this key with the maker's tools"}
 	}

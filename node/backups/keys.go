@@ -213,6 +213,8 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 			why = "the token is not in the key domain of its slot"
 		} else if why == "" && k.Protected && b.domain == "" {
 			why = "their key domain does not open with this backup's recovery code or smart cards"
+		} else if why == "" && b.under.ID != "" && !k.SignsProof() {
+			why = coverage.ObstacleNoProof
 		}
 		if seen[fp] = true; why != "" {
 			b.leaveOut(why)

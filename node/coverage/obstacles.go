@@ -24,6 +24,7 @@ const (
 	ObstacleUpgrade      = "upgrade"
 	ObstacleTrusted      = "wrap-with-trusted"
 	ObstacleAlways       = "always-authenticate"
+	ObstacleNoProof      = "no-signature"
 	ObstacleDestroyed    = "destroyed"
 	ObstacleType         = "type"                       // its certificates can be copied
 	ObstacleFormat       = "format"                     // its certificates cannot be copied either; value: what packages cannot express
@@ -75,6 +76,9 @@ var obstacles = map[string]obstacleText{
 	ObstacleAlways: {permanent: true,
 		text:   "it asks for its authentication code each time it is used (CKA_ALWAYS_AUTHENTICATE), so no other node could test it",
 		legacy: "it asks for its code at each use (CKA_ALWAYS_AUTHENTICATE), so it could not be proved elsewhere"},
+	ObstacleNoProof: {permanent: true,
+		text: "under a wrapping key, only key pairs that may sign are copied, and RSA keys only if they allow PKCS #1 v1.5",
+		more: "copy it with the maker's tools"},
 	ObstacleDestroyed: {text: "somebody has ordered this key to be destroyed on all nodes", legacy: "it is destroyed everywhere, by order"},
 	ObstacleType: {permanent: true,
 		text: "its HSM cannot wrap keys of this type", more: "use an EC or RSA key, or a module that wraps Ed25519 keys, such as SoftHSM 2.7",

@@ -72,9 +72,11 @@ type slotScan struct {
 	formerly   formerFingerprints
 	undecided  map[string]bool // keys whose certificates do not say what they are for
 	loose      int
-	settled    bool // the cluster knows all of it
-	withheld   bool // a new key is not reported until the one that it replaces counts as gone
-	agreed     bool // a report has found no difference under this protocol; see cluster.State.ReportAgain
+	under      bool            // the token exports keys only under the owner's wrapping key
+	unproved   map[string]bool // the keys that it then cannot export
+	settled    bool            // the cluster knows all of it
+	withheld   bool            // a new key is not reported until the one that it replaces counts as gone
+	agreed     bool            // a report has found no difference under this protocol; see cluster.State.ReportAgain
 	memo       keyforms.Memo
 
 	listed atomic.Pointer[listing] // for readers that do not wait for scanMu; nil where the token does not store its certificates
@@ -151,9 +153,10 @@ func (k *Keys) tokenOf(label string, s *slotScan) (*hsm.Token, error) {
 	if err != nil {
 		return nil, err
 	}
-	protocol := k.h.State().Protocol()
-	if s.serial != token.Serial || s.protocol != protocol { // reports depend on the protocol
-		s.serial, s.protocol, s.generation, s.held, s.agreed = token.Serial, protocol, 0, nil, false
+	protocol, slot := k.h.State().Protocol(), k.h.State().Slots[label]
+	under := slot.HasWrappingKey(k.h.Name()) && !coverage.ForBackups(slot.Seats[k.h.Name()])
+	if s.serial != token.Serial || s.protocol != protocol || s.under != under { // reports depend on these
+		s.serial, s.protocol, s.under, s.generation, s.held, s.agreed = token.Serial, protocol, under, 0, nil, false
 	}
 	return token, nil
 }
@@ -218,6 +221,12 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	}
 	s.formerly = keyforms.Formerly(objects)
 	s.formerly.keep(s.held, k.h.State().Keys[label][k.h.Name()].Keys, s.protocol)
+	s.unproved = map[string]bool{}
+	for _, key := range objects.Keys {
+		if s.under && !key.SignsProof() {
+			s.unproved[keyforms.Fingerprint(key)] = true
+		}
+	}
 	s.undecided = keyforms.Undecided(objects)
 	s.data, s.noData = keyforms.HeldData(objects), objects.Unkept.Data
 	s.keyless.found = s.memo.Keyless(objects)
@@ -258,6 +267,9 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	early, later := k.history.early(label, s.held, known, now)
 	found := func(yield func(cluster.Held) bool) {
 		for fp, h := range s.held {
+			if s.unproved[fp] && h.Obstacle == "" {
+				h.Obstacle = coverage.ObstacleNoProof
+			}
 			if s.newer[fp] && h.Obstacle == "" {
 				h.Obstacle = coverage.ObstacleUpgrade
 			}
