@@ -338,7 +338,7 @@ func TestClientObjects(t *testing.T) {
 			t.Error("the repeated request has created another key")
 		}
 		k := keyforms.ByFingerprint(tokenObjects(t, p.m), []string{key.Ref})[key.Ref]
-		if k.Usage != hsm.UseSign|hsm.UseDerive || !k.Sensitive || !k.Extractable || k.Rules&hsm.NotPrivate != 0 {
+		if k.Usage != hsm.UseSign || !k.Sensitive || !k.Extractable || k.Rules&hsm.NotPrivate != 0 {
 			t.Errorf("the key is %+v", k)
 		}
 		p.finds(members, string(key.ID), "private:once public:its public key")

@@ -65,10 +65,10 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 	})
 }
 
-// refusedTemplate has CKR_ATTRIBUTE_VALUE_INVALID and CKR_TEMPLATE_INCONSISTENT.
-var refusedTemplate = []uint{0x13, 0xD1}
+// refusedTemplate has CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT and CKR_FUNCTION_REJECTED.
+var refusedTemplate = []uint{0x13, 0xD1, 0x200}
 
-// create creates a key on the token. Many programs ask for CKA_DERIVE without need, so a signing key does without it where an HSM refuses that.
+// create creates a key on the token. A signing key does without CKA_DERIVE where an HSM refuses that.
 func (c *change) create(ctx context.Context, spec hsm.KeySpec) (hsm.Key, error) {
 	k, err := c.token.Generate(ctx, spec)
 	if e, failed := errors.AsType[*hsm.Error](err); failed && spec.Usage == hsm.UseSign|hsm.UseDerive && slices.Contains(refusedTemplate, e.RV) {
@@ -109,7 +109,8 @@ func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpe
 		if r.Usage&p11client.UseDecrypt != 0 && spec.Type == pubkey.RSA {
 			spec.Usage = hsm.UseDecrypt
 		}
-		if r.Usage&p11client.UseDerive != 0 && spec.Type == pubkey.EC {
+		// Many programs ask for it without need, and another node's HSM may refuse a key that both signs and derives.
+		if r.Usage&p11client.UseDerive != 0 && spec.Type == pubkey.EC && (r.Usage&p11client.UseSign == 0 || c.client.May(cluster.RightDerive)) {
 			spec.Usage = hsm.UseDerive
 		}
 		if r.Usage&p11client.UseSign != 0 || spec.Usage == 0 {
