@@ -209,3 +209,14 @@ func BenchmarkAuditedCommand(b *testing.B) {
 		}
 	}
 }
+
+func TestReportThatCrossesARemoval(t *testing.T) {
+	for node, want := range map[string]string{"node2": "", "node9": AlertDenied} {
+		self := Actor{Kind: ByNode, Name: node}
+		s := play(t, twoCopies(t), step{"node1", anna, &RemoveNode{Node: "node2"}})
+		s, err := try(t, s, step{node, self, &RecordNote{Actor: self, Act: NoteLogin, Object: "slot/payments", Result: Failed}})
+		if e := s.Audit[len(s.Audit)-1]; err == nil || e.Result != Refused || e.Alert != want {
+			t.Errorf("%s: %v, with the entry %+v", node, err, e)
+		}
+	}
+}

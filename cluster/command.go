@@ -281,7 +281,7 @@ func (s *State) next(index uint64, e *entry) (*State, error) {
 		next.Index = index
 		refusal := asError(err)
 		alert := refusal.alert
-		if alert == "" && refusal.Code == Denied {
+		if alert == "" && refusal.Code == Denied && !s.crossedRemoval(refusal, m) {
 			alert = AlertDenied
 		}
 		if act, begins := e.command.(*BeginAct); begins {

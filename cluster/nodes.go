@@ -320,3 +320,19 @@ func (s *State) forgetNode(node string, m Meta) {
 func (s *State) members(but string) []string {
 	return slices.DeleteFunc(sorted(s.Nodes), func(name string) bool { return name == but })
 }
+
+// crossedRemoval reports whether a command was refused because its node has just been removed. It was already on its way, which is no alert.
+func (s *State) crossedRemoval(why *Error, m Meta) bool {
+	if why.Reason != "not-a-member" || s.Protocol() < protocolScopes {
+		return false
+	}
+	for _, e := range slices.Backward(s.Audit) {
+		if m.Time.Sub(e.Time) > time.Minute {
+			break
+		}
+		if e.Act == "node.remove" && e.Object == "node/"+m.Node && e.Result == Done {
+			return true
+		}
+	}
+	return false
+}
