@@ -330,6 +330,34 @@ func TestClientObjects(t *testing.T) {
 		p.finds(members, "jar", "private:jar public:jar certificate:jar")
 	})
 
+	t.Run("steps of NSS, p11tool and a rotation", func(t *testing.T) {
+		p := newPKCS11Program(t, members, cluster.SigningClient{Name: "tools", Uses: []string{cluster.UseOther}, Rights: []string{"create", "certificates"}})
+		certify := func(key p11client.Object, label, id string) p11client.Object {
+			return granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, label, label, false), label, id))[0]
+		}
+		key, foreign := granted(p, p11client.OpGenerate, p256("", ""))[0], granted(all.in(t), p11client.OpGenerate, p256("", ""))[0]
+		denied(p, p11client.RightDenied, "rename", p11client.OpRename, renaming(foreign, "", "release"))
+		granted(p, p11client.OpRename, renaming(key, "", "release"))
+		cert := certify(key, "nss", "release")
+		denied(p, p11client.RightDenied, "rename", p11client.OpRename, renaming(key, "", "later"))
+
+		granted(p, p11client.OpDestroy, destroying(cert))
+		denied(p, p11client.RightDenied, "delete", p11client.OpDestroy, destroying(key))
+		denied(p, p11client.UseDenied, "certificate stays", p11client.OpDestroy, destroying(cert))
+		p.finds(members, "release", "private: public: certificate:nss")
+
+		next := granted(p, p11client.OpGenerate, p256("release", "release-2"))[0]
+		cert = certify(next, "release", "release-2")
+		denied(all.in(t), p11client.Conflict, "rename --id", p11client.OpRename, renaming(next, "release", "release"))
+		for range 2 { // beside the earlier key, and after its destruction
+			granted(p, p11client.OpDestroy, destroying(cert))
+			cert = certify(next, "release", "release")
+			granted(p, p11client.OpRename, renaming(next, "release", "release"))
+			p.finds(members, "release-2", "private:release public:release certificate:release")
+			granted(all.in(t), p11client.OpDestroy, destroying(key))
+		}
+	})
+
 	t.Run("the node builds the template, and a request counts once", func(t *testing.T) {
 		p, q := all.in(t), p256("once", "")
 		q.Request, q.Usage, q.PublicLabel = p11client.RequestID{1}, 0xff, "its public key"
@@ -583,9 +611,12 @@ func TestClientObjects(t *testing.T) {
 	t.Run("a policy", func(t *testing.T) {
 		p := all.in(t)
 		key := p.create("guarded")
+		cert := granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "guarded", "guarded", false), "guarded", "guarded"))[0]
 		newDesk(t, p.m).policy("key.destroy")
+		granted(p, p11client.OpDestroy, destroying(cert))
 		denied(p, p11client.UseDenied, "approv", p11client.OpDestroy, destroying(key))
-		p.finds(members, "guarded", "private:guarded public:guarded")
+		denied(p, p11client.UseDenied, "certificate stays", p11client.OpDestroy, destroying(cert))
+		p.finds(members, "guarded", "private:guarded public:guarded certificate:guarded")
 	})
 
 	t.Run("offline nodes, and a restart", func(t *testing.T) {

@@ -52,7 +52,7 @@ To restore from a file of your choice, use "keyferry backup restore".`,
 			}
 			fmt.Fprintf(a.err, "Backup %s in %s\n", printable(k.Backup.File), k.Backup.Target)
 			if k.NameTaken {
-				fmt.Fprintln(a.err, `Warning: another key of the slot has its ID, or a label that they may not share. Rename that key first, with "keyferry keys rename".`)
+				fmt.Fprintln(a.err, `Warning: another key of the slot has its ID, or a label that they may not share. Rename that key first, with "keyferry keys rename" (--id changes its ID).`)
 			}
 			if k.DrillFailed {
 				fmt.Fprintln(a.err, "Warning: the key has failed in a drill. If this fails too, try an older backup, or a node with another HSM.")

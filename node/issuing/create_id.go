@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -51,23 +53,38 @@ func (i *Issuing) defaultID(ctx context.Context, token *hsm.Token, slot, label s
 	return id, nil
 }
 
+// KnownKeys returns each copy of the keys of a slot, and the keys that were removed, destroyed or have vanished.
+func KnownKeys(s *cluster.State, slot string) (keys []cluster.Held) {
+	for _, inv := range s.Keys[slot] {
+		keys = slices.AppendSeq(keys, maps.Values(inv.Keys))
+		for _, gone := range inv.Gone {
+			keys = append(keys, gone.Key)
+		}
+	}
+	for _, d := range s.Destroyed {
+		if d.Slot == slot {
+			keys = append(keys, d.Key)
+		}
+	}
+	for _, v := range s.Vanished {
+		if v.Slot == slot {
+			keys = append(keys, v.Key)
+		}
+	}
+	return keys
+}
+
 // usedNames returns the names that an ID in hexadecimal should not repeat. A key that is gone can be restored only while its ID is
 // free, and a name in a client's list would give it the new key.
 func usedNames(s *cluster.State, slot string) map[string]bool {
 	used := map[string]bool{}
 	for _, inv := range s.Keys[slot] {
 		for _, h := range inv.Keys {
-			used[h.ID], used[h.Label] = true, true
-		}
-		for _, gone := range inv.Gone {
-			used[gone.Key.ID] = true
+			used[h.Label] = true
 		}
 	}
-	for _, d := range s.Destroyed {
-		used[d.Key.ID] = used[d.Key.ID] || d.Slot == slot
-	}
-	for _, v := range s.Vanished {
-		used[v.Key.ID] = used[v.Key.ID] || v.Slot == slot
+	for _, h := range KnownKeys(s, slot) {
+		used[h.ID] = true
 	}
 	for _, k := range s.Slots[slot].Former.Keys { // these records have only the label
 		used[hex.EncodeToString([]byte(k.Label))] = true

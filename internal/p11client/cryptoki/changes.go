@@ -3,6 +3,7 @@ package cryptoki
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/miekg/pkcs11"
@@ -257,7 +258,12 @@ func (c *call) rename() error {
 	if !o.onToken() {
 		storeRecord(c, handle, &named)
 	} else if named.Label != o.Label || !bytes.Equal(named.ID, o.ID) {
-		_, err = c.slot.Rename(c.ctx, c.proof, p11client.Rename{Class: o.Class, Ref: o.Ref, Label: named.Label, ID: named.ID})
+		var now []p11client.Object
+		now, err = c.slot.Rename(c.ctx, c.proof, p11client.Rename{Class: o.Class, Ref: o.Ref, Label: named.Label, ID: named.ID})
+		if len(now) > 0 && !bytes.Equal(now[0].ID, named.ID) {
+			c.slot.Refused(c.ctx, "C_SetAttributeValue", fmt.Sprintf("the key %q has its new certificate, but both keep the ID %x, "+
+				"because %x belongs to an earlier key", o.Label, now[0].ID, named.ID))
+		}
 	}
 	return err
 }

@@ -161,6 +161,9 @@ func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Ch
 				return changed, nil
 			}
 		}
+		if refused(err) { // only this node can judge the program's next step by it
+			s.recordChange(n, p11client.Changed{})
+		}
 		if err := t.failed(ctx, s, k, n, err); err != nil {
 			return p11client.Changed{}, err
 		}

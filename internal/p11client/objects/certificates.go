@@ -77,6 +77,9 @@ func (c *change) planStoreCertificate(der []byte, n names) (plan, error) {
 	}
 	to := &certificate{Certificate: hsm.Certificate{ID: n.id, Label: n.label, DER: der}, ref: keyforms.Digest(der)}
 	to.certifies = keyforms.Certified(to.Certificate)
+	if k := c.keys[to.certifies]; c.keepsID(k, n.id) {
+		n.id, to.ID = k.ID, k.ID
+	}
 	if have := c.certs[to.ref]; have != nil {
 		_, pending := c.inventories()[c.node].Orders[to.ref]
 		switch same := have.Label == n.label && bytes.Equal(have.ID, n.id); {

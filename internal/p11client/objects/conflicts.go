@@ -10,19 +10,22 @@ import (
 
 // shadowed returns the keys that are not listed, because other nodes have an older key of the client under their name. The agent
 // merges the listings of such nodes, so a program would find both, and use either. Keys that one node holds side by side, or that
-// are accepted where they are, are intended.
+// are accepted where they are, are intended. But a secret key that cannot be copied must not take the label of one that more nodes
+// have: data under it would depend on fewer HSMs.
 func (v *view) shadowed() map[string]bool {
 	type name struct{ class, id, label string }
 	var copies []cluster.Held
 	inventories := slices.Collect(maps.Values(v.inventories()))
-	holders, tokens := map[string]int{}, 0
+	holders, secret, tokens := map[string]int{}, map[string]bool{}, 0
 	for _, inv := range inventories {
 		tokens += min(1, len(inv.Keys))
-		for fp := range inv.Keys {
-			holders[fp]++
+		for fp, h := range inv.Keys {
+			if holders[fp]++; h.Class == cluster.SecretKey {
+				secret[fp] = true
+			}
 		}
 	}
-	maps.DeleteFunc(holders, func(_ string, n int) bool { return n == tokens }) // nearly all
+	maps.DeleteFunc(holders, func(fp string, n int) bool { return n == tokens && !secret[fp] }) // nearly all
 	for fp := range holders {
 		for _, inv := range inventories {
 			if h, has := inv.Keys[fp]; has && v.allows(h) {
@@ -41,7 +44,9 @@ func (v *view) shadowed() map[string]bool {
 				continue
 			}
 			oldest[n] = cmp.Or(oldest[n], h.Fingerprint)
-			if !accepted && !slices.ContainsFunc(inventories, func(i cluster.Inventory) bool { return holds(i, oldest[n]) && holds(i, h.Fingerprint) }) {
+			together := slices.ContainsFunc(inventories, func(i cluster.Inventory) bool { return holds(i, oldest[n]) && holds(i, h.Fingerprint) })
+			weaker := secret[h.Fingerprint] && n.label != "" && h.Obstacle != "" && holders[h.Fingerprint] < holders[oldest[n]]
+			if !accepted && (!together || weaker) {
 				hidden[h.Fingerprint] = true
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,14 +32,24 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 		return p11client.Changed{}, err
 	}
 	right := p11client.RightCertificates
-	if r.Class.Hidden() || client.May(cluster.RightDelete) { // the objects that it destroys after the key must not fail
+	// The objects that a client destroys after the key must not fail. One that may remove only certificates is refused the key
+	// within the step, which protects them.
+	if client.May(cluster.RightDelete) || r.Class.Hidden() && !client.May(cluster.RightCertificates) {
 		right = p11client.RightDelete
 	}
 	if client, err = o.deps.Clients.Admit(caller, right); err != nil {
 		return p11client.Changed{}, err
 	}
 	return o.step(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref}, func(c *change) (plan, error) {
+		if r.Class == p11client.PrivateKey && c.keys[r.Ref] != nil {
+			o.unwanted.add(client.Name, r.Ref)
+		}
 		switch {
+		case r.Class.Hidden() && right != p11client.RightDelete:
+			return plan{}, c.lacks(p11client.RightDelete)
+		case r.Class == p11client.Certificate && c.staysWithKey(r.Ref):
+			return plan{}, p11client.Errorf(p11client.UseDenied,
+				"the certificate stays, because the destruction of its key was just refused: to remove it anyway, try again in a minute")
 		case r.Class == p11client.Certificate:
 			return c.planRemoveCertificate(r.Ref)
 		case c.destroyed(r.Ref):
@@ -50,6 +61,13 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 		}
 		return plan{run: func(ctx context.Context, _ string) ([]p11client.Object, error) { return nil, c.destroyKey(ctx, k) }}, nil
 	})
+}
+
+// staysWithKey reports whether a certificate is in the chain of a key that the client has just failed to destroy. p11tool goes on
+// after that error.
+func (c *change) staysWithKey(ref string) bool {
+	cert := c.certs[ref]
+	return cert != nil && slices.ContainsFunc(cert.keys, func(k *key) bool { return c.sees(k) && c.o.unwanted.has(c.client.Name, k.fingerprint) })
 }
 
 // planRemoveCertificate succeeds for a certificate that was removed with its key, because programs destroy the key first.

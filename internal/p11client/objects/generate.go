@@ -57,6 +57,9 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 				return k, notCreated(err)
 			}
 			o.deps.Keys.Intend(keyforms.Fingerprint(k), purpose)
+			if len(r.ID)+len(r.PublicID) == 0 {
+				o.unnamed.add(client.Name, keyforms.Fingerprint(k))
+			}
 			if n.public != n.label {
 				err = c.setNames(ctx, k, n)
 			}

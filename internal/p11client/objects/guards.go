@@ -121,7 +121,11 @@ func (v *view) checkNamesFree(want, was cluster.Held) error {
 		if name == "" || other.Fingerprint == was.Fingerprint || v.destroyed(other.Fingerprint) {
 			return "", nil
 		}
-		return name, p11client.Errorf(p11client.Conflict, "another key of slot %q %s %q: choose another one", v.client.Slot, why, name)
+		advice := "choose another one"
+		if name == other.ID { // Java and NSS leave no choice
+			advice += `, or change the ID of that key with "keyferry keys rename --id"`
+		}
+		return name, p11client.Errorf(p11client.Conflict, "another key of slot %q %s %q: %s", v.client.Slot, why, name, advice)
 	}
 	for other := range v.onToken {
 		if _, err := conflict(other); err != nil {

@@ -42,6 +42,8 @@ type Objects struct {
 
 	requests    requests
 	temporaries temporaries
+	unnamed     recentKeys // created without an ID
+	unwanted    recentKeys // their destruction was requested
 
 	mu     sync.Mutex
 	tokens map[string]*tokenListing // by slot

@@ -3,21 +3,23 @@ package objects
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"errors"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
 // Java replaces a certificate in steps: it removes the chain, stores the new one with the alias as its ID, and gives the key that
 // ID. It undoes nothing if a step fails, and no longer finds a key without a certificate. So the node that refuses a step undoes
-// the earlier ones, as further changes of the client.
+// the earlier ones, as further changes of the client. The same goes for NSS, which removes a certificate before it destroys the key.
 
-// replacementTime limits how long after the removal of a certificate a request counts as a step of its replacement.
-const replacementTime = time.Minute
+// stepTime limits how long after one request of a client another counts as the next step of the same task.
+const stepTime = time.Minute
 
 // step is change for a request that may be a step of a replacement. target is the object that it stores, renames or removes.
 func (o *Objects) step(ctx context.Context, client cluster.SigningClient, id p11client.RequestID, target p11client.Object,
@@ -36,12 +38,7 @@ func (o *Objects) step(ctx context.Context, client cluster.SigningClient, id p11
 
 // undoReplacement puts back the chain whose replacement a refused request was part of, if there is one.
 func (o *Objects) undoReplacement(ctx context.Context, client cluster.SigningClient, target p11client.Object) error {
-	var removed cluster.CertificateRecords // the latest first
-	for _, r := range slices.Backward(o.h.State().Certificates) {
-		if r.As == cluster.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < replacementTime {
-			removed = append(removed, r)
-		}
-	}
+	removed := o.justRemoved(client)
 	if len(removed) == 0 {
 		return nil
 	}
@@ -65,6 +62,27 @@ func (o *Objects) undoReplacement(ctx context.Context, client cluster.SigningCli
 	return err
 }
 
+// justRemoved returns the certificates that a client has taken from their keys within stepTime, the latest first.
+func (o *Objects) justRemoved(client cluster.SigningClient) (removed cluster.CertificateRecords) {
+	for _, r := range slices.Backward(o.h.State().Certificates) {
+		if r.As == cluster.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < stepTime {
+			removed = append(removed, r)
+		}
+	}
+	return removed
+}
+
+// keepsID reports whether a replacement asks for a key's label as its ID, which an earlier key with that label has, or needs for
+// a restore. The key and its new certificate then stay under the present ID. Java only needs both to have the same one.
+func (c *change) keepsID(k *key, id []byte) bool {
+	if k == nil || len(id) == 0 || string(id) != k.Label ||
+		!slices.ContainsFunc(c.o.justRemoved(c.client), func(r cluster.CertificateRecord) bool { return r.Key == k.fingerprint }) {
+		return false
+	}
+	wanted := hex.EncodeToString(id)
+	return slices.ContainsFunc(issuing.KnownKeys(c.state, c.client.Slot), func(h cluster.Held) bool { return h.ID == wanted && h.Fingerprint != k.fingerprint })
+}
+
 // insist repeats a change while the node is busy, as an agent does.
 func (o *Objects) insist(ctx context.Context, client cluster.SigningClient, planner func(*change) (plan, error)) error {
 	for start := time.Now(); ; time.Sleep(busyRetryAfter) {
@@ -80,6 +98,8 @@ func (v *view) interrupts(target p11client.Object, r cluster.CertificateRecord) 
 	switch {
 	case k == nil || !v.sees(k) || v.hasCertificate(k):
 		return false
+	case target.Class == p11client.PrivateKey && len(target.ID) == 0: // its destruction
+		return target.Ref == r.Key
 	case target.Class != p11client.Certificate:
 		return target.Ref == r.Key && v.waitsUnder(k, target.ID)
 	case len(target.Value) == 0:

@@ -60,6 +60,9 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 			return plan{}, err
 		}
 		n := k.names().with(r.Class, to)
+		if n.label == k.Label && c.hasCertificate(k) && c.keepsID(k, n.id) {
+			n.id = k.ID
+		}
 		if right != p11client.RightRename {
 			return c.planJoinCertificate(k, n)
 		}
@@ -71,14 +74,21 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 	})
 }
 
-// planJoinCertificate plans the last step of Java's import, which needs only the right for certificates: a key takes its own label
-// as its ID, where its new certificate is waiting. No client may depend on the previous ID.
+// planJoinCertificate plans to give a key the ID of its new certificate, which needs only the right for certificates. Java's import
+// takes the key's label, where the certificate is waiting. NSS chooses the ID just after it has created the key without one, and could
+// have done so before. No client may depend on the previous ID.
 func (c *change) planJoinCertificate(k *key, n pairNames) (plan, error) {
-	if n.label != k.Label || string(n.id) != k.Label || !c.waitsUnder(k, n.id) || c.listed(k.held().ID) || c.state.Covers(c.client.Slot, "key.rename") {
-		return plan{}, p11client.Errorf(p11client.RightDenied, "the client %s does not have the right %q: a crypto officer can grant it",
-			c.client.Name, p11client.RightRename)
+	java := string(n.id) == k.Label && c.waitsUnder(k, n.id)
+	nss := len(k.certs) == 0 && c.o.unnamed.has(c.client.Name, k.fingerprint)
+	mayMove := (java || nss) && !c.listed(k.held().ID) && !c.state.Covers(c.client.Slot, "key.rename")
+	if n.label != k.Label || !mayMove && !bytes.Equal(n.id, k.ID) {
+		return plan{}, c.lacks(p11client.RightRename)
 	}
-	return c.planNames(k, n, acts.Act{Name: "certificate.change", Key: k.named(), Detail: fmt.Sprintf("%s gets the ID %x of its new certificate", k, n.id)})
+	return c.planNames(k, n, acts.Act{Name: "certificate.change", Key: k.named(), Detail: fmt.Sprintf("%s gets the ID %x for its new certificate", k, n.id)})
+}
+
+func (v *view) lacks(right p11client.Right) error {
+	return p11client.Errorf(p11client.RightDenied, "the client %s does not have the right %q: a crypto officer can grant it", v.client.Name, right)
 }
 
 func checkClass(c p11client.Class) error {

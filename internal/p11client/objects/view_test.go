@@ -193,3 +193,15 @@ func TestOnlyOlderKeyOfANameIsListed(t *testing.T) {
 		}
 	}
 }
+
+func TestSingleCopyDoesNotTakeASecretLabel(t *testing.T) {
+	older := cluster.Held{Fingerprint: "b", Class: cluster.SecretKey, Type: "AES 256", Label: "mkek"}
+	s, client, newer := agreed(hsm.Objects{}), program, older
+	client.Rights, newer.Fingerprint, newer.Since = []string{"aes"}, "a", time.Now()
+	for _, newer.Obstacle = range []string{"", "not extractable"} {
+		s.Keys["s"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"a": newer, "b": older}}, "node2": {Keys: map[string]cluster.Held{"b": older}}}
+		if hidden := node1.view(s, client, nil).hidden(); hidden["b"] || hidden["a"] != (newer.Obstacle != "") {
+			t.Errorf("with the obstacle %q, hidden are %v", newer.Obstacle, hidden)
+		}
+	}
+}
