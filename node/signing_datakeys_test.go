@@ -41,7 +41,7 @@ func TestDataKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, spec := range []hsm.KeySpec{{Label: "like escrow", Type: "EC", Curve: "P-521", Usage: hsm.UseDerive},
+	for _, spec := range []hsm.KeySpec{{Label: "like escrow", Type: "EC", Curve: "P-521", Usage: hsm.UseSign | hsm.UseDerive},
 		{Label: "both", Type: hsm.AES, Bits: 256, Usage: hsm.UseWrap | hsm.UseUnwrap | hsm.UseDecrypt}} {
 		spec.ID, spec.Extractable = []byte(spec.Label), true
 		newKey(t, first, objectSlot, spec)
@@ -97,7 +97,7 @@ func TestDataKeys(t *testing.T) {
 		}
 		denied(earlier.in(t), p11client.RightDenied, `"derive"`, p11client.OpDerive, with("disk", partner.Point()))
 		denied(p, p11client.KeyUnusable, "CKA_DERIVE", p11client.OpDerive, with("signs", partner.Point()))
-		denied(p, p11client.KeyUnusable, "master escrow key", p11client.OpDerive, with("like escrow", large))
+		denied(p, p11client.KeyUnusable, "256 or 384", p11client.OpDerive, with("like escrow", large))
 		denied(p, p11client.NoKey, ref["transport"][:8], p11client.OpDerive, with("transport", large))
 	})
 
@@ -106,6 +106,8 @@ func TestDataKeys(t *testing.T) {
 	}
 	t.Run("wrap", func(t *testing.T) {
 		p, text := other.in(t), []byte("a secret")
+		denied(p, p11client.NoKey, "lacks the wrapping key \"gone", p11client.OpGenerate,
+			p11client.Generate{Type: p11client.AES, Bits: 256, Usage: p11client.UseEncrypt, Temporary: true, Beside: []string{ref["master"], "gone"}})
 		for _, scheme := range []p11client.Scheme{p11client.AESKW, p11client.AESKWP} {
 			use := p11client.Secret{Key: session(p), Scheme: p11client.AESGCM, IV: make([]byte, 12), Tag: 16, Data: text}
 			w := p11client.Wrapped{Scheme: scheme, Under: ref["master"]}
@@ -148,6 +150,11 @@ func TestDataKeys(t *testing.T) {
 		}
 	})
 
+	for label, want := range map[string]string{"master": "AES 256 wrapping", "both": "AES 256"} {
+		if d, err := first.Keys.Details(t.Context(), objectSlot, ref[label]); d.TypeWords() != want {
+			t.Errorf("%s has the type %q: %v", label, d.TypeWords(), err)
+		}
+	}
 	s := first.State()
 	if got := signing.ClientsOf(s, objectSlot, ref["master"], time.Now()); !slices.Equal(got, []string{"all", "other"}) {
 		t.Errorf("the wrapping key has the clients %q", got)
@@ -156,6 +163,10 @@ func TestDataKeys(t *testing.T) {
 	disk.Keys = []string{"disk", "master", "signs"}
 	if got := first.Signing.Warnings(disk); len(got) != 2 || !strings.Contains(got[0], `"derive"`) || !strings.Contains(got[1], `"wrap"`) {
 		t.Errorf("a client without the rights gets the warnings %q", got)
+	}
+	disk.Keys, disk.Rights = []string{"disk", "like escrow", "signs"}, []string{"derive"}
+	if got := first.Signing.Warnings(disk); len(got) != 2 || !strings.Contains(got[0], "P-521") || !strings.Contains(got[1], "cannot derive") {
+		t.Errorf("a client with unfit keys gets the warnings %q", got)
 	}
 }
 

@@ -15,7 +15,7 @@ static void put_template(call *c, const CK_ATTRIBUTE *attributes, CK_ULONG count
 		call_put(c, attributes[i].type, attributes[i].pValue, values ? attributes[i].ulValueLen : 0);
 }
 
-// The only pointers in parameters that are followed are the label of OAEP, the point of ECDH, and the IV and the additional data of GCM.
+// The only pointers in parameters that it follows are the label of OAEP, the point of ECDH, and the IV and the additional data of GCM.
 static void put_mechanism(call *c, const CK_MECHANISM *m)
 {
 	call_require(c, m, CKR_ARGUMENTS_BAD);
@@ -360,7 +360,10 @@ static CK_RV key_from(const char *function, CK_SESSION_HANDLE session, const CK_
 
 CK_RV C_DeriveKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE base, CK_ATTRIBUTE *attributes, CK_ULONG count, CK_OBJECT_HANDLE *key)
 {
-	return key_from("DeriveKey", session, mechanism, base, NULL, 0, attributes, count, key);
+	CK_ECDH1_DERIVE_PARAMS ecdh = {0};
+	if (mechanism && mechanism->mechanism == CKM_ECDH1_DERIVE && mechanism->pParameter && mechanism->ulParameterLen == sizeof ecdh)
+		memcpy(&ecdh, mechanism->pParameter, sizeof ecdh);
+	return key_from("DeriveKey", session, mechanism, base, ecdh.pSharedData, ecdh.ulSharedDataLen, attributes, count, key);
 }
 
 CK_RV C_UnwrapKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE wrapping, CK_BYTE *wrapped, CK_ULONG len,

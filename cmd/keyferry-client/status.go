@@ -29,7 +29,7 @@ func statusCommand() *cobra.Command {
 		Short: "Say whether programs can sign, and what to do if not",
 		Long: `Checks the enrollment, the agent, each node and the keys. Run it as the user of
 the program. With --sign, it also asks for the PIN, and makes and verifies a
-signature of a test text.
+signature of a test text. A client that may not sign decrypts or derives instead.
 
 It checks all slots of this machine, or that of --slot-id. A PIN is tried only
 with one slot, by default 0.
@@ -157,6 +157,10 @@ func printReports(out io.Writer, reports []slotReport, signed string) error {
 func printReport(out io.Writer, r slotReport, signed string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	switch {
+	case r.Decryption && len(r.Problems) > 0:
+		fmt.Fprintln(w, "Cannot decrypt:")
+	case r.Decryption:
+		fmt.Fprintf(w, "Decrypting works: %q has recovered a test secret. This client may not sign.\n", signed)
 	case len(r.Problems) > 0:
 		fmt.Fprintln(w, "Cannot sign:")
 	case r.Works && r.Secret:

@@ -279,7 +279,7 @@ func sameTokenOn(nodes []string) string {
 func keyTable(d api.GetKeyResponse, row func(...any)) {
 	row("Label", orDash(d.Key.Label))
 	row("ID", orDash(d.Key.ID))
-	row("Type", d.Key.Type+", "+d.Key.Class+" key")
+	row("Type", d.TypeWords()+", "+d.Key.Class+" key")
 	row("Fingerprint", d.Key.Fingerprint)
 	if d.Use != "" { // a node of an earlier release does not send it
 		row("Purpose", d.Use)

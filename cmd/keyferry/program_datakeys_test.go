@@ -50,6 +50,10 @@ func (m *machine) enrollDisk(t *testing.T, label, refusal string) {
 	if t.Logf("%s: %s", label, out); (err == nil) != (refusal == "") {
 		t.Fatalf("enrolling the key %s: %v, want the refusal %q", label, err, refusal)
 	}
+	out, err = m.command(m.program, "status", "--dir", m.file("state"), "--pin-file", m.file("pin"), "--sign", label).Output()
+	if (refusal == "") != (err == nil && strings.Contains(string(out), "Decrypting works")) {
+		t.Errorf("the test of the key %s: %v\n%s", label, err, out)
+	}
 	if refusal != "" {
 		m.run13(t, "cryptsetup", "open", "--test-passphrase", "--key-file", "message", image)
 		if status := m.output(t, m.command(m.program, "status", "--dir", m.file("state"))); !strings.Contains(status, refusal) {

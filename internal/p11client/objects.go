@@ -132,6 +132,7 @@ type Generate struct {
 	Temporary   bool      `cbor:"10,keyasint,omitempty"`
 	Subject     []byte    `cbor:"11,keyasint,omitempty"`
 	Asked       []Asked   `cbor:"12,keyasint,omitempty"`
+	Beside      []string  `cbor:"13,keyasint,omitempty"` // of a temporary key: a node that lacks one of these keys answers NoKey
 }
 
 // Keep makes a temporary key of the same client permanent.

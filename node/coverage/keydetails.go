@@ -31,6 +31,18 @@ type KeyDetails struct {
 	Protection *Protection `json:"protection,omitempty"` // by the key domain of its slot; missing without one, and for a key that was never extractable in it
 }
 
+// TypeWords returns the type of the key, and says if it is an AES key that only wraps.
+func (d KeyDetails) TypeWords() string {
+	var u hsm.Usage
+	for _, c := range d.Copies {
+		u |= hsm.Usage(traitBits(c.Held, "u"))
+	}
+	if strings.HasPrefix(d.Key.Type, hsm.AES) && onlyWraps(u) {
+		return d.Key.Type + " wrapping"
+	}
+	return d.Key.Type
+}
+
 // A KeyCopy is a key on one node, as that node has reported it.
 type KeyCopy struct {
 	Node string `json:"node"`

@@ -65,9 +65,10 @@ func ProtectsKeys(s *cluster.State, slot, fingerprint string) bool {
 
 // OnlyWraps reports whether an AES key wraps or unwraps, and has no usage on any node that would open what it has wrapped.
 func OnlyWraps(s *cluster.State, slot, fingerprint string) bool {
-	u := usages(s, slot, fingerprint, cluster.SecretKey, hsm.AES)
-	return u&hsm.ProtectsKeys != 0 && u&hsm.OpensWrapped == 0
+	return onlyWraps(usages(s, slot, fingerprint, cluster.SecretKey, hsm.AES))
 }
+
+func onlyWraps(u hsm.Usage) bool { return u&hsm.ProtectsKeys != 0 && u&hsm.OpensWrapped == 0 }
 
 // Derives reports whether an EC key may derive on any node of a slot.
 func Derives(s *cluster.State, slot, fingerprint string) bool {

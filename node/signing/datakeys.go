@@ -3,7 +3,9 @@ package signing
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -23,11 +25,6 @@ func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r
 		if err != nil {
 			return nil, err
 		}
-		// The state does not know a master escrow key that is being created, was removed, or came with a token.
-		unsigning := slices.ContainsFunc(objects, func(k *key) bool { return k.Usage&hsm.UseSign == 0 })
-		if k.Curve == "P-521" && (unsigning || token.Profile().NoUsages || s.h.State().Slots[c.Slot].Partition.Allows(cluster.UseEscrow)) {
-			return nil, unusable("the key %s is on P-521, and could be a master escrow key: use a key on P-256 or P-384", k.Name())
-		}
 		secret, err := s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) { return token.Derive(ctx, *k.Key, r.Point) })
 		if errors.Is(err, hsm.BadInput) {
 			err = invalid("the other public key is not an uncompressed point on %s", k.Curve)
@@ -36,9 +33,36 @@ func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r
 	})
 }
 
+// derivesOn reports whether clients derive on the curve that a name has. P-521 is left to master escrow keys: neither the state nor
+// attributes identify one that is being created, was removed, or came with a token.
+func derivesOn(name string) bool {
+	return strings.Contains(name, "256") || strings.Contains(name, "384")
+}
+
+const curvesToDerive = "clients derive only on curves of 256 or 384 bits, so create a key on P-256 or P-384"
+
+// deriveWarning says why a client that is meant to derive with a key cannot, if that is so.
+func deriveWarning(s *cluster.State, c cluster.SigningClient, h cluster.Held, name string) string {
+	derives, may := coverage.Derives(s, c.Slot, h.Fingerprint), c.May(cluster.RightDerive)
+	otherUse := h.Class == cluster.SecretKey || c.May(cluster.RightSign) || c.May(cluster.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA)
+	switch {
+	case !may && !c.May(cluster.RightDecrypt):
+	case derives && !derivesOn(h.Type):
+		return fmt.Sprintf("the key %q has the type %s: %s", name, h.Type, curvesToDerive)
+	case derives && !may:
+		return fmt.Sprintf("the EC key %q decrypts by ECDH: that needs a PKCS#11 client with the right %q", name, cluster.RightDerive)
+	case !derives && may && (!otherUse || len(c.Keys) == 1):
+		return fmt.Sprintf("the key %q cannot derive: create an EC key that is also for decryption", name)
+	}
+	return ""
+}
+
 func (k *key) checkDerive() error {
 	if k.Type != pubkey.EC || k.Usage&hsm.UseDerive == 0 {
 		return unusable("the key %s is not an EC key with CKA_DERIVE: create one that is also for decryption", k.Name())
+	}
+	if !derivesOn(k.Curve) {
+		return unusable("the key %s is on %s: %s", k.Name(), k.Curve, curvesToDerive)
 	}
 	if err := k.checkUsable(hsm.UseDerive); err != nil {
 		return err

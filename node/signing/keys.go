@@ -195,8 +195,8 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 		case err != nil:
 			list = append(list, err.Error())
 		case !refusesSecret(state, c, h):
-			if c.May(cluster.RightDecrypt) && !c.May(cluster.RightDerive) && coverage.Derives(state, c.Slot, h.Fingerprint) {
-				list = append(list, fmt.Sprintf("the EC key %q decrypts by ECDH: that needs a PKCS#11 client with the right %q", name, cluster.RightDerive))
+			if warning := deriveWarning(state, c, h, name); warning != "" {
+				list = append(list, warning)
 			}
 		case coverage.OnlyWraps(state, c.Slot, h.Fingerprint):
 			list = append(list, fmt.Sprintf("the key %q only wraps other keys: that needs the right %q", name, cluster.RightWrap))

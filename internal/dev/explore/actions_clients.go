@@ -11,7 +11,10 @@ var clientActions = []action{
 	{name: "add-client", weight: 2, takes: aSlot,
 		when: func(w *world, t target) bool { return !w.clients[appOf(t.slot)].inForce() && w.serves(t.slot) },
 		run:  (*world).enroll},
-	{name: "client-sign", weight: 3, takes: aKey, when: clientSees, run: (*world).clientSign},
+	{name: "client-sign", weight: 3, takes: aKey, run: (*world).clientSign,
+		when: func(w *world, t target) bool { return !t.k.wraps && clientSees(w, t) }},
+	{name: "client-wrap", weight: 8, takes: aKey, run: (*world).clientWrap,
+		when: func(w *world, t target) bool { return t.k.wraps && clientSees(w, t) }},
 	{name: "client-derive", weight: 4, takes: aKey, run: (*world).clientDerive,
 		when: func(w *world, t target) bool { return t.k.derives && clientSees(w, t) }},
 	{name: "client-create", weight: 3, takes: aSlot | aNumber, hows: []string{"", "", "", symmetric, symmetric, frozen},
@@ -87,7 +90,7 @@ func (w *world) asClient(t target, act string, c call) (answer, error) {
 	case err != nil:
 		w.note("    %v", err)
 		w.alarmed = w.alarmed || c.Do == destroy || w.guardsClients(t.slot) // a policy may forbid it
-		if c.Do == create || c.Do == destroy || len(w.servers(t.slot)) == 1 || !strings.Contains(err.Error(), "CKR_DEVICE_ERROR") {
+		if c.Do == create || c.Do == wrap || c.Do == destroy || len(w.servers(t.slot)) == 1 || !strings.Contains(err.Error(), "CKR_DEVICE_ERROR") {
 			err = refusal(err.Error())
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 // keyActions are what people do with keys.
 var keyActions = []action{
-	{name: "create-key", weight: 8, takes: aSeat | aNumber, hows: []string{plain, plain, plain, "other", fixed, symmetric}, ops: "CreateKey",
+	{name: "create-key", weight: 8, takes: aSeat | aNumber, hows: []string{plain, plain, plain, "other", fixed, symmetric, wrapping}, ops: "CreateKey",
 		when: roomForKey, run: (*world).createKey},
 	{name: "import-key", weight: 3, takes: aSeat | aNumber, hows: profiles, ops: "ImportKey", when: roomForKey, run: (*world).importKey},
 	{name: "rename-key", weight: 5, takes: seatOfKey | aNumber, hows: []string{"label", "id"}, ops: "RenameKey", when: isCurrent, run: (*world).renameKey},
@@ -116,6 +116,8 @@ func (w *world) createKey(t target) error {
 		k.kind, args = fixed, append(args, "--not-extractable")
 	case symmetric:
 		k.kind, k.use, args = symmetric, "other", append(args, "--type", "aes-256")
+	case wrapping:
+		k.kind, k.wraps, k.use, args = symmetric, true, "other", append(args, "--type", wrapping)
 	case "other":
 		k.use, args = t.how, append(args, "--use", t.how)
 	}

@@ -301,7 +301,8 @@ func (w *world) rollBack(earlier *record) {
 		if was := earlier.key(k.number); was != nil {
 			was.deleted, was.alias, was.unsure = was.deleted || k.deleted, k.alias, true
 		} else {
-			earlier.keys = append(earlier.keys, &key{number: k.number, slot: k.slot, kind: k.kind, stem: k.stem, alias: k.alias, shares: k.shares, public: k.public,
+			earlier.keys = append(earlier.keys, &key{number: k.number, slot: k.slot, kind: k.kind, wraps: k.wraps, envelope: k.envelope,
+				stem: k.stem, alias: k.alias, shares: k.shares, public: k.public,
 				fingerprint: k.fingerprint, entry: k.entry, unsure: true})
 		}
 	}

@@ -40,6 +40,8 @@ func (c call) describe() string {
 		}
 		kind := map[string]string{plain: " --extractable", protected: " --extractable --undestroyable"}[c.Kind]
 		return "--keypairgen --key-type EC:prime256v1 --label " + c.Label + " " + id + kind
+	case wrap:
+		return "--wrap " + id + " # a new session key"
 	case freeze:
 		return id + " # copy both halves with CKA_MODIFIABLE=false, and delete the originals"
 	case rename:

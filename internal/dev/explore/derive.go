@@ -16,13 +16,18 @@ const derive verb = "derive"
 func (p program) derives() bool { return p.presets }
 
 func (w *world) clientDerive(t target) error {
+	return w.clientMust(t, call{Do: derive, ID: unhex(t.k.id)})
+}
+
+// clientMust makes a call that changes nothing, and must succeed.
+func (w *world) clientMust(t target, c call) error {
 	if err := w.enroll(t); err != nil {
 		return err
 	}
-	w.note("%s$ pkcs11-tool --module keyferry-pkcs11.so --login --derive --mechanism ECDH1-DERIVE --id %s", t.caller(), t.k.id)
+	w.note("%s$ pkcs11-tool --module keyferry-pkcs11.so --login --%s --id %s", t.caller(), c.Do, t.k.id)
 	return w.eventually(func() error {
-		if _, err := w.callAgent(w.clients[t.caller()].credential.agent, commandLimit, call{Do: derive, ID: unhex(t.k.id)}); err != nil {
-			return w.broken(clientWrong, "%s should derive: %v", t.k, err)
+		if _, err := w.callAgent(w.clients[t.caller()].credential.agent, commandLimit, c); err != nil {
+			return w.broken(clientWrong, "%s should %s: %v", t.k, c.Do, err)
 		}
 		return nil
 	})

@@ -94,6 +94,9 @@ type key struct {
 	fingerprint string
 	entry
 
+	wraps    bool // it is symmetric, and does nothing else
+	envelope *envelope
+
 	derives  bool // a client has created it with CKA_DERIVE
 	listed   bool // Keyferry has listed it
 	unsure   bool // its latest entry may be lost, so another one may become the current one

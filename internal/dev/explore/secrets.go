@@ -28,6 +28,9 @@ var forMasters = []string{"remove-key", "destroy-key", "program-delete", "progra
 
 // fits reports whether an action is for the kind of key that a step has or creates.
 func (w *world) fits(t target) bool {
+	if t.how == wrapping {
+		return w.program.derives()
+	}
 	if t.how == symmetric || t.how == frozen {
 		return w.program.hasSecrets()
 	}
@@ -41,8 +44,12 @@ func isProof(public []byte) bool { return strings.HasPrefix(string(public), proo
 
 // proof computes the check value of an AES key: the CMAC (RFC 4493) of a text of two blocks. It returns nil if the key does not encrypt.
 func (s session) proof(key pkcs11.ObjectHandle) []byte {
+	if wraps, _ := s.value(key, pkcs11.CKA_WRAP); slices.Equal(wraps, []byte{1}) { // only a program on a node gets a copy that encrypts
+		key, _ = s.p.CopyObject(s.h, key, []*pkcs11.Attribute{attribute(pkcs11.CKA_TOKEN, false), attribute(pkcs11.CKA_ENCRYPT, true)})
+		defer s.p.DestroyObject(s.h, key)
+	}
 	encrypt := func(blocks []byte) []byte {
-		if s.p.EncryptInit(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_AES_CBC, make([]byte, aes.BlockSize))}, key) != nil {
+		if s.p.EncryptInit(s.h, cbc, key) != nil {
 			return nil
 		}
 		out, _ := s.p.Encrypt(s.h, blocks)

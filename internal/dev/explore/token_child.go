@@ -32,6 +32,7 @@ type call struct {
 	Kind        string // of a new key
 	NewID       []byte
 	Certificate []byte
+	Envelope    *envelope
 }
 
 type verb string
@@ -64,6 +65,7 @@ type foundKey struct {
 	Certificates [][]byte
 	Taken        bool // a key of this program wraps it
 	Sealed       bool
+	Envelope     *envelope
 }
 
 // serveCalls answers the calls on standard input and exits, if this process is a child.
@@ -166,6 +168,11 @@ func (s session) do(c call) ([]foundKey, error) {
 		return nil, s.each(c.ID, certificates, func() error { return s.store(c) }, remove)
 	case derive:
 		return nil, s.each(c.ID, []uint{pkcs11.CKO_PRIVATE_KEY}, nil, s.derive)
+	case wrap:
+		e := new(envelope)
+		return []foundKey{{Envelope: e}}, s.each(c.ID, all, nil, func(o pkcs11.ObjectHandle) error { return e.seal(s, o) })
+	case unwrap:
+		return nil, s.each(c.ID, all, nil, func(o pkcs11.ObjectHandle) error { return c.Envelope.open(s, o) })
 	case uncertify:
 		return nil, s.each(c.ID, certificates, nil, remove)
 	case destroy:

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
 	"github.com/keyferry/keyferry/internal/p11client/failover"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -85,11 +86,21 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	}
 	if len(keys) == 0 {
 		r.problem("no_such_key", "This client has no key %q. %s", check.Sign, keyVisibilityHint)
+	} else if onlyDecrypts(e.welcome(), keys[0]) {
+		err := cryptoki.TryDecrypting(ctx, c.slot, proof, keys[0])
+		if r.Works, r.Decryption = err == nil, true; err != nil {
+			r.problem("no_signature", "The test decryption with %q has failed: %v.", check.Sign, err)
+		}
 	} else if err := testSignature(ctx, c.slot, proof, keys[0]); err != nil {
 		r.problem("no_signature", "The test signature with %q has failed: %v.", check.Sign, err)
 	} else {
 		r.Works, r.Secret = true, keys[0].Class == p11client.SecretKey
 	}
+}
+
+// onlyDecrypts reports whether a client has a private key for decrypting or deriving, and not for signing.
+func onlyDecrypts(w p11client.Welcome, key p11client.Object) bool {
+	return key.Class == p11client.PrivateKey && !w.May(p11client.RightSign) && (w.May(p11client.RightDerive) || w.May(p11client.RightDecrypt))
 }
 
 // shortFingerprint is the number of digits that "keyferry coverage" shows.

@@ -28,10 +28,12 @@ type Check struct {
 
 // A Report is the state of a client.
 type Report struct {
-	Works    bool      `json:"works"`                // a test signature was created and verified, or a secret key was used
+	Works    bool      `json:"works"`                // a test signature was created and verified, or the key has passed the test that replaces it
 	Secret   bool      `json:"secret_key,omitempty"` // the test used a secret key
 	Problems []Finding `json:"problems"`             // problems that keep programs from signing, in the order in which to fix them
 	Warnings []Finding `json:"warnings"`
+
+	Decryption bool `json:"decryption,omitempty"` // the client may not sign, so the test decrypted or derived
 
 	Client             string            `json:"client,omitempty"`
 	Cluster            string            `json:"cluster,omitempty"`

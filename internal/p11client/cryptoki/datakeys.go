@@ -2,6 +2,8 @@ package cryptoki
 
 import (
 	"context"
+	"crypto"
+	"encoding/binary"
 	"slices"
 	"time"
 
@@ -58,14 +60,15 @@ func (c *call) recordOf(t template, typ string) (p11client.Object, error) {
 }
 
 func (c *call) derive() error {
-	fresh, m, handle, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.next().number, c.arguments.template()
+	fresh, m, base, t := c.arguments.next().number, c.arguments.mechanism(), c.arguments.next(), c.arguments.template()
 	if _, err := m.algorithm(pkcs11.CKF_DERIVE); err != nil {
 		return err
 	}
-	if p := m.words(5); p == nil || p[0] != pkcs11.CKD_NULL || p[1] != 0 { // CK_ECDH1_DERIVE_PARAMS
-		return refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "ECDH is offered only with CKD_NULL, and without shared data")
+	p := m.words(5) // CK_ECDH1_DERIVE_PARAMS; its shared data comes with the key's handle
+	if p == nil || p[1] != uint64(len(base.data)) || kdfs[p[0]] == 0 && (p[0] != pkcs11.CKD_NULL || p[1] != 0) {
+		return refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "ECDH takes CKD_NULL without shared data, or one of CKD_SHA1_KDF to CKD_SHA512_KDF")
 	}
-	key, err := c.object(handle, pkcs11.CKR_KEY_HANDLE_INVALID)
+	key, err := c.object(base.number, pkcs11.CKR_KEY_HANDLE_INVALID)
 	if err != nil {
 		return err
 	}
@@ -92,12 +95,34 @@ func (c *call) derive() error {
 	if size == unavailable || size == 0 {
 		size = uint64(len(secret))
 	}
+	if hash := kdfs[p[0]]; hash != 0 {
+		secret = x963(hash, secret, base.data, int(min(size, maxDerived)))
+		defer clear(secret)
+	}
 	if size > uint64(len(secret)) || typ == p11client.AES && !slices.Contains([]uint64{16, 24, 32}, size) {
 		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "CKA_VALUE_LEN must fit the type of the key, and the %d bytes of the secret", len(secret))
 	}
 	o.Value, o.Details.Bits = secret[len(secret)-int(size):], 8*int(size) // PKCS#11 drops leading bytes
 	c.createdInSession(o, fresh, t.asked(o.Class))
 	return nil
+}
+
+// kdfs has the hashes of CKD_SHA1_KDF, and of CKD_SHA224_KDF to CKD_SHA512_KDF.
+var kdfs = map[uint64]crypto.Hash{2: crypto.SHA1, 5: crypto.SHA224, 6: crypto.SHA256, 7: crypto.SHA384, 8: crypto.SHA512}
+
+const maxDerived = 1024 // bytes
+
+// x963 is the key derivation function of ANSI X9.63 (SEC 1, 3.6.1).
+func x963(hash crypto.Hash, secret, shared []byte, size int) []byte {
+	key := make([]byte, 0, size+hash.Size())
+	for counter := uint32(1); len(key) < size; counter++ {
+		h := hash.New()
+		h.Write(secret)
+		h.Write(binary.BigEndian.AppendUint32(nil, counter))
+		h.Write(shared)
+		key = h.Sum(key)
+	}
+	return key[:size]
 }
 
 // reword gives a node's error the return value that this function has for it.
@@ -108,14 +133,18 @@ func reword(err error, code p11client.Code, rv uint64) error {
 	return err
 }
 
+// defaultIVs are those of RFC 3394 and RFC 5649. Java always passes them.
+var defaultIVs = map[p11client.Scheme]string{p11client.AESKW: "\xa6\xa6\xa6\xa6\xa6\xa6\xa6\xa6", p11client.AESKWP: "\xa6\x59\x59\xa6"}
+
 // wrappingKey returns the key and the scheme of a call that wraps or unwraps. The node judges the key's usages.
 func (c *call) wrappingKey(m mechanism, handle uint64) (*object, p11client.Scheme, error) {
 	a := algorithms[m.typ]
 	if a.flags&pkcs11.CKF_WRAP == 0 {
 		return nil, "", refusal(pkcs11.CKR_MECHANISM_INVALID, "keys are not wrapped with mechanism %#x: use CKM_AES_KEY_WRAP or CKM_AES_KEY_WRAP_KWP", m.typ)
 	}
-	if len(m.parameter) > 0 {
-		return nil, "", refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "keys are wrapped without an IV: in Barbican, set key_wrap_generate_iv = false")
+	if len(m.parameter) > 0 && string(m.parameter) != defaultIVs[a.scheme] {
+		return nil, "", refusal(pkcs11.CKR_MECHANISM_PARAM_INVALID, "keys are wrapped only with the default IV: "+
+			"in Barbican, set key_wrap_generate_iv = false, and in Java, use NoPadding")
 	}
 	if handle&tokenBit == 0 || classOf(handle) != 0 {
 		return nil, "", refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "a wrapping key must be an AES key on the token")

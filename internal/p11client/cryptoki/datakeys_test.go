@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/ecdsa"
+	"crypto/sha256"
 	"slices"
 	"strings"
 	"testing"
@@ -62,7 +63,16 @@ func testDeriving(p program) {
 	for _, a := range []*pkcs11.Attribute{onToken, attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_EXTRACTABLE, false), attr(pkcs11.CKA_VALUE_LEN, 33)} {
 		p.want(pkcs11.CKR_TEMPLATE_INCONSISTENT, second(derive(pkcs11.CKD_NULL, partner.Point(), a)))
 	}
-	p.want(pkcs11.CKR_MECHANISM_PARAM_INVALID, second(derive(pkcs11.CKD_SHA1_KDF, partner.Point())))
+	const sha256KDF, sha1ASN1 = 6, 3
+	m := pkcs11.NewMechanism(pkcs11.CKM_ECDH1_DERIVE, pkcs11.NewECDH1DeriveParams(sha256KDF, message, partner.Point()))
+	long, err := p.DeriveKey(p.session, []*pkcs11.Mechanism{m}, k.private, []*pkcs11.Attribute{attr(pkcs11.CKA_VALUE_LEN, 40)})
+	p.ok(err)
+	block := sha256.Sum256(slices.Concat(p.value(whole, pkcs11.CKA_VALUE), []byte{0, 0, 0, 2}, message))
+	if got := p.value(long, pkcs11.CKA_VALUE); !bytes.Equal(got[32:], block[:8]) {
+		p.Errorf("the KDF gives %x", got)
+	}
+	p.want(pkcs11.CKR_TEMPLATE_INCONSISTENT, second(derive(sha256KDF, partner.Point(), attr(pkcs11.CKA_VALUE_LEN, maxDerived+1))))
+	p.want(pkcs11.CKR_MECHANISM_PARAM_INVALID, second(derive(sha1ASN1, partner.Point())))
 	p.want(pkcs11.CKR_MECHANISM_PARAM_INVALID, second(derive(pkcs11.CKD_NULL, message)))
 	p.want(pkcs11.CKR_ACTION_PROHIBITED, second(p.CopyObject(p.session, short, []*pkcs11.Attribute{onToken})))
 }
@@ -76,6 +86,11 @@ func testWrapping(p program) {
 	p.ok(err)
 	again, err := p.UnwrapKey(p.session, m, master, blob, nil)
 	p.ok(err)
+	withIV := func(m uint) []*pkcs11.Mechanism {
+		return []*pkcs11.Mechanism{pkcs11.NewMechanism(m, bytes.Repeat([]byte{0xa6}, 8))}
+	}
+	p.ok(second(p.WrapKey(p.session, withIV(pkcs11.CKM_AES_KEY_WRAP), master, aes())))
+	p.want(pkcs11.CKR_MECHANISM_PARAM_INVALID, second(p.WrapKey(p.session, withIV(pkcs11.CKM_AES_KEY_WRAP_PAD), master, aes()))) // Java means PKCS #5
 
 	before := p.agent.slot.count("secret") // neither key needs the node that has created it
 	p.ok(p.EncryptInit(p.session, cbc, key))

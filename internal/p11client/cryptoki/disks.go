@@ -2,6 +2,7 @@ package cryptoki
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"crypto/x509"
 	"errors"
@@ -49,20 +50,30 @@ func (c *call) tryUnlocking(o *object) error {
 	if i < 0 {
 		return errors.New("the client has no private key for it")
 	}
+	err = TryDecrypting(c.ctx, c.slot, c.proof, x.all[i].Object)
+	if _, listed := c.offered()[pkcs11.CKM_ECDH1_DERIVE]; err == nil && !listed && x.all[i].key().Type == pubkey.EC { // systemd asks for that first
+		return errors.New("the token does not list ECDH yet, so try again in a moment")
+	}
+	return err
+}
+
+// TryDecrypting has a private key recover a new secret, by ECDH or RSA PKCS #1.
+func TryDecrypting(ctx context.Context, slot p11client.Slot, proof p11client.Proof, key p11client.Object) error {
+	public, err := pubkey.Parse(key.Value)
+	if err != nil {
+		return err
+	}
 	var want, got []byte
-	switch key := x.all[i]; key.key().Type {
+	switch public.Type {
 	case pubkey.EC:
-		partner := pubkey.NewPartner(key.key().Curve)
-		got, err = c.slot.Derive(c.ctx, c.proof, p11client.Derive{Key: key.Ref, Point: partner.Point()})
-		want, got = partner.Secret(key.key()), pubkey.Trim(got)
-		if _, listed := c.offered()[pkcs11.CKM_ECDH1_DERIVE]; err == nil && !listed { // systemd asks for that first
-			err = errors.New("the token does not list ECDH yet, so try again in a moment")
-		}
+		partner := pubkey.NewPartner(public.Curve)
+		got, err = slot.Derive(ctx, proof, p11client.Derive{Key: key.Ref, Point: partner.Point()})
+		want, got = partner.Secret(public), pubkey.Trim(got)
 	case pubkey.RSA:
 		want = []byte(rand.Text())
-		op := operation{Mechanism: pkcs11.CKM_RSA_PKCS, Public: public, Size: resultSize(key.key()), Input: want}
+		op := operation{Mechanism: pkcs11.CKM_RSA_PKCS, Public: key.Value, Size: resultSize(public), Input: want}
 		if got, err = op.encrypt(); err == nil {
-			got, err = c.slot.Decrypt(c.ctx, c.proof, p11client.Decrypt{Key: key.Ref, Scheme: p11client.RSAPKCS1, Data: got})
+			got, err = slot.Decrypt(ctx, proof, p11client.Decrypt{Key: key.Ref, Scheme: p11client.RSAPKCS1, Data: got})
 		}
 	default:
 		err = errors.New("use an EC or RSA key")

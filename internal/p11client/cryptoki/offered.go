@@ -31,8 +31,10 @@ func (c *call) offered() map[uint64]p11client.Sizes {
 	hsms, client, all := c.slot.Abilities(c.ctx), c.slot.Welcome(), map[uint64]p11client.Sizes{}
 	for number, a := range algorithms {
 		sizes, has := keySizes[a.keyType], a.keyType != ckkMLDSA
-		if own, limited := newKeySizes[a.keyType]; limited && (a.scheme == "" || a.scheme == p11client.ECDH) {
+		if own, limited := newKeySizes[a.keyType]; limited && a.scheme == "" {
 			sizes = own
+		} else if a.scheme == p11client.ECDH {
+			sizes = p11client.Sizes{256, 384}
 		}
 		if hsms != nil && a.flags != pkcs11.CKF_DIGEST {
 			needed := number

@@ -26,6 +26,9 @@ type keyOrigin struct {
 	public    []byte
 	temporary bool
 	until     time.Time
+
+	unused   *p11client.Generate // the request for a data key, as long as nothing depends on its value
+	replaced bool                // another key was wrapped in its place
 }
 
 // nodesFor returns the nodes that may have a key.
@@ -45,6 +48,13 @@ func newRequestID() (id p11client.RequestID) {
 
 // Generate implements p11client.Slot.
 func (s *Slot) Generate(ctx context.Context, p p11client.Proof, r p11client.Generate) ([]p11client.Object, error) {
+	if r.Temporary && r.Type == p11client.AES && s.Welcome().May(p11client.RightWrap) {
+		return s.createDataKey(ctx, p, r)
+	}
+	return s.create(ctx, p, r)
+}
+
+func (s *Slot) create(ctx context.Context, p p11client.Proof, r p11client.Generate) ([]p11client.Object, error) {
 	r.Request = newRequestID()
 	changed, err := change(ctx, s, p11client.OpGenerate, "", p, r)
 	return changed.Objects, err
@@ -52,6 +62,9 @@ func (s *Slot) Generate(ctx context.Context, p p11client.Proof, r p11client.Gene
 
 // Keep implements p11client.Slot.
 func (s *Slot) Keep(ctx context.Context, p p11client.Proof, r p11client.Keep) ([]p11client.Object, error) {
+	if err := s.dependOn(ctx, p11client.OpKeep.Name, r.Key); err != nil {
+		return nil, err
+	}
 	r.Request = newRequestID()
 	changed, err := change(ctx, s, p11client.OpKeep, r.Key, p, r)
 	return changed.Objects, err
@@ -97,16 +110,19 @@ func (s *Slot) discard(ctx context.Context, p p11client.Proof, r p11client.Destr
 	s.mu.Lock()
 	h, known := s.origins[r.Ref]
 	s.mu.Unlock()
-	if known {
-		if _, down := h.node.downFor(); down {
-			return nil
-		}
-		if _, err := h.node.hello(ctx, helloTimeout); !answered(err) {
-			return nil
-		}
+	if known && !h.node.reachable(ctx) {
+		return nil
 	}
 	_, err := change(ctx, s, p11client.OpDestroy, r.Ref, p, r)
 	return err
+}
+
+func (n *node) reachable(ctx context.Context) bool {
+	if _, down := n.downFor(); down {
+		return false
+	}
+	_, err := n.hello(ctx, helloTimeout)
+	return answered(err)
 }
 
 // newKeyOf returns the new permanent key that a certificate or public key belongs to, if there is one.
@@ -165,6 +181,9 @@ func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Ch
 			s.recordChange(n, p11client.Changed{})
 		}
 		if err := t.failed(ctx, s, k, n, err); err != nil {
+			return p11client.Changed{}, err
+		}
+		if op.Name == p11client.OpGenerate.Name && p11client.CodeOf(err) == p11client.NoKey && s.noneCanWrap(t) {
 			return p11client.Changed{}, err
 		}
 	}
@@ -231,7 +250,7 @@ func (s *Slot) recordChange(n *node, c p11client.Changed) {
 	maps.DeleteFunc(s.origins, func(_ string, h keyOrigin) bool { return now.After(h.until) })
 	s.writer = n
 	for _, o := range c.Objects {
-		h := keyOrigin{n, o.Value, o.Temporary, now.Add(newKeyTTL)}
+		h := keyOrigin{node: n, public: o.Value, temporary: o.Temporary, until: now.Add(newKeyTTL)}
 		if o.Temporary {
 			h.until = now.Add(temporaryKeyTTL)
 		}

@@ -120,3 +120,46 @@ func TestChanges(t *testing.T) {
 		r.rename(ref, "named")
 	})
 }
+
+func TestWrapping(t *testing.T) {
+	for name, c := range map[string]struct {
+		lacking string // each of these nodes lacks a wrapping key; the first key is used
+		fault   func(*fake)
+		used    bool
+		want    string
+	}{
+		"a node lacks the key": {"a", nil, true, "new on b"},
+		"each node lacks one":  {"abc", nil, false, "new on b"},
+		"killed":               {"b", (*fake).stop, false, "new on c"},
+		"frozen":               {"b", (*fake).freeze, false, "new on c"},
+		"killed after a use":   {"b", (*fake).stop, true, ""},
+	} {
+		inRig(t, name, func(r *rig) {
+			var keys []p11client.Object
+			for _, node := range c.lacking {
+				keys = append(keys, p11client.Object{Class: p11client.SecretKey, Ref: "not on " + string(node), Usage: p11client.UseWrapping,
+					Details: p11client.Details{Type: p11client.AES}})
+			}
+			r.each(func(f *fake) { f.set(func() { f.listing.Objects = keys }) })
+			made, err := r.createDataKey(r.Context(), proof, p11client.Generate{Temporary: true})
+			r.wantCode(err, "")
+			use := p11client.Secret{Key: made[0].Ref}
+			if c.used {
+				r.Secret(r.Context(), proof, use)
+			}
+			if c.fault != nil {
+				c.fault(r.a)
+			}
+			if got, err := r.Wrap(r.Context(), proof, p11client.Wrap{Key: use.Key, Under: keys[0].Ref}); string(got) != c.want {
+				r.Errorf("wrapped %q: %v", got, err)
+			}
+			if _, err = r.Secret(r.Context(), proof, use); !c.used {
+				r.wantCode(err, p11client.NoKey) // a replaced key must never encrypt
+			}
+			r.Destroy(r.Context(), proof, p11client.Destroy{Ref: use.Key, Temporary: true})
+			if next, err := r.createDataKey(r.Context(), proof, p11client.Generate{Temporary: true}); err != nil || next[0].Ref == "new on a" {
+				r.Errorf("the next key is %v: %v", next, err)
+			}
+		})
+	}
+}

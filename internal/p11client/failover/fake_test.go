@@ -145,6 +145,13 @@ func newFake(name string) *fake {
 	handle(f, p11client.OpSign, func(p11client.Caller, p11client.Sign) (p11client.Data, error) {
 		return p11client.Data{Bytes: []byte(name)}, nil
 	})
+	handle(f, p11client.OpSecret, func(p11client.Caller, p11client.Secret) (none p11client.Data, err error) { return none, nil })
+	handle(f, p11client.OpWrap, func(_ p11client.Caller, r p11client.Wrap) (p11client.Data, error) {
+		if r.Under == "not on "+name {
+			return p11client.Data{}, p11client.Errorf(p11client.NoKey, "no wrapping key")
+		}
+		return p11client.Data{Bytes: []byte(r.Key)}, nil
+	})
 	handle(f, p11client.OpList, func(_ p11client.Caller, r p11client.List) (p11client.Listing, error) {
 		l := f.listing
 		if l.Version = fmt.Sprint(name, l.Objects, l.Gaps); l.Version == r.Known {
@@ -153,6 +160,9 @@ func newFake(name string) *fake {
 		return l, nil
 	})
 	handle(f, p11client.OpGenerate, func(_ p11client.Caller, r p11client.Generate) (p11client.Changed, error) {
+		if slices.Contains(r.Beside, "not on "+name) {
+			return p11client.Changed{}, p11client.Errorf(p11client.NoKey, "no wrapping key")
+		}
 		k := key("new on "+name, r.Label)
 		k.Temporary = r.Temporary
 		return changed(r.Request, k)

@@ -49,6 +49,8 @@ type Slot struct {
 	pin    pinCheck
 	view   view
 
+	lastWrapping atomic.Pointer[string] // the key of the latest request to wrap
+
 	changing chan struct{} // bounds the connections of changes
 
 	mu       sync.Mutex // also guards the state of the nodes
@@ -141,6 +143,9 @@ func (s *Slot) TryDecrypt(ctx context.Context, r p11client.Decrypt) error {
 
 // Secret implements p11client.Slot.
 func (s *Slot) Secret(ctx context.Context, p p11client.Proof, r p11client.Secret) ([]byte, error) {
+	if err := s.dependOn(ctx, p11client.OpSecret.Name, r.Key); err != nil {
+		return nil, err
+	}
 	data, err := call(ctx, s, p11client.OpSecret, r.Key, p, r)
 	return data.Bytes, err
 }

@@ -48,6 +48,11 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 			return plan{}, err
 		}
 		if r.Temporary {
+			for _, key := range r.Beside {
+				if h, has := c.state.Keys[client.Slot][c.node].Keys[key]; !has || !listsKey(client, h) {
+					return plan{}, p11client.Errorf(p11client.NoKey, "%s lacks the wrapping key %q", c.node, acts.Short(key))
+				}
+			}
 			return c.planTemporary(spec, n)
 		}
 		return c.planKey(spec, c.withoutRepeatedID(n, r.PublicID), r.Asked, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
