@@ -56,6 +56,11 @@ func (s *objectSource) written() time.Time {
 // learnCache records the source of a new child.
 func (m *Module) learnCache(ctx context.Context, l *lease, info Info) {
 	m.learnProfile(info)
+	if m.Profile().Family == FamilySmartCardHSM && m.lacks.known.Load() == nil { // Lacks would ask a second child, which ends the login
+		if r, err := call[ProbeReply](ctx, l, OpProbe, Empty{}, openDeadline); err == nil {
+			m.lacks.known.Store(&r.Missing)
+		}
+	}
 	s := &objectSource{documented: ProfileOf(info).cache}
 	if s.documented != neverCaches {
 		path, _ := call[BytesReply](ctx, l, OpDatabase, Empty{}, keyDeadline) // without it, the clock decides

@@ -403,6 +403,15 @@ func once[R any](ctx context.Context, m *Module, op string, args any, limit time
 		}
 		reply, err := call[R](ctx, l, op, args, limit)
 		l.leave()
+		if again && CodeOf(err) == Stale && m.Profile().Family == FamilySmartCardHSM { // the module must read the card again
+			if l.p.asked.Load() { // another caller was first
+				continue
+			}
+			if err := m.Restart(ctx); err != nil {
+				return reply, err
+			}
+			continue
+		}
 		if !again || CodeOf(err) != Down {
 			return reply, err
 		}

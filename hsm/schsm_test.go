@@ -167,6 +167,39 @@ func TestSmartCardHSMCopies(t *testing.T) {
 	b.key("ec")
 }
 
+// TestSmartCardHSMCertifiedKey changes a key whose public key OpenSC has read from its certificate.
+func TestSmartCardHSMCertifiedKey(t *testing.T) {
+	t.Parallel()
+	d := hsmcard.New(t, "ours")
+	d.Generate(t, "EC:prime256v1", "ec", "01")
+	m := cardModule(t, d)
+	c := openCard(t, m, d.Serial)
+	_, err := m.Lacks(t.Context(), "C_SetPIN")
+	c.must(err)
+	first := c.key("ec")
+	if seen, _ := d.PINs(); seen != 2 {
+		t.Errorf("%d PINs for two logins", seen)
+	}
+	old := certificate(t, c.Token, first)
+	c.must(cmp.Or(c.StoreCertificates(t.Context(), []hsm.Certificate{old}), m.Restart(t.Context())))
+	c.must(c.Rename(t.Context(), c.key("ec"), []byte{2}, "renamed"))
+	for _, id := range [][]byte{{2}, {3}} {
+		k := c.key("renamed")
+		like := k
+		like.ID = id
+		renewed := certificate(t, c.Token, like)
+		done, err := c.Adapt(t.Context(), []hsm.Adaptation{{Key: k, Beside: [][]byte{old.DER}, Replaced: [][]byte{old.DER},
+			Like: hsm.Incoming{Key: like, Certificates: []hsm.Certificate{renewed}}}})
+		c.must(err)
+		o, err := c.Objects(t.Context(), 0, true)
+		if c.must(err); done[0].Err != nil || !bytes.Equal(d.Files()[0xce01], renewed.DER) ||
+			!slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return bytes.Equal(k.Public, first.Public) && bytes.Equal(k.ID, id) }) {
+			t.Fatalf("renewing under the ID %x: %v, %+v", id, done[0].Err, o.Keys)
+		}
+		old = renewed
+	}
+}
+
 // TestSmartCardHSMSigns: signatures wait for the card, and a PIN that another program has changed costs one try.
 func TestSmartCardHSMSigns(t *testing.T) {
 	t.Parallel()

@@ -66,6 +66,11 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.Objec
 		a.Like = withNames(a.Like, a.Key.ID, a.Key.Label)
 	}
 	if w.profile.Family == hsm.FamilySmartCardHSM {
+		if !bytes.Equal(a.Like.ID, a.Key.ID) {
+			if err := w.adaptCardID(s, view, h, &a); err != nil {
+				return err
+			}
+		}
 		if err := w.dropCardCertificate(s, view, a); err != nil {
 			return err
 		}

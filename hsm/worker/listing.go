@@ -111,6 +111,9 @@ func (w *worker) listing(serial string, f func(*openToken, pkcs11.SessionHandle)
 		if err := w.checkIntact(t); err != nil {
 			return err
 		}
+		if card := w.ctx.cardIn(t.slot); card != nil && card.stale.Load() {
+			return &hsm.Error{Code: hsm.Stale, Detail: "the module must read the card again"}
+		}
 		before := t.cache.generation
 		if err := f(t, s); err != nil || t.cache.generation == before {
 			return err

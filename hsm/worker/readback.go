@@ -65,7 +65,9 @@ func (l *library) untorn(read func() error) error {
 
 // rename changes the names of an object, and reads them back. The caller holds the lock for writing.
 func (l *library) rename(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) error {
-	if err := l.SetAttributeValue(s, h, a); err != nil || l.profile.Complete {
+	if err := l.SetAttributeValue(s, h, a); l.followsCertificate(s, h, err) {
+		return nil
+	} else if err != nil || l.profile.Complete {
 		return err
 	}
 	for _, name := range only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL) {

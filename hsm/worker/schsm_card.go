@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -18,6 +19,7 @@ type smartCard struct {
 	serial  string
 	journal *journal
 	files   map[schsm.File]bool // at the login
+	stale   atomic.Bool         // the module misrepresents a key until its restart
 }
 
 // cardPatience ends the wait for a card that OpenSC never releases, as with its option lock_login.
@@ -112,7 +114,7 @@ func (w *worker) cardChanged(a hsm.TokenArgs) (changed bool, err error) {
 		}
 		return c.do(func() error {
 			files, err := c.Files()
-			changed = !maps.Equal(files, c.files)
+			changed = c.stale.Load() || !maps.Equal(files, c.files)
 			return err
 		})
 	})

@@ -95,6 +95,28 @@ func (c *smartCard) restoreCertificate(p schsm.Place, e *entry) error {
 	return p.SetCertificate(e.Replaced)
 }
 
+// adaptCardID changes the ID of a key before all else, because OpenSC chooses the file for a new certificate by that.
+func (w *worker) adaptCardID(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, a *hsm.Adaptation) error {
+	objects := append(view.companions(a.Key), h)
+	if err := w.renameAll(s, view, objects, hsm.RenameArgs{Key: a.Key, ID: a.Like.ID, Label: a.Key.Label}); err != nil {
+		return err
+	}
+	for _, h := range objects {
+		view[h].values[pkcs11.CKA_ID] = a.Like.ID
+	}
+	a.Key.ID = a.Like.ID
+	return nil
+}
+
+// followsCertificate reports whether OpenSC has refused to rename a public key because that shows the names of its certificate.
+func (l *library) followsCertificate(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, refusal error) bool {
+	if l.profile.Family != hsm.FamilySmartCardHSM || !returned(refusal, pkcs11.CKR_ARGUMENTS_BAD) {
+		return false
+	}
+	names, err := l.namesOf(s, h)
+	return err == nil && (created{names: names}).class() == pkcs11.CKO_PUBLIC_KEY
+}
+
 // dropCardCertificate removes a replaced certificate before its successor is stored, because OpenSC takes no second one.
 func (w *worker) dropCardCertificate(s pkcs11.SessionHandle, view tokenView, a hsm.Adaptation) error {
 	own := view.companions(a.Key)
@@ -107,6 +129,7 @@ func (w *worker) dropCardCertificate(s pkcs11.SessionHandle, view tokenView, a h
 	if err := c.beforeCertificate(a.Key.ID, a.Key.Public); err != nil {
 		return err
 	}
+	c.stale.Store(true) // OpenSC forgets the key's curve or modulus, and does not take them from the successor
 	delete(view, own[i])
 	return w.ctx.remove(s, created{handle: own[i]})
 }

@@ -26,10 +26,10 @@ type selfTest struct {
 }
 
 func (w *worker) selfTest(a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) {
+	if reply.Abilities = hsm.Untried(); w.profile.NoOwnKeys { // also while another program has ended the login
+		return reply, nil
+	}
 	err = w.session(a.Serial, func(token *openToken, s pkcs11.SessionHandle) error {
-		if reply.Abilities = hsm.Untried(); w.profile.NoOwnKeys {
-			return nil
-		}
 		t := &selfTest{w: w, serial: a.Serial, stops: w.stops.Load(), lasting: s, transports: map[string]transportKey{}, left: w.sweepTemporary(token, s)}
 		tested := t.all()
 		switch t.discard(s); {
