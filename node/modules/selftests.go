@@ -202,6 +202,7 @@ func (m *Modules) SlotTest(label string) (SlotTest, error) {
 		v.Tested, v.Abilities, v.Limits = t.Time, append(v.Abilities, t.Abilities...), append(v.Limits, t.keyLimits(here, m.h.State().Slots[label], m.h.Name())...)
 	}
 	if slot := m.h.State().Slots[label]; slot.WrappingKey().ID != "" {
+		v.Abilities = slices.DeleteFunc(v.Abilities, func(a hsm.Ability) bool { return a == hsm.Untried()[0] }) // it says that no key can leave
 		v.Abilities = slices.Insert(v.Abilities, 0, hsm.Ability{Name: "copy under the wrapping key " + slot.WrappingKey().Name,
 			OK: slot.HasWrappingKey(v.Node), Note: slot.Seats[v.Node].NoWrappingKey})
 	}
