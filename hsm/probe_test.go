@@ -85,8 +85,8 @@ var found = map[string]string{
 	"nshield":   "not known, no, no, not known, not known, not known, not known, not known",
 	"securosys": "not known, no, no, not known, not known, not known, not known, not known",
 	"cloudhsm":  "not known, no, no, no, not known, not known, not known, not known",
-	"yubihsm2":  "not known, no, no, not known, not known, not known, not known, not known",
-	"sc-hsm":    "not known, no, not known, not known, not known, no, no, no, not known",
+	"yubihsm2":  "not known, no, no, no, not known, not known, not known, not known",
+	"sc-hsm":    "not known, no, not known, no, not known, no, no, no, not known",
 }
 
 // TestProbeNoToken: of a card reader without a card nothing is known.

@@ -1,6 +1,9 @@
 package hsm
 
-import "regexp"
+import (
+	"errors"
+	"regexp"
+)
 
 const (
 	keyWrapPad  = 0x210A     // CKM_AES_KEY_WRAP_PAD
@@ -92,7 +95,7 @@ var profiles = []Profile{
 				"If it has room, its audit log is full: fetch that with yubihsm-shell",
 			rvSessionCount: "The YubiHSM has 16 sessions, and all are in use. It closes idle ones after 30 seconds",
 			rvFunctionRejected: "The authentication key lacks a capability, or the device forbids this use of the key. " +
-				"Copies and backups need an authentication key with all capabilities, also as delegated ones, or a wrapping key for the slot",
+				"A new key needs its capabilities delegated, and copies to other kinds of HSMs need all capabilities",
 		},
 	},
 	{
@@ -162,3 +165,9 @@ const (
 
 // generalAdvice is for devices whose profile has none of its own.
 var generalAdvice = map[uint]string{rvDeviceMemory: "The HSM is full. Make room on it", rvDeviceRemoved: "Check that the device is connected"}
+
+// IsFull reports whether an error is that of a device without room.
+func IsFull(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.RV == rvDeviceMemory
+}

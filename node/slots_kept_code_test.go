@@ -78,7 +78,8 @@ func TestKeptCode(t *testing.T) {
 					t.Errorf("a code for custodians: %v", err)
 				}
 			}
-			if err := m.Sync.SetPolicy(t.Context(), console, "ManagementCA", cluster.SyncPolicy{Mode: cluster.Automatic, Seal: true}, nil); (err != nil) != (name == "cloudhsm") {
+			m.Slots.AttestNow(t.Context(), "ManagementCA") // the seat then has the family of the device
+			if err := m.Sync.SetPolicy(t.Context(), console, "ManagementCA", cluster.SyncPolicy{Mode: cluster.Automatic, Seal: true}, nil); (err != nil) != (name != "nshield") {
 				t.Errorf("sealing keys: %v", err)
 			}
 

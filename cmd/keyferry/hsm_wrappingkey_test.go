@@ -173,6 +173,9 @@ func TestWrappingKeyObstaclesOnYubiHSMs(t *testing.T) {
 	first.must("", first.chooseWrappingKey()...)
 	first.says("node2: the device does not have the wrapping key: its yubihsm:0010 is another key", why...)
 	second.says("is another key", "status")
+	second.refuses("another key with the same name", "", second.chooseWrappingKey()...)
+	first.refuses("too long", "", append(first.chooseWrappingKey(), "--dry-run", "--holders", strings.Repeat("x", 3000))...)
+	first.refuses("cannot change that for an existing key", "", "slots", "sync", "ca", "--non-extractable", "--yes")
 	first.refuses("has a wrapping key", "12345678\n12345678\n", "domains", "create", "ca", "--yes")
 
 	first.must("", "slots", "sync", "ca", "--sync", "files")
@@ -199,6 +202,9 @@ func TestWrappingKeyObstaclesOnYubiHSMs(t *testing.T) {
 	second.must("", "keys", "create", "ca", "stays", "--id", "0011", "--non-extractable")
 	second.tool("", "--set-id", "aaaaaa", "--id", "0011", "--type", "privkey")
 	first.generate(toolEC, "0011")
+	second.must("", "keys", "create", "ca", "in the way", "--id", "0013", "--non-extractable")
+	first.generate(toolEC, "0013")
+	first.says("even with a new ID", why...)
 	first.says("another key has its number", why...)
 	first.says("not extractable", why...)
 	first.tool("", "--keypairgen", "--key-type", toolRSA, "--id", "0012", "--label", "decrypts", "--extractable", "--usage-decrypt")
@@ -211,4 +217,45 @@ func TestWrappingKeyObstaclesOnYubiHSMs(t *testing.T) {
 	if out := first.must("", "backup", "coverage"); strings.Contains(out, ".tar") {
 		t.Errorf("backups count without their wrapping key:\n%s", out)
 	}
+}
+
+func TestProbeTriesWrappingKeysOnYubiHSMs(t *testing.T) {
+	d := limitedYubiHSMs.prepare(t, 1)
+	for name, value := range d.module.Env {
+		t.Setenv(name, value)
+	}
+	var out strings.Builder
+	err := newApp(strings.NewReader(d.code+"\n"), &out, os.Stderr).run(t.Context(), []string{"hsm", "probe", d.module.Path, "--try", d.serial})
+	if err != nil || !regexp.MustCompile(`(?s)as a slot: +yes.*wrapping key: +yes.*Back up keys: +not tried.*test objects: +yes`).MatchString(out.String()) {
+		t.Errorf("%v\n%s", err, &out)
+	}
+}
+
+// A slot also has a SoftHSM token. Its device fills up, and then all is lost.
+func TestMixedSlotOnYubiHSMs(t *testing.T) {
+	t.Parallel()
+	soft, first := startDeviceNode(t, "node1", nil), limitedYubiHSMs.prepare(t, 1).start(t, "node2")
+	formDeviceCluster(first, soft)
+	anna := demoPerson{"anna", first.answer("temporary_password", "people", "add", "anna", "--role", "security-officer", "--role", "crypto-officer")}
+	first.must(anna.password+"\n"+anna.own()+"\n", "people", "change-password", anna.name)
+	first.must("", first.chooseWrappingKey()...)
+	key, code, file, pin := first.generate(toolEC, "0010"), first.recoveryCode(), filepath.Join(t.TempDir(), "backup.tar"), filepath.Join(t.TempDir(), "pin")
+	first.says("under the wrapping key", "backup", "coverage")
+	first.must("", "backup", "create", "--file", file)
+	first.device.LeaveRoom(t, 0)
+	if out := first.must("", "slots", "test", "ca"); !regexp.MustCompile(`can come +no: .*is full`).MatchString(out) {
+		t.Errorf("the test of a full device:\n%s", out)
+	}
+	if out := first.must("", "backup", "create", "-o", "json"); !strings.Contains(out, "is full") {
+		t.Errorf("the backup of a full device:\n%s", out)
+	}
+	first.daemon.kill()
+	soft.daemon.kill()
+
+	n := limitedYubiHSMs.prepare(t, 1).start(t, "node3")
+	if err := os.WriteFile(pin, []byte(n.code), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n.must(code+anna.own()+"\n", "cluster", "restore", file, "--as", anna.name, "--yes", "--code-file", "ca="+pin)
+	n.signs(key)
 }

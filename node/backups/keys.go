@@ -155,6 +155,10 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 			switch {
 			case acts.IsRefusal(err) && s.Slots[slot].Seats[me].State == cluster.Down: // as slots with root keys usually are
 				why = "the slot was closed at that time"
+			case hsm.IsFull(err):
+				why = "its HSM is full, and needs room for a temporary key"
+			case errors.Is(err, rewrap.ErrNoScheme) && s.Slots[slot].Seats[me].NoWrappingKey != "":
+				why = s.Slots[slot].Seats[me].NoWrappingKey
 			case errors.Is(err, rewrap.ErrNoRelay):
 				why = rewrap.ErrNoRelay.Error()
 				b.h.Log.Error("keys of a slot are not in the backup", "slot", slot, "error", err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -83,8 +84,7 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 			k.Others = map[string]string{}
 		}
 		k.Others[node] = other
-		return Differs, fmt.Sprintf("%s has another key with the same %s (fingerprint %s). "+
-			"Keys are never overwritten: rename or remove one of them", node, what, acts.Short(other))
+		return Differs, nameTaken(c.slot, node, k.Key.ID, what, other)
 	}
 	if k.Device {
 		return Missing, notCopied(node)
@@ -166,4 +166,13 @@ func obstacleOf(c *KeyCoverage, held map[string]cluster.Inventory) string {
 		obstacle = h.Obstacle
 	}
 	return obstacle
+}
+
+// nameTaken says that a node has another key with the ID or label of a key, and what helps.
+func nameTaken(slot cluster.Slot, node, id, what, other string) string {
+	remedy := "Keys are never overwritten: rename or remove one of them"
+	if hsm.FamilyOf(BackupUnder(slot, node).Name) == hsm.FamilyYubiHSM && len(id) == 4 && what == "ID" { // two bytes are its number
+		remedy = "A key keeps its number on a YubiHSM 2, even with a new ID: replace one of them"
+	}
+	return fmt.Sprintf("%s has another key with the same %s (fingerprint %s). %s", node, what, acts.Short(other), remedy)
 }

@@ -225,8 +225,7 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 		other, what = w.reports.Conflict(way.Senders[0], node, fp)
 	}
 	if other != "" {
-		return say(WayBlocked, "%s has another key with the same %s (fingerprint %s). Keys are never overwritten: rename or remove one of them",
-			node, what, acts.Short(other))
+		return say(WayBlocked, "%s", nameTaken(w.compare.slot, node, h.ID, what, other))
 	}
 	if state, why := w.blocker(fp, node, h); state != "" {
 		return say(state, "%s", why)

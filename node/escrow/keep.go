@@ -54,6 +54,9 @@ func (e *Escrow) Prepare(slot string, act *acts.Act) error {
 	if err := s.CheckEscrow(slot, e.h.Name()); err != nil {
 		return acts.Refusing(err)
 	}
+	if s.Slots[slot].HasWrappingKey(e.h.Name()) && !coverage.ForBackups(s.Slots[slot].Seats[e.h.Name()]) {
+		return acts.Refuse("keys of slot %q cannot be in escrow, because they leave its HSM only under the slot's wrapping key: use backups instead", slot)
+	}
 	if !coverage.ForBackups(s.Slots[slot].Seats[e.h.Name()]) {
 		return acts.Refuse("keys of slot %q cannot be in escrow, because its HSM does not wrap keys: "+
 			"create the key without escrow, and see that backups of the HSM exist", slot)

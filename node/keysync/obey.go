@@ -110,7 +110,7 @@ func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 			part = append(part, name)
 		}
 	}
-	if coverage.SameTokens(slot).Count(part) < 2 || !slices.Contains(part, me) {
+	if coverage.SameTokens(slot).Count(part) < 2 || !slices.Contains(part, me) || slot.Seats[me].Family != "" { // see cannotSeal
 		return nil
 	}
 	held := s.Keys[slot.Label]
@@ -126,6 +126,16 @@ func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 	}
 	slices.Sort(prints)
 	return prints
+}
+
+// cannotSeal names a participating token that cannot seal keys, or returns "". No family of devices with wrapping keys can.
+func cannotSeal(slot cluster.Slot, p cluster.SyncPolicy) string {
+	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
+		if family := slot.Seats[node].Family; family != "" && p.Takes(node) {
+			return fmt.Sprintf("the %s of %s cannot change that for an existing key", hsm.DevicesOf(family), node)
+		}
+	}
+	return ""
 }
 
 // sealHere makes keys on this node's token not extractable.
@@ -191,6 +201,8 @@ func SealWaits(s *cluster.State, label, fingerprint string) string {
 	switch {
 	case !open || !slot.Sync.Seal && !s.SealRequested(label, fingerprint):
 		return ""
+	case cannotSeal(slot, slot.Sync) != "":
+		return cannotSeal(slot, slot.Sync) + ", so copies there stay extractable"
 	case !slot.Sync.ByItself():
 		return "it waits until the slot is set to copy its keys"
 	case s.Unfinished():

@@ -83,6 +83,9 @@ func (y *Decisions) normalizePolicy(label string, p cluster.SyncPolicy) (cluster
 			"the HSM of node %s does not let keys be changed (its module has no C_SetAttributeValue)",
 			label, y.h.Name())
 	}
+	if why := cannotSeal(slot, p); why != "" && p.Seal && !slot.Sync.Seal {
+		return p, acts.Refuse("keys of slot %q cannot be made non-extractable: %s. Create a key as non-extractable if it needs no copy or backup", label, why)
+	}
 	for _, name := range p.Nodes {
 		if _, member := s.Nodes[name]; !member {
 			return p, acts.Refuse("%q is not a node of this cluster; it has %s", acts.Clipped(name), strings.Join(slices.Sorted(maps.Keys(s.Nodes)), ", "))

@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"maps"
@@ -105,12 +106,22 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor cluster.Actor, label, 
 	if n := len(known); n > 0 && state.Slots[label].Seats[s.h.Name()].NoWrappingKey == "" {
 		c.Public, c.Blob = known[n-1].Public, known[n-1].Blob
 	}
+	if err := state.Refuses(c, actor, s.h.Name()); errors.Is(err, cluster.Invalid) { // the cluster records other refusals
+		return err
+	}
+	current := state.Slots[label].WrappingKey()
+	if current.Name == c.Name && state.Slots[label].Seats[s.h.Name()].NoWrappingKey != "" {
+		return s.refuseNamesake(label)
+	}
 	if err := state.Review(ctx, c, actor); err != nil {
 		return err
 	}
 	test := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.test", Object: "slot/" + label, Detail: "wrapping key " + c.Name}
 	if err := s.h.Acts.Do(ctx, test, func() error {
 		k, err := testKeyFor(ctx, token, c.Name, known)
+		if err == nil && current.Name == c.Name && !bytes.Equal(k.Public, current.Public) {
+			return s.refuseNamesake(label)
+		}
 		c.Public, c.Blob = k.Public, k.Blob
 		return err
 	}); err != nil {
@@ -120,6 +131,12 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor cluster.Actor, label, 
 		s.AttestNow(ctx, label)
 	}
 	return err
+}
+
+// refuseNamesake keeps a repeated command from replacing the wrapping key, which looks like no change.
+func (s *Slots) refuseNamesake(label string) error {
+	return acts.Refuse(`the token of %s fails the test of the slot's wrapping key, and may have another key with the same name: "keyferry slots test %s" says why. `+
+		"To replace the wrapping key, end its use first (--none). Its backups then no longer count", s.h.Name(), label)
 }
 
 // testKeyFor prefers a known test key, so that the backups under its wrapping key keep counting.
@@ -145,6 +162,7 @@ func (s *opener) proveWrappingKey(ctx context.Context, rec seatRecord, token *hs
 		return k.ID, "", nil
 	case !answered:
 		return "", "", err
+	case hsm.IsFull(err): // without the test, no key leaves or comes until a person makes room
 	case rec.WrappingKey == k.ID && (tokens.Interrupted(err) || hsm.Transient(e.RV) || e.Code == hsm.NotLoggedIn): // each export tests it, too
 		return k.ID, "", nil
 	}

@@ -161,6 +161,7 @@ func (m Snapshot) Key(label, fp string) Answer {
 }
 
 func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes map[heading]string) Answer {
+	w.wrapped = has(grants, access.WrappingKey)
 	var s sectionBuilder
 	shown := distinct(grants, func(g access.Grant) access.Grant { return g })
 	type holder struct {
@@ -186,6 +187,10 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 				continue
 			}
 			p.how = "Can bring " + w.keys + " back into a slot, with the approvals that this needs."
+		case g.Removed && g.Way == access.WrappingKey && slices.ContainsFunc(shown, func(o access.Grant) bool {
+			return o.Way == g.Way && o.Name == g.Name && slices.Equal(o.Members, g.Members) && !o.Removed
+		}):
+			continue
 		case g.Removed:
 		case g.Way == access.Code && m.State.Slots[g.Slot].Seats[g.Node].Adopted:
 			p.who, p.how = "The people who brought the token on %s",
@@ -204,7 +209,7 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. " +
 		"By taking the node over, root can also act and approve as any account, unless approvals are signed with passkeys."})
 	notes[removed] = "Keyferry no longer sees these tokens. They stay in the list until a security officer tells it to forget them."
-	if has(grants, access.WrappingKey) {
+	if w.wrapped {
 		notes[backups] = strings.TrimSpace(notes[backups] + " Keys that are backed up under a wrapping key also need its shares, or a device that has it.")
 	}
 	notes[lost] = "They may still have their keys. Each is listed until a new token takes its place."

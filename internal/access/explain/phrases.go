@@ -17,6 +17,7 @@ type keyTraits struct {
 	keys           string // "the key" or "the keys"
 	secret         bool   // it is a secret key, which signs no certificates
 	nonExtractable bool   // no token exports it, so new backups lack it
+	wrapped        bool   // its slot has or had a wrapping key
 
 	taking *copies // set in a slot with a key domain, where using a key and taking it differ
 }
@@ -116,10 +117,10 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 			how: "Can read the authentication codes that nodes store from a backup, and " + use + " on those tokens."}, name
 	case access.BackupKey:
 		return phrase{who: "Anyone with the recovery code (check value %s)",
-			how: restore + " alone and on any HSM. Can read the authentication codes that nodes store from any backup."}, name
+			how: restore + " alone and " + w.anyHSM() + ". Can read the authentication codes that nodes store from any backup."}, name
 	case access.Cards:
 		return phrase{who: fmt.Sprintf("Any %d of the smart cards of %%s", g.Together), noun: "holder",
-			how: restore + " on any HSM, together with the recovery code. " +
+			how: restore + " " + w.anyHSM() + ", together with the recovery code. " +
 				"Backups from before these cards were chosen still open as they did then, possibly with the recovery code alone."}, g.Members
 	case access.SpareCode:
 		how := "With a copy of the cluster's data, can open the key domain and its SO PINs, without the recovery code or smart cards. " +
@@ -139,6 +140,13 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 		return describeEscrow(g)
 	}
 	return describeLimit(g)
+}
+
+func (w keyTraits) anyHSM() string {
+	if w.wrapped {
+		return "on any HSM (unless the backup needs a wrapping key)"
+	}
+	return "on any HSM"
 }
 
 func clientRights(rights []string) string {

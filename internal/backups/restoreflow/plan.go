@@ -147,8 +147,8 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list
 			}
 			one.Keys++
 			used[from.file] = true
-			if need := from.file.device(slot); need != "" && !slices.Contains(one.Needs, need) {
-				one.Needs = append(one.Needs, need)
+			if under := from.file.wrappingKey(slot); under.ID != "" && !slices.Contains(one.Needs, coverage.DeviceWith(under)) {
+				one.Needs = append(one.Needs, coverage.DeviceWith(under))
 			}
 		}
 		if slot.Domain.Sealed.Cards && !kept {
@@ -177,14 +177,14 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *cluster.State, list
 	}
 }
 
-// device describes the device that the keys of a slot in a file need, or returns "" if any HSM will do.
-func (f *file) device(slot cluster.Slot) string {
+// wrappingKey returns the one that the keys of a slot in a file need; zero if any HSM will do.
+func (f *file) wrappingKey(slot cluster.Slot) cluster.WrappingKey {
 	for _, k := range slot.WrappingKeys {
 		if slices.ContainsFunc(f.Parts, func(p backup.Part) bool { return p.Slot == slot.Label && p.Under == k.ID }) {
-			return coverage.DeviceWith(k)
+			return k
 		}
 	}
-	return ""
+	return cluster.WrappingKey{}
 }
 
 // needsOf lists what people have to give for a slot. kept says that this machine still has its token.

@@ -86,7 +86,7 @@ func (r *round) next(ctx context.Context, slot cluster.Slot, missing []source) S
 	seat, seated := slot.Seats[me]
 	switch {
 	case err != nil:
-		return r.createStep(ctx, slot)
+		return r.createStep(ctx, slot, missing)
 	case here.State == cluster.Broken || here.CodeRefused && !here.SharedCode:
 		return Step{State: Failed, Action: Activate, Text: "The token does not open.", Problems: []string{here.Reason}}
 	case here.ClosedBy != "" && len(missing) == 0 && !seat.Waits && !r.s.Keys[label][me].Reported.IsZero() && r.lastStep(slot).State == Done:
@@ -121,10 +121,22 @@ func (r *round) codeStep(label string, ask Step, text string, use func(context.C
 }
 
 // createStep gives the slot a token with the mode of the lost one. It takes a token that already has the label.
-func (r *round) createStep(ctx context.Context, slot cluster.Slot) Step {
+func (r *round) createStep(ctx context.Context, slot cluster.Slot, missing []source) Step {
 	was, vacant := slot.Vacancy(r.m.Name())
 	if lost := r.s.Backup.After.Slots[slot.Label]; !vacant {
 		was = cluster.Vacancy{Module: lost.Module, Mode: lost.Mode}
+	}
+	under, needed := neededKey(slot, missing)
+	if needed {
+		module := r.moduleFor(ctx, under, was.Module, slot.Label)
+		if module == "" {
+			return waiting(Create, Module, "Its keys need "+coverage.DeviceWith(under)+". Connect that, and add or choose its module.")
+		}
+		other := slices.IndexFunc(slot.Vacant, func(v cluster.Vacancy) bool { return v.Module != was.Module })
+		if module != was.Module && was.Mode == cluster.Generated && other >= 0 { // the device may not let its code be replaced
+			was = slot.Vacant[other]
+		}
+		was.Module = module
 	}
 	n := slots.NewSlot{Label: slot.Label, Module: was.Module, Mode: cluster.Manual, OpenAlone: !was.Guarded()}
 	if !slices.Contains(r.f.node.Modules(), n.Module) {
@@ -138,9 +150,9 @@ func (r *round) createStep(ctx context.Context, slot cluster.Slot) Step {
 	}
 	create := func(ctx context.Context, code []byte) error { n.Code = code; return r.create(ctx, n) }
 	ask := waiting(Create, Code, fmt.Sprintf("Module %s already has a token with this label (%s). Enter its authentication code.", n.Module, n.Serial))
-	if free, prepared := r.ownersDevices(ctx, n.Module, slot); prepared && n.Serial == "" {
+	if free, prepared := r.ownersDevices(ctx, n.Module, under); prepared && n.Serial == "" {
 		if len(free) != 1 { // a code must not go to the wrong device
-			return waiting(Create, Person, "Connect "+coverage.DeviceWith(slot.WrappingKey())+". If several are free, create the slot on the right one yourself.")
+			return waiting(Create, Person, "Connect "+coverage.DeviceWith(under)+". If several are free, create the slot on the right one yourself.")
 		}
 		n.Serial, ask.Text = free[0], "Enter the authentication code of the device "+free[0]+"."
 	}
@@ -181,11 +193,41 @@ func (r *round) create(ctx context.Context, n slots.NewSlot) error {
 	return err
 }
 
-// ownersDevices reports whether a module's tokens are devices that the owner prepares with the slot's wrapping key, and returns those
+// neededKey returns a wrapping key that missing keys need, unless the slot has a device of its family. Otherwise it returns that of the slot.
+func neededKey(slot cluster.Slot, missing []source) (k cluster.WrappingKey, needed bool) {
+	seats := slices.Collect(maps.Values(slot.Seats))
+	for _, from := range missing {
+		if from.file == nil {
+			continue
+		}
+		if k = from.file.wrappingKey(slot); k.ID != "" && !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Family == hsm.FamilyOf(k.Name) }) {
+			return k, true
+		}
+	}
+	return slot.WrappingKey(), false
+}
+
+// moduleFor returns the module for keys under a wrapping key, or "" if a person has to choose. The lost token may be of another kind.
+func (r *round) moduleFor(ctx context.Context, k cluster.WrappingKey, lost, label string) string {
+	survivor, _ := r.f.existingToken(ctx, lost, label) // it may have keys that are in no backup
+	fitting := slices.DeleteFunc(slices.Clone(r.f.node.Modules()), func(module string) bool {
+		_, fits := r.ownersDevices(ctx, module, k)
+		return !fits
+	})
+	switch {
+	case survivor != "" || slices.Contains(fitting, lost):
+		return lost
+	case len(fitting) == 1:
+		return fitting[0]
+	}
+	return r.module
+}
+
+// ownersDevices reports whether a module's tokens are devices that the owner prepares with a wrapping key, and returns those
 // that are in no slot here. Their labels are the maker's.
-func (r *round) ownersDevices(ctx context.Context, module string, slot cluster.Slot) (free []string, prepared bool) {
+func (r *round) ownersDevices(ctx context.Context, module string, k cluster.WrappingKey) (free []string, prepared bool) {
 	mod, err := r.f.node.Module(module)
-	if k := slot.WrappingKey(); err != nil || k.ID == "" || mod.Profile().Family != hsm.FamilyOf(k.Name) {
+	if err != nil || k.ID == "" || mod.Profile().Family != hsm.FamilyOf(k.Name) {
 		return nil, false
 	}
 	info, _ := mod.Info(ctx) // existingToken has reported an error

@@ -35,7 +35,12 @@ func (r *rehearsal) backupSteps(ctx context.Context, keys []testKey) {
 		})
 	}
 	locked := r.step("Create a backup key in an admin token", func() (string, error) { return r.chooseAdmin(ctx, v) })
-	saved := step("Back up keys", locked, "there is no backup key", func() error { return v.save(ctx, first, keys) })
+	saved := step("Back up keys", locked, "there is no backup key", func() error {
+		if r.owner {
+			return errUnderOwner
+		}
+		return v.save(ctx, first, keys)
+	})
 	gone := step("Destroy keys", true, "", func() error { return first.destroy(ctx, keys) })
 	back := step("Restore keys", saved && gone, "the keys were not backed up and destroyed", func() error { return v.restore(ctx, first, keys) })
 	step("Sign with the restored keys", back, "no keys were restored", func() error {

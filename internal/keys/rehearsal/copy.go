@@ -57,7 +57,10 @@ func (r *rehearsal) prepareSecond(ctx context.Context, keys []testKey) error {
 func (r *rehearsal) copyStep(ctx context.Context, what string, from, to *side, choose func() ([]testKey, error)) (keys []testKey) {
 	var err error
 	ok := r.step(what, func() (scheme string, _ error) {
-		if err = cmp.Or(from.unfit, to.unfit); err == nil {
+		if err = cmp.Or(from.unfit, to.unfit); err == nil && r.owner && from.Profile().Family == to.Profile().Family {
+			err = errUnderOwner
+		}
+		if err == nil {
 			keys, err = choose()
 		}
 		if err == nil {

@@ -39,6 +39,7 @@ type rehearsal struct {
 	soft    *softHSM        // once it was needed
 	created map[string]bool // the public keys and certificates of this run
 	private []string        // what the report must not show
+	owner   bool            // keys leave the first token only under a wrapping key of its owner, which works
 }
 
 // Run rehearses, and removes what it and earlier runs have created. A step that fails is part of the report, and no error.
@@ -81,6 +82,9 @@ func (r *rehearsal) steps(ctx context.Context) {
 			return spec.Kind(), err
 		})
 	}
+	if first.unfit == nil && first.Profile().Family != "" && hsm.Travels(first.tested, hsm.OnlySend) != "" {
+		r.owner = r.step("Copy a key out and back under a wrapping key", func() (string, error) { return first.tryWrappingKeys(ctx) })
+	}
 	keys = append(keys, r.copySteps(ctx, keys)...)
 	r.backupSteps(ctx, keys)
 	r.step("Create a key domain", func() (string, error) { return "", r.domain(ctx) })
@@ -104,11 +108,15 @@ func (s *side) test(ctx context.Context) (err error) {
 	if s.tested, err = s.SelfTest(ctx); err != nil {
 		return err
 	}
+	remedy := ""
+	if s.Profile().Family != "" {
+		remedy = `Copies and backups may work under a wrapping key, which "keyferry slots wrapping-key" tests`
+	}
 	switch {
 	case s.Profile().NoOwnKeys:
-		s.unfit = skip{why: s.ability(hsm.HoldIdentity).Note}
+		s.unfit = skip{s.ability(hsm.HoldIdentity).Note, remedy}
 	case slices.EqualFunc(s.tested, hsm.Untried(), func(a, b hsm.Ability) bool { return a.Name == b.Name }): // keys might stay there
-		s.unfit = skip{why: s.tested[0].Note}
+		s.unfit = skip{s.tested[0].Note, remedy}
 	}
 	return nil
 }
@@ -126,6 +134,9 @@ func (s *side) prepare(ctx context.Context) error {
 		return s.unfit
 	}
 	_, err := tokens.EnsureTransport(ctx, s.Token, nodeName)
+	if s.NeedsWrappingKey(err) { // a node does without the transport key, too
+		return nil
+	}
 	return s.failed(creating, err)
 }
 
@@ -135,4 +146,20 @@ func (s *side) schemes(way string) ([]string, error) {
 		return can, nil
 	}
 	return nil, s.failed(transfers[way], fmt.Errorf("no way of wrapping works. %s", hsm.Travels(s.tested, way)))
+}
+
+var errUnderOwner = skip{"a node does this under the wrapping key, with which only one test key was tried", `Choose it with "keyferry slots wrapping-key"`}
+
+// tryWrappingKeys returns the name of the first wrapping key under which a test key leaves, comes back and signs.
+func (s *side) tryWrappingKeys(ctx context.Context) (string, error) {
+	found, err := s.WrappingKeys(ctx)
+	if err == nil && len(found) == 0 {
+		return "", skip{"the token shows none", "Load one with the maker's tools"}
+	}
+	for _, k := range found {
+		if _, err = s.TestWrappingKey(ctx, hsm.WrappingKey{Name: k.Name}); err == nil {
+			return "under " + k.Name, nil
+		}
+	}
+	return "", s.failed(sending, err)
 }

@@ -278,7 +278,7 @@ func TestYubiHSM(t *testing.T) {
 		{name: "two", code: hsmtest.YubiHSMCode, two: true, want: "yyy yyy yyyyyy n y", says: hsm.SchemeWhole},
 		{name: "old firmware", code: hsmtest.YubiHSMCode, options: hsmtest.YubiHSMOptions{OldFirmware: true}, want: "--- --- ----- - y", says: "firmware"},
 		{name: "old module", code: hsmtest.YubiHSMCode, options: hsmtest.YubiHSMOptions{OldModule: true}, want: "--- --- ----- - y", says: "version 2.6"},
-		{name: "limited login", code: hsmtest.YubiHSMLimitedCode, want: "nyy nnn yny-- n y", says: "authentication key"},
+		{name: "limited login", code: hsmtest.YubiHSMLimitedCode, want: "yyy y-nn y-y-- n y", says: "authentication key"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

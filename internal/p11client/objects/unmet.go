@@ -19,7 +19,8 @@ func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p1
 	if len(unmet) > cluster.MaxUnmet {
 		unmet = append(unmet[:cluster.MaxUnmet-1], "others")
 	}
-	report := &cluster.ReportUnmet{Act: act, Slot: c.client.Slot, Key: k.fingerprint, Attributes: unmet, NoSeal: c.token.Profile().NoSeal}
+	profile := c.token.Profile()
+	report := &cluster.ReportUnmet{Act: act, Slot: c.client.Slot, Key: k.fingerprint, Attributes: unmet, NoSeal: profile.NoSeal || profile.Family != ""}
 	if _, err := c.o.h.Cluster.Apply(ctx, report, c.o.h.Self()); err != nil {
 		return fmt.Errorf("the attributes that it lacks were not recorded: %w", err)
 	}
