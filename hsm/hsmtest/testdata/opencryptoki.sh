@@ -12,6 +12,8 @@ mount --rbind /dev dev
 mount -t tmpfs tmpfs dev/shm
 mount --bind "$2" ".$2"
 mount --bind "$3" ".$3"
+mkdir -p ".${root%/*}"
+mount --bind "${root%/*}" ".${root%/*}" # the test's other directories, where the worker has its journal
 ln -s usr/lib usr/lib64 .
 
 echo 'pkcs11:x:0:root,pkcsslotd' >etc/group
