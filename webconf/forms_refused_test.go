@@ -137,7 +137,7 @@ var untriedForms = map[string][]string{
 	"it comes before the login":            {"/login", "/setup", "/start", "/found", "/join", "/join/invitation", "/restore"},
 	"it follows another form or an upload": {"/people/:name/remove", "/backups/keys/:id", "/coverage/:label/:fingerprint/certificate/sign/preview"},
 	"it needs smart cards":                 {"/backups/cards", "/cards/requests/:id"},
-	"it needs an HSM that is not software": {"/slots/:label/level"},
+	"it needs an HSM that is not software": {"/slots/:label/level", "/slots/:label/wrapping-key"},
 	"it needs a slot in shared mode":       {"/slots/:label/custody/leave", "/cluster/replace/:node", "/activate", "/account/custodian"},
 	"it needs a lost cluster or majority":  {"/cluster/recover", "/backups/checklist"},
 	"it needs lost keys":                   {"/coverage/vanished", "/coverage/:label/:fingerprint/confirm-loss"},
