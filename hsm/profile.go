@@ -145,6 +145,9 @@ func ProfileOf(i Info) Profile {
 		}
 		break
 	}
+	if found.Family == FamilySmartCardHSM && !strings.HasPrefix(i.Manufacturer, "OpenSC") { // its adapter shares OpenSC's login
+		found.Family = ""
+	}
 	found.noRSA = found.least.outdated(i.Description, i.Version)
 	found.KWP = cmp.Or(found.KWP, keyWrapKWP)
 	return found

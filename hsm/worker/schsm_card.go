@@ -27,14 +27,14 @@ const cardPatience = 10 * time.Second
 
 // connectCard connects to the card of a token, if it is a SmartCard-HSM. Without that the token signs, but neither copies nor creates keys.
 func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
-	if w.epoch == 0 || hsm.ProfileOf(hsm.Info{Tokens: []hsm.TokenInfo{info}}).Family != hsm.FamilySmartCardHSM {
+	if w.epoch == 0 || !hsm.ProfileOf(hsm.Info{Tokens: []hsm.TokenInfo{info}}).OnCard() {
 		return
 	}
 	module, _ := w.ctx.GetInfo()
-	slot, _ := w.ctx.GetSlotInfo(t.slot) // no reader fits an empty name
-	if !strings.HasPrefix(module.ManufacturerID, "OpenSC") {
+	if hsm.ProfileOf(hsm.Info{Manufacturer: module.ManufacturerID, Tokens: []hsm.TokenInfo{info}}).Family != hsm.FamilySmartCardHSM {
 		return
 	}
+	slot, _ := w.ctx.GetSlotInfo(t.slot) // no reader fits an empty name
 	c, done := &smartCard{token: t, serial: serial, journal: w.ctx.journal}, make(chan error, 1)
 	go func() {
 		var err error
