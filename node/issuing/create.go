@@ -155,7 +155,9 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 	var key hsm.Key
 	act.Creates = func() string { return keyforms.Fingerprint(key) }
 	act.Claims = []string{keyforms.Claim(hsm.Shown(spec.Label))} // a script may repeat its request on another node
-	if len(spec.ID) > 0 {
+
+	// An approval covers the claims, so they must be the same when the act is repeated. Other IDs may be random.
+	if len(spec.ID) > 0 && string(spec.ID) == spec.Label {
 		act.Claims = append(act.Claims, keyforms.Claim(hex.EncodeToString(spec.ID)))
 	}
 	err = i.change(ctx, slot, "a key was created", act, func(ctx context.Context) error {
