@@ -63,6 +63,9 @@ func guidePage(c *call) error {
 	if name == "" || name == "index" {
 		return c.redirect(guides.Root)
 	}
+	if target, ok := guides.Moved()[name]; ok {
+		return c.redirect(guides.Root + "/" + target)
+	}
 	if f, ok := guides.Open(name); ok {
 		defer f.Content.Close()
 		c.Response().Header().Set("Cache-Control", "public, max-age=3600")

@@ -4,7 +4,6 @@
 package guides
 
 import (
-	"cmp"
 	"html/template"
 	"io/fs"
 	"path"
@@ -87,12 +86,9 @@ func nameOf(file string) string {
 	return strings.TrimSuffix(file, ".md")
 }
 
-// merged has the released names of guides that are now part of another.
-var merged = map[string]string{"after-a-restore": "restore-a-cluster"}
-
 // Read returns the guide at Root/name. The error is fs.ErrNotExist if there is none.
 func Read(name string) (Guide, error) {
-	p, ok := embedded().pages[cmp.Or(merged[name], name)]
+	p, ok := embedded().pages[name]
 	if !ok {
 		return Guide{}, fs.ErrNotExist
 	}

@@ -103,9 +103,9 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-// TestGuidesAreShort keeps rare cases in the reference. The guide to upgrades has a section for each version.
+// TestGuidesAreShort leaves room for a whole task, and keeps rare cases in the reference.
 func TestGuidesAreShort(t *testing.T) {
-	const most = 600
+	const most = 1200
 	files, _ := fs.Glob(docs.Files, "guides/*") // TestIndex requires some
 	for _, file := range files {
 		text, err := fs.ReadFile(docs.Files, file)
@@ -115,15 +115,24 @@ func TestGuidesAreShort(t *testing.T) {
 	}
 }
 
-// TestReleasedNames requires that each released address of a guide still leads to a page.
+// TestReleasedNames requires that each page of a released commit is still there, or leads to its new place.
 func TestReleasedNames(t *testing.T) {
 	released, err := os.ReadFile("testdata/released.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name := range strings.FieldsSeq(string(released)) {
-		if _, err := Read(name); err != nil {
-			t.Errorf("%s: %v", name, err)
+		if _, err := Read(name); err != nil && Moved()[name] == "" {
+			t.Errorf("%s: %v; add its new place to docs/moved.txt", name, err)
+		}
+	}
+	for old, target := range Moved() {
+		if _, err := Read(old); err == nil {
+			t.Errorf("docs/moved.txt hides the page %s", old)
+		}
+		name, anchor, _ := strings.Cut(target, "#")
+		if g, err := Read(name); err != nil || anchor != "" && !strings.Contains(string(g.Body), ` id="`+anchor+`"`) {
+			t.Errorf("docs/moved.txt: %s leads to %s, which does not exist", old, target)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"html/template"
 	"io"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -74,6 +75,11 @@ func build(dir string) error {
 	}
 	if err := s.draw("search", page{Title: "Search", Template: "guide.html"}); err != nil {
 		return err
+	}
+	for name, target := range guides.Moved() {
+		if err := s.redirect(name, target); err != nil {
+			return err
+		}
 	}
 	for _, name := range []string{"console.css", "favicon.svg", "inter.woff2", "inter.LICENSE.txt"} {
 		content, err := fs.ReadFile(assets.Static(), name)
@@ -141,6 +147,14 @@ func (s *site) add(name string) error {
 	if err != nil {
 		return err
 	}
+	if name != "api/types" { // its tables contain nearly every word, and would bury the other results
+		s.index(name, g)
+	}
+	return s.draw(name, page{Title: g.Title, Template: "guide.html", Data: g})
+}
+
+// index adds the sections of a page to the search.
+func (s *site) index(name string, g guides.Guide) {
 	for i, body := range heading.Split(string(g.Body), -1) {
 		found := section{Page: g.Title, Address: name + ".html"}
 		if i > 0 {
@@ -151,7 +165,16 @@ func (s *site) add(name string) error {
 		found.Text = strings.Join(strings.Fields(html.UnescapeString(tag.ReplaceAllString(cells.Replace(body), ""))), " ")
 		s.sections = append(s.sections, found)
 	}
-	return s.draw(name, page{Title: g.Title, Template: "guide.html", Data: g})
+}
+
+// redirect writes a page that sends the browser on to target, a name with an optional "#section".
+func (s *site) redirect(name, target string) error {
+	to, anchor, _ := strings.Cut(target, "#")
+	link := url.URL{Path: strings.Repeat("../", strings.Count(name, "/")) + to + ".html", Fragment: anchor}
+	return s.write(name+".html", fmt.Appendf(nil, `<!doctype html>
+<html lang="en"><meta charset="utf-8"><meta http-equiv="refresh" content="0; url=%[1]s"><title>Moved</title>
+<a href="%[1]s">This page has moved.</a></html>
+`, html.EscapeString(link.String())))
 }
 
 func (s *site) write(name string, content []byte) error {
