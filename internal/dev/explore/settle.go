@@ -174,6 +174,8 @@ func (w *world) checkCopies(v *view) error {
 			case !source || !k.usable() || k.unsure || w.twin(k) != nil:
 			case w.sealDue(v, k) && !m.seats[k.slot].seen[k.fingerprint].sealed:
 				return w.broken(notSettled, "%s stays extractable on %s", k, m.name)
+			case state == "unknown" && !has:
+				return w.broken(notSettled, "%s is unknown on %s: %s", k, m.name, r.Reasons[m.name])
 			case state == "missing" && sync == "automatic", state == "incomplete" && sync != "manual":
 				return w.broken(notCopied, "%s stays %s on %s: %s", k, state, m.name, r.Reasons[m.name])
 			}
