@@ -287,7 +287,11 @@ const sweepDelay = 2 * time.Second
 func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*hsm.Import, error) {
 	me, content := r.y.h.Name(), r.pkg.Content
 	if content.Scheme == syncpkg.SchemeOwner {
-		return r.token.ImportUnder(ctx, content.WrappingKey())
+		name := content.WrappingKey()
+		if !slices.ContainsFunc(r.y.h.State().Slots[r.slot].WrappingKeys, func(k cluster.WrappingKey) bool { return k.Name == name }) {
+			return nil, acts.Refuse("it is wrapped under the key %q, which slot %q has never used: create another package", name, r.slot)
+		}
+		return r.token.ImportUnder(ctx, name)
 	}
 	if _, ok := content.PackageKey(me); !ok {
 		return nil, acts.Refuse("the package has no key for node %s", me)

@@ -24,6 +24,9 @@ const (
 
 func (s Status) Error() string { return fmt.Sprintf("the card answers %04X", uint16(s)) }
 
+// isFault reports whether the card has failed to run a command, as opposed to rejecting it.
+func (s Status) isFault() bool { return s>>8 == 0x64 || s>>8 == 0x65 || s>>8 == 0x6f }
+
 // A File is identified by its kind and a number.
 type File [2]byte
 
@@ -77,7 +80,7 @@ func (c *Card) CheckLogin() error {
 // DKEK returns the check value of the card's first DKEK; nil if it has none, or lacks shares.
 func (c *Card) DKEK() ([]byte, error) {
 	state, err := c.send([4]byte{0x80, 0x52, 0, 0}, nil, all)
-	if errors.Is(err, ErrGone) {
+	if s, answered := err.(Status); err != nil && (!answered || s.isFault()) {
 		return nil, err
 	}
 	if len(state) < 10 || state[0] == 0 || state[1] != 0 { // cards without one refuse in various ways
