@@ -139,7 +139,7 @@ log.`,
 			if err != nil {
 				return err
 			}
-			return writeWhole(file, func(w io.Writer) error {
+			return a.writeWhole(file, func(w io.Writer) error {
 				return copyFile(c.Context(), a.client(), api.ExportAudit, api.ExportAuditRequest{Since: from, Until: to}, w)
 			}, func(r *os.File) error { // it may have been cut off on the way
 				v, err := audit.Verify(r, nil)

@@ -116,7 +116,7 @@ verify", and read it with zcat.`,
 			}
 			used, skipped, err := a.eachAuditFile(args, func(path string, content []byte) error {
 				name := strings.TrimSuffix(strings.TrimSuffix(filepath.Base(path), backup.AuditSuffix), audit.FileSuffix) + audit.FileSuffix
-				return writeWhole(filepath.Join(dir, name), func(w io.Writer) error {
+				return a.writeWhole(filepath.Join(dir, name), func(w io.Writer) error {
 					_, err := w.Write(content)
 					return err
 				}, nil)

@@ -29,7 +29,7 @@ func (a *app) backupTo(ctx context.Context, file string) error {
 		return fmt.Errorf("%s is a directory: name a file in it", file)
 	}
 	var m backup.Manifest
-	if err := writeWhole(file, func(w io.Writer) error {
+	if err := a.writeWhole(file, func(w io.Writer) error {
 		return copyFile(ctx, a.client(), api.DownloadBackup, api.None{}, w)
 	}, func(written *os.File) (err error) { // a proxy can hide a truncation
 		if m, err = manifestOf(written); err != nil {

@@ -116,7 +116,7 @@ func (a *app) awaitDrill(ctx context.Context, cl *api.Client, job acts.Job, file
 		return cmp.Or(failed, err)
 	}
 	if file != "" {
-		if err := saveFile(ctx, cl, api.DownloadDrill, drill, file); err != nil {
+		if err := saveFile(ctx, a, api.DownloadDrill, drill, file); err != nil {
 			return errors.Join(failed, err)
 		}
 	}

@@ -57,7 +57,10 @@ func (a *app) savePublic(file string, content []byte) error {
 		_, err := a.stdout.Write(content)
 		return err
 	}
-	if err := writePublic(file, content); err != nil {
+	if err := a.writeWhole(file, func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	}, func(f *os.File) error { return f.Chmod(0o644) }); err != nil {
 		return err
 	}
 	a.result = savedFile{file}
@@ -66,7 +69,7 @@ func (a *app) savePublic(file string, content []byte) error {
 
 // download writes the file that an operation returns to path, as the result of the command.
 func download[Q any](ctx context.Context, a *app, op api.Op[Q, api.File], q Q, path string) error {
-	err := saveFile(ctx, a.client(), op, q, path)
+	err := saveFile(ctx, a, op, q, path)
 	if err == nil {
 		a.result = savedFile{path}
 	}
@@ -74,8 +77,8 @@ func download[Q any](ctx context.Context, a *app, op api.Op[Q, api.File], q Q, p
 }
 
 // saveFile writes the file that an operation returns to path, atomically.
-func saveFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File], q Q, path string) error {
-	return writeWhole(path, func(w io.Writer) error { return copyFile(ctx, c, op, q, w) }, nil)
+func saveFile[Q any](ctx context.Context, a *app, op api.Op[Q, api.File], q Q, path string) error {
+	return a.writeWhole(path, func(w io.Writer) error { return copyFile(ctx, a.client(), op, q, w) }, nil)
 }
 
 func copyFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File], q Q, w io.Writer) error {
@@ -91,9 +94,16 @@ func copyFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File],
 	return err
 }
 
-// writeWhole writes a file atomically. A non-nil check runs before the file gets its final name.
-func writeWhole(file string, write func(io.Writer) error, check func(*os.File) error) error {
-	return files.Replace(file, func(f *os.File) error {
+// writeWhole writes a file, or the target of a link, atomically. A non-nil check runs before the file gets its final name.
+func (a *app) writeWhole(file string, write func(io.Writer) error, check func(*os.File) error) error {
+	target, hardLinked, err := files.Target(file)
+	if err != nil {
+		return err
+	}
+	if hardLinked {
+		fmt.Fprintf(a.err, "Warning: %s has other hard links, which keep the old content. Use symbolic links instead.\n", target)
+	}
+	return files.Replace(target, func(f *os.File) error {
 		if err := write(f); err != nil || check == nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -248,6 +249,9 @@ func (a *app) identExport(f *identFlags) *cobra.Command {
 					return outcome{}, err
 				}
 				o := outcome{Done: "written", File: stick.CertificatePath(serial), SHA256: identity.Fingerprint(pic)}
+				if info, err := os.Lstat(o.File); err == nil && !info.Mode().IsRegular() { // links on removable media are not trusted
+					return outcome{}, fmt.Errorf("%s is a link or a directory: remove it, or export to another directory", o.File)
+				}
 				return o, identity.WriteCertificates(o.File, pic)
 			})
 		}),

@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -270,12 +268,4 @@ func (a *app) crlDownload() *cobra.Command {
 	c.Flags().StringVar(&file, "file", "", "`file` to write, or - for standard output")
 	c.Flags().BoolVar(&asPEM, "pem", false, "write PEM instead of DER")
 	return c
-}
-
-// writePublic replaces a file atomically with one that a web server can read.
-func writePublic(file string, content []byte) error {
-	return writeWhole(file, func(w io.Writer) error {
-		_, err := w.Write(content)
-		return err
-	}, func(f *os.File) error { return f.Chmod(0o644) })
 }

@@ -56,7 +56,7 @@ such as a renewed CA certificate. This also works for keys that are not extracta
 				return err
 			}
 			cl, ref := a.client(), api.PackageRef{Package: job.Result}
-			if err := saveFile(c.Context(), cl, api.DownloadPackage, ref, file); err != nil {
+			if err := saveFile(c.Context(), a, api.DownloadPackage, ref, file); err != nil {
 				return err
 			}
 			s, err := api.GetPackage.Call(c.Context(), cl, ref)
