@@ -34,7 +34,7 @@ func ReadChain(path string) ([]*x509.Certificate, error) { return readWith(path,
 // The file may have any format that Certificates reads.
 func DecodeChain(file []byte) ([]*x509.Certificate, error) {
 	if len(file) > maxFile {
-		return nil, errors.New("the file is too large for certificates")
+		return nil, fmt.Errorf("the file is too large for certificates: the limit is %d KiB", maxFile>>10)
 	}
 	all, err := Certificates(file)
 	if err != nil {
@@ -72,7 +72,7 @@ func readFile(path string) ([]byte, error) {
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if err == nil && len(b) > maxFile {
-		err = fmt.Errorf("%s is too large for certificates", path)
+		err = fmt.Errorf("%s is too large for certificates: the limit is %d KiB", path, maxFile>>10)
 	}
 	return b, err
 }

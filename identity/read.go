@@ -2,8 +2,8 @@ package identity
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
-	"encoding/asn1"
 	"encoding/base64"
 	"encoding/pem"
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
@@ -117,16 +118,24 @@ func kindName(kind string) string {
 }
 
 var (
-	pemBegin = regexp.MustCompile(`-----BEGIN [^-\n]+-----`)
-	pemLine  = regexp.MustCompile(`(-----(?:BEGIN|END) [^-\n]+-----)\s*`) // an empty line would hide the headers of an encrypted key
+	pemLine = regexp.MustCompile(`(-----(?:BEGIN|END) [^-\n]+-----)\s*`) // an empty line would hide the headers of an encrypted key
 	// Mail programs quote and indent lines, and write "=" as "=3D"; JSON has "\n".
 	pemQuoted = regexp.MustCompile(`(?m)^[ \t>]+`)
 	pemMarks  = strings.NewReplacer("=3D", "=", `\n`, "\n", "\u00a0", " ", "\u200b", "")
 )
 
 // Objects returns the objects in a file, labeled by their content. With an error, it also returns those that it could read.
-func Objects(b []byte) ([]*pem.Block, error) {
-	if isDER(b) {
+func Objects(b []byte) (list []*pem.Block, err error) {
+	sections, err := certs.Sections(b)
+	for _, section := range sections {
+		found, failed := parseSection(section)
+		list, err = append(list, found...), cmp.Or(err, failed)
+	}
+	return list, err
+}
+
+func parseSection(b []byte) ([]*pem.Block, error) {
+	if certs.IsBinary(b) {
 		return parseDER(b)
 	}
 	decoded, err := Text(b)
@@ -134,7 +143,7 @@ func Objects(b []byte) ([]*pem.Block, error) {
 		return nil, err
 	}
 	text := []byte(pemMarks.Replace(string(decoded)))
-	begun := len(pemBegin.FindAll(text, -1))
+	begun := max(bytes.Count(text, []byte("-----BEGIN ")), bytes.Count(text, []byte("-----END ")))
 	if begun == 0 {
 		return parseBase64(text)
 	}
@@ -171,35 +180,15 @@ func parseBase64(text []byte) ([]*pem.Block, error) {
 		}
 	}
 	der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(string(text)), ""))
-	if err != nil || !isDER(der) {
+	if err != nil || !certs.IsBinary(der) {
 		return nil, nil
 	}
-	return parseDER(der)
+	return Objects(der)
 }
 
-// isDER distinguishes binary files from text that begins with "0".
-func isDER(b []byte) bool {
-	return len(b) > 2 && b[0] == 0x30 && (b[1] >= 0x80 || b[2] == asn1.TagInteger)
-}
-
-// parseDER parses a binary file of one or more concatenated objects.
-func parseDER(b []byte) (list []*pem.Block, err error) {
-	for len(b) > 0 {
-		var one asn1.RawValue
-		rest, err := []byte(nil), error(nil)
-		if b[1] == 0x80 { // BER with an indefinite length
-			one.FullBytes = b
-		} else if rest, err = asn1.Unmarshal(b, &one); err != nil {
-			return nil, errors.New("the file is damaged or cut off: copy it again, as a binary file")
-		}
-		found, err := classify(&pem.Block{Bytes: one.FullBytes})
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, found...)
-		if b = rest; !isDER(b) {
-			break // a line end that an editor has added
-		}
+func parseDER(b []byte) ([]*pem.Block, error) {
+	if _, _, ok := certs.NextBER(b); !ok {
+		return nil, errors.New("the file is damaged or cut off: copy it again, as a binary file")
 	}
-	return list, nil
+	return classify(&pem.Block{Bytes: b})
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -110,6 +111,9 @@ func TestSavedCertificates(t *testing.T) {
 		"DER":                    s.pic.Raw,
 		"DER and a line end":     append(bytes.Clone(s.pic.Raw), "\r\n"...),
 		"two in DER":             append(bytes.Clone(s.pic.Raw), s.poc.Raw...),
+		"DER in two lines":       slices.Concat(s.pic.Raw, []byte("\r\n"), s.poc.Raw),
+		"DER, then PEM":          slices.Concat(s.pic.Raw, EncodeCertificates(s.poc)),
+		"PEM, then DER":          slices.Concat(s.alone, s.poc.Raw),
 		"base64 alone":           []byte(base64.StdEncoding.EncodeToString(s.pic.Raw)),
 		"in one line":            bytes.ReplaceAll(s.alone, []byte("\n"), []byte(" ")),
 		"from JSON":              bytes.ReplaceAll(s.alone, []byte("\n"), []byte(`\n`)),
@@ -132,7 +136,7 @@ func TestSavedCertificates(t *testing.T) {
 			t.Errorf("%s: %d certificates, %v", name, len(chain), err)
 		}
 	}
-	for _, name := range []string{"PKCS #7", "PKCS #7 in DER", "two in DER", "quoted in a mail", "UTF-16, big-endian"} {
+	for _, name := range []string{"PKCS #7", "PKCS #7 in DER", "two in DER", "DER in two lines", "DER, then PEM", "PEM, then DER", "quoted in a mail", "UTF-16, big-endian"} {
 		if chain, _ := DecodeChain(files[name]); len(chain) != 2 {
 			t.Errorf("%s: %d certificates of 2", name, len(chain))
 		}
@@ -191,6 +195,9 @@ func TestNotCertificates(t *testing.T) {
 		"a log-in page":           {[]byte("<!doctype html><title>Log in</title>"), "web page"},
 		"cut off":                 {s.alone[:200], "cut off"},
 		"the second cut off":      {s.chain[:len(s.chain)-100], "cut off"},
+		"the first cut off":       {s.chain[100:], "cut off"},
+		"two encodings":           {slices.Concat(saved(t, s.alone)["UTF-16, little-endian"], s.alone), "save all parts as UTF-8"},
+		"data after DER":          {slices.Concat(s.pic.Raw, s.poc.Raw[1:]), "neither DER nor PEM"},
 		"cut off in DER":          {s.pic.Raw[:200], "cut off"},
 		"another text":            {[]byte("owner = node1\n"), "this is not a certificate in PEM, DER or PKCS #7"},
 	} {

@@ -38,10 +38,18 @@ func importCertificate(c *call) error {
 	slot, fp := c.theKey()
 	err := c.m.Issuing.ImportWith(c.Request().Context(), c.actor, slot, fp, content, consentOf(f))
 	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
+		if left := issuing.LeftOut(content, u.ChainPEM); left != "" {
+			u.Consequences = append(u.Consequences, left)
+		}
 		return c.askToConfirm(confirmView{Unconfirmed: u, Action: "import", Button: "Import certificate", Name: "text", Value: u.ChainPEM})
 	}
 	if err != nil {
 		return c.again(f, "file", err, showCertify)
+	}
+	if s, err := c.m.Issuing.Status(c.Request().Context(), slot, fp); err == nil { // otherwise the next page has the error
+		if left := issuing.LeftOut(content, s.ChainPEM()); left != "" {
+			c.warn(left)
+		}
 	}
 	return c.done(paths.Certificate(slot, fp), "The certificate was imported."+c.storedWithKey(slot))
 }

@@ -29,7 +29,11 @@ changes what the key is for, or breaks what it has issued, needs --confirm.`,
 				return err
 			}
 			q.KeyRef = keyRef(args)
-			return a.showCertificate(api.ImportCertificate.Call(c.Context(), a.client(), q))
+			s, err := api.ImportCertificate.Call(c.Context(), a.client(), q)
+			if s.LeftOut != "" {
+				defer fmt.Fprintln(a.err, s.LeftOut)
+			}
+			return a.showCertificate(s, err)
 		},
 	}
 	confirmFlag(c, &q.Consent)

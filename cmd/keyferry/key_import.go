@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
@@ -121,7 +122,7 @@ func (a *app) importKey(ctx context.Context, slot string, b issuing.BroughtKey, 
 
 // importCertificatesOf stores the chain of a key, and reports which certificates in its file were imported.
 func (a *app) importCertificatesOf(ctx context.Context, ref api.KeyRef, key *keyfile.Key, consent issuing.Consent) error {
-	defer a.reportForeignCertificates(key)
+	defer a.reportLeftOut(key)
 	if len(key.Own) == 0 {
 		fmt.Fprintln(a.out, "The file contains no certificate for this key.")
 		return nil
@@ -158,8 +159,11 @@ func (a *app) importCertificatesOf(ctx context.Context, ref api.KeyRef, key *key
 	return nil
 }
 
-func (a *app) reportForeignCertificates(key *keyfile.Key) {
+func (a *app) reportLeftOut(key *keyfile.Key) {
 	a.listCertificates("do not belong to this key, and were not imported", key.Others)
+	if len(key.LeftOut) > 0 {
+		fmt.Fprintf(a.err, "Not imported: %s. Keep the file until you have what you need from it.\n", strings.Join(key.LeftOut, ", "))
+	}
 	if key.Unreadable > 0 {
 		fmt.Fprintf(a.out, "%s in the file could not be read or imported.\n", acts.Plural(key.Unreadable, "certificate"))
 	}

@@ -111,6 +111,10 @@ func TestImport(t *testing.T) {
 	bring(good.Raw, 1, "CN=Middle")
 	bring(bytes.ReplaceAll(pemOf(middle.cert), []byte("\n"), []byte("\r\n")), 2, "CN=Root")
 	bring(pemOf(root.cert, other.cert, good), 3, "")
+	chain := i.status(t, key).ChainPEM()
+	if left := LeftOut(pemOf(root.cert, other.cert, good), chain); !strings.Contains(left, `contains "CN=Other"`) || LeftOut(good.Raw, chain) != "" {
+		t.Errorf("left out: %s", left)
+	}
 
 	newer := leaf(func(c *x509.Certificate) { c.NotBefore, c.SerialNumber = time.Now(), big.NewInt(7) })
 	bring(pemOf(newer), 3, "")

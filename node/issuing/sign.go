@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/pem"
 	"errors"
 	"slices"
 	"strings"
@@ -243,11 +242,15 @@ func (d *draft) explainRequest(r *certs.Request) {
 // readRequest reads the one request in a file, and verifies its signature.
 func readRequest(file []byte) (*certs.Request, []byte, error) {
 	var found [][]byte
-	for b, rest := pem.Decode(identity.PEM(file)); b != nil; b, rest = pem.Decode(rest) {
+	objects, err := identity.Objects(file)
+	if err != nil {
+		return nil, nil, invalid("%v", err)
+	}
+	for _, b := range objects {
 		if strings.HasSuffix(b.Type, "PRIVATE KEY") {
 			return nil, nil, invalid("this contains a private key: use the request only, and leave the key where it is")
 		}
-		if _, err := certs.ParseRequest(b.Bytes); err == nil {
+		if _, err := certs.ParseRequest(b.Bytes); err == nil || strings.HasSuffix(b.Type, "REQUEST") {
 			found = append(found, b.Bytes)
 		}
 	}

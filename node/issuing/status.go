@@ -47,6 +47,8 @@ type Status struct {
 	NotOnToken bool `json:"not_on_token,omitempty"` // Keyferry keeps its certificate, so applications do not find that on the token
 	Writable   bool `json:"writable,omitempty"`     // WriteCertificate can put it there
 
+	LeftOut string `json:"left_out,omitempty"` // after an import: what else the file contains
+
 	Vanished bool `json:"vanished,omitempty"` // its last certificate is gone from all nodes, and nobody has confirmed that
 
 	Problem string          `json:"chain_problem,omitempty"` // what is wrong with the issuers or signatures of its chain

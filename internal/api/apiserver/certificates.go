@@ -90,9 +90,13 @@ func previewCSR(c *call, q api.SignCSRRequest) (issuing.Plan, error) {
 }
 
 func importCertificate(c *call, q api.ImportCertificateRequest) (issuing.Status, error) {
-	return c.replaceCertificate(q.KeyRef, func(fp string) error {
+	s, err := c.replaceCertificate(q.KeyRef, func(fp string) error {
 		return c.m.Issuing.ImportWith(c.ctx, c.actor, q.Slot, fp, q.File, q.Consent)
 	})
+	if err == nil {
+		s.LeftOut = issuing.LeftOut(q.File, s.ChainPEM())
+	}
+	return s, err
 }
 
 func putCertificateBack(c *call, q api.PutCertificateBackRequest) (issuing.Status, error) {

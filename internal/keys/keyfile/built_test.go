@@ -15,6 +15,8 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
 // The files here are assembled from parts that OpenSSL wrote, because the installed programs have no option for them.
@@ -198,7 +200,7 @@ func FuzzRead(f *testing.F) {
 	} {
 		d.run(script, "")
 		file := d.bytes("file")
-		if f.Add(file); isBinary(file) {
+		if f.Add(file); certs.IsBinary(file) {
 			f.Add(indefinite(parse(file)))
 		}
 	}

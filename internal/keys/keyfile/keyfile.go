@@ -29,6 +29,8 @@ type Key struct {
 	Issuers    []*certs.Certificate // those with the name of an issuer above them; no signature was checked
 	Others     []*certs.Certificate
 	Unreadable int // certificates that are not valid DER
+
+	LeftOut []string // what else the file contains, such as "a revocation list"
 }
 
 // Ask returns a password. The prompt says which one.
@@ -62,6 +64,7 @@ type file struct {
 
 	keys       []entry
 	certs      [][]byte
+	leftOut    []string
 	curve      []byte // of an EC PARAMETERS block
 	actualType string // the type of the file, reported if it has no key
 }
@@ -93,6 +96,9 @@ func (f *file) read(data []byte, choice string) (*Key, error) {
 		return nil, err
 	}
 	key.sort(f.certs)
+	if key.LeftOut = f.leftOut; len(f.keys) > 1 {
+		key.LeftOut = append(key.LeftOut, text.Plural(len(f.keys)-1, "other private key"))
+	}
 	return key, nil
 }
 

@@ -90,6 +90,7 @@ func (f *file) scanJWK(text []byte) error {
 		var head struct{ Kid, N, D, P, Q string }
 		if json.Unmarshal(raw, &head) != nil || head.D == "" {
 			f.actualType = "JSON without a private JWK"
+			f.leaveOut("a secret or public JWK")
 			continue
 		}
 		err := f.add(entry{head.Kid, raw, func() (*Key, error) {

@@ -21,6 +21,7 @@ const (
 	oidKeyBag        = "1.2.840.113549.1.12.10.1.1"
 	oidShroudedBag   = "1.2.840.113549.1.12.10.1.2"
 	oidCertBag       = "1.2.840.113549.1.12.10.1.3"
+	oidSecretBag     = "1.2.840.113549.1.12.10.1.5"
 	oidSafeBag       = "1.2.840.113549.1.12.10.1.6"
 	oidPBMAC1        = "1.2.840.113549.1.5.14"
 )
@@ -118,6 +119,10 @@ func (p *pfx) bags(safe value, depth int) error {
 			}
 		case oidSafeBag:
 			err = p.bags(v, depth+1)
+		case oidSecretBag:
+			p.leaveOut(fmt.Sprintf("the secret %.64q", bagName(l.at(2))))
+		default:
+			p.leaveOut("a revocation list or other data")
 		}
 		if err != nil {
 			return err

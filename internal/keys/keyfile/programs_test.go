@@ -195,6 +195,22 @@ func TestSeveralKeys(t *testing.T) {
 	}
 }
 
+func TestNothingIsDropped(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.run(`openssl pkey -in rsa.key -outform DER -out der; cat der ec.key >der-pem; cat ec.key der >pem-der
+		openssl req -new -key ec.key -subj /CN=www | cat - ec.key >request
+		cp chain.p12 aes; keytool -genseckey -keystore aes -storepass secret -alias data -keyalg AES -keysize 256`, "")
+	for _, c := range []struct{ file, choice, want string }{{"der", "", ""}, {"der-pem", "2", "1 other private key"},
+		{"pem-der", "2", "1 other private key"}, {"request", "", "a certificate request"}, {"aes", "", `the secret "data"`}} {
+		if key, err := newFile(c.file, typist(&[]string{"secret"})).read(d.bytes(c.file), c.choice); err != nil {
+			t.Errorf("%s: %v", c.file, err)
+		} else if got := strings.Join(key.LeftOut, ", "); got != c.want {
+			t.Errorf("%s: %q is left out, want %q", c.file, got, c.want)
+		}
+	}
+}
+
 func TestPSS(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)

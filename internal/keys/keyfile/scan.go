@@ -6,14 +6,26 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // scan finds the keys and certificates in a file. It goes by content: file names and PEM labels are often wrong.
 func (f *file) scan(data []byte) error {
-	if isBinary(data) {
+	sections, err := certs.Sections(data)
+	for _, section := range sections {
+		if err := f.scanSection(section); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+func (f *file) scanSection(data []byte) error {
+	if certs.IsBinary(data) {
 		return f.scanBinary(data)
 	}
 	if err := f.foreignBinary(data); err != nil {
@@ -33,29 +45,30 @@ func (f *file) scan(data []byte) error {
 	if strings.HasPrefix(text, "{") {
 		return f.scanJWK([]byte(text))
 	}
-	if der, ok := fromBase64(text); ok && isBinary(der) {
-		return f.scanBinary(der)
+	if der, ok := fromBase64(text); ok && certs.IsBinary(der) {
+		return f.scan(der)
 	}
 	return nil
 }
 
-// isBinary distinguishes a SEQUENCE from text that begins with "0".
-func isBinary(b []byte) bool {
-	return len(b) > 4 && b[0] == 0x30 && (b[1] >= 0x80 && b[1] <= 0x88 || b[2] == tagInteger || b[2] == 0x30 && b[4] == tagOID)
-}
-
-// scanBinary reads elements one after the other. What follows them, such as a line end or padding, is ignored.
 func (f *file) scanBinary(data []byte) error {
-	for isBinary(data) {
-		var v value
-		if v, data = next(data); v.items() == nil {
-			return damagedError("the file")
-		}
-		if _, err := f.object(v, ""); err != nil {
-			return err
-		}
+	v, _ := next(data)
+	if v.items() == nil {
+		return damagedError("the file")
 	}
-	return nil
+	known, err := f.object(v, "")
+	if !known {
+		f.leaveOut("data in an unknown format")
+	}
+	return err
+}
+
+// leaveOut records an object that is neither a private key nor a certificate.
+func (f *file) leaveOut(what string) {
+	const most = 10
+	if len(f.leftOut) < most && !slices.Contains(f.leftOut, what) {
+		f.leftOut = append(f.leftOut, what)
+	}
 }
 
 // object collects the contents of an element, and reports whether it has a known structure.
@@ -75,6 +88,7 @@ func (f *file) object(v value, name string) (known bool, err error) {
 		if l[0].items().begin(tagInteger, tagSequence, tagSequence) && l[0].items().at(3).tag&^tag0 == 0 {
 			f.actualType = "a certificate request"
 		}
+		f.leaveOut(f.actualType)
 	case l.begin(tagSequence, tagSequence, tagBits):
 		return true, f.addCertificate(v)
 	case l.begin(tagSequence, tagBits), len(l) == 2 && l.begin(tagInteger, tagInteger):
@@ -145,10 +159,11 @@ func (f *file) block(label, body, name string) error {
 	switch {
 	case known || err != nil:
 		return err
-	case isBinary(der) && parse(der).items() == nil, strings.HasSuffix(label, "CERTIFICATE"), standardKey.MatchString(label):
+	case certs.IsBinary(der) && parse(der).items() == nil, strings.HasSuffix(label, "CERTIFICATE"), standardKey.MatchString(label):
 		return broken
 	}
 	f.actualType = fmt.Sprintf("a PEM file with %q, which is not supported", label)
+	f.leaveOut(fmt.Sprintf("a block %q", label))
 	return nil
 }
 
