@@ -161,6 +161,8 @@ type BeginAct struct {
 	Scope Scope `json:"scope,omitzero" since:"6"` // what its audit entries name besides; it decides nothing, and no approval covers it
 
 	Offline List[string] `json:"offline,omitzero" since:"6"` // nodes on whose copies a removal does not rely; no approval covers them
+
+	Revokes ActRevocation `json:"revokes,omitzero" since:"6"` // only with ActSignCRL
 }
 
 // maxUnabridged keeps an entry, whose detail is twice in a syslog message, within the 8 KiB that servers accept by default.
@@ -191,7 +193,7 @@ func (c *BeginAct) validate() error {
 			return err
 		}
 	}
-	return check(optional(c.Slot, checkLabel(c.Slot)),
+	return check(optional(c.Slot, checkLabel(c.Slot)), checkEach(c.revocation(), Command.validate),
 		optional(c.Digest, checkHash("digest of the detail", c.Digest)),
 		checkRange("number of offline nodes", len(c.Offline.Items()), 0, maxNodes), checkEach(c.Offline.Items(), CheckNodeName),
 		optional(c.Signer, checkLabel(c.Signer)),
@@ -211,6 +213,10 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 		}
 	}
 	if err := s.checkDomainAct(c, m); err != nil {
+		return err
+	}
+	if c.Revokes != (ActRevocation{}) {
+		_, err := c.Revoked(s, m)
 		return err
 	}
 	switch c.Act {
@@ -246,6 +252,9 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 		act.Passed = ListOf(passed...)
 	}
 	if err := c.begin(s, m, act, ""); err != nil {
+		return err
+	}
+	if err := c.revoke(s, m); err != nil {
 		return err
 	}
 	s.expectRemoval(c, m)
@@ -315,6 +324,7 @@ func (c *EndAct) apply(s *State, m Meta) error {
 		return refuse("action-of-others", c.ID, act.Actor, act.Node)
 	}
 	s.Acts = without(s.Acts, c.ID)
+	s.dropParts()
 	s.record(m, Entry{Act: act.Act, Object: act.Object, Result: c.Result, Detail: c.Detail, ActID: c.ID, Scope: act.Scope.with(nil, c.Key)})
 	return nil
 }

@@ -143,6 +143,7 @@ var kinds = map[string]kind{
 	crlConfirm:           {func() Command { return new(ConfirmCRL) }, 5, MayManageKeys, false},
 	"crl.reserve":        {func() Command { return new(ReserveCRL) }, 5, MayReport, true},
 	"crl.store":          {func() Command { return new(StoreCRL) }, 5, MayReport, true},
+	"crl.stage":          {func() Command { return new(StageCRL) }, 6, MayReport, true},
 	"crl.merge":          {func() Command { return new(ImportCRL) }, 5, MayReport, true},
 
 	recoveryCode:       {func() Command { return new(SetRecoveryCode) }, 3, MayManageBackups, false},

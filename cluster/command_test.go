@@ -262,6 +262,7 @@ func TestAuthorization(t *testing.T) {
 		crlConfirm:           {&ConfirmCRL{Of: testList}, operators},
 		"crl.reserve":        {reserves(base, "node1", "1").cmd, nodes},
 		"crl.store":          {stores(base, "node1", "1").cmd, nodes},
+		"crl.stage":          {&StageCRL{testList, CRLPart{Act: "act-2"}}, nodes},
 		"crl.merge":          {&ImportCRL{Of: testList, Act: "act-2", List: SignedCRL{DER: []byte{1}, Issuer: "name"}}, nodes},
 
 		restoreDismiss: {&DismissItem{Item: ItemNodes, Reason: "one is enough"}, operators},

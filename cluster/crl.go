@@ -10,18 +10,29 @@ import (
 )
 
 // A CA key can have a certificate revocation list (CRL). This file has its record and what people decide about it; crl_signed.go has
-// the numbering of signed lists, and crl_issued.go the certificates that can be revoked.
+// the numbering of signed lists, crl_import.go the lists of other programs, and crl_issued.go the certificates that can be revoked.
 
 // ProtocolCRLs is the first protocol with revocation lists.
 const ProtocolCRLs = 5
 
-// Limits of revocation lists. Imports leave room for revocations by people. A full list with its entries must fit into a log entry.
+// ProtocolLongCRLs is the first protocol with the current limits, with lists in parts, and with imports of several lists.
+const ProtocolLongCRLs = 6
+
+// Limits of revocation lists. Imports leave room for revocations by people.
 const (
-	MaxRevocations = 4000 // of one key
-	MaxImported    = 3000
+	MaxRevocations = 25_000 // of one key
+	MaxImported    = 20_000
 	MaxCRLDays     = 3650
 	maxCRLs        = 200 // that are switched on
 )
+
+// revocationLimits returns MaxImported and MaxRevocations, or the lower limits of an older member.
+func (s *State) revocationLimits() (imported, all int) {
+	if s.Protocol() < ProtocolLongCRLs {
+		return 3000, 4000
+	}
+	return MaxImported, MaxRevocations
+}
 
 const (
 	certificateRevoke = "certificate.revoke" // its policy covers all that people do with a list
@@ -112,6 +123,11 @@ func (l CRL) Unlisted() (list []Revocation) {
 // Unconfirmed reports whether lists may exist that a record does not know: the cluster was restored, rolled back or has continued without its
 // majority, or the list was switched off. No list is signed or served until a person imports the last one, or confirms that there is none.
 func (s *State) Unconfirmed(l CRL) bool { return l.Paused || l.Generation != s.Era() }
+
+// TooLong reports whether the current list is valid for longer than the settings allow. Programs may use it until it expires.
+func (l CRL) TooLong() bool {
+	return l.Current.NextUpdate.Sub(l.Current.ThisUpdate) > time.Duration(l.Settings.Days)*24*time.Hour
+}
 
 // CAName returns the digest of the name that the CA of a list has in its latest certificate, also while the slot is closed.
 func (s *State) CAName(l CRL) string { return cmp.Or(s.CACertificate(l).CAName, l.Issuer) }
@@ -318,6 +334,7 @@ func (c *RevokeCertificate) Check(s *State) error { return check(c.allowed(s, Me
 
 func (c *RevokeCertificate) allowed(s *State, _ Meta) error {
 	l, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)
+	_, limit := s.revocationLimits()
 	switch r, revoked := l.Revocation(c.Entry.Serial); {
 	case err != nil:
 		return err
@@ -325,8 +342,8 @@ func (c *RevokeCertificate) allowed(s *State, _ Meta) error {
 		return refuse("no-key", clip(l.Key), l.Slot)
 	case revoked && r.Reason == c.Entry.Reason:
 		return refuse("revoked-already", r.Serial, r.Time.Format(time.DateOnly))
-	case !revoked && len(l.Revocations) >= MaxRevocations:
-		return refuse("revocations-full", MaxRevocations)
+	case !revoked && len(l.Revocations) >= limit:
+		return refuse("revocations-full", limit)
 	}
 	return nil
 }

@@ -18,8 +18,9 @@ const (
 )
 
 const (
-	MaxCRLSize   = 400 << 10
-	maxCRLNumber = 48 // digits: RFC 5280 allows 20 bytes
+	MaxCRLSize   = 3 << 20   // MaxRevocations entries have at most 2.4 MB
+	maxInline    = 400 << 10 // of DER in one command or one record of a snapshot
+	maxCRLNumber = 48        // digits: RFC 5280 allows 20 bytes
 )
 
 // A SignedCRL is a revocation list with the fields that apply needs, which does not parse it.
@@ -35,7 +36,7 @@ type SignedCRL struct {
 }
 
 func (l SignedCRL) validate() error {
-	return check(checkRange("size of the list", len(l.DER), 1, MaxCRLSize), checkToken("digest of the issuer", l.Issuer), checkCRLNumber(l.Number))
+	return check(checkRange("size of the list", len(l.DER), 1, maxInline), checkToken("digest of the issuer", l.Issuer), checkCRLNumber(l.Number))
 }
 
 // Precedes reports whether l is an earlier list than other, or none at all.
@@ -124,6 +125,8 @@ type StoreCRL struct {
 	Of   CRLRef    `json:"of"`
 	Act  string    `json:"act"` // its ID
 	List SignedCRL `json:"list"`
+
+	Staged int `json:"staged,omitempty" since:"6"` // how many parts precede it
 }
 
 func (c *StoreCRL) Kind() string               { return "crl.store" }
@@ -139,6 +142,10 @@ func (c *StoreCRL) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+	all, err := s.joined(c.Staged, CRLPart{Act: c.Act, DER: c.List.DER})
+	if err != nil {
+		return err
+	}
 	l, err := s.SignableCRL(c.Of.Slot, c.Of.Key, act.Actor)
 	switch {
 	case err != nil:
@@ -147,91 +154,8 @@ func (c *StoreCRL) apply(s *State, m Meta) error {
 		return refuse("crl-changed")
 	case compareNumbers(c.List.Number, l.Current.Number) > 0:
 		l.Current, l.Issuer = c.List, c.List.Issuer
-		l.Current.By, l.Current.Imported = act.Actor.String(), false
+		l.Current.DER, l.Current.By, l.Current.Imported = all.DER, act.Actor.String(), false
 		s.CRLs = with(s.CRLs, l.Key, l)
 	}
-	return nil
-}
-
-// ImportCRL adds the entries and the number of a list that the key has signed earlier. No entry is ever removed.
-type ImportCRL struct {
-	Of      CRLRef       `json:"of"`
-	Act     string       `json:"act"` // its ID
-	List    SignedCRL    `json:"list"`
-	Entries []Revocation `json:"entries,omitempty"` // ordered like CRL.Revocations
-}
-
-func (c *ImportCRL) Kind() string               { return "crl.merge" }
-func (c *ImportCRL) rules() rules               { return report(naming(c.Of.Slot, c.Of.Key)) }
-func (c *ImportCRL) describe() (string, string) { return c.Of.about("number %s", c.List.Number) }
-
-func (c *ImportCRL) validate() error {
-	for i, r := range c.Entries {
-		if err := r.validate(); err != nil {
-			return err
-		}
-		if i > 0 && c.Entries[i-1].Serial >= r.Serial {
-			return errorf(Invalid, "the entries of a list are not in order")
-		}
-	}
-	return check(c.Of.validate(), checkToken("act id", c.Act), c.List.validate())
-}
-
-// Merged returns the record with the import. version is the log index of the change.
-func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error) {
-	old, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)
-	if err != nil {
-		return old, err
-	}
-	l, file := old, CRL{Revocations: c.Entries}
-	latest := old.Current.Precedes(c.List) || s.Unconfirmed(old) && c.List.ThisUpdate.After(old.Current.ThisUpdate) // a CA program may count anew
-	if !latest && s.Unconfirmed(old) {
-		return l, refuse("crl-older", cmp.Or(old.Current.Number, "none"), old.Current.ThisUpdate.Format(time.DateOnly))
-	}
-	l.Revocations, l.Version, l.Number = nil, version, highest(old.Number, c.List.Number)
-	for _, r := range old.Revocations {
-		if there, has := file.Revocation(r.Serial); latest && has && (there.Reason == r.Reason || old.Lists(r)) {
-			r.Reason, r.Time, r.InvalidSince, r.Version = there.Reason, there.Time, there.InvalidSince, 0
-		} else if latest {
-			r.Version = version
-		}
-		l.Revocations = append(l.Revocations, r)
-	}
-	for _, r := range c.Entries {
-		if _, has := old.Revocation(r.Serial); !has {
-			added := Revocation{Issuer: c.List.Issuer, Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}
-			if !latest {
-				added.Version = version
-			}
-			l.Revocations = append(l.Revocations, added)
-		}
-	}
-	limit := MaxImported
-	if s.Unconfirmed(old) { // the list may be one of this cluster
-		limit = MaxRevocations
-	}
-	if n := len(l.Revocations); n > limit && n > len(old.Revocations) {
-		return l, refuse("crl-too-long", n, limit)
-	}
-	slices.SortFunc(l.Revocations, func(a, b Revocation) int { return cmp.Compare(a.Serial, b.Serial) })
-	if latest {
-		l = s.confirmed(l, now)
-		l.Current = c.List
-		l.Current.Covers, l.Current.Imported, l.Current.By = 0, true, ""
-	}
-	return l, nil
-}
-
-func (c *ImportCRL) apply(s *State, m Meta) error {
-	act, err := s.actOn(c.Of, c.Act, ActImportCRL, m.Node)
-	if err != nil {
-		return err
-	}
-	l, err := c.Merged(s, s.Index, m.Time)
-	if err != nil {
-		return err
-	}
-	l.Current.By = cmp.Or(l.Current.By, act.Actor.String())
-	s.CRLs = with(s.CRLs, l.Key, l)
 	return nil
 }

@@ -26,6 +26,7 @@ func crlsAll(s *State) {
 	s.CRLs = map[string]CRL{"key-1": {"payments", "key-1", CRLSettings{true, 30, true, true}, "name", []byte{1},
 		[]Revocation{{"name", "1f", 1, epoch, epoch, "CN=a", "account/anna", 3}}, 3, "7",
 		SignedCRL{[]byte{2}, "name", "7", epoch, epoch, 3, "account/anna", true}, "generation", true}}
+	s.CRLParts = []CRLPart{{"act", []byte{3}, s.CRLs["key-1"].Revocations, s.CRLs["key-1"].Revocations}}
 }
 
 func daemon(node string) Actor { return Actor{Kind: ByNode, Name: node} }
@@ -44,7 +45,7 @@ func reserves(s *State, node, number string) step {
 }
 
 func stores(s *State, node, number string) step {
-	return step{node, daemon(node), &StoreCRL{testList, node, SignedCRL{DER: []byte(number), Issuer: "name", Number: number,
+	return step{node, daemon(node), &StoreCRL{Of: testList, Act: node, List: SignedCRL{DER: []byte(number), Issuer: "name", Number: number,
 		ThisUpdate: epoch, Covers: s.CRLs["key-1"].Version}}}
 }
 
@@ -115,11 +116,8 @@ func TestImportOnlyAdds(t *testing.T) {
 	if l := s.CRLs["key-1"]; err != nil || l.Current.Number != "9" || len(l.Unlisted()) != 2 || l.NextNumber().Int64() != 101 {
 		t.Fatalf("%+v, %v", l, err)
 	}
-	var many []string
-	for i := range MaxImported {
-		many = append(many, fmt.Sprintf("1%04x", i))
-	}
-	if _, err := imports(t, s, "101", epoch, many...); !isCode(err, Full) {
+	many := longestImport()
+	if _, err := many.Merged(s, s.Index+1, epoch); !isCode(err, Full) {
 		t.Errorf("an import into the reserve: %v", err)
 	}
 }

@@ -33,8 +33,9 @@ func (s *State) Capacities() []Capacity {
 		}
 	}
 	crls := s.ActiveCRLs()
+	_, mostRevoked := s.revocationLimits()
 	list := []Capacity{
-		{"crls-full", "", "keys with revocation lists", len(crls), maxCRLs, "Switch off the lists that are no longer used."},
+		{"crls-full", "", "keys with CRLs", len(crls), maxCRLs, "Switch off the CRLs that are no longer used."},
 		{"destroyed-full", "", "destroyed keys", orders, maxDestroyed, `Activate the slots on the nodes that have yet to destroy keys. ` +
 			`A security officer can forget old orders with "keyferry keys forget-destroyed".`},
 		{"", "", "vanished keys", len(s.Vanished), maxVanished, "Restore them, or confirm their loss."},
@@ -68,8 +69,8 @@ func (s *State) Capacities() []Capacity {
 		list = append(list,
 			Capacity{"keys-full", label, "keys", keys, maxKeys, "Destroy the keys that are no longer used, or create new keys in another slot."},
 			Capacity{"orders-full", label, "KiB of waiting changes to certificates and keys", changes, maxOrderBytes >> 10, "Activate the slot on all its nodes."},
-			Capacity{"revocations-full", label, "certificates that one CA key has revoked", revocations, MaxRevocations,
-				"Let a CA program continue that revocation list, and switch it off in Keyferry."},
+			Capacity{"revocations-full", label, "certificates that one CA key has revoked", revocations, mostRevoked,
+				"Let a CA program continue that CRL, and switch it off in Keyferry."},
 			Capacity{"former-full", label, "removed tokens", len(former.Tokens), maxFormerTokens, forget},
 			Capacity{"former-full", label, "keys of removed tokens", len(former.Keys), maxFormerKeys, forget})
 	}

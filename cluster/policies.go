@@ -40,7 +40,7 @@ var policyActs = []PolicyAct{
 	{backupRestore, "Restore keys from a backup"},
 	{escrowRecover, "Recover a key from escrow"},
 	{certificateIssue, "Create a certificate, signed with a key of a slot"},
-	{certificateRevoke, "Revoke a certificate, or sign or change a revocation list"},
+	{certificateRevoke, "Revoke a certificate, or sign or change a CRL"},
 	{signingAdd, "Let a program have digests signed with keys of a slot"},
 	{keyRemoveHere, "Remove a key from one node's token"},
 	{keyDestroy, "Destroy a key on every node"},

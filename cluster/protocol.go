@@ -117,6 +117,10 @@ func protocol(cmd Command) int {
 		if slices.Contains(recheckItems, c.Item) {
 			need = max(need, protocolRecheck)
 		}
+	case *ImportCRL:
+		if len(c.List.DER) == 0 {
+			need = max(need, ProtocolLongCRLs)
+		}
 	case *SetPolicy:
 		need = max(need, actsSince[c.Act])
 	}

@@ -31,21 +31,22 @@ var refusals = map[string]refusal{
 	"officer-needed":          {Conflict, "the policy of slot %q on %s could not be met without %q: give the slot another officer first, or change that policy"},
 
 	// Revocation lists.
-	"crl-off":       {Conflict, `revocation lists are not switched on for this key: do that on its page, or with "keyferry keys crl enable"`},
-	"crl-elsewhere": {Conflict, "the key is also in slot %q, which has its revocation list: use that slot"},
-	"crl-hidden":    {Conflict, "the key is also in an isolated slot, which has its revocation list"},
-	"crl-incomplete": {Conflict, "this CA key has revoked certificates that are in no list yet, and only it can sign that list: " +
-		`sign and publish the list first ("keyferry keys crl sign"), or switch its lists off`},
-	"crls-full":   {Full, "%s keys have revocation lists, which is the maximum: switch one off first"},
-	"crl-changed": {Changed, "the revocation list was changed at the same moment: check it, and try again"},
-	"crl-unconfirmed": {Conflict, "this key may have signed lists that the cluster does not know, because of a restore, a forced recovery, a rollback or " +
-		`a time without lists: import the last published list ("keyferry keys crl import"), or confirm that there is no later one`},
-	"crl-confirmed":     {Conflict, "there is nothing to confirm: the cluster knows the last list of this key"},
-	"crl-not-automatic": {Conflict, "nodes renew only an existing list, and only if that is switched on"},
-	"crl-older":         {Conflict, "the cluster knows a later list, with the number %s, of %s: import the last published list"},
-	"crl-too-long":      {Full, "the list would have %s entries, and an import allows %s: let a CA program sign the lists of this key"},
+	"crl-off":       {Conflict, `CRLs are not switched on for this key: do that on its page, or with "keyferry keys crl enable"`},
+	"crl-elsewhere": {Conflict, "the key is also in slot %q, which has its CRL: use that slot"},
+	"crl-hidden":    {Conflict, "the key is also in an isolated slot, which has its CRL"},
+	"crl-incomplete": {Conflict, "this CA key has revoked certificates that are in no CRL yet, and only it can sign that CRL: " +
+		`sign and publish the CRL first ("keyferry keys crl sign"), or switch its CRLs off`},
+	"crls-full":   {Full, "%s keys have CRLs, which is the maximum: switch one off first"},
+	"crl-changed": {Changed, "the CRL was changed at the same moment: check it, and try again"},
+	"crl-unconfirmed": {Conflict, "this key may have signed CRLs that the cluster does not know, because of a restore, a forced recovery, a rollback or " +
+		`a time without CRLs: import the last published CRL ("keyferry keys crl import"), or confirm that there is no later one`},
+	"crl-busy":          {Conflict, "too many long CRLs are being signed or imported at once: try again"},
+	"crl-confirmed":     {Conflict, "there is nothing to confirm: the cluster knows the last CRL of this key"},
+	"crl-not-automatic": {Conflict, "nodes renew only an existing CRL, and only if that is switched on"},
+	"crl-older":         {Conflict, "the cluster knows a later CRL, with the number %s, of %s: import the last published CRL"},
+	"crl-too-long":      {Full, "the CRL would have %s entries, and an import allows %s: let a CA program sign the CRLs of this key"},
 	"revoked-already":   {Conflict, "the certificate with the serial number %s was already revoked for this reason, on %s"},
-	"revocations-full":  {Full, "the list has %s entries, which is the maximum: switch it off, and let a CA program continue it"},
+	"revocations-full":  {Full, "the CRL has %s entries, which is the maximum: switch it off, and let a CA program continue it"},
 
 	// Accounts and login.
 	"account-exists": {Conflict, "there is already an account %q: choose another name"},

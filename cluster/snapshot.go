@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // The canonical form of a State: one JSON record a line, in a fixed order, maps sorted by key. It is what
@@ -123,14 +124,7 @@ func (s *State) encode(to io.Writer) error {
 	for _, c := range s.Issued {
 		w.put(record{Type: "issued", Value: c})
 	}
-	for _, fp := range sorted(s.CRLs) {
-		l := s.CRLs[fp]
-		l.Revocations = nil
-		w.put(record{Type: "crl", Key: fp, Value: l})
-		for _, r := range s.CRLs[fp].Revocations {
-			w.put(record{Type: "revocation", Key: fp, Value: r})
-		}
-	}
+	s.encodeCRLs(w)
 	s.encodeLost(w)
 	s.encodeBackup(w)
 	s.encodeNotices(w)
@@ -148,6 +142,23 @@ func (s *State) encode(to io.Writer) error {
 		return w.err
 	}
 	return out.Flush()
+}
+
+func (s *State) encodeCRLs(w *recordWriter) {
+	for _, fp := range sorted(s.CRLs) {
+		l, der := s.CRLs[fp], s.CRLs[fp].Current.DER
+		l.Revocations, l.Current.DER = nil, der[:min(len(der), maxInline)]
+		w.put(record{Type: "crl", Key: fp, Value: l})
+		for more := range slices.Chunk(der[len(l.Current.DER):], maxInline) {
+			w.put(record{Type: "crl-der", Key: fp, Value: more})
+		}
+		for _, r := range s.CRLs[fp].Revocations {
+			w.put(record{Type: "revocation", Key: fp, Value: r})
+		}
+	}
+	for _, p := range s.CRLParts {
+		w.put(record{Type: "crl-part", Value: p})
+	}
 }
 
 // encodeKeys writes which node holds which key.
@@ -294,6 +305,15 @@ func (r *reader) record(n int, line []byte) error {
 		return set(&s.Recipients, raw.Key, raw.Value)
 	case "crl":
 		return set(&s.CRLs, raw.Key, raw.Value)
+	case "crl-der":
+		return within(s.CRLs, raw.Key, func(l *CRL) error {
+			var more []byte
+			err := unmarshal(raw.Value, &more)
+			l.Current.DER = append(l.Current.DER, more...)
+			return err
+		})
+	case "crl-part":
+		return add(&s.CRLParts, raw.Value, nil)
 	case "revocation":
 		return within(s.CRLs, raw.Key, func(l *CRL) error { return add(&l.Revocations, raw.Value, nil) })
 	case "accepted":

@@ -56,6 +56,8 @@ type State struct {
 	Issued []IssuedCertificate `json:"issued,omitempty" since:"5"` // oldest first
 	CRLs   map[string]CRL      `json:"crls,omitempty" since:"5"`   // by fingerprint of the CA key
 
+	CRLParts []CRLPart `json:"crl_parts,omitempty" since:"6"` // in the order in which they were staged
+
 	SigningClients map[string]SigningClient `json:"signing_clients,omitempty" since:"3"` // by name: programs that have digests signed
 
 	Destinations map[string]Destination `json:"destinations,omitempty" since:"5"` // by name: those for backups that people have added
