@@ -23,6 +23,7 @@ var certificateChoices = []choice{
 type certificatesView struct {
 	keyTable[certificateRow]
 	Unread keylist.Unread
+	CAs    caTree
 }
 
 // There returns the address of this list, for a link to a node that knows more certificates.
@@ -58,7 +59,11 @@ func newCertificatesPage(s *situation.Situation, r keyRequest) page {
 		Slots: slices.Sorted(maps.Keys(s.State.Slots)), Choices: certificateChoices}
 	t.List = listing.Map(listing.New(r.list, all, coverageRows, keylist.CertificateColumns...),
 		func(c keylist.Certificate) certificateRow { return newCertificateRow(s, c) })
-	return page{Name: "certificates", Title: "Certificates", Nav: "/certificates", Live: true, Data: certificatesView{t, keylist.UnreadIn(s, r.filter.Slot)}}
+	v := certificatesView{keyTable: t, Unread: keylist.UnreadIn(s, r.filter.Slot)}
+	if !t.Filtered() && t.First <= 1 {
+		v.CAs = newCATree(s, all)
+	}
+	return page{Name: "certificates", Title: "Certificates", Nav: "/certificates", Live: true, Data: v}
 }
 
 func newCertificateRow(s *situation.Situation, c keylist.Certificate) certificateRow {

@@ -10,7 +10,7 @@ import (
 
 // This file has the fields for the contents of a certificate. Their names are the JSON names of issuing.Wanted.
 
-// noLimit is the form value for issuing.NoLimit.
+// noLimit is the form value for issuing.NoLimit, and for no CRL address.
 const noLimit = "none"
 
 func contentForm(name string, w issuing.Wanted) *form {
@@ -63,6 +63,9 @@ func contentOf(f *form) issuing.Wanted {
 		if f.Values.Has(field) && f.text(field) == "" {
 			w.Remove = append(w.Remove, field)
 		}
+	}
+	if w.BlankCRLs = len(w.CRLs) == 0; strings.EqualFold(f.text("crl_urls"), noLimit) {
+		w.CRLs, w.Remove = nil, append(w.Remove, "crl_urls")
 	}
 	return w
 }

@@ -126,7 +126,7 @@ func defaultCertifyForm(st issuing.Status, cas []issuing.CA) *form {
 	if len(st.Chain) > 0 && !st.SelfSigned || len(st.Chain) == 0 && st.Request != nil {
 		f.Values.Set("signer", byOthers)
 	}
-	if slices.ContainsFunc(cas, func(ca issuing.CA) bool { return ca.Fingerprint == st.IssuerKey }) {
+	if slices.ContainsFunc(cas, func(ca issuing.CA) bool { return ca.Fingerprint == st.IssuerKey && !ca.Revoked }) {
 		f.Values.Set("signer", st.IssuerKey)
 	}
 	return f

@@ -50,7 +50,9 @@ func (c *call) readSignForm() (*form, issuing.Asked, error) {
 func signingOf(f *form, asked issuing.Asked) issuing.Signing {
 	w, copies := contentOf(f), f.text("copy_extensions") != ""
 	if copies { // the form does not propose these, so an empty field is no decision
-		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool { return field == "policies" || strings.HasSuffix(field, "_urls") })
+		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool {
+			return f.text(field) == "" && (field == "policies" || strings.HasSuffix(field, "_urls"))
+		})
 	} else if w.Use == issuing.ForTLS && len(asked.Proposal.Hosts) == 0 { // nor did it propose a host
 		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool { return field == "alternative_names" })
 	}

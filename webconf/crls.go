@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -15,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
@@ -33,7 +33,7 @@ func crlRoutes() []route {
 		{post, crlRoute + "/revoke", cluster.MayManageKeys, revokeCertificate, small},
 		{get, crlRoute + "/sign", cluster.MayManageKeys, signCRLPage, none},
 		{post, crlRoute + "/sign", cluster.MayManageKeys, signCRL, small},
-		{post, crlRoute + "/import", cluster.MayManageKeys, importCRL, chosen},
+		{post, crlRoute + "/import", cluster.MayManageKeys, importCRL, api.MaxCRLFile + small},
 		{post, crlRoute + "/confirm", cluster.MayManageKeys, confirmCRL, small},
 		{get, crlRoute + "/list.crl", cluster.MayView, downloadCRL, none},
 		{get, crlRoute + "/list.pem", cluster.MayView, downloadCRL, none},
@@ -48,6 +48,7 @@ type crlView struct {
 	Signer   string // the page on a node where the key can sign; empty if there is none
 	WhoOpens string
 	URL      string // of the public list on this node
+	TooLong  bool   // see cluster.CRL
 	Values   *form  // of the settings
 	Issued   listing.List[issuing.Issued]
 }
@@ -57,22 +58,24 @@ func (v crlView) Mark() words.Mark { return crlMark(v.CRLStatus) }
 
 func crlMark(s issuing.CRLStatus) words.Mark {
 	switch {
+	case !s.Settings.On && s.Unlisted > 0:
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Off, and lacks " + words.Plural(s.Unlisted, "revocation")}
 	case !s.Settings.On:
 		return words.Mark{}
 	case s.Unconfirmed:
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "May be outdated"}
 	case s.Current == nil:
-		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "No list yet"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "No CRL yet"}
 	case s.Current.Expired:
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Expired"}
 	case s.KeyGone:
-		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Last list: the key is gone"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Last CRL: the key is gone"}
 	case s.CAInvalid:
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "No valid CA certificate"}
 	case s.Unlisted > 0:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Lacks " + words.Plural(s.Unlisted, "revocation")}
 	case s.Current.Due:
-		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "New list due"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "New CRL due"}
 	case s.Uncovered > 0:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Does not cover " + words.Plural(s.Uncovered, "revoked certificate")}
 	}
@@ -88,19 +91,13 @@ func showCRL(c *call, f *form) error {
 		return err
 	}
 	s := c.glance()
-	v := crlView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp), Values: f.Of("settings")}
+	v := crlView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp), TooLong: s.State.CRLs[fp].TooLong(), Values: f.Of("settings")}
 	r, err := c.listing(v.Path)
 	if err != nil {
 		return err
 	}
 	v.Issued = listing.New(r, st.Certificates, coverageRows)
-	var holders []string
-	for _, node := range s.Names() {
-		if _, has := s.State.Keys[slot][node].Keys[fp]; has {
-			holders = append(holders, node)
-		}
-	}
-	if node := activeOn(s, slot, holders); node != "" {
+	if node := signerOf(s, slot, fp); node != "" {
 		v.Signer = pathOn(s.Node, node, v.Path)
 	}
 	if st.Path != "" {
@@ -114,11 +111,19 @@ func showCRL(c *call, f *form) error {
 			}
 		}
 	}
-	return c.show(page{Name: "crl", Title: "Revocation list of " + st.Label, Nav: "/keys", Crumbs: crlCrumbs(st)[:1], Form: f, Data: v})
+	return c.show(page{Name: "crl", Title: "CRL of " + st.Label, Nav: "/keys", Crumbs: crlCrumbs(st)[:1], Form: f, Data: v})
+}
+
+// signerOf returns a node on which a key can sign, this one if possible, or "".
+func signerOf(s *situation.Situation, slot, fp string) string {
+	return activeOn(s, slot, slices.DeleteFunc(slices.Clone(s.Names()), func(node string) bool {
+		_, has := s.State.Keys[slot][node].Keys[fp]
+		return !has
+	}))
 }
 
 func crlCrumbs(st issuing.CRLStatus) []crumb {
-	return []crumb{{"Key " + st.Label, paths.Key(st.Slot, st.Fingerprint)}, {"Revocation list", paths.CRL(st.Slot, st.Fingerprint)}}
+	return []crumb{{"Key " + st.Label, paths.Key(st.Slot, st.Fingerprint)}, {"CRL", paths.CRL(st.Slot, st.Fingerprint)}}
 }
 
 // crlDone returns to the page of the list with a sentence, and what else people should know.
@@ -129,7 +134,7 @@ func (c *call) crlDone(said string, remarks ...string) error {
 func changeCRL(c *call) error {
 	f := c.readForm("settings")
 	slot, fp := c.theKey()
-	change, said := issuing.CRLChange{On: new(false)}, "Keyferry no longer signs or serves the lists of this key."
+	change, said := issuing.CRLChange{On: new(false)}, "Keyferry no longer signs or serves the CRLs of this key."
 	if !f.Values.Has("off") {
 		days, err := strconv.Atoi(f.text("days"))
 		if err != nil {
@@ -157,54 +162,7 @@ func (c *call) readFileForm(name string) (*form, []byte) {
 	return f, content
 }
 
-type revokeView struct {
-	issuing.CRLStatus
-	Path    string
-	Reasons []choice
-	Target  *issuing.Issued // that the address names
-	Review  *issuing.Review // nil until the form is complete
-}
-
-func revokePage(c *call) error {
-	return c.showRevoke(newForm("revoke", map[string]string{"serial": c.QueryParam("serial")}), nil)
-}
-
-func (c *call) showRevoke(f *form, review *issuing.Review) error {
-	st, err := c.m.CRLs.Status(c.theKey())
-	if err != nil {
-		return err
-	}
-	v := revokeView{CRLStatus: st, Path: paths.CRL(st.Slot, st.Fingerprint), Review: review, Reasons: []choice{{Words: "Choose"}}}
-	for _, r := range issuing.Reasons {
-		v.Reasons = append(v.Reasons, choice{Value: r.Name, Words: fmt.Sprintf("%s (%s)", r.Words, r.Name)})
-	}
-	if at := slices.IndexFunc(st.Certificates, func(i issuing.Issued) bool { return i.Serial == f.text("serial") }); at >= 0 {
-		v.Target = &st.Certificates[at]
-	}
-	return c.show(page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Crumbs: crlCrumbs(st), Form: f, Data: v})
-}
-
-// revokeCertificate shows a revocation for review, and carries it out when that page is sent.
-func revokeCertificate(c *call) error {
-	f, file := c.readFileForm("revoke")
-	slot, fp := c.theKey()
-	r := issuing.Revoking{Serial: f.text("serial"), File: file, Reason: f.text("reason")}
-	if r.Serial == "" && len(file) == 0 {
-		f.fail("file", "Choose the file of the certificate, or paste its text.")
-		return c.showRevoke(f, nil)
-	}
-	review, err := c.m.CRLs.PreviewRevoke(slot, fp, r)
-	if err == nil && f.text("reviewed") == "" {
-		return c.showRevoke(f, &review)
-	}
-	if err == nil {
-		_, err = c.m.CRLs.Revoke(c.Request().Context(), c.actor, slot, fp, r)
-	}
-	if err != nil {
-		return c.again(f, strings.TrimPrefix(issuing.Field(err), "serial"), err, func(c *call, f *form) error { return c.showRevoke(f, nil) })
-	}
-	return c.crlDone("The certificate was revoked. Programs learn of it from the next list.")
-}
+const publishCRL = "Download it, and replace the copies that you publish elsewhere."
 
 type signCRLView struct {
 	issuing.CRLPlan
@@ -221,7 +179,7 @@ func signCRLPage(c *call) error {
 	if err != nil {
 		return c.again(&form{Name: "sign", status: http.StatusConflict}, "", err, showCRL)
 	}
-	return c.show(page{Name: "crlsign", Title: "Review revocation list", Nav: "/keys", Crumbs: crlCrumbs(st),
+	return c.show(page{Name: "crlsign", Title: "Review CRL", Nav: "/keys", Crumbs: crlCrumbs(st),
 		Data: signCRLView{plan, paths.CRL(slot, fp)}})
 }
 
@@ -232,7 +190,7 @@ func signCRL(c *call) error {
 	if err != nil {
 		return c.again(f, "", err, showCRL)
 	}
-	return c.crlDone("The list with the number " + plan.Number + " was signed. Replace the copies that you publish elsewhere.")
+	return c.crlDone("The CRL with the number " + plan.Number + " was signed. " + publishCRL)
 }
 
 func downloadCRL(c *call) error {

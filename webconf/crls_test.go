@@ -32,16 +32,21 @@ func crlPages(now time.Time, text string) (list []page) {
 		list = append(list, page{Name: "crl", Title: "Revocation list", Nav: "/keys", Data: v})
 	}
 	review := issuing.Review{Parts: []issuing.Part{{Name: "Subject", Values: []string{text}}}, Remarks: issuing.Remarks{Warnings: []string{text}}}
-	for _, v := range []revokeView{{}, {Target: &issued[0]}, {Review: &review}} {
+	for _, v := range []revokeView{{}, {Target: &issued[0]}, {Target: &issued[1], Signs: true}, {Review: &review}} {
 		v.CRLStatus, v.Path, v.Reasons = signed, "/crl", choices([]string{"superseded"})
 		list = append(list, page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Form: failed("revoke", text), Data: v})
 	}
+	for _, v := range []revokeView{{CRLStatus: off, WhoOpens: text}, {CRLStatus: off, Target: &issued[0], Signs: true, Reasons: choices([]string{"superseded"})}} {
+		v.Path = "/crl"
+		list = append(list, page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Data: v})
+	}
+	list = append(list, page{Name: "crlimport", Title: "Review import", Nav: "/keys", Data: importCRLView{review, "/crl", "id"}})
 	return append(list, page{Name: "crlsign", Title: "Review revocation list", Nav: "/keys",
 		Data: signCRLView{issuing.CRLPlan{Number: "8", Review: review}, "/crl"}})
 }
 
 func TestCRLIsGreenOnlyIfItWorks(t *testing.T) {
-	for want, s := range map[string]issuing.CRLStatus{"Current": {}, "Last list: the key is gone": {KeyGone: true},
+	for want, s := range map[string]issuing.CRLStatus{"Current": {}, "Last CRL: the key is gone": {KeyGone: true},
 		"No valid CA certificate": {CAInvalid: true}, "Does not cover 2 revoked certificates": {Uncovered: 2}} {
 		s.Settings.On, s.Current = true, &issuing.CurrentCRL{}
 		if m := crlMark(s); m.Word != want || (m.Tone == "ok") != (want == "Current") {
@@ -72,17 +77,17 @@ func TestRevokeInTheConsole(t *testing.T) {
 	chain := alice.get(certify + "/chain.pem").body
 
 	page, public := paths.CRL("CA", ca), issuing.CRLPath(ca)
-	if r := alice.get(page); !strings.Contains(r.body, `CN=Issuing \&lt;CA\&gt;`) || !strings.Contains(r.text(), "Keyferry signs no lists with this key") {
+	if r := alice.get(page); !strings.Contains(r.body, `CN=Issuing \&lt;CA\&gt;`) || !strings.Contains(r.text(), "Keyferry signs no CRLs with this key") {
 		t.Errorf("before lists are switched on: %s", r.text())
 	}
 	alice.post(page, "days", "4000").wants(t, http.StatusUnprocessableEntity, "between 1 and 3650")
-	alice.follow(alice.post(page, "days", "30")).wants(t, http.StatusOK, "No list yet")
-	alice.follow(alice.post(page+"/sign", hiddenIn(alice.get(page+"/sign"))...)).wants(t, http.StatusOK, "The list with the number 1 was signed")
+	alice.follow(alice.post(page, "days", "30")).wants(t, http.StatusOK, "No CRL yet")
+	alice.follow(alice.post(page+"/sign", hiddenIn(alice.get(page+"/sign"))...)).wants(t, http.StatusOK, "The CRL with the number 1 was signed")
 	anyone.get(public).wants(t, http.StatusNotFound)
 	alice.follow(alice.post(page, "days", "30", "public", "yes")).wants(t, http.StatusOK, public)
 	first := anyone.get(public)
 	anyone.get(public, "If-None-Match", first.header.Get("ETag")).wants(t, http.StatusNotModified)
-	alice.upload(page+"/import", "file", "a.crl", chain).wants(t, http.StatusUnprocessableEntity, "has no revocation list")
+	alice.upload(page+"/import", "file", "a.crl", chain).wants(t, http.StatusUnprocessableEntity, "has no CRL")
 
 	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.revoke", 1, cluster.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
@@ -93,8 +98,8 @@ func TestRevokeInTheConsole(t *testing.T) {
 	approval := alice.post(page+"/revoke", hiddenIn(review)...).location()
 	bob.get(approval).wants(t, http.StatusOK, "Issuing", "key-compromise", "cannot be undone")
 	bob.approves(approval)
-	alice.get(page).wants(t, http.StatusOK, "Lacks 1 revocation", "in no list yet")
-	alice.get(paths.Alerts).wants(t, http.StatusOK, "The revocation list of key root in slot CA lacks 1 revocation",
+	alice.get(page).wants(t, http.StatusOK, "Lacks 1 revocation", "in no CRL yet")
+	alice.get(paths.Alerts).wants(t, http.StatusOK, "The CRL of key root in slot CA lacks 1 revocation",
 		"The certificate of key sub in slot CA was revoked")
 	for _, path := range []string{paths.Key("CA", sub.Fingerprint), certify} {
 		alice.get(path).wants(t, http.StatusOK, "The certificate of this key was revoked")
@@ -107,7 +112,7 @@ func TestRevokeInTheConsole(t *testing.T) {
 	if got := anyone.get(public).body; got != first.body {
 		t.Error("the list has changed before it was signed")
 	}
-	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "The list with the number 2 was signed", "Current")
+	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "The CRL with the number 2 was signed", "Current")
 	list, err := x509.ParseRevocationList([]byte(anyone.get(public).body))
 	if err != nil || len(list.RevokedCertificateEntries) != 1 || list.RevokedCertificateEntries[0].SerialNumber.Cmp(certificateIn(t, chain).SerialNumber) != 0 {
 		t.Fatalf("%+v, %v", list, err)

@@ -17,6 +17,7 @@ var guideOfTemplate = map[string]string{
 	"closed":       "restore-a-cluster#4-finish-the-checklist",
 	"conflict":     "key-states#states-of-a-key-on-a-node",
 	"crl":          "revocation-lists",
+	"crlimport":    "revocation-lists",
 	"crlrevoke":    "revocation-lists",
 	"crlsign":      "revocation-lists",
 	"custodians":   "m-of-n",

@@ -111,7 +111,7 @@ func finishKeyImport(c *call, key issuing.Created, note string, certificates key
 		note += fmt.Sprintf(" The %d certificates of its chain were imported.", stored)
 	}
 	if others != "0" && others != "" {
-		left = append(left, "The file also contains other data, such as a secret key, a request or a revocation list, which was not imported.")
+		left = append(left, "The file also contains other data, such as a secret key, a request or a CRL, which was not imported.")
 	}
 	if len(left) == 0 && others == "0" {
 		note += " Delete the file and its backups."

@@ -105,7 +105,7 @@ func taskLink(t checklist.Task) (path, action string) {
 	case checklist.Protect:
 		return "/protection", "Change protection"
 	case checklist.ConfirmCRL:
-		return paths.CRL(t.Slot, t.Fingerprint), "Show revocation list"
+		return paths.CRL(t.Slot, t.Fingerprint), "Show CRL"
 	case checklist.AddDestination, checklist.ChangeDestination, checklist.TestDestination:
 		return paths.Destinations, "Show destinations"
 	case checklist.AddRecipient, checklist.ChangeRecipient:

@@ -95,7 +95,7 @@ type caGuide struct {
 func (c *call) guideCA(st issuing.Status, cas []issuing.CA) (g caGuide) {
 	s := c.m.State()
 	rootSlots, online := slotsFor(s, presets.OfflineRoot), slotsFor(s, presets.OnlineCA)
-	roots := slices.DeleteFunc(slices.Clone(cas), func(ca issuing.CA) bool { return !slices.Contains(rootSlots, ca.Slot) })
+	roots := slices.DeleteFunc(slices.Clone(cas), func(ca issuing.CA) bool { return ca.Revoked || !slices.Contains(rootSlots, ca.Slot) })
 	issuer := slices.IndexFunc(roots, func(ca issuing.CA) bool { return ca.Fingerprint == st.IssuerKey })
 	switch {
 	case slices.Contains(rootSlots, st.Slot) && st.SelfSigned && len(online) == 0 && c.may(cluster.MayManageSlots, ""):

@@ -58,7 +58,7 @@ func termsFlags(c *cobra.Command, use *string, hosts *[]string, t *issuing.Terms
 	f.StringSliceVar(&t.Permitted, "permit", nil, "`name` that a CA may certify: example.com, 10.0.0.0/8, email:example.com; may be repeated")
 	f.StringSliceVar(&t.Excluded, "exclude", nil, "`name` that a CA may not certify; may be repeated")
 	f.StringSliceVar(&t.Policies, "policy", nil, "`OID` of a certificate policy; may be repeated")
-	f.StringArrayVar(&t.CRLs, "crl-url", nil, "`URL` of the issuer's revocation list; may be repeated")
+	f.StringArrayVar(&t.CRLs, "crl-url", nil, "`URL` of the issuer's revocation list; may be repeated (default: those that it has used last)")
 	f.StringArrayVar(&t.IssuerURLs, "issuer-url", nil, "`URL` of the issuer's certificate; may be repeated")
 	f.StringArrayVar(&t.OCSPURLs, "ocsp-url", nil, "`URL` of an OCSP responder; may be repeated")
 }

@@ -19,7 +19,7 @@ func (a *app) keysCRL() *cobra.Command {
 		Use:   "crl",
 		Short: "Revoke certificates, and sign the revocation lists of a CA key",
 		Long: `Revoke the certificates that a CA key has signed, and sign its revocation list (CRL). SLOT and KEY always
-name the key of the CA. Only "enable" and "sign" need its slot to be active.`,
+name the key of the CA. Only "enable" and signing need its slot to be active.`,
 	}
 	c.AddCommand(a.crlShow(), a.crlEnable(), a.crlDisable(), a.crlRevoke(), a.crlSign(), a.crlDownload(), a.crlImport(), a.crlConfirm())
 	return c
@@ -69,6 +69,9 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 	row("Key", s.Label+" in slot "+s.Slot)
 	if !s.Settings.On {
 		row("Lists", `off: switch them on with "keyferry keys crl enable"`)
+		if s.Unlisted > 0 {
+			row("To do", "no list has "+text.Plural(s.Unlisted, "revocation")+": switch lists on, and sign one or import one that has them")
+		}
 		return
 	}
 	how := "signed by people"
@@ -105,6 +108,9 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 		row("To do", "the current list lacks "+text.Plural(s.Unlisted, "revocation")+": sign a new one with "+sign+", and publish it")
 	case s.Current.Due:
 		row("To do", "sign a new list with "+sign+", and publish it")
+	}
+	if s.Uncovered > 0 {
+		row("Warning", "the list does not cover "+text.Plural(s.Uncovered, "revoked certificate")+", because the CA had another name then")
 	}
 }
 
@@ -182,7 +188,7 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 
 ` + strings.Join(reasons, "\n"),
 		Example: "  keyferry keys crl revoke RootCA root-2026 --file issuing.pem --reason superseded --dry-run\n" +
-			"  keyferry keys crl revoke RootCA root-2026 --serial 5f:3a:9c:01 --reason key-compromise",
+			"  keyferry keys crl revoke RootCA root-2026 --serial 5f:3a:9c:01 --reason key-compromise --sign",
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if q.KeyRef = keyRef(args); file != "" {
@@ -199,14 +205,27 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 					row("Result", "nothing was revoked")
 				})
 			}
+			asks := a.review.ask
+			if asks { // a warning is of no use after the question; the real call reports errors
+				r, _ := api.PreviewRevocation.Call(c.Context(), a.client(), q)
+				a.printRemarks(r.Remarks)
+			}
 			r, err := api.RevokeCertificate.Call(c.Context(), a.client(), q)
 			if err != nil {
 				return err
 			}
-			return a.showCRLResult(r, nil, fmt.Sprintf("revoked %s, serial number %s", r.Parts[0], r.Parts[1]))
+			if asks {
+				r.Remarks = issuing.Remarks{}
+			}
+			done := fmt.Sprintf("revoked %s, serial number %s", r.Parts[0], r.Parts[1])
+			if q.Sign {
+				done += ", and signed the list with the number " + r.Number
+			}
+			return a.showCRLResult(r, nil, done)
 		},
 	}
-	c.Flags().StringVar(&q.Serial, "serial", "", "serial `number` of the certificate, in hexadecimal")
+	c.Flags().StringVar(&q.Serial, "serial", "", "serial `number` of the certificate, as programs print it; 0x marks it as hexadecimal")
+	c.Flags().BoolVar(&q.Sign, "sign", false, "also sign a new list, with one request for approval")
 	c.Flags().StringVar(&file, "file", "", "`file` with the certificate, or - for standard input")
 	c.Flags().StringVar(&q.Reason, "reason", "", "`reason` for the revocation")
 	c.Flags().BoolVar(&q.Unrecorded, "unrecorded", false, "accept a serial number that Keyferry has not recorded")

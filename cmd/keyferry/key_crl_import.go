@@ -1,27 +1,43 @@
 package main
 
 import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
 
 func (a *app) crlImport() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
+	var q api.ImportCRLRequest
+	var dryRun bool
+	c := &cobra.Command{
 		Use:   "import SLOT KEY FILE",
-		Short: "Continue a list that the key has signed earlier",
-		Long: `Import the last list that a CA key has signed, in another program or before a restore. Later lists have its
-entries, and higher numbers. No entry is removed. Use - to read standard input.`,
-		Example: "  keyferry keys crl import RootCA root-2026 root.crl",
+		Short: "Continue the lists that the key has signed earlier",
+		Long: `Import the last lists that a CA key has signed, in another program or before a restore. FILE may have several,
+such as a full list and its delta list. Later lists have their entries, and higher numbers. This cannot be undone.
+Use - to read standard input.`,
+		Example: "  keyferry keys crl import RootCA root-2026 root.crl --dry-run",
 		Args:    cobra.ExactArgs(3),
-		RunE: func(c *cobra.Command, args []string) error {
-			file, err := readPublicFile(args[2], "a revocation list", api.MaxCRLFile)
-			if err != nil {
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			q.KeyRef = keyRef(args)
+			if q.File, err = readPublicFile(args[2], fmt.Sprintf("CRLs with up to %d entries", cluster.MaxImported), api.MaxCRLFile); err != nil {
 				return err
 			}
-			r, err := api.ImportCRL.Call(c.Context(), a.client(), api.ImportCRLRequest{KeyRef: keyRef(args), File: file})
+			if dryRun {
+				r, err := api.PreviewCRLImport.Call(c.Context(), a.client(), q)
+				return a.show(r, err, func(row func(...any)) {
+					reviewRows(r, row)
+					row("Result", "nothing was imported")
+				})
+			}
+			r, err := api.ImportCRL.Call(c.Context(), a.client(), q)
 			return a.showCRLResult(r, err, "imported the list")
 		},
-	})
+	}
+	c.Flags().BoolVar(&q.OtherName, "other-name", false, "also take over lists of this key that write the name of the CA differently")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the import, and change nothing")
+	return a.dataFlag(c)
 }
 
 func (a *app) crlConfirm() *cobra.Command {

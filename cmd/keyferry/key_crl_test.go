@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/keys/certs"
@@ -120,11 +121,32 @@ func (b crlBench) importRoot(label string) {
 		b.openssl("ca -gencrl -config @ca.cnf -name " + version + " -keyfile @root.key -cert @root.pem -md sha256 -crldays 7 -out @" + version + ".pem")
 	}
 	b.openssl("crl -in @v2.pem -outform DER -out @v2.crl")
+	b.run("keys crl import CA "+label+" @v2.pem --dry-run", "Number 41", "New revocations: 1", "nothing was imported")
 	b.run("keys crl import CA "+label+" @v1.pem", "Number none")
 	b.run("keys crl import CA "+label+" @v2.crl", "Number 41", "the current list lacks 1 revocation")
 	b.run("keys crl sign CA "+label, "signed the list with the number 42", "Entries 2")
 	if _, list := b.list(label); list.Entries[0].InvalidSince.Year() != 2024 || list.Entries[0].Reason != 1 || list.Entries[0].Time.Second() != 5 {
 		b.Errorf("an imported entry has become %+v", list.Entries[0])
+	}
+}
+
+// importLongest fills the list of the root from importRoot to the limit of an import.
+func (b crlBench) importLongest(label string) {
+	var index strings.Builder
+	_, before := b.list(label)
+	for i := len(before.Entries); i < cluster.MaxImported; i++ {
+		fmt.Fprintf(&index, "R\t400101000000Z\t240102030405Z,keyTime,20240101000000Z\t7F%038X\tunknown\t/CN=%d\n", i, i)
+	}
+	b.save("index", index.String())
+	b.save("old-root.pem", b.run("keys certificate CA "+label+" --save pem"))
+	b.openssl("ca -gencrl -config @ca.cnf -name v2 -keyfile @root.key -cert @old-root.pem -md sha256 -crldays 7 -out @long.pem")
+	b.run("keys crl import CA " + label + " @long.pem")
+	b.run("keys crl sign CA "+label, "Entries 20000")
+	text, _ := b.list(label)
+	b.save("long.pem", text)
+	if out := b.openssl("crl -in @long.pem -CAfile @old-root.pem -noout -text"); strings.Count(out, "Serial Number:") != cluster.MaxImported ||
+		!strings.Contains(out, "verify OK") {
+		b.Errorf("OpenSSL finds %d entries: %.200s", strings.Count(out, "Serial Number:"), out)
 	}
 }
 
@@ -143,10 +165,10 @@ func (b crlBench) revokeIntermediate(root string, all bool) {
 	own, _ := b.list(sub)
 	before, _ := b.list(root)
 	b.n.refuses("this key has not signed the certificate", "", b.args("keys crl revoke CA "+sub+" --file @root.pem --reason superseded")...)
-	b.n.refuses("its own list cannot revoke", "", b.args("keys crl revoke CA "+root+" --file @root.pem --reason superseded")...)
+	b.n.refuses("its own CRL cannot revoke", "", b.args("keys crl revoke CA "+root+" --file @root.pem --reason superseded")...)
 	b.run("keys crl revoke CA "+root+" --file @chain.pem --reason cACompromise --dry-run", "CN="+sub, "zlint", "nothing was revoked")
-	b.run("keys crl revoke CA "+root+" --file @chain.pem --reason keyCompromise", "the current list lacks 1 revocation")
-	b.run("keys crl sign CA " + root)
+	b.run("keys crl revoke CA "+root+" --file @chain.pem --reason superseded", "the current list lacks 1 revocation")
+	b.run("keys crl revoke CA "+root+" --file @chain.pem --reason keyCompromise --sign", "and signed the list with the number")
 	after, list := b.list(root)
 	b.save("before.pem", before+own)
 	b.save("after.pem", after+own)
@@ -194,6 +216,7 @@ func TestRevocationLists(t *testing.T) {
 	b.openssl("req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout @leaf.key -out @leaf.csr -subj /CN=www.example.com")
 	b.importRoot("imported")
 	b.revokeIntermediate("imported", true)
+	b.importLongest("imported")
 	for _, kind := range []string{"ec-p384", "rsa-2048", "ec-brainpoolp256r1"} {
 		b.run("keys create CA --label " + kind + " --type " + kind)
 		b.run("keys certify CA " + kind + " --name " + kind)
@@ -203,13 +226,13 @@ func TestRevocationLists(t *testing.T) {
 	const root = " CA ec-p384"
 	b.save("empty", "")
 	for command, says := range map[string]string{
-		"revoke" + root + " --serial 1f --reason superseded":   "no certificate with the serial number 1f is recorded",
+		"revoke" + root + " --serial 1f --reason superseded":   "no certificate with the serial number 1f (hexadecimal) is recorded",
 		"revoke" + root + " --serial 1g --reason superseded":   "not a serial number",
 		"revoke" + root + " --serial 1f --unrecorded":          "choose the reason",
 		"revoke" + root + " --reason superseded":               "by its serial number or by its file",
 		"revoke" + root + " --file @empty --reason superseded": "is empty",
-		"import" + root + " @v2.crl":                           "this key has not signed the list",
-		"import" + root + " @root.pem":                         "has no revocation list",
+		"import" + root + " @v2.crl":                           "this key has not signed the CRL",
+		"import" + root + " @root.pem":                         "has no CRL",
 		"import" + root + " @root.key":                         "contains a private key",
 		"enable" + root + " --days 0":                          "between 1 and 3650",
 		"confirm" + root:                                       "nothing to confirm",
@@ -249,6 +272,6 @@ func TestRevocationLists(t *testing.T) {
 	}
 	b.run("keys list CA", "ec-p384-sub")
 	b.run("slots list -o json", `"label": "CA"`)
-	b.n.refuses("import the last published list", "", b.args("keys crl download --pem"+root)...)
+	b.n.refuses("import the last published CRL", "", b.args("keys crl download --pem"+root)...)
 	b.run("keys crl confirm"+root, "Number 7")
 }

@@ -8,8 +8,8 @@ import (
 // CRLType is the media type of a revocation list in DER (RFC 2585).
 const CRLType = "application/pkix-crl"
 
-// MaxCRLFile limits a file with a revocation list, in bytes. The longest list fits, also in PEM.
-const MaxCRLFile = 500 << 10
+// MaxCRLFile limits a file with revocation lists, in bytes. The longest list fits, also in PEM and UTF-16.
+const MaxCRLFile = 8 << 20
 
 // GetCRL returns the settings and the state of a CA key's revocation list, with the certificates
 // that the key has signed or revoked. It works on every node, also while the slot is closed.
@@ -32,7 +32,7 @@ type SetCRLRequest struct {
 }
 
 // RevokeCertificate revokes a certificate that the CA key in the path has signed. This cannot be
-// undone. Programs learn of it from the next list: see SignCRL.
+// undone. Programs learn of it from the next list: see SignCRL, or set sign.
 var RevokeCertificate = declare[CRLResult](Spec{
 	Name: "RevokeCertificate", Summary: "Revoke a certificate",
 	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: cluster.MayManageKeys, Reach: Network, DryRun: true,
@@ -48,9 +48,10 @@ var PreviewRevocation = declare[issuing.Review](Spec{
 type RevokeCertificateRequest struct {
 	KeyRef
 	issuing.Revoking
+	Sign bool `json:"sign,omitempty"` // Also sign a new list, with one request for approval. This needs the key on this node, in an active slot.
 }
 
-var exampleRevoking = RevokeCertificateRequest{exampleKey, issuing.Revoking{Serial: "5f3a9c01", Reason: "superseded", Unrecorded: true}}
+var exampleRevoking = RevokeCertificateRequest{KeyRef: exampleKey, Revoking: issuing.Revoking{Serial: "5f3a9c01", Reason: "superseded", Unrecorded: true}}
 
 // A CRLResult describes an action on a revocation list, and the list afterwards.
 type CRLResult struct {
@@ -78,18 +79,26 @@ var PreviewCRL = declare[issuing.CRLPlan](Spec{
 	Method: get, Path: "/slots/:slot/key/:key/crl/preview", May: cluster.MayManageKeys, Reach: Network,
 }, exampleKey)
 
-// ImportCRL continues a list that the key has signed earlier: later lists have its entries, and
-// higher numbers. It never removes an entry.
+// ImportCRL continues the lists that the key has signed earlier: later lists have their entries, and
+// higher numbers. It removes only holds that a later list has released. The warnings name what it leaves out.
 var ImportCRL = declare[CRLResult](Spec{
-	Name: "ImportCRL", Summary: "Import a revocation list",
-	Method: post, Path: "/slots/:slot/key/:key/crl/import", May: cluster.MayManageKeys, Reach: Network, MaxBody: 2 * MaxCRLFile,
-}, ImportCRLRequest{exampleKey, []byte("-----BEGIN X509 CRL-----\n...")})
+	Name: "ImportCRL", Summary: "Import revocation lists",
+	Method: post, Path: "/slots/:slot/key/:key/crl/import", May: cluster.MayManageKeys, Reach: Network, MaxBody: MaxCRLFile * 3 / 2,
+}, exampleImporting)
 
-// ImportCRLRequest is the request of ImportCRL.
+// PreviewCRLImport returns what ImportCRL would do, and changes nothing.
+var PreviewCRLImport = declare[issuing.Review](Spec{
+	Name: "PreviewCRLImport", Summary: "Preview an import of revocation lists",
+	Method: post, Path: "/slots/:slot/key/:key/crl/import/preview", May: cluster.MayManageKeys, Reach: Network, MaxBody: MaxCRLFile * 3 / 2,
+}, exampleImporting)
+
+// ImportCRLRequest is the request of ImportCRL and PreviewCRLImport.
 type ImportCRLRequest struct {
 	KeyRef
-	File []byte `json:"file"` // The list, in PEM or DER.
+	issuing.Importing
 }
+
+var exampleImporting = ImportCRLRequest{exampleKey, issuing.Importing{File: []byte("-----BEGIN X509 CRL-----\n...")}}
 
 // ConfirmCRL states that a key has signed no later list than the one that the cluster knows. It is
 // for an unconfirmed list whose last published file cannot be imported.

@@ -75,7 +75,11 @@ func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
 
 // privilegeNotes returns notes on powers that a request grants and that the list of key users does not show.
 func privilegeNotes(a cluster.Approval) []string {
-	switch a.Act {
+	act := a.Act
+	if begin, _ := a.Asks().(*cluster.BeginAct); begin != nil && begin.Revokes.Entry.Serial != "" {
+		act = "certificate.revoke"
+	}
+	switch act {
 	case "slot.forget":
 		return []string{"The removed tokens keep their keys, but are no longer listed. " +
 			"If they come back, their former mode, level, purposes and accounts no longer apply, nor the key domain, roles, isolation and policies of a removed slot."}
@@ -86,7 +90,9 @@ func privilegeNotes(a cluster.Approval) []string {
 	case "certificate.revoke":
 		return []string{"A revocation cannot be undone. The key that is named here is that of the CA, and stays usable."}
 	case "crl.confirm":
-		return []string{"If the key has signed a later list, the next one lacks its revocations."}
+		return []string{"If the key has signed a later CRL, the next one lacks its revocations."}
+	case cluster.ActImportCRL:
+		return []string{"Its revocations cannot be undone. Certificates on hold become valid again if it no longer has them."}
 	case "account.reset":
 		return []string{"The requester knows the temporary password, and could log in with all rights of the account."}
 	case "factor.certificate", "factor.passkey":

@@ -19,6 +19,7 @@ type Brief struct {
 	Due     time.Time // when renewal becomes due
 	Ends    time.Time
 	CA      bool
+	CAName  string // of a CA: digest of its subject
 }
 
 // briefOf returns nil if der cannot be parsed.
@@ -28,17 +29,17 @@ func briefOf(der []byte) *Brief {
 		return nil
 	}
 	return BriefOf(fingerprintIn(c), cluster.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
-		Serial: c.Serial.Text(16), Issuer: c.Issuer.Digest(), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA()})
+		Serial: c.Serial.Text(16), Issuer: c.Issuer.Digest(), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA(), CAName: c.Subject.Digest()})
 }
 
 // BriefOf converts the summary of a certificate for the key with a fingerprint.
 func BriefOf(fingerprint string, c cluster.CertificateSummary) *Brief {
-	before := renewOther
+	before, name := renewOther, ""
 	if c.CA {
-		before = renewCA
+		before, name = renewCA, c.CAName
 	}
 	return &Brief{SHA256: c.SHA256, Key: fingerprint, Subject: c.Subject, Name: c.Name, Serial: c.Serial, Issuer: c.Issuer,
-		Due: c.Until.Add(-min(before, c.Until.Sub(c.From)/3)), Ends: c.Until, CA: c.CA}
+		Due: c.Until.Add(-min(before, c.Until.Sub(c.From)/3)), Ends: c.Until, CA: c.CA, CAName: name}
 }
 
 // NeedsRenewal reports whether the certificate is a Task, if its key has no later one.

@@ -45,7 +45,7 @@ type CurrentCRL struct {
 	ThisUpdate time.Time `json:"this_update"`
 	NextUpdate time.Time `json:"next_update,omitzero"`
 	Expired    bool      `json:"expired"`
-	Due        bool      `json:"due"` // it expires soon or has expired, or the CA has got another name since
+	Due        bool      `json:"due"` // it expires soon or has expired, is valid for longer than the setting, or has an earlier name of the CA
 	Entries    int       `json:"entries"`
 	By         string    `json:"by"`
 	Imported   bool      `json:"imported,omitempty"`
@@ -103,32 +103,48 @@ func KeyLabel(s *cluster.State, slot, fingerprint string) (label string, listed 
 
 // Status returns what the cluster knows. It works on every node, and while the slot is closed.
 func (c CRLs) Status(slot, fingerprint string) (CRLStatus, error) {
-	s, now := c.h.State(), c.h.Now()
-	label, listed := KeyLabel(s, slot, fingerprint)
-	if !listed && s.CRLs[fingerprint].Slot != slot {
+	s := c.h.State()
+	if _, listed := KeyLabel(s, slot, fingerprint); !listed && s.CRLs[fingerprint].Slot != slot {
 		return CRLStatus{}, notFound("no node has this key in slot %q", slot)
 	}
 	l, err := s.CRLOf(slot, fingerprint)
 	if err != nil {
 		return CRLStatus{}, err
 	}
-	v := CRLStatus{Slot: slot, Label: label, Fingerprint: fingerprint, Settings: l.Settings, Unconfirmed: l.Settings.On && s.Unconfirmed(l),
-		Unlisted: len(l.Unlisted()), Certificates: certificatesOf(s, l)}
+	v := CRLSummary(s, l, c.h.Now())
+	v.Certificates = certificatesOf(s, l)
+	return v, nil
+}
+
+// CRLSummary returns the status of a list without its certificates.
+func CRLSummary(s *cluster.State, l cluster.CRL, now time.Time) CRLStatus {
+	label, listed := KeyLabel(s, l.Slot, l.Key)
+	v := CRLStatus{Slot: l.Slot, Label: label, Fingerprint: l.Key, Settings: l.Settings, Unconfirmed: l.Settings.On && s.Unconfirmed(l),
+		Unlisted: len(l.Unlisted()), Uncovered: Uncovered(s, l, now)}
 	v.KeyGone, v.CAInvalid = !listed, listed && !now.Before(s.CACertificate(l).Until)
-	for _, c := range v.Certificates {
-		if c.Uncovered && c.Revoked != nil && (c.Until.IsZero() || now.Before(c.Until)) {
-			v.Uncovered++
-		}
-	}
 	if list := l.Current; len(list.DER) > 0 {
 		v.Current = &CurrentCRL{Number: list.Number, ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate, By: list.By, Imported: list.Imported,
-			Expired: !list.NextUpdate.IsZero() && now.After(list.NextUpdate), Due: CRLDue(list, now) || s.Renamed(l),
+			Expired: !list.NextUpdate.IsZero() && now.After(list.NextUpdate), Due: CRLDue(list, now) || s.Renamed(l) || l.TooLong(),
 			Entries: len(l.Revocations) - v.Unlisted}
 	}
 	if l.Settings.On && l.Settings.Public {
-		v.Path = CRLPath(fingerprint)
+		v.Path = CRLPath(l.Key)
 	}
-	return v, nil
+	return v
+}
+
+// Uncovered counts the revoked certificates that may still be valid, and that no list covers because the CA had another name then.
+func Uncovered(s *cluster.State, l cluster.CRL, now time.Time) (n int) {
+	name := s.CAName(l)
+	if !slices.ContainsFunc(l.Revocations, func(r cluster.Revocation) bool { return r.Issuer != name }) { // alerts ask often
+		return 0
+	}
+	for _, c := range certificatesOf(s, l) {
+		if c.Uncovered && c.Revoked != nil && (c.Until.IsZero() || now.Before(c.Until)) {
+			n++
+		}
+	}
+	return n
 }
 
 // certificatesOf merges the records of a key's certificates with its revocations.
@@ -215,10 +231,10 @@ func (c CRLs) signingKey(ctx context.Context, actor cluster.Actor, slot, fingerp
 		return h, err
 	}
 	if len(h.chain) == 0 || !h.chain[0].IsCA() {
-		return h, acts.Refuse("the key %s has no CA certificate, so it cannot sign revocation lists", h.key.Name())
+		return h, acts.Refuse("the key %s has no CA certificate, so it cannot sign CRLs", h.key.Name())
 	}
 	if usage, limited := h.chain[0].Extensions.KeyUsage(); limited && usage&certs.CRLSign == 0 {
-		return h, acts.Refuse("programs would reject the lists of the key %s, because the key usage in its certificate lacks cRLSign: "+
+		return h, acts.Refuse("programs would reject the CRLs of the key %s, because the key usage in its certificate lacks cRLSign: "+
 			"import a certificate that has it", h.key.Name())
 	}
 	return h, nil
@@ -255,7 +271,7 @@ func current(s *cluster.State, l cluster.CRL) (cluster.SignedCRL, error) {
 	case s.Unconfirmed(l):
 		return cluster.SignedCRL{}, &cluster.Error{Code: cluster.Conflict, Message: cluster.Sentence("crl-unconfirmed", "")}
 	case len(l.Current.DER) == 0:
-		return cluster.SignedCRL{}, notFound("this key has not signed a revocation list yet")
+		return cluster.SignedCRL{}, notFound("this key has not signed a CRL yet")
 	}
 	return l.Current, nil
 }

@@ -6,156 +6,262 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"math/big"
+	"maps"
 	"slices"
 	"strconv"
-	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// Import continues a list that the key has signed earlier: later lists have its entries, and higher numbers.
+// An Importing has lists that a key has signed earlier.
+type Importing struct {
+	File      []byte `json:"file"`                 // one or more CRLs, in PEM or DER
+	OtherName bool   `json:"other_name,omitempty"` // also take over those that write the name of the CA differently
+}
+
+// Import is ImportAll for lists with the name of the CA.
 func (c CRLs) Import(ctx context.Context, actor cluster.Actor, slot, fingerprint string, file []byte) (Review, error) {
+	return c.ImportAll(ctx, actor, slot, fingerprint, Importing{File: file})
+}
+
+// PreviewImport returns what ImportAll would do.
+func (c CRLs) PreviewImport(slot, fingerprint string, in Importing) (Review, error) {
+	_, review, err := draftImport(c.h.State(), cluster.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
+	return review, err
+}
+
+// ImportAll continues the lists in a file: later lists have their entries, and higher numbers.
+func (c CRLs) ImportAll(ctx context.Context, actor cluster.Actor, slot, fingerprint string, in Importing) (Review, error) {
 	s := c.h.State()
-	l, err := s.ActiveCRL(slot, fingerprint)
+	cmd, v, err := draftImport(s, cluster.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
 	if err != nil {
 		return Review{}, err
-	}
-	l.Issuer = s.CAName(l)
-	list, der, err := crlIn(file, l)
-	if err != nil {
-		return Review{}, fieldError{"file", err}
-	}
-	if list.ThisUpdate.After(c.h.Now().Add(backdate)) {
-		return Review{}, fieldError{"file", invalid("the list is valid only from %s: import it then, or check the clock", formatMinute(list.ThisUpdate))}
-	}
-	cmd := &cluster.ImportCRL{Of: cluster.CRLRef{Slot: slot, Key: fingerprint}, List: signedCRL(list, der), Entries: revocationsIn(list)}
-	merged, err := cmd.Merged(s, s.Index+1, c.h.Now())
-	if err != nil {
-		return Review{}, err
-	}
-	v := reviewImport(list, l, merged)
-	if s.Unconfirmed(l) && bytes.Equal(l.Current.DER, der) {
-		v.Warnings = append(v.Warnings, "The cluster already knew this list. If a later one was published anywhere, import that too, or its revocations are lost.")
 	}
 	label, _ := KeyLabel(s, slot, fingerprint)
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: cluster.ActImportCRL, Object: "slot/" + slot, Unabridged: true,
-		Key:    cluster.ActKey{Fingerprint: fingerprint, Label: label},
-		Detail: detail("for key "+acts.Short(fingerprint), append(slices.Clip(v.Parts), Part{Name: "SHA-256", Values: []string{keyforms.SHA256(der)}}))}
-	begin := act.Begin("")
+	begin := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: cluster.ActImportCRL, Object: "slot/" + slot, Unabridged: true,
+		Key: cluster.ActKey{Fingerprint: fingerprint, Label: label}, Detail: detail("for key "+acts.Short(fingerprint), v.Parts)}.Begin("")
 	return v, c.h.Acts.DoAs(ctx, actor, begin, func() error {
 		cmd.Act = begin.ID
-		return c.report(ctx, cmd)
+		return c.report(ctx, cmd.InParts(s)...)
 	})
 }
 
-// report sends a command within an act.
-func (c CRLs) report(ctx context.Context, cmd cluster.Command) error {
-	_, err := c.h.Cluster.Apply(context.WithoutCancel(ctx), cmd, c.h.Self())
-	if errors.Is(err, cluster.Behind) {
-		return nil
-	}
-	return err
-}
-
-// crlIn returns the latest full list in a file that the key has signed. A bundle may have those of other CAs too.
-func crlIn(file []byte, l cluster.CRL) (latest *certs.CRL, der []byte, why error) {
-	objects, err := identity.Objects(file)
-	if errors.Is(err, identity.ErrPKCS7) {
-		return nil, nil, invalid(`this is a PKCS #7 file: extract the list from it, for example with "openssl pkcs7 -print_certs"`)
-	} else if err != nil {
-		return nil, nil, invalid("%v", err)
-	}
-	for _, o := range objects {
-		if strings.HasSuffix(o.Type, "PRIVATE KEY") {
-			return nil, nil, invalid("the file contains a private key: use a copy with the revocation list only")
-		}
-		list, err := certs.ParseCRL(o.Bytes)
-		if err != nil {
-			continue
-		}
-		if err := checkCRL(list, l, len(o.Bytes)); err != nil {
-			why = cmp.Or(why, err)
-		} else if latest == nil || signedCRL(latest, der).Precedes(signedCRL(list, o.Bytes)) {
-			latest, der = list, o.Bytes
-		}
-	}
-	if latest == nil {
-		return nil, nil, cmp.Or(why, invalid("the file has no revocation list in PEM or DER: use the file that the CA has published, often named .crl"))
-	}
-	return latest, der, nil
-}
-
-func checkCRL(list *certs.CRL, l cluster.CRL, size int) error {
-	switch err := signedWith(list.CheckSignature(l.PublicKey)); {
-	case errors.Is(err, certs.ErrBadSignature):
-		return invalid("this key has not signed the list, whose issuer is %s: import it for the key of that CA", list.Issuer)
-	case err != nil:
-		return invalid("the list cannot be checked, because %v: have it signed again with SHA-256", err)
-	case list.Issuer.Digest() != l.Issuer:
-		return invalid("the list names the issuer %s, which is not the current name of this CA: put the CA's earlier certificate back first", list.Issuer)
-	case list.Delta:
-		return invalid("this is a delta list, which has only recent changes: have the CA program sign a full list, and import that")
-	case list.Indirect:
-		return invalid("the list has entries for other issuers, which Keyferry cannot continue: let the CA program sign the lists of this key")
-	case list.Unknown != "": // RFC 5280, sections 5.2 and 5.3
-		return invalid("the list has the critical extension %s, which Keyferry does not know: have it signed again without that", list.Unknown)
-	case list.Number != nil && new(big.Int).Add(list.Number, big.NewInt(math.MaxInt32)).BitLen() >= 160: // RFC 5280, section 5.2.3
-		return invalid("the number of the list is too high to be continued: have the CA program sign a list with a lower one")
-	case size > cluster.MaxCRLSize:
-		return invalid("the list has %d bytes, and %d are allowed: let the CA program sign the lists of this key", size, cluster.MaxCRLSize)
-	}
-	for _, e := range list.Entries {
-		if e.Reason < 0 || e.Reason >= len(cluster.RevocationReasons) || cluster.RevocationReasons[e.Reason] == "" {
-			return invalid("the entry for the serial number %.64s has the reason code %d, which a full list cannot have: correct it in the CA program",
-				e.Serial.Text(16), e.Reason)
+// report sends commands within an act.
+func (c CRLs) report(ctx context.Context, commands ...cluster.Command) error {
+	for _, cmd := range commands {
+		if _, err := c.h.Cluster.Apply(context.WithoutCancel(ctx), cmd, c.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+			return err
 		}
 	}
 	return nil
 }
 
-func signedCRL(list *certs.CRL, der []byte) cluster.SignedCRL {
-	signed := cluster.SignedCRL{DER: der, Issuer: list.Issuer.Digest(), ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate}
-	if list.Number != nil {
-		signed.Number = list.Number.String()
-	}
-	return signed
+// A crlImport is a file with what the cluster knows of its key.
+type crlImport struct {
+	crlReader
+	crlFile
+	current *foundCRL // nil if the key has no list
 }
 
-// revocationsIn returns the entries in order. Of two for one serial number, the earlier one counts.
-func revocationsIn(list *certs.CRL) (entries []cluster.Revocation) {
-	for _, e := range list.Entries {
-		entries = append(entries, cluster.Revocation{Serial: e.Serial.Text(16), Reason: e.Reason, Time: e.Time, InvalidSince: e.InvalidSince})
+func draftImport(s *cluster.State, of cluster.CRLRef, in Importing, now time.Time) (*cluster.ImportCRL, Review, error) {
+	l, err := s.ActiveCRL(of.Slot, of.Key)
+	if err != nil {
+		return nil, Review{}, err
 	}
-	slices.SortFunc(entries, func(a, b cluster.Revocation) int {
-		return cmp.Or(cmp.Compare(a.Serial, b.Serial), a.Time.Compare(b.Time))
-	})
-	return slices.CompactFunc(entries, func(a, b cluster.Revocation) bool { return a.Serial == b.Serial })
+	l.Issuer = s.CAName(l)
+	d := crlImport{crlReader: crlReader{record: l, subject: cmp.Or(s.CACertificate(l).Subject, "not known"), otherName: in.OtherName, now: now}}
+	if list, err := certs.ParseCRL(l.Current.DER); err == nil {
+		if d.current = new(newFoundCRL(list, l.Current.DER)); l.Current.Imported {
+			d.imported = d.current
+		}
+	}
+	if d.crlFile, err = d.read(in.File); err != nil {
+		return nil, Review{}, fieldError{"file", err}
+	}
+	cmd := d.command(of)
+	merged, err := cmd.Merged(s, s.Index+1, now)
+	if err == nil {
+		cmd.Changes = d.changes(merged, s.Protocol() >= cluster.ProtocolLongCRLs)
+		merged, err = cmd.Merged(s, s.Index+1, now)
+	}
+	if s.Protocol() < cluster.ProtocolLongCRLs && errors.Is(err, cluster.Full) {
+		err = fmt.Errorf("%w, or upgrade all nodes, which allows %d", err, cluster.MaxImported)
+	}
+	if err = cmp.Or(err, s.Follows(cmd)); err != nil {
+		return nil, Review{}, err
+	}
+	v := d.review(merged)
+	if s.Unconfirmed(l) && len(cmd.List.DER) == 0 {
+		v.Warnings = append(v.Warnings, "No CRL in the file can be the current one, so you still have to confirm that there is no later one.")
+	} else if s.Unconfirmed(l) && bytes.Equal(l.Current.DER, cmd.List.DER) {
+		v.Warnings = append(v.Warnings, "The cluster already knew this CRL. If a later one was published anywhere, import that too, or its revocations are lost.")
+	}
+	return cmd, v, nil
 }
 
-// reviewImport describes an import. Its parts depend only on the file, so that an approval stays valid.
-func reviewImport(list *certs.CRL, before, after cluster.CRL) (v Review) {
-	const hold = 6
-	signed := signedCRL(list, nil)
-	v.add("Issuer", list.Issuer.String())
-	v.add("Number", cmp.Or(signed.Number, "none"))
-	v.add("Signed", formatMinute(list.ThisUpdate))
-	v.add("Entries", strconv.Itoa(len(list.Entries)))
-	v.Notes = []string{fmt.Sprintf("New revocations: %d.", len(after.Revocations)-len(before.Revocations))}
-	if after.Current.Number != signed.Number || !after.Current.ThisUpdate.Equal(signed.ThisUpdate) {
-		v.Notes = append(v.Notes, "The current list is a later one, and stays.")
+// command returns the import of the latest list that programs can use as the current one.
+func (d crlImport) command(of cluster.CRLRef) *cluster.ImportCRL {
+	cmd := &cluster.ImportCRL{Of: of}
+	for _, l := range d.lists {
+		if l.Base == nil && l.signed.Issuer == d.record.Issuer {
+			cmd.List, cmd.Entries = l.signed, l.entries.Revocations
+		}
 	}
-	if list.Scoped {
-		v.Warnings = append(v.Warnings, "The list has an issuing distribution point, so it may cover only some certificates. "+
-			"New lists have none, and cover all: import the other lists of this CA too.")
+	if highest := slices.MaxFunc(d.lists, func(a, b foundCRL) int { return a.number().Cmp(b.number()) }); highest.signed.Number != cmd.List.Number {
+		cmd.Highest = highest.signed.Number
 	}
-	if slices.ContainsFunc(list.Entries, func(e certs.CRLEntry) bool { return e.Reason == hold }) {
-		v.Warnings = append(v.Warnings, "The list has certificates on hold. Keyferry keeps them on hold, and cannot release them.")
+	return cmd
+}
+
+// strength orders the entries for one certificate: a revocation outlasts any hold, and a hold any release of another hold.
+func strength(r cluster.Revocation) int {
+	switch r.Reason {
+	case cluster.ReasonRelease:
+		return 1
+	case cluster.ReasonHold:
+		return 2
 	}
+	return 3
+}
+
+// changes returns what all lists together say that merged does not. Older nodes cannot end holds.
+func (d crlImport) changes(merged cluster.CRL, endHolds bool) (changes []cluster.Revocation) {
+	strongest := map[string]cluster.Revocation{}
+	consider := func(r cluster.Revocation, in foundCRL) {
+		if r.Reason == cluster.ReasonHold && d.releases(r, in) {
+			r.Reason = cluster.ReasonRelease
+		}
+		if before, has := strongest[r.Serial]; !has || strength(r) > strength(before) {
+			strongest[r.Serial] = cluster.Revocation{Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}
+		}
+	}
+	for _, r := range d.record.Revocations {
+		in := foundCRL{CRL: new(certs.CRL)} // its list is not known, so only one that is later than the current one, and has no scope, counts
+		if d.current != nil && d.record.Lists(r) {
+			in = *d.current
+		} else if d.current != nil {
+			in.ThisUpdate, in.Number = d.current.ThisUpdate, d.current.Number
+		}
+		consider(r, in)
+	}
+	for _, l := range d.lists {
+		for _, r := range l.entries.Revocations {
+			consider(r, l)
+		}
+	}
+	for _, serial := range slices.Sorted(maps.Keys(strongest)) {
+		want := strongest[serial]
+		r, has := merged.Revocation(serial)
+		if !has && want.Reason != cluster.ReasonRelease || has && endHolds && r.Reason == cluster.ReasonHold && want.Reason != cluster.ReasonHold {
+			changes = append(changes, want)
+		}
+	}
+	return changes
+}
+
+// releases reports whether a later list of another program ends a hold: a delta list by an entry, or a full one that would have had it.
+func (d crlImport) releases(hold cluster.Revocation, in foundCRL) bool {
+	ends := func(l foundCRL) bool {
+		r, has := l.entries.Revocation(hold.Serial)
+		return l.compare(in) > 0 && !l.ThisUpdate.Before(hold.Time) &&
+			(has && r.Reason == cluster.ReasonRelease || !has && l.Base == nil && (l.Scope == "" || l.Scope == in.Scope))
+	}
+	return slices.ContainsFunc(d.lists, ends) || d.imported != nil && ends(*d.imported)
+}
+
+// review describes an import. Its parts depend only on the file, so that an approval stays valid.
+func (d crlImport) review(after cluster.CRL) (v Review) {
+	const named = 10
+	last, others := d.lists[len(d.lists)-1], d.lists[:len(d.lists)-1]
+	v.add("Issuer", last.Issuer.String())
+	v.add("Number", cmp.Or(last.signed.Number, "none"))
+	v.add("Signed", formatMinute(last.ThisUpdate))
+	v.add("Entries", strconv.Itoa(len(last.Entries)))
+	for _, l := range others[max(0, len(others)-named):] {
+		v.add("Together with", fmt.Sprintf("%s, entries: %d", l, len(l.Entries)))
+	}
+	if len(others) > named {
+		v.add("Further CRLs", strconv.Itoa(len(others)-named))
+	}
+	var all []byte
+	for _, l := range d.lists {
+		all = append(all, l.signed.DER...)
+	}
+	v.add("SHA-256", keyforms.SHA256(all))
+	d.explainEntries(&v.Remarks, after)
+	d.explainLists(&v.Remarks, after)
 	return v
+}
+
+func (d crlImport) explainEntries(v *Remarks, after cluster.CRL) {
+	added, held, released := 0, 0, map[string]bool{}
+	for _, r := range after.Revocations {
+		if _, had := d.record.Revocation(r.Serial); !had {
+			added++
+		}
+		if r.Reason == cluster.ReasonHold {
+			held++
+		}
+	}
+	for _, l := range append(slices.Clip(d.lists), foundCRL{entries: d.record}) {
+		for _, r := range l.entries.Revocations {
+			if _, stays := after.Revocation(r.Serial); !stays && r.Reason == cluster.ReasonHold {
+				released[r.Serial] = true
+			}
+		}
+	}
+	v.Notes = append(v.Notes, fmt.Sprintf("New revocations: %d.", added))
+	if len(released) > 0 {
+		v.Warnings = append(v.Warnings, fmt.Sprintf("A later CRL releases the hold on %s, which the next CRL no longer lists: %s.",
+			acts.Plural(len(released), "certificate"), some(slices.Sorted(maps.Keys(released)))))
+	}
+	if held > 0 {
+		v.Warnings = append(v.Warnings, fmt.Sprintf("Certificates that stay on hold: %d. Only importing a CRL that is later than the current one releases them.", held))
+	}
+}
+
+func (d crlImport) explainLists(v *Remarks, after cluster.CRL) {
+	const named = 10
+	warn := func(format string, args ...any) {
+		if text := fmt.Sprintf(format, args...); !slices.Contains(v.Warnings, text) {
+			v.Warnings = append(v.Warnings, text)
+		}
+	}
+	for _, why := range d.leftOut[:min(len(d.leftOut), named)] {
+		warn("Left out: %v.", why)
+	}
+	if len(d.leftOut) > named {
+		warn("Left out: %s. Import them one by one to see why.", acts.Plural(len(d.leftOut)-named, "further CRL"))
+	}
+	if len(d.foreign) > 0 {
+		warn("Left out: %s that this key has not signed, of %s.", acts.Plural(len(d.foreign), "CRL"), some(d.foreign))
+	}
+	last := d.lists[len(d.lists)-1]
+	for _, l := range d.lists {
+		if l.signed.Issuer != d.record.Issuer {
+			warn("The file names the issuer %s, and new CRLs name %s. They cover only certificates that have this second name as their issuer.", l.Issuer, d.subject)
+		}
+		if l.Scope != "" {
+			warn("A CRL with an issuing distribution point may cover only some certificates. New CRLs cover all: if this CA has further parts, import them too.")
+		}
+		if l.HasDelta && l.Base == nil && !slices.ContainsFunc(d.lists, func(o foundCRL) bool { return o.Scope == l.Scope && o.compare(l) > 0 }) {
+			warn("The %s names a delta CRL, which may have later revocations. Import that too, before you sign a new CRL.", l)
+		}
+	}
+	if !last.NextUpdate.IsZero() && d.now.After(last.NextUpdate) && (d.current == nil || last.compare(*d.current) >= 0) {
+		warn("The %s expired on %s. If the CA program has signed a later one, import that too.", last, day(last.NextUpdate))
+	}
+	if len(d.lists) > 1 {
+		v.Notes = append(v.Notes, fmt.Sprintf("The entries of %d CRLs are taken over.", len(d.lists)))
+	}
+	if d.others > 0 {
+		v.Notes = append(v.Notes, fmt.Sprintf("Left out, because it is no CRL: %s.", acts.Plural(d.others, "object")))
+	}
+	if d.current != nil && bytes.Equal(after.Current.DER, d.record.Current.DER) && last.compare(*d.current) < 0 {
+		v.Notes = append(v.Notes, "The current CRL is a later one, and stays.")
+	}
 }

@@ -3,12 +3,12 @@ package issuing
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
-	"math/big"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
@@ -19,7 +19,7 @@ import (
 // A Reason is a reason for a revocation that people can choose.
 type Reason struct{ Name, Words string }
 
-// Reasons lists them. There is no hold, because nothing takes an entry off a list.
+// Reasons lists them. There is no hold, because nobody can release one.
 var Reasons = []Reason{
 	{"key-compromise", "Its private key was compromised"},
 	{"ca-compromise", "It is a CA, and was compromised"},
@@ -44,7 +44,7 @@ func reasonCode(name string) (int, error) {
 
 // A Revoking names a certificate that a key has signed, by its serial number or by its file.
 type Revoking struct {
-	Serial string `json:"serial,omitempty"` // hexadecimal
+	Serial string `json:"serial,omitempty"` // as programs print it; with "0x" it is always hexadecimal
 	File   []byte `json:"file,omitempty"`   // the certificate, alone or with its chain, in PEM, DER or PKCS #7
 
 	// Reason is key-compromise, ca-compromise, superseded, cessation-of-operation, affiliation-changed, privilege-withdrawn or unspecified.
@@ -64,32 +64,96 @@ func (r *Review) add(name, value string) {
 
 // PreviewRevoke returns what Revoke would do.
 func (c CRLs) PreviewRevoke(slot, fingerprint string, r Revoking) (Review, error) {
-	_, review, err := c.draftRevocation(slot, fingerprint, r)
+	_, review, err := c.draftRevocation(c.h.State(), slot, fingerprint, r)
 	return review, err
 }
 
 // Revoke adds a certificate to all later lists of a key, or changes the reason of its revocation.
 func (c CRLs) Revoke(ctx context.Context, actor cluster.Actor, slot, fingerprint string, r Revoking) (Review, error) {
-	cmd, review, err := c.draftRevocation(slot, fingerprint, r)
+	cmd, review, err := c.draftRevocation(c.h.State(), slot, fingerprint, r)
 	if err == nil {
 		_, err = c.h.Cluster.Apply(ctx, cmd, actor)
 	}
 	return review, err
 }
 
-func (c CRLs) draftRevocation(slot, fingerprint string, r Revoking) (*cluster.RevokeCertificate, Review, error) {
-	s, v := c.h.State(), Review{}
+// A SignedRevoking is a revocation that is followed by a new list.
+type SignedRevoking struct {
+	Revoking
+	SwitchOn bool // also if the lists of the key are off
+}
+
+// PreviewRevokeAndSign returns what RevokeAndSign would do.
+func (c CRLs) PreviewRevokeAndSign(ctx context.Context, actor cluster.Actor, slot, fingerprint string, r SignedRevoking) (Review, error) {
+	d, review, err := c.draftSignedRevocation(ctx, actor, slot, fingerprint, r)
+	if err == nil {
+		review.Warnings = append(review.Warnings, d.plan(c.h.Now()).Warnings...)
+	}
+	return review, err
+}
+
+// RevokeAndSign is Revoke and then Sign, as one act with one request for approval. It returns the number of the list.
+func (c CRLs) RevokeAndSign(ctx context.Context, actor cluster.Actor, slot, fingerprint string, r SignedRevoking) (Review, string, error) {
+	if err := c.checkRollback(ctx); err != nil {
+		return Review{}, "", err
+	}
+	d, review, err := c.draftSignedRevocation(ctx, actor, slot, fingerprint, r)
+	if err != nil {
+		return review, "", err
+	}
+	p, err := c.signDraft(ctx, actor, d, "")
+	review.Warnings = append(review.Warnings, p.Warnings...)
+	return review, p.Number, err
+}
+
+// draftSignedRevocation returns the list as it will be after the revocation.
+func (c CRLs) draftSignedRevocation(ctx context.Context, actor cluster.Actor, slot, fingerprint string, r SignedRevoking) (d crlDraft, v Review, err error) {
+	s := c.h.State().Whole()
+	begin := &cluster.BeginAct{Act: cluster.ActSignCRL, Slot: slot, Keys: cluster.ListOf(cluster.ActKey{Fingerprint: fingerprint})}
+	l, err := s.CRLOf(slot, fingerprint)
+	if err != nil {
+		return d, v, err
+	}
+	enabled := *s
+	if r.SwitchOn && !l.Settings.On {
+		h, err := c.signingKey(ctx, actor, slot, fingerprint)
+		if err != nil {
+			return d, v, err
+		}
+		l.Settings.On, l.Issuer, l.PublicKey = true, h.chain[0].Subject.Digest(), h.chain[0].PublicKey
+		enabled.CRLs = map[string]cluster.CRL{fingerprint: l}
+		begin.Revokes = cluster.ActRevocation{Days: cmp.Or(l.Settings.Days, DefaultCRLDays), PublicKey: hex.EncodeToString(l.PublicKey)}
+	}
+	cmd, v, err := c.draftRevocation(&enabled, slot, fingerprint, r.Revoking)
+	if err != nil {
+		return d, v, err
+	}
+	begin.Revokes.Entry = cmd.Entry
+	if err := s.Follows(begin); err != nil {
+		return d, v, fmt.Errorf("%w; until then, revoke the certificate and sign the CRL one after the other", err)
+	}
+	after, err := begin.Revoked(s, cluster.Meta{Time: c.h.Now(), Node: c.h.Name(), Actor: actor})
+	if err != nil {
+		return d, v, err
+	}
+	d, err = c.draft(ctx, after, actor, slot, fingerprint)
+	d.revokes = begin.Revokes
+	return d, v, err
+}
+
+func (c CRLs) draftRevocation(s *cluster.State, slot, fingerprint string, r Revoking) (*cluster.RevokeCertificate, Review, error) {
+	var v Review
 	l, err := s.ActiveCRL(slot, fingerprint)
 	if err != nil {
 		return nil, v, err
 	}
 	l.Issuer = s.CAName(l)
-	target, err := r.find(s, l)
+	target, err := r.find(s, l, &v.Remarks)
 	if err != nil {
 		return nil, v, err
 	}
 	if target.issuer != l.Issuer {
-		return nil, v, acts.Refuse("this certificate was issued under another name of the CA, so a list under its current name would not cover it: " +
+		return nil, v, acts.Refuse("this certificate was issued under another name of the CA, so a CRL under its current name would not cover it: " +
 			"put the CA's earlier certificate back first")
 	}
 	reason, err := reasonCode(r.Reason)
@@ -114,7 +178,7 @@ func (c CRLs) draftRevocation(slot, fingerprint string, r Revoking) (*cluster.Re
 	} else if target.Until.IsZero() {
 		v.Warnings = append(v.Warnings, "Keyferry cannot check that this key has signed a certificate with this serial number.")
 	} else if target.CA {
-		v.Warnings = append(v.Warnings, "This is the certificate of a CA. Programs that check the list also reject all certificates below it.")
+		v.Warnings = append(v.Warnings, "This is the certificate of a CA. Programs that check the CRL also reject all certificates below it.")
 	}
 	if cluster.RevocationReasons[reason] == "ca-compromise" {
 		v.Notes = append(v.Notes, "The rules for public CAs do not list this reason, so zlint reports it. Under those rules, use key-compromise.")
@@ -126,7 +190,7 @@ func (c CRLs) draftRevocation(slot, fingerprint string, r Revoking) (*cluster.Re
 }
 
 // find returns the certificate that r names.
-func (r Revoking) find(s *cluster.State, l cluster.CRL) (Issued, error) {
+func (r Revoking) find(s *cluster.State, l cluster.CRL, v *Remarks) (Issued, error) {
 	if (r.Serial == "") == (len(r.File) == 0) {
 		return Issued{}, fieldError{"file", invalid("name the certificate either by its serial number or by its file")}
 	}
@@ -137,34 +201,16 @@ func (r Revoking) find(s *cluster.State, l cluster.CRL) (Issued, error) {
 		}
 		return fromRecord(issuedRecord(l.Slot, l.Key, c, time.Time{})), nil
 	}
-	serial, ok := parseSerial(r.Serial)
-	if !ok {
-		return Issued{}, fieldError{"serial", invalid("%q is not a serial number in hexadecimal", acts.Clipped(r.Serial))}
+	c, err := r.findSerial(certificatesOf(s, l), v)
+	if err != nil {
+		return c, fieldError{"serial", err}
 	}
-	all := certificatesOf(s, l)
-	if at := slices.IndexFunc(all, func(c Issued) bool { return c.Serial == serial }); at >= 0 {
-		return all[at], nil
+	if own := s.CACertificate(l); c.issuer == "" && own.Serial == c.Serial && own.Issuer == own.CAName {
+		return c, fieldError{"serial", invalid("this is the serial number of the CA itself, which its own CRL cannot revoke: " +
+			"remove it from all trust stores, or revoke another certificate with this number from its file")}
 	}
-	if !r.Unrecorded {
-		return Issued{}, fieldError{"serial", notFound("no certificate with the serial number %s is recorded for this key: check the number, "+
-			"or revoke the certificate from its file. If that is lost, add --unrecorded on the command line", serial)}
-	}
-	return Issued{Serial: serial, issuer: l.Issuer}, nil
-}
-
-// parseSerial reads a hexadecimal number as OpenSSL, keytool and Windows show it.
-func parseSerial(text string) (serial string, ok bool) {
-	text = strings.Map(func(r rune) rune {
-		if r == ':' || unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) {
-			return -1
-		}
-		return unicode.ToLower(r)
-	}, text)
-	if text = strings.TrimPrefix(strings.TrimPrefix(text, "serial="), "0x"); len(text) > 2*cluster.MaxSerial {
-		return "", false
-	}
-	n, ok := new(big.Int).SetString(text, 16)
-	return n.Text(16), ok
+	c.issuer = cmp.Or(c.issuer, l.Issuer)
+	return c, nil
 }
 
 // issuedIn returns the one certificate in a file that the key of a list has signed for another key.
@@ -186,7 +232,7 @@ func issuedIn(file []byte, l cluster.CRL) (*certs.Certificate, error) {
 		case err != nil:
 			why = cmp.Or(why, invalid("the certificate of %s cannot be checked, because %v: revoke it by its serial number, with --unrecorded", c.Subject, err))
 		case fingerprintIn(c) == l.Key:
-			why = cmp.Or(why, invalid("this is the certificate of the CA itself, which its own list cannot revoke: remove it from all trust stores"))
+			why = cmp.Or(why, invalid("this is the certificate of the CA itself, which its own CRL cannot revoke: remove it from all trust stores"))
 		case !slices.ContainsFunc(found, func(o *certs.Certificate) bool { return o.SHA256() == c.SHA256() }):
 			found = append(found, c)
 		}

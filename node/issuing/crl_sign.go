@@ -33,6 +33,7 @@ type crlDraft struct {
 	key       tokenKey
 	signer    crypto.Signer
 	algorithm []byte
+	revokes   cluster.ActRevocation // that record has already, and the act will add
 }
 
 // signPermission returns the permission with which an actor signs a list. Nodes may not manage keys.
@@ -43,15 +44,15 @@ func signPermission(actor cluster.Actor) cluster.Permission {
 	return cluster.MayManageKeys
 }
 
-func (c CRLs) draft(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (d crlDraft, err error) {
-	if d.record, err = c.h.State().SignableCRL(slot, fingerprint, actor); err != nil {
+func (c CRLs) draft(ctx context.Context, s *cluster.State, actor cluster.Actor, slot, fingerprint string) (d crlDraft, err error) {
+	if d.record, err = s.SignableCRL(slot, fingerprint, actor); err != nil {
 		return d, err
 	}
 	if d.key, err = c.signingKey(ctx, actor, slot, fingerprint); err != nil {
 		return d, err
 	}
-	if c.h.State().CAName(d.record) != d.key.chain[0].Subject.Digest() { // the list would be due again at once
-		return d, acts.Refuse("the CA has a newer certificate with another name on another node: sign the list there, or import that certificate here")
+	if s.CAName(d.record) != d.key.chain[0].Subject.Digest() { // the list would be due again at once
+		return d, acts.Refuse("the CA has a newer certificate with another name on another node: sign the CRL there, or import that certificate here")
 	}
 	if d.signer, err = keyforms.CertificateSigner(d.key.token, d.key.key); err != nil {
 		return d, err
@@ -61,7 +62,7 @@ func (c CRLs) draft(ctx context.Context, actor cluster.Actor, slot, fingerprint 
 		like = ca.Algorithm
 	}
 	if d.algorithm, err = d.key.algorithm(d.key.chain[0].PublicKey, like); err != nil {
-		return d, acts.Refuse("the key %s cannot sign revocation lists: %v", d.key.key.Name(), err)
+		return d, acts.Refuse("the key %s cannot sign CRLs: %v", d.key.key.Name(), err)
 	}
 	return d, nil
 }
@@ -73,18 +74,27 @@ func (d crlDraft) plan(now time.Time) (p CRLPlan) {
 	fmt.Fprintf(digest, "%q %q %x %x %x %d\n", l.Slot, l.Key, ca.Subject, ca.Extensions.KeyID(), d.algorithm, l.Settings.Days)
 	renamed, name := 0, ca.Subject.Digest()
 	for _, r := range l.Revocations {
+		if r.Serial == d.revokes.Entry.Serial { // it gets its time when the act begins
+			r.Time = time.Time{}
+		}
 		fmt.Fprintln(digest, r.Serial, r.Reason, r.Time.Unix(), r.InvalidSince.Unix())
 		if r.Issuer != name {
 			renamed++
 		}
 	}
 	p.Digest, p.Number = fmt.Sprintf("%x", digest.Sum(nil)), l.NextNumber().String()
+	if r := d.revokes.Entry; r.Serial != "" {
+		p.add("Revokes", describeEntry(r))
+	}
+	if d.revokes.Days != 0 {
+		p.add("Settings", "CRLs are switched on for this key")
+	}
 	p.add("Issuer", ca.Subject.String())
 	p.add("Validity", acts.Plural(l.Settings.Days, "day")+" from signing")
 	p.add("Entries", strconv.Itoa(len(l.Revocations)))
 	unlisted := l.Unlisted()
 	for _, r := range unlisted[:min(len(unlisted), named)] {
-		p.add("New entry", fmt.Sprintf("%s, serial number %s, %s", cmp.Or(r.Subject, "subject not known"), r.Serial, cluster.RevocationReasons[r.Reason]))
+		p.add("New entry", describeEntry(r))
 	}
 	if len(unlisted) > named {
 		p.add("More new entries", strconv.Itoa(len(unlisted)-named))
@@ -92,17 +102,21 @@ func (d crlDraft) plan(now time.Time) (p CRLPlan) {
 	p.add("Signature algorithm", certs.AlgorithmName(d.algorithm))
 	p.add("Signed with", keyInSlot(d.key.actKey().Label, l.Slot))
 	if len(l.Current.DER) == 0 {
-		p.Warnings = append(p.Warnings, "This is the first list that Keyferry knows for this key. "+
-			"If the key has signed lists elsewhere, import the last one, or its revocations are lost.")
+		p.Warnings = append(p.Warnings, "This is the first CRL that Keyferry knows for this key. "+
+			"If the key has signed CRLs elsewhere, import the last one, or its revocations are lost.")
 	}
 	if renamed > 0 {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("The name of the CA has changed. Programs do not apply this list to the %s that it issued under another name.",
+		p.Warnings = append(p.Warnings, fmt.Sprintf("The name of the CA has changed. Programs do not apply this CRL to the %s that it issued under another name.",
 			acts.Plural(renamed, "revoked certificate")))
 	}
 	if ca.Expired(now) {
-		p.Warnings = append(p.Warnings, "The certificate of the CA expired on "+day(ca.NotAfter)+", so most programs reject its lists.")
+		p.Warnings = append(p.Warnings, "The certificate of the CA expired on "+day(ca.NotAfter)+", so most programs reject its CRLs.")
 	}
 	return p
+}
+
+func describeEntry(r cluster.Revocation) string {
+	return fmt.Sprintf("%s, serial number %s, %s", cmp.Or(r.Subject, "subject not known"), r.Serial, cluster.RevocationReasons[r.Reason])
 }
 
 func keyInSlot(label, slot string) string { return fmt.Sprintf("key %q in slot %q", label, slot) }
@@ -125,7 +139,7 @@ func (d crlDraft) list(number *big.Int, now time.Time) *certs.CRL {
 
 // Preview returns what Sign would sign.
 func (c CRLs) Preview(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (CRLPlan, error) {
-	d, err := c.draft(ctx, actor, slot, fingerprint)
+	d, err := c.draft(ctx, c.h.State(), actor, slot, fingerprint)
 	if err != nil {
 		return CRLPlan{}, err
 	}
@@ -134,34 +148,60 @@ func (c CRLs) Preview(ctx context.Context, actor cluster.Actor, slot, fingerprin
 
 // Sign signs a list with all revocations of a key, and makes it the current one. planned is the digest of a preview, or "".
 func (c CRLs) Sign(ctx context.Context, actor cluster.Actor, slot, fingerprint, planned string) (CRLPlan, error) {
-	if c.CheckRollback != nil {
-		if err := c.CheckRollback(ctx); err != nil {
-			return CRLPlan{}, fmt.Errorf("nothing was signed, because a stored backup has changes that this node lacks: %w", err)
-		}
+	if err := c.checkRollback(ctx); err != nil {
+		return CRLPlan{}, err
 	}
-	d, err := c.draft(ctx, actor, slot, fingerprint)
+	d, err := c.draft(ctx, c.h.State(), actor, slot, fingerprint)
 	if err != nil {
 		return CRLPlan{}, err
 	}
-	p := d.plan(c.h.Now())
+	return c.signDraft(ctx, actor, d, planned)
+}
+
+func (c CRLs) checkRollback(ctx context.Context) error {
+	if c.CheckRollback == nil {
+		return nil
+	}
+	if err := c.CheckRollback(ctx); err != nil {
+		return fmt.Errorf("nothing was signed, because a stored backup has changes that this node lacks: %w", err)
+	}
+	return nil
+}
+
+// signDraft runs the act that signs a draft.
+func (c CRLs) signDraft(ctx context.Context, actor cluster.Actor, d crlDraft, planned string) (CRLPlan, error) {
+	p, slot, fingerprint := d.plan(c.h.Now()), d.record.Slot, d.record.Key
 	if planned != "" && planned != p.Digest {
-		return CRLPlan{}, acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was signed: the list would differ from its preview, " +
+		return CRLPlan{}, acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was signed: the CRL would differ from its preview, " +
 			"because its entries, its settings or the CA's certificate have changed. Preview it again"})
 	}
 	begin := acts.Act{Permission: signPermission(actor), Name: cluster.ActSignCRL, Object: "slot/" + slot, Kinds: []string{cluster.UseCA},
 		Key: d.key.actKey(), Unabridged: true,
 		Detail: detail("with key "+acts.Short(fingerprint), append(slices.Clip(p.Parts), Part{Name: "Digest", Values: []string{p.Digest}}))}.Begin("")
+	begin.Revokes = d.revokes
 	var signed cluster.SignedCRL
 	outcome := func() string {
 		return fmt.Sprintf("number %s of key %s, valid until %s, SHA-256 %s",
 			signed.Number, acts.Short(fingerprint), signed.NextUpdate.Format(time.RFC3339), keyforms.SHA256(signed.DER))
 	}
-	err = c.h.Acts.DoWithOutcome(ctx, actor, begin, outcome, func() error {
-		signed, err = c.sign(ctx, d, begin.ID, actor.Kind != cluster.ByNode)
+	err := c.h.Acts.DoWithOutcome(ctx, actor, begin, outcome, func() (err error) {
+		if d.revokes.Entry.Serial == "" {
+			signed, err = c.sign(ctx, d, begin.ID, actor.Kind != cluster.ByNode)
+		} else if signed, err = c.signRevoked(ctx, d, begin.ID, p.Digest); err != nil {
+			err = fmt.Errorf("the certificate was revoked, but you have to sign the CRL again: %w", err)
+		}
 		return err
 	})
 	p.Number = signed.Number
 	return p, err
+}
+
+// signRevoked is sign for an act that has revoked a certificate. The record then has the time and the version of that entry.
+func (c CRLs) signRevoked(ctx context.Context, d crlDraft, act, digest string) (cluster.SignedCRL, error) {
+	if d.record = c.h.State().Whole().CRLs[d.record.Key]; d.plan(c.h.Now()).Digest != digest {
+		return cluster.SignedCRL{}, acts.Refuse("its entries or settings were changed at the same moment")
+	}
+	return c.sign(ctx, d, act, true)
 }
 
 // sign takes a number, signs, and stores the list. If another node takes the number first, a person's act takes the next one, since
@@ -183,13 +223,13 @@ func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (si
 	list := d.list(number, c.h.Now())
 	der, err := list.Sign(d.key.chain[0], d.algorithm, d.signer)
 	if err != nil {
-		return signed, fmt.Errorf("the list was not signed: %w", err)
+		return signed, fmt.Errorf("the CRL was not signed: %w", err)
 	}
 	c.h.Fault("crl: signed")
 	signed = signedCRL(list, der)
 	signed.Covers = d.record.Version
-	if err := c.report(ctx, &cluster.StoreCRL{Of: of, Act: act, List: signed}); err != nil {
-		return signed, fmt.Errorf("the list with the number %s was signed, but may not have become the current one: %w", number, err)
+	if err := c.report(ctx, cluster.StoreCRL{Of: of, Act: act, List: signed}.InParts(c.h.State())...); err != nil {
+		return signed, fmt.Errorf("the CRL with the number %s was signed, but may not have become the current one: %w", number, err)
 	}
 	return signed, nil
 }
@@ -238,7 +278,7 @@ func (c CRLs) placeToRenew(s *cluster.State, l cluster.CRL) (place int, due bool
 		return 0, false
 	}
 	half := l.Current.ThisUpdate.Add(l.Current.NextUpdate.Sub(l.Current.ThisUpdate) / 2)
-	if !l.Current.NextUpdate.IsZero() && c.h.Now().Before(half) && len(l.Unlisted()) == 0 && !s.Renamed(l) {
+	if !l.Current.NextUpdate.IsZero() && c.h.Now().Before(half) && len(l.Unlisted()) == 0 && !s.Renamed(l) && !l.TooLong() {
 		return 0, false
 	}
 	able := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[l.Slot])), func(node string) bool {

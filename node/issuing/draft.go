@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/keys/certs"
@@ -138,7 +139,28 @@ func (d *draft) complete(w Wanted, now time.Time) (err error) {
 	if d.self {
 		return nil
 	}
+	d.addCRLAddress(w.Terms)
 	return d.checkLimits(w, now)
+}
+
+// addCRLAddress gives a certificate without a CRL address the one that its issuer has used last. A renewal stays as it is.
+func (d *draft) addCRLAddress(t Terms) {
+	c, declined := d.cert, slices.Contains(t.Remove, "crl_urls") && !t.BlankCRLs
+	if declined || d.sameIssuer() || c.Extensions.Has(certs.CRLDistribution) || useOf(c) == ForOCSP { // programs do not check a responder
+		return
+	}
+	by := d.signingKey.record(cluster.KeptIssued)
+	for _, r := range slices.Backward(d.signingKey.node.h.State().Certificates.Of(by.Slot, by.Key, by.As)) {
+		last, err := certs.Parse(r.DER[0])
+		if err != nil {
+			continue
+		}
+		if e, has := last.Extensions.Get(certs.CRLDistribution); has {
+			c.Extensions = c.Extensions.With(e)
+			d.note("The CRL address is the one that this CA has used last: %s.", some(certs.CRLs.Get(c.Extensions)))
+			return
+		}
+	}
 }
 
 // algorithm returns the signature algorithm of the key, which is like an earlier one if possible.

@@ -33,13 +33,15 @@ type Terms struct {
 	Permitted  []string `json:"permitted_names,omitempty"` // names that a CA may certify, such as example.com, 10.0.0.0/8 or email:example.com
 	Excluded   []string `json:"excluded_names,omitempty"`  // names that a CA may not certify, written like Permitted
 	Policies   []string `json:"policies,omitempty"`        // object identifiers of certificate policies
-	CRLs       []string `json:"crl_urls,omitempty"`        // URLs of the CRL distribution points
+	CRLs       []string `json:"crl_urls,omitempty"`        // URLs of the CRL distribution points; by default those that the issuer has used last
 	IssuerURLs []string `json:"issuer_urls,omitempty"`     // URLs of the issuer's certificate
 	OCSPURLs   []string `json:"ocsp_urls,omitempty"`       // URLs of OCSP responders
 	Remove     []string `json:"remove,omitempty"`          // parts of the subject and lists to leave empty, such as "country" or "crl_urls"
 
 	// ShortLived gives a new intermediate CA half the lifetime of its issuer by default, and at most 10 years. Only the console sets it.
 	ShortLived bool `json:"-"`
+	// BlankCRLs says that "crl_urls" is in Remove only because its field was empty, so that the issuer's address applies. Likewise.
+	BlankCRLs bool `json:"-"`
 }
 
 // NoLimit is the path length of a CA that may have any number of CAs below it.

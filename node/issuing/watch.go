@@ -114,20 +114,22 @@ type CA struct {
 	Label       string    `json:"label"`
 	Fingerprint string    `json:"fingerprint"`
 	Ends        time.Time `json:"not_after"`
+	Revoked     bool      `json:"revoked,omitempty"` // a CRL of this cluster has its certificate
 }
 
-// CAs returns the keys in some slots that can certify others.
+// CAs returns the keys in some slots that can certify others. Revoked ones come last.
 func (i *Issuing) CAs(slots ...string) []CA {
-	now := i.h.Now()
+	s, now := i.h.State(), i.h.Now()
 	i.cacheMu.Lock()
 	defer i.cacheMu.Unlock()
 	list := []CA{}
 	for _, slot := range slots {
 		for _, t := range i.bySlot[slot].tasks {
 			if t.brief != nil && t.brief.CA && now.Before(t.Ends) {
-				list = append(list, CA{slot, t.Label, t.Fingerprint, t.Ends})
+				list = append(list, CA{slot, t.Label, t.Fingerprint, t.Ends, RevokedIn(s, t.brief.Issuer, t.brief.Serial, t.brief.Subject) != nil})
 			}
 		}
 	}
-	return list
+	usable := slices.DeleteFunc(slices.Clone(list), func(ca CA) bool { return ca.Revoked })
+	return append(usable, slices.DeleteFunc(list, func(ca CA) bool { return !ca.Revoked })...)
 }

@@ -1,6 +1,7 @@
 package review
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -60,6 +61,11 @@ func (c *comparison) compareCluster() {
 	if c.Act == "certificate.revoke" {
 		c.add(Final, "The certificate is revoked", "This cannot be undone: %s.", c.Detail)
 		c.add(Next, "Sign and publish a new CRL", "Programs accept the certificate until they have it.")
+	}
+	if act, _ := c.Command.(*cluster.BeginAct); act != nil && act.Revokes.Entry.Serial != "" {
+		r := act.Revokes.Entry
+		c.add(Final, "The certificate is revoked", "This cannot be undone: serial number %s, subject %s.", r.Serial, cmp.Or(r.Subject, "not known"))
+		c.add(Next, "Publish the new CRL", "Programs accept the certificate until they have it.")
 	}
 	for _, node := range sorted(c.Before.Nodes) {
 		if _, stays := c.After.Nodes[node]; stays {

@@ -18,6 +18,7 @@ func crlRoutes() []route {
 		handle(api.SignCRL, signCRL),
 		handle(api.PreviewCRL, previewCRL),
 		handle(api.ImportCRL, importCRL),
+		handle(api.PreviewCRLImport, previewCRLImport),
 		handle(api.ConfirmCRL, confirmCRL),
 		handleFile(api.DownloadCRL, downloadCRL),
 	}
@@ -49,7 +50,11 @@ func confirmCRL(c *call, q api.KeyRef) (issuing.CRLStatus, error) {
 
 func revokeCertificate(c *call, q api.RevokeCertificateRequest) (r api.CRLResult, err error) {
 	r.CRL, err = c.changeCRL(q.KeyRef, func(fp string) (err error) {
-		r.Review, err = c.m.CRLs.Revoke(c.ctx, c.actor, q.Slot, fp, q.Revoking)
+		if q.Sign {
+			r.Review, r.Number, err = c.m.CRLs.RevokeAndSign(c.ctx, c.actor, q.Slot, fp, issuing.SignedRevoking{Revoking: q.Revoking})
+		} else {
+			r.Review, err = c.m.CRLs.Revoke(c.ctx, c.actor, q.Slot, fp, q.Revoking)
+		}
 		return err
 	})
 	return r, err
@@ -66,7 +71,7 @@ func signCRL(c *call, q api.SignCRLRequest) (r api.CRLResult, err error) {
 
 func importCRL(c *call, q api.ImportCRLRequest) (r api.CRLResult, err error) {
 	r.CRL, err = c.changeCRL(q.KeyRef, func(fp string) (err error) {
-		r.Review, err = c.m.CRLs.Import(c.ctx, c.actor, q.Slot, fp, q.File)
+		r.Review, err = c.m.CRLs.ImportAll(c.ctx, c.actor, q.Slot, fp, q.Importing)
 		return err
 	})
 	return r, err
@@ -77,7 +82,18 @@ func previewRevocation(c *call, q api.RevokeCertificateRequest) (issuing.Review,
 	if err != nil {
 		return issuing.Review{}, err
 	}
+	if q.Sign {
+		return c.m.CRLs.PreviewRevokeAndSign(c.ctx, c.actor, q.Slot, fp, issuing.SignedRevoking{Revoking: q.Revoking})
+	}
 	return c.m.CRLs.PreviewRevoke(q.Slot, fp, q.Revoking)
+}
+
+func previewCRLImport(c *call, q api.ImportCRLRequest) (issuing.Review, error) {
+	fp, err := c.findKeyOrAbsent(q.KeyRef)
+	if err != nil {
+		return issuing.Review{}, err
+	}
+	return c.m.CRLs.PreviewImport(q.Slot, fp, q.Importing)
 }
 
 func previewCRL(c *call, q api.KeyRef) (issuing.CRLPlan, error) {

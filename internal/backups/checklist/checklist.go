@@ -102,7 +102,7 @@ var rules = []rule{
 	{cluster.ItemModules, "Modules", "No slot waits for a PKCS#11 module.", inputs.modules},
 	{cluster.ItemSlots, "Slots", "Every slot has a token.", inputs.slots},
 	{cluster.ItemKeys, "Keys", "No key of the lost cluster is missing.", inputs.keys},
-	{cluster.ItemCRLs, "Revocation lists", "No revocation list waits for a confirmation.", inputs.crls},
+	{cluster.ItemCRLs, "CRLs", "No CRL waits for a confirmation.", inputs.crls},
 	{cluster.ItemAccounts, "Accounts", "No account is disabled because of the restore.", inputs.accounts},
 	{cluster.ItemClients, "Clients", "No client is suspended.", inputs.clients},
 	{cluster.ItemNodes, "Other nodes", "The cluster has as many nodes as before.", inputs.nodes},

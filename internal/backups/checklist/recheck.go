@@ -62,7 +62,7 @@ func (f inputs) changes() (tasks []Task, summary string) {
 		{Name: f.s.Backup.Rollback.Later.File, Need: Check, Text: "Restore the cluster from this backup, or restore its keys and repeat the other changes. " +
 			`If an HSM still has a newer slot, take that back with "keyferry slots restore-code".`},
 		{Name: "Access", Need: Check, Text: "Clients, API tokens and nodes that were removed since the snapshot work again. Remove them again."},
-		{Name: "Revocation lists", Need: Check, Text: "A CA key signs none until you import its last published list, or confirm that there is no later one."},
+		{Name: "CRLs", Need: Check, Text: "A CA key signs none until you import its last published CRL, or confirm that there is no later one."},
 	}, "A stored backup has changes that the cluster has lost."
 }
 

@@ -118,11 +118,11 @@ func (f inputs) crls() (tasks []Task, summary string) {
 	for _, l := range f.s.ActiveCRLs() {
 		if f.s.Unconfirmed(l) {
 			tasks = append(tasks, Task{Name: cmp.Or(f.after.Slots[l.Slot].Keys[l.Key].Label, acts.Short(l.Key)), Slot: l.Slot, Fingerprint: l.Key,
-				Need: ConfirmCRL, Text: "Import its last published list, or confirm that there is no later one.",
+				Need: ConfirmCRL, Text: "Import its last published CRL, or confirm that there is no later one.",
 				Command: command("keys crl import", l.Slot, l.Key, "FILE")})
 		}
 	}
-	return tasks, summarize(tasks, "revocation list", "not signed or served")
+	return tasks, summarize(tasks, "CRL", "not signed or served")
 }
 
 // held returns what nodes leave undone until the checklist is finished, because it could not be taken back.

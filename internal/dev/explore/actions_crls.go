@@ -22,12 +22,14 @@ var (
 // A crlRecord is what the world outside the cluster knows of a key's lists. No restore and no recovery takes it back.
 type crlRecord struct {
 	published *x509.RevocationList // the latest that a node has served
+	earlier   *x509.RevocationList // the one before
+	givenUp   bool                 // lists were switched off, because the key could not sign one
 	revoked   []string             // serial numbers that the next signed list must have
 	due       bool                 // something has happened since a person had a list signed
 }
 
 var crlActions = []action{
-	{name: "revoke-certificate", weight: 8, takes: seatOfKey, hows: []string{"sign", "sign", "later", "automatic"}, ops: "SetCRL SignCSR RevokeCertificate",
+	{name: "revoke-certificate", weight: 8, takes: seatOfKey, hows: []string{"sign", "together", "later", "automatic"}, ops: "SetCRL SignCSR RevokeCertificate",
 		run:  (*world).revokeCertificate,
 		when: func(w *world, t target) bool { return w.program.has("crl") && isCurrent(w, t) && t.k.certs != "" }},
 	{name: "sign-list", weight: 8, takes: seatOfKey, ops: "SignCRL ImportCRL ConfirmCRL", run: (*world).signList,
@@ -59,13 +61,20 @@ func (w *world) revokeCertificate(t target) error {
 	if err != nil {
 		return err
 	}
-	if err := w.onList(t, "certificate.revoke", "revoke", "--serial", serial, "--reason", "superseded"); err != nil {
+	flags, together := []string{"--serial", serial, "--reason", "superseded"}, t.how == "together" && w.program.merges
+	if together {
+		flags = append(flags, "--sign")
+	}
+	if err := w.onList(t, "certificate.revoke", "revoke", flags...); err != nil {
 		return err
 	}
-	if record.revoked = append(record.revoked, serial); t.how != "sign" {
-		return nil
+	switch record.revoked = append(record.revoked, serial); {
+	case together:
+		return w.awaitList(t)
+	case t.how == "sign":
+		return w.signList(t)
 	}
-	return w.signList(t)
+	return nil
 }
 
 // signRequest returns the serial number of a new certificate for a key outside the cluster.
@@ -108,17 +117,24 @@ func (w *world) signList(t target) error {
 			return failed
 		}
 		if status.Unconfirmed {
-			if err = w.answerForList(t, record.published); err == nil {
+			if err = w.answerForList(t, record); err == nil {
 				err = w.onList(t, "", "sign")
 			}
 		}
 	}
 	if refused(err) {
 		record.due = status.Settings.On && w.onList(t, "crl.set", "disable") != nil
+		record.givenUp = true
 	}
 	if err != nil {
 		return err
 	}
+	return w.awaitList(t)
+}
+
+// awaitList requires that the node of a step serves a list with all revocations.
+func (w *world) awaitList(t target) error {
+	record := w.crls[t.k.fingerprint]
 	record.due = false
 	return w.eventually(func() error {
 		if err := w.checkList(t.m, t.k); err != nil {
@@ -131,11 +147,15 @@ func (w *world) signList(t target) error {
 	})
 }
 
-func (w *world) answerForList(t target, published *x509.RevocationList) error {
-	if published == nil {
+func (w *world) answerForList(t target, record *crlRecord) error {
+	if record.published == nil {
 		return w.onList(t, "crl.confirm", "confirm")
 	}
-	file, err := w.writePEM("published-list", pem.Block{Type: "X509 CRL", Bytes: published.Raw})
+	lists := []pem.Block{{Type: "X509 CRL", Bytes: record.published.Raw}}
+	if record.earlier != nil && w.program.merges {
+		lists = append(lists, pem.Block{Type: "X509 CRL", Bytes: record.earlier.Raw})
+	}
+	file, err := w.writePEM("published-list", lists...)
 	if err != nil {
 		return err
 	}
@@ -192,6 +212,7 @@ func (w *world) checkList(m *machine, k *key) error {
 		if err := w.requireEntries(k, list, serialsIn(before)); err != nil {
 			return err
 		}
+		record.earlier = before
 	}
 	record.published = list
 	return nil

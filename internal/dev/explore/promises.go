@@ -298,6 +298,9 @@ func (w *world) noAlertsBut(v *view, excused ...string) error {
 	if w.find((*key).lacksCertificate) != nil {
 		excused = append(slices.Clone(excused), "certificate_vanished")
 	}
+	if w.find(func(k *key) bool { return w.crls[k.fingerprint] != nil && w.crls[k.fingerprint].givenUp }) != nil {
+		excused = append(slices.Clone(excused), "revocation_uncovered")
+	}
 	if w.hasReplicas() { // their credential may name nodes that were replaced since
 		excused = append(slices.Clone(excused), "client_credential_due")
 	}

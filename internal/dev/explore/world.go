@@ -36,6 +36,7 @@ type program struct {
 	carries  bool // it names losses, and keeps what opens a token when a node comes back
 	spares   bool // its key domains have spare codes
 	presets  bool // it proposes the settings of a slot
+	merges   bool // it imports several revocation lists at once, and revokes and signs in one action
 }
 
 func loadProgram(path string) (program, error) {
@@ -46,7 +47,8 @@ func loadProgram(path string) (program, error) {
 	}
 	knows := func(args ...string) bool { return exec.Command(path, append(args, "--help")...).Run() == nil }
 	return program{path, string(help), strings.Contains(string(slots), "\n  isolation "), knows("repair", "--dry-run"), knows("slots", "create", "--domain"),
-		strings.Contains(string(slots), "\n  restore-code "), knows("domains", "relock", "--spare"), knows("slots", "create", "--for=servers")}, nil
+		strings.Contains(string(slots), "\n  restore-code "), knows("domains", "relock", "--spare"), knows("slots", "create", "--for=servers"),
+		knows("keys", "crl", "revoke", "--sign")}, nil
 }
 
 // has reports whether "keyferry keys" has a command. Earlier releases lack some.

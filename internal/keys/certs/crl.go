@@ -25,6 +25,7 @@ const (
 	deltaIndicator    OID = "2.5.29.27"
 	issuingPoint      OID = "2.5.29.28"
 	certificateIssuer OID = "2.5.29.29"
+	freshestCRL       OID = "2.5.29.46"
 )
 
 // A CRL is a certificate revocation list (RFC 5280, section 5).
@@ -35,10 +36,11 @@ type CRL struct {
 	Entries                []CRLEntry
 
 	// ParseCRL sets these.
-	Delta    bool // it has only the changes since another list
-	Scoped   bool // it has an issuing distribution point, so it may cover only some certificates
-	Indirect bool // it has entries for other issuers
-	Unknown  OID  // a critical extension of the list or an entry whose meaning is not known; may be empty
+	Base     *big.Int // of a delta list: the number of the list since which it has the changes
+	HasDelta bool     // it names a delta list
+	Scope    string   // its issuing distribution point in DER; with one, it may cover only some certificates
+	Indirect bool     // it has entries for other issuers
+	Unknown  OID      // a critical extension of the list or an entry whose meaning is not known; may be empty
 
 	tbs, algorithm, signature []byte
 }
@@ -71,10 +73,15 @@ func ParseCRL(der []byte) (*CRL, error) {
 		ok && !readExtensions(&tail, &extensions) {
 		return nil, errNoCRL
 	}
-	if l.Delta, l.Scoped = extensions.Has(deltaIndicator), extensions.Has(issuingPoint); extensions.Has(crlNumber) {
+	if extensions.Has(crlNumber) {
 		l.Number = new(big.Int).SetBytes(extensions.inside(crlNumber))
 	}
-	l.noteUnknown(extensions, crlNumber, deltaIndicator, issuingPoint, AuthorityKeyID, IssuerNames)
+	if extensions.Has(deltaIndicator) {
+		l.Base = new(big.Int).SetBytes(extensions.inside(deltaIndicator))
+	}
+	scope, _ := extensions.Get(issuingPoint)
+	l.Scope, l.HasDelta = string(scope.Value), extensions.Has(freshestCRL)
+	l.noteUnknown(extensions, crlNumber, deltaIndicator, issuingPoint, freshestCRL, AuthorityKeyID, IssuerNames)
 	for !entries.Empty() {
 		if !l.readEntry(&entries) {
 			return nil, errNoCRL

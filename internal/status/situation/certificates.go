@@ -192,6 +192,6 @@ func (v *Situation) checkKey(slot string, k *certifiedKey) {
 		v.Tasks = append(v.Tasks, issuing.Task{Slot: slot, Label: k.label, Fingerprint: k.fingerprint, Ends: b.Ends})
 	}
 	if b.CA && v.Now.Before(b.Ends) {
-		v.CAs = append(v.CAs, issuing.CA{Slot: slot, Label: k.label, Fingerprint: k.fingerprint, Ends: b.Ends})
+		v.CAs = append(v.CAs, issuing.CA{Slot: slot, Label: k.label, Fingerprint: k.fingerprint, Ends: b.Ends, Revoked: v.Revoked(b) != nil})
 	}
 }

@@ -50,7 +50,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).appCodeProblems, (*Situation).restartProblems, (*Situation).postponedRestarts, (*Situation).missingKeyProblems,
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,
 	(*Situation).inventoryProblems, (*Situation).CertificateProblems, (*Situation).unknownExpiryProblems, (*Situation).historyProblems,
-	(*Situation).crlProblems, (*Situation).revokedProblems, (*Situation).WaitingProblems, (*Situation).destructionProblems,
+	(*Situation).crlProblems, (*Situation).uncoveredProblems, (*Situation).revokedProblems, (*Situation).WaitingProblems, (*Situation).destructionProblems,
 	(*Situation).nodeProblems, (*Situation).identityProblems, (*Situation).consoleProblems, (*Situation).lockProblems,
 	(*Situation).AuditProblems, (*Situation).auditFileProblems, (*Situation).backupProblems, (*Situation).escrowProblems, (*Situation).signingProblems,
 	(*Situation).recipientProblems, (*Situation).reloadProblems, (*Situation).capacityProblems,

@@ -15,18 +15,21 @@ import (
 
 var (
 	crlUnconfirmed = define(Kind{Code: "crl_unconfirmed", severity: Bad,
-		Says:   "A CA key in slot {subject} may have signed revocation lists that the cluster does not know.",
-		remedy: "Until that is settled, no list is signed or served. Import the last published list, or confirm that there is no later one."})
+		Says:   "A CA key in slot {subject} may have signed CRLs that the cluster does not know.",
+		remedy: "Until that is settled, no CRL is signed or served. Import the last published CRL, or confirm that there is no later one."})
 	crlIncomplete = define(Kind{Code: "crl_lacks_revocation", severity: Warn,
-		Says:   "The revocation list of a CA key in slot {subject} lacks a revocation.",
-		remedy: "Programs accept a revoked certificate until they get a list with it. Sign a new list, and publish it."})
+		Says:   "The CRL of a CA key in slot {subject} lacks a revocation.",
+		remedy: "Programs accept a revoked certificate until they get a CRL with it. Sign a new CRL, and publish it."})
 	crlExpires = define(Kind{Code: "crl_expires", severity: Warn,
-		Says:   "The revocation list of a CA key in slot {subject} is missing or outdated, or expires soon.",
-		remedy: "Without a valid list, programs that check it reject all certificates of this CA. Sign a new list, and publish it."})
+		Says:   "The CRL of a CA key in slot {subject} is missing or outdated, or expires soon.",
+		remedy: "Without a valid CRL, programs that check it reject all certificates of this CA. Sign a new CRL, and publish it."})
+	crlMissesRevocation = define(Kind{Code: "revocation_uncovered", severity: Warn,
+		Says:   "A CA key in slot {subject} has revoked a certificate that no CRL covers.",
+		remedy: "Programs still accept that certificate."})
 	certificateRevoked = define(Kind{Code: "certificate_revoked", severity: Warn,
 		Says:   "The certificate of a key in slot {subject} was revoked.",
 		plural: "{count} keys have a certificate that was revoked.",
-		remedy: "Programs reject it once they have the list. Give the key a new certificate, or destroy the key. Never certify a compromised key again."})
+		remedy: "Programs reject it once they have the CRL. Give the key a new certificate, or destroy the key. Never certify a compromised key again."})
 )
 
 const listWithin = 24 * time.Hour // after a revocation: CA/Browser Forum, Baseline Requirements, 4.9.7
@@ -37,20 +40,20 @@ func (v *Situation) crlProblems() (list []Problem) {
 		label, _ := issuing.KeyLabel(v.State, l.Slot, l.Key)
 		key := fmt.Sprintf("key %s in slot %s", label, l.Slot)
 		about := func(k *Kind) Problem {
-			return k.problem("", l.Slot, l.Key).withLink(paths.CRL(l.Slot, l.Key), "Show revocation list")
+			return k.problem("", l.Slot, l.Key).withLink(paths.CRL(l.Slot, l.Key), "Show CRL")
 		}
 		if !l.Settings.On {
-			p := about(crlExpires).withText("The %s had its revocation list in another slot, and signs none now.", key)
-			list = append(list, p.addRemedy(`Switch lists on in this slot first, or end them with "keyferry keys crl disable".`))
+			p := about(crlExpires).withText("The %s had its CRL in another slot, and signs none now.", key)
+			list = append(list, p.addRemedy(`Switch CRLs on in this slot first, or end them with "keyferry keys crl disable".`))
 			continue
 		}
 		if v.State.Unconfirmed(l) {
-			list = append(list, about(crlUnconfirmed).withText("The %s may have signed revocation lists that the cluster does not know.", key))
+			list = append(list, about(crlUnconfirmed).withText("The %s may have signed CRLs that the cluster does not know.", key))
 			continue
 		}
 		var toSign []Problem
 		if unlisted := l.Unlisted(); len(unlisted) > 0 {
-			p := about(crlIncomplete).withText("The revocation list of %s lacks %s.", key, words.Plural(len(unlisted), "revocation"))
+			p := about(crlIncomplete).withText("The CRL of %s lacks %s.", key, words.Plural(len(unlisted), "revocation"))
 			if slices.ContainsFunc(unlisted, func(r cluster.Revocation) bool { return v.Now.Sub(r.Time) > listWithin }) {
 				p.Severity = Bad
 			}
@@ -59,19 +62,42 @@ func (v *Situation) crlProblems() (list []Problem) {
 		switch c := l.Current; {
 		case len(c.DER) == 0 && len(toSign) > 0:
 		case len(c.DER) == 0:
-			toSign = append(toSign, about(crlExpires).withText("The %s has not signed a revocation list yet.", key))
+			toSign = append(toSign, about(crlExpires).withText("The %s has not signed a CRL yet.", key))
 		case v.State.Renamed(l):
-			toSign = append(toSign, about(crlExpires).withText("The revocation list of %s has an earlier name of the CA.", key))
+			toSign = append(toSign, about(crlExpires).withText("The CRL of %s has an earlier name of the CA.", key))
+		case l.TooLong() && !issuing.CRLDue(c, v.Now):
+			toSign = append(toSign, about(crlExpires).withText("The CRL of %s is valid for longer than the setting of %s.", key, words.Plural(l.Settings.Days, "day")))
 		case c.NextUpdate.IsZero():
-			toSign = append(toSign, about(crlExpires).withText("The revocation list of %s does not say when the next one is due.", key))
+			toSign = append(toSign, about(crlExpires).withText("The CRL of %s does not say when the next one is due.", key))
 		case issuing.CRLDue(c, v.Now):
-			toSign = append(toSign, v.expiry(about(crlExpires), "The revocation list of "+key, c.NextUpdate, v.Now.After(c.NextUpdate)))
+			toSign = append(toSign, v.expiry(about(crlExpires), "The CRL of "+key, c.NextUpdate, v.Now.After(c.NextUpdate)))
 		}
 		for _, p := range toSign {
 			if who := v.WhoOpens(l.Slot, l.Key); who != "" {
 				p = p.addRemedy("%s", who)
 			}
 			list = append(list, p)
+		}
+	}
+	return list
+}
+
+// uncoveredProblems reports the revocations that signing a new list would not publish.
+func (v *Situation) uncoveredProblems() (list []Problem) {
+	for _, fp := range slices.Sorted(maps.Keys(v.State.CRLs)) {
+		l := v.State.CRLs[fp]
+		label, listed := issuing.KeyLabel(v.State, l.Slot, fp)
+		if _, destroyed := v.State.Destruction(l.Slot, fp); !listed || destroyed {
+			continue
+		}
+		n, why := issuing.Uncovered(v.State, l, v.Now), "The CA had another name then. Put its earlier certificate back, and sign a new CRL. "+
+			"If you publish a CRL under that name yourself, this alert ends when the certificates expire."
+		if !l.Settings.On {
+			n, why = len(l.Unlisted()), "CRLs are switched off. Switch them on, and sign one. If a CA program has taken over, revoke there, and import its CRL."
+		}
+		if n > 0 {
+			list = append(list, crlMissesRevocation.problem("", l.Slot, fp).withLink(paths.CRL(l.Slot, fp), "Show CRL").
+				withText("No CRL covers %s of key %s in slot %s.", words.Plural(n, "revocation"), label, l.Slot).addRemedy("%s", why))
 		}
 	}
 	return list

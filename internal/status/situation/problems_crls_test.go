@@ -24,16 +24,17 @@ func TestCRLProblems(t *testing.T) {
 	}{
 		"valid":            {cluster.CRL{Current: list(300, 365)}, "", ""},
 		"short and valid":  {cluster.CRL{Current: list(5, 9)}, "", ""},
-		"none":             {cluster.CRL{}, Warn, "has not signed a revocation list yet"},
+		"none":             {cluster.CRL{}, Warn, "has not signed a CRL yet"},
 		"expires":          {cluster.CRL{Current: list(306, 365)}, Warn, "expires in"},
 		"short, expires":   {cluster.CRL{Current: list(7, 9)}, Warn, "expires in"},
 		"expired":          {cluster.CRL{Current: list(10, 9)}, Bad, "expired"},
+		"too long":         {cluster.CRL{Current: list(30, 3650)}, Warn, "longer than the setting of 365 days"},
 		"renamed":          {cluster.CRL{Current: renamed}, Warn, "earlier name"},
 		"incomplete":       {cluster.CRL{Current: list(2, 365), Revocations: revoked(time.Hour)}, Warn, "lacks 1 revocation"},
 		"long incomplete":  {cluster.CRL{Current: list(2, 365), Revocations: revoked(25 * time.Hour)}, Bad, "lacks 1 revocation"},
 		"before a restore": {cluster.CRL{Current: list(2, 365), Generation: "earlier"}, Bad, "does not know"},
 	} {
-		c.list.Slot, c.list.Key, c.list.Settings.On = "RootCA", "key", true
+		c.list.Slot, c.list.Key, c.list.Settings = "RootCA", "key", cluster.CRLSettings{On: true, Days: 365}
 		key := cluster.Held{Fingerprint: "key", Label: "root", Summaries: cluster.ListOf(cluster.CertificateSummary{CAName: "name"})}
 		v := &Situation{Node: "node1", Now: now, State: &cluster.State{
 			CRLs: map[string]cluster.CRL{"key": c.list},
@@ -48,6 +49,31 @@ func TestCRLProblems(t *testing.T) {
 			t.Errorf("%s: %+v", name, got)
 		case got[0].Kind != crlUnconfirmed.Code && !strings.Contains(got[0].Remedy, "2 of its 2 custodians have to activate it together: frida"):
 			t.Errorf("%s: the remedy is %q", name, got[0].Remedy)
+		}
+	}
+}
+
+func TestUncoveredRevocations(t *testing.T) {
+	now, on := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), cluster.CRLSettings{On: true}
+	revoked := func(issuer, serial string, version uint64) []cluster.Revocation {
+		return []cluster.Revocation{{Issuer: issuer, Serial: serial, Version: version}}
+	}
+	for name, c := range map[string]struct {
+		list cluster.CRL
+		says string
+	}{
+		"covered":               {cluster.CRL{Settings: on, Revocations: revoked("name", "1", 0)}, ""},
+		"under an earlier name": {cluster.CRL{Settings: on, Revocations: revoked("earlier", "1", 0)}, "another name"},
+		"expired since":         {cluster.CRL{Settings: on, Revocations: revoked("earlier", "2", 0)}, ""},
+		"switched off":          {cluster.CRL{Revocations: revoked("name", "1", 1)}, "switched off"},
+		"handed over":           {cluster.CRL{Revocations: revoked("name", "1", 0)}, ""},
+	} {
+		c.list.Slot, c.list.Key, c.list.Issuer, c.list.Current = "CA", "key", "name", cluster.SignedCRL{DER: []byte{1}, Issuer: "name"}
+		v := &Situation{Now: now, State: &cluster.State{CRLs: map[string]cluster.CRL{"key": c.list},
+			Issued: []cluster.IssuedCertificate{{Slot: "CA", Key: "key", Issuer: "earlier", Serial: "2", Until: now.Add(-time.Hour)}},
+			Keys:   map[string]map[string]cluster.Inventory{"CA": {"node1": {Keys: map[string]cluster.Held{"key": {Fingerprint: "key"}}}}}}}
+		if got := v.uncoveredProblems(); (len(got) == 0) != (c.says == "") || len(got) > 0 && !strings.Contains(got[0].Remedy, c.says) {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }

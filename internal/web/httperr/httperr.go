@@ -110,8 +110,8 @@ func classify(err error) Response {
 	if _, ok := errors.AsType[syncpkg.Kind](err); ok {
 		return Response{http.StatusUnprocessableEntity, api.BadPackage, text, 0}
 	}
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return Response{http.StatusRequestEntityTooLarge, api.Invalid, "the request is too large", 0}
+	if e, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return Response{http.StatusRequestEntityTooLarge, api.Invalid, fmt.Sprintf("the request is too large: the limit is %d KiB", e.Limit>>10), 0}
 	}
 	if e, ok := errors.AsType[*echo.HTTPError](err); ok {
 		return classifyEcho(e)

@@ -1,0 +1,183 @@
+package issuing
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+const maxListsInFile = 500
+
+// A foundCRL is a list that the key has signed.
+type foundCRL struct {
+	*certs.CRL
+	signed  cluster.SignedCRL
+	entries cluster.CRL // only its Revocations
+}
+
+func newFoundCRL(list *certs.CRL, der []byte) foundCRL {
+	found := foundCRL{CRL: list, signed: signedCRL(list, der)}
+	var entries []cluster.Revocation
+	for _, e := range list.Entries {
+		entries = append(entries, cluster.Revocation{Serial: e.Serial.Text(16), Reason: e.Reason, Time: e.Time, InvalidSince: e.InvalidSince})
+	}
+	slices.SortFunc(entries, func(a, b cluster.Revocation) int { // of two for one serial number, the stronger or else the earlier one counts
+		return cmp.Or(cmp.Compare(a.Serial, b.Serial), strength(b)-strength(a), a.Time.Compare(b.Time))
+	})
+	found.entries.Revocations = slices.CompactFunc(entries, func(a, b cluster.Revocation) bool { return a.Serial == b.Serial })
+	return found
+}
+
+func signedCRL(list *certs.CRL, der []byte) cluster.SignedCRL {
+	signed := cluster.SignedCRL{DER: der, Issuer: list.Issuer.Digest(), ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate}
+	if list.Number != nil {
+		signed.Number = list.Number.String()
+	}
+	return signed
+}
+
+// compare orders lists by their times, and then by their numbers.
+func (l foundCRL) compare(other foundCRL) int {
+	return cmp.Or(l.ThisUpdate.Compare(other.ThisUpdate), l.number().Cmp(other.number()))
+}
+
+func (l foundCRL) number() *big.Int { return cmp.Or(l.Number, new(big.Int)) }
+
+func (l foundCRL) String() string {
+	kind := "CRL"
+	if l.Base != nil {
+		kind = "delta CRL"
+	}
+	if l.Number != nil {
+		kind += " " + acts.Clipped(l.signed.Number)
+	}
+	return kind + " of " + formatMinute(l.ThisUpdate)
+}
+
+// A crlFile accounts for each object in a file.
+type crlFile struct {
+	lists   []foundCRL // that are taken over, the oldest first
+	leftOut []error    // why other lists of this key are not, or damaged ones
+	foreign []string   // issuers of the lists of other keys
+	others  int        // objects that are no lists
+}
+
+// A crlReader finds the lists of one CA key.
+type crlReader struct {
+	record    cluster.CRL
+	subject   string // of the CA
+	otherName bool   // see Importing
+	imported  *foundCRL
+	now       time.Time
+}
+
+// read fails unless the file has a list that can be taken over.
+func (r crlReader) read(file []byte) (f crlFile, err error) {
+	objects, err := identity.Objects(file)
+	switch {
+	case errors.Is(err, identity.ErrPKCS7):
+		return f, invalid(`this is a PKCS #7 file: extract the CRL from it, for example with "openssl pkcs7 -print_certs"`)
+	case err != nil:
+		return f, invalid("%v", err)
+	case len(objects) > maxListsInFile:
+		return f, invalid("the file has %d objects, and %d are allowed: divide it", len(objects), maxListsInFile)
+	}
+	for i, o := range objects {
+		switch list, err := certs.ParseCRL(o.Bytes); {
+		case strings.HasSuffix(o.Type, "PRIVATE KEY"):
+			return f, invalid("the file contains a private key: use a copy with the CRL only")
+		case err == nil:
+			f.add(r, list, o.Bytes)
+		case strings.HasSuffix(o.Type, "CRL"):
+			f.leftOut = append(f.leftOut, invalid("object %d in the file is a damaged CRL: copy it again", i+1))
+		default:
+			f.others++
+		}
+	}
+	f.dropLoneDeltas(r.imported)
+	slices.SortStableFunc(f.lists, foundCRL.compare)
+	switch {
+	case len(f.lists) > 0:
+		return f, nil
+	case len(f.leftOut) > 0:
+		return f, f.leftOut[0]
+	case len(f.foreign) > 0:
+		return f, invalid("this key has not signed the CRL, whose issuer is %s: import it for the key of that CA", some(f.foreign))
+	}
+	return f, invalid("the file has no CRL in PEM or DER: use the file that the CA has published, often named .crl")
+}
+
+func (f *crlFile) add(r crlReader, list *certs.CRL, der []byte) {
+	if slices.ContainsFunc(f.lists, func(l foundCRL) bool { return bytes.Equal(l.signed.DER, der) }) {
+		return
+	}
+	signature := signedWith(list.CheckSignature(r.record.PublicKey))
+	if errors.Is(signature, certs.ErrBadSignature) {
+		f.foreign = append(f.foreign, list.Issuer.String())
+	} else if why := r.obstacle(list, len(der), signature); why != "" {
+		f.leftOut = append(f.leftOut, invalid("the %s %s", foundCRL{CRL: list, signed: signedCRL(list, nil)}, why))
+	} else {
+		f.lists = append(f.lists, newFoundCRL(list, der))
+	}
+}
+
+// obstacle says why a list cannot be taken over, or returns "".
+func (r crlReader) obstacle(list *certs.CRL, size int, signature error) string {
+	const elsewhere = "let the CA program sign the CRLs of this key"
+	switch {
+	case signature != nil:
+		return fmt.Sprintf("cannot be checked, because %v: have it signed again with SHA-256", signature)
+	case len(list.Entries) > cluster.MaxRevocations:
+		return fmt.Sprintf("has %d entries, and an import allows %d: %s", len(list.Entries), cluster.MaxImported, elsewhere)
+	case size > cluster.MaxCRLSize:
+		return fmt.Sprintf("has %d bytes, and %d are allowed: %s", size, cluster.MaxCRLSize, elsewhere)
+	case list.Indirect:
+		return "has entries for other issuers, which Keyferry cannot continue: " + elsewhere
+	case list.Unknown != "": // RFC 5280, sections 5.2 and 5.3
+		return fmt.Sprintf("has the critical extension %s, which Keyferry does not know: have it signed again without that", list.Unknown)
+	case list.Number != nil && new(big.Int).Add(list.Number, big.NewInt(math.MaxInt32)).BitLen() >= 160: // RFC 5280, section 5.2.3
+		return "has a number that is too high to be continued: have the CA program sign one with a lower number"
+	case list.ThisUpdate.After(r.now.Add(backdate)):
+		return "is not valid yet: import it then, or check the clock"
+	case list.Issuer.Digest() != r.record.Issuer && !r.otherName:
+		return fmt.Sprintf("has this key's signature, but names the issuer %s, and the CA is %s: "+
+			"add --other-name to take its entries over under the name of the CA", list.Issuer, r.subject)
+	}
+	for _, e := range list.Entries {
+		revokes := e.Reason >= 0 && e.Reason < len(cluster.RevocationReasons) && cluster.RevocationReasons[e.Reason] != ""
+		if !revokes && (e.Reason != cluster.ReasonRelease || list.Base == nil) {
+			return fmt.Sprintf("has the reason code %d for the serial number %.64s, which it cannot have: correct it in the CA program", e.Reason, e.Serial.Text(16))
+		}
+		if e.Serial.BitLen() > 4*cluster.MaxSerial {
+			return fmt.Sprintf("has a serial number of more than %d bytes: correct it in the CA program", cluster.MaxSerial/2)
+		}
+	}
+	return ""
+}
+
+// dropLoneDeltas leaves out each delta list whose full list is missing, since it would appear to be all that was revoked.
+func (f *crlFile) dropLoneDeltas(imported *foundCRL) {
+	known := slices.Clone(f.lists)
+	if imported != nil {
+		known = append(known, *imported)
+	}
+	f.lists = slices.DeleteFunc(f.lists, func(l foundCRL) bool {
+		lone := l.Base != nil && !slices.ContainsFunc(known, func(o foundCRL) bool { return o.Base == nil && o.number().Cmp(l.Base) >= 0 })
+		if lone {
+			f.leftOut = append(f.leftOut, invalid("the %s has only the changes since CRL %.50s: import both in one file, or have the CA program sign a full CRL",
+				l, l.Base.String()))
+		}
+		return lone
+	})
+}

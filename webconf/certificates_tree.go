@@ -1,0 +1,59 @@
+package webconf
+
+import (
+	"cmp"
+	"net/url"
+
+	"github.com/keyferry/keyferry/internal/console/keylist"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// deepestCA is the last level of the tree that is indented further.
+const deepestCA = 3
+
+type caTree struct {
+	Rows []caRow
+	More int // that are not shown
+}
+
+type caRow struct {
+	certificateRow
+	Depth  int
+	Root   bool
+	Issuer *keylist.Authority
+	Above  words.Mark // of a revoked or expired CA above it
+
+	CRLPath string
+	CRL     words.Mark
+	List    *issuing.CurrentCRL
+	Revoke  string // the page on which its issuer revokes it
+}
+
+func newCATree(s *situation.Situation, certificates []keylist.Certificate) (t caTree) {
+	all := keylist.Authorities(s, certificates)
+	t.More = max(0, len(all)-coverageRows)
+	invalid := map[*keylist.Authority]words.Mark{}
+	for _, a := range all[:len(all)-t.More] {
+		row := caRow{certificateRow: newCertificateRow(s, a.Certificate), Depth: min(a.Depth, deepestCA), Root: a.SelfIssued(), Issuer: a.Issuer,
+			Above: invalid[a.Issuer], CRLPath: paths.CRL(a.Slot, a.Brief.Key)}
+		if invalid[a] = row.Above; row.Expiry.Tone == words.Bad {
+			invalid[a] = words.Mark{Tone: words.Bad, Icon: "bad", Word: "Below a revoked or expired CA"}
+		}
+		if l, err := s.State.CRLOf(a.Slot, a.Brief.Key); err != nil {
+			row.CRLPath = "" // another slot has it
+		} else if st := issuing.CRLSummary(s.State, l, s.Now); st.Settings.On {
+			row.CRL, row.List = crlMark(st), st.Current
+		} else {
+			row.CRL = crlMark(st)
+		}
+		if by := a.Issuer; by != nil && s.Revoked(a.Brief) == nil {
+			row.Revoke = pathOn(s.Node, cmp.Or(activeOn(s, by.Slot, by.Key.Holders), s.Node), paths.CRL(by.Slot, by.Brief.Key)+"/revoke") +
+				"?" + url.Values{"serial": {a.Brief.Serial}, "slot": {a.Slot}, "key": {a.Brief.Key}}.Encode()
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}

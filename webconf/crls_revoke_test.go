@@ -1,0 +1,99 @@
+package webconf
+
+import (
+	"crypto/x509"
+	"html"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// certified creates a CA key in the form of its page, and returns its fingerprint and the preview.
+func certified(t *testing.T, a *appliance, b *browser, label, signer, address string) (string, reply) {
+	t.Helper()
+	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: label})
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := paths.Certificate("CA", key.Fingerprint)
+	preview := b.post(page+"/preview", "signer", signer, "use", "ca", "common_name", label, "crl_urls", address, "path_length", "")
+	b.follow(b.post(page, hiddenIn(preview)...)).wants(t, http.StatusOK, "The certificate was created")
+	return key.Fingerprint, preview
+}
+
+func TestCARemembersItsCRLAddress(t *testing.T) {
+	t.Parallel()
+	const address = "http://pki.example.com/root.crl"
+	a, ca := withRoot(t)
+	b := a.loggedIn(t)
+	for _, c := range []struct{ label, entered, want string }{{"a", "", ""}, {"b", address, address}, {"c", "", address}, {"d", "none", ""}, {"e", "", address}} {
+		key, _ := certified(t, a, b, c.label, ca, c.entered)
+		got := certificateIn(t, b.get(paths.Certificate("CA", key)+"/certificate.pem").body).CRLDistributionPoints
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("certificate %s has the addresses %q", c.label, got)
+		}
+	}
+}
+
+// TestFirstRevocation starts at the tree of CAs, with lists off and under both policies.
+func TestFirstRevocation(t *testing.T) {
+	t.Parallel()
+	a, ca := withRoot(t)
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+	sub, _ := certified(t, a, alice, "Bad <CA>", ca, "")
+	web, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "web"})
+	if err == nil {
+		err = a.Issuing.Issue(t.Context(), root, "CA", web.Fingerprint,
+			issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForTLS, Hosts: []string{"www.example.com"}}, IssuerSlot: "CA", IssuerKey: sub})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	renewal, preselected := paths.Certificate("CA", web.Fingerprint)+"?do=certify", `value="`+sub+`" checked`
+	if !strings.Contains(alice.get(renewal).body, preselected) {
+		t.Error("a renewal does not propose its issuer")
+	}
+	for _, act := range []string{"certificate.revoke", "certificate.issue"} {
+		if err := a.Approvals.SetPolicy(t.Context(), root, act, 1, cluster.SecurityOfficer, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	tree := alice.get("/certificates")
+	tree.wants(t, http.StatusOK, "Certificate authorities", "issued by Example Root CA", "No CRL from Keyferry")
+	links := regexp.MustCompile(`href="([^"]+/revoke\?[^"]+)"`).FindAllStringSubmatch(tree.body, -1)
+	if len(links) != 1 || strings.Index(tree.body, "level-1") < strings.Index(tree.body, "level-0") {
+		t.Fatalf("the tree is: %s", tree.text())
+	}
+	form, page := alice.get(html.UnescapeString(links[0][1])), paths.CRL("CA", ca)
+	form.wants(t, http.StatusOK, "cannot be undone", "reject all certificates below it", "This switches CRLs on", "Revoke and sign a new CRL")
+	alice.post(page+"/revoke", append(hiddenIn(form), "sign", "yes")...).wants(t, http.StatusUnprocessableEntity, "Choose the reason")
+	approval := alice.post(page+"/revoke", append(hiddenIn(form), "reason", "key-compromise", "sign", "yes")...).location()
+	bob.get(approval).wants(t, http.StatusOK, "Revokes", "key-compromise", "cannot be undone", "CRLs are switched on")
+	bob.approves(approval)
+	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "the CRL with the number 1 was signed", "Current")
+	if n := len(a.State().Approvals); n != 1 {
+		t.Errorf("it took %d requests", n)
+	}
+	file := alice.get(page + "/list.crl").body
+	list, err := x509.ParseRevocationList([]byte(file))
+	serial := certificateIn(t, alice.get(paths.Certificate("CA", sub)+"/certificate.pem").body).SerialNumber
+	if err != nil || len(list.RevokedCertificateEntries) != 1 || list.RevokedCertificateEntries[0].SerialNumber.Cmp(serial) != 0 {
+		t.Fatalf("%+v, %v", list, err)
+	}
+	alice.get("/certificates").wants(t, http.StatusOK, "Revoked", "Current", "Next CRL by")
+	if r := alice.get(renewal); strings.Contains(r.body, preselected) || !regexp.MustCompile(`Bad .{0,40} in slot CA\s+Revoked`).MatchString(r.text()) {
+		t.Errorf("a revoked CA is proposed, or not marked: %s", r.text())
+	}
+
+	preview := alice.uploadFiles(page+"/import", map[string][]byte{"file": []byte(file)}, "preview", "yes")
+	preview.wants(t, http.StatusOK, "Nothing is imported yet", "New revocations: 0")
+	approval = alice.post(page+"/import", hiddenIn(preview)...).location()
+	bob.approves(approval)
+	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "The CRL was imported")
+}
