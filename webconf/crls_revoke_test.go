@@ -13,8 +13,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// certified creates a CA key in the form of its page, and returns its fingerprint and the preview.
-func certified(t *testing.T, a *appliance, b *browser, label, signer, address string) (string, reply) {
+// newSubCA creates a key, certifies it in the form of its page, and returns its fingerprint.
+func newSubCA(t *testing.T, a *appliance, b *browser, label, signer, address string) string {
 	t.Helper()
 	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: label})
 	if err != nil {
@@ -23,7 +23,7 @@ func certified(t *testing.T, a *appliance, b *browser, label, signer, address st
 	page := paths.Certificate("CA", key.Fingerprint)
 	preview := b.post(page+"/preview", "signer", signer, "use", "ca", "common_name", label, "crl_urls", address, "path_length", "")
 	b.follow(b.post(page, hiddenIn(preview)...)).wants(t, http.StatusOK, "The certificate was created")
-	return key.Fingerprint, preview
+	return key.Fingerprint
 }
 
 func TestCARemembersItsCRLAddress(t *testing.T) {
@@ -32,7 +32,7 @@ func TestCARemembersItsCRLAddress(t *testing.T) {
 	a, ca := withRoot(t)
 	b := a.loggedIn(t)
 	for _, c := range []struct{ label, entered, want string }{{"a", "", ""}, {"b", address, address}, {"c", "", address}, {"d", "none", ""}, {"e", "", address}} {
-		key, _ := certified(t, a, b, c.label, ca, c.entered)
+		key := newSubCA(t, a, b, c.label, ca, c.entered)
 		got := certificateIn(t, b.get(paths.Certificate("CA", key)+"/certificate.pem").body).CRLDistributionPoints
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("certificate %s has the addresses %q", c.label, got)
@@ -45,7 +45,7 @@ func TestFirstRevocation(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
 	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	sub, _ := certified(t, a, alice, "Bad <CA>", ca, "")
+	sub := newSubCA(t, a, alice, "Bad <CA>", ca, "")
 	web, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "web"})
 	if err == nil {
 		err = a.Issuing.Issue(t.Context(), root, "CA", web.Fingerprint,
