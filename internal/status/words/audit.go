@@ -206,6 +206,7 @@ var actWords = map[string]string{
 	"crl.reserve":         "Number of a CRL taken",
 	"crl.store":           "Signed CRL stored",
 	"crl.merge":           "Imported CRL stored",
+	"crl.stage":           "Part of a long CRL stored",
 	"certificate.change":  "Certificate stored or removed by a client",
 	"certificate.refuse":  "Change of a certificate refused by a node",
 	"key.freeze":          "Key made unmodifiable by a client",
