@@ -179,6 +179,18 @@ func (q cardFlags) choose(cards []reader.Card, asked card.Asked, read map[string
 
 var errNoCard = errors.New("insert a card that the request is for")
 
+// A noAnswerError means that a card gave no answer, and others are still needed.
+type noAnswerError struct {
+	cause         error
+	missing, left string
+}
+
+func (e noAnswerError) Unwrap() error { return e.cause }
+
+func (e noAnswerError) Error() string {
+	return fmt.Sprintf("%v. Nothing was restored: %s still needed, of: %s", e.cause, e.missing, e.left)
+}
+
 // collectCards sends answers with op until the keys of a backup are open. They come from local readers or from pasted text.
 func (a *app) collectCards(ctx context.Context, c *api.Client, op api.Op[api.AnswerCardRequest, restore.Opened],
 	open restore.Opened, q cardFlags, here bool) (restore.Opened, error) {
@@ -196,7 +208,7 @@ func (a *app) collectCards(ctx context.Context, c *api.Client, op api.Op[api.Ans
 		fmt.Fprintf(a.err, "%s still needed, of: %s\n", count(open.Cards.Missing, "card"), printable(open.Cards.Left()))
 		answer, err := a.nextAnswer(q, asked, open, here)
 		if err != nil {
-			return open, fmt.Errorf("%w. Nothing was restored: %s still needed, of: %s", err, count(open.Cards.Missing, "card"), open.Cards.Left())
+			return open, noAnswerError{err, count(open.Cards.Missing, "card"), open.Cards.Left()}
 		}
 		next, err := op.Call(ctx, c, api.AnswerCardRequest{ID: open.ID, CardAnswer: api.CardAnswer{Answer: answer}})
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
@@ -75,6 +76,10 @@ func (r *guidedRestore) answer(ctx context.Context, v restoreflow.View) (answere
 		_, err = api.ContinueRestore.Call(ctx, r.client(), answers)
 	case v.Cards != nil:
 		_, err = r.collectCards(ctx, r.client(), api.AnswerBackupCard, *v.Cards, r.cards, r.reader)
+		if e, ok := errors.AsType[noAnswerError](err); ok { // other files may be restored, so the steps say what is left
+			fmt.Fprintln(r.err, printable(words.Sentence(e.cause.Error())))
+			return false, nil
+		}
 	case locked >= 0 && r.isTerminal():
 		r.introduce(v.Steps[locked])
 		if _, err = r.unlock(ctx); errors.Is(err, errNoRecoveryCode) {
