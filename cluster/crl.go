@@ -20,7 +20,7 @@ const ProtocolLongCRLs = 6
 
 // Limits of revocation lists. Imports leave room for revocations by people.
 const (
-	MaxRevocations = 25_000 // of one key
+	MaxRevocations = 30_000 // of one key
 	MaxImported    = 20_000
 	MaxCRLDays     = 3650
 	maxCRLs        = 200 // that are switched on

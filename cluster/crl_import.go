@@ -19,7 +19,7 @@ type ImportCRL struct {
 	List    SignedCRL    `json:"list"`              // zero if none of the lists can be the current one
 	Entries []Revocation `json:"entries,omitempty"` // of List, ordered like CRL.Revocations
 
-	// Changes are what other lists add, in the same order. ReasonRelease removes a hold, and any other reason makes it final.
+	// Changes are what other lists add, in the same order. ReasonRelease removes a hold, and no hold replaces an entry.
 	Changes []Revocation `json:"changes,omitempty" since:"6"`
 	Highest string       `json:"highest,omitempty" since:"6"` // number of those lists
 	Staged  int          `json:"staged,omitempty" since:"6"`  // how many parts precede it
@@ -120,10 +120,9 @@ func (c *ImportCRL) withChanges(l CRL, issuer string) (list []Revocation) {
 	changes := CRL{Revocations: c.Changes}
 	for _, r := range l.Revocations {
 		switch change, has := changes.Revocation(r.Serial); {
-		case !has || r.Reason != ReasonHold || change.Reason == ReasonHold:
-		case change.Reason == ReasonRelease:
+		case change.Reason == ReasonRelease && r.Reason == ReasonHold:
 			continue
-		default:
+		case has && change.Reason != ReasonRelease && change.Reason != ReasonHold:
 			r.Reason, r.Time, r.InvalidSince, r.Version = change.Reason, change.Time, change.InvalidSince, l.Version
 		}
 		list = append(list, r)

@@ -7,7 +7,7 @@ import "slices"
 const (
 	partSize    = 256 << 10 // bytes of DER
 	partEntries = 2000      // of at most 200 bytes each
-	maxParts    = 200       // of all running acts; the longest import has 32
+	maxParts    = 200       // of all running acts; the longest import has about 40
 )
 
 // A CRLPart is a piece of a StoreCRL or an ImportCRL. It is kept until its act ends.

@@ -18,7 +18,7 @@ const (
 )
 
 const (
-	MaxCRLSize   = 3 << 20   // MaxRevocations entries have at most 2.4 MB
+	MaxCRLSize   = 3 << 20   // MaxRevocations entries have at most 2.8 MB
 	maxInline    = 400 << 10 // of DER in one command or one record of a snapshot
 	maxCRLNumber = 48        // digits: RFC 5280 allows 20 bytes
 )
@@ -33,6 +33,8 @@ type SignedCRL struct {
 	Covers     uint64    `json:"covers,omitempty"`   // the CRL.Version whose revocations it has
 	By         string    `json:"by,omitempty"`       // apply sets it
 	Imported   bool      `json:"imported,omitempty"` // likewise
+
+	Scoped bool `json:"scoped,omitempty" since:"6"` // it has an issuing distribution point, so programs may not apply it to all certificates
 }
 
 func (l SignedCRL) validate() error {

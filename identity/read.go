@@ -157,6 +157,8 @@ func parseSection(b []byte) ([]*pem.Block, error) {
 	}
 	if begun > 0 {
 		errs = append(errs, errors.New("the file is damaged or cut off between \"-----BEGIN\" and \"-----END\": copy it again"))
+	} else {
+		errs = append(errs, certs.CheckAroundPEM(string(text)))
 	}
 	return list, errors.Join(errs...)
 }

@@ -3,6 +3,7 @@ package webconf
 import (
 	"cmp"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -39,6 +40,16 @@ type certificateRow struct {
 	Expiry words.Mark
 	Path   string  // of the key's certificate page, on a node that can show it; empty if there is none
 	Places dataRow // of a certificate without a key
+
+	Revoke, IssuerSlot string // the page on which its issuer revokes it; empty if that is not known
+}
+
+// offerRevocation links a certificate that is not revoked yet to the key of its issuer.
+func (row *certificateRow) offerRevocation(s *situation.Situation, slot, fingerprint string) {
+	if b := row.Brief; s.Revoked(b) == nil {
+		row.IssuerSlot, row.Revoke = slot, pathOn(s.Node, cmp.Or(signerOf(s, slot, fingerprint), s.Node), paths.CRL(slot, fingerprint)+"/revoke")+
+			"?"+url.Values{"serial": {b.Serial}, "slot": {row.Slot}, "key": {b.Key}}.Encode()
+	}
 }
 
 func certificatesPage(c *call) (err error) {
@@ -59,6 +70,13 @@ func newCertificatesPage(s *situation.Situation, r keyRequest) page {
 		Slots: slices.Sorted(maps.Keys(s.State.Slots)), Choices: certificateChoices}
 	t.List = listing.Map(listing.New(r.list, all, coverageRows, keylist.CertificateColumns...),
 		func(c keylist.Certificate) certificateRow { return newCertificateRow(s, c) })
+	for _, r := range s.State.Issued {
+		for i := range t.Rows {
+			if b := t.Rows[i].Brief; b != nil && b.Serial == r.Serial && b.Issuer == r.Issuer && len(s.State.Keys[r.Slot]) > 0 {
+				t.Rows[i].offerRevocation(s, r.Slot, r.Key)
+			}
+		}
+	}
 	v := certificatesView{keyTable: t, Unread: keylist.UnreadIn(s, r.filter.Slot)}
 	if !t.Filtered() && t.First <= 1 {
 		v.CAs = newCATree(s, all)

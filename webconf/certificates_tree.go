@@ -1,9 +1,6 @@
 package webconf
 
 import (
-	"cmp"
-	"net/url"
-
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -29,7 +26,6 @@ type caRow struct {
 	CRLPath string
 	CRL     words.Mark
 	List    *issuing.CurrentCRL
-	Revoke  string // the page on which its issuer revokes it
 }
 
 func newCATree(s *situation.Situation, certificates []keylist.Certificate) (t caTree) {
@@ -44,14 +40,14 @@ func newCATree(s *situation.Situation, certificates []keylist.Certificate) (t ca
 		}
 		if l, err := s.State.CRLOf(a.Slot, a.Brief.Key); err != nil {
 			row.CRLPath = "" // another slot has it
-		} else if st := issuing.CRLSummary(s.State, l, s.Now); st.Settings.On {
-			row.CRL, row.List = crlMark(st), st.Current
 		} else {
-			row.CRL = crlMark(st)
+			st := issuing.CRLSummary(s.State, l, s.Now)
+			if row.CRL = crlMark(st); st.Settings.On {
+				row.List = st.Current
+			}
 		}
-		if by := a.Issuer; by != nil && s.Revoked(a.Brief) == nil {
-			row.Revoke = pathOn(s.Node, cmp.Or(activeOn(s, by.Slot, by.Key.Holders), s.Node), paths.CRL(by.Slot, by.Brief.Key)+"/revoke") +
-				"?" + url.Values{"serial": {a.Brief.Serial}, "slot": {a.Slot}, "key": {a.Brief.Key}}.Encode()
+		if a.Issuer != nil {
+			row.offerRevocation(s, a.Issuer.Slot, a.Issuer.Brief.Key)
 		}
 		t.Rows = append(t.Rows, row)
 	}

@@ -33,7 +33,7 @@ func crlRoutes() []route {
 		{post, crlRoute + "/revoke", cluster.MayManageKeys, revokeCertificate, small},
 		{get, crlRoute + "/sign", cluster.MayManageKeys, signCRLPage, none},
 		{post, crlRoute + "/sign", cluster.MayManageKeys, signCRL, small},
-		{post, crlRoute + "/import", cluster.MayManageKeys, importCRL, api.MaxCRLFile + small},
+		{post, crlRoute + "/import", cluster.MayManageKeys, importCRL, 4 * api.MaxCRLFile}, // so that the form can name the limit,
 		{post, crlRoute + "/confirm", cluster.MayManageKeys, confirmCRL, small},
 		{get, crlRoute + "/list.crl", cluster.MayView, downloadCRL, none},
 		{get, crlRoute + "/list.pem", cluster.MayView, downloadCRL, none},
@@ -47,9 +47,10 @@ type crlView struct {
 	Path     string // of the page
 	Signer   string // the page on a node where the key can sign; empty if there is none
 	WhoOpens string
-	URL      string // of the public list on this node
-	TooLong  bool   // see cluster.CRL
-	Values   *form  // of the settings
+	URL      string           // of the public list on this node
+	Revoked  *issuing.Revoked // of the CA's own certificate
+	TooLong  bool             // see cluster.CRL
+	Values   *form            // of the settings
 	Issued   listing.List[issuing.Issued]
 }
 
@@ -91,7 +92,8 @@ func showCRL(c *call, f *form) error {
 		return err
 	}
 	s := c.glance()
-	v := crlView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp), TooLong: s.State.CRLs[fp].TooLong(), Values: f.Of("settings")}
+	v := crlView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp), Revoked: s.RevokedKey(slot, fp),
+		TooLong: s.State.CRLs[fp].TooLong(), Values: f.Of("settings")}
 	r, err := c.listing(v.Path)
 	if err != nil {
 		return err

@@ -64,10 +64,10 @@ func TestFirstRevocation(t *testing.T) {
 		}
 	}
 
-	tree := alice.get("/certificates")
+	tree := alice.get("/certificates") // it offers the CA twice, and the server once
 	tree.wants(t, http.StatusOK, "Certificate authorities", "issued by Example Root CA", "No CRL from Keyferry")
 	links := regexp.MustCompile(`href="([^"]+/revoke\?[^"]+)"`).FindAllStringSubmatch(tree.body, -1)
-	if len(links) != 1 || strings.Index(tree.body, "level-1") < strings.Index(tree.body, "level-0") {
+	if len(links) != 3 || strings.Index(tree.body, "level-1") < strings.Index(tree.body, "level-0") {
 		t.Fatalf("the tree is: %s", tree.text())
 	}
 	form, page := alice.get(html.UnescapeString(links[0][1])), paths.CRL("CA", ca)
@@ -91,6 +91,7 @@ func TestFirstRevocation(t *testing.T) {
 		t.Errorf("a revoked CA is proposed, or not marked: %s", r.text())
 	}
 
+	alice.upload(page+"/import", "file", "big.crl", strings.Repeat("x", 9<<20)).wants(t, http.StatusUnprocessableEntity, "8 MiB, and 20000 entries")
 	preview := alice.uploadFiles(page+"/import", map[string][]byte{"file": []byte(file)}, "preview", "yes")
 	preview.wants(t, http.StatusOK, "Nothing is imported yet", "New revocations: 0")
 	approval = alice.post(page+"/import", hiddenIn(preview)...).location()

@@ -102,8 +102,10 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 		row("Warning", "no node has the key, so this list is the last one")
 	case s.CAInvalid:
 		row("To do", "the key has no valid CA certificate, so programs cannot verify its lists: renew or import that certificate")
-	case s.Current == nil:
+	case s.Current == nil && s.Unlisted == 0:
 		row("To do", `if the key has signed lists elsewhere, "import" the last one; then sign a list with `+sign)
+	case s.Current == nil:
+		row("To do", "no list has "+text.Plural(s.Unlisted, "revocation")+" yet: sign one with "+sign+", and publish it")
 	case s.Unlisted > 0:
 		row("To do", "the current list lacks "+text.Plural(s.Unlisted, "revocation")+": sign a new one with "+sign+", and publish it")
 	case s.Current.Due:
@@ -217,7 +219,7 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 			if asks {
 				r.Remarks = issuing.Remarks{}
 			}
-			done := fmt.Sprintf("revoked %s, serial number %s", r.Parts[0], r.Parts[1])
+			done := fmt.Sprintf("revoked the serial number %s (subject %s)", r.Parts[1], r.Parts[0])
 			if q.Sign {
 				done += ", and signed the list with the number " + r.Number
 			}

@@ -45,7 +45,7 @@ type CurrentCRL struct {
 	ThisUpdate time.Time `json:"this_update"`
 	NextUpdate time.Time `json:"next_update,omitzero"`
 	Expired    bool      `json:"expired"`
-	Due        bool      `json:"due"` // it expires soon or has expired, is valid for longer than the setting, or has an earlier name of the CA
+	Due        bool      `json:"due"` // it expires soon or has expired, is valid for too long, may cover only some certificates, or has an earlier name of the CA
 	Entries    int       `json:"entries"`
 	By         string    `json:"by"`
 	Imported   bool      `json:"imported,omitempty"`
@@ -124,7 +124,7 @@ func CRLSummary(s *cluster.State, l cluster.CRL, now time.Time) CRLStatus {
 	v.KeyGone, v.CAInvalid = !listed, listed && !now.Before(s.CACertificate(l).Until)
 	if list := l.Current; len(list.DER) > 0 {
 		v.Current = &CurrentCRL{Number: list.Number, ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate, By: list.By, Imported: list.Imported,
-			Expired: !list.NextUpdate.IsZero() && now.After(list.NextUpdate), Due: CRLDue(list, now) || s.Renamed(l) || l.TooLong(),
+			Expired: !list.NextUpdate.IsZero() && now.After(list.NextUpdate), Due: CRLDue(list, now) || s.Renamed(l) || l.TooLong() || list.Scoped,
 			Entries: len(l.Revocations) - v.Unlisted}
 	}
 	if l.Settings.On && l.Settings.Public {

@@ -113,9 +113,13 @@ func (r crlReader) read(file []byte) (f crlFile, err error) {
 	case len(f.leftOut) > 0:
 		return f, f.leftOut[0]
 	case len(f.foreign) > 0:
-		return f, invalid("this key has not signed the CRL, whose issuer is %s: import it for the key of that CA", some(f.foreign))
+		return f, invalid("this key has not signed the CRL, whose issuer is %s: import it for the key of that CA", f.foreignIssuers())
 	}
 	return f, invalid("the file has no CRL in PEM or DER: use the file that the CA has published, often named .crl")
+}
+
+func (f *crlFile) foreignIssuers() string {
+	return some(slices.Compact(slices.Sorted(slices.Values(f.foreign))))
 }
 
 func (f *crlFile) add(r crlReader, list *certs.CRL, der []byte) {
@@ -173,7 +177,9 @@ func (f *crlFile) dropLoneDeltas(imported *foundCRL) {
 		known = append(known, *imported)
 	}
 	f.lists = slices.DeleteFunc(f.lists, func(l foundCRL) bool {
-		lone := l.Base != nil && !slices.ContainsFunc(known, func(o foundCRL) bool { return o.Base == nil && o.number().Cmp(l.Base) >= 0 })
+		lone := l.Base != nil && !slices.ContainsFunc(known, func(o foundCRL) bool {
+			return o.Base == nil && o.number().Cmp(l.Base) >= 0 && (o.Scope == "" || o.Scope == l.Scope)
+		})
 		if lone {
 			f.leftOut = append(f.leftOut, invalid("the %s has only the changes since CRL %.50s: import both in one file, or have the CA program sign a full CRL",
 				l, l.Base.String()))

@@ -83,6 +83,7 @@ func draftImport(s *cluster.State, of cluster.CRLRef, in Importing, now time.Tim
 		return nil, Review{}, fieldError{"file", err}
 	}
 	cmd := d.command(of)
+	s.Spare(&cmd.List)
 	merged, err := cmd.Merged(s, s.Index+1, now)
 	if err == nil {
 		cmd.Changes = d.changes(merged, s.Protocol() >= cluster.ProtocolLongCRLs)
@@ -109,6 +110,7 @@ func (d crlImport) command(of cluster.CRLRef) *cluster.ImportCRL {
 	for _, l := range d.lists {
 		if l.Base == nil && l.signed.Issuer == d.record.Issuer {
 			cmd.List, cmd.Entries = l.signed, l.entries.Revocations
+			cmd.List.Scoped = l.Scope != ""
 		}
 	}
 	if highest := slices.MaxFunc(d.lists, func(a, b foundCRL) int { return a.number().Cmp(b.number()) }); highest.signed.Number != cmd.List.Number {
@@ -128,46 +130,67 @@ func strength(r cluster.Revocation) int {
 	return 3
 }
 
-// changes returns what all lists together say that merged does not. Older nodes cannot end holds.
-func (d crlImport) changes(merged cluster.CRL, endHolds bool) (changes []cluster.Revocation) {
-	strongest := map[string]cluster.Revocation{}
-	consider := func(r cluster.Revocation, in foundCRL) {
+// changes returns what all lists together say that merged does not. Older nodes can only add entries.
+func (d crlImport) changes(merged cluster.CRL, alters bool) (changes []cluster.Revocation) {
+	type claim struct {
+		cluster.Revocation
+		news bool // from a later list than the current one, so its reason replaces an earlier one
+	}
+	strongest := map[string]claim{}
+	consider := func(r cluster.Revocation, in foundCRL, news bool) {
 		if r.Reason == cluster.ReasonHold && d.releases(r, in) {
 			r.Reason = cluster.ReasonRelease
 		}
-		if before, has := strongest[r.Serial]; !has || strength(r) > strength(before) {
-			strongest[r.Serial] = cluster.Revocation{Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}
+		if before, has := strongest[r.Serial]; !has || strength(r) > strength(before.Revocation) || news && strength(r) == strength(before.Revocation) {
+			strongest[r.Serial] = claim{cluster.Revocation{Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}, news}
 		}
 	}
 	for _, r := range d.record.Revocations {
-		in := foundCRL{CRL: new(certs.CRL)} // its list is not known, so only one that is later than the current one, and has no scope, counts
-		if d.current != nil && d.record.Lists(r) {
-			in = *d.current
-		} else if d.current != nil {
-			in.ThisUpdate, in.Number = d.current.ThisUpdate, d.current.Number
+		if d.imported != nil || !d.repeats(r) { // otherwise the file decides, also after Keyferry has signed a list
+			consider(r, d.sourceOf(r), false)
 		}
-		consider(r, in)
 	}
 	for _, l := range d.lists {
 		for _, r := range l.entries.Revocations {
-			consider(r, l)
+			own, _ := d.record.Revocation(r.Serial)
+			consider(r, l, own.By == "" && (d.current == nil || l.compare(*d.current) > 0))
 		}
 	}
 	for _, serial := range slices.Sorted(maps.Keys(strongest)) {
 		want := strongest[serial]
 		r, has := merged.Revocation(serial)
-		if !has && want.Reason != cluster.ReasonRelease || has && endHolds && r.Reason == cluster.ReasonHold && want.Reason != cluster.ReasonHold {
-			changes = append(changes, want)
+		differs := r.Reason != want.Reason && (r.Reason == cluster.ReasonHold || want.news)
+		if !has && want.Reason != cluster.ReasonRelease || has && alters && differs {
+			changes = append(changes, want.Revocation)
 		}
 	}
 	return changes
+}
+
+// repeats reports whether the file has the same hold as an entry of the record.
+func (d crlImport) repeats(hold cluster.Revocation) bool {
+	return hold.Reason == cluster.ReasonHold && slices.ContainsFunc(d.lists, func(l foundCRL) bool {
+		r, _ := l.entries.Revocation(hold.Serial)
+		return r.Reason == cluster.ReasonHold && r.Time.Equal(hold.Time)
+	})
+}
+
+// sourceOf returns the list with an entry of the record. An unknown one counts as having no scope, and the time of the current one.
+func (d crlImport) sourceOf(r cluster.Revocation) foundCRL {
+	unknown := foundCRL{CRL: new(certs.CRL), signed: cluster.SignedCRL{Issuer: d.record.Issuer}}
+	if d.current != nil && d.record.Lists(r) {
+		return *d.current
+	} else if d.current != nil {
+		unknown.ThisUpdate, unknown.Number = d.current.ThisUpdate, d.current.Number
+	}
+	return unknown
 }
 
 // releases reports whether a later list of another program ends a hold: a delta list by an entry, or a full one that would have had it.
 func (d crlImport) releases(hold cluster.Revocation, in foundCRL) bool {
 	ends := func(l foundCRL) bool {
 		r, has := l.entries.Revocation(hold.Serial)
-		return l.compare(in) > 0 && !l.ThisUpdate.Before(hold.Time) &&
+		return l.compare(in) > 0 && l.signed.Issuer == in.signed.Issuer && !l.ThisUpdate.Before(hold.Time) &&
 			(has && r.Reason == cluster.ReasonRelease || !has && l.Base == nil && (l.Scope == "" || l.Scope == in.Scope))
 	}
 	return slices.ContainsFunc(d.lists, ends) || d.imported != nil && ends(*d.imported)
@@ -220,7 +243,7 @@ func (d crlImport) explainEntries(v *Remarks, after cluster.CRL) {
 			acts.Plural(len(released), "certificate"), some(slices.Sorted(maps.Keys(released)))))
 	}
 	if held > 0 {
-		v.Warnings = append(v.Warnings, fmt.Sprintf("Certificates that stay on hold: %d. Only importing a CRL that is later than the current one releases them.", held))
+		v.Warnings = append(v.Warnings, fmt.Sprintf("Certificates that stay on hold: %d. To release one, import its CRL together with the one that ends it.", held))
 	}
 }
 
@@ -238,7 +261,7 @@ func (d crlImport) explainLists(v *Remarks, after cluster.CRL) {
 		warn("Left out: %s. Import them one by one to see why.", acts.Plural(len(d.leftOut)-named, "further CRL"))
 	}
 	if len(d.foreign) > 0 {
-		warn("Left out: %s that this key has not signed, of %s.", acts.Plural(len(d.foreign), "CRL"), some(d.foreign))
+		warn("Left out: %s that this key has not signed, of %s.", acts.Plural(len(d.foreign), "CRL"), d.foreignIssuers())
 	}
 	last := d.lists[len(d.lists)-1]
 	for _, l := range d.lists {
@@ -249,7 +272,10 @@ func (d crlImport) explainLists(v *Remarks, after cluster.CRL) {
 			warn("A CRL with an issuing distribution point may cover only some certificates. New CRLs cover all: if this CA has further parts, import them too.")
 		}
 		if l.HasDelta && l.Base == nil && !slices.ContainsFunc(d.lists, func(o foundCRL) bool { return o.Scope == l.Scope && o.compare(l) > 0 }) {
-			warn("The %s names a delta CRL, which may have later revocations. Import that too, before you sign a new CRL.", l)
+			warn("The %s names a delta CRL, which may have later revocations. Import both in one file.", l)
+			if d.record.Settings.Automatic {
+				warn("A node may sign a new CRL at once, because automatic renewal is on.")
+			}
 		}
 	}
 	if !last.NextUpdate.IsZero() && d.now.After(last.NextUpdate) && (d.current == nil || last.compare(*d.current) >= 0) {

@@ -1,10 +1,12 @@
 package issuing
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/base64"
 	"encoding/pem"
 	"fmt"
 	"math/big"
@@ -98,18 +100,21 @@ func TestImportAccountsForEachList(t *testing.T) {
 			want: "1=6* 2=1 9", says: "further parts"},
 		"a later list of one part": {files: []file{{{number: 7, entries: entries{1: hold}, more: part('a')}}, {{number: 8, more: part('a')}}},
 			want: "9", says: "releases the hold"},
-		"only the base":         {files: []file{{base}}, want: "1=6 2=1 8", says: "names a delta CRL"},
-		"base and delta":        {files: []file{{delta, base}}, want: "2=1 3=1* 10", says: "releases the hold"},
-		"base, then delta":      {files: []file{{base}, {delta}}, want: "2=1 3=1* 10", says: "releases the hold"},
-		"only the delta":        {files: []file{{delta}}, want: "1", says: "refused: the delta CRL 9"},
-		"delta of a later base": {files: []file{{{number: 6}, delta}}, want: "7", says: "Left out: the delta CRL 9"},
-		"released":              {files: []file{{held}, {{number: 8}}}, want: "9", says: "releases the hold"},
-		"released in one file":  {files: []file{{held, {number: 8}}}, want: "9", says: "releases the hold"},
-		"the hold comes second": {files: []file{{{number: 8}}, {held}}, want: "9", says: "releases the hold"},
-		"an earlier list":       {files: []file{{held}, {{number: 6}}}, want: "1=6 8", says: "stay on hold: 1"},
-		"held again":            {files: []file{{held, {number: 8}, {number: 9, entries: entries{1: hold}}}}, want: "1=6 10", says: "stay on hold: 1"},
-		"final stays final":     {files: []file{{{number: 6, entries: entries{1: final}}}, {held}, {{number: 8}}}, want: "1=1* 9", says: "revocations: 0"},
-		"with an older node":    {files: []file{{held}, {{number: 8}}}, older: true, want: "1=6* 9", says: "stay on hold: 1"},
+		"only the base":              {files: []file{{base}}, want: "1=6 2=1 8", says: "names a delta CRL"},
+		"base and delta":             {files: []file{{delta, base}}, want: "2=1 3=1* 10", says: "releases the hold"},
+		"base, then delta":           {files: []file{{base}, {delta}}, want: "2=1 3=1* 10", says: "releases the hold"},
+		"only the delta":             {files: []file{{delta}}, want: "1", says: "refused: the delta CRL 9"},
+		"delta of a later base":      {files: []file{{{number: 6}, delta}}, want: "7", says: "Left out: the delta CRL 9"},
+		"released":                   {files: []file{{held}, {{number: 8}}}, want: "9", says: "releases the hold"},
+		"released in one file":       {files: []file{{held, {number: 8}}}, want: "9", says: "releases the hold"},
+		"the hold comes second":      {files: []file{{{number: 8}}, {held}}, want: "9", says: "releases the hold"},
+		"an earlier list":            {files: []file{{held}, {{number: 6}}}, want: "1=6 8", says: "stay on hold: 1"},
+		"held again":                 {files: []file{{held, {number: 8}, {number: 9, entries: entries{1: hold}}}}, want: "1=6 10", says: "stay on hold: 1"},
+		"final stays final":          {files: []file{{{number: 6, entries: entries{1: final}}}, {held}, {{number: 8}}}, want: "1=1* 9", says: "revocations: 0"},
+		"a delta changes a reason":   {files: []file{{base, {number: 9, entries: entries{2: 4}, more: since(7)}}}, want: "1=6 2=4* 10", says: "entries of 2"},
+		"a delta of another part":    {files: []file{{{number: 8, more: part('a')}, {number: 9, more: append(since(7), part('b')...)}}}, want: "9", says: "Left out: the delta"},
+		"no release by another name": {files: []file{{held, renamed}}, otherName: true, want: "1=6 2=1* 9", says: "stay on hold: 1"},
+		"with an older node":         {files: []file{{held}, {{number: 8}}}, older: true, want: "1=6* 9", says: "stay on hold: 1"},
 		"two with an older node": {files: []file{{{number: 8}, {number: 7, entries: entries{2: final}}}}, older: true,
 			want: "1", says: "must be upgraded"},
 		"another name":           {files: []file{{renamed}}, want: "1", says: "refused: the CRL 8 of 2026-12-28 04:00 UTC has this key's signature"},
@@ -148,10 +153,41 @@ func TestImportNamesOtherObjects(t *testing.T) {
 		"entries of 2 CRLs":                         slices.Concat(der, oldList{number: 8}.der(t), der),
 		"object 2 in the file is a damaged CRL":     slices.Concat(CRLPEM(der), CRLPEM(der[:len(der)-1])),
 		"because it is no CRL: 1 object":            slices.Concat(CRLPEM(der), pem.EncodeToMemory(&pem.Block{Type: "DH PARAMETERS", Bytes: []byte{5, 0}})),
+		"base64 outside the lines":                  slices.Concat(CRLPEM(der), []byte(base64.StdEncoding.EncodeToString(der))),
+		"correct those lines":                       slices.Concat(CRLPEM(der), bytes.ReplaceAll(CRLPEM(der), []byte("-----"), []byte("\u2014\u2013"))),
+		"as an archive has":                         slices.Concat([]byte("PK\x03\x04"), CRLPEM(der), []byte("PK\x03\x04")),
 		"20001 entries, and an import allows 20000": long.der(t),
 	} {
 		if said := importInto(t, stateWithCA(t, cluster.Protocol), Importing{File: file}); !strings.Contains(said, says) {
 			t.Errorf("got %s, want %s", said, says)
 		}
+	}
+}
+
+func TestHoldIsReleasedAfterKeyferryHasSigned(t *testing.T) {
+	s, held := stateWithCA(t, cluster.Protocol), oldList{number: 7, entries: map[int64]int{1: cluster.ReasonHold}}
+	importInto(t, s, Importing{File: held.der(t)})
+	l := s.CRLs["key"]
+	l.Current.DER, l.Current.Imported, l.Current.ThisUpdate = oldList{number: 99, entries: held.entries}.der(t), false, importTime
+	s.CRLs["key"] = l
+	release := oldList{number: 8}.der(t)
+	if said := importInto(t, s, Importing{File: release}); !strings.Contains(said, "stay on hold: 1") {
+		t.Errorf("alone: %s", said)
+	}
+	if said := importInto(t, s, Importing{File: slices.Concat(held.der(t), release)}); len(s.CRLs["key"].Revocations) > 0 {
+		t.Errorf("together: %s", said)
+	}
+}
+
+func TestChainRevoked(t *testing.T) {
+	ca := func(name, issuer, serial string) *Brief { return &Brief{CAName: name, Issuer: issuer, Serial: serial} }
+	s := &cluster.State{CRLs: map[string]cluster.CRL{"root": {Revocations: []cluster.Revocation{{Issuer: "root", Serial: "1"}}}}}
+	named := map[string][]*Brief{"root": {ca("root", "root", "0")}, "policy": {ca("policy", "root", "1")}, "x": {ca("x", "y", "3")}, "y": {ca("y", "x", "4")}}
+	revoked := func(issuer string) bool { return chainRevoked(s, ca("issuing", issuer, "9"), named, map[*Brief]bool{}) }
+	if !revoked("policy") || revoked("root") || revoked("x") || revoked("unknown") {
+		t.Error("only the CA below the revoked one is affected")
+	}
+	if named["policy"] = append(named["policy"], ca("policy", "root", "2")); revoked("policy") {
+		t.Error("a new certificate of the issuer does not count")
 	}
 }

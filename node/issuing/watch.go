@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -114,7 +115,7 @@ type CA struct {
 	Label       string    `json:"label"`
 	Fingerprint string    `json:"fingerprint"`
 	Ends        time.Time `json:"not_after"`
-	Revoked     bool      `json:"revoked,omitempty"` // a CRL of this cluster has its certificate
+	Revoked     bool      `json:"revoked,omitempty"` // this cluster has revoked its certificate, or one above it
 }
 
 // CAs returns the keys in some slots that can certify others. Revoked ones come last.
@@ -124,12 +125,28 @@ func (i *Issuing) CAs(slots ...string) []CA {
 	defer i.cacheMu.Unlock()
 	list := []CA{}
 	for _, slot := range slots {
+		named := map[string][]*Brief{}
+		for _, b := range i.bySlot[slot].catalog {
+			named[b.CAName] = append(named[b.CAName], b)
+		}
 		for _, t := range i.bySlot[slot].tasks {
 			if t.brief != nil && t.brief.CA && now.Before(t.Ends) {
-				list = append(list, CA{slot, t.Label, t.Fingerprint, t.Ends, RevokedIn(s, t.brief.Issuer, t.brief.Serial, t.brief.Subject) != nil})
+				list = append(list, CA{slot, t.Label, t.Fingerprint, t.Ends, chainRevoked(s, t.brief, named, map[*Brief]bool{})})
 			}
 		}
 	}
 	usable := slices.DeleteFunc(slices.Clone(list), func(ca CA) bool { return ca.Revoked })
 	return append(usable, slices.DeleteFunc(list, func(ca CA) bool { return !ca.Revoked })...)
+}
+
+// chainRevoked reports whether a certificate is revoked, or each chain above it. named has the certificates of CAs by Brief.CAName.
+func chainRevoked(s *cluster.State, b *Brief, named map[string][]*Brief, seen map[*Brief]bool) bool {
+	if revoked, known := seen[b]; known {
+		return revoked
+	}
+	seen[b] = false // CAs can certify each other
+	issuers := named[b.Issuer]
+	seen[b] = RevokedIn(s, b.Issuer, b.Serial, b.Subject) != nil ||
+		b.Issuer != b.CAName && len(issuers) > 0 && !slices.ContainsFunc(issuers, func(o *Brief) bool { return !chainRevoked(s, o, named, seen) })
+	return seen[b]
 }

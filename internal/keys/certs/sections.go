@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
+	"unicode"
 )
 
 const padding = " \t\r\n\x00\x1a" // as editors and transfers add it
@@ -56,4 +58,26 @@ func firstSection(file []byte) []byte {
 			return file[:at]
 		}
 	}
+}
+
+// CheckAroundPEM fails if the text around PEM blocks has what may be another object, which a reader of PEM would overlook.
+func CheckAroundPEM(text string) error {
+	const line = 60 // of base64
+	isBinary := func(r rune) bool { return r >= 1 && r <= 8 }
+	separates := func(r rune) bool {
+		return r != '+' && r != '/' && (r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r))
+	}
+	for text != "" {
+		around, block, _ := strings.Cut(text, "-----BEGIN")
+		_, text, _ = strings.Cut(block, "-----END")
+		if strings.ContainsFunc(around, isBinary) {
+			return errors.New("the file has binary data around its PEM text, as an archive has: extract it, or put each object in its own file")
+		}
+		for word := range strings.FieldsFuncSeq(around, separates) {
+			if len(word) >= line && word[0] == 'M' && word[1] >= 'A' && word[1] <= 'I' { // a SEQUENCE
+				return errors.New(`the file has base64 outside the lines "-----BEGIN" and "-----END": correct those lines, or put each object in its own file`)
+			}
+		}
+	}
+	return nil
 }

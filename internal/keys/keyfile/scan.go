@@ -2,6 +2,7 @@ package keyfile
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -40,7 +41,7 @@ func (f *file) scanSection(data []byte) error {
 		return err
 	}
 	if strings.Contains(text, "-----BEGIN") || strings.Contains(text, "-----END") {
-		return f.scanPEM(text)
+		return cmp.Or(f.scanPEM(text), certs.CheckAroundPEM(text))
 	}
 	if strings.HasPrefix(text, "{") {
 		return f.scanJWK([]byte(text))

@@ -67,6 +67,8 @@ func (v *Situation) crlProblems() (list []Problem) {
 			toSign = append(toSign, about(crlExpires).withText("The CRL of %s has an earlier name of the CA.", key))
 		case l.TooLong() && !issuing.CRLDue(c, v.Now):
 			toSign = append(toSign, about(crlExpires).withText("The CRL of %s is valid for longer than the setting of %s.", key, words.Plural(l.Settings.Days, "day")))
+		case c.Scoped && !issuing.CRLDue(c, v.Now):
+			toSign = append(toSign, about(crlExpires).withText("The imported CRL of %s may cover only some certificates.", key))
 		case c.NextUpdate.IsZero():
 			toSign = append(toSign, about(crlExpires).withText("The CRL of %s does not say when the next one is due.", key))
 		case issuing.CRLDue(c, v.Now):

@@ -18,6 +18,8 @@ func TestCRLProblems(t *testing.T) {
 	}
 	renamed := list(0, 365)
 	renamed.Issuer = "earlier"
+	part := list(0, 365)
+	part.Scoped = true
 	for name, c := range map[string]struct {
 		list           cluster.CRL
 		severity, says string
@@ -29,6 +31,7 @@ func TestCRLProblems(t *testing.T) {
 		"short, expires":   {cluster.CRL{Current: list(7, 9)}, Warn, "expires in"},
 		"expired":          {cluster.CRL{Current: list(10, 9)}, Bad, "expired"},
 		"too long":         {cluster.CRL{Current: list(30, 3650)}, Warn, "longer than the setting of 365 days"},
+		"a part":           {cluster.CRL{Current: part}, Warn, "only some certificates"},
 		"renamed":          {cluster.CRL{Current: renamed}, Warn, "earlier name"},
 		"incomplete":       {cluster.CRL{Current: list(2, 365), Revocations: revoked(time.Hour)}, Warn, "lacks 1 revocation"},
 		"long incomplete":  {cluster.CRL{Current: list(2, 365), Revocations: revoked(25 * time.Hour)}, Bad, "lacks 1 revocation"},
