@@ -75,10 +75,10 @@ func restoreDeps(m *Member) restore.Around {
 		TakeCode: m.Slots.RestoreCode}
 }
 
-// modulesUp names the PKCS#11 modules that respond.
+// modulesUp names the PKCS#11 modules that respond or are still starting, since a call waits for those.
 func (n *Node) modulesUp() (names []string) {
 	for name, m := range n.ModuleHealth() {
-		if m.Up {
+		if m.Up || m.Err == nil {
 			names = append(names, name)
 		}
 	}

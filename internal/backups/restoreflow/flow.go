@@ -46,7 +46,7 @@ type Node struct {
 	Upload    *restore.Upload
 	MayEnter  func() error // fails if the node belongs to a cluster
 	HasHSM    func(context.Context, backups.Secrets) (bool, error)
-	Modules   func() []string // those that respond
+	Modules   func() []string // those that respond or are starting
 	Module    func(name string) (*hsm.Module, error)
 }
 
