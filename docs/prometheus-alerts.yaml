@@ -1,4 +1,4 @@
-# Alert rules for Prometheus 2.42 or later: list this file under rule_files. See guides/monitoring.md.
+# Alert rules for Prometheus 2.42 or later: list this file under rule_files. See guides/notifications.md.
 #
 # Each cluster has its own scrape job, whose name starts with "keyferry". Every node reports the whole
 # cluster, so the rules take the worst report and drop only the label "instance".

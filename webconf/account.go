@@ -69,7 +69,7 @@ func newSecret(what string, least int) []input {
 }
 
 func certificateDialog(nav, base string) dialog {
-	return dialog{Title: "Register a TLS client certificate", Nav: nav, Guide: "logging-in#tls-client-certificates", Back: base, Action: base + "/certificates", Button: "Register certificate",
+	return dialog{Title: "Register a TLS client certificate", Nav: nav, Guide: "people-and-approvals#tls-client-certificates", Back: base, Action: base + "/certificates", Button: "Register certificate",
 		Text: []string{"Exactly this certificate logs in, no matter who issued it. Its private key is not uploaded."},
 		Fields: []input{{Name: "file", Label: "Certificate (.crt, .cer, .pem or .p7b)", Type: "file", Accept: ".crt,.cer,.pem,.der,.p7b,.p7c,.txt"},
 			{Name: "name", Label: "Name", Hint: "If empty, the subject of the certificate is used.", Optional: true}, ownPassword}}

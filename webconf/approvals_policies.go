@@ -59,7 +59,7 @@ func showPolicy(c *call, f *form) error {
 		Fields: []input{act, {Name: "needs", Label: "Number of approvers", Hint: "In addition to the requester.", Type: "number", Min: 1, Max: 10}, role,
 			{Name: "signed", Label: "Require approvals signed with passkeys, so that a compromised node cannot forge them", Type: "checkbox"}}}
 	if slot != "" {
-		d.Title, d.Guide, d.Hidden, d.Fields = "Add policy for slot "+slot, "isolated-slots#give-a-slot-its-own-policies", []given{{"slot", slot}},
+		d.Title, d.Guide, d.Hidden, d.Fields = "Add policy for slot "+slot, "restrict-a-slot#give-a-slot-its-own-policies", []given{{"slot", slot}},
 			slices.Delete(d.Fields, 2, 3)
 		d.Text = []string{"It adds to the policies of the cluster. The slot’s own officers approve: the crypto officers whose role names the slot. " +
 			"Changing or removing the policy, or giving somebody that role, then needs their approval too."}

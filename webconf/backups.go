@@ -161,7 +161,7 @@ func recoveryCodeOf(v recoveryCodeView, f *form) page {
 	if v.Code != "" {
 		title = "Write down the recovery code"
 	} else if v.Replace {
-		title, guide = "Replace the recovery code", "replace-the-recovery-code"
+		title, guide = "Replace the recovery code", "backups#replace-the-recovery-code"
 	}
 	return page{Name: "recoverycode", Title: title, Nav: "/backups", Guide: guide, Form: f, Data: v}
 }

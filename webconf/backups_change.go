@@ -21,7 +21,7 @@ type changeView struct {
 }
 
 func (v changeView) page(f *form) page {
-	return page{Name: "backupchange", Title: "Change of recovery code or cards", Nav: "/backups", Guide: "replace-the-recovery-code",
+	return page{Name: "backupchange", Title: "Change of recovery code or cards", Nav: "/backups", Guide: "backups#replace-the-recovery-code",
 		Live: v.Open == nil, Form: f, Data: v}.reloadUntilCard(v.Prompt)
 }
 

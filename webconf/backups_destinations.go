@@ -18,7 +18,7 @@ const (
 	testDestinationPath = "/backups/test"
 	newDestinationPath  = "/backups/new-destination"
 	destinationRoute    = paths.Destinations + "/:name"
-	destinationGuide    = "backup-destinations"
+	destinationGuide    = "backups#2-add-a-destination-on-another-machine"
 )
 
 func destinationRoutes() []route {

@@ -105,7 +105,7 @@ func removeCardDialog(s *cluster.State, k custody.Card) (dialog, error) {
 	if k.Custodian == "" {
 		return dialog{}, acts.Refuse("the card %s is not registered for a custodian", k.Check)
 	}
-	d := dialog{Title: "Remove a lost card", Guide: "replace-a-lost-card", Button: "Remove card", Danger: true,
+	d := dialog{Title: "Remove a lost card", Guide: "smart-cards#replace-a-lost-card", Button: "Remove card", Danger: true,
 		Text: []string{fmt.Sprintf("The card no longer gives the shares of %s. If it is found, %[1]s can register it again.", k.Custodian)}}
 	if len(k.Slots) > 0 {
 		d.Text = append(d.Text, "A security officer then has to give "+words.And(k.Slots)+" a new authentication code, which makes the card useless.")
@@ -145,7 +145,7 @@ func spareDialog(_ *cluster.State, k custody.Card) (dialog, error) {
 }
 
 func replaceDialog(s *cluster.State, k custody.Card) (dialog, error) {
-	d := dialog{Title: "Replace a lost card for backups", Guide: "replace-a-lost-card", Button: "Continue",
+	d := dialog{Title: "Replace a lost card for backups", Guide: "smart-cards#replace-a-lost-card", Button: "Continue",
 		Text: []string{"Have the new card of " + k.Holder + " ready."}}
 	if k.Backups {
 		d.Warning = "A new backup key is created without the lost card. Older backups still open with it, and not with the new one."

@@ -43,7 +43,7 @@ func showImportKey(c *call, f *form) error {
 func newImportKeyPage(s *cluster.State, k keyForm, transports map[string]string, f *form) page {
 	k.Kinds = k.kinds(s, func(slot cluster.Slot) []choice { return importKinds(slot, f.Value("use")) })
 	p := k.page("importkey", "Import key", f, importKeyView{k, transports, keyFileFields, maxKeyCertificates})
-	if p.Guide = "import-a-key-in-the-browser"; len(k.Slots) > 0 {
+	if p.Guide = "import-a-key#1-import-the-file"; len(k.Slots) > 0 {
 		p.Script = importKeyScript
 	}
 	return p

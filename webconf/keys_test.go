@@ -248,7 +248,7 @@ func TestKeyPages(t *testing.T) {
 	}
 
 	vera := one.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
-	for text, want := range map[string]string{"node2": paths.Node("node2"), "VERA": paths.Person("vera"), "issuing": paths.Slot("Issuing"), "smart card as a custodian": "/guides/smart-cards", "download backup": paths.Backups} {
+	for text, want := range map[string]string{"node2": paths.Node("node2"), "VERA": paths.Person("vera"), "issuing": paths.Slot("Issuing"), "smart card as a custodian": "/guides/smart-cards#use-a-smart-card-as-a-custodian", "download backup": paths.Backups} {
 		if _, main, _ := strings.Cut(vera.get("/search?q="+url.QueryEscape(text)).body, `class="searching"`); !strings.Contains(main, `href="`+want+`"`) {
 			t.Errorf("a search for %q does not find %s", text, want)
 		}

@@ -31,7 +31,7 @@ var menu = []section{
 		{"Coverage", "/coverage", "coverage", "key-coverage", cluster.MayView},
 		{"Certificates", "/certificates", "certificates", "renew-a-certificate", cluster.MayView},
 		{"Synchronization", "/sync", "sync", "synchronize-keys", cluster.MayView},
-		{"Destroyed", "/coverage/destroyed", "destroyed", "destroy-a-key", cluster.MayView},
+		{"Destroyed", "/coverage/destroyed", "destroyed", "keys-and-certificates#destroy-a-key", cluster.MayView},
 	}},
 	{"Slots", "slots", []tab{
 		{"Slots", "/slots", "slots", "slots-and-codes", cluster.MayView},
@@ -51,10 +51,10 @@ var menu = []section{
 	{"Cluster", "cluster", []tab{
 		{"Nodes", "/cluster", "cluster", "set-up-a-cluster", cluster.MayView},
 		{"HSMs", "/hsm", "hsm", "which-hsms", cluster.MayView},
-		{"Trust", "/identity", "identity", "trust", cluster.MayView},
+		{"Trust", "/identity", "identity", "key-coverage#choose-which-node-accepts-keys-from-which", cluster.MayView},
 		{"Restart forecast", "/restart", "restart", "after-a-power-cut", cluster.MayView},
 		{"Notifications", paths.Notifications, "notifications", "notifications", cluster.MayView},
-		{"Settings", "/cluster/settings", "settings", "cluster-settings", cluster.MayView},
+		{"Settings", "/cluster/settings", "settings", "configure#change-the-settings-of-the-cluster", cluster.MayView},
 	}},
 	{"Access", "people", []tab{
 		{"People", "/people", "people", "people-and-approvals", cluster.MayView},
@@ -69,10 +69,10 @@ var menu = []section{
 
 // headerTabs are reached from the header, and are in no section.
 var headerTabs = []tab{
-	{"Alerts", paths.Alerts, "alerts", "when-something-is-wrong", cluster.MayView},
+	{"Alerts", paths.Alerts, "alerts", "troubleshooting", cluster.MayView},
 	{"Approvals", "/approvals", "approvals", "people-and-approvals", cluster.MayView},
 	{"Jobs", "/jobs", "jobs", "console", cluster.MayView},
-	{"Your account", "/account", "account", "logging-in", loggedIn},
+	{"Your account", "/account", "account", "people-and-approvals#protect-your-login", loggedIn},
 }
 
 // locate returns the tab with a path, and its section.

@@ -12,7 +12,7 @@ const (
 	newRecipientPath = paths.Notifications + "/new"
 	recipientsPath   = paths.Notifications + "/recipients"
 	recipientRoute   = recipientsPath + "/:name"
-	recipientGuide   = "notification-recipients"
+	recipientGuide   = "notifications#add-a-recipient"
 )
 
 func recipientRoutes() []route {

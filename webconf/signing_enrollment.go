@@ -54,7 +54,7 @@ func showNewCode(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	use, guide := "The machine that enrolls with the code gets the keys and rights of this client, and a new PIN.", pkcs11Guide+"#enroll-again"
+	use, guide := "The machine that enrolls with the code gets the keys and rights of this client, and a new PIN.", "clients#enroll-again"
 	if client.Replicas {
 		use, guide = "The code gives the replicas a new credential, with the keys and rights of this client.", replicasGuide+"#replace-the-credential"
 	}

@@ -27,15 +27,15 @@ type slotAction struct {
 
 // slotActions holds these pages, by the name of their form, which is also the end of their path.
 var slotActions = map[string]slotAction{
-	"mode":       {"Authentication mode", "slotmode", "change-a-code", offerMode},
+	"mode":       {"Authentication mode", "slotmode", "slots-and-codes#change-the-mode", offerMode},
 	"activate":   {"Activate slot", "slotcodes", "slots-and-codes#activate-a-slot", offerActivate},
 	"deactivate": {"Deactivate slot", "slotcodes", "slots-and-codes#deactivate-a-slot", offerDeactivate},
-	"code":       {"Change authentication code", "slotcodes", "change-a-code", offerCode},
-	"rotate":     {"Stored code", "slotcodes", "change-a-code", offerRotate},
+	"code":       {"Change authentication code", "slotcodes", "slots-and-codes#change-the-code", offerCode},
+	"rotate":     {"Stored code", "slotcodes", "slots-and-codes#change-the-code", offerRotate},
 	"uses":       {"Name, purposes and accounts", "slotsettings", "restrict-a-slot#limit-purposes-and-accounts", nil},
 	"level":      {"Security level", "slotsettings", "restrict-a-slot#keep-keys-of-hsms-out-of-software", nil},
 	"test":       {"HSM test", "slotsettings", "which-hsms", offerTest},
-	"remove":     {"Remove slot", "slotremove", "remove-a-slot#remove-a-slot-from-a-node", offerRemove},
+	"remove":     {"Remove slot", "slotremove", "slots-and-codes#remove-a-slot", offerRemove},
 }
 
 // targets returns the tokens on which the form can act.

@@ -65,7 +65,7 @@ func showIsolation(c *call, f *form) error {
 // isolationDialog asks whether to isolate a slot or, if it is isolated, to end that.
 func isolationDialog(slot cluster.Slot, a cluster.Audience) dialog {
 	path := paths.Slot(slot.Label)
-	d := dialog{Nav: "/slots", Crumbs: []crumb{{slot.Label, path}}, Guide: "isolated-slots", Action: path + "/isolation", Back: path}
+	d := dialog{Nav: "/slots", Crumbs: []crumb{{slot.Label, path}}, Guide: "restrict-a-slot#isolate-a-slot", Action: path + "/isolation", Back: path}
 	if slot.Isolated {
 		d.Title, d.Button, d.Danger, d.Hidden = "End isolation of "+slot.Label, "End isolation", true, []given{{"isolated", "no"}}
 		d.Text = []string{"Everybody with a role will see this slot with its keys, certificates, clients, requests and jobs, and all its past audit entries."}

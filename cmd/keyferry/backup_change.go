@@ -32,7 +32,7 @@ previous one. Smart cards answer once for each domain. You can repeat it at any 
 		Short: "Show what a change of the recovery code or the smart cards needs, and finish it",
 		Long: `Show what is left after "keyferry backup code --replace" or "keyferry backup cards use", and whether you may
 destroy the old paper or cards. Before a change, show what it will need.
-More in docs/guides/replace-the-recovery-code.md.`,
+More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.GetBackupChange, nil, func(p change.Plan, row func(...any)) {
 			if changeTable(p, row); !p.Open() {

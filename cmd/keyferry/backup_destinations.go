@@ -114,7 +114,7 @@ func (a *app) backupTest() *cobra.Command {
 small text file, looks for it in the list of files, reads it back and deletes it. Where deleting is
 forbidden, the file stays; that is not a failure. No recovery code is needed.
 
-The exit status is 0 only if every step passes. More in docs/guides/backup-destinations.md.`,
+The exit status is 0 only if every step passes. More in docs/guides/backups.md.`,
 		Example: "  keyferry backup test\n  keyferry backup test nas --node all",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -23,7 +23,7 @@ const sharedName = "sign.pki.example"
 // monitoringExample returns an example of the guide, with each old text replaced by the new one that follows it.
 func monitoringExample(t *testing.T, language string, oldNew ...string) string {
 	t.Helper()
-	guides := readString(t, "../../docs/guides/monitoring.md") + readString(t, "../../docs/guides/load-balancer.md")
+	guides := readString(t, "../../docs/guides/notifications.md") + readString(t, "../../docs/guides/signing-requests.md")
 	_, text, _ := strings.Cut(guides, "```"+language+"\n")
 	text, _, _ = strings.Cut(text, "```")
 	for i := 0; i < len(oldNew); i += 2 {

@@ -17,7 +17,7 @@ func (a *app) backupDestinations() *cobra.Command {
 		Use:   "destinations",
 		Short: "List the destinations for backups; create and remove them",
 		Long: `List the destinations that were added for the cluster, and those in the configuration file of this
-node. More in docs/guides/backup-destinations.md.`,
+node. More in docs/guides/backups.md.`,
 		Example: "  keyferry backup destinations",
 		Args:    cobra.NoArgs,
 		RunE:    call(a, api.ListDestinations, nil, destinationsTable),
@@ -146,7 +146,7 @@ func (a *app) notificationRecipients() *cobra.Command {
 		Use:   "recipients",
 		Short: "List the recipients that were added for the cluster; create and remove them",
 		Long: `List the recipients that were added for the cluster. "keyferry notifications" shows their
-deliveries, and those of the configuration files. More in docs/guides/notification-recipients.md.`,
+deliveries, and those of the configuration files. More in docs/guides/notifications.md.`,
 		Example: "  keyferry notifications recipients",
 		Args:    cobra.NoArgs,
 		RunE: call(a, api.ListRecipients, nil, func(list []cluster.Recipient, row func(...any)) {

@@ -96,7 +96,7 @@ for line in sys.stdin:
 // startBarbican runs the plugin with the settings of the guide, and adds a project. It returns a function that sends it a command.
 func (m *machine) startBarbican(t *testing.T) func(*testing.T, string) {
 	const section = "[p11_crypto_plugin]"
-	_, settings, _ := strings.Cut(string(noError(os.ReadFile("../../docs/guides/disks-and-data-keys.md"))), section)
+	_, settings, _ := strings.Cut(string(noError(os.ReadFile("../../docs/guides/secret-keys.md"))), section)
 	settings, _, _ = strings.Cut(strings.ReplaceAll(settings, "\n   ", "\n"), "```")
 	m.write(t, "barbican.conf", strings.NewReplacer("/usr/lib/keyferry/keyferry-pkcs11.so", m.Module, "vault", demoCA, "PIN", m.PIN).Replace(section+settings))
 	cmd := m.command13("python3", "-c", barbicanPlugin)

@@ -55,7 +55,7 @@ func (m *machine) write(t *testing.T, name, text string) {
 // block returns the first code block of the guide or the reference with some text, for the paths of this machine.
 func (m *machine) block(t *testing.T, with string) string {
 	t.Helper()
-	guide, err := os.ReadFile("../../docs/guides/pkcs11-programs.md")
+	guide, err := os.ReadFile("../../docs/guides/pkcs11-clients.md")
 	settings, other := os.ReadFile("../../docs/reference/program-settings.md")
 	if err := errors.Join(err, other); err != nil {
 		t.Fatal(err)

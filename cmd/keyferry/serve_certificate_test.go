@@ -268,8 +268,8 @@ func (n *companyNode) shell(script string) string {
 
 // fromGuide returns the first example in a language.
 func (n *companyNode) fromGuide(language string) string {
-	guides := string(n.file("../../docs/guides/console-certificate.md")) + string(n.file("../../docs/guides/reverse-proxy.md"))
-	return regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(guides)[1]
+	guide := string(n.file("../../docs/guides/console-certificate.md"))
+	return regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(guide)[1]
 }
 
 // deploy runs the guide's hook as certbot does.

@@ -260,7 +260,7 @@ backups_and_credentials() {
 	on node1 'install -d -o keyferry -m 700 /srv/backups; ssh-keygen -q -t ed25519 -N "" -f /etc/keyferry/vault'
 	on node3 'useradd --create-home --password "*" vault; install -d -o vault /home/vault/keyferry'
 	on node1 'cat /etc/keyferry/vault.pub' | put node3 /home/vault/.ssh/authorized_keys
-	from_guide node1 systemd.md /etc/systemd/system/keyferry.service.d/credentials.conf
+	from_guide node1 configure.md /etc/systemd/system/keyferry.service.d/credentials.conf
 	on node1 'systemctl daemon-reload; systemctl restart keyferry; ls -l /run/credentials/keyferry.service'
 	settings node1 <<-END
 		[[backup]]
@@ -371,7 +371,7 @@ protect_the_node_key() {
 	expect 'keyferry unseal' on node2 'systemctl show --property=StatusText keyferry'
 	on node2 'keyferry unseal' <<<"$passphrase"
 	on node2 'systemd-creds encrypt --name=node-passphrase - /etc/keyferry/node-passphrase.cred' <<<"$passphrase"
-	from_guide node2 protect-the-node-key.md /etc/systemd/system/keyferry.service.d/passphrase.conf
+	from_guide node2 trust-in-nodes.md /etc/systemd/system/keyferry.service.d/passphrase.conf
 	settings node2 <<-END
 		[seal]
 		passphrase_file = "/run/credentials/keyferry.service/node-passphrase"
@@ -448,7 +448,7 @@ move_a_node_of_b7f3075() {
 	expect nobody on node4 'stat -c %U /run/keyferry/codes/app/old'
 	on node4 'systemctl stop by-hand'
 
-	# The steps of move-to-the-package.md. Until the last one, the check names the tokens that root has created.
+	# The steps of "Move a node to the package" in install.md. Until the last one, the check names the tokens that root has created.
 	on node4 'chown -R keyferry: /var/lib/keyferry /run/keyferry; chown root:keyferry /etc/keyferry/keyferry.toml; chmod 640 /etc/keyferry/keyferry.toml'
 	fails on node4 'keyferry serve --check >check 2>&1'
 	expect /var/lib/softhsm on node4 'cat check'

@@ -109,7 +109,7 @@ func TestGuidesAreShort(t *testing.T) {
 	files, _ := fs.Glob(docs.Files, "guides/*") // TestIndex requires some
 	for _, file := range files {
 		text, err := fs.ReadFile(docs.Files, file)
-		if words := len(strings.Fields(string(text))); err != nil || words > most && file != "guides/upgrade.md" {
+		if words := len(strings.Fields(string(text))); err != nil || words > most {
 			t.Errorf("docs/%s has %d words (%v); keep the main path within %d, and move the rest to the reference", file, words, err, most)
 		}
 	}

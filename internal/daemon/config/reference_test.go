@@ -76,9 +76,9 @@ const referenceHead = `# Settings and ports
 
 <!-- written by make docs, from the tags in internal/daemon/config -->
 
-The daemon reads ~/etc/keyferry/keyferry.toml~, or the file named with ~--config~. The file is in [TOML](https://toml.io), and an unknown setting is an error. Only a ~[[module]]~ is required; ~keyferry configure~ writes it. After a change, run ~keyferry serve --check~. The column "applied by" says whether [a reload](guides/reload.md) is enough.
+The daemon reads ~/etc/keyferry/keyferry.toml~, or the file named with ~--config~. The file is in [TOML](https://toml.io), and an unknown setting is an error. Only a ~[[module]]~ is required; ~keyferry configure~ writes it. After a change, run ~keyferry serve --check~. The column "applied by" says whether [a reload](guides/configure.md#change-the-configuration-of-a-running-node) is enough.
 
-Settings that all nodes share are [in the cluster](guides/cluster-settings.md), not in this file.
+Settings that all nodes share are [in the cluster](guides/configure.md#change-the-settings-of-the-cluster), not in this file.
 
 ## Files that settings name
 Text can be in UTF-8 or UTF-16, with or without a byte-order mark, and with any line ends. Spaces and empty lines around a password, passphrase or token are ignored. Certificates can be in PEM, DER or PKCS #7, in any order, and keys in PEM or DER, without a passphrase. PEM can be indented or quoted, with other text around it.

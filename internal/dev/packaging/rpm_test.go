@@ -63,7 +63,7 @@ func TestReleaseRPMInstalls(t *testing.T) {
 	}
 	out := run(t, ".", args[0], args[1:]...)
 	contains(t, out, "installed and not started", `run "keyferry-client enroll"`, "restart it yourself", "The removal of Keyferry has kept",
-		"The credentials of the client stay", "The agent was NOT enabled", "move-to-the-package.md")
+		"The credentials of the client stay", "The agent was NOT enabled", "guides/install.md")
 	if !regexp.MustCompile(`(?m)^\d{3,} lines are the same$`).MatchString(out) {
 		t.Errorf("too few files were compared:\n%.3000s", out)
 	}

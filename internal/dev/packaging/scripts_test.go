@@ -64,8 +64,8 @@ func TestScriptsDecide(t *testing.T) {
 	decide(t, "packaging/debian", []decision{
 		{"first installation", installation, []string{systemd}, "", "systemctl enable --now keyferry", ""},
 		{"first installation in a chroot", installation, nil, "", "keyferry configure", ""},
-		{"over data", installation, running, "", "move-to-the-package.md", ""},
-		{"over a unit", installation, []string{systemd, "etc/systemd/system/keyferry.service"}, "", "move-to-the-package.md", ""},
+		{"over data", installation, running, "", "guides/install.md", ""},
+		{"over a unit", installation, []string{systemd, "etc/systemd/system/keyferry.service"}, "", "guides/install.md", ""},
 		{"over a node", installation, []string{systemd, member}, "", "if its configuration was deleted", ""},
 		{"over a saved configuration", event{rpm: installation.rpm}, []string{member, "etc/keyferry/keyferry.toml.rpmsave"}, "", "1. mv ", ""},
 		{"behind another program", installation, []string{"usr/local/bin/keyferry"}, "", "hides the program", ""},

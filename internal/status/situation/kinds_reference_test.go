@@ -18,12 +18,12 @@ var usualRemedies = map[*Kind]string{
 		`If they have moved too, run "keyferry nodes locate NODE ADDRESS" on it for each of them.`,
 	adminClosed: "The node cannot sign. Check that the right HSM is connected. " +
 		`If the token rejects the stored code, enter the current one with "keyferry hsm admin-code". ` +
-		"If the token is gone or empty, keep the data directory, and read [A replaced HSM](../guides/when-something-is-wrong.md#a-replaced-hsm).",
+		"If the token is gone or empty, keep the data directory, and [replace the HSM](../guides/change-nodes.md#replace-the-hsm-of-a-node).",
 	appLacksCode: "Do not restart it yet. A slot in generated mode needs a code delivery (`--codes`), and other codes are delivered only with `--manual-codes`. " +
 		"If it gets such a code in another way, list that slot under an application without code delivery.",
 	approvalWaiting: "Approve or reject it under Approvals. This kind occurs only in notifications.",
 	backupFails:     `The alert names the cause. Correct it, and run "keyferry backup test". Also check that the node is running and that its clock is right.`,
-	catchingUp:      "If no other node has the data, see [Repair a node](../guides/repair-a-node.md#start-over).",
+	catchingUp:      "If no other node has the data, [start over](../guides/machines.md#start-over).",
 	certificateInvalid: "Check the clocks first. A node with an active admin token renews its TLS certificate itself. " +
 		"You have to [renew an identity certificate](../guides/identity.md#if-it-has-expired).",
 	certificateLacking: "Create the certificates, or import them when the CA has signed them.",
