@@ -57,7 +57,7 @@ func TestCompareMissesNothing(t *testing.T) {
 	}
 }
 
-// What the comparison of access costs at the planned size, beside the list of protocol 3. See docs/limits.md.
+// What the comparison of access costs at the planned size, beside the list of protocol 3. See bench/PROFILES.md.
 func BenchmarkAuthorize(b *testing.B) {
 	base := crowded(b)
 	client := testClient("build")

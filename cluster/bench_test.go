@@ -91,7 +91,7 @@ func spent() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// What the State of the planned size takes: figures for each key and node that holds it. See docs/limits.md.
+// What the State of the planned size takes: figures for each key and node that holds it. See bench/PROFILES.md.
 func BenchmarkPlanned(b *testing.B) {
 	for _, slots := range []int{1, 4, 20} {
 		b.Run(fmt.Sprintf("slots=%d", slots), func(b *testing.B) {

@@ -162,7 +162,7 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 		SigningTokens:   stay(ofTheCluster),
 		SigningCerts:    stay(ofTheCluster),
 		Enrollments:     stay(ofTheCluster),
-		EnrollmentCodes: stay("An invitation code leads to the node that created it, so create another one for those of that node."),
+		EnrollmentCodes: stay("An enrollment code leads to the node that created it, so create another one for those of that node."),
 		Invitations:     {Ends, "The one with which it joined, so that it cannot join again.", protocolReusedNames, endInvitationOfNode},
 		PendingRequests: {Ends, "Those that were made there or name the node, since another machine can get its name. Its votes no longer count.",
 			protocolReusedNames, endRequestsAboutNode},
