@@ -99,7 +99,7 @@ func TestRevokeInTheConsole(t *testing.T) {
 	bob.get(approval).wants(t, http.StatusOK, "Issuing", "key-compromise", "cannot be undone")
 	bob.approves(approval)
 	alice.get(page).wants(t, http.StatusOK, "Lacks 1 revocation", "in no CRL yet")
-	alice.get(paths.Alerts).wants(t, http.StatusOK, "The CRL of key root in slot CA lacks 1 revocation",
+	alice.get(paths.Alerts).wants(t, http.StatusOK, "The revocation list (CRL) of key root in slot CA lacks 1 revocation",
 		"The certificate of key sub in slot CA was revoked")
 	for _, path := range []string{paths.Key("CA", sub.Fingerprint), certify} {
 		alice.get(path).wants(t, http.StatusOK, "The certificate of this key was revoked")

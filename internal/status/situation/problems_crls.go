@@ -53,7 +53,7 @@ func (v *Situation) crlProblems() (list []Problem) {
 		}
 		var toSign []Problem
 		if unlisted := l.Unlisted(); len(unlisted) > 0 {
-			p := about(crlIncomplete).withText("The CRL of %s lacks %s.", key, words.Plural(len(unlisted), "revocation"))
+			p := about(crlIncomplete).withText("The revocation list (CRL) of %s lacks %s.", key, words.Plural(len(unlisted), "revocation"))
 			if slices.ContainsFunc(unlisted, func(r cluster.Revocation) bool { return v.Now.Sub(r.Time) > listWithin }) {
 				p.Severity = Bad
 			}
@@ -64,15 +64,15 @@ func (v *Situation) crlProblems() (list []Problem) {
 		case len(c.DER) == 0:
 			toSign = append(toSign, about(crlExpires).withText("The %s has not signed a CRL yet.", key))
 		case v.State.Renamed(l):
-			toSign = append(toSign, about(crlExpires).withText("The CRL of %s has an earlier name of the CA.", key))
+			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s has an earlier name of the CA.", key))
 		case l.TooLong() && !issuing.CRLDue(c, v.Now):
-			toSign = append(toSign, about(crlExpires).withText("The CRL of %s is valid for longer than the setting of %s.", key, words.Plural(l.Settings.Days, "day")))
+			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s is valid for longer than the setting of %s.", key, words.Plural(l.Settings.Days, "day")))
 		case c.Scoped && !issuing.CRLDue(c, v.Now):
 			toSign = append(toSign, about(crlExpires).withText("The imported CRL of %s may cover only some certificates.", key))
 		case c.NextUpdate.IsZero():
-			toSign = append(toSign, about(crlExpires).withText("The CRL of %s does not say when the next one is due.", key))
+			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s does not say when the next one is due.", key))
 		case issuing.CRLDue(c, v.Now):
-			toSign = append(toSign, v.expiry(about(crlExpires), "The CRL of "+key, c.NextUpdate, v.Now.After(c.NextUpdate)))
+			toSign = append(toSign, v.expiry(about(crlExpires), "The revocation list (CRL) of "+key, c.NextUpdate, v.Now.After(c.NextUpdate)))
 		}
 		for _, p := range toSign {
 			if who := v.WhoOpens(l.Slot, l.Key); who != "" {
