@@ -25,7 +25,7 @@ func TestSmallFormWithFile(t *testing.T) {
 		"not chosen":  {file("", "") + text + end, "pasted"},
 		"cut off":     {file("a", "chosen"), "the form data is malformed"},
 		"no parts":    {"text=pasted", "the form data is malformed"},
-		"too large":   {file("a", strings.Repeat("x", maxKeyList)) + end, "the request is too large"},
+		"too large":   {file("a", strings.Repeat("x", maxKeyList)) + end, "the request is too large: the limit is 512 KiB"},
 		"many fields": {strings.Repeat(text, httpserve.MaxParts+1) + end, "The form has more than 1000 fields: select fewer items."},
 	} {
 		r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(test.body))
