@@ -166,7 +166,11 @@ func TestHostile(t *testing.T) {
 		if r.path == "/coverage/events" { // does not end
 			continue
 		}
-		all := hostileCases(min(r.body, chosen)) // uploads may be longer: see TestSizeOfUpload
+		limit := r.body
+		if limit >= stream { // see TestSizeOfUpload
+			limit = chosen
+		}
+		all := hostileCases(limit)
 		wrong := slices.DeleteFunc(slices.Clone(all), func(c hostileCase) bool { return c.name != "markup" && c.name != "oversized" })
 		few := slices.DeleteFunc(slices.Clone(all), func(c hostileCase) bool {
 			return c.name == "unreadable" || c.name == "control characters" || c.name == "numbers" || c.name == "long"
