@@ -69,7 +69,7 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 		return old, err
 	}
 	l, hasList := old, len(c.List.DER) > 0
-	recounted := s.Unconfirmed(old) && c.List.ThisUpdate.After(old.Current.ThisUpdate) // a CA program may count anew
+	recounted := s.Unconfirmed(old) && c.List.ThisUpdate.After(old.Current.ThisUpdate) // a CA program may restart its numbers
 	latest := hasList && (old.Current.Precedes(c.List) || recounted)
 	if hasList && !latest && s.Unconfirmed(old) {
 		return l, refuse("crl-older", cmp.Or(old.Current.Number, "none"), old.Current.ThisUpdate.Format(time.DateOnly))

@@ -33,7 +33,7 @@ func crlRoutes() []route {
 		{post, crlRoute + "/revoke", cluster.MayManageKeys, revokeCertificate, small},
 		{get, crlRoute + "/sign", cluster.MayManageKeys, signCRLPage, none},
 		{post, crlRoute + "/sign", cluster.MayManageKeys, signCRL, small},
-		{post, crlRoute + "/import", cluster.MayManageKeys, importCRL, 4 * api.MaxCRLFile}, // so that the form can name the limit,
+		{post, crlRoute + "/import", cluster.MayManageKeys, importCRL, 4 * api.MaxCRLFile}, // so that the form can name the limit
 		{post, crlRoute + "/confirm", cluster.MayManageKeys, confirmCRL, small},
 		{get, crlRoute + "/list.crl", cluster.MayView, downloadCRL, none},
 		{get, crlRoute + "/list.pem", cluster.MayView, downloadCRL, none},
