@@ -19,7 +19,8 @@ var errInUse = errors.New("it is in use")
 
 // retryableOps lists the operations that a restart may follow safely: their callers list the objects again and retry.
 var retryableOps = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpPublic: true, OpDerive: true, OpUseDataKey: true,
-	OpCardChanged: true, OpWrappingKeys: true, OpContents: true, OpSign: true, OpDecrypt: true, OpSecret: true, OpCatalog: true, OpRandom: true, OpAgree: true}
+	OpCardChanged: true, OpWrappingKeys: true, OpContents: true, OpSign: true, OpDecrypt: true, OpSecret: true, OpCatalog: true, OpRandom: true, OpAgree: true,
+	OpNamed: true, OpHasID: true, OpFind: true}
 
 // An objectSet identifies objects by their content, since handles differ between children.
 type objectSet map[seenObject]bool

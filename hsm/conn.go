@@ -17,6 +17,8 @@ type conn struct {
 	next    uint64
 	pending map[uint64]chan *frame
 	gone    chan struct{} // closed when the pipe has ended
+
+	progress time.Time // see ReportProgress
 }
 
 func newConn(rw io.ReadWriteCloser) *conn {
@@ -33,6 +35,9 @@ func (c *conn) read() {
 			break
 		}
 		c.mu.Lock()
+		if f.Op == opProgress {
+			c.progress = time.Now()
+		}
 		answer := c.pending[f.Call]
 		delete(c.pending, f.Call)
 		c.mu.Unlock()
@@ -62,13 +67,13 @@ func (c *conn) roundTrip(ctx context.Context, op string, args any, limit time.Du
 		delete(c.pending, id)
 		c.mu.Unlock()
 	}
-	late := time.AfterFunc(limit, func() { c.rw.Close() }) // also ends a write: a child that is frozen reads nothing, and the pipe is soon full
+	stop := c.deadline(op, limit)
 	f, err := c.exchange(ctx, head{Call: id, Op: op}, args, answer)
 	if f == nil {
 		forget()
 	}
 	switch {
-	case !late.Stop():
+	case !stop():
 		if f != nil {
 			f.wipe()
 		}

@@ -243,6 +243,7 @@ type Objects struct {
 
 	Unkept Unkept
 	Effort Effort    // of a glance
+	Large  bool      // of a glance: the token is in a device, and comparing all its objects takes many calls
 	More   bool      // LookWithin has not yet compared all known objects
 	Due    time.Time // of a glance: when to look again, as for keys in doubt that can try to prove themselves; zero if there is no need
 }

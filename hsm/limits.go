@@ -28,6 +28,10 @@ const (
 	MaxMechanisms = 64
 	// SignSessions is how many sessions are kept for signatures on each open token: some devices have 16 for all programs.
 	SignSessions = 8
+	// networkSessions replaces SignSessions where sessions mostly wait for the network.
+	networkSessions = 32
+	// networkLanes is how many of them work on many objects.
+	networkLanes = 8
 	// MaxSign bounds what is signed in one call; callers sign digests.
 	MaxSign = 64 << 10
 	// MaxOAEPLabel bounds the label of RSA-OAEP. Protocols use a few words.

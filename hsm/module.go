@@ -391,7 +391,8 @@ func (m *Module) guard(op string, f func() error) error {
 
 // repeatable are the operations that may be done twice. When the child ends during one of them, the
 // next child is asked.
-var repeatable = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpReread: true, OpPublic: true, OpContents: true, OpSweep: true, OpProveDomain: true, OpCreates: true, OpCatalog: true}
+var repeatable = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpReread: true,
+	OpNamed: true, OpHasID: true, OpFind: true, OpPublic: true, OpContents: true, OpSweep: true, OpProveDomain: true, OpCreates: true, OpCatalog: true}
 
 // once enters, calls and leaves.
 func once[R any](ctx context.Context, m *Module, op string, args any, limit time.Duration) (R, error) {

@@ -116,6 +116,7 @@ type (
 		More       bool
 		Due        time.Time
 		Surplus    bool // the token has files for which the module finds no object
+		Large      bool // as in Objects
 	}
 	GenerateArgs struct {
 		Serial string

@@ -18,6 +18,9 @@ type Profile struct {
 	KeysStay bool // no private key can leave or come through PKCS#11
 	Quirks
 
+	// Networked is true where a call can be a round trip, and the device works for many sessions at once.
+	Networked bool
+
 	Family        string // of devices that copy keys by SchemeOwner
 	UniqueSerials bool   // no two devices have the same serial number
 
@@ -126,6 +129,22 @@ const (
 // OnCard reports whether the tokens are smart cards, whose login a second process could end.
 func (p Profile) OnCard() bool { return p.cache == cachesOnCard }
 
+// Sessions returns how many signatures a token is asked for at once.
+func (p Profile) Sessions() int {
+	if p.Networked {
+		return networkSessions
+	}
+	return SignSessions
+}
+
+// Lanes returns how many keys a token reads, wraps or imports at once.
+func (p Profile) Lanes() int {
+	if p.Networked {
+		return networkLanes
+	}
+	return 1
+}
+
 // ProfileOf returns the profile that matches the descriptions of a module and its tokens.
 func ProfileOf(i Info) Profile {
 	var found Profile
@@ -137,7 +156,8 @@ func ProfileOf(i Info) Profile {
 		}
 		if found = p; !own && i.Tokens[at].Manufacturer != i.Manufacturer { // behind another module, such as OpenSC or a proxy
 			found.Quirks = Quirks{NoOwnKeys: p.NoOwnKeys} // that one is about the device
-			if p.Terse {                                  // its adapter reads the handles of the maker's module
+			found.Networked = false
+			if p.Terse { // its adapter reads the handles of the maker's module
 				found.Family = ""
 			}
 		} else if p.before != nil && olderThan(i.Version, p.before.version) {

@@ -35,6 +35,7 @@ var profiles = []Profile{
 		Maker: Maker{Name: "Thales ProtectServer", Guide: "other-devices",
 			Own: "ProtectToolkit copies whole tokens."},
 		Source: "the manual of ProtectToolkit 5.9", keywords: []string{"protectserver", "protecttoolkit"},
+		Networked: true,
 	},
 	{
 		Maker: Maker{Name: "Thales Luna", Guide: "thales-luna",
@@ -47,18 +48,21 @@ var profiles = []Profile{
 			Receive: "Partition policies 2 and 6 (unwrapping of private and secret keys) must be on.",
 			Own:     "An HA group copies keys between Luna HSMs."},
 		Source: "the manual of Luna 7, and the samples in ThalesGroup/luna-samples", keywords: []string{"chrystoki", "luna"},
+		Networked: true,
 	},
 	{
 		Maker: Maker{Name: "Entrust nShield", Guide: "entrust-nshield",
 			Tokens: "The maker's tools create softcards and card sets. Set CKNFAST_LOADSHARING=1, or softcards are not shown.",
 			Own:    "HSMs of one security world share their key files; rfs-sync distributes them."},
 		Source: "the PKCS#11 reference of Security World 13.6", keywords: []string{"ncipher", "nshield"},
+		Networked: true,
 	},
 	{
 		Maker: Maker{Name: "Utimaco", Guide: "other-devices",
 			Tokens: "The maker's p11tool2 creates tokens.",
 			Send:   "Check the policies for wrapping in the configuration of the slot."},
 		Source: "the header files of its module", keywords: []string{"utimaco", "cryptoserver"},
+		Networked: true,
 	},
 	{
 		Maker: Maker{Name: "Securosys Primus", Guide: "securosys-primus",
@@ -68,6 +72,7 @@ var profiles = []Profile{
 			Receive: "The partition must allow session objects and key import.",
 			Own:     "All HSMs of a Primus cluster have the partition's keys."},
 		Source: "the PKCS#11 specifications in securosys-com/dev-securosys-docs", keywords: []string{"securosys", "primus"},
+		Networked: true,
 	},
 	{
 		Maker: Maker{Name: "AWS CloudHSM or Azure Cloud HSM", Guide: "aws-cloudhsm-and-azure-cloud-hsm",
@@ -76,8 +81,9 @@ var profiles = []Profile{
 			Named:  ByUser,
 			form:   regexp.MustCompile(`^[^:]+:.`),
 			Own:    "The HSMs of a cluster copy keys between them."},
-		Source:   "the samples in aws-samples/aws-cloudhsm-pkcs11-examples, and the guides in microsoft/MicrosoftAzureCloudHSM",
-		keywords: []string{"cloudhsm", "cloud hsm", "cavium", "marvell", "liquidsecurity"},
+		Source:    "the samples in aws-samples/aws-cloudhsm-pkcs11-examples, and the guides in microsoft/MicrosoftAzureCloudHSM",
+		keywords:  []string{"cloudhsm", "cloud hsm", "cavium", "marvell", "liquidsecurity"},
+		Networked: true,
 	},
 	{
 		Maker: Maker{Name: "YubiHSM 2", Measured: true, Guide: "yubihsm-2",

@@ -315,6 +315,8 @@ const (
 
 	// LookMore only continues after More. It does not search for new objects unless it finds a change.
 	LookMore
+	// LookRecent is LookAll, except on a large token. There it finds what has come and gone, and what this process has changed.
+	LookRecent
 )
 
 // Glance lists keys and certificates like Objects, and finds out cheaply what other programs have changed: it sees
@@ -345,7 +347,7 @@ func (t *Token) LookWithin(ctx context.Context, generation uint64, depth Depth, 
 	} else {
 		o, err = t.fetch(ctx, OpGlanced, TokenArgs{t.Serial}, o, generation)
 	}
-	o.Effort, o.More, o.Due = g.Effort, g.More, g.Due
+	o.Effort, o.More, o.Due, o.Large = g.Effort, g.More, g.Due, g.Large
 	return o, err
 }
 

@@ -103,4 +103,4 @@ type openSlots struct{ m *Member }
 
 func (s openSlots) Token(label string) (*hsm.Token, error)       { return s.m.Slots.Token(label) }
 func (s openSlots) Intend(fingerprint, kind string)              { s.m.Keys.Intend(fingerprint, kind) }
-func (s openSlots) Look(ctx context.Context, label string) error { return s.m.Keys.Look(ctx, label) }
+func (s openSlots) Look(ctx context.Context, label string) error { return s.m.Keys.Report(ctx, label) }

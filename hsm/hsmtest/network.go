@@ -16,8 +16,8 @@ import (
 
 // A Network stands before a SoftHSM, which then looks like an nShield without files. It delays and counts the calls of all processes.
 type Network struct { // shared with testdata/device_network.h
-	delay, limit, told, waited, own, refused, sessions, atOnce atomic.Int64
-	calls                                                      [68]atomic.Int64
+	delay, limit, told, waited, own, refused, sessions, atOnce, _ atomic.Int64
+	calls                                                         [68]atomic.Int64
 }
 
 // NewNetwork puts a network without delay before a SoftHSM, in dir. Further limits are lines as in testdata/device.c. What uses soft

@@ -14,12 +14,13 @@ import (
 func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 	like := map[hsm.Ref]hsm.Adaptation{}
 	keys := hsm.KeysArgs{Serial: a.Serial}
+	var newIDs [][]byte
 	for _, one := range a.Keys {
 		if err := checkNames(one.Like); err != nil {
 			return hsm.KeysReply{}, err
 		}
 		like[one.Key.Ref] = one
-		keys.Keys = append(keys.Keys, one.Key)
+		keys.Keys, newIDs = append(keys.Keys, one.Key), append(newIDs, one.Like.ID)
 	}
 	var before tokenView // keys share IDs and issuers, so one adaptation can add to what the next one expects
 	return w.changing(keys, func(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, k hsm.Key) hsm.Changed {
@@ -39,7 +40,7 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 		}
 		done.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
 		return done
-	})
+	}, newIDs...)
 }
 
 // hasCertificates reports whether the certificates with an ID are exactly ders.

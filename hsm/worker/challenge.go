@@ -153,13 +153,13 @@ func (w *worker) signChallenge(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o 
 		if !allows(o, way.mechanism) {
 			continue
 		}
-		if err = w.ctx.SignInit(s, mechanism(way.mechanism, nil), h); err != nil {
+		signature, begun, failed := w.direct.sign(s, pkcs11.NewMechanism(way.mechanism, nil), h, way.input(message))
+		if err = failed; !begun {
 			if !isPermanent(err) {
 				break
 			}
 			continue
 		}
-		signature, err := w.ctx.Sign(s, way.input(message))
 		if err != nil {
 			w.ctx.SignFinal(s) // the session is for other keys, too
 			return proof{}, err

@@ -15,8 +15,9 @@ import (
 type tokenView map[pkcs11.ObjectHandle]object
 
 // changing views the whole token, and lets f change keys on the ground of that, under one lock for writing: what
-// may be removed beside a key depends on which other keys there are.
-func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView, pkcs11.ObjectHandle, hsm.Key) hsm.Changed) (hsm.KeysReply, error) {
+// may be removed beside a key depends on which other keys there are. newIDs are those that f may give them.
+func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView, pkcs11.ObjectHandle, hsm.Key) hsm.Changed,
+	newIDs ...[]byte) (hsm.KeysReply, error) {
 	var reply hsm.KeysReply
 	err := w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		if len(a.Keys) > hsm.MaxBatch {
@@ -27,10 +28,15 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 				return err
 			}
 		}
+		large := t.large.Load()
+		if large {
+			w.compareNamed(t, s, hsm.Names{IDs: append(t.known().idsOf(a.Keys), newIDs...)})
+		}
 		t.listing.Lock()
 		defer t.listing.Unlock()
 		return w.writing(func() error {
-			view, err := w.view(s, &t.cache, a.Keys)
+			t.suspects.moveTo(&t.cache)
+			view, err := w.view(s, &t.cache, a.Keys, large)
 			if err != nil {
 				return err
 			}
@@ -51,15 +57,29 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 	return reply, failure("token "+a.Serial, err)
 }
 
-// view searches a token and reads its objects. Where the files show that no known object has changed, those that have nothing in
-// common with the keys are taken from the listing. The caller holds both locks.
-func (w *worker) view(s pkcs11.SessionHandle, c *listing, keys []hsm.Key) (tokenView, error) {
+// idsOf returns the IDs of keys, and of the objects with their public keys.
+func (v tokenView) idsOf(keys []hsm.Key) (ids [][]byte) {
+	publics := map[string]bool{}
+	for _, k := range keys {
+		ids, publics[string(k.Public)] = append(ids, k.ID), len(k.Public) > 0
+	}
+	for _, o := range v {
+		if id := o.values[pkcs11.CKA_ID]; publics[string(o.public)] && len(id) > 0 {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// view searches a token and reads its objects. Those that have nothing in common with the keys are taken from the listing, if the files
+// show that they are unchanged, or if the IDs were searched. The caller holds both locks.
+func (w *worker) view(s pkcs11.SessionHandle, c *listing, keys []hsm.Key, searched bool) (tokenView, error) {
 	handles, err := w.handles(s)
 	if err != nil {
 		return nil, err
 	}
 	c.folder.check(len(c.objects))
-	current := c.folder.compared && len(c.round.queue) == 0
+	current := searched || c.folder.compared && len(c.round.queue) == 0
 	ids, publics := map[string]bool{}, map[string]bool{}
 	for _, k := range keys {
 		o := c.objects[pkcs11.ObjectHandle(k.Ref.Handle)]
@@ -69,7 +89,7 @@ func (w *worker) view(s pkcs11.SessionHandle, c *listing, keys []hsm.Key) (token
 	for _, h := range handles {
 		was, known := c.objects[h]
 		o := was
-		if !current || !known || was.loose || !was.torn.IsZero() || ids[string(was.values[pkcs11.CKA_ID])] || publics[string(was.public)] {
+		if !current || !known || was.suspect || was.loose || !was.torn.IsZero() || ids[string(was.values[pkcs11.CKA_ID])] || publics[string(was.public)] {
 			if o = w.readAgain(s, h, was); known && o.equal(was) {
 				o.pairing = was.pairing
 			}
@@ -82,7 +102,7 @@ func (w *worker) view(s pkcs11.SessionHandle, c *listing, keys []hsm.Key) (token
 
 // inside is the worker for a caller that holds the lock: it takes none.
 func (w *worker) inside() *worker {
-	return &worker{epoch: w.epoch, ctx: w.ctx, direct: w.direct, profile: w.profile, wrappings: w.wrappings}
+	return &worker{epoch: w.epoch, ctx: w.ctx, direct: w.direct, profile: w.profile, wrappings: w.wrappings, kept: w.kept}
 }
 
 // still reports whether a key is on the token, and refuses one that does not prove now that it is the one that was listed.

@@ -16,24 +16,11 @@ var comparedAttributes = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_MODU
 
 // contents returns a SHA-256 digest for each object that this process sees on a token, open or not.
 func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
-	token, err := w.find(a.Serial, a.Label)
+	view, err := w.readToken(a)
 	if err != nil {
 		return reply, err
 	}
-	name := "token " + a.Serial
-	s, err := w.newSession(token.SlotID)
-	if err != nil {
-		return reply, failure(name, err)
-	}
-	defer w.closeSession(s)
-	var handles []pkcs11.ObjectHandle
-	if err := w.reading(func() error { handles, err = w.handles(s); return err }); err != nil {
-		return reply, failure(name, err)
-	}
-	for _, h := range handles {
-		w.lock.RLock() // for each object, so that no writer waits for all of them
-		o := w.read(s, h)
-		w.lock.RUnlock()
+	for _, o := range view {
 		if o.loose || o.values == nil || isTemporaryID(o.values[pkcs11.CKA_ID]) {
 			continue
 		}
@@ -45,6 +32,42 @@ func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
 		reply.Bytes = sum.Sum(reply.Bytes)
 	}
 	return reply, nil
+}
+
+// readToken reads all objects that this process sees on a token, open or not, except for temporary ones that are in use.
+func (w *worker) readToken(a hsm.PublicArgs) (tokenView, error) {
+	token, err := w.find(a.Serial, a.Label)
+	if err != nil {
+		return nil, err
+	}
+	name := "token " + a.Serial
+	s, err := w.newSession(token.SlotID)
+	if err != nil {
+		return nil, failure(name, err)
+	}
+	defer w.closeSession(s)
+	var handles []pkcs11.ObjectHandle
+	if err := w.reading(func() error { handles, err = w.handles(s); return err }); err != nil {
+		return nil, failure(name, err)
+	}
+	t, read := w.openIn(token.SlotID), make([]object, len(handles))
+	var known tokenView
+	if t != nil && t.large.Load() {
+		known = t.known()
+	}
+	w.readEach(t, s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
+		o := w.readAgain(s, handles[i], known[handles[i]])
+		o.hidden = w.ctx.inUse(o.values)
+		read[i] = o
+		return !o.absent && !o.unread
+	})
+	view := make(tokenView, len(handles))
+	for i, o := range read {
+		if !o.hidden {
+			view[handles[i]] = o
+		}
+	}
+	return view, nil
 }
 
 // database returns the path of the database of tpm2-pkcs11, if the module has one open. It searches several folders for it.

@@ -9,7 +9,10 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-const callUnwrap = "C_UnwrapKey"
+const (
+	callCreate = "C_CreateObject"
+	callUnwrap = "C_UnwrapKey"
+)
 
 // A creation is a call that creates an object, or a key pair.
 type creation struct {

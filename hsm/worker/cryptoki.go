@@ -101,6 +101,7 @@ import (
 	"bytes"
 	"errors"
 	"maps"
+	"slices"
 	"unsafe"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -267,17 +268,9 @@ func (c *cryptoki) attributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, typ
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range short { // too long for the first guess, or not there: ask for the size of each
-		size := 0
-		var a C.attr_t
-		a._type = C.ulong_t(t)
-		arr := (*C.attr_t)(C.calloc(1, C.size_t(unsafe.Sizeof(a))))
-		*arr = a
-		code := C.get_attributes(c.list, C.ulong_t(s), C.ulong_t(o), arr, 1)
-		if code == 0 && arr.len != unavailable && arr.len <= mostAttribute {
-			size = int(arr.len)
-		}
-		C.free(unsafe.Pointer(arr))
+	sizes := c.sizes(s, o, short) // they are too long for the first guess, or not there
+	for i, t := range short {
+		size := sizes[i]
 		if size == 0 {
 			continue
 		}
@@ -290,6 +283,37 @@ func (c *cryptoki) attributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, typ
 		}
 	}
 	return values, nil
+}
+
+// sizes returns the sizes of attributes, with 0 for those that are missing or too long. It asks for all at once, followed by CKA_CLASS,
+// whose size shows that the module has continued after a missing one. Otherwise it asks for each.
+func (c *cryptoki) sizes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint) []int {
+	ask := func(types ...uint) ([]int, error) {
+		arr, sizes := make([]C.attr_t, len(types)), make([]int, len(types))
+		for i, t := range types {
+			arr[i]._type = C.ulong_t(t)
+		}
+		err := rv(C.get_attributes(c.list, C.ulong_t(s), C.ulong_t(o), &arr[0], C.ulong_t(len(arr))))
+		for i, a := range arr {
+			if a.len <= mostAttribute {
+				sizes[i] = int(a.len)
+			}
+		}
+		return sizes, err
+	}
+	if len(types) > 1 {
+		sizes, err := ask(append(slices.Clip(types), pkcs11.CKA_CLASS)...)
+		if sizes[len(types)] == C.sizeof_ulong_t && (err == nil || returned(err, pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, pkcs11.CKR_ATTRIBUTE_SENSITIVE)) {
+			return sizes
+		}
+	}
+	sizes := make([]int, len(types))
+	for i, t := range types {
+		if one, err := ask(t); err == nil {
+			sizes[i] = one[0]
+		}
+	}
+	return sizes
 }
 
 // read makes one C_GetAttributeValue call (PKCS#11 2.40, 4.6.5: an attribute that is missing, hidden

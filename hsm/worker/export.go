@@ -36,6 +36,9 @@ type transfer struct {
 
 	beside    map[besideID]bool // on import: public keys and certificates that are on the token already
 	added     []besideID        // on import: those that the current key has brought
+	storing   bool              // on import: the current key has proved itself, and may be on the token
+	works     bool              // a key has succeeded; see eachKey
+	reopens   bool              // on export: the same for unwrapping on trial
 	intact    bool              // on import: the token had no unfinished object
 	rehearsed []hsm.Incoming
 	opening   *opening    // of a backup key
@@ -215,9 +218,10 @@ func (w *worker) wrap(a hsm.WrapArgs) (hsm.WrapReply, error) {
 func (w *worker) wrapKeys(tr *transfer, keys []hsm.Ref) (wrapped []hsm.Wrapped) {
 	var kwp uint
 	w.writing(func() error { kwp = w.kwp(tr.session); return nil })
-	for _, r := range keys {
+	wrapped = make([]hsm.Wrapped, len(keys))
+	w.eachKey(tr, len(keys), func(w *worker, tr *transfer, i int) bool {
 		var one hsm.Wrapped
-		h, err := w.check(r)
+		h, err := w.check(keys[i])
 		if err == nil {
 			err = w.reading(func() error {
 				if err := w.checkMovable(tr.session, h); err != nil {
@@ -235,7 +239,8 @@ func (w *worker) wrapKeys(tr *transfer, keys []hsm.Ref) (wrapped []hsm.Wrapped) 
 			})
 		}
 		one.Err, _ = failure("", err).(*hsm.Error)
-		wrapped = append(wrapped, one)
-	}
+		wrapped[i] = one
+		return err == nil
+	})
 	return wrapped
 }

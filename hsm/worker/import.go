@@ -109,18 +109,7 @@ func (w *worker) unwrap(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 	if e := (&entry{Token: tr.serial, Importing: true}); tr.intact && w.ctx.journal.add(e) == nil { // otherwise nothing is swept
 		defer w.ctx.journal.end(e, true)
 	}
-	for _, k := range a.Keys {
-		var one hsm.Arrived
-		err := checkIncoming(k)
-		if err == nil {
-			err = w.openHead(tr, k)
-		}
-		if err == nil {
-			one, err = w.keepAndImport(tr, k, a.Challenge)
-		}
-		one.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
-		reply.Keys = append(reply.Keys, one)
-	}
+	reply.Keys = w.importAll(tr, a.Keys, a.Challenge)
 	return reply, nil
 }
 

@@ -32,6 +32,7 @@ func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arri
 		w.writing(discard) // a small device needs the room
 		proving = 0
 	}
+	tr.storing = true
 	if made, err = w.storeAll(tr, k, proving); err != nil {
 		return undo(err)
 	}

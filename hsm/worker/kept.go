@@ -98,11 +98,7 @@ func (w *worker) keep(s pkcs11.SessionHandle, k hsm.Key, f func(*keptPair)) erro
 	if w.profile.Complete || len(k.Public) == 0 {
 		return nil
 	}
-	session, err := w.ctx.GetSessionInfo(s)
-	if err != nil {
-		return err
-	}
-	return w.kept.change(w.ctx.serialOf(session.SlotID), k.Public, f)
+	return w.kept.change(w.ctx.serialOf(w.ctx.slotOf(s)), k.Public, f)
 }
 
 // keepSubject keeps the subject of a public key object unless the token has it. The caller holds the lock.

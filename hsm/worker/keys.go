@@ -264,7 +264,7 @@ func (w *worker) destroy(a hsm.RefArgs) (hsm.Empty, error) {
 			}
 			err := w.ctx.DestroyObject(s, h)
 			if err == nil {
-				newUpdate(w, s, &t.cache).drop(h)
+				newUpdate(w, t, s).drop(h)
 			}
 			return err
 		})

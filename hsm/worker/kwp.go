@@ -25,14 +25,11 @@ type wrappings struct{ sync.Map }
 // kwp returns the token's mechanism for RFC 5649: the first listed number that passes the test vector. The caller holds the lock
 // for writing, or has called kwp for the session's token before.
 func (w *worker) kwp(s pkcs11.SessionHandle) uint {
-	info, err := w.ctx.GetSessionInfo(s)
-	if err != nil {
-		return w.profile.KWP // the call that needs it will say what is wrong
-	}
-	if known, ok := w.wrappings.Load(info.SlotID); ok {
+	slot := w.ctx.slotOf(s)
+	if known, ok := w.wrappings.Load(slot); ok {
 		return known.(uint)
 	}
-	list, err := w.ctx.GetMechanismList(info.SlotID)
+	list, err := w.ctx.GetMechanismList(slot)
 	if err != nil {
 		return w.profile.KWP
 	}
@@ -47,7 +44,7 @@ func (w *worker) kwp(s pkcs11.SessionHandle) uint {
 		number, certain = w.findKWP(s, listed)
 	}
 	if certain {
-		w.wrappings.Store(info.SlotID, number)
+		w.wrappings.Store(slot, number)
 	}
 	return number
 }

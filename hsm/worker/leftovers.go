@@ -18,16 +18,12 @@ import (
 
 // announce adds the entry for a creation. The caller holds the lock for writing.
 func (l *library) announce(s pkcs11.SessionHandle, c creation) (*entry, error) {
-	session, err := l.GetSessionInfo(s)
-	if err != nil {
-		return nil, from("C_GetSessionInfo", err)
-	}
-	e := &entry{Token: l.serialOf(session.SlotID), Intent: l.attainable(c.intent()), Temporary: c.temporary}
+	e := &entry{Token: l.serialOf(l.slotOf(s)), Intent: l.attainable(c.intent()), Temporary: c.temporary}
 	if !c.routine {
 		e.Identity, e.CopyOf = c.identity, c.copyOf
 	}
 	if !l.tidy {
-		before, err := l.candidates(s, e)
+		before, err := l.candidates(s, e, l.unlabeledIn(l.slotOf(s)))
 		if err != nil {
 			return nil, err
 		}
@@ -62,6 +58,27 @@ func (l *library) opened(slot uint, serial string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.serials[slot] = serial
+	delete(l.unlabeled, slot)
+}
+
+// listed notes the objects of a large token that have an ID and no label, such as Java's keys, so that announce need not read thousands.
+// An outdated ID in entry.Before only keeps leftBy from removing anything without a name.
+func (l *library) listed(slot uint, objects tokenView) {
+	unlabeled := tokenView{}
+	for h, o := range objects {
+		if len(o.values[pkcs11.CKA_LABEL]) == 0 && len(o.values[pkcs11.CKA_ID]) > 0 {
+			unlabeled[h] = o
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unlabeled[slot] = unlabeled
+}
+
+func (l *library) unlabeledIn(slot uint) tokenView {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.unlabeled[slot]
 }
 
 func (o created) class() uint {
@@ -74,16 +91,16 @@ func (o created) String() string {
 }
 
 // candidates returns the objects with a name that those of an entry can have.
-func (l *library) candidates(s pkcs11.SessionHandle, e *entry) ([]created, error) {
+func (l *library) candidates(s pkcs11.SessionHandle, e *entry, unlabeled tokenView) ([]created, error) {
 	names := slices.DeleteFunc(only(e.Intent.Want, pkcs11.CKA_ID, pkcs11.CKA_LABEL), func(a *pkcs11.Attribute) bool { return len(a.Value) == 0 })
 	if e.Identity != nil {
 		names = append(names, attr(pkcs11.CKA_LABEL, ""))
 	}
-	return l.withName(s, names...)
+	return l.withName(s, unlabeled, names...)
 }
 
-// withName returns the token objects that have one of the names, with keys before public keys.
-func (l *library) withName(s pkcs11.SessionHandle, names ...*pkcs11.Attribute) (list []created, err error) {
+// withName returns the token objects that have one of the names, with keys before public keys. Those in unlabeled are not read again.
+func (l *library) withName(s pkcs11.SessionHandle, unlabeled tokenView, names ...*pkcs11.Attribute) (list []created, err error) {
 	seen := map[pkcs11.ObjectHandle]bool{}
 	for _, name := range names {
 		found, err := l.searchIf(s, attributes{attr(pkcs11.CKA_TOKEN, true), name})
@@ -91,7 +108,13 @@ func (l *library) withName(s pkcs11.SessionHandle, names ...*pkcs11.Attribute) (
 			return nil, err
 		}
 		for _, h := range found {
-			got, err := l.namesOf(s, h)
+			var got map[uint][]byte
+			var err error
+			if o, known := unlabeled[h]; known && len(name.Value) == 0 {
+				got = map[uint][]byte{pkcs11.CKA_CLASS: attr(pkcs11.CKA_CLASS, o.class).Value, pkcs11.CKA_ID: o.values[pkcs11.CKA_ID]}
+			} else {
+				got, err = l.namesOf(s, h)
+			}
 			if err != nil && !returned(err, pkcs11.CKR_OBJECT_HANDLE_INVALID) {
 				return nil, err
 			}
@@ -106,7 +129,7 @@ func (l *library) withName(s pkcs11.SessionHandle, names ...*pkcs11.Attribute) (
 
 // leftBy returns the objects that an entry proves to be its own. The caller holds the lock for writing.
 func (w *worker) leftBy(s pkcs11.SessionHandle, e *entry) ([]created, error) {
-	all, err := w.ctx.candidates(s, e)
+	all, err := w.ctx.candidates(s, e, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -213,7 +236,7 @@ func (w *worker) sweepTemporary(t *openToken, s pkcs11.SessionHandle) error {
 	}
 	var orphans []created
 	w.reading(func() error {
-		orphans, _ = w.ctx.withName(s, temporaryLabel) // the next login searches again
+		orphans, _ = w.ctx.withName(s, nil, temporaryLabel) // the next login searches again
 		orphans = slices.DeleteFunc(orphans, func(o created) bool {
 			at, dated := createdAt(o.names[pkcs11.CKA_ID])
 			return !isTemporaryID(o.names[pkcs11.CKA_ID]) || w.ctx.inUse(o.names) || dated && time.Since(at) < journaledOrphanAge

@@ -21,6 +21,7 @@ type library struct {
 	tidy    bool // it is known to keep names, and to remove session objects itself
 
 	identityOf func(pkcs11.SessionHandle, pkcs11.ObjectHandle, []byte) ([]byte, bool) // that of the worker
+	wrote      func(pkcs11.SessionHandle, pkcs11.ObjectHandle)                        // likewise
 
 	officer    bool // the security officer is logged in, who can create only public objects
 	unverified bool // see withoutChecks
@@ -36,19 +37,25 @@ type ledger struct {
 
 	sessions sync.Mutex // see Quirks.RacySessions
 
+	// mostFound is the size of the largest result of a search, or negative if the module has refused to return that many at once.
+	mostFound atomic.Int64
+
 	cards sync.Map // *smartCard by slot
 
 	mu         sync.Mutex
 	temporary  map[pkcs11.SessionHandle][]created
 	rehearsals map[pkcs11.SessionHandle]bool
 	behaviors  map[callKind]behavior
-	shapes     map[string]bool // of the creations that have succeeded
-	serials    map[uint]string // of the tokens that the user has logged in to, by slot
+	shapes     map[string]bool               // of the creations that have succeeded
+	serials    map[uint]string               // of the tokens that the user has logged in to, by slot
+	slots      map[pkcs11.SessionHandle]uint // of the open sessions
+	unlabeled  map[uint]tokenView            // by slot: the listed objects without a label, if the token is large
 }
 
 func newLibrary(ctx *pkcs11.Ctx, direct *cryptoki, j *journal) *library {
 	return &library{Ctx: ctx, direct: direct, ledger: &ledger{journal: j, temporary: map[pkcs11.SessionHandle][]created{},
-		rehearsals: map[pkcs11.SessionHandle]bool{}, behaviors: map[callKind]behavior{}, shapes: map[string]bool{}, serials: map[uint]string{}}}
+		rehearsals: map[pkcs11.SessionHandle]bool{}, behaviors: map[callKind]behavior{}, shapes: map[string]bool{}, serials: map[uint]string{},
+		slots: map[pkcs11.SessionHandle]uint{}, unlabeled: map[uint]tokenView{}}}
 }
 
 // withoutChecks returns the library for callers that want to see what the module makes of a template.
@@ -70,7 +77,20 @@ func (l *library) lockSessions() (unlock func()) {
 // OpenSession is safe for concurrent use with any module.
 func (l *library) OpenSession(slot, flags uint) (pkcs11.SessionHandle, error) {
 	defer l.lockSessions()()
-	return l.Ctx.OpenSession(slot, flags)
+	s, err := l.Ctx.OpenSession(slot, flags)
+	if err == nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.slots[s] = slot
+	}
+	return s, err
+}
+
+// slotOf returns the slot of an open session without asking the module.
+func (l *library) slotOf(s pkcs11.SessionHandle) uint {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.slots[s]
 }
 
 // A callError is a return value with the function that gave it.
@@ -112,7 +132,7 @@ func first(made []created, err error) (pkcs11.ObjectHandle, error) {
 }
 
 func (l *library) creating(s pkcs11.SessionHandle, a attributes) creation {
-	return creation{call: "C_CreateObject", template: a,
+	return creation{call: callCreate, template: a,
 		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) { return alone(l.Ctx.CreateObject(s, a)) }}
 }
 
@@ -190,18 +210,41 @@ func (l *library) SetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandl
 			return err
 		}
 	}
+	defer l.wrote(s, h)
 	return from("C_SetAttributeValue", l.Ctx.SetAttributeValue(s, h, a))
 }
 
-// search lists the handles of all objects that fit a template.
+// usualFound is the number of handles that every module is asked for at once.
+const usualFound = 1000
+
+// search lists the handles of all objects that fit a template, with the same number of calls on a token of any size.
 func (l *library) search(s pkcs11.SessionHandle, template attributes) ([]pkcs11.ObjectHandle, error) {
+	most := l.mostFound.Load()
+	if most > usualFound {
+		if all, err := l.searchInParts(s, template, int(most)+usualFound); err == nil {
+			l.mostFound.Store(max(most, int64(len(all))))
+			return all, nil
+		}
+	}
+	all, err := l.searchInParts(s, template, usualFound)
+	switch {
+	case err != nil, most < 0, l.profile.Software:
+	case most > usualFound:
+		l.mostFound.Store(-1)
+	default:
+		l.mostFound.Store(int64(len(all)))
+	}
+	return all, err
+}
+
+func (l *library) searchInParts(s pkcs11.SessionHandle, template attributes, size int) ([]pkcs11.ObjectHandle, error) {
 	if err := l.FindObjectsInit(s, template); err != nil {
 		return nil, from("C_FindObjectsInit", err)
 	}
 	defer l.FindObjectsFinal(s)
 	var all []pkcs11.ObjectHandle
 	for {
-		some, _, err := l.FindObjects(s, 1000)
+		some, _, err := l.FindObjects(s, size)
 		if err != nil {
 			return nil, from("C_FindObjects", err)
 		}

@@ -22,6 +22,14 @@ type listing struct {
 	stale      bool      // objects changed after the reply was made
 	due        time.Time // when keys are to prove themselves that did not yet; zero: never
 	reply      hsm.Objects
+
+	latest  []pkcs11.ObjectHandle // see readLatest
+	changed time.Time             // when the last of them was added
+}
+
+func (c *listing) isNew(h pkcs11.ObjectHandle) bool {
+	_, known := c.objects[h]
+	return !known
 }
 
 // settling is longer than a module takes to write an object, also on a machine that is busy.
@@ -37,12 +45,18 @@ const (
 	allNames               // also those of all public keys, certificates and data objects
 	whole                  // everything is read again, unless the files show that it is unchanged
 	onlyRound              // the round continues, and the token is searched only if that finds a change
+	compared               // whole, after compareAll has found what differs
 )
 
 func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Objects, error) {
 	d := onlyNew
 	if a.Fresh {
 		d = whole
+		if large, err := w.ifLarge(a.Serial, func(t *openToken, s pkcs11.SessionHandle) { w.compareAll(t, s, readWhole) }); err != nil {
+			return hsm.Objects{}, err
+		} else if large {
+			d = compared
+		}
 	}
 	var reply hsm.Objects
 	err := w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
@@ -63,7 +77,7 @@ func (c *listing) since(generation uint64) hsm.Objects {
 
 func (w *worker) reread(a hsm.RereadArgs) (reply hsm.Objects, err error) {
 	err = w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		newUpdate(w, s, &t.cache).readKeys(a.Keys)
+		newUpdate(w, t, s).readKeys(a.Keys)
 		err := w.list(t, s, onlyNew)
 		reply = t.cache.since(a.Generation)
 		return err
@@ -72,14 +86,27 @@ func (w *worker) reread(a hsm.RereadArgs) (reply hsm.Objects, err error) {
 }
 
 func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
-	depth, known := map[hsm.Depth]depth{hsm.LookFound: onlyNew, hsm.LookNames: names, hsm.LookAll: allNames, hsm.LookMore: onlyRound}[a.Depth]
+	depth, known := map[hsm.Depth]depth{hsm.LookFound: onlyNew, hsm.LookNames: names, hsm.LookAll: allNames, hsm.LookMore: onlyRound,
+		hsm.LookRecent: allNames}[a.Depth]
 	if !known {
 		return reply, &hsm.Error{Code: hsm.BadInput, Detail: "an unknown depth"}
 	}
 	reply.Effort, err = spent(func() error {
+		enough := a.Depth == hsm.LookRecent
+		if a.Depth == hsm.LookAll && a.Limit == 0 {
+			var err error
+			if enough, err = w.ifLarge(a.Serial, func(t *openToken, s pkcs11.SessionHandle) { w.compareAll(t, s, readNames) }); err != nil {
+				return err
+			}
+		}
 		return w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 			c, began := &t.cache, time.Now()
+			if enough && t.large.Load() {
+				depth = onlyNew
+			}
+			w.reading(func() error { w.closeIdle(t.pool.expire()); return nil })
 			err := w.listWithin(t, s, depth, a.Limit)
+			reply.Large = t.large.Load()
 			reply.Surplus = err == nil && depth != onlyRound && c.surplus.confirmed(began)
 			reply.Generation, reply.More, reply.Due = c.reply.Generation, len(c.round.queue) > 0, c.due
 			if due := c.surplus.due; !due.IsZero() && (c.due.IsZero() || due.Before(c.due)) {
@@ -150,7 +177,7 @@ func (w *worker) list(t *openToken, s pkcs11.SessionHandle, d depth) error {
 func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit time.Duration) error {
 	w.removeLeftovers(t, s, leftoverPause) // the self-test reports what stays
 	c := &t.cache
-	u := newUpdate(w, s, c)
+	u := newUpdate(w, t, s)
 	if d == onlyRound && c.generation != 0 {
 		if u.continueRound(limit); !u.changed {
 			return nil
@@ -178,6 +205,9 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		u.dropMissing(found)
 	}
 	switch handles := c.handles; {
+	case d == compared:
+		u.readRecent(handles)
+		u.readAll(nil)
 	case d == whole && c.folder.read:
 		u.readAll(slices.DeleteFunc(slices.Clone(handles), func(h pkcs11.ObjectHandle) bool { return c.objects[h].settled() }))
 	case d == whole:
@@ -190,12 +220,15 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 			c.folder.comparing()
 		}
 		u.readRecent(handles)
+		if limit > 0 && t.large.Load() {
+			u.readLatest()
+		}
 		if d != onlyNew || limit > 0 {
 			u.continueRound(limit)
 		}
 		u.readRelated()
 	}
-	if c.stale || d == whole || c.generation == 0 || !c.due.IsZero() && u.now.After(c.due) {
+	if c.stale || d == whole || d == compared || c.generation == 0 || !c.due.IsZero() && u.now.After(c.due) {
 		return w.conclude(t, s)
 	}
 	return nil
@@ -213,20 +246,38 @@ func (c *listing) needed(d depth, limit time.Duration) depth {
 }
 
 // identifyAll finds the check values and public keys that a listing lacks.
-func (w *worker) identifyAll(s pkcs11.SessionHandle, c *listing) {
-	for h, o := range c.objects { // outside the reading, because it may need to make a session object
+func (w *worker) identifyAll(t *openToken, s pkcs11.SessionHandle, c *listing) {
+	var secrets []pkcs11.ObjectHandle
+	for h, o := range c.objects {
 		if o.class == pkcs11.CKO_SECRET_KEY && !o.loose && o.check == nil {
-			o.check = w.checkValue(s, h, o)
-			c.objects[h] = o
+			secrets = append(secrets, h)
 		}
 	}
-	w.pair(s, c)
+	checks := make([][]byte, len(secrets))
+	w.spread(t, s, len(secrets), func(w *worker, s pkcs11.SessionHandle, i int) bool { // not readEach: it may need a session object
+		o := c.objects[secrets[i]]
+		checks[i] = w.checkValue(s, secrets[i], o)
+		kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE)
+		_, hasOne := secretTypeOf(kt)
+		return checks[i] != nil || !hasOne
+	})
+	for i, h := range secrets {
+		o := c.objects[h]
+		o.check = checks[i]
+		c.objects[h] = o
+	}
+	w.pair(t, s, c)
 }
 
 // conclude gives what was read a new generation.
 func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) error {
 	c := &t.cache
-	w.identifyAll(s, c)
+	w.identifyAll(t, s, c)
+	if t.large.Store(w.isServer() && len(c.objects) > largeToken); t.large.Load() {
+		w.ctx.listed(t.slot, c.objects)
+	} else {
+		w.ctx.listed(t.slot, nil)
+	}
 	reply := w.assemble(w.withoutSynthetic(c.objects))
 	if card := w.ctx.cardIn(t.slot); card != nil {
 		if err := w.reading(func() error { return card.setExtractable(reply.Keys) }); err != nil {
@@ -253,7 +304,7 @@ const (
 // present lists the handles of all objects. Of those that are known none is missing by mistake.
 func (w *worker) present(s pkcs11.SessionHandle, known map[pkcs11.ObjectHandle]object) ([]pkcs11.ObjectHandle, error) {
 	var all []pkcs11.ObjectHandle
-	there := map[pkcs11.ObjectHandle]bool{}
+	there := make(map[pkcs11.ObjectHandle]bool, len(known))
 	for try := 0; ; try++ {
 		if err := w.reading(func() error {
 			handles, err := w.handles(s)

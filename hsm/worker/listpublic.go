@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -11,36 +12,19 @@ import (
 // worker is logged in; so the classes are asked for, not what happens to be visible.
 func (w *worker) publicObjects(a hsm.PublicArgs) (hsm.PublicObjects, error) {
 	var reply hsm.PublicObjects
-	name := "token " + a.Serial
-	token, err := w.find(a.Serial, a.Label)
-	if err != nil {
-		return reply, err
-	}
-	s, err := w.newSession(token.SlotID)
-	if err != nil {
-		return reply, failure(name, err)
-	}
-	defer w.closeSession(s)
-	err = w.reading(func() error {
-		handles, err := w.handles(s)
-		if err != nil {
-			return err
-		}
-		slices.Sort(handles)
-		for _, h := range handles {
-			o := w.read(s, h)
-			id := o.values[pkcs11.CKA_ID]
-			switch {
-			case o.loose, w.ctx.inUse(o.values):
-			case o.class == pkcs11.CKO_CERTIFICATE:
-				reply.Certificates = append(reply.Certificates, hsm.Certificate{Ref: w.ref(h), ID: id, Label: label(o), DER: o.values[pkcs11.CKA_VALUE]})
-			case o.class == pkcs11.CKO_PUBLIC_KEY:
-				if der := publicOf(o); der != nil {
-					reply.Keys = append(reply.Keys, hsm.PublicKey{Ref: w.ref(h), ID: id, Label: label(o), DER: der})
-				}
+	view, err := w.readToken(a)
+	for _, h := range slices.Sorted(maps.Keys(view)) {
+		o := view[h]
+		id := o.values[pkcs11.CKA_ID]
+		switch {
+		case o.loose:
+		case o.class == pkcs11.CKO_CERTIFICATE:
+			reply.Certificates = append(reply.Certificates, hsm.Certificate{Ref: w.ref(h), ID: id, Label: label(o), DER: o.values[pkcs11.CKA_VALUE]})
+		case o.class == pkcs11.CKO_PUBLIC_KEY:
+			if der := publicOf(o); der != nil {
+				reply.Keys = append(reply.Keys, hsm.PublicKey{Ref: w.ref(h), ID: id, Label: label(o), DER: der})
 			}
 		}
-		return nil
-	})
-	return reply, failure(name, err)
+	}
+	return reply, err
 }

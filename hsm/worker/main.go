@@ -52,6 +52,7 @@ func Main() error {
 // passed.
 func serve(conn io.ReadWriter, w *worker) error {
 	ended := &endWatch{conn: conn, ended: make(chan struct{})}
+	w.progress = func() { hsm.ReportProgress(conn) }
 	done := make(chan error, 1)
 	go func() {
 		err := hsm.Serve(ended, w.handle)

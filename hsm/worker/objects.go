@@ -23,13 +23,14 @@ type object struct {
 	values map[uint][]byte // nil for what is of no interest here
 	check  []byte          // of secret keys
 	pairing
-	loose  bool      // half made
-	opaque bool      // loose because the module does not tell what it is, so it may be whole
-	hidden bool      // a temporary object of this worker
-	absent bool      // gone since it was found, or just being written
-	unread bool      // the module failed to read it, which says nothing of what it is
-	again  time.Time // from when on it is read once more, because another program was perhaps still writing it
-	torn   time.Time // since when it can be read in parts only; until settling is over, what was read before counts
+	loose   bool      // half made
+	opaque  bool      // loose because the module does not tell what it is, so it may be whole
+	hidden  bool      // a temporary object of this worker
+	absent  bool      // gone since it was found, or just being written
+	unread  bool      // the module failed to read it, which says nothing of what it is
+	suspect bool      // it may have changed; see large.go
+	again   time.Time // from when on it is read once more, because another program was perhaps still writing it
+	torn    time.Time // since when it can be read in parts only; until settling is over, what was read before counts
 }
 
 // equal tells whether two readings of an object say the same.
@@ -114,7 +115,7 @@ func (w *worker) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) object {
 	return o
 }
 
-// readAgain is read for an object that was read before. One call shows that a key is as it was, where reading it takes up to five.
+// readAgain is read for an object that was read before. One call shows that a key is as it was, where reading it takes three.
 // Other classes are left to read, which never asks for CKA_VALUE before it knows the class.
 func (w *worker) readAgain(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object) object {
 	var types []uint

@@ -52,7 +52,7 @@ var provingTime = 10 * time.Second
 const failedPause = time.Minute
 
 // pair finds the public key of each private key that is not verified yet.
-func (w *worker) pair(s pkcs11.SessionHandle, c *listing) {
+func (w *worker) pair(t *openToken, s pkcs11.SessionHandle, c *listing) {
 	on := publicKeys(c.objects)
 	var todo []pkcs11.ObjectHandle
 	for h, o := range c.objects {
@@ -66,8 +66,9 @@ func (w *worker) pair(s pkcs11.SessionHandle, c *listing) {
 	})
 	began, due := time.Now(), c.due
 	c.due = time.Time{}
-	for _, h := range todo {
-		o := c.objects[h]
+	found := make([]pairing, len(todo))
+	w.spread(t, s, len(todo), func(w *worker, s pkcs11.SessionHandle, i int) bool {
+		h, o := todo[i], c.objects[todo[i]]
 		switch code := o.doubt.Code; {
 		case code == hsm.DoubtAsks || code == hsm.DoubtUnable || code == hsm.DoubtFailed && began.Before(due):
 			o.public = nil // the key is unchanged, but the objects with its ID may differ
@@ -76,6 +77,12 @@ func (w *worker) pair(s pkcs11.SessionHandle, c *listing) {
 		default:
 			o.pairing = w.identify(s, h, o, on)
 		}
+		found[i] = o.pairing
+		return o.doubt.Code != hsm.DoubtFailed || o.doubt == c.objects[h].doubt && began.Before(due)
+	})
+	for i, h := range todo {
+		o := c.objects[h]
+		o.pairing = found[i]
 		c.objects[h] = o
 		switch {
 		case o.doubt.Code == hsm.DoubtLater:

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math/big"
 	"slices"
+	"sync"
 
 	"github.com/keyferry/keyferry/pubkey"
 	"github.com/miekg/pkcs11"
@@ -15,6 +16,7 @@ type publicKeyIndex struct {
 	kinds   map[string][][]byte // by kind
 	byID    map[indexKey]*keysWithID
 
+	lazy    sync.Mutex          // guards the following, which lanes fill when they need them
 	moduli  map[string][]byte   // RSA keys by modulus
 	secrets map[indexKey][]byte // by kind and by what our own key agrees on with them
 }
@@ -77,6 +79,8 @@ func (on *publicKeyIndex) candidates(o object) [][]byte {
 
 // modulus finds an RSA key by its modulus: some private keys do not report their public exponent.
 func (on *publicKeyIndex) modulus(n []byte) []byte {
+	on.lazy.Lock()
+	defer on.lazy.Unlock()
 	if on.moduli == nil {
 		on.moduli = map[string][]byte{}
 		for _, public := range on.kinds[pubkey.RSA] {
@@ -91,6 +95,8 @@ func (on *publicKeyIndex) modulus(n []byte) []byte {
 
 // findBySecret finds the public key with which our own key agrees on the same secret as the private key did.
 func (on *publicKeyIndex) findBySecret(p proof, kind string) []byte {
+	on.lazy.Lock()
+	defer on.lazy.Unlock()
 	if on.secrets == nil {
 		on.secrets = map[indexKey][]byte{}
 	}

@@ -93,19 +93,7 @@ func testCertificate(spki []byte, size int) ([]byte, error) {
 
 // findByName lists the objects with an ID, in a session of its own, as a listing of the token would show them.
 func (w *worker) findByName(serial string, id []byte) (found hsm.Objects, err error) {
-	err = w.session(serial, func(_ *openToken, s pkcs11.SessionHandle) error {
-		c := &listing{objects: map[pkcs11.ObjectHandle]object{}}
-		err := w.reading(func() error {
-			named, err := w.ctx.withName(s, attr(pkcs11.CKA_ID, id))
-			for _, o := range named {
-				c.objects[o.handle] = w.read(s, o.handle)
-			}
-			return err
-		})
-		w.identifyAll(s, c)
-		found = w.assemble(c.objects)
-		return err
-	})
+	found, err = w.listSome(serial, [][]byte{id}, nil)
 	if err == nil && len(found.Keys) != 1 {
 		err = &hsm.Error{Code: hsm.Unsupported, Call: "C_FindObjects", Detail: "a new session does not find the new key by its CKA_ID, or cannot read it"}
 	}

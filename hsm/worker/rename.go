@@ -28,7 +28,7 @@ func (w *worker) rename(a hsm.RenameArgs) (hsm.KeysReply, error) {
 		}
 		done.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
 		return done
-	})
+	}, a.ID)
 }
 
 // taken tells whether another key than h has an ID. No ID at all is nobody's.

@@ -84,6 +84,9 @@ func (l *library) named(s pkcs11.SessionHandle, c creation, journaled bool) crea
 func (l *library) keep(s pkcs11.SessionHandle, c creation, made []created, e *entry) {
 	if !c.temporary {
 		l.journal.end(e, true)
+		for _, o := range made {
+			l.wrote(s, o.handle)
+		}
 		return
 	}
 	l.mu.Lock()
@@ -202,6 +205,7 @@ func (l *library) CloseSession(s pkcs11.SessionHandle) error {
 	l.mu.Lock()
 	delete(l.temporary, s)
 	delete(l.rehearsals, s)
+	delete(l.slots, s)
 	l.mu.Unlock()
 	defer l.lockSessions()()
 	return l.Ctx.CloseSession(s)

@@ -35,7 +35,7 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 	w.epoch, w.direct, w.files = a.Epoch, direct, a.Files
 	w.ctx = newLibrary(ctx, direct, openJournal(a.Journal))
 	w.kept = openKeeper(a.Journal)
-	w.ctx.identityOf = w.identityOf
+	w.ctx.identityOf, w.ctx.wrote = w.identityOf, w.wrote
 	names, err := w.names()
 	if err != nil {
 		return hsm.Info{}, failure(a.Path, err)
@@ -190,7 +190,7 @@ func (w *worker) initialize(slot uint, a hsm.InitTokenArgs) error {
 	} else {
 		a.OfficerCode = nil // such a token comes with an empty one
 	}
-	s, err := w.ctx.OpenSession(slot, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION)
+	s, err := w.sessionIn(slot)
 	if err != nil {
 		return err
 	}
@@ -246,7 +246,7 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 	}
 	var open *openToken
 	err = w.writing(func() error {
-		s, err := w.ctx.OpenSession(t.SlotID, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION)
+		s, err := w.sessionIn(t.SlotID)
 		if err != nil {
 			return err
 		}
@@ -256,6 +256,7 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 		}
 		w.ctx.opened(t.SlotID, a.Serial)
 		open = &openToken{slot: t.SlotID, held: s, cache: listing{folder: folderOf(w.files, t.Number)}}
+		open.pool.keep, open.pool.share = w.profile.Sessions(), w.sessionShare(t.SlotID)
 		w.connectCard(open, t, a.Serial)
 		w.mu.Lock()
 		w.open[a.Serial] = open
@@ -289,9 +290,7 @@ func (w *worker) logout(a hsm.TokenArgs) (hsm.Empty, error) {
 		return hsm.Empty{}, nil
 	}
 	err := w.writing(func() error {
-		for _, s := range t.signing {
-			w.ctx.CloseSession(s)
-		}
+		w.closeIdle(t.pool.end())
 		w.ctx.disconnectCard(t.slot)
 		err := w.ctx.Logout(t.held)
 		w.ctx.CloseSession(t.held)

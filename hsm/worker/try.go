@@ -29,7 +29,7 @@ func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 func (w *worker) tryKeys(tr *transfer, a hsm.UnwrapArgs) (reply hsm.UnwrapReply, err error) {
 	back, domain := tr, tr.domain
 	if tr.beside == nil { // an export
-		back = &transfer{serial: tr.serial, token: tr.token, session: tr.session}
+		back = &transfer{serial: tr.serial, token: tr.token, session: tr.session, works: tr.reopens}
 		if err := w.writing(func() error { return w.reopenPackageKey(tr, back) }); err != nil {
 			return reply, failure("package key", err)
 		}
@@ -39,27 +39,39 @@ func (w *worker) tryKeys(tr *transfer, a hsm.UnwrapArgs) (reply hsm.UnwrapReply,
 		})
 	}
 	defer func(domain string) { back.domain, back.trusted = domain, 0 }(back.domain)
-	for _, k := range a.Keys {
-		var one hsm.Arrived
-		back.domain = k.Domain // nothing is stored, so only a key that is wrapped for a domain needs it
-		err := checkIncoming(k)
-		if err == nil {
-			err = w.openHead(back, k)
-		}
-		if err == nil {
-			var opened pkcs11.ObjectHandle
-			if opened, one.Proof, err = w.openProved(back, k, a.Challenge); err == nil {
-				w.writing(func() error { return w.ctx.DestroyObject(tr.session, opened) })
-			}
-		}
-		if err == nil && a.Rehearse {
+	if slices.ContainsFunc(a.Keys, func(k hsm.Incoming) bool { return k.Domain != "" }) {
+		back.works = false // the first key finds that of the domain for all lanes
+	}
+	reply.Keys = make([]hsm.Arrived, len(a.Keys))
+	failed := make([]error, len(a.Keys))
+	w.eachKey(back, len(a.Keys), func(w *worker, back *transfer, i int) bool {
+		reply.Keys[i].Proof, failed[i] = w.tryOne(back, a.Keys[i], a.Challenge)
+		return failed[i] == nil
+	})
+	tr.reopens = back.works
+	for i, k := range a.Keys {
+		if failed[i] == nil && a.Rehearse {
 			back.domain = cmp.Or(k.Domain, domain)
-			err = w.rehearseOnce(back, k, a.Challenge)
+			failed[i] = w.rehearseOnce(back, k, a.Challenge)
 		}
-		one.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
-		reply.Keys = append(reply.Keys, one)
+		reply.Keys[i].Err, _ = failure("key "+k.Name(), failed[i]).(*hsm.Error)
 	}
 	return reply, nil
+}
+
+func (w *worker) tryOne(tr *transfer, k hsm.Incoming, challenge []byte) ([]byte, error) {
+	tr.domain = k.Domain // nothing is stored, so only a key that is wrapped for a domain needs it
+	if err := checkIncoming(k); err != nil {
+		return nil, err
+	}
+	if err := w.openHead(tr, k); err != nil {
+		return nil, err
+	}
+	opened, proof, err := w.openProved(tr, k, challenge)
+	if err == nil {
+		w.writing(func() error { return w.ctx.DestroyObject(tr.session, opened) })
+	}
+	return proof, err
 }
 
 // rehearseOnce rehearses the import of a key, unless that of a similar one has worked.
@@ -68,6 +80,9 @@ func (w *worker) rehearseOnce(tr *transfer, k hsm.Incoming, challenge []byte) er
 		return nil
 	}
 	if err := w.checkRestrictions(k); err != nil {
+		return err
+	}
+	if err := w.openHead(tr, k); err != nil {
 		return err
 	}
 	k.Extractable = false // other programs see it for a moment, and its original may be sealed or destroyed

@@ -9,14 +9,17 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// objectsPerLock is the number of objects read under one lock, which takes about 10 ms in SoftHSM. Writers wait, and readers behind them.
-const objectsPerLock = 256
-
 // urgentDivisor divides the time for a round when there is already a change to report.
 const urgentDivisor = 10
 
 // maxSharedLabel limits how many objects may share a label that still identifies a key. Some programs give one label to all keys.
 const maxSharedLabel = 16
+
+// How many objects readLatest compares, and for how long after a change.
+const (
+	latestObjects = 12
+	latestPeriod  = 10 * time.Second
+)
 
 // The attributes that readNames compares.
 var (
@@ -27,6 +30,7 @@ var (
 // An update reads objects of a token into its listing.
 type update struct {
 	w     *worker
+	t     *openToken
 	s     pkcs11.SessionHandle
 	c     *listing
 	now   time.Time
@@ -38,18 +42,23 @@ type update struct {
 	compared     map[pkcs11.ObjectHandle]bool // by readRelated
 }
 
-func newUpdate(w *worker, s pkcs11.SessionHandle, c *listing) *update {
-	u := &update{w: w, s: s, c: c, now: time.Now(), first: c.generation == 0,
+func newUpdate(w *worker, t *openToken, s pkcs11.SessionHandle) *update {
+	c := &t.cache
+	u := &update{w: w, t: t, s: s, c: c, now: time.Now(), first: c.generation == 0,
 		ids: map[string]bool{}, publics: map[string]bool{}, labels: map[string]bool{}, compared: map[pkcs11.ObjectHandle]bool{}}
 	if u.first {
 		c.objects = map[pkcs11.ObjectHandle]object{}
 	}
+	t.suspects.moveTo(c)
 	return u
 }
 
 // dropMissing forgets the objects that are no longer on the token.
 func (u *update) dropMissing(handles []pkcs11.ObjectHandle) {
 	u.now = time.Now() // a search may take long
+	if len(handles) == len(u.c.objects) && !slices.ContainsFunc(handles, u.c.isNew) {
+		return
+	}
 	there := make(map[pkcs11.ObjectHandle]bool, len(handles))
 	for _, h := range handles {
 		there[h] = true
@@ -63,7 +72,7 @@ func (u *update) dropMissing(handles []pkcs11.ObjectHandle) {
 
 // readAll reads the objects in full, and discards all earlier conclusions.
 func (u *update) readAll(handles []pkcs11.ObjectHandle) {
-	u.each(handles, func(h pkcs11.ObjectHandle) { u.read(h, readWhole) })
+	u.readEach(handles, readWhole)
 	for h, o := range u.c.objects {
 		o.check = nil
 		if o.doubt.Code == hsm.DoubtFailed {
@@ -86,23 +95,36 @@ func (u *update) readKeys(keys []hsm.Ref) {
 			handles = append(handles, h)
 		}
 	}
-	u.each(handles, func(h pkcs11.ObjectHandle) { u.read(h, readWhole) })
+	u.readEach(handles, readWhole)
 	u.readRelated()
 }
 
 // readRecent reads the objects that are new, or that another program may still be writing.
 func (u *update) readRecent(handles []pkcs11.ObjectHandle) {
-	u.each(handles, func(h pkcs11.ObjectHandle) {
+	var whole, names []pkcs11.ObjectHandle
+	for _, h := range handles {
 		switch o, known := u.c.objects[h]; {
-		case !known, o.loose, o.hidden, !o.torn.IsZero(), !o.again.IsZero() && u.now.After(o.again):
-			u.read(h, readWhole)
+		case !known, o.suspect, o.loose, o.hidden, !o.torn.IsZero(), !o.again.IsZero() && u.now.After(o.again):
+			whole = append(whole, h)
 		case !o.again.IsZero():
-			u.read(h, readNames)
+			names = append(names, h)
 		}
-	})
+	}
+	u.readEach(whole, readWhole)
+	u.readEach(names, readNames)
 }
 
-// continueRound compares the objects of the round, at least one, until the limit is reached; zero is no limit.
+// readLatest compares the names of the objects that changed last. Programs name a key some time after they have created it, and on
+// a large token the next round may be minutes away.
+func (u *update) readLatest() {
+	if u.now.Sub(u.c.changed) > latestPeriod {
+		u.c.latest = nil
+	}
+	u.readEach(slices.DeleteFunc(slices.Clone(u.c.latest), func(h pkcs11.ObjectHandle) bool { return !u.c.objects[h].settled() }), readNames)
+}
+
+// continueRound compares the objects of the round, at least one, until the limit is reached or somebody needs the listing.
+// Zero is no limit.
 func (u *update) continueRound(limit time.Duration) {
 	end := time.Now().Add(limit)
 	if u.changed {
@@ -111,12 +133,12 @@ func (u *update) continueRound(limit time.Duration) {
 	r := &u.c.round
 	for more := len(r.queue) > 0; more; {
 		u.w.reading(func() error {
-			for i := 0; i < objectsPerLock && more; i++ {
+			for i := 0; i < u.w.perLock() && more; i++ {
 				h, c := r.next()
 				if _, there := u.c.objects[h]; there {
-					u.read(h, c)
+					u.store(h, u.read(u.s, h, c))
 				}
-				more = len(r.queue) > 0 && (limit == 0 || time.Now().Before(end))
+				more = len(r.queue) > 0 && (limit == 0 || time.Now().Before(end) && u.t.listing.waiting.Load() == 0)
 			}
 			return nil
 		})
@@ -130,14 +152,14 @@ func (u *update) readRelated() {
 		if len(related) == 0 {
 			return
 		}
-		u.each(related, func(h pkcs11.ObjectHandle) {
+		for _, h := range related {
 			if o := u.c.objects[h]; o.again.IsZero() { // the program may not have reached it yet
 				o.again = u.now.Add(settling)
 				u.c.objects[h] = o
 			}
 			u.compared[h] = true
-			u.read(h, readNames)
-		})
+		}
+		u.readEach(related, readNames)
 	}
 }
 
@@ -160,25 +182,35 @@ func (u *update) related() (list []pkcs11.ObjectHandle) {
 	return list
 }
 
-// each calls f for each handle, with the lock for reading.
-func (u *update) each(handles []pkcs11.ObjectHandle, f func(pkcs11.ObjectHandle)) {
-	for some := range slices.Chunk(handles, objectsPerLock) {
-		u.w.reading(func() error {
-			for _, h := range some {
-				f(h)
-			}
-			return nil
-		})
+// readEach brings objects up to date.
+func (u *update) readEach(handles []pkcs11.ObjectHandle, level readLevel) {
+	read := make([]*object, len(handles))
+	u.w.readEach(u.t, u.s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
+		o := u.read(s, handles[i], level)
+		read[i] = o
+		return o == nil || !o.absent && !o.unread && o.torn.IsZero()
+	})
+	for i, h := range handles {
+		u.store(h, read[i])
 	}
 }
 
-// read brings one object up to date. The caller holds the lock.
-func (u *update) read(h pkcs11.ObjectHandle, c readLevel) {
+// read returns an object as it is now, or nil if only its names were to be compared and are the same. The caller holds the lock.
+func (u *update) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, level readLevel) *object {
 	was, known := u.c.objects[h]
-	if c == readNames && (was.values == nil || !u.w.renamed(u.s, h, was)) {
+	if level == readNames && (was.values == nil || !u.w.renamed(s, h, was)) {
+		return nil
+	}
+	return new(u.w.refreshObject(s, h, was, known, u.now))
+}
+
+// store puts a result of read into the listing.
+func (u *update) store(h pkcs11.ObjectHandle, read *object) {
+	if read == nil {
 		return
 	}
-	o := u.w.refreshObject(u.s, h, was, known, u.now)
+	o := *read
+	was, known := u.c.objects[h]
 	if o.absent {
 		u.drop(h)
 		return
@@ -190,6 +222,9 @@ func (u *update) read(h pkcs11.ObjectHandle, c readLevel) {
 		u.note(was)
 		u.note(o)
 		u.labels[label(o)] = label(o) != ""
+		if c := u.c; !u.first && !slices.Contains(c.latest, h) {
+			c.latest, c.changed = append(c.latest[max(0, len(c.latest)+1-latestObjects):], h), u.now
+		}
 	}
 	u.c.objects[h] = o
 }

@@ -30,6 +30,7 @@ type worker struct {
 	transfer map[uint64]*transfer  // exports and imports in progress
 	last     uint64
 
+	progress  func() // see hsm.ReportProgress; may be nil
 	wrappings *wrappings
 	kept      *keeper
 	stops     atomic.Uint64 // counts the requests to stop self-tests
@@ -45,14 +46,18 @@ type worker struct {
 type openToken struct {
 	slot    uint
 	held    pkcs11.SessionHandle
-	listing sync.Mutex // guards cache
+	listing listingLock // guards cache
 	cache   listing
-	removed atomic.Bool            // see note
-	misread atomic.Bool            // C_GetTokenInfo has failed; see intact
-	agrees  atomic.Bool            // it derives keys as other HSMs do; see checkAgreement
-	signing []pkcs11.SessionHandle // kept for the next signatures; guarded by worker.mu
-	noCard  error                  // see checkCard
-	shares  string                 // see opensTestKey; guarded by worker.lock
+	removed atomic.Bool // see note
+	misread atomic.Bool // C_GetTokenInfo has failed; see intact
+	agrees  atomic.Bool // it derives keys as other HSMs do; see checkAgreement
+	pool    pool
+	noCard  error  // see checkCard
+	shares  string // see opensTestKey; guarded by worker.lock
+
+	large    atomic.Bool // see large.go
+	finds    atomic.Bool // see findsNames
+	suspects suspects
 }
 
 func newWorker() *worker {
@@ -80,6 +85,9 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpSetCode:   operation((*worker).setCode),
 	hsm.OpObjects:   operation((*worker).objects),
 	hsm.OpReread:    operation((*worker).reread),
+	hsm.OpNamed:     operation((*worker).named),
+	hsm.OpHasID:     operation((*worker).hasID),
+	hsm.OpFind:      operation((*worker).findKeys),
 	hsm.OpGlanced:   operation((*worker).glanced),
 	hsm.OpGlance:    operation((*worker).glance),
 	hsm.OpPublic:    operation((*worker).publicObjects),
@@ -167,11 +175,16 @@ func (w *worker) session(serial string, f func(*openToken, pkcs11.SessionHandle)
 	return t.note(f(t, s))
 }
 
+// opened returns an open token, or nil.
+func (w *worker) opened(serial string) *openToken {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.open[serial]
+}
+
 // openSession opens a session on a token that is open.
 func (w *worker) openSession(serial string) (*openToken, pkcs11.SessionHandle, error) {
-	w.mu.Lock()
-	t := w.open[serial]
-	w.mu.Unlock()
+	t := w.opened(serial)
 	if t == nil {
 		return nil, 0, &hsm.Error{Code: hsm.NotLoggedIn, Object: "token " + serial}
 	}
@@ -207,7 +220,18 @@ func (w *worker) stillLoggedIn(s pkcs11.SessionHandle) bool {
 func (w *worker) newSession(slot uint) (pkcs11.SessionHandle, error) {
 	w.lock.RLock()
 	defer w.lock.RUnlock()
-	return w.ctx.OpenSession(slot, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION)
+	return w.sessionIn(slot)
+}
+
+const readWrite = pkcs11.CKF_SERIAL_SESSION | pkcs11.CKF_RW_SESSION
+
+// sessionIn is newSession for a caller that holds the lock.
+func (w *worker) sessionIn(slot uint) (s pkcs11.SessionHandle, err error) {
+	err = w.withinLimit(func() (err error) {
+		s, err = w.ctx.OpenSession(slot, readWrite)
+		return err
+	})
+	return s, err
 }
 
 // closeSession removes the session's temporary objects with it. Signatures continue, so destroy a key that programs use before.

@@ -264,7 +264,7 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 	}
 	defer exp.Close()
 	var wrapped []syncpkg.Key
-	for batch := range slices.Chunk(keys, Batch) {
+	for batch := range slices.Chunk(keys, min(Batch*token.Profile().Lanes(), hsm.MaxBatch)) {
 		good, err := b.wrap(ctx, exp, batch, shelf)
 		if err != nil {
 			return keyPart{}, err

@@ -3,6 +3,7 @@ package inventory
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -138,6 +139,19 @@ func (k *Keys) Ready(ctx context.Context, w coverage.Wanted, wait time.Duration)
 	return all.Keys[0], err
 }
 
+// namesOf returns the labels and IDs of wanted keys.
+func namesOf(keys []coverage.Wanted) (names hsm.Names) {
+	for _, k := range keys {
+		if k.Label != "" {
+			names.Labels = append(names.Labels, k.Label)
+		}
+		if id, err := hex.DecodeString(k.ID); err == nil && len(id) > 0 {
+			names.IDs = append(names.IDs, id)
+		}
+	}
+	return names
+}
+
 // AllReady is Ready for several keys of one slot.
 func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.Duration) (coverage.Readinesses, error) {
 	w, err := coverage.AllReady(k.h.State(), keys, k.seen, k.h.Now())
@@ -151,7 +165,7 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 	}
 	defer k.waiters.Add(-1)
 	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == cluster.Active { // the key may be a moment old
-		if err := k.Look(ctx, w.Slot); err != nil {
+		if err := k.lookAfter(ctx, w.Slot, func(t *hsm.Token) (hsm.Objects, error) { return t.Named(ctx, namesOf(keys)) }); err != nil {
 			k.h.Log.Warn("the keys of a slot cannot be listed", "slot", w.Slot, "error", err)
 		}
 	}

@@ -79,6 +79,7 @@ type slotScan struct {
 	agreed     bool            // a report has found no difference under this protocol; see cluster.State.ReportAgain
 	memo       keyforms.Memo
 
+	large  atomic.Bool             // see hsm.Objects
 	listed atomic.Pointer[listing] // for readers that do not wait for scanMu; nil where the token does not store its certificates
 
 	kept         map[string]cluster.CertificateRecord // that the listing includes; nil where the token stores its certificates
@@ -119,13 +120,32 @@ func (k *Keys) scanOf(label string) *slotScan {
 
 // Look scans a slot now, and returns once the cluster has the result.
 func (k *Keys) Look(ctx context.Context, label string) error {
+	return k.lookAfter(ctx, label, func(t *hsm.Token) (hsm.Objects, error) { return t.Look(ctx, 0, hsm.LookAll) })
+}
+
+// Report is Look after this node has changed the token. On a large token, it leaves it to the next round to find old objects that other
+// programs have renamed.
+func (k *Keys) Report(ctx context.Context, label string) error { return k.lookAfter(ctx, label, nil) }
+
+// lookAfter scans a slot. On a large token, it first calls compare, if there is one, while other scans continue.
+func (k *Keys) lookAfter(ctx context.Context, label string, compare func(*hsm.Token) (hsm.Objects, error)) error {
 	k.mu.Lock()
 	s := k.scanOf(label)
 	k.mu.Unlock()
-	o, err := k.scanSlot(ctx, label, s, hsm.LookAll, 0)
+	depth := hsm.LookRecent
+	switch token, err := k.slots.Token(label); {
+	case compare == nil:
+	case err != nil || !s.large.Load():
+		depth = hsm.LookAll
+	default:
+		if _, err := compare(token); err != nil {
+			return err
+		}
+	}
+	o, err := k.scanSlot(ctx, label, s, depth, 0)
 	if err == nil && o.withheld {
 		time.Sleep(goneAfter)
-		_, err = k.scanSlot(ctx, label, s, hsm.LookAll, 0)
+		_, err = k.scanSlot(ctx, label, s, depth, 0)
 	}
 	return err
 }
@@ -178,11 +198,12 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 	if err != nil {
 		return outcome{}, err
 	}
-	o := outcome{cost: scanCost(objects.Effort), changed: !objects.Unchanged, more: objects.More}
+	o := outcome{cost: scanCost(objects.Effort), changed: !objects.Unchanged, more: objects.More, large: objects.Large}
+	s.large.Store(o.large)
 	if o.changed {
 		k.remember(label, s, objects)
 	}
-	if o.changed || depth == hsm.LookNames || depth == hsm.LookAll || depth == hsm.LookFound && !s.settled {
+	if o.changed || depth == hsm.LookNames || depth == hsm.LookAll || depth == hsm.LookRecent || depth == hsm.LookFound && !s.settled {
 		o.again, err = k.publish(ctx, label, s, token)
 		s.settled, o.withheld = err == nil && o.again.IsZero(), s.withheld
 	}
@@ -321,8 +342,15 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 // the module may not count as hung yet.
 const scanOverdue = 30 * time.Second
 
-// Hanging returns the slots whose scan has been running for too long.
-func (k *Keys) Hanging() (list []acts.Overdue) {
+// Hanging returns the slots whose scan has been running for too long without progress.
+func (k *Keys) Hanging() []acts.Overdue {
+	return slices.DeleteFunc(k.longScans(), func(o acts.Overdue) bool {
+		mod, err := k.slots.Module(o.Name)
+		return err == nil && time.Since(mod.Progressed()) < scanOverdue
+	})
+}
+
+func (k *Keys) longScans() (list []acts.Overdue) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for label, s := range k.scans {

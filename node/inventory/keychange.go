@@ -162,7 +162,7 @@ func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerp
 	if !found {
 		return acts.Refuse("the key is no longer on the token of %s", k.h.Name())
 	}
-	if err := k.Look(ctx, slot); err != nil {
+	if err := k.Report(ctx, slot); err != nil {
 		k.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
 	}
 	if c.Left != nil {

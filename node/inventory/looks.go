@@ -131,6 +131,9 @@ func (k *Keys) await(ctx context.Context, s *slotScan, p *pace) hsm.Depth {
 		case <-written:
 			return hsm.LookAll
 		case <-s.wake:
+			if p.last.large {
+				return hsm.LookRecent
+			}
 			return hsm.LookNames
 		case <-due:
 			if len(s.written) > 0 { // a new key comes before the rest of a round

@@ -54,6 +54,7 @@ type outcome struct {
 	withheld  bool // see slotScan
 	cost      time.Duration
 	changed   bool
+	large     bool      // see hsm.Objects; a change then brings no round forward
 	overtaken bool      // the token was written to again before the scan ended
 	more      bool      // the round is not finished
 	again     time.Time // when a doubt can be decided; zero if there is none
@@ -76,7 +77,7 @@ type pace struct {
 
 // record notes a scan that has just ended. others are the costs of a round in the other open slots.
 func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.Duration) {
-	inRound := depth != hsm.LookFound || p.last.more
+	inRound := depth != hsm.LookFound && depth != hsm.LookRecent || p.last.more
 	if depth == hsm.LookMore && !o.changed { // no search: it decides no doubt, and must not delay the next new key
 		o.again = p.last.again
 	} else {
@@ -86,7 +87,7 @@ func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.D
 	if depth == hsm.LookNames || depth == hsm.LookAll { // a round begins, perhaps before the last one has ended
 		p.spent = 0
 	}
-	if o.changed || depth == hsm.LookAll { // a write may not be finished yet
+	if o.changed && !o.large || depth == hsm.LookAll { // a write may not be finished yet
 		p.changed = now
 		p.due = retry.Soonest(p.due, now.Add(bounded(period(p.round, busyShare))))
 	}

@@ -24,33 +24,21 @@ const (
 // defaultID returns the ID for a new key pair, which EJBCA's P11NG shows as its alias. That is its label if possible, and otherwise
 // the start of the label with a random suffix.
 func (i *Issuing) defaultID(ctx context.Context, token *hsm.Token, slot, label string) ([]byte, error) {
-	objects, err := token.Objects(ctx, 0, false)
-	if err != nil {
-		return nil, fmt.Errorf("listing the keys to choose an ID: %w", err)
-	}
-	public, err := token.Public(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("listing the public keys to choose an ID: %w", err)
-	}
 	used := usedNames(i.h.State(), slot)
-	for _, k := range objects.Keys {
-		used[hex.EncodeToString(k.ID)] = true
-	}
-	for _, k := range public.Keys {
-		used[hex.EncodeToString(k.ID)] = true
-	}
-	for _, c := range objects.Certificates {
-		used[hex.EncodeToString(c.ID)] = true
-	}
 	if identity.IsOwn([]byte(label)) {
 		label = "_" + label
 	}
-	id := []byte(label)
-	for len(id) < minDefaultID || len(id) > maxDefaultID || used[hex.EncodeToString(id)] {
+	for id := []byte(label); ; {
+		if len(id) >= minDefaultID && len(id) <= maxDefaultID && !used[hex.EncodeToString(id)] {
+			if taken, err := token.HasID(ctx, id); err != nil {
+				return nil, fmt.Errorf("listing the keys to choose an ID: %w", err)
+			} else if !taken {
+				return id, nil
+			}
+		}
 		suffix := "-" + strings.ToLower(rand.Text()[:5])
 		id = []byte(text.Clip(label, maxDefaultID-len(suffix), "") + suffix)
 	}
-	return id, nil
 }
 
 // KnownKeys returns each copy of the keys of a slot, and the keys that were removed, destroyed or have vanished.

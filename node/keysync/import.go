@@ -160,7 +160,7 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor cluster.Act
 	if err := r.journal.Close(); err != nil {
 		return err
 	}
-	if err := y.around.Keys.Look(ctx, slot); err != nil {
+	if err := y.around.Keys.Report(ctx, slot); err != nil {
 		y.h.Log.Warn("the cluster does not know the imported keys yet", "slot", slot, "error", err)
 	}
 	switch {
@@ -322,12 +322,12 @@ func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*
 }
 
 // list returns what is on the token before the import. Reading all attributes of thousands of keys takes seconds. So for an
-// automatic package only names are compared, and the keys that it changes are read again, unless the token is not as the package expects.
+// automatic package only its names are checked, and the keys that it changes are read again, unless the token is not as the package expects.
 func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
 	if !r.y.h.State().Packages[r.pkg.Head.Header.ID].Auto || len(r.begun) > 0 {
 		return r.token.Objects(ctx, 0, true)
 	}
-	o, err := r.token.Look(ctx, 0, hsm.LookAll)
+	o, err := r.token.Named(ctx, namesOf(r.pkg.Content.Keys))
 	switch {
 	case err != nil:
 		return o, err
@@ -342,6 +342,20 @@ func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
 		}
 	}
 	return r.token.Objects(ctx, 0, true)
+}
+
+// namesOf returns the names by which ActionFor finds conflicts.
+func namesOf(keys []syncpkg.Key) (names hsm.Names) {
+	for _, k := range keys {
+		id, label := conflictNames(k)
+		if len(id) > 0 {
+			names.IDs = append(names.IDs, id)
+		}
+		if label != "" {
+			names.Labels = append(names.Labels, label)
+		}
+	}
+	return names
 }
 
 // allNew reports whether every key of the package can be imported without a conflict with the listed ones.

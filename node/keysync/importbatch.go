@@ -84,31 +84,35 @@ func (r *importRun) importBatch(ctx context.Context, imp *hsm.Import, batch []in
 	return stopped
 }
 
-// unwrap imports a batch key by key, so that removing trust stops it before the next key. It marks the verified keys as done.
+// unwrap imports a batch with one key for each lane of the token, so that removing trust stops it before the next key.
+// It marks the verified keys as done.
 func (r *importRun) unwrap(ctx context.Context, imp *hsm.Import, which []int, send []hsm.Incoming, marks map[int]journal.Key) error {
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
-	for n, i := range which {
+	for some := range slices.Chunk(send, r.token.Profile().Lanes()) {
 		if err := r.stillTrusted(); err != nil {
 			return err
 		}
 		if err := r.y.trust.checkImportAllowed(r.pkg.Head.Header); err != nil {
 			return err
 		}
-		arrived, err := imp.Unwrap(ctx, challenge, send[n:n+1])
+		arrived, err := imp.Unwrap(ctx, challenge, some)
 		if err != nil {
 			return err
 		}
 		r.y.h.Fault("import: unwrapped")
-		k := r.pkg.Content.Keys[i]
-		res := Judge(k, challenge, arrived[0])
-		r.results[k.Fingerprint()] = res
-		if mark := marks[i]; res.Result == syncpkg.Imported {
-			mark.Done = true
-			marks[i] = mark
-		} else {
-			r.pr.Say("key %q failed: %s", keyforms.Label(k), res.Error)
+		for n, i := range which[:len(some)] {
+			k := r.pkg.Content.Keys[i]
+			res := Judge(k, challenge, arrived[n])
+			r.results[k.Fingerprint()] = res
+			if mark := marks[i]; res.Result == syncpkg.Imported {
+				mark.Done = true
+				marks[i] = mark
+			} else {
+				r.pr.Say("key %q failed: %s", keyforms.Label(k), res.Error)
+			}
 		}
+		which = which[len(some):]
 	}
 	return nil
 }

@@ -156,7 +156,7 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 			errs = append(errs, fmt.Errorf("key %s: %w", acts.Short(fp), c.Err))
 		}
 	}
-	if err := y.around.Keys.Look(ctx, label); err != nil {
+	if err := y.around.Keys.Report(ctx, label); err != nil {
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)

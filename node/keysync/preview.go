@@ -153,10 +153,7 @@ func (y *Importer) sourceHolds(p *syncpkg.Package) map[string]cluster.Held {
 // ActionFor compares a key with the token. Another key with the same ID, or with a label that they may not share, is a conflict,
 // unless the source holds both.
 func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (action, why string) {
-	id, label, _ := keyforms.Names(k.ID, k.Label, k.Exact) // checked when the package was opened
-	if label == "" {
-		label = keyforms.Label(k)
-	}
+	id, label := conflictNames(k)
 	fp := k.Fingerprint()
 	if len(k.Wrapped) == 0 { // certificates alone
 		if slices.ContainsFunc(o.Keys, func(have hsm.Key) bool { return keyforms.Fingerprint(have) == fp }) {
@@ -188,6 +185,11 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (ac
 		}
 	}
 	return action, why
+}
+
+func conflictNames(k syncpkg.Key) (id []byte, label string) {
+	id, label, _ = keyforms.Names(k.ID, k.Label, k.Exact) // checked when the package was opened
+	return id, cmp.Or(label, keyforms.Label(k))
 }
 
 // clockNote returns a warning if the clock of a node is off, or "".

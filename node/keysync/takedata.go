@@ -136,7 +136,7 @@ func (y *engine) copyData(ctx context.Context, label, source string, kind object
 		}
 		taken, list = taken[n:], list[n:]
 	}
-	if err := y.around.Keys.Look(ctx, label); err != nil {
+	if err := y.around.Keys.Report(ctx, label); err != nil {
 		return err
 	}
 	if _, still := y.missingData(y.h.State(), label, kind)[source][first]; still { // an error makes the next try wait

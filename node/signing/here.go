@@ -132,10 +132,16 @@ func (s *Signing) use(ctx context.Context, c cluster.SigningClient, t target, f 
 	if t.temporary != nil {
 		return s.failure(c, t, f(token, []*key{newKey(t.temporary)}))
 	}
-	if _, has := s.h.State().Keys[c.Slot][s.h.Name()].Keys[t.Fingerprint]; !has {
+	held, has := s.h.State().Keys[c.Slot][s.h.Name()].Keys[t.Fingerprint]
+	if !has {
 		return tryElsewhereError{errMissing}
 	}
 	shelf := s.cacheFor(c.Slot)
+	if token.Unread() {
+		if decided, err := shelf.useEarly(ctx, token, held, f); decided {
+			return s.failure(c, t, err)
+		}
+	}
 	known, err := shelf.get(ctx, token, nil)
 	if err == nil {
 		relist := func() (*tokenListing, error) { return shelf.get(ctx, token, known) }
@@ -159,7 +165,7 @@ func (s *Signing) failure(c cluster.SigningClient, t target, err error) error {
 // the client is gone.
 func (s *Signing) inTurn(ctx context.Context, c cluster.SigningClient, token *hsm.Token, f func(context.Context) ([]byte, error)) ([]byte, error) {
 	module := token.Module().Name()
-	if !s.scheduler.acquire(ctx, module, c.Name) {
+	if !s.scheduler.acquire(ctx, module, c.Name, token.Profile().Sessions()) {
 		e := fail(503, "busy", "%s has too many requests for its HSM: try again in a moment, or ask another node", s.h.Name())
 		e.Retry = time.Second
 		return nil, e

@@ -5,12 +5,7 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/keyferry/keyferry/hsm"
 )
-
-// maxConcurrentCalls bounds the concurrent calls to one module for clients. More would queue in the module, where they cannot be canceled.
-const maxConcurrentCalls = hsm.SignSessions
 
 // scheduler schedules requests fairly on each module. The zero value is ready to use.
 type scheduler struct {
@@ -31,8 +26,9 @@ type waiter struct {
 	requests []chan struct{}
 }
 
-// acquire waits for a turn, and reports whether it got one. A turn must be given back.
-func (t *scheduler) acquire(ctx context.Context, module, client string) bool {
+// acquire waits for one of a module's turns, and reports whether it got one, which must be given back. More calls than turns would
+// queue in the module, where they cannot be canceled.
+func (t *scheduler) acquire(ctx context.Context, module, client string, turns int) bool {
 	t.mu.Lock()
 	l := t.modules[module]
 	if l == nil {
@@ -42,7 +38,7 @@ func (t *scheduler) acquire(ctx context.Context, module, client string) bool {
 		l = &moduleQueue{running: map[string]int{}}
 		t.modules[module] = l
 	}
-	if l.total < maxConcurrentCalls {
+	if l.total < turns {
 		l.start(client)
 		t.mu.Unlock()
 		return true

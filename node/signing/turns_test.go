@@ -10,6 +10,8 @@ import (
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
+const maxConcurrentCalls = 8
+
 // TestTurnsAreFair has one client with 100 threads and slow keys, one with 8 threads, and one with a single thread.
 func TestTurnsAreFair(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
@@ -24,7 +26,7 @@ func TestTurnsAreFair(t *testing.T) {
 		program := func(module, client string, threads int, takes time.Duration) {
 			for range threads {
 				work.Go(func() {
-					for began := time.Now(); ctx.Err() == nil && all.acquire(ctx, module, client); began = time.Now() {
+					for began := time.Now(); ctx.Err() == nil && all.acquire(ctx, module, client, maxConcurrentCalls); began = time.Now() {
 						mu.Lock()
 						used[client], longest[client] = used[client]+takes, max(longest[client], time.Since(began))
 						mu.Unlock()
@@ -61,13 +63,13 @@ func TestTurnsEndWaiting(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		var all scheduler
 		for range maxConcurrentCalls {
-			all.acquire(t.Context(), "frozen", "first")
+			all.acquire(t.Context(), "frozen", "first", maxConcurrentCalls)
 		}
-		if began := time.Now(); all.acquire(t.Context(), "frozen", "second") || time.Since(began) != requestTimeout {
+		if began := time.Now(); all.acquire(t.Context(), "frozen", "second", maxConcurrentCalls) || time.Since(began) != requestTimeout {
 			t.Errorf("waited for %v", time.Since(began))
 		}
 		all.release("frozen", "first")
-		if began := time.Now(); !all.acquire(t.Context(), "frozen", "third") || time.Since(began) != 0 {
+		if began := time.Now(); !all.acquire(t.Context(), "frozen", "third", maxConcurrentCalls) || time.Since(began) != 0 {
 			t.Error("the turn went to a request that no longer waits")
 		}
 	})

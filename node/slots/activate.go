@@ -151,7 +151,7 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 		t.rec.ChangedOn, t.rec.Heard = "", heard
 		t.emptied = false
 	})
-	keys, err := tokens.TransportKeys(ctx, token)
+	keys, err := s.transportKeys(ctx, rec, token)
 	if err == nil {
 		err = s.ensureReceiverKeys(ctx, t, token, keys)
 	}

@@ -31,6 +31,21 @@ func (k *receiverStatement) isCurrent(transport, seal []byte, now time.Time) boo
 		!k.Created.After(now.Add(syncpkg.MaxSkew)) && now.Before(k.NotAfter.Add(-receiverLife/2))
 }
 
+// transportKeys returns the transport keys of a token that was just opened. If a search finds the published ones, the slot does not
+// wait until all its objects have crossed a network.
+func (s *opener) transportKeys(ctx context.Context, rec seatRecord, token *hsm.Token) ([]tokens.TransportKey, error) {
+	if token.Unread() && rec.Receiver != "" {
+		keys, err := tokens.FindTransportKeys(ctx, token, append(s.sameTokenNodes(s.h.State().Slots[rec.Slot]), s.h.Name()))
+		published := func(scheme, statement string) bool {
+			return tokens.TransportKey{Public: tokens.Transport(keys, scheme)}.Stated() == syncpkg.StatedTransport(statement)
+		}
+		if err == nil && published(hsm.Scheme, rec.Receiver) && published(hsm.SchemeRSA, rec.ReceiverRSA) {
+			return keys, nil
+		}
+	}
+	return tokens.TransportKeys(ctx, token)
+}
+
 // ensureReceiverKeys ensures that the token has a transport key, and that each of keys has a valid statement signed by the identity key.
 func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Token, keys []tokens.TransportKey) error {
 	public := tokens.Transport(keys, hsm.Scheme)

@@ -42,6 +42,22 @@ func TransportKeys(ctx context.Context, token *hsm.Token) ([]TransportKey, error
 	return TransportKeysIn(objects)
 }
 
+func transportID(node string) string { return identity.TransportID + "/" + node }
+func rsaID(node string) string       { return transportID(node) + "/rsa" }
+
+// FindTransportKeys returns the transport keys that some nodes have created, without listing the token.
+func FindTransportKeys(ctx context.Context, token *hsm.Token, nodes []string) ([]TransportKey, error) {
+	var ids [][]byte
+	for _, node := range nodes {
+		ids = append(ids, []byte(transportID(node)), []byte(rsaID(node)))
+	}
+	objects, err := token.Find(ctx, ids...)
+	if err != nil {
+		return nil, err
+	}
+	return TransportKeysIn(objects)
+}
+
 // TransportKeysIn is TransportKeys for objects that were listed already.
 func TransportKeysIn(objects hsm.Objects) ([]TransportKey, error) {
 	var list []TransportKey
@@ -82,7 +98,7 @@ func Transport(keys []TransportKey, scheme string) []byte {
 
 // EnsureTransport returns the published transport key of a token, and creates one if there is none.
 func EnsureTransport(ctx context.Context, token *hsm.Token, node string) ([]byte, error) {
-	return ensure(ctx, token, hsm.Scheme, identity.TransportID+"/"+node, func(id string) error {
+	return ensure(ctx, token, hsm.Scheme, transportID(node), func(id string) error {
 		_, err := identity.EnsureKey(ctx, token, id, "P-521", hsm.UseDerive)
 		return err
 	})
@@ -90,7 +106,7 @@ func EnsureTransport(ctx context.Context, token *hsm.Token, node string) ([]byte
 
 // EnsureRSA is EnsureTransport for packages that are wrapped with RSA. Some devices take minutes to create the key.
 func EnsureRSA(ctx context.Context, token *hsm.Token, node string) ([]byte, error) {
-	return ensure(ctx, token, hsm.SchemeRSA, identity.TransportID+"/"+node+"/rsa", func(id string) error {
+	return ensure(ctx, token, hsm.SchemeRSA, rsaID(node), func(id string) error {
 		_, err := identity.FindKey(ctx, token, id)
 		if errors.Is(err, hsm.NoKey) {
 			_, err = token.Generate(ctx, hsm.KeySpec{Type: "RSA", Bits: rsaBits, ID: []byte(id), Label: id, Usage: hsm.UseUnwrap})

@@ -2,6 +2,7 @@
 //   session-handles       the handle of an object holds only in the session that got it
 //   reused-handles        an object gets the lowest handle that is free, also that of one just destroyed
 //   finds-one             C_FindObjects returns one object at a time
+//   finds-no-labels       a search for a label finds nothing
 //   only-write-sessions   a session cannot be opened for reading only
 
 enum { HANDLE_BITS = 20, HANDLES = 4096 };
@@ -40,6 +41,9 @@ static word enter(int n, word *a) {
 	word r;
 	if (n == OPEN_SESSION && !(a[1] & 2) && limit(NULL, "only-write-sessions")) return FUNCTION_FAILED; // CKF_RW_SESSION
 	if (n == FIND && a[2] && limit(NULL, "finds-one")) a[2] = 1;
+	attribute nothing = {3, "no such label", 13}; // CKA_LABEL
+	for (word i = 0; n == FIND_INIT && i < a[2] && limit(NULL, "finds-no-labels"); i++)
+		if (((attribute *)a[1])[i].type == nothing.type) a[1] = (word)&nothing, a[2] = 1;
 	for (int i = 0; i < 2 && in[i]; i++) a[in[i]] = inward(a[0], a[in[i]]);
 	if (n == GET_ATTRIBUTES) return read_attributes(a[0], a[1], (attribute *)a[2], a[3]);
 	if ((r = *out || n == DESTROY || n == SET_ATTRIBUTES ? change(n, a) : pass(n, a))) return r;

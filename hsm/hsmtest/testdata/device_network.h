@@ -8,7 +8,7 @@
 
 enum { FINALIZE = 1, CLOSE_SESSION = 13, SESSION_COUNT = 0xB1 };
 
-static struct { _Atomic word delay, limit, told, waited, own, refused, sessions, at_once, calls[68]; } *network;
+static struct { _Atomic word delay, limit, told, waited, own, refused, sessions, at_once, writes, calls[68]; } *network;
 static _Atomic word sessions, in_flight; // of this process
 static list remote;
 static pthread_rwlock_t turns = PTHREAD_RWLOCK_INITIALIZER;
@@ -22,9 +22,11 @@ static void raise_to(_Atomic word *peak, word value) {
 	for (word was = *peak; was < value && !atomic_compare_exchange_weak(peak, &was, value););
 }
 
+#include "device_index.h"
+
 static word serve(int n, word *a) {
 	if (n == OPEN_SESSION && network->limit && sessions >= network->limit) { network->refused++; return SESSION_COUNT; }
-	word began = nanoseconds(), r = ours.f[n](a[0], a[1], a[2], a[3], a[4], a[5], a[6], a[7]);
+	word began = nanoseconds(), r = limit(NULL, "indexed") ? indexed(n, a) : unindexed(n, a);
 	network->own += nanoseconds() - began;
 	if (r) return r;
 	if (n == OPEN_SESSION) raise_to(&network->sessions, ++sessions);

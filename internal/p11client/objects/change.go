@@ -170,7 +170,7 @@ func (c *change) key(fingerprint string) (*key, error) {
 
 // report reports the token's contents to the cluster, and returns the resulting view.
 func (c *change) report(ctx context.Context) (*view, error) {
-	if err := c.o.deps.Keys.Look(ctx, c.client.Slot); err != nil {
+	if err := c.o.deps.Keys.Report(ctx, c.client.Slot); err != nil {
 		return nil, err
 	}
 	return c.after()

@@ -139,7 +139,7 @@ func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token
 
 // reportDone lists the token again, and reports the orders that judge finds done. left names an object whose order is not.
 func (o *Objects) reportDone(ctx context.Context, slot string, failed error, judge func(hsm.Objects) (done []uint64, left string)) error {
-	if err := o.deps.Keys.Look(ctx, slot); err != nil {
+	if err := o.deps.Keys.Report(ctx, slot); err != nil {
 		return errors.Join(failed, err)
 	}
 	_, listed, err := o.open(slot)

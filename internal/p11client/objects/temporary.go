@@ -287,7 +287,7 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 				o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporary) { t.kept = false })
 				return hsm.Key{}, err
 			}
-			c.o.deps.Keys.Look(ctx, client.Slot) // first, so that the client can sign all the time; planKey handles a failure
+			c.o.deps.Keys.Report(ctx, client.Slot) // first, so that the client can sign all the time; planKey handles a failure
 			o.temporaries.forget(string(k.ID))
 			return k, err
 		})

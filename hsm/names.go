@@ -1,0 +1,51 @@
+package hsm
+
+import "context"
+
+// Operations that ask a token about some names instead of all its objects.
+const (
+	OpNamed = "named"  // NamesArgs -> Objects
+	OpHasID = "has-id" // NamesArgs -> bool
+	OpFind  = "find"   // NamesArgs -> Objects
+)
+
+// Names are values of CKA_ID and CKA_LABEL.
+type Names struct {
+	IDs    [][]byte
+	Labels []string
+}
+
+// NamesArgs are the arguments of these operations.
+type NamesArgs struct {
+	Serial     string
+	Names      Names
+	Generation uint64 // as in ObjectsArgs
+}
+
+// Named lists all objects like Objects, and makes sure which of them have one of the names now.
+func (t *Token) Named(ctx context.Context, names Names) (Objects, error) {
+	last := t.listed()
+	return t.fetch(ctx, OpNamed, NamesArgs{t.Serial, names, last.Generation}, last, 0)
+}
+
+// HasID reports whether a key, public key object or certificate has an ID now.
+func (t *Token) HasID(ctx context.Context, id []byte) (bool, error) {
+	return once[bool](ctx, t.module, OpHasID, NamesArgs{Serial: t.Serial, Names: Names{IDs: [][]byte{id}}}, listDeadline)
+}
+
+// Find returns the objects with some IDs, and all other objects of their RSA keys. Keys prove their identity as in a listing, but Find
+// does not wait for one. A key that it does not return may still exist.
+func (t *Token) Find(ctx context.Context, ids ...[]byte) (Objects, error) {
+	return once[Objects](ctx, t.module, OpFind, NamesArgs{Serial: t.Serial, Names: Names{IDs: ids}}, listDeadline)
+}
+
+// Unread reports whether the next listing has to read the whole token across a network, as after a restart. It does not block.
+func (t *Token) Unread() bool {
+	m := t.module
+	if !m.Profile().Networked {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.listings[t.Serial].Generation>>32 != m.epoch
+}
