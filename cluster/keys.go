@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
+	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // Inventory is what one node holds in one slot.
@@ -179,6 +180,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 	if len(c.Put)+len(c.Remove) > 0 {
 		keys := make(map[string]Held, len(held.Keys)+len(c.Put))
 		maps.Copy(keys, held.Keys)
+		touched := slices.Clone(c.Remove)
 		for _, fp := range c.Remove {
 			_, ordered := s.Destruction(c.Slot, fp)
 			held.cancelDeletion(fp)
@@ -207,7 +209,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 				s.versionEntry(c.Slot, &h, old, m.Time)
 			}
 			h = s.shared(c.Slot, h)
-			keys[h.Fingerprint] = h
+			keys[h.Fingerprint], touched = h, append(touched, h.Fingerprint)
 			held.arrived(h.Fingerprint)
 			if h.Certs != "" {
 				held.cancelDeletion(h.Fingerprint)
@@ -220,6 +222,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 		if len(keys) > maxKeys {
 			return refuse("keys-full", c.Slot, m.Node, len(keys), maxKeys)
 		}
+		cow.Record(held.Keys, keys, touched)
 		held.Keys = keys
 		s.recordDeletions(c, &held, m)
 		held.forgetKept(c)

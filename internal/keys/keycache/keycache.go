@@ -80,32 +80,7 @@ func Among(keys map[string]cluster.Held, wanted map[string]struct{}) iter.Seq2[s
 func changes(before, after map[string]cluster.Inventory) map[string]struct{} {
 	changed := map[string]struct{}{}
 	for node, inv := range after {
-		old := before[node].Keys
-		if cow.Same(old, inv.Keys) {
-			continue
-		}
-		if len(old) == 0 { // the copies need not be read for this
-			addAll(changed, inv.Keys)
-			continue
-		}
-		kept := 0
-		for fp, h := range inv.Keys {
-			was, had := old[fp]
-			if had {
-				kept++
-			}
-			if !had || was != h {
-				changed[fp] = struct{}{}
-			}
-		}
-		if kept == len(old) {
-			continue
-		}
-		for fp := range old {
-			if _, has := inv.Keys[fp]; !has {
-				changed[fp] = struct{}{}
-			}
-		}
+		AddChanges(changed, before[node].Keys, inv.Keys)
 	}
 	for node, inv := range before {
 		if _, stays := after[node]; !stays {
@@ -113,6 +88,44 @@ func changes(before, after map[string]cluster.Inventory) map[string]struct{} {
 		}
 	}
 	return changed
+}
+
+// AddChanges adds to changed the fingerprints of the keys that differ between two lists of one node. If only a few reports lie between
+// them, it reads only the keys of those.
+func AddChanges(changed map[string]struct{}, before, after map[string]cluster.Held) {
+	if cow.Same(before, after) {
+		return
+	}
+	if len(before) == 0 { // the copies need not be read for this
+		addAll(changed, after)
+		return
+	}
+	if reported, known := cow.Changed(before, after); known {
+		for _, fp := range reported {
+			if before[fp] != after[fp] {
+				changed[fp] = struct{}{}
+			}
+		}
+		return
+	}
+	kept := 0
+	for fp, h := range after {
+		was, had := before[fp]
+		if had {
+			kept++
+		}
+		if !had || was != h {
+			changed[fp] = struct{}{}
+		}
+	}
+	if kept == len(before) {
+		return
+	}
+	for fp := range before {
+		if _, has := after[fp]; !has {
+			changed[fp] = struct{}{}
+		}
+	}
 }
 
 func addAll(changed map[string]struct{}, keys map[string]cluster.Held) {

@@ -1,4 +1,4 @@
-// Package cow compares copy-on-write maps, such as those of the replicated state, in constant time.
+// Package cow compares copy-on-write maps, such as those of the replicated state, without reading them.
 package cow
 
 import (
