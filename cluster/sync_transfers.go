@@ -59,7 +59,7 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 		}
 		trips.packages = append(trips.packages, t)
 		for _, node := range p.Receivers {
-			if p.Created.Before(s.Nodes[node].Joined) && s.Protocol() >= ProtocolExpected { // it was for an earlier node with that name
+			if s.forEarlierNode(&p, node) {
 				continue
 			}
 			if live, ended, reason := p.transferStatus(node, s.Keys[slot][node], now); live {
@@ -70,6 +70,20 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 		}
 	}
 	return trips
+}
+
+// forEarlierNode reports whether a package was for an earlier node with the name of a member.
+func (s *State) forEarlierNode(p *Package, node string) bool {
+	return p.Created.Before(s.Nodes[node].Joined) && s.Protocol() >= ProtocolExpected
+}
+
+// Unanswered reports whether a package is in transit to a node that has sent no receipt yet.
+func (s *State) Unanswered(p *Package, node string, now time.Time) bool {
+	if _, answered := p.Receipts[node]; answered || !slices.Contains(p.Receivers, node) || s.forEarlierNode(p, node) {
+		return false
+	}
+	live, _, _ := p.transferStatus(node, Inventory{}, now) // the inventory matters only after a receipt
+	return live
 }
 
 // To returns the transfer of a key to a node that lacks it or its certificates. For certificates, only packages that

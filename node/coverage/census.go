@@ -8,7 +8,6 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/keys/keycache"
-	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // A Census records which nodes hold which keys of a slot. Building one is linear in the keys of all nodes, so the sync engine
@@ -21,6 +20,7 @@ type Census struct {
 	keys    map[string]keyHolders              // by fingerprint
 	byName  map[name][]string                  // see names; nil if it must be rebuilt
 	same    KnownTokens
+	idle    map[string]*idleCheck // by sender
 }
 
 // A keyHolders lists the holders of one key.
@@ -38,7 +38,7 @@ type name struct{ what, is string }
 func namesOf(h cluster.Held) [2]name { return [2]name{{"ID", h.ID}, {"label", h.Label}} }
 
 func NewCensus() *Census {
-	return &Census{counted: map[string]map[string]cluster.Held{}, keys: map[string]keyHolders{}}
+	return &Census{counted: map[string]map[string]cluster.Held{}, keys: map[string]keyHolders{}, idle: map[string]*idleCheck{}}
 }
 
 // update updates the census from the inventories of the nodes with a token in a slot.
@@ -78,34 +78,14 @@ func (c *Census) update(slot cluster.Slot, held map[string]cluster.Inventory) {
 			n.nodes = c.nodes
 		}
 		n.nodes = slices.Clip(n.nodes)
+		c.recheck(fp, c.keys[fp], n.keyHolders)
 		c.keys[fp] = n.keyHolders
 	}
 }
 
 // count stores the keys of one node, and adds those that differ to changed.
 func (c *Census) count(node string, now map[string]cluster.Held, changed map[string]struct{}) {
-	was := c.counted[node]
-	if cow.Same(was, now) {
-		return
-	}
-	kept := 0
-	for fp, h := range now {
-		old, had := was[fp]
-		if had {
-			kept++
-		}
-		if !had || old.ID != h.ID || old.Label != h.Label || old.Certs != h.Certs || old.Stored != h.Stored || old.StoredSince != h.StoredSince ||
-			old.Obstacle != h.Obstacle || old.Since != h.Since {
-			changed[fp] = struct{}{}
-		}
-	}
-	if kept < len(was) {
-		for fp := range was {
-			if _, has := now[fp]; !has {
-				changed[fp] = struct{}{}
-			}
-		}
-	}
+	keycache.AddChanges(changed, c.counted[node], now)
 	if c.counted[node] = now; now == nil {
 		delete(c.counted, node)
 	}

@@ -16,35 +16,118 @@ func (c *Census) Idle(s *cluster.State, label, sender string, now time.Time) (id
 	slot := s.Slots[label]
 	c.update(slot, s.Keys[label])
 	nodes := c.takers(s, slot, slot.Sync)
+	check := c.idle[sender]
+	if check == nil || !slices.Equal(check.nodes, nodes) {
+		check = &idleCheck{nodes: nodes, pending: map[string]struct{}{}, transits: map[string]transit{}}
+		for fp := range c.gaps(nodes) {
+			check.pending[fp] = struct{}{}
+		}
+		c.idle[sender] = check
+	}
+	check.reopen(s, now)
 	var prints []string
-	for fp, h := range c.gaps(nodes) {
-		if _, has := slices.BinarySearch(h.nodes, sender); !has {
-			continue
-		}
-		if h.differ {
+	for fp := range check.pending {
+		h := c.keys[fp]
+		switch _, has := slices.BinarySearch(h.nodes, sender); {
+		case has && h.differ:
 			return false, false
+		case has && !holdAll(h.nodes, nodes):
+			prints = append(prints, fp)
+		default:
+			delete(check.pending, fp)
 		}
-		prints = append(prints, fp)
 	}
 	trips := s.Trips(label, prints, now)
 	for _, fp := range prints {
-		holders := c.keys[fp].nodes
-		for _, node := range nodes {
-			for len(holders) > 0 && holders[0] < node { // both lists are sorted
-				holders = holders[1:]
-			}
-			if len(holders) > 0 && holders[0] == node {
-				holders = holders[1:]
-				continue
-			}
-			id := trips.To(node, fp, time.Time{}).Package
-			if id == "" {
-				return false, false
-			}
-			if !answered {
-				_, answered = s.Packages[id].Receipts[node]
+		going, ending := check.inTransit(s, trips, fp, c.keys[fp].nodes)
+		if !going {
+			return false, false
+		}
+		if answered = answered || ending; !ending {
+			delete(check.pending, fp)
+		}
+	}
+	if len(check.pending) == 0 {
+		check.pending = map[string]struct{}{} // an emptied map keeps its size
+	}
+	return true, answered
+}
+
+// An idleCheck is what Idle remembers for a sender. A key that needs no package is checked again only if a copy goes or differs,
+// one of its transits ends, or other nodes take part.
+type idleCheck struct {
+	nodes    []string            // that get keys, in order
+	pending  map[string]struct{} // fingerprints of the keys to check
+	transits map[string]transit  // by package ID
+}
+
+// A transit is a package that an idleCheck relies on.
+type transit struct {
+	created time.Time // the ID of a forgotten package can be used again
+	keys    []string
+	to      map[string]bool // receivers that had not answered
+}
+
+// recheck makes a changed key pending for its holders. If it has only gained equal copies, that concerns only the new holders.
+func (c *Census) recheck(fp string, was, is keyHolders) {
+	if len(c.idle) == 0 {
+		return
+	}
+	gained := !is.differ && holdAll(is.nodes, was.nodes)
+	for _, node := range is.nodes {
+		if gained && len(was.nodes) > 0 && was.nodes[0] == node { // both lists are sorted
+			was.nodes = was.nodes[1:]
+		} else if check := c.idle[node]; check != nil {
+			check.pending[fp] = struct{}{}
+		}
+	}
+}
+
+// reopen makes the keys of a package pending if it has been answered, has expired or is forgotten.
+func (c *idleCheck) reopen(s *cluster.State, now time.Time) {
+	for id, t := range c.transits {
+		p, valid := s.Packages[id]
+		valid = valid && p.Created.Equal(t.created)
+		for node := range t.to {
+			valid = valid && s.Unanswered(&p, node, now)
+		}
+		if !valid {
+			delete(c.transits, id)
+			for _, fp := range t.keys {
+				c.pending[fp] = struct{}{}
 			}
 		}
+	}
+}
+
+// inTransit reports whether a key is in transit to all nodes but its holders, and whether one of those has answered.
+// It remembers the unanswered packages.
+func (c *idleCheck) inTransit(s *cluster.State, trips cluster.Trips, fp string, holders []string) (going, answered bool) {
+	for _, node := range c.nodes {
+		for len(holders) > 0 && holders[0] < node { // both lists are sorted
+			holders = holders[1:]
+		}
+		if len(holders) > 0 && holders[0] == node {
+			continue
+		}
+		id := trips.To(node, fp, time.Time{}).Package
+		if id == "" {
+			return false, false
+		}
+		t, known := c.transits[id]
+		if t.to[node] {
+			continue
+		}
+		p := s.Packages[id]
+		if _, has := p.Receipts[node]; has {
+			answered = true
+			continue
+		}
+		if !known {
+			t = transit{created: p.Created, keys: p.Keys, to: map[string]bool{}}
+			c.transits[id] = t
+		}
+		t.to[node] = true
 	}
 	return true, answered
 }

@@ -201,7 +201,11 @@ func checkIdle(t *testing.T, h *history, censuses map[string]*coverage.Census) (
 			t.Fatalf("the ways are\n%+v, want\n%+v", kept, ways)
 		}
 		for node := range slot.Seats {
-			if idle, _ := censuses[label].Idle(h.s, label, node, h.now); !idle {
+			idle, _ := censuses[label].Idle(h.s, label, node, h.now)
+			if want, _ := coverage.NewCensus().Idle(h.s, label, node, h.now); idle != want {
+				t.Fatalf("%s is idle: %v, want %v", node, idle, want)
+			}
+			if !idle {
 				continue
 			}
 			for _, w := range ways {

@@ -1,0 +1,48 @@
+package coverage
+
+import (
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// A sender that was idle notices each event that gives it work.
+func TestIdleEnds(t *testing.T) {
+	type world struct {
+		*cluster.State
+		p   cluster.Package
+		now time.Time
+	}
+	holds := func(fp, stored string) cluster.Inventory {
+		return cluster.Inventory{Keys: map[string]cluster.Held{fp: {Fingerprint: fp, Stored: stored}}}
+	}
+	for name, event := range map[string]func(w *world){
+		"new key":          func(w *world) { w.Keys["s"]["a"] = holds("new", "") },
+		"copy gone":        func(w *world) { delete(w.Keys["s"], "b") },
+		"copy differs":     func(w *world) { w.Keys["s"]["b"] = holds("k", "ff") },
+		"new token":        func(w *world) { w.Slots["s"].Seats["d"] = cluster.Seat{} },
+		"expired":          func(w *world) { w.now = w.p.Expires },
+		"refused":          func(w *world) { w.p.Refusals = map[string]cluster.Refusal{"c": {}} },
+		"never listed":     func(w *world) { w.p.Receipts = map[string]cluster.Receipt{"c": {Time: w.now.Add(-time.Minute)}} },
+		"receiver removed": func(w *world) { w.p.Receivers = nil },
+		"forgotten":        func(w *world) { w.p = cluster.Package{} },
+		"ID used again":    func(w *world) { w.p.Created, w.p.Keys = w.now, []string{"other"} },
+	} {
+		w, c := world{now: time.Now(), State: &cluster.State{Nodes: map[string]cluster.Node{"a": {}, "b": {}, "c": {}, "d": {}},
+			Slots: map[string]cluster.Slot{"s": {Seats: map[string]cluster.Seat{"a": {}, "b": {}, "c": {}}}},
+			Keys:  map[string]map[string]cluster.Inventory{"s": {"a": holds("k", ""), "b": holds("k", "")}}}}, NewCensus()
+		w.p = cluster.Package{ID: "p", Slot: "s", Auto: true, Keys: []string{"k"}, Receivers: []string{"c"}, Expires: w.now.Add(time.Hour)}
+		idle := func() bool {
+			w.Packages = map[string]cluster.Package{w.p.ID: w.p}
+			is, _ := c.Idle(w.State, "s", "a", w.now)
+			return is
+		}
+		if !idle() || len(c.idle["a"].pending) > 0 {
+			t.Fatal("a key in transit is still to be checked")
+		}
+		if event(&w); idle() {
+			t.Errorf("%s: the sender stays idle", name)
+		}
+	}
+}
