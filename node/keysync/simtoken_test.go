@@ -74,9 +74,8 @@ func (t *simToken) report(ctx context.Context, slot string) error {
 	t.reports[slot] <- struct{}{}
 	defer func() { <-t.reports[slot] }()
 	t.mu.Lock()
-	held := maps.Clone(t.held[slot])
+	reports, _ := m.h.State().ReportAgain(slot, t.n.name, maps.Values(t.held[slot]), nil, 0)
 	t.mu.Unlock()
-	reports, _ := m.h.State().ReportAgain(slot, t.n.name, maps.Values(held), nil, 0)
 	for _, r := range reports {
 		if _, err := m.h.Cluster.Apply(ctx, r, m.h.Self()); err != nil {
 			return err
