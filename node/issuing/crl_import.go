@@ -82,6 +82,10 @@ func draftImport(s *cluster.State, of cluster.CRLRef, in Importing, now time.Tim
 	if d.crlFile, err = d.read(in.File); err != nil {
 		return nil, Review{}, fieldError{"file", err}
 	}
+	if s.Unconfirmed(l) && len(d.leftOut) > 0 { // the import would confirm the record without that list's entries
+		return nil, Review{}, fieldError{"file", invalid("nothing was imported, because the cluster may have lost revocations, and %v. "+
+			"If that CRL does not matter, remove it from the file", d.leftOut[0])}
+	}
 	cmd := d.command(of)
 	s.Spare(&cmd.List)
 	merged, err := cmd.Merged(s, s.Index+1, now)
@@ -270,6 +274,9 @@ func (d crlImport) explainLists(v *Remarks, after cluster.CRL) {
 		}
 		if l.Scope != "" {
 			warn("A CRL with an issuing distribution point may cover only some certificates. New CRLs cover all: if this CA has further parts, import them too.")
+			if d.record.Settings.Automatic {
+				warn("A node may sign a new CRL at once, because automatic renewal is on. Import all parts in one file.")
+			}
 		}
 		if l.HasDelta && l.Base == nil && !slices.ContainsFunc(d.lists, func(o foundCRL) bool { return o.Scope == l.Scope && o.compare(l) > 0 }) {
 			warn("The %s names a delta CRL, which may have later revocations. Import both in one file.", l)

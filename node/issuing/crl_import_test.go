@@ -191,3 +191,17 @@ func TestChainRevoked(t *testing.T) {
 		t.Error("a new certificate of the issuer does not count")
 	}
 }
+
+func TestImportThatLeavesOutAListConfirmsNothing(t *testing.T) {
+	s := stateWithCA(t, cluster.Protocol)
+	record := s.CRLs["key"]
+	record.Paused = true
+	s.CRLs["key"] = record
+	past, future := oldList{number: 7}.der(t), oldList{number: 200}.der(t)
+	if says := importInto(t, s, Importing{File: slices.Concat(past, future)}); !strings.Contains(says, "not valid yet") || !s.Unconfirmed(s.CRLs["key"]) {
+		t.Errorf("with a CRL that is left out: %s", says)
+	}
+	if says := importInto(t, s, Importing{File: past}); strings.HasPrefix(says, "refused") {
+		t.Errorf("without it: %s", says)
+	}
+}
