@@ -322,11 +322,15 @@ bench-beside: deps-demo ## Benchmarks: commits, new keys and export on real daem
 	$(BUILD_OLD)
 	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Beside$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
+bench-network: deps-demo ## Benchmarks: nodes on simulated network HSMs with up to 15,000 objects, beside commit OLD: to bench/RESULTS.md, in 15 minutes
+	$(BUILD_OLD)
+	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Network$$' -benchtime 1x -timeout 1h ./bench -results RESULTS.md
+
 bench-client: deps-demo ## Benchmarks: a PKCS#11 client beside direct signing and p11-kit over TLS, with failing nodes and with slow HSMs: to bench/RESULTS.md, in 4 minutes
 	@.ci/install p11-kit p11-kit-modules stunnel4
 	$(GO) test -run '^$$' -bench 'Client$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
-bench: bench-cluster bench-console bench-planned bench-sizes bench-backup bench-domain bench-client ## Benchmarks: each bench-* target but bench-etcd and bench-beside, and export, import and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
+bench: bench-cluster bench-console bench-planned bench-sizes bench-backup bench-domain bench-client ## Benchmarks: each bench-* target but bench-etcd, bench-beside and bench-network, and export, import and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
 	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Signing' -benchtime 1x -timeout 30m ./bench
 
 sim: ## Long-runs: 100 nodes in one process, in virtual time; SIM_SLOTS (20), SIM_KEYS (100 in each) and SIM_NODES say how large

@@ -226,24 +226,25 @@ func (f *fleet) slowHSMs(b *testing.B, m machine, milliseconds uint) {
 	var modules []*hsmtest.Faulty
 	for _, d := range f.daemons {
 		d.kill()
-		file, err := config.Read(d.conf)
-		if err != nil {
-			b.Fatal(err)
-		}
-		module := &file.Modules[0]
-		slow, faulty := hsmtest.NewFaulty(b, filepath.Dir(d.conf), hsm.Config{Path: module.Path, Env: maps.Clone(module.Env)})
-		module.Path, module.Env, modules = slow.Path, slow.Env, append(modules, faulty)
-		text, err := toml.Marshal(file)
-		if err != nil {
-			b.Fatal(err)
-		}
-		if err := os.WriteFile(d.conf, text, 0o600); err != nil {
-			b.Fatal(err)
-		}
+		d.configure(b, func(file *config.File) {
+			module := &file.Modules[0]
+			slow, faulty := hsmtest.NewFaulty(b, filepath.Dir(d.conf), hsm.Config{Path: module.Path, Env: maps.Clone(module.Env)})
+			module.Path, module.Env, modules = slow.Path, slow.Env, append(modules, faulty)
+		})
 	}
 	f.startAll(b)
 	m.usable(b, f)
 	for _, faulty := range modules {
 		faulty.Set(b, hsmtest.Fault{Call: "C_Sign", Do: hsmtest.Slow, Value: milliseconds})
 	}
+}
+
+// configure changes the configuration of a daemon that is stopped.
+func (d *daemon) configure(b *testing.B, change func(*config.File)) {
+	file, err := config.Read(d.conf)
+	check(b, err)
+	change(&file)
+	text, err := toml.Marshal(file)
+	check(b, err)
+	check(b, os.WriteFile(d.conf, text, 0o600))
 }

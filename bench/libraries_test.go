@@ -48,12 +48,18 @@ func check(b *testing.B, err error) {
 	}
 }
 
-// loadLibrary loads a copy of a module, which has a state and connections of its own.
-func loadLibrary(b *testing.B, path string) *library {
+// copyOf returns a copy of a module, which has a state and connections of its own when it is loaded.
+func copyOf(b *testing.B, path string) string {
 	content, err := os.ReadFile(path)
 	check(b, err)
-	l := &library{path: filepath.Join(b.TempDir(), filepath.Base(path))}
-	check(b, os.WriteFile(l.path, content, 0o700))
+	path = filepath.Join(b.TempDir(), filepath.Base(path))
+	check(b, os.WriteFile(path, content, 0o700))
+	return path
+}
+
+// loadLibrary loads a copy of a module.
+func loadLibrary(b *testing.B, path string) *library {
+	l := &library{path: copyOf(b, path)}
 	if l.Ctx = pkcs11.New(l.path); l.Ctx == nil {
 		b.Fatalf("%s cannot be loaded", path)
 	}

@@ -86,13 +86,30 @@ static void follow(int n, word *a) {
 	if (n == LOGIN || n == LOGOUT || n == FINALIZE) current_count = 0;
 	if (n == FINALIZE) row_count = 0;
 	for (int i = 0; i < 2 && created[n][i]; i++) add_row(row_of(a[0], *(word *)a[created[n][i]])), stored |= !rows[row_count - 1].session;
-	for (word i = row_count; (n == DESTROY || n == SET_ATTRIBUTES || n == CLOSE_SESSION) && i--;) {
+	for (word i = row_count, done = 0; !done && (n == DESTROY || n == SET_ATTRIBUTES || n == CLOSE_SESSION) && i--;) {
 		if (n == CLOSE_SESSION ? rows[i].session != a[0] : rows[i].handle != a[1]) continue;
-		stored |= !rows[i].session;
+		stored |= !rows[i].session, done = n != CLOSE_SESSION;
 		rows[i] = n == SET_ATTRIBUTES ? row_of(a[0], a[1]) : rows[--row_count];
 	}
 	network->writes += stored;
 	writes_seen += stored;
+}
+
+// write_once creates a token object as a copy of a session object. SoftHSM would otherwise write its file thirty times.
+static word write_once(int n, word *given) {
+	int at = n == CREATE ? 1 : 5; // of the template
+	word a[8], original, r;
+	draft d;
+	begin(&d, &given[at]);
+	if (!number(find(&d, 1))) return unindexed(n, given); // CKA_TOKEN
+	attribute stored = *find(&d, 1);
+	put_flag(&d, 1, 0);
+	memcpy(a, given, sizeof a);
+	a[at] = (word)d.a, a[at + 2] = (word)&original;
+	if ((r = unindexed(n, a))) return r;
+	r = CALL(COPY, a[0], original, (word)&stored, 1, given[at + 2]);
+	CALL(DESTROY, a[0], original);
+	return r;
 }
 
 static word indexed(int n, word *a) {
@@ -102,7 +119,7 @@ static word indexed(int n, word *a) {
 		pthread_mutex_unlock(&index_lock);
 		if (answered) return OK;
 	}
-	word r = unindexed(n, a);
+	word r = n == CREATE || n == UNWRAP ? write_once(n, a) : unindexed(n, a);
 	if (!r) follow(n, a); // a call that changes the index has its turn alone
 	return r;
 }

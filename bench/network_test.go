@@ -1,0 +1,267 @@
+package bench
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
+	requests "github.com/keyferry/keyferry/node/signing"
+	"github.com/miekg/pkcs11"
+)
+
+const roundTrip = 2 * time.Millisecond
+
+// BenchmarkNetwork measures real daemons on simulated network HSMs, and those of KEYFERRY_OLD if that is set.
+func BenchmarkNetwork(b *testing.B) {
+	t := newTable("Network HSMs", "`make bench-network`: three daemons, each with a **simulated** HSM. A library in front of SoftHSM2 delays each call "+
+		"by 2 ms, counts it, and hides the files, which are in memory. It answers searches from an index, because SoftHSM's take 0.3 s among 15,000 "+
+		"objects; a real device may be slower. Each key has three objects. \"Own\" is the sum of the times inside SoftHSM and the index, which share the "+
+		"two cores with the nodes; it is not subtracted. \"In a row\" is the sum of the delays. Counts include the node's polling. "+
+		"New keys and idle periods begin while no node compares all objects. "+
+		"The HSMs allow any number of sessions, unless a row says otherwise.")
+	client := buildClient(b)
+	for _, keys := range []int{50, 500, 5000} {
+		b.Run(fmt.Sprint(3*keys), func(b *testing.B) {
+			full := stock{label: largeSlot}
+			full.tokens, full.serial = certifiedToken(b, keys)
+			run := func(b *testing.B, f *fleet, name string) {
+				r := &networkRun{side: &side{fleet: f}, table: t, name: fmt.Sprintf("%d objects%s: ", 3*keys, name)}
+				r.measure(b, client, full, keys)
+			}
+			b.Run("new", func(b *testing.B) { run(b, newFleet(b), "") })
+			if old := os.Getenv("KEYFERRY_OLD"); old != "" && keys > 50 {
+				b.Run("old", func(b *testing.B) { run(b, fleetOf(b, old), ", `"+filepath.Base(filepath.Dir(old))+"`") })
+			}
+		})
+	}
+	if !b.Failed() {
+		t.save(b)
+	}
+}
+
+// A networkRun measures one program with one size of token.
+type networkRun struct {
+	*side
+	table    *table
+	name     string // begins its rows
+	modules  []hsm.Config
+	networks []*hsmtest.Network
+	https    requests.Added
+}
+
+func (r *networkRun) add(what, measured, beside, ratio string) {
+	fmt.Println(r.name+what, "|", measured, "|", beside, "|", ratio) // a run takes minutes
+	r.table.add(r.name+what, measured, beside, ratio)
+}
+
+func (r *networkRun) measure(b *testing.B, build clientBuild, full stock, keys int) {
+	empty := newStock(b, largeSlot, 0)
+	r.connect(b, full, full, empty)
+	began := time.Now()
+	if err := r.adopt(b, 0, full, cluster.Automatic); err != nil {
+		r.add("taking the token", "fails after "+ms(time.Since(began)), "", "")
+		b.Log(err)
+		return
+	}
+	check(b, r.adopt(b, 1, full, ""))
+	r.ask(b, 1, http.MethodPost, "/slots/"+largeSlot+"/test", nil, nil)
+	r.ask(b, 0, http.MethodPost, "/signing-clients", requests.NewClient{Name: "https", Slot: largeSlot}, &r.https)
+	r.idle(b)
+	create := func(label string) {
+		r.ask(b, 0, http.MethodPost, "/slots/"+largeSlot+"/keys", issuing.NewKey{Type: "ec-p256", Label: label, Kind: cluster.UseOther}, nil)
+	}
+	r.newKeys(b, "through Keyferry", "own", time.Second, create)
+	for name, value := range r.modules[0].Env {
+		b.Setenv(name, value)
+	}
+	b.Setenv("DEVICE_MODULE", copyOf(b, hsmtest.SoftHSMLibrary(b)))
+	direct := loadLibrary(b, r.modules[0].Path)
+	r.newKeys(b, "by another program", "other", 2*time.Second, func(label string) {
+		_, _, err := direct.GenerateKeyPair(direct.session, mechanism(kindP256.generate), named(label, kindP256.size),
+			privateTemplate(pkcs11.CKK_EC, true, []byte(label), label)[2:])
+		check(b, err)
+	})
+	if keys == 50 { // it is there for the number of calls
+		return
+	}
+	check(b, r.adopt(b, 2, empty, ""))
+	r.awaitObjects(b, 2, 10) // after the self-test
+	r.bulk(b, "first copy, on the receiver", 2, func() {
+		r.awaitObjects(b, 2, 3*keys+2*10+2) // with the new pairs, and the transport key
+		r.awaitKey(b, 2, 3, "own0")
+	})
+	r.clients(b, build, direct)
+	r.daemons[1].configure(b, func(file *config.File) { file.Modules[len(file.Modules)-1].Path += ".gone" }) // it only votes
+	r.start(b, r.daemons[1])
+	r.daemons[0].accepted(b)
+	var recovery api.RecoveryCode
+	r.ask(b, 0, http.MethodPost, "/backups/code", api.CreateRecoveryCodeRequest{}, &recovery)
+	r.bulk(b, "first backup", 0, func() {
+		r.ask(b, 0, http.MethodPut, "/backups/code", recovery, nil)
+		await.Until(b, 10*time.Minute, "the backup", func() bool {
+			var view backups.View
+			time.Sleep(100 * time.Millisecond)
+			r.ask(b, 0, http.MethodGet, "/backups", nil, &view)
+			return !view.Nodes[0].Good.IsZero()
+		})
+	})
+}
+
+// connect starts the daemons with a network HSM each.
+func (r *networkRun) connect(b *testing.B, tokens ...stock) {
+	for i, d := range r.daemons {
+		dir := hsmtest.InMemory(b)
+		cfg, network := hsmtest.NewNetwork(b, dir, hsmtest.SoftHSM(b, dir), "indexed")
+		tokens[i].copyTo(b, filepath.Join(dir, "tokens"))
+		network.Delay(roundTrip)
+		r.modules, r.networks = append(r.modules, cfg), append(r.networks, network)
+		d.configure(b, func(file *config.File) {
+			file.Modules = append(file.Modules, config.Module{Name: "network", Path: cfg.Path, Env: cfg.Env})
+		})
+	}
+	r.startAll(b)
+}
+
+func (r *networkRun) adopt(b *testing.B, node int, token stock, sync string) error {
+	slot := token.slot()
+	slot.Sync, slot.Module, slot.Mode, slot.SendKeys, slot.OpenAlone = sync, "network", "kept", true, true
+	return r.daemons[node].ask(b.Context(), http.MethodPost, "/slots", slot, nil)
+}
+
+// awaitKey asks a node until some number of nodes have a key. If it has the slot, it first reports what is on its token.
+func (r *networkRun) awaitKey(b *testing.B, node, nodes int, label string) {
+	await.Until(b, 10*time.Minute, "the nodes have "+label, func() bool {
+		var got coverage.Readiness
+		r.ask(b, node, http.MethodGet, fmt.Sprintf("/slots/%s/keys/ready?nodes=%d&wait=30&label=%s", largeSlot, nodes, label), nil, &got)
+		return got.Ready
+	})
+}
+
+// awaitObjects waits until the token of a node has n objects, without a call.
+func (r *networkRun) awaitObjects(b *testing.B, node, n int) {
+	await.Until(b, 20*time.Minute, "the copy", func() bool {
+		files, _ := filepath.Glob(r.modules[node].Env["DEVICE_DIR"] + "/tokens/*/*-*.object")
+		time.Sleep(time.Duration(n-len(files)) * time.Millisecond)
+		return len(files) >= n
+	})
+}
+
+func (r *networkRun) bulk(b *testing.B, what string, node int, work func()) {
+	r.networks[node].Take()
+	took := timed(work)
+	t := r.networks[node].Take()
+	b.Log(what, t.By)
+	r.add(what, fmt.Sprintf("%s; own %s", ms(took), ms(t.Own)), fmt.Sprintf("%d calls in a row: %s; aim 0.25", t.Calls, ms(t.Waited)),
+		fmt.Sprintf("%.2f", took.Seconds()/t.Waited.Seconds()))
+}
+
+// awaitQuiet waits until the first two nodes only search for new objects.
+func (r *networkRun) awaitQuiet(b *testing.B) {
+	await.Until(b, 5*time.Minute, "the comparisons of all objects end", func() bool {
+		time.Sleep(500 * time.Millisecond)
+		return max(r.networks[0].Take().By["C_GetAttributeValue"], r.networks[1].Take().By["C_GetAttributeValue"]) < 40
+	})
+}
+
+func (r *networkRun) idle(b *testing.B) {
+	var calls []int
+	r.awaitQuiet(b)
+	for ; len(calls) < 5; calls = append(calls, r.networks[1].Take().Calls/2) {
+		time.Sleep(2 * time.Second)
+	}
+	r.add("calls of an idle node, in five periods of 2 s", fmt.Sprintf("median %d/s, at most %d/s", medianOf(calls), slices.Max(calls)), "", "")
+}
+
+// newKeys measures from the request for a key on the first node until the second has signed with it.
+func (r *networkRun) newKeys(b *testing.B, how, prefix string, aim time.Duration, create func(label string)) {
+	var took, own []time.Duration
+	var calls, searches []int
+	for turn := range 5 {
+		time.Sleep(time.Second + time.Duration(turn)*170*time.Millisecond)
+		r.awaitQuiet(b)
+		label := fmt.Sprint(prefix, turn)
+		took = append(took, timed(func() {
+			create(label)
+			r.awaitKey(b, 2, 2, label)
+			r.signOn(b, r.daemons[1], label)
+		}))
+		source, receiver := r.networks[0].Take(), r.networks[1].Take()
+		own, calls = append(own, source.Own+receiver.Own), append(calls, receiver.Calls)
+		searches = append(searches, source.By["C_FindObjectsInit"]+receiver.By["C_FindObjectsInit"])
+		b.Log(label, took[turn], source.By, receiver.By)
+	}
+	r.add("a new key "+how+", until another node has signed",
+		fmt.Sprintf("median %s, worst %s of 5; own %s; %d calls on the receiver, %d searches on both", ms(medianOf(took)), ms(slices.Max(took)),
+			ms(medianOf(own)), medianOf(calls), medianOf(searches)), "aim "+ms(aim), fmt.Sprintf("%.2f", medianOf(took).Seconds()/aim.Seconds()))
+}
+
+func (r *networkRun) signOn(b *testing.B, d *daemon, label string) {
+	body := fmt.Sprintf(`{"key": %q, "mechanism": "ecdsa", "hash": "sha256", "digest": "%s="}`, label, strings.Repeat("A", 43))
+	q, err := http.NewRequest(http.MethodPost, strings.TrimSuffix(d.console, "/")+"/api/v1/sign", strings.NewReader(body))
+	check(b, err)
+	q.Header = http.Header{"Authorization": {"Bearer " + r.https.Token}, "Content-Type": {"application/json"}}
+	resp, err := (&http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}).RoundTrip(q)
+	check(b, err)
+	defer resp.Body.Close()
+	if answer, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
+		b.Fatalf("%s: %s", resp.Status, answer)
+	}
+}
+
+// clients measures signatures through the module, and a restart of the first node. The others stay down.
+func (r *networkRun) clients(b *testing.B, build clientBuild, direct *library) {
+	var added requests.Added
+	r.ask(b, 0, http.MethodPost, "/signing-clients", requests.NewClient{Name: "module", Slot: largeSlot, PKCS11: true, PerMinute: 1_000_000}, &added)
+	m := build.enroll(b, added.EnrollmentCode)
+	m.startAgent(b)
+	m.usable(b, r.fleet)
+	client, sign := loadLibrary(b, m.module), signs(keyKind{name: "key 0001", sign: pkcs11.CKM_ECDSA}, true)
+	rates := func(l *library, delay time.Duration, sessions int) (t turns) {
+		for _, n := range r.networks {
+			n.Delay(delay)
+			n.Limit(sessions, false)
+		}
+		for range clientRounds {
+			t = append(t, rateOn(b, 32, sign, l))
+		}
+		return t
+	}
+	threeLimited := rates(client, roundTrip, 8)
+	r.daemons[1].kill()
+	r.daemons[2].kill()
+	limited := rates(client, roundTrip, 8)
+	r.add("signatures of 32 threads on three HSMs that allow 8 sessions", threeLimited.rates(), "one of them: "+limited.rates()+"; aim 2.5", threeLimited.over(limited))
+
+	once := sign(b, client, client.session)
+	r.daemons[0].kill()
+	r.networks[0].Limit(0, false)
+	r.networks[0].Take()
+	began := time.Now()
+	r.start(b, r.daemons[0])
+	await.Until(b, 5*time.Minute, "a signature", func() bool { return once() == nil })
+	took, t := time.Since(began), r.networks[0].Take()
+	r.add("from a restart to the next signature of a running program", fmt.Sprintf("%s; own %s", ms(took), ms(t.Own)), "aim 2 s", fmt.Sprintf("%.2f", took.Seconds()/2))
+	r.awaitKey(b, 0, 1, "own0")
+	r.add("from a restart until the token is listed", ms(time.Since(began)), "", "")
+
+	for _, delay := range []time.Duration{5 * roundTrip, roundTrip} {
+		one, floor := rates(client, delay, 0), rates(direct, delay, 0)
+		r.add("signatures of 32 threads on one node, at "+ms(delay)+" a call", one.rates(), "direct: "+floor.rates()+"; aim 0.9", one.over(floor))
+	}
+}
