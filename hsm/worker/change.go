@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A tokenView is all objects of a token, as they are under the lock that is still held.
+// A tokenView is all objects of a token, as they are under the lock that is still held. It shares their values with the listing.
 type tokenView map[pkcs11.ObjectHandle]object
 
 // changing views the whole token, and lets f change keys on the ground of that, under one lock for writing: what
@@ -30,7 +30,7 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 		}
 		large := t.large.Load()
 		if large {
-			w.compareNamed(t, s, hsm.Names{IDs: append(t.known().idsOf(a.Keys), newIDs...)})
+			w.compareNamed(t, s, hsm.Names{IDs: append(t.idsOf(a.Keys), newIDs...)})
 		}
 		t.listing.Lock()
 		defer t.listing.Unlock()
@@ -47,7 +47,7 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 				for other, o := range t.cache.objects { // the next listing reads it again, and what stands beside it
 					if other == h || len(k.ID) > 0 && bytes.Equal(o.values[pkcs11.CKA_ID], k.ID) {
 						o.again = time.Now()
-						t.cache.objects[other] = o
+						t.cache.objects[other], t.cache.calm = o, false
 					}
 				}
 			}
@@ -58,14 +58,16 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 }
 
 // idsOf returns the IDs of keys, and of the objects with their public keys.
-func (v tokenView) idsOf(keys []hsm.Key) (ids [][]byte) {
+func (t *openToken) idsOf(keys []hsm.Key) (ids [][]byte) {
+	t.listing.Lock()
+	defer t.listing.Unlock()
 	publics := map[string]bool{}
 	for _, k := range keys {
 		ids, publics[string(k.Public)] = append(ids, k.ID), len(k.Public) > 0
 	}
-	for _, o := range v {
-		if id := o.values[pkcs11.CKA_ID]; publics[string(o.public)] && len(id) > 0 {
-			ids = append(ids, id)
+	for _, o := range t.cache.objects {
+		if publics[string(o.public)] && len(o.values[pkcs11.CKA_ID]) > 0 {
+			ids = append(ids, o.values[pkcs11.CKA_ID])
 		}
 	}
 	return ids
@@ -94,7 +96,6 @@ func (w *worker) view(s pkcs11.SessionHandle, c *listing, keys []hsm.Key, search
 				o.pairing = was.pairing
 			}
 		}
-		o.values = maps.Clone(o.values) // the listing keeps its own
 		view[h] = o
 	}
 	return view, nil

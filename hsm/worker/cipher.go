@@ -104,7 +104,10 @@ func (w *worker) catalog(a hsm.TokenArgs) (hsm.Catalog, error) {
 		list, err := w.ctx.GetMechanismList(session.SlotID)
 		c = hsm.Catalog{}
 		for i, m := range list {
-			info, _ := w.ctx.GetMechanismInfo(session.SlotID, list[i:i+1]) // without it, the sizes are unknown
+			var info pkcs11.MechanismInfo
+			if w.profile.Creation != hsm.ByTemplate || slices.Contains(rsaMechanisms, m.Mechanism) {
+				info, _ = w.ctx.GetMechanismInfo(session.SlotID, list[i:i+1]) // without it, the sizes are unknown
+			}
 			if info.Flags&(pkcs11.CKF_GENERATE|pkcs11.CKF_GENERATE_KEY_PAIR) != 0 && w.profile.Creation != hsm.ByTemplate {
 				continue
 			}

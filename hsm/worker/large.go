@@ -59,7 +59,7 @@ func (l *suspects) moveTo(c *listing) {
 	for _, h := range l.handles {
 		if o, known := c.objects[h]; known {
 			o.suspect = true
-			c.objects[h] = o
+			c.objects[h], c.calm = o, false
 		}
 	}
 	l.handles = nil

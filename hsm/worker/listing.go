@@ -19,17 +19,13 @@ type listing struct {
 	folder     folder
 	surplus    surplus
 	round      round
+	calm       bool      // the handles are those of the objects, and none of them is to be read again
 	stale      bool      // objects changed after the reply was made
 	due        time.Time // when keys are to prove themselves that did not yet; zero: never
 	reply      hsm.Objects
 
 	latest  []pkcs11.ObjectHandle // see readLatest
 	changed time.Time             // when the last of them was added
-}
-
-func (c *listing) isNew(h pkcs11.ObjectHandle) bool {
-	_, known := c.objects[h]
-	return !known
 }
 
 // settling is longer than a module takes to write an object, also on a machine that is busy.
@@ -189,7 +185,7 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 	}
 	if d == names || !c.folder.searched { // the periodic look does not rely on files
 		files := c.folder.count()
-		found, err := w.present(s, c.objects)
+		found, err := w.present(s, c)
 		if err != nil {
 			return err
 		}
@@ -199,7 +195,7 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 				return err
 			}
 		}
-		c.handles = found
+		c.handles, c.calm = found, c.calm && slices.Equal(found, c.handles)
 		c.surplus.note(files, len(found), time.Now())
 		c.folder.found(len(found))
 		u.dropMissing(found)
@@ -302,23 +298,27 @@ const (
 )
 
 // present lists the handles of all objects. Of those that are known none is missing by mistake.
-func (w *worker) present(s pkcs11.SessionHandle, known map[pkcs11.ObjectHandle]object) ([]pkcs11.ObjectHandle, error) {
+func (w *worker) present(s pkcs11.SessionHandle, c *listing) ([]pkcs11.ObjectHandle, error) {
 	var all []pkcs11.ObjectHandle
-	there := make(map[pkcs11.ObjectHandle]bool, len(known))
+	var there map[pkcs11.ObjectHandle]bool
 	for try := 0; ; try++ {
-		if err := w.reading(func() error {
-			handles, err := w.handles(s)
-			for _, h := range handles {
-				if !there[h] {
-					there[h], all = true, append(all, h)
-				}
-			}
-			return err
-		}); err != nil {
+		var handles []pkcs11.ObjectHandle
+		if err := w.reading(func() (err error) { handles, err = w.handles(s); return err }); err != nil {
 			return nil, err
 		}
+		if try == 0 {
+			if c.calm && slices.Equal(handles, c.handles) {
+				return c.handles, nil
+			}
+			there = make(map[pkcs11.ObjectHandle]bool, len(handles))
+		}
+		for _, h := range handles {
+			if !there[h] {
+				there[h], all = true, append(all, h)
+			}
+		}
 		missing := false
-		for h := range known {
+		for h := range c.objects {
 			missing = missing || !there[h]
 		}
 		if !missing {

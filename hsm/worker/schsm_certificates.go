@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -102,7 +103,10 @@ func (w *worker) adaptCardID(s pkcs11.SessionHandle, view tokenView, h pkcs11.Ob
 		return err
 	}
 	for _, h := range objects {
-		view[h].values[pkcs11.CKA_ID] = a.Like.ID
+		o := view[h]
+		o.values = maps.Clone(o.values)
+		o.values[pkcs11.CKA_ID] = a.Like.ID
+		view[h] = o
 	}
 	a.Key.ID = a.Like.ID
 	return nil

@@ -37,6 +37,7 @@ type update struct {
 	first bool // the listing is new
 
 	changed      bool
+	unfollowed   bool                         // readRelated has not seen the last change
 	ids, publics map[string]bool              // of the objects that changed, before and after
 	labels       map[string]bool              // that they have now
 	compared     map[pkcs11.ObjectHandle]bool // by readRelated
@@ -47,7 +48,7 @@ func newUpdate(w *worker, t *openToken, s pkcs11.SessionHandle) *update {
 	u := &update{w: w, t: t, s: s, c: c, now: time.Now(), first: c.generation == 0,
 		ids: map[string]bool{}, publics: map[string]bool{}, labels: map[string]bool{}, compared: map[pkcs11.ObjectHandle]bool{}}
 	if u.first {
-		c.objects = map[pkcs11.ObjectHandle]object{}
+		c.objects, c.calm = map[pkcs11.ObjectHandle]object{}, false
 	}
 	t.suspects.moveTo(c)
 	return u
@@ -56,7 +57,7 @@ func newUpdate(w *worker, t *openToken, s pkcs11.SessionHandle) *update {
 // dropMissing forgets the objects that are no longer on the token.
 func (u *update) dropMissing(handles []pkcs11.ObjectHandle) {
 	u.now = time.Now() // a search may take long
-	if len(handles) == len(u.c.objects) && !slices.ContainsFunc(handles, u.c.isNew) {
+	if u.c.calm {
 		return
 	}
 	there := make(map[pkcs11.ObjectHandle]bool, len(handles))
@@ -101,6 +102,9 @@ func (u *update) readKeys(keys []hsm.Ref) {
 
 // readRecent reads the objects that are new, or that another program may still be writing.
 func (u *update) readRecent(handles []pkcs11.ObjectHandle) {
+	if u.c.calm {
+		return
+	}
 	var whole, names []pkcs11.ObjectHandle
 	for _, h := range handles {
 		switch o, known := u.c.objects[h]; {
@@ -110,6 +114,7 @@ func (u *update) readRecent(handles []pkcs11.ObjectHandle) {
 			names = append(names, h)
 		}
 	}
+	u.c.calm = len(whole)+len(names) == 0
 	u.readEach(whole, readWhole)
 	u.readEach(names, readNames)
 }
@@ -147,7 +152,8 @@ func (u *update) continueRound(limit time.Duration) {
 
 // readRelated compares the objects that may have changed together with those that did. A round may reach them much later.
 func (u *update) readRelated() {
-	for u.changed && !u.first {
+	for u.unfollowed && !u.first {
+		u.unfollowed = false
 		related := slices.DeleteFunc(u.related(), func(h pkcs11.ObjectHandle) bool { return u.compared[h] })
 		if len(related) == 0 {
 			return
@@ -155,7 +161,7 @@ func (u *update) readRelated() {
 		for _, h := range related {
 			if o := u.c.objects[h]; o.again.IsZero() { // the program may not have reached it yet
 				o.again = u.now.Add(settling)
-				u.c.objects[h] = o
+				u.c.objects[h], u.c.calm = o, false
 			}
 			u.compared[h] = true
 		}
@@ -210,6 +216,7 @@ func (u *update) store(h pkcs11.ObjectHandle, read *object) {
 		return
 	}
 	o := *read
+	u.c.calm = false
 	was, known := u.c.objects[h]
 	if o.absent {
 		u.drop(h)
@@ -237,7 +244,7 @@ func (u *update) drop(h pkcs11.ObjectHandle) {
 }
 
 func (u *update) note(o object) {
-	u.changed, u.c.stale = true, true
+	u.changed, u.unfollowed, u.c.stale, u.c.calm = true, true, true, false
 	if id := o.values[pkcs11.CKA_ID]; len(id) > 0 {
 		u.ids[string(id)] = true
 	}

@@ -186,12 +186,38 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 		pause := time.After(rest.After(time.Since(began), coverage.WaitShare))
 		select {
 		case <-changed:
-			select {
-			case <-pause:
-			case <-limit.Done():
-			}
+			k.rest(limit, pause, state, r)
 		case <-time.After(peersPause): // which nodes answer is no part of the state
 		case <-limit.Done():
+		}
+	}
+}
+
+// rest waits until a pause is over, or until enough nodes have reported the keys that too few had in a state. In a full slot, the
+// pause is longer than a copy takes.
+func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *cluster.State, r coverage.Readinesses) {
+	lacking := func(s *cluster.State) bool {
+		return slices.ContainsFunc(r.Keys, func(key coverage.Readiness) bool {
+			copies := 0
+			for _, inv := range s.Keys[r.Slot] {
+				if _, has := inv.Keys[key.Key.Fingerprint]; has {
+					copies++
+				}
+			}
+			return copies < key.Wanted
+		})
+	}
+	for lacked := lacking(before); ; {
+		state, changed := k.h.Cluster.Watch()
+		if lacked && !lacking(state) {
+			return
+		}
+		select {
+		case <-changed:
+		case <-pause:
+			return
+		case <-ctx.Done():
+			return
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/pubkey"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -40,10 +39,8 @@ func Undecided(o hsm.Objects) map[string]bool {
 		if bytes.Contains(stored.DER, basicConstraints) { // true of nearly all, which avoids parsing them
 			continue
 		}
-		if c, err := certs.Parse(stored.DER); err == nil && c.OldRoot() {
-			if public, err := pubkey.OfInfo(c.PublicKey); err == nil {
-				undecided[Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})] = true
-			}
+		if p := parse(stored.DER); p.undecided && p.public != "" {
+			undecided[Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: []byte(p.public)})] = true
 		}
 	}
 	return undecided

@@ -35,6 +35,9 @@ func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
 		known = m.shelf.parsed
 	}
 	shelf := newShelf(o, protocol, known)
+	if len(shelf.parsed) >= largeShelf {
+		latest.Store(shelf)
+	}
 	before, astray := m.keys, shelf.misfiled(o)
 	m.shelf, m.keys = shelf, make(map[hsm.Ref]*memoEntry, len(o.Keys))
 	held := make(map[string]cluster.Held, len(o.Keys))

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
@@ -31,14 +32,31 @@ type Shelf struct {
 type parsed struct {
 	public, subject, issuer string
 	root                    bool
+	undecided               bool // see Undecided
 }
 
+// latest is the large shelf that a Memo has built last. Exports, imports and clients then need its certificates, and parsing thousands
+// takes longer than copying a key.
+var latest atomic.Pointer[Shelf]
+
+// largeShelf is the number of certificates from which a shelf is large.
+const largeShelf = 200
+
 func parse(der []byte) *parsed {
+	if s := latest.Load(); s != nil {
+		if p := s.parsed[string(der)]; p != nil {
+			return p
+		}
+	}
 	p := new(parsed)
 	if public, err := pubkey.OfCertificate(der); err == nil {
 		p.public = string(public.DER())
 	}
 	p.subject, p.issuer, p.root = certs.Links(der)
+	if !bytes.Contains(der, basicConstraints) {
+		c, err := certs.Parse(der)
+		p.undecided = err == nil && c.OldRoot()
+	}
 	return p
 }
 
@@ -47,14 +65,14 @@ func NewShelf(o hsm.Objects, protocol int) *Shelf { return newShelf(o, protocol,
 
 // newShelf is NewShelf with certificates that were parsed before.
 func newShelf(o hsm.Objects, protocol int, known map[string]*parsed) *Shelf {
-	s := &Shelf{protocol: protocol, byID: map[string][]hsm.Certificate{}, keys: map[string]bool{}}
+	s := &Shelf{protocol: protocol, byID: make(map[string][]hsm.Certificate, len(o.Certificates)), keys: make(map[string]bool, len(o.Keys))}
 	for _, c := range o.Certificates {
 		s.byID[string(c.ID)] = append(s.byID[string(c.ID)], c)
 	}
 	if protocol < ProtocolStored {
 		return s
 	}
-	s.bySubject, s.parsed = map[string][]hsm.Certificate{}, make(map[string]*parsed, len(o.Certificates))
+	s.bySubject, s.parsed = make(map[string][]hsm.Certificate, len(o.Certificates)), make(map[string]*parsed, len(o.Certificates))
 	for _, k := range o.Keys {
 		s.keys[string(k.Public)] = true
 	}
