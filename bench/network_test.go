@@ -41,7 +41,7 @@ func BenchmarkNetwork(b *testing.B) {
 			full := stock{label: largeSlot}
 			full.tokens, full.serial = certifiedToken(b, keys)
 			run := func(b *testing.B, f *fleet, name string) {
-				r := &networkRun{side: &side{fleet: f}, table: t, name: fmt.Sprintf("%d objects%s: ", 3*keys, name)}
+				r := &networkRun{side: &side{fleet: f}, table: t, name: fmt.Sprintf("%d objects%s: ", 3*keys, name), old: name != ""}
 				r.measure(b, client, full, keys)
 			}
 			b.Run("new", func(b *testing.B) { run(b, newFleet(b), "") })
@@ -60,6 +60,7 @@ type networkRun struct {
 	*side
 	table    *table
 	name     string // begins its rows
+	old      bool
 	modules  []hsm.Config
 	networks []*hsmtest.Network
 	https    requests.Added
@@ -166,7 +167,6 @@ func (r *networkRun) bulk(b *testing.B, what string, node int, work func()) {
 	r.networks[node].Take()
 	took := timed(work)
 	t := r.networks[node].Take()
-	b.Log(what, t.By)
 	r.add(what, fmt.Sprintf("%s; own %s", ms(took), ms(t.Own)), fmt.Sprintf("%d calls in a row: %s; aim 0.25", t.Calls, ms(t.Waited)),
 		fmt.Sprintf("%.2f", took.Seconds()/t.Waited.Seconds()))
 }
@@ -204,11 +204,13 @@ func (r *networkRun) newKeys(b *testing.B, how, prefix string, aim time.Duration
 		source, receiver := r.networks[0].Take(), r.networks[1].Take()
 		own, calls = append(own, source.Own+receiver.Own), append(calls, receiver.Calls)
 		searches = append(searches, source.By["C_FindObjectsInit"]+receiver.By["C_FindObjectsInit"])
-		b.Log(label, took[turn], source.By, receiver.By)
+		if r.old && turn == 2 { // each takes many seconds
+			break
+		}
 	}
 	r.add("a new key "+how+", until another node has signed",
-		fmt.Sprintf("median %s, worst %s of 5; own %s; %d calls on the receiver, %d searches on both", ms(medianOf(took)), ms(slices.Max(took)),
-			ms(medianOf(own)), medianOf(calls), medianOf(searches)), "aim "+ms(aim), fmt.Sprintf("%.2f", medianOf(took).Seconds()/aim.Seconds()))
+		fmt.Sprintf("median %s, worst %s of %d; own %s; %d calls on the receiver, %d searches on both", ms(medianOf(took)), ms(slices.Max(took)),
+			len(took), ms(medianOf(own)), medianOf(calls), medianOf(searches)), "aim "+ms(aim), fmt.Sprintf("%.2f", medianOf(took).Seconds()/aim.Seconds()))
 }
 
 func (r *networkRun) signOn(b *testing.B, d *daemon, label string) {
@@ -242,11 +244,16 @@ func (r *networkRun) clients(b *testing.B, build clientBuild, direct *library) {
 		}
 		return t
 	}
-	threeLimited := rates(client, roundTrip, 8)
+	var three turns
+	if !r.old { // 0fd0f92 needs more sessions
+		three = rates(client, roundTrip, 8)
+	}
 	r.daemons[1].kill()
 	r.daemons[2].kill()
-	limited := rates(client, roundTrip, 8)
-	r.add("signatures of 32 threads on three HSMs that allow 8 sessions", threeLimited.rates(), "one of them: "+limited.rates()+"; aim 2.5", threeLimited.over(limited))
+	if three != nil {
+		limited := rates(client, roundTrip, 8)
+		r.add("signatures of 32 threads on three HSMs that allow 8 sessions", three.rates(), "one of them: "+limited.rates()+"; aim 2.5", three.over(limited))
+	}
 
 	once := sign(b, client, client.session)
 	r.daemons[0].kill()

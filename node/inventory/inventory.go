@@ -79,8 +79,9 @@ type slotScan struct {
 	agreed     bool            // a report has found no difference under this protocol; see cluster.State.ReportAgain
 	memo       keyforms.Memo
 
-	large  atomic.Bool             // see hsm.Objects
-	listed atomic.Pointer[listing] // for readers that do not wait for scanMu; nil where the token does not store its certificates
+	module atomic.Pointer[hsm.Module] // of the last scan
+	large  atomic.Bool                // see hsm.Objects
+	listed atomic.Pointer[listing]    // for readers that do not wait for scanMu; nil where the token does not store its certificates
 
 	kept         map[string]cluster.CertificateRecord // that the listing includes; nil where the token stores its certificates
 	certificates []hsm.Certificate
@@ -173,6 +174,7 @@ func (k *Keys) tokenOf(label string, s *slotScan) (*hsm.Token, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.module.Store(token.Module())
 	protocol, slot := k.h.State().Protocol(), k.h.State().Slots[label]
 	under := slot.HasWrappingKey(k.h.Name()) && !coverage.ForBackups(slot.Seats[k.h.Name()])
 	if s.serial != token.Serial || s.protocol != protocol || s.under != under { // reports depend on these
@@ -343,17 +345,13 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 const scanOverdue = 30 * time.Second
 
 // Hanging returns the slots whose scan has been running for too long without progress.
-func (k *Keys) Hanging() []acts.Overdue {
-	return slices.DeleteFunc(k.longScans(), func(o acts.Overdue) bool {
-		mod, err := k.slots.Module(o.Name)
-		return err == nil && time.Since(mod.Progressed()) < scanOverdue
-	})
-}
-
-func (k *Keys) longScans() (list []acts.Overdue) {
+func (k *Keys) Hanging() (list []acts.Overdue) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for label, s := range k.scans {
+		if mod := s.module.Load(); mod != nil && time.Since(mod.Progressed()) < scanOverdue {
+			continue
+		}
 		if !s.begun.IsZero() && time.Since(s.begun) > scanOverdue {
 			list = append(list, acts.Overdue{What: acts.DueKeys, Name: label, Since: s.begun.UTC(), Why: "its HSM does not answer", Cause: acts.CauseHSM})
 		}
