@@ -243,6 +243,11 @@ func TestLongListing(t *testing.T) {
 	if _, err := tok.Prove(keyWithID(t, found, oldID(7)), challenge); err != nil || !tok.Unread() {
 		t.Errorf("the signature has failed, or has waited for the listing: %v", err)
 	}
-	time.Sleep(time.Until(began.Add(patience + time.Second)))
-	network.Delay(0)
+	defer time.AfterFunc(time.Until(began.Add(patience+2*time.Second)), func() { network.Delay(0) }).Stop()
+	if has, err := tok.HasID(t.Context(), oldID(7)); !has || err != nil {
+		t.Errorf("asking for an ID meanwhile: %v, %v", has, err)
+	}
+	if got := network.Take(); got.By["C_GetAttributeValue"] > 7*300+100 {
+		t.Errorf("a question during the listing has compared all objects again: %v", got.By)
+	}
 }

@@ -47,5 +47,6 @@ func (t *Token) Unread() bool {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.listings[t.Serial].Generation>>32 != m.epoch
+	_, kept := m.held[t.Serial] // otherwise its listing is not kept either
+	return kept && m.listings[t.Serial].Generation>>32 != m.epoch
 }

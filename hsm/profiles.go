@@ -170,7 +170,8 @@ const (
 )
 
 // generalAdvice is for devices whose profile has none of its own.
-var generalAdvice = map[uint]string{rvDeviceMemory: "The HSM is full. Make room on it", rvDeviceRemoved: "Check that the device is connected"}
+var generalAdvice = map[uint]string{rvDeviceMemory: "The HSM is full. Make room on it", rvDeviceRemoved: "Check that the device is connected",
+	rvSessionCount: "The HSM has no session left. Allow more, or end those of other programs"}
 
 // IsFull reports whether an error is that of a device without room.
 func IsFull(err error) bool {

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,6 +55,10 @@ func TestNetworkHSMs(t *testing.T) {
 		calls = append(calls, networks[1].Take().Calls)
 	}
 
+	late := ecKey("late")
+	late.Curve = "P-521"
+	newKey(t, source, slot, late)
+	travelled(t, members, slot, pairs+len(calls)+1)
 	client, err := receiver.Signing.Add(t.Context(), console, signing.NewClient{Name: "app", Slot: slot, Uses: cluster.KeyKinds()})
 	if err != nil {
 		t.Fatal(err)
@@ -63,7 +68,7 @@ func TestNetworkHSMs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	networks[1].Delay(50 * time.Millisecond)
+	networks[1].Delay(80 * time.Millisecond)
 	defer networks[1].Delay(0)
 	if err := receiver.Slots.Activate(t.Context(), console, slot, []byte(hsmtest.Code)); err != nil {
 		t.Fatal(err)
@@ -75,6 +80,10 @@ func TestNetworkHSMs(t *testing.T) {
 	request := signing.Request{Key: "new 0", Mechanism: signing.ECDSA, Hash: "sha256", Digest: base64.StdEncoding.EncodeToString(make([]byte, 32))}
 	if _, err := receiver.Signing.Sign(t.Context(), signing.Credential{Token: client.Token}, request); err != nil || !token.Unread() {
 		t.Errorf("the first signature has failed, or has waited for the listing: %v", err)
+	}
+	request.Key = late.Label
+	if _, err := receiver.Signing.Sign(t.Context(), signing.Credential{Token: client.Token}, request); !strings.Contains(fmt.Sprint(err), "still reading") {
+		t.Errorf("a key that needs the listing: %v", err)
 	}
 	networks[1].Delay(0)
 	nodetest.Eventually(t, "the token is listed", func() bool { return !token.Unread() })

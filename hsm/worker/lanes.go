@@ -11,7 +11,7 @@ import (
 // A network HSM spends most of a call on the way. So work on many objects runs in several sessions at once, its lanes.
 
 // A step does one part of such work with the worker and session that it is given. If it returns false in a lane, it is repeated
-// alone, in the caller's session. So no result depends on a session that the device has ended, or on its room for several keys.
+// alone, in the caller's session. The device may have ended a kept session, or have no room for several temporary keys.
 type step func(w *worker, s pkcs11.SessionHandle, i int) (ok bool)
 
 const (

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
@@ -43,6 +44,9 @@ func (l *library) isPlain() bool {
 func (w *worker) importAll(tr *transfer, keys []hsm.Incoming, challenge []byte) (arrived []hsm.Arrived) {
 	for len(keys) > 0 {
 		some := keys[:tr.independent(keys)]
+		if slices.ContainsFunc(some, w.isFirstOfClass) {
+			some = some[:1]
+		}
 		results, stored := make([]hsm.Arrived, len(some)), make([]map[besideID]bool, len(some))
 		w.eachKey(tr, len(some), func(w *worker, lane *transfer, i int) bool {
 			k := some[i]
@@ -67,6 +71,11 @@ func (w *worker) importAll(tr *transfer, keys []hsm.Incoming, challenge []byte) 
 		arrived, keys = append(arrived, results...), keys[len(some):]
 	}
 	return arrived
+}
+
+// isFirstOfClass reports whether the module has yet to show how it stores such a key.
+func (w *worker) isFirstOfClass(k hsm.Incoming) bool {
+	return !w.ctx.behaviorIn(callKind{callUnwrap, classOf(k.Class), true}).known
 }
 
 // independent returns how many keys at the start of a list can be imported at once. Two that bring the same new certificate cannot:

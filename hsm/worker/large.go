@@ -72,9 +72,26 @@ func (w *worker) wrote(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) {
 	}
 }
 
-// ifLarge calls f if the token is large, and reports whether it is.
+// ifLarge calls f if the token is large, and reports whether it is. Only a listing tells, so it waits for the first one. If it has
+// made that itself, nothing is left to compare.
 func (w *worker) ifLarge(serial string, f func(*openToken, pkcs11.SessionHandle)) (bool, error) {
-	if t := w.opened(serial); t == nil || !t.large.Load() {
+	t := w.opened(serial)
+	if t == nil || !w.isServer() {
+		return false, nil
+	}
+	if !t.listed.Load() {
+		first := false
+		err := w.listing(serial, func(t *openToken, s pkcs11.SessionHandle) error {
+			if first = t.cache.generation == 0; !first {
+				return nil
+			}
+			return w.list(t, s, onlyNew)
+		})
+		if err != nil || first {
+			return t.large.Load(), err
+		}
+	}
+	if !t.large.Load() {
 		return false, nil
 	}
 	return true, w.session(serial, func(t *openToken, s pkcs11.SessionHandle) error {

@@ -274,6 +274,7 @@ func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) error {
 	} else {
 		w.ctx.listed(t.slot, nil)
 	}
+	t.listed.Store(true)
 	reply := w.assemble(w.withoutSynthetic(c.objects))
 	if card := w.ctx.cardIn(t.slot); card != nil {
 		if err := w.reading(func() error { return card.setExtractable(reply.Keys) }); err != nil {

@@ -135,8 +135,11 @@ func (u *update) continueRound(limit time.Duration) {
 	if u.changed {
 		end = time.Now().Add(limit / urgentDivisor)
 	}
-	r := &u.c.round
+	r, advance := &u.c.round, u.w.progressing()
 	for more := len(r.queue) > 0; more; {
+		if limit == 0 { // periodic rounds must not hide a call that hangs
+			advance()
+		}
 		u.w.reading(func() error {
 			for i := 0; i < u.w.perLock() && more; i++ {
 				h, c := r.next()

@@ -55,6 +55,7 @@ type openToken struct {
 	noCard  error  // see checkCard
 	shares  string // see opensTestKey; guarded by worker.lock
 
+	listed   atomic.Bool // so large is known
 	large    atomic.Bool // see large.go
 	finds    atomic.Bool // see findsNames
 	suspects suspects

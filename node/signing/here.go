@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -140,6 +141,9 @@ func (s *Signing) use(ctx context.Context, c cluster.SigningClient, t target, f 
 	if token.Unread() {
 		if decided, err := shelf.useEarly(ctx, token, held, f); decided {
 			return s.failure(c, t, err)
+		}
+		if !shelf.awaitListing(ctx, token) {
+			return tryElsewhereError{slotClosedError{fmt.Errorf("%s is still reading the token of slot %q: try again in a moment", s.h.Name(), c.Slot)}}
 		}
 	}
 	known, err := shelf.get(ctx, token, nil)

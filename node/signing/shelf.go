@@ -2,12 +2,9 @@ package signing
 
 import (
 	"context"
-	"encoding/hex"
-	"errors"
 	"sync"
 	"sync/atomic"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -93,27 +90,4 @@ func (f *keyCache) get(ctx context.Context, token *hsm.Token, known *tokenListin
 	has := newListing(o.Keys)
 	f.current.Store(has)
 	return has, nil
-}
-
-// useEarly calls use with the objects of a key pair while the token is not listed yet, and reports whether that has decided the request.
-// The search finds all objects of an RSA key, and the sealing key. Keyferry's other keys are on P-521, and only a listing would show
-// that such a key is a copy of one.
-func (f *keyCache) useEarly(ctx context.Context, token *hsm.Token, held cluster.Held, use func(*hsm.Token, []*key) error) (bool, error) {
-	id, err := hex.DecodeString(held.ID)
-	if err != nil || len(id) == 0 || held.Class != string(hsm.PrivateKey) {
-		return false, nil
-	}
-	find, _ := f.early.LoadOrStore(held.Fingerprint, sync.OnceValue(func() []*key {
-		found, _ := token.Find(context.WithoutCancel(ctx), id, []byte(identity.SealID)) // the listing reports a failure
-		return newListing(found.Keys).keys()[held.Fingerprint]
-	}))
-	objects := find.(func() []*key)()
-	if len(objects) == 0 || objects[0].Curve == "P-521" {
-		return false, nil
-	}
-	err = use(token, objects)
-	if errors.Is(err, hsm.Stale) {
-		f.early.Delete(held.Fingerprint)
-	}
-	return err == nil || errors.Is(err, errCiphertext), err // after other errors, the listing may have a better object
 }
