@@ -322,7 +322,7 @@ bench-beside: deps-demo ## Benchmarks: commits, new keys and export on real daem
 	$(BUILD_OLD)
 	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Beside$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
-bench-network: deps-demo ## Benchmarks: nodes on simulated network HSMs with up to 15,000 objects, beside commit OLD: to bench/RESULTS.md, in 15 minutes
+bench-network: deps-demo ## Benchmarks: nodes on simulated network HSMs with up to 15,000 objects, beside commit OLD: to bench/RESULTS.md, in 25 minutes
 	$(BUILD_OLD)
 	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Network$$' -benchtime 1x -timeout 1h ./bench -results RESULTS.md
 

@@ -60,6 +60,7 @@ type networkRun struct {
 	*side
 	table    *table
 	name     string // begins its rows
+	created  int    // new key pairs
 	old      bool
 	modules  []hsm.Config
 	networks []*hsmtest.Network
@@ -104,7 +105,7 @@ func (r *networkRun) measure(b *testing.B, build clientBuild, full stock, keys i
 	check(b, r.adopt(b, 2, empty, ""))
 	r.awaitObjects(b, 2, 10) // after the self-test
 	r.bulk(b, "first copy, on the receiver", 2, func() {
-		r.awaitObjects(b, 2, 3*keys+2*10+2) // with the new pairs, and the transport key
+		r.awaitObjects(b, 2, 3*keys+2*r.created+2) // with the transport key
 		r.awaitKey(b, 2, 3, "own0")
 	})
 	r.clients(b, build, direct)
@@ -196,6 +197,7 @@ func (r *networkRun) newKeys(b *testing.B, how, prefix string, aim time.Duration
 		time.Sleep(time.Second + time.Duration(turn)*170*time.Millisecond)
 		r.awaitQuiet(b)
 		label := fmt.Sprint(prefix, turn)
+		r.created++
 		took = append(took, timed(func() {
 			create(label)
 			r.awaitKey(b, 2, 2, label)
