@@ -120,7 +120,7 @@ func TestCallsForOneKey(t *testing.T) {
 
 // What another program has changed in old objects is found, also if the module's searches cannot be trusted.
 func TestChangesOnALargeToken(t *testing.T) {
-	for _, limit := range []string{"", "finds-no-labels", "stops-reading"} {
+	for _, limit := range []string{"", "finds-no-labels", "finds-only-keys", "stops-reading"} {
 		t.Run(limit, func(t *testing.T) {
 			t.Parallel()
 			r := newRemote(t, 70, limit)
@@ -142,7 +142,8 @@ func TestChangesOnALargeToken(t *testing.T) {
 				t.Errorf("giving a key the new ID of another: %v", err)
 			}
 			r.other.SetID(oldID(4), []byte("moved"))
-			for id, want := range map[string]bool{"moved": true, string(oldID(4)): false} {
+			r.other.SetClassID(oldID(7), []byte("half"), pkcs11.CKO_PUBLIC_KEY)
+			for id, want := range map[string]bool{"moved": true, "half": true, string(oldID(4)): false} {
 				if has, err := r.HasID(t.Context(), []byte(id)); has != want || err != nil {
 					t.Errorf("the ID %q: %v, %v", id, has, err)
 				}

@@ -4,7 +4,7 @@ import "context"
 
 // Operations that ask a token about some names instead of all its objects.
 const (
-	OpNamed = "named"  // NamesArgs -> Objects
+	OpNamed = "named"  // NamesArgs -> Changes
 	OpHasID = "has-id" // NamesArgs -> bool
 	OpFind  = "find"   // NamesArgs -> Objects
 )

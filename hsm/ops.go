@@ -15,10 +15,10 @@ const (
 	OpLogin     = "login"      // CodeArgs -> Empty
 	OpLogout    = "logout"     // TokenArgs -> Empty
 	OpSetCode   = "set-code"   // SetCodeArgs -> Empty
-	OpObjects   = "objects"    // ObjectsArgs -> Objects
+	OpObjects   = "objects"    // ObjectsArgs -> Changes
 	OpGlance    = "glance"     // GlanceArgs -> GlanceReply: whether Objects would list something else
-	OpGlanced   = "glanced"    // TokenArgs -> Objects: what the last glance found
-	OpReread    = "reread"     // RereadArgs -> Objects
+	OpGlanced   = "glanced"    // ObjectsArgs -> Changes: what the last glance found
+	OpReread    = "reread"     // RereadArgs -> Changes
 	OpPublic    = "public"     // PublicArgs -> PublicObjects: what the token shows without its code
 	OpContents  = "contents"   // PublicArgs -> BytesReply: a digest for each object that this child sees
 	OpDatabase  = "database"   // Empty -> BytesReply: the path of the file with the objects, if it is known

@@ -345,7 +345,7 @@ func (t *Token) LookWithin(ctx context.Context, generation uint64, depth Depth, 
 	if g.Generation == o.Generation {
 		o = o.since(generation)
 	} else {
-		o, err = t.fetch(ctx, OpGlanced, TokenArgs{t.Serial}, o, generation)
+		o, err = t.fetch(ctx, OpGlanced, ObjectsArgs{Serial: t.Serial, Generation: o.Generation}, o, generation)
 	}
 	o.Effort, o.More, o.Due, o.Large = g.Effort, g.More, g.Due, g.Large
 	return o, err

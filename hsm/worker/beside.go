@@ -15,7 +15,7 @@ import (
 // storeCompanions creates the certificates and the public key object of a key, unless they exist. It returns the new objects.
 func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []created, err error) {
 	for _, c := range k.Certificates {
-		if !bytes.Equal(c.ID, k.ID) && tr.beside[besideKey(pkcs11.CKO_CERTIFICATE, nil, c.DER)] { // a CA's certificate, whatever its name is here
+		if !bytes.Equal(c.ID, k.ID) && tr.has(besideKey(pkcs11.CKO_CERTIFICATE, nil, c.DER)) { // a CA's certificate, whatever its name is here
 			continue
 		}
 		h, err := w.storeOne(tr, besideKey(pkcs11.CKO_CERTIFICATE, c.ID, c.DER), certificateAttributes(c))
@@ -77,7 +77,7 @@ func dates(start, end time.Time) attributes {
 
 // storeOne stores one object on the token, unless an equal one exists.
 func (w *worker) storeOne(tr *transfer, key besideID, a attributes) ([]created, error) {
-	if tr.beside[key] {
+	if tr.has(key) {
 		return nil, nil
 	}
 	var made []created

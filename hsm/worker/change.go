@@ -40,15 +40,12 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 			if err != nil {
 				return err
 			}
-			t.cache.stale = t.cache.stale || !w.profile.Complete // a kept attribute changes no object
 			for _, k := range a.Keys {
 				h := pkcs11.ObjectHandle(k.Ref.Handle)
 				reply.Keys = append(reply.Keys, f(s, view, h, k))
-				for other, o := range t.cache.objects { // the next listing reads it again, and what stands beside it
-					if other == h || len(k.ID) > 0 && bytes.Equal(o.values[pkcs11.CKA_ID], k.ID) {
-						o.again = time.Now()
-						t.cache.objects[other], t.cache.calm = o, false
-					}
+				t.cache.readSoon(h, k.ID)
+				if o, known := t.cache.objects[h]; known && !w.profile.Complete { // a kept attribute changes no object
+					t.cache.outdated.add(h, o)
 				}
 			}
 			return nil
@@ -57,17 +54,32 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 	return reply, failure("token "+a.Serial, err)
 }
 
+// readSoon has the next listing read a key again, and the objects with its ID.
+func (c *listing) readSoon(key pkcs11.ObjectHandle, id []byte) {
+	handles := []pkcs11.ObjectHandle{key}
+	if len(id) > 0 {
+		handles = append(handles, c.with(byID(id))...)
+	}
+	for _, h := range handles {
+		if o, known := c.objects[h]; known {
+			o.again = time.Now()
+			c.put(h, o)
+		}
+	}
+}
+
 // idsOf returns the IDs of keys, and of the objects with their public keys.
 func (t *openToken) idsOf(keys []hsm.Key) (ids [][]byte) {
 	t.listing.Lock()
 	defer t.listing.Unlock()
-	publics := map[string]bool{}
 	for _, k := range keys {
-		ids, publics[string(k.Public)] = append(ids, k.ID), len(k.Public) > 0
-	}
-	for _, o := range t.cache.objects {
-		if publics[string(o.public)] && len(o.values[pkcs11.CKA_ID]) > 0 {
-			ids = append(ids, o.values[pkcs11.CKA_ID])
+		if ids = append(ids, k.ID); len(k.Public) == 0 {
+			continue
+		}
+		for _, h := range t.cache.with(byPublic(k.Public)) {
+			if id := t.cache.objects[h].values[pkcs11.CKA_ID]; len(id) > 0 {
+				ids = append(ids, id)
+			}
 		}
 	}
 	return ids
@@ -82,16 +94,23 @@ func (w *worker) view(s pkcs11.SessionHandle, c *listing, keys []hsm.Key, search
 	}
 	c.folder.check(len(c.objects))
 	current := searched || c.folder.compared && len(c.round.queue) == 0
-	ids, publics := map[string]bool{}, map[string]bool{}
+	related := map[pkcs11.ObjectHandle]bool{}
 	for _, k := range keys {
-		o := c.objects[pkcs11.ObjectHandle(k.Ref.Handle)]
-		ids[string(k.ID)], ids[string(o.values[pkcs11.CKA_ID])], publics[string(k.Public)] = true, true, len(k.Public) > 0
+		names := []name{byID(k.ID), byID(c.objects[pkcs11.ObjectHandle(k.Ref.Handle)].values[pkcs11.CKA_ID])}
+		if len(k.Public) > 0 {
+			names = append(names, byPublic(k.Public))
+		}
+		for _, n := range names {
+			for _, h := range c.with(n) {
+				related[h] = true
+			}
+		}
 	}
 	view := make(tokenView, len(handles))
 	for _, h := range handles {
 		was, known := c.objects[h]
 		o := was
-		if !current || !known || was.suspect || was.loose || !was.torn.IsZero() || ids[string(was.values[pkcs11.CKA_ID])] || publics[string(was.public)] {
+		if !current || !known || was.suspect || was.loose || !was.torn.IsZero() || related[h] {
 			if o = w.readAgain(s, h, was); known && o.equal(was) {
 				o.pairing = was.pairing
 			}
@@ -204,7 +223,7 @@ func (v tokenView) companions(k hsm.Key) []pkcs11.ObjectHandle {
 	}
 	var found []pkcs11.ObjectHandle
 	for h, o := range v {
-		if (o.class == pkcs11.CKO_PUBLIC_KEY || o.class == pkcs11.CKO_CERTIFICATE) && bytes.Equal(o.values[pkcs11.CKA_ID], k.ID) && bytes.Equal(o.public, k.Public) {
+		if (o.class == pkcs11.CKO_PUBLIC_KEY || o.class == pkcs11.CKO_CERTIFICATE) && bytes.Equal(o.public, k.Public) && bytes.Equal(o.values[pkcs11.CKA_ID], k.ID) {
 			found = append(found, h)
 		}
 	}

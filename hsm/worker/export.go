@@ -34,7 +34,8 @@ type transfer struct {
 
 	under hsm.WrappingKey // with SchemeOwner
 
-	beside    map[besideID]bool // on import: public keys and certificates that are on the token already
+	listed    index             // on import: the objects that were on the token before
+	beside    map[besideID]bool // on import: the public keys and certificates that it has stored
 	added     []besideID        // on import: those that the current key has brought
 	storing   bool              // on import: the current key has proved itself, and may be on the token
 	works     bool              // a key has succeeded; see eachKey

@@ -1,7 +1,9 @@
 package worker
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
@@ -33,17 +35,26 @@ func (w *worker) noteBeside(tr *transfer) error {
 		return err
 	}
 	tr.intact = w.profile.Overlooks && tr.token.cache.finished()
-	tr.beside = make(map[besideID]bool, len(tr.token.cache.objects))
-	for _, o := range tr.token.cache.objects {
-		switch o.class {
-		case pkcs11.CKO_PUBLIC_KEY:
-			tr.beside[besideKey(o.class, o.values[pkcs11.CKA_ID], o.public)] = true
-		case pkcs11.CKO_CERTIFICATE:
-			tr.beside[besideKey(o.class, o.values[pkcs11.CKA_ID], o.values[pkcs11.CKA_VALUE])] = true
-			tr.beside[besideKey(o.class, nil, o.values[pkcs11.CKA_VALUE])] = true
-		}
-	}
+	tr.listed, tr.beside = tr.token.cache.clone(), map[besideID]bool{}
 	return nil
+}
+
+// has reports whether the token had an object when the import began, or has got it since. A certificate without an ID stands for
+// that certificate under any ID.
+func (tr *transfer) has(b besideID) bool {
+	value := []byte(b.value)
+	public := value
+	if b.class == pkcs11.CKO_CERTIFICATE {
+		public = object{class: b.class, values: map[uint][]byte{pkcs11.CKA_VALUE: value}}.ownPairing().public
+	}
+	return tr.beside[b] || slices.ContainsFunc(tr.listed.with(byPublic(public)), func(h pkcs11.ObjectHandle) bool {
+		o := tr.listed.objects[h]
+		sameID := string(o.values[pkcs11.CKA_ID]) == b.id
+		if o.class != pkcs11.CKO_CERTIFICATE {
+			return o.class == b.class && sameID
+		}
+		return o.class == b.class && (sameID || b.id == "") && bytes.Equal(o.values[pkcs11.CKA_VALUE], value)
+	})
 }
 
 // A besideID tells public key objects and certificates apart.

@@ -20,7 +20,7 @@ func (w *worker) eachKey(tr *transfer, n int, do func(w *worker, tr *transfer, i
 			return do(w, tr, first+i)
 		}
 		return do(in, &transfer{serial: tr.serial, token: tr.token, session: s, scheme: tr.scheme, private: tr.private, secret: tr.secret,
-			domain: tr.domain, trusted: tr.trusted}, first+i)
+			domain: tr.domain, trusted: tr.trusted, listed: tr.listed}, first+i)
 	})
 }
 
@@ -84,7 +84,7 @@ func (tr *transfer) independent(keys []hsm.Incoming) int {
 	brought := map[besideID]int{}
 	for i, k := range keys {
 		for _, id := range companionsOf(k) {
-			if by, taken := brought[id]; taken && by != i && !tr.beside[id] {
+			if by, taken := brought[id]; taken && by != i && !tr.has(id) {
 				return i
 			}
 			brought[id] = i
@@ -98,9 +98,6 @@ func (tr *transfer) existing(k hsm.Incoming) map[besideID]bool {
 	there := map[besideID]bool{}
 	for _, id := range companionsOf(k) {
 		if tr.beside[id] {
-			there[id] = true
-		}
-		if id.id = ""; tr.beside[id] { // under any name
 			there[id] = true
 		}
 	}

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"sync"
@@ -59,7 +58,7 @@ func (l *suspects) moveTo(c *listing) {
 	for _, h := range l.handles {
 		if o, known := c.objects[h]; known {
 			o.suspect = true
-			c.objects[h], c.calm = o, false
+			c.put(h, o)
 		}
 	}
 	l.handles = nil
@@ -123,44 +122,48 @@ func (w *worker) compareAll(t *openToken, s pkcs11.SessionHandle, level readLeve
 
 // compareNamed finds the suspects that have one of the names, or had it. Where searches cannot tell, it compares all names.
 func (w *worker) compareNamed(t *openToken, s pkcs11.SessionHandle, names hsm.Names) {
-	var wanted attributes
-	for _, id := range slices.CompactFunc(slices.SortedFunc(slices.Values(names.IDs), bytes.Compare), bytes.Equal) {
-		wanted = append(wanted, attr(pkcs11.CKA_ID, id))
+	wanted := map[name]bool{}
+	for _, id := range names.IDs {
+		wanted[byID(id)] = true
 	}
-	for _, label := range slices.Compact(slices.Sorted(slices.Values(names.Labels))) {
-		wanted = append(wanted, attr(pkcs11.CKA_LABEL, label))
+	for _, label := range names.Labels {
+		wanted[byLabel(label)] = true
 	}
-	fails := func(name *pkcs11.Attribute) bool { return !w.searchSuspects(t, s, name) }
-	if len(wanted) > maxSearches || !w.findsNames(t, s) || slices.ContainsFunc(wanted, fails) {
+	fails := func(n name) bool { return !w.searchSuspects(t, s, n) }
+	if len(wanted) > maxSearches || !w.findsNames(t, s) || slices.ContainsFunc(slices.Collect(maps.Keys(wanted)), fails) {
 		w.compareAll(t, s, readNames)
 	}
 }
 
 // searchSuspects reports whether a search has told which objects have a name.
-func (w *worker) searchSuspects(t *openToken, s pkcs11.SessionHandle, name *pkcs11.Attribute) bool {
-	found, ok := w.searchBy(s, name)
+func (w *worker) searchSuspects(t *openToken, s pkcs11.SessionHandle, n name) bool {
+	found, ok := w.searchBy(s, n)
 	if !ok {
 		return false
 	}
 	t.listing.Lock()
 	defer t.listing.Unlock()
-	for h, o := range t.cache.objects {
+	for _, h := range t.cache.with(n) {
 		// Thousands of keys can share a label. With an ID, the handle may now be that of a successor.
-		if had := bytes.Equal(o.values[name.Type], name.Value); had != found[h] || had && name.Type == pkcs11.CKA_ID {
+		if !found[h] || n.attribute == pkcs11.CKA_ID {
 			t.suspects.add(h)
 		}
+		delete(found, h)
+	}
+	for h := range found {
+		t.suspects.add(h)
 	}
 	return true
 }
 
-// searchBy returns the token objects with a value, and perhaps others. Modules disagree on what an empty value matches.
-func (w *worker) searchBy(s pkcs11.SessionHandle, a *pkcs11.Attribute) (found map[pkcs11.ObjectHandle]bool, ok bool) {
-	if len(a.Value) == 0 {
+// searchBy returns the token objects with an ID or label, and perhaps others. Modules disagree on what an empty value matches.
+func (w *worker) searchBy(s pkcs11.SessionHandle, n name) (found map[pkcs11.ObjectHandle]bool, ok bool) {
+	if n.value == "" {
 		return nil, false
 	}
 	w.lock.RLock()
 	defer w.lock.RUnlock()
-	handles, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), a})
+	handles, err := w.ctx.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(n.attribute, n.value)})
 	found = make(map[pkcs11.ObjectHandle]bool, len(handles))
 	for _, h := range handles {
 		found[h] = true
@@ -168,18 +171,41 @@ func (w *worker) searchBy(s pkcs11.SessionHandle, a *pkcs11.Attribute) (found ma
 	return found, err == nil
 }
 
-// findsNames reports whether the token has found a known key by its ID and by its label. Until then, an empty result proves nothing.
+// A search is a way to look for objects.
+type search struct{ class, attribute uint }
+
+// findsNames reports whether the token finds the objects of each class by ID and by label. Until it has found a known one, an empty
+// result proves nothing. It tries the longest names, because a module may compare or index only their start.
 func (w *worker) findsNames(t *openToken, s pkcs11.SessionHandle) bool {
-	if t.finds.Load() {
-		return true
+	for kind, sample := range t.untried() {
+		if found, _ := w.searchBy(s, sample.name); !found[sample.handle] {
+			return false
+		}
+		t.listing.Lock()
+		t.cache.finds[kind] = true
+		t.listing.Unlock()
 	}
-	for h, o := range t.known() {
-		if id := o.values[pkcs11.CKA_ID]; o.isKey() && len(id) > 0 && label(o) != "" {
-			byID, _ := w.searchBy(s, attr(pkcs11.CKA_ID, id))
-			byLabel, _ := w.searchBy(s, attr(pkcs11.CKA_LABEL, label(o)))
-			t.finds.Store(byID[h] && byLabel[h])
-			break
+	return true
+}
+
+// A sample is an object with which a search is tried.
+type sample struct {
+	handle pkcs11.ObjectHandle
+	name   name
+}
+
+// untried returns the object with the longest name for each search that has not yet found anything.
+func (t *openToken) untried() map[search]sample {
+	t.listing.Lock()
+	defer t.listing.Unlock()
+	samples := map[search]sample{}
+	for h, o := range t.cache.objects {
+		for _, attribute := range namesOfOthers {
+			kind := search{o.class, attribute}
+			if !t.cache.finds[kind] && o.class != pkcs11.CKO_DATA && !o.loose && len(o.values[attribute]) > len(samples[kind].name.value) {
+				samples[kind] = sample{h, name{attribute, string(o.values[attribute])}}
+			}
 		}
 	}
-	return t.finds.Load()
+	return samples
 }

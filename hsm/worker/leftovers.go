@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -63,13 +64,8 @@ func (l *library) opened(slot uint, serial string) {
 
 // listed notes the objects of a large token that have an ID and no label, such as Java's keys, so that announce need not read thousands.
 // An outdated ID in entry.Before only keeps leftBy from removing anything without a name.
-func (l *library) listed(slot uint, objects tokenView) {
-	unlabeled := tokenView{}
-	for h, o := range objects {
-		if len(o.values[pkcs11.CKA_LABEL]) == 0 && len(o.values[pkcs11.CKA_ID]) > 0 {
-			unlabeled[h] = o
-		}
-	}
+func (l *library) listed(slot uint, unlabeled tokenView) {
+	maps.DeleteFunc(unlabeled, func(_ pkcs11.ObjectHandle, o object) bool { return len(o.values[pkcs11.CKA_ID]) == 0 })
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unlabeled[slot] = unlabeled

@@ -13,19 +13,53 @@ import (
 // A listing is what is known of a token's objects. Reading all attributes of an object costs far more than finding
 // it, or than reading its names; see depth.
 type listing struct {
+	index
 	generation uint64
-	objects    map[pkcs11.ObjectHandle]object
-	handles    []pkcs11.ObjectHandle // that the last search found
+	handles    []pkcs11.ObjectHandle        // that the last search found; they include those of all objects
+	unsettled  map[pkcs11.ObjectHandle]bool // the objects that are to be read again
+	finds      map[search]bool              // see findsNames
 	folder     folder
 	surplus    surplus
 	round      round
-	calm       bool      // the handles are those of the objects, and none of them is to be read again
-	stale      bool      // objects changed after the reply was made
 	due        time.Time // when keys are to prove themselves that did not yet; zero: never
-	reply      hsm.Objects
+
+	reply     hsm.Objects
+	hasDomain bool // when the reply was made
+	outdated  outdated
+	revisions []revision // the oldest first
 
 	latest  []pkcs11.ObjectHandle // see readLatest
 	changed time.Time             // when the last of them was added
+}
+
+// begin starts a listing with some objects.
+func (c *listing) begin(objects tokenView) {
+	c.index = index{tokenView{}, map[name][]pkcs11.ObjectHandle{}}
+	c.unsettled, c.finds, c.outdated = map[pkcs11.ObjectHandle]bool{}, map[search]bool{}, outdated{all: true}
+	for h, o := range objects {
+		c.put(h, o)
+	}
+}
+
+// put adds or replaces an object.
+func (c *listing) put(h pkcs11.ObjectHandle, o object) {
+	if was, known := c.objects[h]; !known {
+		c.outdated.add(h, o)
+	} else if !o.listedAlike(was) {
+		c.outdated.add(h, was)
+		c.outdated.add(h, o)
+	}
+	if delete(c.unsettled, h); o.suspect || o.loose || o.hidden || !o.torn.IsZero() || !o.again.IsZero() {
+		c.unsettled[h] = true
+	}
+	c.index.put(h, o)
+}
+
+// remove forgets a known object.
+func (c *listing) remove(h pkcs11.ObjectHandle) {
+	c.outdated.add(h, c.objects[h])
+	delete(c.unsettled, h)
+	c.index.remove(h)
 }
 
 // settling is longer than a module takes to write an object, also on a machine that is busy.
@@ -44,17 +78,17 @@ const (
 	compared               // whole, after compareAll has found what differs
 )
 
-func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Objects, error) {
+func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Changes, error) {
 	d := onlyNew
 	if a.Fresh {
 		d = whole
 		if large, err := w.ifLarge(a.Serial, func(t *openToken, s pkcs11.SessionHandle) { w.compareAll(t, s, readWhole) }); err != nil {
-			return hsm.Objects{}, err
+			return hsm.Changes{}, err
 		} else if large {
 			d = compared
 		}
 	}
-	var reply hsm.Objects
+	var reply hsm.Changes
 	err := w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		err := w.list(t, s, d)
 		reply = t.cache.since(a.Generation)
@@ -63,15 +97,7 @@ func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Objects, error) {
 	return reply, err
 }
 
-// since returns the reply for a daemon that has some generation.
-func (c *listing) since(generation uint64) hsm.Objects {
-	if generation == c.reply.Generation {
-		return hsm.Objects{Generation: generation, Unchanged: true}
-	}
-	return c.reply
-}
-
-func (w *worker) reread(a hsm.RereadArgs) (reply hsm.Objects, err error) {
+func (w *worker) reread(a hsm.RereadArgs) (reply hsm.Changes, err error) {
 	err = w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		newUpdate(w, t, s).readKeys(a.Keys)
 		err := w.list(t, s, onlyNew)
@@ -115,12 +141,12 @@ func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
 }
 
 // glanced returns what the last glance found, without asking the module again.
-func (w *worker) glanced(a hsm.TokenArgs) (reply hsm.Objects, err error) {
+func (w *worker) glanced(a hsm.ObjectsArgs) (reply hsm.Changes, err error) {
 	err = w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
 		if t.cache.generation == 0 { // the token was opened again since
 			err = w.list(t, s, onlyNew)
 		}
-		reply = t.cache.reply
+		reply = t.cache.since(a.Generation)
 		return err
 	})
 	return reply, err
@@ -195,14 +221,13 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 				return err
 			}
 		}
-		c.handles, c.calm = found, c.calm && slices.Equal(found, c.handles)
 		c.surplus.note(files, len(found), time.Now())
 		c.folder.found(len(found))
 		u.dropMissing(found)
 	}
 	switch handles := c.handles; {
 	case d == compared:
-		u.readRecent(handles)
+		u.readRecent()
 		u.readAll(nil)
 	case d == whole && c.folder.read:
 		u.readAll(slices.DeleteFunc(slices.Clone(handles), func(h pkcs11.ObjectHandle) bool { return c.objects[h].settled() }))
@@ -215,7 +240,7 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		if d == allNames {
 			c.folder.comparing()
 		}
-		u.readRecent(handles)
+		u.readRecent()
 		if limit > 0 && t.large.Load() {
 			u.readLatest()
 		}
@@ -224,7 +249,8 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		}
 		u.readRelated()
 	}
-	if c.stale || d == whole || d == compared || c.generation == 0 || !c.due.IsZero() && u.now.After(c.due) {
+	c.outdated.all = c.outdated.all || d == whole || d == compared
+	if c.outdated.all || len(c.outdated.handles) > 0 || !c.due.IsZero() && u.now.After(c.due) {
 		return w.conclude(t, s)
 	}
 	return nil
@@ -260,35 +286,9 @@ func (w *worker) identifyAll(t *openToken, s pkcs11.SessionHandle, c *listing) {
 	for i, h := range secrets {
 		o := c.objects[h]
 		o.check = checks[i]
-		c.objects[h] = o
+		c.put(h, o)
 	}
 	w.pair(t, s, c)
-}
-
-// conclude gives what was read a new generation.
-func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) error {
-	c := &t.cache
-	w.identifyAll(t, s, c)
-	if t.large.Store(w.isServer() && len(c.objects) > largeToken); t.large.Load() {
-		w.ctx.listed(t.slot, c.objects)
-	} else {
-		w.ctx.listed(t.slot, nil)
-	}
-	t.listed.Store(true)
-	reply := w.assemble(w.withoutSynthetic(c.objects))
-	if card := w.ctx.cardIn(t.slot); card != nil {
-		if err := w.reading(func() error { return card.setExtractable(reply.Keys) }); err != nil {
-			return err
-		}
-	}
-	c.generation, c.stale, c.reply = w.generations.Add(1), false, reply
-	w.kept.addTo(w.ctx.serialOf(t.slot), c.reply.Keys)
-	c.reply.Unkept.Certificates = w.profile.NoCertificates
-	if w.profile.Creation == hsm.InCloudKMS {
-		w.readKMSAlgorithms(s, c.reply.Keys)
-	}
-	c.reply.Generation = w.epoch<<32 | c.generation // generations of different children differ
-	return nil
 }
 
 // An object that is not found is looked for again, this often and this long after. While another process writes an
@@ -308,7 +308,7 @@ func (w *worker) present(s pkcs11.SessionHandle, c *listing) ([]pkcs11.ObjectHan
 			return nil, err
 		}
 		if try == 0 {
-			if c.calm && slices.Equal(handles, c.handles) {
+			if slices.Equal(handles, c.handles) {
 				return c.handles, nil
 			}
 			there = make(map[pkcs11.ObjectHandle]bool, len(handles))

@@ -24,16 +24,14 @@ func (w *worker) listNamed(a hsm.NamesArgs, f func(*listing)) error {
 	})
 }
 
-func (w *worker) named(a hsm.NamesArgs) (reply hsm.Objects, err error) {
+func (w *worker) named(a hsm.NamesArgs) (reply hsm.Changes, err error) {
 	err = w.listNamed(a, func(c *listing) { reply = c.since(a.Generation) })
 	return reply, err
 }
 
 func (w *worker) hasID(a hsm.NamesArgs) (has bool, err error) {
 	err = w.listNamed(a, func(c *listing) {
-		for _, o := range c.objects {
-			has = has || slices.ContainsFunc(a.Names.IDs, func(id []byte) bool { return bytes.Equal(id, o.values[pkcs11.CKA_ID]) })
-		}
+		has = slices.ContainsFunc(a.Names.IDs, func(id []byte) bool { return len(c.with(byID(id))) > 0 })
 	})
 	return has, err
 }
@@ -50,17 +48,19 @@ func (w *worker) listSome(serial string, ids [][]byte, more func(pkcs11.SessionH
 		names = append(names, attr(pkcs11.CKA_ID, id))
 	}
 	err = w.session(serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		c := &listing{objects: tokenView{}}
+		view := tokenView{}
 		err := w.reading(func() error {
 			named, err := w.ctx.withName(s, nil, names...)
 			for _, o := range named {
-				c.objects[o.handle] = w.read(s, o.handle)
+				view[o.handle] = w.read(s, o.handle)
 			}
 			if err != nil || more == nil {
 				return err
 			}
-			return more(s, c.objects)
+			return more(s, view)
 		})
+		c := new(listing)
+		c.begin(view)
 		w.identifyAll(t, s, c)
 		found = w.assemble(c.objects)
 		return err

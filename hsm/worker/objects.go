@@ -176,14 +176,18 @@ func (o object) lacks() uint {
 	return 0
 }
 
-// assemble lists keys, each with what stands beside it: the objects with its CKA_ID that have its public key.
-func (w *worker) assemble(objects map[pkcs11.ObjectHandle]object) hsm.Objects {
-	reply := hsm.Objects{Unkept: hsm.Unkept{Usages: w.profile.NoUsages, Dates: w.profile.NoDates, Data: w.profile.NoData}}
-	public, certs := make(map[string][]object, len(objects)/2), map[string][]object{}
-	var keys []pkcs11.ObjectHandle
-	hasDomain := false
-	for _, h := range slices.Sorted(maps.Keys(objects)) {
-		o := objects[h]
+// assemble lists some objects as if they were all.
+func (w *worker) assemble(objects tokenView) hsm.Objects {
+	reply, hasDomain := w.summarize(objects)
+	reply.Keys, reply.Certificates = w.keysOf(objects, hasDomain)
+	return reply
+}
+
+// summarize returns a listing without keys and certificates, and reports whether there is a domain key.
+func (w *worker) summarize(objects tokenView) (reply hsm.Objects, hasDomain bool) {
+	reply.Unkept = hsm.Unkept{Usages: w.profile.NoUsages, Dates: w.profile.NoDates, Data: w.profile.NoData}
+	var data []pkcs11.ObjectHandle
+	for h, o := range objects {
 		hasDomain = hasDomain || o.isDomainKey()
 		switch {
 		case o.opaque:
@@ -193,6 +197,25 @@ func (w *worker) assemble(objects map[pkcs11.ObjectHandle]object) hsm.Objects {
 			if o.unread {
 				reply.Unread++
 			}
+		case isData(o):
+			data = append(data, h)
+		}
+	}
+	slices.Sort(data)
+	for _, h := range data {
+		reply.Data = append(reply.Data, dataOf(objects[h]))
+	}
+	return reply, hasDomain
+}
+
+// keysOf lists certificates and keys by handle. What stands beside a key are the objects with its CKA_ID that have its public key.
+func (w *worker) keysOf(objects tokenView, hasDomain bool) ([]hsm.Key, []hsm.Certificate) {
+	var reply hsm.Objects
+	public, certs := make(map[string][]object, len(objects)/2), map[string][]object{}
+	var keys []pkcs11.ObjectHandle
+	for _, h := range slices.Sorted(maps.Keys(objects)) {
+		switch o := objects[h]; {
+		case o.loose:
 		case o.isKey():
 			keys = append(keys, h)
 		case o.class == pkcs11.CKO_PUBLIC_KEY:
@@ -203,8 +226,6 @@ func (w *worker) assemble(objects map[pkcs11.ObjectHandle]object) hsm.Objects {
 			certs[with] = append(certs[with], o)
 			reply.Certificates = append(reply.Certificates, hsm.Certificate{
 				Ref: w.ref(h), ID: o.values[pkcs11.CKA_ID], Label: label(o), DER: o.values[pkcs11.CKA_VALUE]})
-		case isData(o):
-			reply.Data = append(reply.Data, dataOf(o))
 		}
 	}
 	reply.Keys = make([]hsm.Key, len(keys))
@@ -215,7 +236,7 @@ func (w *worker) assemble(objects map[pkcs11.ObjectHandle]object) hsm.Objects {
 		own := public[with]
 		if len(own) == 0 && len(o.public) > 0 {
 			if apart == nil {
-				apart = tokenView(objects).apart()
+				apart = objects.apart()
 			}
 			own = apart[string(o.public)]
 		}
@@ -226,7 +247,7 @@ func (w *worker) assemble(objects map[pkcs11.ObjectHandle]object) hsm.Objects {
 		}
 	}
 	countTwins(reply.Keys)
-	return reply
+	return reply.Keys, reply.Certificates
 }
 
 // apart returns, by public key, the public key objects with an ID that no key has. Some programs give each half of a pair its own ID.

@@ -53,11 +53,21 @@ const failedPause = time.Minute
 
 // pair finds the public key of each private key that is not verified yet.
 func (w *worker) pair(t *openToken, s pkcs11.SessionHandle, c *listing) {
-	on := publicKeys(c.objects)
+	on := &publicKeyIndex{objects: c.objects, with: c.with}
 	var todo []pkcs11.ObjectHandle
 	for h, o := range c.objects {
-		if o.class == pkcs11.CKO_PRIVATE_KEY && !o.loose && (o.public == nil || o.doubt.Code != 0 || o.publicOnToken && !on.present[string(o.public)]) {
+		if o.class == pkcs11.CKO_PRIVATE_KEY && !o.loose && (o.public == nil || o.doubt.Code != 0) {
 			todo = append(todo, h)
+		}
+	}
+	for n := range c.outdated.links {
+		if n.attribute != pkcs11.CKA_PUBLIC_KEY_INFO || on.present([]byte(n.value)) {
+			continue
+		}
+		for _, h := range c.with(n) { // its public key is no longer on the token
+			if o := c.objects[h]; o.publicOnToken && !o.loose && o.doubt.Code == 0 {
+				todo = append(todo, h)
+			}
 		}
 	}
 	// Keys with an ambiguous ID go first: until they are verified, they are listed under no public key.
@@ -83,7 +93,7 @@ func (w *worker) pair(t *openToken, s pkcs11.SessionHandle, c *listing) {
 	for i, h := range todo {
 		o := c.objects[h]
 		o.pairing = found[i]
-		c.objects[h] = o
+		c.put(h, o)
 		switch {
 		case o.doubt.Code == hsm.DoubtLater:
 			c.due = began
@@ -93,26 +103,23 @@ func (w *worker) pair(t *openToken, s pkcs11.SessionHandle, c *listing) {
 			}
 		}
 	}
-	presume(c.objects, todo, on)
+	c.presume(todo, on)
 }
 
 // presume lists an unverified key under the only public key with its ID, if no other key claims it, as other programs
 // do. So a key does not appear to be another one when its HSM fails briefly.
-func presume(objects map[pkcs11.ObjectHandle]object, todo []pkcs11.ObjectHandle, on *publicKeyIndex) {
-	if !slices.ContainsFunc(todo, func(h pkcs11.ObjectHandle) bool { return objects[h].doubt.Code != 0 }) {
-		return
-	}
-	proved := map[string]bool{}
-	for _, o := range objects {
-		if o.class == pkcs11.CKO_PRIVATE_KEY && o.doubt.Code == 0 {
-			proved[string(o.public)] = true
-		}
+func (c *listing) presume(todo []pkcs11.ObjectHandle, on *publicKeyIndex) {
+	proved := func(h pkcs11.ObjectHandle) bool {
+		return c.objects[h].class == pkcs11.CKO_PRIVATE_KEY && c.objects[h].doubt.Code == 0
 	}
 	for _, h := range todo {
-		o := objects[h]
-		if public := on.presumed(o); o.doubt.Code != 0 && public != nil && !proved[string(public)] {
+		o := c.objects[h]
+		if o.doubt.Code == 0 {
+			continue
+		}
+		if public := on.presumed(o); public != nil && !slices.ContainsFunc(c.with(byPublic(public)), proved) {
 			o.public = public
-			objects[h] = o
+			c.put(h, o)
 		}
 	}
 }
@@ -120,7 +127,7 @@ func presume(objects map[pkcs11.ObjectHandle]object, todo []pkcs11.ObjectHandle,
 // identify finds the public key of a private key.
 func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, on *publicKeyIndex) pairing {
 	found := func(public []byte) pairing {
-		return pairing{kind: o.kind, public: public, publicOnToken: on.present[string(public)]}
+		return pairing{kind: o.kind, public: public, publicOnToken: on.present(public)}
 	}
 	doubt := func(d hsm.Doubt, p proof) pairing { return pairing{kind: o.kind, doubt: d, proof: p} }
 	none := hsm.Doubt{Code: hsm.DoubtPublic}
@@ -176,7 +183,7 @@ func (w *worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, 
 	case o.onCurve():
 		return w.recoverSigner(s, h, o, p, ask, on)
 	}
-	for _, public := range on.candidates(o) {
+	for public := range on.candidates(o) {
 		if k, err := pubkey.Parse(public); err == nil && p.matches(k) {
 			return public, nil
 		}
@@ -188,7 +195,7 @@ func (w *worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, 
 // if neither is, a second signature decides.
 func (w *worker) recoverSigner(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, ask proofMethod, on *publicKeyIndex) ([]byte, error) {
 	keys := pubkey.Signers(o.kind, p.signing.digest(p.message), p.signature)
-	known := slices.DeleteFunc(slices.Clone(keys), func(k *pubkey.Key) bool { return !on.present[string(k.DER())] })
+	known := slices.DeleteFunc(slices.Clone(keys), func(k *pubkey.Key) bool { return !on.present(k.DER()) })
 	if len(known) == 0 {
 		second, err := ask(w, s, h, o, slices.Concat(challenge(), []byte("once more")))
 		if err != nil {

@@ -20,12 +20,13 @@ func TestPairLater(t *testing.T) {
 		}
 		return o
 	}
-	c := listing{objects: map[pkcs11.ObjectHandle]object{
+	var c listing
+	c.begin(tokenView{
 		1: one(pkcs11.CKO_PRIVATE_KEY, "a", ""), 2: one(pkcs11.CKO_PUBLIC_KEY, "a", "A"),
 		3: one(pkcs11.CKO_PRIVATE_KEY, "b", ""), 4: one(pkcs11.CKO_PRIVATE_KEY, "b", ""), 5: one(pkcs11.CKO_PUBLIC_KEY, "b", "B"),
 		6: one(pkcs11.CKO_PRIVATE_KEY, "c", ""), 7: one(pkcs11.CKO_PUBLIC_KEY, "c", "C"), 8: one(pkcs11.CKO_CERTIFICATE, "c", "D"),
 		9: one(pkcs11.CKO_PRIVATE_KEY, "d", "E"), 10: one(pkcs11.CKO_PRIVATE_KEY, "e", ""), 11: one(pkcs11.CKO_PUBLIC_KEY, "e", "E"),
-	}}
+	})
 	(&worker{}).pair(nil, 0, &c)
 	for h, want := range map[pkcs11.ObjectHandle]string{1: "A", 3: "", 4: "", 6: "", 9: "E", 10: ""} {
 		o := c.objects[h]

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"iter"
 	"maps"
 	"math/big"
 	"slices"
@@ -10,13 +11,14 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// publicKeyIndex indexes the public keys on a token, from public key objects and certificates.
+// publicKeyIndex finds the public keys on a token, from public key objects and certificates.
 type publicKeyIndex struct {
-	present map[string]bool     // by SubjectPublicKeyInfo
-	kinds   map[string][][]byte // by kind
-	byID    map[indexKey]*keysWithID
+	objects tokenView
+	with    func(name) []pkcs11.ObjectHandle
 
-	lazy    sync.Mutex          // guards the following, which lanes fill when they need them
+	lazy    sync.Mutex // guards the following, which lanes fill when they need them
+	byID    map[indexKey]*keysWithID
+	kinds   map[string][][]byte // by kind
 	moduli  map[string][]byte   // RSA keys by modulus
 	secrets map[indexKey][]byte // by kind and by what our own key agrees on with them
 }
@@ -30,51 +32,81 @@ type keysWithID struct {
 	public  [][]byte
 }
 
-func publicKeys(objects map[pkcs11.ObjectHandle]object) *publicKeyIndex {
-	on := &publicKeyIndex{present: make(map[string]bool, len(objects)/2), kinds: map[string][][]byte{}, byID: make(map[indexKey]*keysWithID, len(objects)/2)}
-	for _, h := range slices.Sorted(maps.Keys(objects)) {
-		o := objects[h]
-		if o.loose || o.kind == "" {
-			continue
-		}
-		at := indexKey{o.kind, string(o.values[pkcs11.CKA_ID])}
-		t := on.byID[at]
-		if t == nil {
-			t = &keysWithID{}
-			on.byID[at] = t
-		}
-		switch {
+func publicKeys(view tokenView) *publicKeyIndex {
+	return &publicKeyIndex{objects: view, with: view.with}
+}
+
+// showsPublic reports whether the object is a public key or certificate whose key is known.
+func (o object) showsPublic() bool {
+	return !o.loose && o.kind != "" && o.class != pkcs11.CKO_PRIVATE_KEY && o.public != nil
+}
+
+// present reports whether a public key is on the token.
+func (on *publicKeyIndex) present(public []byte) bool {
+	return slices.ContainsFunc(on.with(byPublic(public)), func(h pkcs11.ObjectHandle) bool { return on.objects[h].showsPublic() })
+}
+
+// namesakes returns the keys with the kind and ID of a private key.
+func (on *publicKeyIndex) namesakes(key object) *keysWithID {
+	on.lazy.Lock()
+	defer on.lazy.Unlock()
+	id := byID(key.values[pkcs11.CKA_ID])
+	at := indexKey{key.kind, id.value}
+	if t := on.byID[at]; t != nil {
+		return t
+	}
+	t := new(keysWithID)
+	for _, h := range slices.Sorted(slices.Values(on.with(id))) {
+		switch o := on.objects[h]; {
+		case o.loose || o.kind == "" || o.kind != key.kind:
 		case o.class == pkcs11.CKO_PRIVATE_KEY:
 			t.private++
-		case o.public != nil:
-			if !on.present[string(o.public)] {
-				on.present[string(o.public)] = true
-				on.kinds[o.kind] = append(on.kinds[o.kind], o.public)
-			}
-			if len(t.public) == 0 || string(t.public[0]) != string(o.public) {
-				t.public = append(t.public, o.public)
+		case o.public != nil && (len(t.public) == 0 || string(t.public[0]) != string(o.public)):
+			t.public = append(t.public, o.public)
+		}
+	}
+	if on.byID == nil {
+		on.byID = map[indexKey]*keysWithID{}
+	}
+	on.byID[at] = t
+	return t
+}
+
+// ofKind returns the public keys of a kind. The caller holds lazy.
+func (on *publicKeyIndex) ofKind(kind string) [][]byte {
+	if on.kinds == nil {
+		on.kinds = map[string][][]byte{}
+		seen := map[string]bool{}
+		for _, h := range slices.Sorted(maps.Keys(on.objects)) {
+			if o := on.objects[h]; o.showsPublic() && !seen[string(o.public)] {
+				seen[string(o.public)], on.kinds[o.kind] = true, append(on.kinds[o.kind], o.public)
 			}
 		}
 	}
-	return on
+	return on.kinds[kind]
 }
 
 // presumed returns the only public key with the ID of a private key, if no other private key has that ID.
 func (on *publicKeyIndex) presumed(o object) []byte {
-	id := string(o.values[pkcs11.CKA_ID])
-	if t := on.byID[indexKey{o.kind, id}]; id != "" && t != nil && t.private == 1 && len(t.public) == 1 {
+	if t := on.namesakes(o); len(o.values[pkcs11.CKA_ID]) > 0 && t.private == 1 && len(t.public) == 1 {
 		return t.public[0]
 	}
 	return nil
 }
 
 // candidates returns the candidates for the public key of a private key, those with its ID first.
-func (on *publicKeyIndex) candidates(o object) [][]byte {
-	var first [][]byte
-	if t := on.byID[indexKey{o.kind, string(o.values[pkcs11.CKA_ID])}]; t != nil {
-		first = t.public
+func (on *publicKeyIndex) candidates(o object) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for _, public := range on.namesakes(o).public {
+			if !yield(public) {
+				return
+			}
+		}
+		on.lazy.Lock()
+		all := on.ofKind(o.kind)
+		on.lazy.Unlock()
+		slices.Values(all)(yield)
 	}
-	return slices.Concat(first, on.kinds[o.kind])
 }
 
 // modulus finds an RSA key by its modulus: some private keys do not report their public exponent.
@@ -83,7 +115,7 @@ func (on *publicKeyIndex) modulus(n []byte) []byte {
 	defer on.lazy.Unlock()
 	if on.moduli == nil {
 		on.moduli = map[string][]byte{}
-		for _, public := range on.kinds[pubkey.RSA] {
+		for _, public := range on.ofKind(pubkey.RSA) {
 			if k, err := pubkey.Parse(public); err == nil {
 				modulus, _ := k.Numbers()
 				on.moduli[string(modulus)] = public
@@ -102,7 +134,7 @@ func (on *publicKeyIndex) findBySecret(p proof, kind string) []byte {
 	}
 	if _, done := on.secrets[indexKey{kind, ""}]; !done {
 		on.secrets[indexKey{kind, ""}] = nil
-		for _, public := range on.kinds[kind] {
+		for _, public := range on.ofKind(kind) {
 			if k, err := pubkey.Parse(public); err == nil {
 				on.secrets[indexKey{kind, string(partner(kind).Secret(k))}] = public
 			}

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 	"time"
 
@@ -36,30 +37,28 @@ type update struct {
 	now   time.Time
 	first bool // the listing is new
 
-	changed      bool
-	unfollowed   bool                         // readRelated has not seen the last change
-	ids, publics map[string]bool              // of the objects that changed, before and after
-	labels       map[string]bool              // that they have now
-	compared     map[pkcs11.ObjectHandle]bool // by readRelated
+	changed    bool
+	unfollowed []name                       // of the objects that changed since readRelated: IDs and public keys before and after, and new labels
+	compared   map[pkcs11.ObjectHandle]bool // by readRelated
 }
 
 func newUpdate(w *worker, t *openToken, s pkcs11.SessionHandle) *update {
 	c := &t.cache
-	u := &update{w: w, t: t, s: s, c: c, now: time.Now(), first: c.generation == 0,
-		ids: map[string]bool{}, publics: map[string]bool{}, labels: map[string]bool{}, compared: map[pkcs11.ObjectHandle]bool{}}
+	u := &update{w: w, t: t, s: s, c: c, now: time.Now(), first: c.generation == 0, compared: map[pkcs11.ObjectHandle]bool{}}
 	if u.first {
-		c.objects, c.calm = map[pkcs11.ObjectHandle]object{}, false
+		c.begin(nil)
 	}
 	t.suspects.moveTo(c)
 	return u
 }
 
-// dropMissing forgets the objects that are no longer on the token.
+// dropMissing notes the result of a search, and forgets the objects that are no longer on the token.
 func (u *update) dropMissing(handles []pkcs11.ObjectHandle) {
 	u.now = time.Now() // a search may take long
-	if u.c.calm {
+	if slices.Equal(handles, u.c.handles) {
 		return
 	}
+	u.c.handles = handles
 	there := make(map[pkcs11.ObjectHandle]bool, len(handles))
 	for _, h := range handles {
 		there[h] = true
@@ -75,46 +74,48 @@ func (u *update) dropMissing(handles []pkcs11.ObjectHandle) {
 func (u *update) readAll(handles []pkcs11.ObjectHandle) {
 	u.readEach(handles, readWhole)
 	for h, o := range u.c.objects {
+		if o.check == nil && o.doubt.Code != hsm.DoubtFailed {
+			continue
+		}
 		o.check = nil
 		if o.doubt.Code == hsm.DoubtFailed {
 			o.pairing = o.ownPairing()
 		}
-		u.c.objects[h] = o
+		u.c.put(h, o)
 	}
 }
 
 // readKeys reads known keys in full, and the objects with their public keys.
 func (u *update) readKeys(keys []hsm.Ref) {
-	wanted, publics := map[hsm.Ref]bool{}, map[string]bool{}
-	for _, ref := range keys {
-		public := u.c.objects[pkcs11.ObjectHandle(ref.Handle)].public
-		wanted[ref], publics[string(public)] = true, len(public) > 0
-	}
 	var handles []pkcs11.ObjectHandle
-	for h, o := range u.c.objects {
-		if wanted[u.w.ref(h)] || publics[string(o.public)] {
+	for _, ref := range keys {
+		h, err := u.w.check(ref)
+		switch o, known := u.c.objects[h]; {
+		case err != nil || !known:
+		case len(o.public) > 0:
+			handles = append(handles, u.c.with(byPublic(o.public))...)
+		default:
 			handles = append(handles, h)
 		}
 	}
-	u.readEach(handles, readWhole)
+	slices.Sort(handles)
+	u.readEach(slices.Compact(handles), readWhole)
 	u.readRelated()
 }
 
 // readRecent reads the objects that are new, or that another program may still be writing.
-func (u *update) readRecent(handles []pkcs11.ObjectHandle) {
-	if u.c.calm {
-		return
-	}
+func (u *update) readRecent() {
 	var whole, names []pkcs11.ObjectHandle
-	for _, h := range handles {
-		switch o, known := u.c.objects[h]; {
-		case !known, o.suspect, o.loose, o.hidden, !o.torn.IsZero(), !o.again.IsZero() && u.now.After(o.again):
+	if len(u.c.objects) < len(u.c.handles) {
+		whole = slices.DeleteFunc(slices.Clone(u.c.handles), func(h pkcs11.ObjectHandle) bool { _, known := u.c.objects[h]; return known })
+	}
+	for _, h := range slices.Sorted(maps.Keys(u.c.unsettled)) {
+		if o := u.c.objects[h]; o.suspect || o.loose || o.hidden || !o.torn.IsZero() || u.now.After(o.again) {
 			whole = append(whole, h)
-		case !o.again.IsZero():
+		} else {
 			names = append(names, h)
 		}
 	}
-	u.c.calm = len(whole)+len(names) == 0
 	u.readEach(whole, readWhole)
 	u.readEach(names, readNames)
 }
@@ -155,16 +156,12 @@ func (u *update) continueRound(limit time.Duration) {
 
 // readRelated compares the objects that may have changed together with those that did. A round may reach them much later.
 func (u *update) readRelated() {
-	for u.unfollowed && !u.first {
-		u.unfollowed = false
-		related := slices.DeleteFunc(u.related(), func(h pkcs11.ObjectHandle) bool { return u.compared[h] })
-		if len(related) == 0 {
-			return
-		}
+	for len(u.unfollowed) > 0 && !u.first {
+		related := u.related()
 		for _, h := range related {
 			if o := u.c.objects[h]; o.again.IsZero() { // the program may not have reached it yet
 				o.again = u.now.Add(settling)
-				u.c.objects[h], u.c.calm = o, false
+				u.c.put(h, o)
 			}
 			u.compared[h] = true
 		}
@@ -172,23 +169,18 @@ func (u *update) readRelated() {
 	}
 }
 
-// related returns the objects with the ID or public key of one that changed, and those whose label it may have taken over.
+// related returns the objects with the ID or public key of one that changed, and those whose label it may have taken over. It
+// returns none twice.
 func (u *update) related() (list []pkcs11.ObjectHandle) {
-	namesakes := map[string][]pkcs11.ObjectHandle{}
-	for h, o := range u.c.objects {
-		switch {
-		case u.ids[string(o.values[pkcs11.CKA_ID])] || u.publics[string(o.public)]:
-			list = append(list, h)
-		case u.labels[string(o.values[pkcs11.CKA_LABEL])]:
-			namesakes[label(o)] = append(namesakes[label(o)], h)
+	followed := map[name]bool{}
+	for _, n := range u.unfollowed {
+		if some := u.c.with(n); n.value != "" && !followed[n] && (n.attribute != pkcs11.CKA_LABEL || len(some) <= maxSharedLabel) {
+			list, followed[n] = append(list, some...), true
 		}
 	}
-	for _, some := range namesakes {
-		if len(some) <= maxSharedLabel {
-			list = append(list, some...)
-		}
-	}
-	return list
+	u.unfollowed = nil
+	slices.Sort(list)
+	return slices.DeleteFunc(slices.Compact(list), func(h pkcs11.ObjectHandle) bool { return u.compared[h] })
 }
 
 // readEach brings objects up to date.
@@ -219,7 +211,6 @@ func (u *update) store(h pkcs11.ObjectHandle, read *object) {
 		return
 	}
 	o := *read
-	u.c.calm = false
 	was, known := u.c.objects[h]
 	if o.absent {
 		u.drop(h)
@@ -231,29 +222,23 @@ func (u *update) store(h pkcs11.ObjectHandle, read *object) {
 	if !known || !o.equal(was) {
 		u.note(was)
 		u.note(o)
-		u.labels[label(o)] = label(o) != ""
+		u.unfollowed = append(u.unfollowed, byLabel(label(o)))
 		if c := u.c; !u.first && !slices.Contains(c.latest, h) {
 			c.latest, c.changed = append(c.latest[max(0, len(c.latest)+1-latestObjects):], h), u.now
 		}
 	}
-	u.c.objects[h] = o
+	u.c.put(h, o)
 }
 
 func (u *update) drop(h pkcs11.ObjectHandle) {
 	if was, known := u.c.objects[h]; known {
 		u.note(was)
-		delete(u.c.objects, h)
+		u.c.remove(h)
 	}
 }
 
 func (u *update) note(o object) {
-	u.changed, u.unfollowed, u.c.stale, u.c.calm = true, true, true, false
-	if id := o.values[pkcs11.CKA_ID]; len(id) > 0 {
-		u.ids[string(id)] = true
-	}
-	if len(o.public) > 0 {
-		u.publics[string(o.public)] = true
-	}
+	u.changed, u.unfollowed = true, append(u.unfollowed, o.links()...)
 }
 
 // renamed reports whether the names of an object have changed. The caller holds the lock.

@@ -57,7 +57,6 @@ type openToken struct {
 
 	listed   atomic.Bool // so large is known
 	large    atomic.Bool // see large.go
-	finds    atomic.Bool // see findsNames
 	suspects suspects
 }
 

@@ -3,6 +3,7 @@
 //   reused-handles        an object gets the lowest handle that is free, also that of one just destroyed
 //   finds-one             C_FindObjects returns one object at a time
 //   finds-no-labels       a search for a label finds nothing
+//   finds-only-keys       a search for an ID finds only private keys
 //   only-write-sessions   a session cannot be opened for reading only
 
 enum { HANDLE_BITS = 20, HANDLES = 4096 };
@@ -44,6 +45,10 @@ static word enter(int n, word *a) {
 	attribute nothing = {3, "no such label", 13}; // CKA_LABEL
 	for (word i = 0; n == FIND_INIT && i < a[2] && limit(NULL, "finds-no-labels"); i++)
 		if (((attribute *)a[1])[i].type == nothing.type) a[1] = (word)&nothing, a[2] = 1;
+	word private_key = 3;
+	attribute keys[2] = {{0, &private_key, sizeof private_key}}; // CKA_CLASS
+	for (word i = 0; n == FIND_INIT && !keys[1].type && i < a[2] && limit(NULL, "finds-only-keys"); i++)
+		if (((attribute *)a[1])[i].type == 0x102) keys[1] = ((attribute *)a[1])[i], a[1] = (word)keys, a[2] = 2; // CKA_ID
 	for (int i = 0; i < 2 && in[i]; i++) a[in[i]] = inward(a[0], a[in[i]]);
 	if (n == GET_ATTRIBUTES) return read_attributes(a[0], a[1], (attribute *)a[2], a[3]);
 	if ((r = *out || n == DESTROY || n == SET_ATTRIBUTES ? change(n, a) : pass(n, a))) return r;
