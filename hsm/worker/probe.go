@@ -72,14 +72,21 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 					return err
 				}
 			}
+			sizes := map[uint]pkcs11.MechanismInfo{}
 			for _, one := range offeredKeys {
 				generator, _, _ := shapeOf(one.spec) // all of them have one
 				i := slices.IndexFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == generator })
 				if i < 0 || !w.deviceCreates(token, one.spec) {
 					continue
 				}
-				info, err := w.ctx.GetMechanismInfo(t.slot, list[i:i+1])
-				if err == nil && one.size != 0 && info.MaxKeySize != 0 && (one.size < info.MinKeySize || one.size > info.MaxKeySize) {
+				info, asked := sizes[generator]
+				if !asked {
+					if info, err = w.ctx.GetMechanismInfo(t.slot, list[i:i+1]); err != nil {
+						info = pkcs11.MechanismInfo{} // the sizes are unknown
+					}
+					sizes[generator] = info
+				}
+				if one.size != 0 && info.MaxKeySize != 0 && (one.size < info.MinKeySize || one.size > info.MaxKeySize) {
 					continue
 				}
 				one.spec.Extractable = dkek != nil || !w.profile.KeysStay && !(one.spec.Type == pubkey.Ed25519 && w.profile.NoEdwards)

@@ -83,6 +83,16 @@ type listing struct {
 	shelf *keyforms.Shelf
 }
 
+// LastShelf returns the certificates that the last scan of a slot has parsed, for keyforms.Shelf.Next. It may be nil.
+func (k *Keys) LastShelf(slot string) *keyforms.Shelf {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if last := k.scanOf(slot).listed.Load(); last != nil {
+		return last.shelf
+	}
+	return nil
+}
+
 // listNow lists the token of a slot. If the token confirms the last scan, its thousands of objects are not sent and parsed again.
 func (k *Keys) listNow(ctx context.Context, slot string) (*listing, error) {
 	token, err := k.slots.Token(slot)
@@ -99,7 +109,7 @@ func (k *Keys) listNow(ctx context.Context, slot string) (*listing, error) {
 	if err != nil || o.Unchanged {
 		return last, err
 	}
-	return &listing{token.Serial, o, keyforms.NewShelf(o, k.h.State().Protocol())}, nil
+	return &listing{token.Serial, o, last.shelf.Next(o, k.h.State().Protocol())}, nil
 }
 
 // onToken reads a key and its certificates from this node's token.

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/node/keyforms"
 )
 
 // A Listing is the content of a token, and the state of the cluster just after that content was reported.
@@ -14,6 +15,7 @@ type Listing struct {
 	Token   *hsm.Token
 	Objects hsm.Objects
 	State   *cluster.State
+	Shelf   *keyforms.Shelf // of Objects
 }
 
 // ForExport reads all attributes of some keys again, and reports what has changed. A package then holds nothing that the cluster
@@ -31,7 +33,7 @@ func (k *Keys) ForExport(ctx context.Context, label string, fingerprints []strin
 		_, err = k.report(ctx, label, s, token)
 		retry.Wake(s.wake) // the next scan publishes the rest
 	}
-	return Listing{token, objects, k.h.State()}, err
+	return Listing{token, objects, k.h.State(), s.memo.Shelf().Next(objects, s.protocol)}, err
 }
 
 // reread reads all attributes of some keys again, and brings the scan up to date. The caller holds s.scanMu.

@@ -250,7 +250,7 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 			s.unproved[keyforms.Fingerprint(key)] = true
 		}
 	}
-	s.undecided = keyforms.Undecided(objects)
+	s.undecided = s.memo.Shelf().Undecided()
 	s.data, s.noData = keyforms.HeldData(objects), objects.Unkept.Data
 	s.keyless.found = s.memo.Keyless(objects)
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -24,12 +23,11 @@ const (
 // defaultID returns the ID for a new key pair, which EJBCA's P11NG shows as its alias. That is its label if possible, and otherwise
 // the start of the label with a random suffix.
 func (i *Issuing) defaultID(ctx context.Context, token *hsm.Token, slot, label string) ([]byte, error) {
-	used := usedNames(i.h.State(), slot)
 	if identity.IsOwn([]byte(label)) {
 		label = "_" + label
 	}
 	for id := []byte(label); ; {
-		if len(id) >= minDefaultID && len(id) <= maxDefaultID && !used[hex.EncodeToString(id)] {
+		if len(id) >= minDefaultID && len(id) <= maxDefaultID && !isUsed(i.h.State(), slot, id) {
 			if taken, err := token.HasID(ctx, id); err != nil {
 				return nil, fmt.Errorf("listing the keys to choose an ID: %w", err)
 			} else if !taken {
@@ -41,51 +39,55 @@ func (i *Issuing) defaultID(ctx context.Context, token *hsm.Token, slot, label s
 	}
 }
 
-// KnownKeys returns each copy of the keys of a slot, and the keys that were removed, destroyed or have vanished.
-func KnownKeys(s *cluster.State, slot string) (keys []cluster.Held) {
+// HadID reports whether a key of a slot has an ID in hexadecimal, or had it before it was removed, was destroyed or vanished. The key with
+// the fingerprint except does not count.
+func HadID(s *cluster.State, slot, id, except string) bool {
+	has := func(h *cluster.Held) bool { return h.ID == id && (except == "" || h.Fingerprint != except) }
 	for _, inv := range s.Keys[slot] {
-		keys = slices.AppendSeq(keys, maps.Values(inv.Keys))
+		for _, h := range inv.Keys {
+			if has(&h) {
+				return true
+			}
+		}
 		for _, gone := range inv.Gone {
-			keys = append(keys, gone.Key)
+			if has(&gone.Key) {
+				return true
+			}
 		}
 	}
 	for _, d := range s.Destroyed {
-		if d.Slot == slot {
-			keys = append(keys, d.Key)
+		if d.Slot == slot && has(&d.Key) {
+			return true
 		}
 	}
 	for _, v := range s.Vanished {
-		if v.Slot == slot {
-			keys = append(keys, v.Key)
+		if v.Slot == slot && has(&v.Key) {
+			return true
 		}
 	}
-	return keys
+	return false
 }
 
-// usedNames returns the names that an ID in hexadecimal should not repeat. A key that is gone can be restored only while its ID is
-// free, and a name in a client's list would give it the new key.
-func usedNames(s *cluster.State, slot string) map[string]bool {
-	used := map[string]bool{}
+// isUsed reports whether a new key should not get an ID. A key that is gone can be restored only while its ID is free, and a name in a
+// client's list would give it the new key.
+func isUsed(s *cluster.State, slot string, id []byte) bool {
+	name := hex.EncodeToString(id)
+	used := HadID(s, slot, name, "")
 	for _, inv := range s.Keys[slot] {
 		for _, h := range inv.Keys {
-			used[h.Label] = true
+			used = used || h.Label == name
 		}
 	}
-	for _, h := range KnownKeys(s, slot) {
-		used[h.ID] = true
-	}
 	for _, k := range s.Slots[slot].Former.Keys { // these records have only the label
-		used[hex.EncodeToString([]byte(k.Label))] = true
+		used = used || k.Label == string(id)
 	}
 	if restored := s.Backup.After; restored != nil {
 		for _, k := range restored.Slots[slot].Keys {
-			used[hex.EncodeToString([]byte(k.Label))] = true
+			used = used || k.Label == string(id)
 		}
 	}
 	for _, c := range s.SigningClients {
-		for _, name := range c.Keys {
-			used[name] = used[name] || c.Slot == slot
-		}
+		used = used || c.Slot == slot && slices.Contains(c.Keys, name)
 	}
 	return used
 }

@@ -141,8 +141,10 @@ func TestDefaultID(t *testing.T) {
 	}
 	s := &cluster.State{Destroyed: map[string]cluster.Destruction{"a": {Slot: "CA", Key: cluster.Held{ID: "01"}}, "b": {Slot: "TLS", Key: cluster.Held{ID: "02"}}},
 		SigningClients: map[string]cluster.SigningClient{"app": {Slot: "CA", Keys: []string{"03"}}}}
-	if used := usedNames(s, "CA"); !used["01"] || used["02"] || !used["03"] {
-		t.Errorf("used: %v", used)
+	for id, want := range map[byte]bool{1: true, 2: false, 3: true} {
+		if used := isUsed(s, "CA", []byte{id}); used != want {
+			t.Errorf("the ID %d is used: %v", id, used)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package keyforms
 
 import (
+	"bytes"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/hex"
@@ -67,6 +68,14 @@ func Certified(c hsm.Certificate) string {
 		return ""
 	}
 	return Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})
+}
+
+// Certified returns the same as the function Certified, and does not parse a certificate that is on the shelf.
+func (s *Shelf) Certified(c hsm.Certificate) string {
+	if has := s.byRef[c.Ref]; has != nil && has.public != "" && bytes.Equal(has.DER, c.DER) {
+		return Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: []byte(has.public)})
+	}
+	return Certified(c)
 }
 
 // CertificateReport is DataReport for certificates without a key.

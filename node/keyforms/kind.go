@@ -33,14 +33,14 @@ func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 
 // Undecided returns the fingerprints of the keys whose certificates do not say what they are for, because they are old roots. Such a key
 // keeps its purpose.
-func Undecided(o hsm.Objects) map[string]bool {
+func Undecided(o hsm.Objects) map[string]bool { return NewShelf(o, 0).Undecided() }
+
+// Undecided returns the same as the function Undecided.
+func (s *Shelf) Undecided() map[string]bool {
 	undecided := map[string]bool{}
-	for _, stored := range o.Certificates {
-		if bytes.Contains(stored.DER, basicConstraints) { // true of nearly all, which avoids parsing them
-			continue
-		}
-		if p := parse(stored.DER); p.undecided && p.public != "" {
-			undecided[Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: []byte(p.public)})] = true
+	for _, c := range s.all {
+		if c.undecided && c.public != "" {
+			undecided[Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: []byte(c.public)})] = true
 		}
 	}
 	return undecided

@@ -1,7 +1,7 @@
 package keyforms
 
 import (
-	"reflect"
+	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
@@ -28,16 +28,19 @@ type heldInputs struct {
 	protocol int
 }
 
+func (in *heldInputs) equal(other *heldInputs) bool {
+	return in.key.Equal(&other.key) && slices.EqualFunc(in.beside, other.beside, hsm.Certificate.Equal) &&
+		in.unkept == other.unkept && in.protocol == other.protocol
+}
+
+// Held returns the same as the function Held, with the certificates of s already parsed.
+func (s *Shelf) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
+	return (&Memo{shelf: s}).Held(o, protocol)
+}
+
 // Held returns the same as the function Held.
 func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
-	var known map[string]*parsed
-	if m.shelf != nil {
-		known = m.shelf.parsed
-	}
-	shelf := newShelf(o, protocol, known)
-	if len(shelf.parsed) >= largeShelf {
-		latest.Store(shelf)
-	}
+	shelf := m.shelf.Next(o, protocol)
 	before, astray := m.keys, shelf.misfiled(o)
 	m.shelf, m.keys = shelf, make(map[hsm.Ref]*memoEntry, len(o.Keys))
 	held := make(map[string]cluster.Held, len(o.Keys))
@@ -48,7 +51,7 @@ func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
 		key = Known(key, protocol)
 		from := heldInputs{key, shelf.Of(key), o.Unkept, protocol}
 		d := before[key.Ref]
-		if d == nil || !reflect.DeepEqual(&d.from, &from) {
+		if d == nil || !d.from.equal(&from) {
 			d = &memoEntry{from, heldOf(key, from.beside, o.Unkept, protocol)}
 		}
 		m.keys[key.Ref] = d

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
@@ -22,10 +21,16 @@ const ProtocolStored = 3
 // A Shelf indexes the certificates of a token, which are looked up repeatedly.
 type Shelf struct {
 	protocol  int
-	byID      map[string][]hsm.Certificate
-	bySubject map[string][]hsm.Certificate // nil if issuers are omitted
-	keys      map[string]bool              // public keys of the private keys on the token
-	parsed    map[string]*parsed           // by DER
+	all       []shelved
+	byRef     map[hsm.Ref]*shelved
+	byID      map[string][]*shelved
+	bySubject map[string][]*shelved // nil if issuers are omitted
+	keys      map[string]bool       // public keys of the private keys on the token
+}
+
+type shelved struct {
+	hsm.Certificate
+	*parsed
 }
 
 // parsed holds the indexed fields of a certificate. Unreadable ones are empty.
@@ -35,19 +40,7 @@ type parsed struct {
 	undecided               bool // see Undecided
 }
 
-// latest is the large shelf that a Memo has built last. Exports, imports and clients then need its certificates, and parsing thousands
-// takes longer than copying a key.
-var latest atomic.Pointer[Shelf]
-
-// largeShelf is the number of certificates from which a shelf is large.
-const largeShelf = 200
-
 func parse(der []byte) *parsed {
-	if s := latest.Load(); s != nil {
-		if p := s.parsed[string(der)]; p != nil {
-			return p
-		}
-	}
 	p := new(parsed)
 	if public, err := pubkey.OfCertificate(der); err == nil {
 		p.public = string(public.DER())
@@ -61,75 +54,82 @@ func parse(der []byte) *parsed {
 }
 
 // NewShelf indexes the certificates of a token. Before ProtocolStored it omits issuers.
-func NewShelf(o hsm.Objects, protocol int) *Shelf { return newShelf(o, protocol, nil) }
+func NewShelf(o hsm.Objects, protocol int) *Shelf { return (*Shelf)(nil).Next(o, protocol) }
 
-// newShelf is NewShelf with certificates that were parsed before.
-func newShelf(o hsm.Objects, protocol int, known map[string]*parsed) *Shelf {
-	s := &Shelf{protocol: protocol, byID: make(map[string][]hsm.Certificate, len(o.Certificates)), keys: make(map[string]bool, len(o.Keys))}
-	for _, c := range o.Certificates {
-		s.byID[string(c.ID)] = append(s.byID[string(c.ID)], c)
+// Next is NewShelf for a later listing of the token. It parses only the certificates that s lacks, because parsing thousands takes longer
+// than copying a key. s may be nil.
+func (s *Shelf) Next(o hsm.Objects, protocol int) *Shelf {
+	var known map[hsm.Ref]*shelved
+	if s != nil {
+		known = s.byRef
+	}
+	n := len(o.Certificates)
+	next := &Shelf{protocol: protocol, all: make([]shelved, n), byRef: make(map[hsm.Ref]*shelved, n), byID: make(map[string][]*shelved, n)}
+	for i, c := range o.Certificates {
+		one := &next.all[i]
+		if was := known[c.Ref]; was != nil && bytes.Equal(was.DER, c.DER) {
+			*one = shelved{c, was.parsed}
+		} else {
+			*one = shelved{c, parse(c.DER)}
+		}
+		next.byRef[c.Ref], next.byID[string(c.ID)] = one, append(next.byID[string(c.ID)], one)
 	}
 	if protocol < ProtocolStored {
-		return s
+		return next
 	}
-	s.bySubject, s.parsed = make(map[string][]hsm.Certificate, len(o.Certificates)), make(map[string]*parsed, len(o.Certificates))
-	for _, k := range o.Keys {
-		s.keys[string(k.Public)] = true
+	next.bySubject, next.keys = make(map[string][]*shelved, n), make(map[string]bool, len(o.Keys))
+	for i := range o.Keys {
+		next.keys[string(o.Keys[i].Public)] = true
 	}
-	for _, c := range o.Certificates {
-		p := known[string(c.DER)]
-		if p == nil {
-			p = parse(c.DER)
-		}
-		s.parsed[string(c.DER)] = p
-		s.bySubject[p.subject] = append(s.bySubject[p.subject], c)
+	for i, c := range next.all {
+		next.bySubject[c.subject] = append(next.bySubject[c.subject], &next.all[i])
 	}
-	return s
+	return next
 }
 
 // Of returns the certificates that go with a private key: those with its CKA_ID, unless they certify another key of the token, and
 // the authorities above them.
-func (s *Shelf) Of(k hsm.Key) []hsm.Certificate {
+func (s *Shelf) Of(k hsm.Key) (certificates []hsm.Certificate) {
 	if k.Class != hsm.PrivateKey {
 		return nil
 	}
-	if s.bySubject == nil {
-		return s.byID[string(k.ID)]
-	}
-	var list []hsm.Certificate
+	list := make([]*shelved, 0, 8)
 	for _, c := range s.byID[string(k.ID)] {
-		public := s.parsed[string(c.DER)].public
-		own := public != "" && public == string(k.Public)
-		if own || len(k.ID) > 0 && (public == "" || !s.keys[public]) {
+		own := c.public != "" && c.public == string(k.Public)
+		if s.bySubject == nil || own || len(k.ID) > 0 && (c.public == "" || !s.keys[c.public]) {
 			list = append(list, c)
 		}
 	}
 	for i := 0; i < len(list) && len(list) < syncpkg.MaxCertificates; i++ {
-		p := s.parsed[string(list[i].DER)]
-		if p.root {
+		if list[i].root {
 			continue
 		}
-		for _, issuer := range s.bySubject[p.issuer] {
-			if !slices.ContainsFunc(list, func(c hsm.Certificate) bool { return bytes.Equal(c.DER, issuer.DER) }) {
+		for _, issuer := range s.bySubject[list[i].issuer] {
+			if !slices.ContainsFunc(list, func(c *shelved) bool { return bytes.Equal(c.DER, issuer.DER) }) {
 				list = append(list, issuer)
 			}
 		}
 	}
-	return list
+	for _, c := range list {
+		certificates = append(certificates, c.Certificate)
+	}
+	return certificates
 }
 
 // misfiled returns, by public key, the certificates of the token's keys that are stored under an ID which no key has.
 func (s *Shelf) misfiled(o hsm.Objects) map[string][]hsm.Certificate {
-	if s.protocol < reconcile.Protocol || len(o.Certificates) == 0 {
+	if s.protocol < reconcile.Protocol || len(s.all) == 0 {
 		return nil
 	}
-	taken, list := make(map[string]bool, len(o.Keys)), map[string][]hsm.Certificate{}
-	for _, k := range o.Keys {
-		taken[string(k.ID)] = true
+	taken, list := make(map[*shelved]bool, len(s.all)), map[string][]hsm.Certificate{}
+	for i := range o.Keys {
+		for _, c := range s.byID[string(o.Keys[i].ID)] {
+			taken[c] = true
+		}
 	}
-	for _, c := range o.Certificates {
-		if public := s.parsed[string(c.DER)].public; public != "" && s.keys[public] && !taken[string(c.ID)] {
-			list[public] = append(list[public], c)
+	for i := range s.all {
+		if c := &s.all[i]; !taken[c] && c.public != "" && s.keys[c.public] {
+			list[c.public] = append(list[c.public], c.Certificate)
 		}
 	}
 	return list

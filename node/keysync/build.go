@@ -202,7 +202,7 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 	if len(chosen) == 0 {
 		return content, acts.Refuse("the keys are no longer in slot %q", h.Slot)
 	}
-	shelf := keyforms.NewShelf(objects, y.h.State().Protocol())
+	shelf := from.Shelf
 	chosen = chosen[:countFitting(shelf, chosen, pr)]
 	ephemeral, err := y.BindReceivers(ctx, token, h, receivers, &content)
 	if err != nil {
@@ -343,7 +343,7 @@ func byScheme(slot cluster.Slot, from string, nodes []string, certs bool) [][]st
 // not be extractable. Before keyforms.ProtocolStored, it exports only certificates.
 func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
 	objects, protocol := from.Objects, from.State.Protocol()
-	shelf := keyforms.NewShelf(objects, protocol)
+	shelf := from.Shelf
 	found := keyforms.ByFingerprint(objects, wanted)
 	chosen := make([]hsm.Key, len(wanted))
 	for i, fp := range wanted {

@@ -88,7 +88,8 @@ func (u update) describe() string {
 }
 
 func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []update) {
-	reports, have, shelf := r.y.reports(r.slot), keyforms.ByFingerprint(edit.Objects, prints), keyforms.NewShelf(edit.Objects, reconcile.Protocol)
+	reports, have := r.y.reports(r.slot), keyforms.ByFingerprint(edit.Objects, prints)
+	shelf := r.y.around.Keys.LastShelf(r.slot).Next(edit.Objects, reconcile.Protocol)
 	for _, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result != syncpkg.AlreadyThere {

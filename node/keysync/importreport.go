@@ -51,7 +51,7 @@ func (r *importRun) compare(ctx context.Context) string {
 		}
 		objects.Keys = slices.DeleteFunc(objects.Keys, func(k hsm.Key) bool { _, came := promised[keyforms.Fingerprint(k)]; return !came })
 		lost, never := tally{}, tally{}
-		for fp, h := range keyforms.Held(objects, protocol) {
+		for fp, h := range r.y.around.Keys.LastShelf(r.slot).Held(objects, protocol) {
 			l, n := coverage.Unkept(promised[fp], h)
 			lost.add(l)
 			never.add(n)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -43,18 +44,25 @@ func (f *keyCache) useEarly(ctx context.Context, token *hsm.Token, held cluster.
 // listingPatience is how long a request waits for a first listing. Another node may have one.
 const listingPatience = 2 * time.Second
 
-// awaitListing has the token listed, and reports whether that has ended in time.
-func (f *keyCache) awaitListing(ctx context.Context, token *hsm.Token) bool {
+// errUnread means that the first listing of a token is still running.
+var errUnread = errors.New("try again in a moment")
+
+// awaitListing has the token listed. If that does not end in time, it returns why the last attempt has failed, or errUnread.
+func (f *keyCache) awaitListing(ctx context.Context, token *hsm.Token) error {
 	if f.listing.TryLock() { // each waiting call takes a session
 		go func() {
 			defer f.listing.Unlock()
-			token.Objects(context.WithoutCancel(ctx), 0, false) // the inventory reports a failure
+			_, err := token.Objects(context.WithoutCancel(ctx), 0, false)
+			f.failure.Store(&err)
 		}()
 	}
 	for end := time.Now().Add(listingPatience); token.Unread(); {
 		if time.Now().After(end) || retry.Sleep(ctx, 20*time.Millisecond) != nil {
-			return false
+			if failed := f.failure.Load(); failed != nil && *failed != nil {
+				return fmt.Errorf("the last attempt has failed: %w", *failed)
+			}
+			return errUnread
 		}
 	}
-	return true
+	return nil
 }

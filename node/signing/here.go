@@ -142,8 +142,8 @@ func (s *Signing) use(ctx context.Context, c cluster.SigningClient, t target, f 
 		if decided, err := shelf.useEarly(ctx, token, held, f); decided {
 			return s.failure(c, t, err)
 		}
-		if !shelf.awaitListing(ctx, token) {
-			return tryElsewhereError{slotClosedError{fmt.Errorf("%s is still reading the token of slot %q: try again in a moment", s.h.Name(), c.Slot)}}
+		if err := shelf.awaitListing(ctx, token); err != nil {
+			return tryElsewhereError{slotClosedError{fmt.Errorf("%s is still reading the token of slot %q: %w", s.h.Name(), c.Slot, err)}}
 		}
 	}
 	known, err := shelf.get(ctx, token, nil)

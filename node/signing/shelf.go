@@ -20,7 +20,8 @@ type keyCache struct {
 	current atomic.Pointer[tokenListing] // nil: the token has to be listed
 	listing sync.Mutex                   // held while it is
 
-	early sync.Map // func() []*key by fingerprint; see useEarly
+	early   sync.Map              // func() []*key by fingerprint; see useEarly
+	failure atomic.Pointer[error] // see awaitListing
 
 	mechanisms atomic.Pointer[knownMechanisms]
 	trial      trial

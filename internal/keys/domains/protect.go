@@ -46,8 +46,10 @@ func (d *Domains) Saw(label string, o hsm.Objects) {
 			next.trusted += string(k.ID)
 		}
 	}
-	for _, k := range exposed(o) {
-		next.exposed = append(next.exposed, k.Ref)
+	if next.trusted != "" { // otherwise all keys are
+		for _, k := range exposed(o) {
+			next.exposed = append(next.exposed, k.Ref)
+		}
 	}
 	d.mu.Lock()
 	last, known := d.seen[label]

@@ -156,7 +156,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		order = cluster.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.knows(cert.ref)}
 		c.state.Spare(&order)
 	}
-	after := newObjectIndex(withOrders(c.objects, map[string]cluster.CertificateOrder{cert.ref: order}))
+	after := c.next(withOrders(c.objects, map[string]cluster.CertificateOrder{cert.ref: order}))
 	effects, err := c.checkEffects(after)
 	if err != nil {
 		return plan{}, err

@@ -145,10 +145,10 @@ func (o *Objects) begin(ctx context.Context, client cluster.SigningClient) (*cha
 		objects = last.objects
 	} else {
 		objects = keyforms.WithKept(objects, state, client.Slot)
-		index = func() *objectIndex { return newObjectIndex(objects) }
+		index = func() *objectIndex { return o.indexOf(client.Slot, objects) }
 	}
 	if orders := state.Keys[client.Slot][o.h.Name()].Orders; len(orders) > 0 {
-		index = func() *objectIndex { return newObjectIndex(withOrders(objects, orders)) }
+		index = func() *objectIndex { return o.indexOf(client.Slot, withOrders(objects, orders)) }
 	}
 	return &change{o.view(state, latestClient(state, client), index()), o, token, objects}, nil
 }

@@ -20,6 +20,7 @@ import (
 // An objectIndex indexes the keys and certificates of a token, except Keyferry's own. It is immutable.
 type objectIndex struct {
 	objects hsm.Objects
+	shelf   *keyforms.Shelf
 	keys    map[string]*key         // by fingerprint
 	certs   map[string]*certificate // by SHA-256
 }
@@ -40,8 +41,13 @@ type certificate struct {
 	keys            []*key // that have it as their own or as an issuer
 }
 
-func newObjectIndex(o hsm.Objects) *objectIndex {
-	s := &objectIndex{objects: o, keys: make(map[string]*key, len(o.Keys)), certs: make(map[string]*certificate, len(o.Certificates))}
+// next indexes the token as it would be after a change.
+func (s *objectIndex) next(o hsm.Objects) *objectIndex { return indexAfter(s.shelf, o) }
+
+// indexAfter indexes a token whose certificates an earlier shelf may have.
+func indexAfter(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
+	s := &objectIndex{objects: o, shelf: earlier.Next(o, reconcile.Protocol),
+		keys: make(map[string]*key, len(o.Keys)), certs: make(map[string]*certificate, len(o.Certificates))}
 	for _, k := range o.Keys {
 		if identity.IsOwn(k.ID) {
 			continue
@@ -57,16 +63,15 @@ func newObjectIndex(o hsm.Objects) *objectIndex {
 		ref := keyforms.Digest(c.DER)
 		switch have := s.certs[ref]; {
 		case have == nil:
-			s.certs[ref] = &certificate{Certificate: c, ref: ref, certifies: keyforms.Certified(c)}
+			s.certs[ref] = &certificate{Certificate: c, ref: ref, certifies: s.shelf.Certified(c)}
 		case s.owner(have) != nil && !bytes.Equal(c.ID, have.ID):
 		case s.owner(&certificate{Certificate: c, certifies: have.certifies}) != nil && s.owner(have) == nil,
 			cmp.Or(bytes.Compare(c.ID, have.ID), cmp.Compare(c.Label, have.Label)) < 0:
 			have.Certificate = c
 		}
 	}
-	shelf := keyforms.NewShelf(o, reconcile.Protocol)
 	for _, k := range s.keys {
-		k.storedCerts = shelf.Of(k.Key)
+		k.storedCerts = s.shelf.Of(k.Key)
 		for _, stored := range k.storedCerts {
 			if c := s.certs[keyforms.Digest(stored.DER)]; c != nil && !slices.Contains(k.certs, c) {
 				k.certs, c.keys = append(k.certs, c), append(c.keys, k)

@@ -20,7 +20,7 @@ func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing,
 	add, remove := o.steps(slot, listed.objects, ref, order)
 	switch {
 	case order.Adds && before.certs[ref] != nil: // it was copied here in the meantime
-		before = newObjectIndex(withOrders(listed.objects, map[string]cluster.CertificateOrder{ref: {}}))
+		before = before.next(withOrders(listed.objects, map[string]cluster.CertificateOrder{ref: {}}))
 	case !add && len(remove) == 0:
 		return ""
 	}
@@ -34,7 +34,7 @@ func (o *Objects) deniedKey(s *cluster.State, slot string, listed *tokenListing,
 // deniedKey is Objects.deniedKey for the token before the order. Keys that the first node has judged count as allowed, so that a
 // later change of the client does not undo its earlier work.
 func (v *view) deniedKey(ref string, order cluster.CertificateOrder) string {
-	after := newObjectIndex(withOrders(v.objects, map[string]cluster.CertificateOrder{ref: order}))
+	after := v.next(withOrders(v.objects, map[string]cluster.CertificateOrder{ref: order}))
 	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {
 		old, now := v.keys[fp], after.keys[fp]
 		if fp == order.Key || sameCertificates(old, now) || v.destroyed(fp) || v.sees(old) {

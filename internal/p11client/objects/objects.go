@@ -81,12 +81,16 @@ type cachedListing struct {
 	from *view
 }
 
+func (o *Objects) indexOf(slot string, objects hsm.Objects) *objectIndex {
+	return indexAfter(o.deps.Keys.LastShelf(slot), objects)
+}
+
 // Observe receives a token's objects whenever they have changed, before they are reported to the cluster.
 func (o *Objects) Observe(slot string, objects hsm.Objects) {
 	token, err := o.deps.Slots.Token(slot)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	l := &tokenListing{objects: objects, index: sync.OnceValue(func() *objectIndex { return newObjectIndex(objects) }), cache: map[string]cachedListing{}}
+	l := &tokenListing{objects: objects, index: sync.OnceValue(func() *objectIndex { return o.indexOf(slot, objects) }), cache: map[string]cachedListing{}}
 	if err == nil {
 		l.serial = token.Serial
 	} else if before := o.tokens[slot]; before != nil { // closed a moment ago

@@ -79,8 +79,7 @@ func (c *change) keepsID(k *key, id []byte) bool {
 		!slices.ContainsFunc(c.o.justRemoved(c.client), func(r cluster.CertificateRecord) bool { return r.Key == k.fingerprint }) {
 		return false
 	}
-	wanted := hex.EncodeToString(id)
-	return slices.ContainsFunc(issuing.KnownKeys(c.state, c.client.Slot), func(h cluster.Held) bool { return h.ID == wanted && h.Fingerprint != k.fingerprint })
+	return issuing.HadID(c.state, c.client.Slot, hex.EncodeToString(id), k.fingerprint)
 }
 
 // insist repeats a change while the node is busy, as an agent does.
@@ -109,7 +108,7 @@ func (v *view) interrupts(target p11client.Object, r cluster.CertificateRecord) 
 	with := withOrders(v.objects, map[string]cluster.CertificateOrder{ref: order})
 	return keyforms.Certified(stored(order)) == r.Key || len(k.ID) > 0 && bytes.Equal(target.ID, k.ID) ||
 		slices.ContainsFunc(v.certificatesOf(r.Key), func(leaf *certificate) bool { // it is an issuer of the new certificate
-			chain := newObjectIndex(withRename(with, k.Key, names{k.Label, leaf.ID})).keys[r.Key].certs
+			chain := v.next(withRename(with, k.Key, names{k.Label, leaf.ID})).keys[r.Key].certs
 			return slices.ContainsFunc(chain, func(c *certificate) bool { return c.ref == ref })
 		})
 }

@@ -109,7 +109,7 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 	if k.Rules&hsm.NotModifiable != 0 || c.freezes(c.node, k.fingerprint) {
 		return plan{}, p11client.Errorf(p11client.KeyUnusable, "the key %s cannot be renamed, because CKA_MODIFIABLE is false", k.Name())
 	}
-	effects, err := c.checkEffects(newObjectIndex(withRename(c.objects, k.Key, n.names)))
+	effects, err := c.checkEffects(c.next(withRename(c.objects, k.Key, n.names)))
 	if err != nil {
 		return plan{}, err
 	}

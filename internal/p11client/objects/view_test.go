@@ -101,6 +101,8 @@ func TestComplete(t *testing.T) {
 	}
 }
 
+func newObjectIndex(o hsm.Objects) *objectIndex { return indexAfter(nil, o) }
+
 func TestCertificateUnderSeveralIDs(t *testing.T) {
 	o := token(t, 1)
 	own := o.Certificates[0]
