@@ -269,7 +269,7 @@ func (c *Cluster) propose(ctx context.Context, p *part, r Request, from string) 
 	done := make(chan Answer, 1)
 	go func() { // a future cannot be canceled; losing the lead ends it
 		if node := c.State().removedBy(cmd, m); node != "" {
-			done <- c.commitRemoval(p, node, entry)
+			done <- c.commitRemoval(p, node, cmd, m)
 			return
 		}
 		future := p.raft.Apply(entry, proposeTimeout)

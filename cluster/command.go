@@ -39,6 +39,7 @@ type Meta struct {
 
 	Request string `json:"request,omitempty" since:"2"` // its id; see Request
 	Loss    string `json:"loss,omitempty" since:"6"`    // ID of the loss that the actor accepts; see loss.go
+	Voter   string `json:"voter,omitempty" since:"6"`   // a node whose vote is needed, so the command must not remove it; see members_remove.go
 
 	unscoped bool // a member was older than protocolScopes before the command; one that is removed applies that, too
 }
@@ -277,6 +278,17 @@ func (s *State) next(index uint64, e *entry) (*State, error) {
 	if err == nil {
 		err = next.run(s, e.command, m)
 	}
+	if err == nil {
+		if !kinds[e.Kind].quiet {
+			next.record(m, Entry{Act: e.Kind, Object: object, Result: Done, Detail: detail, Scope: s.scopeOf(e.command)})
+		}
+		if c, ok := e.command.(follower); ok {
+			c.after(&next, m)
+		}
+		if _, stays := next.Nodes[m.Voter]; m.Voter != "" && !stays {
+			err = refuse("vote-needed", m.Voter)
+		}
+	}
 	if err != nil {
 		next = *s
 		next.Index = index
@@ -291,12 +303,6 @@ func (s *State) next(index uint64, e *entry) (*State, error) {
 			next.record(m, s.refusalEntry(Entry{Act: e.Kind, Object: object, Alert: alert, Scope: s.scopeOf(e.command)}, refusal))
 		}
 		return &next, refusal
-	}
-	if !kinds[e.Kind].quiet {
-		next.record(m, Entry{Act: e.Kind, Object: object, Result: Done, Detail: detail, Scope: s.scopeOf(e.command)})
-	}
-	if c, ok := e.command.(follower); ok {
-		c.after(&next, m)
 	}
 	next.trackKeys(s, e.command, m)
 	return &next, nil

@@ -90,7 +90,7 @@ func (c *Cluster) changeMembers(p *part, s *State) (bool, error) {
 	}
 	err = p.await(future)
 	if err == nil && due == changeDemote && !s.Nodes[node].NoVote {
-		c.tellMoved(p, node)
+		c.tellVote(p, node, Done, p.Node+" did not reach it for "+plural(int(voteStays/time.Minute), "minute")+", and another node votes in its place")
 	}
 	return true, err
 }

@@ -18,12 +18,23 @@ func (s *State) removedBy(cmd Command, m Meta) string {
 	return ""
 }
 
-// commitRemoval commits an entry that may remove a node. The configuration does not follow the State meanwhile, so a vote that
+// removes reports whether a command would remove a node now, and is not refused or left waiting for further approvals.
+func (s *State) removes(node string, cmd Command, m Meta) bool {
+	after, _ := s.scratchCopy().next(s.Index+1, &entry{Kind: cmd.Kind(), Meta: m, command: cmd})
+	_, stays := after.Nodes[node]
+	return !stays
+}
+
+// commitRemoval commits a command that may remove a node. The configuration does not follow the State meanwhile, so a vote that
 // prepareRemoval takes is given back only if the node stays.
-func (c *Cluster) commitRemoval(p *part, node string, entry []byte) Answer {
+func (c *Cluster) commitRemoval(p *part, node string, cmd Command, m Meta) Answer {
 	p.membership <- struct{}{}
 	defer func() { <-p.membership }()
-	if err := c.prepareRemoval(p, node); err != nil {
+	if err := c.prepareRemoval(p, node, cmd, &m); err != nil {
+		return Answer{Error: asError(err)}
+	}
+	entry, err := encodeEntry(cmd, m)
+	if err != nil {
 		return Answer{Error: asError(err)}
 	}
 	future := p.raft.Apply(entry, proposeTimeout)
@@ -35,17 +46,26 @@ func (c *Cluster) commitRemoval(p *part, node string, entry []byte) Answer {
 
 // prepareRemoval makes sure that the others do not need a node's vote after its removal, when they no longer connect to it. Of two
 // voters, it first loses its vote. If it leads, it hands over instead, and the error has the command sent to the new leader.
-func (c *Cluster) prepareRemoval(p *part, node string) error {
+// If the node is going to stay, only m changes: another command could come between, and let the removal pass.
+func (c *Cluster) prepareRemoval(p *part, node string, cmd Command, m *Meta) error {
 	if err := c.settleMembers(p); err != nil {
 		return errorf(NoLeader, "not taken: %v", err)
 	}
-	switch voters := p.named(raft.Voter); {
-	case len(voters) > 2, !slices.Contains(voters, node), len(c.State().Nodes) == 1:
+	switch s, voters := c.State(), p.named(raft.Voter); {
+	case len(voters) > 2, !slices.Contains(voters, node), len(s.Nodes) == 1:
 		return nil
 	case len(voters) == 1:
+		c.tellVote(p, node, Refused, "it has the only vote, so "+m.Actor.String()+" cannot remove it")
 		return errorf(Conflict, "node %q was not removed, because it has the only vote. Give another node a vote first: keyferry nodes vote NAME on", node)
+	case s.Protocol() >= protocolVoter && !s.removes(node, cmd, *m):
+		m.Voter = node
+		return nil
 	case node != p.Node:
-		if err := p.await(p.raft.DemoteVoter(raft.ServerID(node), 0, proposeTimeout)); err != nil {
+		err := c.tellVote(p, node, Done, "of two voters, one gives up its vote before it is removed; for "+m.Actor.String())
+		if err == nil {
+			err = p.await(p.raft.DemoteVoter(raft.ServerID(node), 0, proposeTimeout))
+		}
+		if err != nil {
 			return errorf(NoLeader, "not taken: %v", err)
 		}
 		return nil

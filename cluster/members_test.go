@@ -201,6 +201,46 @@ func TestRefusedRemovalKeepsVote(t *testing.T) {
 	})
 }
 
+// Votes and the lead stay as they are until the last approval, and the audit log has the loss of the vote before the removal.
+func TestVoteStaysUntilRemovalIsApproved(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.grow(2)
+		leader, other := w.leader(), w.follower()
+		w.apply(leader.name, person("heidi", RoleGrant{Role: Auditor}).cmd, console)
+		w.apply(leader.name, &SetPolicy{Act: "node.remove", Needs: 1, Role: Auditor}, anna)
+		r := leader.part.Load().raft
+		term, first := r.CurrentTerm(), r.LastIndex()
+		var id string
+		for _, pair := range [][2]*member{{other, leader}, {leader, other}} {
+			_, err := pair[0].Apply(t.Context(), &RemoveNode{Node: pair[1].name}, anna)
+			if !isCode(err, NeedsApproval) {
+				t.Fatal(err)
+			}
+			id = asError(err).Approval
+		}
+		for i := first + 1; i <= r.LastIndex(); i++ {
+			if l := new(raft.Log); leader.store.GetLog(i, l) != nil || l.Type == raft.LogConfiguration || l.Term != term {
+				t.Fatalf("a request has changed the votes or the lead: entry %d is a %s of term %d", i, l.Type, l.Term)
+			}
+		}
+		last := &Approve{ID: id, Hash: leader.State().Approvals[id].Hash}
+		if leader.State().removes(other.name, last, Meta{Time: time.Now(), Node: leader.name, Actor: as("heidi"), Voter: other.name}) {
+			t.Error("a node is removed although its vote is needed")
+		}
+		w.apply(leader.name, last, as("heidi"))
+		w.waitLeadsAlone(leader)
+		var acts []string
+		for _, e := range leader.State().Audit {
+			if e.Object == "node/"+other.name && e.Result == Done {
+				acts = append(acts, e.Act)
+			}
+		}
+		if !slices.Equal(acts[len(acts)-2:], []string{NoteVoteMoved, "node.remove"}) {
+			t.Errorf("the audit log has %v", acts)
+		}
+	})
+}
+
 // Without its only voter, a cluster could never change again.
 func TestRemoveOnlyVoter(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {

@@ -18,7 +18,7 @@ const (
 
 	NotePackageRefused = "package.refused" // brought, looked at, or to be imported
 	NoteStays          = "cluster.stay"    // a node that was left behind goes on with its generation of the cluster
-	NoteVoteMoved      = "node.vote-moved" // a node was away for long, and another one votes in its place
+	NoteVoteMoved      = "node.vote-moved" // a node loses its vote: it was away for long, or is being removed
 	NoteForged         = "node.forged"     // the log has a command in a node's name that it did not send
 
 	NoteForwarded = "session.forward" // a person who is logged in on another node sent a form to this one; since protocol 4

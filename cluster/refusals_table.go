@@ -204,6 +204,7 @@ var refusals = map[string]refusal{
 	"owner-other":                 {Conflict, "the cluster is not being put under that owner"},
 	"certificate-of-another-node": {Denied, "the certificate is not for the identity key of node %q"},
 	"no-voter":                    {NotFound, "there is no node %q in the cluster"},
+	"vote-needed":                 {Conflict, "node %q was not removed, because the cluster changed at the same moment: try again"},
 	"only-voter":                  {Conflict, "no other node may vote, so node %q has to: without its vote nothing could be changed"},
 	"force-unapproved":            {Denied, "the policy on removing nodes applies here, too: %s {person|people} with the role %s {has|have} to agree, and %s did"},
 

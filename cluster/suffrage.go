@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"fmt"
 	"sync"
 	"time"
 
@@ -142,11 +141,12 @@ func (a *absences) long() map[string]bool {
 	return gone
 }
 
-// tellMoved has the audit trail say that a node that was away has lost its vote.
-func (c *Cluster) tellMoved(p *part, node string) {
-	note := &RecordNote{Actor: Actor{Kind: ByNode, Name: p.Node}, Act: NoteVoteMoved, Object: "node/" + node, Result: Done,
-		Detail: fmt.Sprintf("%s did not reach it for %s, and another node votes in its place", p.Node, plural(int(voteStays/time.Minute), "minute"))}
-	if _, err := c.Apply(p.ctx, note, note.Actor); err != nil {
-		c.log.Warn("the audit trail does not tell of a vote that was moved", "node", node, "error", err)
+// tellVote records in the audit log that the leader takes the vote of a node, or cannot.
+func (c *Cluster) tellVote(p *part, node, result, why string) error {
+	note := &RecordNote{Actor: Actor{Kind: ByNode, Name: p.Node}, Act: NoteVoteMoved, Object: "node/" + node, Result: result, Detail: why}
+	_, err := c.Apply(p.ctx, note, note.Actor)
+	if err != nil {
+		c.log.Warn("a change of a vote is not in the audit log", "node", node, "error", err)
 	}
+	return err
 }

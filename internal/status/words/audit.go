@@ -46,7 +46,7 @@ var actWords = map[string]string{
 	"owner.certified":      "Node certified by the next owner",
 	"owner.replaced":       "Owner of the cluster replaced",
 	"node.vote":            "Vote of a node changed",
-	"node.vote-moved":      "Vote of an offline node moved to another",
+	"node.vote-moved":      "Vote taken from a node",
 	"node.forged":          "Command not sent by the named node",
 	"node.remove":          "Node removed",
 	"lease.take":           "Editing of cluster settings started",
