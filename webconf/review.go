@@ -143,7 +143,7 @@ func (c *call) askReviewOn(run forward.Run, at int) error {
 
 func (c *call) showReview(v reviewView) error {
 	r := c.Request()
-	digest := v.Digest()
+	digest := v.Digest
 	if v.Action == "" { // only the loss is new
 		digest = c.review.Seen
 	}

@@ -126,7 +126,7 @@ func (a *app) confirmReview(r review.Review, dryRun func([]string) (review.Revie
 			return r, err
 		}
 		current, err := dryRun(v.nodes)
-		if err != nil || !current.Asks() || current.Digest() == r.Digest() {
+		if err != nil || !current.Asks() || current.Digest == r.Digest {
 			return r, err
 		}
 		r = current

@@ -105,7 +105,7 @@ func TestChangedReviewIsShownAgain(t *testing.T) {
 	a.review.ask = true
 	r := review.Review{Action: "account.roles", Consequences: []review.Consequence{{Kind: review.Access, Subject: "bert"}}}
 	_, err := a.reviewCall(api.ChangePerson.Operation, func([]string) (review.Review, error) {
-		r.Slots = append(r.Slots, "one more")
+		r.Digest += "other"
 		return r, nil
 	})
 	if err == nil || !strings.Contains(out.String(), "The consequences have changed") {

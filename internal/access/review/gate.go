@@ -70,7 +70,7 @@ func (g Gate) check(ctx context.Context, s *cluster.State, cmd cluster.Command, 
 		return err
 	}
 	r := c.run()
-	if g.DryRun || r.Asks(g.Confirmed...) && r.Digest() != g.Seen {
+	if g.DryRun || r.Asks(g.Confirmed...) && r.Digest != g.Seen {
 		return stopped{r}
 	}
 	return nil

@@ -37,7 +37,8 @@ func (c *comparison) sameKeys(label string) bool {
 func (c *comparison) listLosses() {
 	if c.Loss != nil {
 		c.review.Loss = c.Loss.Loss
-		c.warn(strings.ToUpper(c.Loss.Message[:1]) + c.Loss.Message[1:] + ".")
+		c.review.Warning = strings.TrimSpace(c.review.Warning + " " + strings.ToUpper(c.Loss.Message[:1]) + c.Loss.Message[1:] + ".")
+		c.shown = append(c.shown, "loss") // its ID binds the answer to its keys
 	}
 	var saved, gone []string
 	for _, k := range c.Lost {

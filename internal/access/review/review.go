@@ -35,8 +35,9 @@ type Review struct {
 	Action       string        `json:"action,omitempty"`  // its name in the audit log; empty if there is nothing to do
 	Warning      string        `json:"warning,omitempty"` // a protection that it undoes, or a loss
 	Consequences []Consequence `json:"consequences"`
-	Slots        []string      `json:"slots,omitempty"` // to which somebody gains access
-	Loss         string        `json:"loss,omitempty"`  // the ID that the action needs as accept_loss
+	Slots        []string      `json:"slots,omitempty"`  // to which somebody gains access
+	Loss         string        `json:"loss,omitempty"`   // the ID that the action needs as accept_loss
+	Digest       string        `json:"digest,omitempty"` // changes with the consequences, but not with the names and numbers of keys
 }
 
 // A Consequence is one effect of an action.
@@ -49,18 +50,6 @@ type Consequence struct {
 // Asks reports whether a person has to confirm the review, who has already confirmed some kinds of consequences.
 func (r Review) Asks(confirmed ...Kind) bool {
 	return r.Warning != "" || slices.ContainsFunc(r.Consequences, func(c Consequence) bool { return c.Kind != Next && !slices.Contains(confirmed, c.Kind) })
-}
-
-// Digest identifies who and what is affected. It leaves out the texts, or a slot that gets keys all the time could never be confirmed.
-func (r Review) Digest() string {
-	h := sha256.New()
-	fmt.Fprintf(h, "%t %q\n", r.Warning != "", r.Slots)
-	for _, c := range r.Consequences {
-		if c.Kind != Next {
-			fmt.Fprintf(h, "%s %q\n", c.Kind, c.Subject)
-		}
-	}
-	return fmt.Sprintf("%x", h.Sum(nil))
 }
 
 // Sections groups the consequences by kind.
@@ -86,6 +75,7 @@ type comparison struct {
 	peers   Peers
 	offline []string
 	review  Review
+	shown   []string // what the digest covers. It leaves out names of keys, or a slot that gets keys all the time could never be confirmed
 }
 
 func (c *comparison) run() Review {
@@ -106,17 +96,22 @@ func (c *comparison) run() Review {
 	c.compareCluster()
 	c.listLosses()
 	c.listNodesLeftOut()
+	c.review.Digest = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q", c.review.Slots, c.shown)))
 	return c.review
 }
 
 func (c *comparison) add(kind Kind, subject, format string, args ...any) {
 	c.review.Consequences = append(c.review.Consequences, Consequence{kind, subject, fmt.Sprintf(format, args...)})
+	if kind != Next {
+		c.shown = append(c.shown, string(kind), subject, format)
+	}
 }
 
 // warn adds to the warning what it does not say yet.
 func (c *comparison) warn(sentences string) {
 	if !strings.Contains(c.review.Warning, sentences) {
 		c.review.Warning = strings.TrimSpace(c.review.Warning + " " + sentences)
+		c.shown = append(c.shown, sentences)
 	}
 }
 

@@ -1,0 +1,28 @@
+package review
+
+import (
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+type offlinePeers struct{ Peers }
+
+func (offlinePeers) HoldsOwner(string) (holds, known bool) { return true, true }
+
+// An answer to the warning of a loss does not cover a risk to the majority that has come since.
+func TestDigestCoversEachWarning(t *testing.T) {
+	removal := func(loss string, offline ...string) Review {
+		before := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}, "node3": {}}}
+		after := &cluster.State{Nodes: map[string]cluster.Node{"node1": {}, "node2": {}}}
+		c := comparison{Preview: cluster.Preview{Before: before, After: after, Loss: &cluster.Error{Message: loss}}, peers: offlinePeers{}, offline: offline}
+		return c.run()
+	}
+	seen := removal("1 key is lost")
+	if r := removal("1 key is lost", "node2"); r.Digest == seen.Digest {
+		t.Errorf("%q counts as %q", r.Warning, seen.Warning)
+	}
+	if removal("2 keys are lost").Digest != seen.Digest {
+		t.Error("a slot that gets keys all the time can never be confirmed")
+	}
+}
