@@ -25,14 +25,14 @@ var (
 
 // confirms lists the forms whose own pages show some kinds of consequences, so that nobody is asked twice.
 var confirms = map[string][]review.Kind{
-	"/approvals/:id/approve": allKinds, "/slots/:label/sync": allKinds, "/coverage/:label/:fingerprint/destroy": allKinds,
+	"/approvals/:id/approve": allKinds, "/slots/:label/sync": allKinds,
 	signingPath + "/revoke": allKinds, "/applications/:name/remove": allKinds, "/cluster/stolen/:node": allKinds,
 	"/add-slots": allKinds, "/policies/remove": allKinds, "/backups/accounts": allKinds, changePath: allKinds,
 
 	"/cluster/remove/:node": lossKinds, "/cluster/replace/:node": lossKinds, "/slots/:label/remove": lossKinds, "/slots/:label/forget": lossKinds,
 	"/coverage/vanished": lossKinds, "/coverage/:label/:fingerprint/confirm-loss": lossKinds, "/people/:name/remove": lossKinds,
 	"/coverage/:label/:fingerprint/conflict/:other/remove": lossKinds, crlRoute + "/revoke": lossKinds, destinationRoute + "/remove": lossKinds,
-	paths.Escrow + "/keys/:fingerprint/remove": lossKinds,
+	paths.Escrow + "/keys/:fingerprint/remove": lossKinds, "/coverage/:label/:fingerprint/destroy": lossKinds,
 
 	cardsPath: {review.Access, review.Final}, "/cards/:card/spare": {review.Access}, "/cards/:card/replace": {review.Access},
 	"/backups/code/confirm": {review.Access}, "/slots/:label/domain/spare": {review.Access}, "/slots/:label/domain": {review.Access},
@@ -49,6 +49,17 @@ func (c *call) beginReview() {
 		return
 	}
 	c.review.Wanted = strings.Contains(c.Request().Header.Get("Accept"), "text/html")
+}
+
+// cancelsReview reports whether the request is the answer "Cancel" to a review.
+func (c *call) cancelsReview() bool {
+	return c.Request().PostForm.Has(reviewedField) && c.Request().PostForm.Has("cancel")
+}
+
+// cancelReview forgets the pending form with its codes, and leads back.
+func (c *call) cancelReview() error {
+	p, _ := c.srv.reviewed.take(c.actor.Name, c.Request().PostForm.Get(reviewedField), c.Request().URL.Path) // it may have expired
+	return c.redirect(cmp.Or(p.back, "/"))
 }
 
 // resumeReviewed replaces the confirmation of a review by the form that waits for it.
@@ -148,6 +159,6 @@ func (c *call) showReview(v reviewView) error {
 		digest = c.review.Seen
 	}
 	v.Path, v.Again = r.URL.RequestURI(), c.review.Seen != "" && c.review.Seen != digest
-	v.ID = c.srv.reviewed.put(c.actor.Name, pendingForm{path: r.URL.Path, digest: digest, values: r.PostForm, files: c.files})
+	v.ID = c.srv.reviewed.put(c.actor.Name, pendingForm{path: r.URL.Path, back: v.Back, digest: digest, values: r.PostForm, files: c.files})
 	return c.render(http.StatusConflict, v.page())
 }

@@ -17,6 +17,7 @@ const reviewTime = 10 * time.Minute
 // A pendingForm waits for the confirmation of its review.
 type pendingForm struct {
 	id, path string
+	back     string // the page after "Cancel"
 	digest   string // of the review
 	values   url.Values
 	files    map[string][]byte

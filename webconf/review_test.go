@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"html"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -116,13 +117,13 @@ func (b *browser) send(path string, fields ...string) reply {
 	return b.do(post, path, strings.NewReader(v.Encode()), "Content-Type", "application/x-www-form-urlencoded", "Accept", "text/html")
 }
 
-func (b *browser) confirmReview(r reply) reply {
+func (b *browser) confirmReview(r reply, fields ...string) reply {
 	b.t.Helper()
 	m := regexp.MustCompile(`(?s)action="([^"]*)"[^<]*<input type="hidden" name="review_id" value="(.*?)"`).FindStringSubmatch(r.body)
 	if m == nil {
 		b.t.Fatalf("no review: %s", r.text())
 	}
-	return b.send(html.UnescapeString(m[1]), reviewedField, m[2])
+	return b.send(html.UnescapeString(m[1]), append(fields, reviewedField, m[2])...)
 }
 
 func TestReviewOfPrograms(t *testing.T) {
@@ -149,8 +150,14 @@ func TestReviewOfPrograms(t *testing.T) {
 
 	const mode = "/slots/web/mode"
 	fields := []string{"mode", cluster.Manual, "new", testCode, "again", testCode}
-	b.send("/on/node2"+mode, fields...).wants(t, http.StatusConflict, "Application nginx")
-	b.send(mode, selecting("mode", mode, "node2", fields...)...).wants(t, http.StatusConflict, "Application nginx")
+	for to, fields := range map[string][]string{"/on/node2" + mode: fields, mode: selecting("mode", mode, "node2", fields...)} {
+		asked := b.send(to, fields...)
+		asked.wants(t, http.StatusConflict, "Application nginx")
+		b.follow(b.confirmReview(asked, "cancel", "yes")).wants(t, http.StatusOK, "node2", "web")
+		b.confirmReview(asked).wants(t, http.StatusConflict, "has expired")
+	}
+	tls := slices.Collect(maps.Keys(a.State().Keys["web"]["node1"].Keys))[0]
+	b.send("/coverage/web/"+tls+"/destroy", "name", "tls").wants(t, http.StatusConflict, "Application nginx", "Client builds")
 	asked := b.send(mode, selecting("mode", mode, "node1 node2", fields...)...)
 	asked.wants(t, http.StatusConflict, "Anyone who knows the authentication code on node1 and node2", "Loses the authentication code of slot web on node2")
 	addApp("haproxy")
@@ -191,7 +198,7 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	key := []string{"label", "root-2026", "type", issuing.DefaultType}
 	asked := b.send("/slots/CA/new-key", append(key, "escrow", "yes")...)
 	asked.wants(t, http.StatusConflict, undone, "The new key")
-	b.get(regexp.MustCompile(`/slots/CA/new-key\?again=\w+`).FindString(asked.body)).has(t, `value="root-2026"`)
+	b.follow(b.confirmReview(asked, "cancel", "yes")).has(t, `value="root-2026"`)
 	b.follow(b.send("/slots/CA/new-key", key...))
 
 	v := visit{c, a.site.URL}

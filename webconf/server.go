@@ -218,6 +218,9 @@ func (s *Server) guard(r route) echo.HandlerFunc {
 			if err := c.parseForm(); err != nil {
 				return err
 			}
+			if c.cancelsReview() {
+				return c.cancelReview()
+			}
 			if err := c.resumeReviewed(); err != nil {
 				return err
 			}
