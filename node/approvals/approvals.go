@@ -104,6 +104,9 @@ func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
 	v.Notes = append(approverNotes(s, approval), privilegeNotes(approval)...)
 	if v.State == cluster.ApprovalWaiting {
 		v.Notes = append(v.Notes, consequences(s, approval)...)
+		if remove, _ := approval.Asks().(*cluster.RemoveNode); remove != nil && remove.Node == a.h.Name() {
+			v.Notes = append(v.Notes, "You are on the node that this removes. After the last approval it refuses you, so check the result on another node.")
+		}
 	}
 	switch g, grants := clientGrant(s, approval); {
 	case grants && v.State == cluster.ApprovalWaiting && !v.Outdated:

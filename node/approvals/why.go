@@ -3,7 +3,6 @@ package approvals
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
@@ -49,13 +48,9 @@ func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
 	case *cluster.PutApp:
 		notes = append(notes, explain.KeepsCodes(s.Apps[c.App.Name], c.App))
 	case *cluster.SetDestination:
-		if old, exists := s.Destinations[c.Destination.Name]; exists {
-			notes = append(notes, "It replaces the destination of this name, whose address is "+old.Address+".")
-		}
+		notes = destinationNotes(s.Destinations[c.Destination.Name], c.Destination)
 	case *cluster.SetRecipient:
-		if old, exists := s.Recipients[c.Recipient.Name]; exists {
-			notes = append(notes, strings.TrimSpace("It replaces the recipient of this name: "+old.Kind+" at "+old.Address+" "+strings.Join(old.To.Items(), ", "))+".")
-		}
+		notes = recipientNotes(s.Recipients[c.Recipient.Name], c.Recipient)
 	case *cluster.RemoveApp:
 		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], cluster.App{}))
 	case *cluster.BeginAct:
