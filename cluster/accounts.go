@@ -25,6 +25,8 @@ type Account struct {
 	Locks        []Lock `json:"locks,omitempty"`         // by node
 
 	APITokens []APIToken `json:"api_tokens,omitempty" since:"4"` // oldest first
+
+	Needed bool `json:"needed,omitempty" since:"6"` // it was disabled although the policy of a slot needs it, so that policy still guards itself
 }
 
 // RoleGrant is a role that an account has, for every slot or for some.
@@ -166,6 +168,7 @@ func (c *PutAccount) apply(s *State, m Meta) error {
 		a = s.withoutForeignCertificates(a, m)
 	}
 	a.FullName, a.Roles, a.Disabled, a.Version = c.FullName, c.Roles, c.Disabled, s.Index
+	a.Needed = a.Disabled && (old.Needed || s.slotNeeds(c.Name))
 	if isOwn(m, c.Name) && (a.Disabled || !slices.EqualFunc(a.Roles, old.Roles, sameGrant)) {
 		return refuse("own-roles", c.Name)
 	}

@@ -31,6 +31,7 @@ const (
 	protocolForward   = 4 // there is NoteForwarded
 	protocolMoves     = 5 // a member may take the recorded address of another
 	protocolScopes    = 6 // audit entries name their slots and keys: see audit_scope.go
+	protocolNeeded    = 6 // there is Account.Needed
 	protocolVoter     = 6 // there is Meta.Voter
 )
 

@@ -123,7 +123,7 @@ func (s *State) changeable(p Policy) bool {
 func (s *State) keepsApprovers(before *State, account string) error {
 	for _, p := range s.AllPolicies() {
 		switch {
-		case !before.changeable(p) || s.changeable(p):
+		case !before.guardsItself(p) || s.guardsItself(p):
 		case p.Slot != "":
 			return refuse("officer-needed", p.Slot, p.Act, account)
 		default:

@@ -195,6 +195,7 @@ func (s *State) disableAccounts(open []string) (closed []string) {
 	s.Accounts = maps.Clone(s.Accounts)
 	for _, name := range sorted(s.Accounts) {
 		a := s.Accounts[name]
+		a.Needed = false
 		switch {
 		case slices.Contains(open, name):
 			a.Locks = nil

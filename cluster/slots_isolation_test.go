@@ -224,6 +224,28 @@ func TestOwnPoliciesStayChangeable(t *testing.T) {
 	play(t, &restored, step{"node1", anna, &PutAccount{Name: "ida", Roles: s.Accounts["ida"].Roles}})
 }
 
+// The last officer can be shut out, and the policy then blocks its action and guards itself.
+func TestLastOfficerIsDisabled(t *testing.T) {
+	s := teams(t, ownPolicy(keyDestroy))
+	own := s.Accounts["ida"].Roles
+	by := func(cmd Command) step { return step{"node1", anna, cmd} }
+	s = play(t, s, by(&PutAccount{Name: "ivo", Roles: own, Disabled: true}), by(&PutAccount{Name: "ida", Roles: own, Disabled: true}))
+	wantSnapshot(t, s)
+	remove := &RemovePolicy{Slot: "secret", Act: keyDestroy}
+	for _, cmd := range []Command{
+		remove, &DestroyKey{Slot: "secret", Key: "hidden-key", Label: "ca-2026"}, &ResetPassword{Name: "ida", Hash: testHash},
+		&PutAccount{Name: "otto", Roles: own}, &PutAccount{Name: "ivo", Roles: own}, &PutAccount{Name: "ida", Roles: append(own, RoleGrant{Role: Auditor})},
+	} {
+		wantReason(t, actName(cmd), s, by(cmd), "needs-approval")
+	}
+	wantReason(t, "removing the account", s, by(&RemoveAccount{Name: "ida"}), "officer-needed")
+	wantReason(t, "taking its role", s, by(&PutAccount{Name: "ida", Disabled: true}), "officer-needed")
+	play(t, s, by(&PutAccount{Name: "ida", Roles: own}), asks("a", "node1", anna, remove), approves("ida", "a", "node1", anna, remove))
+	restored := *s
+	restored.disableAccounts([]string{"anna"})
+	play(t, &restored, by(&PutAccount{Name: "otto", Roles: own}))
+}
+
 func TestRestoreKeepsIsolation(t *testing.T) {
 	lost := teams(t, isolates(true), ownPolicy(keyDestroy))
 	if slot := restoreOn(t, lost, "node9", "anna").Slots["secret"]; !slot.Isolated || slot.Policies[keyDestroy] != lost.Slots["secret"].Policies[keyDestroy] {

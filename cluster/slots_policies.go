@@ -132,7 +132,7 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 		for _, p := range s.bindingPolicies(s.Labeled(label)) {
 			// A policy that lacks approvers does not guard itself, or it could never be met again. That follows only a
 			// restore or the removal of the slot: see keepsApprovers.
-			if slices.Contains(acts[label], p.Act) || s.evades(cmd, r, m, p) && s.changeable(p) {
+			if slices.Contains(acts[label], p.Act) || s.evades(cmd, r, m, p) && (s.changeable(p) || s.guardsItself(p) && !s.enablesNeeded(r.account)) {
 				rules = append(rules, p)
 			}
 		}
@@ -151,6 +151,35 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 		}
 	}
 	return rules
+}
+
+// The last officers of a slot can be disabled, because nobody may keep a login by refusing to approve a successor. They still count
+// for its policies, which then block their actions until the officers are enabled again. So disabling is no way around them.
+
+// guardsItself is changeable, once the officers that a slot's policy needs are enabled again.
+func (s *State) guardsItself(p Policy) bool {
+	then := *s
+	for name, a := range s.Accounts {
+		if a.Needed && p.Slot != "" {
+			a.Disabled = false
+			then.Accounts = with(then.Accounts, name, a)
+		}
+	}
+	return then.changeable(p)
+}
+
+// slotNeeds reports whether the policy of a slot could not be changed without an account.
+func (s *State) slotNeeds(account string) bool {
+	then := *s
+	then.Accounts = without(s.Accounts, account)
+	return s.Protocol() >= protocolNeeded && slices.ContainsFunc(s.AllPolicies(), func(p Policy) bool {
+		return p.Slot != "" && s.guardsItself(p) && !then.guardsItself(p)
+	})
+}
+
+// enablesNeeded reports whether a command does no more than enable an account that was needed when it was disabled.
+func (s *State) enablesNeeded(c *PutAccount) bool {
+	return c != nil && s.Accounts[c.Name].Needed && slices.EqualFunc(c.Roles, s.Accounts[c.Name].Roles, sameGrant)
 }
 
 // actsBySlot returns the acts that a command amounts to in each slot.

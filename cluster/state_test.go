@@ -36,6 +36,7 @@ func TestStateRoundTrip(t *testing.T) {
 	carriedAll(s)
 	crlsAll(s)
 	recheckAll(s)
+	s.Accounts["needed"] = Account{Name: "needed", Disabled: true, Needed: true}
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 
 	b, err := json.Marshal(s)

@@ -153,6 +153,16 @@ func escrowedWith(s *cluster.State, slot string) (n int) {
 	return n
 }
 
+// compareOfficers warns if an account is disabled that the policy of a slot needs.
+func (c *comparison) compareOfficers() {
+	for _, name := range sorted(c.Before.Accounts) {
+		if c.After.Accounts[name].Needed && !c.Before.Accounts[name].Needed {
+			c.warn("The policy of a slot needs " + name + ". " +
+				"Until you enable the account again, that policy cannot be changed, and the slot gets no other officer.")
+		}
+	}
+}
+
 // comparePolicies lists those that need fewer approvals. where names their slot.
 func (c *comparison) comparePolicies(where string, was, is map[string]cluster.Policy) {
 	for _, act := range sorted(was) {

@@ -91,6 +91,7 @@ func (c *comparison) run() Review {
 		c.compareBackups(label)
 		c.compareSettings(label)
 	}
+	c.compareOfficers()
 	c.compareAPITokens()
 	c.listUncopied()
 	c.compareCluster()
