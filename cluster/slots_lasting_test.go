@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 )
 
@@ -100,8 +101,12 @@ func TestReturningNodeBringsRestrictions(t *testing.T) {
 		t.Errorf("the removed slot comes back as %+v", s.Slots["root"])
 	}
 	rejoins := step{"node1", daemon1, &PutSeat{Slot: "root", Seat: seatIn(Generated, "100"), Restrictions: r}}
-	if !play(t, rootSlot(t, Generated), rejoins).Covers("root", keyDestroy) {
+	rejoined := play(t, rootSlot(t, Generated), rejoins)
+	if !rejoined.Covers("root", keyDestroy) {
 		t.Error("the only node of a slot rejoins without its policy")
+	}
+	if !slices.ContainsFunc(rejoined.Audit, func(e Entry) bool { return e.Act == policySet && slices.Contains(e.Slots.Items(), "root") }) {
+		t.Error("the audit log lacks the policy that the node has brought")
 	}
 	wantSnapshot(t, s)
 }

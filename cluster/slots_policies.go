@@ -112,14 +112,19 @@ func (s *State) putSlotPolicy(p Policy, m Meta) error {
 		}
 		return refuse("too-few-officers", p.Slot, p.Needs)
 	}
+	s.givePolicy(&slot, p, m)
+	s.Slots = with(s.Slots, p.Slot, slot)
+	return nil
+}
+
+// givePolicy sets a policy in slot. With its first one, its officers begin to approve.
+func (s *State) givePolicy(slot *Slot, p Policy, m Meta) {
 	for _, name := range sorted(s.Accounts) {
 		if a := s.Accounts[name]; len(slot.Policies) == 0 && isOfficerOf(a.Roles, p.Slot) {
 			s.Accounts = with(s.Accounts, name, s.withoutForeignCertificates(a, m))
 		}
 	}
 	slot.Policies = with(slot.Policies, p.Act, p)
-	s.Slots = with(s.Slots, p.Slot, slot)
-	return nil
 }
 
 // slotRules returns what the own policies and the isolation of slots require of a command.

@@ -34,13 +34,20 @@ func (s *State) restrict(slot *Slot, r *Restrictions, m Meta) {
 	if r == nil || r.Cluster != s.Cluster.ID {
 		return
 	}
-	slot.Isolated = slot.Isolated || r.Isolated
+	record := func(act, detail string) {
+		s.record(m, Entry{Act: act, Object: "slot/" + slot.Label, Result: Done, Detail: detail + ", as node " + m.Node + " had it before it returned"})
+	}
+	if r.Isolated && !slot.Isolated {
+		slot.Isolated = true
+		record(new(SetIsolation).Kind(), "isolated")
+	}
 	for _, p := range r.Policies {
 		if _, set := slot.Policies[p.Act]; set {
 			continue
 		}
 		p.Slot, p.Set, p.By, p.Version = slot.Label, m.Time, m.Actor.String(), s.Index
-		slot.Policies = with(slot.Policies, p.Act, p)
+		s.givePolicy(slot, p, m)
+		record(policySet, "its own policy on "+p.Act)
 	}
 	if !r.Partition.Set.After(slot.Partition.Set) {
 		return
@@ -59,4 +66,5 @@ func (s *State) restrict(slot *Slot, r *Restrictions, m Meta) {
 		}
 	}
 	slot.Partition = p
+	record(slotPartition, "purposes and accounts limited")
 }
