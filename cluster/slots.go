@@ -61,6 +61,8 @@ type Seat struct {
 	NoDestroy bool `json:"no_destroy,omitempty" since:"4"` // the node reports that the module cannot destroy keys
 
 	From List[string] `json:"from,omitzero" since:"4"` // IDs of the slots whose keys the token had when it was added: see keys_origins.go
+
+	OldCode bool `json:"old_code,omitempty" since:"6"` // the manual code was changed on another node, and not here since
 }
 
 // CodeFacts is what a node tells of the authentication code of a seat: never the code, only what has
@@ -136,7 +138,7 @@ const (
 // the slot.
 type PutSeat struct {
 	Slot string `json:"slot"`
-	Seat Seat   `json:"seat"`           // Node, Since, By, Waits, Adopted and Level are set by apply
+	Seat Seat   `json:"seat"`           // Node, Since, By, Waits, Adopted, Level and OldCode are set by apply
 	Sync string `json:"sync,omitempty"` // mode of the SyncPolicy of a slot that this makes; empty: ByHand
 
 	Officer Officer `json:"officer,omitzero" since:"5"` // of a token that was created for a domain
@@ -208,6 +210,7 @@ func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 		return slot, seat, refuse("slots-full", len(s.Slots))
 	}
 	old, seated := slot.Seats[m.Node]
+	seat.OldCode = old.OldCode && old.Serial == seat.Serial && old.CodeSince.Equal(seat.CodeSince)
 	if seated && old.State == seat.State {
 		seat.Since = old.Since
 	}
@@ -294,6 +297,11 @@ func (c *ReportSeat) apply(s *State, m Meta) error {
 	if c.Manual && seat.Mode == Manual && c.CodeSince.Before(old.CodeSince) { // a snapshot may have brought a replaced code back
 		seat.Waits = true
 	}
+	if c.Manual && seat.Mode == Manual && c.CodeSince.After(old.CodeSince) {
+		if seat.OldCode = false; !old.OldCode { // else it has caught up
+			slot.markOldCodes(m.Node)
+		}
+	}
 	if c.Next > 0 {
 		if _, ok := slot.Generation(c.Next); !ok { // before the token has a code that nobody could rebuild
 			return refuse("generation-gone", c.Slot, c.Next)
@@ -319,6 +327,17 @@ func (c *ReportSeat) apply(s *State, m Meta) error {
 	}
 	s.putSeat(slot, seat)
 	return nil
+}
+
+// markOldCodes marks the other manual tokens when a node has changed its code. The State cannot compare codes, so it follows the changes.
+func (s *Slot) markOldCodes(changed string) {
+	same := s.SameTokens()[changed]
+	for node, seat := range s.Seats {
+		if node != changed && seat.Mode == Manual && !seat.Kept && !slices.Contains(same, node) {
+			seat.OldCode = true
+			s.Seats = with(s.Seats, node, seat)
+		}
+	}
 }
 
 // SetRotation says after how many days nodes replace the generated codes of a slot.

@@ -110,3 +110,27 @@ func TestReturningNodeBringsRestrictions(t *testing.T) {
 	}
 	wantSnapshot(t, s)
 }
+
+func TestMissedChangeOfCode(t *testing.T) {
+	s := play(t, rootSlot(t, Manual), step{"node2", daemon2, &PutSeat{Slot: "root", Seat: seatIn(Manual, "200")}})
+	changes := func(node string, day int) step {
+		facts := CodeFacts{CodeSince: epoch.AddDate(0, 0, day)}
+		return step{node, Actor{Kind: ByNode, Name: node}, &ReportSeat{Slot: "root", State: Active, Manual: true, CodeFacts: facts}}
+	}
+	for i, c := range []struct {
+		step
+		old1, old2 bool
+	}{
+		{changes("node1", 1), false, true},
+		{changes("node1", 1), false, true}, // the same code
+		{step{"node2", daemon2, &PutSeat{Slot: "root", Seat: seatIn(Manual, "200")}}, false, true},
+		{changes("node2", 2), false, false},
+		{changes("node2", 3), true, false},
+		{step{"node1", anna, &PutSeat{Slot: "root", Seat: seatIn(Generated, "100")}}, false, false},
+	} {
+		s = play(t, s, c.step)
+		if seats := s.Slots["root"].Seats; seats["node1"].OldCode != c.old1 || seats["node2"].OldCode != c.old2 {
+			t.Errorf("after step %d: %+v", i, seats)
+		}
+	}
+}

@@ -37,6 +37,7 @@ func TestStateRoundTrip(t *testing.T) {
 	crlsAll(s)
 	recheckAll(s)
 	s.Accounts["needed"] = Account{Name: "needed", Disabled: true, Needed: true}
+	s.Slots["tls"].Seats["node9"] = Seat{Node: "node9", OldCode: true}
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 
 	b, err := json.Marshal(s)

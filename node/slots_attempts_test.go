@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -75,6 +77,21 @@ func TestTriesAtOnce(t *testing.T) {
 			if looked.Load() != want || refused.Load() != 20-want {
 				t.Errorf("%s, right %v: %d of 20 at once were looked at, %d had to wait; want %d", c.what, right, looked.Load(), refused.Load(), want)
 			}
+		}
+	}
+}
+
+func TestCodeChangedOnOneNode(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 2)
+	newSlot(t, members, "ca", cluster.Manual)
+	for i, m := range members {
+		if err := m.Slots.ChangeCode(t.Context(), console, "ca", []byte(manualCode), []byte("battery staple")); err != nil {
+			t.Fatal(err)
+		}
+		nodetest.Settle(t, members...)
+		if seats := m.State().Slots["ca"].Seats; seats["node1"].OldCode || seats["node2"].OldCode != (i == 0) {
+			t.Errorf("after the change on %s: %+v", m.Name(), seats)
 		}
 	}
 }

@@ -252,6 +252,23 @@ func (v *Situation) custodyProblems() (list []Problem) {
 	return list
 }
 
+var codeNotChanged = define(Kind{Code: "code_not_changed", severity: Info, Plain: true,
+	Says:   "The authentication code of slot {subject} was changed on another node, but not on {node}.",
+	remedy: "The earlier code still opens that token, and trying the new one there could lock it. Change the code on {node}, too."})
+
+// oldCodeProblems reports the manual tokens that have missed a change of the code, as when their node was offline.
+func (v *Situation) oldCodeProblems() (list []Problem) {
+	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
+		seats := v.State.Slots[label].Seats
+		for _, node := range slices.Sorted(maps.Keys(seats)) {
+			if seats[node].OldCode && !seats[node].Kept {
+				list = append(list, codeNotChanged.problem(node, label).withLink(v.PageOn(node, paths.SlotToken(label)), "Show slot"))
+			}
+		}
+	}
+	return list
+}
+
 var notAdmitted = define(Kind{Code: "token_not_admitted", severity: Warn, Plain: true,
 	Says:   "The token of {node} waits to be admitted to slot {subject}.",
 	plural: "Tokens of {nodes} wait to be admitted to {subjects}."})
