@@ -414,3 +414,26 @@ func TestOneAdministratorTakesTokensBack(t *testing.T) {
 		t.Errorf("approvals were requested: %+v", asked)
 	}
 }
+
+// The slot exists by the time the token refuses its new code, so that is no refusal.
+func TestTokenComesBackInAnotherMode(t *testing.T) {
+	t.Parallel()
+	var f *hsmtest.Faulty
+	m := newCluster(t, 1, misbehaving(t, "node1", &f))[0]
+	d := newDesk(t, m)
+	for was, mode := range map[string]string{cluster.Generated: cluster.Manual, cluster.Manual: cluster.Generated} {
+		f.Set(t)
+		newSlot(t, []*Member{m}, was, was)
+		d.key(was, rootKey)
+		serial := d.remove(console, was).Serial
+		n := slots.NewSlot{Label: was, Mode: mode, Code: []byte(manualCode), ReplaceCode: true}
+		if was == cluster.Manual { // the node finds the other token by the code that it has kept
+			n.Serial = serial
+		}
+		f.Set(t, hsmtest.Fault{Call: "C_SetPIN", Do: hsmtest.Return, Value: 0xa2}) // CKR_PIN_LEN_RANGE
+		if err := d.create(console, n); err == nil || acts.IsRefusal(err) || !strings.Contains(err.Error(), "It is in "+was+" mode") {
+			t.Errorf("from %s to %s mode: %v", was, mode, err)
+		}
+		d.seated(was, serial, was)
+	}
+}

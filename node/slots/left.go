@@ -242,15 +242,10 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err
 	}
-	if err := s.begin(ctx, mod, rec, code); err != nil || n.Mode == cluster.Generated {
-		return err
+	if n.Mode == cluster.Generated {
+		return s.begin(ctx, rec, code, nil)
 	}
-	t, unlock, err := s.lock(ctx, rec.Slot)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	return s.toManual(ctx, t, nil, n.Code)
+	return s.begin(ctx, rec, code, func(t *seat) error { return s.toManual(ctx, t, nil, n.Code) })
 }
 
 // openKept opens a token with the kept code. After an interrupted change it tries both codes. A refused code is not tried again.

@@ -281,15 +281,10 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err
 	}
-	if err := s.begin(ctx, mod, rec, n.Code); err != nil || mode != cluster.Generated {
-		return err
+	if mode != cluster.Generated {
+		return s.begin(ctx, rec, n.Code, nil)
 	}
-	t, unlock, err := s.lock(ctx, rec.Slot)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	return s.toGenerated(ctx, t, n.Code)
+	return s.begin(ctx, rec, n.Code, func(t *seat) error { return s.toGenerated(ctx, t, n.Code) })
 }
 
 // inspectKeys inspects the keys of an existing token before the cluster learns of it, so that none is copied without consent. It closes a

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -385,7 +386,7 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 	}
 	s.h.Fault("slot: token made")
 	rec.Serial, rec.Label, rec.CodeSince = made.Serial, made.Label, time.Now().UTC().Round(0)
-	if err := s.begin(ctx, mod, rec, code); err != nil || !domain {
+	if err := s.begin(ctx, rec, code, nil); err != nil || !domain {
 		return err
 	}
 	if err := s.around.Domains.Enter(ctx, rec.By, rec.Slot, officer); err != nil {
@@ -394,8 +395,9 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 	return nil
 }
 
-// begin stores a new seat, opens it, and records it in the cluster.
-func (s *Slots) begin(ctx context.Context, mod *hsm.Module, rec seatRecord, code []byte) error {
+// begin stores a new seat, opens it, and records it in the cluster. Then it runs switchMode, unless that is nil, before anything else
+// can lock the seat.
+func (s *Slots) begin(ctx context.Context, rec seatRecord, code []byte, switchMode func(*seat) error) error {
 	if err := s.storeSeat(rec); err != nil {
 		return err
 	}
@@ -414,6 +416,14 @@ func (s *Slots) begin(ctx context.Context, mod *hsm.Module, rec seatRecord, code
 		return err
 	}
 	s.keepForCustodians(t, code)
+	if switchMode == nil {
+		return nil
+	}
+	defer s.Nudge()
+	if err := switchMode(t); err != nil { // no refusal any more, whatever the cause
+		return errs.Mark(errs.ErrUnavailable, "slot %q was created, but the change of its authentication code did not complete: %v. "+
+			"It is in %s mode: check it, and switch the mode if needed", rec.Slot, err, ModeName(s.recordOf(t).Mode))
+	}
 	return nil
 }
 
