@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -210,6 +211,9 @@ func TestTokenComesBackElsewhere(t *testing.T) {
 	n := slots.NewSlot{Label: "plain", Serial: serial, Mode: cluster.Manual, Code: []byte(manualCode)}
 	if r := d.m.Slots.Return(t.Context(), n); r.Mode != cluster.Manual || !strings.Contains(r.Note, "was in slot ca") || !strings.Contains(r.Note, "accounts (carl)") {
 		t.Errorf("before the token is taken: %+v", r)
+	}
+	if r := access.Shown(access.Hidden{Labels: []string{"ca"}}, d.m.Slots.Return(t.Context(), n)); strings.Contains(r.Note, "carl") {
+		t.Errorf("somebody who does not see the slot reads: %s", r.Note)
 	}
 	d.must(d.create(d.carl, n))
 	d.seated("plain", serial, cluster.Manual)

@@ -83,7 +83,7 @@ func showNewSlot(c *call, f *form) error {
 			return err
 		}
 	}
-	v := newSlotFormView(s, f, nodes, c.m.Node().Modules(), c.m.Slots.Return(ctx, n))
+	v := newSlotFormView(s, f, nodes, c.m.Node().Modules(), shown(c, c.m.Slots.Return(ctx, n)))
 	v.Sent, v.Notes = sent, notes
 	if v.For, _ = presets.Named(f.text("for")); v.For.Name != "" && v.Sets() && c.m.Slots.UsesObstacle(c.actor) == "" {
 		v.Uses = useChoices(f)

@@ -24,7 +24,7 @@ import (
 // classified lists what pages take from the parts of a node. TestResponseFields in internal/access reads it, and checks each text field.
 type classified interface {
 	[]acts.Job | []backup.LeftOut | cluster.App | []cluster.Destruction | []coverage.PackageView | []coverage.Staged | hsms.Report |
-		[]modules.View | notify.Overview | people.Person | []people.Person | []slots.Removed | syncpkg.Drill
+		[]modules.View | notify.Overview | people.Person | []people.Person | []slots.Removed | slots.Return | syncpkg.Drill
 }
 
 // shown returns a result of a part of the node without the slots that are hidden from the user. Every page is filtered when it is

@@ -111,8 +111,9 @@ func (r *Recovery) Remains(actor cluster.Actor) (Remains, error) {
 		seen[name] = r.around.Seen(name)
 	}
 	v := remains(r.h.State(), r.h.Cluster.Status(), r.h.Name(), reach, seen)
-	if view := r.h.StateFor(actor); view.Hidden().Any() { // without the numbers of keys in hidden slots
-		v.Nodes = remains(view, r.h.Cluster.Status(), r.h.Name(), reach, seen).Nodes
+	if view := r.h.StateFor(actor); view.Hidden().Any() { // without the numbers of what is in hidden slots
+		shown := remains(view, r.h.Cluster.Status(), r.h.Name(), reach, seen)
+		v.Nodes, v.Acts, v.Approvals, v.Packages = shown.Nodes, shown.Acts, shown.Approvals, shown.Packages
 	}
 	v.Owner = r.around.HoldsOwner()
 	if r.around.Doubt != nil {

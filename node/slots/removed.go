@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/node/acts"
@@ -192,6 +193,16 @@ type Return struct {
 	Note      string              `json:"note,omitempty"`       // the same as text; also set if only keys could come back
 
 	Proposal *presets.Proposal `json:"proposal,omitempty"` // the settings to create it with, if the request says what the slot is for
+
+	from string // the label of the slot that the token has left
+}
+
+// Conceal is for access.Filter. It keeps what is needed to take the token.
+func (r Return) Conceal(h access.Hidden) (Return, bool) {
+	if r.Note = h.Redact(r.Note); h.Slot(r.from) {
+		r.Sync, r.Note = nil, "The token was in an isolated slot, whose protections apply again."
+	}
+	return r, true
 }
 
 // Return previews what is restored if a slot is created with the label, module and serial number in n.
@@ -239,7 +250,7 @@ func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 	if !known && !back {
 		return returnWithoutToken(s, n.Label)
 	}
-	r := Return{Serial: n.Serial, Module: n.Module, Mode: ModeOf(token.Mode, cluster.CodeFacts{Kept: token.Kept}), KeepsCode: back}
+	r := Return{Serial: n.Serial, Module: n.Module, Mode: ModeOf(token.Mode, cluster.CodeFacts{Kept: token.Kept}), KeepsCode: back, from: slot.Label}
 	switch {
 	case back:
 		r.Mode, token.Mode, token.Kept = cluster.Generated, cluster.Generated, false
