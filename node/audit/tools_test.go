@@ -61,7 +61,7 @@ func TestAuditByPublicTools(t *testing.T) {
 	}
 	// Signed again as it is, so that only the chain tells.
 	w.state.Audit[2].Actor.Name = "otto"
-	if out, err := run(w.export(t)); err != nil || !strings.Contains(out, "entry 3 was changed") {
+	if out, err := run(w.export(t)); err == nil || !strings.Contains(out, "entry 3 was changed") {
 		t.Errorf("a changed entry: %v\n%s", err, out)
 	}
 }
