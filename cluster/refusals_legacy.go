@@ -18,6 +18,7 @@ var legacySentences = map[string]string{
 	"own-password":             "the account %q is the one in use: change its password with the present one",
 	"own-removal":              "the account %q is the one in use: another security officer can remove it",
 	"own-lock":                 "the account %q is the one in use: somebody else guesses its password, and another person has to look at that",
+	"not-locked":               "the account %q is not locked",
 	"totp-exists":              "the account %q has one-time passwords already: remove them first",
 	"totp-changed":             "the one-time passwords of the account were changed at the same moment: try again",
 	"no-totp":                  "the account %q has no one-time passwords",

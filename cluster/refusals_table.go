@@ -59,7 +59,7 @@ var refusals = map[string]refusal{
 	"own-removal":    {Conflict, "%q is your own account: ask another security officer to remove it"},
 	"own-lock": {Conflict,
 		"%q is your own account, and somebody is guessing its password: ask another security officer to check that and to unlock it"},
-	"not-locked":             {NotFound, "the account %q is not locked"},
+	"not-locked":             {NotFound, "the account %q is not locked. A wait before the lock ends by itself, within 8 minutes"},
 	"lock-long":              {Invalid, "a lock lasts for at most %s hours"},
 	"totp-exists":            {Conflict, "the account %q already has authenticator codes: remove them first"},
 	"totp-changed":           {Conflict, "the authenticator codes of the account were changed at the same moment: try again"},

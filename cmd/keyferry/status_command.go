@@ -30,6 +30,9 @@ type statusOutput struct {
 
 // votesText says what the loss of a node means.
 func votesText(s api.Status) string {
+	if !s.Removed.IsZero() {
+		return "not known, because this node is no longer a member"
+	}
 	var voters []string
 	answers := map[string]bool{}
 	for _, n := range s.Nodes {

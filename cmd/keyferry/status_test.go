@@ -2,7 +2,9 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -41,5 +43,12 @@ func TestKeysText(t *testing.T) {
 	}
 	if got := keysText(coverage.Summary{Keys: 3, Unknown: 3}, nil); got != "3, of which 0 on every node; 3 unknown" {
 		t.Error(got)
+	}
+}
+
+func TestVotesOfARemovedNode(t *testing.T) {
+	s := api.Status{Removed: time.Now(), Nodes: []api.NodeStatus{{Name: "node1", Voter: true, Answers: true}, {Name: "node2", Voter: true}}}
+	if got := votesText(s); !strings.HasPrefix(got, "not known") {
+		t.Errorf("got %q", got)
 	}
 }

@@ -204,7 +204,7 @@ overwritten, so you can repeat an import.`,
 			return err
 		},
 	}
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what the import would do, and change nothing")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "store the package on the node, and show what its import would do")
 	return c
 }
 

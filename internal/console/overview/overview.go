@@ -187,7 +187,7 @@ func (s *survey) activeCell(row Slot) Cell {
 	case row.activeOn+row.deactivated == row.seats:
 		return Cell{neutral(figure), "deactivated on purpose"}
 	case row.activeOn == 0 && row.deactivated == 0:
-		return Cell{mark(bad, figure), "not active on any node"}
+		return Cell{mark(bad, figure), "not active on any node that is online"}
 	}
 	return Cell{mark(warn, figure), "closed or not known on some nodes"}
 }
