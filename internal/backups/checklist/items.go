@@ -161,7 +161,8 @@ func (f inputs) nodes() (tasks []Task, summary string) {
 	if n := len(f.after.Nodes) - len(members); n > 0 {
 		summary = fmt.Sprintf("The cluster has %d of its %s.", len(members), acts.Plural(len(f.after.Nodes), "node"))
 		tasks = append(tasks, Task{Name: acts.Plural(n, "more node"), Need: Join,
-			Text: fmt.Sprintf("The lost cluster had %s. If one of those machines still exists, clear its data directory before it joins.", some(f.after.Nodes))})
+			Text: fmt.Sprintf("The lost cluster had %s. If one of those machines still exists, move its data directory away before it joins. "+
+				"Keep that directory until all keys are back: it has the codes of generated slots.", some(f.after.Nodes))})
 	}
 	for _, lost := range f.lostSlots() {
 		slot := f.s.Slots[lost.Label]
