@@ -46,7 +46,7 @@ deb release test-release: export MAINTAINER := $(MAINTAINER)
 
 # A release has fixed compilers, so that anybody can build the same bytes. Zig compiles C for each processor and C library.
 RELEASE       ?= release
-RELEASE_GO    ?= go1.27.3
+RELEASE_GO    ?= go1.27.5
 RELEASE_TOOLS ?= bin/release-tools
 SYSTEMS       ?= bin/systems
 REPOSITORY    ?= repository

@@ -64,8 +64,8 @@ func TestReleasePrograms(t *testing.T) {
 			f, err := elf.Open(deb.path(p.program()))
 			must(t, err)
 			defer f.Close()
-			if static := f.Section(".interp") == nil; f.Machine != machine || static != (p.name == client.name) {
-				t.Errorf("%s for %s is for %s; static: %v", p.name, arch, f.Machine, static)
+			if static := f.Section(".interp") == nil; f.Machine != machine || static != (p.name == client.name) || static == (f.Type == elf.ET_DYN) {
+				t.Errorf("%s for %s is an %s for %s; static: %v", p.name, arch, f.Type, f.Machine, static)
 			}
 		}
 	}

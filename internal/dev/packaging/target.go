@@ -35,6 +35,9 @@ func (t target) onThisMachine() target { return target{runtime.GOARCH, t.libc} }
 // environment returns the variables for compiling the product for a target.
 func (p product) environment(t target) []string {
 	env := append(os.Environ(), "CGO_ENABLED="+p.cgo, "GOOS=linux", "GOARCH="+t.arch)
+	if p.cgo == "1" { // the client stays static, which a position-independent program cannot be without a C library
+		env = append(env, "GOFLAGS="+os.Getenv("GOFLAGS")+" -buildmode=pie")
+	}
 	if t.libc == installedLibc {
 		return env
 	}
