@@ -2,6 +2,7 @@ package bench
 
 import (
 	"crypto/tls"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -26,6 +27,8 @@ import (
 )
 
 const roundTrip = 2 * time.Millisecond
+
+var idleTime = flag.Duration("idle", 0, "how long BenchmarkNetworkIdle counts calls")
 
 // BenchmarkNetwork measures real daemons on simulated network HSMs, and those of KEYFERRY_OLD if that is set.
 func BenchmarkNetwork(b *testing.B) {
@@ -53,6 +56,28 @@ func BenchmarkNetwork(b *testing.B) {
 	if !b.Failed() {
 		t.save(b)
 	}
+}
+
+// BenchmarkNetworkIdle counts the calls of an idle node with a full slot, for long enough to include its comparisons of all objects.
+func BenchmarkNetworkIdle(b *testing.B) {
+	t := newTable("An idle network HSM", "`make bench-idle`: one node on the **simulated** HSM of `make bench-network`, with 15,000 objects. "+
+		"The count begins after the first listing, and includes the second process.")
+	full := stock{label: largeSlot}
+	full.tokens, full.serial = certifiedToken(b, 5000)
+	r, empty := &networkRun{side: &side{fleet: newFleet(b)}, table: t}, newStock(b, largeSlot, 0)
+	r.connect(b, full, empty, empty)
+	check(b, r.adopt(b, 0, full, ""))
+	r.awaitKey(b, 0, 1, "key+0001")
+	r.networks[0].Take()
+	var rates []int
+	total := 0
+	for range int(max(*idleTime, time.Minute) / time.Second) {
+		time.Sleep(time.Second)
+		rates = append(rates, r.networks[0].Take().Calls)
+		total += rates[len(rates)-1]
+	}
+	r.add(fmt.Sprintf("calls in each of %d seconds", len(rates)), fmt.Sprintf("mean %d, median %d, at most %d", total/len(rates), medianOf(rates), slices.Max(rates)), "", "")
+	t.save(b)
 }
 
 // A networkRun measures one program with one size of token.
