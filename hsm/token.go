@@ -411,6 +411,9 @@ func (t *Token) Sweep(ctx context.Context, ids [][]byte, settle time.Duration) (
 	return r.Removed, err
 }
 
+// HidesOwnKeys reports whether the objects that the module does not describe are expected: a YubiHSM has its owner's wrap and HMAC keys.
+func (t *Token) HidesOwnKeys() bool { return t.Profile().Terse && t.listed().Unread == 0 }
+
 // SelfTest creates, exports and imports test keys as real ones, and compares the results with software. If a key cannot be destroyed,
 // it reports that instead of any ability. A full or unplugged device is an error. The token must be open.
 func (t *Token) SelfTest(ctx context.Context) ([]Ability, error) {

@@ -31,7 +31,7 @@ func TestYubiHSMKeepsNamesAndUsages(t *testing.T) {
 	if tested := selfTest(t, from); hsm.Travels(tested, hsm.OnlySend)+hsm.Travels(tested, hsm.OnlyReceive) != "" || len(y.Objects()) != before {
 		t.Errorf("the self-test says %+v, and leaves %v", tested, y.Objects())
 	}
-	if o := objects(t, from); o.Unsupported != 2 || o.Loose+len(o.Keys) != 0 {
+	if o := objects(t, from); o.Unsupported != 2 || o.Loose+len(o.Keys) != 0 || !from.HidesOwnKeys() {
 		t.Errorf("the owner's keys are listed as %+v", o)
 	}
 	var keys []hsm.Key

@@ -179,6 +179,12 @@ func (s *table) unsupported(t *seat) int {
 	return mod.Token(t.rec.Serial).Unsupported()
 }
 
+// hidesOwnKeys is hsm.Token.HidesOwnKeys. The caller holds table.mu.
+func (s *table) hidesOwnKeys(t *seat) bool {
+	mod, err := s.around.Module(t.rec.Module)
+	return err == nil && mod.Token(t.rec.Serial).HidesOwnKeys()
+}
+
 // unnoticed is hsm.Module.Unnoticed for an open slot. The caller holds table.mu.
 func (s *table) unnoticed(t *seat) string {
 	mod, err := s.around.Module(t.rec.Module)

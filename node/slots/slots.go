@@ -167,7 +167,7 @@ func (s *table) Here() []View {
 			Since: since, By: by, Keys: len(inv.Keys), Loose: inv.Loose, Listed: inv.Reported, Min: t.rec.MinCode, Max: t.rec.MaxCode,
 			Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module),
 			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, CodeFacts: t.facts(),
-			Unsupported: s.unsupported(t), SharedCode: t.rec.Refused && t.rec.Next > 0,
+			Unsupported: s.unsupported(t), OwnKeys: s.hidesOwnKeys(t), SharedCode: t.rec.Refused && t.rec.Next > 0,
 			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
 		})
 	}

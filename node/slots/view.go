@@ -35,6 +35,8 @@ type View struct {
 	Unnoticed string               `json:"unnoticed,omitempty"`  // why changes by other programs may not be listed
 
 	Unsupported int `json:"unsupported,omitempty"` // the number of objects that Keyferry cannot read, and leaves alone; only the token's node knows it
+
+	OwnKeys bool `json:"-"` // such objects are usual on this device
 	cluster.CodeFacts
 }
 

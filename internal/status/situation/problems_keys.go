@@ -378,6 +378,10 @@ func (v *Situation) StuckProblems() []Problem {
 var (
 	keysUnnoticed = define(Kind{Code: "new_keys_unnoticed", severity: Info, Local: true, visible: slotOpen,
 		Says: "New keys in slot {subject} on {node} may not be listed."})
+	objectsUnsupported = define(Kind{Code: "objects_unsupported", severity: Warn, Plain: true, Local: true, visible: slotOpen,
+		Says: "The token of slot {subject} on {node} has objects that its module does not describe.",
+		remedy: "Keyferry neither copies them nor backs them up. Find out with the tools of the HSM what they are. " +
+			"Back up any keys among them with those tools, and keep them on a token that is not in a slot."})
 	objectsLacking = define(Kind{Code: "objects_incomplete", severity: Warn, Plain: true, Local: true, link: link{"/slots", "Show slots"}, visible: ownSlotsOpen,
 		Says: "Tokens of {node} hold incomplete objects.",
 		remedy: "A program is still creating them, or was interrupted. They are not synchronized. " +
@@ -389,6 +393,15 @@ func (v *Situation) inventoryProblems() (list []Problem) {
 	loose := 0
 	for _, slot := range v.Slots {
 		loose += slot.Loose
+		if slot.Unsupported > 0 {
+			p := objectsUnsupported.problem(v.Node, slot.Label).withLink(paths.SlotToken(slot.Label), "Show token").
+				withText("The token of slot %s on %s has %s that its module does not describe.", slot.Label, v.Node, words.Plural(slot.Unsupported, "object"))
+			if slot.OwnKeys {
+				p.Severity, p.Remedy = Info, ""
+				p = p.addRemedy("That is usual for the wrap keys and HMAC keys of a YubiHSM. They are in no backup of Keyferry: use the tools of the HSM.")
+			}
+			list = append(list, p)
+		}
 		if slot.Unnoticed != "" && slot.State == cluster.Active {
 			list = append(list, keysUnnoticed.problem(v.Node, slot.Label).addRemedy("%s", slot.Unnoticed).
 				withLink(paths.Slot(slot.Label), "Show slot"))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/pubkey"
 )
 
@@ -25,5 +26,14 @@ func TestGapThatNoCopyCloses(t *testing.T) {
 		if p.Severity != c.severity || !strings.Contains(p.Remedy, "not copied to soft") || strings.Contains(p.Remedy, "automatically") != (c.severity == Bad) {
 			t.Errorf("with %s: %+v", c.typ, p)
 		}
+	}
+}
+
+// An object that the module does not describe may be a key without a backup.
+func TestUnsupportedObjects(t *testing.T) {
+	v := Situation{Node: "node1", Slots: []slots.View{{Label: "ca", Unsupported: 2}, {Label: "plain"}, {Label: "yubihsm", Unsupported: 1, OwnKeys: true}}}
+	list := v.inventoryProblems()
+	if len(list) != 2 || list[0].Severity != Warn || !strings.Contains(list[0].Text, "2 objects") || list[1].Severity != Info {
+		t.Errorf("%+v", list)
 	}
 }
