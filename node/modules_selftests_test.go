@@ -1,10 +1,12 @@
 package node
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -51,6 +53,35 @@ func TestKeyLimits(t *testing.T) {
 	}
 	if _, err := m.Modules.TestSlot(ctx, console, "CA"); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "activate the slot first") {
 		t.Errorf("a closed slot: %v", err)
+	}
+}
+
+func TestUnfinishedSelfTestPromisesNothing(t *testing.T) {
+	t.Parallel()
+	var token hsm.TokenInfo
+	var tool hsm.Config
+	var works atomic.Bool
+	device, with := besides(t, "luna", &token, &tool)
+	m := newCluster(t, 1, with, func(c *Config) {
+		c.SelfTest = func(string, func() ([]hsm.Ability, error)) ([]hsm.Ability, error) {
+			if !works.Load() {
+				return nil, errors.New("it is full")
+			}
+			return []hsm.Ability{{Name: hsm.AgreeInside, OK: true}}, nil
+		}
+	})[0]
+	ctx := t.Context()
+	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: cluster.Manual, Code: []byte(device.Code)}); err != nil {
+		t.Fatal(err)
+	}
+	m.Modules.Test(ctx)
+	if w := m.Modules.Wrapping(ctx, "luna", token.Serial); w.Sends != coverage.Untested || w.Opens != coverage.Untested || m.Modules.Unfinished()["CA"] != "it is full" {
+		t.Errorf("%+v, %q", w, m.Modules.Unfinished())
+	}
+	works.Store(true)
+	m.Modules.Test(ctx)
+	if w := m.Modules.Wrapping(ctx, "luna", token.Serial); w.Sends == coverage.Untested || len(m.Modules.Unfinished()) > 0 {
+		t.Errorf("after a test has ended: %+v, %q", w, m.Modules.Unfinished())
 	}
 }
 

@@ -23,6 +23,7 @@ type testResult struct {
 	Time      time.Time
 	Maker     string // hsm.Maker.Name
 	Revision  int    // of the self-test
+	Failure   string // why the first test did not end; then there are no abilities
 }
 
 // testRevision grows when earlier results can no longer be trusted. Those without one created no final objects.
@@ -107,10 +108,10 @@ func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string,
 	defer m.around.Slots.Reattest(mod.Name())
 	if rec.Abilities, err = m.selfTest(ctx, mod, serial); err != nil {
 		m.h.Log.Warn("the self-test of a module did not end", "module", mod.Name(), "error", err)
-		if old.Version != "" {
+		if len(old.Abilities) > 0 {
 			return
 		}
-		rec.Abilities, rec.Time = nil, time.Time{} // until a test completes, assume that the token can do everything
+		rec.Abilities, rec.Time, rec.Failure = nil, time.Time{}, acts.Line(err.Error()) // it stays due
 	}
 	m.storeTest(mod.Name(), rec, names...)
 }
@@ -154,6 +155,17 @@ func (m *Modules) KeyLimits() []KeyLimit {
 		}
 	}
 	return limits
+}
+
+// Unfinished returns, by slot, why no self-test of an open token has ended.
+func (m *Modules) Unfinished() map[string]string {
+	causes := map[string]string{}
+	for _, s := range m.around.Slots.Here() {
+		if t, _ := m.testOf(s.Module, s.Serial); t.Failure != "" && s.State == cluster.Active {
+			causes[s.Label] = t.Failure
+		}
+	}
+	return causes
 }
 
 // testOf returns the result for a token, or else for its module.

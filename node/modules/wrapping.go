@@ -28,10 +28,10 @@ func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w cluste
 		w.Sends = coverage.TellSchemes(hsm.SchemesOf(tested.Abilities, hsm.OnlySend))
 		w.Opens = coverage.TellSchemes(hsm.SchemesOf(tested.Abilities, hsm.OnlyReceive))
 		w.MLDSA = coverage.TellMLDSA(tested.Abilities)
-	case err != nil:
-		if needed || !m.knownWithoutTest(ctx, module) {
-			w.Sends, w.Opens = coverage.Untested, coverage.Untested
-		}
+	case needed || !m.knownWithoutTest(ctx, module):
+		w.Sends, w.Opens = coverage.Untested, coverage.Untested
+	}
+	if err != nil { // a test that has failed waits for the next round, because it may have crashed the module
 		m.Wake()
 	}
 	return w

@@ -45,7 +45,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).Obstacles, (*Situation).cloneProblems, (*Situation).recheckProblems,
 	(*Situation).quorumProblems, (*Situation).theftProblems, (*Situation).restoreProblems, (*Situation).vanishedProblems, (*Situation).tokenProblems,
 	(*Situation).reportProblems, (*Situation).slotProblems, (*Situation).custodyProblems, (*Situation).LimitProblems,
-	(*Situation).admissionProblems, (*Situation).oldCodeProblems, (*Situation).domainProblems,
+	(*Situation).selfTestProblems, (*Situation).admissionProblems, (*Situation).oldCodeProblems, (*Situation).domainProblems,
 	(*Situation).conflictProblems, (*Situation).vanishedCertificateProblems,
 	(*Situation).appCodeProblems, (*Situation).restartProblems, (*Situation).postponedRestarts, (*Situation).missingKeyProblems,
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,

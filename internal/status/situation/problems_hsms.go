@@ -89,6 +89,20 @@ func (v *Situation) rejoin() phrase {
 	return phrasef("remove %s from the cluster and let it join again. Read “A replaced HSM” in the guide “When something is wrong” first.", v.thisNode())
 }
 
+var selfTestUnfinished = define(Kind{Code: "self_test_unfinished", severity: Warn, Local: true, visible: slotOpen,
+	Says:   "The self-test of slot {subject} on {node} does not end, so no keys are copied to or from its token.",
+	remedy: "The node tries again every minute. Check that the HSM is connected, and has room for a few test keys."})
+
+func (v *Situation) selfTestProblems() (list []Problem) {
+	for _, s := range v.Slots {
+		if why := v.Unfinished[s.Label]; why != "" && v.State.Slots[s.Label].Seats[v.Node].Sends == coverage.Untested {
+			list = append(list, selfTestUnfinished.problem(v.Node, s.Label).withLink(paths.SlotToken(s.Label)+"#test", "Show slot").
+				addRemedy("The last attempt failed: %s", words.Sentence(v.State.Hidden().Redact(why))))
+		}
+	}
+	return list
+}
+
 var (
 	hsmLimits = define(Kind{Code: "hsm_limits_copying", severity: Info, Local: true, visible: slotOpen,
 		Says: "The HSM of {node} limits the copying of keys in slot {subject}."})

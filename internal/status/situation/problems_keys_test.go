@@ -37,3 +37,13 @@ func TestUnsupportedObjects(t *testing.T) {
 		t.Errorf("%+v", list)
 	}
 }
+
+func TestUnfinishedSelfTest(t *testing.T) {
+	var seat cluster.Seat
+	seat.Sends = coverage.Untested
+	v := Situation{Node: "node1", Slots: []slots.View{{Label: "ca"}, {Label: "known"}}, Unfinished: map[string]string{"ca": "it is full", "known": "it is full"},
+		State: &cluster.State{Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"node1": seat}}}}}
+	if list := v.selfTestProblems(); len(list) != 1 || list[0].Subject != "ca" || !strings.Contains(list[0].Remedy, "is full") {
+		t.Errorf("%+v", list)
+	}
+}

@@ -35,6 +35,8 @@ type Situation struct {
 	Seen    map[string]acts.Seen // by node
 	Needs   []acts.ShareNeed     // of this node
 
+	Unfinished map[string]string // by slot: see modules.Modules.Unfinished
+
 	Audit audit.AuditStatus
 
 	Removed         time.Time        // since when this node knows that it was removed; zero: it is a member
@@ -105,6 +107,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 		Failing: failingRecipients(m), Audit: m.Trail.Status(), ClockLimit: m.Settings.ClockLimit(),
 		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},
 		Undelivered: map[string]string{}, Catalogs: map[string]issuing.Catalog{}, Reloaded: m.Node().LastReload(), OwnerEnds: m.Identity.Owner().NotAfter,
+		Unfinished: m.Modules.Unfinished(),
 	}
 	s, v.Slots = s.of(v.State), access.Shown(v.State.Hidden(), v.Slots)
 	if s.Console != nil {
