@@ -14,3 +14,6 @@ func (m *Member) serveClients() {
 	m.Signing.Handle(m.Remote)
 	m.objects.Handle(m.Remote)
 }
+
+// FailingOrders returns, by slot, why this node keeps failing to make the changes of PKCS#11 clients on its token.
+func (m *Member) FailingOrders() map[string]string { return m.objects.Failures() }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
@@ -27,6 +28,7 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pubkey"
+	"github.com/miekg/pkcs11"
 )
 
 const objectSlot = "programs"
@@ -643,5 +645,44 @@ func TestClientObjects(t *testing.T) {
 			t.Errorf("without a majority, the listing is complete (%v) or lacks a key", l.Complete)
 		}
 		denied(p, p11client.Unavailable, "majority", p11client.OpRename, renaming(key, "cut off", "cut off"))
+	})
+}
+
+func TestFreezingFails(t *testing.T) {
+	t.Parallel()
+	var faulty *hsmtest.Faulty
+	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
+	newSlot(t, members, objectSlot, cluster.Manual)
+	travellers(t, members[0], objectSlot, cluster.SyncPolicy{Mode: cluster.Automatic, Ready: 1})
+	p, other := newPKCS11Program(t, members, cluster.SigningClient{Name: "fabric", NewKeys: cluster.UseOther}), members[1]
+	p.finds(members, "none", "")
+	half, late := p11client.Freeze{Key: p.create("half").Ref}, p11client.Freeze{Key: p.create("late").Ref}
+	p.finds(members, "half", "private:half public:half")
+	p.finds(members, "late", "private:late public:late")
+	cannotCopy := hsmtest.Fault{Call: "C_CopyObject", Every: 2, Do: hsmtest.Return, Value: pkcs11.CKR_FUNCTION_NOT_SUPPORTED}
+
+	faulty.Set(t, cannotCopy)
+	denied(p.on(other), p11client.Incomplete, "a part of the key pair", p11client.OpFreeze, half)
+	faulty.Set(t)
+	if pair := granted(p.on(other), p11client.OpFreeze, half); !pair[0].Details.Fixed || !pair[1].Details.Fixed {
+		t.Errorf("after the second call: %+v", pair)
+	}
+
+	cannotCopy.Every = 0
+	faulty.Set(t, cannotCopy)
+	denied(p.on(other), p11client.Unsupported, "", p11client.OpFreeze, late)
+	granted(p, p11client.OpFreeze, late)
+	nodetest.Eventually(t, "node2 says that it fails", func() bool { return other.FailingOrders()[objectSlot] != "" })
+
+	// This is the remedy of the alert.
+	if err := other.Keys.RemoveHere(t.Context(), console, objectSlot, late.Key, "late", false); err != nil {
+		t.Fatal(err)
+	}
+	nodetest.Eventually(t, "the removal is reported", func() bool { return len(other.State().Keys[objectSlot]["node2"].Gone) == 1 })
+	if err := other.Keys.Restore(t.Context(), console, objectSlot, "node2", []string{late.Key}); err != nil {
+		t.Fatal(err)
+	}
+	nodetest.Eventually(t, "the order has ended", func() bool {
+		return len(other.FailingOrders())+len(other.State().Keys[objectSlot]["node2"].Freezing) == 0
 	})
 }

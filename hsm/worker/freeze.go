@@ -72,7 +72,7 @@ func (w *worker) freezeObject(s pkcs11.SessionHandle, view tokenView, h pkcs11.O
 	view[copied] = w.read(s, copied)
 	if !replaces(copied) {
 		w.removeObject(s, view, copied)
-		return &hsm.Error{Code: hsm.Unsupported, Detail: "the module's copy is not the same key with CKA_MODIFIABLE=false; the key stays as it was"}
+		return &hsm.Error{Code: hsm.Unsupported, Detail: "the module's copy is not the same key with CKA_MODIFIABLE=false"}
 	}
 	return w.removeObject(s, view, h) // if this fails, the next attempt finds the copy
 }

@@ -73,7 +73,8 @@ func lastOrder(inv cluster.Inventory) (index uint64) {
 func (o *Objects) follow(ctx context.Context, slot string) {
 	last := func(s *cluster.State) uint64 { return lastOrder(s.Keys[slot][o.h.Name()]) }
 	backoff := retry.Backoff{First: followPause, Most: maxFollowPause}
-	for ctx.Err() == nil {
+	defer o.failures.Delete(slot)
+	for failed := false; ctx.Err() == nil; {
 		s := o.h.State()
 		if last(s) == 0 {
 			return
@@ -81,14 +82,30 @@ func (o *Objects) follow(ctx context.Context, slot string) {
 		token, err := o.deps.Slots.Token(slot)
 		due, freezes := o.due(s, slot), o.dueFreezes(s, slot)
 		if err != nil || len(due)+len(freezes) == 0 || !o.h.Cluster.Status().Quorum {
+			o.failures.Delete(slot) // it waits for something else
 			acts.AwaitState(ctx, o.h.Cluster, followPause, func(now *cluster.State) bool { return now != s })
 			continue
 		}
-		if err := errors.Join(o.applyOrders(ctx, slot, token, due), o.applyFreezes(ctx, slot, token, freezes)); err != nil && ctx.Err() == nil {
+		err = errors.Join(o.applyOrders(ctx, slot, token, due), o.applyFreezes(ctx, slot, token, freezes))
+		if err == nil {
+			o.failures.Delete(slot)
+		} else if failed { // one failure may be a restart of the module
+			o.failures.Store(slot, acts.Line(err.Error()))
+		}
+		if failed = err != nil; failed && ctx.Err() == nil {
 			o.h.Log.Warn("objects were not changed as ordered", "slot", slot, "error", err)
 			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *cluster.State) bool { return last(now) > s.Index })
 		}
 	}
+}
+
+// Failures returns, by slot, why this node keeps failing to carry out its orders.
+func (o *Objects) Failures() map[string]string {
+	causes := map[string]string{}
+	for slot, why := range o.failures.Range {
+		causes[slot.(string)] = why.(string)
+	}
+	return causes
 }
 
 // due returns the orders to carry out now. It omits those that a node with the same token carries out first, and those for a key

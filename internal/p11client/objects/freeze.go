@@ -35,8 +35,8 @@ func (c *change) planFreeze(fingerprint string) (plan, error) {
 		return plan{}, err
 	case frozen(k.Key):
 		return unchanged(objectsOf(k.Key, fingerprint)...), nil
-	case k.Class != hsm.PrivateKey || k.Rules&(hsm.NotCopyable|hsm.NotDestroyable|hsm.NotModifiable) != 0:
-		return plan{}, p11client.Errorf(p11client.KeyUnusable, "only a key pair that can be modified, copied and destroyed can get CKA_MODIFIABLE=false")
+	case k.Class != hsm.PrivateKey || k.Rules&(hsm.NotCopyable|hsm.NotDestroyable) != 0: // a pair that is half frozen can be finished
+		return plan{}, p11client.Errorf(p11client.KeyUnusable, "only a key pair that can be copied and destroyed can get CKA_MODIFIABLE=false")
 	case c.state.Protocol() < cluster.ProtocolFreeze:
 		return plan{}, p11client.Errorf(p11client.Unsupported, "CKA_MODIFIABLE=false needs the current version of Keyferry on all nodes")
 	}
@@ -52,7 +52,7 @@ func (c *change) planFreeze(fingerprint string) (plan, error) {
 // orderFreeze returns once a listing of enough tokens has shown the frozen pair. The other nodes follow when they can.
 func (c *change) orderFreeze(ctx context.Context, act string, k *key) ([]p11client.Object, error) {
 	if err := c.o.freezeOnToken(ctx, c.client.Slot, c.token, []string{k.fingerprint}); err != nil { // first here, since not every HSM can copy
-		return nil, refusalIfUnwritten(err)
+		return nil, c.freezeFailure(ctx, k, err)
 	}
 	nodes := c.participants(func(node string) bool { return c.follows(node, c.node) })
 	if _, err := c.o.h.Cluster.Apply(ctx, &cluster.FreezeKey{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint}, c.o.h.Self()); err != nil {
@@ -74,6 +74,18 @@ func (c *change) orderFreeze(ctx context.Context, act string, k *key) ([]p11clie
 		return objectsOf(now.Key, k.fingerprint), nil
 	}
 	return nil, fmt.Errorf("the HSM of %s does not show CKA_MODIFIABLE=false for the key %s", c.node, k.Name())
+}
+
+// freezeFailure returns a refusal only if the token shows that nothing was replaced. The same error can come from either half of the pair.
+func (c *change) freezeFailure(ctx context.Context, k *key, cause error) error {
+	objects, err := c.token.Objects(ctx, 0, false)
+	if err == nil && !slices.ContainsFunc(objects.Keys, func(o hsm.Key) bool {
+		return (o.Rules|o.PublicStored.Rules)&hsm.NotModifiable != 0 && keyforms.Fingerprint(o) == k.fingerprint
+	}) {
+		return refusalIfUnwritten(cause)
+	}
+	return fmt.Errorf("a part of the key pair %s may have CKA_MODIFIABLE=false on %s, and the other nodes were not told: %v. "+
+		"Repeat the call, or destroy the key", k.Name(), c.node, cause)
 }
 
 // freezes reports whether a node has yet to freeze a key.

@@ -44,6 +44,7 @@ type Objects struct {
 	temporaries temporaries
 	unnamed     recentKeys // created without an ID
 	unwanted    recentKeys // their destruction was requested
+	failures    sync.Map   // see Failures
 
 	mu     sync.Mutex
 	tokens map[string]*tokenListing // by slot

@@ -49,7 +49,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).conflictProblems, (*Situation).vanishedCertificateProblems,
 	(*Situation).appCodeProblems, (*Situation).restartProblems, (*Situation).postponedRestarts, (*Situation).missingKeyProblems,
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,
-	(*Situation).inventoryProblems, (*Situation).CertificateProblems, (*Situation).unknownExpiryProblems, (*Situation).historyProblems,
+	(*Situation).orderProblems, (*Situation).inventoryProblems, (*Situation).CertificateProblems, (*Situation).unknownExpiryProblems, (*Situation).historyProblems,
 	(*Situation).crlProblems, (*Situation).uncoveredProblems, (*Situation).revokedProblems, (*Situation).WaitingProblems, (*Situation).destructionProblems,
 	(*Situation).nodeProblems, (*Situation).identityProblems, (*Situation).consoleProblems, (*Situation).lockProblems,
 	(*Situation).AuditProblems, (*Situation).auditFileProblems, (*Situation).backupProblems, (*Situation).escrowProblems, (*Situation).signingProblems,

@@ -412,3 +412,19 @@ func (v *Situation) inventoryProblems() (list []Problem) {
 	}
 	return list
 }
+
+var changeFails = define(Kind{Code: "client_change_fails", severity: Warn, Local: true, visible: slotOpen,
+	Says: "{node} fails to make a change of a PKCS#11 client in slot {subject}.",
+	remedy: "Until it succeeds, a certificate or CKA_MODIFIABLE differs from the other nodes. The node keeps trying, and the audit log names the objects. " +
+		"If its HSM cannot change a key, remove that key from this token, and copy it there again."})
+
+// orderProblems reports the orders of clients that this node keeps failing to carry out.
+func (v *Situation) orderProblems() (list []Problem) {
+	for _, slot := range v.Slots {
+		if why := v.FailingOrders[slot.Label]; why != "" {
+			list = append(list, changeFails.problem(v.Node, slot.Label).withLink(paths.Slot(slot.Label), "Show slot").
+				addRemedy("The last attempt failed: %s", words.Sentence(v.State.Hidden().Redact(why))))
+		}
+	}
+	return list
+}

@@ -47,3 +47,11 @@ func TestUnfinishedSelfTest(t *testing.T) {
 		t.Errorf("%+v", list)
 	}
 }
+
+func TestFailingOrders(t *testing.T) {
+	v := Situation{Node: "node1", State: new(cluster.State), Slots: []slots.View{{Label: "ca"}, {Label: "web"}},
+		FailingOrders: map[string]string{"ca": "it cannot copy", "hidden": "it cannot copy"}}
+	if list := v.orderProblems(); len(list) != 1 || list[0].Severity != Warn || !strings.Contains(list[0].Remedy, "cannot copy") {
+		t.Errorf("%+v", list)
+	}
+}

@@ -35,7 +35,8 @@ type Situation struct {
 	Seen    map[string]acts.Seen // by node
 	Needs   []acts.ShareNeed     // of this node
 
-	Unfinished map[string]string // by slot: see modules.Modules.Unfinished
+	Unfinished    map[string]string // by slot: see modules.Modules.Unfinished
+	FailingOrders map[string]string // by slot: see node.Member.FailingOrders
 
 	Audit audit.AuditStatus
 
@@ -107,7 +108,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 		Failing: failingRecipients(m), Audit: m.Trail.Status(), ClockLimit: m.Settings.ClockLimit(),
 		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},
 		Undelivered: map[string]string{}, Catalogs: map[string]issuing.Catalog{}, Reloaded: m.Node().LastReload(), OwnerEnds: m.Identity.Owner().NotAfter,
-		Unfinished: m.Modules.Unfinished(),
+		Unfinished: m.Modules.Unfinished(), FailingOrders: m.FailingOrders(),
 	}
 	s, v.Slots = s.of(v.State), access.Shown(v.State.Hidden(), v.Slots)
 	if s.Console != nil {
