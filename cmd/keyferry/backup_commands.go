@@ -121,11 +121,11 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 					return err
 				}
 				fmt.Fprintln(a.err, "Write this recovery code on paper, and keep it where a fire or a thief does not get it together with the backups.")
-				fmt.Fprintln(a.err, "It counts only once you have typed it back. An earlier code that was never typed back correctly is void.")
+				fmt.Fprintln(a.err, "It counts only once you have typed it back. An earlier one from this node that you never typed back is void.")
 			}
 			v, unconfirmed, err := a.confirmCode(c.Context(), cl, again)
 			if unconfirmed && !again {
-				return fmt.Errorf("%w. The code that was shown is void and opens no backup: destroy the paper, and run the command again for a new code", err)
+				return fmt.Errorf("%w. %s: destroy the paper, and run the command again for a new code", err, discardCode(c.Context(), cl))
 			}
 			if err != nil {
 				return err
@@ -142,6 +142,16 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 	c.Flags().BoolVar(&replace, "replace", false, "create another recovery code for future backups")
 	c.MarkFlagsMutuallyExclusive("again", "replace")
 	return c
+}
+
+// discardCode makes the node forget the code that it has shown, also after an interrupt, and says whether that has worked.
+func discardCode(ctx context.Context, cl *api.Client) string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+	defer cancel()
+	if _, err := api.ConfirmRecoveryCode.Call(ctx, cl, api.ConfirmRecoveryCodeRequest{Discard: true}); err != nil {
+		return "The code that was shown opens no backup, but the node may accept it for 30 minutes"
+	}
+	return "The code that was shown is void and opens no backup"
 }
 
 // confirmCode asks for the recovery code: at a terminal, until it is correct or the person gives up. unconfirmed is true only if

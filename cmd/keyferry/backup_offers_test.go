@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
@@ -45,6 +47,11 @@ func TestOffersByCommand(t *testing.T) {
 	n.must(caCode+"\n", "slots", "activate", "ca")
 	says(strings.NewReader("wrong\n"), false, "The code that was shown is void", "backup", "code")
 	says(typing("wrong\n\n"), false, "Type it again", "backup", "code")
+	void, _ := n.keyferry("wrong\n", "backup", "code")
+	late := api.ConfirmRecoveryCodeRequest{RecoveryCode: api.RecoveryCode{Code: regexp.MustCompile(`(?m)^\S{30,}$`).FindString(void)}}
+	if _, err := api.ConfirmRecoveryCode.Call(t.Context(), api.NewSocketClient(n.socket), late); err == nil || !strings.Contains(err.Error(), "no new recovery code waits") {
+		t.Fatalf("a void code: %v", err)
+	}
 	in, typed := io.Pipe()
 	shown := &paper{typed: typed}
 	if err := newApp(in, shown, io.Discard).run(t.Context(), []string{"--socket", n.socket, "backup", "code"}); err != nil {

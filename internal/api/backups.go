@@ -136,6 +136,8 @@ var ConfirmRecoveryCode = declare[backups.View](Spec{
 type ConfirmRecoveryCodeRequest struct {
 	RecoveryCode
 	Again bool `json:"again,omitzero"` // Accept only the current code, and discard an unconfirmed new one.
+
+	Discard bool `json:"discard,omitzero"` // Confirm nothing, and only discard an unconfirmed new code.
 }
 
 var (

@@ -113,8 +113,11 @@ func createRecoveryCode(c *call, q api.CreateRecoveryCodeRequest) (api.RecoveryC
 }
 
 func confirmRecoveryCode(c *call, q api.ConfirmRecoveryCodeRequest) (backups.View, error) {
-	if q.Again {
+	if q.Again || q.Discard {
 		c.m.Backups.DiscardCode(c.actor)
+	}
+	if q.Discard {
+		return c.backupStatus(nil)
 	}
 	return c.backupStatus(c.m.Backups.ConfirmCode(c.ctx, c.actor, []byte(q.Code)))
 }
