@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"io"
+	"net"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -90,4 +91,28 @@ func TestOffersByCommand(t *testing.T) {
 	says(script, true, "is destroyed on node1.", "keys", "destroy", "ca", "next", "--confirm", "next")
 	says(script, true, "with 0 keys", "slots", "remove", "ca")
 	says(script, true, "done", "audit", "list", "--text", "next", "--action", "key.create", "--result", "done")
+}
+
+func TestReplacingAnSFTPDestination(t *testing.T) {
+	server, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	dir, address := t.TempDir(), server.Addr().String()
+	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(c *config.File, _ int) { c.Allowed = []string{address} })
+	n.start()
+	n.must("", "init", "--name", "pki")
+	create := func(flags ...string) (said, key string) {
+		said = n.must("", append([]string{"backup", "destinations", "create", "vault", "sftp://backup@" + address + "/keyferry",
+			"--host-key", "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"}, flags...)...)
+		return said, regexp.MustCompile(`ssh-ed25519 \S+`).FindString(said)
+	}
+	_, first := create()
+	if said, key := create("--replace", "--keep-key"); key != first {
+		t.Errorf("the key was %s:\n%s", first, said)
+	}
+	if said, key := create("--replace"); key == first || !strings.Contains(said, "The SSH key is new") {
+		t.Errorf("the key was %s:\n%s", first, said)
+	}
 }

@@ -107,7 +107,7 @@ func (a *app) destinationCreate() *cobra.Command {
 or sftp://user@host/directory. It must be in allowed_addresses in the configuration file of each node.
 
 For S3, the command asks for the ID of the access key and for its secret. For SFTP, it prints a
-public key to authorize on the server.`,
+public key to authorize on the server. --replace creates a new one, unless you add --keep-key.`,
 		Example: `  keyferry backup destinations create nas /mnt/nas/keyferry
   keyferry backup destinations create s3 https://s3.eu-central-1.amazonaws.com/bucket/keyferry
   keyferry backup destinations create vault sftp://backup@vault.example.com/~/keyferry --host-key "ssh-ed25519 AAAA"`,
@@ -117,6 +117,9 @@ public key to authorize on the server.`,
 			if outbound.KindOf(q.Address) == outbound.SFTP && q.HostKey == "" {
 				return q, usageError(`an SFTP server needs --host-key with its public key, such as "ssh-ed25519 AAAA…". ` +
 					`It is in /etc/ssh/ssh_host_ed25519_key.pub on the server`)
+			}
+			if q.KeepSecrets && (!shared.replace || outbound.KindOf(q.Address) != outbound.SFTP) {
+				return q, usageError("--keep-key is only for an SFTP server, together with --replace")
 			}
 			if q.Issuers, q.Version, err = shared.read(c); err != nil {
 				return q, err
@@ -129,7 +132,14 @@ public key to authorize on the server.`,
 			return q, err
 		}, func(d cluster.Destination, row func(...any)) {
 			if d.PublicKey != "" {
-				row("Add this line to ~/.ssh/authorized_keys of the user on the server:")
+				switch {
+				case q.KeepSecrets: // a node that lacks the key has created another
+					row("Check that ~/.ssh/authorized_keys of the user on the server has this line:")
+				case shared.replace:
+					row("The SSH key is new. Backups there fail until you put this line into ~/.ssh/authorized_keys of the user on the server:")
+				default:
+					row("Add this line to ~/.ssh/authorized_keys of the user on the server:")
+				}
 				row(d.PublicKey)
 			}
 			row(fmt.Sprintf(`The destination %s is saved. Test it with "keyferry backup test %[1]s".`, d.Name))
@@ -137,6 +147,7 @@ public key to authorize on the server.`,
 	})
 	c.Flags().StringVar(&q.Region, "region", "", "`region` of the S3 store (default: the one in an address of AWS, or us-east-1)")
 	c.Flags().StringVar(&q.HostKey, "host-key", "", "public `key` of the SFTP server, as ssh-keyscan prints it")
+	c.Flags().BoolVar(&q.KeepSecrets, "keep-key", false, "with --replace: keep the SSH key that the SFTP server has authorized")
 	shared.add(c)
 	return c
 }
