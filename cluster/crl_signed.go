@@ -73,6 +73,8 @@ func (s *State) SignableCRL(slot, fp string, a Actor) (CRL, error) {
 		return l, refuse("crl-unconfirmed")
 	case a.Kind == ByNode && (!l.Settings.Automatic || len(l.Current.DER) == 0): // a person may first want to import one
 		return l, refuse("crl-not-automatic")
+	case a.Kind == ByNode && l.Current.Scoped: // only a person knows whether all parts are imported
+		return l, refuse("crl-in-parts")
 	}
 	return l, s.Slots[slot].Refuses(a, UsesOfKey(UseCA)...)
 }

@@ -103,6 +103,10 @@ func TestNodesOnlyRenewLists(t *testing.T) {
 	s = play(t, s, step{"node1", anna, listsOn(testList, true)})
 	wantReason(t, t.Name(), s, reserves(s, "node1", "1"), "crl-not-automatic")
 	s, _ = imports(t, s, "41", epoch)
+	part, l := *s, s.CRLs["key-1"]
+	l.Current.Scoped = true
+	part.CRLs = with(s.CRLs, "key-1", l)
+	wantReason(t, t.Name(), &part, reserves(s, "node1", "42"), "crl-in-parts")
 	s = play(t, s, reserves(s, "node1", "42"), step{"node1", anna, listsOn(testList, false)})
 	wantReason(t, t.Name(), s, stores(s, "node1", "42"), "crl-not-automatic")
 }

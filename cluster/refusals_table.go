@@ -42,6 +42,7 @@ var refusals = map[string]refusal{
 		`a time without CRLs: import the last published CRL ("keyferry keys crl import"), or confirm that there is no later one`},
 	"crl-busy":          {Conflict, "too many long CRLs are being signed or imported at once: try again"},
 	"crl-confirmed":     {Conflict, "there is nothing to confirm: the cluster knows the last CRL of this key"},
+	"crl-in-parts":      {Conflict, "the imported CRL may be one of several parts, so a person has to sign the next one"},
 	"crl-not-automatic": {Conflict, "nodes renew only an existing CRL, and only if that is switched on"},
 	"crl-older":         {Conflict, "the cluster knows a later CRL, with the number %s, of %s: import the last published CRL"},
 	"crl-too-long":      {Full, "the CRL would have %s entries, and an import allows %s: let a CA program sign the CRLs of this key"},

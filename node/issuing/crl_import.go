@@ -274,7 +274,9 @@ func (d crlImport) explainLists(v *Remarks, after cluster.CRL) {
 		}
 		if l.Scope != "" {
 			warn("A CRL with an issuing distribution point may cover only some certificates. New CRLs cover all: if this CA has further parts, import them too.")
-			if d.record.Settings.Automatic {
+			if d.record.Settings.Automatic && after.Current.Scoped {
+				warn("Automatic renewal waits until a person has signed the next CRL.")
+			} else if d.record.Settings.Automatic {
 				warn("A node may sign a new CRL at once, because automatic renewal is on. Import all parts in one file.")
 			}
 		}

@@ -75,6 +75,9 @@ func (v *Situation) crlProblems() (list []Problem) {
 			toSign = append(toSign, v.expiry(about(crlExpires), "The revocation list (CRL) of "+key, c.NextUpdate, v.Now.After(c.NextUpdate)))
 		}
 		for _, p := range toSign {
+			if l.Current.Scoped && l.Settings.Automatic {
+				p = p.addRemedy("Automatic renewal waits for that, because the imported CRL may have further parts: import those first.")
+			}
 			if who := v.WhoOpens(l.Slot, l.Key); who != "" {
 				p = p.addRemedy("%s", who)
 			}
