@@ -125,7 +125,7 @@ func CRLSummary(s *cluster.State, l cluster.CRL, now time.Time) CRLStatus {
 	if list := l.Current; len(list.DER) > 0 {
 		v.Current = &CurrentCRL{Number: list.Number, ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate, By: list.By, Imported: list.Imported,
 			Expired: !list.NextUpdate.IsZero() && now.After(list.NextUpdate), Due: CRLDue(list, now) || s.Renamed(l) || l.TooLong() || list.Scoped,
-			Entries: len(l.Revocations) - v.Unlisted}
+			Entries: certs.CountCRLEntries(list.DER)}
 	}
 	if l.Settings.On && l.Settings.Public {
 		v.Path = CRLPath(l.Key)

@@ -138,6 +138,9 @@ func TestImportAccountsForEachList(t *testing.T) {
 		for _, r := range l.Revocations {
 			got += fmt.Sprintf("%s=%d%s ", r.Serial, r.Reason, map[bool]string{false: "*"}[l.Lists(r)])
 		}
+		if list, err := certs.ParseCRL(l.Current.DER); err == nil && CRLSummary(s, l, importTime).Current.Entries != len(list.Entries) {
+			t.Errorf("%s: the current CRL has %d entries, but is shown as %+v", name, len(list.Entries), CRLSummary(s, l, importTime).Current)
+		}
 		if got += l.NextNumber().String(); got != c.want || !strings.Contains(said, c.says) {
 			t.Errorf("%s: got %q, want %q; it says %s", name, got, c.want, said)
 		}

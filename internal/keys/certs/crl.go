@@ -57,21 +57,40 @@ var errNoCRL = errors.New("not a revocation list in DER")
 
 // ParseCRL reads a list in DER. Unlike crypto/x509, it reads version 1, which "openssl ca" writes unless it has a file for numbers.
 func ParseCRL(der []byte) (*CRL, error) {
-	l := new(CRL)
-	var ok bool
-	if l.tbs, l.algorithm, l.signature, ok = readSigned(der); !ok {
+	l, entries, ok := readCRL(der)
+	for ok && !entries.Empty() {
+		ok = l.readEntry(&entries)
+	}
+	if !ok {
 		return nil, errNoCRL
 	}
-	var entries, tail cryptobyte.String
+	return l, nil
+}
+
+// CountCRLEntries returns the number of entries of a list in DER. It is fast, because it does not parse them.
+func CountCRLEntries(der []byte) (n int) {
+	for _, entries, _ := readCRL(der); entries.SkipASN1(asn1.SEQUENCE); {
+		n++
+	}
+	return n
+}
+
+// readCRL reads all of a list but its entries.
+func readCRL(der []byte) (l *CRL, entries cryptobyte.String, ok bool) {
+	l = new(CRL)
+	if l.tbs, l.algorithm, l.signature, ok = readSigned(der); !ok {
+		return nil, nil, false
+	}
+	var tail cryptobyte.String
 	var extensions Extensions
 	tbs := contents(l.tbs)
 	if !tbs.SkipOptionalASN1(asn1.INTEGER) || !tbs.SkipASN1(asn1.SEQUENCE) || !readName(&tbs, &l.Issuer) || !readTime(&tbs, &l.ThisUpdate) {
-		return nil, errNoCRL
+		return nil, nil, false
 	}
 	readTime(&tbs, &l.NextUpdate) // it is optional
 	if !tbs.ReadOptionalASN1(&entries, nil, asn1.SEQUENCE) || !tbs.ReadOptionalASN1(&tail, &ok, tagged(0)) || !tbs.Empty() ||
 		ok && !readExtensions(&tail, &extensions) {
-		return nil, errNoCRL
+		return nil, nil, false
 	}
 	if extensions.Has(crlNumber) {
 		l.Number = new(big.Int).SetBytes(extensions.inside(crlNumber))
@@ -82,12 +101,7 @@ func ParseCRL(der []byte) (*CRL, error) {
 	scope, _ := extensions.Get(issuingPoint)
 	l.Scope, l.HasDelta = string(scope.Value), extensions.Has(freshestCRL)
 	l.noteUnknown(extensions, crlNumber, deltaIndicator, issuingPoint, freshestCRL, AuthorityKeyID, IssuerNames)
-	for !entries.Empty() {
-		if !l.readEntry(&entries) {
-			return nil, errNoCRL
-		}
-	}
-	return l, nil
+	return l, entries, true
 }
 
 func (l *CRL) readEntry(in *cryptobyte.String) bool {
