@@ -4,8 +4,6 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -18,12 +16,10 @@ type importCRLView struct {
 
 // importCRL imports a file, or first shows what that would do if the form asks for it.
 func importCRL(c *call) error {
-	if len(c.files["file"]) > api.MaxCRLFile {
-		f := c.readForm("import")
-		f.fail("file", "The file is too large: an import takes %d MiB, and %d entries.", api.MaxCRLFile>>20, cluster.MaxImported)
-		return showCRL(c, f)
-	}
 	f, file := c.readFileForm("import")
+	if len(file) > issuing.MaxCRLFile { // it is refused, and the form must not repeat it
+		f.Values.Del("text")
+	}
 	slot, fp := c.theKey()
 	if f.Values.Has("preview") {
 		return previewCRLImport(c, f, file)

@@ -9,7 +9,7 @@ import (
 const CRLType = "application/pkix-crl"
 
 // MaxCRLFile limits a file with revocation lists, in bytes. The longest list fits, also in PEM and UTF-16.
-const MaxCRLFile = 8 << 20
+const MaxCRLFile = issuing.MaxCRLFile
 
 // GetCRL returns the settings and the state of a CA key's revocation list, with the certificates
 // that the key has signed or revoked. It works on every node, also while the slot is closed.

@@ -14,10 +14,14 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/keys/certs"
-	"github.com/keyferry/keyferry/node/acts"
 )
 
-const maxListsInFile = 500
+const (
+	// MaxCRLFile limits a file with revocation lists, in bytes. The longest list fits, also in PEM and UTF-16.
+	MaxCRLFile     = 8 << 20
+	maxListsInFile = 500
+	maxNumberBits  = 160 // RFC 5280, section 5.2.3
+)
 
 // A foundCRL is a list that the key has signed.
 type foundCRL struct {
@@ -41,7 +45,7 @@ func newFoundCRL(list *certs.CRL, der []byte) foundCRL {
 
 func signedCRL(list *certs.CRL, der []byte) cluster.SignedCRL {
 	signed := cluster.SignedCRL{DER: der, Issuer: list.Issuer.Digest(), ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate}
-	if list.Number != nil {
+	if list.Number != nil && list.Number.BitLen() <= maxNumberBits { // a longer one is refused, and could take a minute to print
 		signed.Number = list.Number.String()
 	}
 	return signed
@@ -59,8 +63,8 @@ func (l foundCRL) String() string {
 	if l.Base != nil {
 		kind = "delta CRL"
 	}
-	if l.Number != nil {
-		kind += " " + acts.Clipped(l.signed.Number)
+	if l.signed.Number != "" {
+		kind += " " + l.signed.Number
 	}
 	return kind + " of " + formatMinute(l.ThisUpdate)
 }
@@ -84,6 +88,9 @@ type crlReader struct {
 
 // read fails unless the file has a list that can be taken over.
 func (r crlReader) read(file []byte) (f crlFile, err error) {
+	if len(file) > MaxCRLFile {
+		return f, invalid("the file is too large: an import takes %d MiB, and %d entries", MaxCRLFile>>20, cluster.MaxImported)
+	}
 	objects, err := identity.Objects(file)
 	switch {
 	case errors.Is(err, identity.ErrPKCS7):
@@ -150,7 +157,7 @@ func (r crlReader) obstacle(list *certs.CRL, size int, signature error) string {
 		return "has entries for other issuers, which Keyferry cannot continue: " + elsewhere
 	case list.Unknown != "": // RFC 5280, sections 5.2 and 5.3
 		return fmt.Sprintf("has the critical extension %s, which Keyferry does not know: have it signed again without that", list.Unknown)
-	case list.Number != nil && new(big.Int).Add(list.Number, big.NewInt(math.MaxInt32)).BitLen() >= 160: // RFC 5280, section 5.2.3
+	case list.Number != nil && new(big.Int).Add(list.Number, big.NewInt(math.MaxInt32)).BitLen() >= maxNumberBits:
 		return "has a number that is too high to be continued: have the CA program sign one with a lower number"
 	case list.ThisUpdate.After(r.now.Add(backdate)):
 		return "is not valid yet: import it then, or check the clock"

@@ -208,3 +208,10 @@ func TestImportThatLeavesOutAListConfirmsNothing(t *testing.T) {
 		t.Errorf("without it: %s", says)
 	}
 }
+
+func TestImportLimitsTheFile(t *testing.T) {
+	file := append(CRLPEM(oldList{number: 7}.der(t)), bytes.Repeat([]byte("\n"), MaxCRLFile)...)
+	if says := importInto(t, stateWithCA(t, cluster.Protocol), Importing{File: file}); !strings.Contains(says, "takes 8 MiB") {
+		t.Error(says)
+	}
+}
