@@ -75,8 +75,16 @@ func TestFirstRevocation(t *testing.T) {
 	alice.post(page+"/revoke", append(hiddenIn(form), "sign", "yes")...).wants(t, http.StatusUnprocessableEntity, "Choose the reason")
 	approval := alice.post(page+"/revoke", append(hiddenIn(form), "reason", "key-compromise", "sign", "yes")...).location()
 	bob.get(approval).wants(t, http.StatusOK, "Revokes", "key-compromise", "cannot be undone", "CRLs are switched on")
+	reminds := func() bool { return strings.Contains(alice.get(paths.Alerts).text(), "is not revoked yet") }
+	early := reminds()
 	bob.approves(approval)
+	if early || !reminds() {
+		t.Errorf("the alert before the approval: %t, and after it: %t", early, reminds())
+	}
 	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "the CRL with the number 1 was signed", "Current")
+	if reminds() {
+		t.Error("the alert outlasts the revocation")
+	}
 	if n := len(a.State().Approvals); n != 1 {
 		t.Errorf("it took %d requests", n)
 	}

@@ -165,3 +165,30 @@ func (v *Situation) revokedProblems() (list []Problem) {
 	}
 	return list
 }
+
+var revocationWaits = define(Kind{Code: "revocation_not_repeated", severity: Warn,
+	Says:   "A revocation in slot {subject} was approved, but nothing is revoked yet.",
+	remedy: "Programs still accept the certificate. Its requester has to repeat the command, or run it from the page of the request, before that expires."})
+
+// approvedRevocationProblems reports the approved requests to revoke and sign. Unlike a plain revocation, the last approval does not run them.
+func (v *Situation) approvedRevocationProblems() (list []Problem) {
+	for _, id := range slices.Sorted(maps.Keys(v.State.Approvals)) {
+		a := v.State.Approvals[id]
+		if a.Act != cluster.ActSignCRL || a.StateAt(v.Now) != cluster.ApprovalWaiting {
+			continue
+		}
+		act, kept := a.Asks().(*cluster.BeginAct)
+		if !kept || act.Revokes.Entry.Serial == "" {
+			continue
+		}
+		entry := act.Revokes.Entry
+		if r, revoked := v.State.RevocationOf(entry.Issuer, entry.Serial, entry.Subject); revoked && r.Reason == entry.Reason {
+			continue
+		}
+		if has, needs := v.State.Votes(a); has >= needs && needs > 0 {
+			list = append(list, revocationWaits.problem("", a.Slot, id).withLink(paths.Approval(id), "Show request").
+				withText("Request %s was approved, but the certificate with the serial number %s is not revoked yet.", id, entry.Serial))
+		}
+	}
+	return list
+}
