@@ -207,8 +207,8 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 					row("Result", "nothing was revoked")
 				})
 			}
-			asks := a.review.ask
-			if asks { // a warning is of no use after the question; the real call reports errors
+			warns := a.review.ask || q.Unrecorded
+			if warns { // before the question, and before a request for approval ends the command; the real call reports errors
 				r, _ := api.PreviewRevocation.Call(c.Context(), a.client(), q)
 				a.printRemarks(r.Remarks)
 			}
@@ -216,7 +216,7 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 			if err != nil {
 				return err
 			}
-			if asks {
+			if warns && a.format != formatJSON {
 				r.Remarks = issuing.Remarks{}
 			}
 			done := fmt.Sprintf("revoked the serial number %s (subject %s)", r.Parts[1], r.Parts[0])

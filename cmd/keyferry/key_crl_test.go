@@ -264,6 +264,12 @@ func TestRevocationLists(t *testing.T) {
 	b.n.wait("a list with the new name", func() bool { _, list := b.list("ec-p384"); return list.Issuer.CommonName() == "Renamed" })
 
 	b.run("keys crl show"+root, "not covered")
+	var said strings.Builder
+	err := newApp(strings.NewReader(""), &said, &said).run(t.Context(),
+		b.args("keys crl revoke"+root+" --serial 1000 --unrecorded --reason unspecified --socket "+b.n.socket))
+	if before, after, _ := strings.Cut(said.String(), "revoked the serial number"); err != nil || !strings.Contains(before, "0x3e8") || strings.Contains(after, "0x3e8") {
+		t.Errorf("a script is not warned once, and first: %v\n%s", err, &said)
+	}
 
 	b.run("keys crl disable" + root)
 	b.run("keys crl enable"+root, "the key may have signed lists that the cluster does not know")
