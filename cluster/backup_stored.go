@@ -3,7 +3,9 @@ package cluster
 import (
 	"bytes"
 	"crypto/sha256"
+	"slices"
 	"sort"
+	"strings"
 	"time"
 )
 
@@ -125,4 +127,79 @@ func (s *State) forgetBackedUp(node, slot string) {
 	if s.Backup.Keys = without(s.Backup.Keys, backedUpName(node, slot)); len(s.Backup.Keys) == 0 {
 		s.Backup.Keys = nil // as a snapshot has it
 	}
+}
+
+// A removed node no longer checks its files, so they do not count. But they may be the only backups of keys that cannot be backed up
+// again, so its report on those stays, under a name that no node can have.
+const (
+	removedPrefix          = "removed/"
+	protocolRemovedBackups = 6
+)
+
+// keepBackupsOf keeps the files on other machines with which a leaving node alone has keys. It drops what earlier removals have left,
+// if that is no longer needed.
+func (s *State) keepBackupsOf(leaving string) {
+	if s.Protocol() < protocolRemovedBackups {
+		return
+	}
+	for _, name := range sorted(s.Backup.Keys) {
+		if b := s.Backup.Keys[name]; strings.HasPrefix(b.Node, removedPrefix) {
+			s.forgetBackedUp(b.Node, b.Slot)
+			s.keepNeeded(b, leaving)
+		}
+	}
+	for _, slot := range sorted(s.Slots) {
+		files := slices.Concat(s.BackedUp(leaving, slot), s.BackedUp(removedPrefix+leaving, slot))
+		s.keepNeeded(BackedUp{removedPrefix + leaving, slot, files}, leaving)
+	}
+}
+
+// keepNeeded stores a report with only the keys that are still expected, and that no remaining node has backed up on another machine.
+func (s *State) keepNeeded(b BackedUp, leaving string) {
+	needed := map[KeyMarkID]bool{}
+	for _, inv := range s.Keys[b.Slot] {
+		for fp := range inv.Keys {
+			needed[MarkID(fp)] = true
+		}
+	}
+	for _, v := range s.Vanished {
+		if v.Slot == b.Slot {
+			needed[MarkID(v.Key.Fingerprint)] = true
+		}
+	}
+	take := func(f StoredBackup) (marks []byte) {
+		for mark := range slices.Chunk(f.Keys, KeyMarkSize) {
+			if id := KeyMarkID(mark); needed[id] && !f.Local {
+				marks, needed[id] = append(marks, mark...), false
+			}
+		}
+		return marks
+	}
+	for _, other := range s.CurrentBackups(b.Slot) {
+		for _, f := range other.Files {
+			if other.Node != leaving {
+				take(f)
+			}
+		}
+	}
+	var files []StoredBackup
+	for _, f := range b.Files {
+		if f.Keys = take(f); len(f.Keys) > 0 && len(files) < MaxStoredFiles {
+			files = append(files, f)
+		}
+	}
+	if b.Files = files; len(files) > 0 {
+		s.Backup.Keys = with(s.Backup.Keys, backedUpName(b.Node, b.Slot), b)
+	}
+}
+
+// RemovedBackups is CurrentBackups for the files of removed nodes, which nobody checks.
+func (s *State) RemovedBackups(slot string) (list []BackedUp) {
+	for _, b := range s.Backup.Keys {
+		if node, removed := strings.CutPrefix(b.Node, removedPrefix); removed && b.Slot == slot {
+			list = append(list, BackedUp{node, slot, s.openable(slot)(b.Files)})
+		}
+	}
+	slices.SortFunc(list, func(a, b BackedUp) int { return strings.Compare(a.Node, b.Node) })
+	return list
 }

@@ -180,3 +180,29 @@ func TestRestoreTakesPeople(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupsOfARemovedNode(t *testing.T) {
+	for name, c := range map[string]struct {
+		before   []step
+		protocol int
+		kept     int
+	}{
+		"the only one":        {backsUpRoot("node2", false), Protocol, 1},
+		"lost with the node":  {backsUpRoot("node2", true), Protocol, 0},
+		"another node has it": {append(backsUpRoot("node2", false), backsUpRoot("node1", false)[1]), Protocol, 0},
+		"the other is local":  {append(backsUpRoot("node2", false), backsUpRoot("node1", true)[1]), Protocol, 1},
+		"with an older node":  {backsUpRoot("node2", false), 5, 0},
+	} {
+		s := *play(t, twoCopies(t), c.before...)
+		node := s.Nodes["node2"]
+		node.Protocol = c.protocol
+		s.Nodes = with(s.Nodes, "node2", node)
+		after := play(t, &s, step{"node1", anna, &RemoveNode{Node: "node2"}})
+		if kept := after.RemovedBackups("payments"); len(kept) != c.kept || c.kept > 0 && (kept[0].Node != "node2" || len(kept[0].Files) != 1) {
+			t.Errorf("%s: %+v", name, kept)
+		}
+		if counts := after.BackedUp("node2", "payments"); len(counts) > 0 {
+			t.Errorf("%s: a new node with that name would get %+v", name, counts)
+		}
+	}
+}

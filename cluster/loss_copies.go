@@ -158,17 +158,24 @@ func (s *State) CurrentBackups(slot string) (list []BackedUp) {
 	if len(s.Backup.Keys) == 0 {
 		return nil
 	}
+	openable := s.openable(slot)
+	for _, node := range sorted(s.Nodes) {
+		list = append(list, BackedUp{Node: node, Slot: slot, Files: openable(s.BackedUp(node, slot))})
+	}
+	return list
+}
+
+// openable returns the filter of CurrentBackups.
+func (s *State) openable(slot string) func([]StoredBackup) []StoredBackup {
 	opens := s.Backup.StillOpen()
 	if s.Backup.Cards.Lacking() == 0 {
 		opens = append(opens, BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock()))
 	}
-	for _, node := range sorted(s.Nodes) {
-		files := slices.DeleteFunc(slices.Clone(s.BackedUp(node, slot)), func(f StoredBackup) bool {
+	return func(files []StoredBackup) []StoredBackup {
+		return slices.DeleteFunc(slices.Clone(files), func(f StoredBackup) bool {
 			return !slices.Contains(opens, f.Opens) || !s.Labeled(slot).Unwraps(f.Under)
 		})
-		list = append(list, BackedUp{Node: node, Slot: slot, Files: files})
 	}
-	return list
 }
 
 // BackupOpens returns StoredBackup.Opens for the digest of a recovery code and the lock of a backup key.

@@ -282,6 +282,7 @@ func (c *RemoveNode) apply(s *State, m Meta) error {
 			return err
 		}
 	}
+	s.keepBackupsOf(c.Node)
 	s.forgetNode(c.Node, m)
 	s.finishOwner(m) // it may have been the last that had no certificate of the next owner
 	return nil

@@ -76,6 +76,8 @@ func planRows(v backups.View, row func(...any)) {
 		what := count(f.Keys, "key")
 		if f.State {
 			what = "the accounts and policies (restore it first), and " + what
+		} else if f.Unchecked {
+			what += " (not checked since " + f.Node + " was removed: keep this file)"
 		}
 		row("A restore needs", fmt.Sprintf("%s, created %s, for %s", storedWords(f.File), f.Created.UTC().Format(time.RFC3339), what))
 	}

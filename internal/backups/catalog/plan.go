@@ -20,19 +20,25 @@ type Needed struct {
 	File
 	Keys  int  `json:"keys"`            // the number of keys for which it is the best one
 	State bool `json:"state,omitempty"` // the cluster is restored from it, before any key
+
+	Unchecked bool `json:"unchecked,omitempty"` // its node was removed, so nobody checks that it is still there
 }
 
 // Needed returns the files of the restore plan: that for the state, then the others, the newest first.
 func (c Coverage) Needed() []Needed {
-	counts := map[File]int{}
+	counts := map[Needed]int{}
 	for _, k := range c.Keys {
 		if k.Backup.File != "" {
-			counts[k.Backup]++
+			counts[Needed{File: k.Backup}]++
+		}
+		if k.Unchecked.File != "" {
+			counts[Needed{File: k.Unchecked, Unchecked: true}]++
 		}
 	}
 	list := []Needed{}
 	for f, n := range counts {
-		list = append(list, Needed{File: f, Keys: n})
+		f.Keys = n
+		list = append(list, f)
 	}
 	slices.SortFunc(list, func(a, b Needed) int {
 		return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.File.File, b.File.File), cmp.Compare(a.Target, b.Target))
@@ -163,12 +169,17 @@ func SourceOf(s *cluster.State, slot, fingerprint, node string) (k Key, readable
 			return near, true
 		}
 	}
-	if v, _ := s.VanishedKey(slot, fingerprint); k.Backup.File == "" && v.Backup.File != "" { // its node no longer reports it
-		b := v.Backup
-		k.Backup = File{Node: b.Node, Target: b.Target, File: b.File, Local: b.Local}
+	if b := LastKnown(s, k); k.Backup.File == "" && b.File != "" {
+		k.Backup = b
 		return k, b.Node == node || shared(b.Target, b.Local)
 	}
 	return k, false
+}
+
+// LastKnown returns a file that once had a key and no longer counts, or the zero File.
+func LastKnown(s *cluster.State, k Key) File {
+	v, _ := s.VanishedKey(k.Slot, k.Fingerprint)
+	return cmp.Or(k.Unchecked, File{Node: v.Backup.Node, Target: v.Backup.Target, File: v.Backup.File, Local: v.Backup.Local})
 }
 
 // Gone returns the slots of which an earlier backup may have keys that a node no longer has. counts has the number of its keys by

@@ -114,6 +114,24 @@ func TestVanishedKeyStaysInThePlan(t *testing.T) {
 	}
 }
 
+func TestPlanNamesTheBackupOfARemovedNode(t *testing.T) {
+	w := withRoot()
+	reported := w.s.Backup.Keys["node1 root"]
+	reported.Node, reported.Files = "removed/old", slices.DeleteFunc(reported.Files, func(f cluster.StoredBackup) bool { return f.Local })
+	reported.Files[0].File = "old.tar"
+	w.s.Backup.Keys = map[string]cluster.BackedUp{"removed/old root": reported}
+	c := Of(w.s)
+	if !slices.ContainsFunc(c.Needed(), func(n Needed) bool { return n.Unchecked && n.Node == "old" && n.Keys == 1 }) || c.Complete() {
+		t.Errorf("the plan: %+v; complete: %t", c.Needed(), c.Complete())
+	}
+	if k, readable := SourceOf(w.s, "root", "ca", "node1"); k.Backup.Node != "old" || !readable {
+		t.Errorf("its source: %+v", k)
+	}
+	if w.newRecoveryCode(); OfKey(w.s, "root", "ca").Unchecked.File != "" {
+		t.Error("the plan has a file that the recovery code does not open")
+	}
+}
+
 // A restore from an earlier state would lose the key without a word.
 func TestAcceptedKeyNeedsABackupThatNamesIt(t *testing.T) {
 	w := withRoot()

@@ -78,6 +78,9 @@ type Key struct {
 
 	WrappingKey string `json:"wrapping_key,omitempty"` // its backup restores it only to a device with this wrapping key
 
+	// Unchecked is a file that a removed node has stored on another machine, if no other backup there has the key. It does not count.
+	Unchecked File `json:"unchecked_backup,omitzero"`
+
 	Since time.Time `json:"-"` // of a key that is Pending: since when a backup could have been created
 
 	listed time.Time // since when a node has had it
@@ -207,6 +210,7 @@ type evaluator struct {
 	holders    []string
 	earlier    []string         // see cluster.Backup.StillOpen
 	files      []reportedBackup // that open with the current secrets, the newest first
+	unchecked  []reportedBackup // likewise, of removed nodes
 }
 
 type reportedBackup struct {
@@ -217,14 +221,21 @@ type reportedBackup struct {
 func newEvaluator(s *cluster.State, slot string) evaluator {
 	j := evaluator{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
 	j.noCards, j.unproved, j.earlier = s.Backup.Cards.Lacking() > 0, s.Backup.Unproved(), s.Backup.StillOpen()
-	for _, b := range s.CurrentBackups(slot) {
-		for _, f := range b.Files {
-			j.files = append(j.files, reportedBackup{b.Node, f})
-		}
-	}
-	slices.SortStableFunc(j.files, func(a, b reportedBackup) int { return cmp.Compare(b.Index, a.Index) })
+	j.files, j.unchecked = newestFirst(s.CurrentBackups(slot)), newestFirst(s.RemovedBackups(slot))
 	return j
 }
+
+func newestFirst(reports []cluster.BackedUp) (files []reportedBackup) {
+	for _, b := range reports {
+		for _, f := range b.Files {
+			files = append(files, reportedBackup{b.Node, f})
+		}
+	}
+	slices.SortStableFunc(files, func(a, b reportedBackup) int { return cmp.Compare(b.Index, a.Index) })
+	return files
+}
+
+func (f reportedBackup) file() File { return File{f.node, f.Target, f.File, f.ID, f.Created, f.Local} }
 
 func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []cluster.Vanished) []Key {
 	for _, s := range subjects {
@@ -264,13 +275,19 @@ func (j evaluator) evaluate(s *keySummary) Key {
 			continue
 		}
 		if status := rank(slices.Contains(s.current, e), f.Local); found && better(k.Status, status) != k.Status {
-			k.Status, k.Backup = status, File{f.node, f.Target, f.File, f.ID, f.Created, f.Local}
+			k.Status, k.Backup = status, f.file()
 			k.Earlier = slices.Contains(j.earlier, f.Opens)
 			if k.WrappingKey = ""; f.Under != "" {
 				k.WrappingKey = j.s.Labeled(j.slot).WrappingKey().Name
 			}
 		}
 		if k.Status == Good {
+			break
+		}
+	}
+	for _, f := range j.unchecked {
+		if _, found := Keys(f.Keys).find(s.mark); found && (k.Backup.File == "" || k.Backup.Local) {
+			k.Unchecked = f.file()
 			break
 		}
 	}

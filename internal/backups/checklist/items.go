@@ -268,8 +268,8 @@ func Locate(lost *cluster.State, from string, uploaded []cluster.FoundKey) []clu
 			source, _ := catalog.SourceOf(lost, k.Slot, k.Fingerprint, from)
 			k.Backup = source.Backup
 		}
-		if v, _ := lost.VanishedKey(k.Slot, k.Fingerprint); k.Backup.File == "" {
-			k.Backup.Target, k.Backup.File = v.Backup.Target, v.Backup.File
+		if k.Backup.File == "" || !has && k.Unchecked.File != "" { // a backup on a node is lost with it
+			k.Backup = catalog.LastKnown(lost, k)
 		}
 		if k.Backup.File != "" && (!has || f.Latest.Outdated && k.Restorable()) {
 			f.Stored = k.Backup.Target + "/" + k.Backup.File

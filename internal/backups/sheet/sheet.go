@@ -149,6 +149,8 @@ func files(c backups.Coverage) (rows []Row) {
 		what := text.Plural(f.Keys, "key")
 		if f.State {
 			what = "accounts, policies and " + what
+		} else if f.Unchecked {
+			what += " (not checked since " + f.Node + " was removed)"
 		}
 		rows = append(rows, Row{Name: "Needed today", Detail: fmt.Sprintf("%s in %s, for %s", f.File.File, f.Target, what)})
 	}

@@ -67,8 +67,8 @@ type backups struct {
 	Coverage struct {
 		Survives bool // the verdict "good"
 		Files    []struct {
-			File  string
-			State bool
+			File             string
+			State, Unchecked bool
 		}
 	}
 	Code struct{ Confirmed bool } `json:"recovery_code"`

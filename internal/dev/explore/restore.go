@@ -88,6 +88,9 @@ func (w *world) secureFiles() (paths []string, err error) {
 		}
 		paths = nil
 		for _, f := range b.Coverage.Files { // earlier releases mark no file, and list the newest first
+			if f.Unchecked { // it promises nothing
+				continue
+			}
 			path := filepath.Join(dir, f.File)
 			if err := copyFile(filepath.Join(w.nas, f.File), path); err != nil {
 				return w.broken(restoreFails, "a file that it needs is gone: %v", err)

@@ -96,6 +96,9 @@ func (b Backups) keyProblems() (list []Problem) {
 				continue
 			}
 			p := kind.problem("", "").withText("%s", keysAre(keys, state)).addRemedy("%s", words.BackupAdvice(cause))
+			if slices.ContainsFunc(keys, func(k catalog.Key) bool { return k.Unchecked.File != "" }) {
+				p = p.addRemedy(`Keep the files of removed nodes that "keyferry backup" names: they do not count, but may restore such keys.`)
+			}
 			p.backupCause = cause
 			list = append(list, p.until(nextBackup, cause == catalog.Pending && b.situation().keysFollow(keys)))
 		}
