@@ -35,11 +35,15 @@ func (v *Situation) vanishedProblems() (list []Problem) {
 
 func (v *Situation) oneVanished(p Problem, k cluster.Vanished) Problem {
 	p = p.withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")
-	switch source, _ := catalog.SourceOf(v.State, k.Slot, k.Key.Fingerprint, v.Node); {
-	case source.Backup.File != "" && !source.DrillFailed:
-		p = p.addRemedy(`It is in the backup %s. Restore it on its page or with "keyferry keys restore".`, source.Backup.File)
-	case catalog.FallbackOf(v.State, k.Slot, k.Key.Fingerprint).Escrow:
+	source, _ := catalog.SourceOf(v.State, k.Slot, k.Key.Fingerprint, v.Node)
+	switch b, counts := source.Backup, catalog.FallbackOf(v.State, k.Slot, k.Key.Fingerprint); {
+	case counts.Backup.File != "" && !source.DrillFailed:
+		p = p.addRemedy(`It is in the backup %s. Restore it on its page or with "keyferry keys restore".`, b.File)
+	case counts.Escrow:
 		p = p.addRemedy("Recover it from escrow.")
+	case b.File != "" && !source.DrillFailed:
+		p = p.addRemedy("No backup that counts has it. %s had stored it in %s, in its destination %s. "+
+			"Try that file, with the recovery code and cards of its time.", b.Node, b.File, b.Target)
 	case source.DrillFailed:
 		p = p.addRemedy("It has failed in a drill. Try to restore it from an older backup, or on a node with another HSM.")
 	default:

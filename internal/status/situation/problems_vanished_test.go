@@ -17,7 +17,7 @@ func TestVanishedProblems(t *testing.T) {
 	}}
 	list := (&Situation{Now: time.Now(), Node: "node1", State: s}).vanishedProblems()
 	if len(list) != 2 || list[0].Severity != Bad || !strings.Contains(list[0].Text, "root") || !strings.Contains(list[0].Remedy, "b.tar") ||
-		!strings.Contains(list[1].Text, "mail and www") {
+		!strings.Contains(list[0].Remedy, "No backup that counts") || !strings.Contains(list[1].Text, "mail and www") {
 		t.Errorf("%+v", list)
 	}
 }
