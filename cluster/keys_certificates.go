@@ -32,10 +32,14 @@ const (
 	KeptPurpose = "purpose" // the key's purpose is no longer a default: a user has chosen it, or stored a certificate
 	KeptCurrent = "current" // the certificate of a key whose token cannot store it; without DER, the key awaits one
 	KeptRemoved = "removed" // a certificate of the key that a PKCS#11 client has removed; see keys_certificates_removed.go
+	KeptLatest  = "latest"  // the certificate of the last renewal, which a key that is restored from an earlier backup lacks
 )
 
+// ProtocolLatest is the first protocol with KeptLatest.
+const ProtocolLatest = 6
+
 // keptPerKey limits the records of each kind that a key has.
-var keptPerKey = map[string]int{KeptEarlier: 10, KeptIssued: 20, KeptRequest: 1, KeptPurpose: 1, KeptCurrent: 1}
+var keptPerKey = map[string]int{KeptEarlier: 10, KeptIssued: 20, KeptRequest: 1, KeptPurpose: 1, KeptCurrent: 1, KeptLatest: 1}
 
 // Limits of the records of all keys, which every node has in memory.
 const (
@@ -184,14 +188,19 @@ func (c *KeepCertificate) validate() error {
 			return err
 		}
 	}
+	kinds := sorted(keptPerKey)
+	if r.As != KeptLatest { // the refusal lists them, and must read as in earlier protocols
+		kinds = slices.DeleteFunc(kinds, func(as string) bool { return as == KeptLatest })
+	}
 	return check(checkText("author", r.By, maxText), checkLabel(r.Slot), checkToken("key fingerprint", r.Key),
-		checkOneOf("kind of record", r.As, sorted(keptPerKey)...),
+		checkOneOf("kind of record", r.As, kinds...),
 		checkRange("number of certificates", len(r.DER), least, most), checkRange("size of the certificates", r.size(), 0, MaxKeptSize))
 }
 
 // recordedBy lists the acts that create each kind of record.
 var recordedBy = map[string][]string{
 	KeptEarlier: {certificateIssue, certificateImport},
+	KeptLatest:  {certificateIssue, certificateImport},
 	KeptIssued:  {certificateIssue},
 	KeptRequest: {certificateRequest, certificateIssue, certificateImport},
 	KeptPurpose: {certificateRequest, certificateIssue, certificateImport, keyCreate, keyImport},

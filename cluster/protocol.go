@@ -123,6 +123,10 @@ func protocol(cmd Command) int {
 		if len(c.List.DER) == 0 {
 			need = max(need, ProtocolLongCRLs)
 		}
+	case *KeepCertificate:
+		if c.Record.As == KeptLatest {
+			need = max(need, ProtocolLatest)
+		}
 	case *SetPolicy:
 		need = max(need, actsSince[c.Act])
 	}

@@ -169,6 +169,9 @@ func (h tokenKey) store(ctx context.Context, chain []*certs.Certificate) error {
 	} else if err := adapt(ctx, h.token, a); err != nil {
 		return fmt.Errorf("the certificate was not stored on the token: %w", err)
 	}
+	if len(a.Replaced) > 0 {
+		h.node.keepLatest(ctx, h, chain)
+	}
 	err := h.changePurpose(ctx)
 	if !h.has(chain[0]) {
 		h.node.afterStore(ctx, h)

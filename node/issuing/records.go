@@ -101,6 +101,16 @@ func (i *Issuing) keepEarlier(ctx context.Context, h tokenKey, der []byte, next 
 	return i.keep(ctx, r)
 }
 
+// keepLatest records the certificate that has just replaced another, in case the key is lost before the next backup. A failure is only logged.
+func (i *Issuing) keepLatest(ctx context.Context, h tokenKey, chain []*certs.Certificate) {
+	if i.h.State().Protocol() < cluster.ProtocolLatest {
+		return
+	}
+	if err := i.keep(ctx, h.record(cluster.KeptLatest, withIssuers(chain[0].Raw, chain[1:])...)); err != nil {
+		i.h.Log.Warn("a new certificate was not added to the history", "key", h.key.Name(), "error", err)
+	}
+}
+
 // checkCanStore refuses a certificate that neither the token nor the cluster can keep.
 func (h tokenKey) checkCanStore() error {
 	if h.objects.Unkept.Certificates && h.node.h.State().Protocol() < cluster.ProtocolRecords {

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -184,5 +186,28 @@ func TestRecordsInAnOlderCluster(t *testing.T) {
 	m.h.Cluster = current
 	if s := m.imports(m.signedBy(root, nil)); len(s.Earlier) != 2 || s.Earlier[1].Local || s.Earlier[1].SHA256 != first.SHA256 {
 		t.Errorf("after the upgrade: %+v", s.Earlier)
+	}
+}
+
+// A key that is restored from a backup has the certificate of that time.
+func TestRenewedCertificateOutlivesItsToken(t *testing.T) {
+	t.Parallel()
+	m, root := newImporter(t), newCA(t, "Root", nil)
+	old := m.signedBy(root, nil)
+	m.imports(old, root.cert)
+	renewed := m.signedBy(root, func(c *x509.Certificate) { c.NotAfter = c.NotAfter.Add(time.Hour) })
+	if s := m.imports(renewed); len(s.Earlier) != 1 {
+		t.Errorf("the history has the current certificate: %+v", s.Earlier)
+	}
+	h, err := m.find(t.Context(), "CA", m.key)
+	if err == nil {
+		err = adapt(t.Context(), h.token, hsm.Adaptation{Key: h.key, Beside: [][]byte{renewed.Raw}, Replaced: [][]byte{renewed.Raw},
+			Like: hsm.Incoming{Key: h.key, Certificates: []hsm.Certificate{{ID: h.key.ID, Label: "key", DER: old.Raw}}}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s := m.status(t, m.key); len(s.Earlier) != 1 || s.Earlier[0].SHA256 != keyforms.SHA256(renewed.Raw) {
+		t.Errorf("the history lacks the renewed certificate: %+v", s.Earlier)
 	}
 }

@@ -98,7 +98,7 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 }
 
 func (i *Issuing) addRecords(s *Status, h tokenKey) (err error) {
-	if s.Earlier, err = i.kept(h, cluster.KeptEarlier, cluster.KeptRemoved); err != nil {
+	if s.Earlier, err = i.kept(h, cluster.KeptEarlier, cluster.KeptRemoved, cluster.KeptLatest); err != nil {
 		return err
 	}
 	if s.Issued, err = i.kept(h, cluster.KeptIssued); err != nil {
