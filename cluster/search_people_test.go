@@ -39,6 +39,10 @@ var peopleMoves = []generator{
 		}
 	}},
 	{"take roles", onPeople, eachVictim(func(t *turn, name string) bool { return t.command(&PutAccount{Name: name}) })},
+	{"disable or enable account", onPeople, eachVictim(func(t *turn, name string) bool {
+		a, exists := t.s.Accounts[name]
+		return exists && t.command(&PutAccount{Name: name, Roles: a.Roles, Disabled: !a.Disabled})
+	})},
 	{"reset password", onPeople, eachVictim(func(t *turn, name string) bool {
 		return t.command(&ResetPassword{Name: name, Hash: SamplePassword}) && t.logIn(name)
 	})},

@@ -28,6 +28,7 @@ var backupActions = []action{
 	{name: "download-backup", weight: 3, takes: aNode, ops: "DownloadBackup", run: (*world).downloadBackup},
 	{name: "replace-recovery-code", weight: 2, takes: aNode, ops: "CreateRecoveryCode ConfirmRecoveryCode ContinueBackupChange",
 		run: (*world).replaceRecoveryCode},
+	{name: "abandon-recovery-code", weight: 1, takes: aNode, ops: "CreateRecoveryCode ConfirmRecoveryCode", run: (*world).abandonRecoveryCode},
 	{name: "drill", weight: 4, takes: aNode, hows: append([]string{"all", "all"}, slotNames...), ops: "StartDrill", when: hasBackups, run: (*world).drill},
 	{name: "fail-drill", weight: 2, takes: seatOfKey, ops: "StartDrill", run: (*world).failDrill,
 		when: func(w *world, t target) bool {
@@ -126,6 +127,24 @@ func (w *world) replaceRecoveryCode(t target) error {
 		return err
 	}
 	return w.afterNewLock(t.m, previous)
+}
+
+// abandonRecoveryCode does not type a new code back. Later drills and restores show that the current one still counts.
+func (w *world) abandonRecoveryCode(t target) error {
+	w.note("%s$ keyferry backup code --replace </dev/null", t.m.name)
+	void, err := w.run(t.m, "", "backup", "code", "--replace")
+	switch {
+	case err == nil:
+		return w.broken(voidCode, "it was not typed back")
+	case !refused(err) || void == "":
+		return err
+	}
+	if _, err = w.run(t.m, void, "backup", "code", "--again"); err == nil {
+		return w.broken(voidCode, "it was confirmed later")
+	} else if !refused(err) {
+		return err
+	}
+	return nil
 }
 
 // afterNewLock follows a new recovery code or card.

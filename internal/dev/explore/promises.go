@@ -37,6 +37,7 @@ var (
 	drillOverrated = kind{"a drill counts for keys that it has not tested", true}
 	drillIgnored   = kind{"a key counts as restorable after it has failed in a drill", true}
 	dryRunWrong    = kind{"a dry run differs from the real one", true}
+	voidCode       = kind{"a void recovery code takes effect", false}
 	keyNotRestored = kind{"a key cannot be restored from its backup", true}
 	restoreFails   = kind{"the restore of good backups fails", false}
 	restoreOld     = kind{"the restore of good backups returns earlier accounts or policies", false}
