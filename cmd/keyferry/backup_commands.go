@@ -125,7 +125,11 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 			}
 			v, unconfirmed, err := a.confirmCode(c.Context(), cl, again)
 			if unconfirmed && !again {
-				return fmt.Errorf("%w. %s: destroy the paper, and run the command again for a new code", err, discardCode(c.Context(), cl))
+				advice := "destroy the paper, and run the command again for a new code"
+				if replace {
+					advice = "destroy only the new paper. The previous code stays valid"
+				}
+				return fmt.Errorf("%w. %s: %s", err, discardCode(c.Context(), cl), advice)
 			}
 			if err != nil {
 				return err

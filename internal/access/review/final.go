@@ -77,6 +77,9 @@ func (c *comparison) compareCluster() {
 			c.add(Final, "Node "+node, "Leaves the cluster, and needs a new invitation to come back. Its HSM keeps its keys.")
 		}
 		c.checkOwner(node)
+		if left := sorted(c.After.Nodes); len(left) == 1 {
+			c.add(Next, "Only "+left[0]+" remains", "If it fails, programs stop signing, and its keys are at best in backups.")
+		}
 		if away := slices.DeleteFunc(slices.Clone(c.offline), func(other string) bool { return other == node }); 2*len(away) >= len(c.After.Nodes) {
 			c.warn("The cluster may lose its majority, because these nodes are offline: " + text.Some(away, maxNames) + ".")
 		}
