@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/miekg/pkcs11"
 )
@@ -51,5 +52,53 @@ func TestSameNamesAreNoCopy(t *testing.T) {
 		if err := m.Keys.RemoveHere(t.Context(), console, "pki", k.Key.Fingerprint, k.Key.Label, true); err != nil {
 			t.Errorf("%s, as the last copy: %v", k.Key.Label, err)
 		}
+	}
+}
+
+// The source has both keys, but not under one ID. So the receiver must not get them under one either.
+func TestRenameMeetsNewKey(t *testing.T) {
+	t.Parallel()
+	p := newPrograms(t, 1, newCluster(t, 2))
+	source, receiver := p.members[0], p.members[1]
+	p.expect(p.newEntry("first"), p.newEntry("second"), p.newEntry("third"))
+	p.synchronize(cluster.ByHand)
+	action := func(label string) string {
+		t.Helper()
+		p.report(0)
+		job, err := source.Sync.Build(t.Context(), console, "demo", []string{receiver.Name()}, label)
+		built, err := finish(t, source, job, err)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.catchUp(0)
+		file, _ := source.Sync.Get(built.Result)
+		staged, _ := receiver.Sync.Stage(t.Context(), console, bytes.NewReader(bytesOf(t, source, file)))
+		preview, err := receiver.Sync.Preview(t.Context(), console, staged.SHA256)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return preview.Keys[0].Action
+	}
+
+	resume := receiver.Keys.Pause("demo")
+	p.others[1].SetID([]byte("first"), []byte("unreported"))
+	p.others[0].Make([]byte("unreported"), "one", 1)
+	got := action("one")
+	if resume(); got != keysync.ActionConflict {
+		t.Errorf("beside a change that is not reported yet: %s", got)
+	}
+
+	p.others[1].SetID([]byte("second"), []byte("reported"))
+	p.report(1)
+	p.others[0].Make([]byte("reported"), "two", 1)
+	if got, k := action("two"), p.covered("two"); got != keysync.ActionConflict || len(k.Others) != 1 {
+		t.Errorf("beside a reported change: %s, in conflict with %v", got, k.Others)
+	}
+
+	p.others[0].SetID([]byte("third"), []byte("retired"))
+	p.report(0)
+	p.others[0].Make([]byte("third"), "successor", 1)
+	if got, k := action("successor"), p.covered("successor"); got != keysync.ActionImport || len(k.Others) != 0 {
+		t.Errorf("beside a key whose new ID will follow: %s, in conflict with %v", got, k.Others)
 	}
 }

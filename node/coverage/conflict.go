@@ -11,7 +11,7 @@ type KeyConflict struct {
 	Keys     [2]KeyDetails `json:"keys"`               // in the same order whichever is asked for first
 	Label    string        `json:"label,omitempty"`    // that both have; empty: none
 	ID       string        `json:"id,omitempty"`       // that both have; empty: none
-	Together string        `json:"together,omitempty"` // a node that holds both, which is taken as intended
+	Together string        `json:"together,omitempty"` // a node that holds both under one name, which is taken as intended
 }
 
 // Settled reports whether the conflict is resolved.
@@ -24,7 +24,7 @@ func CompareKeys(a, b KeyDetails) KeyConflict {
 	c := KeyConflict{Keys: [2]KeyDetails{a, b}}
 	for _, x := range a.Copies {
 		for _, y := range b.Copies {
-			if x.Node == y.Node {
+			if x.Node == y.Node && (x.ID == y.ID || x.Label == y.Label) {
 				c.Together = x.Node
 			}
 			if x.LabelClashes(y.Held) || x.Label == y.Label && x.ID == y.ID {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -121,7 +122,7 @@ func (c *comparison) unlisted(k *KeyCoverage, node, other string) (Presence, str
 const unlistedGrace = 10 * time.Minute
 
 // conflict finds a key on a node that has the ID of a key which is not there, or a label that they may not share. Two keys that
-// some node holds side by side are no conflict, because that is taken as intended.
+// some node holds side by side are no conflict, because that is taken as intended, unless the name is new to that node.
 func (c *comparison) conflict(k *KeyCoverage, node string) (fingerprint, what string) {
 	for _, n := range []name{{"ID", k.Key.ID}, {"label", k.Key.Label}} {
 		if other := c.otherKey(n, k, node); other != "" && !mayBeOne(c.held[node].Keys[other], c.held[k.Holders[0]].Keys[k.Key.Fingerprint]) {
@@ -147,7 +148,10 @@ func (c *comparison) otherKey(n name, k *KeyCoverage, node string) (first string
 		if names := namesOf(h); !there || first != "" && other >= first || !slices.Contains(names[:], n) || asked.shareable && h.MayShareLabel() {
 			continue
 		}
-		if !slices.ContainsFunc(k.Holders, func(h string) bool { _, ok := c.held[h].Keys[other]; return ok }) {
+		if !slices.ContainsFunc(k.Holders, func(holder string) bool {
+			beside, both := c.held[holder].Keys[other]
+			return both && !entries.NamedLater(h, beside, n.what)
+		}) {
 			first = other
 		}
 	}

@@ -212,7 +212,7 @@ func (r *importRun) importKeys(ctx context.Context) error {
 	}
 	var todo []int
 	r.reports = r.y.reports(r.slot)
-	beside, follows := r.y.sourceHolds(r.pkg), r.y.follows(r.pkg)
+	beside, follows := r.y.sourceHolds(r.pkg, objects), r.y.follows(r.pkg)
 	for i, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result == syncpkg.Imported {
@@ -360,7 +360,7 @@ func namesOf(keys []syncpkg.Key) (names hsm.Names) {
 
 // allNew reports whether every key of the package can be imported without a conflict with the listed ones.
 func (r *importRun) allNew(o hsm.Objects) bool {
-	beside := r.y.sourceHolds(r.pkg)
+	beside := r.y.sourceHolds(r.pkg, o)
 	return !slices.ContainsFunc(r.pkg.Content.Keys, func(k syncpkg.Key) bool {
 		action, _ := ActionFor(k, o, beside)
 		return action != ActionImport

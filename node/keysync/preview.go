@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -96,7 +98,7 @@ func (y *Importer) Preview(ctx context.Context, actor cluster.Actor, digest stri
 	if err != nil {
 		v.Problem = err.Error()
 	}
-	beside, reports := y.sourceHolds(p), y.reports(s.Header.Slot)
+	beside, reports := y.sourceHolds(p, objects), y.reports(s.Header.Slot)
 	for _, k := range p.Content.Keys {
 		name := coverage.KeyName{ID: k.ID, Label: keyforms.Label(k), Type: keyforms.Kind(k), Class: k.Class, Fingerprint: k.Fingerprint()}
 		one := PreviewKey{Key: name, Certs: len(k.Certificates), Usage: strings.Join(k.Usage, ", ")}
@@ -141,13 +143,35 @@ func (y *Importer) fromBackup(id, sha256 string) bool {
 	return p.Backup != nil && p.SHA256 == sha256
 }
 
-// sourceHolds returns the keys on the source's token, by fingerprint.
-func (y *Importer) sourceHolds(p *syncpkg.Package) map[string]cluster.Held {
+// sourceHolds returns the keys on the source's token, by fingerprint. It leaves out those that have got a name of the package's keys only
+// here: the source has not put them side by side under that name.
+func (y *Importer) sourceHolds(p *syncpkg.Package, here hsm.Objects) map[string]cluster.Held {
 	h := p.Head.Header
 	if h.Source == y.h.Name() {
 		return BesideEachOther(p)
 	}
-	return y.h.State().Keys[h.Slot][h.Source].Keys
+	reports, names := y.h.State().Keys[h.Slot], namesOf(p.Content.Keys)
+	held, ids, labels := reports[h.Source].Keys, map[string]bool{}, map[string]bool{}
+	for _, id := range names.IDs {
+		ids[string(id)] = true
+	}
+	for _, label := range names.Labels {
+		labels[label] = true
+	}
+	for _, k := range here.Keys {
+		if !ids[string(k.ID)] && !labels[k.Label] {
+			continue
+		}
+		fp, id, label := keyforms.Fingerprint(k), hex.EncodeToString(k.ID), hsm.Shown(k.Label)
+		mine, theirs := reports[y.h.Name()].Keys[fp], held[fp]
+		newID := id != theirs.ID && (id != mine.ID || entries.NamedLater(mine, theirs, "ID")) // the change may not be reported yet
+		newLabel := label != theirs.Label && (label != mine.Label || entries.NamedLater(mine, theirs, "label"))
+		if ids[string(k.ID)] && newID || labels[k.Label] && newLabel {
+			held = maps.Clone(held)
+			delete(held, fp)
+		}
+	}
+	return held
 }
 
 // ActionFor compares a key with the token. Another key with the same ID, or with a label that they may not share, is a conflict,

@@ -29,6 +29,15 @@ func (s *Slot) Conflict(from, to, fp string) (other, what string) {
 	return "", ""
 }
 
+// NamedLater reports whether one copy of a key has a newer "ID" or "label" than another.
+func NamedLater(one, other cluster.Held, what string) bool {
+	a, b := one.Entry.Decode(), other.Entry.Decode()
+	if what == "ID" {
+		return one.ID != other.ID && a.ID.Version > b.ID.Version
+	}
+	return one.Label != other.Label && a.Label.Version > b.Label.Version
+}
+
 // renames reports whether a key on a node is about to get another name, or a certificate that may give it one.
 func (s *Slot) renames(node, fp string) bool {
 	unnamed := s.held[node].Keys[fp].Label == ""
