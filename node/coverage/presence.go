@@ -9,8 +9,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
