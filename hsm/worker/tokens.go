@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -41,6 +42,9 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 		return hsm.Info{}, failure(a.Path, err)
 	}
 	w.profile = hsm.ProfileOf(names)
+	if w.profile.Networked { // a C call that waits keeps its P until the runtime notices, which delays the other sessions
+		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), w.profile.Sessions()+w.profile.Lanes()))
+	}
 	w.ctx.profile, w.ctx.tidy = w.profile, w.profile.Complete || w.profile.Copies
 	return w.info(hsm.Empty{})
 }
