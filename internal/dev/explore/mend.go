@@ -2,7 +2,6 @@ package explore
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 )
@@ -131,11 +130,7 @@ func (w *world) mend() error {
 			tried = slices.DeleteFunc(tried, func(t step) bool { return t.action == "open-slot" && t.node == s.node })
 		}
 		tried = append(tried, s)
-		err := w.do(s)
-		if errors.Is(err, errSkipped) { // the last step did not wait for the copies of a key that was unsure then
-			err = w.settle()
-		}
-		if err != nil {
+		if err := w.do(s); err != nil {
 			return err
 		}
 	}

@@ -34,10 +34,16 @@ func (w *world) settle() error {
 		}
 		return w.broken(notSettled, "the audit log keeps growing: %s", v.audit[0].Act)
 	})
-	if err == nil {
-		w.conclude(v)
+	if err != nil {
+		return err
 	}
-	return err
+	unsure := slices.DeleteFunc(slices.Clone(w.keys), func(k *key) bool { return !k.unsure })
+	w.conclude(v)
+	// Nothing was required of the copies of an unsure key, so they may still be on their way.
+	if slices.ContainsFunc(unsure, func(k *key) bool { return !k.unsure }) {
+		return w.settle()
+	}
+	return nil
 }
 
 // learn records what Keyferry decides itself, and what is true even in a view that is out of date.
