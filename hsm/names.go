@@ -15,6 +15,17 @@ type Names struct {
 	Labels []string
 }
 
+// NamesOf returns an ID and a label, without those that are empty.
+func NamesOf(id []byte, label string) (n Names) {
+	if len(id) > 0 {
+		n.IDs = [][]byte{id}
+	}
+	if label != "" {
+		n.Labels = []string{label}
+	}
+	return n
+}
+
 // NamesArgs are the arguments of these operations.
 type NamesArgs struct {
 	Serial     string

@@ -10,10 +10,32 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/inventory"
+	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/signing"
 )
+
+// addNetworkHSM gives a node a simulated network HSM with one token, which another program has open.
+func addNetworkHSM(t *testing.T, c *Config, slot string) (_ *hsmtest.Network, _ *hsmtest.Foreign, serial string) {
+	dir := hsmtest.InMemory(t)
+	soft := hsmtest.SoftHSM(t, dir)
+	cfg, network := hsmtest.NewNetwork(t, dir, soft)
+	serial = hsmtest.NewToken(t, hsmtest.Start(t, soft), slot).Serial
+	c.Modules = append(c.Modules, ModuleConfig{Name: "network", Path: cfg.Path, Env: cfg.Env})
+	return network, hsmtest.NewForeign(t, soft, slot, hsmtest.Code), serial
+}
+
+func takeNetworkToken(t *testing.T, m *Member, slot, serial string) {
+	t.Helper()
+	n := NewSlot{Label: slot, Module: "network", Serial: serial, Mode: cluster.Manual, Code: []byte(hsmtest.Code)}
+	if err := m.Slots.Create(t.Context(), console, n); err != nil {
+		t.Fatal(err)
+	}
+}
 
 // TestNetworkHSMs has two nodes with large tokens across a simulated network.
 func TestNetworkHSMs(t *testing.T) {
@@ -23,18 +45,12 @@ func TestNetworkHSMs(t *testing.T) {
 	var programs []*hsmtest.Foreign
 	var serials []string
 	members := newCluster(t, 2, func(c *Config) {
-		dir := hsmtest.InMemory(t)
-		soft := hsmtest.SoftHSM(t, dir)
-		cfg, network := hsmtest.NewNetwork(t, dir, soft)
-		serials = append(serials, hsmtest.NewToken(t, hsmtest.Start(t, soft), slot).Serial)
-		networks, programs = append(networks, network), append(programs, hsmtest.NewForeign(t, soft, slot, hsmtest.Code))
-		c.Modules = append(c.Modules, ModuleConfig{Name: "network", Path: cfg.Path, Env: cfg.Env})
+		network, program, serial := addNetworkHSM(t, c, slot)
+		networks, programs, serials = append(networks, network), append(programs, program), append(serials, serial)
 	})
 	programs[0].Make([]byte("old"), "old", pairs)
 	for i, m := range members {
-		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: slot, Module: "network", Serial: serials[i], Mode: cluster.Manual, Code: []byte(hsmtest.Code)}); err != nil {
-			t.Fatal(err)
-		}
+		takeNetworkToken(t, m, slot, serials[i])
 	}
 	source, receiver := members[0], members[1]
 	travellers(t, source, slot, cluster.SyncPolicy{Mode: cluster.Automatic})
@@ -87,4 +103,41 @@ func TestNetworkHSMs(t *testing.T) {
 	}
 	networks[1].Delay(0)
 	nodetest.Eventually(t, "the token is listed", func() bool { return !token.Unread() })
+}
+
+// A large token is compared only now and then, so each way of naming a key has to search for what another program has just renamed.
+func TestNamesTakenOnLargeToken(t *testing.T) {
+	t.Parallel()
+	const pairs = 150
+	var other *hsmtest.Foreign
+	var serial string
+	members := newCluster(t, 1, func(c *Config) { _, other, serial = addNetworkHSM(t, c, objectSlot) })
+	m := members[0]
+	other.Make([]byte("old"), "old", pairs)
+	takeNetworkToken(t, m, objectSlot, serial)
+	if err := m.Keys.Report(t.Context(), objectSlot); err != nil {
+		t.Fatal(err)
+	}
+	p := newPKCS11Program(t, members, cluster.SigningClient{Name: "app", Uses: cluster.KeyKinds(),
+		Rights: []string{"sign", "create", "create-single", "certificates", "rename"}})
+	own := p.create("own")
+	n := 0
+	next := func() []byte { n++; return hsmtest.MadeID([]byte("old"), n) }
+	id := func(to string) string { other.SetID(next(), []byte(to)); return to }
+	label := func(to string) string { other.Relabel(next(), to); return to }
+	refused := func(words string, err error) {
+		t.Helper()
+		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), words) {
+			t.Errorf("got %v, want a refusal with %q", err, words)
+		}
+	}
+
+	_, err := m.Issuing.Create(t.Context(), console, objectSlot, issuing.NewKey{Label: "new", ID: fmt.Sprintf("%x", id("a"))})
+	refused("ID 61 already exists", err)
+	_, err = m.Issuing.Create(t.Context(), console, objectSlot, issuing.NewKey{Label: label("b")})
+	refused(`label "b" already exists`, err)
+	denied(p, p11client.Conflict, `ID "63"`, p11client.OpGenerate, p256("newer", id("c")))
+	denied(p, p11client.Conflict, `ID "64"`, p11client.OpRename, renaming(own, "own", id("d")))
+	denied(p, p11client.Conflict, `ID "65"`, p11client.OpStore, storing(certificateFor(t, own.Value, "own", "issuer", false), "own", id("e")))
+	refused(`has the label "f"`, m.Keys.Rename(t.Context(), console, objectSlot, own.Ref, inventory.NewNames{Label: label("f")}))
 }

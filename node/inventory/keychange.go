@@ -48,10 +48,13 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	if n.Label == h.Label && n.ID == h.ID {
 		return acts.Refuse("the key has these names already")
 	}
-	if err := checkNamesFree(s.Keys[slot], h, n); err != nil {
+	if err := k.slots.MayRename(ctx, slot); err != nil {
 		return err
 	}
-	if err := k.slots.MayRename(ctx, slot); err != nil {
+	if err := k.lookAfter(ctx, slot, func(t *hsm.Token) (hsm.Objects, error) { return t.Named(ctx, hsm.NamesOf(id, label)) }); err != nil {
+		return err
+	}
+	if err := checkNamesFree(k.h.State().Keys[slot], h, n); err != nil {
 		return err
 	}
 	rename := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,

@@ -233,7 +233,7 @@ func (i *Issuing) checkNamesFree(ctx context.Context, token *hsm.Token, slot str
 		}
 		return nil
 	}
-	objects, err := token.Objects(ctx, 0, false)
+	objects, err := token.Named(ctx, hsm.NamesOf(spec.ID, spec.Label))
 	if err != nil {
 		return err
 	}

@@ -193,7 +193,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		}
 		keep = c.o.deps.History.Removed(c.objects, have.Certificate)
 	}
-	return plan{list, n.claims(cert.ref, order.Key), func(ctx context.Context, act string) ([]p11client.Object, error) {
+	return plan{list, n.claims(cert.ref, order.Key), n, func(ctx context.Context, act string) ([]p11client.Object, error) {
 		if err := c.order(ctx, act, cert.ref, order, keep); err != nil || !store {
 			return nil, err
 		}

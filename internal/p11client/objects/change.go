@@ -36,6 +36,7 @@ type actList []acts.Act
 type plan struct {
 	acts   actList // all are required to run it; empty if there is nothing to record
 	claims []string
+	gives  names // to an object; the token is searched for them before the plan runs
 	// run gets the ID of the last act. Its errors mean that something may have changed, unless they are refusals.
 	run func(ctx context.Context, act string) ([]p11client.Object, error)
 }
@@ -53,7 +54,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 			return p11client.Changed{}, p11client.Errorf(p11client.Unavailable,
 				"nothing was changed, because %s is not in contact with a majority of the nodes", o.h.Name())
 		}
-		c, err := o.begin(ctx, client)
+		c, err := o.begin(ctx, client, names{})
 		if err != nil {
 			return p11client.Changed{}, toClientError(err)
 		}
@@ -91,7 +92,7 @@ func (c *change) confirm(ctx context.Context, p plan, act string, planner func(*
 	if _, known := c.o.h.State().Acts[act]; !known {
 		return p, busy("%s is behind the other nodes", c.node)
 	}
-	next, err := c.o.begin(ctx, c.client)
+	next, err := c.o.begin(ctx, c.client, p.gives)
 	if err != nil || next.objectIndex == c.objectIndex && c.valid(next.state, next.client) && cow.Same(next.state.SigningClients, c.state.SigningClients) {
 		return p, err
 	}
@@ -126,8 +127,9 @@ func outcomeOf(list actList, objects []p11client.Object) acts.Outcome {
 	return acts.Created(objects[0].Ref)
 }
 
-// begin lists the token again, because its references are stale after a restart of its module.
-func (o *Objects) begin(ctx context.Context, client cluster.SigningClient) (*change, error) {
+// begin lists the token again, because its references are stale after a restart of its module. It makes sure which objects have the
+// wanted names, because another program may have renamed one since the last comparison.
+func (o *Objects) begin(ctx context.Context, client cluster.SigningClient, wanted names) (*change, error) {
 	state := o.h.State()
 	token, last, err := o.open(client.Slot)
 	if err != nil {
@@ -136,12 +138,17 @@ func (o *Objects) begin(ctx context.Context, client cluster.SigningClient) (*cha
 	if !state.Slots[client.Slot].Takes(o.h.Name()) {
 		return nil, p11client.Errorf(p11client.Unavailable, "%s does not participate in slot %q, so it changes nothing there", o.h.Name(), client.Slot)
 	}
-	objects, err := token.Objects(ctx, last.objects.Generation, false)
+	var objects hsm.Objects
+	if wanted.label != "" || len(wanted.id) > 0 {
+		objects, err = token.Named(ctx, hsm.NamesOf(wanted.id, wanted.label))
+	} else {
+		objects, err = token.Objects(ctx, last.objects.Generation, false)
+	}
 	if err != nil {
 		return nil, err
 	}
 	index := last.index
-	if objects.Unchanged {
+	if objects.Generation == last.objects.Generation {
 		objects = last.objects
 	} else {
 		objects = keyforms.WithKept(objects, state, client.Slot)

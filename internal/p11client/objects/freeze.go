@@ -44,7 +44,7 @@ func (c *change) planFreeze(fingerprint string) (plan, error) {
 		return plan{}, err
 	}
 	act := acts.Act{Name: "key.freeze", Key: k.named(), Detail: k.String()}
-	return plan{actList{act}, names{}.claims(fingerprint), func(ctx context.Context, act string) ([]p11client.Object, error) {
+	return plan{acts: actList{act}, claims: names{}.claims(fingerprint), run: func(ctx context.Context, act string) ([]p11client.Object, error) {
 		return c.orderFreeze(ctx, act, k)
 	}}, nil
 }

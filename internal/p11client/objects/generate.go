@@ -217,7 +217,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 		return plan{}, err
 	}
 	act := acts.Act{Name: "key.create", Kinds: []string{purpose}, Detail: fmt.Sprintf("%s key %s, on node/%s", spec.Kind(), n.names, c.node)}
-	return plan{actList{act}, c.claimsOfNew(n.names, like.Class), func(ctx context.Context, act string) ([]p11client.Object, error) {
+	return plan{actList{act}, c.claimsOfNew(n.names, like.Class), n.names, func(ctx context.Context, act string) ([]p11client.Object, error) {
 		if len(n.id) == 0 { // programs find the public key and the certificates by it
 			n.id = make([]byte, 8)
 			rand.Read(n.id)

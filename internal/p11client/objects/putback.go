@@ -42,7 +42,7 @@ func (o *Objects) undoReplacement(ctx context.Context, client cluster.SigningCli
 	if len(removed) == 0 {
 		return nil
 	}
-	c, err := o.begin(ctx, client)
+	c, err := o.begin(ctx, client, names{})
 	if err != nil {
 		return err
 	}

@@ -126,7 +126,7 @@ func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 			list = append(list, certificateImportAct(e.key, e.purpose, fmt.Sprintf("%s gets the certificates with its new ID, and the purpose %q", e.key, e.purpose)))
 		}
 	}
-	return plan{list, n.claims(k.fingerprint), func(ctx context.Context, _ string) ([]p11client.Object, error) {
+	return plan{list, n.claims(k.fingerprint), n.names, func(ctx context.Context, _ string) ([]p11client.Object, error) {
 		if err := c.setNames(ctx, k.Key, n); err != nil {
 			return nil, err
 		}
