@@ -236,7 +236,7 @@ func deliver[Q any](ctx context.Context, op p11client.Op[Q, p11client.Changed], 
 		// No reply to a retry can prove that the first request did nothing: a node that has restarted has forgotten it.
 		if refused(err) || code == p11client.NoKey || time.Since(lost) >= RetryTimeout || backoff.Wait(ctx) != nil {
 			return changed, p11client.Errorf(p11client.Incomplete,
-				"the node %s has got the change, and has not confirmed it (%v): look at the slot before you repeat it", n.name, err)
+				"the node %s may have made the change, but its answer was lost: look at the slot before you repeat it. Asking again has failed: %v", n.name, err)
 		}
 	}
 }

@@ -291,7 +291,7 @@ func (b Backups) drillProblems(now time.Time) (list []Problem) {
 
 // untestedProblems reports the keys that drills have not verified. A drill of other keys does not end them.
 func untestedProblems(d catalog.Drilled) (list []Problem) {
-	const next = `Run a drill with the backup that "keyferry backup coverage" or the page of the key names.`
+	const next = `Run a drill with the backup that "keyferry backup coverage" or the page of the key names. For a key in no backup, they give the remedy.`
 	switch p := drillFailed.problem("", "").withLink(paths.Drills, "Run a drill"); {
 	case len(d.Failed) > 0:
 		list = append(list, p.withText("%s", keysAre(d.Failed, "not verified since a drill has failed")).addRemedy("%s", words.BackupAdvice(catalog.FailedDrill)))

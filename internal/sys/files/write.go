@@ -3,6 +3,7 @@ package files
 
 import (
 	"cmp"
+	"errors"
 	"os"
 	"path/filepath"
 )
@@ -15,6 +16,9 @@ const TempPattern = ".new-*"
 func Replace(path string, fill func(*os.File) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), TempPattern)
 	if err != nil {
+		if e, ok := errors.AsType[*os.PathError](err); ok { // users do not know the temporary name
+			e.Op, e.Path = "create", path
+		}
 		return err
 	}
 	defer os.Remove(f.Name())
