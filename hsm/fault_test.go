@@ -33,15 +33,18 @@ func (e *events) add(ev hsm.Event) {
 	e.all = append(e.all, ev)
 }
 
+// has waits for an event, because a module takes calls before it has reported its tokens.
 func (e *events) has(f func(hsm.Event) bool) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for _, ev := range e.all {
-		if f(ev) {
-			return true
+	return await.Within(time.Minute, func() bool {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		for _, ev := range e.all {
+			if f(ev) {
+				return true
+			}
 		}
-	}
-	return false
+		return false
+	})
 }
 
 // TestWorkerKilled kills the child while calls are inside the module. The module comes back, with the

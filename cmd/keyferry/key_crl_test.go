@@ -270,6 +270,7 @@ func TestRevocationLists(t *testing.T) {
 	if before, after, _ := strings.Cut(said.String(), "revoked the serial number"); err != nil || !strings.Contains(before, "0x3e8") || strings.Contains(after, "0x3e8") {
 		t.Errorf("a script is not warned once, and first: %v\n%s", err, &said)
 	}
+	b.n.wait("a list with that revocation", func() bool { _, list := b.list("ec-p384"); return len(list.Entries) == 3 })
 
 	b.run("keys crl disable" + root)
 	b.run("keys crl enable"+root, "the key may have signed lists that the cluster does not know")
@@ -279,5 +280,5 @@ func TestRevocationLists(t *testing.T) {
 	b.run("keys list CA", "ec-p384-sub")
 	b.run("slots list -o json", `"label": "CA"`)
 	b.n.refuses("import the last published CRL", "", b.args("keys crl download --pem"+root)...)
-	b.run("keys crl confirm"+root, "Number 7")
+	b.run("keys crl confirm"+root, "Number 8")
 }
