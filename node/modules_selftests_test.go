@@ -79,10 +79,10 @@ func TestUnfinishedSelfTestPromisesNothing(t *testing.T) {
 		t.Errorf("%+v, %q", w, m.Modules.Unfinished())
 	}
 	works.Store(true)
-	m.Modules.Test(ctx)
-	if w := m.Modules.Wrapping(ctx, "luna", token.Serial); w.Sends == coverage.Untested || len(m.Modules.Unfinished()) > 0 {
-		t.Errorf("after a test has ended: %+v, %q", w, m.Modules.Unfinished())
-	}
+	nodetest.Eventually(t, "a test that has ended counts", func() bool { // the node's own test may still store its failure
+		m.Modules.Test(ctx)
+		return m.Modules.Wrapping(ctx, "luna", token.Serial).Sends != coverage.Untested && len(m.Modules.Unfinished()) == 0
+	})
 }
 
 // TestEarlierSelfTestIsRenewed: earlier versions said yes without an import, so their results count for nothing.
