@@ -90,11 +90,12 @@ func (s *State) sameAsker(a Approval, actor Actor, node string) bool {
 }
 
 // actHash is the SHA-256 of everything that an act is: the cluster, the command with all its fields, and
-// who asks where. BeginAct counts without its ID, which is new each time, its origins, which Approval.Gains covers, and its Scope.
+// who asks where. BeginAct counts without its ID, which is new each time, its origins, which Approval.Gains covers, and the
+// fields that say so.
 func (s *State) actHash(cmd Command, actor Actor, node string) (hash string, data []byte, err error) {
 	if act, ok := cmd.(*BeginAct); ok {
 		plain := *act
-		plain.ID, plain.From, plain.Offline, plain.Scope = "", List[string]{}, List[string]{}, Scope{}
+		plain.ID, plain.From, plain.Offline, plain.Reserves, plain.Scope = "", List[string]{}, List[string]{}, List[string]{}, Scope{}
 		cmd = &plain
 	}
 	if data, err = json.Marshal(cmd); err != nil {

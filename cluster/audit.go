@@ -153,6 +153,8 @@ type BeginAct struct {
 	// Claims stand for the keys and names that it changes. Acts with a common claim do not overlap, so that two nodes cannot give one
 	// name to two keys.
 	Claims List[string] `json:"claims,omitzero" since:"4"`
+	// Reserves are further claims. No approval covers them, so they may differ when the act is repeated, as a random ID does.
+	Reserves List[string] `json:"reserves,omitzero" since:"6"`
 
 	Last    bool   `json:"last,omitempty" since:"5"`    // the actor knows that no token will list the key in Keys afterwards
 	Package string `json:"package,omitempty" since:"5"` // ID of the package from a backup that it imports
@@ -200,7 +202,7 @@ func (c *BeginAct) validate() error {
 		optional(c.Escrow, checkToken("fingerprint of the master escrow key", c.Escrow)),
 		checkEach(c.Kinds.Items(), func(kind string) error { return checkOneOf("kind of keys", kind, HeldKinds()...) }),
 		checkToken("act id", c.ID), checkToken("act", c.Act), checkRange("number of keys", len(c.Keys.Items()), 0, MaxActKeys), checkText("whole detail", c.Whole, maxApprovalData), checkOneOf("mode", c.Mode, "", Generated, Manual, Shared),
-		checkText("package id", c.Package, maxText), checkText("module name", c.Module, 64), checkText("token serial", c.Token, maxSerial), checkOrigins(c.From), checkClaims(c.Claims.Items()),
+		checkText("package id", c.Package, maxText), checkText("module name", c.Module, 64), checkText("token serial", c.Token, maxSerial), checkOrigins(c.From), checkClaims(c.claims()),
 		c.Scope.validate(), checkBlob("new label", c.Renamed.Label, maxKeyLabel), checkBlob("new ID", c.Renamed.ID, maxKeyID), checkLine("object", c.Object, maxText), checkText("detail", c.Detail, maxText))
 }
 
@@ -267,8 +269,8 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 
 // running is the record of an act that was authorized.
 func (c *BeginAct) running(s *State, m Meta) Act {
-	act := Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time, From: ListOf(c.origins(s)...), Reclaims: c.Reclaims, Token: c.Token, Claims: c.Claims,
-		Domain: c.Domain}
+	act := Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time, From: ListOf(c.origins(s)...), Reclaims: c.Reclaims, Token: c.Token,
+		Claims: ListOf(c.claims()...), Domain: c.Domain}
 	if c.Act == escrowRecover {
 		act.Recovers = c.Keys.Items()[0].Fingerprint
 	}

@@ -260,9 +260,11 @@ func (s *State) Claimed(slot string, claims []string, now time.Time) bool {
 	return false
 }
 
+func (c *BeginAct) claims() []string { return slices.Concat(c.Claims.Items(), c.Reserves.Items()) }
+
 // claim refuses an act if another one already holds one of its claims.
 func (c *BeginAct) claim(s *State, m Meta) error {
-	if claims := c.Claims.Items(); len(claims) > 0 && s.Claimed(c.Slot, claims, m.Time) {
+	if claims := c.claims(); len(claims) > 0 && s.Claimed(c.Slot, claims, m.Time) {
 		return refuse("claimed", c.Slot)
 	}
 	return nil

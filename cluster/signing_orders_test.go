@@ -129,3 +129,13 @@ func TestRefusedOrder(t *testing.T) {
 		}
 	}
 }
+
+// A request that was approved before the upgrade has no Reserves, and must still cover the repeated act.
+func TestReservesNeedNoApproval(t *testing.T) {
+	act, s := keysAct("rename", keyRename), new(State)
+	before, _, _ := s.actHash(act, anna, "node1")
+	act.Reserves = ListOf("name")
+	if after, _, err := s.actHash(act, anna, "node1"); err != nil || after != before {
+		t.Errorf("hash = %q, %v; want %q", after, err, before)
+	}
+}

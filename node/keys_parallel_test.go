@@ -1,13 +1,23 @@
 package node
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/issuing"
 )
 
@@ -32,25 +42,57 @@ func TestRemovalOnAllNodesAtOnce(t *testing.T) {
 }
 
 // Each node asks again while another has the claim, so one of them asks just after that has ended.
-func TestCreationOnAllNodesAtOnce(t *testing.T) {
+func TestNamingOnAllNodesAtOnce(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	newSlot(t, members, "web", cluster.Generated)
-	for _, label := range []string{"a", "b", "c", "d"} {
-		var wg sync.WaitGroup
-		errs := make([]error, len(members))
-		for n, m := range members {
-			wg.Go(func() {
-				for range 20 {
-					if _, errs[n] = m.Issuing.Create(t.Context(), console, "web", issuing.NewKey{Label: label}); errs[n] == nil {
-						return
-					}
+	ctx := t.Context()
+	// A way prepares another key on each node, and returns the action that gives it the names.
+	ways := map[string]func(*Member, issuing.NewKey) func() error{
+		"create": func(m *Member, n issuing.NewKey) func() error {
+			return func() error { _, err := m.Issuing.Create(ctx, console, "web", n); return err }
+		},
+		"import": func(m *Member, n issuing.NewKey) func() error {
+			key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+			b := issuing.BroughtKey{NewKey: n, Public: must(x509.MarshalPKIXPublicKey(key.Public()))}
+			b.Carried = must(hsm.Carry(must(m.Issuing.Receiver(ctx, "web")), must(x509.MarshalPKCS8PrivateKey(key)), b.Public))
+			return func() error { _, err := m.Issuing.Bring(ctx, console, "web", b); return err }
+		},
+		"rename": func(m *Member, n issuing.NewKey) func() error {
+			made := must(m.Issuing.Create(ctx, console, "web", issuing.NewKey{Label: rand.Text()}))
+			return func() error {
+				return m.Keys.Rename(ctx, console, "web", made.Fingerprint, inventory.NewNames{Label: n.Label, ID: n.ID})
+			}
+		},
+	}
+	for round, names := range []string{"create create create", "import import import", "rename rename rename", "create import rename"} {
+		for _, same := range []string{"label", "ID"} {
+			var actions []func() error
+			for n, way := range strings.Fields(names) {
+				key := issuing.NewKey{Label: fmt.Sprint("key", round), ID: fmt.Sprintf("aa%02x%02x", round, n)}
+				if same == "ID" {
+					key = issuing.NewKey{Label: fmt.Sprint("key", round, "-", n), ID: fmt.Sprintf("bb%02x", round)}
 				}
-			})
-		}
-		wg.Wait()
-		if failed := slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(failed) != len(members)-1 {
-			t.Errorf("key %s was created %d times: %v", label, len(members)-len(failed), failed)
+				actions = append(actions, ways[way](members[n], key))
+			}
+			var wg sync.WaitGroup
+			errs := make([]error, len(actions))
+			for n, action := range actions {
+				wg.Go(func() {
+					await.Within(time.Minute, func() bool { errs[n] = action(); return !errors.Is(errs[n], cluster.Changed) })
+				})
+			}
+			wg.Wait()
+			if others := slices.DeleteFunc(errs, acts.IsRefusal); len(others) != 1 || others[0] != nil {
+				t.Errorf("%s with the same %s: %v besides the refusals, want one success", names, same, others)
+			}
 		}
 	}
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
 }

@@ -51,6 +51,7 @@ type Act struct {
 	Outcome    string // the detail of the success record; unlike Detail, approvals do not cover it
 
 	Claims    []string      // see cluster.BeginAct
+	Reserves  []string      // likewise
 	OutcomeOf func() string // replaces an Outcome that is known only after the success
 
 	Scope   cluster.Scope // further slots and keys for the audit log
@@ -109,7 +110,7 @@ func (a *Recorder) AskFor(ctx context.Context, actor cluster.Actor, begin *clust
 func (a Act) Begin(id string) *cluster.BeginAct {
 	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(),
 		Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed, Last: a.Last, Package: a.Package,
-		Claims: cluster.ListOf(a.Claims...), Scope: a.Scope, Offline: cluster.ListOf(a.Offline...)}
+		Claims: cluster.ListOf(a.Claims...), Reserves: cluster.ListOf(a.Reserves...), Scope: a.Scope, Offline: cluster.ListOf(a.Offline...)}
 	if a.Key.Fingerprint != "" {
 		begin.Keys = cluster.ListOf(a.Key)
 	}

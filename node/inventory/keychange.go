@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keyforms"
 )
 
 // Users resolve a conflict between two keys with the same ID or label by renaming or removing one on this node's token.
@@ -58,12 +59,16 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		return err
 	}
 	rename := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
-		Renamed: cluster.KeyNames{Label: n.Label, ID: n.ID},
-		Last:    !h.Identified(), // it is listed by its names
-		Detail:  fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
+		Renamed:  cluster.KeyNames{Label: n.Label, ID: n.ID},
+		Reserves: keyforms.NameClaims(label, id),
+		Last:     !h.Identified(), // it is listed by its names
+		Detail:   fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
 	return k.changeOne(ctx, slot, rename, fingerprint, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		if len(keys) > 1 {
 			return nil, acts.Refuse("the token of %s has the key %d times: first remove the extra copies with your own tools", k.h.Name(), len(keys))
+		}
+		if err := checkNamesFree(k.h.State().Keys[slot], h, n); err != nil { // another act may have had the claims until now
+			return nil, err
 		}
 		if id == nil { // take unchanged names from the token: the cluster may list them truncated
 			id = keys[0].ID
@@ -71,6 +76,7 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		err := token.Rename(ctx, keys[0], id, cmp.Or(label, keys[0].Label, keys[0].Alias))
 		if err == nil {
 			k.Changed(slot, "a key was renamed")
+			k.reportChange(ctx, slot) // other nodes must know the names before the claims end
 		}
 		return []hsm.Changed{{}}, err
 	})
@@ -165,13 +171,18 @@ func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerp
 	if !found {
 		return acts.Refuse("the key is no longer on the token of %s", k.h.Name())
 	}
-	if err := k.Report(ctx, slot); err != nil {
-		k.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
-	}
+	k.reportChange(ctx, slot)
 	if c.Left != nil {
 		return fmt.Errorf("the key was removed, but its public key or certificates are still there: %w", c.Left)
 	}
 	return nil
+}
+
+// reportChange reports a token's content after a change, which has succeeded even if that fails.
+func (k *Keys) reportChange(ctx context.Context, slot string) {
+	if err := k.Report(ctx, slot); err != nil {
+		k.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
+	}
 }
 
 // localKey returns this node's record of a key, or why the key cannot be changed here.

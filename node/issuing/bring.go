@@ -152,9 +152,6 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 			return Created{}, acts.Refuse("this key is already in slot %q, with the label %q", slot, hsm.Shown(k.Label))
 		}
 	}
-	if err := i.checkNamesFree(ctx, token, slot, hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label, Usage: key.Usage}); err != nil {
-		return Created{}, err
-	}
 	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what}, Scope: cluster.NewScope(nil, made.Fingerprint),
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), from a file, on node/%s", made.Type, b.names(key.ID), acts.Short(made.Fingerprint), i.h.Name())}
 	if b.Escrow {
@@ -163,7 +160,7 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 			return Created{}, err
 		}
 	}
-	err = i.change(ctx, slot, "a key from a file was stored", act, func(ctx context.Context) error {
+	err = i.add(ctx, token, slot, "a key from a file was stored", act, hsm.KeySpec{ID: key.ID, Label: key.Label}, func(ctx context.Context) error {
 		i.slots.Intend(made.Fingerprint, what)
 		known := b.Escrow && i.knownBefore(ctx, slot, token, o, key)
 		err := b.unwrap(ctx, token, transport, key)

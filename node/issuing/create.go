@@ -149,21 +149,10 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if err := i.checkNamesFree(ctx, token, slot, spec); err != nil {
-		return Created{}, err
-	}
 	var key hsm.Key
 	act.Creates = func() string { return keyforms.Fingerprint(key) }
-	act.Claims = []string{keyforms.Claim(hsm.Shown(spec.Label))} // a script may repeat its request on another node
-
-	// An approval covers the claims, so they must be the same when the act is repeated. Other IDs may be random.
-	if len(spec.ID) > 0 && string(spec.ID) == spec.Label {
-		act.Claims = append(act.Claims, keyforms.Claim(hex.EncodeToString(spec.ID)))
-	}
-	err = i.change(ctx, slot, "a key was created", act, func(ctx context.Context) error {
-		if err := i.checkNamesFree(ctx, token, slot, spec); err != nil { // another node may have had the claim until now
-			return err
-		}
+	act.Claims = keyforms.NameClaims(spec.Label, nil) // also while some nodes do not know Reserves
+	err = i.add(ctx, token, slot, "a key was created", act, spec, func(ctx context.Context) error {
 		if key, err = token.Generate(ctx, spec); errors.Is(err, hsm.BadInput) {
 			return acts.Refusing(err)
 		} else if err != nil {
@@ -175,6 +164,21 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 		return nil
 	})
 	return i.created(slot, key), err
+}
+
+// add is change for an act that adds a key with the names in spec. It checks them before the act, so that nobody approves it in vain,
+// and again within it, when no other act can take them.
+func (i *Issuing) add(ctx context.Context, token *hsm.Token, slot, what string, act acts.Act, spec hsm.KeySpec, f func(context.Context) error) error {
+	if err := i.checkNamesFree(ctx, token, slot, spec); err != nil {
+		return err
+	}
+	act.Reserves = keyforms.NameClaims(spec.Label, spec.ID)
+	return i.change(ctx, slot, what, act, func(ctx context.Context) error {
+		if err := i.checkNamesFree(ctx, token, slot, spec); err != nil {
+			return err
+		}
+		return f(ctx)
+	})
 }
 
 // CheckLabel refuses labels that users cannot read or type.

@@ -81,7 +81,7 @@ func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(cont
 	})
 	err := i.h.Acts.Do(ctx, act, func() error {
 		err := f(context.WithoutCancel(ctx))
-		if err == nil && len(act.Claims) > 0 { // other nodes must know the names before the claims end
+		if err == nil && len(act.Claims)+len(act.Reserves) > 0 { // other nodes must know the names before the claims end
 			report()
 		}
 		return err

@@ -96,6 +96,3 @@ func changes(c *cluster.ReportData, found map[string]cluster.Datum, known cluste
 	}
 	return c
 }
-
-// Claim returns the claim of an act for a name or a fingerprint: see cluster.BeginAct.
-func Claim(name string) string { return Digest([]byte(name))[:32] }

@@ -51,12 +51,12 @@ func (n names) held(fingerprint string) cluster.Held {
 
 // claims returns the claims that an act needs to use the names, and to change the keys or certificates in refs.
 func (n names) claims(refs ...string) (claims []string) {
-	for _, name := range append(refs, n.held("").Label, n.held("").ID) {
-		if name != "" {
-			claims = append(claims, keyforms.Claim(name))
+	for _, ref := range refs {
+		if ref != "" {
+			claims = append(claims, keyforms.Claim(ref))
 		}
 	}
-	return claims
+	return append(claims, keyforms.NameClaims(n.label, n.id)...)
 }
 
 // hasName reports whether name is the label, ID or fingerprint of a key. Lists of keys do not distinguish these.
