@@ -227,7 +227,8 @@ func startTokenUser(t *testing.T, m *Member) *tokenUser {
 	if err != nil {
 		t.Fatal(err)
 	}
-	blocks := strings.Split(string(guide), "```\n")
+	_, section, _ := strings.Cut(string(guide), "# Keys that EJBCA creates\n")
+	blocks := strings.Split(section, "```\n")
 	at := slices.IndexFunc(blocks, func(b string) bool { return strings.HasPrefix(b, "attributes(") })
 	if at < 0 {
 		t.Fatal("the guide has no attribute file")
