@@ -26,9 +26,15 @@ func Replace(path string, fill func(*os.File) error) error {
 		err = f.Sync()
 	}
 	if err := cmp.Or(err, f.Close()); err != nil {
+		if e, ok := errors.AsType[*os.PathError](err); ok && e.Path == f.Name() {
+			e.Path = path
+		}
 		return err
 	}
-	return os.Rename(f.Name(), path)
+	if err := os.Rename(f.Name(), path); err != nil {
+		return &os.PathError{Op: "replace", Path: path, Err: errors.Unwrap(err)}
+	}
+	return nil
 }
 
 // Write replaces a file atomically and durably. The umask does not apply to mode.
