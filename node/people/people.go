@@ -2,6 +2,7 @@ package people
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -127,7 +128,7 @@ func (a *Accounts) Add(ctx context.Context, actor cluster.Actor, p NewPerson) (p
 	}
 	_, err = a.h.Cluster.Apply(ctx, &cluster.PutAccount{Name: p.Name, FullName: strings.TrimSpace(p.FullName), Roles: p.Roles,
 		New: true, Hash: hash, Temporary: true}, actor)
-	return password, err
+	return password, unlessBehind(err)
 }
 
 // Change updates an account; disabling it ends its sessions. It returns cluster.Changed if the account is no longer at c.Replaces.
@@ -158,7 +159,15 @@ func (a *Accounts) ResetPassword(ctx context.Context, actor cluster.Actor, name 
 	if err != nil {
 		return "", err
 	}
-	return password, a.h.Apply(ctx, &cluster.ResetPassword{Name: name, Hash: hash}, actor)
+	return password, unlessBehind(a.h.Apply(ctx, &cluster.ResetPassword{Name: name, Hash: hash}, actor))
+}
+
+// unlessBehind drops the error of a node that has not seen its change yet: the password is set, and can be shown only now.
+func unlessBehind(err error) error {
+	if errors.Is(err, cluster.Behind) {
+		return nil
+	}
+	return err
 }
 
 // Remove deletes an account. Its name stays in the audit log.

@@ -51,7 +51,9 @@ func addPerson(c *call, q api.AddPersonRequest) (api.TemporaryPassword, error) {
 func temporaryPassword(c *call, name, password string, err error) (api.TemporaryPassword, error) {
 	t := api.TemporaryPassword{Person: people.Person{Name: name, Roles: []cluster.RoleGrant{}}, Password: password}
 	if t.Pending, err = pending(err); err == nil && t.Approval == "" {
-		t.Person, err = c.m.Accounts.Person(name)
+		if p, err := c.m.Accounts.Person(name); err == nil { // this node may be behind
+			t.Person = p
+		}
 	}
 	return t, err
 }
