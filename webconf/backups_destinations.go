@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -41,6 +42,11 @@ type destinationView struct {
 	Added, BuiltIn      bool
 	Runs                []situation.BackupRow
 	Choice              nodeChoice // of the test
+}
+
+// Differs reports whether a node stores its backups at another address than the one shown, as its configuration file can make it do.
+func (d destinationView) Differs(r situation.BackupRow) bool {
+	return d.Added && r.Address != "" && r.Address != acts.Line(d.Address)
 }
 
 func destinationsPage(c *call) error {

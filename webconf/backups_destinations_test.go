@@ -28,7 +28,8 @@ func destinationPages(text string) []page {
 		{Name: "destinations", Title: "Destinations", Nav: paths.Destinations, Data: destinationViews(
 			&cluster.State{Destinations: map[string]cluster.Destination{"vault": {Name: "vault", Address: text, PublicKey: text}}},
 			[]outbound.Fixed{{Name: "nas", Address: text}}, []situation.BackupRow{{Node: "node1", BackupRun: cluster.BackupRun{Target: "local", Error: text},
-				Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}}})},
+				Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}},
+				{Node: "node2", BackupRun: cluster.BackupRun{Target: "vault", Address: "/mnt/other"}, Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}}})},
 		{Name: "outboundkinds", Title: "Add a destination", Nav: paths.Destinations, Data: kindsView{Path: newDestinationPath, Kinds: destinationKinds}},
 		drillPageOf(drillView{Choice: backupChoice{Unlisted: []backups.Stored{{Target: "s3", Error: text}}}}, nil),
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -194,11 +193,11 @@ func certifyKey(c *call) error {
 		if err != nil {
 			return err
 		}
-		said := []string{"The certificate was created." + c.storedWithKey(slot)}
+		said := "The certificate was created." + c.storedWithKey(slot)
 		if o.Planned == "" { // the user has not seen them in a preview
-			said = slices.Concat(said, plan.Warnings, plan.Notes)
+			said = c.withRemarks(said, plan.Warnings, plan.Notes)
 		}
-		return c.done(paths.Certificate(slot, fp), acts.Line(strings.Join(said, " "))) // shortened to fit into a cookie
+		return c.done(paths.Certificate(slot, fp), said)
 	})
 }
 

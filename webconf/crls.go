@@ -17,7 +17,6 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -128,10 +127,8 @@ func crlCrumbs(st issuing.CRLStatus) []crumb {
 	return []crumb{{"Key " + st.Label, paths.Key(st.Slot, st.Fingerprint)}, {"CRL", paths.CRL(st.Slot, st.Fingerprint)}}
 }
 
-// crlDone returns to the page of the list with a sentence, and what else people should know.
-func (c *call) crlDone(said string, remarks ...string) error {
-	return c.done(paths.CRL(c.theKey()), acts.Line(strings.Join(append([]string{said}, remarks...), " "))) // shortened to fit into a cookie
-}
+// crlDone returns to the page of the list with a sentence.
+func (c *call) crlDone(said string) error { return c.done(paths.CRL(c.theKey()), said) }
 
 func changeCRL(c *call) error {
 	f := c.readForm("settings")

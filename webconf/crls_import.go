@@ -2,7 +2,6 @@ package webconf
 
 import (
 	"net/url"
-	"slices"
 
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -28,7 +27,7 @@ func importCRL(c *call) error {
 	if err != nil {
 		return c.again(f, "file", err, showCRL)
 	}
-	return c.crlDone("The CRL was imported.", slices.Concat(review.Warnings, review.Notes)...)
+	return c.crlDone(c.withRemarks("The CRL was imported.", review.Warnings, review.Notes))
 }
 
 // previewCRLImport accepts lists with another name of the CA, because its page shows both names.

@@ -1,12 +1,18 @@
 package webconf
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"html"
+	"math/big"
 	"net/http"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -100,9 +106,29 @@ func TestFirstRevocation(t *testing.T) {
 	}
 
 	alice.upload(page+"/import", "file", "big.crl", strings.Repeat("x", 9<<20)).wants(t, http.StatusUnprocessableEntity, "8 MiB, and 20000 entries")
-	preview := alice.uploadFiles(page+"/import", map[string][]byte{"file": []byte(file)}, "preview", "yes")
+	lists := []byte(file)
+	for _, name := range []string{"A", "B", "C"} { // their warning is longer than a line of the audit log
+		lists = append(lists, foreignCRL(t, strings.Repeat(name, 200))...)
+	}
+	preview := alice.uploadFiles(page+"/import", map[string][]byte{"file": lists}, "preview", "yes")
 	preview.wants(t, http.StatusOK, "Nothing is imported yet", "New revocations: 0")
 	approval = alice.post(page+"/import", hiddenIn(preview)...).location()
 	bob.approves(approval)
-	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "The CRL was imported")
+	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "The CRL was imported", strings.Repeat("C", 200), "New revocations: 0")
+}
+
+// foreignCRL returns an empty CRL of a new key.
+func foreignCRL(t *testing.T, issuer string) []byte {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ca := &x509.Certificate{Subject: pkix.Name{CommonName: issuer}, SubjectKeyId: []byte{1}, KeyUsage: x509.KeyUsageCRLSign}
+	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(time.Hour)}
+	der, err := x509.CreateRevocationList(rand.Reader, list, ca, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return der
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -108,6 +109,13 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	}
 	nodes[2].Node().Reconfigure(node.Config{Allowed: allowed})
 	eventually(t, "the backup of node3, after a reload", func() bool { return stored("node3") })
+	if page := b.get(paths.Destinations).text(); strings.Contains(page, "Stored at") {
+		t.Errorf("all nodes use the added address, but: %s", page)
+	}
+	own := t.TempDir()
+	nodes[2].Node().Reconfigure(node.Config{Allowed: allowed, Backups: []backups.Target{{Name: "nas", Directory: own}}})
+	eventually(t, "the address from the file of node3", func() bool { return strings.Contains(b.get(paths.Destinations).text(), own) })
+	nodes[2].Node().Reconfigure(node.Config{Allowed: allowed})
 
 	b.follow(b.post(paths.Destinations+"/nas/remove", "name", "nas")).wants(t, http.StatusOK, "is removed")
 	for _, n := range nodes {

@@ -1,6 +1,8 @@
 package webconf
 
 import (
+	"strings"
+
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node/people"
@@ -67,6 +69,14 @@ func (c *call) warn(text string) {
 		return
 	}
 	c.session.AddFlash(warnings, text)
+}
+
+// withRemarks adds warnings to the flash that follows, and returns its text with the notes.
+func (c *call) withRemarks(said string, warnings, notes []string) string {
+	for _, text := range warnings {
+		c.warn(text)
+	}
+	return strings.Join(append([]string{said}, notes...), " ")
 }
 
 // flashes takes the lines of a kind that were kept for this page. A request that no person made takes none.
