@@ -59,3 +59,34 @@ func TestGuidedRestoreContinues(t *testing.T) {
 	n.wait("the files are deleted", func() bool { _, err := os.Stat(dir + "/data/restore-files"); return os.IsNotExist(err) })
 	n.refuses("no restore is open", "", restore(nas)...)
 }
+
+// The keys of such a backup pass a drill. The way out that the refusal names must work.
+func TestBackupWithoutOfficer(t *testing.T) {
+	t.Parallel()
+	start := func() *loneNode {
+		dir := t.TempDir()
+		n := configured(t, dir, "root", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
+		n.start()
+		return n
+	}
+	lost, file := start(), filepath.Join(t.TempDir(), "backup.tar")
+	lost.must("", "init", "--name", "root")
+	lost.must("", "people", "create", "admin", "--role", "security-officer") // with a temporary password
+	code := lost.recoveryCode()
+	lost.must("", "slots", "create", "ca")
+	lost.must("", "keys", "create", "ca", "root-key")
+	lost.must("", "backup", "create", "--file", file)
+	var out strings.Builder
+	err := newApp(strings.NewReader(code), &out, &out).run(t.Context(), []string{"--socket", lost.socket, "backup", "drill", file})
+	if err != nil || !strings.Contains(out.String(), "could not restore the whole cluster") {
+		t.Errorf("the drill must pass with a warning: %v\n%s", err, &out)
+	}
+	lost.daemon.stop()
+
+	n := start()
+	n.refuses("--other-cluster", code, "cluster", "restore", file, "--dry-run")
+	n.must("", "init", "--name", "new")
+	n.must("", "slots", "create", "ca")
+	n.must(code, "backup", "restore", file, "--all-slots", "--other-cluster")
+	n.must("", "keys", "show", "ca", "root-key")
+}

@@ -51,7 +51,7 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 	if err != nil {
 		return nil, nil, err
 	}
-	recorded, err := rs.recordedKeys(b, code, slots)
+	then, err := rs.openState(b, code)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -67,7 +67,8 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 	act := acts.Act{Actor: actor, Permission: cluster.MayDrill, Name: "backup.drill", Object: "backup/" + m.ID,
 		Detail: fmt.Sprintf("%s in the backup that node %s created at %s", acts.Plural(total, "key"), m.Node, m.Created.UTC().Format(time.RFC3339))}
 	act.Detail += rs.disclosure(b, b.packages...)
-	d := preparedDrill{id: id, actor: actor, act: act, backup: b, plan: plan, recorded: recorded, total: total}
+	d := preparedDrill{id: id, actor: actor, act: act, backup: b, plan: plan, total: total,
+		recorded: drills.RecordedBy(then, m.Node, slots), keysOnly: len(then.RestoreObstacles()) > 0}
 	omitted := func(slot string) bool { return len(slots) > 0 && !slices.Contains(slots, slot) }
 	d.partial = slices.ContainsFunc(m.Parts, func(p backup.Part) bool { return p.Kind == backup.KindKeys && omitted(p.Slot) }) ||
 		slices.ContainsFunc(m.LeftOut, func(l backup.LeftOut) bool { return omitted(l.Slot) })
@@ -100,6 +101,7 @@ type preparedDrill struct {
 	recorded drills.Recorded
 	total    int
 	partial  bool // see cluster.Drill
+	keysOnly bool // the people in the backup could not restore the cluster
 }
 
 // startDrill starts a drill. open returns the open backup key, and done closes it.
@@ -116,8 +118,8 @@ func (rs *Restores) startDrill(d preparedDrill, open func(context.Context) (*hsm
 	})
 }
 
-// recordedKeys opens the other parts of the backup, which a restore needs as well, and finds the keys that its node had.
-func (rs *Restores) recordedKeys(b backupKeys, code *backup.Code, slots []string) (drills.Recorded, error) {
+// openState opens the other parts of the backup, which a restore needs as well, and returns the state in it.
+func (rs *Restores) openState(b backupKeys, code *backup.Code) (*cluster.State, error) {
 	text := code.Text()
 	defer clear(text)
 	c, err := unlock(b.file, text)
@@ -136,7 +138,7 @@ func (rs *Restores) recordedKeys(b backupKeys, code *backup.Code, slots []string
 	if rs.around.Learn != nil {
 		rs.around.Learn(b.file.Manifest, c.State, found)
 	}
-	return drills.RecordedBy(c.State, b.file.Manifest.Node, slots), nil
+	return c.State, nil
 }
 
 // sign signs and stores the result, and records it in the cluster.
@@ -175,6 +177,10 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 	}
 	for _, t := range result.Tokens {
 		r.pr.Say("slot %s: %s", t.Slot, drills.TokenWords(t))
+	}
+	if r.keysOnly { // the obstacles themselves may name isolated slots
+		r.pr.Say("Warning: this backup could not restore the whole cluster. " +
+			"It lacks a security officer who has chosen a password, or approvers that the policies require")
 	}
 	counts, passed := drills.Counts(told), told.Passed()
 	switch {

@@ -166,10 +166,11 @@ var (
 		Says: "No backup is stored on another machine.",
 		remedy: "Backups on the machine of a node are lost with it. Add a network directory, an S3 store or an SFTP server as a destination: " +
 			"in WebConf under Backups, Destinations, with keyferry backup destinations create, or in a [[backup]] section of the configuration. " +
-			"A directory on the same file system as the data of its node never counts."})
+			"A directory counts if it is on NFS, SMB or CephFS; for other remote disks, set other_machine."})
 	restoreBlocked = define(Kind{Code: "restore_not_possible", severity: Warn, link: showBackups, visible: backupsKnown,
-		Says:   "The people or smart cards do not suffice to restore the cluster.",
-		remedy: "Add the people who are missing, change the policy, or choose the smart cards again. A backup follows automatically."})
+		Says: "The people or smart cards do not suffice to restore the cluster.",
+		remedy: "Add the people who are missing, and let them replace their temporary passwords. " +
+			"Or change the policy, or choose the smart cards again. A backup follows automatically."})
 	stateNotBackedUp = define(Kind{Code: "state_not_backed_up", severity: Warn, Plain: true, link: showPending, visible: backupsKnown, causes: failedBackups,
 		Says:   "The latest changes to accounts, policies or slots lack a backup.",
 		remedy: words.BackupAdvice(catalog.Pending)})
