@@ -21,6 +21,9 @@ func TestTwoTierPKI(t *testing.T) {
 	root := configured(t, dir, "root", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
 	root.start()
 	root.must("", "init", "--name", "Example Root")
+	temporary := root.answer("temporary_password", "people", "create", "admin", "--role", "security-officer", "--role", "crypto-officer")
+	const password = "a long way to Tipperary\n"
+	root.must(temporary+"\n"+password, "people", "change-password", "admin")
 	d := startDemo(t, filepath.Join(dir, "demo"), hsmtest.Ports(t, demo.PortCount))
 	for i := range d.Nodes {
 		allowed := fmt.Sprintf("allowed_addresses = [%q]\n", nas)
@@ -54,4 +57,15 @@ func TestTwoTierPKI(t *testing.T) {
 			t.Errorf("slot %s has no key domain:\n%s", slot, out)
 		}
 	}
+
+	root.daemon.stop() // the root is lost
+	dir = t.TempDir()
+	next, code := configured(t, dir, "root", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {}), filepath.Join(dir, "code")
+	if err := os.WriteFile(code, []byte("the next code of the root\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	next.start()
+	next.must(recoveryCodes[root]+password, "cluster", "restore", stick, "--as", "admin", "--yes", "--code-file", "RootCA="+code)
+	next.must("", "keys", "crl", "import", "RootCA", "root-2026", filepath.Join(stick, "root.crl"))
+	next.must("", "keys", "crl", "sign", "RootCA", "root-2026")
 }
