@@ -14,8 +14,8 @@ const (
 
 func (r release) addProgram() error {
 	// Stack traces do not need the symbols. -bindnow makes the table of C functions read-only. Without its own -s, Zig keeps the
-	// debugging data of its start files, which names the directory of the build.
-	cmd := exec.Command("packaging/build-program", r.name, r.root.path(r.program()), "-s -w -bindnow -extldflags=-s -X main.built="+r.version)
+	// debugging data of its start files, which names the directory of the build. Go's build ID depends on the directory of Zig's headers.
+	cmd := exec.Command("packaging/build-program", r.name, r.root.path(r.program()), "-s -w -buildid= -bindnow -extldflags=-s -X main.built="+r.version)
 	cmd.Env = r.environment(r.target)
 	_, err := output(cmd)
 	return err

@@ -167,5 +167,5 @@ func TestDpkg(t *testing.T) {
 	if os.Getuid() != 0 {
 		args = append([]string{"sudo"}, args...)
 	}
-	contains(t, run(t, ".", args[0], args[1:]...), "installed and not started", "restart it yourself", "The purge of Keyferry has kept", "move-to-the-package.md")
+	contains(t, run(t, ".", args[0], args[1:]...), "installed and not started", "restart it yourself", "The purge of Keyferry has kept", "Move a node to the package")
 }
