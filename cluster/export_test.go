@@ -10,14 +10,19 @@ import (
 // What the search (search_test.go) needs of this package besides its API.
 
 // Branch applies a command as the leader and the state machine do. It cuts off the audit log, whose array States share, so
-// several States can follow from one.
+// several States can follow from one. It accepts each loss, because a confirmation does not stop an attacker.
 func (s *State) Branch(node string, actor Actor, cmd Command) (*State, error) {
 	if err := check(actor.validate(), cmd.validate(), s.Follows(cmd)); err != nil {
 		return s, err
 	}
 	from := *s
 	from.Audit = nil
-	return from.next(s.Index+1, &entry{Kind: cmd.Kind(), Meta: Meta{Time: s.Clock().Add(time.Second), Node: node, Actor: actor}, command: cmd})
+	m := Meta{Time: s.Clock().Add(time.Second), Node: node, Actor: actor}
+	next, err := from.next(s.Index+1, &entry{Kind: cmd.Kind(), Meta: m, command: cmd})
+	if m.Loss = LossID(err); m.Loss != "" {
+		return from.next(s.Index+1, &entry{Kind: cmd.Kind(), Meta: m, command: cmd})
+	}
+	return next, err
 }
 
 // Clock returns the time of the last command.

@@ -86,6 +86,14 @@ func TestSearchFindsOldRoutes(t *testing.T) {
 	t.Logf("%d routes in %d states", len(knownRoutes), states)
 }
 
+// The routes through removed slots begin with a loss that has to be confirmed.
+func TestSearchAcceptsLosses(t *testing.T) {
+	w := newSearch(t, scenarioNamed(t, "generated,none,crypto", cluster.Protocol)).replay(route{{"crypto", "remove", "ca on all nodes"}})
+	if len(w.s.Removed) == 0 {
+		t.Error("the search cannot remove the last token of a slot")
+	}
+}
+
 // TestSearchWithoutFixes checks that each replacement still matches the source. With KEYFERRY_FIXES (`make search-fixes`), it also
 // compiles the package with it, and requires TestSearchDeep to fail by that route.
 func TestSearchWithoutFixes(t *testing.T) {
