@@ -168,12 +168,24 @@ func (a *Recorder) Run(ctx context.Context, actor cluster.Actor, begin *cluster.
 		a.ended(id, Outcome{}, err) // the first record may be in the log anyway
 		return err
 	}
-	if err := f(); err != nil {
+	err := a.checkCurrent(begin)
+	if err == nil {
+		err = f()
+	}
+	if err != nil {
 		a.end(id, actor, Outcome{}, err)
 		return err
 	}
 	a.end(id, actor, outcome(), nil)
 	return nil
+}
+
+// checkCurrent refuses an act with claims that this node has not seen begin: it may not know what their last holder has changed.
+func (a *Recorder) checkCurrent(begin *cluster.BeginAct) error {
+	if _, seen := a.h.State().Acts[begin.ID]; seen || len(begin.Claims.Items())+len(begin.Reserves.Items()) == 0 {
+		return nil
+	}
+	return Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was done, because " + a.h.Name() + " is behind the other nodes: try again"})
 }
 
 // begin registers a running act and returns its ID.
@@ -279,9 +291,12 @@ func (a *Recorder) Note(ctx context.Context, actor cluster.Actor, act, object, r
 // Line sanitizes and truncates s for one line of the audit log.
 func Line(s string) string { return sanitize(s, 480) }
 
+// Paragraph is Line for a message on a page, which may be longer.
+func Paragraph(s string) string { return sanitize(s, 2000) }
+
 // sanitize replaces unprintable characters with spaces, and truncates s after limit bytes.
 func sanitize(s string, limit int) string {
-	out := make([]rune, 0, len(s))
+	out := make([]rune, 0, min(len(s), limit))
 	size := 0
 	for _, r := range s {
 		if !unicode.IsPrint(r) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -137,15 +138,19 @@ func TestInterruptedActs(t *testing.T) {
 	}
 }
 
-// late is a replica that sees what was done only later.
-type late struct{ acts.Replica }
-
-func (l late) Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error) {
-	index, err := l.Replica.Apply(ctx, cmd, actor)
-	if err == nil {
-		err = &cluster.Error{Code: cluster.Behind, Message: "done, and not seen here yet"}
+func TestClaimsOnSlowNode(t *testing.T) {
+	t.Parallel()
+	h := nodetest.Host(t)
+	slow := *h
+	slow.Cluster = nodetest.Late(h.Cluster)
+	claims := keyforms.NameClaims("web", nil)
+	for _, act := range []acts.Act{{Claims: claims}, {Reserves: claims}} {
+		act.Actor, act.Permission, act.Name, act.Object = nodetest.Console, cluster.MayManageKeys, "key.create", "slot/demo"
+		err := acts.NewHost(slow).Acts.Do(t.Context(), act, func() error { return errors.New("it has run") })
+		if !errors.Is(err, cluster.Changed) || !acts.IsRefusal(err) || len(h.State().Acts) != 0 {
+			t.Errorf("error %v; still open: %v", err, h.State().Acts)
+		}
 	}
-	return index, err
 }
 
 // TestActOnSlowNode begins an act on a node that is behind. The record is made, so the act is done, and ends.
@@ -153,7 +158,7 @@ func TestActOnSlowNode(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
 	slow := *h
-	slow.Cluster = late{h.Cluster}
+	slow.Cluster = nodetest.Late(h.Cluster)
 	done := false
 	err := acts.NewHost(slow).Acts.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/demo"}, func() error { done = true; return nil })
 	if err != nil || !done || len(h.State().Acts) != 0 {

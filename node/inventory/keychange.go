@@ -73,6 +73,7 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		if id == nil { // take unchanged names from the token: the cluster may list them truncated
 			id = keys[0].ID
 		}
+		ctx = context.WithoutCancel(ctx) // or the key could have names that no other node knows
 		err := token.Rename(ctx, keys[0], id, cmp.Or(label, keys[0].Label, keys[0].Alias))
 		if err == nil {
 			k.Changed(slot, "a key was renamed")

@@ -1,13 +1,10 @@
 package people
 
 import (
-	"cmp"
-	"context"
 	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -31,26 +28,20 @@ func TestPasswordCost(t *testing.T) {
 	}
 }
 
-// behind is a replica that reports each change as not seen yet.
-type behind struct{ acts.Replica }
-
-func (b behind) Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error) {
-	index, err := b.Replica.Apply(ctx, cmd, actor)
-	return index, cmp.Or[error](err, &cluster.Error{Code: cluster.Behind})
-}
-
 func TestTemporaryPasswordOnSlowNode(t *testing.T) {
 	m := newNode(t)
 	withAlice(t, m)
-	slow := *m.Host
-	slow.Cluster = behind{slow.Cluster}
-	a := testAccounts(&slow)
+	late := func() *Accounts {
+		slow := *m.Host
+		slow.Cluster = nodetest.Late(slow.Cluster)
+		return testAccounts(&slow)
+	}
 	works := func(password string, err error) {
 		t.Helper()
 		if right, _ := Knows(t.Context(), m.State().Accounts["bob"], password); err != nil || !right {
 			t.Errorf("error %v; the password works: %t", err, right)
 		}
 	}
-	works(a.Add(t.Context(), nodetest.Console, NewPerson{Name: "bob", Roles: []cluster.RoleGrant{{Role: cluster.Auditor}}}))
-	works(a.ResetPassword(t.Context(), nodetest.Console, "bob"))
+	works(late().Add(t.Context(), nodetest.Console, NewPerson{Name: "bob", Roles: []cluster.RoleGrant{{Role: cluster.Auditor}}}))
+	works(late().ResetPassword(t.Context(), nodetest.Console, "bob"))
 }

@@ -68,7 +68,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 		err = o.record(ctx, client, p.acts, p.claims, func() acts.Outcome { return outcomeOf(p.acts, objects) }, func(act string) error {
 			now, err := p, error(nil)
 			if len(p.claims) > 0 { // only now is it certain that no other node changes the inputs of the guards
-				now, err = c.confirm(ctx, p, act, planner)
+				now, err = c.confirm(ctx, p, planner)
 			}
 			if err != nil {
 				return acts.Refusing(err)
@@ -88,10 +88,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 }
 
 // confirm plans a change again within its act, unless the inputs of the guards are unchanged.
-func (c *change) confirm(ctx context.Context, p plan, act string, planner func(*change) (plan, error)) (plan, error) {
-	if _, known := c.o.h.State().Acts[act]; !known {
-		return p, busy("%s is behind the other nodes", c.node)
-	}
+func (c *change) confirm(ctx context.Context, p plan, planner func(*change) (plan, error)) (plan, error) {
 	next, err := c.o.begin(ctx, c.client, p.gives)
 	if err != nil || next.objectIndex == c.objectIndex && c.valid(next.state, next.client) && cow.Same(next.state.SigningClients, c.state.SigningClients) {
 		return p, err

@@ -1,0 +1,24 @@
+package nodetest
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// Late returns a replica that is behind from now on: its commands are carried out, but it does not see their results.
+func Late(r acts.Replica) acts.Replica { return late{r, r.State()} }
+
+type late struct {
+	acts.Replica
+	state *cluster.State
+}
+
+func (l late) State() *cluster.State { return l.state }
+
+func (l late) Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error) {
+	index, err := l.Replica.Apply(ctx, cmd, actor)
+	return index, cmp.Or[error](err, &cluster.Error{Code: cluster.Behind, Message: "done, and not seen here yet"})
+}
