@@ -110,11 +110,12 @@ func TestFirstRevocation(t *testing.T) {
 	for _, name := range []string{"A", "B", "C"} { // their warning is longer than a line of the audit log
 		lists = append(lists, foreignCRL(t, strings.Repeat(name, 200))...)
 	}
+	lists = append(lists, foreignCRL(t, strings.Repeat("D", 5000))...)
 	preview := alice.uploadFiles(page+"/import", map[string][]byte{"file": lists}, "preview", "yes")
 	preview.wants(t, http.StatusOK, "Nothing is imported yet", "New revocations: 0")
 	approval = alice.post(page+"/import", hiddenIn(preview)...).location()
 	bob.approves(approval)
-	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "The CRL was imported", strings.Repeat("C", 200), "New revocations: 0")
+	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "The CRL was imported", strings.Repeat("C", 200), "D…", "New revocations: 0")
 }
 
 // foreignCRL returns an empty CRL of a new key.

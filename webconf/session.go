@@ -1,10 +1,9 @@
 package webconf
 
 import (
-	"strings"
-
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -71,12 +70,15 @@ func (c *call) warn(text string) {
 	c.session.AddFlash(warnings, text)
 }
 
-// withRemarks adds warnings to the flash that follows, and returns its text with the notes.
+// withRemarks adds warnings to the flash that follows, and returns its text with the notes. Both may quote an upload.
 func (c *call) withRemarks(said string, warnings, notes []string) string {
 	for _, text := range warnings {
-		c.warn(text)
+		c.warn(acts.Paragraph(text))
 	}
-	return strings.Join(append([]string{said}, notes...), " ")
+	for _, text := range notes {
+		said += " " + acts.Paragraph(text)
+	}
+	return said
 }
 
 // flashes takes the lines of a kind that were kept for this page. A request that no person made takes none.
