@@ -30,6 +30,8 @@ type Drill struct {
 	Partial bool `json:"partial,omitempty" since:"5"` // it has left out slots of the backup
 
 	OpenedOnly int `json:"opened_only,omitempty" since:"6"` // those of Proved that the admin token opened, and not the token of their slot
+
+	KeysOnly bool `json:"keys_only,omitempty" since:"6"` // the accounts in the backup could not restore the whole cluster
 }
 
 // Good reports whether every key in the backup could have been restored.

@@ -275,7 +275,7 @@ func expectedAll(s *State) {
 	s.Uncertified = s.Vanished
 	s.Backup.Tested = map[string]Tested{"key-1 payments": {Time: epoch, Opens: "opens", Result: TestVerified,
 		Failure: &DrillFailure{map[string]DrilledBackups{"node1": {Failed: 3, Verified: 7}}}}}
-	s.Backup.Drills = append(slices.Clip(s.Backup.Drills), Drill{Partial: true, OpenedOnly: 1})
+	s.Backup.Drills = append(slices.Clip(s.Backup.Drills), Drill{Partial: true, OpenedOnly: 1, KeysOnly: true})
 	slot := s.Slots["payments"]
 	seat := slot.Seats["node1"]
 	seat.NoToken = true

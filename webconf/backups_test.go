@@ -78,7 +78,7 @@ func drillPages(v *situation.Situation, text string) []page {
 	}
 	d.Tokens = []syncpkg.DrillToken{{Slot: "ca", HSM: text, Module: text, Serial: text}, {Slot: text, HSM: text, Unproved: text}}
 	result := newDrillResultView(d, "", "drill-1")
-	result.Sum = cluster.Drill{By: "account/" + text, Proved: 2, OpenedOnly: 2, Failed: 1, Absent: 1}
+	result.Sum = cluster.Drill{By: "account/" + text, Proved: 2, OpenedOnly: 2, Failed: 1, Absent: 1, KeysOnly: true}
 	cards := drillView{Open: &restore.Opened{ID: "1", Node: text, Cluster: text, Created: v.Now, Cards: &restore.Cards{Need: 2, Missing: 1, Cards: []restore.Card{{Holder: text, Check: "ab"}, {Check: "cd", Read: true}}}}}
 	cards.Prompt = &cardPrompt{Button: "Read card", Path: drillCardsPath + "1"}
 	return []page{drillPageOf(cards, nil), drillPageOf(cards, failed("card", text)), drillPageOf(drillView{}, nil), drillPageOf(stored, failed("backup", text)), drillResultPageOf(result), drillResultPageOf(newDrillResultView(syncpkg.Drill{Node: "node1"}, "", "drill-2"))}

@@ -81,6 +81,9 @@ func TestBackupWithoutOfficer(t *testing.T) {
 	if err != nil || !strings.Contains(out.String(), "could not restore the whole cluster") {
 		t.Errorf("the drill must pass with a warning: %v\n%s", err, &out)
 	}
+	if status := lost.must("", "backup", "status"); !strings.Contains(strings.ToLower(status), "passed for keys only") {
+		t.Errorf("the status hides the warning:\n%s", status)
+	}
 	lost.daemon.stop()
 
 	n := start()

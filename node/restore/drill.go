@@ -101,7 +101,7 @@ type preparedDrill struct {
 	recorded drills.Recorded
 	total    int
 	partial  bool // see cluster.Drill
-	keysOnly bool // the people in the backup could not restore the cluster
+	keysOnly bool // likewise
 }
 
 // startDrill starts a drill. open returns the open backup key, and done closes it.
@@ -166,7 +166,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 		return fmt.Errorf("the result of the drill cannot be stored: %w", err)
 	}
 	told := drills.Summary(id, actor, result)
-	told.Excused, told.Opens, told.Partial = excused, catalog.OpensOf(r.backup.file.Manifest), r.partial
+	told.Excused, told.Opens, told.Partial, told.KeysOnly = excused, catalog.OpensOf(r.backup.file.Manifest), r.partial, r.keysOnly
 	record := &cluster.RecordDrill{Drill: told}
 	record.Drill.Partial = r.partial || told.OpenedOnly > 0 && signed.Tokens == nil // so that it is not shown as passed
 	s.Spare(&record.Drill)
