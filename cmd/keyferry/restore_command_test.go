@@ -78,10 +78,10 @@ func TestBackupWithoutOfficer(t *testing.T) {
 	lost.must("", "backup", "create", "--file", file)
 	var out strings.Builder
 	err := newApp(strings.NewReader(code), &out, &out).run(t.Context(), []string{"--socket", lost.socket, "backup", "drill", file})
-	if err != nil || !strings.Contains(out.String(), "could not restore the whole cluster") {
+	if err != nil || !strings.Contains(out.String(), "could not restore the whole cluster") || strings.Contains(out.String(), "Passed:") {
 		t.Errorf("the drill must pass with a warning: %v\n%s", err, &out)
 	}
-	if status := lost.must("", "backup", "status"); !strings.Contains(strings.ToLower(status), "passed for keys only") {
+	if status := lost.must("", "backup", "show"); !strings.Contains(strings.ToLower(status), "passed for keys only") {
 		t.Errorf("the status hides the warning:\n%s", status)
 	}
 	lost.daemon.stop()

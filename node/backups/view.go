@@ -50,6 +50,17 @@ func (v View) Drilled() *cluster.Drill {
 	return nil
 }
 
+// DrilledKeysOnly reports whether the newest backup with a current drill could not restore the cluster. Older ones only add keys.
+func (v View) DrilledKeysOnly() bool {
+	var newest cluster.Drill
+	for _, d := range v.Drills {
+		if v.IsCurrent(d) && d.Made.After(newest.Made) {
+			newest = d
+		}
+	}
+	return newest.KeysOnly
+}
+
 // IsCurrent reports whether a drill has used the current recovery code and cards. None counts while those are in doubt.
 func (v View) IsCurrent(d cluster.Drill) bool {
 	return !v.Coverage.Unproved && (d.Opens == v.Opens || d.Opens == "" && d.Time.After(v.Changed()))

@@ -191,6 +191,8 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 		r.pr.Say("Restore not proved: %s", counts)
 	case passed && r.partial:
 		r.pr.Say("Passed for the named slots: %s", counts)
+	case passed && r.keysOnly:
+		r.pr.Say("Passed for keys only: %s", counts)
 	case passed:
 		r.pr.Say("Passed: %s", counts)
 	default:

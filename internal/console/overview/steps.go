@@ -197,6 +197,8 @@ func (s *survey) drillStep() Step {
 		return unconfirmed("A later drill has failed.", "Run a drill", paths.Drills)
 	case !tested || s.Now.Sub(passed.Time).Abs() >= catalog.DrillInterval:
 		return unconfirmed("No recent drill has verified these keys.", "Run a drill", paths.Drills)
+	case b.DrilledKeysOnly():
+		return unconfirmed("The accounts in the tested backup could not restore the cluster.", "Run a drill", paths.Drills)
 	}
 	return done("Passed " + words.Relative(passed.Time, s.Now) + ".")
 }

@@ -15,10 +15,10 @@ func DrillMark(d cluster.Drill) Mark {
 	switch {
 	case d.Passed() && d.OpenedOnly > 0:
 		return Mark{Tone: Warn, Icon: "warn", Word: "Restore not proved"}
-	case d.Passed() && d.KeysOnly:
-		return keysOnlyMark
 	case d.Passed() && d.Partial:
 		return Mark{Tone: Mute, Icon: "check", Word: "Some slots verified"}
+	case d.Passed() && d.KeysOnly:
+		return keysOnlyMark
 	case d.Passed():
 		return Mark{Tone: OK, Icon: "ok", Word: "Passed"}
 	case d.Good():
@@ -40,7 +40,7 @@ func DrillVerdict(v backups.View) (Mark, *cluster.Drill) {
 		return DrillMark(*last), last
 	case v.Coverage.Restoring || keys.Verified+keys.Untested == 0:
 		return Mark{Tone: Mute, Icon: "wait", Word: "None with the current keys"}, last
-	case keys.Untested == 0 && last.KeysOnly:
+	case keys.Untested == 0 && v.DrilledKeysOnly():
 		return keysOnlyMark, last
 	case keys.Untested == 0:
 		return Mark{Tone: OK, Icon: "ok", Word: "Passed"}, last

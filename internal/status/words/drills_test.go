@@ -2,6 +2,7 @@ package words
 
 import (
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
@@ -19,6 +20,16 @@ func TestDrillVerdict(t *testing.T) {
 		"None with this recovery code": {"old code", catalog.Drilled{Known: true, Untested: 2}},
 	} {
 		v := backups.View{Opens: "code", Drills: []cluster.Drill{{Proved: 1, Opens: c.opens}}, Coverage: backups.Coverage{Drilled: c.keys}}
+		if got, _ := DrillVerdict(v); got.Word != want {
+			t.Errorf("%q, want %q", got.Word, want)
+		}
+	}
+}
+
+func TestNewestBackupDecidesOnAccounts(t *testing.T) {
+	for want, made := range map[string]int64{"Passed": 1, "Passed for keys only": 3} {
+		v := backups.View{Opens: "code", Coverage: backups.Coverage{Drilled: catalog.Drilled{Known: true, Verified: 1}},
+			Drills: []cluster.Drill{{Opens: "code", Made: time.Unix(made, 0), KeysOnly: true}, {Opens: "code", Made: time.Unix(2, 0)}}}
 		if got, _ := DrillVerdict(v); got.Word != want {
 			t.Errorf("%q, want %q", got.Word, want)
 		}
