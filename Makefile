@@ -23,6 +23,8 @@ TEST_PKGS := lintian shellcheck systemd curl iproute2 libssl-dev libnss3-tools g
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it, and the inside of
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
+# Since Go 1.27, those packages would allocate without telling the detector, which then reports reused memory as a race.
+race test-raft test-packages test-race-nodes: export GOEXPERIMENT := nosizespecializedmalloc
 
 # A target's help follows "##" and its group.
 GROUPS := Start Checks Long-runs Other-programs Release Generated-files Benchmarks
