@@ -39,7 +39,7 @@ func (f *fixture) testDecoding(t *testing.T) {
 		{"/slots/payments/rotation", `{"days": "30"}`, `"days" of the JSON body must be an integer`},
 		{"/slots/payments/rotation", `{"dais": 30}`, "unknown field"},
 		{"/slots/payments/keys", `{"label": 1}`, `"label" of the JSON body must be a string`},
-		{"/slots/payments/activate", `{"code": "hunter2!x"}`, "not in base64"},
+		{"/slots/payments/activate", `{"code": "hunter2!x"}`, "in base64"}, // since Go 1.27, it also names the field
 		{"/slots/payments/activate", `{"code": "6ubv5et57qal"}`, "was not tried"},
 		{"/activate", `{"codes": [{"slot": "payments", "code": "aHVudGVyMiF4Cg=="}]}`, "without a line break"},
 		{"/slots", `{"label": "new", "mode": "manual", "code": "6ubv5et57qal6ubv"}`, "encode it in base64"},
