@@ -61,6 +61,7 @@ func TestSlowForm(t *testing.T) {
 			t.Errorf("a slow form after %v: %s %s", time.Since(began), r.Status, b)
 		}
 		client.Close()
+		time.Sleep(time.Second) // in virtual time: the server lingers after an unread body
 	})
 }
 
