@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -53,6 +54,9 @@ func TestNetworkHSMs(t *testing.T) {
 		takeNetworkToken(t, m, slot, serials[i])
 	}
 	source, receiver := members[0], members[1]
+	await.Until(t, 3*time.Minute, "the large token is tested", func() bool { // on a busy machine, that alone can take a minute
+		return source.State().Slots[slot].Seats[source.Name()].Sends != coverage.Untested
+	})
 	travellers(t, source, slot, cluster.SyncPolicy{Mode: cluster.Automatic})
 	travelled(t, members, slot, pairs)
 
