@@ -160,9 +160,13 @@ func (c *Cluster) greet(p *part, w Watcher, others []string) {
 
 // place asks the other voters whether they hear a leader, and returns this node's place among those who do not, or among
 // all who answer if the leader is known to be gone. Who has the longest log comes first, since the others would not vote
-// for a shorter one. It is -1 if they are no majority, and if somebody leads or stands for election already; who is in a
-// later term has been asked for a vote, and this node will be.
+// for a shorter one. It is -1 if this node has no vote, if they are no majority, and if somebody leads or stands for election
+// already; who is in a later term has been asked for a vote, and this node will be.
 func (c *Cluster) place(p *part, w Watcher, gone bool) int {
+	voters := p.named(raft.Voter)
+	if !slices.Contains(voters, p.Node) {
+		return -1
+	}
 	type answer struct {
 		from string
 		Silence
@@ -196,7 +200,7 @@ func (c *Cluster) place(p *part, w Watcher, gone bool) int {
 			}
 		}
 	}
-	if agree <= len(p.named(raft.Voter))/2 {
+	if agree <= len(voters)/2 {
 		return -1
 	}
 	return before

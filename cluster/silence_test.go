@@ -68,6 +68,33 @@ func TestNoChangeWithoutCause(t *testing.T) {
 	})
 }
 
+// A node without a vote is no majority, not even of a single voter.
+func TestNonvoterDoesNotStand(t *testing.T) {
+	for name, fault := range map[string]func(*world){
+		"it is cut off":       func(w *world) { w.isolate("node2", true) },
+		"the voter is frozen": func(w *world) { w.freeze("node1", true) },
+		"the voter is killed": func(w *world) { w.kill("node1") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				w.watch = true
+				w.grow(2)
+				w.apply("node1", &SetVote{Node: "node2"}, anna)
+				w.voters("node1")
+				time.Sleep(time.Second)
+				nonvoter := w.follower()
+				before := nonvoter.Status()
+				fault(w)
+				time.Sleep(5 * time.Second)
+				if s := nonvoter.Status(); s.Role != before.Role || s.Term != before.Term {
+					t.Errorf("it is a %s in term %d, and was a %s in term %d", s.Role, s.Term, before.Role, before.Term)
+				}
+				w.freeze("node1", false)
+			})
+		})
+	}
+}
+
 // A cluster that starts has a leader as soon as a majority is there, in whatever order they come.
 func TestColdStart(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
