@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -221,6 +222,20 @@ func (h *backupHistory) coverage() []catalog.Key {
 	return answerOf[[]catalog.Key](h.loneNode, "backup", "coverage")
 }
 
+// waitForWorker waits until the HSM worker of the killed daemon has finished its calls, which write to the data directory.
+func (h *backupHistory) waitForWorker() {
+	paths, err := filepath.Glob(filepath.Join(h.dir, "data", "module-*.lock"))
+	if err != nil || len(paths) != 1 {
+		h.t.Fatalf("the lock files of modules are %v (error: %v)", paths, err)
+	}
+	lock, err := os.Open(paths[0])
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	defer lock.Close()
+	h.wait("the HSM worker ends", func() bool { return syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil })
+}
+
 func (h *backupHistory) loseAndRestore() {
 	keys, sameHSM := h.coverage(), h.rand.IntN(2) == 0
 	h.daemon.kill()
@@ -229,6 +244,7 @@ func (h *backupHistory) loseAndRestore() {
 		h.t.Fatalf("no backup is stored (error: %v)", err)
 	}
 	h.t.Logf("lost; the HSM survives: %t", sameHSM)
+	h.waitForWorker()
 	if err := os.RemoveAll(filepath.Join(h.dir, "data")); err != nil {
 		h.t.Fatal(err)
 	}
