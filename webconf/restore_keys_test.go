@@ -154,6 +154,11 @@ func TestRestoreKeysPage(t *testing.T) {
 	}
 	b.get("/backups").wants(t, http.StatusOK, "Passed")
 	b.get("/backups/drills").wants(t, http.StatusOK, "Passed", "2 verified, 0 failed, 0 missing")
+	for _, path := range []string{"/backups", "/backups/drills"} {
+		if strings.Contains(b.get(path).text(), "Passed for keys only") {
+			t.Errorf("%s says that the drill passed for keys only", path)
+		}
+	}
 	b.get(paths.Drill(a.State().Backup.Drills[0].ID)).wants(t, http.StatusOK, "ca-lost", "Verified", "token on SoftHSM", "Download result")
 	b.get(paths.Drill("other")).wants(t, http.StatusNotFound)
 
