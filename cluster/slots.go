@@ -157,6 +157,9 @@ func (c *PutSeat) describe() (string, string) {
 	return "slot/" + c.Slot, "token " + c.Seat.Serial + " of " + c.Seat.Module + ", mode " + c.Seat.Mode
 }
 
+// Validate reports what the cluster would refuse in the command, whatever its state.
+func (c *PutSeat) Validate() error { return c.validate() }
+
 func (c *PutSeat) validate() error {
 	seat := &c.Seat
 	if len(c.Officer.Key) > 0 {

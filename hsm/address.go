@@ -38,6 +38,8 @@ func Address(number, label string) string {
 func (i Info) Find(address, label string) (TokenInfo, error) {
 	var found []TokenInfo
 	var others []string // with the serial number and another label
+
+	address = printableSerial(address) // older versions have stored it as the module shows it
 	for _, t := range i.Tokens {
 		switch {
 		case !t.Initialized:

@@ -43,6 +43,11 @@ const (
 	Return  = "return"  // Value, without making the call
 	Lose    = "lose"    // Return, and all sessions and log-ins of the slot are gone, as when a device is pulled out
 	Garbage = "garbage" // the call is made, and Value stands where a length belongs
+
+	// These are for C_FindObjects, which still reports success.
+	Newest = "newest" // a search ends after the Value highest handles
+	Oldest = "oldest" // a search ends after the Value lowest handles
+	Omit   = "omit"   // no search finds the handle Value
 )
 
 // NewFaulty puts such a library before a module, in dir.
@@ -83,6 +88,9 @@ type Disguise struct {
 	Show     uint   // flags that are always set, such as CKF_USER_PIN_FINAL_TRY
 	Nameless bool   // no label
 	Serial   string // of all tokens; NoSerial: they have none; empty: each has its own
+
+	Lengths          bool // the next two replace ulMinPinLen and ulMaxPinLen
+	MinCode, MaxCode uint
 }
 
 // NoSerial is the serial number of tokens that have none.
@@ -95,7 +103,11 @@ func (f *Faulty) Disguise(t testing.TB, d Disguise) {
 	if d.Nameless {
 		labelled = 0
 	}
-	f.put(t, "disguise", fmt.Sprintln(d.Hide, labelled, cmp.Or(d.Serial, "+"), d.Show))
+	line := fmt.Sprintln(d.Hide, labelled, cmp.Or(d.Serial, "+"), d.Show)
+	if d.Lengths {
+		line += fmt.Sprintln(d.MinCode, d.MaxCode)
+	}
+	f.put(t, "disguise", line)
 }
 
 // put replaces a file that the library reads.

@@ -18,7 +18,7 @@ func (w *worker) freeSlot(a hsm.InitTokenArgs) (hsm.TokenInfo, error) {
 	if err != nil {
 		return free, err
 	}
-	if n := len(a.Code); n < free.MinCode || free.MaxCode > 0 && n > free.MaxCode {
+	if n := len(a.Code); n < free.MinCode || n > free.MaxCode {
 		return free, &hsm.Error{Code: hsm.CodeLength, Object: "new token " + a.Label, Detail: fmt.Sprintf("it takes %d to %d bytes", free.MinCode, free.MaxCode)}
 	}
 	address := hsm.Address(free.Number, a.Label)

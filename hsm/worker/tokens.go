@@ -131,7 +131,7 @@ func (w *worker) token(slot uint) (hsm.TokenInfo, error) {
 		CodeSet:      t.Flags&pkcs11.CKF_USER_PIN_INITIALIZED != 0,
 		MinCode:      int(t.MinPinLen),
 		MaxCode:      int(t.MaxPinLen),
-	}
+	}.InRange()
 	if !info.Initialized {
 		info.Evidence = w.evidence(info)
 		info.Initialized = info.Evidence != ""
@@ -312,7 +312,7 @@ func (w *worker) setCode(a hsm.SetCodeArgs) (hsm.Empty, error) {
 	if err != nil {
 		return hsm.Empty{}, err
 	}
-	if n := len(a.New); n < t.MinCode || t.MaxCode > 0 && n > t.MaxCode {
+	if n := len(a.New); n < t.MinCode || n > t.MaxCode {
 		return hsm.Empty{}, &hsm.Error{Code: hsm.CodeLength, Object: name, Detail: fmt.Sprintf("it takes %d to %d bytes", t.MinCode, t.MaxCode)}
 	}
 	s, err := w.newSession(t.SlotID)

@@ -236,6 +236,8 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	}
 	defer clear(code)
 	rec.Label, rec.Mode, rec.Code, rec.CodeSince = kept.Label, cluster.Generated, sealed, kept.CodeSince
+	rec.Officer = kept.Officer // the cluster has refused the seat, so only this record has it
+	rec.bringIntoRange()
 	if kept.Returns {
 		rec.Returns, rec.Forked, rec.Carried, rec.Restrictions, rec.Purposes = true, kept.Forked, kept.Carried, kept.Restrictions, kept.Purposes
 	}

@@ -119,7 +119,8 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 	if w.WrappingKey, w.NoWrappingKey, err = s.proveWrappingKey(ctx, rec, token); err != nil {
 		return err
 	}
-	if w.KeyRing = ring; inCloud && ring == "" { // its first key must not count as a copy on each node for a minute
+	w.KeyRing = acts.Line(ring)
+	if inCloud && ring == "" { // its first key must not count as a copy on each node for a minute
 		s.mu.Lock()
 		t.attested = time.Time{}
 		s.mu.Unlock()

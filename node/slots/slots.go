@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/keys/seatcheck"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -116,6 +117,7 @@ func New(h *acts.Host, around Around) *Slots {
 		}
 	}
 	for _, r := range records {
+		r.bringIntoRange()
 		if r.Serial == "" {
 			s.unfinished = append(s.unfinished, r)
 			continue
@@ -319,6 +321,9 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 		if err := s.checkUnused(mod.Name(), t.Serial); err != nil {
 			return err
 		}
+		if err := seatcheck.Check(n.Label, mod.Name(), t); err != nil {
+			return acts.Refusing(err)
+		}
 		rec.Serial, rec.Label, rec.MinCode, rec.MaxCode = t.Serial, t.Label, t.MinCode, t.MaxCode
 		if len(n.Code) == 0 {
 			if label, kept := s.leftBy(mod.Name(), t.Serial); kept {
@@ -413,7 +418,7 @@ func (s *Slots) begin(ctx context.Context, rec seatRecord, code []byte, switchMo
 		return err
 	}
 	if err := s.putSeat(ctx, t); err != nil {
-		return err
+		return s.undoRefused(ctx, t, err)
 	}
 	s.keepForCustodians(t, code)
 	if switchMode == nil {

@@ -7,6 +7,7 @@
 //   logins  a line with the slot for each C_Login with a user's code, written before the call
 //   disguise what all tokens say of themselves, in one line: FLAGS LABEL SERIAL SHOWN. FLAGS are never set, SHOWN always,
 //           LABEL 0 is no label, SERIAL is the serial number of each, "-" for none and "+" for its own.
+//           A second line may have the lengths of the shortest and the longest code.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -83,19 +84,39 @@ static rule find(int n, word a) {
 }
 
 // disguise has a token say of itself what the file wants.
-static void disguise(struct { char label[32], manufacturer[32], model[16], serial[16]; word flags; } *info) {
+static void disguise(struct { char label[32], manufacturer[32], model[16], serial[16]; word flags, sessions[4], longest, shortest; } *info) {
 	char file[4096], serial[17];
-	word hidden, labelled, shown;
+	word hidden, labelled, shown, shortest, longest;
 	path(file, "disguise");
 	FILE *f = fopen(file, "re");
 	if (!f) return;
 	if (fscanf(f, "%lu %lu %16s %lu", &hidden, &labelled, serial, &shown) != 4) abort();
+	if (fscanf(f, "%lu %lu", &shortest, &longest) == 2) {
+		info->shortest = shortest;
+		info->longest = longest;
+	}
 	fclose(f);
 	info->flags = info->flags & ~hidden | shown;
 	if (!labelled) memset(info->label, ' ', sizeof info->label);
 	if (!strcmp(serial, "+")) return;
 	memset(info->serial, ' ', sizeof info->serial);
 	if (strcmp(serial, "-")) memcpy(info->serial, serial, strlen(serial));
+}
+
+static int ascending(const void *a, const void *b) {
+	word x = *(const word *)a, y = *(const word *)b;
+	return (x > y) - (x < y);
+}
+
+// shorten leaves handles out of the result of C_FindObjects. Tests have so few objects that one call returns all.
+static void shorten(rule r, word *handles, word *count) {
+	int newest = !strcmp(r.action, "newest"), oldest = !strcmp(r.action, "oldest"), omit = !strcmp(r.action, "omit");
+	if (!newest && !oldest && !omit) return;
+	qsort(handles, *count, sizeof *handles, ascending);
+	word kept = 0;
+	for (word i = 0; i < *count; i++)
+		if ((newest && *count - i <= r.value) || (oldest && i < r.value) || (omit && handles[i] != r.value)) handles[kept++] = handles[i];
+	*count = kept;
 }
 
 static void note_login(word slot) {
@@ -117,6 +138,7 @@ static word pass(int n, word a, word b, word c, word d, word e, word f, word g, 
 	if (!strcmp(r.action, "slow")) usleep(r.value * 1000);
 	word answer = real->f[n](a, b, c, d, e, f, g, h);
 	if (!strcmp(r.action, "garbage")) garbage(n, c, d, e, f, r.value);
+	if (n == FIND_OBJECTS && answer == 0) shorten(r, (word *)b, (word *)d);
 	if (n == TOKEN_INFO && answer == 0) disguise((void *)b);
 	return answer;
 }

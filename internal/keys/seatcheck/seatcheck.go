@@ -1,0 +1,25 @@
+// Package seatcheck tells whether the cluster can record a token, before anything is done to that token.
+package seatcheck
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+)
+
+// Check builds the record that a node sends for a token in a slot, and validates it as the cluster does.
+func Check(slot, module string, token hsm.TokenInfo) error {
+	put := cluster.PutSeat{Slot: slot, Seat: cluster.Seat{
+		Module:  module,
+		Serial:  token.Serial,
+		Mode:    cluster.Manual,
+		State:   cluster.Active,
+		MinCode: token.MinCode,
+		MaxCode: token.MaxCode,
+	}}
+	if err := put.Validate(); err != nil {
+		return fmt.Errorf("the cluster cannot record this token: %w", err)
+	}
+	return nil
+}
