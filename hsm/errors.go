@@ -113,6 +113,8 @@ type Error struct {
 	RV     uint   // CK_RV where the module gave one
 	Call   string // the PKCS#11 function that has failed, if it is known
 	Advice string // the likely cause on this device and the way out, as sentences without the last full stop
+
+	Attribute string // which attribute the module refuses or does not keep, and why Keyferry needs it; in the form of Advice
 }
 
 func (e *Error) Error() string {
@@ -128,6 +130,9 @@ func (e *Error) Error() string {
 		fmt.Fprintf(&b, " (CKR 0x%X from %s)", e.RV, e.Call)
 	} else if e.RV != 0 {
 		fmt.Fprintf(&b, " (CKR 0x%X)", e.RV)
+	}
+	if e.Attribute != "" {
+		b.WriteString(". " + e.Attribute)
 	}
 	if e.Advice != "" {
 		b.WriteString(". " + e.Advice)

@@ -103,7 +103,7 @@ func (r probeReport) table(row func(...any)) {
 		row(f.What+":", strings.TrimSuffix(f.Answer+": "+f.Why, ": "))
 	}
 	for _, t := range r.Tried {
-		row("Test: "+t.Name+":", map[bool]string{true: "yes", false: "no: " + t.Why()}[t.OK])
+		row("Test: "+t.Name+":", abilityWord(t))
 	}
 	if r.Maker != nil {
 		if r.Maker.Code != "" {

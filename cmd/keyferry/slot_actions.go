@@ -101,10 +101,13 @@ The test leaves nothing on the token. The HSM's module restarts, and active slot
 }
 
 func abilityWord(b hsm.Ability) string {
-	if b.OK {
-		return "yes"
+	switch {
+	case !b.OK:
+		return "no: " + b.Why()
+	case b.Note != "":
+		return "yes: " + b.Note
 	}
-	return "no: " + b.Why()
+	return "yes"
 }
 
 func (a *app) slotForget() *cobra.Command {

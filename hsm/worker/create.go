@@ -2,6 +2,7 @@ package worker
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,8 +11,9 @@ import (
 )
 
 const (
-	callCreate = "C_CreateObject"
-	callUnwrap = "C_UnwrapKey"
+	callCreate       = "C_CreateObject"
+	callGeneratePair = "C_GenerateKeyPair"
+	callUnwrap       = "C_UnwrapKey"
 )
 
 // A creation is a call that creates an object, or a key pair.
@@ -23,8 +25,9 @@ type creation struct {
 	original attributes // what a copy inherits
 	do       func(public, template attributes) (half, object pkcs11.ObjectHandle, err error)
 
-	identity []byte // the public key or check value, if it is known beforehand
-	copyOf   []byte // the ID of the key for which a temporary object stands
+	identity      []byte    // the public key or check value, if it is known beforehand
+	copyOf        []byte    // the ID of the key for which a temporary object stands
+	originalUsage hsm.Usage // what that key may do
 
 	temporary bool
 	anyName   bool // nothing will look for it by name
@@ -150,9 +153,9 @@ func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attrib
 	if err != nil {
 		return nil, err
 	}
-	half, h, err := c.negotiate(template)
-	if err != nil {
-		return nil, from(c.call, err)
+	half, h, refusal := l.negotiate(s, c, template)
+	if refusal != nil && h == 0 {
+		return nil, refusal
 	}
 	if slices.Contains(before, h) { // NSS stores a certificate only once
 		return []created{{handle: h, foreign: true}}, nil
@@ -160,6 +163,7 @@ func (l *library) createWith(s pkcs11.SessionHandle, c creation, template attrib
 	if c.call == callUnwrap {
 		half, err = l.addedHalf(s, c, related, before)
 	}
+	err = cmp.Or(refusal, err)
 	made, wanted := []created{{handle: h}}, []intent{l.attainable(c.intent())}
 	if half != 0 {
 		made, wanted = append(made, created{handle: half}), append(wanted, l.attainable(c.halfIntent()))

@@ -101,7 +101,7 @@ func (w *worker) checkRestrictions(k hsm.Incoming) error {
 func nameRestrictions(err error, k hsm.Key) error {
 	var names []string
 	for _, a := range append(only(purpose(k, 0), pkcs11.CKA_ALLOWED_MECHANISMS), rules(k.Rules)...) {
-		names = append(names, attributeNames[a.Type])
+		names = append(names, attributeName(a.Type))
 	}
 	e := failure("", err).(*hsm.Error)
 	if len(names) > 0 && (refusesTemplate(e) || returned(e, pkcs11.CKR_GENERAL_ERROR)) {
@@ -117,7 +117,9 @@ func (w *worker) openProved(tr *transfer, k hsm.Incoming, challenge []byte) (h p
 		if err != nil {
 			return err
 		}
-		if c.copyOf = k.ID; token {
+		c.copyOf = k.ID
+		c.originalUsage = k.Usage
+		if token {
 			c.template = with(without(c.template, pkcs11.CKA_ID), temporaryLabel)
 		}
 		h, err = first(w.unwrapBy(tr, c))
@@ -175,7 +177,7 @@ func (w *worker) persist(tr *transfer, k hsm.Incoming, proving pkcs11.ObjectHand
 		switch {
 		case err != nil:
 		case proving == 0:
-			final, err = w.unwrapBy(tr, c)
+			final, err = w.unwrapToToken(tr, k, c)
 		default:
 			final, err = w.copyToToken(tr, k, proving, c)
 		}
@@ -184,6 +186,27 @@ func (w *worker) persist(tr *transfer, k hsm.Incoming, proving pkcs11.ObjectHand
 		}
 		return w.checkListable(tr.session, final[0].handle)
 	})
+	return final, err
+}
+
+// unwrapToToken stores a key by unwrapping it. A module that unwraps only to a session gets to copy it from there. The caller holds
+// the lock.
+func (w *worker) unwrapToToken(tr *transfer, k hsm.Incoming, c creation) ([]created, error) {
+	final, refusal := w.unwrapBy(tr, c)
+	if !refusesTemplate(refusal) {
+		return final, refusal
+	}
+
+	original, err := w.openKey(tr, unrestricted(k), k.Usage)
+	if err != nil {
+		return nil, refusal
+	}
+	defer w.ctx.DestroyObject(tr.session, original)
+
+	final, err = w.copyToToken(tr, k, original, c)
+	if err != nil && !interrupted(err) {
+		return nil, refusal
+	}
 	return final, err
 }
 

@@ -13,25 +13,28 @@ type intent struct {
 	Want    attributes
 	call    string
 	anyName bool // see creation
-}
 
-// attributeNames lists the attributes that are read back.
-var attributeNames = map[uint]string{
-	pkcs11.CKA_TOKEN: "CKA_TOKEN", pkcs11.CKA_ID: "CKA_ID", pkcs11.CKA_LABEL: "CKA_LABEL", pkcs11.CKA_SUBJECT: "CKA_SUBJECT",
-	pkcs11.CKA_START_DATE: "CKA_START_DATE", pkcs11.CKA_END_DATE: "CKA_END_DATE",
-	pkcs11.CKA_PRIVATE: "CKA_PRIVATE", pkcs11.CKA_SENSITIVE: "CKA_SENSITIVE", pkcs11.CKA_EXTRACTABLE: "CKA_EXTRACTABLE",
-	pkcs11.CKA_WRAP_WITH_TRUSTED: "CKA_WRAP_WITH_TRUSTED", pkcs11.CKA_ALLOWED_MECHANISMS: "CKA_ALLOWED_MECHANISMS",
-	pkcs11.CKA_COPYABLE: "CKA_COPYABLE", pkcs11.CKA_DESTROYABLE: "CKA_DESTROYABLE", pkcs11.CKA_MODIFIABLE: "CKA_MODIFIABLE",
-	pkcs11.CKA_SIGN: "CKA_SIGN", pkcs11.CKA_SIGN_RECOVER: "CKA_SIGN_RECOVER", pkcs11.CKA_VERIFY: "CKA_VERIFY", pkcs11.CKA_VERIFY_RECOVER: "CKA_VERIFY_RECOVER",
-	pkcs11.CKA_ENCRYPT: "CKA_ENCRYPT", pkcs11.CKA_DECRYPT: "CKA_DECRYPT", pkcs11.CKA_WRAP: "CKA_WRAP", pkcs11.CKA_UNWRAP: "CKA_UNWRAP", pkcs11.CKA_DERIVE: "CKA_DERIVE",
+	// What attributeTable needs to know besides.
+	auxiliary          bool      // a session key of the worker's own, such as a package key or an ephemeral key
+	ordinaryPackageKey bool      // a package key that opens keys outside a key domain
+	originalUsage      hsm.Usage // see creation
 }
 
 // newIntent keeps no value of a key, because the journal stores intents.
 func newIntent(c creation, a attributes) intent {
-	return intent{call: c.call, anyName: c.anyName, Want: slices.DeleteFunc(a, func(a *pkcs11.Attribute) bool {
-		return attributeNames[a.Type] == "" && a.Type != pkcs11.CKA_CLASS && a.Type != pkcs11.CKA_KEY_TYPE
-	})}
+	want := slices.DeleteFunc(a, func(a *pkcs11.Attribute) bool {
+		return !ruleFor(a.Type).readBack && a.Type != pkcs11.CKA_CLASS && a.Type != pkcs11.CKA_KEY_TYPE
+	})
+
+	// A key that is known beforehand stands for one of a slot, and a key with rules for that of a key domain.
+	standsForAnother := c.identity != nil || valueIn(want, pkcs11.CKA_MODIFIABLE) != nil
+	auxiliary := c.temporary && !c.kind().token && !standsForAnother
+
+	return intent{Want: want, call: c.call, anyName: c.anyName, auxiliary: auxiliary, originalUsage: c.originalUsage}
 }
+
+func (i intent) class() uint   { return numberIn(i.Want, pkcs11.CKA_CLASS) }
+func (i intent) keyType() uint { return numberIn(i.Want, pkcs11.CKA_KEY_TYPE) }
 
 func (c creation) intent() intent {
 	return newIntent(c, append(without(slices.Concat(c.implied, c.original), typesOf(c.template)...), c.template...))
@@ -57,66 +60,6 @@ func (l *library) attainable(i intent) intent {
 		i.Want = without(i.Want, pkcs11.CKA_SENSITIVE)
 	}
 	return i
-}
-
-// An importance says how much an attribute matters.
-type importance int
-
-const (
-	optional    importance = iota // the object is as useful and as safe without it
-	correctable                   // it must be right, and may be set afterwards
-	essential                     // it must be in the template
-)
-
-func (i intent) importance(a *pkcs11.Attribute) importance {
-	class, on := numberIn(i.Want, pkcs11.CKA_CLASS), isTrue(a.Value)
-	switch a.Type {
-	case pkcs11.CKA_ID, pkcs11.CKA_LABEL:
-		return correctable
-	case pkcs11.CKA_SUBJECT:
-		if class == pkcs11.CKO_CERTIFICATE {
-			return essential
-		}
-		return optional
-	case pkcs11.CKA_START_DATE, pkcs11.CKA_END_DATE, pkcs11.CKA_ISSUER, pkcs11.CKA_SERIAL_NUMBER, pkcs11.CKA_SIGN_RECOVER, pkcs11.CKA_VERIFY_RECOVER:
-		return optional
-	case pkcs11.CKA_PRIVATE, pkcs11.CKA_SENSITIVE:
-		if !on {
-			return optional
-		}
-	case pkcs11.CKA_EXTRACTABLE:
-		if on {
-			return correctable
-		}
-	case pkcs11.CKA_COPYABLE, pkcs11.CKA_DESTROYABLE, pkcs11.CKA_MODIFIABLE:
-		if class == pkcs11.CKO_PUBLIC_KEY {
-			return optional
-		}
-	case pkcs11.CKA_SIGN, pkcs11.CKA_VERIFY, pkcs11.CKA_ENCRYPT, pkcs11.CKA_DECRYPT, pkcs11.CKA_WRAP, pkcs11.CKA_UNWRAP, pkcs11.CKA_DERIVE:
-		if !i.usageCounts(a) {
-			return optional
-		}
-		if !on {
-			return correctable
-		}
-	}
-	return essential
-}
-
-// usageCounts reports whether a usage changes what can be done with a key. Many programs allow all usages, also those that the type lacks.
-func (i intent) usageCounts(a *pkcs11.Attribute) bool {
-	may := func(t uint) bool { return isTrue(valueIn(i.Want, t)) }
-	switch class, keyType := numberIn(i.Want, pkcs11.CKA_CLASS), numberIn(i.Want, pkcs11.CKA_KEY_TYPE); {
-	case class == pkcs11.CKO_PUBLIC_KEY: // anybody can create one with other usages
-		return false
-	case class != pkcs11.CKO_PRIVATE_KEY, a.Type == pkcs11.CKA_SIGN:
-		return true
-	case keyType != pkcs11.CKK_RSA:
-		return a.Type == pkcs11.CKA_DERIVE && keyType == pkcs11.CKK_EC
-	case a.Type == pkcs11.CKA_UNWRAP: // decryption includes it, and a YubiHSM has it only for keys that do nothing else
-		return !may(pkcs11.CKA_DECRYPT) && !(may(pkcs11.CKA_UNWRAP) && may(pkcs11.CKA_SIGN))
-	}
-	return a.Type != pkcs11.CKA_DERIVE
 }
 
 // differences returns the attributes that an object lacks. One that the module does not show counts only if Keyferry needs to see it.
@@ -146,8 +89,15 @@ func (i intent) differences(got map[uint][]byte) attributes {
 
 func isStored(got map[uint][]byte) bool { return !bytes.Equal(got[pkcs11.CKA_TOKEN], []byte{0}) }
 
+// foundAs returns the intent for an object as it was read back. If the module has stored a session key, other programs see that.
+func (i intent) foundAs(got map[uint][]byte) intent {
+	i.auxiliary = i.auxiliary && !isStored(got)
+	return i
+}
+
 // faults returns the differences that cannot be accepted.
 func (i intent) faults(got map[uint][]byte) attributes {
+	i = i.foundAs(got)
 	right := func(t uint) bool { return bytes.Equal(got[t], valueIn(i.Want, t)) }
 	return slices.DeleteFunc(i.differences(got), func(a *pkcs11.Attribute) bool {
 		switch {
@@ -172,23 +122,7 @@ func (i intent) ownKey() bool {
 
 func (i intent) check(got map[uint][]byte) error {
 	if faults := i.faults(got); len(faults) > 0 {
-		return mismatch(i.call, faults[0])
+		return i.foundAs(got).mismatch(faults[0])
 	}
 	return nil
-}
-
-// mismatch is the error for an attribute that is not as it should be.
-func mismatch(call string, a *pkcs11.Attribute) error {
-	detail := "it does not give the object the intended " + attributeNames[a.Type]
-	switch {
-	case a.Type == pkcs11.CKA_EXTRACTABLE && isTrue(a.Value):
-		detail = "it does not make the key extractable (CKA_EXTRACTABLE), which a copy or backup needs"
-	case a.Type == pkcs11.CKA_EXTRACTABLE, a.Type == pkcs11.CKA_SENSITIVE:
-		detail = "it gives the key less protection than intended (" + attributeNames[a.Type] + ")"
-	}
-	e := &hsm.Error{Code: hsm.Unsupported, Call: call, Detail: "in " + call + ", " + detail + ", and does not let that be changed"}
-	if a.Type == pkcs11.CKA_ALLOWED_MECHANISMS {
-		e.Advice = "The copy would allow more mechanisms than the original. Use an HSM that keeps this restriction, or the HSM's own tools"
-	}
-	return e
 }

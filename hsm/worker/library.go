@@ -42,6 +42,9 @@ type ledger struct {
 
 	cards sync.Map // *smartCard by slot
 
+	testSessions sync.Map // the set of sessions in which self-tests run
+	omitted      sync.Map // a set of omittedAttribute
+
 	mu         sync.Mutex
 	temporary  map[pkcs11.SessionHandle][]created
 	rehearsals map[pkcs11.SessionHandle]bool
@@ -194,7 +197,7 @@ func (l *library) GenerateKey(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, a a
 }
 
 func (l *library) GenerateKeyPair(s pkcs11.SessionHandle, m []*pkcs11.Mechanism, public, private attributes) (_, _ pkcs11.ObjectHandle, _ error) {
-	made, err := l.create(s, creation{call: "C_GenerateKeyPair", template: private, public: public, implied: generatedBy(m, pkcs11.CKO_PRIVATE_KEY),
+	made, err := l.create(s, creation{call: callGeneratePair, template: private, public: public, implied: generatedBy(m, pkcs11.CKO_PRIVATE_KEY),
 		do: func(public, private attributes) (_, _ pkcs11.ObjectHandle, _ error) {
 			return l.Ctx.GenerateKeyPair(s, m, public, private)
 		}})

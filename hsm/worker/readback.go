@@ -81,7 +81,7 @@ func (l *library) rename(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attrib
 			return err
 		}
 		if !bytes.Equal(got[name.Type], name.Value) {
-			return mismatch("C_SetAttributeValue", name)
+			return intent{call: "C_SetAttributeValue"}.mismatch(name)
 		}
 	}
 	return nil

@@ -31,7 +31,8 @@ func (w *worker) selfTest(a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) 
 	}
 	err = w.session(a.Serial, func(token *openToken, s pkcs11.SessionHandle) error {
 		t := &selfTest{w: w, serial: a.Serial, stops: w.stops.Load(), lasting: s, transports: map[string]transportKey{}, left: w.sweepTemporary(token, s)}
-		tested := t.all()
+		w.ctx.testIn(s)
+		tested := append(t.all(), w.ctx.omittedAttributes(s)...)
 		switch t.discard(s); {
 		case t.aborted != nil || interrupted(t.left):
 			return cmp.Or(t.aborted, t.left)
@@ -65,6 +66,7 @@ func (t *selfTest) step(test func(*transfer) error) (err error) {
 		return err
 	}
 	closed := t.w.session(t.serial, func(token *openToken, s pkcs11.SessionHandle) error {
+		t.w.ctx.testIn(s)
 		err = failure("", test(&transfer{serial: t.serial, token: token, session: s}))
 		t.discard(s)
 		token.listing.Lock()
@@ -123,6 +125,9 @@ func (t *selfTest) all() (tested []hsm.Ability) {
 		tested = append(tested, t.testKind(spec, bestOf(schemes, sent), bestOf(schemes, received)))
 	}
 	try(hsm.KeepDomain, func(s pkcs11.SessionHandle) error {
+		if err := w.ctx.checkConfinement(s); err != nil {
+			return err
+		}
 		err := w.testDomain(s)
 		if err == nil && !slices.Contains(hsm.SchemesOf(tested, hsm.OnlyReceive), hsm.Scheme) {
 			err = &hsm.Error{Code: hsm.Unsupported, Detail: "it keeps keys in, but cannot get a domain key, which is wrapped by ECDH"}
@@ -174,14 +179,22 @@ func noteOf(err error) string {
 	if err == nil {
 		return ""
 	}
-	switch e := failure("", err).(*hsm.Error); {
+
+	e := failure("", err).(*hsm.Error)
+	var note string
+	switch {
 	case e.RV == 0:
-		return cmp.Or(e.Detail, err.Error())
+		note = cmp.Or(e.Detail, err.Error())
 	case e.Call == "":
-		return nameOf(pkcs11.Error(e.RV))
+		note = nameOf(pkcs11.Error(e.RV))
 	default:
-		return callError{e.Call, pkcs11.Error(e.RV)}.Error()
+		note = callError{e.Call, pkcs11.Error(e.RV)}.Error()
 	}
+
+	if e.Attribute != "" {
+		note += ". " + e.Attribute
+	}
+	return note
 }
 
 // testIdentity signs, and gives a raw ECDH secret to the daemon, as the keys of a node do.

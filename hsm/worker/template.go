@@ -8,9 +8,6 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Modules refuse attributes that others require, and do not say which. So a refused template is offered again in other forms. No form
-// lacks an attribute that protects a key, and the result is compared with the original.
-
 func valueIn(a attributes, attribute uint) []byte {
 	if i := slices.IndexFunc(a, func(a *pkcs11.Attribute) bool { return a.Type == attribute }); i >= 0 {
 		return a[i].Value
@@ -76,65 +73,6 @@ func (c creation) withShortNames() creation {
 		return do(short(public), short(template))
 	}
 	return c
-}
-
-// negotiate makes the call with the first form of a template that the module accepts. If there is none, the error is that of the first.
-func (c creation) negotiate(template attributes) (half, h pkcs11.ObjectHandle, refused error) {
-	if half, h, refused = c.do(c.public, template); !refusesTemplate(refused) {
-		return half, h, refused
-	}
-	key, public := c.intent(), c.halfIntent()
-	forms := [][2]attributes{{c.public, template}}
-	if full := with(c.implied, template...); len(full) > len(template) {
-		forms = append(forms, [2]attributes{with(public.Want, c.public...), with(template, without(c.implied, typesOf(template)...)...)})
-	}
-	tried := forms[:1:1]
-	for _, omit := range omissions(slices.Concat(template, c.public)) {
-		if c.routine && !c.anyName && slices.ContainsFunc(only(template, omit.types...), isName) {
-			continue // it refuses only these names, and after a crash nothing would find an object without them
-		}
-		for _, form := range forms {
-			form = [2]attributes{omit.from(form[0], public), omit.from(form[1], key)}
-			if slices.ContainsFunc(tried, func(f [2]attributes) bool { return slices.Equal(f[0], form[0]) && slices.Equal(f[1], form[1]) }) {
-				continue
-			}
-			tried = append(tried, form)
-			if half, h, err := c.do(form[0], form[1]); !refusesTemplate(err) {
-				return half, h, err
-			}
-		}
-	}
-	return 0, 0, refused
-}
-
-// An omission names attributes to leave out where that is safe.
-type omission struct {
-	types    []uint
-	optional bool // and all that an object can do without
-}
-
-// omissions returns what to try, from the smallest change to the largest.
-func omissions(a attributes) (list []omission) {
-	for _, optional := range []bool{false, true} {
-		list = append(list, omission{nil, optional})
-		for _, t := range typesOf(a) {
-			list = append(list, omission{[]uint{t}, optional})
-		}
-		list = append(list, omission{[]uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}, optional})
-	}
-	return list
-}
-
-func (o omission) from(a attributes, i intent) attributes {
-	return slices.DeleteFunc(slices.Clone(a), func(a *pkcs11.Attribute) bool {
-		switch i.importance(a) {
-		case optional:
-			return o.optional || slices.Contains(o.types, a.Type)
-		case correctable:
-			return slices.Contains(o.types, a.Type)
-		}
-		return false
-	})
 }
 
 // visible returns a template for an object that the one who is logged in can see.

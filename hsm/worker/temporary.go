@@ -202,6 +202,7 @@ func (l *library) CloseSession(s pkcs11.SessionHandle) error {
 	for _, o := range l.createdIn(s) {
 		l.journal.end(o.entry, false)
 	}
+	l.testSessions.Delete(s)
 	l.mu.Lock()
 	delete(l.temporary, s)
 	delete(l.rehearsals, s)

@@ -29,7 +29,7 @@ func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 func (w *worker) tryKeys(tr *transfer, a hsm.UnwrapArgs) (reply hsm.UnwrapReply, err error) {
 	back, domain := tr, tr.domain
 	if tr.beside == nil { // an export
-		back = &transfer{serial: tr.serial, token: tr.token, session: tr.session, works: tr.reopens}
+		back = &transfer{serial: tr.serial, token: tr.token, session: tr.session, works: tr.reopens, domain: domain}
 		if err := w.writing(func() error { return w.reopenPackageKey(tr, back) }); err != nil {
 			return reply, failure("package key", err)
 		}

@@ -314,13 +314,17 @@ func failure(object string, err error) error {
 		kind = hsm.Device
 	}
 	called, _ := errors.AsType[callError](err)
-	return &hsm.Error{Code: kind, Object: object, Detail: nameOf(code), RV: uint(code), Call: called.call}
+	refused, ofAttribute := errors.AsType[attributeError](err)
+	if ofAttribute {
+		kind = hsm.Unsupported
+	}
+	return &hsm.Error{Code: kind, Object: object, Detail: nameOf(code), RV: uint(code), Call: called.call, Attribute: refused.attribute}
 }
 
 // explain gives an error of the module another kind and an explanation, unless it has a cause of its own.
 func explain(err error, kind hsm.Code, object, why string) error {
 	e := *failure(object, err).(*hsm.Error)
-	if e.RV != 0 && !interrupted(err) {
+	if e.RV != 0 && e.Attribute == "" && !interrupted(err) {
 		e.Code, e.Detail = kind, why+e.Detail
 	}
 	return &e
