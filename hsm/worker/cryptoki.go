@@ -23,13 +23,12 @@ static rsa_aes_t *whole(void) { return &rsa_aes; }
 // Positions in CK_FUNCTION_LIST.
 enum { INIT_PIN = 10, SET_PIN = 11, LOGIN = 18, COPY_OBJECT = 21, GET_ATTRIBUTES = 24, SET_ATTRIBUTES = 25, ENCRYPT_INIT = 29, DECRYPT_INIT = 33, DECRYPT = 34, SIGN_INIT = 42, SIGN = 43, WRAP_KEY = 60, UNWRAP_KEY = 61, DERIVE_KEY = 62 };
 
-static list_t *functions(const char *path) {
-	void *h = dlopen(path, RTLD_NOW | RTLD_NOLOAD); // loaded already
-	if (!h) return NULL;
-	ulong_t (*get)(list_t **) = (ulong_t (*)(list_t **))dlsym(h, "C_GetFunctionList");
-	list_t *l = NULL;
-	if (!get || get(&l) != 0) return NULL;
-	return l;
+// The context of miekg/pkcs11.
+typedef struct { void *handle; list_t *list; } context_t;
+
+// functions returns the list that a context has. The handle shows that the context has the layout above.
+static list_t *functions(context_t *c, const char *path) {
+	return c->handle == dlopen(path, RTLD_NOW | RTLD_NOLOAD) ? c->list : NULL;
 }
 static ulong_t wrap_key(list_t *l, ulong_t s, ulong_t m, ulong_t kek, ulong_t key, void *out, ulong_t *n) {
 	mech_t mech = { m, NULL, 0 };
@@ -116,12 +115,14 @@ type cryptoki struct {
 	folder string // must have room before each call that writes to a token
 }
 
-func loadCryptoki(path string) (*cryptoki, error) {
+// loadCryptoki shares the function list of a context, which miekg/pkcs11 does not export. A second C_GetFunctionList would not do:
+// p11-kit answers each one with a new instance, which is not initialized.
+func loadCryptoki(ctx *pkcs11.Ctx, path string) (*cryptoki, error) {
 	p := C.CString(path)
 	defer C.free(unsafe.Pointer(p))
-	l := C.functions(p)
+	l := C.functions(*(**C.context_t)(unsafe.Pointer(ctx)), p)
 	if l == nil {
-		return nil, errors.New("the library has no C_GetFunctionList")
+		return nil, errors.New("the library has no function list")
 	}
 	return &cryptoki{list: l}, nil
 }

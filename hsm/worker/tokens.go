@@ -28,7 +28,7 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 	if err := ctx.Initialize(opts...); err != nil {
 		return hsm.Info{}, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: err.Error()}
 	}
-	direct, err := loadCryptoki(a.Path)
+	direct, err := loadCryptoki(ctx, a.Path)
 	if err != nil {
 		return hsm.Info{}, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: err.Error()}
 	}
