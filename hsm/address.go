@@ -65,6 +65,7 @@ func (i Info) Find(address, label string) (TokenInfo, error) {
 			"If it is the same token, restore its label with the HSM's own tool", label, strings.Join(others, " and "))
 	default:
 		err.Detail = "the module does not show it; is the device connected?"
+		err.Advice = i.changingSerial()
 	}
 	return TokenInfo{}, err
 }

@@ -54,6 +54,7 @@ const (
 	OpEnd       = "end"        // EndArgs -> Empty: ends an export, an import or the opening of a lock
 	OpTouch     = "touch"      // TouchArgs -> Empty: writes, and leaves nothing
 	OpSelfTest  = "self-test"  // TokenArgs -> SelfTestReply
+	OpRecheck   = "recheck"    // TokenArgs -> SelfTestReply
 	OpCreates   = "creates"    // TokenArgs -> CreatesReply
 	OpPIVSlots  = "piv-slots"  // TokenArgs -> PIVSlotsReply
 	OpWritePIV  = "write-piv"  // PIVWriteArgs -> PIVWriteReply

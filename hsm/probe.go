@@ -163,6 +163,8 @@ func (p *Probe) addFindings() {
 	p.addFunctionFinding(add, "Change authentication codes", "Only the device's own tools can change them, so a generated code is not possible.", "C_SetPIN")
 	if what := "Rename keys, make them non-extractable"; p.profile.NoSeal {
 		add(what, Fails, "Keys can be renamed, but the module does not enforce CKA_EXTRACTABLE.")
+	} else if p.profile.Creation == InNetHSM {
+		add(what, Fails, "The module shows all keys as neither modifiable nor extractable.")
 	} else if p.profile.Family != "" {
 		add(what, Fails, "Keys can be renamed, but only new keys can be non-extractable.")
 	} else {

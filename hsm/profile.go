@@ -20,6 +20,8 @@ type Profile struct {
 
 	// Networked is true where a call can be a round trip, and the device works for many sessions at once.
 	Networked bool
+	// Throttles is true where the device limits the rate of calls, and refuses the excess with a general error.
+	Throttles bool
 
 	Family        string // of devices that copy keys by SchemeOwner
 	UniqueSerials bool   // no two devices have the same serial number
@@ -87,6 +89,10 @@ type Quirks struct {
 	KeepsLoaded bool
 	// RacySessions is true where sessions must not be opened or closed concurrently.
 	RacySessions bool
+	// SessionLogins is true where a login holds only for the session in which it was made.
+	SessionLogins bool
+	// OwnSessionKeys is true where the maker does not promise that other sessions can use a session's keys.
+	OwnSessionKeys bool
 	// Creation is the way in which the module creates key pairs.
 	Creation Creation
 	// NoOwnKeys is true where Keyferry creates no key for itself, not even for a test: it would be of no use, and would take a
@@ -108,6 +114,7 @@ const (
 	ByTemplate Creation = iota // as PKCS#11 says
 	InPIVSlot                  // the ID names a PIV slot, the label follows from that, and the management key is needed
 	InCloudKMS                 // from a label and an algorithm, to which the key is then limited; the service chooses the ID
+	InNetHSM                   // from a label, which is also the ID; the key has all usages of its type
 )
 
 // A revision describes how a module differs before a certain version.

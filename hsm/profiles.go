@@ -42,9 +42,9 @@ var profiles = []Profile{
 			Tokens: "The HSM's officer creates partitions.",
 			Code:   "The initial password of a partition has to be changed before anything else works.",
 			Send: "New partitions let private keys go to other Luna HSMs only. To have Keyferry copy keys from here, " +
-				"switch partition policy 1 (private key wrapping) on and 0 (private key cloning) off. " +
-				"This ends HA groups and backups to a Luna Backup HSM, and may delete the keys in the partition: " +
-				"check the maker's documentation first.",
+				"set up a new partition with partition policy 1 (private key wrapping) and 5 (secret key wrapping) on, and 0 (private key cloning) off. " +
+				"Switching policy 1 on deletes all keys in the partition, so it cannot help with existing ones. " +
+				"It also ends HA groups and backups to a Luna Backup HSM.",
 			Receive: "Partition policies 2 and 6 (unwrapping of private and secret keys) must be on.",
 			Own:     "An HA group copies keys between Luna HSMs."},
 		Source: "the manual of Luna 7, and the samples in ThalesGroup/luna-samples", keywords: []string{"chrystoki", "luna"},
@@ -83,7 +83,12 @@ var profiles = []Profile{
 			Own:    "The HSMs of a cluster copy keys between them."},
 		Source:    "the samples in aws-samples/aws-cloudhsm-pkcs11-examples, and the guides in microsoft/MicrosoftAzureCloudHSM",
 		keywords:  []string{"cloudhsm", "cloud hsm", "cavium", "marvell", "liquidsecurity"},
-		Networked: true,
+		Networked: true, Throttles: true,
+		Quirks: Quirks{OwnSessionKeys: true},
+		advice: map[uint]string{
+			rvFunctionFailed: "The cluster may be overloaded. AWS CloudHSM also stores at most 60 certificates, " +
+				"and each of its HSMs allows only 10 reads and 1 write of them a second",
+		},
 	},
 	{
 		Maker: Maker{Name: "YubiHSM 2", Measured: true, Guide: "yubihsm-2",
@@ -125,10 +130,17 @@ var profiles = []Profile{
 		Quirks: Quirks{NoOwnKeys: true},
 	},
 	{
-		Maker: Maker{Name: "Nitrokey NetHSM", Guide: "other-devices",
-			Own: "The device copies keys by its own backups and clusters."},
-		Source: "the list of features in Nitrokey/nethsm-pkcs11", keywords: []string{"nethsm"},
-		KeysStay: true,
+		Maker: Maker{Name: "Nitrokey NetHSM", Guide: "nitrokey-nethsm",
+			Tokens: "Each slot in the configuration of the module is a token. List only one instance for it.",
+			Code:   "The passphrase of the operator that the configuration of the module names.",
+			Own:    "The device copies keys by its own backups and clusters."},
+		Source: "the source of nethsm-pkcs11 2.0 in Nitrokey/nethsm-pkcs11", keywords: []string{"nethsm"},
+		KeysStay: true, cache: caches,
+		// A key has room for one certificate, whose handle a new one takes over. Removing the old one would then remove the new one.
+		Quirks: Quirks{Creation: InNetHSM, SessionLogins: true, NoOwnKeys: true, NoCertificates: true, NoData: true},
+		advice: map[uint]string{
+			rvNotLoggedIn: "The NetHSM has refused its user. To destroy keys, the module's configuration needs an administrator with a password",
+		},
 	},
 	{
 		Maker: Maker{Name: "Google Cloud KMS", Guide: "google-cloud-kms",
@@ -162,10 +174,12 @@ var profiles = []Profile{
 // Return values that profiles have advice for.
 const (
 	rvGeneralError     = 0x05
+	rvFunctionFailed   = 0x06
 	rvDeviceMemory     = 0x31
 	rvDeviceRemoved    = 0x32
 	rvPINLocked        = 0xA4
 	rvSessionCount     = 0xB1
+	rvNotLoggedIn      = 0x101
 	rvFunctionRejected = 0x200
 )
 

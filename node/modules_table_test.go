@@ -47,6 +47,7 @@ var tableRows = []tableRow{
 	{"TPM 2.0", "TPM 2.0", emulated, emptyRig(hsmtest.TPM), false},
 	{"YubiKey", "YubiKey PIV", emulated, yubiKeyRig, false},
 	{"Google Cloud KMS", "Google Cloud KMS", standIn, cloudKMSRig, false},
+	{"Nitrokey NetHSM", "Nitrokey NetHSM", standIn, netHSMRig, false},
 	{"Thales Luna 7", "Thales Luna", standIn, standInRig("luna"), true},
 	{"Thales Luna 7 in Key Export mode", "Thales Luna", standIn, standInRig("luna", "keeps-private"), true},
 	{"Entrust nShield", "Entrust nShield", standIn, standInRig("nshield"), true},
@@ -78,6 +79,11 @@ func smartCardHSMRig(t testing.TB) (hsm.Config, string) {
 
 func cloudKMSRig(t testing.TB) (hsm.Config, string) {
 	cfg, _ := hsmtest.CloudKMS(t, t.TempDir(), "existing")
+	return cfg, hsmtest.Code
+}
+
+func netHSMRig(t testing.TB) (hsm.Config, string) {
+	cfg, _, _ := hsmtest.NetHSM(t, t.TempDir(), "existing")
 	return cfg, hsmtest.Code
 }
 

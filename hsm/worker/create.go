@@ -108,6 +108,9 @@ func (l *library) addsHalf() (adds, known bool) {
 // create records a creation in the journal, makes the call, reads the result back and corrects it. It returns the object, followed by
 // its public half if it has one. After an error, nothing stays, or the journal has it. The caller holds the lock for writing.
 func (l *library) create(s pkcs11.SessionHandle, c creation) ([]created, error) {
+	if err := l.checkMayStore(s, c); err != nil {
+		return nil, err
+	}
 	b := l.behaviorIn(c.kind())
 	mayStore := b.stores || !b.known
 	if c.kind().token {

@@ -113,6 +113,8 @@ import (
 type cryptoki struct {
 	list   *C.list_t
 	folder string // must have room before each call that writes to a token
+
+	throttles throttles
 }
 
 // loadCryptoki shares the function list of a context, which miekg/pkcs11 does not export. A second C_GetFunctionList would not do:
@@ -248,6 +250,15 @@ func room(attribute uint) int {
 	return 32
 }
 
+// getAttributes calls C_GetAttributeValue.
+func (c *cryptoki) getAttributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, arr []C.attr_t) error {
+	asked := slices.Clone(arr)
+	return c.throttles.call(&c.throttles.read, func() error {
+		copy(arr, asked) // a call that has failed may have changed the lengths
+		return rv(C.get_attributes(c.list, C.ulong_t(s), C.ulong_t(o), &arr[0], C.ulong_t(len(arr))))
+	})
+}
+
 // mostAttribute bounds one attribute value.
 const mostAttribute = 64 << 10
 
@@ -294,7 +305,7 @@ func (c *cryptoki) sizes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []
 		for i, t := range types {
 			arr[i]._type = C.ulong_t(t)
 		}
-		err := rv(C.get_attributes(c.list, C.ulong_t(s), C.ulong_t(o), &arr[0], C.ulong_t(len(arr))))
+		err := c.getAttributes(s, o, arr)
 		for i, a := range arr {
 			if a.len <= mostAttribute {
 				sizes[i] = int(a.len)
@@ -333,7 +344,7 @@ func (c *cryptoki) read(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []u
 		arr[i]._type, arr[i].value, arr[i].len = C.ulong_t(t), at, C.ulong_t(room(t))
 		at = unsafe.Add(at, room(t))
 	}
-	err = rv(C.get_attributes(c.list, C.ulong_t(s), C.ulong_t(o), &arr[0], C.ulong_t(len(arr))))
+	err = c.getAttributes(s, o, arr)
 	partly := false
 	switch err {
 	case nil:
@@ -374,7 +385,7 @@ func (c *cryptoki) same(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []u
 			at = unsafe.Add(at, (space(t)+7)&^7)
 		}
 	}
-	err := rv(C.get_attributes(c.list, C.ulong_t(s), C.ulong_t(o), &arr[0], C.ulong_t(len(arr))))
+	err := c.getAttributes(s, o, arr)
 	if err != nil && err != pkcs11.Error(pkcs11.CKR_ATTRIBUTE_SENSITIVE) && err != pkcs11.Error(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID) {
 		return false
 	}

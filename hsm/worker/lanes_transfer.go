@@ -25,7 +25,7 @@ func (w *worker) eachKey(tr *transfer, n int, do func(w *worker, tr *transfer, i
 }
 
 func (w *worker) hasLanes(tr *transfer) bool {
-	return w.profile.Networked && tr.works && tr.scheme != hsm.SchemeWhole && !tr.inOneStep && w.ctx.isPlain()
+	return w.profile.Networked && !w.profile.OwnSessionKeys && tr.works && tr.scheme != hsm.SchemeWhole && !tr.inOneStep && w.ctx.isPlain()
 }
 
 // isPlain reports whether the calls of imports have so far created exactly the objects that were asked for.

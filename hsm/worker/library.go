@@ -45,6 +45,9 @@ type ledger struct {
 	testSessions sync.Map // the set of sessions in which self-tests run
 	omitted      sync.Map // a set of omittedAttribute
 
+	stocks      stocks
+	sessionOnly sync.Map // the sessions that are to store nothing; see recheck
+
 	mu         sync.Mutex
 	temporary  map[pkcs11.SessionHandle][]created
 	rehearsals map[pkcs11.SessionHandle]bool
@@ -58,7 +61,7 @@ type ledger struct {
 func newLibrary(ctx *pkcs11.Ctx, direct *cryptoki, j *journal) *library {
 	return &library{Ctx: ctx, direct: direct, ledger: &ledger{journal: j, temporary: map[pkcs11.SessionHandle][]created{},
 		rehearsals: map[pkcs11.SessionHandle]bool{}, behaviors: map[callKind]behavior{}, shapes: map[string]bool{}, serials: map[uint]string{},
-		slots: map[pkcs11.SessionHandle]uint{}, unlabeled: map[uint]tokenView{}}}
+		slots: map[pkcs11.SessionHandle]uint{}, unlabeled: map[uint]tokenView{}, stocks: stocks{bySlot: map[uint]*stock{}}}}
 }
 
 // withoutChecks returns the library for callers that want to see what the module makes of a template.
@@ -80,7 +83,10 @@ func (l *library) lockSessions() (unlock func()) {
 // OpenSession is safe for concurrent use with any module.
 func (l *library) OpenSession(slot, flags uint) (pkcs11.SessionHandle, error) {
 	defer l.lockSessions()()
-	s, err := l.Ctx.OpenSession(slot, flags)
+	s, stocked, err := l.stocks.lend(slot)
+	if !stocked {
+		s, err = l.Ctx.OpenSession(slot, flags)
+	}
 	if err == nil {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -136,7 +142,7 @@ func first(made []created, err error) (pkcs11.ObjectHandle, error) {
 
 func (l *library) creating(s pkcs11.SessionHandle, a attributes) creation {
 	return creation{call: callCreate, template: a,
-		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) { return alone(l.Ctx.CreateObject(s, a)) }}
+		do: func(_, a attributes) (_, _ pkcs11.ObjectHandle, _ error) { return alone(l.createObject(s, a)) }}
 }
 
 func (l *library) copying(s pkcs11.SessionHandle, original pkcs11.ObjectHandle, a attributes) creation {
@@ -214,7 +220,7 @@ func (l *library) SetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandl
 		}
 	}
 	defer l.wrote(s, h)
-	return from("C_SetAttributeValue", l.Ctx.SetAttributeValue(s, h, a))
+	return from("C_SetAttributeValue", l.setAttributes(s, h, a))
 }
 
 // usualFound is the number of handles that every module is asked for at once.
@@ -242,7 +248,7 @@ func (l *library) search(s pkcs11.SessionHandle, template attributes) ([]pkcs11.
 
 func (l *library) searchInParts(s pkcs11.SessionHandle, template attributes, size int) ([]pkcs11.ObjectHandle, error) {
 	if err := l.FindObjectsInit(s, template); err != nil {
-		return nil, from("C_FindObjectsInit", err)
+		return nil, from("C_FindObjectsInit", l.noteRefusal(s, err))
 	}
 	defer l.FindObjectsFinal(s)
 	var all []pkcs11.ObjectHandle

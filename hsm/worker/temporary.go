@@ -121,7 +121,7 @@ func (l *library) remove(s pkcs11.SessionHandle, o created) error {
 			return err
 		}
 	}
-	if err := l.Ctx.DestroyObject(s, o.handle); err != nil || o.names == nil {
+	if err := l.destroyObject(s, o); err != nil || o.names == nil {
 		return from("C_DestroyObject", err)
 	}
 	if there, _ := l.exists(s, o); there { // modules have many errors for a handle that is gone
@@ -208,6 +208,9 @@ func (l *library) CloseSession(s pkcs11.SessionHandle) error {
 	delete(l.rehearsals, s)
 	delete(l.slots, s)
 	l.mu.Unlock()
+	if l.stocks.takeBack(s) {
+		return nil
+	}
 	defer l.lockSessions()()
 	return l.Ctx.CloseSession(s)
 }

@@ -46,6 +46,7 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), w.profile.Sessions()+w.profile.Lanes()))
 	}
 	w.ctx.profile, w.ctx.tidy = w.profile, w.profile.Complete || w.profile.Copies
+	w.direct.throttles.on = w.profile.Throttles
 	return w.info(hsm.Empty{})
 }
 
@@ -254,7 +255,7 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 		if err != nil {
 			return err
 		}
-		if err := w.direct.login(s, pkcs11.CKU_USER, a.Code); err != nil {
+		if err := w.loginUser(s, a.Code); err != nil {
 			w.ctx.CloseSession(s)
 			return err
 		}
@@ -320,7 +321,7 @@ func (w *worker) setCode(a hsm.SetCodeArgs) (hsm.Empty, error) {
 		return hsm.Empty{}, failure(name, err)
 	}
 	defer w.closeSession(s)
-	err = w.writing(func() error { return w.direct.setPIN(s, a.Old, a.New) })
+	err = w.writing(func() error { return w.changeCode(s, a.Old, a.New) })
 	return hsm.Empty{}, failure(name, err)
 }
 

@@ -14,20 +14,20 @@ func (w *worker) withKeptSession(serial string, f func(pkcs11.SessionHandle) err
 	if t == nil {
 		return &hsm.Error{Code: hsm.NotLoggedIn, Object: "token " + serial}
 	}
-	if t.removed.Load() {
+	if t.removed.Load() || w.ctx.stocks.isRefused(t.slot) {
 		return loggedOut(serial)
 	}
 	s, kept, err := w.borrow(t, true)
 	if kept {
 		// After a lost login, OpenSC would try its copy of the code, which may have changed.
-		works := (w.profile.Family != hsm.FamilySmartCardHSM || w.loggedIn(s)) && f(s) == nil
+		works := (w.profile.Family != hsm.FamilySmartCardHSM || w.loggedIn(s)) && w.ctx.noteRefusal(s, f(s)) == nil
 		if w.giveBack(t, s, works); works {
 			return nil
 		}
 		s, _, err = w.borrow(t, false) // the device may have ended it; a new session shows the real error
 	}
 	if err == nil {
-		err = t.note(f(s))
+		err = t.note(w.ctx.noteRefusal(s, f(s)))
 		w.giveBack(t, s, err == nil)
 	}
 	return failure("token "+serial, err)

@@ -128,6 +128,7 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpTouch:     operation((*worker).touch),
 	hsm.OpSelfTest:  operation((*worker).selfTest),
 	hsm.OpStopTests: operation((*worker).stopTests),
+	hsm.OpRecheck:   operation((*worker).recheck),
 	hsm.OpCreates:   operation((*worker).creates),
 	hsm.OpPIVSlots:  operation((*worker).pivSlots),
 	hsm.OpWritePIV:  operation((*worker).writePIV),

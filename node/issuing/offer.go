@@ -105,6 +105,9 @@ type OnDevice struct {
 // kmsLabel matches the key names that Cloud KMS accepts.
 var kmsLabel = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,63}$`)
 
+// netHSMLabel matches the key names that a NetHSM accepts.
+var netHSMLabel = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,127}$`)
+
 // spec validates a new key against the token's capabilities.
 func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevice) (hsm.KeySpec, error) {
 	t, err := typeNamed(ctx, token, slot, n.Type)
@@ -120,6 +123,8 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		return s, invalid("a key on a YubiKey has the label of its PIV slot: leave the label out, and choose a PIV slot")
 	case profile.Creation == hsm.InCloudKMS && n.Label != "" && !kmsLabel.MatchString(n.Label):
 		return s, invalid("a label in Cloud KMS has at most 63 letters, digits, hyphens and underscores")
+	case profile.Creation == hsm.InNetHSM && n.Label != "" && !netHSMLabel.MatchString(n.Label):
+		return s, invalid("a label in a NetHSM has at most 128 letters, digits, hyphens, underscores and dots, and begins with a letter or digit")
 	case preset && n.ID != "":
 		return s, idError{invalid("the device of slot %q chooses the ID: leave it out", slot)}
 	case s.Secret() && n.Kind != "" && n.Kind != cluster.UseOther:
@@ -130,7 +135,7 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		return s, fieldError{"decrypt", invalid("a wrapping key never decrypts, because that would reveal the keys that it has wrapped: choose AES 256")}
 	case s.Type == hsm.Generic && n.Decrypt:
 		return s, fieldError{"decrypt", invalid("%s keys only compute MACs: to decrypt, choose AES", t.Words)}
-	case !s.Secret() && n.Decrypt && (preset || s.Type != pubkey.RSA && s.Type != pubkey.EC):
+	case !s.Secret() && n.Decrypt && !mayDecrypt(profile.Creation, s.Type):
 		return s, fieldError{"decrypt", invalid("%s keys in slot %q are created for signing only", t.Words, slot)}
 	case d.NotExtractable && profile.NoSeal && !t.Stays:
 		return s, fieldError{"not_extractable", invalid("the module of slot %q does not enforce CKA_EXTRACTABLE, "+
@@ -153,6 +158,17 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		return s, fieldError{"not_extractable", err}
 	}
 	return s, nil
+}
+
+// mayDecrypt reports whether a new key pair can be allowed to decrypt, or to agree on secrets.
+func mayDecrypt(creation hsm.Creation, keyType string) bool {
+	switch creation {
+	case hsm.ByTemplate:
+		return keyType == pubkey.RSA || keyType == pubkey.EC
+	case hsm.InNetHSM:
+		return keyType == pubkey.RSA
+	}
+	return false
 }
 
 func typeNamed(ctx context.Context, token *hsm.Token, slot, name string) (KeyType, error) {

@@ -24,6 +24,7 @@ type testResult struct {
 	Maker     string // hsm.Maker.Name
 	Revision  int    // of the self-test
 	Failure   string // why the first test did not end; then there are no abilities
+	Routine   routine
 }
 
 // testRevision grows when earlier results can no longer be trusted. Those without one created no final objects.
@@ -47,7 +48,7 @@ func (t testResult) limited() bool {
 const retestInterval = 24 * time.Hour
 
 // Test tests each module once per library version, on an open token. On HSMs with policies it tests each token daily, and a limited
-// one also after each start of the module and opening of the slot.
+// one also after each start of the module and opening of the slot. Where it can, stillHolds does that without the self-test.
 func (m *Modules) Test(ctx context.Context) {
 	health, here := m.around.Health(), m.around.Slots.Here()
 	for _, mod := range m.around.All() {
@@ -104,6 +105,9 @@ func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string,
 	if err == nil && old.Version == rec.Version && !old.due(opened) || err != nil && !errors.Is(err, store.ErrAbsent) {
 		return
 	}
+	if old.Version == rec.Version && m.stillHolds(ctx, mod.Token(serial), old, opened, names[0]) {
+		return
+	}
 	rec.Time = time.Now().UTC()
 	defer m.around.Slots.Reattest(mod.Name())
 	if rec.Abilities, err = m.selfTest(ctx, mod, serial); err != nil {
@@ -113,6 +117,7 @@ func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string,
 		}
 		rec.Abilities, rec.Time, rec.Failure = nil, time.Time{}, acts.Line(err.Error()) // it stays due
 	}
+	rec.Routine = m.beginRoutine(ctx, mod.Token(serial), rec.Abilities, old)
 	m.storeTest(mod.Name(), rec, names...)
 }
 
@@ -249,6 +254,7 @@ func (m *Modules) TestSlot(ctx context.Context, actor cluster.Actor, label strin
 			return err
 		}
 		rec.Time = time.Now().UTC()
+		rec.Routine = m.beginRoutine(ctx, mod.Token(here.Serial), rec.Abilities, testResult{})
 		names := []string{mod.Name()}
 		if !uniform {
 			names = append(names, tokenResultKey(mod.Name(), here.Serial))

@@ -137,8 +137,8 @@ func (v *vault) restore(ctx context.Context, s *side, keys []testKey) error {
 	if err != nil {
 		return v.admin.failed(locking, err)
 	}
-	if err := s.receive(ctx, to, rewrap.Join(nodeName, parcels)); err != nil {
-		return s.failed(receiving, err)
+	if err := s.receiveDestroyed(ctx, to, rewrap.Join(nodeName, parcels)); err != nil {
+		return err
 	}
 	_, _, err = s.find(ctx, keys)
 	return err

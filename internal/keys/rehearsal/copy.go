@@ -101,8 +101,10 @@ func copyKeys(ctx context.Context, from, to *side, keys []testKey) (scheme strin
 	if err == nil && from == to {
 		err = from.destroy(ctx, keys)
 	}
-	if err == nil {
-		err = to.failed(receiving, to.receive(ctx, at, content))
+	if err == nil && from == to {
+		err = to.receiveDestroyed(ctx, at, content)
+	} else if err == nil {
+		err = to.failed(receiving, to.receive(ctx, at, content, (*hsm.Import).Unwrap))
 	}
 	if err != nil {
 		return "", err
@@ -173,8 +175,11 @@ func (s *side) wrap(ctx context.Context, wrap wrapper, keys []testKey) (packaged
 	return packaged, heads, nil
 }
 
+// An importer is hsm.Import.Unwrap, or Try to keep nothing.
+type importer = func(*hsm.Import, context.Context, []byte, []hsm.Incoming) ([]hsm.Arrived, error)
+
 // receive imports the content of a package.
-func (s *side) receive(ctx context.Context, at rewrap.Address, c syncpkg.Content) error {
+func (s *side) receive(ctx context.Context, at rewrap.Address, c syncpkg.Content, by importer) error {
 	transports, err := tokens.TransportKeys(ctx, s.Token)
 	if err != nil {
 		return err
@@ -194,7 +199,9 @@ func (s *side) receive(ctx context.Context, at rewrap.Address, c syncpkg.Content
 		if err != nil {
 			return err
 		}
-		err = unwrap(ctx, imp.Unwrap, head, p.Keys)
+		err = unwrap(ctx, func(ctx context.Context, challenge []byte, keys []hsm.Incoming) ([]hsm.Arrived, error) {
+			return by(imp, ctx, challenge, keys)
+		}, head, p.Keys)
 		if imp.Close(); err != nil {
 			return err
 		}

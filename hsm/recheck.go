@@ -1,0 +1,13 @@
+package hsm
+
+import "context"
+
+// Recheck tries each scheme in both directions with session objects, so it stores nothing on the token. It is no substitute for
+// SelfTest, but its result changes with the HSM's policy on wrapping and unwrapping.
+//
+// The result is empty for a module that stores session objects. Only an attempt shows that, so call Recheck first right after
+// SelfTest, and not again if that result was empty.
+func (t *Token) Recheck(ctx context.Context) ([]Ability, error) {
+	r, err := once[SelfTestReply](ctx, t.module, OpRecheck, TokenArgs{t.Serial}, selfDeadline)
+	return r.Abilities, err
+}

@@ -1,0 +1,151 @@
+package worker
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/miekg/pkcs11"
+)
+
+// Some devices limit the rate of calls, and refuse the excess with the same errors as real failures (hsm.Profile.Throttles). Such a
+// call is repeated only where that cannot do harm. Logins, signatures and calls that create keys never come here.
+
+const (
+	throttleFirstPause = 50 * time.Millisecond
+	throttleMostPause  = 400 * time.Millisecond
+	// throttlePatience is the sum of the pauses after which a failure counts as real. Rates are counted by the second.
+	throttlePatience = 4 * time.Second
+	// throttleRest is how long a function that has really failed is not repeated, so that an outage does not cost each call its patience.
+	throttleRest = 10 * time.Second
+)
+
+// throttles has one throttle for each function that is repeated. They nest in this order.
+type throttles struct {
+	on                                    bool
+	create, destroy, change, search, read throttle
+}
+
+// A throttle repeats the calls of one function.
+type throttle struct {
+	turn   sync.Mutex // refused calls wait in line, or one of them could lose to the others each time
+	gaveUp time.Time  // guarded by turn
+}
+
+// mayBeThrottled reports whether an error is one by which the module refuses calls that come too fast.
+func (t *throttles) mayBeThrottled(err error) bool {
+	return t.on && returned(err, pkcs11.CKR_FUNCTION_FAILED, pkcs11.CKR_DEVICE_ERROR)
+}
+
+// call makes a call that has the same effect however often it is made.
+func (t *throttles) call(function *throttle, f func() error) error {
+	return t.repeat(function, f(), f)
+}
+
+// repeat calls again after pauses for as long as the last error may be due to throttling, and returns the last error.
+func (t *throttles) repeat(function *throttle, err error, again func() error) error {
+	if !t.mayBeThrottled(err) {
+		return err
+	}
+	function.turn.Lock()
+	defer function.turn.Unlock()
+	if time.Since(function.gaveUp) < throttleRest {
+		return err
+	}
+
+	backoff := retry.Backoff{First: throttleFirstPause, Most: throttleMostPause}
+	for end := time.Now().Add(throttlePatience); time.Now().Before(end); {
+		pause := backoff.Next()
+		time.Sleep(pause/2 + rand.N(pause/2)) // other nodes wait for the same device
+		err = again()
+		if !t.mayBeThrottled(err) {
+			return err
+		}
+	}
+	function.gaveUp = time.Now()
+	return err
+}
+
+// FindObjectsInit begins a search.
+func (l *library) FindObjectsInit(s pkcs11.SessionHandle, template attributes) error {
+	t := &l.direct.throttles
+	return t.call(&t.search, func() error { return l.Ctx.FindObjectsInit(s, template) })
+}
+
+// GetAttributeValue reads attributes of any size.
+func (l *library) GetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) (values attributes, err error) {
+	t := &l.direct.throttles
+	err = t.call(&t.read, func() (err error) {
+		values, err = l.Ctx.GetAttributeValue(s, h, a)
+		return err
+	})
+	return values, err
+}
+
+// setAttributes calls C_SetAttributeValue.
+func (l *library) setAttributes(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) error {
+	t := &l.direct.throttles
+	return t.call(&t.change, func() error { return l.Ctx.SetAttributeValue(s, h, a) })
+}
+
+// destroyObject calls C_DestroyObject. A call that fails may still have destroyed the object, whose handle another one may get. So it
+// is repeated only while the handle shows the same names.
+func (l *library) destroyObject(s pkcs11.SessionHandle, o created) error {
+	t := &l.direct.throttles
+	if t.on && o.names == nil {
+		o.names, _ = l.namesOf(s, o.handle) // without them, nothing is repeated
+	}
+	err := l.Ctx.DestroyObject(s, o.handle)
+	if o.names == nil {
+		return err
+	}
+	return t.repeat(&t.destroy, err, func() error {
+		there, err := l.exists(s, o)
+		if !there {
+			return err
+		}
+		return l.Ctx.DestroyObject(s, o.handle)
+	})
+}
+
+// createObject calls C_CreateObject. A call that fails may still have created the object. So it is repeated only for a certificate,
+// which can be compared, and only after a search has shown that the token lacks it.
+func (l *library) createObject(s pkcs11.SessionHandle, a attributes) (pkcs11.ObjectHandle, error) {
+	h, refused := l.Ctx.CreateObject(s, a)
+	if numberIn(a, pkcs11.CKA_CLASS) != pkcs11.CKO_CERTIFICATE {
+		return h, refused
+	}
+
+	t := &l.direct.throttles
+	mayExist := false
+	err := t.repeat(&t.create, refused, func() (err error) {
+		mayExist = !l.lacksCertificate(s, a)
+		if mayExist {
+			return nil
+		}
+		h, err = l.Ctx.CreateObject(s, a)
+		return err
+	})
+	if mayExist {
+		return 0, refused
+	}
+	return h, err
+}
+
+// lacksCertificate reports whether the token certainly has no certificate with the ID and value of a template.
+func (l *library) lacksCertificate(s pkcs11.SessionHandle, a attributes) bool {
+	found, err := l.search(s, only(a, pkcs11.CKA_CLASS, pkcs11.CKA_ID))
+	if err != nil {
+		return false
+	}
+	for _, h := range found {
+		got, err := l.direct.attributes(s, h, []uint{pkcs11.CKA_VALUE})
+		value := got[pkcs11.CKA_VALUE]
+		if err != nil || len(value) == 0 || bytes.Equal(value, valueIn(a, pkcs11.CKA_VALUE)) {
+			return false
+		}
+	}
+	return true
+}
