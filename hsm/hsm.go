@@ -20,6 +20,9 @@ type Info struct {
 	Profile      string // the row of the module table that applies
 	Overlooks    bool   // what others write just before it writes itself, until others write again
 	Tokens       []TokenInfo
+
+	Indirect  bool `json:"-"` // another library stands before that of the maker
+	Elsewhere bool `json:"-"` // it shows the name of software that is not in the worker's process
 }
 
 // TokenInfo describes one token (PKCS#11 C_GetTokenInfo). Serial is its address in this program:

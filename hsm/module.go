@@ -81,6 +81,8 @@ type Module struct {
 	watched  atomic.Bool  // see files.go
 	profile  atomic.Pointer[Profile]
 	loaded   loadedKey
+
+	tokenProfiles sync.Map // *Profile by address; see learnTokenProfiles
 }
 
 // Start starts the child and returns at once; calls wait until it is up.

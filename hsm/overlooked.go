@@ -51,7 +51,9 @@ func (m *Module) touch(ctx context.Context) error {
 	m.mu.Lock()
 	args := TouchArgs{Labels: map[string]string{}}
 	for serial := range m.held {
-		args.Labels[serial] = m.known[serial]
+		if m.Token(serial).Profile().Overlooks { // a proxy may show other tokens, too
+			args.Labels[serial] = m.known[serial]
+		}
 	}
 	m.mu.Unlock()
 	_, err = call[Empty](ctx, l, OpTouch, args, listDeadline)

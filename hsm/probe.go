@@ -24,7 +24,9 @@ type Probe struct {
 	Tried        []Ability     `json:"tried,omitempty"`  // on a token that the user has named
 	Source       string        `json:"source,omitempty"` // of what is known about the device beforehand
 
-	profile Profile
+	profile  Profile
+	indirect bool // see Info
+	proxy    bool // it is known to be one
 }
 
 // A ProbedToken is a token, or an empty slot for one.
@@ -84,6 +86,8 @@ func (r ProbeReply) probe() Probe {
 	p := Probe{Manufacturer: i.Manufacturer, Description: i.Description, Version: i.Version, Cryptoki: i.Cryptoki,
 		Maker: MakerOf(i), Missing: append([]string{}, r.Missing...), Tokens: []ProbedToken{}}
 	p.profile = ProfileOf(i)
+	p.indirect = i.Indirect
+	p.proxy = i.Elsewhere || i.Manufacturer == p11Kit
 	p.Source = p.profile.Source
 	for _, t := range i.Tokens {
 		one := ProbedToken{Manufacturer: t.Manufacturer, Model: t.Model, Hardware: t.Hardware, Firmware: t.Firmware, Empty: !t.Initialized,
@@ -139,7 +143,7 @@ func (p *Probe) addFindings() {
 		why = slices.DeleteFunc(why, func(s string) bool { return s == "" })
 		p.Findings = append(p.Findings, Finding{what, answer, strings.Join(why, " ")})
 	}
-	use, how := untried(p.profile.Complete)
+	use, how := p.untried(p.profile.Complete)
 	if len(p.Tried) > 0 {
 		use, how = Works, ""
 	}
@@ -155,7 +159,7 @@ func (p *Probe) addFindings() {
 		add("Use existing tokens", Unknown, "The module shows none.")
 	}
 	if free {
-		answer, why := untried(p.profile.Complete)
+		answer, why := p.untried(p.profile.Complete)
 		add("Create tokens", answer, "The module shows an empty slot.", why)
 	} else {
 		add("Create tokens", Fails, "The module shows no empty slot.", maker.Tokens)
@@ -180,8 +184,8 @@ const measuredElsewhere = "Known from Keyferry's tests with this module; not tri
 
 // untried returns the answer for something that the probe has not done, and that nothing speaks against. A function or a slot that a
 // module shows proves nothing, so only Keyferry's own tests with the real module make it a yes.
-func untried(measured bool) (answer, why string) {
-	if measured {
+func (p *Probe) untried(measured bool) (answer, why string) {
+	if measured && !p.indirect {
 		return Works, measuredElsewhere
 	}
 	return Unknown, "Expected, but not tried."
@@ -191,7 +195,7 @@ func untried(measured bool) (answer, why string) {
 func (p *Probe) addKeyFindings(add func(string, string, ...string)) {
 	piv := p.profile.Creation == InPIVSlot
 	const stay = "Keyferry can neither copy them nor back them up."
-	answer, why := untried(p.profile.Measured)
+	answer, why := p.untried(p.profile.Measured)
 	switch {
 	case piv:
 		add("Create keys", answer, why, "This needs the management key.", stay)
@@ -216,7 +220,7 @@ func sentence(s string) string { return strings.ToUpper(s[:1]) + s[1:] + "." }
 // addCacheFinding adds whether keys are noticed that other programs create while the module runs.
 func (p *Probe) addCacheFinding(add func(string, string, ...string)) {
 	const what = "Notice new keys of other programs"
-	answer, why := untried(p.profile.Measured)
+	answer, why := p.untried(p.profile.Measured)
 	switch p.profile.cache {
 	case neverCaches:
 		add(what, answer, why)
@@ -246,7 +250,7 @@ func (p *Probe) addIdentityFinding(add func(string, string, ...string)) {
 		add(what, Fails, otherwise)
 	case i >= 0:
 		add(what, Fails, "The test failed: "+p.Tried[i].Note+".", otherwise)
-	case p.profile.Complete:
+	case p.profile.Complete && !p.indirect:
 		add(what, Works, measuredElsewhere)
 	default:
 		add(what, Unknown, "To find out, try it on an empty token (--try).")
@@ -259,7 +263,7 @@ func (p *Probe) addFunctionFinding(add func(string, string, ...string), what, ot
 		add(what, Fails, m, otherwise)
 		return
 	}
-	answer, why := untried(p.profile.Complete)
+	answer, why := p.untried(p.profile.Complete)
 	add(what, answer, why)
 }
 
@@ -286,20 +290,28 @@ func (p *Probe) addCopyFindings(add func(string, string, ...string), maker Maker
 			add(way.what, Fails, sentence(p.outdated()), maker.Own)
 		case len(p.Tried) > 0:
 			if why := Travels(p.Tried, way.only); why != "" {
-				add(way.what, Fails, why, way.switched, maker.Own)
+				add(way.what, Fails, why, p.proxyAdvice(), way.switched, maker.Own)
 			} else {
 				add(way.what, Works)
 			}
-		case p.profile.Complete:
+		case p.profile.Complete && !p.indirect:
 			add(way.what, Works, measuredElsewhere)
 		case len(p.Tokens) == 0:
 			add(way.what, Unknown, "The module shows no token.")
 		case unlisted != "":
-			add(way.what, Fails, unlisted, maker.Own)
+			add(way.what, Fails, unlisted, p.proxyAdvice(), maker.Own)
 		default:
 			add(way.what, Unknown, "All that it takes is listed. To find out, try it on an empty token (--try).", way.switched, maker.Own)
 		}
 	}
+}
+
+// proxyAdvice names the likely cause if mechanisms are missing behind a proxy.
+func (p *Probe) proxyAdvice() string {
+	if !p.proxy || p.unlisted() == "" {
+		return ""
+	}
+	return "A proxy forwards only the mechanisms that it knows: try the HSM's own module."
 }
 
 // Travels returns why no private key can be sent, or received, according to a self-test. It is empty if any kind can.
@@ -393,6 +405,9 @@ func (m *Module) Lacks(ctx context.Context, function string) (bool, error) {
 		}
 		profile := ProfileOf(info)
 		p := Probe{Missing: profile.Missing}
+		if info.Manufacturer == p11Kit { // it has all functions, whatever its tokens lack
+			p.Missing = []string{}
+		}
 		if !profile.Complete && p.Missing == nil {
 			if p, err = m.Probe(ctx); err != nil {
 				return false, err
@@ -405,6 +420,9 @@ func (m *Module) Lacks(ctx context.Context, function string) (bool, error) {
 
 // Lacks reports whether the token's module lacks a function.
 func (t *Token) Lacks(ctx context.Context, function string) (bool, error) {
+	if slices.Contains(t.Profile().Missing, function) {
+		return true, nil
+	}
 	return t.module.Lacks(ctx, function)
 }
 

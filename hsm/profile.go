@@ -26,6 +26,7 @@ type Profile struct {
 	Family        string // of devices that copy keys by SchemeOwner
 	UniqueSerials bool   // no two devices have the same serial number
 
+	mixed    bool // it is that of a module whose tokens are of several makers
 	cache    caching
 	before   *revision
 	least    minimum
@@ -62,7 +63,7 @@ type Quirks struct {
 	// parameters, and no other module can open the result.
 	NoWhole bool
 	// SoftOAEP is true where the module is software without reliable RSA-OAEP with SHA-256. The worker then does that for package
-	// keys, so it must never be true of a device.
+	// keys, once it has proved that the token is in its own process.
 	SoftOAEP bool
 	// NoOAEPLabel is true where the label of RSA-OAEP is ignored in decryption, which then accepts the wrong ciphertexts.
 	NoOAEPLabel bool
@@ -152,32 +153,33 @@ func (p Profile) Lanes() int {
 	return 1
 }
 
-// ProfileOf returns the profile that matches the descriptions of a module and its tokens.
+// ProfileOf returns the profile that matches the descriptions of a module and its tokens. If those are of several makers, it names
+// none: see [Info.ProfileOf].
 func ProfileOf(i Info) Profile {
-	var found Profile
-	for _, p := range profiles {
-		own := p.matches(i.Manufacturer, i.Description)
-		at := slices.IndexFunc(i.Tokens, func(t TokenInfo) bool { return p.matches(t.Manufacturer, t.Model) })
-		if !own && at < 0 {
-			continue
-		}
-		if found = p; !own && i.Tokens[at].Manufacturer != i.Manufacturer { // behind another module, such as OpenSC or a proxy
-			found.Quirks = Quirks{NoOwnKeys: p.NoOwnKeys} // that one is about the device
-			found.Networked = false
-			if p.Terse { // its adapter reads the handles of the maker's module
-				found.Family = ""
-			}
-		} else if p.before != nil && olderThan(i.Version, p.before.version) {
-			p.before.change(&found.Quirks)
-		}
-		break
+	found, own := ownRow(i)
+	if own {
+		found = found.inVersion(i.Version)
+	} else {
+		found = commonProfile(i)
 	}
 	if found.Family == FamilySmartCardHSM && !strings.HasPrefix(i.Manufacturer, "OpenSC") { // its adapter shares OpenSC's login
 		found.Family = ""
 	}
+	if i.Elsewhere {
+		found.Complete = false
+		found.SoftOAEP = false
+	}
 	found.noRSA = found.least.outdated(i.Description, i.Version)
 	found.KWP = cmp.Or(found.KWP, keyWrapKWP)
 	return found
+}
+
+// inVersion returns the profile for a version of the maker's module.
+func (p Profile) inVersion(version string) Profile {
+	if p.before != nil && olderThan(version, p.before.version) {
+		p.before.change(&p.Quirks)
+	}
+	return p
 }
 
 // ProfileNamed returns the row with a name, or the zero Profile.
@@ -241,10 +243,16 @@ func (m *Module) Profile() Profile {
 
 // learnProfile records the profile of the module, which stays known while a device is unplugged.
 func (m *Module) learnProfile(i Info) {
-	if p := ProfileOf(i); p.Name != "" || m.profile.Load() == nil {
+	if p := ProfileOf(i); p.Name != "" || p.mixed || m.profile.Load() == nil {
 		m.profile.Store(&p)
 	}
+	m.learnTokenProfiles(i)
 }
 
-// Profile returns the profile of the token's module.
-func (t *Token) Profile() Profile { return t.module.Profile() }
+// Profile returns the profile of the token. It does not block.
+func (t *Token) Profile() Profile {
+	if p, known := t.module.tokenProfiles.Load(t.Serial); known {
+		return *p.(*Profile)
+	}
+	return t.module.Profile()
+}

@@ -66,6 +66,16 @@ func P11KitServer(t testing.TB, behind hsm.Config) hsm.Config {
 		Lock: filepath.Join(dir, "lock")}
 }
 
+// P11KitRemote returns how to run p11-kit-client.so so that it starts "p11-kit remote" for a module. Unlike the server, that passes
+// on the module's own name.
+func P11KitRemote(t testing.TB, behind hsm.Config) hsm.Config {
+	t.Helper()
+	cfg := hsm.Config{Name: "p11-kit-client", Path: p11KitFile(t, "pkcs11/p11-kit-client.so"), Env: map[string]string{}, Lock: behind.Lock}
+	maps.Copy(cfg.Env, behind.Env)
+	cfg.Env["P11_KIT_SERVER_ADDRESS"] = "|" + Tool(t, "p11-kit") + " remote " + behind.Path
+	return cfg
+}
+
 // PKCS11Proxy serves a module with the daemon of pkcs11-proxy until the test ends, and returns how to run its client. The tokens
 // must exist already. It needs `make test-devices`.
 func PKCS11Proxy(t testing.TB, behind hsm.Config) hsm.Config {

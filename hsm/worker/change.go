@@ -122,7 +122,7 @@ func (w *worker) view(s pkcs11.SessionHandle, c *listing, keys []hsm.Key, search
 
 // inside is the worker for a caller that holds the lock: it takes none.
 func (w *worker) inside() *worker {
-	return &worker{epoch: w.epoch, ctx: w.ctx, direct: w.direct, profile: w.profile, wrappings: w.wrappings, kept: w.kept}
+	return &worker{shared: new(shared), origin: w.origin, epoch: w.epoch, ctx: w.ctx, direct: w.direct, profile: w.profile, wrappings: w.wrappings, kept: w.kept}
 }
 
 // still reports whether a key is on the token, and refuses one that does not prove now that it is the one that was listed.

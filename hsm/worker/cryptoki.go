@@ -1,8 +1,6 @@
 package worker
 
 /*
-#cgo LDFLAGS: -ldl
-#include <dlfcn.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,10 +24,6 @@ enum { INIT_PIN = 10, SET_PIN = 11, LOGIN = 18, COPY_OBJECT = 21, GET_ATTRIBUTES
 // The context of miekg/pkcs11.
 typedef struct { void *handle; list_t *list; } context_t;
 
-// functions returns the list that a context has. The handle shows that the context has the layout above.
-static list_t *functions(context_t *c, const char *path) {
-	return c->handle == dlopen(path, RTLD_NOW | RTLD_NOLOAD) ? c->list : NULL;
-}
 static ulong_t wrap_key(list_t *l, ulong_t s, ulong_t m, ulong_t kek, ulong_t key, void *out, ulong_t *n) {
 	mech_t mech = { m, NULL, 0 };
 	if (m == 9) mech.parameter = &oaep, mech.len = sizeof oaep; // CKM_RSA_PKCS_OAEP
@@ -120,13 +114,14 @@ type cryptoki struct {
 // loadCryptoki shares the function list of a context, which miekg/pkcs11 does not export. A second C_GetFunctionList would not do:
 // p11-kit answers each one with a new instance, which is not initialized.
 func loadCryptoki(ctx *pkcs11.Ctx, path string) (*cryptoki, error) {
-	p := C.CString(path)
-	defer C.free(unsafe.Pointer(p))
-	l := C.functions(*(**C.context_t)(unsafe.Pointer(ctx)), p)
-	if l == nil {
+	context := *(**C.context_t)(unsafe.Pointer(ctx))
+	if context.handle != loaded(path) || context.list == nil { // the handle shows that the context has the expected layout
 		return nil, errors.New("the library has no function list")
 	}
-	return &cryptoki{list: l}, nil
+	if loaded(pkcs11ProxyLibrary) != nil {
+		context.list = (*C.list_t)(withoutPointers(unsafe.Pointer(context.list)))
+	}
+	return &cryptoki{list: context.list}, nil
 }
 
 func rv(code C.ulong_t) error {

@@ -27,7 +27,7 @@ func TestPairLater(t *testing.T) {
 		6: one(pkcs11.CKO_PRIVATE_KEY, "c", ""), 7: one(pkcs11.CKO_PUBLIC_KEY, "c", "C"), 8: one(pkcs11.CKO_CERTIFICATE, "c", "D"),
 		9: one(pkcs11.CKO_PRIVATE_KEY, "d", "E"), 10: one(pkcs11.CKO_PRIVATE_KEY, "e", ""), 11: one(pkcs11.CKO_PUBLIC_KEY, "e", "E"),
 	})
-	(&worker{}).pair(nil, 0, &c)
+	newWorker().pair(nil, 0, &c)
 	for h, want := range map[pkcs11.ObjectHandle]string{1: "A", 3: "", 4: "", 6: "", 9: "E", 10: ""} {
 		o := c.objects[h]
 		if later := o.doubt.Code == hsm.DoubtLater; string(o.public) != want || later == (h == 9) {

@@ -27,7 +27,7 @@ func (w *worker) relay(a hsm.ExportArgs) (reply hsm.ExportReply, err error) {
 	key := &openingKey{scheme: a.Scheme}
 	reply.Session, err = w.begin(a.Serial, func(tr *transfer) (err error) {
 		tr.opens = key
-		if a.Scheme == hsm.SchemeRSA && w.profile.SoftOAEP {
+		if a.Scheme == hsm.SchemeRSA && w.relaysInSoftware(tr.session) {
 			if key.soft, err = rsa.GenerateKey(rand.Reader, relayBits); err == nil {
 				reply.Ephemeral, err = x509.MarshalPKIXPublicKey(key.soft.Public())
 			}
@@ -39,6 +39,13 @@ func (w *worker) relay(a hsm.ExportArgs) (reply hsm.ExportReply, err error) {
 		})
 	})
 	return reply, err
+}
+
+// relaysInSoftware is padsInSoftware for a caller without the lock.
+func (w *worker) relaysInSoftware(s pkcs11.SessionHandle) bool {
+	w.lock.Lock()
+	defer w.lock.Unlock()
+	return w.padsInSoftware(s)
 }
 
 // relayKey creates a transport key in the session. The caller holds the lock for writing.

@@ -15,7 +15,7 @@ func (t *openToken) note(err error) error {
 
 // checkConnected fails if the device is away. Objects that were read just before may then seem deleted or incomplete.
 func (w *worker) checkConnected(s pkcs11.SessionHandle) error {
-	if w.profile.Software {
+	if w.profile.Complete { // software in this process
 		return nil
 	}
 	return w.reading(func() error {

@@ -36,7 +36,7 @@ func randomObject(r *rand.Rand) object {
 
 // A daemon that applies the changes has the same listing as if all objects were assembled, however far it was behind.
 func TestChangesGiveTheWholeListing(t *testing.T) {
-	r, w := rand.New(rand.NewPCG(1, 2)), &worker{epoch: 1}
+	r, w := rand.New(rand.NewPCG(1, 2)), &worker{shared: new(shared), epoch: 1}
 	var c listing
 	c.begin(nil)
 	var daemon hsm.Objects

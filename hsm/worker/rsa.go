@@ -18,7 +18,7 @@ func oaep() []*pkcs11.Mechanism {
 
 // wrapForRSA wraps an AES key for the owner of an RSA key. The caller holds the lock for writing.
 func (w *worker) wrapForRSA(s pkcs11.SessionHandle, transport []byte, key pkcs11.ObjectHandle) ([]byte, error) {
-	if w.profile.SoftOAEP {
+	if w.padsInSoftware(s) {
 		return w.wrapInSoftware(s, transport, key)
 	}
 	public, err := w.receiverKey(s, transport)

@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Where the profile says SoftOAEP, this process adds and removes the padding of RSA-OAEP. It then sees package keys, but it has the
+// Where padsInSoftware says so, this process adds and removes the padding of RSA-OAEP. It then sees package keys, but it has the
 // module's memory anyway. The callers of these functions hold the lock for writing.
 
 const packageKeySize = 32
@@ -31,7 +31,7 @@ func (w *worker) wrapInSoftware(s pkcs11.SessionHandle, transport []byte, key pk
 
 // unwrapAES is C_UnwrapKey for a package key.
 func (w *worker) unwrapAES(s pkcs11.SessionHandle, by []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, blob []byte, a attributes) (pkcs11.ObjectHandle, error) {
-	if !w.profile.SoftOAEP || by[0].Mechanism != pkcs11.CKM_RSA_PKCS_OAEP {
+	if by[0].Mechanism != pkcs11.CKM_RSA_PKCS_OAEP || !w.padsInSoftware(s) {
 		return w.ctx.UnwrapKey(s, by, kek, blob, a)
 	}
 	// The transport key itself may only unwrap.

@@ -41,11 +41,12 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 	if err != nil {
 		return hsm.Info{}, failure(a.Path, err)
 	}
-	w.profile = hsm.ProfileOf(names)
+	w.origin = originOf(a.Path, names)
+	w.origin.vouch(&names)
+	w.useProfile(hsm.ProfileOf(names))
 	if w.profile.Networked { // a C call that waits keeps its P until the runtime notices, which delays the other sessions
 		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), w.profile.Sessions()+w.profile.Lanes()))
 	}
-	w.ctx.profile, w.ctx.tidy = w.profile, w.profile.Complete || w.profile.Copies
 	w.direct.throttles.on = w.profile.Throttles
 	return w.info(hsm.Empty{})
 }
@@ -63,7 +64,7 @@ func (w *worker) names() (hsm.Info, error) {
 	slots, err := w.ctx.GetSlotList(true)
 	for _, slot := range slots {
 		if t, err := w.ctx.GetTokenInfo(slot); err == nil {
-			info.Tokens = append(info.Tokens, hsm.TokenInfo{Manufacturer: clean(t.ManufacturerID), Model: clean(t.Model)})
+			info.Tokens = append(info.Tokens, hsm.TokenInfo{Manufacturer: clean(t.ManufacturerID), Model: clean(t.Model), Firmware: version(t.FirmwareVersion)})
 		}
 	}
 	return info, err
@@ -112,6 +113,8 @@ func (w *worker) describe() (hsm.Info, error) {
 		}
 		info.Tokens = append(info.Tokens, t)
 	}
+	w.origin.vouch(&info)
+	w.described.Store(&info)
 	return info, nil
 }
 

@@ -11,14 +11,23 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A worker holds one module.
+// A worker holds one module. Views copy it, so what changes belongs in shared.
 type worker struct {
+	*shared
 	epoch   uint64
 	ctx     *library
 	direct  *cryptoki
 	profile hsm.Profile
 	files   string // see hsm.OpenArgs
+	origin  origin
 
+	progress  func() // see hsm.ReportProgress; may be nil
+	wrappings *wrappings
+	kept      *keeper
+}
+
+// shared is the state that all views of a worker have in common.
+type shared struct {
 	// lock is held for reading while calls find or read objects, and for writing while they create, change or remove them, log in or
 	// change codes. SoftHSM 2.6.1 hands out torn objects otherwise.
 	lock sync.RWMutex
@@ -30,10 +39,9 @@ type worker struct {
 	transfer map[uint64]*transfer  // exports and imports in progress
 	last     uint64
 
-	progress  func() // see hsm.ReportProgress; may be nil
-	wrappings *wrappings
-	kept      *keeper
-	stops     atomic.Uint64 // counts the requests to stop self-tests
+	views     sync.Map                 // *worker by the address of a token
+	described atomic.Pointer[hsm.Info] // the last result of describe
+	stops     atomic.Uint64            // counts the requests to stop self-tests
 
 	// born has the public keys of the keys that were created with the protection of a domain.
 	born sync.Map
@@ -58,10 +66,12 @@ type openToken struct {
 	listed   atomic.Bool // so large is known
 	large    atomic.Bool // see large.go
 	suspects suspects
+
+	inProcess atomic.Bool // see padsInSoftware
 }
 
 func newWorker() *worker {
-	return &worker{open: map[string]*openToken{}, transfer: map[uint64]*transfer{}, wrappings: &wrappings{}}
+	return &worker{shared: &shared{open: map[string]*openToken{}, transfer: map[uint64]*transfer{}}, wrappings: &wrappings{}}
 }
 
 // handle dispatches one call of the daemon.
@@ -158,7 +168,7 @@ func operation[A, R any](f func(*worker, A) (R, error)) func(*worker, func(any) 
 		if err := decode(&args); err != nil {
 			return nil, err
 		}
-		reply, err := f(w, args)
+		reply, err := f(w.viewFor(args), args)
 		if err != nil {
 			return nil, err
 		}

@@ -68,6 +68,7 @@ func (m *Modules) Test(ctx context.Context) {
 				m.testToken(ctx, mod, t.Serial, rec, time.Time{}, mod.Name())
 				break
 			}
+			rec.Maker = mod.Token(t.Serial).Profile().Name
 			opened := health[mod.Name()].Since
 			for _, s := range here {
 				if s.Module == mod.Name() && s.Serial == t.Serial {
@@ -173,13 +174,16 @@ func (m *Modules) Unfinished() map[string]string {
 	return causes
 }
 
-// testOf returns the result for a token, or else for its module.
+// testOf returns the result for a token, or else for its module, unless that has tokens of several makers.
 func (m *Modules) testOf(module, serial string) (testResult, error) {
 	t, err := m.stored(tokenResultKey(module, serial))
-	if err != nil {
-		t, err = m.stored(module)
+	if err == nil {
+		return t, nil
 	}
-	return t, err
+	if mod, err := m.around.Module(module); err == nil && mod.Mixed() {
+		return testResult{}, store.ErrAbsent
+	}
+	return m.stored(module)
 }
 
 func (t testResult) keyLimits(s slots.View, slot cluster.Slot, node string) (limits []KeyLimit) {
@@ -257,6 +261,7 @@ func (m *Modules) TestSlot(ctx context.Context, actor cluster.Actor, label strin
 		rec.Routine = m.beginRoutine(ctx, mod.Token(here.Serial), rec.Abilities, testResult{})
 		names := []string{mod.Name()}
 		if !uniform {
+			rec.Maker = mod.Token(here.Serial).Profile().Name
 			names = append(names, tokenResultKey(mod.Name(), here.Serial))
 		}
 		m.storeTest(mod.Name(), rec, names...)

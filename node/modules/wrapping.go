@@ -40,7 +40,7 @@ func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w cluste
 // softOAEP reports whether the worker would do RSA-OAEP for a token, and whether another HSM of its slot may need that. Only then is
 // it offered, because package keys otherwise stay inside the module.
 func (m *Modules) softOAEP(module, serial string) (soft, needed bool) {
-	if mod, err := m.around.Module(module); err != nil || !mod.Profile().SoftOAEP {
+	if mod, err := m.around.Module(module); err != nil || !mod.Token(serial).Profile().SoftOAEP {
 		return false, false
 	}
 	return true, slices.ContainsFunc(m.around.Slots.Here(), func(here slots.View) bool {

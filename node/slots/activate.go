@@ -335,8 +335,8 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 	}
 	s.h.State().Spare(&facts)
 	wrapping := s.wrapping(rec)
-	software := s.software(rec.Module) && s.h.State().Protocol() >= protocolLevels
-	noDestroy := s.noDestroy(rec.Module)
+	software := s.software(rec.Module, rec.Serial) && s.h.State().Protocol() >= protocolLevels
+	noDestroy := s.noDestroy(rec.Module, rec.Serial)
 	var err error
 	switch {
 	case !rec.Told || !ok || rec.ahead(known):

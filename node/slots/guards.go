@@ -70,12 +70,8 @@ func (s *Slots) SetLevel(ctx context.Context, actor cluster.Actor, label, node s
 	return s.h.State().Slots[label].Seats[node], nil
 }
 
-// software reports whether a module is already known to store its keys in files.
-func (s *table) software(module string) bool {
+// software reports whether a token is already known to store its keys in files.
+func (s *table) software(module, serial string) bool {
 	mod, err := s.around.Module(module)
-	if err != nil {
-		return false
-	}
-	maker := mod.Maker()
-	return maker != nil && maker.Software
+	return err == nil && mod.Token(serial).Profile().Software
 }

@@ -162,10 +162,10 @@ func (s *table) lacks(module, function string) bool {
 	return err == nil && mod.KnownToLack(function)
 }
 
-// noDestroy reports whether a module is known not to destroy keys, and the protocol can record that.
-func (s *table) noDestroy(module string) bool {
+// noDestroy reports whether a token is known not to destroy keys, and the protocol can record that.
+func (s *table) noDestroy(module, serial string) bool {
 	mod, err := s.around.Module(module)
-	seat := cluster.Seat{NoDestroy: err == nil && mod.Profile().NoDestroy != ""}
+	seat := cluster.Seat{NoDestroy: err == nil && mod.Token(serial).Profile().NoDestroy != ""}
 	s.h.State().Spare(&seat)
 	return seat.NoDestroy
 }

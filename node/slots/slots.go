@@ -335,7 +335,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 			}
 			return acts.Refuse("the token %q already exists: enter its authentication code to use it", n.Label)
 		}
-		if maker := hsm.MakerOf(info); !maker.Takes(n.Code) {
+		if maker := info.ProfileOf(t).Maker; !maker.Takes(n.Code) {
 			return acts.Refusing(&hsm.Error{Code: hsm.CodeForm, Object: "token " + t.Serial, Detail: maker.Code})
 		}
 		return nil
@@ -445,7 +445,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		From:   cluster.ListOf(rec.From...),
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
-		CodeFacts: facts, Wrapping: s.wrapping(rec), Software: s.software(rec.Module), NoDestroy: s.noDestroy(rec.Module),
+		CodeFacts: facts, Wrapping: s.wrapping(rec), Software: s.software(rec.Module, rec.Serial), NoDestroy: s.noDestroy(rec.Module, rec.Serial),
 	}}
 	if rec.Returns {
 		put.Restrictions = rec.Restrictions
