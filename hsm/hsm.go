@@ -238,6 +238,7 @@ type Objects struct {
 	Keys         []Key
 	Certificates []Certificate
 	Data         []Data
+	DeviceKeys   []Key // those by which the device identifies itself; they are not among Keys
 	// Loose counts objects that a crash left half made, such as a private key without its numbers.
 	Loose  int
 	Unread int // of those: objects that the module fails to read, which may be whole

@@ -296,3 +296,64 @@ func TestSmartCardHSMWithoutSecondConnection(t *testing.T) {
 		}
 	}
 }
+
+// TestSmartCardHSMInSmallReader copies keys with long names through a reader that takes the smallest commands known.
+func TestSmartCardHSMInSmallReader(t *testing.T) {
+	t.Parallel()
+	first := hsmcard.New(t, "ours")
+	second := first.Beside(t, "ours")
+	first.ImitatePico(t)
+	first.Generate(t, "rsa:2048", "rsa", "01")
+	m := cardModule(t, first)
+	a := openCard(t, m, first.Serial)
+	b := openCard(t, m, second.Serial)
+
+	// copyKey lifts the limit before the module restarts, because OpenSC does not learn it from this reader.
+	copyKey := func(from, to cardToken, label, newLabel string) {
+		t.Helper()
+		from.key(label)
+		first.LimitFileCommands(262)
+		second.LimitFileCommands(262)
+		k := from.send(label)
+		k.Label = newLabel
+		k.ID = []byte(newLabel)
+		i, err := to.ImportUnder(t.Context(), to.under.Name)
+		to.must(err)
+		arrived, err := i.Unwrap(t.Context(), make([]byte, 32), []hsm.Incoming{k})
+		to.must(err)
+		if arrived[0].Err != nil {
+			t.Fatal(arrived[0].Err)
+		}
+
+		first.LimitFileCommands(0)
+		second.LimitFileCommands(0)
+		to.must(i.Finish(t.Context()))
+		_, err = to.Prove(to.key(newLabel), []byte("again"))
+		to.must(err)
+	}
+	long := strings.Repeat("long", 50)
+	copyKey(a, b, "rsa", long)
+	copyKey(b, a, long, long)
+
+	request := first.Files()[0xce01]
+	if len(request) < 262 || !bytes.Equal(first.Files()[0xceff], request) {
+		t.Errorf("the file with the public key had %d bytes, and has come back as %x", len(request), first.Files()[0xceff])
+	}
+}
+
+func TestSmartCardHSMDeviceKeyIsLeftOut(t *testing.T) {
+	t.Parallel()
+	d := hsmcard.New(t, "ours")
+	d.ImitatePico(t)
+	d.Generate(t, "EC:prime256v1", hsmcard.PicoKey, "01")
+	c := openCard(t, cardModule(t, d), d.Serial)
+
+	o, err := c.Objects(t.Context(), 0, true)
+	c.must(err)
+	if len(o.Keys) != 1 || !bytes.Equal(o.Keys[0].ID, []byte{1}) || !o.Keys[0].Extractable {
+		t.Errorf("only the owner's key with the same label should be listed: %+v", o.Keys)
+	}
+	if len(o.DeviceKeys) != 1 || o.Loose+o.Unsupported > 0 {
+		t.Errorf("%+v", o)
+	}
+}

@@ -55,7 +55,7 @@ func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) error {
 	c.outdated.all = c.outdated.all || card != nil // a file on it says which keys are extractable
 	changes := w.changesOf(c)
 	if card != nil {
-		if err := w.reading(func() error { return card.setExtractable(changes.Keys) }); err != nil {
+		if err := w.reading(func() error { return card.correct(&changes.Objects) }); err != nil {
 			return err
 		}
 	}

@@ -25,12 +25,11 @@ func (c *smartCard) setExtractable(keys []hsm.Key) error {
 	return c.do(func() error {
 		dkek, err1 := c.DKEK()
 		marks, err2 := c.Read(marksFile)
-		own, _, err3 := schsm.Place{Card: c.Card}.Names()
 		for i, k := range keys {
-			stays := bytes.Contains(marks, markOf(k.Public)) || bytes.Contains(marks, markOf(k.ID)) || own != nil && bytes.Equal(k.ID, own)
+			stays := bytes.Contains(marks, markOf(k.Public)) || bytes.Contains(marks, markOf(k.ID))
 			keys[i].Extractable, keys[i].Sensitive = dkek != nil && !stays, true
 		}
-		return cmp.Or(err1, err2, err3)
+		return cmp.Or(err1, err2)
 	})
 }
 
@@ -44,12 +43,21 @@ func (c *smartCard) mark(earlier, name []byte) error {
 		}
 		before, after, found := bytes.Cut(marks, markOf(earlier))
 		mark := markOf(name)
-		if name == nil && !found {
-			return nil
-		} else if name == nil {
+		if name == nil {
 			clear(mark)
 		}
-		return c.Write(marksFile, len(before), append(mark, after...))
+
+		// A Pico HSM drops what follows a write, so the later marks must fit the same command. Otherwise a crash could lose them.
+		fits := len(mark)+len(after) <= schsm.MaxPart
+		switch {
+		case name == nil && !found, found && bytes.Equal(earlier, name):
+			return nil
+		case fits:
+			return c.Write(marksFile, len(before), append(mark, after...))
+		case name == nil:
+			return &hsm.Error{Code: hsm.BadInput, Detail: "the card has marked this ID for a non-extractable key", Advice: "Choose another ID"}
+		}
+		return c.Write(marksFile, len(marks), mark)
 	})
 }
 

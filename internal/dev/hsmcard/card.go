@@ -21,6 +21,7 @@ type status uint16
 
 const (
 	ok             status = 0x9000
+	moreData       status = 0x6100 // with the number of bytes
 	endOfFile      status = 0x6282
 	triesLeft      status = 0x63c0 // with their number
 	wrongLength    status = 0x6700
@@ -93,6 +94,8 @@ type Card struct {
 	shares, missing byte
 	pinsSeen        int
 	watch           func(instruction byte) pivcard.Action
+	limit           int  // see LimitFileCommands
+	pico            bool // see Device.ImitatePico
 
 	// Lost without power:
 	selected, verified bool
@@ -126,7 +129,7 @@ func (c *Card) Reset() {
 func (c *Card) Transmit(b []byte) (response []byte, action pivcard.Action) {
 	defer c.lock()()
 	data, expected, valid := pivcard.Body(b)
-	if !valid || len(b) > maxCommand {
+	if !valid || len(b) > maxCommand || c.exceedsLimit(b, expected) {
 		return binary.BigEndian.AppendUint16(nil, uint16(wrongLength)), 0
 	}
 	if c.watch != nil {
@@ -164,6 +167,22 @@ func (c *Card) Files() map[uint16][]byte {
 func (c *Card) LeaveRoom(n int) {
 	defer c.lock()()
 	c.capacity = c.used() + n
+}
+
+// LimitFileCommands refuses commands that read, write or unwrap more than n bytes with their header, as a small reader does. Zero ends that.
+func (c *Card) LimitFileCommands(n int) {
+	defer c.lock()()
+	c.limit = n
+}
+
+func (c *Card) exceedsLimit(command []byte, expected int) bool {
+	switch command[1] {
+	case Read:
+		return c.limit > 0 && expected+2 > c.limit
+	case Write, Unwrap:
+		return c.limit > 0 && len(command) > c.limit
+	}
+	return false
 }
 
 // PINs returns how many PINs the card was given, right or wrong, and the tries that the user has left.

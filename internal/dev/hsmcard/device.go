@@ -2,6 +2,7 @@ package hsmcard
 
 import (
 	"crypto/sha256"
+	"maps"
 	"os/exec"
 	"strconv"
 	"testing"
@@ -55,6 +56,15 @@ func (d *Device) Plug(t testing.TB) { d.readers.Insert(t, d.reader, d.Card) }
 
 // Unplug takes it out.
 func (d *Device) Unplug(t testing.TB) { d.readers.Remove(t, d.reader) }
+
+// Erase leaves the card as after a new initialization with the same PIN and DKEK. It is out of its reader meanwhile.
+func (d *Device) Erase(t testing.TB) {
+	d.Unplug(t)
+	unlock := d.lock()
+	maps.DeleteFunc(d.files, func(id uint16, _ []byte) bool { return id != deviceFile && id&0xff != 0 })
+	unlock()
+	d.Plug(t)
+}
 
 // Try runs pkcs11-tool or sc-hsm-tool on the card with its PIN, and returns the output.
 func (d *Device) Try(t testing.TB, tool string, args ...string) (string, error) {

@@ -14,6 +14,9 @@ const (
 	bufferFile   = 0x2f10 // the data of a command that would be too long
 	keyFiles     = 0xcc00 // plus the reference; 0 is the card's own key
 	privateFiles = 0xcd00
+
+	descriptionFiles = 0xc400
+	certificateFiles = 0xce00
 )
 
 func number(b []byte) int { return int(new(big.Int).SetBytes(b).Int64()) }
@@ -56,6 +59,10 @@ func (c *Card) read(a command) ([]byte, status) {
 		return nil, noFile
 	case id&0xff00 == keyFiles, id&0xff00 == privateFiles && !c.verified:
 		return nil, notLoggedIn
+	case c.pico && offset+a.expected < len(content):
+		return content[offset:][:a.expected], moreData | status(min(len(content)-offset-a.expected, 256)&0xff)
+	case c.pico && offset <= len(content):
+		return content[offset:], ok
 	case offset+a.expected > len(content):
 		return content[min(offset, len(content)):], endOfFile
 	default:
@@ -63,12 +70,15 @@ func (c *Card) read(a command) ([]byte, status) {
 	}
 }
 
-// write creates or extends a file, and never shortens it.
+// write creates or extends a file. Only a Pico HSM shortens it.
 func (c *Card) write(a command) ([]byte, status) {
 	id, offset := c.position(a)
 	old, data := c.files[id], tlv.Find(a.data, 0x53)
 	if id == 0 || id == deviceFile || id&0xff00 == keyFiles || offset > len(old) {
 		return nil, wrongParameter
+	}
+	if c.pico {
+		old = old[:offset]
 	}
 	return nil, c.store(id, slices.Concat(old[:offset], data, old[min(offset+len(data), len(old)):]))
 }

@@ -22,6 +22,13 @@ const (
 	noFile      Status = 0x6a82
 )
 
+// Answers that come with data.
+const (
+	success   Status = 0x9000
+	endOfFile Status = 0x6282
+	moreData  Status = 0x6100 // plus the number of bytes that did not fit
+)
+
 func (s Status) Error() string { return fmt.Sprintf("the card answers %04X", uint16(s)) }
 
 // isFault reports whether the card has failed to run a command, as opposed to rejecting it.
@@ -30,13 +37,27 @@ func (s Status) isFault() bool { return s>>8 == 0x64 || s>>8 == 0x65 || s>>8 == 
 // A File is identified by its kind and a number.
 type File [2]byte
 
-const (
-	maxData = 990     // in one command, for all common readers
-	all     = 1 << 16 // as the size of a response
-)
+// MaxPart is how much of a file one command reads or writes. By CardContact's figures, REINER SCT readers take commands of 1,000 bytes,
+// its MicroSD card 478, and Gemalto's IDBridge 262. A reader cannot be asked reliably, so all get the smallest size.
+const MaxPart = 240
 
-// send sends a command in the extended form.
+// all asks for a response of any size.
+const all = 1 << 16
+
+// send sends a command, and returns its whole response.
 func (c *Card) send(header [4]byte, data []byte, expected int) ([]byte, error) {
+	response, status, err := c.exchange(header, data, expected)
+	if err != nil {
+		return nil, err
+	}
+	if status != success && status != endOfFile {
+		return nil, status
+	}
+	return response, nil
+}
+
+// exchange sends a command in the extended form.
+func (c *Card) exchange(header [4]byte, data []byte, expected int) ([]byte, Status, error) {
 	command := header[:]
 	if len(data)+expected > 0 {
 		command = append(command, 0)
@@ -49,13 +70,10 @@ func (c *Card) send(header [4]byte, data []byte, expected int) ([]byte, error) {
 	}
 	response, err := c.transmit(command)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	n := len(response) - 2
-	if s := Status(binary.BigEndian.Uint16(response[n:])); s != 0x9000 && s != 0x6282 { // the latter is the end of a file
-		return nil, s
-	}
-	return response[:n], nil
+	return response[:n], Status(binary.BigEndian.Uint16(response[n:])), nil
 }
 
 func short(n int) []byte { return []byte{byte(n >> 8), byte(n)} }
@@ -101,16 +119,31 @@ func (c *Card) Files() (map[File]bool, error) {
 
 // Read returns nothing for a file that does not exist.
 func (c *Card) Read(f File) ([]byte, error) {
-	content, err := c.send([4]byte{0, 0xb1, f[0], f[1]}, tlv.Encode(0x54, short(0)), all)
-	if err == noFile {
-		return nil, nil
+	var content []byte
+	for len(content) < all {
+		part, status, err := c.exchange([4]byte{0, 0xb1, f[0], f[1]}, tlv.Encode(0x54, short(len(content))), MaxPart)
+		if err != nil {
+			return nil, err
+		}
+		content = append(content, part...)
+
+		switch {
+		case status == noFile && len(content) == 0:
+			return nil, nil
+		case status == endOfFile, status == success && len(part) < MaxPart:
+			return content, nil
+		case status == success:
+		case status&0xff00 == moreData && len(part) > 0: // a Pico HSM offers the rest of the file
+		default:
+			return nil, status
+		}
 	}
-	return content, err
+	return nil, fmt.Errorf("reading the card's file %X: it has no end", f[:])
 }
 
 // Write creates, changes or extends a file. A Pico HSM drops what follows the data.
 func (c *Card) Write(f File, offset int, data []byte) error {
-	for part := range slices.Chunk(data, maxData) {
+	for part := range slices.Chunk(data, MaxPart) {
 		if _, err := c.send([4]byte{0, 0xd7, f[0], f[1]}, append(tlv.Encode(0x54, short(offset)), tlv.Encode(0x53, part)...), 0); err != nil {
 			return err
 		}

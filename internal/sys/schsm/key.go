@@ -57,9 +57,14 @@ func (c *Card) WithID(id []byte) (found []Place, err error) {
 // Names returns nothing for a key without a description.
 func (p Place) Names() (id, label []byte, err error) {
 	description, err := p.Card.Read(p.description())
+	id, label = namesIn(description)
+	return id, label, err
+}
+
+func namesIn(description []byte) (id, label []byte) {
 	_, body, _ := tlv.Cut(description)
 	_, common, rest := tlv.Cut(body)
-	return tlv.Find(rest, 0x30, 0x04), tlv.Find(common, 0x0c), err
+	return tlv.Find(rest, 0x30, 0x04), tlv.Find(common, 0x0c)
 }
 
 // Certificate returns the key's certificate or request.
@@ -77,9 +82,10 @@ func IsWhole(content []byte) bool {
 // Unfinished reports whether nobody has named the key, and it is missing, is a test key or is recognized by ours.
 func (p Place) Unfinished(ours func() (bool, error)) (bool, error) {
 	files, err1 := p.Card.Files()
-	id, label, err2 := p.Names()
+	description, err2 := p.Card.Read(p.description())
 	certificate, err3 := p.Certificate()
-	named := files[p.description()] && (len(label) > 0 || string(id) != strconv.Itoa(int(p.Reference))) // a Pico HSM gives each key that ID
+	id, label := namesIn(description)
+	named := IsWhole(description) && (len(label) > 0 || string(id) != strconv.Itoa(int(p.Reference))) // a Pico HSM gives each key that ID
 	if err := cmp.Or(err1, err2, err3); err != nil || named {
 		return false, err
 	}
@@ -137,13 +143,13 @@ func (p Place) Wrap() ([]byte, error) {
 // IsUnder reports whether a result of Wrap names the DKEK with a check value.
 func IsUnder(blob, dkek []byte) bool { return bytes.HasPrefix(tlv.Find(blob, 0x30, 0x04), dkek) }
 
-// buffer takes a wrapped key that is too large for one command.
+// buffer takes a wrapped key that is too large for one command. sc-hsm-tool passes all keys through it.
 var buffer = File{0x2f, 0x10}
 
 // Unwrap stores the key in a result of Wrap, without its other files. The place must be free: some cards overwrite it.
 func (p Place) Unwrap(blob []byte) error {
 	key := tlv.Find(blob, 0x30, 0x04)
-	if len(key) > maxData {
+	if len(key) > MaxPart {
 		p.Card.delete(buffer)
 		defer p.Card.delete(buffer)
 		if err := p.Card.Write(buffer, 0, key); err != nil {
@@ -165,7 +171,7 @@ func (p Place) Publish(blob, id []byte, label string) error {
 	_, common, body := tlv.Cut(body)
 	_, key, body := tlv.Cut(body)
 	description := tlv.Encode(kind, withFirst(common, 0x0c, []byte(label)), withFirst(key, 0x04, id), body)
-	if key == nil || max(len(id), len(label)) > 254 || len(description) > maxData {
+	if key == nil || max(len(id), len(label)) > 254 {
 		return ErrNames
 	}
 	if err := p.SetCertificate(certificate); err != nil {
