@@ -57,6 +57,8 @@ type Gone struct {
 	Postponed bool `json:"postponed,omitempty" since:"4"` // the node did not confirm it at Due, so they follow only once a person says so
 
 	Confirmed bool `json:"confirmed,omitempty" since:"5"` // a person has removed it, and knew that it was the last copy
+
+	Wiped bool `json:"wiped,omitempty" since:"7"` // it went with the whole content of the token; see keys_wiped.go
 }
 
 // Held is one key that a node holds.
@@ -151,6 +153,15 @@ type ReportKeys struct {
 	Identified []string `json:"identified,omitempty" since:"4"` // of Remove: keys that were listed by their names, and are still there under their own fingerprints
 
 	Survived []string `json:"survived,omitempty" since:"6"` // IDs of ended acts in Inventory.Removing whose key is still there
+
+	Wiped    []string `json:"wiped,omitempty" since:"7"`     // of Remove: keys that went with the whole content of the token
+	OfDevice []string `json:"of_device,omitempty" since:"7"` // of Remove: keys of the device itself, which earlier programs have listed
+}
+
+// loses reports whether a removed key is no longer on its token, as opposed to being listed in another way.
+func (c *ReportKeys) loses(h Held) bool {
+	identified := !h.Identified() && slices.Contains(c.Identified, h.Fingerprint)
+	return !identified && !slices.Contains(c.OfDevice, h.Fingerprint)
 }
 
 func (c *ReportKeys) Kind() string               { return "keys.report" }
@@ -166,7 +177,8 @@ func (c *ReportKeys) validate() error {
 			return err
 		}
 	}
-	return check(checkEach(slices.Concat(c.Remove, c.Deleted, c.Identified), checkFingerprint), checkLabel(c.Slot),
+	return check(checkEach(slices.Concat(c.Remove, c.Deleted, c.Identified, c.Wiped, c.OfDevice), checkFingerprint), checkLabel(c.Slot),
+		checkRange("number of wiped keys", len(c.Wiped), 0, maxReport), checkRange("number of device keys", len(c.OfDevice), 0, maxReport),
 		checkRange("number of deleted keys", len(c.Deleted), 0, maxReport), checkRange("number of identified keys", len(c.Identified), 0, maxReport),
 		checkRange("number of ended removals", len(c.Survived), 0, maxKeys),
 		checkEach(c.Survived, func(id string) error { return checkToken("act id", id) }), checkRange("number of loose objects", c.Loose, 0, maxLoose))
@@ -184,8 +196,10 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 		for _, fp := range c.Remove {
 			_, ordered := s.Destruction(c.Slot, fp)
 			held.cancelDeletion(fp)
-			if old, was := keys[fp]; was && !ordered && (old.Identified() || !slices.Contains(c.Identified, fp)) {
-				held.miss(Gone{Key: old, At: m.Time, Confirmed: held.takeRemoval(fp, m.Time)})
+			if old, was := keys[fp]; was && !ordered && c.loses(old) {
+				confirmed := held.takeRemoval(fp, m.Time)
+				byPerson := confirmed || held.Removing[fp] != ""
+				held.miss(Gone{Key: old, At: m.Time, Confirmed: confirmed, Wiped: !byPerson && slices.Contains(c.Wiped, fp)})
 			}
 			delete(keys, fp)
 		}

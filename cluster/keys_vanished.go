@@ -195,7 +195,7 @@ func (s *State) welcomeBack(r *ReportKeys, node string) {
 // reportedGone returns the keys that a node's report removes.
 func (s *State) reportedGone(r *ReportKeys, node string) (gone []Vanished) {
 	for _, fp := range r.Remove {
-		if h, had := s.Keys[r.Slot][node].Keys[fp]; had && (h.Identified() || !slices.Contains(r.Identified, fp)) {
+		if h, had := s.Keys[r.Slot][node].Keys[fp]; had && r.loses(h) {
 			gone = append(gone, Vanished{Slot: r.Slot, Key: h, Node: node, Cause: VanishedDeleted})
 		}
 	}

@@ -26,7 +26,7 @@ func (c *LeaveSlot) apply(s *State, m Meta) error {
 	if seat.Serial != c.Serial {
 		return refuse("token-left", m.Node, c.Slot)
 	}
-	held := s.Keys[c.Slot][m.Node]
+	held := s.Keys[c.Slot][m.Node].withoutWiped()
 	for _, fp := range sorted(held.Gone) {
 		held.cancelDeletion(fp)
 	}

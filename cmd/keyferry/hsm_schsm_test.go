@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -55,4 +57,29 @@ func TestLifeOfKeyOnSmartCardHSMs(t *testing.T) {
 	first.says("not extractable", why...)
 	preparedCard(t, hsmcard.New(t, "theirs")).start(t, "node3").join(first)
 	first.says("node3: the device does not have the wrapping key", why...)
+}
+
+// TestReplacedSmartCardHSM follows the guide with two cards that show their device keys, and a replacement with the old serial number.
+func TestReplacedSmartCardHSM(t *testing.T) {
+	t.Parallel()
+	a, b := hsmcard.New(t, "ours"), hsmcard.New(t, "ours")
+	a.ImitatePico(t)
+	b.ImitatePico(t)
+	first, second := preparedCard(t, a).start(t, "node1"), preparedCard(t, b).start(t, "node2")
+	formDeviceCluster(first, second)
+	first.must("", first.chooseWrappingKey()...)
+	first.must("", "keys", "create", "ca", "key 1")
+	second.covered(1) // and no device key
+
+	code, file := first.recoveryCode(), filepath.Join(t.TempDir(), "backup.tar")
+	first.must("", "backup", "create", "--file", file)
+	if out := first.must(code, "backup", "drill", file); strings.Contains(out, "Incomplete") || strings.Contains(out, hsmcard.PicoKey) {
+		t.Errorf("the drill:\n%s", out)
+	}
+
+	b.Erase(t)
+	first.says("removed on node2", "keys", "list", "ca", "--why")
+	second.must("", "slots", "remove", "ca", "--yes")
+	second.createSlot()
+	second.covered(1)
 }

@@ -70,6 +70,8 @@ type slotScan struct {
 	held       map[string]cluster.Held
 	newer      map[string]bool // keys that programs of an earlier protocol cannot import
 	formerly   formerFingerprints
+	ofDevice   deviceKeys
+	wipe       wipeWatch
 	undecided  map[string]bool // keys whose certificates do not say what they are for
 	loose      int
 	under      bool            // the token exports keys only under the owner's wrapping key
@@ -238,12 +240,15 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	}
 	s.lost = err == nil && len(transport) == 0 && (s.receives || s.lost)
 	s.receives = len(transport) > 0
+	s.wipe.transports = transport
 	s.held, s.newer, s.loose = s.memo.Held(objects, s.protocol), keyforms.Newer(objects, s.protocol), objects.Loose-objects.Unread // unread ones may be whole
 	if s.listed.Store(nil); raw {
 		s.listed.Store(&listing{s.serial, objects, s.memo.Shelf()})
 	}
 	s.formerly = keyforms.Formerly(objects)
 	s.formerly.keep(s.held, k.h.State().Keys[label][k.h.Name()].Keys, s.protocol)
+	s.ofDevice = deviceKeysIn(objects)
+	s.ofDevice.keep(s.held, k.h.State().Keys[label][k.h.Name()].Keys, s.protocol)
 	s.unproved = map[string]bool{}
 	for _, key := range objects.Keys {
 		if s.under && !key.SignsProof() {
@@ -322,6 +327,8 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	reports, unlisted := compare(label, k.h.Name(), found, remove, s.loose)
 	s.agreed = s.agreed || len(reports)+len(early) == 0 && len(s.held) == len(known)
 	s.formerly.markIdentified(reports, state.Protocol())
+	s.ofDevice.mark(reports)
+	k.markWiped(state, label, s, reports)
 	if err := k.marks.markDeleted(ctx, state, label, token, reports, func(h cluster.Held) bool { return k.following(label, s, h) }); err != nil {
 		return again, err
 	}
