@@ -86,7 +86,7 @@ var found = map[string]string{
 	"securosys": "not known, no, no, not known, not known, not known, not known, not known",
 	"cloudhsm":  "not known, no, no, no, not known, not known, not known, not known",
 	"yubihsm2":  "not known, no, no, no, not known, not known, not known, not known",
-	"sc-hsm":    "not known, no, not known, no, not known, no, no, no, not known",
+	"sc-hsm":    "not known, no, not known, no, yes, no, no, no, yes",
 }
 
 // TestProbeNoToken: of a card reader without a card nothing is known.
@@ -119,7 +119,7 @@ func TestProbeDevices(t *testing.T) {
 			if got := strings.Join(answers, ", "); got != found[d.Name] {
 				t.Errorf("%s: %+v", got, p.Findings)
 			}
-			if p.Maker == nil || p.Maker.Measured != (d.Name == "yubihsm2") {
+			if p.Maker == nil || p.Maker.Measured != (d.Name == "yubihsm2" || d.Name == "sc-hsm") {
 				t.Errorf("the maker is %+v", p.Maker)
 			}
 		})

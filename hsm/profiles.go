@@ -120,7 +120,7 @@ var profiles = []Profile{
 			NoDestroy: "its module would delete only the certificate and leave the key. Replace the key with a new one in its PIV slot, or delete it with ykman"},
 	},
 	{
-		Maker: Maker{Name: "SmartCard-HSM or Nitrokey HSM 2", Guide: "smartcard-hsm-and-nitrokey-hsm-2",
+		Maker: Maker{Name: "SmartCard-HSM or Nitrokey HSM 2", Measured: true, Guide: "smartcard-hsm-and-nitrokey-hsm-2",
 			Tokens: "sc-hsm-tool initializes the card.",
 			Code:   "6 to 15 characters. Three wrong authentication codes lock the card.",
 			Own:    "Cards with the same DKEK copy keys under that: choose it as the wrapping key of the slot."},

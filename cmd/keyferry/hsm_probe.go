@@ -35,8 +35,8 @@ No daemon is needed, and nothing is changed: no token is activated or created.
 
 --try TOKEN does the work of a node on that token. It creates an EC and an RSA key with certificates, copies, backs up, destroys and restores
 them, signs with them, and creates a key domain. Each step gets a line, with the cause and a remedy if it fails; the exit status is still 0.
-The test removes its objects, also after Ctrl-C, and changes no others. On devices whose keys Keyferry cannot copy, such as a SmartCard-HSM,
-it creates none.
+The test removes its objects, also after Ctrl-C, and changes no others. A SmartCard-HSM is tested under its DKEK. On devices whose keys
+Keyferry cannot copy, such as a TPM, it creates none.
 
 Keys are copied to and from the token that --with names, or else a temporary SoftHSM token, if SoftHSM is installed. The command asks for
 the authentication code (user PIN) of each token that you name, then for the SO PIN with --so-pin, and tries each once.

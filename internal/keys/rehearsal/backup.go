@@ -35,12 +35,7 @@ func (r *rehearsal) backupSteps(ctx context.Context, keys []testKey) {
 		})
 	}
 	locked := r.step("Create a backup key in an admin token", func() (string, error) { return r.chooseAdmin(ctx, v) })
-	saved := step("Back up keys", locked, "there is no backup key", func() error {
-		if r.owner {
-			return errUnderOwner
-		}
-		return v.save(ctx, first, keys)
-	})
+	saved := step("Back up keys", locked, "there is no backup key", func() error { return v.save(ctx, first, keys) })
 	gone := step("Destroy keys", true, "", func() error { return first.destroy(ctx, keys) })
 	back := step("Restore keys", saved && gone, "the keys were not backed up and destroyed", func() error { return v.restore(ctx, first, keys) })
 	step("Sign with the restored keys", back, "no keys were restored", func() error {
@@ -97,7 +92,11 @@ func (v *vault) makeLock(ctx context.Context, admin *side) error {
 }
 
 // save wraps and tests keys as package backups does.
-func (v *vault) save(ctx context.Context, s *side, keys []testKey) error {
+func (v *vault) save(ctx context.Context, s *side, keys []testKey) (err error) {
+	if s.hasWrappingKey() {
+		v.content, err = s.sendUnder(ctx, keys, true)
+		return err
+	}
 	schemes, err := s.schemes(hsm.OnlySend)
 	if err != nil {
 		return err
@@ -124,6 +123,9 @@ func (v *vault) save(ctx context.Context, s *side, keys []testKey) error {
 
 // restore imports the backup as package restore does.
 func (v *vault) restore(ctx context.Context, s *side, keys []testKey) error {
+	if v.content.Scheme == hsm.SchemeOwner {
+		return s.receiveUnder(ctx, v.content, keys)
+	}
 	schemes, err := s.schemes(hsm.OnlyReceive)
 	if err != nil {
 		return err

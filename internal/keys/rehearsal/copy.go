@@ -50,6 +50,9 @@ func (r *rehearsal) prepareSecond(ctx context.Context, keys []testKey) error {
 	if err := s.test(ctx); err != nil {
 		return s.failed(creating, err)
 	}
+	if err := s.shareWrappingKey(ctx, r.first); err != nil {
+		return err
+	}
 	return s.prepare(ctx)
 }
 
@@ -57,8 +60,9 @@ func (r *rehearsal) prepareSecond(ctx context.Context, keys []testKey) error {
 func (r *rehearsal) copyStep(ctx context.Context, what string, from, to *side, choose func() ([]testKey, error)) (keys []testKey) {
 	var err error
 	ok := r.step(what, func() (scheme string, _ error) {
-		if err = cmp.Or(from.unfit, to.unfit); err == nil && r.owner && from.Profile().Family == to.Profile().Family {
-			err = errUnderOwner
+		err = cmp.Or(from.unfit, to.unfit)
+		if err == nil {
+			err = checkKinds(from, to)
 		}
 		if err == nil {
 			keys, err = choose()
@@ -68,6 +72,9 @@ func (r *rehearsal) copyStep(ctx context.Context, what string, from, to *side, c
 		}
 		return kindsOf(keys) + ", by " + scheme, err
 	})
+	if from.hasWrappingKey() && to.hasWrappingKey() {
+		r.noteCopyUnder()
+	}
 	f, _ := errors.AsType[*failure](err)
 	for way, s := range map[string]*side{hsm.OnlySend: from, hsm.OnlyReceive: to} {
 		blamed := f != nil && f.side == s && f.in == transfers[way]
@@ -85,6 +92,9 @@ func (r *rehearsal) copyStep(ctx context.Context, what string, from, to *side, c
 func copyKeys(ctx context.Context, from, to *side, keys []testKey) (scheme string, err error) {
 	if len(keys) == 0 {
 		return "", errNoKeys
+	}
+	if from.hasWrappingKey() && to.hasWrappingKey() {
+		return hsm.SchemeOwner, copyUnder(ctx, from, to, keys)
 	}
 	if scheme, err = commonScheme(from, to); err != nil {
 		return "", err

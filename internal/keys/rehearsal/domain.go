@@ -12,6 +12,9 @@ import (
 // domain creates a key domain as package domains does, and copies a key within it.
 func (r *rehearsal) domain(ctx context.Context) error {
 	s := *r.first
+	if s.Profile().NoOwnKeys {
+		return s.failed(joining, errors.New(s.ability(hsm.HoldIdentity).Note))
+	}
 	if a := s.ability(hsm.KeepDomain); !a.OK {
 		return s.failed(joining, cmp.Or(s.ProveDomain(ctx), errors.New(a.Note))) // the error has the call
 	}

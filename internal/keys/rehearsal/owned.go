@@ -108,7 +108,9 @@ func ofApplication(k hsm.Key) bool {
 // admit refuses a token that is in use, and removes what a killed run has left.
 func (r *rehearsal) admit(ctx context.Context, s *side) (err error) {
 	r.private = append(r.private, s.Module().Path(), "token "+s.Serial)
-	if s.before, err = r.list(ctx, s); err != nil || s.Profile().NoOwnKeys { // nothing is created there
+	s.before, err = r.list(ctx, s)
+	profile := s.Profile()
+	if err != nil || (profile.NoOwnKeys && profile.Family == "") { // nothing is created there
 		return err
 	}
 	used := 0
@@ -123,7 +125,11 @@ func (r *rehearsal) admit(ctx context.Context, s *side) (err error) {
 			used++
 		}
 	}
-	if used > 0 && !r.NotEmpty {
+	switch {
+	case used == 0 || r.NotEmpty:
+	case profile.NoOwnKeys: // no program sees the test key of its wrapping key
+		s.inUse = skip{s.name + " has " + text.Plural(used, "key"), "Use an empty token, or add --not-empty. The test does not change existing keys"}
+	default:
 		return fmt.Errorf("%s is not empty, so nothing was tested: it has %s. Use an empty token, or add --not-empty: "+
 			"the test does not change existing keys, but applications can see its own while it runs", s.name, text.Plural(used, "key"))
 	}

@@ -28,6 +28,10 @@ type side struct {
 	tested []hsm.Ability
 	before contents
 	unfit  error // why no keys are created there
+
+	mayUseWrappingKey bool            // it is of a kind that has them, and no earlier run has left objects that stay
+	under             hsm.WrappingKey // the one that it has proved to have
+	inUse             error           // why only the test key of that is tried
 }
 
 type rehearsal struct {
@@ -39,7 +43,6 @@ type rehearsal struct {
 	soft    *softHSM        // once it was needed
 	created map[string]bool // the public keys and certificates of this run
 	private []string        // what the report must not show
-	owner   bool            // keys leave the first token only under a wrapping key of its owner, which works
 }
 
 // Run rehearses, and removes what it and earlier runs have created. A step that fails is part of the report, and no error.
@@ -73,6 +76,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 
 func (r *rehearsal) steps(ctx context.Context) {
 	first := r.first
+	r.wrappingKeyStep(ctx)
 	r.step("Use the token as a slot", func() (string, error) { return "", first.prepare(ctx) })
 	var keys []testKey
 	for _, spec := range kinds {
@@ -81,9 +85,6 @@ func (r *rehearsal) steps(ctx context.Context) {
 			keys = append(keys, made...)
 			return spec.Kind(), err
 		})
-	}
-	if first.unfit == nil && first.Profile().Family != "" && hsm.Travels(first.tested, hsm.OnlySend) != "" {
-		r.owner = r.step("Copy a key out and back under a wrapping key", func() (string, error) { return first.tryWrappingKeys(ctx) })
 	}
 	keys = append(keys, r.copySteps(ctx, keys)...)
 	r.backupSteps(ctx, keys)
@@ -108,15 +109,12 @@ func (s *side) test(ctx context.Context) (err error) {
 	if s.tested, err = s.SelfTest(ctx); err != nil {
 		return err
 	}
-	remedy := ""
-	if s.Profile().Family != "" {
-		remedy = `Copies and backups may work under a wrapping key, which "keyferry slots wrapping-key" tests`
-	}
+	s.mayUseWrappingKey = s.unfit == nil && s.Profile().Family != ""
 	switch {
 	case s.Profile().NoOwnKeys:
-		s.unfit = skip{s.ability(hsm.HoldIdentity).Note, remedy}
+		s.unfit = skip{why: s.ability(hsm.HoldIdentity).Note}
 	case slices.EqualFunc(s.tested, hsm.Untried(), func(a, b hsm.Ability) bool { return a.Name == b.Name }): // keys might stay there
-		s.unfit = skip{s.tested[0].Note, remedy}
+		s.unfit = skip{why: s.tested[0].Note}
 	}
 	return nil
 }
@@ -130,7 +128,7 @@ func (s *side) ability(name string) hsm.Ability {
 
 // prepare creates the transport key that each slot gets when it is activated.
 func (s *side) prepare(ctx context.Context) error {
-	if s.unfit != nil {
+	if s.unfit != nil || s.hasWrappingKey() { // a node needs none under a wrapping key
 		return s.unfit
 	}
 	_, err := tokens.EnsureTransport(ctx, s.Token, nodeName)
@@ -146,20 +144,4 @@ func (s *side) schemes(way string) ([]string, error) {
 		return can, nil
 	}
 	return nil, s.failed(transfers[way], fmt.Errorf("no way of wrapping works. %s", hsm.Travels(s.tested, way)))
-}
-
-var errUnderOwner = skip{"a node does this under the wrapping key, with which only one test key was tried", `Choose it with "keyferry slots wrapping-key"`}
-
-// tryWrappingKeys returns the name of the first wrapping key under which a test key leaves, comes back and signs.
-func (s *side) tryWrappingKeys(ctx context.Context) (string, error) {
-	found, err := s.WrappingKeys(ctx)
-	if err == nil && len(found) == 0 {
-		return "", skip{"the token shows none", "Load one with the maker's tools"}
-	}
-	for _, k := range found {
-		if _, err = s.TestWrappingKey(ctx, hsm.WrappingKey{Name: k.Name}); err == nil {
-			return "under " + k.Name, nil
-		}
-	}
-	return "", s.failed(sending, err)
 }

@@ -110,7 +110,7 @@ func TestDevices(t *testing.T) {
 		{first: "luna", soft: true, want: "yyy nny yny-- n y"},
 		{first: "yubihsm2", second: "cloudhsm", soft: true, want: "yyy yyy yyyyyy n y"},
 		{first: "cloudhsm", want: "yyy y-- n-y-- n y"},
-		{first: "sc-hsm", soft: true, want: "--- --- ----- - y"},
+		{first: "sc-hsm", soft: true, want: "- --- --- ----- - y"},
 	} {
 		t.Run(c.first, func(t *testing.T) {
 			t.Parallel()
@@ -276,9 +276,9 @@ func TestYubiHSM(t *testing.T) {
 	}{
 		{name: "one", code: hsmtest.YubiHSMCode, want: "yyy yyy yyyyy n y", says: "admin_module"},
 		{name: "two", code: hsmtest.YubiHSMCode, two: true, want: "yyy yyy yyyyyy n y", says: hsm.SchemeWhole},
-		{name: "old firmware", code: hsmtest.YubiHSMCode, options: hsmtest.YubiHSMOptions{OldFirmware: true}, want: "--- --- ----- - y", says: "firmware"},
-		{name: "old module", code: hsmtest.YubiHSMCode, options: hsmtest.YubiHSMOptions{OldModule: true}, want: "--- --- ----- - y", says: "version 2.6"},
-		{name: "limited login", code: hsmtest.YubiHSMLimitedCode, want: "yyy y-nn y-y-- n y", says: "authentication key"},
+		{name: "old firmware", code: hsmtest.YubiHSMCode, options: hsmtest.YubiHSMOptions{OldFirmware: true}, want: "y yyy ynn yyyyy n y", says: "firmware"},
+		{name: "old module", code: hsmtest.YubiHSMCode, options: hsmtest.YubiHSMOptions{OldModule: true}, want: "y yyn ynn yyyyy n y", says: "version 2.6"},
+		{name: "limited login", code: hsmtest.YubiHSMLimitedCode, want: "y yyy ynn yyyyy n y", says: "authentication key"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

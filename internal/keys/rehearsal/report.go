@@ -18,6 +18,8 @@ type Report struct {
 	Steps  []Step
 
 	ways map[string]Step // by hsm.OnlySend and hsm.OnlyReceive: the step that decides whether the first token can do that
+
+	underStep Step // the same for copies under a wrapping key
 }
 
 // A Step is one line of a report.
@@ -50,6 +52,7 @@ func (r Report) AddTo(p *hsm.Probe) {
 			p.Findings[i].Answer, p.Findings[i].Why = hsm.Unknown, "Its test has passed, but no step has copied a key that way."
 		}
 	}
+	r.addWrappingKeyFinding(p)
 }
 
 // A skip is why a step is not tried.
