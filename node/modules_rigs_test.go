@@ -43,7 +43,7 @@ type rigNode struct {
 	tested   []hsm.Ability
 }
 
-// rigTests are the self-tests of this process, by library.
+// rigTests are the self-tests of this process, by library and code: the code can choose a login with other rights.
 var rigTests sync.Map
 
 // rigCluster founds a cluster with a node for each rig. Keys are copied only by hand.
@@ -56,12 +56,12 @@ func rigCluster(t *testing.T, rigs ...rig) []rigNode {
 		c.Modules = append(c.Modules, ModuleConfig{Name: "device", Path: cfg.Path, Env: cfg.Env, InitArgs: cfg.InitArgs})
 		softHSM := c.SelfTest
 		c.SelfTest = func(library string, test func() ([]hsm.Ability, error)) ([]hsm.Ability, error) {
-			if known, ok := rigTests.Load(library); ok {
+			if known, ok := rigTests.Load([2]string{library, code}); ok {
 				return known.([]hsm.Ability), nil
 			}
 			found, err := softHSM(library, test)
 			if err == nil {
-				rigTests.Store(library, found)
+				rigTests.Store([2]string{library, code}, found)
 			}
 			return found, err
 		}

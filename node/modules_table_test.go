@@ -3,9 +3,12 @@ package node
 import (
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/nodetest"
 )
 
 var update = flag.Bool("update", false, "write the table of TestWhichHSMs into the guide")
@@ -40,10 +44,13 @@ type tableRow struct {
 const cloudHSMs = "AWS CloudHSM or Azure Cloud HSM" // their profile; the stand-in follows only the documents of AWS
 
 var tableRows = []tableRow{
-	{"SoftHSM 2", "SoftHSM 2", measured, emptyRig(hsmtest.SoftHSM), false},
+	{"SoftHSM 2.6", "SoftHSM 2", measured, softHSMRig("2.6", ""), false},
+	{"SoftHSM 2.7", "SoftHSM 2", measured, softHSMRig("2.7", ""), false},
+	{"SoftHSM 2.7 with the setting for key domains", "SoftHSM 2", measured, softHSMRig("2.7", "slots.mechanisms = -CKM_CONCATENATE_BASE_AND_KEY\n"), false},
 	{"NSS softoken", "NSS softoken", measured, emptyRig(hsmtest.NSS), false},
 	{"openCryptoki 3.27, soft token", "openCryptoki", measured, openCryptokiRig, true},
 	{"YubiHSM 2, firmware 2.4", "YubiHSM 2", emulated, yubiHSMRig, true},
+	{"YubiHSM 2 with a limited login and your wrap key", "YubiHSM 2", emulated, limitedYubiHSMRig, true},
 	{"TPM 2.0", "TPM 2.0", emulated, emptyRig(hsmtest.TPM), false},
 	{"YubiKey", "YubiKey PIV", emulated, yubiKeyRig, false},
 	{"Google Cloud KMS", "Google Cloud KMS", standIn, cloudKMSRig, false},
@@ -54,7 +61,36 @@ var tableRows = []tableRow{
 	{"Securosys Primus with key import", "Securosys Primus", standIn, standInRig("securosys"), true},
 	{"Securosys Primus with key import and export", "Securosys Primus", standIn, standInRig("securosys", "keeps-private"), true},
 	{"AWS CloudHSM", cloudHSMs, standIn, standInRig("cloudhsm"), true},
-	{"SmartCard-HSM, Nitrokey HSM 2 without a DKEK", "SmartCard-HSM or Nitrokey HSM 2", emulated, smartCardHSMRig, true},
+	{"SmartCard-HSM, Nitrokey HSM 2 without a DKEK", "SmartCard-HSM or Nitrokey HSM 2", emulated, smartCardHSMRig(""), true},
+	{"SmartCard-HSM, Nitrokey HSM 2 with a DKEK", "SmartCard-HSM or Nitrokey HSM 2", emulated, smartCardHSMRig("ours"), true},
+}
+
+// underWrappingKey has the titles of the rows whose devices share a wrapping key of their owner with a second one.
+var underWrappingKey = []string{"YubiHSM 2 with a limited login and your wrap key", "SmartCard-HSM, Nitrokey HSM 2 with a DKEK"}
+
+// softHSMRig is SoftHSM with its defaults and some more settings. Its row runs only if the library of the tests has that version.
+func softHSMRig(version, settings string) rig {
+	return func(t testing.TB) (hsm.Config, string) {
+		dir := t.TempDir()
+		cfg := hsmtest.SoftHSM(t, dir)
+		link := filepath.Join(dir, "libsofthsm2.so") // tests share the self-test of a path
+		text := "directories.tokendir = " + dir + "/tokens\nlog.level = ERROR\n" + settings
+		if err := errors.Join(os.Symlink(cfg.Path, link), os.WriteFile(cfg.Env["SOFTHSM2_CONF"], []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		cfg.Path = link
+
+		m := hsm.Start(cfg)
+		defer m.Close()
+		info, err := m.Info(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if info.Version != version {
+			t.Skipf("this is SoftHSM %s: set KEYFERRY_SOFTHSM to the library of version %s", info.Version, version)
+		}
+		return cfg, hsmtest.Code
+	}
 }
 
 // yubiKeyRig has Debian's ykcs11, or the current one in make test-devices. Both must give the same row.
@@ -73,8 +109,14 @@ func yubiHSMRig(t testing.TB) (hsm.Config, string) {
 	return hsmtest.NewYubiHSM(t, hsmtest.YubiHSMOptions{}).Config, hsmtest.YubiHSMCode
 }
 
-func smartCardHSMRig(t testing.TB) (hsm.Config, string) {
-	return hsmcard.New(t, "").Config, hsmcard.PIN
+func limitedYubiHSMRig(t testing.TB) (hsm.Config, string) {
+	y := hsmtest.NewYubiHSM(t, hsmtest.YubiHSMOptions{})
+	y.LoadWrapKey(t, 1)
+	return y.Config, hsmtest.YubiHSMLimitedCode
+}
+
+func smartCardHSMRig(dkek string) rig {
+	return func(t testing.TB) (hsm.Config, string) { return hsmcard.New(t, dkek).Config, hsmcard.PIN }
 }
 
 func cloudKMSRig(t testing.TB) (hsm.Config, string) {
@@ -100,7 +142,7 @@ func standInRig(name string, lifted ...string) rig {
 
 // TestWhichHSMs writes the first table of the guide. Each device is in a cluster with NSS, which has both ways to wrap keys. A "yes"
 // is what has happened there with the real module, "expected" the same with a stand-in, and a "no" is what was tried and refused.
-// The node identity and key domains are as the self-test reports them.
+// The node identity and key domains are as the self-test reports them. Under a wrapping key, a second such device takes the place of NSS.
 func TestWhichHSMs(t *testing.T) {
 	t.Parallel()
 	guide := hsmtest.Passage{Path: "../docs/reference/which-hsms.md", By: "make docs and make test-devices UPDATE=1"}
@@ -149,8 +191,16 @@ func yesOrNo(yes bool) string {
 
 // try does all that the table has a column for.
 func (row tableRow) try(t *testing.T) string {
-	nodes := rigCluster(t, row.rig, emptyRig(hsmtest.NSS))
+	under := slices.Contains(underWrappingKey, row.title)
+	partnerRig := emptyRig(hsmtest.NSS)
+	if under {
+		partnerRig = row.rig
+	}
+	nodes := rigCluster(t, row.rig, partnerRig)
 	m, partner := nodes[0], nodes[1]
+	if under {
+		useWrappingKey(t, m, partner)
+	}
 	token, err := m.Slots.Token(rigSlot)
 	if err != nil {
 		t.Fatal(err)
@@ -171,7 +221,7 @@ func (row tableRow) try(t *testing.T) string {
 
 	// The self-test says whether waiting is of use, and must be right.
 	travels := func(key rigKey, from, to rigNode, way string) bool {
-		if why := hsm.Travels(m.tested, way); why != "" {
+		if why := hsm.Travels(m.tested, way); why != "" && !under {
 			err := key.copy(t, from, to)
 			if err == nil {
 				t.Errorf("a key was copied from %s, although the self-test says: %s", from.Name(), why)
@@ -187,12 +237,38 @@ func (row tableRow) try(t *testing.T) string {
 	if row.proof == standIn && sends && slices.Contains(hsm.SchemesOf(m.tested, hsm.OnlyReceive), hsm.Scheme) {
 		domains = "not known" // a stand-in does not know which attributes the device enforces
 	}
+	moves := func(works bool) string {
+		if works && under {
+			return "yes, same wrapping key"
+		}
+		return yesOrNo(works)
+	}
 	line := tableLine(row.title, token.Profile(), row.proof, yesOrNo(m.newToken), passes(hsm.HoldIdentity), creates,
-		yesOrNo(receives), yesOrNo(sends), yesOrNo(restores(t, m, recoveryCode(t, m.Member), own)), domains)
+		moves(receives), moves(sends), moves(restores(t, m, recoveryCode(t, m.Member), own)), domains)
 	if row.proof == standIn {
 		return strings.ReplaceAll(line, "| yes", "| expected")
 	}
 	return line
+}
+
+// useWrappingKey chooses the one wrapping key of a token, and waits until both nodes have proved it.
+func useWrappingKey(t *testing.T, m, partner rigNode) {
+	t.Helper()
+	nodetest.CatchUp(t, partner.Member, m.Member)
+	view, err := m.Slots.Wrapping(t.Context(), rigSlot)
+	if err != nil || len(view.Found) != 1 {
+		t.Fatalf("%+v, %v", view, err)
+	}
+	if err := m.Slots.UseWrappingKey(t.Context(), console, rigSlot, view.Found[0].Name, "Ann and Bob"); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, node := range []rigNode{m, partner} {
+		nodetest.Eventually(t, node.Name()+" knows that both tokens have the wrapping key", func() bool {
+			slot := node.State().Slots[rigSlot]
+			return slot.HasWrappingKey(m.Name()) && slot.HasWrappingKey(partner.Name()) && slot.Seats[partner.Name()].Receiver != ""
+		})
+	}
 }
 
 // createAnyKey creates an extractable key, or else one that stays, and returns the cell that says which.
