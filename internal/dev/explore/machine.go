@@ -191,6 +191,26 @@ func (w *world) stop(m *machine, how string) error {
 	return nil
 }
 
+// kill kills the daemon, and waits for its HSM worker, which finishes its calls and then writes to the data directory.
+func (m *machine) kill() {
+	ran := m.running()
+	m.process.kill()
+	if !ran {
+		return
+	}
+
+	lock, err := os.Open(m.path("data/module-softhsm.lock"))
+	if err != nil {
+		return // it has started no worker
+	}
+	defer lock.Close()
+	for limit := time.Now().Add(commandLimit); time.Now().Before(limit); time.Sleep(10 * time.Millisecond) {
+		if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
+			return
+		}
+	}
+}
+
 // get reads from the API on the machine's socket.
 func (m *machine) get(path string, into any) error {
 	r, err := m.api.Get("http://keyferry/api/v1" + path)

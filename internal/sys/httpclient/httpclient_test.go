@@ -127,8 +127,9 @@ func TestErrorsKeepTheURL(t *testing.T) {
 		s.Close()
 	}
 
-	silent := httptest.NewTLSServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
-	defer silent.Close()
+	// The context of a request ends when the client closes TLS, and the client might still read the answer that follows.
+	silent := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-t.Context().Done() }))
+	t.Cleanup(silent.Close)
 	post := func(ctx context.Context, client *http.Client, base string) error {
 		return Post(ctx, client, base+"/"+secret, http.Header{}, nil)
 	}
