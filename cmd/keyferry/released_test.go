@@ -23,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/dev/hsmcard"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -34,8 +35,9 @@ type release int
 
 // The first releases whose files have a feature.
 const (
-	withClients release = 4 // API tokens and PKCS#11 clients
-	withDomains release = 5 // key domains, revocation lists, isolated slots and replicas
+	withClients    release = 4 // API tokens and PKCS#11 clients
+	withDomains    release = 5 // key domains, revocation lists, isolated slots and replicas
+	withSpareCodes release = 6 // spare codes, sealed keys and wrapping keys
 )
 
 func (r release) String() string { return fmt.Sprint("protocol", int(r)) }
@@ -68,6 +70,8 @@ type releasedFacts struct {
 	Certificates             map[string][]byte // by the label of their key
 	Domain                   string            // the check value
 	CRL                      []byte
+	Spare                    string // the spare code of the domain
+	WrappingKey              string `json:"wrapping_key"`
 }
 
 type releasedKey struct{ Slot, Label, ID, Fingerprint string }
@@ -110,7 +114,7 @@ func reservePorts(t *testing.T) {
 }
 
 // newReleased configures a daemon for dir/data and dir/tokens.
-func newReleased(t *testing.T, r release, dir, name string) *releasedNode {
+func newReleased(t *testing.T, r release, dir, name string, change func(*config.File)) *releasedNode {
 	t.Helper()
 	reservePorts(t)
 	soft := hsmtest.SoftHSM(t, dir)
@@ -122,7 +126,7 @@ func newReleased(t *testing.T, r release, dir, name string) *releasedNode {
 	if err := json.Unmarshal(text, &n.releasedFacts); err != nil {
 		t.Fatal(err)
 	}
-	n.loneNode = configured(t, dir, name, soft, func(*config.File, int) {})
+	n.loneNode = configured(t, dir, name, soft, func(c *config.File, _ int) { change(c) })
 	return n
 }
 
@@ -132,7 +136,7 @@ func TestReleasedNode(t *testing.T) { eachRelease(t, testReleasedNode) }
 func testReleasedNode(t *testing.T, r release) {
 	dir := t.TempDir()
 	r.unpack(t, "node.tar.gz", dir)
-	n := newReleased(t, r, dir, "node1")
+	n := newReleased(t, r, dir, "node1", plainNode)
 	n.daemon = startDaemon(t, "serve-at", n.Time, n.conf) // while its certificates are valid
 	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
 	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == cluster.Active })
@@ -144,11 +148,15 @@ func testReleasedNode(t *testing.T, r release) {
 	before := slices.DeleteFunc(slices.Clone(n.Keys), func(k releasedKey) bool { return k.Slot != demoCA })
 	n.wait("the new key is listed", func() bool { return n.slot(demoCA).Keys == len(before)+1 })
 	n.must("", "keys", "remove", demoCA, "new", "--confirm", "new", "--last-copy")
-	n.checkKeys("node1", n.Keys)
+	n.checkKeys("node1", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Slot == releasedCard })) // no file has the card
 	n.checkState()
 	n.must("", "audit", "verify", r.file("audit.jsonl"), "--owner", filepath.Join(dir, "data", "owner.pem"))
 	if r >= withClients {
 		n.replayUses()
+	}
+	if r >= withSpareCodes {
+		n.checkStoredTokens()
+		n.checkSpareCode()
 	}
 
 	n.daemon.stop()
@@ -182,7 +190,12 @@ func (n *releasedNode) activate(slot string) {
 func TestReleasedBackup(t *testing.T) { eachRelease(t, testReleasedBackup) }
 
 func testReleasedBackup(t *testing.T, r release) {
-	n, file := newReleased(t, r, t.TempDir(), "node5"), r.file("backup.tar")
+	var card *hsmcard.Device
+	configure := plainNode
+	if r >= withSpareCodes {
+		card, configure = newCard(t)
+	}
+	n, file := newReleased(t, r, t.TempDir(), "node5", configure), r.file("backup.tar")
 	n.start()
 	n.must("", "backup", "verify", file)
 	n.must(n.Recovery+"\n"+n.Password+"\n", "backup", "restore", file, "--as", demoUser, "--yes")
@@ -190,6 +203,9 @@ func testReleasedBackup(t *testing.T, r release) {
 	if r >= withDomains {
 		n.must(n.Code+"\n", "slots", "create", releasedDomain)
 		n.must(n.Recovery+"\n", "domains", "join", releasedDomain)
+	}
+	if r >= withSpareCodes {
+		n.must(hsmcard.PIN+"\n", "slots", "create", releasedCard, "--module", card.Config.Name, "--serial", card.Serial, "--mode", "stored", "--open-alone")
 	}
 	for _, k := range n.Keys {
 		if n.slot(k.Slot).Serial == "" {
@@ -200,10 +216,13 @@ func testReleasedBackup(t *testing.T, r release) {
 		t.Errorf("the slots have come back in the modes %s and %s", ca, auto)
 	}
 	n.must(n.Recovery+"\n", "backup", "restore", file, "--all-slots")
-	n.checkKeys("node5", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Label == "local" }))
+	n.checkKeys("node5", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Label == "local" || k.Label == "sealed" }))
 	n.checkState()
 	if r >= withClients {
 		n.replayChanges()
+	}
+	if r >= withSpareCodes {
+		n.checkSpareCode()
 	}
 }
 
@@ -300,6 +319,11 @@ func (n *releasedNode) checkState() {
 		n.checkRevocations()
 		n.checkIsolation()
 		n.must("", "clients", "show", "replicas")
+	}
+	if n.from >= withSpareCodes {
+		n.checkWrappingKey()
+		n.checkRemovedSlot()
+		n.checkSealing()
 	}
 	exported, err := os.ReadFile(n.from.file("audit.jsonl"))
 	if err != nil {

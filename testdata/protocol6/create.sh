@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: create.sh TREE
-# Has the released programs write the files that README.md describes, next to this script. TREE is the source of 0fd0f92, after
-# "make build". Needs Go, SoftHSM2, OpenSC, OpenSSL, curl and jq, and root or user namespaces.
+# Has the released programs write the files that README.md describes, next to this script. TREE is the source of 6278cd6, after
+# "make build". Needs Go, SoftHSM2, OpenSC, pcscd, vsmartcard-vpcd, OpenSSL, curl and jq, and user namespaces.
 set -euo pipefail
 
 # The files contain the names of the host and the user.
@@ -17,6 +17,8 @@ trap 'jobs -p | xargs -r kill; wait; rm -rf "$work"' EXIT
 
 mkdir -p "$tree/record"
 cp "$out/record.go" "$tree/record"
+cp "$out/card.go" "$tree/record/card_test.go"
+go test -C "$tree" -c -vet=off -buildvcs=false -o "$work/card" record/card_test.go
 go build -C "$tree" -buildvcs=false -o "$work/record" record/record.go
 
 on() { "$program" --socket "$work/node$1/keyferry.sock" "${@:2}"; }
@@ -38,12 +40,14 @@ pack() {
 	tar -czf "$out/$1" --owner=0 --group=0 --sort=name --exclude=keyferry.log --exclude='*.toml' --exclude='*.conf' --exclude='*.sock' -C "${@:2}"
 }
 force() { echo "FORCE NODE1 TO RULE WITHOUT NODE2 AND NODE3" | on 1 cluster recover --force; }
-activate() { echo "$PIN" | on 1 slots activate "$1"; }
+activate() { echo "$PIN" | on "${2:-1}" slots activate "$1"; }
 serve() {
-	"$program" serve --config node1/keyferry.toml 2>>node1/keyferry.log &
+	"$program" serve --config "node$1/keyferry.toml" 2>>"node$1/keyferry.log" &
 	node=$!
-	await on 1 status -o json
+	await on "$1" status -o json
 }
+proved() { on 1 slots wrapping-key card -o json | jq -e '.tokens[0].proved'; }
+copies() { on 1 coverage --slot "$1" -o json | jq -e "any(.[]; $2)"; }
 agent() {
 	"$tree/bin/keyferry-client" agent "$@" --socket agent.sock 2>>agent.log &
 	agent=$!
@@ -55,7 +59,7 @@ stop() {
 }
 
 # The files contain these ports, and the tests reserve them: see releasedPorts. Without a module next to it, the demo adds no client.
-cp "$program" keyferry
+cp "$program" "$program-hsm-worker" .
 ./keyferry demo --dir . --port-base 31440 --ready ready.json &
 demo=$!
 await test -s ready.json
@@ -165,22 +169,60 @@ on 1 people create karl --role crypto-officer
 on 1 slots isolation team --on
 on 1 policies set key.destroy --slot team --needs 1
 
+# The spare code of the domain is typed back.
+coproc paper { on 1 domains spare guarded; }
+typed=$paper_PID
+read -r spare <&"${paper[0]}"
+printf '%s\n' "$spare" "$recovery" >&"${paper[1]}"
+wait "$typed"
+
+# A slot that node1 removes, and a key that is made non-extractable.
+on 1 slots create retired
+on 1 keys create retired --label forgotten --no-certificate
+await copies retired '.nodes.node1 == "present"'
+on 1 slots remove retired --yes
+on 1 slots create sealing --node all
+on 1 slots sync sealing --non-extractable --yes
+on 2 keys create sealing --label sealed --no-certificate
+await copies sealing '.stays and (.holders | length == 3)'
+
+# The nodes start again without the demo, and node1 gets a card with its owner's wrapping key.
+stop "$demo"
+./card &
+await test -s card.env
+# shellcheck source=/dev/null
+. ./card.env
+printf '\n[[module]]\nname = "opensc"\npath = "%s"\nenv = { PCSCLITE_CSOCK_NAME = "%s" }\n' "$card_module" "$card_socket" >>node1/keyferry.toml
+nodes=()
+for n in 1 2 3; do
+	serve $n
+	nodes+=("$node")
+done
+for n in 1 2 3; do await activate demo-ca $n; done
+await activate guarded
+echo "$card_pin" | on 1 slots create card --module opensc --serial "$card_serial" --mode stored --open-alone --send-keys
+wrapping_key=$(on 1 slots wrapping-key card -o json | jq -r '.found[0].name')
+on 1 slots wrapping-key card --name "$wrapping_key" --holders "Ann and Bob"
+on 1 keys create card --label wrapped --no-certificate
+await copies card '.nodes.node1 == "present"'
+await proved
+
 rm -f "$out/backup.tar" "$out"/*.jsonl
 await on 1 backup now --file drilled.tar
 echo "$recovery" | on 1 backup drill drilled.tar
 await on 1 backup now --file "$out/backup.tar"
 on 1 audit export -o "$out/audit.jsonl"
 sleep 5
-stop "$demo"
+stop "${nodes[@]}"
 
 # Without a majority the state of node1 stays as its log has it.
-serve
+serve 1
 compared=$(on 1 cluster compare -o json)
 stop "$node"
 pack log.tar.gz node1/data/cluster log.db committed
 
 # A node that continues alone writes a snapshot, revokes all API tokens and suspends all clients. Entries follow it.
-serve
+serve 1
 await force
 await on 1 apps add later --slot demo-auto
 for slot in demo-ca guarded; do await activate $slot; done
@@ -196,7 +238,7 @@ pack client.tar.gz . machine replicas
 for id in 01 02 10; do token 1 --read-object --type cert --id $id | base64 -w0 >cert-$id; done
 
 # The calls begin in the state that was just packed. Those that create a key come last, because its handle is random.
-serve
+serve 1
 for slot in demo-ca guarded; do await activate $slot; done
 agent --dir machine
 await client --sign --mechanism SHA256-RSA-PKCS --id 10 --input-file message --output-file signature
@@ -228,8 +270,10 @@ client --encrypt --mechanism AES-CBC --iv 000102030405060708090a0b0c0d0e0f --id 
 
 jq -n --slurpfile demo demo.json --arg time "$time" --arg recovery "$recovery" --arg api_token "$api_token" --argjson compared "$compared" \
 	--arg domain "$(on 1 domains show guarded -o json | jq -r .check)" --arg crl "$(base64 -w0 root.crl)" \
+	--arg spare "$spare" --arg wrapping_key "$wrapping_key" \
 	--slurpfile coverage coverage.json --rawfile root cert-01 --rawfile web cert-02 --rawfile program cert-10 '{
 		time: $time, password: $demo[0].password, code: $demo[0].pin, recovery: $recovery, api_token: $api_token, domain: $domain, crl: $crl,
+		spare: $spare, wrapping_key: $wrapping_key,
 		log: ($compared.nodes[] | select(.node == "node1") | {index, hash}),
 		keys: [$coverage[0][] | select(.nodes.node1 == "present") | {slot, label: .key.label, id: .key.id, fingerprint: .key.fingerprint}],
 		certificates: {"root": $root, "web-renamed": $web, "program": $program}}' >"$out/facts.json"
