@@ -7,3 +7,4 @@ package released
 //go:generate go run ./generate b7f3075
 //go:generate go run ./generate c22d4f5
 //go:generate go run ./generate 0fd0f92
+//go:generate go run ./generate 6278cd6
