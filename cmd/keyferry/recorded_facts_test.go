@@ -74,7 +74,8 @@ var (
 	variableValue = anyOf(
 		`(?i)\.(version|program|index|term|seq|size|before|took|uptime_seconds|ahead|within|worker_pid|leader|address)$`,
 		`^\$\.(role|first|last|entries|checked_\w+|approvals|acts)$`,
-		`\.(actor|asker|holder)\.name$|\.hosts\[\]`,                                 // of the user and the machine
+		`^\$\.(left\[\]\.kind|steps\[\]\.state)$`,                                   // backups and restores continue in the background
+		`\.(actor|asker|holder|by)\.name$|\.hosts\[\]`,                              // of the user and the machine
 		`(?i)\.(firmware|hardware|cryptoki|slotid|overlooks|loggedin)$|\.abilities`, // of SoftHSM
 		`\.problems\[\]|\.backed_up|^\$\.coverage\.`,                                // change with work in the background
 	)
@@ -84,6 +85,7 @@ var (
 		`\.listed$|\.signed(\[\]|\.)|\.problems\[\]\.\w+\W|\.notices\[\]`,
 		`^\$\[\]\.held\[\]\.key\.(stored_since|certs_since|entry)$`, // a listing can see a new key before it is complete
 		`\.targets\[\]\.(codes|guards|opens)$`,
+		`^\$\.(left\[\]\.slot|steps\[\]\.action)$`,
 		`\.(contacts|last_use)$|\.nodes\[\]\.(recent|seen|used)$`,          // nodes report their clients periodically
 		`\[\]\.not_extractable$`,                                           // depends on the version of SoftHSM
 		`\.backed_up(\[\])?\.(backup|cause|leaving)$|^\$\.coverage\.\w+\W`, // nodes start backups automatically

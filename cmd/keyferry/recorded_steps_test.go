@@ -63,6 +63,9 @@ func (s *scenario) run() {
 	if s.has("0fd0f92") {
 		s.teamSteps()
 	}
+	if s.has("6278cd6") {
+		s.disasterSteps()
+	}
 }
 
 func base64Of[T string | []byte](v T) string { return base64.StdEncoding.EncodeToString([]byte(v)) }

@@ -18,7 +18,7 @@ import (
 const answersDir = "../../testdata/answers"
 
 // recordedCommits are the programs whose answers must still hold, oldest first.
-var recordedCommits = []string{"b7f3075", "b2e9777", "c22d4f5", "0fd0f92"}
+var recordedCommits = []string{"b7f3075", "b2e9777", "c22d4f5", "0fd0f92", "6278cd6"}
 
 // corrections are the recorded facts that no longer hold, on purpose.
 var corrections = []struct{ step, fact, reason string }{
@@ -35,6 +35,8 @@ var onlyErrors = map[string]string{
 	"POST /audit/files":                                     "it needs a file with such entries",
 	"POST /cluster/rejoin":                                  "it needs a cluster that has split",
 	"DELETE /slots/:label/policies/:act":                    "a policy covers its own removal, which the last approval carries out",
+	"PUT /slots/:label/wrapping-key":                        "it needs a YubiHSM or a SmartCard-HSM",
+	"POST /backups/slot-code":                               "it needs a node whose data has returned to a snapshot",
 }
 
 // TestRecordedAnswers runs one scenario through every route of the API, and compares the answers with those of earlier programs.
