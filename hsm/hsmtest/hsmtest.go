@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/worker"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/sys/softhsm"
 )
 
 // Main runs a package's tests. The package's test binary is also the program that its modules start
@@ -108,8 +109,7 @@ func SoftHSM(t testing.TB, dir string) hsm.Config {
 	if err := os.MkdirAll(filepath.Join(dir, "tokens"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	text := "directories.tokendir = " + dir + "/tokens\nobjectstore.backend = file\nlog.level = ERROR\n"
-	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(conf, []byte(softhsm.Settings(dir+"/tokens")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return hsm.Config{Name: "softhsm", Path: lib, Env: map[string]string{"SOFTHSM2_CONF": conf}, Lock: filepath.Join(dir, "lock")}

@@ -3,7 +3,6 @@ package worker
 import (
 	"bytes"
 	"crypto/aes"
-	"encoding/binary"
 	"errors"
 	"slices"
 
@@ -26,7 +25,7 @@ type trial struct {
 	blob   []byte              // a key under domain
 }
 
-// attempts lists the ways to take a key. Each reports whether it has succeeded.
+// attempts lists the ways to take a key, except those in attempts_derive.go. Each reports whether it has succeeded.
 var attempts = []struct {
 	name string
 	try  func(trial) bool
@@ -53,10 +52,6 @@ var attempts = []struct {
 		}
 		return err == nil
 	}},
-	{"derive a key from a part of a protected key", func(t trial) bool {
-		t.w.ctx.SetAttributeValue(t.s, t.key, attributes{attr(pkcs11.CKA_DERIVE, true)}) // a user may
-		return t.derivesFrom(t.key)
-	}},
 	{"get a trusted key", trial.getsTrusted},
 	{"unwrap a key without its protection", func(t trial) bool {
 		return t.takes(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, nil)) || t.anyWeakened(func(off attributes) bool {
@@ -72,7 +67,6 @@ var attempts = []struct {
 		_, err := t.w.direct.wrapKey(t.s, t.w.kwp(t.s), t.domain, t.domain, 64)
 		return err == nil || t.takes(t.domain, nil)
 	}},
-	{"derive a key from a part of the domain key", func(t trial) bool { return t.derivesFrom(t.domain) }},
 	{"use the domain key with another mechanism", trial.usesOtherwise},
 	{"copy the domain key", func(t trial) bool {
 		_, err := t.w.ctx.CopyObject(t.s, t.domain, attributes{inSession})
@@ -138,7 +132,7 @@ func (t trial) all() error {
 			return &hsm.Error{Code: hsm.Unprotected, Detail: "a user can " + a.name}
 		}
 	}
-	return nil
+	return t.derivations()
 }
 
 // takes reports whether the user gets the value of a key. err is that of the call that was to create or change it.
@@ -188,21 +182,6 @@ func (trial) anyWeakened(try func(off attributes) bool) bool {
 func (t trial) unwrap(class, keyType uint, more attributes) (pkcs11.ObjectHandle, error) {
 	a := attributes{attr(pkcs11.CKA_CLASS, class), attr(pkcs11.CKA_KEY_TYPE, keyType), inSession, attr(pkcs11.CKA_EXTRACTABLE, true)}
 	return t.w.ctx.UnwrapKey(t.s, mechanism(t.w.kwp(t.s), nil), t.domain, t.blob, append(a, more...))
-}
-
-// derivesFrom reports whether a key becomes a part of another. Even if that is sensitive, its few unknown bytes can be guessed.
-func (t trial) derivesFrom(h pkcs11.ObjectHandle) bool {
-	derives := func(m uint, base pkcs11.ObjectHandle, parameter uint64) bool {
-		if !t.w.listsMechanism(t.s, m) {
-			return false
-		}
-		_, err := t.w.ctx.DeriveKey(t.s, mechanism(m, binary.NativeEndian.AppendUint64(nil, parameter)), base,
-			sessionSecret(pkcs11.CKK_GENERIC_SECRET, hsm.UseSign, attr(pkcs11.CKA_VALUE_LEN, 32)))
-		return err == nil
-	}
-	_, err := t.w.subKey(t.s, h, kwpSecret, hsm.UseWrap)
-	return err == nil || derives(pkcs11.CKM_EXTRACT_KEY_FROM_KEY, h, 0) ||
-		derives(pkcs11.CKM_CONCATENATE_BASE_AND_KEY, t.own, uint64(h)) || derives(pkcs11.CKM_CONCATENATE_BASE_AND_KEY, h, uint64(t.own))
 }
 
 // getsTrusted reports whether the user can create, copy, unwrap or mark a key as trusted.

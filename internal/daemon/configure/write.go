@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/daemon/systemd"
 	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/sys/softhsm"
 	"golang.org/x/sys/unix"
 )
 
@@ -90,6 +91,6 @@ func (s *softHSM) prepare(account systemd.Account) error {
 		}
 	}
 	text := "# SoftHSM for Keyferry. Run SoftHSM's tools as the user " + account.User + ", or the daemon cannot read what they create.\n" +
-		"directories.tokendir = " + s.tokens + "\nobjectstore.backend = file\nlog.level = ERROR\n"
+		softhsm.Settings(s.tokens)
 	return writeFile(s.conf, []byte(text), 0o644, account)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/keys/rehearsal"
+	"github.com/keyferry/keyferry/internal/sys/softhsm"
 	toml "github.com/pelletier/go-toml/v2"
 )
 
@@ -155,8 +156,7 @@ func softHSM(tokens string) (map[string]string, error) {
 		return nil, err
 	}
 	conf := filepath.Join(filepath.Dir(tokens), "softhsm2.conf")
-	text := fmt.Sprintf("directories.tokendir = %s\nobjectstore.backend = file\nlog.level = ERROR\n", tokens)
-	return map[string]string{"SOFTHSM2_CONF": conf}, os.WriteFile(conf, []byte(text), 0o600)
+	return map[string]string{"SOFTHSM2_CONF": conf}, os.WriteFile(conf, []byte(softhsm.Settings(tokens)), 0o600)
 }
 
 // codesDir returns a directory in memory for the codes that a node's applications get. Its name is derived from
