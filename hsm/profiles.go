@@ -43,8 +43,7 @@ var profiles = []Profile{
 			Code:   "The initial password of a partition has to be changed before anything else works.",
 			Send: "New partitions let private keys go to other Luna HSMs only. To have Keyferry copy keys from here, " +
 				"set up a new partition with partition policy 1 (private key wrapping) and 5 (secret key wrapping) on, and 0 (private key cloning) off. " +
-				"Switching policy 1 on deletes all keys in the partition, so it cannot help with existing ones. " +
-				"It also ends HA groups and backups to a Luna Backup HSM.",
+				"Switching policy 1 on deletes all keys in the partition, and ends HA groups and backups to a Luna Backup HSM.",
 			Receive: "Partition policies 2 and 6 (unwrapping of private and secret keys) must be on.",
 			Own:     "An HA group copies keys between Luna HSMs."},
 		Source: "the manual of Luna 7, and the samples in ThalesGroup/luna-samples", keywords: []string{"chrystoki", "luna"},

@@ -106,6 +106,8 @@ func (w *worker) deviceCreates(token pkcs11.TokenInfo, spec hsm.KeySpec) bool {
 	switch w.profile.Creation {
 	case hsm.InPIVSlot:
 		return hsm.PIVCreates(version(token.FirmwareVersion), spec)
+	case hsm.InNetHSM:
+		return !strings.HasSuffix(spec.Curve, "t1") // the twisted Brainpool curves
 	case hsm.InCloudKMS:
 		_, found := kmsAlgorithmFor(spec)
 		return found
