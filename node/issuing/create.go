@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/keys/domains/newkeys"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -169,6 +170,9 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 // add is change for an act that adds a key with the names in spec. It checks them before the act, so that nobody approves it in vain,
 // and again within it, when no other act can take them.
 func (i *Issuing) add(ctx context.Context, token *hsm.Token, slot, what string, act acts.Act, spec hsm.KeySpec, f func(context.Context) error) error {
+	if err := newkeys.Check(i.h.State(), slot, i.h.Name()); err != nil && !spec.Secret() {
+		return err
+	}
 	if err := i.checkNamesFree(ctx, token, slot, spec); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/softhsm"
 )
 
 const (
@@ -67,7 +68,7 @@ func (s *softHSM) start(ctx context.Context, library string) error {
 		return err
 	}
 	config := filepath.Join(dir, softConfig)
-	if err := os.WriteFile(config, []byte("directories.tokendir = "+dir+"\nlog.level = ERROR\n"), 0o600); err != nil {
+	if err := os.WriteFile(config, []byte(softhsm.Settings(dir)), 0o600); err != nil {
 		return err
 	}
 	s.module = hsm.Start(hsm.Config{Name: s.name, Path: library, Env: map[string]string{"SOFTHSM2_CONF": config}})

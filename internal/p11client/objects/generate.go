@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/domains/newkeys"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -208,6 +209,8 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 	like := cluster.Held{Class: cluster.PrivateKey, Type: spec.Kind(), Extractable: spec.Extractable}
 	if spec.Secret() {
 		like.Class = cluster.SecretKey
+	} else if err := newkeys.Check(c.state, c.client.Slot, c.node); err != nil {
+		return plan{}, err
 	}
 	if err := c.checkNewNames(n.names, like.Class); err != nil {
 		return plan{}, err

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/sys/softhsm"
+)
+
+var lineToAdd = regexp.MustCompile(`add the line "(.+)" to softhsm2.conf`)
+
+// A stand-in for SoftHSM 2.7 replaces the library under a key domain. With the settings that Keyferry writes, nothing changes.
+// With earlier settings, the token takes no private keys until the line from the alert is added.
+func TestDomainAfterUpgradeOfSoftHSM(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	soft := hsmtest.SoftHSM(t, dir)
+	library, conf := filepath.Join(dir, "libsofthsm2.so"), soft.Env["SOFTHSM2_CONF"]
+	soft.Env["CONCATENATING_MODULE"] = soft.Path
+	if err := os.Symlink(soft.Path, library); err != nil {
+		t.Fatal(err)
+	}
+	soft.Path = library
+	n := configured(t, dir, "node1", soft, func(*config.File, int) {})
+	startWith := func(settings string) {
+		if err := os.WriteFile(conf, []byte(settings), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		n.start()
+	}
+	current, earlier := softhsm.Settings(dir+"/tokens"), "directories.tokendir = "+dir+"/tokens\n"
+
+	startWith(current)
+	n.must("", "init", "--name", "pki")
+	code := n.recoveryCode()
+	n.must("", "slots", "create", "ca", "--domain")
+	n.backsUpNewKey("before", code)
+	n.daemon.stop()
+
+	installConcatenating(t, library)
+	startWith(current)
+	n.backsUpNewKey("unnoticed", code)
+	n.daemon.stop()
+
+	startWith(earlier)
+	var advice []string
+	n.wait("an alert gives the line to add", func() bool {
+		for _, p := range answerOf[struct{ Problems []situation.Problem }](n, "status").Problems {
+			if p.Kind == "outside_domain" {
+				advice = lineToAdd.FindStringSubmatch(p.Text)
+			}
+		}
+		return advice != nil
+	})
+	for _, flags := range [][]string{nil, {"--non-extractable"}} {
+		_, err := n.keyferry("", append([]string{"keys", "create", "ca", "refused"}, flags...)...)
+		if err == nil || !strings.Contains(err.Error(), advice[1]) {
+			t.Errorf("a new private key outside the domain, with the flags %v: %v", flags, err)
+		}
+	}
+	n.must("", "keys", "create", "ca", "secret", "--type", "aes-256") // no domain protects those
+	n.daemon.stop()
+
+	startWith(earlier + advice[1] + "\n")
+	n.backsUpNewKey("after", code)
+}
+
+// installConcatenating replaces a library with the stand-in.
+func installConcatenating(t *testing.T, library string) {
+	t.Helper()
+	if err := os.Remove(library); err != nil {
+		t.Fatal(err)
+	}
+	gcc := exec.Command(hsmtest.Tool(t, "gcc"), "-Wall", "-Werror", "-shared", "-fPIC", "-o", library, "testdata/concatenating.c", "-ldl")
+	if out, err := gcc.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+}
+
+// backsUpNewKey creates a key in the domain of the slot "ca", and requires a backup that restores it.
+func (n *loneNode) backsUpNewKey(label, code string) {
+	n.t.Helper()
+	n.wait("the token is in the domain", func() bool {
+		domain := exchange{Body: []byte(n.must("", "domains", "show", "ca", "-o", "json"))}
+		return domain.get("tokens.0.joined") == "true" && n.slot("ca").State == cluster.Active
+	})
+	n.must("", "keys", "create", "ca", label, "--no-certificate")
+
+	file := filepath.Join(n.t.TempDir(), "backup.tar")
+	n.must("", "backup", "create", "--file", file)
+	if out := n.must(code, "backup", "drill", file); !regexp.MustCompile(label + `.*verified`).MatchString(out) {
+		n.t.Errorf("the backup does not restore the key %q:\n%s", label, out)
+	}
+}
