@@ -48,6 +48,7 @@ func (s *scenario) spareCodeSteps(n *scenarioNode) (code string) {
 	n.until("/slots/guarded/domain", "tokens.0.joined", "true")
 	spare := n.ok("first code", "POST /slots/guarded/domain/spare", "").get("code")
 	n.ok("spare", "POST /slots/guarded/domain", `{"step":"spare","spare_code":%q,"recovery_code":%q}`, base64Of(spare), base64Of(code))
+	n.until("/backups", "nodes.0.targets.0.good", ".+") // the next answers show the first automatic backup
 	n.ok("two slots", "GET /backups/sheet", "")
 
 	code = n.ok("after a loss", "POST /backups/code", `{"replace":true}`).get("code")
