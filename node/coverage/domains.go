@@ -12,7 +12,8 @@ import (
 
 // OutsideDomain says why a token neither receives nor creates keys, with the remedy.
 func OutsideDomain(slot, node string) string {
-	return fmt.Sprintf("the token of %s is not in the key domain of slot %q: let it join (\"keyferry domains join\" on %s)", node, slot, node)
+	return fmt.Sprintf("the token of %s is not in the key domain of slot %q: "+
+		"see why with \"keyferry domains show\", and let it join on that node if it lacks the domain key", node, slot)
 }
 
 // Protection says whether the code of a slot with a domain is enough to take a key out of its HSMs.

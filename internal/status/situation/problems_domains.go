@@ -10,7 +10,7 @@ var (
 	outsideDomain = define(Kind{Code: "outside_domain", severity: Warn,
 		Says:   "The token of {node} is not in the key domain of slot {subject}.",
 		plural: "Tokens of {nodes} are not in the key domains of {subjects}.",
-		remedy: "Until it is, it neither gets nor creates private keys. If it lacks the domain key, let it join: " +
+		remedy: "Outside the domain, the token neither gets nor creates private keys. If it lacks the domain key, let it join: " +
 			"on the slot’s page, or with keyferry domains join on {node}. If it fails a test, remove the cause; the node then tests it again."})
 	domainLocked = define(Kind{Code: "domain_locked", severity: Bad, Plain: true,
 		Says:   "Only the previous recovery code or smart cards open the key domain of slot {subject}.",
