@@ -53,8 +53,13 @@ var attributeTable = []attributeRule{
 	{pkcs11.CKA_TOKEN, "CKA_TOKEN", true, []need{
 		{always, essential, false, "it decides whether the object outlives its session"},
 	}},
-	{pkcs11.CKA_ID, "CKA_ID", true, namesObject},
-	{pkcs11.CKA_LABEL, "CKA_LABEL", true, namesObject},
+	{pkcs11.CKA_ID, "CKA_ID", true, []need{
+		{ofNodeKey, correctable, true, "only by it does a node tell its own keys from those of other programs, which it must never use or destroy"},
+		{always, correctable, false, "programs find the object by it"},
+	}},
+	{pkcs11.CKA_LABEL, "CKA_LABEL", true, []need{
+		{always, correctable, false, "people and programs find the object by it"},
+	}},
 	{pkcs11.CKA_APPLICATION, "CKA_APPLICATION", false, namesData},
 	{pkcs11.CKA_OBJECT_ID, "CKA_OBJECT_ID", false, namesData},
 	{pkcs11.CKA_SUBJECT, "CKA_SUBJECT", true, []need{
@@ -112,7 +117,6 @@ var attributeTable = []attributeRule{
 // The needs that several attributes share.
 var (
 	describesObject    = []need{{always, essential, false, "it says what the object is"}}
-	namesObject        = []need{{always, correctable, false, "programs find the object by it"}}
 	namesData          = []need{{always, essential, false, "programs find the data by it"}}
 	repeatsCertificate = []need{{always, optional, false, "the certificate itself has it"}}
 	onlyInforms        = []need{{always, optional, false, "PKCS#11 gives it no effect"}}
@@ -166,9 +170,13 @@ func originalHasUsage(i intent, a *pkcs11.Attribute) bool {
 	return isTrue(valueIn(usageOf(i.class(), i.originalUsage), a.Type))
 }
 
+// ofNodeKey is true of a key pair that a node generates for itself, such as a transport key.
+func ofNodeKey(i intent, _ *pkcs11.Attribute) bool {
+	return i.call == callGeneratePair && isOwnID(valueIn(i.Want, pkcs11.CKA_ID))
+}
+
 func letsTransportKeySign(i intent, a *pkcs11.Attribute) bool {
-	generatedForNode := i.call == callGeneratePair && isOwnID(valueIn(i.Want, pkcs11.CKA_ID))
-	return generatedForNode && i.keyType() == pkcs11.CKK_EC && a.Type == pkcs11.CKA_SIGN
+	return ofNodeKey(i, a) && i.keyType() == pkcs11.CKK_EC && a.Type == pkcs11.CKA_SIGN
 }
 
 // ruleFor returns the row of an attribute.

@@ -32,6 +32,7 @@ type signMethod struct {
 var signMethods = map[uint][]signMethod{
 	pkcs11.CKK_EC: {{pkcs11.CKM_ECDSA, crypto.SHA256, false}, {pkcs11.CKM_ECDSA_SHA256, crypto.SHA256, true},
 		{pkcs11.CKM_ECDSA_SHA384, crypto.SHA384, true}, {pkcs11.CKM_ECDSA_SHA512, crypto.SHA512, true}},
+	pkcs11.CKK_RSA: {{pkcs11.CKM_SHA256_RSA_PKCS, crypto.SHA256, true}},
 	keyTypeEdwards: {{mechEdDSA, 0, false}},
 	keyTypeMLDSA:   {{mechMLDSA, 0, false}},
 }

@@ -68,6 +68,9 @@ func (w *worker) checkModulus(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, m
 	switch has := bytes.TrimLeft(values[pkcs11.CKA_MODULUS], "\x00"); {
 	case err != nil:
 		return err
+	case len(has) == 0 && w.read(s, key).hidesModulus():
+		return &hsm.Error{Code: hsm.Unsupported, Call: "C_GetAttributeValue",
+			Detail: "it does not tell the CKA_MODULUS of the key, so nothing would prove that the right key has decrypted"}
 	case !bytes.Equal(has, modulus):
 		return &hsm.Error{Code: hsm.NoKey, Detail: "the object does not show the modulus of the key"}
 	}

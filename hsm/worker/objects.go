@@ -111,8 +111,18 @@ func (w *worker) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) object {
 	lacks := o.lacks()
 	_, told := o.values[lacks]
 	o.loose = lacks != 0 && !w.unlisted(s, h, o)
+	if o.hidesModulus() && !w.profile.Overlooks { // SoftHSM hides none, but shows parts of a key that another process writes
+		o.loose = false
+	}
 	o.opaque, o.pairing = o.loose && (!told || lacks == pkcs11.CKA_KEY_TYPE), o.ownPairing()
 	return o
+}
+
+// hidesModulus reports whether the module does not show the modulus of a private RSA key. Such a key is identified by a signature.
+func (o object) hidesModulus() bool {
+	keyType, typed := o.ulong(pkcs11.CKA_KEY_TYPE)
+	_, shown := o.values[pkcs11.CKA_MODULUS]
+	return o.class == pkcs11.CKO_PRIVATE_KEY && typed && keyType == pkcs11.CKK_RSA && !shown
 }
 
 // readAgain is read for an object that was read before. One call shows that a key is as it was, where reading it takes three.
@@ -347,6 +357,10 @@ func (w *worker) key(h pkcs11.ObjectHandle, o object, public, certs []object) hs
 	}
 	if len(o.values[pkcs11.CKA_MODULUS]) > 0 {
 		k.Bits = new(big.Int).SetBytes(o.values[pkcs11.CKA_MODULUS]).BitLen()
+	} else if o.hidesModulus() && o.public != nil {
+		if public, err := pubkey.Parse(o.public); err == nil {
+			k.Bits = public.Bits
+		}
 	}
 	return k
 }

@@ -134,7 +134,7 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 	switch {
 	case o.kind == "":
 		return pairing{doubt: hsm.Doubt{Code: hsm.DoubtNames}}
-	case o.kind == pubkey.RSA:
+	case o.kind == pubkey.RSA && !o.hidesModulus():
 		if public := publicOf(o); public != nil {
 			return found(public)
 		}
