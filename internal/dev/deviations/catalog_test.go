@@ -29,8 +29,8 @@ var mild = [][]string{
 	{"refuses */34 103=0 13", "forces */34 103=1", "requires */34 103 D0; requires */34 2 D0"},
 	{"defaults */234 2=1; defaults */34 103=1; defaults */34 105=0; defaults */34 107=0; defaults */34 108=0; defaults */24 106=0; defaults */24 10A=0"},
 	{"calls 80000171 210A; lacks 210A", "calls 210B 210A; calls 210A 2109", "calls 210A 2109", "lacks 210A"},
-	// NSS ignores CKA_UNWRAP_TEMPLATE
-	{"ignores * 40000212", "refuses * 40000212"},
+	// NSS ignores CKA_UNWRAP_TEMPLATE. Kryoptic 1.5 and wolfPKCS11 2.1 refuse it.
+	{"ignores * 40000212", "refuses * 40000212", "refuses C_UnwrapKey 40000212 13", "refuses C_UnwrapKey 40000212 5"},
 	// nShield has a variable CKNFAST_DH_LSB; SoftHSM 2.2 (OpenSC/OpenSC#901)
 	{"first-bytes", "der-peers"},
 	// eclipse-keypont/crypto11#94, opencryptoki/opencryptoki#634
@@ -80,6 +80,30 @@ var severe = [][]string{
 	{"forces */3 105=1", "forces C_UnwrapKey/3 108=0", "refuses */3 105=1 D1"},
 }
 
+// anyAttribute returns a deviation that no device is known for: one flag is refused, ignored or forced, in some calls or classes.
+func anyAttribute(r *rand.Rand) string {
+	pick := func(choices string) string {
+		words := strings.Fields(choices)
+		return words[r.IntN(len(words))]
+	}
+
+	// A flag can be forced only on the classes that have it.
+	class := pick("2 3 4")
+	flags := map[string]string{"2": "2 104 106 10A 10B 10C", "3": "2 103 105 107 108 109 10C 162", "4": "2 103 104 105 106 107 108 10A 10C 162"}
+	where := pick("* * C_UnwrapKey C_DeriveKey C_GenerateKey C_GenerateKeyPair C_CreateObject") + "/" + class
+	flag := pick(flags[class])
+
+	switch r.IntN(4) {
+	case 0:
+		return fmt.Sprintf("refuses %s %s", where, flag)
+	case 1:
+		return fmt.Sprintf("refuses %s %s=0 %s", where, flag, pick("10 13 D1"))
+	case 2:
+		return fmt.Sprintf("ignores %s %s", where, flag)
+	}
+	return fmt.Sprintf("forces %s %s=1", where, flag)
+}
+
 // A combination is a list of switches. Three are the test's own: "kill-import N..." and "kill-self-test N..." kill the worker after N
 // thousandths of its writes, or with "each" after each of them in turn. "peer-prefers SCHEME" chooses among the schemes.
 type combination []string
@@ -114,6 +138,9 @@ func draw(r *rand.Rand) (c combination) {
 	add(lasting, r.IntN(6))
 	if r.IntN(4) == 0 {
 		add(severe, 1)
+	}
+	if r.IntN(2) == 0 {
+		c = append(c, anyAttribute(r))
 	}
 	kills, schemes := []string{"kill-import ", "kill-self-test "}, hsm.Schemes()
 	return append(c, "peer-prefers "+schemes[r.IntN(len(schemes))], fmt.Sprint(kills[r.IntN(len(kills))], r.IntN(1000)))

@@ -15,7 +15,13 @@ import (
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
-func TestMain(m *testing.M) { hsmtest.Main(m) }
+func TestMain(m *testing.M) {
+	if len(os.Args) == 2 && os.Args[1] == referenceArg {
+		runReference()
+		return
+	}
+	hsmtest.Main(m)
+}
 
 // known are the combinations that have found a fault, and whether the whole job works on them.
 var known = map[string]bool{
@@ -30,6 +36,13 @@ var known = map[string]bool{
 
 	// Attributes that the module had not filled in were taken for values.
 	"stops-reading": true,
+
+	// Keyferry gave up where the reference path copies keys.
+	"refuses C_UnwrapKey 40000212": true,
+	"hides */3 120":                true,
+
+	// The reference path receives keys there. A node could not tell its transport key from others, and says so.
+	"invents-id C_GenerateKeyPair; missing C_SetAttributeValue": false,
 
 	// The self-test said yes, and keys did not arrive, or with other names or two public keys.
 	"session-handles": false,
@@ -65,9 +78,10 @@ func TestCombinations(t *testing.T) {
 		t.Fatal("KEYFERRY_SOAK must be a number of combinations")
 	}
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
-	var working, failed atomic.Int32
+	var working, protected, failed atomic.Int32
 	t.Cleanup(func() {
-		t.Logf("%d combinations: the job works on %d, and %d found a fault", n, working.Load(), failed.Load())
+		t.Logf("%d combinations: the job works on %d, a protection forbids a possible copy on %d, and %d found a fault",
+			n, working.Load(), protected.Load(), failed.Load())
 	})
 	for i := range n {
 		c := draw(random)
@@ -77,6 +91,9 @@ func TestCombinations(t *testing.T) {
 			r := try(t, c)
 			if r.works {
 				working.Add(1)
+			}
+			if r.protected {
+				protected.Add(1)
 			}
 			if len(r.faults) == 0 {
 				return
@@ -104,9 +121,10 @@ const maxShrunk = 10
 type fault struct{ kind, detail string }
 
 type result struct {
-	works    bool // the whole job
-	faults   []fault
-	refusals []string // failures that were predicted
+	works     bool // the whole job
+	protected bool // the reference path copies a key that Keyferry rightly refuses
+	faults    []fault
+	refusals  []string // failures that were predicted
 }
 
 func (r *result) fail(kind, format string, a ...any) {
@@ -121,11 +139,16 @@ func (r result) String() string {
 	return strings.Join(append(lines, r.refusals...), "\n")
 }
 
+var tries atomic.Int64
+
 // try runs a combination in a subtest, which ends its processes.
 func try(t *testing.T, c combination) (r result) {
-	t.Run("try", func(t *testing.T) {
+	// Go would number equal names with a "#", which begins a comment in the path that SoftHSM's configuration gets.
+	t.Run(fmt.Sprint("try", tries.Add(1)), func(t *testing.T) {
 		j := newJob(t, c, &r)
+		possible := j.device.reference()
 		j.run()
+		j.demand(possible)
 		if when := c.value("kill-import"); when != "" {
 			j.killImport(when)
 		}

@@ -25,6 +25,7 @@ type job struct {
 	*result
 	t            *testing.T
 	device, peer *device
+	switches     combination
 	incoming     []key  // of the peer
 	preferred    string // the scheme of the peer, if the device has it
 	tested       []hsm.Ability
@@ -34,7 +35,7 @@ type job struct {
 var challenge = []byte("a challenge of thirty-two bytes.")
 
 func newJob(t *testing.T, c combination, r *result) *job {
-	j := &job{result: r, t: t, device: newDevice(t, c, r), peer: newDevice(t, nil, r), preferred: c.value("peer-prefers")}
+	j := &job{result: r, t: t, switches: c, device: newDevice(t, c, r), peer: newDevice(t, nil, r), preferred: c.value("peer-prefers")}
 	j.peer.fill(peerPool())
 	check(j.peer.start(never))
 	for _, spec := range specs("peer") {
