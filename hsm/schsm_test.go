@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/dev/hsmcard"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
+	"github.com/keyferry/keyferry/internal/sys/schsm"
 )
 
 // A cardToken is an open SmartCard-HSM, with the test key of its DKEK.
@@ -237,6 +238,7 @@ func TestSmartCardHSMInterrupted(t *testing.T) {
 	source.Generate(t, "rsa:3072", "new", "02")
 	a := openCard(t, cardModule(t, source), source.Serial)
 	neighbor, k := a.send("neighbor"), a.send("new")
+	k.ID = bytes.Repeat([]byte{2}, 250) // so that its description takes two commands
 	for name, action := range map[string]pivcard.Action{"kill": 0, "pull": pivcard.PullAfter} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -355,5 +357,39 @@ func TestSmartCardHSMDeviceKeyIsLeftOut(t *testing.T) {
 	}
 	if len(o.DeviceKeys) != 1 || o.Loose+o.Unsupported > 0 {
 		t.Errorf("%+v", o)
+	}
+}
+
+// TestSmartCardHSMKeepsManyMarks reuses the ID of a failed attempt, when the later marks no longer fit one command.
+func TestSmartCardHSMKeepsManyMarks(t *testing.T) {
+	t.Parallel()
+	d := hsmcard.New(t, "ours")
+	d.ImitatePico(t)
+	m := cardModule(t, d)
+	c := openCard(t, m, d.Serial)
+	create := func(id byte, extractable bool) error {
+		_, err := c.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{id}, Usage: hsm.UseSign, Extractable: extractable})
+		return err
+	}
+
+	d.LeaveRoom(50)
+	if create(100, false) == nil {
+		t.Fatal("a full card has created a key")
+	}
+	d.LeaveRoom(1 << 16)
+	c.must(m.Restart(t.Context()))
+	const later = schsm.MaxPart / 16
+	for id := range byte(later) {
+		c.must(create(id+1, false))
+	}
+
+	if err := create(100, true); hsm.CodeOf(err) != hsm.BadInput {
+		t.Errorf("the first mark cannot be erased safely: %v", err)
+	}
+	c.must(create(100, false))
+	o, err := c.Objects(t.Context(), 0, true)
+	c.must(err)
+	if len(o.Keys) != later+1 || slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return k.Extractable }) {
+		t.Errorf("not all keys are listed and marked: %+v", o.Keys)
 	}
 }
