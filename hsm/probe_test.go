@@ -86,7 +86,7 @@ var found = map[string]string{
 	"securosys": "not known, no, no, not known, not known, not known, not known, not known",
 	"cloudhsm":  "not known, no, no, no, not known, not known, not known, not known",
 	"yubihsm2":  "not known, no, no, no, not known, not known, not known, not known",
-	"sc-hsm":    "not known, no, not known, no, yes, no, no, no, yes",
+	"sc-hsm":    "not known, no, not known, no, not known, no, no, no, not known",
 }
 
 // TestProbeNoToken: of a card reader without a card nothing is known.

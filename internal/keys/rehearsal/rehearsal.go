@@ -86,6 +86,7 @@ func (r *rehearsal) steps(ctx context.Context) {
 			return spec.Kind(), err
 		})
 	}
+	r.creates = len(keys) > 0
 	keys = append(keys, r.copySteps(ctx, keys)...)
 	r.backupSteps(ctx, keys)
 	r.step("Create a key domain", func() (string, error) { return "", r.domain(ctx) })

@@ -20,6 +20,7 @@ type Report struct {
 	ways map[string]Step // by hsm.OnlySend and hsm.OnlyReceive: the step that decides whether the first token can do that
 
 	underStep Step // the same for copies under a wrapping key
+	creates   bool // a step has created a key on the first token
 }
 
 // A Step is one line of a report.
@@ -39,10 +40,16 @@ func (s Step) Result() string {
 	return strings.TrimSuffix(s.Answer+": "+strings.TrimSpace(s.Why+" "+s.Remedy), ": ")
 }
 
+// createKeys is a finding that a probe has only for some devices.
+const createKeys = "Create keys"
+
 // AddTo adds the self-test to a probe, which then says that keys can be copied only if a step has done that.
 func (r Report) AddTo(p *hsm.Probe) {
 	p.Try(r.Tested)
 	for i, f := range p.Findings {
+		if f.What == createKeys && r.creates {
+			p.Findings[i] = hsm.Finding{What: createKeys, Answer: hsm.Works}
+		}
 		way, copies := map[string]string{hsm.CopyFromHere: hsm.OnlySend, hsm.CopyToHere: hsm.OnlyReceive}[f.What]
 		switch step := r.ways[way]; {
 		case !copies || f.Answer != hsm.Works || step.Answer == hsm.Works:

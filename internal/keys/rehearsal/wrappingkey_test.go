@@ -55,6 +55,8 @@ func TestSmartCardHSM(t *testing.T) {
 			}
 			first.Config.Lock = t.TempDir() + "/lock"
 			m := hsmtest.Start(t, first.Config)
+			probe, err := m.Probe(t.Context())
+			must(t, err)
 			p := Plan{Token: openCard(t, m, first), SoftHSM: hsmtest.SoftHSMLibrary(t)}
 			if second != nil {
 				p.Second = openCard(t, m, second)
@@ -64,8 +66,11 @@ func TestSmartCardHSM(t *testing.T) {
 			if text := fmt.Sprint(r.Steps); !strings.Contains(text, c.says) || strings.Contains(text, hsm.FamilySmartCardHSM+":") {
 				t.Errorf("the steps should say %q, and not name the DKEK", c.says)
 			}
-			var probe hsm.Probe
 			r.AddTo(&probe)
+			created := slices.Contains(probe.Findings, hsm.Finding{What: createKeys, Answer: hsm.Works})
+			if created != strings.HasPrefix(c.want, "y yyy") || !probe.Maker.Measured {
+				t.Errorf("the probe contradicts the steps or its source: %+v", probe)
+			}
 			if !slices.ContainsFunc(probe.Findings, func(f hsm.Finding) bool { return f.What == copyUnderWrappingKey && f.Answer == c.finding }) {
 				t.Errorf("%+v", probe.Findings)
 			}
