@@ -244,6 +244,9 @@ type Objects struct {
 	Unread int // of those: objects that the module fails to read, which may be whole
 	// Unsupported counts objects whose type or numbers the module does not tell. They are left alone.
 	Unsupported int
+	// Incomplete says that the module's searches leave out objects, so the token may have more than these. An object that an earlier
+	// listing of the same child had is still listed for as long as its handle is valid.
+	Incomplete bool
 
 	Unkept Unkept
 	Effort Effort    // of a glance

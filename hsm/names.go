@@ -31,12 +31,20 @@ type NamesArgs struct {
 	Serial     string
 	Names      Names
 	Generation uint64 // as in ObjectsArgs
+	Seek       bool   // OpNamed is for Token.Seek
 }
 
 // Named lists all objects like Objects, and makes sure which of them have one of the names now.
 func (t *Token) Named(ctx context.Context, names Names) (Objects, error) {
 	last := t.listed()
-	return t.fetch(ctx, OpNamed, NamesArgs{t.Serial, names, last.Generation}, last, 0)
+	return t.fetch(ctx, OpNamed, NamesArgs{Serial: t.Serial, Names: names, Generation: last.Generation}, last, 0)
+}
+
+// Seek lists all objects like Objects, after a search for each of the names. It is for callers that miss an object: a listing alone
+// does not prove that it is absent. What Seek finds stays in later listings.
+func (t *Token) Seek(ctx context.Context, names Names) (Objects, error) {
+	last := t.listed()
+	return t.fetch(ctx, OpNamed, NamesArgs{Serial: t.Serial, Names: names, Generation: last.Generation, Seek: true}, last, 0)
 }
 
 // HasID reports whether a key, public key object or certificate has an ID now.
@@ -45,7 +53,7 @@ func (t *Token) HasID(ctx context.Context, id []byte) (bool, error) {
 }
 
 // Find returns the objects with some IDs, and all other objects of their RSA keys. Keys prove their identity as in a listing, but Find
-// does not wait for one. A key that it does not return may still exist.
+// does not wait for one. A key that it does not return may still exist. What it finds is in later listings.
 func (t *Token) Find(ctx context.Context, ids ...[]byte) (Objects, error) {
 	return once[Objects](ctx, t.module, OpFind, NamesArgs{Serial: t.Serial, Names: Names{IDs: ids}}, listDeadline)
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/ecdh"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
 )
@@ -44,10 +45,16 @@ func FindKey(ctx context.Context, token *hsm.Token, id string) (hsm.Key, error) 
 	if err != nil {
 		return hsm.Key{}, err
 	}
-	for _, k := range objects.Keys {
-		if string(k.ID) == id && k.Class == hsm.PrivateKey {
-			return k, nil
+
+	wanted := func(k hsm.Key) bool { return string(k.ID) == id && k.Class == hsm.PrivateKey }
+	if objects.Incomplete || !slices.ContainsFunc(objects.Keys, wanted) { // callers replace a key that is not found
+		objects, err = token.Seek(ctx, hsm.NamesOf([]byte(id), ""))
+		if err != nil {
+			return hsm.Key{}, err
 		}
+	}
+	if i := slices.IndexFunc(objects.Keys, wanted); i >= 0 {
+		return objects.Keys[i], nil
 	}
 	return hsm.Key{}, &hsm.Error{Code: hsm.NoKey, Object: "token " + token.Serial, Detail: "it has no key " + id}
 }

@@ -88,10 +88,16 @@ func (t *openToken) idsOf(keys []hsm.Key) (ids [][]byte) {
 // view searches a token and reads its objects. Those that have nothing in common with the keys are taken from the listing, if the files
 // show that they are unchanged, or if the IDs were searched. The caller holds both locks.
 func (w *worker) view(s pkcs11.SessionHandle, c *listing, keys []hsm.Key, searched bool) (tokenView, error) {
-	handles, err := w.handles(s)
+	files := c.folder.count()
+	found, err := w.handles(s)
 	if err != nil {
 		return nil, err
 	}
+	present, err := w.inside().crossCheck(s, c, searchResult{found: found, files: files})
+	if err != nil {
+		return nil, err
+	}
+	handles := present.handles
 	c.folder.check(len(c.objects))
 	current := searched || c.folder.compared && len(c.round.queue) == 0
 	related := map[pkcs11.ObjectHandle]bool{}

@@ -34,8 +34,9 @@ func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
 	return reply, nil
 }
 
-// readToken reads all objects that this process sees on a token, open or not, except for temporary ones that are in use.
-func (w *worker) readToken(a hsm.PublicArgs) (tokenView, error) {
+// readToken reads all objects that this process sees on a token, open or not, except for temporary ones that are in use. It also
+// searches for each of some classes, in case the search for all objects leaves some out.
+func (w *worker) readToken(a hsm.PublicArgs, classes ...uint) (tokenView, error) {
 	token, err := w.find(a.Serial, a.Label)
 	if err != nil {
 		return nil, err
@@ -50,6 +51,12 @@ func (w *worker) readToken(a hsm.PublicArgs) (tokenView, error) {
 	if err := w.reading(func() error { handles, err = w.handles(s); return err }); err != nil {
 		return nil, failure(name, err)
 	}
+	byClass, err := w.searchClasses(s, classes)
+	if err != nil {
+		return nil, failure(name, err)
+	}
+	handles = append(handles, setOf(handles).lacking(byClass.handles)...)
+
 	t, read := w.openIn(token.SlotID), make([]object, len(handles))
 	var known tokenView
 	if t != nil && t.large.Load() {

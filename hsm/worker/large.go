@@ -45,28 +45,39 @@ type suspects struct {
 	handles []pkcs11.ObjectHandle
 }
 
-func (l *suspects) add(h pkcs11.ObjectHandle) {
+func (l *suspects) add(handles ...pkcs11.ObjectHandle) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.handles = append(l.handles, h)
+	l.handles = append(l.handles, handles...)
+}
+
+// take returns the handles, and forgets them.
+func (l *suspects) take() []pkcs11.ObjectHandle {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	handles := l.handles
+	l.handles = nil
+	return handles
 }
 
 // moveTo marks the suspects in a listing, whose lock the caller holds.
 func (l *suspects) moveTo(c *listing) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, h := range l.handles {
+	for _, h := range l.take() {
 		if o, known := c.objects[h]; known {
 			o.suspect = true
 			c.put(h, o)
 		}
 	}
-	l.handles = nil
 }
 
 // wrote notes that this worker has changed an object, or has created one whose handle another may have had.
 func (w *worker) wrote(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) {
-	if t := w.openIn(w.ctx.slotOf(s)); t != nil && w.isServer() {
+	t := w.openIn(w.ctx.slotOf(s))
+	if t == nil {
+		return
+	}
+	t.cache.expected.add(h)
+	if w.isServer() {
 		t.suspects.add(h)
 	}
 }
@@ -122,13 +133,7 @@ func (w *worker) compareAll(t *openToken, s pkcs11.SessionHandle, level readLeve
 
 // compareNamed finds the suspects that have one of the names, or had it. Where searches cannot tell, it compares all names.
 func (w *worker) compareNamed(t *openToken, s pkcs11.SessionHandle, names hsm.Names) {
-	wanted := map[name]bool{}
-	for _, id := range names.IDs {
-		wanted[byID(id)] = true
-	}
-	for _, label := range names.Labels {
-		wanted[byLabel(label)] = true
-	}
+	wanted := nameSet(names)
 	fails := func(n name) bool { return !w.searchSuspects(t, s, n) }
 	if len(wanted) > maxSearches || !w.findsNames(t, s) || slices.ContainsFunc(slices.Collect(maps.Keys(wanted)), fails) {
 		w.compareAll(t, s, readNames)
@@ -152,6 +157,7 @@ func (w *worker) searchSuspects(t *openToken, s pkcs11.SessionHandle, n name) bo
 	}
 	for h := range found {
 		t.suspects.add(h)
+		t.cache.expected.add(h)
 	}
 	return true
 }

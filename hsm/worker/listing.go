@@ -15,7 +15,9 @@ import (
 type listing struct {
 	index
 	generation uint64
-	handles    []pkcs11.ObjectHandle        // that the last search found; they include those of all objects
+	census              // of the last search; its handles include those of all objects
+	expected   suspects // see searchResult
+	trust      handleTrust
 	unsettled  map[pkcs11.ObjectHandle]bool // the objects that are to be read again
 	finds      map[search]bool              // see findsNames
 	folder     folder
@@ -211,10 +213,11 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 	}
 	if d == names || !c.folder.searched { // the periodic look does not rely on files
 		files := c.folder.count()
-		found, err := w.present(s, c)
+		present, err := w.present(s, c, searchResult{files: files, thorough: u.first || d == whole || d == compared})
 		if err != nil {
 			return err
 		}
+		found := present.handles
 		if len(found) == 0 && len(c.objects) > 0 { // SoftHSM shows a token whose files are gone as empty
 			_, _ = w.tokenInfo(t.slot)
 			if err := w.checkIntact(t); err != nil {
@@ -223,7 +226,7 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		}
 		c.surplus.note(files, len(found), time.Now())
 		c.folder.found(len(found))
-		u.dropMissing(found)
+		u.dropMissing(present)
 	}
 	switch handles := c.handles; {
 	case d == compared:
@@ -298,8 +301,23 @@ const (
 	gonePause = 15 * time.Millisecond
 )
 
-// present lists the handles of all objects. Of those that are known none is missing by mistake.
-func (w *worker) present(s pkcs11.SessionHandle, c *listing) ([]pkcs11.ObjectHandle, error) {
+// present searches for all objects, and checks the result. r lacks the result and the expected handles.
+func (w *worker) present(s pkcs11.SessionHandle, c *listing, r searchResult) (census, error) {
+	r.expected = c.expected.take()
+	var result census
+	var err error
+	r.found, err = w.searchPatiently(s, c)
+	if err == nil {
+		result, err = w.crossCheck(s, c, r)
+	}
+	if err != nil {
+		c.expected.add(r.expected...)
+	}
+	return result, err
+}
+
+// searchPatiently searches for all objects, and again if a known one is missing.
+func (w *worker) searchPatiently(s pkcs11.SessionHandle, c *listing) ([]pkcs11.ObjectHandle, error) {
 	var all []pkcs11.ObjectHandle
 	var there map[pkcs11.ObjectHandle]bool
 	for try := 0; ; try++ {

@@ -12,7 +12,7 @@ import (
 // worker is logged in; so the classes are asked for, not what happens to be visible.
 func (w *worker) publicObjects(a hsm.PublicArgs) (hsm.PublicObjects, error) {
 	var reply hsm.PublicObjects
-	view, err := w.readToken(a)
+	view, err := w.readToken(a, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE)
 	for _, h := range slices.Sorted(maps.Keys(view)) {
 		o := view[h]
 		id := o.values[pkcs11.CKA_ID]

@@ -19,13 +19,32 @@ func (w *worker) listNamed(a hsm.NamesArgs, f func(*listing)) error {
 	}
 	return w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		err := w.list(t, s, d)
+		if err == nil && t.cache.incomplete {
+			err = w.seek(t, s, a.Names)
+		}
 		f(&t.cache)
 		return err
 	})
 }
 
 func (w *worker) named(a hsm.NamesArgs) (reply hsm.Changes, err error) {
+	if a.Seek {
+		return w.seekNames(a)
+	}
 	err = w.listNamed(a, func(c *listing) { reply = c.since(a.Generation) })
+	return reply, err
+}
+
+// seekNames implements hsm.Token.Seek.
+func (w *worker) seekNames(a hsm.NamesArgs) (reply hsm.Changes, err error) {
+	err = w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		err := w.list(t, s, onlyNew)
+		if err == nil {
+			err = w.seek(t, s, a.Names)
+		}
+		reply = t.cache.since(a.Generation)
+		return err
+	})
 	return reply, err
 }
 
@@ -53,6 +72,7 @@ func (w *worker) listSome(serial string, ids [][]byte, more func(pkcs11.SessionH
 			named, err := w.ctx.withName(s, nil, names...)
 			for _, o := range named {
 				view[o.handle] = w.read(s, o.handle)
+				t.cache.expected.add(o.handle)
 			}
 			if err != nil || more == nil {
 				return err

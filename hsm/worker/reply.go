@@ -60,6 +60,7 @@ func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) error {
 		}
 	}
 	w.kept.addTo(w.ctx.serialOf(t.slot), changes.Keys)
+	changes.Incomplete = c.incomplete
 	changes.Unkept.Certificates = w.profile.NoCertificates
 	if w.profile.Creation == hsm.InCloudKMS {
 		w.readKMSAlgorithms(s, changes.Keys)

@@ -45,7 +45,14 @@ func (w *worker) removeUnfinished(s pkcs11.SessionHandle, a hsm.SweepArgs) (remo
 	if err != nil || len(still) != 1 {
 		return 0, err
 	}
-	return 1, w.writing(func() error { return w.ctx.DestroyObject(s, still[0]) })
+	err = w.writing(func() error {
+		if o := w.read(s, still[0]); !o.loose { // it is whole, and a search has left it out
+			return nil
+		}
+		removed = 1
+		return w.ctx.DestroyObject(s, still[0])
+	})
+	return removed, err
 }
 
 // unfinishedObjects finds objects without their numbers, by the IDs that a journal knows, and those without anything, which

@@ -53,16 +53,17 @@ func newUpdate(w *worker, t *openToken, s pkcs11.SessionHandle) *update {
 }
 
 // dropMissing notes the result of a search, and forgets the objects that are no longer on the token.
-func (u *update) dropMissing(handles []pkcs11.ObjectHandle) {
+func (u *update) dropMissing(present census) {
 	u.now = time.Now() // a search may take long
-	if slices.Equal(handles, u.c.handles) {
+	before := u.c.census
+	u.c.census = present
+	if present.incomplete != before.incomplete {
+		u.c.outdated.all = true
+	}
+	if slices.Equal(present.handles, before.handles) {
 		return
 	}
-	u.c.handles = handles
-	there := make(map[pkcs11.ObjectHandle]bool, len(handles))
-	for _, h := range handles {
-		there[h] = true
-	}
+	there := setOf(present.handles)
 	for h := range u.c.objects {
 		if !there[h] {
 			u.drop(h)

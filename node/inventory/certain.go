@@ -117,5 +117,8 @@ func MayBe(known map[string]cluster.Held, fp string, was cluster.Held, until tim
 			return fmt.Sprintf("the key %s may be it: %s", k.Name(), k.Doubt)
 		}
 	}
+	if objects.Incomplete {
+		return "its HSM does not list all objects of the token, so the key may be among the others"
+	}
 	return ""
 }

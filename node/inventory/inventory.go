@@ -91,6 +91,7 @@ type slotScan struct {
 
 	data     map[string]cluster.Datum
 	keyless  keyless
+	gaps     gaps
 	noData   bool // the module keeps none
 	receives bool // there is a transport key
 	lost     bool // there was one, and the slot does not know yet
@@ -100,6 +101,8 @@ type slotScan struct {
 	cost     time.Duration // of a round that finds nothing new
 	begun    time.Time     // when the running scan began
 	unlisted int           // the number of keys beyond the cluster's limit
+
+	incompleteSince time.Time // zero while the listing is complete
 }
 
 func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
@@ -238,10 +241,13 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 		s.epoch = objects.Keys[0].Ref.Epoch
 		k.history.released(label)
 	}
-	s.lost = err == nil && len(transport) == 0 && (s.receives || s.lost)
+	s.lost = err == nil && len(transport) == 0 && !objects.Incomplete && (s.receives || s.lost)
 	s.receives = len(transport) > 0
 	s.wipe.transports = transport
+	before := s.held
 	s.held, s.newer, s.loose = s.memo.Held(objects, s.protocol), keyforms.Newer(objects, s.protocol), objects.Loose-objects.Unread // unread ones may be whole
+	s.gaps.note(objects, before, s.held)
+	k.noteIncomplete(s, objects.Incomplete)
 	if s.listed.Store(nil); raw {
 		s.listed.Store(&listing{s.serial, objects, s.memo.Shelf()})
 	}
@@ -262,6 +268,9 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 
 // publish reports a scan to the cluster and to the slot, and returns the latest time for the next scan.
 func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hsm.Token) (time.Time, error) {
+	if err := k.proveAbsence(ctx, label, s, token); err != nil {
+		return time.Time{}, err
+	}
 	again, err := k.report(ctx, label, s, token)
 	if err == nil {
 		err = k.reportData(ctx, label, s)
@@ -295,6 +304,9 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	early, later := k.history.early(label, s.held, known, now)
 	found := func(yield func(cluster.Held) bool) {
 		for fp, h := range s.held {
+			if s.gaps.mayHideCertificates(known[fp], h) {
+				continue
+			}
 			if s.unproved[fp] && h.Obstacle == "" {
 				h.Obstacle = coverage.ObstacleNoProof
 			}
@@ -312,7 +324,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	}
 	var remove []string
 	for fp := range known {
-		if _, ok := s.held[fp]; !ok {
+		if _, ok := s.held[fp]; !ok && s.gaps.proves(fp) {
 			remove = append(remove, fp)
 		}
 	}
@@ -386,7 +398,8 @@ func (k *Keys) reportData(ctx context.Context, label string, s *slotScan) error 
 	if _, seated := slot.Seats[me]; !seated || !slot.Sync.Data || !slot.Takes(me) {
 		return nil
 	}
-	if c := keyforms.DataReport(s.data, s.noData, state.Keys[label][me]); c != nil {
+	mine := state.Keys[label][me]
+	if c := s.gaps.withoutRemovals(keyforms.DataReport(s.data, s.noData, mine), mine.Objects(false)); c != nil {
 		c.Slot = label
 		return k.h.Apply(ctx, c, k.h.Self())
 	}

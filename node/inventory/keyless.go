@@ -36,7 +36,8 @@ func (k *Keys) reportKeyless(ctx context.Context, label string, s *slotScan) (ag
 		return again, nil
 	}
 	held, again := s.keyless.held(state, label, me, time.Now())
-	if c := keyforms.CertificateReport(held, state.Keys[label][me]); c != nil {
+	mine := state.Keys[label][me]
+	if c := s.gaps.withoutRemovals(keyforms.CertificateReport(held, mine), mine.Keyless); c != nil {
 		c.Slot = label
 		_, err = k.h.Cluster.Apply(ctx, c, k.h.Self())
 	}

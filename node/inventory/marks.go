@@ -318,6 +318,10 @@ func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, tok
 	if err != nil {
 		return nil, err
 	}
+	if objects.Incomplete {
+		m.h.Log.Warn("keys are gone from a token whose listing is incomplete, so no other node follows", "slot", label, "keys", len(prints))
+		return nil, nil
+	}
 	if own, found := ownKey(objects); !found || !k.on(token, own) || objects.Unread > 0 {
 		m.h.Log.Warn("keys are gone from a token that is not as it was, so no other node follows", "slot", label, "keys", len(prints))
 		return nil, nil

@@ -106,6 +106,9 @@ func (y *engine) postpone(ctx context.Context, label string, missed []cluster.Pa
 
 // confirmDeletions makes the other nodes delete the keys and certificates that were deleted on this node and are still gone.
 func (y *engine) confirmDeletions(ctx context.Context, label string, prints []string) error {
+	if err := y.around.Keys.Seek(ctx, label, prints); err != nil {
+		return err
+	}
 	if err := y.around.Keys.Look(ctx, label); err != nil { // reports those that have reappeared
 		return err
 	}
@@ -131,6 +134,8 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 		c := &cluster.FollowDeletion{Slot: label, Key: fp}
 		if g, gone := held.Gone[fp]; gone {
 			c.Problem = acts.Line(inventory.MayBe(held.Keys, fp, g.Key, g.At, objects))
+		} else if objects.Incomplete {
+			c.Problem = "its HSM does not list all objects of the token, so the certificates may be among the others"
 		}
 		brief, cancel := context.WithTimeout(ctx, confirmLimit)
 		_, err := y.h.Cluster.Apply(brief, c, y.h.Self())

@@ -325,7 +325,7 @@ func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*
 // automatic package only its names are checked, and the keys that it changes are read again, unless the token is not as the package expects.
 func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
 	if !r.y.h.State().Packages[r.pkg.Head.Header.ID].Auto || len(r.begun) > 0 {
-		return r.token.Objects(ctx, 0, true)
+		return r.listAll(ctx)
 	}
 	o, err := r.token.Named(ctx, namesOf(r.pkg.Content.Keys))
 	switch {
@@ -341,7 +341,16 @@ func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
 			return r.token.Reread(ctx, refs)
 		}
 	}
-	return r.token.Objects(ctx, 0, true)
+	return r.listAll(ctx)
+}
+
+// listAll reads the whole token. If the listing is incomplete, it searches for the objects that would conflict with the package.
+func (r *importRun) listAll(ctx context.Context) (hsm.Objects, error) {
+	o, err := r.token.Objects(ctx, 0, true)
+	if err != nil || !o.Incomplete {
+		return o, err
+	}
+	return r.token.Seek(ctx, namesOf(r.pkg.Content.Keys))
 }
 
 // namesOf returns the names by which ActionFor finds conflicts.

@@ -50,6 +50,9 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *cluster.State) (aga
 // destroyHere destroys keys on this node's token and reports each result to the cluster.
 func (y *engine) destroyHere(ctx context.Context, label string, prints []string) error {
 	slices.Sort(prints)
+	if err := y.around.Keys.Seek(ctx, label, prints); err != nil {
+		return err
+	}
 	destroy := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
 		Detail: "by order: " + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, destroy, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {

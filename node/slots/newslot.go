@@ -294,7 +294,7 @@ func (s *Slots) inspectKeys(ctx context.Context, token *hsm.Token, rec *seatReco
 	var prints []string
 	if err == nil {
 		prints = s.cacheKeys(*rec, keyforms.Held(objects, s.h.State().Protocol()))
-		err = cmp.Or(s.checkImmediateCopy(*rec, n, prints, true), s.checkOrigins(*rec, prints), checkUnrelated(s.h.State(), *rec, prints))
+		err = cmp.Or(s.checkImmediateCopy(*rec, n, prints, !objects.Incomplete), s.checkOrigins(*rec, prints), checkUnrelated(s.h.State(), *rec, prints))
 	}
 	if err != nil {
 		return errors.Join(err, token.Logout(context.WithoutCancel(ctx)))

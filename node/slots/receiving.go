@@ -43,6 +43,23 @@ func (s *opener) transportKeys(ctx context.Context, rec seatRecord, token *hsm.T
 			return keys, nil
 		}
 	}
+	return s.listTransportKeys(ctx, rec, token)
+}
+
+// listTransportKeys lists the transport keys of a token, and searches for them by name if the listing is incomplete.
+func (s *opener) listTransportKeys(ctx context.Context, rec seatRecord, token *hsm.Token) ([]tokens.TransportKey, error) {
+	objects, err := token.Objects(ctx, 0, false)
+	if err != nil {
+		return nil, err
+	}
+	if !objects.Incomplete {
+		return tokens.TransportKeysIn(objects)
+	}
+
+	nodes := append(s.sameTokenNodes(s.h.State().Slots[rec.Slot]), s.h.Name())
+	if _, err := tokens.FindTransportKeys(ctx, token, nodes); err != nil { // the next listing has what this finds
+		return nil, err
+	}
 	return tokens.TransportKeys(ctx, token)
 }
 
@@ -199,7 +216,7 @@ const initializedReason = "another program has initialized the token again, so i
 func (s *opener) reopenIfEmptied(ctx context.Context, t *seat, mod *hsm.Module) ([]tokens.TransportKey, error) {
 	rec := s.recordOf(t)
 	token := mod.Token(rec.Serial)
-	if keys, err := tokens.TransportKeys(ctx, token); err != nil || len(keys) > 0 || rec.Receiver == "" || token.Profile().NoOwnKeys || s.needsNoTransport(rec.Slot, token) {
+	if keys, err := s.listTransportKeys(ctx, rec, token); err != nil || len(keys) > 0 || rec.Receiver == "" || token.Profile().NoOwnKeys || s.needsNoTransport(rec.Slot, token) {
 		return keys, err
 	}
 	s.mu.Lock()

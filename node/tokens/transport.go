@@ -123,6 +123,9 @@ func ensure(ctx context.Context, token *hsm.Token, scheme, id string, create fun
 	mu.(*sync.Mutex).Lock()
 	defer mu.(*sync.Mutex).Unlock()
 	keys, err := TransportKeys(ctx, token)
+	if err == nil && Transport(keys, scheme) == nil {
+		keys, err = seekTransportKeys(ctx, token, id)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -141,6 +144,16 @@ func ensure(ctx context.Context, token *hsm.Token, scheme, id string, create fun
 		return public, nil
 	}
 	return nil, &hsm.Error{Code: hsm.NoKey, Object: "token " + token.Serial, Detail: "the new transport key is missing"}
+}
+
+// seekTransportKeys is TransportKeys after a search for an ID. A key that a listing has left out must not be replaced, and its public key
+// must not be taken for a leftover.
+func seekTransportKeys(ctx context.Context, token *hsm.Token, id string) ([]TransportKey, error) {
+	objects, err := token.Seek(ctx, hsm.NamesOf([]byte(id), ""))
+	if err != nil {
+		return nil, err
+	}
+	return TransportKeysIn(objects)
 }
 
 // removeHalves removes what another program has left of a key pair of this node: a private key without its public key cannot be

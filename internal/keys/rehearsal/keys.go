@@ -100,7 +100,7 @@ func (s *side) store(ctx context.Context, key hsm.Key, cert *x509.Certificate) e
 
 // find reads the token, and returns the keys if they are complete and have their names.
 func (s *side) find(ctx context.Context, keys []testKey) (found []hsm.Key, o hsm.Objects, err error) {
-	if o, err = s.Objects(ctx, 0, true); err != nil {
+	if o, err = s.listWith(ctx, keys); err != nil {
 		return nil, o, s.failed(listing, err)
 	}
 	for _, k := range keys {
@@ -144,7 +144,7 @@ func challenge() []byte {
 
 // destroy destroys keys as "keys destroy" does, and checks that they are gone.
 func (s *side) destroy(ctx context.Context, keys []testKey) error {
-	o, err := s.Objects(ctx, 0, true)
+	o, err := s.listWith(ctx, keys)
 	if err != nil {
 		return s.failed(listing, err)
 	}
@@ -155,12 +155,26 @@ func (s *side) destroy(ctx context.Context, keys []testKey) error {
 		}
 	}
 	if err == nil {
-		o, err = s.Objects(ctx, 0, true)
+		o, err = s.listWith(ctx, keys)
 	}
 	if err == nil && len(among(o, keys)) > 0 {
 		err = errors.New("the module reports a key as destroyed, and still has it")
 	}
 	return s.failed(destroying, err)
+}
+
+// listWith reads the token. Like a node, it searches for the keys that it expects if the listing is incomplete.
+func (s *side) listWith(ctx context.Context, keys []testKey) (hsm.Objects, error) {
+	o, err := s.Objects(ctx, 0, true)
+	if err != nil || !o.Incomplete {
+		return o, err
+	}
+
+	var names hsm.Names
+	for _, k := range keys {
+		names.IDs = append(names.IDs, k.ID)
+	}
+	return s.Seek(ctx, names)
 }
 
 // among returns those of the keys that a listing has.

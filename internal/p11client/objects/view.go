@@ -127,7 +127,7 @@ func (v *view) current(node, fingerprint string) bool {
 // are to be destroyed need not be gone, because they are hidden.
 func (v *view) complete() bool {
 	mine := v.inventories()[v.node]
-	if !v.slot.Takes(v.node) || mine.Reported.IsZero() || len(mine.Orders) > 0 || v.objects.Unread > 0 {
+	if !v.slot.Takes(v.node) || mine.Reported.IsZero() || len(mine.Orders) > 0 || v.objects.Unread > 0 || v.objects.Incomplete {
 		return false
 	}
 	for _, k := range v.keys {

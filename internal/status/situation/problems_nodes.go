@@ -200,6 +200,11 @@ var (
 	keysUnlisted = define(Kind{Code: "slot_too_full", severity: Bad, Plain: true, visible: slotOpen,
 		Says:   "Slot {subject} on {node} holds more keys than can be listed.",
 		remedy: "They are not shown and not copied to other nodes. Delete keys that are no longer needed, or create new keys in another slot."})
+	listingIncomplete = define(Kind{Code: "listing_incomplete", severity: Warn, Plain: true, visible: slotOpen,
+		Says: "The HSM of {node} does not list all objects of slot {subject}.",
+		remedy: "No key is deleted on other nodes because of this, and Keyferry finds known keys by their names. " +
+			"New keys of other programs may be missed, and are then not copied or backed up. " +
+			"Raise the module's limit for the results of a search, or keep fewer keys in the slot."})
 )
 
 // reportProblems finds the nodes that cannot list their tokens or report to the cluster. Pages show old data for them.
@@ -232,6 +237,9 @@ func (v *Situation) reportProblems() (list []Problem) {
 			list = append(list, keysUnlisted.problem(name, label).withLink(v.PageOn(name, "/slots"), "Show slots").
 				withText("%s of slot %s on %s %s not listed: the slot holds more than the maximum of %d.",
 					words.Plural(n, "key"), label, name, words.Are(n), len(v.State.Keys[label][name].Keys)))
+		}
+		for _, label := range seen.Health.Incomplete {
+			list = append(list, listingIncomplete.problem(name, label).withLink(v.PageOn(name, "/slots"), "Show slots"))
 		}
 		list = append(list, v.uncountedProblems(name)...)
 	}

@@ -1,0 +1,190 @@
+package inventory
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+)
+
+// A listing alone does not prove that a key is gone, because a module's search may leave out objects. The worker asks for the handles
+// that it knows, but it knows none after a restart. So the node searches for the names in the replicated state.
+
+// incompleteAfter delays the alert for an incomplete listing. Modules hide an object for a moment while another program writes it.
+const incompleteAfter = 2 * time.Second
+
+// gaps is what a scan knows about the objects that its listing may lack.
+type gaps struct {
+	incomplete bool            // see hsm.Objects
+	worker     uint64          // the epoch of the listing
+	handled    map[string]bool // the keys and certificates that this worker has listed; nil while the listing is complete
+	sought     uint64          // the generation of the listing whose missing keys were searched for
+	soughtAll  bool            // this worker has searched for all known keys
+}
+
+// note records a new listing. before and now are the keys of the previous listing and of this one.
+func (g *gaps) note(objects hsm.Objects, before, now map[string]cluster.Held) {
+	worker := objects.Generation >> 32
+	if worker != g.worker {
+		*g = gaps{worker: worker}
+		before = nil
+	}
+
+	g.incomplete = objects.Incomplete
+	if !g.incomplete {
+		g.handled = nil
+		g.soughtAll = false
+		return
+	}
+	if g.handled == nil {
+		g.handled = map[string]bool{}
+		g.addHandled(before)
+	}
+	g.addHandled(now)
+}
+
+func (g *gaps) addHandled(keys map[string]cluster.Held) {
+	for fp, h := range keys {
+		g.handled[fp] = true
+		for _, digest := range h.Certs.List() {
+			g.handled[digest] = true
+		}
+	}
+}
+
+// proves reports whether a key or certificate that the listing lacks can count as gone. In an incomplete listing, that takes a handle
+// which is no longer valid.
+func (g *gaps) proves(fingerprintOrDigest string) bool {
+	return !g.incomplete || g.handled[fingerprintOrDigest]
+}
+
+// mayHideCertificates reports whether a key may still have certificates that it had, and that the listing lacks.
+func (g *gaps) mayHideCertificates(was, now cluster.Held) bool {
+	return g.incomplete && slices.ContainsFunc(lostCertificates(was, now), func(digest string) bool { return !g.proves(digest) })
+}
+
+// withoutRemovals returns a report of objects without keys that removes none if the listing is incomplete, or nil if nothing is left.
+func (g *gaps) withoutRemovals(r *cluster.ReportData, known cluster.Objects) *cluster.ReportData {
+	if r == nil || !g.incomplete {
+		return r
+	}
+	r.Remove = nil
+	if len(r.Put) == 0 && r.Problem == known.Problem {
+		return nil
+	}
+	return r
+}
+
+func lostCertificates(was, now cluster.Held) []string {
+	if was.Certs == now.Certs {
+		return nil
+	}
+	still := now.Certs.List()
+	return slices.DeleteFunc(was.Certs.List(), func(digest string) bool { return slices.Contains(still, digest) })
+}
+
+// seekTries limits the searches of one scan. Each result is a new listing, which may lack other keys.
+const seekTries = 3
+
+// proveAbsence searches for missing keys until the listing stays the same. If it keeps changing, as while a program deletes many
+// keys, the worker has asked for the handles of the latest ones. The caller holds s.scanMu.
+func (k *Keys) proveAbsence(ctx context.Context, label string, s *slotScan, token *hsm.Token) error {
+	for try := 0; try < seekTries && s.gaps.sought != s.generation; try++ {
+		if err := k.seekMissing(ctx, label, s, token); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// seekMissing searches for the known keys that the listing lacks, or whose certificates it lacks, and updates the scan with what it
+// finds. An incomplete listing may lack any part of a key, so all keys are searched for once. The caller holds s.scanMu.
+func (k *Keys) seekMissing(ctx context.Context, label string, s *slotScan, token *hsm.Token) error {
+	all := s.gaps.incomplete && !s.gaps.soughtAll
+	var missing []cluster.Held
+	for fp, was := range k.h.State().Keys[label][k.h.Name()].Keys {
+		now, listed := s.held[fp]
+		if all || !listed || len(lostCertificates(was, now)) > 0 {
+			missing = append(missing, was)
+		}
+	}
+	if len(missing) == 0 {
+		s.gaps.sought = s.generation
+		return nil
+	}
+
+	objects, err := token.Seek(ctx, namesOfHeld(missing))
+	if err != nil {
+		return fmt.Errorf("searching for keys that the listing lacks: %w", err)
+	}
+	s.gaps.sought = s.generation
+	s.gaps.soughtAll = s.gaps.soughtAll || all
+	if objects.Generation != s.generation {
+		k.remember(label, s, objects)
+	}
+	return nil
+}
+
+// Seek searches the token of a slot for keys that this node has, or had, so that later listings have them if they exist.
+func (k *Keys) Seek(ctx context.Context, label string, prints []string) error {
+	token, err := k.slots.Token(label)
+	if err != nil {
+		return err
+	}
+
+	state := k.h.State()
+	mine := state.Keys[label][k.h.Name()]
+	var keys []cluster.Held
+	for _, fp := range prints {
+		order, _ := state.Destruction(label, fp)
+		keys = append(keys, mine.Keys[fp], mine.Gone[fp].Key, order.Key)
+	}
+	_, err = token.Seek(ctx, namesOfHeld(keys))
+	return err
+}
+
+// namesOfHeld returns the names of keys. Those that the cluster has shortened or escaped find nothing.
+func namesOfHeld(keys []cluster.Held) hsm.Names {
+	var names hsm.Names
+	for _, h := range keys {
+		id, err := hex.DecodeString(h.ID)
+		if err == nil && len(id) > 0 {
+			names.IDs = append(names.IDs, id)
+		}
+		if h.Label != "" {
+			names.Labels = append(names.Labels, h.Label)
+		}
+	}
+	return names
+}
+
+// noteIncomplete records whether the listing of a slot is incomplete, for Incomplete.
+func (k *Keys) noteIncomplete(s *slotScan, incomplete bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	switch {
+	case !incomplete:
+		s.incompleteSince = time.Time{}
+	case s.incompleteSince.IsZero():
+		s.incompleteSince = time.Now()
+	}
+}
+
+// Incomplete returns the labels of the open slots whose tokens may have more objects than their modules list.
+func (k *Keys) Incomplete() []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	var labels []string
+	for _, label := range slices.Sorted(maps.Keys(k.scans)) {
+		s := k.scans[label]
+		if s.followed && !s.incompleteSince.IsZero() && time.Since(s.incompleteSince) >= incompleteAfter {
+			labels = append(labels, label)
+		}
+	}
+	return labels
+}

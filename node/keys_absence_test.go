@@ -1,0 +1,88 @@
+package node
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/tokens"
+)
+
+// A stand-in ends each search on node1 after a few objects, as wolfPKCS11 does after ten. Deletions follow in the slot.
+func TestShortSearchDeletesNothing(t *testing.T) {
+	t.Parallel()
+	var soft hsm.Config
+	var faulty *hsmtest.Faulty
+	members := newCluster(t, 2, func(c *Config) {
+		if faulty == nil {
+			soft = hsmtest.SoftHSM(t, t.TempDir())
+			var cfg hsm.Config
+			cfg, faulty = hsmtest.NewFaulty(t, t.TempDir(), soft)
+			c.Modules = append(c.Modules, ModuleConfig{Name: "short", Path: cfg.Path, Env: cfg.Env})
+		}
+	})
+	one, ctx := members[0], t.Context()
+	if err := one.Slots.Create(ctx, console, slots.NewSlot{Label: "zones", Module: "short", Mode: cluster.Manual, Code: []byte(manualCode)}); err != nil {
+		t.Fatal(err)
+	}
+	newSlot(t, members[1:], "zones", cluster.Manual)
+	travellers(t, one, "zones", cluster.SyncPolicy{Mode: cluster.Automatic, Deletions: 5})
+	r := retiring{TB: t, members: members, program: hsmtest.NewForeign(t, soft, "zones", manualCode)}
+	prints := r.make("root", "a", "b", "c", "d", "e", "f")
+	token := need(one.Slots.Token("zones"))(t)
+	transport := need(tokens.TransportKeys(ctx, token))(t)
+
+	// scan lets node1 report, twice because a key counts as removed only after a second scan.
+	scan := func() {
+		t.Helper()
+		for range 2 {
+			time.Sleep(100 * time.Millisecond)
+			nodetest.Eventually(t, "node1 lists its keys", func() bool { return one.Keys.Look(ctx, "zones") == nil })
+		}
+	}
+	expectAll := func(when string) {
+		t.Helper()
+		scan()
+		if mine := r.state().Keys["zones"]["node1"]; len(mine.Gone) > 0 || len(mine.Keys) != len(prints) {
+			t.Fatalf("%s, node1 has %d keys and has lost %d", when, len(mine.Keys), len(mine.Gone))
+		}
+	}
+
+	faulty.Set(t, hsmtest.Fault{Call: "C_FindObjects", Do: hsmtest.Newest, Value: 3})
+	expectAll("with short searches")
+	nodetest.Eventually(t, "node2 knows that the listing is incomplete", func() bool {
+		return slices.Equal(members[1].Peers.Seen("node1").Health.Incomplete, []string{"zones"})
+	})
+
+	if err := token.Module().Restart(ctx); err != nil {
+		t.Fatal(err)
+	}
+	expectAll("in a worker that knows no handles")
+	if public := need(tokens.EnsureTransport(ctx, token, "node1"))(t); !bytes.Equal(public, transport[0].Public) {
+		t.Error("the transport key was replaced")
+	}
+
+	// A real deletion is noticed, but is not followed while the listing is incomplete.
+	r.program.Delete([]byte("a"))
+	if g := r.gone(prints[1]); !g.Due.IsZero() {
+		t.Errorf("the others follow a deletion in an incomplete listing: %+v", g)
+	}
+	waitFor(t, one, "root", "node2", coverage.Present)
+
+	faulty.Set(t)
+	scan()
+	if labels := one.Keys.Incomplete(); len(labels) > 0 {
+		t.Errorf("the listing of %v is still incomplete", labels)
+	}
+	r.program.Delete([]byte("b"))
+	if g := r.gone(prints[2]); g.Due.IsZero() {
+		t.Errorf("the others do not follow a deletion in a complete listing: %+v", g)
+	}
+}
