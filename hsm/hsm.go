@@ -22,6 +22,7 @@ type Info struct {
 	Tokens       []TokenInfo
 
 	Indirect  bool `json:"-"` // another library stands before that of the maker
+	Remote    bool `json:"-"` // a library that forwards calls to another process is loaded
 	Elsewhere bool `json:"-"` // it shows the name of software that is not in the worker's process
 }
 

@@ -360,7 +360,7 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 		if l.p.overlooks && writes[op] {
 			signal(l.m.wrote)
 		}
-		if c := CodeOf(err); !l.free && op != OpInfo && (c == NotLoggedIn || c == NoToken) {
+		if c := CodeOf(err); !l.free && op != OpInfo && (c == NotLoggedIn || c == NoToken || l.m.mayBeDisconnected(err)) {
 			signal(l.m.doubts)
 		}
 		if err != nil {
@@ -461,7 +461,8 @@ func (m *Module) Restart(ctx context.Context) error {
 // killed, and has only a few.
 func (m *Module) dismiss(p *process) {
 	p.asked.Store(true)
-	if m.caching() == caches || m.Profile().Family == FamilySmartCardHSM { // after a kill, pcscd resets the card under the next child
+	// After a kill, pcscd resets a card under the next child, and the daemon of a proxy may still have the login.
+	if m.caching() == caches || m.Profile().Family == FamilySmartCardHSM || m.Profile().proxied {
 		p.conn.rw.Close()
 	} else {
 		p.kill()

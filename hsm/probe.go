@@ -26,7 +26,6 @@ type Probe struct {
 
 	profile  Profile
 	indirect bool // see Info
-	proxy    bool // it is known to be one
 }
 
 // A ProbedToken is a token, or an empty slot for one.
@@ -87,7 +86,6 @@ func (r ProbeReply) probe() Probe {
 		Maker: MakerOf(i), Missing: append([]string{}, r.Missing...), Tokens: []ProbedToken{}}
 	p.profile = ProfileOf(i)
 	p.indirect = i.Indirect
-	p.proxy = i.Elsewhere || i.Manufacturer == p11Kit
 	p.Source = p.profile.Source
 	for _, t := range i.Tokens {
 		one := ProbedToken{Manufacturer: t.Manufacturer, Model: t.Model, Hardware: t.Hardware, Firmware: t.Firmware, Empty: !t.Initialized,
@@ -290,7 +288,7 @@ func (p *Probe) addCopyFindings(add func(string, string, ...string), maker Maker
 			add(way.what, Fails, sentence(p.outdated()), maker.Own)
 		case len(p.Tried) > 0:
 			if why := Travels(p.Tried, way.only); why != "" {
-				add(way.what, Fails, why, p.proxyAdvice(), way.switched, maker.Own)
+				add(way.what, Fails, why, way.switched, maker.Own)
 			} else {
 				add(way.what, Works)
 			}
@@ -298,20 +296,14 @@ func (p *Probe) addCopyFindings(add func(string, string, ...string), maker Maker
 			add(way.what, Works, measuredElsewhere)
 		case len(p.Tokens) == 0:
 			add(way.what, Unknown, "The module shows no token.")
+		case unlisted != "" && p.profile.proxied:
+			add(way.what, Fails, unlisted, proxyAdvice, maker.Own)
 		case unlisted != "":
-			add(way.what, Fails, unlisted, p.proxyAdvice(), maker.Own)
+			add(way.what, Fails, unlisted, maker.Own)
 		default:
 			add(way.what, Unknown, "All that it takes is listed. To find out, try it on an empty token (--try).", way.switched, maker.Own)
 		}
 	}
-}
-
-// proxyAdvice names the likely cause if mechanisms are missing behind a proxy.
-func (p *Probe) proxyAdvice() string {
-	if !p.proxy || p.unlisted() == "" {
-		return ""
-	}
-	return "A proxy forwards only the mechanisms that it knows: try the HSM's own module."
 }
 
 // Travels returns why no private key can be sent, or received, according to a self-test. It is empty if any kind can.

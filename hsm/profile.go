@@ -27,6 +27,7 @@ type Profile struct {
 	UniqueSerials bool   // no two devices have the same serial number
 
 	mixed    bool // it is that of a module whose tokens are of several makers
+	proxied  bool // a proxy stands before the device
 	cache    caching
 	before   *revision
 	least    minimum
@@ -164,6 +165,11 @@ func ProfileOf(i Info) Profile {
 	}
 	if found.Family == FamilySmartCardHSM && !strings.HasPrefix(i.Manufacturer, "OpenSC") { // its adapter shares OpenSC's login
 		found.Family = ""
+	}
+	found.proxied = i.Remote || i.Elsewhere || i.Manufacturer == p11Kit
+	if i.Remote || i.Elsewhere {
+		found.Send = strings.TrimSpace(found.Send + " " + proxyAdvice)
+		found.Receive = strings.TrimSpace(found.Receive + " " + proxyAdvice)
 	}
 	if i.Elsewhere {
 		found.Complete = false

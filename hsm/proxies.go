@@ -1,11 +1,44 @@
 package hsm
 
-import "slices"
+import (
+	"context"
+	"errors"
+	"slices"
+)
 
 // A module can show tokens of other makers, as OpenSC and p11-kit do. Each such token has a profile of its own.
 
 // p11Kit is the manufacturer that p11-kit's proxy names, also through its server and client.
 const p11Kit = "PKCS#11 Kit"
+
+const proxyAdvice = "A proxy forwards only the mechanisms that it knows: try the HSM's own module."
+
+const (
+	rvDeviceError     = 0x30
+	rvAlreadyLoggedIn = 0x100
+)
+
+func hasRV(err error, rv uint) bool {
+	e, is := errors.AsType[*Error](err)
+	return is && e.RV == rv
+}
+
+// mayBeDisconnected reports whether an error is the one with which p11-kit answers every call after it has lost its connection.
+// Only a new process connects again.
+func (m *Module) mayBeDisconnected(err error) bool {
+	return hasRV(err, rvDeviceError) && m.Profile().proxied
+}
+
+// trySharingLogin is TryCode for a token whose login holds for the second child, too, as behind the daemon of pkcs11-proxy. A code is
+// tested only after that login has ended.
+func (t *Token) trySharingLogin(ctx context.Context, code []byte) error {
+	if _, same := t.Holds(code); !same {
+		if _, err := once[Empty](ctx, t.module, OpLogout, TokenArgs{t.Serial}, codeDeadline); err != nil {
+			return err
+		}
+	}
+	return t.tryOnCard(ctx, code)
+}
 
 // rowOf returns the first profile with a keyword in one of the texts.
 func rowOf(texts ...string) (Profile, bool) {
@@ -62,6 +95,7 @@ func commonProfile(i Info) Profile {
 	for _, p := range all {
 		common.Overlooks = common.Overlooks || p.Overlooks
 		common.KeepsLoaded = common.KeepsLoaded || p.KeepsLoaded
+		common.Throttles = common.Throttles || p.Throttles
 		common.RacySessions = common.RacySessions || p.RacySessions
 		if p.cache >= caches {
 			common.cache = max(common.cache, p.cache)

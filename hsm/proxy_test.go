@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -259,7 +260,8 @@ func TestPKCS11Proxy(t *testing.T) {
 	foreign.GenerateGuarded([]byte("guarded"), hsmtest.Template{pkcs11.CKA_SENSITIVE: true})
 	foreign.Close()
 	behind, log := spied(t, soft)
-	m := hsmtest.Start(t, hsmtest.PKCS11Proxy(t, behind))
+	cfg, _ := hsmtest.PKCS11Proxy(t, behind)
+	m := hsmtest.Start(t, cfg)
 	tok := openLabeled(t, m, "remote")
 
 	if keys := objects(t, tok).Keys; len(keys) != 1 || !keys[0].Templates {
@@ -277,7 +279,8 @@ func TestPKCS11Proxy(t *testing.T) {
 func TestPKCS11ProxyGetsNoOAEPLabel(t *testing.T) {
 	t.Parallel()
 	device, token := hsmtest.Device{Name: "device", Code: hsmtest.Code, Limits: "manufacturer Unknown\nmodel Unknown\noaep\n"}.Start(t, t.TempDir(), "remote")
-	tok := openLabeled(t, hsmtest.Start(t, hsmtest.PKCS11Proxy(t, device)), token.Label)
+	cfg, _ := hsmtest.PKCS11Proxy(t, device)
+	tok := openLabeled(t, hsmtest.Start(t, cfg), token.Label)
 	key, err := tok.Generate(t.Context(), hsm.KeySpec{Type: "RSA", Bits: 2048, ID: []byte("rsa"), Label: "rsa", Usage: hsm.UseDecrypt})
 	if err != nil {
 		t.Fatal(err)
@@ -287,4 +290,60 @@ func TestPKCS11ProxyGetsNoOAEPLabel(t *testing.T) {
 		t.Errorf("decrypting with a label: %v", err)
 	}
 	createAndSign(t, tok)
+}
+
+// checkReconnects ensures that a token opens again after its connection was lost, and that no listing lacks its key meanwhile.
+func checkReconnects(t *testing.T, tok *hsm.Token, disconnect func()) {
+	t.Helper()
+	generate(t, tok, commonKinds[0], 1)
+	disconnect()
+
+	end := time.Now().Add(time.Minute)
+	for id := byte(2); ; id++ {
+		listed, err := tok.Objects(t.Context(), 0, true)
+		if err == nil && len(listed.Keys)+listed.Unread == 0 {
+			t.Fatalf("listed: %+v", listed)
+		}
+		if err == nil {
+			_, err = tok.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{id}, Label: "new", Usage: hsm.UseSign})
+		}
+		if err == nil {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatal(err)
+		}
+		time.Sleep(250 * time.Millisecond)
+	}
+}
+
+func TestP11KitClientReconnects(t *testing.T) {
+	t.Parallel()
+	for _, call := range []string{"C_FindObjects", "C_GetAttributeValue"} {
+		t.Run(call, func(t *testing.T) {
+			behind, faulty := hsmtest.NewFaulty(t, t.TempDir(), softToken(t, "remote"))
+			tok := openLabeled(t, hsmtest.Start(t, hsmtest.P11KitServer(t, behind)), "remote")
+			checkReconnects(t, tok, func() { faulty.Set(t, hsmtest.Fault{Call: call, Do: hsmtest.Crash, Once: true}) })
+		})
+	}
+}
+
+func TestPKCS11ProxyReconnects(t *testing.T) {
+	t.Parallel()
+	cfg, restart := hsmtest.PKCS11Proxy(t, softToken(t, "remote"))
+	checkReconnects(t, openLabeled(t, hsmtest.Start(t, cfg), "remote"), restart)
+}
+
+// All clients of the daemon share one login, so a second worker cannot test a code.
+func TestPKCS11ProxyTestsCodes(t *testing.T) {
+	t.Parallel()
+	cfg, _ := hsmtest.PKCS11Proxy(t, softToken(t, "remote"))
+	tok := openLabeled(t, hsmtest.Start(t, cfg), "remote")
+	if err := tok.TryCode(t.Context(), []byte(hsmtest.Code)); err != nil {
+		t.Errorf("the right code: %v", err)
+	}
+	if err := tok.TryCode(t.Context(), []byte("another code")); hsm.CodeOf(err) != hsm.WrongCode {
+		t.Errorf("a wrong code: %v", err)
+	}
+	generate(t, tok, commonKinds[0], 1)
 }

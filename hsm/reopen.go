@@ -132,6 +132,13 @@ func (m *Module) nextDue() time.Duration {
 // findShut asks the child which tokens it has open, and notes which it should have.
 func (m *Module) findShut(ctx context.Context) {
 	info, err := m.Info(ctx)
+	if m.mayBeDisconnected(err) {
+		m.cfg.Log.Error("the module has lost its connection, and is restarted", "error", err)
+		err = m.Restart(ctx)
+		if err == nil {
+			return // the new child has opened the tokens, or noted why not
+		}
+	}
 	if err != nil {
 		return // whoever needs a token will doubt again
 	}

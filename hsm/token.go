@@ -160,7 +160,11 @@ func (t *Token) TryCode(ctx context.Context, code []byte) error {
 	if t.Profile().OnCard() {
 		return t.tryOnCard(ctx, code)
 	}
-	return t.tryApart(ctx, code)
+	err := t.tryApart(ctx, code)
+	if open, _ := t.Holds(code); open && hasRV(err, rvAlreadyLoggedIn) {
+		return t.trySharingLogin(ctx, code)
+	}
+	return err
 }
 
 // tryOnCard leaves the test of the code that a card is open with to the module's next child, which logs in once. Another code needs a

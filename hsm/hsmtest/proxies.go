@@ -77,8 +77,8 @@ func P11KitRemote(t testing.TB, behind hsm.Config) hsm.Config {
 }
 
 // PKCS11Proxy serves a module with the daemon of pkcs11-proxy until the test ends, and returns how to run its client. The tokens
-// must exist already. It needs `make test-devices`.
-func PKCS11Proxy(t testing.TB, behind hsm.Config) hsm.Config {
+// must exist already. restart kills the daemon, and starts another. It needs `make test-devices`.
+func PKCS11Proxy(t testing.TB, behind hsm.Config) (cfg hsm.Config, restart func()) {
 	t.Helper()
 	client := findNewer(t, "pkcs11-proxy", "usr/lib/libpkcs11-proxy.so.0")
 	command := slices.Concat(loader(t), []string{findNewer(t, "pkcs11-proxy", "usr/bin/pkcs11-daemon"), behind.Path})
@@ -86,11 +86,15 @@ func PKCS11Proxy(t testing.TB, behind hsm.Config) hsm.Config {
 
 	env := map[string]string{"PKCS11_DAEMON_SOCKET": "tcp://" + address}
 	maps.Copy(env, behind.Env)
-	serve(t, exec.Command(command[0], command[1:]...), env, "tcp", address)
+	stop := serve(t, exec.Command(command[0], command[1:]...), env, "tcp", address)
+	restart = func() {
+		stop()
+		stop = serve(t, exec.Command(command[0], command[1:]...), env, "tcp", address)
+	}
 
-	cfg := hsm.Config{Name: "pkcs11-proxy", Path: client, Env: loaderEnv(loader(t)), Lock: filepath.Join(t.TempDir(), "lock")}
+	cfg = hsm.Config{Name: "pkcs11-proxy", Path: client, Env: loaderEnv(loader(t)), Lock: filepath.Join(t.TempDir(), "lock")}
 	cfg.Env["PKCS11_PROXY_SOCKET"] = "tcp://" + address
-	return cfg
+	return cfg, restart
 }
 
 // p11KitFile finds a library of p11-kit, which make test does not install.
@@ -101,7 +105,7 @@ func p11KitFile(t testing.TB, name string) string {
 }
 
 // serve runs a server and its children until the test ends, and waits until it accepts connections.
-func serve(t testing.TB, server *exec.Cmd, env map[string]string, network, address string) {
+func serve(t testing.TB, server *exec.Cmd, env map[string]string, network, address string) (stop func()) {
 	t.Helper()
 	server.Env = os.Environ()
 	for name, value := range env {
@@ -109,16 +113,17 @@ func serve(t testing.TB, server *exec.Cmd, env map[string]string, network, addre
 	}
 	server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	must(t, server.Start())
-	t.Cleanup(func() {
+	stop = sync.OnceFunc(func() {
 		syscall.Kill(-server.Process.Pid, syscall.SIGKILL)
 		server.Wait()
 	})
+	t.Cleanup(stop)
 
 	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
 		conn, err := net.Dial(network, address)
 		if err == nil {
 			conn.Close()
-			return
+			return stop
 		}
 		if time.Now().After(end) {
 			t.Fatalf("%s does not listen: %v", server.Path, err)

@@ -20,8 +20,9 @@ import (
 // it knows each library by its SONAME, also under another file name, and behind another module.
 
 const (
-	softHSMLibrary     = "libsofthsm2.so"
-	pkcs11ProxyLibrary = "libpkcs11-proxy.so.0"
+	softHSMLibrary      = "libsofthsm2.so"
+	p11KitClientLibrary = "p11-kit-client.so"
+	pkcs11ProxyLibrary  = "libpkcs11-proxy.so.0"
 )
 
 // makersLibraries has the modules that the probe vouches for without a test, by the name of their profile.
@@ -43,16 +44,19 @@ func loaded(name string) unsafe.Pointer {
 // An origin says what has been loaded as the module.
 type origin struct {
 	handle      unsafe.Pointer
+	remote      bool // see hsm.Info
 	showsOthers bool // its name does not tell the maker of its tokens
 }
 
 func originOf(path string, names hsm.Info) origin {
 	names.Tokens = nil
-	return origin{handle: loaded(path), showsOthers: hsm.MakerOf(names) == nil}
+	remote := loaded(p11KitClientLibrary) != nil || loaded(pkcs11ProxyLibrary) != nil
+	return origin{handle: loaded(path), remote: remote, showsOthers: hsm.MakerOf(names) == nil}
 }
 
 // vouch adds to the names of a module whether the libraries that they suggest are in this process.
 func (o origin) vouch(info *hsm.Info) {
+	info.Remote = o.remote
 	claims := []hsm.Profile{hsm.ProfileOf(*info)}
 	if o.showsOthers {
 		for _, t := range info.Tokens {
