@@ -129,6 +129,9 @@ func (s *side) ability(name string) hsm.Ability {
 
 // prepare creates the transport key that each slot gets when it is activated.
 func (s *side) prepare(ctx context.Context) error {
+	if err := s.checkSeat(ctx); err != nil {
+		return err
+	}
 	if s.unfit != nil || s.hasWrappingKey() { // a node needs none under a wrapping key
 		return s.unfit
 	}
