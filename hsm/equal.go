@@ -21,5 +21,5 @@ func (k *Key) Equal(o *Key) bool {
 
 // Equal reports whether two listings describe a certificate in the same way.
 func (c Certificate) Equal(o Certificate) bool {
-	return c.Ref == o.Ref && bytes.Equal(c.ID, o.ID) && c.Label == o.Label && bytes.Equal(c.DER, o.DER)
+	return c.Ref == o.Ref && bytes.Equal(c.ID, o.ID) && c.Label == o.Label && bytes.Equal(c.DER, o.DER) && c.Kept == o.Kept
 }

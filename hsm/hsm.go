@@ -199,6 +199,7 @@ type Certificate struct {
 	ID    []byte
 	Label string // byte for byte
 	DER   []byte
+	Kept  bool `json:"-"` // the token stores none, so the worker has it in a file, and applications of the HSM do not find it
 }
 
 // Data is a public data object on a token: a small fact that an application keeps there. What is in private ones is never
@@ -306,6 +307,9 @@ type Ability struct {
 	OK   bool
 	Note string // why not, in the module's words
 	Only string `json:",omitempty"` // OnlySend or OnlyReceive: what works all the same
+
+	ReceiveNote string `json:",omitempty"` // why keys cannot come, if Note says why they cannot leave, and the causes differ
+	BackupNote  string `json:",omitempty"` // why the token cannot wrap such a key and open it again, as a backup does
 }
 
 // HoldIdentity is the name of the test for what a node's own keys need.
@@ -329,6 +333,9 @@ func (a Ability) Why() string {
 		return "keys can leave, but not come: " + a.Note
 	case OnlyReceive:
 		return "keys can come, but not leave: " + a.Note
+	}
+	if a.ReceiveNote != "" {
+		return "keys cannot leave: " + a.Note + "; nor can they come: " + a.ReceiveNote
 	}
 	return a.Note
 }

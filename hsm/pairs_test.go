@@ -121,6 +121,7 @@ func answers(tested []hsm.Ability) string {
 	for _, a := range tested {
 		switch {
 		case a.Name == hsm.KeepDomain: // a stand-in does not know which attributes its device enforces
+		case a.Name == hsm.HoldCertificates, strings.HasPrefix(a.Kind(), hsm.Generic): // see selftest_kinds_test.go
 		case a.OK:
 			got = append(got, "yes")
 		case a.Only != "":

@@ -202,7 +202,10 @@ func (p *Probe) addKeyFindings(add func(string, string, ...string)) {
 	case p.profile.KeysStay && p.profile.NoOwnKeys:
 		add("Create keys", answer, why, stay)
 	}
+	tried := slices.IndexFunc(p.Tried, func(a Ability) bool { return a.Name == HoldCertificates })
 	switch {
+	case tried >= 0 && !p.Tried[tried].OK:
+		add("Store certificates", Fails, "The test failed: "+p.Tried[tried].Note+".")
 	case piv:
 		add("Store certificates", answer, why, "Keyferry keeps them with their chain, and writes a key's own one to the card when you enter the management key.")
 	case p.profile.NoCertificates:
@@ -311,17 +314,16 @@ func Travels(tested []Ability, way string) (why string) {
 	hasScheme := len(SchemesOf(tested, way)) > 0
 	var ofKey string // it has the error of the scheme that got furthest
 	for _, a := range tested {
-		kind, isKey := strings.CutPrefix(a.Name, "export and import ")
 		switch {
-		case isKey && !strings.HasPrefix(kind, "AES") && (a.OK || a.Only == way):
+		case a.ofKeyPairs() && a.Works(way):
 			return copyObstacle(tested, way)
 		case a.Name == moveKeys:
 			return sentence(a.Note)
-		case a.Name == HoldIdentity, a.Name == KeepDomain, hasScheme && isSchemeTest(a): // copies do not need that
-		case isKey && !a.OK && a.Only != way:
-			ofKey = cmp.Or(ofKey, fmt.Sprintf("The test failed to %s: %s.", a.Name, a.Note))
+		case a.Name == HoldIdentity, a.Name == HoldCertificates, a.Name == KeepDomain, hasScheme && isSchemeTest(a): // copies do not need that
+		case a.Kind() != "" && !a.Works(way):
+			ofKey = cmp.Or(ofKey, fmt.Sprintf("The test failed to %s: %s.", a.Name, a.Cause(way)))
 		case !a.OK && a.Only != way:
-			why = cmp.Or(why, fmt.Sprintf("The test failed to %s: %s.", a.Name, a.Note))
+			why = cmp.Or(why, fmt.Sprintf("The test failed to %s: %s.", a.Name, a.Cause(way)))
 		}
 	}
 	return cmp.Or(ofKey, why)
@@ -339,7 +341,7 @@ func copyObstacle(tested []Ability, way string) string {
 	var why []string
 	for _, a := range tested {
 		if isSchemeTest(a) {
-			why = append(why, fmt.Sprintf("The test failed to %s: %s.", a.Name, a.Note))
+			why = append(why, fmt.Sprintf("The test failed to %s: %s.", a.Name, a.Cause(way)))
 		}
 	}
 	return strings.Join(why, " ")

@@ -101,13 +101,10 @@ func (w *worker) put(s pkcs11.SessionHandle, a attributes) ([]created, error) {
 	})
 	if !w.profile.Copies || ruled { // such an object cannot be copied, and a copy cannot get these rules
 		c := w.ctx.creating(s, with(a, attr(pkcs11.CKA_TOKEN, true)))
-		o := object{class: c.class(), values: map[uint][]byte{}}
-		for _, one := range a {
-			o.values[one.Type] = one.Value
-		}
+		o := object{class: c.class(), values: valuesOf(a)}
 		c.identity = o.ownPairing().public
 		if o.class == pkcs11.CKO_CERTIFICATE {
-			return w.ctx.createCertificate(s, c)
+			return w.ctx.storeCertificate(s, c)
 		}
 		return w.ctx.create(s, c)
 	}

@@ -64,7 +64,7 @@ func (w *worker) readToken(a hsm.PublicArgs, classes ...uint) (tokenView, error)
 	}
 	w.readEach(t, s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
 		o := w.readAgain(s, handles[i], known[handles[i]])
-		o.hidden = w.ctx.inUse(o.values)
+		o.hidden = w.ctx.inUse(o.values) || inFile(handles[i]) // no other process sees those
 		read[i] = o
 		return !o.absent && !o.unread
 	})

@@ -109,6 +109,7 @@ type cryptoki struct {
 	folder string // must have room before each call that writes to a token
 
 	throttles throttles
+	files     *certificateFiles
 }
 
 // loadCryptoki shares the function list of a context, which miekg/pkcs11 does not export. A second C_GetFunctionList would not do:
@@ -260,6 +261,9 @@ const mostAttribute = 64 << 10
 // attributes reads several attributes with one call. Those that the object does not have, or does not
 // show, are missing from the result.
 func (c *cryptoki) attributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint) (map[uint][]byte, error) {
+	if inFile(o) {
+		return c.files.attributes(o, types)
+	}
 	values, short, err := c.read(s, o, types, room)
 	if err != nil && len(types) > 1 {
 		// One bad attribute spoils the call: SoftHSM 2.6.1 fails on the dates of private objects.

@@ -214,6 +214,9 @@ func (l *library) GenerateKeyPair(s pkcs11.SessionHandle, m []*pkcs11.Mechanism,
 }
 
 func (l *library) SetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) error {
+	if inFile(h) {
+		return l.direct.files.set(h, a)
+	}
 	if err := hsm.CheckRoom(l.direct.folder); err != nil {
 		if is, _ := l.direct.attributes(s, h, []uint{pkcs11.CKA_TOKEN}); !bytes.Equal(is[pkcs11.CKA_TOKEN], []byte{0}) {
 			return err
@@ -258,7 +261,7 @@ func (l *library) searchInParts(s pkcs11.SessionHandle, template attributes, siz
 			return nil, from("C_FindObjects", err)
 		}
 		if len(some) == 0 {
-			return all, nil
+			return append(all, l.direct.files.search(l.tokenOf(s), template)...), nil
 		}
 		all = append(all, some...)
 	}

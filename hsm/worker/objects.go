@@ -235,7 +235,7 @@ func (w *worker) keysOf(objects tokenView, hasDomain bool) ([]hsm.Key, []hsm.Cer
 			with := together(o)
 			certs[with] = append(certs[with], o)
 			reply.Certificates = append(reply.Certificates, hsm.Certificate{
-				Ref: w.ref(h), ID: o.values[pkcs11.CKA_ID], Label: label(o), DER: o.values[pkcs11.CKA_VALUE]})
+				Ref: w.ref(h), ID: o.values[pkcs11.CKA_ID], Label: label(o), DER: o.values[pkcs11.CKA_VALUE], Kept: inFile(h)})
 		}
 	}
 	reply.Keys = make([]hsm.Key, len(keys))

@@ -8,6 +8,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
+	"crypto/hmac"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/sha256"
@@ -85,6 +86,12 @@ type plainKey struct {
 
 // identify computes the public key or the check value.
 func (k *plainKey) identify() (err error) {
+	if k.Type == hsm.Generic {
+		mac := hmac.New(sha256.New, k.value)
+		mac.Write([]byte(hsm.CheckText))
+		k.Check = mac.Sum(nil)
+		return nil
+	}
 	if k.Class == hsm.SecretKey {
 		k.Check, err = softwareCheck(k.value)
 		return err
@@ -123,7 +130,7 @@ func softwareKey(spec hsm.KeySpec) (k plainKey, err error) {
 	k.Key = hsm.Key{Class: hsm.PrivateKey, Type: spec.Type, Bits: spec.Bits, Curve: spec.Curve}
 	var key crypto.Signer
 	switch spec.Type {
-	case hsm.AES:
+	case hsm.AES, hsm.Generic:
 		k.Class, k.value = hsm.SecretKey, make([]byte, spec.Bits/8)
 		rand.Read(k.value)
 	case pubkey.RSA:

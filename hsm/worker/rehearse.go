@@ -95,7 +95,7 @@ func testCertificate(spki []byte, size int) ([]byte, error) {
 func (w *worker) findByName(serial string, id []byte) (found hsm.Objects, err error) {
 	found, err = w.listSome(serial, [][]byte{id}, nil)
 	if err == nil && len(found.Keys) != 1 {
-		err = &hsm.Error{Code: hsm.Unsupported, Call: "C_FindObjects", Detail: "a new session does not find the new key by its CKA_ID, or cannot read it"}
+		err = &hsm.Error{Code: hsm.Unsupported, Call: "C_FindObjects", Detail: "a new session does not find the new key by its CKA_ID (C_FindObjects), or cannot read it"}
 	}
 	return found, err
 }
@@ -136,5 +136,5 @@ func compareListed(found hsm.Objects, want hsm.Incoming) error {
 	default:
 		return nil
 	}
-	return &hsm.Error{Code: hsm.Unsupported, Call: "C_GetAttributeValue", Detail: "a new session sees the new key without its " + lacks}
+	return &hsm.Error{Code: hsm.Unsupported, Call: "C_GetAttributeValue", Detail: "in a new session, C_GetAttributeValue shows the new key without its " + lacks}
 }

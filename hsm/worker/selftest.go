@@ -87,6 +87,8 @@ func ability(name string, sent, received error) hsm.Ability {
 		a.Only = hsm.OnlySend
 	case sent != nil && received == nil:
 		a.Only = hsm.OnlyReceive
+	case noteOf(received) != a.Note:
+		a.ReceiveNote = noteOf(received)
 	}
 	return a
 }
@@ -96,6 +98,7 @@ var (
 	testEC    = hsm.KeySpec{Type: pubkey.EC, Curve: "P-256", Usage: hsm.UseSign}
 	testRSA   = hsm.KeySpec{Type: pubkey.RSA, Bits: testBits, Usage: hsm.UseSign | hsm.UseDecrypt | hsm.UseUnwrap}
 	testAES   = hsm.KeySpec{Type: hsm.AES, Bits: 256, Usage: hsm.UseSign}
+	testHMAC  = hsm.KeySpec{Type: hsm.Generic, Bits: 256, Usage: hsm.UseSign}
 	testKinds = []hsm.KeySpec{testEC, {Type: pubkey.EC, Curve: "P-384", Usage: hsm.UseSign}, {Type: pubkey.EC, Curve: "P-521", Usage: hsm.UseSign},
 		testRSA, {Type: pubkey.Ed25519, Usage: hsm.UseSign}, testAES}
 )
@@ -116,14 +119,24 @@ func (t *selfTest) all() (tested []hsm.Ability) {
 	}
 	try(hsm.HoldIdentity, w.testIdentity)
 	kinds := slices.Clone(testKinds)
+	if w.listsMechanism(t.lasting, pkcs11.CKM_GENERIC_SECRET_KEY_GEN) && !w.profile.Terse {
+		kinds = append(kinds, testHMAC)
+	}
 	if w.listsMechanism(t.lasting, mechMLDSA) {
 		for _, typ := range pubkey.MLDSATypes() {
 			kinds = append(kinds, hsm.KeySpec{Type: typ, Usage: hsm.UseSign})
 		}
 	}
+	out, in := bestOf(schemes, sent), bestOf(schemes, received)
+	var carrier hsm.KeySpec // the first kind of key pair that can come
 	for _, spec := range kinds {
-		tested = append(tested, t.testKind(spec, bestOf(schemes, sent), bestOf(schemes, received)))
+		a := t.testKind(spec, out, in)
+		if carrier.Type == "" && !spec.Secret() && a.Works(hsm.OnlyReceive) {
+			carrier = spec
+		}
+		tested = append(tested, a)
 	}
+	tested = append(tested, t.testCertificates(carrier, in))
 	try(hsm.KeepDomain, func(s pkcs11.SessionHandle) error {
 		if err := w.ctx.checkConfinement(s); err != nil {
 			return err

@@ -10,33 +10,79 @@ import (
 )
 
 // testKind creates a key on the token and sends it to the peer. Then it imports a key of the peer, and its own as from a backup.
+// No certificate is involved, so the result is that of the kind alone.
 func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 	var own plainKey
-	var unchecked error
+	var unsaved error
 	sent, received := out.err, in.err
 	if sent == nil {
-		sent = t.step(func(tr *transfer) (err error) {
-			var k hsm.Incoming
-			if own, k, err = t.send(tr, out.scheme, func() (hsm.Key, error) { return t.create(tr.session, spec, true) }); err == nil && k.Head == nil {
-				unchecked = t.w.checkForBackup(tr, k)
-			}
-			return err
-		})
+		own, sent, unsaved = t.sendOwn(out.scheme, spec)
 	}
 	if received == nil && (sent != nil || !pubkey.IsMLDSA(spec.Type)) { // such keys have several encodings
-		received = t.receiveNew(in.scheme, spec, true)
+		received = t.receiveNew(in.scheme, spec, withPublicKey)
 	}
 	if received == nil && sent == nil {
-		received = t.receive(in.scheme, own, spec.Usage, true)
+		received = t.receive(in.scheme, own, spec.Usage, withPublicKey)
 	}
 	if received == nil {
-		sent = cmp.Or(sent, unchecked)
+		sent = cmp.Or(sent, unsaved)
 	}
+
 	a := ability("export and import "+spec.Kind(), sent, received)
+	a.BackupNote = noteOf(unsaved)
 	if e, failed := failure("", cmp.Or(sent, received)).(*hsm.Error); failed && !t.advised && t.w.profile.Advice(e.RV) != "" {
-		a.Note, t.advised = a.Note+". "+t.w.profile.Advice(e.RV), true
+		a.Note += ". " + t.w.profile.Advice(e.RV)
+		t.advised = true
 	}
 	return a
+}
+
+// sendOwn creates a key and sends it to the peer. unsaved is why a backup would lack it. That can differ from sent: a module may open
+// its own encoding, which no other understands, and a kind that it cannot create may still come from elsewhere.
+func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sent, unsaved error) {
+	sent = t.step(func(tr *transfer) (err error) {
+		var k hsm.Incoming
+		var exists bool
+		own, k, err = t.send(tr, scheme, func() (hsm.Key, error) {
+			key, err := t.create(tr.session, spec, true)
+			exists = err == nil
+			return key, err
+		})
+
+		switch {
+		case exists && k.Blob == nil:
+			unsaved = err
+		case exists && k.Head == nil:
+			unsaved = t.w.checkForBackup(tr, k)
+		}
+		if interrupted(unsaved) {
+			return unsaved
+		}
+		return err
+	})
+	return own, sent, unsaved
+}
+
+// testCertificates stores a certificate alone, and then with a key of the kind carrier, unless that is zero. If both work, the
+// certificates that the worker has kept for the token go there.
+func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) hsm.Ability {
+	onToken := func(f func(pkcs11.SessionHandle) error) error {
+		return t.step(func(tr *transfer) error {
+			return t.w.writing(func() error { return f(tr.session) })
+		})
+	}
+
+	err := onToken(t.w.ctx.tryCertificate)
+	if refusesForGood(err) && t.w.ctx.mayKeepCertificates() {
+		return hsm.Ability{Name: hsm.HoldCertificates, Note: noteOf(err) + ". Keyferry keeps them instead, so applications of the HSM do not find them"}
+	}
+	if err == nil && carrier.Type != "" {
+		err = t.receiveNew(in.scheme, carrier, withCertificate)
+	}
+	if err == nil {
+		err = onToken(t.w.ctx.moveCertificates)
+	}
+	return ability(hsm.HoldCertificates, err, err)
 }
 
 // checkForBackup opens a key of an export again, as each backup does.
@@ -159,21 +205,30 @@ func (t *selfTest) transport(scheme string) transportKey {
 	return t.transports[scheme]
 }
 
+// companions says which objects come with a private key.
+type companions int
+
+const (
+	bareKey companions = iota
+	withPublicKey
+	withCertificate // and the public key
+)
+
 // receiveBare tests a scheme, with a key that has neither a public key object nor a certificate.
 func (t *selfTest) receiveBare(scheme string, spec hsm.KeySpec) error {
-	return t.receiveNew(scheme, spec, false)
+	return t.receiveNew(scheme, spec, bareKey)
 }
 
-func (t *selfTest) receiveNew(scheme string, spec hsm.KeySpec, complete bool) error {
+func (t *selfTest) receiveNew(scheme string, spec hsm.KeySpec, beside companions) error {
 	k, err := softwareKey(spec)
 	if err != nil {
 		return err
 	}
-	return t.receive(scheme, k, spec.Usage, complete)
+	return t.receive(scheme, k, spec.Usage, beside)
 }
 
 // receive lets the peer wrap a key, and rehearses its import.
-func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, complete bool) error {
+func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, beside companions) error {
 	return t.step(func(tr *transfer) error {
 		to := t.transport(scheme)
 		if to.err != nil {
@@ -184,10 +239,16 @@ func (t *selfTest) receive(scheme string, plain plainKey, u hsm.Usage, complete 
 			return err
 		}
 		k := hsm.Incoming{Key: plain.Key, Head: carried.PackageKey, Blob: carried.Blob}
-		if k.Usage, k.Extractable = u, true; complete && k.Class == hsm.PrivateKey {
-			k.PublicObject, k.PublicUsage, k.Certificates = true, mirror(u), make([]hsm.Certificate, 1) // the rehearsal creates it
+		k.Usage = u
+		k.Extractable = true
+		if beside != bareKey && k.Class == hsm.PrivateKey {
+			k.PublicObject = true
+			k.PublicUsage = mirror(u)
 		}
-		tr.inOneStep, tr.inTwoSteps = scheme == hsm.SchemeWhole, scheme == hsm.SchemeRSA && !complete
+		if beside == withCertificate {
+			k.Certificates = make([]hsm.Certificate, 1) // the rehearsal creates it
+		}
+		tr.inOneStep, tr.inTwoSteps = scheme == hsm.SchemeWhole, scheme == hsm.SchemeRSA && beside == bareKey
 		envelope := hsm.ImportArgs{Scheme: scheme, Ephemeral: carried.Ephemeral, PackageKey: carried.PackageKey,
 			Context: hsm.CarriedContext(to.public, carried.Ephemeral, nil)}
 		if err := t.w.writing(func() error { return t.w.openPackageKey(tr, to.handle, envelope) }); err != nil {

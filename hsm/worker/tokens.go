@@ -32,6 +32,9 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 	if err != nil {
 		return hsm.Info{}, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: err.Error()}
 	}
+	if direct.files, err = openCertificateFiles(a.Journal); err != nil {
+		return hsm.Info{}, err
+	}
 	direct.folder = a.Room
 	w.epoch, w.direct, w.files = a.Epoch, direct, a.Files
 	w.ctx = newLibrary(ctx, direct, openJournal(a.Journal))

@@ -168,6 +168,9 @@ func (d *device) auditKey(step string, k key, among objects) (found objects) {
 		i := slices.IndexFunc(among, func(o hsmtest.Object) bool {
 			return o[pkcs11.CKA_CLASS] == want[pkcs11.CKA_CLASS] && o[pkcs11.CKA_ID] == want[pkcs11.CKA_ID]
 		})
+		if i < 0 && want[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_CERTIFICATE) && d.keepsCertificate(k) {
+			continue
+		}
 		if i < 0 {
 			d.fail("wrong result", "%s: missing: %s", step, objects{want})
 			continue
