@@ -17,11 +17,11 @@ type vault struct {
 	code    *backup.Code
 	lock    hsm.Lock
 	at      rewrap.Address
-	content syncpkg.Content
+	content map[string]syncpkg.Content // by kind of key
 }
 
 func (r *rehearsal) backupSteps(ctx context.Context, keys []testKey) {
-	v, first := &vault{code: backup.NewCode()}, r.first
+	v, first := &vault{code: backup.NewCode(), content: map[string]syncpkg.Content{}}, r.first
 	// step is for the steps that need the keys, and the success of an earlier one.
 	step := func(what string, ready bool, otherwise string, f func() error) bool {
 		return r.step(what, func() (string, error) {
@@ -31,13 +31,26 @@ func (r *rehearsal) backupSteps(ctx context.Context, keys []testKey) {
 			case !ready:
 				return "", skip{why: otherwise}
 			}
-			return kindsOf(keys), f()
+			err := f()
+			return kindsOf(keys), err
 		})
 	}
+	// narrow does a step for each kind, and leaves those for which it fails out of the next steps.
+	narrow := func(what string, f func([]testKey) error) error {
+		passed, err := r.eachKind(what, keys, f)
+		if err == nil {
+			keys = passed
+		}
+		return err
+	}
 	locked := r.step("Create a backup key in an admin token", func() (string, error) { return r.chooseAdmin(ctx, v) })
-	saved := step("Back up keys", locked, "there is no backup key", func() error { return v.save(ctx, first, keys) })
+	saved := step("Back up keys", locked, "there is no backup key", func() error {
+		return narrow("Back up keys", func(some []testKey) error { return v.save(ctx, first, some) })
+	})
 	gone := step("Destroy keys", true, "", func() error { return first.destroy(ctx, keys) })
-	back := step("Restore keys", saved && gone, "the keys were not backed up and destroyed", func() error { return v.restore(ctx, first, keys) })
+	back := step("Restore keys", saved && gone, "the keys were not backed up and destroyed", func() error {
+		return narrow("Restore keys", func(some []testKey) error { return v.restore(ctx, first, some) })
+	})
 	step("Sign with the restored keys", back, "no keys were restored", func() error {
 		if err := first.Module().Restart(ctx); err != nil { // as another program finds them
 			return first.failed(listing, err)
@@ -52,7 +65,7 @@ func (r *rehearsal) backupSteps(ctx context.Context, keys []testKey) {
 			if err := s.destroy(ctx, keys); err != nil {
 				return err
 			}
-			return v.restore(ctx, s, keys)
+			return narrow("Restore keys on the second token", func(some []testKey) error { return v.restore(ctx, s, some) })
 		})
 	}
 }
@@ -91,10 +104,10 @@ func (v *vault) makeLock(ctx context.Context, admin *side) error {
 	return admin.failed(locking, err)
 }
 
-// save wraps and tests keys as package backups does.
+// save wraps and tests keys of one kind as package backups does.
 func (v *vault) save(ctx context.Context, s *side, keys []testKey) (err error) {
 	if s.hasWrappingKey() {
-		v.content, err = s.sendUnder(ctx, keys, true)
+		v.content[keys[0].Kind()], err = s.sendUnder(ctx, keys, true)
 		return err
 	}
 	schemes, err := s.schemes(hsm.OnlySend)
@@ -116,15 +129,16 @@ func (v *vault) save(ctx context.Context, s *side, keys []testKey) (err error) {
 	}
 	parcels, err := exp.Parcels(ctx, packaged)
 	if err == nil {
-		v.content = rewrap.Join(nodeName, parcels)
+		v.content[keys[0].Kind()] = rewrap.Join(nodeName, parcels)
 	}
 	return v.admin.failed(locking, err)
 }
 
-// restore imports the backup as package restore does.
+// restore imports the backup of one kind as package restore does.
 func (v *vault) restore(ctx context.Context, s *side, keys []testKey) error {
-	if v.content.Scheme == hsm.SchemeOwner {
-		return s.receiveUnder(ctx, v.content, keys)
+	content := v.content[keys[0].Kind()]
+	if content.Scheme == hsm.SchemeOwner {
+		return s.receiveUnder(ctx, content, keys)
 	}
 	schemes, err := s.schemes(hsm.OnlyReceive)
 	if err != nil {
@@ -135,7 +149,7 @@ func (v *vault) restore(ctx context.Context, s *side, keys []testKey) error {
 		return s.failed(receiving, err)
 	}
 	to := address(inlet.Public)
-	parcels, err := v.open(ctx, to)
+	parcels, err := v.open(ctx, to, content)
 	if err != nil {
 		return v.admin.failed(locking, err)
 	}
@@ -147,7 +161,7 @@ func (v *vault) restore(ctx context.Context, s *side, keys []testKey) error {
 }
 
 // open opens the backup key with the recovery code, and wraps the package keys for a token.
-func (v *vault) open(ctx context.Context, to rewrap.Address) ([]rewrap.Parcel, error) {
+func (v *vault) open(ctx context.Context, to rewrap.Address, content syncpkg.Content) ([]rewrap.Parcel, error) {
 	share, err := v.code.Share()
 	if err != nil {
 		return nil, err
@@ -163,5 +177,5 @@ func (v *vault) open(ctx context.Context, to rewrap.Address) ([]rewrap.Parcel, e
 	if err != nil {
 		return nil, err
 	}
-	return rewrap.HandOn(ctx, opening, v.at, to, rewrap.Split(v.content, nodeName)...)
+	return rewrap.HandOn(ctx, opening, v.at, to, rewrap.Split(content, nodeName)...)
 }

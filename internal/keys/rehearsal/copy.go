@@ -32,7 +32,7 @@ func (r *rehearsal) copySteps(ctx context.Context, keys []testKey) (received []t
 		other.unfit = skip{why: "the second token cannot be used"}
 	}
 	r.copyStep(ctx, "Copy keys to "+other.name, first, other, func() ([]testKey, error) { return keys, nil })
-	return r.copyStep(ctx, "Copy keys from "+other.name, other, first, func() ([]testKey, error) { return r.create(ctx, other, kinds...) })
+	return r.copyStep(ctx, "Copy keys from "+other.name, other, first, func() ([]testKey, error) { return r.createEachKind(ctx, other) })
 }
 
 func (r *rehearsal) prepareSecond(ctx context.Context, keys []testKey) error {
@@ -68,7 +68,7 @@ func (r *rehearsal) copyStep(ctx context.Context, what string, from, to *side, c
 			keys, err = choose()
 		}
 		if err == nil {
-			scheme, err = copyKeys(ctx, from, to, keys)
+			keys, scheme, err = r.copyEachKind(ctx, what, from, to, keys)
 		}
 		return kindsOf(keys) + ", by " + scheme, err
 	})
@@ -90,9 +90,6 @@ func (r *rehearsal) copyStep(ctx context.Context, what string, from, to *side, c
 
 // copyKeys copies keys as package keysync does, and signs with the copies. Within one token, it destroys the keys on their way.
 func copyKeys(ctx context.Context, from, to *side, keys []testKey) (scheme string, err error) {
-	if len(keys) == 0 {
-		return "", errNoKeys
-	}
 	if from.hasWrappingKey() && to.hasWrappingKey() {
 		return hsm.SchemeOwner, copyUnder(ctx, from, to, keys)
 	}

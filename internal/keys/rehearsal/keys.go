@@ -27,6 +27,10 @@ type testKey struct {
 
 func (k testKey) is(listed hsm.Key) bool { return bytes.Equal(listed.Public, k.public) }
 
+func (k testKey) has(c hsm.Certificate) bool {
+	return bytes.Equal(c.DER, k.certificate) && bytes.Equal(c.ID, k.ID)
+}
+
 var errNoKeys = skip{why: "no key could be created"}
 
 // kindsOf names what a step has shown to work.
@@ -52,8 +56,13 @@ func (r *rehearsal) create(ctx context.Context, s *side, specs ...hsm.KeySpec) (
 			return nil, s.failed(signing, err)
 		}
 		r.created[string(cert.Raw)] = true
+		if s.uncertified {
+			keys = append(keys, testKey{spec, key.Public, nil})
+			continue
+		}
 		if err := s.store(ctx, key, cert); err != nil {
-			return nil, s.failed(certifying, err)
+			s.uncertified = true
+			return append(keys, testKey{spec, key.Public, nil}), s.failed(certifying, err)
 		}
 		keys = append(keys, testKey{spec, key.Public, cert.Raw})
 	}
@@ -114,7 +123,7 @@ func (s *side) find(ctx context.Context, keys []testKey) (found []hsm.Key, o hsm
 			lacks = "CKA_LABEL"
 		case !o.Keys[i].PublicObject:
 			lacks = "public key"
-		case !slices.ContainsFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.DER, k.certificate) && bytes.Equal(c.ID, k.ID) }):
+		case k.certificate != nil && !slices.ContainsFunc(o.Certificates, k.has):
 			lacks = "certificate"
 		default:
 			found = append(found, o.Keys[i])

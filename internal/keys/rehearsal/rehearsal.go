@@ -32,6 +32,8 @@ type side struct {
 	mayUseWrappingKey bool            // it is of a kind that has them, and no earlier run has left objects that stay
 	under             hsm.WrappingKey // the one that it has proved to have
 	inUse             error           // why only the test key of that is tried
+
+	uncertified bool // a certificate has failed, so further keys get none
 }
 
 type rehearsal struct {
@@ -81,6 +83,7 @@ func (r *rehearsal) steps(ctx context.Context) {
 	var keys []testKey
 	for _, spec := range kinds {
 		r.step("Create an "+spec.Type+" key with a certificate", func() (string, error) {
+			first.uncertified = false // this step is about the certificate, too
 			made, err := r.create(ctx, first, spec)
 			keys = append(keys, made...)
 			return spec.Kind(), err
