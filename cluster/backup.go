@@ -82,6 +82,9 @@ type BackupRun struct {
 	Newest NewestBackup `json:"newest,omitzero" since:"5"` // the backup that Opens, Guards and Codes describe
 
 	Address string `json:"address,omitempty" since:"6"` // the directory or URL of the destination
+
+	// Refused is set if the node's HSM refused keys for its last backup. It is the latest time at which one of them became due.
+	Refused time.Time `json:"refused,omitzero" since:"7"`
 }
 
 // A NewestBackup is the newest backup at a destination that can be restored.
@@ -205,7 +208,7 @@ func (c *ReportBackups) validate() error {
 		}
 		if err := check(checkName("name of the place for backups", r.Target), checkInstant("the last backup", r.Time), checkInstant("the last good backup", r.Good),
 			checkText("why the backup failed", r.Error, maxText), checkText("the file name of the backup", r.File, maxText),
-			checkText("the address of the destination", r.Address, maxText),
+			checkText("the address of the destination", r.Address, maxText), checkInstant("the last refused key", r.Refused),
 			checkText("the newest backup", r.Newest.File+r.Newest.ID, maxText), checkInstant("the newest backup", r.Newest.Created),
 			checkText("the digests of the backup", r.Opens+r.Guards+r.Codes, maxText), checkText("why the backups cannot be listed", r.Unlisted, maxText)); err != nil {
 			return err

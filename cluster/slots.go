@@ -95,11 +95,18 @@ type Wrapping struct {
 	Family        string `json:"family,omitempty" since:"6"`          // of devices that can share a wrapping key of their owner
 	WrappingKey   string `json:"wrapping_key,omitempty" since:"6"`    // the ID of the slot's wrapping key, if it has proved to have that
 	NoWrappingKey string `json:"no_wrapping_key,omitempty" since:"6"` // or why that has failed
+
+	NotSent        string `json:"not_sent,omitempty" since:"7"`        // kinds of keys that it has not exported in its self-test, separated by commas
+	NotReceived    string `json:"not_received,omitempty" since:"7"`    // those that it has not imported
+	NotBackedUp    string `json:"not_backed_up,omitempty" since:"7"`   // those that it has not wrapped and opened again
+	NoCertificates bool   `json:"no_certificates,omitempty" since:"7"` // it has stored no certificate, so its node keeps them
 }
 
 func (w *Wrapping) validate() error {
 	return check(checkText("domain", w.Domain, maxText), checkText("why it is in no domain", w.NoDomain, maxText),
 		checkText("family", w.Family, maxText), checkText("wrapping key", w.WrappingKey, maxText), checkText("why it lacks that", w.NoWrappingKey, maxText),
+		checkText("kinds not sent", w.NotSent, maxText), checkText("kinds not received", w.NotReceived, maxText),
+		checkText("kinds not backed up", w.NotBackedUp, maxText),
 		checkText("schemes to send", w.Sends, maxText), checkText("schemes to receive", w.Opens, maxText),
 		checkText("types of ML-DSA keys", w.MLDSA, maxText), checkText("relay", w.Relay, maxText), checkText("key ring", w.KeyRing, maxText), checkBlob("receiver statement for RSA", w.ReceiverRSA, maxStatement))
 }

@@ -144,6 +144,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Apps = apps.New(m.host, m.Slots, apps.Config{CodesDir: n.cfg.CodesDir, RestartDir: current.RestartDir, Units: current.Units,
 		Kubernetes: current.Kubernetes, Webhooks: current.Webhooks, Signer: id.Signer, Answers: m.Peers.Answers})
 	m.Issuing = issuing.New(m.host, openSlots{m})
+	m.Issuing.Tested = m.Modules.Tested
 	m.CRLs = issuing.CRLs{Issuing: m.Issuing}
 	m.Issuing.Changed, m.Keys.Changed = m.Apps.KeysChanged, m.Apps.KeysChanged
 	m.Signing = signing.New(m.host, m.Slots, m.Issuing, m.Peers)

@@ -78,10 +78,16 @@ func confirmCertificateLoss(c *call) error {
 
 // storedWithKey returns the sentence that follows a new certificate in a slot. Where Keyferry keeps it, the page says so instead.
 func (c *call) storedWithKey(slot string) string {
-	if token, err := c.m.Slots.Token(slot); err == nil && token.Profile().NoCertificates {
+	if c.keepsCertificatesOf(slot) {
 		return ""
 	}
 	return " It is stored with the key."
+}
+
+// keepsCertificatesOf reports whether the open token of a slot stores no certificates, so that Keyferry keeps them.
+func (c *call) keepsCertificatesOf(slot string) bool {
+	token, err := c.m.Slots.Token(slot)
+	return err == nil && (token.Profile().NoCertificates || c.m.State().Slots[slot].Seats[c.m.Name()].NoCertificates)
 }
 
 func writeCertificate(c *call) error {

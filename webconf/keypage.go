@@ -93,7 +93,7 @@ func showKey(c *call, f *form) error {
 	if v.Request, err = c.pendingRequest(); err != nil {
 		return err
 	}
-	if token, err := c.m.Slots.Token(d.Slot); err == nil && token.Profile().NoCertificates {
+	if c.keepsCertificatesOf(d.Slot) {
 		ctx, cancel := context.WithTimeout(c.Request().Context(), lookTime)
 		defer cancel()
 		status, err := c.m.Issuing.Status(ctx, d.Slot, d.Key.Fingerprint)

@@ -22,6 +22,7 @@ type createKeyView struct {
 	Types         []choice // that the HSMs of the slots can create
 	PIVSlots      []choice
 	Replace       *issuing.PIVSlot // that was chosen, and is not free
+	Warned        bool             // the chosen type has a warning, which the user must accept
 }
 
 func newKeyPage(c *call) error {
@@ -58,12 +59,16 @@ func newKeyForm(s *cluster.State, k keyForm, offer issuing.Offer, f *form) page 
 		if t.Stays && !offer.KeysStay {
 			t.Words += " (Keyferry cannot copy it or back it up)"
 		}
+		if t.Warning != "" && k.Slot != "" {
+			t.Words += " (may not leave this HSM)"
+		}
 		v.Types = addChoice(v.Types, choice{Value: t.Name, Words: t.Words, Chosen: t.Name == proposed})
 	}
 	free := slices.IndexFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return s.Replaces == "" })
 	for i, s := range offer.PIVSlots {
 		v.PIVSlots = append(v.PIVSlots, choice{Value: s.Name, Words: s.Name + ": " + cmp.Or(s.Holds, "free"), Chosen: i == free})
 	}
+	v.Warned = f.Error("anyway") != "" || f.Value("anyway") != ""
 	if taken, is := errors.AsType[*issuing.ReplaceError](f.cause); is {
 		v.Replace = &taken.PIVSlot
 	}
@@ -105,6 +110,9 @@ func createKey(c *call) error {
 	}
 	d := issuing.OnDevice{NotExtractable: f.text("not_extractable") != "", PIVSlot: f.text("piv_slot"),
 		Replaces: f.text("replaces"), ManagementKey: f.secret("management_key")}
+	if warning := newKeyWarning(c, slot, n, d); warning != "" && f.text("anyway") == "" {
+		return c.again(f, "anyway", acts.Refuse("%s", warning), showNewKey)
+	}
 	made, err := c.m.Issuing.CreateWith(c.Request().Context(), c.actor, slot, n, d)
 	if err != nil {
 		return c.again(f, newKeyField(err, d), err, showNewKey)
@@ -112,6 +120,9 @@ func createKey(c *call) error {
 	note := fmt.Sprintf("The key %s was created on %s.", made.Label, made.Node)
 	if d.NotExtractable {
 		note += " Keyferry can neither copy it nor back it up."
+	} else if made.Warning != "" {
+		c.warn(made.Warning)
+		c.warnOfEscrow(made.Fingerprint)
 	} else {
 		awaitCopies(c, slot, made.Fingerprint)
 		c.warnOfEscrow(made.Fingerprint)
@@ -121,6 +132,18 @@ func createKey(c *call) error {
 		return c.done(paths.Key(slot, made.Fingerprint), note)
 	}
 	return c.done(paths.Certificate(slot, made.Fingerprint), note)
+}
+
+// newKeyWarning returns why a new key will probably not leave its HSM, or "". If the node cannot tell, the creation reports the error.
+func newKeyWarning(c *call, slot string, n issuing.NewKey, d issuing.OnDevice) string {
+	if d.NotExtractable {
+		return ""
+	}
+	offer, err := c.m.Issuing.Offer(c.Request().Context(), slot)
+	if err != nil {
+		return ""
+	}
+	return offer.WarningFor(n.Type)
 }
 
 // newKeyField returns the field of the form that an error is about.

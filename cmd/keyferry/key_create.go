@@ -35,6 +35,8 @@ rsa-3072, rsa-4096, ed25519, ml-dsa-44, ml-dsa-65, ml-dsa-87, ec-secp256k1, and 
 from ec-brainpoolp256r1 to ec-brainpoolp512t1. Secret keys are aes-128, aes-192, aes-256, hmac-256,
 hmac-384 or hmac-512. A key of the type aes-256-wrap only wraps the data keys of PKCS#11 clients.
 
+If the HSM's self-test shows that such a key will not leave it, the command warns first, and asks at a terminal.
+
 With --non-extractable, Keyferry can neither copy the key nor back it up. The HSM's own tools may still
 copy it, as sc-hsm-tool does on a card with a DKEK. A TPM, a YubiKey and Cloud KMS
 create only such keys. On a YubiKey, give --piv-slot instead of a label. Its management key is read
@@ -51,9 +53,16 @@ from the terminal or from standard input, and is not stored.`,
 			} else if replace {
 				return usageError("--replace needs --piv-slot: other keys are never overwritten")
 			}
+			warning := a.warningFor(c.Context(), q)
+			if err := a.warnBeforeCreating(warning); err != nil {
+				return err
+			}
 			made, err := sendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "--non-extractable", func() (issuing.Created, error) {
 				return api.CreateKey.Call(c.Context(), a.client(), q)
 			})
+			if warning == "" && made.Warning != "" { // the self-test has ended meanwhile
+				fmt.Fprintln(a.err, "Warning: "+printable(made.Warning))
+			}
 			if err == nil && n.Escrow {
 				a.warnOfEscrow(c.Context(), args[0], made.Fingerprint)
 			}
@@ -83,6 +92,30 @@ from the terminal or from standard input, and is not stored.`,
 	c.Flags().StringVar(&q.PIVSlot, "piv-slot", "", "`place` of the key on a YubiKey: 9a, 9d, or 82 to 95")
 	c.Flags().BoolVar(&replace, "replace", false, "destroy what is in the PIV slot without asking")
 	return c
+}
+
+// warningFor returns why a new key will probably not leave its HSM, or "". If the node cannot tell, the creation reports the error.
+func (a *app) warningFor(ctx context.Context, q api.CreateKeyRequest) string {
+	if q.NotExtractable || q.PIVSlot != "" {
+		return ""
+	}
+	offer, err := api.GetKeyOffer.Call(ctx, a.client(), q.SlotRef)
+	if err != nil {
+		return ""
+	}
+	return offer.WarningFor(q.Type)
+}
+
+// warnBeforeCreating asks a user at the terminal whether to go on. Scripts get the warning on standard error, and continue.
+func (a *app) warnBeforeCreating(warning string) error {
+	switch {
+	case warning == "":
+		return nil
+	case a.review.ask:
+		return a.agree("Warning: "+printable(warning)+" Create it anyway?", "--yes")
+	}
+	fmt.Fprintln(a.err, "Warning: "+printable(warning))
+	return nil
 }
 
 // warnOfBlocked names the nodes that a new key is not copied to, and why.

@@ -47,6 +47,7 @@ type Backups struct {
 	wake      chan struct{} // a task of Watch has ended
 
 	noRelay atomic.Bool // see relayed
+	refused time.Time   // see setRefused; guarded by mu
 }
 
 // Around holds the dependencies of Backups on the rest of the node.

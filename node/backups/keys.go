@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"crypto/hpke"
 	"crypto/rand"
@@ -135,6 +136,7 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 	}
 	me := b.h.Name()
 	left := []backup.LeftOut{}
+	var refused time.Time
 	for _, slot := range slices.Sorted(maps.Keys(s.Slots)) {
 		if _, mine := s.Slots[slot].Seats[me]; !mine {
 			continue
@@ -151,7 +153,7 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 			if ctx.Err() != nil || errors.Is(err, errNotAdded) {
 				return nil, err
 			}
-			why := "its HSM failed while they were read"
+			why := hsmCause(err)
 			switch {
 			case acts.IsRefusal(err) && s.Slots[slot].Seats[me].State == cluster.Down: // as slots with root keys usually are
 				why = "the slot was closed at that time"
@@ -170,11 +172,16 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *cluster.Stat
 			if known := len(s.Keys[slot][me].Keys); known > k.done {
 				k.left[acts.Line(why)] += known - k.done
 			}
+			for fp := range s.Keys[slot][me].Keys {
+				k.noteRefusal(fp, err)
+			}
 		}
+		refused = coverage.Latest(refused, k.refused)
 		for _, why := range slices.Sorted(maps.Keys(k.left)) {
 			left = append(left, backup.LeftOut{Slot: slot, Keys: k.left[why], Why: why})
 		}
 	}
+	b.setRefused(refused)
 	return left, nil
 }
 
@@ -190,6 +197,8 @@ type slotBackup struct {
 	domain string         // of the slot, if the backup opens it
 	left   map[string]int // keys that are not in the backup, by the reason
 	done   int            // keys that were dealt with
+
+	refused time.Time // see noteRefusal
 }
 
 func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
@@ -259,6 +268,9 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 	seat := b.h.State().Slots[b.slot].Seats[b.h.Name()]
 	source := rewrap.Source{Token: token, Node: b.h.Name(), Schemes: coverage.Schemes(seat.Sends), Admin: b.deps.Admin, Under: coverage.TestKey(b.under)}
 	exp, err := source.Export(ctx, rewrap.Address{Header: h, Receiver: Receiver, Transport: b.lock.Public})
+	if _, lasting := refusal(err); lasting {
+		return keyPart{}, stepError{"create and wrap a key to wrap them with", err}
+	}
 	if err != nil {
 		return keyPart{}, err
 	}
@@ -311,7 +323,7 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 	for i, w := range wrapped {
 		key, err := keyforms.Wrapped(batch[i], w, shelf)
 		if err != nil {
-			b.reject(batch[i], err)
+			b.reject(batch[i], "the HSM did not wrap it", err)
 			continue
 		}
 		if b.tried.has(b.slot, key.Fingerprint()+b.under.ID) {
@@ -320,7 +332,7 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 		}
 		in, err := keyforms.Incoming(key)
 		if err != nil {
-			b.reject(batch[i], err)
+			b.reject(batch[i], "a package cannot describe it", err)
 			continue
 		}
 		fresh, try = append(fresh, key), append(try, in)
@@ -332,11 +344,12 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 	rand.Read(challenge)
 	arrived, err := exp.Try(ctx, challenge, try)
 	if err != nil {
-		return nil, err
+		return nil, stepError{"unwrap the key that wraps them, so they could not be tested", err}
 	}
 	for i, k := range fresh {
 		if res := keysync.Judge(k, challenge, arrived[i]); res.Result != syncpkg.Imported {
-			b.reject(hsm.Key{ID: try[i].ID, Label: try[i].Label}, errors.New(res.Error))
+			failure := cmp.Or(arrived[i].Err, &hsm.Error{Code: hsm.NotProved, Detail: res.Error})
+			b.reject(try[i].Key, "the HSM wrapped it, but did not open it again", failure)
 			continue
 		}
 		b.tried.add(b.slot, k.Fingerprint()+b.under.ID)
@@ -345,9 +358,10 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 	return good, nil
 }
 
-func (b *slotBackup) reject(k hsm.Key, err error) {
+func (b *slotBackup) reject(k hsm.Key, why string, err error) {
 	b.h.Log.Error("a key is not in the backup, because it could not be restored from there", "slot", b.slot, "key", k.Name(), "error", err)
-	b.leaveOut("the HSM could not wrap it, or not open it again")
+	b.leaveOut(withCall(why, err))
+	b.noteRefusal(keyforms.Fingerprint(k), err)
 }
 
 // MakeLock creates a backup key that the recovery code opens. The result is not secret.

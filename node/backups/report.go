@@ -24,6 +24,7 @@ func (b *Backups) Runs() []cluster.BackupRun {
 		r, newest := t.run, verified.At(t.Name).Newest(s)
 		r.Opens, r.Guards, r.Codes = newest.Opens, newest.Guards, newest.Codes
 		r.Newest = cluster.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
+		r.Refused = b.refused
 		r.Address = acts.Line(t.Address())
 		runs = append(runs, r)
 	}

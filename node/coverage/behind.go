@@ -38,7 +38,7 @@ func (w *wayfinder) follows(node, fp string) bool {
 		h := w.held[node].Keys[fp]
 		return !h.Entry.IsZero() && !h.CertsSince.Before(mine.CertsSince) && !slices.ContainsFunc(w.reports.Differences(node, fp), reconcile.Difference.Follows)
 	}
-	return !mine.Entry.IsZero() && mine.Identified() && !current(node) && !slices.ContainsFunc(w.same[node], current)
+	return !mine.Entry.IsZero() && mine.Identified() && !current(node) && !slices.ContainsFunc(w.sameCerts[node], current)
 }
 
 // helps reports whether a package from one node would bring a copy on another closer to the goal.

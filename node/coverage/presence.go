@@ -102,7 +102,7 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 	case !slices.ContainsFunc(k.Holders, func(h string) bool { return !c.slot.Lowers(h, node) }):
 		return Missing, c.slot.TooLow(k.Holders[0], node)
 	}
-	return Missing, fmt.Sprintf("create a package for %s", node)
+	return Missing, c.packageAdvice(k, node)
 }
 
 // unlisted returns the presence of a key that a node does not list, although another node with the same token does. That

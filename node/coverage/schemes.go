@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/selftests"
 )
 
 // HSMs wrap keys in different ways (hsm.Schemes). A seat reports the schemes that its token can use, and the source takes the
@@ -167,6 +168,7 @@ func Gaps(slot cluster.Slot) (gaps []Gap) {
 		if w.MLDSA, w.Relay, w.Domain, w.NoDomain = "", "", "", ""; w.ReceiverRSA != "" {
 			w.ReceiverRSA = "any"
 		}
+		selftests.Report(&w, nil) // a gap concerns all kinds
 		alike[w] = append(alike[w], node)
 	}
 	groups := slices.SortedFunc(maps.Values(alike), func(a, b []string) int { return strings.Compare(a[0], b[0]) })

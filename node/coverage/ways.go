@@ -80,6 +80,9 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 	w := wayfinder{s: s, slot: slot, held: s.Keys[label], policy: policy, keys: c.keys, same: c.same.Of(slot),
 		mixed: mixedSchemes(slot), able: map[string][]string{}, trusting: map[string]bool{}, removals: map[string]Removals{}, now: now}
 	w.compare = comparison{state: s, slot: slot, held: w.held, names: c.names(), found: map[conflictQuery]string{}}
+	if w.same != nil {
+		w.sameCerts = slot.SameCertificates()
+	}
 	slot.Sync = policy
 	w.reports = entries.In(s, slot, now)
 	w.certs = w.behind(prints)
@@ -117,6 +120,8 @@ type wayfinder struct {
 	able    map[string][]string        // by fingerprint: see ableSenders
 	unable  map[string]bool            // nodes that send nothing
 	ordered []string                   // the last result of unhindered
+
+	sameCerts Tokens // the nodes that see the same certificates
 
 	trusting map[string]bool     // by node: see trustsAll
 	removals map[string]Removals // by fingerprint: see offered
@@ -232,6 +237,9 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 	}
 	way.State, way.Reason = WayDue, trip.Reason
 	if trip.Tries > 0 {
+		way = w.heedSelfTests(way, h.Type)
+	}
+	if trip.Tries > 0 && way.State == WayDue {
 		way.Next = trip.Last.Add(RetryPause(trip.Tries))
 		first := trip.Tries % len(way.Senders) // another sender may succeed
 		way.Senders = append(way.Senders[first:len(way.Senders):len(way.Senders)], way.Senders[:first]...)
@@ -290,7 +298,7 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 	}
 	holders := w.keys[fp].nodes
 	if mine.Fingerprint != "" {
-		holders = slices.DeleteFunc(slices.Clone(holders), func(node string) bool { return w.same.Same(to, node) || !w.helps(node, to, fp) })
+		holders = slices.DeleteFunc(slices.Clone(holders), func(node string) bool { return w.sameCerts.Same(to, node) || !w.helps(node, to, fp) })
 	}
 	if len(holders) == 0 {
 		return nil, "no other node has what it lacks"

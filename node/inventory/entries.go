@@ -12,7 +12,6 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/sys/retry"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -94,7 +93,7 @@ func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label stri
 // lastReport returns the latest report on a key by the nodes that see one token. Otherwise one of them would mistake a
 // write of another for a program's change.
 func lastReport(state *cluster.State, label, me string, known cluster.Held) cluster.Held {
-	for _, other := range coverage.SameTokens(state.Slots[label])[me] {
+	for _, other := range state.Slots[label].SameCertificates()[me] {
 		if h := state.Keys[label][other].Keys[known.Fingerprint]; !h.Entry.IsZero() && h.CertsSince.After(known.CertsSince) {
 			known = h
 		}

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/tokens"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -142,7 +140,8 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 		}
 		key.PublicStored.ID = key.ID
 	}
-	made := Created{slot, i.h.Name(), key.Kind(), b.Label, hex.EncodeToString(key.ID), keyforms.Fingerprint(key)}
+	made := i.created(slot, key)
+	made.Label = b.Label
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return Created{}, err

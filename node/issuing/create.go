@@ -54,6 +54,9 @@ type Created struct {
 	Label       string `json:"label"`
 	ID          string `json:"id"`          // CKA_ID, in hexadecimal
 	Fingerprint string `json:"fingerprint"` // identifies the key on all nodes
+
+	// Warning says why the new key will probably not leave its HSM. The offer of the slot has it beforehand.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Create creates a key pair or a secret key on this node's token. It can be copied to other nodes and into backups, but leaves the token only
@@ -116,6 +119,9 @@ func (i *Issuing) CreateWith(ctx context.Context, actor cluster.Actor, slot stri
 	if err == nil && d.NotExtractable {
 		i.accept(context.WithoutCancel(ctx), actor, made)
 	}
+	if err == nil && !d.NotExtractable {
+		made.Warning = i.warning(slot, spec.Kind())
+	}
 	return made, err
 }
 
@@ -123,7 +129,7 @@ func (i *Issuing) CreateWith(ctx context.Context, actor cluster.Actor, slot stri
 type afterCreation = func(context.Context, *hsm.Token, hsm.Key) error
 
 func (i *Issuing) created(slot string, key hsm.Key) Created {
-	return Created{slot, i.h.Name(), key.Kind(), key.Label, hex.EncodeToString(key.ID), keyforms.Fingerprint(key)}
+	return Created{Slot: slot, Node: i.h.Name(), Type: key.Kind(), Label: key.Label, ID: hex.EncodeToString(key.ID), Fingerprint: keyforms.Fingerprint(key)}
 }
 
 // accept records that a new key is meant to stay on its device, so that it is not reported as missing on other nodes.

@@ -24,6 +24,8 @@ type Issuing struct {
 
 	CheckRollback func(context.Context) error // called before a revocation list is signed; may be nil
 
+	Tested func(slot string) []hsm.Ability // returns the last self-test of a slot's token; may be nil
+
 	mu sync.Mutex // serializes creation and certification, so that two users cannot take one name
 
 	cacheMu sync.Mutex

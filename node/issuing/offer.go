@@ -20,6 +20,9 @@ type KeyType struct {
 	Words string `json:"words"`                     // for display, such as "EC P-256"
 	Stays bool   `json:"not_extractable,omitempty"` // the device wraps no such key, so Keyferry can neither copy it nor back it up
 
+	// Warning says why such a key will probably not leave the HSM, according to its self-test. The key can be created all the same.
+	Warning string `json:"warning,omitempty"`
+
 	spec hsm.KeySpec
 }
 
@@ -47,6 +50,7 @@ func (i *Issuing) Offer(ctx context.Context, slot string) (Offer, error) {
 		o.PIVSlots, err = offeredPIVSlots(ctx, token)
 	}
 	o.KeysStay = o.KeysStay && !slices.ContainsFunc(o.Types, func(t KeyType) bool { return !t.Stays }) // as on a card with a DKEK
+	o.Types = i.withWarnings(slot, o.Types)
 	return o, err
 }
 
@@ -56,7 +60,8 @@ func (i *Issuing) Types(ctx context.Context, slot string) ([]KeyType, error) {
 	if err != nil {
 		return nil, err
 	}
-	return typesOf(ctx, token)
+	types, err := typesOf(ctx, token)
+	return i.withWarnings(slot, types), err
 }
 
 func typesOf(ctx context.Context, token *hsm.Token) ([]KeyType, error) {
@@ -71,14 +76,14 @@ func typesOf(ctx context.Context, token *hsm.Token) ([]KeyType, error) {
 	types := []KeyType{}
 	for _, s := range specs {
 		name := strings.ToLower(strings.NewReplacer(" P-", "-p", " ", "-").Replace(s.Kind()))
-		types = append(types, KeyType{name, s.Kind(), !s.Extractable, s})
+		types = append(types, KeyType{Name: name, Words: s.Kind(), Stays: !s.Extractable, spec: s})
 	}
 	for _, s := range catalog.Secrets {
 		words := strings.Replace(s.Kind(), hsm.Generic, "HMAC", 1)
-		types = append(types, KeyType{strings.ToLower(strings.Replace(words, " ", "-", 1)), words, !s.Extractable, s})
+		types = append(types, KeyType{Name: strings.ToLower(strings.Replace(words, " ", "-", 1)), Words: words, Stays: !s.Extractable, spec: s})
 		if s.Type == hsm.AES && s.Bits == 256 && slices.ContainsFunc(catalog.Mechanisms, wrapsKeys) {
 			s.Usage = hsm.UseWrap | hsm.UseUnwrap
-			types = append(types, KeyType{"aes-256-wrap", "AES 256 wrapping", !s.Extractable, s})
+			types = append(types, KeyType{Name: "aes-256-wrap", Words: "AES 256 wrapping", Stays: !s.Extractable, spec: s})
 		}
 	}
 	return types, nil

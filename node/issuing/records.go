@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -147,7 +148,13 @@ func (i *Issuing) recordAwaitingCertificate(ctx context.Context, h tokenKey) {
 
 // notOnToken reports whether the key has a certificate that applications do not find on its token.
 func (h tokenKey) notOnToken() bool {
-	return h.objects.Unkept.Certificates && len(h.chain) > 0 && !bytes.Equal(h.chain[0].Raw, h.onToken)
+	if len(h.chain) == 0 {
+		return false
+	}
+	if h.objects.Unkept.Certificates {
+		return !bytes.Equal(h.chain[0].Raw, h.onToken)
+	}
+	return slices.ContainsFunc(h.certificatesWithID(), func(c hsm.Certificate) bool { return c.Kept && bytes.Equal(c.DER, h.chain[0].Raw) })
 }
 
 // keepIssued records a certificate that a CA key has signed for another key: the last ones whole, and all by their serial numbers.

@@ -70,7 +70,7 @@ func (h tokenKey) orderBack(ctx context.Context, actor cluster.Actor, c *certs.C
 	state, me := h.node.h.State(), h.node.h.Name()
 	order := &cluster.OrderCertificate{Slot: h.slot, SHA256: c.SHA256(),
 		Order: cluster.CertificateOrder{DER: c.Raw, ID: h.key.ID, Label: []byte(h.alias()), Key: keyforms.Fingerprint(h.key)}}
-	same := coverage.SameTokens(state.Slots[h.slot]).Others(me)
+	same := coverage.Tokens(state.Slots[h.slot].SameCertificates()).Others(me)
 	order.Nodes = slices.DeleteFunc(coverage.TakesPart(state.Slots[h.slot]), func(node string) bool {
 		return node == me || !state.Trusts(node, me) || slices.Contains(same, node)
 	})

@@ -57,6 +57,9 @@ func slotData(s *cluster.State, slot cluster.Slot, kind objectKind, without stri
 		return nil
 	}
 	all, has, same := map[string]*slotObject{}, s.Keys[slot.Label][without].Objects(kind.certificates).Held, coverage.SameTokens(slot)
+	if kind.certificates {
+		same = slot.SameCertificates()
+	}
 	for _, node := range coverage.TakesPart(slot) {
 		for name, d := range s.Keys[slot.Label][node].Objects(kind.certificates).Held {
 			if _, skip := has[name]; skip {

@@ -49,6 +49,9 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 		names = slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(n string) bool { return n == me })
 	}
 	lacking, same := map[string][]string{}, coverage.SameTokens(s.Slots[slot])
+	if p.Certificates {
+		same = s.Slots[slot].SameCertificates()
+	}
 	for _, name := range names {
 		if _, ok := s.Nodes[name]; !ok || name == me {
 			return coverage.Plan{}, acts.Refuse("%q is not another node of this cluster", name)

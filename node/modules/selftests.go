@@ -27,13 +27,14 @@ type testResult struct {
 	Routine   routine
 }
 
-// testRevision grows when earlier results can no longer be trusted. Those without one created no final objects.
-const testRevision = 1
+// testRevision grows when the self-test changes. A result of an earlier revision is due again, but counts until then, so that copies
+// continue after an upgrade. Results without a revision created no final objects, and do not count.
+const testRevision = 2
 
-// stored returns a result of the current self-test.
+// stored returns a result that counts.
 func (m *Modules) stored(name string) (testResult, error) {
 	t, err := store.Get[testResult](m.h.Store, store.Modules, name)
-	if err == nil && t.Revision != testRevision {
+	if err == nil && (t.Revision == 0 || t.Revision > testRevision) {
 		return testResult{}, store.ErrAbsent
 	}
 	return t, err
@@ -103,10 +104,11 @@ func (t testResult) due(opened time.Time) bool {
 // testToken tests a token unless that was done, and stores the result under each name.
 func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string, rec testResult, opened time.Time, names ...string) {
 	old, err := m.stored(names[0])
-	if err == nil && old.Version == rec.Version && !old.due(opened) || err != nil && !errors.Is(err, store.ErrAbsent) {
+	sameTest := err == nil && old.Version == rec.Version && old.Revision == testRevision
+	if (sameTest && !old.due(opened)) || (err != nil && !errors.Is(err, store.ErrAbsent)) {
 		return
 	}
-	if old.Version == rec.Version && m.stillHolds(ctx, mod.Token(serial), old, opened, names[0]) {
+	if sameTest && m.stillHolds(ctx, mod.Token(serial), old, opened, names[0]) {
 		return
 	}
 	rec.Time = time.Now().UTC()
@@ -228,6 +230,16 @@ func (m *Modules) SlotTest(label string) (SlotTest, error) {
 			OK: slot.HasWrappingKey(v.Node), Note: slot.Seats[v.Node].NoWrappingKey})
 	}
 	return v, nil
+}
+
+// Tested returns the lines of the last self-test of a slot's token on this node; none before that has ended.
+func (m *Modules) Tested(label string) []hsm.Ability {
+	here, err := m.around.Slots.One(label)
+	if err != nil {
+		return nil
+	}
+	t, _ := m.testOf(here.Module, here.Serial) // empty after an error
+	return t.Abilities
 }
 
 // TestSlot tests the token of a slot now, for example after a policy of the HSM has changed. It restarts the module first: some

@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/selftests"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -28,8 +29,13 @@ func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w cluste
 		w.Sends = coverage.TellSchemes(hsm.SchemesOf(tested.Abilities, hsm.OnlySend))
 		w.Opens = coverage.TellSchemes(hsm.SchemesOf(tested.Abilities, hsm.OnlyReceive))
 		w.MLDSA = coverage.TellMLDSA(tested.Abilities)
+		selftests.Report(&w, tested.Abilities)
 	case needed || !m.knownWithoutTest(ctx, module):
 		w.Sends, w.Opens = coverage.Untested, coverage.Untested
+	default:
+		if mod, err := m.around.Module(module); err == nil {
+			selftests.Expect(&w, mod.Profile())
+		}
 	}
 	if err != nil { // a test that has failed waits for the next round, because it may have crashed the module
 		m.Wake()

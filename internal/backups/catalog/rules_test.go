@@ -53,6 +53,20 @@ func TestDisplacesOnlyItsKind(t *testing.T) {
 	}
 }
 
+// A key that was due when the HSM refused keys is promised no backup, but a later one is.
+func TestRefusedKey(t *testing.T) {
+	w := newWorld()
+	w.put("root", "node1", "ca", "")
+	w.report()
+	due := w.s.BackupDueSince("root", "node1", "ca")
+	for refused, want := range map[time.Time]Cause{due: Refused, due.Add(-time.Second): Pending} {
+		w.s.Backup.Runs = map[string][]cluster.BackupRun{"node1": {{Refused: refused}}}
+		if k := OfKey(w.s, "root", "ca"); k.Cause != want {
+			t.Errorf("refused until %v: %+v", refused, k)
+		}
+	}
+}
+
 func TestCauses(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*world)
@@ -89,6 +103,15 @@ func TestCauses(t *testing.T) {
 		"no unwrapping": {func(w *world) {
 			w.seat("root", "node1", func(s *cluster.Seat) { s.Sends, s.Opens = hsm.SchemeRSA, coverage.TellSchemes(nil) })
 		}, Missing, NoTrial},
+		"its kind has failed the self-test": {func(w *world) {
+			h := w.s.Keys["root"]["node1"].Keys["ca"]
+			h.Type = "EC P-384"
+			w.s.Keys["root"]["node1"].Keys["ca"] = h
+			w.seat("root", "node1", func(s *cluster.Seat) { s.NotBackedUp = "EC" })
+		}, Missing, Refused},
+		"another kind has failed": {func(w *world) {
+			w.seat("root", "node1", func(s *cluster.Seat) { s.NotBackedUp = "Ed25519" })
+		}, Missing, Pending},
 		"no relay": {func(w *world) {
 			w.seat("root", "node1", func(s *cluster.Seat) { s.Sends, s.Relay = hsm.SchemeRSA, coverage.RelayRefused })
 		}, Missing, NoRelay},

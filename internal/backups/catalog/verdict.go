@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keys/selftests"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -39,6 +40,7 @@ const (
 	NoWrap  Cause = "no-wrapping"      // its HSM wraps keys in no way that Keyferry can use
 	NoTrial Cause = "no-unwrapping"    // its HSM unwraps no keys, so it cannot test them for a backup
 	NoRelay Cause = "no-relay"         // its HSM wraps keys only with RSA, and the node's admin token cannot pass them on
+	Refused Cause = "hsm-refuses"      // its HSM does not wrap it or open it again, as the last backup or the self-test of its kind has shown
 
 	NoDomain  Cause = "domain-locked" // its key domain opens only with an earlier recovery code or other smart cards
 	NoCards   Cause = "too-few-cards" // too many of the smart cards that open backups were reported lost
@@ -50,7 +52,7 @@ const (
 )
 
 // Causes lists them.
-var Causes = []Cause{FailedDrill, Unproved, Closed, NoCode, Stays, NoWrap, NoTrial, NoRelay, NoDomain, NoCards, Vanished, NameTaken, Pending}
+var Causes = []Cause{FailedDrill, Unproved, Closed, NoCode, Stays, NoWrap, NoTrial, NoRelay, Refused, NoDomain, NoCards, Vanished, NameTaken, Pending}
 
 // A File is a stored backup.
 type File struct {
@@ -323,6 +325,10 @@ func (j evaluator) cause(fp string) (Cause, time.Time) {
 			if cause == Stays {
 				cause = j.slotCause(node)
 			}
+		case j.refuses(node, fp, h.Type):
+			if cause == Stays {
+				cause = Refused
+			}
 		case j.noCards:
 			return NoCards, time.Time{}
 		case h.Protected && j.possible && !j.s.Slots[j.slot].Domain.Opens(j.s.Backup):
@@ -350,6 +356,13 @@ func (j evaluator) slotCause(node string) Cause {
 		return NoRelay
 	}
 	return ""
+}
+
+// refuses reports whether the next backup of a node is expected to lack a key, because its HSM refuses it.
+func (j evaluator) refuses(node, fp, kind string) bool {
+	slot := j.s.Slots[j.slot]
+	failedTest := selftests.Among(slot.Seats[node].NotBackedUp, kind) && coverage.BackupUnder(slot, node).ID == ""
+	return failedTest || j.s.BackupRefused(j.slot, node, fp)
 }
 
 // rank returns the status that one backup gives to an item in it.

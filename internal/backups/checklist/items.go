@@ -240,7 +240,7 @@ func (f inputs) backup() (tasks []Task, summary string) {
 			t.Text = "It has failed in a drill. Create a backup, and run a drill with it."
 		case catalog.NoCards:
 			t.Text = "Too few smart cards are left to open backups. Choose the cards again."
-		case catalog.Stays, catalog.NoWrap, catalog.NoTrial, catalog.NoRelay:
+		case catalog.Stays, catalog.NoWrap, catalog.NoTrial, catalog.NoRelay, catalog.Refused:
 			t.Text = "Its HSM does not give it to a backup. Back it up with the tools of the HSM, and dismiss this item."
 		}
 		tasks = append(tasks, t)

@@ -124,7 +124,7 @@ func (o *Objects) due(s *cluster.State, slot string) map[string]cluster.Certific
 
 // goFirst returns the nodes with the same token that carry out an order before this one.
 func (o *Objects) goFirst(s *cluster.State, slot string) []string {
-	return slices.DeleteFunc(slices.Clone(coverage.SameTokens(s.Slots[slot]).Others(o.h.Name())), func(other string) bool {
+	return slices.DeleteFunc(slices.Clone(coverage.Tokens(s.Slots[slot].SameCertificates()).Others(o.h.Name())), func(other string) bool {
 		return other > o.h.Name() || !o.deps.Answers(other) || s.Slots[slot].Seats[other].State != cluster.Active
 	})
 }

@@ -1,11 +1,13 @@
 package situation
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keys/selftests"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -38,6 +40,7 @@ func (v *Situation) missingKeyProblems() []Problem {
 	keys := inflect(s.Keys, "The only key is", fmt.Sprintf("%d of %s %s", s.Open(), words.Plural(s.Keys, "key"), words.Are(s.Open())))
 	p := keysMissing.problem("", "").withText("%s missing on some nodes.", keys).addRemedy("Applications on a node without a key fail when they need it.")
 	unable, closable := map[string]bool{}, false
+	var doubt string // of the first key that is no longer sent
 	for _, g := range coverage.Groups(v.Coverage) {
 		if k := *g.KeyCoverage; copyableGap(k) {
 			closable = closable || v.closable(k)
@@ -46,13 +49,26 @@ func (v *Situation) missingKeyProblems() []Problem {
 					unable[node] = true
 				}
 			}
+			for _, node := range slices.Sorted(maps.Keys(k.Ways)) {
+				doubt = cmp.Or(doubt, v.notSent(k, node))
+			}
 		}
 	}
 	why := fmt.Sprintf("ML-DSA keys are not copied to %s, where the HSM cannot take them. "+
 		"Use an HSM with ML-DSA there, or leave ML-DSA out of the key types in the slot’s synchronization settings.", words.And(slices.Sorted(maps.Keys(unable))))
+	if doubt != "" {
+		ended := fmt.Sprintf(`Keys are no longer sent, because %s. Run "keyferry slots test" there for the cause, or use another type of key.`, doubt)
+		if len(unable) == 0 {
+			why = ended
+		} else {
+			why += " " + ended
+		}
+	}
 	switch {
-	case len(unable) == 0:
+	case len(unable) == 0 && doubt == "":
 		return []Problem{p.addRemedy("%s", v.gapRemedy(false)).until(nextCopy, v.allCopying(copyableGap))}
+	case closable && len(unable) == 0:
+		return []Problem{p.addRemedy("%s The page of each other key shows how it is copied.", why)}
 	case closable:
 		return []Problem{p.addRemedy("%s But %s", v.gapRemedy(true), why)}
 	}
@@ -64,10 +80,18 @@ func (v *Situation) cannotTake(k coverage.KeyCoverage, node string) bool {
 	return k.Nodes[node] == coverage.Missing && coverage.Unable(v.State, k.Slot, node, k.Key.Type)
 }
 
+// notSent returns the failed self-test for which a key is no longer sent to a node, or "".
+func (v *Situation) notSent(k coverage.KeyCoverage, node string) string {
+	if k.Ways[node] != coverage.WayBlocked || k.Nodes[node] != coverage.Missing || v.cannotTake(k, node) {
+		return ""
+	}
+	return selftests.Doubt(v.State.Slots[k.Slot], k.Key.Type, k.Holders, node)
+}
+
 // closable reports whether one of the nodes that lack a key could import it.
 func (v *Situation) closable(k coverage.KeyCoverage) bool {
 	for node, p := range k.Nodes {
-		if p.Gap() && !v.cannotTake(k, node) {
+		if p.Gap() && !v.cannotTake(k, node) && v.notSent(k, node) == "" {
 			return true
 		}
 	}

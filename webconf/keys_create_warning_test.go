@@ -1,0 +1,27 @@
+package webconf
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+)
+
+// A key that the self-test expects to stay on its HSM is created only after the user has accepted that.
+func TestNewKeyWarning(t *testing.T) {
+	t.Parallel()
+	device := hsmtest.Device{Name: "device", Code: hsmtest.Code, Limits: "manufacturer Example\nmodel Example\nkeeps-private 69\n"}
+	cfg, _ := device.Start(t, t.TempDir(), "ca")
+	d := newOnDevice(t, 1, cfg, device.Code)
+	d.Modules.Test(t.Context())
+
+	d.alice.get(newKeyPath).wants(t, http.StatusOK, "EC P-256 (may not leave this HSM)")
+	form := []string{"label", "root", "type", "ec-p256"}
+	d.alice.post(newKeyPath, form...).wants(t, http.StatusUnprocessableEntity, "CKR_KEY_NOT_WRAPPABLE from C_WrapKey", `name="anyway"`)
+	if keys := d.State().Keys["ca"][d.Name()].Keys; len(keys) > 0 {
+		t.Fatalf("a key was created before the warning: %v", keys)
+	}
+
+	d.alice.follow(d.alice.post(newKeyPath, append(form, "anyway", "yes")...)).wants(t, http.StatusOK, "The key root was created", "may be lost with this HSM")
+	d.alice.follow(d.alice.post(newKeyPath, "label", "data", "type", "aes-256")).wants(t, http.StatusOK, "The key data was created")
+}
