@@ -16,7 +16,8 @@ var allowed = []string{
 	"golang.org/x/crypto", "golang.org/x/sys", "golang.org/x/text",
 
 	"cmd/keyferry-hsm-worker", "hsm", "hsm/worker", "pubkey",
-	"internal/sys/files", "internal/sys/proc", "internal/sys/rawsock", "internal/sys/retry", "internal/sys/schsm", "internal/sys/tlv",
+	"internal/sys/files", "internal/sys/proc", "internal/sys/rawsock", "internal/sys/retry", "internal/sys/schsm", "internal/sys/softhsm",
+	"internal/sys/tlv",
 }
 
 func TestImports(t *testing.T) {
