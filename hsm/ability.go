@@ -5,6 +5,9 @@ import "strings"
 // HoldCertificates is the name of the test that stores a certificate. Where it fails, the worker keeps certificates in files.
 const HoldCertificates = "store certificates"
 
+// WithoutOptional is the name of the line that lists the optional attributes which a token refuses. It is absent if there are none.
+const WithoutOptional = "work without optional attributes"
+
 // Kind returns the kind of key that a line of the self-test is about, such as "EC P-256". It is empty for the other lines.
 func (a Ability) Kind() string {
 	kind, isKey := strings.CutPrefix(a.Name, "export and import ")

@@ -122,6 +122,7 @@ func answers(tested []hsm.Ability) string {
 		switch {
 		case a.Name == hsm.KeepDomain: // a stand-in does not know which attributes its device enforces
 		case a.Name == hsm.HoldCertificates, strings.HasPrefix(a.Kind(), hsm.Generic): // see selftest_kinds_test.go
+		case a.Name == hsm.WithoutOptional: // see optional_test.go
 		case a.OK:
 			got = append(got, "yes")
 		case a.Only != "":

@@ -57,6 +57,6 @@ func (l *library) omittedAttributes(s pkcs11.SessionHandle) []hsm.Ability {
 		slices.Sort(items)
 		return strings.Join(slices.Compact(items), ", ")
 	}
-	return []hsm.Ability{{Name: "work without optional attributes", OK: true,
+	return []hsm.Ability{{Name: hsm.WithoutOptional, OK: true,
 		Note: "the module refuses some templates of " + list(calls) + ", so Keyferry leaves out " + list(names)}}
 }
