@@ -17,7 +17,7 @@ func TestNewKeyWarning(t *testing.T) {
 
 	d.alice.get(newKeyPath).wants(t, http.StatusOK, "EC P-256 (may not leave this HSM)")
 	form := []string{"label", "root", "type", "ec-p256"}
-	d.alice.post(newKeyPath, form...).wants(t, http.StatusUnprocessableEntity, "CKR_KEY_NOT_WRAPPABLE from C_WrapKey", `name="anyway"`)
+	d.alice.post(newKeyPath, form...).wants(t, http.StatusUnprocessableEntity, "CKR_KEY_NOT_WRAPPABLE from C_WrapKey", "Create the key although")
 	if keys := d.State().Keys["ca"][d.Name()].Keys; len(keys) > 0 {
 		t.Fatalf("a key was created before the warning: %v", keys)
 	}
