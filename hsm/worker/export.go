@@ -26,6 +26,9 @@ type transfer struct {
 	address   []byte              // on export: the same, SubjectPublicKeyInfo
 	head      []byte              // on import: the package key, wrapped by RSA
 
+	reopen     func() error // on import: unwraps the package key again; nil if it must stay confined
+	unconfined bool         // on import: see retryUnconfined
+
 	inOneStep  bool // on import: head is opened with each key
 	inTwoSteps bool // in a self-test: it must not be
 

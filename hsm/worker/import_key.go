@@ -126,7 +126,8 @@ func (w *worker) openProved(tr *transfer, k hsm.Incoming, challenge []byte) (h p
 		return err
 	}
 	if err = w.writing(func() error {
-		err := open(false)
+		inSession := func() error { return open(false) }
+		err := w.retryUnconfined(tr, inSession(), inSession)
 		turns := err != nil && !interrupted(err) && w.mayUseOneStep(tr)
 		if turns {
 			tr.inOneStep = true

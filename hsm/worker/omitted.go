@@ -24,21 +24,6 @@ func (l *library) noteOmitted(s pkcs11.SessionHandle, call string, types ...uint
 	}
 }
 
-// refusesConfinement reports whether a token has unwrapped a package key only without CKA_UNWRAP_TEMPLATE.
-func (l *library) refusesConfinement(s pkcs11.SessionHandle) bool {
-	_, refused := l.omitted.Load(omittedAttribute{l.slotOf(s), callUnwrap, pkcs11.CKA_UNWRAP_TEMPLATE})
-	return refused
-}
-
-// checkConfinement refuses a key domain to such a token, because the domain key comes by the same call.
-func (l *library) checkConfinement(s pkcs11.SessionHandle) error {
-	if !l.refusesConfinement(s) {
-		return nil
-	}
-	return &hsm.Error{Code: hsm.Unsupported, Call: callUnwrap, Detail: "it refuses CKA_UNWRAP_TEMPLATE in " + callUnwrap,
-		Attribute: intent{}.reason(attr(pkcs11.CKA_UNWRAP_TEMPLATE, nil))}
-}
-
 // omittedAttributes returns the line of the self-test that says which optional attributes a token does without, if there are any.
 func (l *library) omittedAttributes(s pkcs11.SessionHandle) []hsm.Ability {
 	slot := l.slotOf(s)

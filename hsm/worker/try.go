@@ -95,6 +95,7 @@ func (w *worker) rehearseOnce(tr *transfer, k hsm.Incoming, challenge []byte) er
 
 // reopenPackageKey makes the package key of an export usable for unwrapping; the original may only wrap. The caller holds the lock.
 func (w *worker) reopenPackageKey(tr, back *transfer) error {
+	back.allowReopening(func() error { return w.reopenPackageKey(tr, back) })
 	kek, err := w.ctx.GenerateKey(tr.session, mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
 		sessionSecret(pkcs11.CKK_AES, hsm.UseWrap|hsm.UseUnwrap, attr(pkcs11.CKA_VALUE_LEN, 32), attr(pkcs11.CKA_EXTRACTABLE, false)))
 	if err != nil {

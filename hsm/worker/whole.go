@@ -74,12 +74,10 @@ func algorithm(k hsm.Incoming) (attributes, error) {
 // openRSA prepares unwrapping with a package key that was wrapped by RSA-OAEP. If the token cannot unwrap that alone, each key is
 // unwrapped together with it. The caller holds the lock for writing.
 func (w *worker) openRSA(tr *transfer, transport pkcs11.ObjectHandle, packageKey []byte) error {
-	for _, h := range []pkcs11.ObjectHandle{tr.private, tr.secret} { // of the key before
-		if h != 0 {
-			w.ctx.DestroyObject(tr.session, h)
-		}
-	}
-	tr.private, tr.secret, tr.transport, tr.head = 0, 0, transport, packageKey
+	w.dropPackageKey(tr) // of the key before
+	tr.transport = transport
+	tr.head = packageKey
+	tr.allowReopening(func() error { return w.openRSA(tr, transport, packageKey) })
 	if tr.inOneStep {
 		return nil
 	}

@@ -38,8 +38,9 @@ var known = map[string]bool{
 	"stops-reading": true,
 
 	// Keyferry gave up where the reference path copies keys.
-	"refuses C_UnwrapKey 40000212": true,
-	"hides */3 120":                true,
+	"refuses C_UnwrapKey 40000212":            true,
+	"hides */3 120":                           true,
+	"first-bytes; forces C_UnwrapKey/3 103=0": true,
 
 	// The reference path receives keys there. A node could not tell its transport key from others, and says so.
 	"invents-id C_GenerateKeyPair; missing C_SetAttributeValue": false,

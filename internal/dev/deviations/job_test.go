@@ -54,6 +54,11 @@ func (j *job) run() {
 	if err == nil {
 		j.tested, err = d.SelfTest(j.t.Context())
 	}
+	if e, is := errors.AsType[*hsm.Error](err); is && e.RV == pkcs11.CKR_DEVICE_MEMORY { // the reference path must find it full too
+		j.refusals = append(j.refusals, "self-test: "+err.Error())
+		d.audit("self-test")
+		return
+	}
 	if err != nil {
 		j.fail("no answer", "self-test: %v", err)
 		return
