@@ -25,6 +25,7 @@ func TestKeysArriveWithoutOptionalAttributes(t *testing.T) {
 		"no CKA_UNWRAP_TEMPLATE, as Kryoptic":    "refuses C_UnwrapKey 40000212",
 		"no CKA_UNWRAP_TEMPLATE, as wolfPKCS11":  "refuses C_UnwrapKey 40000212 13",
 		"no CKA_UNWRAP_TEMPLATE, with any error": "refuses C_UnwrapKey 40000212 5",
+		"a CKA_UNWRAP_TEMPLATE that no key fits": "forces C_UnwrapKey/3 103=0",
 		"session keys that always decrypt":       "forces */4 105=1",
 		"two usages that it does not know":       "refuses */4 108\nrefuses */4 10A",
 		"unwrapping only to a session":           "refuses C_UnwrapKey 1=1 D1",
@@ -98,4 +99,33 @@ func TestSelfTestNamesAttributes(t *testing.T) {
 			t.Errorf("keys have stayed: %+v", left)
 		}
 	})
+}
+
+// An AES key that may not sign is the same key on a module with C_CopyObject and on one without, also for the next worker.
+func TestCheckValueSurvivesTheCopy(t *testing.T) {
+	t.Parallel()
+	copying := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "ca")
+	other := unknownDevice(t, "missing C_CopyObject")
+
+	for i, way := range [][2]*hsm.Token{{copying, other}, {other, copying}} {
+		from, to := way[0], newReceiver(t, way[1])
+		spec := hsm.KeySpec{Type: hsm.AES, Bits: 256, ID: []byte{byte(i + 1)}, Label: fmt.Sprint("data ", i), Usage: hsm.UseEncrypt, Extractable: true}
+		key := need(from.Generate(t.Context(), spec))(t)
+
+		envelope, incoming := send(t, from, to, key)
+		if err := receive(t, to, envelope, incoming)[0].Err; err != nil {
+			t.Fatal(err)
+		}
+		if err := to.tok.Module().Restart(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		arrived := newest(t, to.tok, key.ID)
+		if len(key.Check) == 0 || !slices.Equal(arrived.Check, key.Check) {
+			t.Errorf("the check value %x has become %x", key.Check, arrived.Check)
+		}
+		if changed := need(to.tok.DestroyKeys(t.Context(), []hsm.Key{arrived}))(t); changed[0].Err != nil {
+			t.Errorf("the copy does not prove itself: %v", changed[0].Err)
+		}
+	}
 }

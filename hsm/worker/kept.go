@@ -30,6 +30,8 @@ type keptPair struct {
 	// Yubico's module shows constantRules for each key. If HasRules is set, these are the ones that the key was given.
 	HasRules           bool
 	Rules, PublicRules hsm.Rules
+	// Check is that of a secret key. Its file is named after the check value that the token computes instead.
+	Check []byte `json:",omitempty"`
 }
 
 const constantRules = hsm.NotCopyable | hsm.NotModifiable
@@ -60,7 +62,8 @@ func (k *keeper) change(token string, public []byte, f func(*keptPair)) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	p, had := k.pairs[name]
-	if f(&p); bytes.Equal(p.Subject, p.OnToken) && !p.HasRules {
+	f(&p)
+	if bytes.Equal(p.Subject, p.OnToken) && !p.HasRules && len(p.Check) == 0 {
 		if delete(k.pairs, name); had && k.dir != "" {
 			return os.RemoveAll(filepath.Join(k.dir, name))
 		}
@@ -119,6 +122,9 @@ func (w *worker) keepAttributes(tr *transfer, k hsm.Incoming) error {
 // keepAndImport keeps the attributes first, so that no listing shows the key without them.
 func (w *worker) keepAndImport(tr *transfer, k hsm.Incoming, challenge []byte) (hsm.Arrived, error) {
 	if err := w.keepAttributes(tr, k); err != nil {
+		return hsm.Arrived{}, err
+	}
+	if err := w.keepCheck(tr, k, challenge); err != nil {
 		return hsm.Arrived{}, err
 	}
 	arrived, made, err := w.importOne(tr, k, challenge)

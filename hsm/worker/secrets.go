@@ -87,10 +87,10 @@ func (w *worker) macWith(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, mac uint
 	return w.ctx.Sign(s, []byte(hsm.CheckText))
 }
 
-// checkValue computes the check value of a token's secret key; nil where the module or the key does not allow it. A key that may
+// computeCheck computes the check value of a token's secret key; nil where the module or the key does not allow it. A key that may
 // not sign is copied to the session as one that may, and one that cannot do its type's MAC gets a stand-in there: neither ever
 // leaves the token, and both are gone at once.
-func (w *worker) checkValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) (check []byte) {
+func (w *worker) computeCheck(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) (check []byte) {
 	kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE)
 	t, known := secretTypeOf(kt)
 	if !known {
