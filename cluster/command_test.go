@@ -456,7 +456,7 @@ func TestOldNode(t *testing.T) {
 	s := play(t, new(State), append(founding(), admission("node2", 2)...)...)
 	for _, name := range []string{"node1", "node2"} {
 		n := s.Nodes[name]
-		n.Protocol = 7
+		n.Protocol = Protocol + 1
 		s.Nodes = with(s.Nodes, name, n)
 	}
 	s = play(t, s, step{"node1", anna, &AddInvite{Hash: testInvite(3), Seconds: 3600}})

@@ -30,6 +30,10 @@ func domainsAll(s *State) {
 	seat := slot.Seats["node1"]
 	seat.Domain, seat.NoDomain = slot.Domain.ID, "no reason"
 	seat.Family, seat.WrappingKey, seat.NoWrappingKey = "yubihsm", "1", "no reason"
+	seat.NotSent = "Ed25519"
+	seat.NotReceived = "Ed25519"
+	seat.NotBackedUp = "Ed25519"
+	seat.NoCertificates = true
 	slot.WrappingKeys = []WrappingKey{{"1", "yubihsm:0010", "Ann", []byte{1}, []byte{2}, epoch, "anna", true}}
 	slot.Seats = with(slot.Seats, "node1", seat)
 	s.Slots = with(s.Slots, "payments", slot)

@@ -281,12 +281,12 @@ func expectedAll(s *State) {
 	seat.NoToken = true
 	slot.Seats = with(slot.Seats, "node1", seat)
 	s.Slots = with(s.Slots, "payments", slot)
-	s.Backup.Runs = with(s.Backup.Runs, "node9", []BackupRun{{Address: "/nas", Newest: NewestBackup{"b.tar", "b1", epoch, 7}}})
+	s.Backup.Runs = with(s.Backup.Runs, "node9", []BackupRun{{Address: "/nas", Refused: epoch, Newest: NewestBackup{"b.tar", "b1", epoch, 7}}})
 	inv := s.Keys["payments"]["node1"]
 	inv.Ending, inv.Kept = map[string]time.Time{"key-1": epoch}, map[string]bool{"key-1": true}
 	inv.Removing = map[string]string{"key-1": "act-1"}
 	s.Approvals = with(s.Approvals, "losing", Approval{ID: "losing", Loss: "0a-1"})
-	inv.Gone = with(inv.Gone, "key-0", Gone{Key: testHeld("key-0"), Confirmed: true})
+	inv.Gone = with(inv.Gone, "key-0", Gone{Key: testHeld("key-0"), Confirmed: true, Wiped: true})
 	s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node1", inv))
 	for label, slot := range s.Backup.After.Slots {
 		slot.Keys = with(slot.Keys, "key-0", LostKey{Latest: LatestCopy{"01", "node1", "0a0b0c0d", "b1", true, true}})

@@ -205,6 +205,7 @@ var writing = map[string]string{
 	"hsm diskFull":                          "a trial write to a file without a name",
 	"hsm/worker add":                        "the journal of new objects: without its entry, none is created",
 	"hsm/worker change":                     "attributes that a module does not store: without them, the import or change fails",
+	"hsm/worker write":                      "certificates that a token does not store: without the file, the import or change fails",
 	"internal/keys/rehearsal start":         "not on a node",
 	"hsm startProcess":                      "a lock, without contents",
 	"internal/sys/unixsock createSocket":    "a name; the next start makes it anew",

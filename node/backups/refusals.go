@@ -7,13 +7,15 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/miekg/pkcs11"
 )
+
+// deviceError is CKR_DEVICE_ERROR, which may pass.
+const deviceError = 0x30
 
 // refusal returns an error of an HSM if it is about what the HSM does not do, so that the next backup would meet it again.
 func refusal(err error) (*hsm.Error, bool) {
 	e, ofHSM := errors.AsType[*hsm.Error](err)
-	if !ofHSM || hsm.Transient(e.RV) || e.RV == pkcs11.CKR_DEVICE_ERROR {
+	if !ofHSM || hsm.Transient(e.RV) || e.RV == deviceError {
 		return nil, false
 	}
 	switch e.Code {
