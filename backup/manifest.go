@@ -68,7 +68,7 @@ const (
 // LeftOut describes keys of a slot that are not in a backup.
 type LeftOut struct {
 	Slot string `json:"slot"`
-	Keys int    `json:"keys"`
+	Keys int    `json:"keys"` // 0 if there may be some, and their number is not known
 	Why  string `json:"why"`
 }
 

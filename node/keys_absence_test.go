@@ -76,6 +76,18 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 	}
 	waitFor(t, one, "root", "node2", coverage.Present)
 
+	// What Keyferry destroys itself is proved by its handle, and people are warned of the keys that it cannot see.
+	if err := one.Keys.Destroy(ctx, console, "zones", prints[6], "f", ""); err != nil {
+		t.Fatal(err)
+	}
+	nodetest.Eventually(t, "node1 has destroyed its copy", func() bool {
+		order, _ := r.state().Destruction("zones", prints[6])
+		return !order.Nodes["node1"].Time.IsZero()
+	})
+	if l := need(one.Slots.Leaving("zones"))(t); !l.Incomplete || slots.Unconfirmed(l) == nil {
+		t.Errorf("the removal of the slot asks nothing: %+v", l)
+	}
+
 	faulty.Set(t)
 	scan()
 	if labels := one.Keys.Incomplete(); len(labels) > 0 {

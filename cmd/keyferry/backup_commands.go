@@ -218,7 +218,7 @@ var errOwnerUnconfirmed = errors.New(`it is intact but cannot be restored: the r
 
 func (a *app) printLeftOut(list []backup.LeftOut) {
 	for _, l := range list {
-		fmt.Fprintf(a.err, "Not in this backup: %s of slot %s: %s\n", count(l.Keys, "key"), printable(l.Slot), printable(l.Why))
+		fmt.Fprintf(a.err, "Not in this backup: %s of slot %s: %s\n", words.KeysLeftOut(l), printable(l.Slot), printable(l.Why))
 	}
 }
 
@@ -257,7 +257,7 @@ The exit status is 0 only if nothing is wrong.`,
 					row("Contains", p.Name, formatSize(p.Size))
 				}
 				for _, l := range v.LeftOut {
-					row("Not included", fmt.Sprintf("%s of slot %s: %s", count(l.Keys, "key"), l.Slot, l.Why))
+					row("Not included", fmt.Sprintf("%s of slot %s: %s", words.KeysLeftOut(l), l.Slot, l.Why))
 				}
 				row("Signature", "valid: identity key of node "+v.Node)
 				if v.Anchored {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/restore"
@@ -203,7 +204,7 @@ func skippedSlots(open restore.Opened) error {
 func leftOutRows(open restore.Opened, q restoreFlags, row func(...any)) {
 	for _, l := range open.LeftOut {
 		if q.all || slices.Contains(q.slots, l.Slot) {
-			row("Not in this backup", fmt.Sprintf("%s of slot %s: %s", count(l.Keys, "key"), l.Slot, l.Why))
+			row("Not in this backup", fmt.Sprintf("%s of slot %s: %s", words.KeysLeftOut(l), l.Slot, l.Why))
 		}
 	}
 }

@@ -211,6 +211,10 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 	if err != nil {
 		return err
 	}
+	if objects.Incomplete {
+		b.left["its HSM does not list all objects of the token"] = 0 // their number is not known
+	}
+
 	var chosen []hsm.Key
 	seen := map[string]bool{}
 	for _, k := range objects.Keys {

@@ -81,7 +81,12 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 		if found && c.Err != nil {
 			problem = acts.Line(c.Err.Error())
 		} else {
-			problem = acts.Line(inventory.Lingers(y.h.State(), label, y.h.Name(), fp, objects))
+			// The key's names were searched above. So an incomplete listing matters only if its handle was never asked. If a
+			// hidden twin shows up later, the order destroys that too.
+			_, unaccounted := y.h.State().Keys[label][y.h.Name()].Keys[fp]
+			listing := objects
+			listing.Incomplete = objects.Incomplete && unaccounted && !found
+			problem = acts.Line(inventory.Lingers(y.h.State(), label, y.h.Name(), fp, listing))
 		}
 		if problem != "" {
 			errs = append(errs, fmt.Errorf("key %s: %s", acts.Short(fp), problem))

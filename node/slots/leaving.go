@@ -32,6 +32,8 @@ type Leaving struct {
 	Lost   bool               `json:"code_lost"`       // only custodians could rebuild the code, and they no longer can
 	Delete string             `json:"delete"`          // how to delete the token
 
+	Incomplete bool `json:"listing_incomplete,omitempty"` // the HSM does not list all objects, so the token may have more keys
+
 	Same    []string `json:"same_token,omitempty"`    // other nodes that see the token and continue to use it
 	Offline []string `json:"offline_nodes,omitempty"` // nodes whose copies do not count
 
@@ -105,6 +107,7 @@ func (s *Slots) leavingOf(state *cluster.State, me string, rec seatRecord, gone 
 		Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
 	if s.around.Seen != nil {
 		l.Offline = coverage.Offline(slot, me, s.around.Seen)
+		l.Incomplete = slices.Contains(s.around.Seen(me).Health.Incomplete, rec.Slot)
 	}
 	same, copies := coverage.SameTokens(slot), state.Copies(rec.Slot, slices.Concat(gone, l.Offline)...)
 	l.Same, l.Remembered = same.Others(me), rememberedOf(state, me, slot)
@@ -177,6 +180,9 @@ func (l Leaving) Losses() (list []string) {
 	if !l.Listed {
 		list = append(list, "It is not known which keys are on the token")
 	}
+	if l.Incomplete {
+		list = append(list, "The HSM of "+l.Node+" does not list all objects, so the token may have keys that exist nowhere else")
+	}
 	if l.Lost {
 		list = append(list, "Only its custodians can activate the token, with data that the cluster now deletes, so the keys on it are lost for good. "+
 			"Let the slot leave shared mode first")
@@ -230,6 +236,9 @@ func (l Leaving) WayBack() string {
 	if len(l.Same) > 0 {
 		return text + " " + coverage.SeeWord(l.Same,
 			"sees the same token and still uses it: do not delete it.", "see the same token and still use it: do not delete it.")
+	}
+	if l.Incomplete {
+		return text + " Do not delete it: it may have further keys, which its HSM does not list."
 	}
 	if l.Delete == "" {
 		return text + " To delete it, use the HSM's own tool: Keyferry does not know the SO PIN."

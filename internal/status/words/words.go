@@ -412,7 +412,7 @@ var backupAdvice = map[catalog.Cause]string{
 	catalog.Closed:  "Activate the slot. A backup follows automatically; then you can deactivate the slot again.",
 	catalog.NoCode:  "A security officer must enter the recovery code under Backups. Then a backup follows automatically.",
 	catalog.Stays:   "Keyferry cannot copy such a key. Back it up with the tools of the HSM or replace it, or accept on the key's page that it stays there.",
-	catalog.NoWrap: "The HSM does not wrap keys in a way that Keyferry can use. Its self-test says why. " +
+	catalog.NoWrap: "The HSM, or a proxy before it, does not wrap keys in a way that Keyferry can use. Its self-test says why. " +
 		"Allow key wrapping on the HSM, give a small device the wrapping key of its slot, or back it up with its own tools.",
 	catalog.NoTrial: "The HSM does not unwrap keys, so it cannot test them for a backup. " +
 		"Allow unwrapping on the HSM and repeat its self-test, or back it up with its own tools.",
@@ -436,12 +436,20 @@ func BackupAdvice(c catalog.Cause) string { return backupAdvice[c] }
 func LeftOut(list []backup.LeftOut) string {
 	var parts []string
 	for _, l := range list {
-		parts = append(parts, fmt.Sprintf("%s of slot %s (%s)", Plural(l.Keys, "key"), l.Slot, l.Why))
+		parts = append(parts, fmt.Sprintf("%s of slot %s (%s)", KeysLeftOut(l), l.Slot, l.Why))
 	}
 	if len(parts) == 0 {
 		return ""
 	}
 	return ". It does not contain " + coverage.Some(parts) + "."
+}
+
+// KeysLeftOut says how many keys a backup lacks for one reason.
+func KeysLeftOut(l backup.LeftOut) string {
+	if l.Keys == 0 {
+		return "any unknown keys"
+	}
+	return Plural(l.Keys, "key")
 }
 
 // backupCauses omits the causes that their advice already names.
