@@ -335,7 +335,7 @@ func (a Ability) Why() string {
 		return "keys can come, but not leave: " + a.Note
 	}
 	if a.ReceiveNote != "" {
-		return "keys cannot leave: " + a.Note + "; nor can they come: " + a.ReceiveNote
+		return "keys cannot leave: " + a.Note + ". They cannot come either: " + a.ReceiveNote
 	}
 	return a.Note
 }

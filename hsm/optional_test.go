@@ -79,7 +79,9 @@ func TestSelfTestNamesAttributes(t *testing.T) {
 			t.Error(why)
 		}
 
-		says := func(a hsm.Ability) bool { return a.OK && strings.HasSuffix(a.Note, "leaves out CKA_UNWRAP_TEMPLATE") }
+		says := func(a hsm.Ability) bool {
+			return a.OK && strings.Contains(a.Note, "leaves out CKA_UNWRAP_TEMPLATE there")
+		}
 		if !slices.ContainsFunc(tested, says) {
 			t.Errorf("the self-test does not name it: %+v", tested)
 		}

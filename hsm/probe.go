@@ -23,6 +23,7 @@ type Probe struct {
 	Findings     []Finding     `json:"findings"`
 	Tried        []Ability     `json:"tried,omitempty"`  // on a token that the user has named
 	Source       string        `json:"source,omitempty"` // of what is known about the device beforehand
+	Proxy        bool          `json:"proxy,omitempty"`  // the module is known to be one
 
 	profile  Profile
 	indirect bool // see Info
@@ -86,6 +87,7 @@ func (r ProbeReply) probe() Probe {
 		Maker: MakerOf(i), Missing: append([]string{}, r.Missing...), Tokens: []ProbedToken{}}
 	p.profile = ProfileOf(i)
 	p.indirect = i.Indirect
+	p.Proxy = p.profile.proxied
 	p.Source = p.profile.Source
 	for _, t := range i.Tokens {
 		one := ProbedToken{Manufacturer: t.Manufacturer, Model: t.Model, Hardware: t.Hardware, Firmware: t.Firmware, Empty: !t.Initialized,

@@ -60,7 +60,7 @@ func newKeyForm(s *cluster.State, k keyForm, offer issuing.Offer, f *form) page 
 			t.Words += " (Keyferry cannot copy it or back it up)"
 		}
 		if t.Warning != "" && k.Slot != "" {
-			t.Words += " (may not leave this HSM)"
+			t.Words += " (probably cannot be copied)"
 		}
 		v.Types = addChoice(v.Types, choice{Value: t.Name, Words: t.Words, Chosen: t.Name == proposed})
 	}

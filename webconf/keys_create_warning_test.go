@@ -15,7 +15,7 @@ func TestNewKeyWarning(t *testing.T) {
 	d := newOnDevice(t, 1, cfg, device.Code)
 	d.Modules.Test(t.Context())
 
-	d.alice.get(newKeyPath).wants(t, http.StatusOK, "EC P-256 (may not leave this HSM)")
+	d.alice.get(newKeyPath).wants(t, http.StatusOK, "EC P-256 (probably cannot be copied)")
 	form := []string{"label", "root", "type", "ec-p256"}
 	d.alice.post(newKeyPath, form...).wants(t, http.StatusUnprocessableEntity, "CKR_KEY_NOT_WRAPPABLE from C_WrapKey", "Create the key although")
 	if keys := d.State().Keys["ca"][d.Name()].Keys; len(keys) > 0 {

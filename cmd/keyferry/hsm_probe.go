@@ -85,6 +85,8 @@ func (r probeReport) table(row func(...any)) {
 	switch {
 	case r.Maker == nil:
 		row("HSM", "Keyferry does not know it: send this report with -o json to the project")
+	case r.Proxy:
+		row("HSM", r.Maker.Name+", behind a proxy, which may not forward all calls")
 	case r.Maker.Measured:
 		row("HSM", r.Maker.Name+": Keyferry is tested with it")
 		row("Source", r.Source)
@@ -104,6 +106,9 @@ func (r probeReport) table(row func(...any)) {
 	}
 	for _, t := range r.Tried {
 		row("Test: "+t.Name+":", abilityWord(t))
+	}
+	if r.Proxy {
+		row("About proxies:", "docs/reference/proxies.md")
 	}
 	if r.Maker != nil {
 		if r.Maker.Code != "" {

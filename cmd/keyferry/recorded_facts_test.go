@@ -75,7 +75,7 @@ var (
 		`(?i)\.(version|program|index|term|seq|size|before|took|uptime_seconds|ahead|within|worker_pid|leader|address)$`,
 		`^\$\.(role|first|last|entries|checked_\w+|approvals|acts)$`,
 		`^\$\.(left\[\]\.kind|steps\[\]\.state)$`,                                   // backups and restores continue in the background
-		`\.(actor|asker|holder|by|for)\.name$|\.hosts\[\]`,                              // of the user and the machine
+		`\.(actor|asker|holder|by|for)\.name$|\.hosts\[\]`,                          // of the user and the machine
 		`(?i)\.(firmware|hardware|cryptoki|slotid|overlooks|loggedin)$|\.abilities`, // of SoftHSM
 		`\.problems\[\]|\.backed_up|^\$\.coverage\.`,                                // change with work in the background
 	)

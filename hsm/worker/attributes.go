@@ -93,7 +93,7 @@ var attributeTable = []attributeRule{
 	}},
 	{pkcs11.CKA_UNWRAP_TEMPLATE, "CKA_UNWRAP_TEMPLATE", false, []need{
 		{ofOrdinaryPackageKey, optional, false, "only the worker has the package key, and each key that it unwraps is read back"},
-		{always, essential, true, "without it, a key of a key domain could be unwrapped as a readable one"},
+		{always, essential, true, "without it, a protected key could be unwrapped as a readable one"},
 	}},
 
 	// What may be done with a key.

@@ -101,6 +101,6 @@ func (l *library) checkConfinement(s pkcs11.SessionHandle) error {
 	if !l.refusesConfinement(s) {
 		return nil
 	}
-	return &hsm.Error{Code: hsm.Unsupported, Call: callUnwrap, Detail: "it refuses CKA_UNWRAP_TEMPLATE in " + callUnwrap,
-		Attribute: intent{}.reason(attr(pkcs11.CKA_UNWRAP_TEMPLATE, nil))}
+	return &hsm.Error{Code: hsm.Unsupported, Call: callUnwrap,
+		Detail: "it refuses CKA_UNWRAP_TEMPLATE in " + callUnwrap + ". Only key domains need that attribute: " + intent{}.need(attr(pkcs11.CKA_UNWRAP_TEMPLATE, nil)).why}
 }

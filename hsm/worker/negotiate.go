@@ -187,7 +187,8 @@ func (c creation) nameSuspects(first form, refusal error) error {
 	if len(names) == 0 || !returned(refusal, pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, pkcs11.CKR_ATTRIBUTE_READ_ONLY) {
 		return refusal
 	}
-	return attributeError{refusal, "The module refuses an attribute that Keyferry cannot leave out, such as " + strings.Join(names, ", ")}
+	return attributeError{refusal, "The module refuses an attribute that Keyferry cannot leave out, such as " + strings.Join(names, ", ") +
+		`. The self-test of "keyferry slots test" tells which`}
 }
 
 // An attributeError is the refusal of a template, with what is known about its cause.

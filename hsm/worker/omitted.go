@@ -43,5 +43,6 @@ func (l *library) omittedAttributes(s pkcs11.SessionHandle) []hsm.Ability {
 		return strings.Join(slices.Compact(items), ", ")
 	}
 	return []hsm.Ability{{Name: hsm.WithoutOptional, OK: true,
-		Note: "the module refuses some templates of " + list(calls) + ", so Keyferry leaves out " + list(names)}}
+		Note: "the module refuses some templates of " + list(calls) + ", so Keyferry leaves out " + list(names) +
+			" there. No key of a slot is less protected for that"}}
 }

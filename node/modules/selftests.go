@@ -159,7 +159,7 @@ func (m *Modules) KeyLimits() []KeyLimit {
 	var limits []KeyLimit
 	for _, s := range m.around.Slots.Here() {
 		if t, err := m.testOf(s.Module, s.Serial); err == nil { // otherwise not tested yet
-			limits = append(limits, t.keyLimits(s, m.h.State().Slots[s.Label], m.h.Name())...)
+			limits = append(limits, m.keyLimits(t, s)...)
 		}
 	}
 	return limits
@@ -188,11 +188,18 @@ func (m *Modules) testOf(module, serial string) (testResult, error) {
 	return m.stored(module)
 }
 
-func (t testResult) keyLimits(s slots.View, slot cluster.Slot, node string) (limits []KeyLimit) {
+func (m *Modules) keyLimits(t testResult, s slots.View) (limits []KeyLimit) {
+	slot := m.h.State().Slots[s.Label]
+	node := m.h.Name()
 	if slot.HasWrappingKey(node) {
 		return nil
 	}
+
 	maker := hsm.ProfileNamed(t.Maker)
+	if mod, err := m.around.Module(s.Module); err == nil && mod.Profile().Name == t.Maker {
+		maker.Maker = mod.Profile().Maker // with the advice for a proxy before the device
+	}
+
 	for _, way := range []struct{ way, remedy string }{{hsm.OnlySend, maker.Send}, {hsm.OnlyReceive, maker.Receive}} {
 		if why := hsm.Travels(t.Abilities, way.way); why != "" {
 			if failed := slot.Seats[node].NoWrappingKey; failed != "" && maker.Family != "" {
@@ -222,7 +229,7 @@ func (m *Modules) SlotTest(label string) (SlotTest, error) {
 	}
 	v := SlotTest{Slot: label, Node: m.h.Name(), Module: here.Module, Abilities: []hsm.Ability{}, Limits: []KeyLimit{}}
 	if t, err := m.testOf(here.Module, here.Serial); err == nil {
-		v.Tested, v.Abilities, v.Limits = t.Time, append(v.Abilities, t.Abilities...), append(v.Limits, t.keyLimits(here, m.h.State().Slots[label], m.h.Name())...)
+		v.Tested, v.Abilities, v.Limits = t.Time, append(v.Abilities, t.Abilities...), append(v.Limits, m.keyLimits(t, here)...)
 	}
 	if slot := m.h.State().Slots[label]; slot.WrappingKey().ID != "" {
 		v.Abilities = slices.DeleteFunc(v.Abilities, func(a hsm.Ability) bool { return a == hsm.Untried()[0] }) // it says that no key can leave

@@ -57,7 +57,7 @@ func (v *Situation) missingKeyProblems() []Problem {
 	why := fmt.Sprintf("ML-DSA keys are not copied to %s, where the HSM cannot take them. "+
 		"Use an HSM with ML-DSA there, or leave ML-DSA out of the key types in the slot’s synchronization settings.", words.And(slices.Sorted(maps.Keys(unable))))
 	if doubt != "" {
-		ended := fmt.Sprintf(`Keys are no longer sent, because %s. Run "keyferry slots test" there for the cause, or use another type of key.`, doubt)
+		ended := fmt.Sprintf(`Keys are no longer sent, because %s. Run "keyferry slots test" there for the cause, and to see which types of keys work.`, doubt)
 		if len(unable) == 0 {
 			why = ended
 		} else {
