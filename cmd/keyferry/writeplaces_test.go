@@ -117,6 +117,7 @@ var likeOthers = map[string]string{
 	"store: apps":         "as jobs: an application that is forgotten is restarted once more",
 	"store: identity":     "TestKilledWhileReplacingKeys",
 	"store: modules":      "as jobs: a self-test is made again",
+	"store: marks":        "the next scan stores it again; until then no deletion is followed, and a wiped token counts as emptied key by key",
 	"store: registered":   "who registers a module is told, and does it again",
 	"store: notices":      "the node goes on with it in memory, and a restart may repeat a message (TestFullDisk in internal/status/notify)",
 	"store: hsms":         "other nodes tell it again within a minute",
@@ -132,6 +133,7 @@ var likeOthers = map[string]string{
 	"token: protect":      "the copy is verified before the original is destroyed, and the next attempt finds it",
 	"token: touch":        "it leaves nothing",
 	"token: self-test":    "it leaves nothing",
+	"token: recheck":      "it stores nothing",
 	"token: stop-tests":   "it writes nothing",
 	// These write nothing that lasts.
 	"token: named": "", "token: has-id": "", "token: find": "",
