@@ -68,6 +68,10 @@ func TestReplacedSmartCardHSM(t *testing.T) {
 	first, second := preparedCard(t, a).start(t, "node1"), preparedCard(t, b).start(t, "node2")
 	formDeviceCluster(first, second)
 	first.must("", first.chooseWrappingKey()...)
+	proved := func() { // until then, node2 rightly reports that it copies no keys
+		second.says("Token on node1 has it Token on node2 has it", "slots", "wrapping-key", "ca")
+	}
+	proved()
 	first.must("", "keys", "create", "ca", "key 1")
 	second.covered(1) // and no device key
 
@@ -81,5 +85,6 @@ func TestReplacedSmartCardHSM(t *testing.T) {
 	first.says("removed on node2", "keys", "list", "ca", "--why")
 	second.must("", "slots", "remove", "ca", "--yes")
 	second.createSlot()
+	proved()
 	second.covered(1)
 }
