@@ -54,7 +54,8 @@ func TestKnownCombinations(t *testing.T) {
 	t.Parallel()
 	testenv.Extended(t)
 	for switches, works := range known {
-		t.Run(switches, func(t *testing.T) {
+		name := strings.ReplaceAll(switches, "=", ":") // it becomes part of a path in SoftHSM's configuration
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if r := try(t, parse(switches)); len(r.faults) > 0 || r.works != works {
 				t.Errorf("the job works: %v, want %v\n%s", r.works, works, r)
