@@ -136,7 +136,7 @@ func (t *selfTest) all() (tested []hsm.Ability) {
 		}
 		tested = append(tested, a)
 	}
-	tested = append(tested, t.testCertificates(carrier, in))
+	tested = append(tested, t.testCertificates(carrier, in)...)
 	try(hsm.KeepDomain, func(s pkcs11.SessionHandle) error {
 		if err := w.ctx.checkConfinement(s); err != nil {
 			return err

@@ -64,17 +64,30 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sent,
 }
 
 // testCertificates stores a certificate alone, and then with a key of the kind carrier, unless that is zero. If both work, the
-// certificates that the worker has kept for the token go there.
-func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) hsm.Ability {
+// certificates that the worker has kept for the token go there. It returns one line, or none for a full token that stores no test keys:
+// the results for its keys are valid all the same.
+func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability {
 	onToken := func(f func(pkcs11.SessionHandle) error) error {
 		return t.step(func(tr *transfer) error {
 			return t.w.writing(func() error { return f(tr.session) })
 		})
 	}
 
-	err := onToken(t.w.ctx.tryCertificate)
+	var full bool
+	err := onToken(func(s pkcs11.SessionHandle) error {
+		err := t.w.ctx.tryCertificate(s)
+		full = carrier.Type == "" && returned(err, pkcs11.CKR_DEVICE_MEMORY)
+		if full {
+			return nil
+		}
+		return err
+	})
+	if full {
+		return nil
+	}
+
 	if refusesForGood(err) && t.w.ctx.mayKeepCertificates() {
-		return hsm.Ability{Name: hsm.HoldCertificates, Note: noteOf(err) + ". Keyferry keeps them instead, so applications of the HSM do not find them"}
+		return []hsm.Ability{{Name: hsm.HoldCertificates, Note: noteOf(err) + ". Keyferry keeps them instead, so applications of the HSM do not find them"}}
 	}
 	if err == nil && carrier.Type != "" {
 		err = t.receiveNew(in.scheme, carrier, withCertificate)
@@ -82,7 +95,7 @@ func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) hsm.Ability {
 	if err == nil {
 		err = onToken(t.w.ctx.moveCertificates)
 	}
-	return ability(hsm.HoldCertificates, err, err)
+	return []hsm.Ability{ability(hsm.HoldCertificates, err, err)}
 }
 
 // checkForBackup opens a key of an export again, as each backup does.
