@@ -77,7 +77,10 @@ func identities(s *cluster.State, owners []*x509.Certificate, seen func(string) 
 	list := Identities{Cluster: s.Cluster.Name, Owner: describeCertificate(owners[0], owners[0], now), Nodes: []NodeIdentity{}, Edges: []coverage.TrustEdge{}}
 	if len(owners) > 1 {
 		next := describeCertificate(owners[1], owners[1], now)
-		list.Next, list.Awaited = &next, s.Awaited()
+		list.Next = &next
+	}
+	if s.Cluster.Next != nil { // afterwards, only this node's record may still be behind
+		list.Awaited = s.Awaited()
 	}
 	trustedBy := map[string][]string{}
 	for _, trusting := range slices.Sorted(maps.Keys(s.Trust)) {

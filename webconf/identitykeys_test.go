@@ -106,7 +106,7 @@ func keysByForm(t *testing.T, a *appliance, alice, carl *browser) {
 	alice.follow(alice.post("/identity/keys/owner", "by", "here", "name", name)).wants(t, http.StatusOK, "The owner is being replaced")
 	eventually(t, "the owner is replaced", func() bool {
 		s := a.State()
-		return s.Cluster.Next == nil && string(s.Cluster.Owner) != string(before.Cluster.Owner)
+		return string(s.Cluster.Owner) != string(before.Cluster.Owner) && a.Identities().Next == nil // the node's record follows the state
 	})
 	alice.get("/identity/keys").wants(t, http.StatusOK, "Replace the owner of")
 	if r := alice.get("/audit"); !strings.Contains(r.body, "Owner of the cluster replaced") || !strings.Contains(r.body, "New identity key for a node") {
