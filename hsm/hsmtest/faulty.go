@@ -48,6 +48,9 @@ const (
 	Newest = "newest" // a search ends after the Value highest handles
 	Oldest = "oldest" // a search ends after the Value lowest handles
 	Omit   = "omit"   // no search finds the handle Value
+
+	// HalfCMAC is for C_SignInit: CKM_AES_CMAC gives 8 bytes. If Value is 1, CKM_AES_CMAC_GENERAL gives 16.
+	HalfCMAC = "half-cmac"
 )
 
 // NewFaulty puts such a library before a module, in dir.

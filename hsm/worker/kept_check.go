@@ -2,13 +2,15 @@ package worker
 
 import (
 	"bytes"
+	"crypto/aes"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
 )
 
 // A secret key that may not sign has two possible check values. A module with C_CopyObject computes the MAC of its type, and another
-// one that of a stand-in. Fingerprints are made from check values, and must not change. So a copy keeps the one that it came with.
+// one that of a stand-in. So does an AES key that may sign, on a module without CMAC.
+// Fingerprints are made from check values, and must not change. So a copy keeps the one that it came with.
 
 // checkValue returns the check value by which a token's secret key is known; nil where the module or the key allows none.
 func (w *worker) checkValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) []byte {
@@ -32,7 +34,9 @@ func (k *keeper) checkFor(token string, computed []byte) []byte {
 // keepCheck keeps the check value of an incoming key, if the token would compute the other one.
 func (w *worker) keepCheck(tr *transfer, k hsm.Incoming, challenge []byte) error {
 	restricted := len(k.Mechanisms) > 0 || k.Rules&hsm.NotCopyable != 0 // then each module needs the stand-in
-	if k.Class != hsm.SecretKey || k.Usage&hsm.UseSign != 0 || restricted {
+	withoutCMAC := k.Type == hsm.AES && len(k.Check) != aes.BlockSize
+	sameEverywhere := k.Usage&hsm.UseSign != 0 && !withoutCMAC
+	if k.Class != hsm.SecretKey || sameEverywhere || restricted {
 		return nil
 	}
 

@@ -2,6 +2,9 @@ package worker
 
 import (
 	"bytes"
+	"crypto/aes"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -81,10 +84,33 @@ func standIn(size int) (secretType, error) {
 
 // macWith computes the check value of a key that may sign. The caller holds the lock for reading.
 func (w *worker) macWith(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, mac uint) ([]byte, error) {
-	if err := w.ctx.SignInit(s, mechanism(mac, nil), h); err != nil {
+	check, err := w.signCheckText(s, h, mechanism(mac, nil))
+	if err != nil || mac != pkcs11.CKM_AES_CMAC || len(check) == aes.BlockSize {
+		return check, err
+	}
+
+	// Some modules, such as wolfPKCS11, return half of the MAC unless they are asked for its length.
+	whole := mechanism(pkcs11.CKM_AES_CMAC_GENERAL, binary.NativeEndian.AppendUint64(nil, aes.BlockSize))
+	check, err = w.signCheckText(s, h, whole)
+	if interrupted(err) {
+		return nil, err
+	}
+	if err != nil || len(check) != aes.BlockSize {
+		return nil, errNoCMAC()
+	}
+	return check, nil
+}
+
+func (w *worker) signCheckText(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, m []*pkcs11.Mechanism) ([]byte, error) {
+	if err := w.ctx.SignInit(s, m, h); err != nil {
 		return nil, err
 	}
 	return w.ctx.Sign(s, []byte(hsm.CheckText))
+}
+
+func errNoCMAC() error {
+	return &hsm.Error{Code: hsm.Unsupported, Call: "C_Sign",
+		Detail: "C_Sign gives no MAC of 16 bytes with CKM_AES_CMAC or CKM_AES_CMAC_GENERAL, by which an AES key proves itself"}
 }
 
 // computeCheck computes the check value of a token's secret key; nil where the module or the key does not allow it. A key that may
@@ -161,7 +187,7 @@ func (w *worker) proveSecret(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming
 	kt, _ := keyTypeOf(k.Type)
 	t, _ := secretTypeOf(kt)
 	var check []byte
-	w.reading(func() (err error) {
+	unable := w.reading(func() (err error) {
 		check, err = w.macWith(tr.session, h, t.mac)
 		return err
 	})
@@ -173,8 +199,12 @@ func (w *worker) proveSecret(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming
 			return err
 		})
 	}
-	if !bytes.Equal(check, k.Check) {
-		return nil, &hsm.Error{Code: hsm.NotProved, Detail: "its check value is not the promised one"}
+
+	switch {
+	case bytes.Equal(check, k.Check):
+		return check, nil
+	case errors.Is(unable, hsm.Unsupported):
+		return nil, unable
 	}
-	return check, nil
+	return nil, &hsm.Error{Code: hsm.NotProved, Detail: "its check value is not the promised one"}
 }

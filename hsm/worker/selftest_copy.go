@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"cmp"
+	"crypto/aes"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pubkey"
@@ -169,6 +170,8 @@ func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, err
 	case opened.value == nil:
 		err = wrongAnswer("C_WrapKey", "wrapping by RFC 5649")
 	case k.Class == "" || pubkey.IsMLDSA(k.Type): // its import proves it
+	case k.Type == hsm.AES && len(k.Check) != aes.BlockSize:
+		err = errNoCMAC()
 	case opened.identify() != nil || !bytes.Equal(opened.Public, k.Public) || !bytes.Equal(opened.Check, k.Check):
 		err = wrongAnswer("C_WrapKey", "encoding the key")
 	}

@@ -33,7 +33,7 @@ static const char *const names[68] = {
 	"C_DeriveKey", "C_SeedRandom", "C_GenerateRandom", "C_GetFunctionStatus", "C_CancelFunction", "C_WaitForSlotEvent"};
 
 enum { GET_SLOT_LIST = 4, GET_SLOT_INFO = 5, TOKEN_INFO = 6, INIT_TOKEN = 9, INIT_PIN = 10, OPEN_SESSION = 12, CLOSE_ALL = 14, SESSION_INFO = 15, LOGIN = 18,
-	GET_ATTRIBUTES = 24, FIND_OBJECTS = 27, SIGN = 43, WRAP_KEY = 60, SEED_RANDOM = 63, GENERATE_RANDOM = 64 };
+	GET_ATTRIBUTES = 24, FIND_OBJECTS = 27, SIGN_INIT = 42, SIGN = 43, WRAP_KEY = 60, SEED_RANDOM = 63, GENERATE_RANDOM = 64 };
 
 static list *real, ours;
 static atomic_ulong calls[68];
@@ -119,6 +119,17 @@ static void shorten(rule r, word *handles, word *count) {
 	*count = kept;
 }
 
+enum { AES_CMAC = 0x108A, AES_CMAC_GENERAL = 0x108B, SESSIONS = 4096 };
+static atomic_int halved[SESSIONS]; // by session: its next MAC has 8 bytes
+
+// begin_half is C_SignInit of a module whose CKM_AES_CMAC gives half a block. With general, CKM_AES_CMAC_GENERAL gives all of it.
+static word begin_half(word session, const word *mechanism, word key, int general) {
+	word whole[3] = {AES_CMAC, 0, 0};
+	halved[session % SESSIONS] = mechanism[0] == AES_CMAC;
+	if (general && mechanism[0] == AES_CMAC_GENERAL) mechanism = whole;
+	return real->f[SIGN_INIT](session, (word)mechanism, key, 0, 0, 0, 0, 0);
+}
+
 static void note_login(word slot) {
 	char file[4096];
 	path(file, "logins");
@@ -136,7 +147,9 @@ static word pass(int n, word a, word b, word c, word d, word e, word f, word g, 
 	if (!strcmp(r.action, "crash")) *(volatile int *)0 = 0;
 	if (!strcmp(r.action, "hang")) for (;;) pause();
 	if (!strcmp(r.action, "slow")) usleep(r.value * 1000);
+	if (!strcmp(r.action, "half-cmac")) return begin_half(a, (word *)b, c, r.value);
 	word answer = real->f[n](a, b, c, d, e, f, g, h);
+	if (n == SIGN && answer == 0 && d && halved[a % SESSIONS]) *(word *)e = 8;
 	if (!strcmp(r.action, "garbage")) garbage(n, c, d, e, f, r.value);
 	if (n == FIND_OBJECTS && answer == 0) shorten(r, (word *)b, (word *)d);
 	if (n == TOKEN_INFO && answer == 0) disguise((void *)b);
