@@ -49,7 +49,7 @@ func rowOf(texts ...string) (Profile, bool) {
 	return profiles[at], true
 }
 
-// ownRow returns the profile that a module names, by itself or by a token with its manufacturer. It holds for all its tokens.
+// ownRow returns the profile that matches the module, or a token with its manufacturer. It holds for all its tokens.
 func ownRow(i Info) (Profile, bool) {
 	texts := []string{i.Manufacturer, i.Description}
 	for _, t := range i.Tokens {

@@ -18,7 +18,7 @@ var serviceSource []byte
 
 var serviceLibrary = sync.OnceValues(func() ([]byte, error) { return compile(serviceSource, "-ldl") })
 
-// A Service adds to a stand-in how some network HSMs behave: they throttle calls, keep destroyed keys, or log in each session by itself.
+// A Service adds to a stand-in how some network HSMs behave: they throttle calls, keep destroyed keys, or need a login for each session.
 // testdata/service.c has its behaviors and events.
 type Service struct{ dir string }
 

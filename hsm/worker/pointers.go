@@ -11,6 +11,7 @@ typedef struct { word hash, mgf, source; void *label; word len; } oaep_parameter
 typedef struct { unsigned char major, minor; void *call[68]; } function_list;
 
 enum { CREATE = 20, COPY = 21, GET = 24, SET = 25, DECRYPT_INIT = 33, GENERATE = 58, GENERATE_PAIR = 59, UNWRAP = 61, DERIVE = 62 };
+enum { RSA_PKCS_OAEP = 9 };
 enum { ATTRIBUTE_TYPE_INVALID = 0x12, MECHANISM_PARAM_INVALID = 0x71, BUFFER_TOO_SMALL = 0x150 };
 
 static function_list *real, guarded;
@@ -65,7 +66,8 @@ static word derive(word s, mechanism *m, word key, attribute *a, word n, word *h
 }
 
 static word decrypt_init(word s, mechanism *m, word key) {
-	if (m->type == 9 && ((oaep_parameter *)m->parameter)->len > 0) return MECHANISM_PARAM_INVALID; // CKM_RSA_PKCS_OAEP with a label
+	const oaep_parameter *oaep = m->parameter;
+	if (m->type == RSA_PKCS_OAEP && oaep && oaep->len > 0) return MECHANISM_PARAM_INVALID; // it has a label
 	return BEHIND(DECRYPT_INIT, decrypt_init)(s, m, key);
 }
 
@@ -106,7 +108,7 @@ import "C"
 import "unsafe"
 
 // withoutPointers returns a function list that refuses attributes and parameters with pointers in them, as a module without those
-// would. pkcs11-proxy sends them as bytes, and its daemon crashes when it follows the pointers. It refuses by itself the other
+// would. pkcs11-proxy sends them as bytes, and its daemon crashes when it follows the pointers. The proxy refuses the other
 // mechanisms that have such parameters. A process has one module, so this is called once.
 func withoutPointers(list unsafe.Pointer) unsafe.Pointer {
 	return unsafe.Pointer(C.guard((*C.function_list)(list)))

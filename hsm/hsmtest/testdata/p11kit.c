@@ -1,5 +1,5 @@
 // p11-kit's proxy reads only the machine's configuration when it runs as root. This library is linked with the proxy, and points
-// it to the directory in P11KIT_DIR. It has no PKCS#11 function itself, so whoever loads it gets those of the proxy.
+// it to the directory in P11KIT_DIR. It has no PKCS#11 function itself, so a program that loads it gets those of the proxy.
 #define _GNU_SOURCE
 #include <stdio.h>
 #include <stdlib.h>

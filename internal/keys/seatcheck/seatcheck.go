@@ -1,4 +1,4 @@
-// Package seatcheck tells whether the cluster can record a token, before anything is done to that token.
+// Package seatcheck checks whether the cluster can record a token, before anything is done to that token.
 package seatcheck
 
 import (
