@@ -21,6 +21,13 @@ var programActions = []action{
 	{name: "program-delete-everywhere", weight: 3, takes: aKey,
 		when: func(_ *world, t target) bool { return deletable(t.k) },
 		run:  func(w *world, t target) error { return w.programDelete(t.k, w.copies(t.k)...) }},
+	{name: "program-wipe", weight: 1, takes: aSeat, when: wipeable, run: (*world).programWipe},
+}
+
+// wipeable reports whether a program can delete everything on a token. delete-domain-key covers the tokens of a key domain.
+func wipeable(w *world, t target) bool {
+	stays := func(k *key) bool { return k.slot == t.slot && t.m.holds(k) && !deletable(k) }
+	return t.m.open(t.slot) && !w.inDomain(t.slot) && w.find(stays) == nil
 }
 
 func deletable(k *key) bool { return k.usable() && k.kind != protected }
@@ -53,6 +60,8 @@ func (c call) describe() string {
 		return "--write-object certificate.der --type cert --label " + c.Label + " " + id + " # and delete the earlier one"
 	case block, unblock:
 		return fmt.Sprintf("# set CKA_DERIVE=%t on the transport key", c.Do == unblock)
+	case wipe:
+		return "--delete-object # each key and certificate"
 	case distrust:
 		return "--delete-object --type secrkey --label " + domainKey
 	case uncertify:
@@ -139,4 +148,18 @@ func (w *world) programDelete(k *key, on ...*machine) error {
 		}
 	}
 	return nil
+}
+
+// programWipe empties a token, as the initialization of a device does that keeps its serial number.
+func (w *world) programWipe(t target) error {
+	for _, k := range w.keys {
+		if k.slot == t.slot && t.m.holds(k) {
+			w.doubt(k)
+			k.deleted = true
+		}
+	}
+	w.alarmed = true
+
+	_, err := w.asProgram(t.m, t.slot, call{Do: wipe})
+	return err
 }

@@ -45,6 +45,7 @@ const (
 	certify   verb = "certify" // store a certificate, and delete the earlier ones
 	uncertify verb = "uncertify"
 	destroy   verb = "destroy"
+	wipe      verb = "wipe"     // delete all keys and certificates, also those of Keyferry
 	distrust  verb = "distrust" // delete the domain key
 	block     verb = "block"    // keep the transport keys from opening packages
 	unblock   verb = "unblock"
@@ -177,6 +178,8 @@ func (s session) do(c call) ([]foundKey, error) {
 		return nil, s.each(c.ID, certificates, nil, remove)
 	case destroy:
 		return nil, s.each(c.ID, all, nil, remove)
+	case wipe:
+		return nil, s.destroyAll(all)
 	case block, unblock:
 		return nil, s.letTransportDerive(c.Do == unblock)
 	case distrust:
@@ -187,6 +190,21 @@ func (s session) do(c call) ([]foundKey, error) {
 		return nil, remove(found[0])
 	}
 	return s.list()
+}
+
+func (s session) destroyAll(classes []uint) error {
+	for _, class := range classes {
+		found, err := s.find(class)
+		if err != nil {
+			return err
+		}
+		for _, o := range found {
+			if err := s.p.DestroyObject(s.h, o); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (s session) letTransportDerive(may bool) error {
