@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// TestDailyTestStoresNothing: some HSMs keep each destroyed key, so only a changed policy may lead to new test keys on the token.
+// TestDailyTestStoresNothing: some HSMs keep each destroyed key, so only a changed policy or the monthly self-test stores test keys.
 func TestDailyTestStoresNothing(t *testing.T) {
 	t.Parallel()
 	delivered := hsmtest.DeviceNamed("securosys")
@@ -31,16 +31,16 @@ func TestDailyTestStoresNothing(t *testing.T) {
 	}
 	nodetest.Eventually(t, "the token is tested", func() bool { return len(m.Modules.KeyLimits()) == 1 })
 
-	// nextDay makes the result older, waits until the node has renewed it, and returns how many keys that has stored.
+	// after makes the result older, waits until the node has renewed it, and returns how many keys that has stored.
 	name := "primus/" + token.Serial
-	nextDay := func() int {
+	after := func(days time.Duration) int {
 		type result struct {
 			Time    time.Time
 			Routine struct{ Checked time.Time }
 		}
 		before := service.Count(t, "destroyed")
 		fields := need(store.Get[map[string]json.RawMessage](m.node.store, store.Modules, name))(t)
-		fields["Time"] = need(json.Marshal(time.Now().Add(-25 * time.Hour)))(t)
+		fields["Time"] = need(json.Marshal(time.Now().Add(-days*24*time.Hour - time.Hour)))(t)
 		if err := m.node.store.Put(store.Modules, name, fields); err != nil {
 			t.Fatal(err)
 		}
@@ -52,14 +52,17 @@ func TestDailyTestStoresNothing(t *testing.T) {
 		return service.Count(t, "destroyed") - before
 	}
 
-	if stored := nextDay(); stored != 0 {
+	if stored := after(1); stored != 0 {
 		t.Errorf("a token that sends no keys got %d keys", stored)
 	}
 	setPolicy(t, m, delivered.Without("keeps-private"))
-	if stored := nextDay(); stored == 0 || len(m.Modules.KeyLimits()) != 0 {
+	if stored := after(1); stored == 0 || len(m.Modules.KeyLimits()) != 0 {
 		t.Errorf("key export was allowed: %d keys, %+v", stored, m.Modules.KeyLimits())
 	}
-	if stored := nextDay(); stored != 0 {
+	if stored := after(1); stored != 0 {
 		t.Errorf("a token that has passed got %d keys", stored)
+	}
+	if stored := after(30); stored == 0 {
+		t.Error("the self-test was not repeated after 30 days, so a policy that the daily check misses would never be noticed")
 	}
 }

@@ -21,6 +21,10 @@ func slotsDeps(m *Member) slots.Around {
 			w.Relay = m.Backups.Relay(w)
 			return w
 		},
+		NoDomain: func(module string) string {
+			_, obstacle := m.Modules.ForDomains(module)
+			return obstacle
+		},
 		Seen:        func(node string) acts.Seen { return m.Peers.Seen(node) },
 		Changed:     func() { m.Keys.Nudge(); m.Sync.Nudge(); m.Apps.Nudge() },
 		CodeChanged: func(ctx context.Context, slot string) { m.Apps.CodeChanged(ctx, slot) }}

@@ -73,10 +73,47 @@ func TestDomainAfterUpgradeOfSoftHSM(t *testing.T) {
 	n.backsUpNewKey("after", code)
 }
 
+// A slot is not created for a key domain that the self-test rules out. The line from the message and a restart are enough to get it.
+func TestDomainIsRefusedBeforeItsSlot(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	soft := hsmtest.SoftHSM(t, dir)
+	soft.Env["CONCATENATING_MODULE"] = soft.Path
+	soft.Path = filepath.Join(dir, "libsofthsm2.so")
+	installConcatenating(t, soft.Path)
+	n := configured(t, dir, "node1", soft, func(*config.File, int) {})
+	startWith := func(line string) {
+		if err := os.WriteFile(soft.Env["SOFTHSM2_CONF"], []byte("directories.tokendir = "+dir+"/tokens\n"+line+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		n.start()
+	}
+
+	startWith("")
+	n.must("", "init", "--name", "pki")
+	code := n.recoveryCode()
+	n.must("", "slots", "create", "plain")
+	n.must("", "slots", "test", "plain")
+
+	_, err := n.keyferry("", "slots", "create", "ca", "--domain")
+	if err == nil || !strings.Contains(err.Error(), "was not created") || !lineToAdd.MatchString(err.Error()) {
+		t.Fatalf("the refusal: %v", err)
+	}
+	if out := n.must("", "slots", "list", "-o", "json"); strings.Contains(out, `"ca"`) {
+		t.Errorf("the slot exists: %s", out)
+	}
+	n.daemon.stop()
+
+	startWith(lineToAdd.FindStringSubmatch(err.Error())[1])
+	n.wait("the node has opened its tokens", func() bool { return n.slot("plain").State == cluster.Active })
+	n.must("", "slots", "create", "ca", "--domain")
+	n.backsUpNewKey("root", code)
+}
+
 // installConcatenating replaces a library with the stand-in.
 func installConcatenating(t *testing.T, library string) {
 	t.Helper()
-	if err := os.Remove(library); err != nil {
+	if err := os.RemoveAll(library); err != nil {
 		t.Fatal(err)
 	}
 	gcc := exec.Command(hsmtest.Tool(t, "gcc"), "-Wall", "-Werror", "-shared", "-fPIC", "-o", library, "testdata/concatenating.c", "-ldl")

@@ -79,7 +79,7 @@ func (a *app) slotTest() *cobra.Command {
 		Use:   "test SLOT",
 		Short: "Test again what the HSM allows for the keys of a slot",
 		Long: `Test again whether keys of a slot can be copied to this node and from it. Use this after you have
-changed the settings of the HSM: the node's daily check notices only some changes, and only later.
+changed the settings of the HSM. Otherwise the node notices most changes within a day, and the others within 30 days.
 
 The test leaves nothing on the token. The HSM's module restarts, and active slots stay active.`,
 		Args: cobra.ExactArgs(1),

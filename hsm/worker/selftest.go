@@ -207,6 +207,9 @@ func noteOf(err error) string {
 	if e.Attribute != "" {
 		note += ". " + e.Attribute
 	}
+	if e.Code == hsm.Unprotected && e.Advice != "" { // the setting that allows a key domain
+		note += ". " + e.Advice
+	}
 	return note
 }
 

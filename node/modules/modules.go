@@ -17,6 +17,7 @@ type Modules struct {
 	h      *acts.Host
 	around Around
 
+	started     time.Time
 	registering sync.Mutex // one change of the registered modules at a time
 
 	Untested chan struct{} // signaled when a token waits for its self-test
@@ -57,7 +58,7 @@ type Identity interface {
 }
 
 func New(h *acts.Host, around Around) *Modules {
-	return &Modules{h: h, around: around, Untested: make(chan struct{}, 1)}
+	return &Modules{h: h, around: around, started: time.Now(), Untested: make(chan struct{}, 1)}
 }
 
 // Health is the running state of a module.

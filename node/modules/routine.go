@@ -13,6 +13,10 @@ import (
 // The self-test stores about twenty keys for a moment. Some HSMs keep destroyed keys until an officer purges them, and PKCS#11 does
 // not show that. So a result that is settled is not renewed by the self-test, but by a recheck that stores nothing.
 
+// selfTestInterval is how long rechecks can stand in for the self-test. They miss policies on stored keys and on single kinds of keys,
+// and a token without session objects allows none.
+const selfTestInterval = 30 * 24 * time.Hour
+
 // A routine is the part of a token's result that decides whether the self-test has to run again.
 type routine struct {
 	Baseline  []hsm.Ability // the recheck at the time of the self-test; empty if the token allows none
@@ -37,7 +41,7 @@ func (m *Modules) beginRoutine(ctx context.Context, token *hsm.Token, tested []h
 
 // stillHolds reports whether a result that is due needs no new self-test, and then notes that under name.
 func (m *Modules) stillHolds(ctx context.Context, token *hsm.Token, t testResult, opened time.Time, name string) bool {
-	if opened.IsZero() || !t.settled(opened) {
+	if opened.IsZero() || !t.settled(opened) || time.Since(t.Time) > selfTestInterval {
 		return false
 	}
 	last := coverage.Latest(t.Time, t.Routine.Checked)

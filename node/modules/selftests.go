@@ -101,10 +101,19 @@ func (t testResult) due(opened time.Time) bool {
 	return time.Since(t.Time) > retestInterval || t.limited() && opened.After(t.Time)
 }
 
+// mayHaveNewSettings reports whether a module without policies has failed the test for key domains before the daemon started. The
+// remedy is a line in its configuration and a restart, so the test is then repeated.
+func (m *Modules) mayHaveNewSettings(t testResult) bool {
+	return t.Time.Before(m.started) && slices.ContainsFunc(t.Abilities, func(a hsm.Ability) bool { return a.Name == hsm.KeepDomain && !a.OK })
+}
+
 // testToken tests a token unless that was done, and stores the result under each name.
 func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string, rec testResult, opened time.Time, names ...string) {
 	old, err := m.stored(names[0])
 	sameTest := err == nil && old.Version == rec.Version && old.Revision == testRevision
+	if opened.IsZero() && m.mayHaveNewSettings(old) {
+		sameTest = false
+	}
 	if (sameTest && !old.due(opened)) || (err != nil && !errors.Is(err, store.ErrAbsent)) {
 		return
 	}
@@ -235,6 +244,11 @@ func (m *Modules) SlotTest(label string) (SlotTest, error) {
 		v.Abilities = slices.DeleteFunc(v.Abilities, func(a hsm.Ability) bool { return a == hsm.Untried()[0] }) // it says that no key can leave
 		v.Abilities = slices.Insert(v.Abilities, 0, hsm.Ability{Name: "copy under the wrapping key " + slot.WrappingKey().Name,
 			OK: slot.HasWrappingKey(v.Node), Note: slot.Seats[v.Node].NoWrappingKey})
+	}
+	if m.h.State().Keys[label][v.Node].Incomplete {
+		v.Abilities = append(v.Abilities, hsm.Ability{Name: "list all objects",
+			Note: "searches by C_FindObjects leave some out, so keys of other programs may be neither copied nor backed up. " +
+				"Raise the module's limit for the results of a search, or keep fewer keys in the slot"})
 	}
 	return v, nil
 }

@@ -119,6 +119,9 @@ func (m *Modules) ForDomains(module string) (recommended bool, obstacle string) 
 		return false, ""
 	}
 	tested, _ := m.testOf(mod.Name(), "") // a ceremony tests the token anyway
+	if mod.Profile().Complete && m.mayHaveNewSettings(tested) {
+		return false, ""
+	}
 	for _, a := range tested.Abilities {
 		if a.Name == hsm.KeepDomain && !a.OK {
 			return false, "the HSM has failed the test for it (" + a.Note + ")"

@@ -19,10 +19,18 @@ type Domains interface {
 }
 
 // planDomain marks the act that creates a token for a domain.
-func (s *Slots) planDomain(create *cluster.BeginAct, n NewSlot, back bool) error {
+func (s *Slots) planDomain(create *cluster.BeginAct, mod *hsm.Module, n NewSlot, back bool) error {
 	state := s.h.State()
 	has := state.Labeled(n.Label).Domain.ID != ""
+	var obstacle string
+	if n.Domain && !has && s.around.NoDomain != nil {
+		obstacle = s.around.NoDomain(mod.Name())
+	}
+
 	switch {
+	case obstacle != "":
+		return acts.Refuse("slot %q was not created, because it cannot have a key domain: %s. Choose another module, or no key domain. "+
+			"If you have changed the settings of the HSM, run \"keyferry slots test\" on one of its slots first", n.Label, obstacle)
 	case n.Serial == "" && !back && (has || n.Domain):
 		create.Domain, create.Detail = true, create.Detail+", in a key domain"
 		return state.Follows(create)

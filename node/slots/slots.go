@@ -517,6 +517,8 @@ type Around struct {
 	CodeChanged func(ctx context.Context, slot string)                            // notifies the applications that get the code
 	CatchUp     func(context.Context) bool                                        // reports whether the state is current
 	Seen        func(node string) acts.Seen                                       // if nil, all nodes count as online
+
+	NoDomain func(module string) string // why a module's self-test rules out a key domain, or ""; may be nil
 }
 
 // A Sealer encrypts stored secrets with the node key.
