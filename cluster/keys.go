@@ -16,6 +16,8 @@ type Inventory struct {
 	Reported time.Time       `json:"reported,omitzero"` // when the node last said that this is all; zero: never
 	Loose    int             `json:"loose"`             // incomplete objects seen: a private key without its public key, ...
 
+	Incomplete bool `json:"listing_incomplete,omitempty" since:"7"` // the module's searches leave out objects, so the token may have more keys
+
 	Gone     map[string]Gone      `json:"gone,omitempty"`     // by fingerprint: keys that were here, and were removed here
 	Released map[string]time.Time `json:"released,omitempty"` // by fingerprint: keys that are not here and may come, by a person's word
 
@@ -156,6 +158,8 @@ type ReportKeys struct {
 
 	Wiped    []string `json:"wiped,omitempty" since:"7"`     // of Remove: keys that went with the whole content of the token
 	OfDevice []string `json:"of_device,omitempty" since:"7"` // of Remove: keys of the device itself, which earlier programs have listed
+
+	ListingIncomplete bool `json:"listing_incomplete,omitempty" since:"7"` // see Inventory.Incomplete; counts only when Complete
 }
 
 // loses reports whether a removed key is no longer on its token, as opposed to being listed in another way.
@@ -244,6 +248,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 	held.settleRemovals(c)
 	if c.Complete {
 		held.Reported, held.Loose = m.Time, c.Loose
+		held.Incomplete = c.ListingIncomplete
 	}
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, held))
 	if len(c.Put)+len(c.Remove) > 0 {

@@ -284,6 +284,7 @@ func expectedAll(s *State) {
 	s.Backup.Runs = with(s.Backup.Runs, "node9", []BackupRun{{Address: "/nas", Refused: epoch, Newest: NewestBackup{"b.tar", "b1", epoch, 7}}})
 	inv := s.Keys["payments"]["node1"]
 	inv.Ending, inv.Kept = map[string]time.Time{"key-1": epoch}, map[string]bool{"key-1": true}
+	inv.Incomplete = true
 	inv.Removing = map[string]string{"key-1": "act-1"}
 	s.Approvals = with(s.Approvals, "losing", Approval{ID: "losing", Loss: "0a-1"})
 	inv.Gone = with(inv.Gone, "key-0", Gone{Key: testHeld("key-0"), Confirmed: true, Wiped: true})

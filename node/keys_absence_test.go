@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -39,13 +40,13 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 	token := need(one.Slots.Token("zones"))(t)
 	transport := need(tokens.TransportKeys(ctx, token))(t)
 
-	// scan lets node1 report, twice because a key counts as removed only after a second scan.
+	// A key counts as removed only after a second scan, a moment after the first.
 	scan := func() {
 		t.Helper()
-		for range 2 {
-			time.Sleep(100 * time.Millisecond)
-			nodetest.Eventually(t, "node1 lists its keys", func() bool { return one.Keys.Look(ctx, "zones") == nil })
-		}
+		look := func() bool { return one.Keys.Look(ctx, "zones") == nil }
+		nodetest.Eventually(t, "node1 lists its keys", look)
+		first := time.Now()
+		nodetest.Eventually(t, "node1 lists its keys again", func() bool { return time.Since(first) > 100*time.Millisecond && look() })
 	}
 	expectAll := func(when string) {
 		t.Helper()
@@ -58,8 +59,11 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 	faulty.Set(t, hsmtest.Fault{Call: "C_FindObjects", Do: hsmtest.Newest, Value: 3})
 	expectAll("with short searches")
 	nodetest.Eventually(t, "node2 knows that the listing is incomplete", func() bool {
-		return slices.Equal(members[1].Peers.Seen("node1").Health.Incomplete, []string{"zones"})
+		return slices.Equal(catalog.Of(members[1].State()).Incomplete, []catalog.Listing{{Slot: "zones", Node: "node1"}})
 	})
+	if tested := need(one.Modules.SlotTest("zones"))(t).Abilities; !slices.ContainsFunc(tested, func(a hsm.Ability) bool { return a.Name == "list all objects" && !a.OK }) {
+		t.Errorf("the test of the slot does not say so: %+v", tested)
+	}
 
 	if err := token.Module().Restart(ctx); err != nil {
 		t.Fatal(err)
@@ -90,9 +94,7 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 
 	faulty.Set(t)
 	scan()
-	if labels := one.Keys.Incomplete(); len(labels) > 0 {
-		t.Errorf("the listing of %v is still incomplete", labels)
-	}
+	nodetest.Eventually(t, "the listing is complete again", func() bool { return !r.state().Keys["zones"]["node1"].Incomplete })
 	r.program.Delete([]byte("b"))
 	if g := r.gone(prints[2]); g.Due.IsZero() {
 		t.Errorf("the others do not follow a deletion in a complete listing: %+v", g)

@@ -63,6 +63,9 @@ func coverageRows(c backups.Coverage, row func(...any)) {
 	default:
 		row("Backups", "good")
 	}
+	for _, l := range c.Incomplete {
+		row("Not known", l.Gap())
+	}
 	for _, d := range c.Devices {
 		row("Device needed", "for slot "+d.Slot+", "+d.Needs)
 	}

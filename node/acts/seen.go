@@ -82,8 +82,6 @@ type Health struct {
 	Overdue  []Overdue      `json:"overdue,omitempty"`
 	Unlisted map[string]int `json:"unlisted,omitempty"` // by slot: the number of keys beyond the cluster's limit
 
-	Incomplete []string `json:"incomplete,omitempty"` // the slots whose tokens may have more objects than their modules list
-
 	Findings *Findings `json:"findings,omitempty"` // nil if it has not checked yet, or runs an older version
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -15,12 +14,16 @@ import (
 // A listing alone does not prove that a key is gone, because a module's search may leave out objects. The worker asks for the handles
 // that it knows, but it knows none after a restart. So the node searches for the names in the replicated state.
 
-// incompleteAfter delays the alert for an incomplete listing. Modules hide an object for a moment while another program writes it.
+// protocolIncomplete is the first protocol in which nodes report that a listing is incomplete.
+const protocolIncomplete = 7
+
+// incompleteAfter delays the report of an incomplete listing. Modules hide an object for a moment while another program writes it.
 const incompleteAfter = 2 * time.Second
 
 // gaps is what a scan knows about the objects that its listing may lack.
 type gaps struct {
 	incomplete bool            // see hsm.Objects
+	since      time.Time       // when the listing became incomplete
 	worker     uint64          // the epoch of the listing
 	handled    map[string]bool // the keys and certificates that this worker has listed; nil while the listing is complete
 	sought     uint64          // the generation of the listing whose missing keys were searched for
@@ -42,6 +45,7 @@ func (g *gaps) note(objects hsm.Objects, before, now map[string]cluster.Held) {
 		return
 	}
 	if g.handled == nil {
+		g.since = time.Now()
 		g.handled = map[string]bool{}
 		g.addHandled(before)
 	}
@@ -163,28 +167,25 @@ func namesOfHeld(keys []cluster.Held) hsm.Names {
 	return names
 }
 
-// noteIncomplete records whether the listing of a slot is incomplete, for Incomplete.
-func (k *Keys) noteIncomplete(s *slotScan, incomplete bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	switch {
-	case !incomplete:
-		s.incompleteSince = time.Time{}
-	case s.incompleteSince.IsZero():
-		s.incompleteSince = time.Now()
+// report adds to the reports of a scan whether the listing is incomplete, and adds a report if only that has changed. It returns when
+// to report again.
+func (g *gaps) report(state *cluster.State, slot, node string, reports []*cluster.ReportKeys, now time.Time) (_ []*cluster.ReportKeys, again time.Time) {
+	if state.Protocol() < protocolIncomplete {
+		return reports, time.Time{}
 	}
-}
 
-// Incomplete returns the labels of the open slots whose tokens may have more objects than their modules list.
-func (k *Keys) Incomplete() []string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	var labels []string
-	for _, label := range slices.Sorted(maps.Keys(k.scans)) {
-		s := k.scans[label]
-		if s.followed && !s.incompleteSince.IsZero() && time.Since(s.incompleteSince) >= incompleteAfter {
-			labels = append(labels, label)
-		}
+	known := state.Keys[slot][node]
+	incomplete := g.incomplete
+	if due := g.since.Add(incompleteAfter); incomplete && !known.Incomplete && now.Before(due) {
+		incomplete = false
+		again = due
 	}
-	return labels
+
+	if len(reports) == 0 && incomplete != known.Incomplete {
+		reports = append(reports, &cluster.ReportKeys{Slot: slot, Complete: true, Loose: known.Loose})
+	}
+	for _, r := range reports {
+		r.ListingIncomplete = incomplete
+	}
+	return reports, again
 }

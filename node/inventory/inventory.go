@@ -101,8 +101,6 @@ type slotScan struct {
 	cost     time.Duration // of a round that finds nothing new
 	begun    time.Time     // when the running scan began
 	unlisted int           // the number of keys beyond the cluster's limit
-
-	incompleteSince time.Time // zero while the listing is complete
 }
 
 func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
@@ -247,7 +245,6 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	before := s.held
 	s.held, s.newer, s.loose = s.memo.Held(objects, s.protocol), keyforms.Newer(objects, s.protocol), objects.Loose-objects.Unread // unread ones may be whole
 	s.gaps.note(objects, before, s.held)
-	k.noteIncomplete(s, objects.Incomplete)
 	if s.listed.Store(nil); raw {
 		s.listed.Store(&listing{s.serial, objects, s.memo.Shelf()})
 	}
@@ -338,6 +335,8 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	}
 	reports, unlisted := compare(label, k.h.Name(), found, remove, s.loose)
 	s.agreed = s.agreed || len(reports)+len(early) == 0 && len(s.held) == len(known)
+	reports, due := s.gaps.report(state, label, k.h.Name(), reports, now)
+	again = retry.Soonest(again, due)
 	s.formerly.markIdentified(reports, state.Protocol())
 	s.ofDevice.mark(reports)
 	k.markWiped(state, label, s, reports)

@@ -107,8 +107,8 @@ func (s *Slots) leavingOf(state *cluster.State, me string, rec seatRecord, gone 
 		Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
 	if s.around.Seen != nil {
 		l.Offline = coverage.Offline(slot, me, s.around.Seen)
-		l.Incomplete = slices.Contains(s.around.Seen(me).Health.Incomplete, rec.Slot)
 	}
+	l.Incomplete = state.Keys[rec.Slot][me].Incomplete
 	same, copies := coverage.SameTokens(slot), state.Copies(rec.Slot, slices.Concat(gone, l.Offline)...)
 	l.Same, l.Remembered = same.Others(me), rememberedOf(state, me, slot)
 	for name := range slot.Seats {

@@ -81,6 +81,16 @@ func (c *comparison) compareCopies(label string) {
 	}
 }
 
+// compareUnlisted warns if a token leaves a slot, and may have keys that no other consequence can name.
+func (c *comparison) compareUnlisted(label string) {
+	for _, node := range sorted(c.Before.Slots[label].Seats) {
+		_, stays := c.After.Slots[label].Seats[node]
+		if !stays && c.Before.Keys[label][node].Incomplete {
+			c.add(Keys, "Slot "+label, "The HSM of %s does not list all objects, so its token may have further keys that exist nowhere else.", node)
+		}
+	}
+}
+
 func (c *comparison) compareBackups(label string) {
 	if c.Before.Slots[label].Domain.ID != "" && c.Before.Slots[label].Domain.Opens(c.Before.Backup) {
 		if d := c.After.Slots[label].Domain; d.ID != "" && !d.Opens(c.After.Backup) {

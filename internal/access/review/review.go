@@ -88,6 +88,7 @@ func (c *comparison) run() Review {
 		c.compareClients(label)
 		c.compareWithEscrow(label)
 		c.compareCopies(label)
+		c.compareUnlisted(label)
 		c.compareBackups(label)
 		c.compareSettings(label)
 	}

@@ -1,6 +1,7 @@
 package review
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -24,5 +25,25 @@ func TestDigestCoversEachWarning(t *testing.T) {
 	}
 	if removal("2 keys are lost").Digest != seen.Digest {
 		t.Error("a slot that gets keys all the time can never be confirmed")
+	}
+}
+
+// A token whose listing is incomplete may have keys that the state does not name.
+func TestIncompleteListingIsNamed(t *testing.T) {
+	before := &cluster.State{
+		Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{"node1": {}, "node2": {}}}},
+		Keys:  map[string]map[string]cluster.Inventory{"ca": {"node1": {Incomplete: true}, "node2": {}}},
+	}
+	leaving := func(stays string) Review {
+		after := &cluster.State{Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{stays: {}}}}}
+		c := comparison{Preview: cluster.Preview{Before: before, After: after}, peers: offlinePeers{}}
+		return c.run()
+	}
+
+	if r := leaving("node2"); !r.Asks() || !strings.Contains(r.Consequences[0].Text, "node1 does not list all objects") {
+		t.Errorf("node1 leaves: %+v", r)
+	}
+	if r := leaving("node1"); r.Asks() {
+		t.Errorf("node2 leaves: %+v", r)
 	}
 }

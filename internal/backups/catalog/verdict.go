@@ -120,12 +120,17 @@ type Coverage struct {
 	Unproved  bool     `json:"unproved,omitempty"`  // the checklist asks for the recovery code or the smart cards
 
 	Devices []Device `json:"devices,omitempty"` // those that a restore needs besides the recovery code
+
+	Incomplete []Listing `json:"incomplete_listings,omitempty"` // tokens that may have keys which are not known, and so in no backup
 }
 
 // Complete reports whether stored backups restore all keys, guards and codes as they are now, with the people and cards that
 // there are. The backups may be on the nodes' own machines.
 func (c Coverage) Complete() bool {
-	return c.Known && !c.Unproved && (c.Guards == Good || c.Guards == Local) && len(c.Codes)+len(c.Obstacles) == 0 && !slices.ContainsFunc(c.Keys, Key.Wanting)
+	hasState := (c.Guards == Good || c.Guards == Local) && len(c.Codes) == 0
+	hasKeys := len(c.Incomplete) == 0 && !slices.ContainsFunc(c.Keys, Key.Wanting)
+	opens := !c.Unproved && len(c.Obstacles) == 0
+	return c.Known && hasState && hasKeys && opens
 }
 
 // Survives reports whether the coverage is Complete with the backups on other machines alone. Codes are left out: they are of use only
@@ -164,6 +169,7 @@ func (c *Cache) Of(s *cluster.State) Coverage {
 		}
 	}
 	v.Devices = neededDevices(s, v.Keys)
+	v.Incomplete = IncompleteListings(s)
 	if !v.Known {
 		v.Guards = Unknown
 	}

@@ -230,6 +230,9 @@ func (f inputs) backup() (tasks []Task, summary string) {
 	for _, node := range c.Codes {
 		tasks = append(tasks, Task{Name: node, Need: BackUp, Text: "No stored backup has the current authentication codes of this node."})
 	}
+	for _, l := range c.Incomplete {
+		tasks = append(tasks, Task{Name: l.Node, Slot: l.Slot, Need: BackUp, Text: l.Gap() + " Raise the module's limit for the results of a search."})
+	}
 	for _, k := range c.With(catalog.Missing, catalog.Outdated) {
 		t := Task{Name: cmp.Or(k.Label, acts.Short(k.Fingerprint)), Slot: k.Slot, Fingerprint: k.Fingerprint,
 			Need: BackUp, Text: "No stored backup has this key as it is now."}

@@ -92,6 +92,9 @@ func gaps(s *cluster.State, c backups.Coverage) (rows []Row) {
 	for _, why := range c.Obstacles {
 		rows = append(rows, Row{Name: "Obstacle", Text: why})
 	}
+	for _, l := range c.Incomplete {
+		rows = append(rows, Row{Name: "Slot " + l.Slot, Text: l.Gap()})
+	}
 	lasting, pending := map[string][]string{}, map[string][]string{}
 	for _, k := range c.Keys {
 		name := cmp.Or(k.Label, acts.Short(k.Fingerprint))

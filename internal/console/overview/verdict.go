@@ -146,6 +146,8 @@ func (s *survey) backupVerdict() words.Mark {
 		return mark(warn, keysAre(n[catalog.Outdated])+" in outdated backups only.")
 	case len(c.Obstacles) > 0:
 		return mark(warn, "The backups could not be restored today.")
+	case len(c.Incomplete) > 0:
+		return mark(warn, "An HSM does not list all its keys, so some may be in no backup.")
 	case !c.Complete:
 		return mark(warn, "The "+words.And(s.stateWithoutBackup())+" are in no backup.")
 	case !c.Elsewhere:
@@ -314,6 +316,9 @@ func (s *survey) backupTile() Tile {
 		lacks := s.stateWithoutBackup()
 		if keys := n[catalog.Missing] + n[catalog.Outdated]; keys > 0 {
 			lacks = slices.Insert(lacks, 0, words.Plural(keys, "key"))
+		}
+		if len(s.backups.Coverage.Incomplete) > 0 {
+			lacks = append(lacks, "any keys that an HSM does not list")
 		}
 		t.Mark.Word = "Not backed up: " + words.And(lacks)
 	case t.Mark.Tone != ok:

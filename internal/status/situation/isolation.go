@@ -39,7 +39,6 @@ func (v *Situation) conceal() {
 	for name, seen := range v.Seen {
 		seen.Health.Unlisted = maps.Clone(seen.Health.Unlisted)
 		maps.DeleteFunc(seen.Health.Unlisted, func(label string, _ int) bool { return h.Slot(label) })
-		seen.Health.Incomplete = slices.DeleteFunc(slices.Clone(seen.Health.Incomplete), h.Slot)
 		if f := seen.Health.Findings; f != nil {
 			seen.Health.Findings = &acts.Findings{List: slices.DeleteFunc(slices.Clone(f.List), mayNameAnyKey), More: f.More}
 		}

@@ -349,12 +349,17 @@ func (v *Situation) restoreProblems() []Problem {
 
 // Notes returns what the backups lack besides keys.
 func (b Backups) Notes() []Problem {
-	if !b.Coverage.Restoring {
-		return b.stateProblems()
+	notes := b.stateProblems()
+	for _, l := range b.Coverage.Incomplete {
+		notes = append(notes, listingIncomplete.problem(l.Node, l.Slot).withText("%s", l.Gap()))
 	}
+	if !b.Coverage.Restoring {
+		return notes
+	}
+
 	p := restoreUnfinished.problem("", "").withText("Keys of the lost cluster are not restored yet."). // the status page has the checklist
 														addRemedy("They are not counted here. Keep all older backups until the checklist is finished.")
-	return append([]Problem{p.withLink(showBackups.path, showBackups.action)}, b.stateProblems()...)
+	return append([]Problem{p.withLink(showBackups.path, showBackups.action)}, notes...)
 }
 
 var (

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -200,7 +201,7 @@ var (
 	keysUnlisted = define(Kind{Code: "slot_too_full", severity: Bad, Plain: true, visible: slotOpen,
 		Says:   "Slot {subject} on {node} holds more keys than can be listed.",
 		remedy: "They are not shown and not copied to other nodes. Delete keys that are no longer needed, or create new keys in another slot."})
-	listingIncomplete = define(Kind{Code: "listing_incomplete", severity: Warn, Plain: true, visible: slotOpen,
+	listingIncomplete = define(Kind{Code: "listing_incomplete", severity: Warn, Plain: true,
 		Says: "The HSM of {node} does not list all objects of slot {subject}.",
 		remedy: "No key is deleted on other nodes because of this, and Keyferry finds known keys by their names. " +
 			"New keys of other programs may be missed, and are then not copied or backed up. " +
@@ -238,10 +239,15 @@ func (v *Situation) reportProblems() (list []Problem) {
 				withText("%s of slot %s on %s %s not listed: the slot holds more than the maximum of %d.",
 					words.Plural(n, "key"), label, name, words.Are(n), len(v.State.Keys[label][name].Keys)))
 		}
-		for _, label := range seen.Health.Incomplete {
-			list = append(list, listingIncomplete.problem(name, label).withLink(v.PageOn(name, "/slots"), "Show slots"))
-		}
 		list = append(list, v.uncountedProblems(name)...)
+	}
+	return list
+}
+
+// listingProblems reports the tokens whose modules do not list all objects.
+func (v *Situation) listingProblems() (list []Problem) {
+	for _, l := range catalog.IncompleteListings(v.State) {
+		list = append(list, listingIncomplete.problem(l.Node, l.Slot).withLink(v.PageOn(l.Node, "/slots"), "Show slots"))
 	}
 	return list
 }
