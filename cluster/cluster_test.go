@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/dev/samples"
 )
 
 // putApp is a small command whose effect is easy to look for.
-func putApp(name string) *PutApp {
-	return &PutApp{App: App{Name: name, Restart: Restart{Kind: RestartNone}}}
+func putApp(name string) *fsm.PutApp {
+	return &fsm.PutApp{App: fsm.App{Name: name, Restart: fsm.Restart{Kind: fsm.RestartNone}}}
 }
 
 func TestThreeNodes(t *testing.T) {
@@ -42,15 +44,15 @@ func TestRefusalThroughFollower(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(3)
 		follower := w.follower()
-		index, err := follower.Apply(t.Context(), &RemoveApp{Name: "none"}, anna)
-		wantCode(t, err, NotFound)
-		if s := follower.State(); s.Index < index || s.Audit[len(s.Audit)-1].Result != Refused {
+		index, err := follower.Apply(t.Context(), &fsm.RemoveApp{Name: "none"}, anna)
+		wantCode(t, err, fsm.NotFound)
+		if s := follower.State(); s.Index < index || s.Audit[len(s.Audit)-1].Result != fsm.Refused {
 			t.Error("the refusal is not in the audit trail of the node that asked")
 		}
-		_, err = follower.Apply(t.Context(), &RemoveApp{Name: "NOT A NAME"}, anna)
-		wantCode(t, err, Invalid)
-		_, err = follower.Apply(t.Context(), putApp("x"), Actor{Kind: ByAccount, Name: "nobody"})
-		wantCode(t, err, Denied)
+		_, err = follower.Apply(t.Context(), &fsm.RemoveApp{Name: "NOT A NAME"}, anna)
+		wantCode(t, err, fsm.Invalid)
+		_, err = follower.Apply(t.Context(), putApp("x"), fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"})
+		wantCode(t, err, fsm.Denied)
 		w.check()
 	})
 }
@@ -60,17 +62,17 @@ func TestForwardedIdentity(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(3)
 		leader, follower := w.leader(), w.follower()
-		r := Request{Kind: "node.connect", Actor: Actor{Kind: ByNode, Name: leader.name}, Data: []byte(`{"status":"connected"}`)}
+		r := Request{Kind: "node.connect", Actor: fsm.Actor{Kind: fsm.ByNode, Name: leader.name}, Data: []byte(`{"status":"connected"}`)}
 		answer := leader.Answer(t.Context(), follower.name, r)
-		wantCode(t, answer.Error, Denied)
+		wantCode(t, answer.Error, fsm.Denied)
 		for _, r := range []Request{
 			{Kind: "node.connect", Actor: daemon1, Data: []byte(`{"status":"gone"}`)},
 			{Kind: "node.connect", Actor: daemon1, Data: []byte(`{"state":"connected"}`)},
-			{Kind: "node.connect", Actor: Actor{Kind: "root", Name: "x"}, Data: []byte(`{"status":"connected"}`)},
+			{Kind: "node.connect", Actor: fsm.Actor{Kind: "root", Name: "x"}, Data: []byte(`{"status":"connected"}`)},
 		} {
-			wantCode(t, leader.Answer(t.Context(), follower.name, r).Error, Invalid)
+			wantCode(t, leader.Answer(t.Context(), follower.name, r).Error, fsm.Invalid)
 		}
-		wantCode(t, leader.Answer(t.Context(), follower.name, Request{Kind: "node.fly"}).Error, Upgrade)
+		wantCode(t, leader.Answer(t.Context(), follower.name, Request{Kind: "node.fly"}).Error, fsm.Upgrade)
 		w.check()
 	})
 }
@@ -109,8 +111,8 @@ func TestNotStarted(t *testing.T) {
 			t.Errorf("state %+v", s)
 		}
 		_, err = c.Apply(t.Context(), putApp("x"), anna)
-		wantCode(t, err, NoLeader)
-		wantCode(t, c.Answer(t.Context(), "node1", Request{}).Error, NoLeader)
+		wantCode(t, err, fsm.NoLeader)
+		wantCode(t, c.Answer(t.Context(), "node1", Request{}).Error, fsm.NoLeader)
 		if got := c.Status(); got.Node != "" || got.Quorum {
 			t.Errorf("status %+v", got)
 		}
@@ -131,7 +133,7 @@ func TestNotStarted(t *testing.T) {
 		}
 		w.stop("node1")
 		_, err = m.Apply(t.Context(), putApp("x"), anna)
-		wantCode(t, err, NoLeader)
+		wantCode(t, err, fsm.NoLeader)
 	})
 }
 
@@ -144,19 +146,19 @@ func TestBatch(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		steps := append(founding(), step{"node1", anna, &RemoveAccount{Name: "nobody"}}, step{"node1", anna, putApp("shop")})
+		steps := append(founding(), step{"node1", anna, &fsm.RemoveAccount{Name: "nobody"}}, step{"node1", anna, putApp("shop")})
 		var batch []*raft.Log
 		for i, st := range steps {
-			b, err := encodeEntry(st.cmd, Meta{Time: epoch, Node: st.node, Actor: st.actor})
+			b, err := fsm.EncodeLogEntry(st.cmd, fsm.Meta{Time: samples.Epoch, Node: st.node, Actor: st.actor})
 			if err != nil {
 				t.Fatal(err)
 			}
 			batch = append(batch, &raft.Log{Index: uint64(i + 1), Term: 3, Data: b})
 		}
 		batch = append(batch, &raft.Log{Index: 5, Term: 3, Type: raft.LogConfiguration, Data: []byte("not a command")})
-		answers := (*fsm)(c).ApplyBatch(batch)
+		answers := (*machine)(c).ApplyBatch(batch)
 		for i, a := range answers {
-			if refused, ok := a.(error); ok != (i == 2) || ok && !errors.Is(refused, NotFound) {
+			if refused, ok := a.(error); ok != (i == 2) || ok && !errors.Is(refused, fsm.NotFound) {
 				t.Errorf("entry %d is answered by %v", i+1, a)
 			}
 		}
@@ -189,7 +191,7 @@ func TestUnknownEntry(t *testing.T) {
 						t.Error("the entry was skipped")
 					}
 				}()
-				(*fsm)(c).Apply(&raft.Log{Index: 1, Term: 1, Data: []byte(data)})
+				(*machine)(c).Apply(&raft.Log{Index: 1, Term: 1, Data: []byte(data)})
 			})
 		})
 	}
@@ -200,11 +202,11 @@ func TestOpenOldProgram(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.start("node1", true)
 		steps := founding()
-		create := *steps[0].cmd.(*CreateCluster)
-		create.Node.Protocol = Protocol + 1
+		create := *steps[0].cmd.(*fsm.CreateCluster)
+		create.Node.Protocol = fsm.Protocol + 1
 		w.apply("node1", &create, console)
 		w.stop("node1")
 		_, err := Open(Config{Dir: filepath.Join(w.dir, "node1")})
-		wantCode(t, err, Upgrade)
+		wantCode(t, err, fsm.Upgrade)
 	})
 }

@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/dev/samples"
 )
 
 // A deed is what a client asks for in a history: to make one of few objects, or to undo that.
@@ -33,46 +36,46 @@ func (d deed) object() string { return fmt.Sprintf("%s-%d", d.noun, d.n) }
 func (d deed) home() string { return fmt.Sprintf("node%d", 1+d.n%3) }
 
 // command is the deed as a client asks for it, of any node unless at names one.
-func (d deed) command(s *State) (cmd Command, by Actor, at string) {
+func (d deed) command(s *fsm.State) (cmd fsm.Command, by fsm.Actor, at string) {
 	name := d.object()
-	invite := &AddInvite{Hash: testInvite(100 + d.n), Seconds: 24 * 3600}
+	invite := &fsm.AddInvite{Hash: samples.InviteHash(100 + d.n), Seconds: 24 * 3600}
 	switch {
 	case d.noun == "app" && d.undo:
-		return &RemoveApp{Name: name}, anna, ""
+		return &fsm.RemoveApp{Name: name}, anna, ""
 	case d.noun == "app":
 		return putApp(name), anna, ""
 	case d.noun == "account" && d.undo:
-		return &RemoveAccount{Name: name}, anna, ""
+		return &fsm.RemoveAccount{Name: name}, anna, ""
 	case d.noun == "account":
-		return &PutAccount{Name: name, Hash: testHash, Roles: []RoleGrant{{Role: Auditor}}, New: true}, anna, ""
+		return &fsm.PutAccount{Name: name, Hash: samples.PasswordHash, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}, New: true}, anna, ""
 	case d.noun == "seat" && d.undo:
-		return &RemoveSeat{Slot: name, Node: d.home()}, anna, ""
+		return &fsm.RemoveSeat{Slot: name, Node: d.home()}, anna, ""
 	case d.noun == "seat":
-		return &PutSeat{Slot: name, Seat: testSeat(name)}, anna, d.home()
+		return &fsm.PutSeat{Slot: name, Seat: testSeat(name)}, anna, d.home()
 	case d.noun == "key" && d.undo:
-		return &ReportKeys{Slot: "payments", Remove: []string{name}}, Actor{Kind: ByNode, Name: d.home()}, d.home()
+		return &fsm.ReportKeys{Slot: "payments", Remove: []string{name}}, fsm.Actor{Kind: fsm.ByNode, Name: d.home()}, d.home()
 	case d.noun == "key":
-		return &ReportKeys{Slot: "payments", Put: []Held{testHeld(name)}}, Actor{Kind: ByNode, Name: d.home()}, d.home()
+		return &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{testHeld(name)}}, fsm.Actor{Kind: fsm.ByNode, Name: d.home()}, d.home()
 	case d.noun == "package":
 		p := testPackage(name, deed{n: d.n + 1}.home())
 		p.Expires = time.Now().Add(7 * 24 * time.Hour)
-		return &RecordPackage{Package: p}, anna, d.home()
+		return &fsm.RecordPackage{Package: p}, anna, d.home()
 	case d.undo: // an approval is given
-		hash, _, err := s.actHash(invite, anna, d.home())
+		hash, _, err := fsm.ApprovalHash(s, invite, anna, d.home())
 		if err != nil {
 			panic(err)
 		}
-		return &Approve{ID: name, Hash: hash}, as("bert"), ""
+		return &fsm.Approve{ID: name, Hash: hash}, as("bert"), ""
 	}
 	data, err := json.Marshal(invite)
 	if err != nil {
 		panic(err)
 	}
-	return &RequestApproval{ID: name, Command: invite.Kind(), Data: data}, anna, d.home()
+	return &fsm.RequestApproval{ID: name, Command: invite.Kind(), Data: data}, anna, d.home()
 }
 
 // stage is how far the object of a deed has come in a State.
-func (d deed) stage(s *State) int {
+func (d deed) stage(s *fsm.State) int {
 	name, there := d.object(), false
 	switch d.noun {
 	case "app":
@@ -86,7 +89,7 @@ func (d deed) stage(s *State) int {
 	case "package":
 		_, there = s.Packages[name]
 	case "approval":
-		if _, given := s.Invites[testInvite(100+d.n)]; given {
+		if _, given := s.Invites[samples.InviteHash(100+d.n)]; given {
 			return 2
 		}
 		_, there = s.Approvals[name]
@@ -101,10 +104,10 @@ func (d deed) stage(s *State) int {
 func (w *world) ground() {
 	w.t.Helper()
 	for i := range 3 {
-		w.apply(deed{n: i}.home(), &PutSeat{Slot: "payments", Seat: testSeat("payments")}, anna)
+		w.apply(deed{n: i}.home(), &fsm.PutSeat{Slot: "payments", Seat: testSeat("payments")}, anna)
 	}
-	w.apply("node1", &PutAccount{Name: "bert", Hash: testHash, Roles: everyRole, New: true}, anna)
-	w.apply("node1", &SetPassword{Hash: testHash}, as("bert")) // whoever knows the password of another cannot ask for their approval
-	w.apply("node1", &PutAccount{Name: "carl", Hash: testHash, Roles: everyRole, New: true}, anna)
-	w.apply("node1", &SetPolicy{Act: "invite.add", Needs: 1, Role: SecurityOfficer}, anna)
+	w.apply("node1", &fsm.PutAccount{Name: "bert", Hash: samples.PasswordHash, Roles: everyRole, New: true}, anna)
+	w.apply("node1", &fsm.SetPassword{Hash: samples.PasswordHash}, as("bert")) // whoever knows the password of another cannot ask for their approval
+	w.apply("node1", &fsm.PutAccount{Name: "carl", Hash: samples.PasswordHash, Roles: everyRole, New: true}, anna)
+	w.apply("node1", &fsm.SetPolicy{Act: "invite.add", Needs: 1, Role: fsm.SecurityOfficer}, anna)
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A leader that is cut off is replaced, and comes back as a follower.
@@ -22,7 +24,7 @@ func TestLeaderCutOff(t *testing.T) {
 			t.Errorf("the old leader believed in itself for %v", took)
 		}
 		_, err := old.Apply(t.Context(), putApp("lost"), anna)
-		wantCode(t, err, NoLeader)
+		wantCode(t, err, fsm.NoLeader)
 		if s := old.State(); len(s.Nodes) != 3 {
 			t.Error("the node that is cut off cannot be read")
 		}
@@ -78,7 +80,7 @@ func TestQuorumLost(t *testing.T) {
 		for _, patience := range []time.Duration{time.Second, time.Minute} {
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			_, err := m.Apply(ctx, putApp("after"), anna)
-			if e := asError(err); e.Code != NoLeader && e.Code != Uncertain { // the first may be caught in the middle
+			if e := fsm.AsError(err); e.Code != fsm.NoLeader && e.Code != fsm.Uncertain { // the first may be caught in the middle
 				t.Errorf("error %v", err)
 			}
 			cancel()
@@ -87,7 +89,7 @@ func TestQuorumLost(t *testing.T) {
 			t.Errorf("it took %v to say so", took)
 		}
 		_, err := m.Apply(t.Context(), putApp("after"), anna)
-		wantCode(t, err, NoLeader)
+		wantCode(t, err, fsm.NoLeader)
 		if status := m.Status(); status.Quorum || status.Leader != "" {
 			t.Errorf("status %+v", status)
 		}
@@ -245,7 +247,7 @@ func leaderKilledUnderLoad(t *testing.T, watch bool) {
 				mu.Lock()
 				before := deaths[node]
 				mu.Unlock()
-				_, err := w.node(node).Apply(ctx, &BeginAct{ID: id, Act: "load", Object: "world", Permission: MayView}, anna)
+				_, err := w.node(node).Apply(ctx, &fsm.BeginAct{ID: id, Act: "load", Object: "world", Permission: fsm.MayView}, anna)
 				cancel()
 				mu.Lock()
 				outcome[id] = err
@@ -287,7 +289,7 @@ func leaderKilledUnderLoad(t *testing.T, watch bool) {
 			switch {
 			case err == nil && !there:
 				t.Errorf("%s was acknowledged and is lost", name)
-			case err != nil && asError(err).Code == NoLeader && there:
+			case err != nil && fsm.AsError(err).Code == fsm.NoLeader && there:
 				t.Errorf("%s was reported as not done and is there: %v", name, err)
 			case err == nil:
 				done++
@@ -311,8 +313,8 @@ func TestAnswerLost(t *testing.T) {
 		if _, err := follower.Apply(t.Context(), putApp("done"), anna); err != nil {
 			t.Errorf("what was done is an error: %v", err)
 		}
-		_, err := follower.Apply(t.Context(), &RemoveApp{Name: "never-there"}, anna)
-		wantCode(t, err, NotFound) // the answer that was lost
+		_, err := follower.Apply(t.Context(), &fsm.RemoveApp{Name: "never-there"}, anna)
+		wantCode(t, err, fsm.NotFound) // the answer that was lost
 		w.lose = nil
 		if s := w.check(); s.Apps["done"].Name != "done" {
 			t.Error("the command is not done")

@@ -6,31 +6,32 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestForce: a node whose majority is gone goes on alone, with all that its log has, and the cluster grows again.
 func TestForce(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(3)
-		w.apply("node1", &PutSeat{Slot: "payments", Seat: testSeat("100")}, anna)
-		w.apply("node2", &PutSeat{Slot: "payments", Seat: testSeat("200")}, anna)
-		w.apply("node1", &ReportKeys{Slot: "payments", Put: []Held{testHeld("here")}}, daemon1)
-		w.apply("node2", &ReportKeys{Slot: "payments", Put: []Held{testHeld("here"), testHeld("there")}}, daemon2)
+		w.apply("node1", &fsm.PutSeat{Slot: "payments", Seat: testSeat("100")}, anna)
+		w.apply("node2", &fsm.PutSeat{Slot: "payments", Seat: testSeat("200")}, anna)
+		w.apply("node1", &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{testHeld("here")}}, daemon1)
+		w.apply("node2", &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{testHeld("here"), testHeld("there")}}, daemon2)
 		m := w.nodes["node1"]
 		force := func(agreed ...string) error {
-			c := &ForceRule{Generation: NewID()}
+			c := &fsm.ForceRule{Generation: fsm.NewID()}
 			for _, name := range agreed {
-				c.Agreed = append(c.Agreed, Vote{Account: name, Since: m.State().Accounts[name].Created})
+				c.Agreed = append(c.Agreed, fsm.Vote{Account: name, Since: m.State().Accounts[name].Created})
 			}
 			return m.Force(c, console)
 		}
-		wantCode(t, force(), Conflict)
-		_, err := m.Apply(t.Context(), &ForceRule{Generation: "g"}, console)
-		wantCode(t, err, Conflict)
-		for _, st := range []step{person("vera", RoleGrant{Role: Auditor}), person("otto", RoleGrant{Role: Auditor})} {
-			w.apply("node1", st.cmd, st.actor)
-		}
-		w.apply("node1", &SetPolicy{Act: "node.remove", Needs: 1, Role: Auditor}, anna)
+		wantCode(t, force(), fsm.Conflict)
+		_, err := m.Apply(t.Context(), &fsm.ForceRule{Generation: "g"}, console)
+		wantCode(t, err, fsm.Conflict)
+		w.apply("node1", newAuditor("vera"), console)
+		w.apply("node1", newAuditor("otto"), console)
+		w.apply("node1", &fsm.SetPolicy{Act: "node.remove", Needs: 1, Role: fsm.Auditor}, anna)
 		w.wait("node1 leads", func() bool {
 			if l := w.leader(); l.name != "node1" {
 				l.part.Load().raft.LeadershipTransferToServer("node1", "node1").Error()
@@ -38,7 +39,7 @@ func TestForce(t *testing.T) {
 			return m.Status().Role == "leader"
 		})
 		w.isolate("node1", true)
-		if _, err := m.Apply(t.Context(), putApp("half"), anna); !errors.Is(err, Uncertain) {
+		if _, err := m.Apply(t.Context(), putApp("half"), anna); !errors.Is(err, fsm.Uncertain) {
 			t.Fatalf("an entry that only this node has: %v", err)
 		}
 		w.kill("node2")
@@ -46,7 +47,7 @@ func TestForce(t *testing.T) {
 		w.wait("node1 has no majority", func() bool { return !m.Status().Quorum })
 
 		for _, agreed := range [][]string{nil, {"vera"}, {"vera", "vera"}, {"vera", "anna"}, {"vera", "nobody"}} { // from a console it takes one more
-			if err := force(agreed...); !errors.Is(err, Denied) || len(m.State().Nodes) != 3 {
+			if err := force(agreed...); !errors.Is(err, fsm.Denied) || len(m.State().Nodes) != 3 {
 				t.Errorf("with the agreement of %v: %v", agreed, err)
 			}
 		}
@@ -70,7 +71,7 @@ func TestForce(t *testing.T) {
 		if !left || f.By != console.String() || len(f.Agreed) != 2 || f.Index == 0 || f.Left[0].Alone != 1 || f.Left[1].Alone != 0 {
 			t.Errorf("the record: %+v", f)
 		}
-		if e := s.Audit[slices.IndexFunc(s.Audit, func(e Entry) bool { return e.Act == "cluster.force" && e.Result == Done })]; e.Detail != "agreed by vera, otto" {
+		if e := s.Audit[slices.IndexFunc(s.Audit, func(e fsm.Entry) bool { return e.Act == "cluster.force" && e.Result == fsm.Done })]; e.Detail != "agreed by vera, otto" {
 			t.Errorf("the trail: %+v", e)
 		}
 
@@ -117,15 +118,4 @@ func TestForce(t *testing.T) {
 			t.Errorf("forced: %+v", s.Forced)
 		}
 	})
-}
-
-// TestLeftBehindByName: a match by name counts as a copy only while older programs compute the audit trail, too.
-func TestLeftBehindByName(t *testing.T) {
-	named := Inventory{Keys: map[string]Held{"a": {Fingerprint: "a", Traits: "k6"}}}
-	for protocol, want := range map[int]int{protocolIdentified - 1: 0, protocolIdentified: 1} {
-		s := &State{Nodes: map[string]Node{"node1": {Protocol: protocol}, "node2": {Protocol: protocol}}, Keys: map[string]map[string]Inventory{"ca": {"node1": named, "node2": named}}}
-		if got := s.leaving([]string{"node2"})[0].Alone; got != want {
-			t.Errorf("protocol %d: %d keys are lost, want %d", protocol, got, want)
-		}
-	}
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
-
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
@@ -66,7 +66,7 @@ func TestHistories(t *testing.T) {
 		if limit > 0 && time.Since(began) > limit {
 			break
 		}
-		h := &chronicle{counts: map[Entry]*tally{}, faults: map[string]int{}}
+		h := &chronicle{counts: map[fsm.Entry]*tally{}, faults: map[string]int{}}
 		t.Run(fmt.Sprintf("SEED=%d", seed+uint64(i)), func(t *testing.T) { h.play(t, rand.New(rand.NewPCG(seed+uint64(i), 0))) })
 		deeds += len(h.list)
 		for name, n := range h.faults {
@@ -81,7 +81,7 @@ type chronicle struct {
 	mu     sync.Mutex
 	list   []porcupine.Operation
 	told   [3]int
-	counts map[Entry]*tally // by what the trail says of it
+	counts map[fsm.Entry]*tally // by what the trail says of it
 	faults map[string]int
 }
 
@@ -97,7 +97,7 @@ func (h *chronicle) play(t *testing.T, r *rand.Rand) {
 		}
 		w.grow(nodes)
 		w.ground()
-		before := lastSeq(w.check())
+		before := fsm.LastAuditSeq(w.check())
 		began := time.Now()
 		var all sync.WaitGroup
 		stop := make(chan struct{})
@@ -137,7 +137,7 @@ func (h *chronicle) play(t *testing.T, r *rand.Rand) {
 }
 
 // add notes what became of a deed, unless it was surely not done.
-func (h *chronicle) add(o porcupine.Operation, cmd Command) {
+func (h *chronicle) add(o porcupine.Operation, cmd fsm.Command) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	what := o.Output.(result).what
@@ -146,12 +146,12 @@ func (h *chronicle) add(o porcupine.Operation, cmd Command) {
 	}
 	h.list = append(h.list, o)
 	h.told[what]++
-	if kinds[cmd.Kind()].quiet {
+	object, recorded := fsm.AuditObject(cmd)
+	if !recorded {
 		return
 	}
-	object, _ := cmd.describe()
-	for i, said := range []string{wasDone: Done, wasRefused: Refused} {
-		e := Entry{Act: cmd.Kind(), Object: object, Result: said}
+	for i, said := range []string{wasDone: fsm.Done, wasRefused: fsm.Refused} {
+		e := fsm.Entry{Act: cmd.Kind(), Object: object, Result: said}
 		if h.counts[e] == nil {
 			h.counts[e] = new(tally)
 		}
@@ -165,16 +165,16 @@ func (h *chronicle) add(o porcupine.Operation, cmd Command) {
 }
 
 // check compares what clients were told with the State that all nodes have in the end, and with its trail after an entry.
-func (h *chronicle) check(t *testing.T, s *State, before uint64) {
+func (h *chronicle) check(t *testing.T, s *fsm.State, before uint64) {
 	t.Logf("%d deeds: %d done, %d refused, %d unknown; %v", len(h.list), h.told[wasDone], h.told[wasRefused], h.told[unknown], h.faults)
 	if h.told[wasDone] < 50 || h.told[wasRefused] < 10 {
 		t.Error("too little happened to prove anything")
 	}
 	checkChain(t, s)
-	found := map[Entry]int{}
+	found := map[fsm.Entry]int{}
 	for _, e := range s.Audit {
 		if e.Seq > before {
-			found[Entry{Act: e.Act, Object: e.Object, Result: e.Result}]++
+			found[fsm.Entry{Act: e.Act, Object: e.Object, Result: e.Result}]++
 		}
 	}
 	for e, want := range h.counts {
@@ -199,21 +199,21 @@ func (h *chronicle) check(t *testing.T, s *State, before uint64) {
 }
 
 // carryOut asks a node for a command, and tells what became of it: less than 0 for what was surely not done.
-func (m *member) carryOut(t *testing.T, cmd Command, by Actor) int {
+func (m *member) carryOut(t *testing.T, cmd fsm.Command, by fsm.Actor) int {
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 	defer cancel()
 	_, err := m.Apply(ctx, cmd, by)
 	if err == nil {
 		return wasDone
 	}
-	switch e := asError(err); e.Code {
-	case NotFound, Conflict:
+	switch e := fsm.AsError(err); e.Code {
+	case fsm.NotFound, fsm.Conflict:
 		return wasRefused
-	case Uncertain:
+	case fsm.Uncertain:
 		return unknown
-	case Behind:
+	case fsm.Behind:
 		return wasDone
-	case NoLeader:
+	case fsm.NoLeader:
 		return -1
 	default:
 		t.Errorf("%s: %v", cmd.Kind(), err)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net/http"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/dev/samples"
 )
 
 func TestFingerprint(t *testing.T) {
@@ -25,7 +28,7 @@ func TestFingerprint(t *testing.T) {
 	}
 	for _, typed := range []string{"", want[3:], want + ":00", "G" + want[1:], "Ä" + want[1:], strings.Repeat(":", 95)} {
 		_, err := ParseFingerprint(typed)
-		wantCode(t, err, Invalid)
+		wantCode(t, err, fsm.Invalid)
 	}
 }
 
@@ -83,11 +86,11 @@ func TestJoinWrongFingerprint(t *testing.T) {
 
 func TestJoinClientChecksItsArguments(t *testing.T) {
 	_, err := JoinClient("node1:8441", "AB:CD")
-	wantCode(t, err, Invalid)
+	wantCode(t, err, fsm.Invalid)
 	_, err = JoinClient("node1", Fingerprint(nil))
-	wantCode(t, err, Invalid)
+	wantCode(t, err, fsm.Invalid)
 	_, err = FetchFingerprint(t.Context(), "node1")
-	wantCode(t, err, Invalid)
+	wantCode(t, err, fsm.Invalid)
 	client, err := JoinClient("127.0.0.1:1", Fingerprint(nil))
 	if err != nil {
 		t.Fatal(err)
@@ -125,16 +128,16 @@ func TestJoinBodyIsBounded(t *testing.T) {
 
 // A code is good for one node. (The handler belongs to the caller; the rule belongs to the state.)
 func TestJoinWithUsedCode(t *testing.T) {
-	code, hash := NewJoinCode()
-	s := play(t, new(State), append(founding(), step{"node1", anna, &AddInvite{Hash: hash, Seconds: 3600}})...)
+	code, hash := fsm.NewJoinCode()
+	s := play(t, new(fsm.State), append(founding(), step{"node1", anna, &fsm.AddInvite{Hash: hash, Seconds: 3600}})...)
 	joins := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		hash, err := HashCode(r.FormValue("code"))
+		hash, err := fsm.HashCode(r.FormValue("code"))
 		n := testNode(r.FormValue("node"))
-		if err := check(err, s.CheckInvite(hash, n.Name, n.Key, epoch.Add(time.Minute))); err != nil {
+		if err := cmp.Or(err, s.CheckInvite(hash, n.Name, n.Key, samples.Epoch.Add(time.Minute))); err != nil {
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}
-		s = play(t, s, step{"node1", daemon1, &AdmitNode{Invite: hash, Node: n}})
+		s = play(t, s, step{"node1", daemon1, &fsm.AdmitNode{Invite: hash, Node: n}})
 	})
 	address, fingerprint := joinable(t, joins)
 	client, err := JoinClient(address, fingerprint)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/link/linktest"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // linked makes a link for node, which presents leaf.
@@ -43,6 +44,6 @@ func TestNewLinkNeedsAll(t *testing.T) {
 		bad := good
 		spoil(&bad)
 		_, err := NewLink(bad)
-		wantCode(t, err, Invalid)
+		wantCode(t, err, fsm.Invalid)
 	}
 }

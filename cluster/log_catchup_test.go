@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func catchUp(t *testing.T, m *member) (ok bool, took time.Duration) {
@@ -19,9 +21,9 @@ func TestCatchUpWithLeader(t *testing.T) {
 		w.watch = true
 		w.grow(3)
 		write := func() uint64 {
-			_, hash := NewJoinCode()
+			_, hash := fsm.NewJoinCode()
 			leader := w.leader()
-			w.apply(leader.name, &AddInvite{Hash: hash, Seconds: 3600}, anna)
+			w.apply(leader.name, &fsm.AddInvite{Hash: hash, Seconds: 3600}, anna)
 			return leader.State().Index
 		}
 		lagged := 0

@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/dev/samples"
 )
 
 // wipe stops a node, and starts it as a member without its files.
@@ -55,7 +57,7 @@ func TestLostLogIsNoForgery(t *testing.T) {
 			t.Fatalf("rejoining: %v; forged: %+v", m.Rejoining(), forged)
 		}
 
-		never, err := encodeEntry(putApp("never-sent"), Meta{Time: epoch, Node: m.name, Actor: console, Request: NewID()})
+		never, err := fsm.EncodeLogEntry(putApp("never-sent"), fsm.Meta{Time: samples.Epoch, Node: m.name, Actor: console, Request: fsm.NewID()})
 		if err == nil {
 			err = w.leader().part.Load().raft.Apply(never, proposeTimeout).Error()
 		}
@@ -88,7 +90,7 @@ func TestLostLogLosesNoChange(t *testing.T) {
 			}
 			m.VoteFrom(longest)
 		}
-		if err := m.Force(&ForceRule{Generation: NewID()}, console); !errors.Is(err, errRejoining) {
+		if err := m.Force(&fsm.ForceRule{Generation: fsm.NewID()}, console); !errors.Is(err, errRejoining) {
 			t.Errorf("forcing it: %v", err)
 		}
 

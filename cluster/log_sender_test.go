@@ -1,15 +1,16 @@
 package cluster
 
 import (
-	"encoding/json"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/dev/samples"
 )
 
 // A leader that was taken over can write that another node sent a command. That node notices.
-func TestLeaderCannotSpeakUnnoticed(t *testing.T) { leaderCannotSpeakUnnoticed(t, Protocol) }
+func TestLeaderCannotSpeakUnnoticed(t *testing.T) { leaderCannotSpeakUnnoticed(t, fsm.Protocol) }
 
 // It also notices while the cluster still speaks an older protocol.
 func TestLeaderCannotSpeakUnnoticedDuringUpgrade(t *testing.T) {
@@ -34,7 +35,7 @@ func leaderCannotSpeakUnnoticed(t *testing.T, protocol int) {
 				t.Fatal(err)
 			}
 		}
-		never, err := encodeEntry(putApp("never-sent"), Meta{Time: epoch, Node: other.name, Actor: console, Request: NewID()})
+		never, err := fsm.EncodeLogEntry(putApp("never-sent"), fsm.Meta{Time: samples.Epoch, Node: other.name, Actor: console, Request: fsm.NewID()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,11 +69,11 @@ func again(t *testing.T, c *Cluster, object string) []byte {
 		if l.Type != raft.LogCommand {
 			continue
 		}
-		e, err := decodeEntry(l.Data)
+		e, err := fsm.DecodeLogEntry(l.Data)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name, _ := e.command.describe(); name == object {
+		if name, _ := fsm.AuditObject(e.Command); name == object {
 			return l.Data
 		}
 	}
@@ -83,24 +84,19 @@ func again(t *testing.T, c *Cluster, object string) []byte {
 // Every command comes back from the leader as it was sent, whatever is in it, so its id holds.
 func TestSenderKnowsItsCommands(t *testing.T) {
 	s := &sender{key: make([]byte, senderKeySize), seen: map[uint64]bool{}}
-	for _, step := range history() {
-		data, err := json.Marshal(step.cmd)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r := Request{Kind: step.cmd.Kind(), Actor: step.actor, Data: data}
+	for _, r := range realRequests(t) {
 		if err := s.sign(&r); err != nil {
 			t.Fatal(err)
 		}
-		cmd, err := decodeCommand(r.Kind, r.Data)
+		cmd, err := fsm.DecodeCommand(r.Kind, r.Data)
 		if err != nil {
 			t.Fatal(err)
 		}
-		b, err := encodeEntry(cmd, Meta{Time: time.Now(), Node: "node1", Actor: r.Actor, Request: r.ID})
+		b, err := fsm.EncodeLogEntry(cmd, fsm.Meta{Time: time.Now(), Node: "node1", Actor: r.Actor, Request: r.ID})
 		if err != nil {
 			t.Fatal(err)
 		}
-		e, err := decodeEntry(b)
+		e, err := fsm.DecodeLogEntry(b)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -116,15 +112,17 @@ func TestSenderKnowsItsCommands(t *testing.T) {
 
 // A node that joins says so before it knows what the others understand.
 func TestNewNodeIsNoForger(t *testing.T) {
-	before := play(t, new(State), append(founding(), admission("node4", 44)[:2]...)...)
+	before := play(t, new(fsm.State), append(founding(),
+		step{"node1", anna, &fsm.AddInvite{Hash: samples.InviteHash(44), Seconds: 3600}},
+		step{"node1", daemon1, &fsm.AdmitNode{Invite: samples.InviteHash(44), Node: testNode("node4")}})...)
 	s := &sender{key: make([]byte, senderKeySize), seen: map[uint64]bool{}, node: "node4", own: true}
-	for i, status := range []NodeStatus{Connecting, Connected} {
-		s.checkEntry(before, uint64(100+i), &entry{Kind: "node.connect", Meta: Meta{Node: "node4"}, command: &ConnectNode{Status: status}})
+	for i, status := range []fsm.NodeStatus{fsm.Connecting, fsm.Connected} {
+		s.checkEntry(before, uint64(100+i), &fsm.LogEntry{Kind: "node.connect", Meta: fsm.Meta{Node: "node4"}, Command: &fsm.ConnectNode{Status: status}})
 	}
 	if len(s.forged) != 0 {
 		t.Errorf("%+v", s.forged)
 	}
-	s.checkEntry(before, 102, &entry{Kind: "app.put", Meta: Meta{Node: "node4", Request: "made up"}, command: putApp("x")})
+	s.checkEntry(before, 102, &fsm.LogEntry{Kind: "app.put", Meta: fsm.Meta{Node: "node4", Request: "made up"}, Command: putApp("x")})
 	if len(s.forged) != 1 {
 		t.Errorf("%+v", s.forged)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A scripted is a follower whose leader is the test.
@@ -48,7 +49,7 @@ var onlyOther = raft.Configuration{Servers: []raft.Server{{ID: "other", Address:
 
 func (f scripted) install(at Reach) {
 	var b bytes.Buffer
-	if err := play(f.t, new(State), founding()...).encode(&b); err != nil {
+	if err := fsm.WriteSnapshot(play(f.t, new(fsm.State), founding()...), &b); err != nil {
 		f.t.Fatal(err)
 	}
 	q := &raft.InstallSnapshotRequest{RPCHeader: fromNewLeader, SnapshotVersion: raft.SnapshotVersionMax, Term: at.Term, LastLogIndex: at.Index,
@@ -111,7 +112,7 @@ func TestSnapshotReplacesUncommittedEntries(t *testing.T) {
 					f.takes(1, Reach{}, entries)
 					if crash { // as soon as the snapshot is stored
 						sink, err := f.snaps.Create(raft.SnapshotVersionMax, at.Index, at.Term, onlyOther, 1, f.transport)
-						if err != nil || (snapshot{play(t, new(State), founding()...)}).Persist(sink) != nil {
+						if err != nil || (snapshot{play(t, new(fsm.State), founding()...)}).Persist(sink) != nil {
 							t.Fatal("the snapshot is not stored:", err)
 						}
 						restart()

@@ -3,16 +3,16 @@ package cluster
 import (
 	"fmt"
 	"path/filepath"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A cluster is upgraded node by node, in any order; one node goes back meanwhile, and one is away so long that it gets a
 // snapshot from a newer leader. Nodes that take part as the older program refuse what that could not read.
 func TestUpgrade(t *testing.T) {
-	const older = protocolIDs - 1 // which knows no data objects
+	const older = fsm.ProtocolIDs - 1 // which knows no data objects
 	for _, order := range [][]string{{"node1", "node2", "node3"}, {"node3", "node1", "node2"}} {
 		t.Run(strings.Join(order, " "), func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
@@ -23,20 +23,20 @@ func TestUpgrade(t *testing.T) {
 					t.Helper()
 					for _, name := range order {
 						keys++
-						h, self := testHeld(fmt.Sprintf("key-%d", keys)), Actor{Kind: ByNode, Name: name}
+						h, self := testHeld(fmt.Sprintf("key-%d", keys)), fsm.Actor{Kind: fsm.ByNode, Name: name}
 						seat := testSeat(name)
 						w.nodes[name].State().Spare(&h)
 						w.nodes[name].State().Spare(&seat.CodeFacts)
-						w.apply(name, &PutSeat{Slot: "payments", Seat: seat}, self)
-						w.apply(name, &ReportKeys{Slot: "payments", Put: []Held{h}}, self)
+						w.apply(name, &fsm.PutSeat{Slot: "payments", Seat: seat}, self)
+						w.apply(name, &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{h}}, self)
 					}
-					_, err := w.nodes[order[0]].Apply(t.Context(), &RemoveApp{Name: "none"}, anna)
-					wantCode(t, err, NotFound)
+					_, err := w.nodes[order[0]].Apply(t.Context(), &fsm.RemoveApp{Name: "none"}, anna)
+					wantCode(t, err, fsm.NotFound)
 					s := w.check()
 					if len(s.Keys["payments"]) != 3 {
 						t.Errorf("keys are known of %d nodes", len(s.Keys["payments"]))
 					}
-					if e := lastRefused(s); e.Detail != `there is no application "none"` || (e.Reason != "") != (s.Protocol() >= protocolReasons) {
+					if e := lastRefused(s); e.Detail != `there is no application "none"` || (e.Reason != "") != (s.Protocol() >= fsm.ProtocolReasons) {
 						t.Errorf("protocol %d records the refusal as %+v", s.Protocol(), e)
 					}
 					checkChain(t, s)
@@ -47,14 +47,14 @@ func TestUpgrade(t *testing.T) {
 					w.protocol = protocol
 					w.start(name, false)
 					w.leader()
-					w.apply(name, &SetNode{Node: w.testNode(name)}, Actor{Kind: ByNode, Name: name})
+					w.apply(name, &fsm.SetNode{Node: w.testNode(name)}, fsm.Actor{Kind: fsm.ByNode, Name: name})
 				}
 				works()
-				replace(order[0], Protocol)
+				replace(order[0], fsm.Protocol)
 				works()
 				replace(order[0], older)
-				replace(order[0], Protocol)
-				replace(order[1], Protocol)
+				replace(order[0], fsm.Protocol)
+				replace(order[1], fsm.Protocol)
 				works()
 
 				w.stop(order[2])
@@ -70,13 +70,13 @@ func TestUpgrade(t *testing.T) {
 				if snapshots, err := m.snaps.List(); err != nil || len(snapshots) == 0 {
 					t.Errorf("%s caught up without a snapshot: %v, %v", m.name, snapshots, err)
 				}
-				data := &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: Automatic, Data: true}}
+				data := &fsm.SetSync{Slot: "payments", Sync: fsm.SyncPolicy{Mode: fsm.Automatic, Data: true}}
 				for _, name := range order {
 					_, err := w.nodes[name].Apply(t.Context(), data, anna)
-					wantCode(t, err, Upgrade)
+					wantCode(t, err, fsm.Upgrade)
 				}
 
-				replace(order[2], Protocol)
+				replace(order[2], fsm.Protocol)
 				works()
 				w.apply(order[2], data, anna)
 				w.stop(order[0])
@@ -90,59 +90,11 @@ func TestUpgrade(t *testing.T) {
 }
 
 // lastRefused is the newest entry about something that was refused.
-func lastRefused(s *State) (last Entry) {
+func lastRefused(s *fsm.State) (last fsm.Entry) {
 	for _, e := range s.Audit {
-		if e.Result == Refused {
+		if e.Result == fsm.Refused {
 			last = e
 		}
 	}
 	return last
-}
-
-// What older programs read is in testdata/fields.txt: the fields of all commands and snapshots, with the Protocol since which
-// they are there. Lines of a Protocol that somebody runs stay as they are. A new field has a tag, since:"...".
-func TestFields(t *testing.T) {
-	want := readTable(t, filepath.Join("testdata", "fields.txt"))
-	roots := map[string]reflect.Type{"snapshot": reflect.TypeFor[State](), "meta": reflect.TypeFor[Meta]()}
-	for name, k := range kinds {
-		roots[name] = reflect.TypeOf(k.make()).Elem()
-	}
-	for name := range roots {
-		since := max(1, kinds[name].since)
-		got := strings.Join(append([]string{fmt.Sprint(since)}, fields(roots[name], since, nil)...), " ")
-		if got != want[name] {
-			t.Errorf("the fields differ from testdata/fields.txt; they are\n%s %s\nand there stands\n%s %s", name, got, name, want[name])
-		}
-		delete(want, name)
-	}
-	for name := range want {
-		t.Errorf("there is no %s any more", name)
-	}
-}
-
-// fields names those of a struct as JSON has them, and those within them. One that came after since says so: "traits:2".
-func fields(of reflect.Type, since int, within []reflect.Type) (list []string) {
-	if items, ok := of.MethodByName("Items"); ok { // a List
-		of = items.Type.Out(0)
-	}
-	for of.Kind() == reflect.Pointer || of.Kind() == reflect.Slice || of.Kind() == reflect.Map {
-		of = of.Elem()
-	}
-	if of.Kind() != reflect.Struct || of.PkgPath() != reflect.TypeFor[State]().PkgPath() || slices.Contains(within, of) {
-		return nil
-	}
-	for field := range of.Fields() {
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if !field.IsExported() || name == "-" {
-			continue
-		}
-		if later := field.Tag.Get("since"); later != "" && later != fmt.Sprint(since) {
-			name += ":" + later
-		}
-		if inner := fields(field.Type, since, append(within, of)); len(inner) > 0 {
-			name += "{" + strings.Join(inner, " ") + "}"
-		}
-		list = append(list, name)
-	}
-	return list
 }

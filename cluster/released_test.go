@@ -10,18 +10,19 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // eachRelease runs a test on the files that the released program of each protocol wrote. See the README.md in their directory.
 func eachRelease(t *testing.T, test func(t *testing.T, files string, released int)) {
-	for released := 3; released < Protocol; released++ {
+	for released := 3; released < fsm.Protocol; released++ {
 		name := fmt.Sprint("protocol", released)
 		t.Run(name, func(t *testing.T) { test(t, filepath.Join("../testdata", name), released) })
 	}
 }
 
 // openReleased unpacks an archive, and opens the cluster state in one of its directories.
-func openReleased(t *testing.T, archive, within string) *Cluster {
+func openReleased(t testing.TB, archive, within string) *Cluster {
 	t.Helper()
 	dir := t.TempDir()
 	if out, err := exec.Command("tar", "-xzf", archive, "-C", dir).CombinedOutput(); err != nil {
@@ -33,6 +34,39 @@ func openReleased(t *testing.T, archive, within string) *Cluster {
 	}
 	t.Cleanup(func() { c.Close() })
 	return c
+}
+
+// logEntries returns the commands in the log of c, as far as they are applied.
+func logEntries(t testing.TB, c *Cluster) (entries []*fsm.LogEntry) {
+	t.Helper()
+	for i := uint64(1); i <= c.State().Index; i++ {
+		var l raft.Log
+		if err := c.store.GetLog(i, &l); err != nil {
+			t.Fatal(err)
+		}
+		if l.Type != raft.LogCommand {
+			continue
+		}
+		e, err := fsm.DecodeLogEntry(l.Data)
+		if err != nil {
+			t.Fatal(err)
+		}
+		entries = append(entries, e)
+	}
+	return entries
+}
+
+// realRequests returns the requests that have led to the recorded log of the latest release.
+func realRequests(t testing.TB) (requests []Request) {
+	t.Helper()
+	archive := filepath.Join("../testdata", fmt.Sprint("protocol", fsm.Protocol-1), "log.tar.gz")
+	for _, e := range logEntries(t, openReleased(t, archive, ".")) {
+		requests = append(requests, Request{Kind: e.Kind, Actor: e.Meta.Actor, Data: e.Data})
+	}
+	if len(requests) == 0 {
+		t.Fatalf("%s has no commands", archive)
+	}
+	return requests
 }
 
 // The log gives the same State as in the program that wrote it, to the last byte. Otherwise nodes would differ during an upgrade.
@@ -60,26 +94,15 @@ func testReleasedLog(t *testing.T, files string, released int) {
 	checkChain(t, s)
 
 	names, renamed, renewed := map[string]string{}, false, false
-	for i := uint64(1); i <= s.Index; i++ {
-		var l raft.Log
-		if err := c.store.GetLog(i, &l); err != nil {
-			t.Fatal(err)
-		}
-		if l.Type != raft.LogCommand {
-			continue
-		}
-		e, err := decodeEntry(l.Data)
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, e := range logEntries(t, c) {
 		// The id of a request covers these bytes, and the leader encodes them again: see protocolSenders.
-		if data, err := json.Marshal(e.command); err != nil || !bytes.Equal(data, e.Data) {
-			t.Errorf("entry %d is now encoded as\n%s\nand was\n%s (%v)", i, data, e.Data, err)
+		if data, err := json.Marshal(e.Command); err != nil || !bytes.Equal(data, e.Data) {
+			t.Errorf("%s is now encoded as\n%s\nand was\n%s (%v)", e.Kind, data, e.Data, err)
 		}
-		if need := protocol(e.command); need > released {
-			t.Errorf("entry %d, %s, now needs protocol %d", i, e.Kind, need)
+		if need := e.Protocol(); need > released {
+			t.Errorf("%s now needs protocol %d", e.Kind, need)
 		}
-		if report, ok := e.command.(*ReportKeys); ok {
+		if report, ok := e.Command.(*fsm.ReportKeys); ok {
 			for _, h := range report.Put {
 				before, known := names[h.Fingerprint]
 				renamed = renamed || known && before != h.Label
@@ -108,12 +131,12 @@ func testReleasedSnapshot(t *testing.T, files string, released int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := decodeState(bytes.NewReader(want))
+	s, err := fsm.ReadSnapshot(bytes.NewReader(want))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var got bytes.Buffer
-	if err := s.encode(&got); err != nil {
+	if err := fsm.WriteSnapshot(s, &got); err != nil {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got.Bytes(), want) {

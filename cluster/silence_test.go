@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
@@ -79,7 +80,7 @@ func TestNonvoterDoesNotStand(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				w.watch = true
 				w.grow(2)
-				w.apply("node1", &SetVote{Node: "node2"}, anna)
+				w.apply("node1", &fsm.SetVote{Node: "node2"}, anna)
 				w.voters("node1")
 				time.Sleep(time.Second)
 				nonvoter := w.follower()

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // voters waits until these vote, as all nodes that run see it.
@@ -30,7 +32,7 @@ func TestVoteMoves(t *testing.T) {
 		rest := slices.DeleteFunc([]string{"node1", "node2", "node3", "node4"}, func(name string) bool { return name == gone })
 		w.voters(rest...)
 		w.wait("the audit trail tells of it", func() bool {
-			return slices.ContainsFunc(w.leader().State().Audit, func(e Entry) bool { return e.Act == NoteVoteMoved && e.Object == "node/"+gone })
+			return slices.ContainsFunc(w.leader().State().Audit, func(e fsm.Entry) bool { return e.Act == fsm.NoteVoteMoved && e.Object == "node/"+gone })
 		})
 		w.start(gone, false)
 		w.check()
@@ -46,10 +48,10 @@ func TestVoteTaken(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(2)
 		leader, other := w.leader().name, w.follower().name
-		w.apply(other, &SetVote{Node: leader}, anna) // who leads hands over first
+		w.apply(other, &fsm.SetVote{Node: leader}, anna) // who leads hands over first
 		w.voters(other)
-		_, err := w.nodes[other].Apply(t.Context(), &SetVote{Node: other}, anna)
-		wantCode(t, err, Conflict)
+		_, err := w.nodes[other].Apply(t.Context(), &fsm.SetVote{Node: other}, anna)
+		wantCode(t, err, fsm.Conflict)
 		w.apply(leader, putApp("without-a-vote"), anna)
 		w.kill(leader)
 		w.apply(other, putApp("alone"), anna)
@@ -57,7 +59,7 @@ func TestVoteTaken(t *testing.T) {
 		if s := w.check(); len(s.Apps) != 2 {
 			t.Errorf("%d applications", len(s.Apps))
 		}
-		w.apply(leader, &SetVote{Node: leader, May: true}, anna)
+		w.apply(leader, &fsm.SetVote{Node: leader, May: true}, anna)
 		w.voters("node1", "node2")
 	})
 }

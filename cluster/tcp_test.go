@@ -15,6 +15,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/link/linktest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/dev/samples"
 )
 
 // station is a node as a daemon would run it: a Cluster over a Link over TCP, in real time.
@@ -22,7 +24,7 @@ type station struct {
 	*Cluster
 	name string
 	link *Link
-	node Node
+	node fsm.Node
 }
 
 // newStation starts a node of f on loopback.
@@ -39,12 +41,15 @@ func newStation(t *testing.T, f *linktest.Fabric, dir, name string, bootstrap bo
 		Cluster: "c1", Node: name, Owners: f.Owners,
 		Certificate: func() (*tls.Certificate, error) { return leaf, nil },
 		Address: func(node string) (string, error) {
-			n, err := c.State().node(node)
-			return n.PeerAddress, err
+			n, ok := c.State().Nodes[node]
+			if !ok {
+				return "", fsm.Errorf(fsm.NotFound, "there is no node %q", node)
+			}
+			return n.PeerAddress, nil
 		},
 		Admit: func(node string, identity *x509.Certificate) error {
 			s := c.State()
-			if s.Nodes[name].Status != Connected { // the state is not there yet: the members it was told of count
+			if s.Nodes[name].Status != fsm.Connected { // the state is not there yet: the members it was told of count
 				return f.Admit(node, identity)
 			}
 			return s.Admits(node, identity)
@@ -57,8 +62,8 @@ func newStation(t *testing.T, f *linktest.Fabric, dir, name string, bootstrap bo
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &station{Cluster: c, name: name, link: link, node: Node{Name: name, Serial: "admin-" + name, PeerAddress: ln.Addr().String(),
-		Version: "1.0", Protocol: Protocol, Identity: identity.Cert.Raw, Key: KeyHash(identity.Cert)}}
+	s := &station{Cluster: c, name: name, link: link, node: fsm.Node{Name: name, Serial: "admin-" + name, PeerAddress: ln.Addr().String(),
+		Version: "1.0", Protocol: fsm.Protocol, Identity: identity.Cert.Raw, Key: fsm.KeyHash(identity.Cert)}}
 	var served sync.WaitGroup
 	served.Go(func() {
 		if err := link.Serve(ln, c.Handler(), nil); err != nil {
@@ -79,7 +84,7 @@ func newStation(t *testing.T, f *linktest.Fabric, dir, name string, bootstrap bo
 }
 
 // until waits for a State that satisfies ok.
-func (s *station) until(t *testing.T, ok func(*State) bool) *State {
+func (s *station) until(t *testing.T, ok func(*fsm.State) bool) *fsm.State {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -96,7 +101,7 @@ func (s *station) until(t *testing.T, ok func(*State) bool) *State {
 	}
 }
 
-func (s *station) must(t *testing.T, cmd Command, actor Actor) uint64 {
+func (s *station) must(t *testing.T, cmd fsm.Command, actor fsm.Actor) uint64 {
 	t.Helper()
 	index, err := s.Apply(t.Context(), cmd, actor)
 	if err != nil {
@@ -110,17 +115,17 @@ func TestThreeNodesOverTLS(t *testing.T) {
 	f := linktest.NewFabric(t)
 	dir := t.TempDir()
 	node1 := newStation(t, f, dir, "node1", true)
-	node1.must(t, &CreateCluster{ID: "c1", Name: "Test", Owner: f.Owner.Cert.Raw, Node: node1.node}, console)
-	node1.must(t, &PutAccount{Name: "anna", Hash: testHash, Roles: everyRole, New: true}, console)
+	node1.must(t, &fsm.CreateCluster{ID: "c1", Name: "Test", Owner: f.Owner.Cert.Raw, Node: node1.node}, console)
+	node1.must(t, &fsm.PutAccount{Name: "anna", Hash: samples.PasswordHash, Roles: everyRole, New: true}, console)
 	stations := []*station{node1}
 	for i := 2; i <= 3; i++ {
 		name := fmt.Sprintf("node%d", i)
 		s := newStation(t, f, dir, name, false)
-		_, hash := NewJoinCode()
-		node1.must(t, &AddInvite{Hash: hash, Seconds: 3600}, anna)
-		node1.must(t, &AdmitNode{Invite: hash, Node: s.node}, daemon1)
-		s.until(t, func(state *State) bool { _, ok := state.Nodes[name]; return ok })
-		s.must(t, &ConnectNode{Status: Connected}, Actor{Kind: ByNode, Name: name})
+		_, hash := fsm.NewJoinCode()
+		node1.must(t, &fsm.AddInvite{Hash: hash, Seconds: 3600}, anna)
+		node1.must(t, &fsm.AdmitNode{Invite: hash, Node: s.node}, daemon1)
+		s.until(t, func(state *fsm.State) bool { _, ok := state.Nodes[name]; return ok })
+		s.must(t, &fsm.ConnectNode{Status: fsm.Connected}, fsm.Actor{Kind: fsm.ByNode, Name: name})
 		stations = append(stations, s)
 	}
 	var last uint64
@@ -128,7 +133,7 @@ func TestThreeNodesOverTLS(t *testing.T) {
 		last = s.must(t, putApp("from-"+s.name), anna)
 	}
 	for _, s := range stations {
-		state := s.until(t, func(state *State) bool { return state.Index >= last })
+		state := s.until(t, func(state *fsm.State) bool { return state.Index >= last })
 		if len(state.Apps) != 3 || state.Hash() != node1.State().Hash() {
 			t.Errorf("%s has the applications %v", s.name, sorted(state.Apps))
 		}
@@ -146,12 +151,12 @@ func TestThreeNodesOverTLS(t *testing.T) {
 	stations[leader].link.Close()
 	rest := slices.Delete(slices.Clone(stations), leader, leader+1)
 	last, err := rest[0].Apply(t.Context(), putApp("after"), anna)
-	if errors.Is(err, Uncertain) { // caught in the middle: this command can be repeated
+	if errors.Is(err, fsm.Uncertain) { // caught in the middle: this command can be repeated
 		last = rest[0].must(t, putApp("after"), anna)
 	} else if err != nil {
 		t.Fatal(err)
 	}
-	state := rest[1].until(t, func(state *State) bool { return state.Index >= last })
+	state := rest[1].until(t, func(state *fsm.State) bool { return state.Index >= last })
 	if state.Hash() != rest[0].State().Hash() {
 		t.Error("the states differ")
 	}

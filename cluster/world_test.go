@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
@@ -230,7 +231,7 @@ func (f forwarder) Forward(ctx context.Context, to string, r Request) (Answer, e
 	f.w.mu.Unlock()
 	if frozen {
 		<-ctx.Done()
-		return Answer{}, errorf(Uncertain, "node %q does not answer", to)
+		return Answer{}, fsm.Errorf(fsm.Uncertain, "node %q does not answer", to)
 	}
 	if cut {
 		select { // packets vanish
@@ -239,19 +240,19 @@ func (f forwarder) Forward(ctx context.Context, to string, r Request) (Answer, e
 		}
 	}
 	if cut || target == nil {
-		return Answer{}, errorf(NoLeader, "node %q cannot be reached", to)
+		return Answer{}, fsm.Errorf(fsm.NoLeader, "node %q cannot be reached", to)
 	}
 	if f.w.bad.loses(f.from, to) {
 		<-ctx.Done()
-		return Answer{}, errorf(Uncertain, "node %q does not answer", to)
+		return Answer{}, fsm.Errorf(fsm.Uncertain, "node %q does not answer", to)
 	}
 	answer := target.Answer(ctx, f.from, r)
 	if f.w.bad.loses(to, f.from) {
 		<-ctx.Done()
-		return Answer{}, errorf(Uncertain, "the answer of node %q does not come", to)
+		return Answer{}, fsm.Errorf(fsm.Uncertain, "the answer of node %q does not come", to)
 	}
 	if lose != nil && lose(f.from, to) {
-		return Answer{}, errorf(Uncertain, "the answer of node %q was lost", to)
+		return Answer{}, fsm.Errorf(fsm.Uncertain, "the answer of node %q was lost", to)
 	}
 	return answer, nil
 }
@@ -284,7 +285,7 @@ func (f watcher) Silence(ctx context.Context, node string) (Silence, error) {
 		<-ctx.Done()
 	}
 	if cut || target == nil {
-		return Silence{}, errorf(NoLeader, "node %q cannot be reached", node)
+		return Silence{}, fsm.Errorf(fsm.NoLeader, "node %q cannot be reached", node)
 	}
 	return target.silence(), nil
 }
@@ -294,7 +295,7 @@ func (w *world) grow(n int) {
 	w.t.Helper()
 	w.start("node1", true)
 	for _, st := range founding() {
-		if create, ok := st.cmd.(*CreateCluster); ok {
+		if create, ok := st.cmd.(*fsm.CreateCluster); ok {
 			create.Node = w.testNode("node1")
 		}
 		w.apply("node1", st.cmd, st.actor)
@@ -310,18 +311,18 @@ func (w *world) grow(n int) {
 }
 
 // testNode is a node as its program describes it.
-func (w *world) testNode(name string) Node {
+func (w *world) testNode(name string) fsm.Node {
 	n := testNode(name)
-	n.Protocol = cmp.Or(w.protocol, Protocol)
+	n.Protocol = cmp.Or(w.protocol, fsm.Protocol)
 	return n
 }
 
 // admit lets a node in by a code, through node1.
 func (w *world) admit(name string) {
 	w.t.Helper()
-	_, hash := NewJoinCode()
-	w.apply("node1", &AddInvite{Hash: hash, Seconds: 3600}, anna)
-	w.apply("node1", &AdmitNode{Invite: hash, Node: w.testNode(name)}, daemon1)
+	_, hash := fsm.NewJoinCode()
+	w.apply("node1", &fsm.AddInvite{Hash: hash, Seconds: 3600}, anna)
+	w.apply("node1", &fsm.AdmitNode{Invite: hash, Node: w.testNode(name)}, daemon1)
 }
 
 // join starts an admitted node, waits until it has caught up and says so.
@@ -329,12 +330,12 @@ func (w *world) join(name string) *member {
 	w.t.Helper()
 	m := w.start(name, false)
 	w.wait(name+" sees itself", func() bool { _, ok := m.State().Nodes[name]; return ok })
-	w.apply(name, &ConnectNode{Status: Connected}, Actor{Kind: ByNode, Name: name})
+	w.apply(name, &fsm.ConnectNode{Status: fsm.Connected}, fsm.Actor{Kind: fsm.ByNode, Name: name})
 	return m
 }
 
 // apply carries out a command on a node, and wants to see the result there at once.
-func (w *world) apply(node string, cmd Command, actor Actor) uint64 {
+func (w *world) apply(node string, cmd fsm.Command, actor fsm.Actor) uint64 {
 	w.t.Helper()
 	m := w.nodes[node]
 	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
@@ -410,10 +411,10 @@ func (w *world) wait(what string, ok func() bool) {
 }
 
 // check is the closing check of every scenario: all nodes come to the same index and the same state.
-func (w *world) check() *State {
+func (w *world) check() *fsm.State {
 	w.t.Helper()
-	index := w.apply(w.leader().name, &BeginAct{ID: NewID(), Act: "check", Object: "world", Permission: MayView}, console)
-	var first *State
+	index := w.apply(w.leader().name, &fsm.BeginAct{ID: fsm.NewID(), Act: "check", Object: "world", Permission: fsm.MayView}, console)
+	var first *fsm.State
 	for _, name := range slices.Sorted(maps.Keys(w.nodes)) {
 		m := w.nodes[name]
 		w.wait(name+" has caught up", func() bool { return m.State().Index >= index })

@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/hsms"
 )
@@ -64,6 +64,7 @@ func TestResponseFields(t *testing.T) {
 	}
 	for name := range strings.SplitSeq(union[1], "|") {
 		name = strings.Trim(name, "[]* \t\n")
+		name = strings.Replace(name, "cluster.", "fsm.", 1) // reflection does not know aliases
 		if !slices.ContainsFunc(responses, func(r response) bool { return r.filtered && strings.TrimLeft(r.String(), "[]*") == name }) {
 			t.Errorf("pages show %s, which no operation returns: add it to onlyInPages", name)
 		}
@@ -157,7 +158,7 @@ func checkText(x text, name string, filtered bool) string {
 }
 
 // leaks reports whether a text that should be removed stays in the whole response. A method Conceal replaces the rules for all that is
-// below it, and the filter does not look into arrays and cluster.List.
+// below it, and the filter does not look into arrays and fsm.List.
 func leaks(x text, name string) bool {
 	samples := classes[name].samples
 	left := slices.DeleteFunc(slices.Clone(samples), func(sample string) bool { return !survives(x.plant(sample), secret) })
@@ -175,7 +176,7 @@ type (
 		part
 		Label  *string
 		ByName map[string][]string
-		List   cluster.List[string]
+		List   fsm.List[string]
 		Why    string `isolation:"message"`
 		Any    any
 		IP     net.IP

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/getkin/kin-openapi/openapi3"
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func securitySchemes() openapi3.SecuritySchemes {
@@ -53,13 +53,13 @@ func accessText(op *api.Operation) string {
 	case api.Public:
 		return "**Needs no token.**"
 	}
-	rights := cluster.Rights()
-	right := rights[slices.IndexFunc(rights, func(r cluster.Right) bool { return r.Permission == op.May })]
+	rights := fsm.Rights()
+	right := rights[slices.IndexFunc(rights, func(r fsm.Right) bool { return r.Permission == op.May })]
 	who := "role " + strings.Join(right.Roles, " or ")
 	switch {
 	case right.Everyone:
 		who = "every account"
-	case len(right.Roles) == len(cluster.Roles()):
+	case len(right.Roles) == len(fsm.Roles()):
 		who = "any role"
 	case right.PerSlot:
 		who += ", for the slot"

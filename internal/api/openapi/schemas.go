@@ -102,7 +102,7 @@ func (s *schemas) array(element reflect.Type) *openapi3.SchemaRef {
 
 // custom describes the types that encode themselves.
 func (s *schemas) custom(t reflect.Type) *openapi3.SchemaRef {
-	if all, ok := t.MethodByName("Items"); ok && strings.HasPrefix(t.Name(), "List[") { // cluster.List
+	if all, ok := t.MethodByName("Items"); ok && strings.HasPrefix(t.Name(), "List[") { // fsm.List
 		return s.array(all.Type.Out(0).Elem())
 	}
 	if t == reflect.TypeFor[reconcile.Encoded]() {
@@ -145,6 +145,7 @@ const componentPath = "#/components/schemas/"
 var prefixes = map[string]string{
 	module + "internal/backups/catalog": "backedup",
 	module + "internal/access/explain":  "whocan",
+	module + "internal/cluster/fsm":     "cluster",
 }
 
 // componentName always includes the package, so that a new type never renames another. It avoids the

@@ -1,0 +1,194 @@
+package fsm
+
+import (
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A device is an authenticator with one passkey.
+type device struct {
+	name  string
+	cose  []byte
+	sign  func(data []byte) []byte
+	count uint32
+	flags byte
+}
+
+// newDevice makes one whose signatures are the same each time.
+func newDevice(name string) *device {
+	seed := sha256.Sum256([]byte(name))
+	key := ed25519.NewKeyFromSeed(seed[:])
+	return &device{name: name, cose: slices.Concat(coseEd, key.Public().(ed25519.PublicKey)), flags: userPresent | userVerified,
+		sign: func(data []byte) []byte { return ed25519.Sign(key, data) }}
+}
+
+func (d *device) passkey() Passkey { return Passkey{ID: []byte(d.name), Key: d.cose, Name: d.name} }
+
+func (d *device) signature(challenge []byte) *Signature {
+	client := `{"type":"webauthn.get","challenge":"` + base64.RawURLEncoding.EncodeToString(challenge) + `","origin":"https://node3.pki.example","crossOrigin":false}`
+	domain, hash := sha256.Sum256([]byte("pki.example")), sha256.Sum256([]byte(client))
+	data := binary.BigEndian.AppendUint32(append(domain[:], d.flags), d.count)
+	return &Signature{Passkey: []byte(d.name), Client: []byte(client), Authenticator: data, Signature: d.sign(slices.Concat(data, hash[:]))}
+}
+
+// signedVote approves the removal as somebody, with a passkey.
+func signedVote(s *State, name string, d *device) step {
+	st := vote(name)
+	st.cmd.(*Approve).Signature = d.signature(s.VoteChallenge(s.Approvals["a"]))
+	return st
+}
+
+// signedHistory sets what signed approvals need somewhere.
+func signedHistory() []step {
+	d := newDevice("approval key")
+	s := &State{Cluster: Info{ID: "c1"}}
+	vote := func(id string, cmd Command) step {
+		vote := approves("vera", id, "node1", anna, cmd)
+		vote.cmd.(*Approve).Signature = d.signature(s.VoteChallenge(Approval{ID: id, Hash: vote.cmd.(*Approve).Hash}))
+		return vote
+	}
+	removal, vain := &RemoveAccount{Name: "gerd"}, &RemoveAccount{Name: "nobody"}
+	return []step{
+		{"node3", as("vera"), &AddPasskey{Name: "vera", Passkey: d.passkey()}},
+		person("gerd"),
+		{"node1", anna, &SetPolicy{Act: "account.remove", Needs: 1, Role: Auditor, Signed: true}},
+		asks("approval-4", "node1", anna, removal), vote("approval-4", removal),
+		asks("approval-5", "node1", anna, vain), vote("approval-5", vain),
+	}
+}
+
+// Under a policy that asks for it, only people's own devices approve: no node can do that in their names.
+func TestSignedApprovals(t *testing.T) {
+	vera, heidi := newDevice("vera's"), newDevice("heidi's")
+	s := unruled(t, underPolicy(t), step{"node3", as("vera"), &AddPasskey{Name: "vera", Passkey: vera.passkey()}})
+	signed := &SetPolicy{Act: "node.remove", Needs: 2, Role: Auditor, Signed: true}
+	few := play(t, s, asks("p", "node1", anna, signed), approves("vera", "p", "node1", anna, signed), approves("heidi", "p", "node1", anna, signed))
+	if a := few.Approvals["p"]; a.State != ApprovalFailed || a.Reason != "too-few-passkeys" || !strings.HasPrefix(a.Result, "1 other account with the role auditor") {
+		t.Fatalf("a policy that nobody can satisfy: %+v", a)
+	}
+	s = unruled(t, s, step{"node3", as("heidi"), &AddPasskey{Name: "heidi", Passkey: heidi.passkey()}})
+	s = play(t, s, asks("p", "node1", anna, signed), approves("vera", "p", "node1", anna, signed), approves("heidi", "p", "node1", anna, signed))
+	if !s.Policies["node.remove"].Signed {
+		t.Fatalf("the policy was not set: %+v", s.Approvals["p"])
+	}
+	s = play(t, s, asks("b", "node1", anna, removal), step{"node1", anna, &Withdraw{ID: "b"}}, asks("a", "node1", anna, removal))
+
+	other := signedVote(s, "vera", vera)
+	other.cmd.(*Approve).Signature = vera.signature(s.VoteChallenge(s.Approvals["b"]))
+	asleep, touched := *vera, *vera
+	asleep.flags, touched.flags = 0, userPresent
+	foreign := newDevice("vera's")
+	foreign.sign = heidi.sign
+	broken := signedVote(s, "vera", vera)
+	broken.cmd.(*Approve).Signature.Client = append(broken.cmd.(*Approve).Signature.Client, ' ')
+	for name, st := range map[string]step{
+		"not signed":                 vote("vera"),
+		"by another person's device": signedVote(s, "vera", heidi),
+		"of another request":         other,
+		"nobody there":               signedVote(s, "vera", &asleep),
+		"no finger or PIN":           signedVote(s, "vera", &touched),
+		"with another key":           signedVote(s, "vera", foreign),
+		"changed":                    broken,
+	} {
+		if _, err := try(t, s, st); err == nil {
+			t.Errorf("%s: the approval counts", name)
+		} else {
+			wantCode(t, err, Denied)
+		}
+	}
+	s = play(t, s, signedVote(s, "vera", vera))
+	if has, needs := s.Votes(s.Approvals["a"]); has != 1 || needs != 2 {
+		t.Errorf("%d of %d", has, needs)
+	}
+	s = play(t, s, signedVote(s, "heidi", heidi))
+	if _, ok := s.Nodes["node2"]; ok {
+		t.Errorf("node2 is there after two signed approvals: %+v", s.Approvals["a"])
+	}
+}
+
+// Anyone who could give an approver a passkey could approve as that person. So that takes the approval of others, too.
+func TestPasskeyOfAnApprover(t *testing.T) {
+	devices := map[string]*device{}
+	s := underPolicy(t)
+	for _, name := range []string{"vera", "heidi"} {
+		devices[name] = newDevice(name)
+		s = unruled(t, s, step{"node3", as(name), &AddPasskey{Name: name, Passkey: devices[name].passkey()}})
+	}
+	signed := &SetPolicy{Act: "node.remove", Needs: 2, Role: Auditor, Signed: true}
+	s = play(t, s, asks("p", "node1", anna, signed), approves("vera", "p", "node1", anna, signed), approves("heidi", "p", "node1", anna, signed))
+	more := newDevice("of node3")
+	_, err := try(t, s, step{"node3", as("vera"), &AddPasskey{Name: "vera", Passkey: more.passkey()}})
+	wantCode(t, err, NeedsApproval)
+	_, err = try(t, s, step{"node3", as("heidi"), &RemoveFactor{Name: "heidi", Factor: FactorPasskey, ID: fmt.Sprintf("%x", "heidi")}})
+	wantCode(t, err, Conflict)
+	s = play(t, s, step{"node1", anna, &AddPasskey{Name: "anna", Passkey: more.passkey()}}) // approves nothing
+	if !s.Accounts["anna"].canSignApprovals() {
+		t.Error("anna's passkey cannot sign")
+	}
+}
+
+// Devices have keys of three kinds, and one whose counter went back may be a copy.
+func TestPasskeysThatSign(t *testing.T) {
+	ec, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	point, err := ec.PublicKey.Bytes()
+	if err != nil {
+		t.Fatal(err)
+	}
+	rs, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	digest := func(data []byte) []byte { sum := sha256.Sum256(data); return sum[:] }
+	signs := func(b []byte, err error) []byte {
+		if err != nil {
+			t.Error(err)
+		}
+		return b
+	}
+	challenge := digest([]byte("a request"))
+	for _, d := range []*device{
+		newDevice("EdDSA"),
+		{name: "ES256", cose: slices.Concat(coseP256, point[1:33], coseY, point[33:]), sign: func(data []byte) []byte { return signs(ecdsa.SignASN1(rand.Reader, ec, digest(data))) }},
+		{name: "RS256", cose: slices.Concat(coseRSA, rs.N.Bytes(), coseF4), sign: func(data []byte) []byte { return signs(rsa.SignPKCS1v15(rand.Reader, rs, 5, digest(data))) }},
+	} {
+		d.flags, d.count = userPresent|userVerified, 7
+		if count, err := d.signature(challenge).verify(d.passkey(), challenge); err != nil || count != 7 {
+			t.Errorf("%s: %d, %v", d.name, count, err)
+		}
+		if _, err := d.signature(challenge).verify(d.passkey(), digest(challenge)); err == nil {
+			t.Errorf("%s: it holds for another request", d.name)
+		}
+		for i := range d.cose {
+			if p := (Passkey{Key: d.cose[:i]}); p.Signs() {
+				t.Errorf("%s: a key that was cut off after %d bytes is one", d.name, i)
+			}
+		}
+	}
+	s := asked(t)
+	d := newDevice("copied")
+	d.count = 9
+	s = unruled(t, s, step{"node3", as("heidi"), &AddPasskey{Name: "heidi", Passkey: d.passkey()}})
+	s = play(t, s, signedVote(s, "heidi", d))
+	if n := s.Accounts["heidi"].Passkeys[0].Count; n != 9 {
+		t.Errorf("the counter is %d", n)
+	}
+	s = play(t, s, step{"node1", anna, &Withdraw{ID: "a"}}, asks("a2", "node1", anna, removal))
+	again := vote("heidi")
+	again.cmd.(*Approve).ID = "a2"
+	again.cmd.(*Approve).Signature = d.signature(s.VoteChallenge(s.Approvals["a2"]))
+	_, err = try(t, s, again)
+	wantCode(t, err, Denied)
+}

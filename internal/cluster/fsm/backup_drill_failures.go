@@ -1,0 +1,60 @@
+package fsm
+
+import "maps"
+
+// A drill verifies its file before an HSM sees it. So a key fails because of an HSM, and the next backup would fail in the same way.
+// Only another drill can show that a backup is different.
+
+// A DrillFailure says which backups count for a key that has failed in a drill. It is never changed, only replaced.
+type DrillFailure struct {
+	Nodes map[string]DrilledBackups `json:"nodes"` // by the node that created the backups
+}
+
+// DrilledBackups names two backups of a node by the log index of their states; 0 is none.
+type DrilledBackups struct {
+	Failed   uint64 `json:"failed,omitempty"`   // the newest in which the key has failed
+	Verified uint64 `json:"verified,omitempty"` // one in which it was verified after that
+}
+
+// Repaired reports whether the verified backup speaks for later ones. One from before the failed backup does not.
+func (b DrilledBackups) Repaired() bool { return b.Verified >= b.Failed }
+
+// Counts reports whether a backup of a node may be said to restore the key.
+func (t Tested) Counts(s *State, node string, index uint64) bool {
+	return t.Result != TestFailed && t.Failure.counts(s, node, index)
+}
+
+func (f *DrillFailure) counts(s *State, node string, index uint64) bool {
+	if f == nil {
+		return true
+	}
+	if b, drilled := f.Nodes[node]; drilled {
+		return b.Verified > 0 && (index == b.Verified || index > b.Verified && b.Repaired())
+	}
+	for name, b := range f.Nodes { // the node may have the same kind of HSM
+		if _, member := s.Nodes[name]; member && !b.Repaired() {
+			return false
+		}
+	}
+	return true
+}
+
+// after returns the failure of a key after a report about it.
+func (f *DrillFailure) after(s *State, c *ReportTested) *DrillFailure {
+	if c.From == "" || c.Result != TestFailed && (c.Result != TestVerified || f.counts(s, c.From, c.Index)) {
+		return f
+	}
+	nodes := map[string]DrilledBackups{}
+	if f != nil {
+		maps.Copy(nodes, f.Nodes)
+	}
+	maps.DeleteFunc(nodes, func(name string, _ DrilledBackups) bool { return s.Nodes[name].Name == "" })
+	b := nodes[c.From]
+	if c.Result == TestFailed {
+		b = DrilledBackups{Failed: max(b.Failed, c.Index, 1)}
+	} else if !b.Repaired() || c.Index >= b.Failed {
+		b.Verified = c.Index
+	}
+	nodes[c.From] = b
+	return &DrillFailure{nodes}
+}

@@ -1,0 +1,53 @@
+package fsm
+
+import "slices"
+
+// Each choice of cards creates a backup key. Backups for an earlier one still count while the current recovery code and cards open them.
+
+const (
+	protocolEarlierKeys = 6
+	maxEarlierKeys      = 20 // backups for a forgotten one do not count
+)
+
+// An EarlierKey says what opens the backups from before a change of the recovery code or the cards.
+type EarlierKey struct {
+	Opens string       `json:"opens"` // see BackupOpens
+	Code  string       `json:"code"`  // the digest of the recovery code
+	Need  int          `json:"need,omitempty"`
+	Cards []BackupCard `json:"cards,omitempty"` // those that had a share
+}
+
+// retireBackupKey remembers the recovery code and the cards, before one of them changes.
+func (s *State) retireBackupKey() {
+	b, code := &s.Backup, s.Backup.Code.Digest()
+	if s.Protocol() < protocolEarlierKeys || code == "" {
+		return
+	}
+	e := EarlierKey{Opens: BackupOpens(code, b.KeyLock()), Code: code, Need: b.Cards.Need}
+	for _, k := range b.Cards.Known {
+		if k.Share > 0 {
+			e.Cards = append(e.Cards, k)
+		}
+	}
+	b.Earlier = append([]EarlierKey{e}, b.Earlier[:min(len(b.Earlier), maxEarlierKeys-1)]...)
+}
+
+// InUse reports whether a card opens new backups, and is not lost.
+func (c BackupCards) InUse(point []byte) bool {
+	i := c.find(point)
+	return i >= 0 && c.Known[i].Share > 0 && !c.Known[i].Lost
+}
+
+// StillOpen returns the Opens of the earlier backups that need only the current recovery code and cards in use.
+func (b Backup) StillOpen() (list []string) {
+	for _, e := range b.Earlier {
+		then := BackupCards{Need: e.Need, Known: slices.Clone(e.Cards)}
+		for i, k := range then.Known {
+			then.Known[i].Lost = !b.Cards.InUse(k.Point)
+		}
+		if then.Lacking() == 0 && e.Code == b.Code.Digest() {
+			list = append(list, e.Opens)
+		}
+	}
+	return list
+}

@@ -1,0 +1,19 @@
+package fsm
+
+import (
+	"slices"
+	"time"
+)
+
+// BackupDueSince returns since when a node has had a key as it is now, in an open slot. All three times are by the cluster's clock.
+func (s *State) BackupDueSince(slot, node, fingerprint string) time.Time {
+	h := s.Keys[slot][node].Keys[fingerprint]
+	return slices.MaxFunc([]time.Time{h.Since, h.Touched(), s.Slots[slot].Seats[node].Since}, time.Time.Compare)
+}
+
+// BackupRefused reports whether a key that lacks a backup was already due when the HSM of a node refused keys for its last backup.
+func (s *State) BackupRefused(slot, node, fingerprint string) bool {
+	return slices.ContainsFunc(s.Backup.Runs[node], func(r BackupRun) bool {
+		return r.Error == "" && !r.Refused.IsZero() && !s.BackupDueSince(slot, node, fingerprint).After(r.Refused)
+	})
+}

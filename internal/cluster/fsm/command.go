@@ -1,0 +1,312 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Command is one act that changes the State. The set is closed; kinds lists it.
+//
+// How commands evolve: a kind never changes what it means, and its existing fields never change. A new
+// meaning is a new kind with a higher since, or a new field with a since tag. The leader proposes a command
+// of that kind, or with that field set, only once every member knows it.
+// apply must do the same on every node for all time: it uses nothing but the State and the Meta, and no
+// clock, randomness, file, map order, or library whose verdict may differ between versions.
+type Command interface {
+	// Kind is the name of the command in the log.
+	Kind() string
+	// rules declares who may send the command, what it concerns and what it can do.
+	rules() rules
+	// validate checks the shape, without any State, before the command is proposed.
+	validate() error
+	// apply makes the change in s, a shallow copy that it may change but whose maps and slices it must
+	// not. After an error, the copy is thrown away. The command stays as it is: authorization applies it, too.
+	apply(s *State, m Meta) error
+	// describe names the object that the audit trail mentions, with a detail where one helps.
+	describe() (object, detail string)
+}
+
+// Meta says who proposed a command, and when. The leader makes it: Time is the leader's clock and Node
+// is the node that the forwarding TLS connection proved, so no other node can write history.
+type Meta struct {
+	Time  time.Time `json:"time"`
+	Node  string    `json:"node"`
+	Actor Actor     `json:"actor"`
+
+	Request string `json:"request,omitempty" since:"2"` // its id; see Request
+	Loss    string `json:"loss,omitempty" since:"6"`    // ID of the loss that the actor accepts; see loss.go
+	Voter   string `json:"voter,omitempty" since:"6"`   // a node whose vote is needed, so the command must not remove it; see members_remove.go
+
+	unscoped bool // a member was older than protocolScopes before the command; one that is removed applies that, too
+}
+
+// kind is what the package knows about one kind of command.
+type kind struct {
+	make  func() Command
+	since int        // first Protocol that knows the kind
+	may   Permission // what its actor needs; for acts, the command itself says more
+	quiet bool       // apply writes the audit entries of success itself, if any
+}
+
+// kinds is the table of all commands. Retired names are never reused; none is retired so far.
+var kinds = map[string]kind{
+	"cluster.force":       {func() Command { return new(ForceRule) }, 2, MayManageNodes, false},
+	"cluster.create":      {func() Command { return new(CreateCluster) }, 1, MayCreateCluster, false},
+	"invite.add":          {func() Command { return new(AddInvite) }, 1, MayManageNodes, false},
+	"invite.remove":       {func() Command { return new(RemoveInvite) }, 1, MayManageNodes, false},
+	"node.admit":          {func() Command { return new(AdmitNode) }, 1, MayAdmit, false},
+	"node.set":            {func() Command { return new(SetNode) }, 1, MayReport, true},
+	"node.identity":       {func() Command { return new(ReplaceIdentity) }, 1, MayManageNodes, false},
+	"node.retire":         {func() Command { return new(RetireIdentity) }, 1, MayReport, true},
+	"owner.replace":       {func() Command { return new(ReplaceOwner) }, 1, MayManageNodes, false},
+	"owner.certified":     {func() Command { return new(CertifyUnder) }, 1, MayReport, true},
+	"node.connect":        {func() Command { return new(ConnectNode) }, 1, MayReport, true},
+	"node.vote":           {func() Command { return new(SetVote) }, 2, MayManageNodes, false},
+	"node.remove":         {func() Command { return new(RemoveNode) }, 1, MayManageNodes, false},
+	"stolen.settle":       {func() Command { return new(SettleStolen) }, 1, MayManageNodes, false},
+	"lease.take":          {func() Command { return new(TakeLease) }, 1, MayManageNodes, false},
+	"lease.take-over":     {func() Command { return new(TakeOverLease) }, 1, MayManageNodes, false},
+	"lease.extend":        {func() Command { return new(ExtendLease) }, 1, MayManageNodes, false},
+	"lease.release":       {func() Command { return new(ReleaseLease) }, 1, MayManageNodes, false},
+	"settings.set":        {func() Command { return new(SetSettings) }, 1, MayManageNodes, false},
+	"trust.set":           {func() Command { return new(SetTrust) }, 1, MayManageTrust, false},
+	"seat.put":            {func() Command { return new(PutSeat) }, 1, MayTellSeat, false},
+	"seat.report":         {func() Command { return new(ReportSeat) }, 1, MayReport, true},
+	seatRemove:            {func() Command { return new(RemoveSeat) }, 1, MayManageSlots, false},
+	seatAdmit:             {func() Command { return new(AdmitSeat) }, 3, MayManageCodes, false},
+	seatLevel:             {func() Command { return new(SetLevel) }, 3, MayManageCodes, false},
+	slotPartition:         {func() Command { return new(SetPartition) }, 3, MayManageCodes, false},
+	slotWrappingKey:       {func() Command { return new(SetWrappingKey) }, 6, MayManageCodes, false},
+	slotIsolate:           {func() Command { return new(SetIsolation) }, 5, MayManageCodes, false},
+	slotForget:            {func() Command { return new(ForgetSlot) }, 4, MayManageCodes, false},
+	"domain.set":          {func() Command { return new(SetDomain) }, 5, MayReport, false},
+	"seat.leave":          {func() Command { return new(LeaveSlot) }, 3, MayReport, true},
+	"slot.rotation":       {func() Command { return new(SetRotation) }, 1, MayManageCodes, false},
+	keyDestroy:            {func() Command { return new(DestroyKey) }, 1, MayManageKeys, false},
+	"key.destroyed":       {func() Command { return new(ReportDestroyed) }, 1, MayReport, true},
+	"key.abandon":         {func() Command { return new(AbandonKey) }, 4, MayReport, false},
+	"key.unmet":           {func() Command { return new(ReportUnmet) }, 6, MayReport, true},
+	"key.order-freeze":    {func() Command { return new(FreezeKey) }, 5, MayReport, true},
+	"certificate.order":   {func() Command { return new(OrderCertificate) }, 4, MayReport, true},
+	"certificate.report":  {func() Command { return new(ReportOrders) }, 4, MayReport, true},
+	"key.accept":          {func() Command { return new(AcceptKey) }, 3, MayManageKeys, false},
+	keyPurpose:            {func() Command { return new(SetPurpose) }, 5, MayManageKeys, false},
+	"key.report-again":    {func() Command { return new(ReportKeyAgain) }, 3, MayManageKeys, false},
+	keyFollow:             {func() Command { return new(FollowDeletion) }, 3, MayReport, true},
+	keysKeep:              {func() Command { return new(KeepKeys) }, 3, MaySynchronize, false},
+	"deletions.confirm":   {func() Command { return new(ConfirmDeletions) }, 3, MayManageKeys, false},
+	keysConfirmLoss:       {func() Command { return new(ConfirmLoss) }, 5, MayManageKeys, false},
+	slotSync:              {func() Command { return new(SetSync) }, 1, MayManageSlots, false},
+	syncRelease:           {func() Command { return new(ReleaseKeys) }, 1, MaySynchronize, false},
+	"keys.restore":        {func() Command { return new(RestoreKeys) }, 1, MaySynchronize, false},
+	"keys.report":         {func() Command { return new(ReportKeys) }, 1, MayReport, true},
+	"data.report":         {func() Command { return new(ReportData) }, 2, MayReport, true},
+	"package.record":      {func() Command { return new(RecordPackage) }, 1, MaySynchronize, false},
+	"package.receipt":     {func() Command { return new(RecordReceipt) }, 1, MaySynchronize, false},
+	"receipt.bring":       {func() Command { return new(BringReceipt) }, 1, MaySynchronize, false},
+	"package.undelivered": {func() Command { return new(RefusePackage) }, 1, MayReport, false},
+	"custodian.put":       {func() Command { return new(PutCustodian) }, 1, MayKeepAccount, false},
+	"custodian.card":      {func() Command { return new(AddCustodianCard) }, 4, MayKeepAccount, false},
+	"custodian.card-gone": {func() Command { return new(RemoveCustodianCard) }, 4, MayKeepAccount, false},
+	"custodian.hand-over": {func() Command { return new(HandOverCard) }, 4, MayManageCodes, false},
+	"custody.put":         {func() Command { return new(PutSplit) }, 1, MayManageCodes, false},
+	"custody.remove":      {func() Command { return new(RemoveSplit) }, 1, MayManageCodes, false},
+	"seat.carry":          {func() Command { return new(CarrySeat) }, 6, MayManageCodes, false},
+	"app.put":             {func() Command { return new(PutApp) }, 1, MayManageApps, false},
+	"app.remove":          {func() Command { return new(RemoveApp) }, 1, MayManageApps, false},
+	"app.run":             {func() Command { return new(ReportRun) }, 1, MayReport, true},
+	"app.turn":            {func() Command { return new(TakeTurn) }, 4, MayReport, true},
+	signingAdd:            {func() Command { return new(AddSigningClient) }, 3, MayManageKeys, false},
+	signingChange:         {func() Command { return new(ChangeSigningClient) }, 4, MayManageKeys, false},
+	"signing.revoke":      {func() Command { return new(RevokeSigningClient) }, 3, MayManageKeys, false},
+	"signing.resume":      {func() Command { return new(ResumeSigningClient) }, 4, MayManageKeys, false},
+	"signing.code":        {func() Command { return new(IssueClientCode) }, 4, MayManageKeys, false},
+	"signing.enroll":      {func() Command { return new(EnrollClient) }, 4, MayReport, false},
+	"signing.renew":       {func() Command { return new(RenewClient) }, 4, MayReport, false},
+	"signing.contacts":    {func() Command { return new(ReportContacts) }, 4, MayReport, true},
+	"signing.copies":      {func() Command { return new(ReportCopies) }, 5, MayReport, true},
+	"signing.report":      {func() Command { return new(ReportSigned) }, 3, MayReport, true},
+	"certificate.keep":    {func() Command { return new(KeepCertificate) }, 4, MayReport, true},
+	"act.begin":           {func() Command { return new(BeginAct) }, 1, "", true},
+	"act.end":             {func() Command { return new(EndAct) }, 1, MayEndAct, true},
+	"act.record":          {func() Command { return new(RecordAct) }, 1, MayReport, true},
+	"audit.sign":          {func() Command { return new(SignAudit) }, 1, MayReport, true},
+	"notices.record":      {func() Command { return new(RecordNotices) }, 4, MayReport, true},
+	"note":                {func() Command { return new(RecordNote) }, 1, MayReport, true},
+
+	certificateRevoke:    {func() Command { return new(RevokeCertificate) }, 5, MayManageKeys, false},
+	"certificate.record": {func() Command { return new(RecordIssued) }, 5, MayReport, true},
+	crlSet:               {func() Command { return new(SetCRL) }, 5, MayManageKeys, false},
+	crlConfirm:           {func() Command { return new(ConfirmCRL) }, 5, MayManageKeys, false},
+	"crl.reserve":        {func() Command { return new(ReserveCRL) }, 5, MayReport, true},
+	"crl.store":          {func() Command { return new(StoreCRL) }, 5, MayReport, true},
+	"crl.stage":          {func() Command { return new(StageCRL) }, 6, MayReport, true},
+	"crl.merge":          {func() Command { return new(ImportCRL) }, 5, MayReport, true},
+
+	recoveryCode:       {func() Command { return new(SetRecoveryCode) }, 3, MayManageBackups, false},
+	"backup.plan":      {func() Command { return new(SetBackupPlan) }, 3, MayManageBackups, false},
+	"backup.report":    {func() Command { return new(ReportBackups) }, 3, MayReport, true},
+	"backup.keys":      {func() Command { return new(ReportBackedUp) }, 4, MayReport, true},
+	"backup.drilled":   {func() Command { return new(RecordDrill) }, 3, MayReport, true},
+	"backup.tested":    {func() Command { return new(ReportTested) }, 5, MayReport, true},
+	backupRollback:     {func() Command { return new(ReportRollback) }, 6, MayReport, true},
+	backupCards:        {func() Command { return new(ProtectBackups) }, 3, MayManageBackups, false},
+	"backup.card":      {func() Command { return new(PutBackupCard) }, 3, MayManageBackups, false},
+	"backup.card-gone": {func() Command { return new(RemoveBackupCard) }, 3, MayManageBackups, false},
+
+	destinationSet:       {func() Command { return new(SetDestination) }, 5, MayManageBackups, false},
+	"destination.remove": {func() Command { return new(RemoveDestination) }, 5, MayManageBackups, false},
+	recipientSet:         {func() Command { return new(SetRecipient) }, 5, MayManageNodes, false},
+	"recipient.remove":   {func() Command { return new(RemoveRecipient) }, 5, MayManageNodes, false},
+
+	"destruction.withdraw": {func() Command { return new(WithdrawDestruction) }, 5, MayManageKeys, false},
+	"destructions.forget":  {func() Command { return new(ForgetDestroyed) }, 5, MayManageCodes, false},
+
+	restoreDismiss: {func() Command { return new(DismissItem) }, 4, MayManageBackups, true},
+	restoreFinish:  {func() Command { return new(FinishRestore) }, 4, MayReport, true},
+
+	escrowMaster:         {func() Command { return new(AddMaster) }, 3, MayManageEscrow, false},
+	"escrow.activate":    {func() Command { return new(ActivateMaster) }, 3, MayManageEscrow, false},
+	"escrow.master-gone": {func() Command { return new(RemoveMaster) }, 3, MayManageEscrow, false},
+	"escrow.default":     {func() Command { return new(SetEscrowSlot) }, 3, MayManageEscrow, false},
+	escrowPut:            {func() Command { return new(PutEscrowed) }, 3, MayManageKeys, false},
+	escrowVerify:         {func() Command { return new(ReportEscrowed) }, 4, MayReport, true},
+	"escrow.drop":        {func() Command { return new(DropEscrowed) }, 3, MayManageEscrow, false},
+
+	policySet:           {func() Command { return new(SetPolicy) }, 1, MayManagePolicies, false},
+	"policy.remove":     {func() Command { return new(RemovePolicy) }, 1, MayManagePolicies, false},
+	"approval.request":  {func() Command { return new(RequestApproval) }, 1, "", false},
+	"approval.approve":  {func() Command { return new(Approve) }, 1, MayApprove, false},
+	"approval.reject":   {func() Command { return new(Reject) }, 1, MayApprove, false},
+	"approval.withdraw": {func() Command { return new(Withdraw) }, 1, MayWithdraw, false},
+
+	"account.put":      {func() Command { return new(PutAccount) }, 1, MayManageAccounts, false},
+	"account.password": {func() Command { return new(SetPassword) }, 1, MayKeepAccount, false},
+	"account.reset":    {func() Command { return new(ResetPassword) }, 1, MayManageAccounts, false},
+	"account.remove":   {func() Command { return new(RemoveAccount) }, 1, MayManageAccounts, false},
+
+	apiTokenCreate: {func() Command { return new(CreateAPIToken) }, 4, MayKeepAccount, false},
+	apiTokenRevoke: {func() Command { return new(RevokeAPIToken) }, 4, MayRevokeTokens, false},
+
+	"account.lock":         {func() Command { return new(ReportLock) }, 1, MayReport, true},
+	"account.unlock":       {func() Command { return new(UnlockAccount) }, 1, MayManageAccounts, false},
+	"account.end-sessions": {func() Command { return new(EndSessions) }, 1, MayKeepAccount, false},
+	"factor.totp":          {func() Command { return new(SetTOTP) }, 1, MayKeepAccount, false},
+	"factor.passkey":       {func() Command { return new(AddPasskey) }, 1, MayKeepAccount, false},
+	"factor.certificate":   {func() Command { return new(AddCertificate) }, 1, MayKeepAccount, false},
+	"factor.remove":        {func() Command { return new(RemoveFactor) }, 1, MayKeepAccount, false},
+	"factor.used":          {func() Command { return new(ReportFactor) }, 1, MayReport, true},
+}
+
+// TrailActs lists what apply can write as the act of an audit entry by itself: the kinds of commands, of which
+// the quiet ones stand there when they are denied, the end of what takes several, a theft, and those of notes. Acts on an HSM are named by BeginAct.
+func TrailActs() []string {
+	acts := slices.DeleteFunc(sorted(kinds), func(kind string) bool { return kind == kindBeginAct }) // it stands under the act's name
+	acts = append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actVanished, actLoss, actRestored, actSuspended, actOrderRefused, NoteWrongCard)
+	return append(acts, noteActs...)
+}
+
+// permission is what the actor of cmd needs.
+func permission(cmd Command) Permission { return cmp.Or(kinds[cmd.Kind()].may, cmd.rules().may) }
+
+// slotOf is the label of the slot for which a role is enough to send cmd, or "".
+func slotOf(cmd Command) string { return cmd.rules().slot }
+
+// AuditObject returns the object that the audit log names for cmd, and whether it records cmd when that succeeds.
+func AuditObject(cmd Command) (object string, recorded bool) {
+	object, _ = cmd.describe()
+	return object, !kinds[cmd.Kind()].quiet
+}
+
+// guarded is a command that takes more than its permission, depending on what it changes.
+type guarded interface {
+	allowed(s *State, m Meta) error
+}
+
+// authorize tells whether the actor of a command may do it, and knows what it replaces, before policies are asked.
+func (s *State) authorize(cmd Command, m Meta) error {
+	p, r := permission(cmd), cmd.rules()
+	if _, ok := cmd.(*EndSessions); ok && m.Actor.Token != "" { // it changes no credential, and a token has no sessions of its own
+		p = MayManageAccounts
+	}
+	if err := s.CheckAPIToken(m.Actor, m.Time); err != nil && p != MayEndAct {
+		return err
+	}
+	if err := Authorize(s, m.Actor, m.Node, p, r.slot); err != nil {
+		return err
+	}
+	if err := s.checkIsolation(cmd, m); err != nil {
+		return err
+	}
+	_, later := cmd.(*ConfirmLoss) // protocol 5 records its other refusals first, so its method allowed checks this
+	if err := m.Actor.InPerson(); err != nil && !r.scriptable && !later {
+		return err
+	}
+	if m.Actor.Kind == ByNode && r.nodeRefusal != nil {
+		return r.nodeRefusal
+	}
+	if m.Actor.Kind == ByClient && kinds[cmd.Kind()].may != MayEndAct {
+		if err := s.clientMay(cmd, m); err != nil {
+			return err
+		}
+	}
+	if c, ok := cmd.(guarded); ok {
+		if err := c.allowed(s, m); err != nil {
+			return err
+		}
+	}
+	return check(s.CheckUses(cmd, m.Actor), s.unchanged(cmd))
+}
+
+// follower is a command with consequences of their own, which come after it in the audit trail.
+type follower interface {
+	after(s *State, m Meta)
+}
+
+// Next returns the State after the entry at index. It returns a new State also when the command is
+// refused: Index moves on, and the audit trail says what was refused and why.
+//
+// States must be made one from the other, in a line: the audit trail of all of them shares one array.
+func Next(s *State, index uint64, e *LogEntry) (*State, error) {
+	next := *s
+	next.Index = index
+	m := e.Meta
+	m.unscoped = len(s.Nodes) > 0 && s.Protocol() < protocolScopes
+	object, detail := e.Command.describe()
+	err := s.authorize(e.Command, m)
+	if err == nil {
+		err = next.passPolicies(e.Command, m)
+	}
+	if err == nil {
+		err = next.run(s, e.Command, m)
+	}
+	if err == nil {
+		if !kinds[e.Kind].quiet {
+			next.record(m, Entry{Act: e.Kind, Object: object, Result: Done, Detail: detail, Scope: s.scopeOf(e.Command)})
+		}
+		if c, ok := e.Command.(follower); ok {
+			c.after(&next, m)
+		}
+		if _, stays := next.Nodes[m.Voter]; m.Voter != "" && !stays {
+			err = refuse("vote-needed", m.Voter)
+		}
+	}
+	if err != nil {
+		next = *s
+		next.Index = index
+		refusal := AsError(err)
+		alert := refusal.alert
+		if alert == "" && refusal.Code == Denied && !s.crossedRemoval(refusal, m) {
+			alert = AlertDenied
+		}
+		if act, begins := e.Command.(*BeginAct); begins {
+			next.record(m, s.refusalEntry(Entry{Act: act.Act, Object: object, ActID: act.ID, Alert: alert, Scope: s.scopeOf(e.Command)}, refusal))
+		} else if (!kinds[e.Kind].quiet || refusal.Code == Denied) && !s.lostSendRace(refusal) {
+			next.record(m, s.refusalEntry(Entry{Act: e.Kind, Object: object, Alert: alert, Scope: s.scopeOf(e.Command)}, refusal))
+		}
+		return &next, refusal
+	}
+	next.trackKeys(s, e.Command, m)
+	return &next, nil
+}

@@ -1,0 +1,100 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// An act runs outside the state machine, and BeginAct stands for all of them. So they declare their rules here, by name.
+
+// actEffects has the effects of acts that do not depend on their fields. TestActsAreDeclared asks for each new act.
+var actEffects = map[string]effects{
+	keyCreate:          {right: RightCreate, uses: func(kind string) []string { return []string{newKey + kind} }},
+	keyImport:          {uses: func(kind string) []string { return []string{kind} }},
+	keyFreeze:          {right: RightRename},
+	keyRename:          {right: RightRename},
+	keyRemoveHere:      {is: []string{keyRemoveHere, keyDestroy}}, // done on each node, it destroys the key
+	certificateChange:  {right: RightCertificates},
+	certificateImport:  {right: RightCertificates, uses: UsesOfKey},
+	certificateIssue:   {uses: UsesOfKey},
+	certificateRequest: {uses: UsesOfKey},
+	ActSignCRL:         {is: crlActs, uses: UsesOfKey},
+	ActImportCRL:       {is: crlActs},
+	syncBuild:          {uses: UsesOfKey},
+	syncImport:         {uses: UsesOfKey},
+	backupRestore:      {uses: UsesOfKey},
+	slotSetMode:        {also: []string{slotChangeCode}}, // the token gets another code
+}
+
+func (c *BeginAct) rules() rules {
+	r := scriptable(scope{slot: c.Slot, slots: []string{c.Signer}, nodes: c.Nodes.Items()}, actEffects[c.Act])
+	for _, k := range c.Keys.Items() {
+		r.keys = append(r.keys, k.Fingerprint)
+	}
+	r.may, r.sends = c.Permission, true
+	r.alsoNow, r.access, r.kinds = c.furtherActs, c.intendedAccess, c.kinds
+	if c.Act == seatRemove || c.Act == keyRemoveHere {
+		r.loss = c.lossRules(r.keys)
+	}
+	if c.Act == seatRemove {
+		r.removes = seats{slot: c.Slot}
+	}
+	return r
+}
+
+func (c *BeginAct) furtherActs(s *State, m Meta) (acts []string) {
+	if c.Act == slotCreate && s.Slots[c.Slot].changesMode(m.Node, c.Mode) {
+		acts = modeChangeActs()
+	}
+	if slices.ContainsFunc(c.Keys.Items(), c.undoesRemoval(s, m.Node)) {
+		acts = []string{keysRestore}
+	}
+	acts = append(acts, s.domainEffects(c)...)
+	if c.Escrow != "" || c.Act == escrowRecover || s.restoresElsewhere(c, m.Node) { // a key is wrapped for another token
+		acts = append(acts, wrapActs...)
+	}
+	return acts
+}
+
+// undoesRemoval returns a test for the keys that the act brings back to where they were removed.
+func (c *BeginAct) undoesRemoval(s *State, node string) func(ActKey) bool {
+	receivers := c.Nodes.Items()
+	return func(k ActKey) bool {
+		goneOn := func(node string) bool { _, gone := s.Keys[c.Slot][node].Gone[k.Fingerprint]; return gone }
+		if c.Act != backupRestore && c.Act != escrowRecover {
+			return c.Act == syncBuild && slices.ContainsFunc(receivers, goneOn)
+		}
+		_, ordered := s.Destruction(c.Slot, k.Fingerprint)
+		if _, vanished := s.Vanished[destructionName(c.Slot, k.Fingerprint)]; vanished { // it returns to all nodes
+			from, _ := s.lastGone(c.Slot, k.Fingerprint)
+			return ordered || from != ""
+		}
+		return ordered || goneOn(node)
+	}
+}
+
+// kinds returns the kinds of keys that an act affects. One that names none may affect all of them.
+func (c *BeginAct) kinds(s *State) []string {
+	switch p := s.Packages[c.Package]; {
+	case c.Act == syncImport && p.Backup != nil && p.Slot == c.Slot: // it was checked when it was recorded
+		return nil
+	case c.Act == backupRestore && s.expectsAll(c.Slot, c.rules().keys):
+		return nil
+	}
+	return cmp.Or(c.Kinds, ListOf(KeyKinds()...)).Items()
+}
+
+// restoresElsewhere reports whether an act copies keys from a backup to a token that never had them. The first copy of a key after the
+// restore of the cluster does not count: it has no other way back.
+func (s *State) restoresElsewhere(c *BeginAct, node string) bool {
+	if c.Act != backupRestore || s.Protocol() < protocolAccess {
+		return false
+	}
+	here, lost := s.Keys[c.Slot][node], s.lostBy(s.Slots[c.Slot])
+	return slices.ContainsFunc(c.Keys.Items(), func(k ActKey) bool {
+		_, has := here.Keys[k.Fingerprint]
+		_, had := here.Gone[k.Fingerprint]
+		_, missed := lost[k.Fingerprint]
+		return !has && !had && (!missed || s.knowsKey(c.Slot, k.Fingerprint))
+	})
+}

@@ -1,0 +1,154 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// rules are what a command declares about itself. Authorization, approvals, isolation and the audit log read them, and keep no lists
+// of commands. They decide on every node, so those of a released command change only with the protocol.
+//
+// Create them with personal, scriptable or report, whose parameters leave no question open.
+type rules struct {
+	scope
+	effects
+	may         Permission // where that depends on the command; otherwise kinds has it
+	scriptable  bool       // an API token may send it
+	nodeRefusal error      // the refusal for a node that has the permission, where a person must decide
+}
+
+// personal declares a command that no API token may send. Use it for all that creates or changes a credential, or gives equivalent
+// access: a thief would keep that after the token is revoked.
+func personal(s scope, e effects) rules { return rules{scope: s, effects: e} }
+
+// scriptable declares a command that a person or their API token may send.
+func scriptable(s scope, e effects) rules { return rules{scope: s, effects: e, scriptable: true} }
+
+// report declares a command that only nodes send. No policy applies to it.
+func report(s scope) rules { return rules{scope: s} }
+
+func (r rules) notByNodes(refusal error) rules {
+	r.nodeRefusal = refusal
+	return r
+}
+
+// A scope is what a command concerns. The slots of its object, such as an application, are added from the State.
+type scope struct {
+	slot  string   // a role for this slot is enough
+	slots []string // others that its actor must see
+	keys  []string // fingerprints, for approvers and the audit log
+	nodes []string // a waiting request ends when one of them is removed
+
+	related string // see Scope.Related
+}
+
+// noScope is for a command that names no slot, key or member.
+var noScope scope
+
+// ofSlot is the scope of a command for which a role for its slot is enough.
+func ofSlot(slot string, keys ...string) scope { return scope{slot: slot, keys: keys} }
+
+// naming is the scope of a command about a slot whose permission is for the whole cluster.
+func naming(slot string, keys ...string) scope { return scope{slots: []string{slot}, keys: keys} }
+
+func ofKey(fingerprint string) scope { return scope{keys: []string{fingerprint}} }
+
+func ofNodes(nodes ...string) scope { return scope{nodes: nodes} }
+
+func ofRoles(roles []RoleGrant) (s scope) {
+	for _, r := range roles {
+		s.slots = append(s.slots, r.Slots...)
+	}
+	return s
+}
+
+func (s scope) on(nodes ...string) scope {
+	s.nodes = nodes
+	return s
+}
+
+// effects are what a command can do that comparing the access in two States does not show (access_widening.go).
+type effects struct {
+	is      []string                    // the acts whose policies apply, instead of its own name
+	also    []string                    // further acts that it amounts to
+	alsoNow func(*State, Meta) []string // those that depend on the State
+	alsoIn  func(*State) []string       // slots outside its scope whose own policies apply
+	removes seats                       // the tokens that leave their slots
+	policy  Policy                      // the Slot and Act of the policy that it changes
+
+	access func(*State, Meta) []access.Change // replaces the comparison
+	sends  bool                               // keys go to the nodes of its scope
+
+	loss lossRules
+
+	account *PutAccount        // an account as it will be
+	opens   func(Actor) string // the account to which its actor can then log in, or ""
+	passkey string             // the account that gets one
+	secret  bool               // it enables a secret that programs may present to any node while it waits
+
+	// A command with random bytes, such as the hash of a new password, differs each time. Its request replaces the requester's
+	// earlier ones of its kind that renew the same thing.
+	renews string
+
+	uses  func(kind string) []string // for a kind of key, the uses of which its slot must allow one
+	kinds func(*State) []string      // the kinds to check, if not those of the keys in its scope
+	right string                     // what a PKCS#11 client needs for it; without one, no client may
+}
+
+// noEffects is for a command to which only its own policy applies, and those on access that it widens.
+var noEffects effects
+
+// destroyActs are what ending a key amounts to.
+var destroyActs = []string{keyDestroy, keyRemoveHere}
+
+func addsNoAccess(*State, Meta) []access.Change { return nil }
+
+// seats names the token of a node in one slot, or in all. Without a name, the node is the sender.
+type seats struct {
+	slot, node string
+	all        bool
+}
+
+// removal returns the acts that removing the tokens amounts to in a slot, or nil if none of them is in it. Its keys become
+// unavailable there, and a code that custodians have shared cannot be rebuilt.
+func (t seats) removal(s *State, label string, m Meta) []string {
+	node := cmp.Or(t.node, m.Node)
+	seat, seated := s.Slots[label].Seats[node]
+	if !seated || !t.all && t.slot != label {
+		return nil
+	}
+	acts := []string{seatRemove}
+	if len(s.Keys[label][node].Keys) > 0 {
+		acts = append(acts, keyRemoveHere, keyDestroy)
+	}
+	if seat.Mode == Shared || seat.Next > 0 {
+		acts = append(acts, custodyRemove)
+	}
+	return acts
+}
+
+// ownActs returns the acts that a command is in any State.
+func ownActs(cmd Command) []string {
+	if is := cmd.rules().is; is != nil {
+		return slices.Clip(is)
+	}
+	return []string{actName(cmd)}
+}
+
+// furtherActs returns the acts that a command amounts to besides its own.
+func (s *State) furtherActs(r rules, m Meta) (acts []string) {
+	if s.Protocol() < protocolGuards {
+		return nil
+	}
+	if r.removes != (seats{}) {
+		for _, label := range sorted(s.Slots) {
+			acts = append(acts, r.removes.removal(s, label, m)...)
+		}
+	}
+	if acts = append(acts, r.also...); r.alsoNow != nil {
+		acts = append(acts, r.alsoNow(s, m)...)
+	}
+	return acts
+}

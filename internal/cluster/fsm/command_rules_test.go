@@ -1,0 +1,119 @@
+package fsm
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// withMarkers sets each text field of a command, and of its structs, to its path, such as "Of.Slot". It returns those paths.
+func withMarkers(cmd Command) (_ Command, paths []string) {
+	var fill func(prefix string, v reflect.Value)
+	fill = func(prefix string, v reflect.Value) {
+		for f, value := range v.Fields() {
+			path := prefix + f.Name
+			switch {
+			case !f.IsExported():
+				continue
+			case f.Type.Kind() == reflect.String:
+				value.SetString(path)
+			case f.Type == reflect.TypeFor[[]string]():
+				value.Set(reflect.ValueOf([]string{path}))
+			case f.Type == reflect.TypeFor[List[string]]():
+				value.Set(reflect.ValueOf(ListOf(path)))
+			case f.Type.Kind() == reflect.Struct:
+				fill(path+".", value)
+				continue
+			default:
+				continue
+			}
+			paths = append(paths, path)
+		}
+	}
+	fill("", reflect.ValueOf(cmd).Elem())
+	return cmd, paths
+}
+
+// outOfScope has the fields whose names suggest that a scope has them, and why it does not.
+var outOfScope = map[string]string{
+	"act.begin Scope.Slots": "for the audit log only", "act.begin Scope.Keys": "likewise",
+	"cluster.create Node.Key": "an identity", "node.admit Node.Key": "an identity", "node.set Node.Key": "an identity",
+	"node.identity Key": "an identity", "node.retire Key": "an identity", "owner.certified Key": "an identity", "custodian.put Key": "of a person",
+	"signing.add Client.Keys": "names; see Approval.ClientKeys", "signing.change Keys": "likewise",
+	"invite.add Node":    "the next machine of that name",
+	"seat.put Seat.Node": "the sender", "package.receipt Receipt.Node": "the sender", "escrow.put Escrowed.Node": "the sender",
+	"backup.drilled Drill.Node": "the sender", "certificate.keep Record.Node": "the sender", "certificate.order Order.Node": "the sender",
+	"destination.set Destination.Saved.Node": "the sender", "recipient.set Recipient.Saved.Node": "the sender",
+	"backup.rollback Later.Node": "the signer of a backup", "backup.rollback Later.Key": "an identity",
+	"seat.put Officer.Key": "a wrapped PIN", "seat.carry Officer.Key": "likewise", "seat.carry Domain.Node": "it may have left",
+}
+
+func TestScopesHaveWhatCommandsName(t *testing.T) {
+	unused := sorted(outOfScope)
+	for _, kind := range sorted(kinds) {
+		cmd, paths := withMarkers(kinds[kind].make())
+		r := cmd.rules()
+		declared := map[string][]string{"Slot": append(r.slots, r.slot), "Key": r.keys, "Node": r.nodes}
+		for _, path := range paths {
+			list, matters := declared[strings.TrimSuffix(path[strings.LastIndex(path, ".")+1:], "s")]
+			if name := kind + " " + path; matters && !slices.Contains(list, path) {
+				if outOfScope[name] == "" {
+					t.Errorf("%s: add the field to the scope in its rules, or say in outOfScope why not", name)
+				}
+				unused = slices.DeleteFunc(unused, func(other string) bool { return other == name })
+			}
+		}
+		if g := grants[kinds[kind].may]; r.scriptable && g.inPerson && kind != "account.end-sessions" {
+			t.Errorf("%s is scriptable, but its permission is not for API tokens", kind)
+		}
+	}
+	if len(unused) > 0 {
+		t.Errorf("outOfScope no longer needs %q", unused)
+	}
+}
+
+// plainActs have no effects beyond those that BeginAct.rules derives from their fields.
+var plainActs = strings.Fields(`app.deliver app.restart audit.accept-gap audit.export audit.import audit.prune
+	backup.ask-cards backup.create backup.drill backup.open backup.read-card backup.test card.answer card.pin certs.obey certs.take cluster.rejoin
+	custody.ask-card custody.request data.take domain.create domain.join domain.relock domain.remove-spare domain.replace domain.spare
+	escrow.create escrow.recover escrow.take
+	identity.code identity.rekey identity.renew identity.request identity.revive key.destroy-here key.freeze-here key.protect key.seal key.try-management
+	module.change module.register module.reload module.remove node.configure node.locate node.protect node.unseal notification.test owner.make
+	seat.remove session.end slot.activate slot.change-code slot.create slot.deactivate slot.prepare slot.rotate slot.share slot.test slot.try-code`)
+
+func TestActsAreDeclared(t *testing.T) {
+	begun, declared := begunActs(t), append(sorted(actEffects), plainActs...)
+	for _, act := range slices.Concat(begun, declared) {
+		if !slices.Contains(declared, act) {
+			t.Errorf("declare the effects of the act %s in actEffects, or list it in plainActs", act)
+		} else if !slices.Contains(begun, act) {
+			t.Errorf("nothing begins the act %s", act)
+		}
+	}
+}
+
+// A type switch over commands is a list that the next command is missing from. A literal of rules could leave out an answer.
+func TestNoListsOfCommands(t *testing.T) {
+	files, err := filepath.Glob("*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pattern := regexp.MustCompile(`(cmd|command|Asks\(\))\.\(type\)|\brules\{`)
+	var found []string
+	for _, f := range files {
+		source, err := os.ReadFile(f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.HasSuffix(f, "_test.go") && pattern.Match(source) {
+			found = append(found, f)
+		}
+	}
+	if want := []string{"access_effects_legacy.go", "command_rules.go", "outbound.go", "protocol.go"}; !slices.Equal(found, want) {
+		t.Errorf("commands are classified in %q, want only %q: declare it with personal, scriptable or report", found, want)
+	}
+}

@@ -1,0 +1,420 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A CA key can have a certificate revocation list (CRL). This file has its record and what people decide about it; crl_signed.go has
+// the numbering of signed lists, crl_import.go the lists of other programs, and crl_issued.go the certificates that can be revoked.
+
+// ProtocolCRLs is the first protocol with revocation lists.
+const ProtocolCRLs = 5
+
+// ProtocolLongCRLs is the first protocol with the current limits, with lists in parts, and with imports of several lists.
+const ProtocolLongCRLs = 6
+
+// Limits of revocation lists. Imports leave room for revocations by people.
+const (
+	MaxRevocations = 30_000 // of one key
+	MaxImported    = 20_000
+	MaxCRLDays     = 3650
+	maxCRLs        = 200 // that are switched on
+)
+
+// revocationLimits returns MaxImported and MaxRevocations, or the lower limits of an older member.
+func (s *State) revocationLimits() (imported, all int) {
+	if s.Protocol() < ProtocolLongCRLs {
+		return 3000, 4000
+	}
+	return MaxImported, MaxRevocations
+}
+
+const (
+	certificateRevoke = "certificate.revoke" // its policy covers all that people do with a list
+	crlSet            = "crl.set"
+	crlConfirm        = "crl.confirm"
+)
+
+// CRLSettings say whether and how a key signs revocation lists.
+type CRLSettings struct {
+	On        bool `json:"on"`                  // Keyferry signs the lists of this key
+	Days      int  `json:"days,omitempty"`      // for which a list is valid
+	Public    bool `json:"public,omitempty"`    // each node serves the current list without a login
+	Automatic bool `json:"automatic,omitempty"` // nodes sign a new list after a revocation, and at half of its validity
+}
+
+// A CRL holds all that the next revocation list of a key needs. It is never deleted, because a destroyed key can be restored.
+type CRL struct {
+	Slot      string      `json:"slot"`
+	Key       string      `json:"key"` // fingerprint
+	Settings  CRLSettings `json:"settings"`
+	Issuer    string      `json:"issuer"`     // digest of the CA's name
+	PublicKey []byte      `json:"public_key"` // with which files are checked while the slot is closed
+
+	Revocations []Revocation `json:"revocations,omitempty"` // ordered by serial number as text
+	Version     uint64       `json:"version,omitempty"`     // log index of their last change
+	Number      string       `json:"number,omitempty"`      // the highest that a list may have, in decimal
+	Current     SignedCRL    `json:"current,omitzero"`
+
+	Generation string `json:"generation,omitempty"` // State.Era when the record was last known to be complete
+	Paused     bool   `json:"paused,omitempty"`     // it was switched off since then, so another program may have signed lists
+}
+
+// A Revocation is one entry of a CRL.
+type Revocation struct {
+	Issuer       string    `json:"issuer,omitempty"` // digest of the name; empty in an import, whose list has it
+	Serial       string    `json:"serial"`           // hexadecimal
+	Reason       int       `json:"reason,omitempty"` // see RevocationReasons
+	Time         time.Time `json:"time,omitzero"`
+	InvalidSince time.Time `json:"invalid_since,omitzero"`
+	Subject      string    `json:"subject,omitempty"` // empty if it was imported
+	By           string    `json:"by,omitempty"`
+	Version      uint64    `json:"version,omitempty"` // log index of its last change; 0 if an imported list has it
+}
+
+// RevocationReasons has the names of the reason codes of RFC 5280, section 5.3.1. Codes 7 and 8 revoke nothing.
+var RevocationReasons = [...]string{"unspecified", "key-compromise", "ca-compromise", "affiliation-changed", "superseded",
+	"cessation-of-operation", "certificate-hold", "", "", "privilege-withdrawn", "aa-compromise"}
+
+func (r Revocation) validate() error {
+	if r.Reason < 0 || r.Reason >= len(RevocationReasons) || RevocationReasons[r.Reason] == "" {
+		return Errorf(Invalid, "%d is not the code of a reason for revocation", r.Reason)
+	}
+	return check(checkSerial(r.Serial), checkText("digest of the issuer", r.Issuer, maxText), checkText("subject", r.Subject, maxText))
+}
+
+func checkSerial(serial string) error {
+	if digits := strings.TrimPrefix(serial, "-"); digits == "" || len(digits) > MaxSerial || strings.Trim(digits, "0123456789abcdef") != "" {
+		return Errorf(Invalid, "a serial number has 1 to %d hexadecimal digits, not %q", MaxSerial, clip(serial))
+	}
+	return nil
+}
+
+func (l CRL) search(serial string) (at int, found bool) {
+	return slices.BinarySearchFunc(l.Revocations, serial, func(r Revocation, serial string) int { return cmp.Compare(r.Serial, serial) })
+}
+
+// Revocation returns the entry for a serial number.
+func (l CRL) Revocation(serial string) (r Revocation, found bool) {
+	if at, found := l.search(serial); found {
+		return l.Revocations[at], true
+	}
+	return r, false
+}
+
+// Lists reports whether the current list has a revocation as it is now.
+func (l CRL) Lists(r Revocation) bool { return len(l.Current.DER) > 0 && r.Version <= l.Current.Covers }
+
+// Unlisted returns the revocations that the current list lacks.
+func (l CRL) Unlisted() (list []Revocation) {
+	for _, r := range l.Revocations {
+		if !l.Lists(r) {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// Unconfirmed reports whether lists may exist that a record does not know: the cluster was restored, rolled back or has continued without its
+// majority, or the list was switched off. No list is signed or served until a person imports the last one, or confirms that there is none.
+func (s *State) Unconfirmed(l CRL) bool { return l.Paused || l.Generation != s.Era() }
+
+// TooLong reports whether the current list is valid for longer than the settings allow. Programs may use it until it expires.
+func (l CRL) TooLong() bool {
+	return l.Current.NextUpdate.Sub(l.Current.ThisUpdate) > time.Duration(l.Settings.Days)*24*time.Hour
+}
+
+// CAName returns the digest of the name that the CA of a list has in its latest certificate, also while the slot is closed.
+func (s *State) CAName(l CRL) string { return cmp.Or(s.CACertificate(l).CAName, l.Issuer) }
+
+// CACertificate returns the summary of that certificate. It is zero if no node reports one.
+func (s *State) CACertificate(l CRL) CertificateSummary {
+	var latest Held
+	for _, node := range s.holdersOf(l.Slot, l.Key) {
+		if h := s.Keys[l.Slot][node].Keys[l.Key]; latest.Fingerprint == "" || h.StoredSince.After(latest.StoredSince) {
+			latest = h
+		}
+	}
+	var own CertificateSummary
+	for _, c := range latest.Summaries.Items() {
+		if c.CAName != "" && !c.Foreign && (own.CAName == "" || c.Until.After(own.Until)) {
+			own = c
+		}
+	}
+	return own
+}
+
+// Renamed reports whether the CA has another name than the issuer of its current list, which then does not cover new certificates.
+func (s *State) Renamed(l CRL) bool { return len(l.Current.DER) > 0 && s.CAName(l) != l.Current.Issuer }
+
+// checkListed refuses to end a key whose list lacks a revocation, since no other key can sign that list.
+func (s *State) checkListed(slot, fp string) error {
+	if l, err := s.ActiveCRL(slot, fp); err == nil && len(l.Unlisted()) > 0 && s.listsKey(slot, fp) {
+		return refuse("crl-incomplete")
+	}
+	return nil
+}
+
+// RevocationOf returns the revocation of a certificate, whose issuer is given by the digest of its name. Two CAs can have one name, so
+// the subject must match too where it is known. A view also finds those of hidden issuers, since they are meant to be published.
+func (s *State) RevocationOf(issuer, serial, subject string) (found Revocation, revoked bool) {
+	for _, l := range s.Whole().CRLs {
+		r, has := l.Revocation(serial)
+		if has && r.Issuer == issuer && cmp.Or(r.Subject, subject) == subject && (!revoked || r.Time.Before(found.Time)) {
+			found, revoked = Revocation{Issuer: issuer, Serial: serial, Reason: r.Reason, Time: r.Time}, true
+		}
+	}
+	return found, revoked
+}
+
+// CRLOf returns the record of a key in a slot, which is empty if it never had a list. A key that is in several slots has one list.
+// Another slot can take that over once it is off, or the key has left. It gets the entries and the number, but not the settings,
+// which its own policies have not approved, and no names.
+func (s *State) CRLOf(slot, fp string) (CRL, error) {
+	l, known := s.Whole().CRLs[fp]
+	switch {
+	case !known || l.Slot == slot:
+	case !l.Settings.On || !s.Whole().listsKey(l.Slot, fp):
+		l.Settings, l.Paused, l.Current.By, l.Revocations = CRLSettings{}, l.Paused || l.started(), "", slices.Clone(l.Revocations)
+		for i := range l.Revocations {
+			l.Revocations[i].Subject, l.Revocations[i].By = "", ""
+		}
+	case s.Whole().isIsolated(l.Slot):
+		return CRL{}, refuse("crl-hidden")
+	default:
+		return CRL{}, refuse("crl-elsewhere", l.Slot)
+	}
+	l.Slot, l.Key = slot, fp
+	return l, nil
+}
+
+// started reports whether the key is known to have signed a list.
+func (l CRL) started() bool { return l.Number != "" || len(l.Current.DER) > 0 }
+
+// ActiveCRLs returns the lists that are switched on for keys that a slot has, ordered by fingerprint. That of a key that has moved to
+// another slot is returned for that slot, where it is off.
+func (s *State) ActiveCRLs() (list []CRL) {
+	for _, fp := range sorted(s.CRLs) {
+		for _, slot := range append([]string{s.CRLs[fp].Slot}, sorted(s.Slots)...) {
+			if _, ordered := s.Destruction(slot, fp); s.CRLs[fp].Settings.On && s.listsKey(slot, fp) && !ordered {
+				if l, err := s.CRLOf(slot, fp); err == nil {
+					list = append(list, l)
+				}
+				break
+			}
+		}
+	}
+	return list
+}
+
+// ActiveCRL is CRLOf for a list that must be switched on. Its key may be gone.
+func (s *State) ActiveCRL(slot, fp string) (CRL, error) {
+	l, err := s.CRLOf(slot, fp)
+	if err == nil && !l.Settings.On {
+		err = refuse("crl-off")
+	}
+	return l, err
+}
+
+// A CRLRef names the key of a list in a command.
+type CRLRef struct {
+	Slot string `json:"slot"`
+	Key  string `json:"key"` // fingerprint
+}
+
+// crlActs are what deciding the content of a revocation list amounts to: the key signs it.
+var crlActs = []string{certificateRevoke, certificateIssue}
+
+func (c CRLRef) validate() error {
+	return check(checkLabel(c.Slot), checkToken("key fingerprint", c.Key))
+}
+
+func (c CRLRef) about(format string, args ...any) (object, detail string) {
+	return "slot/" + c.Slot, clipTo("CA key "+c.Key+": "+fmt.Sprintf(format, args...), maxText)
+}
+
+// SetCRL changes the settings of a key's list.
+type SetCRL struct {
+	Of       CRLRef      `json:"of"`
+	Settings CRLSettings `json:"settings"`
+
+	Replaces *CRLSettings `json:"replaces,omitempty"` // those that its author saw, so that a late approval undoes no later change
+
+	// These are needed to switch it on.
+	Issuer    string `json:"issuer,omitempty"`
+	PublicKey []byte `json:"public_key,omitempty"`
+}
+
+func (c *SetCRL) Kind() string { return crlSet }
+func (c *SetCRL) rules() rules { return scriptable(ofSlot(c.Of.Slot, c.Of.Key), effects{is: crlActs}) }
+
+func (c *SetCRL) describe() (string, string) {
+	if !c.Settings.On {
+		return c.Of.about("signs no revocation lists")
+	}
+	signed, served := "signed by people", "not public"
+	if c.Settings.Automatic {
+		signed = "renewed automatically, without approval"
+	}
+	if c.Settings.Public {
+		served = "public"
+	}
+	return c.Of.about("revocation lists are valid for %s, %s, and %s", plural(c.Settings.Days, "day"), signed, served)
+}
+
+func (c *SetCRL) validate() error {
+	if !c.Settings.On {
+		return c.Of.validate()
+	}
+	return check(c.Of.validate(), About("days", checkRange("the validity of a list in days", c.Settings.Days, 1, MaxCRLDays)),
+		checkToken("digest of the issuer", c.Issuer), checkRange("size of the public key", len(c.PublicKey), 1, maxApprovalData/4))
+}
+
+func (c *SetCRL) allowed(s *State, m Meta) error {
+	l, err := s.CRLOf(c.Of.Slot, c.Of.Key)
+	switch listed := s.listsKey(c.Of.Slot, c.Of.Key); {
+	case err != nil:
+		return err
+	case c.Replaces != nil && *c.Replaces != l.Settings:
+		return refuse("crl-changed")
+	case !listed && (c.Settings.On || s.CRLs[l.Key].Slot != l.Slot): // the list of a key that is gone can only be switched off
+		return refuse("no-key", clip(l.Key), l.Slot)
+	case !c.Settings.On && !s.CRLs[l.Key].Settings.On:
+		return refuse("crl-off")
+	case !c.Settings.On:
+		return nil
+	case !l.Settings.On && len(s.ActiveCRLs()) >= maxCRLs:
+		return refuse("crls-full", maxCRLs)
+	}
+	return s.Slots[c.Of.Slot].Refuses(m.Actor, UsesOfKey(UseCA)...)
+}
+
+func (c *SetCRL) apply(s *State, _ Meta) error {
+	l, err := s.CRLOf(c.Of.Slot, c.Of.Key)
+	if err != nil {
+		return err
+	}
+	if c.Settings.On {
+		l.Settings, l.Issuer, l.PublicKey = c.Settings, c.Issuer, c.PublicKey
+	} else {
+		l.Settings.On, l.Paused = false, l.Paused || l.started()
+	}
+	s.CRLs = with(s.CRLs, l.Key, l)
+	return nil
+}
+
+// RevokeCertificate adds an entry to the next lists of a key, or changes the reason of one. It needs no HSM.
+type RevokeCertificate struct {
+	Of    CRLRef     `json:"of"`
+	Entry Revocation `json:"entry"` // only its issuer, serial number, reason and subject count
+}
+
+func (c *RevokeCertificate) Kind() string    { return certificateRevoke }
+func (c *RevokeCertificate) validate() error { return check(c.Of.validate(), c.Entry.validate()) }
+
+func (c *RevokeCertificate) rules() rules {
+	return scriptable(scope{slot: c.Of.Slot, keys: []string{c.Of.Key}, related: RelatedCertificate + c.Entry.Subject}, effects{is: crlActs})
+}
+
+func (c *RevokeCertificate) describe() (string, string) {
+	reason := ""
+	if c.Entry.Reason >= 0 && c.Entry.Reason < len(RevocationReasons) {
+		reason = RevocationReasons[c.Entry.Reason]
+	}
+	return c.Of.about("serial number %s, reason %s, subject %s", c.Entry.Serial, reason, cmp.Or(c.Entry.Subject, "not known"))
+}
+
+// Check returns why the command would be refused for any sender.
+func (c *RevokeCertificate) Check(s *State) error { return check(c.allowed(s, Meta{}), c.validate()) }
+
+func (c *RevokeCertificate) allowed(s *State, _ Meta) error {
+	l, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)
+	_, limit := s.revocationLimits()
+	switch r, revoked := l.Revocation(c.Entry.Serial); {
+	case err != nil:
+		return err
+	case !s.listsKey(l.Slot, l.Key):
+		return refuse("no-key", clip(l.Key), l.Slot)
+	case revoked && r.Reason == c.Entry.Reason:
+		return refuse("revoked-already", r.Serial, r.Time.Format(time.DateOnly))
+	case !revoked && len(l.Revocations) >= limit:
+		return refuse("revocations-full", limit)
+	}
+	return nil
+}
+
+func (c *RevokeCertificate) apply(s *State, m Meta) error {
+	l, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)
+	if err != nil {
+		return err
+	}
+	at, revoked := l.search(c.Entry.Serial)
+	if l.Revocations, l.Version = slices.Clone(l.Revocations), s.Index; !revoked {
+		l.Revocations = slices.Insert(l.Revocations, at, Revocation{Issuer: c.Entry.Issuer, Serial: c.Entry.Serial, Time: m.Time.Truncate(time.Second)})
+	}
+	r := &l.Revocations[at]
+	r.Reason, r.Subject, r.By, r.Version = c.Entry.Reason, cmp.Or(c.Entry.Subject, r.Subject), m.Actor.String(), s.Index
+	s.CRLs = with(s.CRLs, l.Key, l)
+	return nil
+}
+
+// ConfirmCRL is a person's statement that no later list of a key exists than the one in its record. See State.Unconfirmed.
+type ConfirmCRL struct {
+	Of         CRLRef `json:"of"`
+	Generation string `json:"generation,omitempty"` // State.Era, so that an approval does not outlast the next recovery
+}
+
+func (c *ConfirmCRL) Kind() string { return crlConfirm }
+
+func (c *ConfirmCRL) rules() rules {
+	return scriptable(ofSlot(c.Of.Slot, c.Of.Key), effects{is: crlActs})
+}
+
+func (c *ConfirmCRL) describe() (string, string) {
+	return c.Of.about("it has signed no revocation list that the cluster does not know")
+}
+
+func (c *ConfirmCRL) validate() error {
+	return check(c.Of.validate(), checkText("generation", c.Generation, maxText))
+}
+
+func (c *ConfirmCRL) allowed(s *State, _ Meta) error {
+	l, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)
+	switch {
+	case err != nil:
+		return err
+	case !s.Unconfirmed(l):
+		return refuse("crl-confirmed")
+	case c.Generation != s.Era():
+		return refuse("crl-changed")
+	}
+	return nil
+}
+
+func (c *ConfirmCRL) apply(s *State, m Meta) error {
+	l, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)
+	if err != nil {
+		return err
+	}
+	s.CRLs = with(s.CRLs, l.Key, s.confirmed(l, m.Time))
+	return nil
+}
+
+// confirmed returns a record that counts as complete. In a new era, its numbers continue from the Unix time:
+// the person may not know the last list, and lists are signed less often than once a second. A higher number grows by that time.
+func (s *State) confirmed(l CRL, now time.Time) CRL {
+	if l.Generation != s.Era() {
+		n := big.NewInt(now.Unix())
+		if next := l.NextNumber(); next.Cmp(n) > 0 {
+			n.Add(n, next)
+		}
+		l.Number = n.String()
+	}
+	l.Generation, l.Paused = s.Era(), false
+	return l
+}

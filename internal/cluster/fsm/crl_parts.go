@@ -1,0 +1,114 @@
+package fsm
+
+import "slices"
+
+// A long list does not fit into one log entry. Its act stages the parts, and the last command applies them all at once.
+
+const (
+	partSize    = 256 << 10 // bytes of DER
+	partEntries = 2000      // of at most 200 bytes each
+	maxParts    = 200       // of all running acts; the longest import has about 40
+)
+
+// A CRLPart is a piece of a StoreCRL or an ImportCRL. It is kept until its act ends.
+type CRLPart struct {
+	Act     string       `json:"act"` // its ID
+	DER     []byte       `json:"der,omitempty"`
+	Entries []Revocation `json:"entries,omitempty"`
+	Changes []Revocation `json:"changes,omitempty"`
+}
+
+// StageCRL adds a part.
+type StageCRL struct {
+	Of   CRLRef  `json:"of"`
+	Part CRLPart `json:"part"`
+}
+
+func (c *StageCRL) Kind() string               { return "crl.stage" }
+func (c *StageCRL) rules() rules               { return report(naming(c.Of.Slot, c.Of.Key)) }
+func (c *StageCRL) describe() (string, string) { return c.Of.about("a part of a list") }
+
+func (c *StageCRL) validate() error {
+	return check(c.Of.validate(), checkToken("act id", c.Part.Act), checkEach(c.Part.Entries, Revocation.validate), checkEach(c.Part.Changes, validateChange))
+}
+
+func (c *StageCRL) apply(s *State, m Meta) error {
+	name := ActSignCRL
+	if s.Acts[c.Part.Act].Act == ActImportCRL {
+		name = ActImportCRL
+	}
+	if _, err := s.actOn(c.Of, c.Part.Act, name, m.Node); err != nil {
+		return err
+	}
+	if s.dropParts(); len(s.CRLParts) >= maxParts {
+		return refuse("crl-busy")
+	}
+	s.CRLParts = append(slices.Clip(s.CRLParts), c.Part)
+	return nil
+}
+
+// dropParts forgets the parts of acts that have ended.
+func (s *State) dropParts() {
+	var kept []CRLPart
+	for _, p := range s.CRLParts {
+		if _, runs := s.Acts[p.Act]; runs {
+			kept = append(kept, p)
+		}
+	}
+	s.CRLParts = kept
+}
+
+// joined returns the staged parts of an act, followed by the last one.
+func (s *State) joined(staged int, last CRLPart) (all CRLPart, err error) {
+	if staged == 0 {
+		return last, nil
+	}
+	for _, p := range append(slices.Clip(s.CRLParts), last) {
+		if p.Act == last.Act {
+			staged--
+			all.DER, all.Entries, all.Changes = append(all.DER, p.DER...), append(all.Entries, p.Entries...), append(all.Changes, p.Changes...)
+		}
+	}
+	if staged != -1 || len(all.DER) > MaxCRLSize || !inOrder(all.Entries) || !inOrder(all.Changes) {
+		return all, refuse("crl-changed")
+	}
+	return all, nil
+}
+
+// split returns the commands that stage all but the end of p, and that end.
+func (s *State) split(of CRLRef, p CRLPart) (staged []Command, last CRLPart) {
+	stage := func(part CRLPart) {
+		part.Act = p.Act
+		staged = append(staged, &StageCRL{of, part})
+	}
+	if s.Protocol() < ProtocolLongCRLs {
+		return nil, p
+	}
+	for ; len(p.DER) > partSize; p.DER = p.DER[partSize:] {
+		stage(CRLPart{DER: p.DER[:partSize]})
+	}
+	if len(p.Entries)+len(p.Changes) > partEntries {
+		for entries := range slices.Chunk(p.Entries, partEntries) {
+			stage(CRLPart{Entries: entries})
+		}
+		for changes := range slices.Chunk(p.Changes, partEntries) {
+			stage(CRLPart{Changes: changes})
+		}
+		p.Entries, p.Changes = nil, nil
+	}
+	return staged, p
+}
+
+// InParts returns commands that each fit into a log entry, and in their order have the effect of c.
+func (c StoreCRL) InParts(s *State) []Command {
+	staged, last := s.split(c.Of, CRLPart{Act: c.Act, DER: c.List.DER})
+	c.List.DER, c.Staged = last.DER, len(staged)
+	return append(staged, &c)
+}
+
+// InParts returns commands that each fit into a log entry, and in their order have the effect of c.
+func (c ImportCRL) InParts(s *State) []Command {
+	staged, last := s.split(c.Of, CRLPart{c.Act, c.List.DER, c.Entries, c.Changes})
+	c.List.DER, c.Entries, c.Changes, c.Staged = last.DER, last.Entries, last.Changes, len(staged)
+	return append(staged, &c)
+}

@@ -1,0 +1,56 @@
+//go:build !race
+
+package fsm
+
+import (
+	"testing"
+	"time"
+)
+
+// What the search (search_test.go) needs of this package besides its API.
+
+// Branch applies a command as the leader and the state machine do. It cuts off the audit log, whose array States share, so
+// several States can follow from one. It accepts each loss, because a confirmation does not stop an attacker.
+func (s *State) Branch(node string, actor Actor, cmd Command) (*State, error) {
+	if err := check(actor.validate(), cmd.validate(), s.Follows(cmd)); err != nil {
+		return s, err
+	}
+	from := *s
+	from.Audit = nil
+	m := Meta{Time: s.Clock().Add(time.Second), Node: node, Actor: actor}
+	next, err := Next(&from, s.Index+1, &LogEntry{Kind: cmd.Kind(), Meta: m, Command: cmd})
+	if m.Loss = LossID(err); m.Loss != "" {
+		return Next(&from, s.Index+1, &LogEntry{Kind: cmd.Kind(), Meta: m, Command: cmd})
+	}
+	return next, err
+}
+
+// Clock returns the time of the last command.
+func (s *State) Clock() time.Time { return epoch.Add(time.Duration(s.Index) * time.Second) }
+
+// Deeds lists the kinds of commands that are not reserved for nodes, and the acts that nodes begin.
+func Deeds(t *testing.T) []string {
+	deeds := begunActs(t)
+	for name, k := range kinds {
+		if k.may != MayReport && k.may != MayAdmit {
+			deeds = append(deeds, name)
+		}
+	}
+	return deeds
+}
+
+// Fixtures.
+var (
+	SampleCard         = testCard
+	SampleCertificate  = testCertificate
+	SampleEscrowed     = testEscrowed
+	SampleIdentity     = identityOf
+	SampleMaster       = masterPoint
+	SampleNode         = testNode
+	SamplePasskey      = testPasskey
+	SampleRecoveryCode = testRecoveryCode
+	SampleSplit        = testSplit
+	SampleTOTP         = testTOTP
+)
+
+const SamplePassword = testHash

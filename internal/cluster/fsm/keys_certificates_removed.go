@@ -1,0 +1,148 @@
+package fsm
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A certificate that a PKCS#11 client takes from a key is recorded with the order to do so. These records have limits of their own,
+// so they displace none of people. Only certificates that a client has stored itself are ever evicted; where there is no room for
+// another one, the client is refused.
+
+// ProtocolRemoved is the first protocol with KeptRemoved records in the state.
+const ProtocolRemoved = 5
+
+// A RemovedCertificate is what is kept of a certificate that a client takes from a key.
+type RemovedCertificate struct {
+	DER   [][]byte `json:"der"` // the certificate and its issuers
+	Label []byte   `json:"label,omitempty"`
+}
+
+// Record returns it as a KeptRemoved record that is never evicted.
+func (c RemovedCertificate) Record(slot, fp string, by Actor, at time.Time) CertificateRecord {
+	return CertificateRecord{Slot: slot, Key: fp, As: KeptRemoved, DER: c.DER, Label: c.Label, Time: at, By: by.String()}
+}
+
+// A recordLimit bounds some of the records.
+type recordLimit struct{ perKey, count, size int }
+
+var (
+	permanentLimit = recordLimit{perKey: 20, count: maxKept, size: maxKeptTotal}
+	evictableLimit = recordLimit{perKey: 10, count: maxKept / 4, size: maxKeptTotal / 4}
+)
+
+// removedUse measures the KeptRemoved records of one class, and counts those that have the key of r.
+func (list CertificateRecords) removedUse(r CertificateRecord) (use recordLimit) {
+	for _, o := range list {
+		if o.As != KeptRemoved || o.Evictable != r.Evictable {
+			continue
+		}
+		if use.count, use.size = use.count+1, use.size+o.size(); o.sameKey(r) {
+			use.perKey++
+		}
+	}
+	return use
+}
+
+func (r CertificateRecord) sameKey(o CertificateRecord) bool {
+	return r.Key == o.Key && r.Slot == o.Slot
+}
+
+// RemovedPercent returns how much of the room for removed certificates is taken by those that are never evicted.
+func (list CertificateRecords) RemovedPercent() int {
+	use := list.removedUse(CertificateRecord{})
+	return max(100*use.count/permanentLimit.count, 100*use.size/permanentLimit.size)
+}
+
+// WithRemoved returns the list with a KeptRemoved record, or an error if there is no room for it.
+func (list CertificateRecords) WithRemoved(r CertificateRecord) (CertificateRecords, error) {
+	list = list.without(func(o CertificateRecord) bool {
+		same := o.As == KeptRemoved && o.sameKey(r) && bytes.Equal(o.DER[0], r.DER[0])
+		if same && (!o.Evictable || len(o.DER) > len(r.DER)) { // storing and removing it again changes neither its class nor its issuers
+			r.DER, r.Evictable = o.DER, r.Evictable && o.Evictable
+		}
+		return same
+	})
+	use := list.removedUse(r)
+	full := func(l recordLimit) bool { return use.count >= l.count || use.size+r.size() > l.size }
+	switch {
+	case r.Evictable:
+		list = list.without(func(o CertificateRecord) bool {
+			ofKey := o.sameKey(r)
+			if o.As != KeptRemoved || !o.Evictable || !full(evictableLimit) && (!ofKey || use.perKey < evictableLimit.perKey) {
+				return false
+			}
+			if use.count, use.size = use.count-1, use.size-o.size(); ofKey {
+				use.perKey--
+			}
+			return true
+		})
+	case use.perKey >= permanentLimit.perKey:
+		return nil, refuse("key-history-full", clip(r.Key), r.Slot)
+	case full(permanentLimit):
+		return nil, refuse("history-full")
+	}
+	return append(list, r), nil
+}
+
+// keepRemoved records the certificate that an order takes from its key.
+func (s *State) keepRemoved(c *OrderCertificate, act Act, m Meta) (err error) {
+	if d, ordered := s.Destruction(c.Slot, c.Order.Key); c.Keep == nil || ordered && d.DeletedOn == "" {
+		return nil
+	}
+	r, inv := c.Keep.Record(c.Slot, c.Order.Key, act.Actor, m.Time), s.Keys[c.Slot][m.Node]
+	r.Node, r.Evictable = m.Node, inv.fromClient(inv.Keys[r.Key], c.SHA256)
+	s.Certificates, err = s.Certificates.WithRemoved(r)
+	return err
+}
+
+// fromClient reports whether a client has stored a certificate for a key, or is about to. The first one of a key does not count,
+// because it is the original. Neither does one that may have been there before the order.
+func (i Inventory) fromClient(h Held, sha256 string) bool {
+	digest := sha256[:CertDigest]
+	return h.FromClients.has(digest) ||
+		i.Orders[sha256].ByClient && h.Certs+h.CertsGone != "" && h.Certificates <= maxCerts && !h.Certs.has(digest) && !h.Astray.has(digest)
+}
+
+// fromClients returns Held.FromClients for a report on a key that was old before.
+func (i Inventory) fromClients(h, old Held) Certs {
+	digests := old.FromClients.List()
+	for sha256, order := range i.Orders {
+		if order.Key == h.Fingerprint && i.fromClient(old, sha256) {
+			digests = append(digests, sha256[:CertDigest])
+		}
+	}
+	return NewCerts(slices.DeleteFunc(digests, func(d string) bool { return !h.Certs.has(d) && !h.Astray.has(d) }))
+}
+
+func (c Certs) has(digest string) bool { return strings.Contains(string(c), digest) }
+
+// surplusOfClient reports whether a person replaces a client's certificate together with another one that is recorded already.
+// Otherwise a client could store many, and have the next renewal evict the key's earlier certificates for them.
+func (s *State) surplusOfClient(r CertificateRecord) bool {
+	if r.As != KeptEarlier {
+		return false
+	}
+	sum := sha256.Sum256(r.DER[0])
+	return s.Keys[r.Slot][r.Node].Keys[r.Key].FromClients.has(hex.EncodeToString(sum[:CertDigest/2])) &&
+		slices.ContainsFunc(s.Certificates.Of(r.Slot, r.Key, KeptEarlier), func(o CertificateRecord) bool { return o.Next == r.Next })
+}
+
+// checkKeep validates OrderCertificate.Keep.
+func (c *OrderCertificate) checkKeep() error {
+	if c.Keep == nil {
+		return nil
+	}
+	chain := KeepCertificate{CertificateRecord{Slot: c.Slot, Key: c.Order.Key, As: KeptEarlier, DER: c.Keep.DER}}
+	if err := chain.validate(); err != nil {
+		return err
+	}
+	if sum := sha256.Sum256(c.Keep.DER[0]); hex.EncodeToString(sum[:]) != c.SHA256 {
+		return Errorf(Invalid, "the certificate to keep does not have the digest %q", clip(c.SHA256))
+	}
+	return checkRange("size of its label", len(c.Keep.Label), 0, maxKeyLabel)
+}

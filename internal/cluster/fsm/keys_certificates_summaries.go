@@ -1,0 +1,50 @@
+package fsm
+
+import "time"
+
+// ProtocolSummaries is the first protocol in which nodes report what the certificates of their keys say.
+const ProtocolSummaries = 5
+
+// Limits of the summaries in one Held. A key has one certificate, or two during a renewal.
+const (
+	MaxSummaries = 4
+	MaxSerial    = 64 // hexadecimal digits; RFC 5280 allows 40
+)
+
+// A CertificateSummary has the fields of a certificate that alerts and lists need while no node can read it from a token.
+type CertificateSummary struct {
+	SHA256     string    `json:"sha256"`
+	Subject    string    `json:"subject,omitempty"`       // shortened if it is too long
+	Name       string    `json:"common_name,omitempty"`   // of the subject
+	Serial     string    `json:"serial,omitempty"`        // hexadecimal
+	Issuer     string    `json:"issuer_digest,omitempty"` // of its name, by which a revocation is found
+	CAName     string    `json:"ca_digest,omitempty"`     // of the subject of a CA, which its lists must name
+	From       time.Time `json:"not_before,omitzero"`
+	Until      time.Time `json:"not_after,omitzero"`
+	CA         bool      `json:"ca,omitempty"`
+	OCSP       bool      `json:"ocsp,omitempty"`           // it is for an OCSP responder
+	Foreign    bool      `json:"of_another_key,omitempty"` // it has the ID of the key, but certifies another one
+	Unreadable bool      `json:"unreadable,omitempty"`     // only its SHA-256 is known
+}
+
+// use returns the purpose that the certificate states for the key, in the form of Held.Use.
+func (c CertificateSummary) use() string {
+	switch {
+	case c.CA && !c.Foreign:
+		return UseCA
+	case c.OCSP && !c.Foreign:
+		return UseOCSP
+	}
+	return ""
+}
+
+func checkSummaries(list []CertificateSummary) error {
+	for _, c := range list {
+		if err := check(checkHash("SHA-256 of a certificate", c.SHA256), checkText("subject of a certificate", c.Subject, maxText),
+			checkText("common name", c.Name, maxText), checkText("serial number", c.Serial, MaxSerial),
+			checkText("digests of the names", c.Issuer+c.CAName, maxText)); err != nil {
+			return err
+		}
+	}
+	return checkRange("number of summaries", len(list), 0, MaxSummaries)
+}

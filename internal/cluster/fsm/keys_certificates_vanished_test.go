@@ -1,0 +1,51 @@
+package fsm
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestVanishedCertificates(t *testing.T) {
+	bare := func(node string) step {
+		h := testHeld("ksk")
+		h.Certs, h.Certificates, h.Summaries = "", 0, List[CertificateSummary]{}
+		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: []Held{h}, Deleted: []string{"ksk"}}}
+	}
+	gone := func(more ...step) []step {
+		return slices.Concat([]step{bare("node1"), bare("node2"), bare("node3")}, more)
+	}
+	confirm := step{"node1", anna, &ConfirmLoss{Slot: "zones", Keys: []string{"ksk"}, Reason: "a test", Certificates: true}}
+	for name, c := range map[string]struct {
+		steps []step
+		want  int
+	}{
+		"a node still has it":      {gone()[:2], 0},
+		"gone everywhere":          {gone(), 1},
+		"gone with a copy":         {append(gone()[:2], deletes("node3", "ksk")), 1},
+		"gone with a node":         {append(gone()[:2], step{"node1", anna, &RemoveNode{Node: "node3"}}), 1},
+		"back":                     {gone(lists("node2", "ksk")), 0},
+		"confirmed":                {gone(confirm), 0},
+		"confirmed, back and gone": {gone(confirm, lists("node2", "ksk"), bare("node2")), 1},
+		"the key is destroyed":     {gone(step{"node1", anna, &DestroyKey{Slot: "zones", Key: "ksk", Label: "ca-2026"}}), 0},
+		"a person has decided":     {slices.Insert(gone(), 1, step{"node1", anna, &ConfirmDeletions{Slot: "zones", Keys: []string{"ksk"}}}), 0},
+	} {
+		s := play(t, zones(t, "ksk"), c.steps...)
+		if got := s.VanishedCertificates(); len(got) != c.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+		if after, err := try(t, s, confirm); (err == nil) != (c.want > 0) || err == nil && len(after.Destroyed) > 0 {
+			t.Errorf("%s: confirming the loss: %v", name, err)
+		}
+		if hidden := s.hiding([]string{"zones"}).Uncertified; len(hidden) > 0 {
+			t.Errorf("%s: an isolated slot shows %+v", name, hidden)
+		}
+	}
+}
+
+// An offline node must not delay the alert for a certificate that it will remove when it is back.
+func TestOrderedRemovalCountsAsDone(t *testing.T) {
+	h := Held{Certs: "0a", Summaries: ListOf(CertificateSummary{SHA256: "0a"}, CertificateSummary{SHA256: "0b", Foreign: true})}
+	if !h.certified(nil) || !h.certified(map[string]CertificateOrder{"0a": {DER: []byte{1}}}) || h.certified(map[string]CertificateOrder{"0a": {}}) {
+		t.Error("only an order without DER takes the certificate")
+	}
+}

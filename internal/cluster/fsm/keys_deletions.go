@@ -1,0 +1,427 @@
+package fsm
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Applications delete keys themselves. If a slot's policy says so, a key that a program has deleted from the token of one
+// node is destroyed on the others after a delay, unless a user keeps it. The same holds for its certificates.
+//
+// The node where it was deleted has to prove that (node/inventory/marks.go), and confirm it after the delay. So nothing is deleted
+// because a token was exchanged, restored or cannot be read, or because its node is offline then (keys_deletions_postponed.go).
+
+const (
+	minDeletions = 5                 // seconds
+	maxDeletions = 90 * 24 * 60 * 60 // seconds
+
+	// A token counts as damaged if it loses more than massLossKeys keys within massLossWindow and more than it has left, or the last of several.
+	massLossKeys   = 3
+	massLossWindow = 10 * time.Minute
+
+	// maxFollowed limits the finished orders that are kept for followed deletions before ProtocolExpected.
+	maxFollowed = 200
+
+	actDeleted   = "key.deleted" // by another program
+	actPostponed = "key.postponed"
+)
+
+// DeletionWords describes what happens to a key that a program deletes on one node.
+func (p SyncPolicy) DeletionWords() string {
+	if p.Deletions == 0 {
+		return "deletions stay on their node"
+	}
+	return "deletions follow after " + formatDelay(p.Deletions)
+}
+
+// Delay returns how long a deletion waits before other nodes follow it.
+func (p SyncPolicy) Delay() time.Duration { return time.Duration(p.Deletions) * time.Second }
+
+// formatDelay formats seconds in the largest unit that fits.
+func formatDelay(seconds int) string {
+	for _, u := range []struct {
+		name string
+		size int
+	}{{"day", 24 * 60 * 60}, {"hour", 60 * 60}, {"minute", 60}} {
+		if seconds%u.size == 0 && (seconds > u.size || u.name != "day") {
+			return plural(seconds/u.size, u.name)
+		}
+	}
+	return plural(seconds, "second")
+}
+
+// checkDeletions refuses a delay that is out of range, or set without automatic copying: a kept key would not be copied back.
+func checkDeletions(p SyncPolicy) error {
+	switch {
+	case p.Deletions == 0:
+		return nil
+	case !p.ByItself():
+		return Errorf(Invalid, "deletions can be followed only where keys are synchronized: with %s, keep the keys", ByHand)
+	case p.Deletions < minDeletions || p.Deletions > maxDeletions:
+		return Errorf(Invalid, "deletions follow after %s at the earliest and %s at the latest, not after %d seconds",
+			formatDelay(minDeletions), formatDelay(maxDeletions), p.Deletions)
+	}
+	return nil
+}
+
+// followsDeletion reports whether others follow when a key is deleted on a node.
+func (s Slot) followsDeletion(node string, h Held) bool {
+	return s.Sync.Deletions > 0 && s.Takes(node) && s.Sync.Moves(h)
+}
+
+// recordDeletions records which keys in a report another program has deleted, and from which it has deleted all certificates.
+func (s *State) recordDeletions(c *ReportKeys, held *Inventory, m Meta) {
+	slot := s.Slots[c.Slot]
+	due := m.Time.Add(slot.Sync.Delay())
+	var names, keys []string
+	for _, fp := range c.Deleted {
+		if held.Kept[fp] {
+			continue
+		}
+		if h, has := held.Keys[fp]; has && h.Certs == "" && h.CertsSince.Equal(m.Time) && slot.followsDeletion(m.Node, h) {
+			held.markCertsDeleted(fp, due, s.Protocol())
+			names, keys = append(names, "certificates of "+h.Label+" ("+fp+")"), append(keys, fp)
+		}
+		if g, gone := held.Gone[fp]; gone && g.At.Equal(m.Time) && slot.followsDeletion(m.Node, g.Key) {
+			g.Due = due
+			held.Gone = with(held.Gone, fp, g)
+			names, keys = append(names, g.Key.Label+" ("+fp+")"), append(keys, fp)
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+	what := strings.Join(names[:min(len(names), 3)], ", ")
+	if more := len(names) - 3; more > 0 {
+		what += fmt.Sprintf(" and %d more", more)
+	}
+	if s.isMassLoss(c.Slot, m.Node, held, m.Time) {
+		for _, fp := range sorted(held.Gone) {
+			if g := held.Gone[fp]; !g.Due.IsZero() && m.Time.Sub(g.At) < massLossWindow {
+				g.Loss = true
+				held.Gone = with(held.Gone, fp, g)
+			}
+		}
+		s.record(m, Entry{Act: actDeleted, Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, keys...), Alert: AlertLoss,
+			Detail: clipTo(fmt.Sprintf("most keys are gone from the token of node/%s at once, so no other node follows before a person says so: %s",
+				m.Node, what), maxText-10)})
+		return
+	}
+	s.record(m, Entry{Act: actDeleted, Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, keys...),
+		Detail: clipTo(fmt.Sprintf("by another program on node/%s; other nodes follow at %s, unless somebody keeps it: %s",
+			m.Node, due.UTC().Format(time.RFC3339), what), maxText-10)})
+}
+
+// isMassLoss reports whether a token has lost so many keys that it looks damaged.
+func (s *State) isMassLoss(slot, node string, held *Inventory, now time.Time) bool {
+	n := 0
+	for _, g := range held.Gone {
+		if now.Sub(g.At) < massLossWindow {
+			n++
+		}
+	}
+	for _, d := range s.Destroyed { // with a short delay, others have followed the first of them already
+		if d.Slot == slot && d.DeletedOn == node && d.Ender() == EndedByDeletion && now.Sub(d.DeletedAt) < massLossWindow {
+			n++
+		}
+	}
+	return n > massLossKeys && n > len(held.Keys) || n > 1 && len(held.Keys) == 0
+}
+
+func (i *Inventory) cancelDeletion(fp string) {
+	if g, gone := i.Gone[fp]; gone && !g.Due.IsZero() {
+		g.Due, g.Loss, g.Postponed = time.Time{}, false, false
+		i.Gone = with(i.Gone, fp, g)
+	}
+	i.clearPendingCertDeletion(fp)
+	if _, bare := i.Bared[fp]; bare {
+		i.Bared = without(i.Bared, fp)
+	}
+	if len(i.Bared) == 0 {
+		i.Bared = nil // as a snapshot has it
+	}
+}
+
+// keepCopies notes a decision that keys stay. A closed token may have lost one before that, and its node finds out only later. So
+// no deletion on a token is followed until its node has seen the key there again.
+func (s *State) keepCopies(slot string, keys ...string) {
+	if s.Protocol() < ProtocolExpected {
+		return
+	}
+	for _, node := range sorted(s.Keys[slot]) {
+		inv, kept := s.Keys[slot][node], map[string]bool{}
+		for _, fp := range keys {
+			if _, has := inv.Keys[fp]; has {
+				kept[fp] = true
+			}
+		}
+		if len(kept) > 0 {
+			maps.Copy(kept, inv.Kept)
+			inv.Kept = kept
+			s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
+		}
+	}
+}
+
+// forgetKept ends keepCopies for the keys in a report.
+func (i *Inventory) forgetKept(c *ReportKeys) {
+	if len(i.Kept) == 0 {
+		return
+	}
+	kept := maps.Clone(i.Kept)
+	for _, fp := range c.Remove {
+		delete(kept, fp)
+	}
+	for _, h := range c.Put {
+		delete(kept, h.Fingerprint)
+	}
+	i.Kept = orNil(kept)
+}
+
+// pruneDeletions cancels the pending deletions that the slot's policy no longer calls for.
+func (s *State) pruneDeletions(label string) {
+	slot := s.Slots[label]
+	for _, node := range sorted(s.Keys[label]) {
+		inv := s.Keys[label][node]
+		changed := false
+		for _, fp := range sorted(inv.Gone) {
+			if g := inv.Gone[fp]; !g.Due.IsZero() && !slot.followsDeletion(node, g.Key) {
+				inv.cancelDeletion(fp)
+				changed = true
+			}
+		}
+		for _, fp := range sorted(inv.Bared) {
+			if !slot.followsDeletion(node, inv.Keys[fp]) {
+				inv.cancelDeletion(fp)
+				changed = true
+			}
+		}
+		if changed {
+			s.Keys = with(s.Keys, label, with(s.Keys[label], node, inv))
+		}
+	}
+}
+
+// handleNewKey handles a key that is new on a node. If a program has created it again, its pending deletion on other nodes is
+// canceled. A key from a package cancels nothing, because it was sent before the deletion.
+func (s *State) handleNewKey(slot, fp string, m Meta) {
+	d, ordered := s.Destruction(slot, fp)
+	followed := ordered && d.DeletedOn != ""
+	if s.Slots[slot].Sync.Deletions == 0 && !followed { // fast path: this is called for every key
+		return
+	}
+	if n, asked := d.Nodes[m.Node]; followed && asked && n.Time.IsZero() {
+		return // it is the copy that the order is about
+	}
+	var pending []string
+	for node, inv := range s.Keys[slot] {
+		if !inv.Gone[fp].Due.IsZero() {
+			pending = append(pending, node)
+		}
+	}
+	slices.Sort(pending)
+	// Nothing is sent to a token before its first report, so it has brought the key, whatever packages were for its node.
+	brought := s.Keys[slot][m.Node].Reported.IsZero() && s.Protocol() >= protocolLasting
+	if !followed && len(pending) == 0 || !brought && s.Trips(slot, []string{fp}, m.Time).To(m.Node, fp, time.Time{}).Package != "" {
+		return
+	}
+	if followed {
+		s.Destroyed = without(s.Destroyed, d.Name())
+	}
+	for _, node := range pending {
+		inv := s.Keys[slot][node]
+		inv.cancelDeletion(fp)
+		s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
+	}
+	s.keepCopies(slot, fp)
+	s.record(m, Entry{Act: keysKeep, Object: "slot/" + slot, Result: Done, Scope: NewScope(nil, fp),
+		Detail: "key " + fp + " was created again on node/" + m.Node + ", so its deletion is not followed"})
+}
+
+// FollowDeletion is a node's confirmation that a key which a program has deleted there is still gone after the delay. The
+// other nodes then destroy their copies. Since protocol 4 the same applies to deleted certificates.
+type FollowDeletion struct {
+	Slot    string `json:"slot"`
+	Key     string `json:"key"`               // fingerprint
+	Problem string `json:"problem,omitempty"` // why that is no longer certain; the key then stays on the other nodes
+
+	Missed string `json:"missed,omitempty" since:"4"` // the node where it was deleted could not confirm that in time: see keys_deletions_postponed.go
+}
+
+func (c *FollowDeletion) Kind() string { return keyFollow }
+func (c *FollowDeletion) rules() rules { return report(naming(c.Slot, c.Key)) }
+
+func (c *FollowDeletion) describe() (string, string) {
+	return "slot/" + c.Slot, clipTo(strings.TrimSuffix("key "+c.Key+": "+c.Problem, ": "), maxText-10)
+}
+
+func (c *FollowDeletion) validate() error {
+	return check(optional(c.Missed, checkName("node name", c.Missed)),
+		checkLabel(c.Slot), checkToken("key fingerprint", c.Key), checkText("problem", c.Problem, maxText))
+}
+
+func (c *FollowDeletion) apply(s *State, m Meta) error {
+	inv := s.Keys[c.Slot][m.Node]
+	g, gone := inv.Gone[c.Key]
+	_, baring := inv.Baring[c.Key]
+	switch {
+	case c.Missed != "":
+		return c.postpone(s, m)
+	case baring && c.Problem == "":
+		return c.followCertDeletion(s, m)
+	case !gone || g.Due.IsZero() || g.Postponed:
+		return refuse("not-followed", clip(c.Key), c.Slot, m.Node)
+	case g.Loss:
+		return refuse("loss-unconfirmed", c.Slot, m.Node)
+	case m.Time.Before(g.Due):
+		return refuse("deletion-early", g.Due.UTC().Format(time.RFC3339))
+	}
+	if c.Problem != "" || s.checkMasterUnused(c.Key) != nil {
+		inv.cancelDeletion(c.Key)
+		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
+		object, detail := c.describe()
+		s.record(m, Entry{Act: c.Kind(), Object: object, Result: Failed, Detail: detail, Scope: s.scopeOf(c)})
+		return nil
+	}
+	return s.followDeletion(c.Slot, c.Key, m.Node, m)
+}
+
+// followDeletion orders the nodes that take part to destroy a key that was deleted on one of them.
+func (s *State) followDeletion(slot, fp, deletedOn string, m Meta) error {
+	g := s.Keys[slot][deletedOn].Gone[fp]
+	if err := s.checkMasterUnused(fp); err != nil {
+		return err
+	}
+	d := Destruction{Slot: slot, Key: g.Key, Time: m.Time, By: m.Actor.String(), DeletedOn: deletedOn, DeletedAt: g.At, Nodes: map[string]Destroyed{}}
+	for _, node := range s.holdersOf(slot, fp) {
+		if s.Slots[slot].Takes(node) {
+			d.Nodes[node] = Destroyed{}
+		}
+	}
+	if s.Protocol() < ProtocolExpected {
+		s.forgetFollowed()
+	}
+	if err := s.destroy(EndedByDeletion, d); err != nil {
+		return err
+	}
+	s.record(m, Entry{Act: keyFollow, Object: "slot/" + slot, Result: Done, Scope: NewScope(nil, fp),
+		Detail: clipTo(fmt.Sprintf("key %s (%s), which another program has deleted on node/%s at %s, is destroyed on %s",
+			g.Key.Label, fp, deletedOn, g.At.UTC().Format(time.RFC3339), fewNames(sorted(d.Nodes))), maxText-10)})
+	return nil
+}
+
+// forgetFollowed makes room for one more order that follows a deletion.
+func (s *State) forgetFollowed() {
+	var done []string
+	for _, name := range sorted(s.Destroyed) {
+		if d := s.Destroyed[name]; d.DeletedOn != "" && d.Open() == 0 {
+			done = append(done, name)
+		}
+	}
+	slices.SortStableFunc(done, func(a, b string) int { return s.Destroyed[a].Time.Compare(s.Destroyed[b].Time) })
+	for len(done) >= maxFollowed {
+		s.Destroyed, done = without(s.Destroyed, done[0]), done[1:]
+	}
+}
+
+// KeepKeys keeps keys on all other nodes that a program has deleted on one, and copies them back if that needs no approval.
+type KeepKeys struct {
+	Slot string   `json:"slot"`
+	Keys []string `json:"keys"` // fingerprints
+}
+
+func (c *KeepKeys) Kind() string { return keysKeep }
+
+func (c *KeepKeys) rules() rules {
+	return scriptable(ofSlot(c.Slot, c.Keys...), noEffects).notByNodes(refuse("keep-by-node"))
+}
+
+func (c *KeepKeys) describe() (string, string) {
+	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+": "+strings.Join(c.Keys[:min(len(c.Keys), 5)], " "), maxText-10)
+}
+
+func (c *KeepKeys) validate() error { return check(checkLabel(c.Slot), checkFingerprints(c.Keys)) }
+
+func (c *KeepKeys) apply(s *State, m Meta) error {
+	if _, err := s.slot(c.Slot); err != nil {
+		return err
+	}
+	for _, fp := range c.Keys {
+		kept := false
+		for _, node := range sorted(s.Keys[c.Slot]) {
+			inv := s.Keys[c.Slot][node]
+			_, bare := inv.Bared[fp]
+			g, gone := inv.Gone[fp]
+			if !bare && (!gone || g.Due.IsZero()) {
+				continue
+			}
+			kept = true
+			inv.cancelDeletion(fp)
+			if bare { // its certificates are copied back from other nodes
+				h := inv.Keys[fp]
+				h.undelete(m.Time)
+				inv.Keys = with(inv.Keys, fp, h)
+			}
+			if gone && !slices.ContainsFunc(ownActs(&RestoreKeys{}), func(act string) bool { return s.Covers(c.Slot, act) }) {
+				inv.Gone = without(inv.Gone, fp)
+				inv.Released = merged(inv.Released, []string{fp}, m.Time)
+			}
+			s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
+		}
+		if !kept {
+			return refuse("no-deletion", clip(fp), c.Slot)
+		}
+	}
+	s.keepCopies(c.Slot, c.Keys...)
+	return nil
+}
+
+// ConfirmDeletions makes the other nodes follow immediately, even if a token has lost most of its keys.
+type ConfirmDeletions struct {
+	Slot string   `json:"slot"`
+	Keys []string `json:"keys"` // fingerprints
+}
+
+func (c *ConfirmDeletions) Kind() string { return "deletions.confirm" }
+
+func (c *ConfirmDeletions) rules() rules {
+	return scriptable(ofSlot(c.Slot, c.Keys...), effects{also: destroyActs}).notByNodes(refuse("deletion-by-node"))
+}
+
+func (c *ConfirmDeletions) describe() (string, string) {
+	return "slot/" + c.Slot, clipTo(plural(len(c.Keys), "key")+": "+strings.Join(c.Keys[:min(len(c.Keys), 5)], " "), maxText-10)
+}
+
+func (c *ConfirmDeletions) validate() error {
+	return check(checkLabel(c.Slot), checkFingerprints(c.Keys))
+}
+
+func (c *ConfirmDeletions) apply(s *State, m Meta) error {
+	if _, err := s.slot(c.Slot); err != nil {
+		return err
+	}
+	for _, fp := range c.Keys {
+		found := false
+		for _, node := range sorted(s.Keys[c.Slot]) {
+			inv := s.Keys[c.Slot][node]
+			if _, bare := inv.Bared[fp]; bare {
+				found = true
+				inv.confirmCertsDeleted(fp, m.Time)
+				s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
+			}
+			if !inv.Gone[fp].Due.IsZero() {
+				found = true
+				if err := s.followDeletion(c.Slot, fp, node, m); err != nil {
+					return err
+				}
+			}
+		}
+		if !found {
+			return refuse("no-deletion", clip(fp), c.Slot)
+		}
+	}
+	return nil
+}

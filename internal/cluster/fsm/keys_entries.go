@@ -1,0 +1,45 @@
+package fsm
+
+import (
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
+)
+
+// Nodes compute the entries of their keys with package reconcile. The state machine only gives each change the index of its report,
+// so the rule can be improved without another protocol.
+
+// outdated reports whether a node has computed the entry from a state that lacked its own last report, as it does just after a
+// start. What it had reported before would count as a new change. The node reports the key again.
+func (h Held) outdated(old Held) bool {
+	return !h.Entry.IsZero() && !old.Entry.IsZero() && !h.CertsSince.Equal(old.CertsSince)
+}
+
+// Lists reports whether the keys of a node's report are listed as it reported them.
+func (s *State) Lists(node string, r *ReportKeys) bool {
+	known := s.Keys[r.Slot][node].Keys
+	return !slices.ContainsFunc(r.Put, func(h Held) bool {
+		return known[h.Fingerprint].Stored != h.Stored || known[h.Fingerprint].Certs != h.Certs
+	})
+}
+
+// versionEntry gives the changes in a reported entry their version.
+func (s *State) versionEntry(slot string, h *Held, old Held, at time.Time) {
+	var changed bool
+	if h.Entry, changed = h.Entry.Stamp(reconcile.Version(s.Index)); h.Entry != old.Entry {
+		h.CertsSince = at
+	}
+	if h.StoredSince = old.StoredSince; changed {
+		h.StoredSince = at
+	}
+	s.inheritChangeTime(slot, h)
+}
+
+// undelete forgets that certificates were deleted from a copy, so that they are copied back.
+func (h *Held) undelete(at time.Time) {
+	h.CertsGone, h.StoredSince = "", time.Time{}
+	if !h.Entry.IsZero() {
+		h.Entry, h.CertsSince = h.Entry.Decode().Undelete().Encode(), at
+	}
+}

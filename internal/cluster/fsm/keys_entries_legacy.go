@@ -1,0 +1,65 @@
+package fsm
+
+import "time"
+
+// In protocol 3, one digest and one time cover the names, the public key object and the certificates of a key, and the last change
+// counts. Protocol 4 gives each its own version (keys_entries.go).
+
+// recordEntryChange records when a report changed a key's entry. A node that has followed another one reports the time of the original
+// change. A node that reports the digest for the first time has changed nothing.
+func (s *State) recordEntryChange(slot string, h *Held, old Held, at time.Time) {
+	switch {
+	case h.Stored == old.Stored && h.StoredSince.IsZero():
+		h.StoredSince = old.StoredSince
+	case h.StoredSince.After(at):
+		h.StoredSince = at
+	case h.StoredSince.IsZero() && h.Stored != "" && old.Stored != "":
+		h.StoredSince = at
+	}
+	if old.Fingerprint == "" {
+		s.inheritChangeTime(slot, h)
+	}
+}
+
+// inheritChangeTime gives a new copy of a key the time of the change that it arrived with, so that it counts as later than copies without it.
+func (s *State) inheritChangeTime(slot string, h *Held) {
+	for _, inv := range s.Keys[slot] {
+		if since := inv.Keys[h.Fingerprint].StoredSince; since.After(h.StoredSince) && inv.Keys[h.Fingerprint].Stored == h.Stored {
+			h.StoredSince = since
+		}
+	}
+}
+
+// Behind reports whether another node's copy of the key has certificates or later changes that this copy lacks.
+func (h Held) Behind(other Held) bool {
+	return h.LacksCerts(other) || h.Stored != other.Stored && h.Stored != "" && other.Stored != "" && other.StoredSince.After(h.StoredSince)
+}
+
+// Touched returns when anything that is stored with the key was last changed.
+func (h Held) Touched() time.Time {
+	if h.StoredSince.After(h.CertsSince) {
+		return h.StoredSince
+	}
+	return h.CertsSince
+}
+
+// protocolStored is the first protocol in which the names of keys are synchronized.
+const protocolStored = 3
+
+// LastReport returns the time of the last report on a slot, for Package.Listed. It is zero in earlier protocols.
+func (s *State) LastReport(slot string, keys []string) (last time.Time) {
+	if s.Protocol() < protocolStored {
+		return last
+	}
+	for _, inv := range s.Keys[slot] {
+		if inv.Reported.After(last) {
+			last = inv.Reported
+		}
+		for _, fp := range keys { // a report in parts may be unfinished
+			if at := inv.Keys[fp].Touched(); at.After(last) {
+				last = at
+			}
+		}
+	}
+	return last
+}

@@ -1,0 +1,142 @@
+package fsm
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// PKCS#11 limits neither the names of keys nor their number, but the cluster must. Each key is fitted to the limits
+// separately, so that one unusual key does not keep the others from being listed.
+
+// Report returns the differences between the keys found in a slot and the State, as commands within the size limit. gone names
+// listed keys that no longer exist. New keys beyond the limit are counted in unlisted; keys that are listed stay listed.
+func (s *State) Report(slot, node string, found iter.Seq[Held], gone []string, loose int) (list []*ReportKeys, unlisted int) {
+	return s.report(slot, node, found, gone, loose, false)
+}
+
+// ReportAgain is Report for a node for which Report has found no difference under the current protocol. Its keys then have the
+// purposes that they have on all nodes, and commands keep that so. It therefore does not read the other nodes' copies of each key.
+func (s *State) ReportAgain(slot, node string, found iter.Seq[Held], gone []string, loose int) (list []*ReportKeys, unlisted int) {
+	return s.report(slot, node, found, gone, loose, true)
+}
+
+func (s *State) report(slot, node string, found iter.Seq[Held], gone []string, loose int, agreed bool) (list []*ReportKeys, unlisted int) {
+	known, purposes := s.Keys[slot][node], s.Protocol() >= ProtocolPurposes
+	loose = min(loose, maxLoose)
+	var put, fresh []Held
+	for h := range found {
+		old, listed := known.Keys[h.Fingerprint]
+		h.Since, h.CertsGone, h.CertsSince, h.FromClients = old.Since, old.CertsGone, old.CertsSince, old.FromClients // kept by apply
+		if listed && h.Protected == old.Protected {
+			h.Born, h.ProtectedSince = old.Born, old.ProtectedSince
+		}
+		if h.Stored == old.Stored && h.StoredSince.IsZero() {
+			h.StoredSince = old.StoredSince
+		}
+		applied := func() Held { // the report itself has only what the token says: the purpose may change while it is on its way
+			after := h
+			if agreed && purposes && h.Class == PrivateKey {
+				after.Use = stricterUse(old.Use, h.newPurpose(old))
+			} else {
+				after.Use = s.purposeAfterReport(slot, h, old)
+			}
+			return after
+		}
+		if listed && old == applied() && !known.Kept[h.Fingerprint] {
+			continue
+		}
+		switch s.fitToLimits(&h); {
+		case !listed:
+			fresh = append(fresh, h)
+		case old != applied() || known.Kept[h.Fingerprint]:
+			put = append(put, h)
+		}
+	}
+	slices.SortFunc(fresh, func(a, b Held) int { return cmp.Compare(a.Fingerprint, b.Fingerprint) })
+	room := max(0, maxKeys-len(known.Keys)+len(gone))
+	if len(fresh) > room {
+		fresh, unlisted = fresh[:room], len(fresh)-room
+	}
+	if put = append(put, fresh...); len(put)+len(gone) == 0 && known.Loose == loose && !known.Reported.IsZero() {
+		return nil, unlisted
+	}
+	for first := true; first || len(put)+len(gone) > 0; first = false {
+		n, r := batchSize(put), min(len(gone), maxReport/2)
+		list = append(list, &ReportKeys{Slot: slot, Put: put[:n], Remove: gone[:r], Loose: loose})
+		put, gone = put[n:], gone[r:]
+	}
+	list[len(list)-1].Complete = true
+	return list, unlisted
+}
+
+// batchSize returns how many of the keys fit into one report.
+func batchSize(put []Held) int {
+	size := 0
+	for n, h := range put[:min(len(put), maxReport/2)] {
+		b, err := json.Marshal(h)
+		if size += len(b); err != nil || size > maxReportSize && n > 0 {
+			return max(n, 1)
+		}
+	}
+	return min(len(put), maxReport/2)
+}
+
+// ObstacleCertificates is the code of a Held.Obstacle: more certificates have the ID of the key than can be listed.
+const ObstacleCertificates = "certificates"
+
+// fitToLimits shortens the attributes of a key to the cluster's limits. An excess that users can fix becomes the key's obstacle.
+func (s *State) fitToLimits(h *Held) {
+	s.Spare(h)
+	if n := h.Certificates; n > maxBeside {
+		h.Certificates = maxBeside
+		if h.Extractable || h.Obstacle == "" { // otherwise it could not be copied with fewer either
+			h.Obstacle = fmt.Sprintf("%s: %d", ObstacleCertificates, n)
+			if s.Protocol() < ProtocolReasons {
+				h.Obstacle = fmt.Sprintf("%d certificates have its ID, and at most %d can be listed: remove those that nobody needs", n, maxBeside)
+			}
+		}
+	}
+	if h.ID = shortenName(h.ID, maxKeyID, checkID); s.Protocol() < protocolCutIDs && !hexPattern.MatchString(h.ID) {
+		h.ID = ""
+	}
+	h.Label = shortenName(h.Label, maxKeyLabel, checkBlob)
+	h.Type = shortenName(cmp.Or(h.Type, "unknown"), maxKeyType, checkLine)
+	h.Obstacle = clipTo(strings.ToValidUTF8(h.Obstacle, "?"), maxText-len("..."))
+	if checkText("attributes", h.Traits, maxTraits) != nil {
+		h.Traits = "" // as if the node reported none
+	}
+}
+
+// shortenName returns s if it is valid, and otherwise its beginning with a digest of the whole. Different texts stay different,
+// because a text that looks shortened is shortened too.
+func shortenName(s string, limit int, valid func(what, s string, limit int) error) string {
+	if valid("", s, limit) == nil && !shortenedPattern.MatchString(s) {
+		return s
+	}
+	sum := sha256.Sum256([]byte(s))
+	mark := fmt.Sprintf("… sha256:%x", sum[:16])
+	begin := strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) {
+			return '?'
+		}
+		return r
+	}, strings.ToValidUTF8(s[:min(len(s), limit-len(mark), 40)], ""))
+	return strings.TrimSpace(begin) + mark
+}
+
+// checkID requires a CKA_ID in hexadecimal, which may have been shortened.
+func checkID(what, s string, limit int) error {
+	return check(checkMatch(what, s, idPattern, "hexadecimal digits in lower case are needed"), checkBlob(what, s, limit))
+}
+
+var (
+	shortenedPattern = regexp.MustCompile(`… sha256:[0-9a-f]{32}$`)
+	idPattern        = regexp.MustCompile(`^([0-9a-f]{2})*(… sha256:[0-9a-f]{32})?$`)
+)

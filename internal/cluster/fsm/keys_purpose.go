@@ -1,0 +1,44 @@
+package fsm
+
+import "slices"
+
+// A key's certificate says what it is for, and signing clients are limited to purposes. So a certificate for another purpose gives
+// the key to other clients.
+
+// ChangesPurpose reports whether a certificate for one of KeyKinds changes what a key is for. The first one of a key whose purpose
+// may be only a default does not, unless a signing client gets the key by it.
+func (s *State) ChangesPurpose(slot, fp, kind string) bool {
+	if s.KeyKind(slot, fp) == kind {
+		return false
+	}
+	if _, master := s.Escrow.Masters[fp]; master || s.formerUse(slot, fp) != "" || len(s.Certificates.Of(slot, fp, KeptPurpose)) > 0 {
+		return true
+	}
+	for _, c := range s.SigningClients { // keys of earlier releases have no record of a chosen purpose
+		if c.Slot == slot && slices.Contains(c.Uses, kind) && !slices.Contains(c.Uses, s.KeyKind(slot, fp)) {
+			return true
+		}
+	}
+	for _, inv := range s.Keys[slot] {
+		for _, h := range []Held{inv.Keys[fp], inv.Gone[fp].Key} {
+			if h.Certificates > 0 || h.CertsGone != "" {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// UnenforcedPolicy returns a policy that an act would evade by changing a key's purpose, because a member's program is too old to
+// ask for its approvals.
+func (s *State) UnenforcedPolicy(act string) (policy string, found bool) {
+	if s.Protocol() >= ProtocolRecords {
+		return "", false
+	}
+	for _, policy := range signActs {
+		if policy != act && s.CoveredAct(policy) {
+			return policy, true
+		}
+	}
+	return "", false
+}

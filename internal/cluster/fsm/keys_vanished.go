@@ -1,0 +1,395 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/sys/cow"
+)
+
+// A key that a node has listed is expected until somebody ends it. So each such key is on a token, or has a Destruction, or is in
+// State.Vanished. The only other ends are a person's removal of its last copy, or of the slot from the last node that has it.
+
+// ProtocolExpected is the first protocol that records vanished keys, who has ended a key, and which keys drills have tested.
+const ProtocolExpected = 5
+
+const (
+	actVanished     = "key.vanished"
+	keysConfirmLoss = "keys.confirm-loss"
+
+	// maxVanishedEntries limits the keys that get an audit entry of their own when many vanish at once.
+	maxVanishedEntries = 20
+
+	// removalLife limits how long after a person's act the removal of a last copy counts as theirs.
+	removalLife = 10 * time.Minute
+)
+
+// A Vanished is a key whose last copy is gone although nobody has decided that.
+type Vanished struct {
+	Slot   string    `json:"slot"`
+	Key    Held      `json:"key"`             // the key as it was
+	Time   time.Time `json:"time"`            // when the cluster learned of it
+	Node   string    `json:"node"`            // the node that had the last copy
+	Cause  string    `json:"cause"`           // VanishedDeleted, VanishedWithNode or VanishedWithToken
+	Backup StoredAt  `json:"backup,omitzero"` // its newest backup at that time
+}
+
+// Causes of a Vanished.
+const (
+	VanishedDeleted   = "deleted"        // it is no longer on its token
+	VanishedWithNode  = "node-removed"   // its node is no longer a member
+	VanishedWithToken = "token-replaced" // its node has another token in the slot
+)
+
+// Words completes a sentence whose subject is the key.
+func (v Vanished) Words() string {
+	switch v.Cause {
+	case VanishedWithNode:
+		return "was only on " + v.Node + ", which was removed from the cluster"
+	case VanishedWithToken:
+		return "was only on the token that " + v.Node + " no longer has"
+	}
+	return "has disappeared from its last token, on " + v.Node
+}
+
+// VanishedKey returns the record of a key that has vanished. While the slot's policy is about to follow the key's deletion, it
+// reports false: that policy is a decision.
+func (s *State) VanishedKey(slot, fp string) (Vanished, bool) {
+	if len(s.Vanished) == 0 { // fast path: this is called for every key
+		return Vanished{}, false
+	}
+	v, found := s.Vanished[destructionName(slot, fp)]
+	return v, found && !s.aboutToFollow(slot, fp)
+}
+
+// VanishedKeys returns the keys that VanishedKey reports, by slot and label.
+func (s *State) VanishedKeys() []Vanished {
+	list := slices.DeleteFunc(slices.Collect(maps.Values(s.Vanished)), func(v Vanished) bool { return s.aboutToFollow(v.Slot, v.Key.Fingerprint) })
+	slices.SortFunc(list, func(a, b Vanished) int {
+		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key.Label, b.Key.Label), cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint))
+	})
+	return list
+}
+
+func (s *State) aboutToFollow(slot, fp string) bool {
+	for _, inv := range s.Keys[slot] {
+		if g := inv.Gone[fp]; !g.Due.IsZero() && !g.Loss && !g.Postponed {
+			return true
+		}
+	}
+	return false
+}
+
+// LastKnown returns a key as a node lists it, or else as the first other node or AbsentKey does.
+func (s *State) LastKnown(slot, node, fp string) Held {
+	if key, held := s.Keys[slot][node].Keys[fp]; held {
+		return key
+	}
+	for _, other := range sorted(s.Keys[slot]) {
+		if key, held := s.Keys[slot][other].Keys[fp]; held {
+			return key
+		}
+	}
+	key, _ := s.AbsentKey(slot, fp)
+	return key
+}
+
+// AbsentKey returns the last record of a key that has vanished, is destroyed, or was removed from its last token.
+func (s *State) AbsentKey(slot, fp string) (Held, bool) {
+	if d, ordered := s.Destruction(slot, fp); ordered {
+		return d.Key, true
+	}
+	if v, found := s.Vanished[destructionName(slot, fp)]; found {
+		return v.Key, true
+	}
+	_, g := s.lastGone(slot, fp)
+	return g.Key, g.Key.Fingerprint != "" && !s.listsKey(slot, fp)
+}
+
+// AbsentKeys returns the keys of a slot that AbsentKey finds, by fingerprint.
+func (s *State) AbsentKeys(slot string) map[string]Held {
+	keys := map[string]Held{}
+	for _, inv := range s.Keys[slot] {
+		for fp := range inv.Gone {
+			if h, absent := s.AbsentKey(slot, fp); absent {
+				keys[fp] = h
+			}
+		}
+	}
+	for _, v := range s.Vanished {
+		if v.Slot == slot {
+			keys[v.Key.Fingerprint] = v.Key
+		}
+	}
+	for _, d := range s.Destroyed {
+		if d.Slot == slot {
+			keys[d.Key.Fingerprint] = d.Key
+		}
+	}
+	return keys
+}
+
+// lastGone returns the latest removal of a key from a token.
+func (s *State) lastGone(slot, fp string) (node string, last Gone) {
+	for name, inv := range s.Keys[slot] {
+		if g, gone := inv.Gone[fp]; gone && (node == "" || cmp.Or(g.At.Compare(last.At), cmp.Compare(name, node)) > 0) {
+			node, last = name, g
+		}
+	}
+	return node, last
+}
+
+// expects reports whether a key should be in a slot, and is not: it has vanished, or is not restored yet.
+func (s *State) expects(slot, fp string) bool {
+	_, vanished := s.Vanished[destructionName(slot, fp)]
+	_, lost := s.lostSlot(slot).Keys[fp]
+	_, ordered := s.Destruction(slot, fp)
+	return s.Protocol() >= ProtocolExpected && (vanished || lost && !ordered && !s.knowsKey(slot, fp))
+}
+
+// trackKeys records the keys that a command has taken from their last token, and forgets those that are back. It compares the
+// states, so that it also covers commands that remove nodes or tokens indirectly.
+func (s *State) trackKeys(before *State, cmd Command, m Meta) {
+	var gone []Vanished
+	report, reports := cmd.(*ReportKeys)
+	_, upgrades := cmd.(*SetNode)
+	switch {
+	case before.Protocol() < ProtocolExpected:
+		if upgrades && s.Protocol() >= ProtocolExpected { // not when the last older node is removed: it applies that, too
+			gone = s.goneEarlier()
+		}
+	case reports:
+		gone = before.reportedGone(report, m.Node)
+		s.welcomeBack(report, m.Node)
+	case !cow.Same(before.Keys, s.Keys):
+		gone = s.goneWithTokens(before)
+	}
+	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(v.Slot, v.Key) }), m)
+	s.trackCertificates(before, cmd, m)
+}
+
+// welcomeBack forgets the vanished keys that a node has listed again. If a person has restored one, it may return to all nodes.
+func (s *State) welcomeBack(r *ReportKeys, node string) {
+	back, restored := map[string]bool{}, map[string]bool{}
+	for _, h := range r.Put {
+		if v, vanished := s.Vanished[destructionName(r.Slot, h.Fingerprint)]; vanished && s.listsKey(r.Slot, h.Fingerprint) {
+			back[h.Fingerprint] = true
+			for _, p := range s.Packages {
+				if p.Backup != nil && p.Slot == r.Slot && p.Source == node && !p.Created.Before(v.Time) && slices.Contains(p.Keys, h.Fingerprint) {
+					restored[h.Fingerprint] = true
+				}
+			}
+		}
+	}
+	s.forgetVanished(r.Slot, maps.Keys(back))
+	if len(restored) > 0 {
+		s.forgetRemovals(r.Slot, restored)
+	}
+}
+
+// reportedGone returns the keys that a node's report removes.
+func (s *State) reportedGone(r *ReportKeys, node string) (gone []Vanished) {
+	for _, fp := range r.Remove {
+		if h, had := s.Keys[r.Slot][node].Keys[fp]; had && r.loses(h) {
+			gone = append(gone, Vanished{Slot: r.Slot, Key: h, Node: node, Cause: VanishedDeleted})
+		}
+	}
+	return gone
+}
+
+// goneWithTokens returns the keys of the tokens that have left, except where a person has removed the slot from a node.
+func (s *State) goneWithTokens(before *State) (gone []Vanished) {
+	for _, slot := range sorted(before.Keys) {
+		for _, node := range sorted(before.Keys[slot]) {
+			_, member := s.Nodes[node]
+			_, seated := s.Slots[slot].Seats[node]
+			if len(s.Keys[slot][node].Keys) > 0 || member && !seated {
+				continue
+			}
+			cause := VanishedWithNode
+			if member {
+				cause = VanishedWithToken
+			}
+			for _, fp := range sorted(before.Keys[slot][node].Keys) {
+				gone = append(gone, Vanished{Slot: slot, Key: before.Keys[slot][node].Keys[fp], Node: node, Cause: cause})
+			}
+		}
+	}
+	return gone
+}
+
+// goneEarlier returns the keys that were removed from tokens before ProtocolExpected.
+func (s *State) goneEarlier() (gone []Vanished) {
+	for _, slot := range sorted(s.Keys) {
+		for _, node := range sorted(s.Keys[slot]) {
+			for _, fp := range sorted(s.Keys[slot][node].Gone) {
+				if last, g := s.lastGone(slot, fp); last == node {
+					gone = append(gone, Vanished{Slot: slot, Key: g.Key, Node: node, Cause: VanishedDeleted})
+				}
+			}
+		}
+	}
+	return gone
+}
+
+// accountsFor reports whether a key is on a token, or somebody has ended it.
+func (s *State) accountsFor(slot string, h Held) bool {
+	fp := h.Fingerprint
+	for _, inv := range s.Keys[slot] {
+		g := inv.Gone[fp]
+		if _, has := inv.Keys[fp]; has || g.Confirmed && !g.At.Before(h.Since) { // not if it has come back since
+			return true
+		}
+	}
+	_, ordered := s.Destruction(slot, fp)
+	return ordered
+}
+
+// expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The node reports
+// the removal only after the act, when it is sure of it.
+func (s *State) expectRemoval(c *BeginAct, m Meta) {
+	inv, keys := s.Keys[c.Slot][m.Node], c.Keys.Items()
+	if !c.Last || len(keys) != 1 || c.Act != keyRemoveHere && c.Act != keyRename || inv.Keys[keys[0].Fingerprint].Fingerprint == "" {
+		return
+	}
+	inv.Ending = with(inv.Ending, keys[0].Fingerprint, m.Time.Add(removalLife))
+	maps.DeleteFunc(inv.Ending, func(_ string, until time.Time) bool { return until.Before(m.Time) })
+	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
+}
+
+// takeRemoval reports whether the removal of a key was expected, and forgets that.
+func (i *Inventory) takeRemoval(fp string, now time.Time) bool {
+	until, expected := i.Ending[fp]
+	if expected {
+		i.Ending = orNil(without(i.Ending, fp))
+	}
+	return now.Before(until)
+}
+
+// recordVanished adds keys to State.Vanished and to the audit log. It cannot refuse, because they are already gone. If the list is
+// full, only keys with a purpose are added, up to a second limit.
+func (s *State) recordVanished(before *State, keys []Vanished, m Meta) {
+	if len(keys) == 0 {
+		return
+	}
+	all, told := map[string]Vanished{}, map[string]int{}
+	maps.Copy(all, s.Vanished)
+	for _, v := range keys {
+		fp := v.Key.Fingerprint
+		if _, known := all[destructionName(v.Slot, fp)]; known {
+			continue
+		}
+		v.Time, v.Backup = m.Time, before.newestBackupOf(v.Slot, fp)
+		if len(all) < maxVanished || v.Key.Use != "" && len(all) < 2*maxVanished {
+			all[destructionName(v.Slot, fp)] = v
+		}
+		if s.aboutToFollow(v.Slot, fp) { // recordDeletions has an entry for it
+			continue
+		}
+		if told[v.Slot]++; told[v.Slot] <= maxVanishedEntries {
+			s.record(m, Entry{Act: actVanished, Object: "slot/" + v.Slot, Result: Failed, Scope: NewScope(nil, fp),
+				Detail: fmt.Sprintf("key %s (%s), last on node/%s: %s", strings.Map(printable, clip(v.Key.Label)), fp, v.Node, v.Cause)})
+		}
+	}
+	for _, slot := range sorted(told) {
+		if more := told[slot] - maxVanishedEntries; more > 0 {
+			s.record(m, Entry{Act: actVanished, Object: "slot/" + slot, Result: Failed, Detail: plural(more, "more key")})
+		}
+	}
+	s.Vanished = orNil(all)
+}
+
+// forgetVanished removes keys from State.Vanished.
+func (s *State) forgetVanished(slot string, fingerprints iter.Seq[string]) {
+	var rest map[string]Vanished
+	for fp := range fingerprints {
+		if _, found := s.Vanished[destructionName(slot, fp)]; found {
+			if rest == nil {
+				rest = maps.Clone(s.Vanished)
+			}
+			delete(rest, destructionName(slot, fp))
+		}
+	}
+	if rest != nil {
+		s.Vanished = orNil(rest)
+	}
+}
+
+// MaxConfirmedKeys limits the keys in one ConfirmLoss, so that it fits a request for approval.
+const MaxConfirmedKeys = 500
+
+// The audit entry of a ConfirmLoss has room for the first keys. The others are in further entries.
+const (
+	describedKeys = 2
+	keysPerEntry  = 7
+)
+
+// ConfirmLoss is a person's decision that vanished keys are gone for good. Their backups may then be deleted.
+type ConfirmLoss struct {
+	Slot   string   `json:"slot"`
+	Keys   []string `json:"keys"` // fingerprints
+	Reason string   `json:"reason"`
+
+	Certificates bool `json:"certificates,omitempty" since:"6"` // only their certificates have vanished, and the keys stay
+}
+
+func (c *ConfirmLoss) Kind() string { return keysConfirmLoss }
+
+func (c *ConfirmLoss) rules() rules {
+	return personal(ofSlot(c.Slot, c.Keys...), effects{also: destroyActs}).notByNodes(refuse("deletion-by-node"))
+}
+
+func (c *ConfirmLoss) describe() (string, string) {
+	what := plural(len(c.Keys), "key")
+	if c.Certificates {
+		what = "only the certificates of " + what
+	}
+	return "slot/" + c.Slot, clipTo(what+", "+strings.Join(c.Keys[:min(len(c.Keys), describedKeys)], " ")+": "+c.Reason, maxText-10)
+}
+
+func (c *ConfirmLoss) validate() error {
+	if strings.TrimSpace(c.Reason) == "" {
+		return Errorf(Invalid, "a reason is needed for the audit log")
+	}
+	return check(checkLabel(c.Slot), checkFingerprints(c.Keys), checkRange("number of keys", len(c.Keys), 1, MaxConfirmedKeys),
+		checkText("reason", c.Reason, maxReason))
+}
+
+// allowed refuses programs, and master escrow keys that copies in escrow need.
+func (c *ConfirmLoss) allowed(s *State, m Meta) error {
+	if c.Certificates {
+		return m.Actor.InPerson()
+	}
+	return check(checkEach(c.Keys, s.checkMasterUnused), m.Actor.InPerson())
+}
+
+func (c *ConfirmLoss) apply(s *State, m Meta) error {
+	find := s.VanishedKey
+	if c.Certificates {
+		find = s.VanishedCertificate
+	}
+	var orders []Destruction
+	for _, fp := range c.Keys {
+		v, found := find(c.Slot, fp)
+		if !found {
+			return refuse("not-vanished", clip(fp), c.Slot)
+		}
+		orders = append(orders, Destruction{Slot: c.Slot, Key: v.Key, Time: m.Time, By: m.Actor.String(), Reason: c.Reason,
+			DeletedOn: v.Node, DeletedAt: v.Time})
+	}
+	for keys := range slices.Chunk(c.Keys[min(len(c.Keys), describedKeys):], keysPerEntry) {
+		further := slices.DeleteFunc(slices.Clone(keys), func(fp string) bool { return slices.Contains(c.Keys[:min(len(c.Keys), maxEntryKeys)], fp) })
+		s.record(m, Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, further...),
+			Detail: clipTo("further keys: "+strings.Join(keys, " "), maxText)})
+	}
+	if c.Certificates {
+		s.confirmUncertified(c.Slot, c.Keys)
+		return nil
+	}
+	return s.destroy(EndedByLoss, orders...)
+}

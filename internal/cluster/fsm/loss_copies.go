@@ -1,0 +1,231 @@
+package fsm
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// An availability says how a key, or the keys of a token, can still be reached. More is better.
+type availability int
+
+const (
+	unreachable availability = iota
+	lockedOut                // too few custodians may activate its token; or only the shares of a wrapping key open its backup
+	stranded                 // its token has failed, and may be repaired
+	restorable               // a backup or escrow has it
+	usable                   // it is on a working token that enough people can activate
+)
+
+// Copies says how the keys of a slot can still be reached. Applying a command, previews and alerts all use it. A removal that has
+// begun counts as done.
+type Copies struct {
+	s       *State
+	slot    string
+	tokens  map[string]availability // by node
+	same    func() map[string][]string
+	backups func() []BackedUp
+}
+
+// Copies returns the copies in a slot. The State does not know which nodes are offline; those that the caller names count as failed.
+func (s *State) Copies(label string, offline ...string) Copies {
+	slot := s.Slots[label]
+	c := Copies{s: s, slot: label, tokens: make(map[string]availability, len(slot.Seats)), same: sync.OnceValue(slot.SameTokens),
+		backups: sync.OnceValue(func() []BackedUp { return s.UsableBackups(label) })}
+	for node, seat := range slot.Seats {
+		if c.tokens[node] = s.tokenAvailability(slot, seat); slices.Contains(offline, node) {
+			c.tokens[node] = min(c.tokens[node], stranded)
+		}
+	}
+	for _, act := range s.Acts {
+		if act.Act == seatRemove && act.Object == "slot/"+label {
+			delete(c.tokens, act.Node)
+		}
+	}
+	return c
+}
+
+func (s *State) tokenAvailability(slot Slot, seat Seat) availability {
+	a := usable
+	if seat.State == Broken || seat.NoToken || seat.CodeRefused && seat.Mode == Generated {
+		a = stranded
+	}
+	if seat.Mode == Shared {
+		p, _ := slot.Generation(seat.Generation)
+		a = min(a, s.Whole().splitAvailability(slot.Label, p))
+	}
+	return a
+}
+
+// splitAvailability says whether enough custodians can give their shares. A temporary password only delays one.
+func (s *State) splitAvailability(slot string, p Split) availability {
+	kept, able, g := 0, 0, grants[MayActivate]
+	for _, share := range p.Shares {
+		if len(s.CardsOf(share)) == 0 && !s.Custodians[share.Account].opens(share) {
+			continue
+		}
+		kept++
+		a := s.Accounts[share.Account]
+		if !a.Disabled && slices.ContainsFunc(a.Roles, func(r RoleGrant) bool { return slices.Contains(g.whose(), r.Role) && s.covers(r, g, slot) }) {
+			able++
+		}
+	}
+	switch {
+	case kept < max(1, p.Threshold):
+		return unreachable
+	case able < p.Threshold:
+		return lockedOut
+	}
+	return usable
+}
+
+// Unusable returns the nodes whose token in the slot does not count, sorted.
+func (c Copies) Unusable() []string {
+	return slices.DeleteFunc(sorted(c.s.Slots[c.slot].Seats), func(node string) bool { return c.tokens[node] == usable })
+}
+
+// Usable reports whether a node has a copy of a key that counts.
+func (c Copies) Usable(node, fp string) bool { return c.on(node, fp) == usable }
+
+// Others returns the other nodes with a usable copy of the key that a node holds, sorted.
+func (c Copies) Others(node string, key Held) []string {
+	nodes := []string{}
+	for other := range c.tokens {
+		if other != node && c.sameKey(node, key, other) && c.Usable(other, key.Fingerprint) {
+			nodes = append(nodes, other)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
+// sameKey reports whether another node lists the key that a node holds. Where only names identify it, they must see one token.
+func (c Copies) sameKey(node string, key Held, other string) bool {
+	theirs, has := c.s.Keys[c.slot][other].Keys[key.Fingerprint]
+	return has && (other == node || key.Identified() && theirs.Identified() || slices.Contains(c.same()[node], other))
+}
+
+// on returns the availability of a key on one node. It may still list a key that was removed from its token through another node.
+func (c Copies) on(node, fp string) availability {
+	held := c.s.Keys[c.slot]
+	key, has := held[node].Keys[fp]
+	removedBy := func(other string) bool {
+		gone, reported := held[other].Gone[fp]
+		return held[other].Removing[fp] != "" || reported && !gone.At.Before(key.Since)
+	}
+	if !has || held[node].Removing[fp] != "" || slices.ContainsFunc(c.same()[node], removedBy) {
+		return unreachable
+	}
+	return c.tokens[node]
+}
+
+// best returns the availability of a key on the nodes for which holds is true, and in backups.
+func (c Copies) best(fp string, holds func(node string) bool) (a availability) {
+	for node := range c.tokens {
+		if holds(node) {
+			if a = max(a, c.on(node, fp)); a == usable {
+				return a
+			}
+		}
+	}
+	id := MarkID(fp)
+	for _, b := range c.backups() {
+		for _, f := range b.Files {
+			if _, has := id.Find(f.Keys); has && c.s.Tested(c.slot, fp).Counts(c.s, b.Node, f.Index) {
+				a = max(a, c.ofBackup(f))
+			}
+		}
+	}
+	return a
+}
+
+// UsableBackups is CurrentBackups, unless it is in doubt that anybody has the recovery code and cards.
+func (s *State) UsableBackups(slot string) []BackedUp {
+	if s.Backup.Unproved() {
+		return nil
+	}
+	return s.CurrentBackups(slot)
+}
+
+// CurrentBackups returns the stored backups of a slot that the current recovery code, cards and wrapping key open, by node.
+func (s *State) CurrentBackups(slot string) (list []BackedUp) {
+	if len(s.Backup.Keys) == 0 {
+		return nil
+	}
+	openable := s.openable(slot)
+	for _, node := range sorted(s.Nodes) {
+		list = append(list, BackedUp{Node: node, Slot: slot, Files: openable(s.BackedUp(node, slot))})
+	}
+	return list
+}
+
+// openable returns the filter of CurrentBackups.
+func (s *State) openable(slot string) func([]StoredBackup) []StoredBackup {
+	opens := s.Backup.StillOpen()
+	if s.Backup.Cards.Lacking() == 0 {
+		opens = append(opens, BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock()))
+	}
+	return func(files []StoredBackup) []StoredBackup {
+		return slices.DeleteFunc(slices.Clone(files), func(f StoredBackup) bool {
+			return !slices.Contains(opens, f.Opens) || !s.Labeled(slot).Unwraps(f.Under)
+		})
+	}
+}
+
+// BackupOpens returns StoredBackup.Opens for the digest of a recovery code and the lock of a backup key.
+func BackupOpens(code string, lock []byte) string {
+	var compact bytes.Buffer // a manifest indents it
+	if json.Compact(&compact, lock) == nil {
+		lock = compact.Bytes()
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s %x\n", code, lock)))
+}
+
+// SameTokens maps each node that shares its token to the sorted nodes that see it, itself included. Keyferry puts one transport key
+// on each token, so nodes that state the same one see the same token.
+func (s Slot) SameTokens() map[string][]string {
+	if len(s.Seats) < 2 {
+		return nil
+	}
+	by, serials := make(map[string][]string, len(s.Seats)), map[string]string{}
+	for _, node := range sorted(s.Seats) {
+		seat := s.Seats[node]
+		key := cmp.Or(seat.KeyRing, statedTransport(seat.Receiver))
+		if s.Sync.Mode == ByDevice { // then the serial number counts too, because the device may not accept a transport key
+			serials[seat.Serial] = cmp.Or(serials[seat.Serial], key, "serial number "+seat.Serial)
+			key = serials[seat.Serial]
+		}
+		by[key] = append(by[key], node)
+	}
+	same := map[string][]string{}
+	for key, nodes := range by {
+		for _, node := range nodes {
+			if key != "" && len(nodes) > 1 {
+				same[node] = nodes
+			}
+		}
+	}
+	return orNil(same)
+}
+
+// statedTransport returns the transport key in a Seat.Receiver. It is part of the protocol, so it does not use syncpkg. The signature
+// would prove only the author, whom the State knows.
+func statedTransport(jws string) string {
+	parts := strings.Split(jws, ".")
+	if len(parts) != 3 {
+		return ""
+	}
+	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
+	if err != nil {
+		return ""
+	}
+	_, rest, _ := bytes.Cut(payload, []byte(`"transport":"`))
+	key, _, _ := bytes.Cut(rest, []byte(`"`))
+	return string(key)
+}

@@ -1,0 +1,44 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// Another machine can get the name of a node that is gone. It inherits the roles that people have given to the name: its place in
+// applications and in the sync policies of slots, which reach it only through a new token. It inherits no consent.
+
+// protocolReusedNames is the first protocol in which invitations, requests and shares end with their node.
+const protocolReusedNames = 4
+
+// revokeNodeConsent revokes the consent that was given for a node that is no longer a member.
+func (s *State) revokeNodeConsent(n Node, m Meta) {
+	if s.Protocol() < protocolReusedNames {
+		return
+	}
+	s.meet(incident{Meta: m, event: NodeRemoved, protocol: s.Protocol(), node: n})
+	for _, label := range sorted(s.Slots) { // an earlier generation stays while some token has its code
+		slot := s.Slots[label]
+		if !slices.ContainsFunc(slot.Custody, func(p Split) bool { return slices.Contains(p.Nodes, n.Name) }) {
+			continue
+		}
+		slot.Custody = slices.Clone(slot.Custody)
+		for i, p := range slot.Custody {
+			slot.Custody[i].Nodes = slices.DeleteFunc(slices.Clone(p.Nodes), func(name string) bool { return name == n.Name })
+		}
+		s.Slots = with(s.Slots, label, slot)
+	}
+}
+
+func (s *State) dropInvites(drop func(Invite) bool) {
+	s.Invites = maps.Clone(s.Invites)
+	maps.DeleteFunc(s.Invites, func(_ string, i Invite) bool { return drop(i) })
+}
+
+// HasNamesake reports whether s is so old that a name belongs to an earlier node than the one that has joined at a time. A new node
+// passes through such states while it catches up, and must not take that node's place.
+func (s *State) HasNamesake(name string, joined time.Time) bool {
+	n, there := s.Nodes[name]
+	return there && n.Joined.Before(joined)
+}

@@ -1,0 +1,36 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+)
+
+func testNotices() *RecordNotices {
+	return &RecordNotices{
+		Recipients: []NoticeRecipient{{Name: "ops", Nodes: []string{"node1"}, Severity: "warn", Approvals: true, Repeat: time.Minute, Delivered: epoch, By: "node1", Failures: 1, Next: epoch}},
+		Put: []Notice{{ID: "module_down-01", Kind: "module_down", Node: "node1", Subject: "hsm", Severity: "bad", Witness: "node1", Began: epoch, Raised: true,
+			Told: []string{"ops"}, Ended: epoch, Removed: "node1", Owed: []string{"ops"}}},
+	}
+}
+
+func TestNoticesAreChangedInTurnAndBounded(t *testing.T) {
+	first, err := Notices{}.With(testNotices())
+	if err != nil || len(first.List) != 1 {
+		t.Fatal(first, err)
+	}
+	if _, err := first.With(testNotices()); !errors.Is(err, Conflict) {
+		t.Errorf("a change of an earlier version: %v", err)
+	}
+	if next, err := first.With(&RecordNotices{Version: 1, Drop: sorted(first.List)}); err != nil || len(next.List) != 0 || len(first.List) != 1 {
+		t.Errorf("after a drop: %v, before it: %v, %v", next, first, err)
+	}
+	many := &RecordNotices{Version: 1}
+	for i := range MaxNotices {
+		many.Put = append(many.Put, Notice{ID: fmt.Sprint(i)})
+	}
+	if _, err := first.With(many); !errors.Is(err, Full) {
+		t.Errorf("too many: %v", err)
+	}
+}

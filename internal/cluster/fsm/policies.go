@@ -1,0 +1,229 @@
+package fsm
+
+import (
+	"slices"
+	"time"
+)
+
+// Policy says how many people have to approve an act of one kind before it is done.
+type Policy struct {
+	Act   string    `json:"act"`   // the kind of action, such as "node.remove"; see PolicyActs
+	Needs int       `json:"needs"` // how many people must approve, in addition to the requester; at least 1
+	Role  string    `json:"role"`  // the role that each of them must have
+	Set   time.Time `json:"set"`   // when it was last changed
+	By    string    `json:"by"`
+
+	Version uint64 `json:"version"` // increases with each change; see replacing
+
+	Signed bool `json:"signed,omitempty" since:"3"` // approvals count only with the signature of the person's passkey
+
+	Slot string `json:"slot,omitempty" since:"5"` // the slot whose own policy it is, and whose own officers approve; empty for the cluster
+}
+
+// PolicyAct is a kind of act that a policy can be about. For a command the name is its kind, for an act on
+// an HSM the one that BeginAct gives.
+type PolicyAct struct {
+	Act, Words string
+}
+
+// policyActs is the table of them, in the order in which people read it. What is not here is done without
+// approval, so that opening a slot, and the way out of a disorder, never wait for somebody.
+var policyActs = []PolicyAct{
+	{slotCreate, "Create a slot, or give it a token on another node"},
+	{seatAdmit, "Let a token take part in a slot"},
+	{seatLevel, "Set the security level of a token"},
+	{slotPartition, "Set what a slot may be used for, and by which accounts"},
+	{syncBuild, "Make a package with keys"},
+	{slotSync, "Change how the keys of a slot travel"},
+	{syncRelease, "Let keys travel that wait for a person"},
+	{"keys.restore", "Let keys come back to a node where they were removed"},
+	{backupRestore, "Restore keys from a backup"},
+	{escrowRecover, "Recover a key from escrow"},
+	{certificateIssue, "Create a certificate, signed with a key of a slot"},
+	{certificateRevoke, "Revoke a certificate, or sign or change a CRL"},
+	{signingAdd, "Let a program have digests signed with keys of a slot"},
+	{keyRemoveHere, "Remove a key from one node's token"},
+	{keyDestroy, "Destroy a key on every node"},
+	{slotSetMode, "Switch who holds the code of a slot"},
+	{"slot.change-code", "Change the code of a slot"},
+	{"slot.rotate", "Replace the generated code of a slot by hand"},
+	{"slot.rotation", "Change how often a slot's authentication code is replaced"},
+	{"node.protect", "Change what protects the codes that a node keeps"},
+	{seatRemove, "Remove a slot from a node"},
+	{"custody.put", "Say which people hold the parts of a slot's authentication code"},
+	{"custody.request", "Ask custodians to let others take their place, or to leave shared mode"},
+	{"custody.remove", "Forget the parts of a slot's authentication code"},
+	{"trust.set", "Change which node takes packages from which"},
+	{"invite.add", "Invite a node"},
+	{"node.remove", "Remove a node"},
+	{"node.identity", "Replace the identity of a node"},
+	{"owner.replace", "Replace the owner of the cluster"},
+	{"account.put", "Make an account, change its roles, disable it"},
+	{"account.reset", "Set a temporary password"},
+	{"account.remove", "Remove an account"},
+	{"factor.certificate", "Let a certificate log in to an account"},
+	{factorPasskey, "Add a passkey to an account"},
+	{"app.put", "Add or change an application"},
+	{"app.remove", "Remove an application"},
+	{recoveryCode, "Create or replace the recovery code of backups"},
+	{backupCards, "Choose the smart cards that open the keys in backups"},
+	{destinationSet, "Add, change or remove a destination for backups"},
+	{recipientSet, "Add, change or remove a recipient of notifications"},
+	{policySet, "Change or remove a policy"},
+}
+
+// actsSince says of those acts that came later which Protocol knows policies about them.
+var actsSince = map[string]int{slotCreate: protocolGuards, seatAdmit: protocolGuards, seatLevel: protocolGuards, slotPartition: protocolGuards, certificateIssue: protocolGuards, signingAdd: protocolGuards, factorPasskey: protocolGuards, recoveryCode: protocolGuards, backupCards: protocolGuards, backupRestore: protocolGuards, escrowRecover: protocolGuards,
+	certificateRevoke: ProtocolCRLs, destinationSet: ProtocolOutbound, recipientSet: ProtocolOutbound}
+
+const (
+	policySet   = "policy.set" // also for removing one
+	slotSetMode = "slot.set-mode"
+	slotSync    = "slot.sync"
+	slotCreate  = "slot.create"
+	seatAdmit   = "seat.admit"
+	seatLevel   = "seat.level"
+
+	slotPartition = "slot.partition"
+
+	syncBuild = "sync.build"
+
+	factorPasskey = "factor.passkey"
+
+	certificateIssue = "certificate.issue"
+
+	keyRemoveHere = "key.remove-here"
+	keyDestroy    = "key.destroy"
+	syncRelease   = "sync.release"
+	keysKeep      = "keys.keep"
+	keyFollow     = "key.follow"
+
+	keysRestore     = "keys.restore"
+	backupRestore   = "backup.restore"
+	slotChangeCode  = "slot.change-code"
+	slotRotate      = "slot.rotate"
+	custodyPut      = "custody.put"
+	custodyRemove   = "custody.remove"
+	accountPut      = "account.put"
+	accountReset    = "account.reset"
+	factorCertified = "factor.certificate"
+	appPut          = "app.put"
+	inviteAdd       = "invite.add"
+	trustSet        = "trust.set"
+)
+
+// PolicyActs lists the kinds of acts that people can make a policy about.
+func PolicyActs() []PolicyAct {
+	return slices.Clone(policyActs)
+}
+
+// maxNeeds bounds the people that an act waits for: more than that never come together in time.
+const maxNeeds = 10
+
+func checkPolicyAct(act string) error {
+	if !slices.ContainsFunc(policyActs, func(p PolicyAct) bool { return p.Act == act }) {
+		return Errorf(Invalid, "no policy can be about the action %q", clip(act))
+	}
+	return nil
+}
+
+// SetPolicy makes a policy, or changes one. To change one takes what it asks for itself, besides what
+// the policy on policies asks for.
+type SetPolicy struct {
+	Act      string  `json:"act"`
+	Needs    int     `json:"needs"`
+	Role     string  `json:"role"`
+	Replaces *uint64 `json:"replaces,omitempty"` // the version that its author saw
+	Signed   bool    `json:"signed,omitempty" since:"3"`
+	Slot     string  `json:"slot,omitempty" since:"5"` // empty: the policy is the cluster's
+}
+
+func (c *SetPolicy) Kind() string { return policySet }
+func (c *SetPolicy) rules() rules { return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Act)) }
+
+// policyChange returns the effects of changing a policy. That of a slot leaves the cluster's policy on the same act as it is.
+func policyChange(label, act string) effects {
+	if label != "" {
+		return effects{is: []string{policySet}, policy: Policy{Slot: label, Act: act}}
+	}
+	return effects{is: []string{policySet, act}}
+}
+func (c *SetPolicy) describe() (string, string) {
+	how := ""
+	if c.Signed {
+		how = ", signed with passkeys"
+	}
+	return describePolicy(c.Slot, c.Act, "needs "+plural(c.Needs, "approval")+" by "+c.Role+how)
+}
+
+func (c *SetPolicy) validate() error {
+	return check(checkPolicyAct(c.Act), checkRange("the number of approvals", c.Needs, 1, maxNeeds), checkOneOf("role", c.Role, Approvers()...),
+		checkSlotPolicy(c.Slot, c.Act, c.Role))
+}
+
+func (c *SetPolicy) apply(s *State, m Meta) error {
+	p := Policy{Act: c.Act, Needs: c.Needs, Role: c.Role, Set: m.Time, By: m.Actor.String(), Version: s.Index, Signed: c.Signed, Slot: c.Slot}
+	if c.Slot != "" {
+		return s.putSlotPolicy(p, m)
+	}
+	others := s.approvers(p)
+	if m.Actor.Kind == ByAccount {
+		others = slices.DeleteFunc(others, func(name string) bool { return name == m.Actor.Name })
+	}
+	switch n, able := len(others), s.changeable(p); {
+	case n < c.Needs && c.Signed:
+		return refuse("too-few-passkeys", n, c.Role, c.Needs)
+	case n < c.Needs:
+		return refuse("too-few-approvers", legacyCount(n, plural(n, "account")), c.Role, c.Needs)
+	case !able && c.Signed:
+		return refuse("policy-for-ever-signed", c.Needs, c.Role)
+	case !able:
+		return refuse("policy-for-ever", legacyCount(c.Needs, plural(c.Needs, "approval")), c.Role)
+	}
+	if !s.isApproverRole(c.Role) {
+		s.dropForeignCertificates(c.Role, m)
+	}
+	s.Policies = with(s.Policies, c.Act, p)
+	return nil
+}
+
+// RemovePolicy ends a policy: its acts need no approval any more.
+type RemovePolicy struct {
+	Act      string  `json:"act"`
+	Replaces *uint64 `json:"replaces,omitempty"`       // the version that its author saw
+	Slot     string  `json:"slot,omitempty" since:"5"` // empty: the policy is the cluster's
+}
+
+func (c *RemovePolicy) Kind() string               { return "policy.remove" }
+func (c *RemovePolicy) rules() rules               { return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Act)) }
+func (c *RemovePolicy) describe() (string, string) { return describePolicy(c.Slot, c.Act, "") }
+
+func (c *RemovePolicy) validate() error {
+	return check(checkPolicyAct(c.Act), checkSlotPolicy(c.Slot, c.Act, CryptoOfficer))
+}
+
+func (c *RemovePolicy) apply(s *State, _ Meta) error {
+	if _, ok := s.Policy(c.Slot, c.Act); !ok {
+		return refuse("no-such-policy", c.Act)
+	}
+	if slot, own := s.Slots[c.Slot]; own {
+		slot.Policies = orNil(without(slot.Policies, c.Act))
+		s.Slots = with(s.Slots, c.Slot, slot)
+		return nil
+	}
+	s.Policies = without(s.Policies, c.Act)
+	return nil
+}
+
+// GuardsTravel tells whether a policy asks that people approve that keys travel. A new slot then begins by hand, since
+// its keys would travel without that otherwise.
+func (s *State) GuardsTravel() bool {
+	return s.CoveredAct(slotSync) || s.CoveredAct(syncRelease) || s.CoveredAct(syncBuild)
+}
+
+// CoveredAct tells whether a policy is about an act on an HSM. Without a quorum nobody can approve, so such
+// an act is not done then.
+func (s *State) CoveredAct(act string) bool {
+	_, ok := s.Policies[act]
+	return ok
+}

@@ -1,0 +1,127 @@
+package fsm
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// A Reviewer sees each command of a person before it is proposed, and stops it with an error. It informs, and authorizes nothing.
+type Reviewer func(*State, Command, Actor) error
+
+type reviewerKey struct{}
+
+// WithReviewer returns a context in which Apply and Ask call r first.
+func WithReviewer(ctx context.Context, r Reviewer) context.Context {
+	return context.WithValue(ctx, reviewerKey{}, r)
+}
+
+// Review shows a command to the Reviewer of ctx, if there is one. An action calls it itself if other steps precede the one that matters.
+func (s *State) Review(ctx context.Context, cmd Command, actor Actor) error {
+	if r, _ := ctx.Value(reviewerKey{}).(Reviewer); r != nil && actor.Kind != ByNode {
+		return r(s.Whole(), cmd, actor)
+	}
+	return nil
+}
+
+// A Preview is the result of a command on a copy of the State.
+type Preview struct {
+	Command Command
+	Act     string   // its name in the audit log
+	Slot    string   // that it is about, if any
+	Detail  string   // as in the audit log
+	Nodes   []string // on which it runs
+	Before  *State   // as the actor sees it
+	After   *State   // with the intended result of an act on an HSM; it has hidden slots, too
+
+	Access []access.Change
+	Lost   []KeyLoss
+	Loss   *Error // the refusal, unless the actor accepts its ID
+
+	Waits    bool // for approval
+	Approved bool // its requester repeats it
+}
+
+// A KeyLoss has no usable copy after a command.
+type KeyLoss struct {
+	Slot, Name string
+	Restorable bool // from a backup or from escrow
+}
+
+// Preview tries a command that the first of some nodes sends. An act on an HSM is then repeated on the others.
+func (s *State) Preview(cmd Command, actor Actor, nodes, offline []string, now time.Time) (Preview, error) {
+	m, r := Meta{Time: now, Node: nodes[0], Actor: actor}, cmd.rules()
+	p := Preview{Command: cmd, Act: actName(cmd), Slot: r.slot, Nodes: nodes, Before: new(Views).For(s, actor), After: s.scratchCopy()}
+	_, p.Detail = cmd.describe()
+	if err := s.authorize(cmd, m); err != nil {
+		return p, err
+	}
+	p.Waits = errors.Is(p.After.passPolicies(cmd, m), NeedsApproval)
+	p.Approved = !p.Waits && len(s.policiesOn(cmd, m)) > 0
+	if err := cmd.apply(p.After, m); err != nil {
+		return p, err
+	}
+	if _, err := s.checkLosses(p.After, cmd, m); err != nil {
+		p.Loss = AsError(err)
+	}
+	if act, begins := cmd.(*BeginAct); begins {
+		for _, m.Node = range nodes {
+			p.Access = append(p.Access, s.addedAccess(cmd, m)...)
+			act.intend(p.After, m)
+		}
+	} else {
+		p.Access = s.addedAccess(cmd, m)
+	}
+	hidden := s.hiddenFrom(actor)
+	p.Access = slices.DeleteFunc(p.Access, func(c access.Change) bool {
+		return c.Barred || slices.Contains(hidden, c.Slot) || slices.Contains(hidden, c.From)
+	})
+	for _, l := range compareAvailability(s, p.After, offline) {
+		if slices.Contains(hidden, l.slot) {
+			l.slot, l.name = access.Concealed, access.Concealed
+		}
+		if l.key != "" {
+			p.Lost = append(p.Lost, KeyLoss{l.slot, l.name, l.left == restorable})
+		}
+	}
+	return p, nil
+}
+
+// intend changes s, which is a copy, as the reports of a node will after the act.
+func (c *BeginAct) intend(s *State, m Meta) {
+	slot := s.Slots[c.Slot]
+	seat, seated := slot.Seats[m.Node]
+	switch {
+	case !seated:
+		return
+	case c.Act == seatRemove:
+		s.removeSeat(c.Slot, m.Node, s.Protocol(), m)
+		return
+	case c.Act == keyRename:
+		s.intendNames(c)
+		return
+	case c.Act == slotSetMode && c.Mode != "":
+		seat.Mode, seat.Kept = c.Mode, c.Kept
+	case c.Act == "slot.deactivate" && seat.State == Active && seat.Mode != Generated && !seat.Kept:
+		seat.State = Down
+	default:
+		return
+	}
+	slot.Seats = with(slot.Seats, m.Node, seat)
+	s.Slots = with(s.Slots, c.Slot, slot)
+}
+
+func (s *State) intendNames(c *BeginAct) {
+	for _, k := range c.Keys.Items() {
+		for node, inv := range s.Keys[c.Slot] {
+			if h, has := inv.Keys[k.Fingerprint]; has {
+				h.Label, h.ID = c.Renamed.Label, c.Renamed.ID
+				inv.Keys = with(inv.Keys, k.Fingerprint, h)
+				s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
+			}
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A restore disables the accounts of all who do not take part, and enabling an approver needs approval. So the required
+// participants are found by simulating the steps after a restore with the rules that will decide them.
+
+// Restorers says who has to take part in a restore, so that it can be finished.
+type Restorers struct {
+	Needed  []string `json:"needed"`            // accounts that are enough together, and none of which can be left out
+	Instead []string `json:"instead,omitempty"` // other accounts with a role that is needed of one of them
+	Beyond  []string `json:"beyond,omitempty"`  // steps that no people of the backup can take without changing a policy or a role
+}
+
+// Restorers finds who has to take part besides the accounts in open.
+func (s *State) Restorers(open []string) Restorers {
+	able := slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !s.canHelpRestore(name) || slices.Contains(open, name) })
+	beyond := s.blockedSteps(slices.Concat(open, able))
+	r := Restorers{Needed: slices.Clone(able)}
+	for _, b := range beyond {
+		r.Beyond = append(r.Beyond, b.String())
+	}
+	for _, name := range slices.Backward(able) {
+		fewer := slices.DeleteFunc(slices.Clone(r.Needed), func(n string) bool { return n == name })
+		if with := slices.Concat(open, fewer); slices.ContainsFunc(with, s.isOfficer) && len(s.blockedSteps(with)) <= len(beyond) {
+			r.Needed = fewer
+		}
+	}
+	for _, name := range able {
+		replaces := func(needed string) bool {
+			return slices.ContainsFunc(s.Accounts[needed].Roles, func(g RoleGrant) bool { return s.isDecidingRole(g.Role) && s.Accounts[name].Has(g.Role) })
+		}
+		if !slices.Contains(r.Needed, name) && slices.ContainsFunc(r.Needed, replaces) {
+			r.Instead = append(r.Instead, name)
+		}
+	}
+	return r
+}
+
+// RestoreObstacles returns why the people of s could not restore its accounts, slots and keys, even if all took part.
+func (s *State) RestoreObstacles() (list []string) {
+	if len(s.holders(SecurityOfficer)) == 0 {
+		return []string{"a restore needs the password of a security officer, and none has chosen one"}
+	}
+	for _, b := range s.blockedSteps(slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !s.canHelpRestore(name) })) {
+		if !b.later {
+			list = append(list, b.String())
+		}
+	}
+	return list
+}
+
+func (s *State) isOfficer(name string) bool { return s.Accounts[name].isOfficer() }
+
+// isDecidingRole reports whether the holders of a role enable accounts or approve.
+func (s *State) isDecidingRole(role string) bool {
+	return role == SecurityOfficer || s.isApproverRole(role)
+}
+
+// canHelpRestore reports whether an account can take part in a restore, and could be needed there.
+func (s *State) canHelpRestore(name string) bool {
+	a := s.Accounts[name]
+	return !a.Disabled && !a.MustChange && slices.ContainsFunc(a.Roles, func(g RoleGrant) bool { return s.isDecidingRole(g.Role) })
+}
+
+// CheckRestorers refuses what Restore would refuse about the people who restore.
+func (s *State) CheckRestorers(open []string) error {
+	for _, name := range open {
+		switch a, there := s.Accounts[name]; {
+		case !there:
+			return Errorf(NotFound, "there is no account %q in the backup", name)
+		case a.Disabled:
+			return Errorf(Denied, "the account %q was disabled when the backup was created", name)
+		}
+	}
+	if !slices.ContainsFunc(open, func(name string) bool { return slices.Contains(s.holders(SecurityOfficer), name) }) {
+		return Errorf(Denied, "it takes the password of a security officer to restore: nobody else could enable the other accounts")
+	}
+	r := s.Restorers(open)
+	if len(r.Needed) == 0 {
+		return nil
+	}
+	stuck := s.blockedSteps(open)
+	first := stuck[max(0, slices.IndexFunc(stuck, func(b blockedStep) bool { return !slices.Contains(r.Beyond, b.String()) }))]
+	instead := ""
+	if len(r.Instead) > 0 {
+		instead = " (others with the same role: " + strings.Join(r.Instead, ", ") + ")"
+	}
+	return Errorf(Denied, "more people have to restore together: add %s%s. Otherwise the restore could not be finished, since %s",
+		strings.Join(r.Needed, ", "), instead, first)
+}
+
+// A restoreStep is an action that users take after a restore.
+type restoreStep struct {
+	what string
+	cmd  Command
+}
+
+// A blockedStep is a step that the participants cannot take.
+type blockedStep struct {
+	what   string
+	policy Policy // that they cannot satisfy
+	later  bool   // the keys come back without it
+}
+
+func (b blockedStep) String() string {
+	how := ""
+	if b.policy.Signed {
+		how = " with passkeys"
+	}
+	return fmt.Sprintf("%s needs %s by the role %s%s, besides the person who asks (policy on %s)",
+		b.what, plural(b.policy.Needs, "approval"), b.policy.Role, how, b.policy.Act)
+}
+
+// simulatedNode is the placeholder for the name of the restored node.
+const simulatedNode = "restored"
+
+// blockedSteps returns the steps that stay impossible after a restore by the accounts in open, who enable every account that they can.
+func (s *State) blockedSteps(open []string) (stuck []blockedStep) {
+	if len(s.AllPolicies()) == 0 {
+		return nil
+	}
+	trial := *s
+	trial.Nodes = map[string]Node{simulatedNode: {Name: simulatedNode, Protocol: Protocol, Joined: time.Unix(1, 0)}}
+	trial.Keys, trial.Slots = nil, map[string]Slot{}
+	for label, slot := range s.Slots {
+		slot.Former = Former{} // vacancies decide about the first tokens
+		trial.Slots[label] = slot.vacated(func(string) bool { return true })
+	}
+	closed := trial.disableAccounts(open)
+	enable := func(name string) {
+		a := s.Accounts[name]
+		a.MustChange, a.Given = false, Given{} // its owner can choose a password that nobody else knows
+		trial.Accounts[name] = a
+	}
+	for _, name := range open {
+		enable(name)
+	}
+	for before := -1; len(closed) != before; {
+		before, stuck = len(closed), nil
+		closed = slices.DeleteFunc(closed, func(name string) bool {
+			a := s.Accounts[name]
+			if b, is := trial.blocks(restoreStep{"enabling the account " + name, &PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles}}); is {
+				stuck = append(stuck, b)
+				return false
+			}
+			enable(name)
+			return true
+		})
+	}
+	for _, step := range trial.restoreSteps() {
+		if b, is := trial.blocks(step); is {
+			stuck = append(stuck, b)
+		}
+	}
+	return stuck
+}
+
+// restoreSteps returns the steps that follow enabling the accounts.
+func (s *State) restoreSteps() []restoreStep {
+	steps := []restoreStep{{"inviting a node", &AddInvite{}}}
+	for _, label := range sorted(s.Slots) {
+		v, _ := s.Slots[label].Vacancy(simulatedNode)
+		steps = append(steps,
+			restoreStep{"creating slot " + label, &BeginAct{Act: slotCreate, Object: "slot/" + label, Slot: label, Permission: MayManageSlots, Mode: v.Mode}},
+			restoreStep{"restoring the keys of slot " + label, &BeginAct{Act: backupRestore, Slot: label, Permission: MaySynchronize}})
+		if s.Slots[label].Domain.ID != "" {
+			steps = append(steps, restoreStep{"joining the key domain of slot " + label, &BeginAct{Act: "domain.join", Slot: label, Permission: MayManageSlots, Domain: true}})
+		}
+	}
+	for _, name := range sorted(s.SigningClients) {
+		steps = append(steps, restoreStep{"resuming the client " + name, &ResumeSigningClient{Name: name, Slot: s.SigningClients[name].Slot}})
+	}
+	return steps
+}
+
+// blocks reports whether a step lacks approvals for every possible requester, even if all who can log in approve.
+func (s *State) blocks(step restoreStep) (blockedStep, bool) {
+	askers := []Actor{{Kind: ByConsole, Name: "root"}} // has every right, and needs one approval more
+	var votes []Vote
+	for _, name := range sorted(s.Accounts) {
+		a := s.Accounts[name]
+		if a.Disabled {
+			continue
+		}
+		v := Vote{Account: name, Since: a.Created, Node: simulatedNode, Joined: s.Nodes[simulatedNode].Joined}
+		if a.canSignApprovals() {
+			v.Signature = new(Signature)
+		}
+		askers, votes = append(askers, Actor{Kind: ByAccount, Name: name}), append(votes, v)
+	}
+	_, onHSM := step.cmd.(*BeginAct)
+	b := blockedStep{what: step.what, later: !onHSM}
+	for _, asker := range askers {
+		if Authorize(s, asker, simulatedNode, permission(step.cmd), slotOf(step.cmd)) != nil {
+			continue
+		}
+		request := Approval{Asker: asker, Node: simulatedNode, Slot: slotOf(step.cmd), Votes: votes}
+		rules := s.policiesOn(step.cmd, Meta{Node: simulatedNode, Actor: asker})
+		at := slices.IndexFunc(rules, func(p Policy) bool { return s.missing(request, []Policy{p}) > 0 })
+		if at < 0 {
+			return blockedStep{}, false
+		}
+		b.policy = rules[at]
+	}
+	return b, true
+}

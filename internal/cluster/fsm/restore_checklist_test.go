@@ -1,0 +1,137 @@
+package fsm
+
+import (
+	"bytes"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// checklistAll sets the fields of the checklist.
+func checklistAll(s *State) {
+	after := s.Backup.After
+	after.Finished, after.Dismissed = epoch, []Dismissal{{Item: ItemKeys, Slot: "payments", Keys: 1, Time: epoch, By: "account/anna", Reason: "retired"}}
+	lost := map[string]LostOutbound{"nas": {Address: "/nas", Node: "node1", Secret: "id"}}
+	after.Setup = LostSetup{Protectors: map[string]string{"node1": ByTPM}, Destinations: lost, Recipients: lost}
+	k := after.Slots["payments"].Keys["key-1"]
+	k.Uploaded, k.Stored, k.Dismissed = true, "nas/backup.tar", true
+	after.Slots["payments"].Keys["key-1"] = k
+}
+
+func TestDismissItem(t *testing.T) {
+	s := play(t, new(State), history()...)
+	dismiss := func(c DismissItem) step { return step{"node1", anna, &c} }
+	refused := func(reason string, c DismissItem) {
+		t.Helper()
+		if _, err := try(t, s, dismiss(c)); err == nil || AsError(err).Reason != reason {
+			t.Errorf("%+v: %v, want %s", c, err, reason)
+		}
+	}
+	nodes := DismissItem{Item: ItemNodes, Reason: "one is enough"}
+	refused("no-checklist", nodes)
+	s.Backup.After = &Restored{Time: epoch, Backup: "backup-1"}
+	refused("no-checklist", nodes) // an older program has restored it
+
+	s.Backup.After = &Restored{Time: epoch, Backup: "backup-1", Nodes: []string{"node1"},
+		Slots: map[string]LostSlot{"payments": {Label: "payments", Keys: map[string]LostKey{"lost-1": {Label: "root"}, "lost-2": {Label: "tls"}, "lost-3": {}}}}}
+	before, hash := s, s.Hash()
+	keys := func(fps ...string) DismissItem {
+		return DismissItem{Item: ItemKeys, Slot: "payments", Keys: fps, Reason: "retired"}
+	}
+	s = play(t, s, dismiss(nodes), dismiss(keys("lost-1", "lost-2")))
+	if lost := s.Backup.After.Slots["payments"].Keys; !lost["lost-1"].Dismissed || !lost["lost-2"].Dismissed || lost["lost-3"].Dismissed || before.Hash() != hash {
+		t.Errorf("dismissed are %+v, or the state before has changed", lost)
+	}
+	for i, want := range []string{"one is enough", "key root (lost-1) of slot/payments: retired", "key tls (lost-2) of slot/payments: retired"} {
+		if e := s.Audit[len(s.Audit)-3+i]; e.Act != restoreDismiss || e.Actor != anna || e.Detail != want {
+			t.Errorf("the audit log has %+v, want %q", e, want)
+		}
+	}
+	refused("dismissed-already", nodes)
+	refused("key-not-missing", keys("lost-3", "lost-1"))
+	refused("key-not-missing", keys("unknown"))
+	for _, c := range []DismissItem{keys(), {Item: ItemNodes, Reason: " "}, {Item: "all", Reason: "x"}, {Item: ItemSlots, Slot: "payments", Reason: "x"}, {Item: ItemNodes, Reason: strings.Repeat("x", maxReason+1)}} {
+		if c.validate() == nil {
+			t.Errorf("%+v is valid", c)
+		}
+	}
+
+	finish := step{"node1", daemon1, &FinishRestore{}}
+	s = play(t, s, finish)
+	if again := play(t, s, finish); s.Unfinished() || len(again.Audit) != len(s.Audit) {
+		t.Error("the restore is not finished exactly once")
+	}
+	refused("no-checklist", keys("lost-3"))
+	var snapshot bytes.Buffer
+	if err := s.WriteBackup(&snapshot); err != nil {
+		t.Fatal(err)
+	}
+	if read, err := ReadBackup(&snapshot); err != nil || read.Hash() != s.Hash() || read.Unfinished() {
+		t.Errorf("a snapshot loses the checklist: %v", err)
+	}
+}
+
+// With the same HSM, the backup says what was on the tokens. That counts only when the node has looked again.
+func TestRestoredKeysAreListedAgain(t *testing.T) {
+	lost := play(t, new(State), history()...)
+	if !lost.KeyRestored("payments", "key-1") {
+		t.Fatal("the history has no such key")
+	}
+	node := lost.Nodes["node1"]
+	node.Protocol = Protocol
+	s, err := AfterRestore(lost, Restoring{Generation: NewID(), Node: node, Backup: "backup-1", From: "node1", Made: epoch, Open: lost.Restorers(nil).Needed,
+		Keys: []FoundKey{{Slot: "payments", Fingerprint: "too-new", Label: "new", Uploaded: true}}}, Meta{Time: epoch, Node: "node1", Actor: daemon1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if k := s.Backup.After.Slots["payments"].Keys["too-new"]; !k.Uploaded || k.Label != "new" {
+		t.Errorf("a key that is only in the file: %+v", k)
+	}
+	if !s.Unfinished() || s.KeyRestored("payments", "key-1") {
+		t.Error("a key counts as restored before its token was read")
+	}
+	if s = play(t, s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Complete: true}}); !s.KeyRestored("payments", "key-1") {
+		t.Error("a key that was listed again does not count")
+	}
+	again, err := AfterRestore(s, Restoring{Generation: NewID(), Node: node, Open: s.Restorers(nil).Needed}, Meta{Time: epoch, Node: "node1", Actor: daemon1})
+	if err != nil || len(again.Backup.After.Nodes) != len(lost.Nodes) || !slices.Equal(again.StillClosed(), s.StillClosed()) {
+		t.Errorf("a second restore forgets the nodes or accounts that the first still waits for: %v", err)
+	}
+}
+
+// The checklist can stay open for long. A key that a person ends meanwhile must not become missing again.
+func TestRestoredKeyIsRemoved(t *testing.T) {
+	for name, c := range map[string]struct {
+		steps    []step
+		restore  time.Time
+		restored bool
+	}{
+		"by a person":        {[]step{removesLast(true), deletes("node2", "root")}, epoch, true},
+		"by another program": {[]step{deletes("node2", "root")}, epoch, false},
+		"before the restore": {[]step{removesLast(true), deletes("node2", "root")}, epoch.Add(time.Hour), false},
+	} {
+		s := lonely(t)
+		s.Backup.After = &Restored{Time: c.restore, Backup: "backup-1", Nodes: []string{"node1"},
+			Slots: map[string]LostSlot{"zones": {Label: "zones", Keys: map[string]LostKey{"root": {Label: "ca-2026"}}}}}
+		if got := play(t, s, c.steps...).KeyRestored("zones", "root"); got != c.restored {
+			t.Errorf("%s: it counts as restored: %t", name, got)
+		}
+	}
+}
+
+func TestLostSetup(t *testing.T) {
+	s := &State{Nodes: map[string]Node{"a": {Protector: ByTPM}, "b": {Protector: ByFile}},
+		Backup:       Backup{Runs: map[string][]BackupRun{"b": {{Target: "local"}, {Target: "nas", Address: "/nas"}, {Target: "s3"}}}},
+		Destinations: map[string]Destination{"s3": {Secret: "1"}}, Recipients: map[string]Recipient{"chat": {Secret: "2"}, "relay": {}},
+		Notices: Notices{Recipients: []NoticeRecipient{{Name: "ops", Nodes: []string{"a"}}, {Name: "relay", Nodes: []string{"a"}}}}}
+	want := LostSetup{map[string]string{"a": ByTPM}, map[string]LostOutbound{"nas": {Address: "/nas", Node: "b"}, "s3": {Secret: "1"}},
+		map[string]LostOutbound{"chat": {Secret: "2"}, "ops": {Node: "a"}}}
+	lostAgain := &State{Backup: Backup{After: &Restored{Nodes: []string{"a"}, Setup: want}}}
+	for _, s := range []*State{s, lostAgain} {
+		if got := s.lostSetup([]string{"local"}); !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}

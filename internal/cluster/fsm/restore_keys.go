@@ -1,0 +1,90 @@
+package fsm
+
+import "slices"
+
+// admitRestoredKeys admits the keys of a package from a backup. A key that was destroyed everywhere is admitted only if a user has
+// named it. Its order ends with the receipt that proves that it is back: see endOrders.
+func (s *State) admitRestoredKeys(p *Package, m Meta) error {
+	if len(p.Receivers) != 1 || p.Receivers[0] != m.Node || p.Auto {
+		return refuse("backup-elsewhere")
+	}
+	if p.Backup.Escrow {
+		if err := s.completeRecoveryPackage(p, m); err != nil {
+			return err
+		}
+	} else if m.Actor.Kind == ByNode {
+		return refuse("backup-by-node")
+	}
+	wanted := map[string]bool{}
+	for _, fp := range p.Backup.Destroyed {
+		wanted[fp] = true
+	}
+	for _, fp := range p.Keys {
+		d, ordered := s.Destruction(p.Slot, fp)
+		if ordered && !wanted[fp] {
+			return refuse("backup-destroyed", clip(fp), p.Slot)
+		}
+		if ordered && s.Protocol() < ProtocolExpected {
+			s.Destroyed = without(s.Destroyed, d.Name())
+		}
+	}
+	for _, node := range sorted(s.Keys[p.Slot]) { // a deletion that others are about to follow ends, too
+		inv, changed := s.Keys[p.Slot][node], false
+		for _, fp := range p.Keys {
+			if !inv.Gone[fp].Due.IsZero() {
+				inv.cancelDeletion(fp)
+				changed = true
+			}
+		}
+		if changed {
+			s.Keys = with(s.Keys, p.Slot, with(s.Keys[p.Slot], node, inv))
+		}
+	}
+	s.keepCopies(p.Slot, p.Keys...)
+	return nil
+}
+
+// Revives reports whether a person has asked for a destroyed key in a package from a backup, and its node has yet to report the result.
+func (p Package) Revives(d Destruction) bool {
+	_, answered := p.Receipts[p.Source]
+	return p.Backup != nil && !answered && p.Slot == d.Slot && !p.Created.Before(d.Time) && slices.Contains(p.Backup.Destroyed, d.Key.Fingerprint)
+}
+
+// restoring reports whether a node is bringing a destroyed key back, so that the copy there must not be destroyed yet.
+func (s *State) restoring(d Destruction, node string) bool {
+	if s.Protocol() < ProtocolExpected {
+		return false
+	}
+	for _, p := range s.Packages {
+		if p.Source == node && p.Revives(d) && s.lastTime().Before(p.Expires) {
+			return true
+		}
+	}
+	return false
+}
+
+// revived returns the orders that a package from a backup is to end.
+func (s *State) revived(p Package) (orders []Destruction) {
+	if p.Backup == nil || s.Protocol() < ProtocolExpected {
+		return nil
+	}
+	for _, fp := range p.Backup.Destroyed {
+		if d, ordered := s.Destruction(p.Slot, fp); ordered && p.Revives(d) {
+			orders = append(orders, d)
+		}
+	}
+	return orders
+}
+
+// endOrders ends those orders whose keys a node has proved to be on its token. It destroys what is left of the others.
+func (s *State) endOrders(orders []Destruction, back []string, node string) {
+	ended := map[string]bool{}
+	for _, d := range orders {
+		if slices.Contains(back, d.Key.Fingerprint) {
+			ended[d.Name()] = true
+		} else if _, has := s.Keys[d.Slot][node].Keys[d.Key.Fingerprint]; has {
+			s.turnsUp(d.Slot, d.Key.Fingerprint, node)
+		}
+	}
+	s.Destroyed = withoutAll(s.Destroyed, ended)
+}

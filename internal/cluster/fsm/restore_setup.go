@@ -1,0 +1,84 @@
+package fsm
+
+import (
+	"slices"
+	"time"
+)
+
+// ProtocolSetup is the first protocol in which a restore records a LostSetup, and its checklist has setupItems.
+const ProtocolSetup = 6
+
+var setupItems = []string{ItemProtection, ItemDestinations, ItemRecipients, ItemCRLs}
+
+// A LostSetup is what the machines of a lost cluster had, and no backup brings back.
+type LostSetup struct {
+	Protectors   map[string]string       `json:"protectors,omitempty"`   // by node: what protected its node key, unless that was a plain file
+	Destinations map[string]LostOutbound `json:"destinations,omitempty"` // by name
+	Recipients   map[string]LostOutbound `json:"recipients,omitempty"`   // by name
+}
+
+// A LostOutbound is a destination or recipient that has to work again.
+type LostOutbound struct {
+	Address string `json:"address,omitempty"`   // empty if the cluster did not know it
+	Node    string `json:"node,omitempty"`      // a node whose configuration file had it; empty if it was added for the cluster
+	Secret  string `json:"secret_id,omitempty"` // identifies the lost secrets of an added one
+}
+
+// ItemDismissed reports whether an item of the checklist is dismissed as a whole, which keys never are.
+func (r *Restored) ItemDismissed(item string) bool {
+	return item != ItemKeys && slices.ContainsFunc(r.Dismissed, func(d Dismissal) bool { return d.Item == item })
+}
+
+// HeldByRestore reports whether a backup or an order is from before an unfinished restore. The new node's clock may be behind.
+func (s *State) HeldByRestore(since time.Time) bool {
+	return s.Unfinished() && !(since.After(s.Backup.After.Time) && since.After(s.Backup.After.Made))
+}
+
+// lostSetup describes the machines of s, except for the destinations that the new one is configured with.
+func (s *State) lostSetup(configured []string) LostSetup {
+	l := s.unfinishedSetup()
+	for _, node := range sorted(s.Nodes) {
+		if by := s.Nodes[node].Protector; by != "" && by != ByFile {
+			l.Protectors = with(l.Protectors, node, by)
+		}
+		for _, r := range s.Backup.Runs[node] {
+			if _, listed := l.Destinations[r.Target]; !listed && !slices.Contains(configured, r.Target) {
+				l.Destinations = with(l.Destinations, r.Target, LostOutbound{Address: r.Address, Node: node})
+			}
+		}
+	}
+	for name, d := range s.Destinations {
+		if !slices.Contains(configured, name) {
+			l.Destinations = with(l.Destinations, name, LostOutbound{Address: d.Address, Secret: d.Secret})
+		}
+	}
+	for _, r := range s.Notices.Recipients {
+		if _, added := s.Recipients[r.Name]; !added && len(r.Nodes) > 0 {
+			l.Recipients = with(l.Recipients, r.Name, LostOutbound{Node: r.Nodes[0]})
+		}
+	}
+	for name, r := range s.Recipients {
+		if r.Secret != "" {
+			l.Recipients = with(l.Recipients, name, LostOutbound{Address: r.Address, Secret: r.Secret})
+		}
+	}
+	return l
+}
+
+// unfinishedSetup returns what an earlier restore still expects.
+func (s *State) unfinishedSetup() (l LostSetup) {
+	if !s.Unfinished() {
+		return l
+	}
+	after := s.Backup.After
+	if !after.ItemDismissed(ItemProtection) {
+		l.Protectors = after.Setup.Protectors
+	}
+	if !after.ItemDismissed(ItemDestinations) {
+		l.Destinations = after.Setup.Destinations
+	}
+	if !after.ItemDismissed(ItemRecipients) {
+		l.Recipients = after.Setup.Recipients
+	}
+	return l
+}

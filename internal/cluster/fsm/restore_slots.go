@@ -1,0 +1,173 @@
+package fsm
+
+import "slices"
+
+// A LostSlot is a slot as the lost cluster had it. Mode, Level and Module are those of the token that the restored node had or
+// is to get.
+type LostSlot struct {
+	Label  string             `json:"label"`
+	Mode   string             `json:"mode"`
+	Level  int                `json:"level,omitempty"`
+	Module string             `json:"module"`
+	Keys   map[string]LostKey `json:"keys,omitempty"` // by fingerprint: those of all nodes, except keys that were to be destroyed
+}
+
+// A LostKey is a key that the lost cluster had.
+type LostKey struct {
+	Label string `json:"label,omitempty"`
+	Use   string `json:"use,omitempty"`   // UseCA or UseOCSP; empty: another purpose
+	Bound bool   `json:"bound,omitempty"` // no node could take it out of its HSM
+
+	Uploaded  bool   `json:"uploaded,omitempty"`  // it is in the backup that was restored
+	Stored    string `json:"stored,omitempty"`    // or in this one, as far as the lost cluster knew: "destination/file"
+	Dismissed bool   `json:"dismissed,omitempty"` // the checklist does not wait for it
+
+	Latest LatestCopy `json:"latest,omitzero" since:"5"`
+}
+
+// A LatestCopy describes a key as it was when its cluster was lost, so that no older backup restores earlier names or certificates.
+type LatestCopy struct {
+	ID       string `json:"id,omitempty"`       // CKA_ID in hexadecimal
+	Node     string `json:"node,omitempty"`     // a node that had it like that
+	Editions string `json:"editions,omitempty"` // its checksums in package catalog
+	Backup   string `json:"backup,omitempty"`   // the ID of a backup that is known to have it like that
+	Outdated bool   `json:"outdated,omitempty"` // the uploaded backup has only an earlier edition
+	Secret   bool   `json:"secret,omitempty"`   // it is a secret key, so no other key may have its label
+}
+
+// recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node.
+func (s *State) recordLostCluster(lost *State, node string) {
+	after := s.Backup.After
+	after.Nodes = sorted(lost.Nodes)
+	if earlier := lost.Backup.After; lost.Unfinished() { // what that restore still waits for
+		after.Closed = append(after.Closed, lost.StillClosed()...)
+		if slices.Sort(after.Closed); len(earlier.Nodes) > len(after.Nodes) && !earlier.ItemDismissed(ItemNodes) {
+			after.Nodes = earlier.Nodes
+		}
+	}
+	for _, label := range sorted(lost.Slots) {
+		slot := s.Slots[label]
+		vacated := lost.Slots[label].vacated(func(name string) bool { _, stays := slot.Seats[name]; return !stays })
+		if slot.Vacant = vacated.Vacant; len(slot.Seats) == 0 {
+			slot.Custody = vacated.Custody
+		}
+		s.Slots = with(s.Slots, label, slot)
+		here, vacant := slot.Vacancy(node)
+		if !vacant {
+			here = slot.Seats[node].vacancy()
+		}
+		after.Slots = with(after.Slots, label, LostSlot{Label: label, Mode: here.Mode, Level: here.Level, Module: here.Module, Keys: lost.lostKeys(label)})
+	}
+}
+
+// lostKeys lists the keys that a slot has, and those that it still misses since an earlier restore.
+func (s *State) lostKeys(label string) map[string]LostKey {
+	keys := map[string]LostKey{}
+	for fp, k := range s.lostSlot(label).Keys {
+		if !s.knowsKey(label, fp) {
+			keys[fp] = k
+		}
+	}
+	for _, node := range sorted(s.Keys[label]) {
+		for fp, h := range s.Keys[label][node].Keys {
+			k, seen := keys[fp]
+			if !seen {
+				k = LostKey{Label: h.Label, Bound: true}
+			}
+			k.Use = stricterUse(k.Use, h.Use)
+			k.Bound = k.Bound && (!h.Extractable || h.Obstacle != "")
+			keys[fp] = k
+		}
+	}
+	for fp := range keys {
+		if _, ordered := s.Destruction(label, fp); ordered {
+			delete(keys, fp)
+		}
+	}
+	if len(keys) == 0 {
+		return nil // as a snapshot has it
+	}
+	return keys
+}
+
+// lostSlot returns a slot as it was before the last restore; zero without one.
+func (s *State) lostSlot(label string) LostSlot {
+	if s.Backup.After == nil {
+		return LostSlot{}
+	}
+	return s.Backup.After.Slots[label]
+}
+
+// formerUse returns the purpose of a key that no node knows, from the backup that it is being restored from, the lost cluster
+// or a removed token. Empty means neither UseCA nor UseOCSP.
+func (s *State) formerUse(label, fp string) string {
+	use := stricterUse(s.lostSlot(label).Keys[fp].Use, s.originUse(label, fp))
+	use = stricterUse(use, s.Vanished[destructionName(label, fp)].Key.Use)
+	for _, p := range s.Packages {
+		if p.Backup != nil && p.Slot == label {
+			use = stricterUse(use, p.Backup.Uses[fp])
+		}
+	}
+	return use
+}
+
+// stricterUse combines two reported purposes of a key: it is a CA key if either says so.
+func stricterUse(a, b string) string {
+	if a == UseCA || b == "" {
+		return a
+	}
+	return b
+}
+
+// knowsKey reports whether some node has a key in a slot, or remembers that it was removed.
+func (s *State) knowsKey(label, fp string) bool {
+	for _, inv := range s.Keys[label] {
+		_, has := inv.Keys[fp]
+		if _, had := inv.Gone[fp]; has || had {
+			return true
+		}
+	}
+	return false
+}
+
+// SuspendedClients lists the signing clients that are suspended, and that nobody has resumed or revoked, by name.
+func (s *State) SuspendedClients() []string {
+	return slices.DeleteFunc(sorted(s.SigningClients), func(name string) bool { return !s.SigningClients[name].Suspended })
+}
+
+// encodeBackup writes the snapshot records for s.Backup. The keys of a lost cluster are too many for one record.
+func (s *State) encodeBackup(w *recordWriter) {
+	if s.Backup.IsZero() {
+		return
+	}
+	b := s.Backup
+	var lost map[string]LostSlot
+	if b.After != nil {
+		after := *b.After
+		lost, after.Slots = after.Slots, nil
+		b.After = &after
+	}
+	b.Keys, b.Tested = nil, nil
+	w.put(record{Type: "backup", Value: b})
+	putAll(w, "backed-up", s.Backup.Keys)
+	putAll(w, "tested", s.Backup.Tested)
+	for _, label := range sorted(lost) {
+		slot := lost[label]
+		slot.Keys = nil
+		w.put(record{Type: "lost-slot", Key: label, Value: slot})
+		putAll(w, "lost-key", lost[label].Keys)
+	}
+}
+
+// readLost reads the records that encodeBackup writes after the first.
+func (r *reader) readLost(raw rawRecord) error {
+	after := r.state.Backup.After
+	if after == nil {
+		return Errorf(Internal, "a lost slot without a restore")
+	}
+	if raw.Type == "lost-slot" {
+		r.slot = raw.Key
+		return set(&after.Slots, raw.Key, raw.Value)
+	}
+	return within(after.Slots, r.slot, func(slot *LostSlot) error { return set(&slot.Keys, raw.Key, raw.Value) })
+}

@@ -1,0 +1,157 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Modes and levels belong to tokens, and a restore loses tokens. Each leaves a vacancy in its slot. The token that fills it gets its
+// guards; choosing other guards needs the same approvals as changing them.
+
+// A Vacancy is a token that a slot lost in a restore, until a new token takes its place.
+type Vacancy struct {
+	Node   string `json:"node"`
+	Module string `json:"module"`
+	Mode   string `json:"mode"`
+	Kept   bool   `json:"kept,omitempty"` // the node had stored the code that people know
+	Level  int    `json:"level,omitempty"`
+}
+
+func (s Seat) vacancy() Vacancy {
+	return Vacancy{Node: s.Node, Module: s.Module, Mode: s.Mode, Kept: s.Kept, Level: s.Level}
+}
+
+// vacated returns the slot without tokens. Those of the nodes that are gone leave vacancies, besides any from an earlier restore.
+// The custodians stay, for the tokens that are to come.
+func (s Slot) vacated(gone func(node string) bool) Slot {
+	s.Vacant = slices.Clone(s.Vacant)
+	for _, name := range sorted(s.Seats) {
+		if seat := s.Seats[name]; gone(name) && !seat.Waits { // the guards of a waiting token were never approved
+			s.Vacant = append(s.Vacant, seat.vacancy())
+		}
+	}
+	p, split := s.Newest()
+	s.Seats, s.Custody = nil, nil
+	if split && slices.ContainsFunc(s.Vacant, func(v Vacancy) bool { return v.Mode == Shared }) {
+		p.Nodes = []string{}
+		s.Custody = []Split{p}
+	}
+	return s
+}
+
+// Guarded reports whether the token needed manual activation after a restart.
+func (v Vacancy) Guarded() bool { return v.strictness() > 0 }
+
+// strictness orders tokens by how many people it takes to open them.
+func (v Vacancy) strictness() int {
+	if v.Mode == Manual && v.Kept {
+		return 0
+	}
+	return slices.Index([]string{Generated, Manual, Shared}, v.Mode)
+}
+
+// Vacancy returns the place that a new token of a node takes: that of the lost node with its name, or else the best guarded one.
+// A token that waits has not taken it yet.
+func (s Slot) Vacancy(node string) (Vacancy, bool) {
+	if seat, seated := s.Seats[node]; seated && !seat.Waits || len(s.Vacant) == 0 {
+		return Vacancy{}, false
+	}
+	if v, own := s.vacancyOf(node); own {
+		return v, true
+	}
+	return slices.MaxFunc(s.Vacant, func(a, b Vacancy) int {
+		return cmp.Or(cmp.Compare(a.strictness(), b.strictness()), cmp.Compare(a.Level, b.Level))
+	}), true
+}
+
+// VacancyAfterLoss returns the place that a node takes once all tokens of the slot are lost.
+func (s Slot) VacancyAfterLoss(node string) Vacancy {
+	v, _ := s.vacated(func(string) bool { return true }).Vacancy(node)
+	return v
+}
+
+// vacancyOf returns the place that a lost node has left.
+func (s Slot) vacancyOf(node string) (Vacancy, bool) {
+	if at := slices.IndexFunc(s.Vacant, func(v Vacancy) bool { return v.Node == node }); at >= 0 {
+		return s.Vacant[at], true
+	}
+	return Vacancy{}, false
+}
+
+// standsIn reports whether a lost node is back, and creates the first token of a slot that it did not have. The nodes that had it are
+// still expected.
+func (s *State) standsIn(slot Slot, node string) bool {
+	_, own := slot.vacancyOf(node)
+	return s.Protocol() >= ProtocolSetup && s.Unfinished() && !own && len(without(slot.Seats, node)) == 0 && slices.Contains(s.Backup.After.Nodes, node)
+}
+
+// fillVacancy ends the vacancy that the token of a node takes, if there is one.
+func (s *Slot) fillVacancy(node string) {
+	v, vacant := s.Vacancy(node)
+	if !vacant {
+		return
+	}
+	at := slices.Index(s.Vacant, v)
+	s.Vacant = slices.Concat(s.Vacant[:at], s.Vacant[at+1:])
+}
+
+// inheritVacancy passes the lost token's custodians to a new token, and its level if root has given the module the same name.
+func (s *State) inheritVacancy(slot *Slot, seat *Seat) {
+	v, vacant := slot.Vacancy(seat.Node)
+	if !vacant {
+		return
+	}
+	if seat.Module == v.Module {
+		seat.Level = v.Level
+	}
+	p, split := slot.Newest()
+	_, created := s.creatingAct(slot.Label, seat.Node) // else a node could get at the secret without passing any policy
+	if v.Mode == Shared && seat.Mode == Manual && !seat.Kept && split && created && !slices.Contains(p.Nodes, seat.Node) {
+		p.Nodes = slices.Sorted(slices.Values(append(slices.Clone(p.Nodes), seat.Node)))
+		slot.Custody = append(slices.Clone(slot.Custody[:len(slot.Custody)-1]), p)
+	}
+}
+
+// modeChangeActs returns the acts that a change of mode amounts to.
+func modeChangeActs() []string { return []string{slotSetMode, slotChangeCode} }
+
+// guardChangeActs returns the acts that a token amounts to because its guards differ from those of the token it replaces.
+func (s Slot) guardChangeActs(seat Seat) (acts []string) {
+	v, vacant := s.Vacancy(seat.Node)
+	if !vacant {
+		return nil
+	}
+	if !s.hasSharedCode(seat) && (seat.Mode != v.Mode || seat.Mode == Shared || seat.Kept && !v.Kept) {
+		acts = modeChangeActs()
+	}
+	if lowers(v.Level, seat.Level) || lowers(v.Level, LevelSoftware) && seat.Software {
+		acts = append(acts, seatLevel)
+	}
+	return acts
+}
+
+// changesMode reports whether a new token in a mode differs from the one it replaces. Manual mode is the step before
+// shared mode: such a token waits for its custodians.
+func (s Slot) changesMode(node, mode string) bool {
+	v, vacant := s.Vacancy(node)
+	return vacant && mode != v.Mode && (v.Mode != Shared || mode != Manual)
+}
+
+// awaitsCustodians reports whether a token still has to enter the shared mode of the one it replaces.
+func (s Slot) awaitsCustodians(seat Seat) bool {
+	v, _ := s.Vacancy(seat.Node)
+	return v.Mode == Shared && seat.Mode == Manual
+}
+
+// mayCreate refuses a mode other than that of the lost token, unless the actor may decide about codes.
+func (s *State) mayCreate(c *BeginAct, m Meta) error {
+	slot := s.Slots[c.Slot]
+	if !slot.changesMode(m.Node, c.Mode) || Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil {
+		return nil
+	}
+	v, _ := slot.Vacancy(m.Node)
+	if v.Mode == Shared {
+		return refuse("shared-before-restore", c.Slot)
+	}
+	return refuse("mode-before-restore", c.Slot, v.Mode)
+}

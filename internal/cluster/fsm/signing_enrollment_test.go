@@ -1,0 +1,196 @@
+package fsm
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// pkcs11Client is a good PKCS#11 client.
+func pkcs11Client(name string, rights ...string) SigningClient {
+	c := testClient(name)
+	c.PKCS11, c.Rights, c.Code.Hash, c.Token = true, rights, c.Token, ""
+	return c
+}
+
+func machineCertificate(name string) MachineCertificate {
+	return MachineCertificate{CertificateHash([]byte("certificate " + name)), epoch.AddDate(0, 2, 0)}
+}
+
+func enrolls(name string) step {
+	return step{"node1", daemon1, &EnrollClient{Name: name, Code: pkcs11Client(name).Code.Hash, Machine: "app1", Address: "192.0.2.7", PIN: testInvite(72), Certificate: machineCertificate(name)}}
+}
+
+func renews(name string) step {
+	return step{"node1", daemon1, &RenewClient{Name: name, From: machineCertificate(name).Hash, Certificate: machineCertificate(name + " next")}}
+}
+
+func newCode(name, slot string) *IssueClientCode {
+	return &IssueClientCode{Name: name, Slot: slot, Code: testInvite(73)}
+}
+
+// registerPKCS11 puts a PKCS#11 client without a version into a State.
+func registerPKCS11(s *State, name, slot string, uses ...string) {
+	c := pkcs11Client(name)
+	c.Slot, c.Uses = slot, uses
+	s.SigningClients = with(s.SigningClients, name, c)
+}
+
+// clientsBase has the slot payments with the keys ca-2026 (key-1) and other (key-2).
+func clientsBase(t *testing.T) *State {
+	other := testHeld("key-2")
+	other.Label, other.ID = "other", "02"
+	return play(t, new(State), append(founding(), step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}},
+		step{"node1", anna, &PutSeat{Slot: "tls", Seat: testSeat("101")}}, person("vera", RoleGrant{Role: Auditor}),
+		step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-1"), other}, Complete: true}})...)
+}
+
+func wantReason(t *testing.T, what string, s *State, st step, want string) {
+	t.Helper()
+	_, err := try(t, s, st)
+	if want == "" && err != nil || want != "" && (err == nil || !strings.HasPrefix(reasonOf(err), want)) {
+		t.Errorf("%s: %v; want %q", what, err, want)
+	}
+}
+
+func TestEnrollment(t *testing.T) {
+	add := step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightSign, RightDecrypt)}}
+	base := clientsBase(t)
+	added := play(t, base, add)
+	enrolled := play(t, added, enrolls("app"))
+
+	wantReason(t, "a used code", enrolled, enrolls("app"), "client-code")
+	late, c := *added, added.SigningClients["app"]
+	c.Code.Until = epoch
+	late.SigningClients = with(late.SigningClients, "app", c)
+	wantReason(t, "an expired code", &late, enrolls("app"), "client-code")
+	long := renews("app")
+	long.cmd.(*RenewClient).Certificate.Until = epoch.AddDate(0, 4, 0)
+	wantReason(t, "a long certificate", enrolled, long, "client-certificate")
+	wantReason(t, "a renewal before the enrollment", added, renews("app"), "client-replaced")
+	often := enrolled
+	for range maxRenewals {
+		often = play(t, often, renews("app"))
+	}
+	wantReason(t, "too many renewals", often, renews("app"), "client-renewals")
+
+	forged := pkcs11Client("app")
+	forged.Machine, forged.Code.Until = enrolled.SigningClients["app"].Machine, epoch.AddDate(1, 0, 0)
+	if c := play(t, base, step{"node1", anna, &AddSigningClient{Client: forged}}).SigningClients["app"]; c.Enrolled() || c.Code.Until.Sub(c.Created) != CodeLife {
+		t.Errorf("the person who adds a client decides about its machine or its code's end: %+v", c)
+	}
+
+	t.Run("an older node", func(t *testing.T) {
+		old, n := *base, base.Nodes["node1"]
+		n.Protocol = 3
+		old.Nodes = with(old.Nodes, "node1", n)
+		decrypts := testClient("web")
+		decrypts.Rights = []string{RightDecrypt}
+		for _, cmd := range []Command{add.cmd, &AddSigningClient{Client: decrypts}, enrolls("app").cmd, renews("app").cmd, newCode("app", "payments"), &ReportContacts{}} {
+			wantCode(t, old.Follows(cmd), Upgrade)
+		}
+	})
+
+	t.Run("a restore", func(t *testing.T) {
+		resume := step{"node9", anna, &ResumeSigningClient{Name: "app", Slot: "payments"}}
+		on9 := func(st step) step { return step{"node9", Actor{Kind: ByNode, Name: "node9"}, st.cmd} }
+		wantReason(t, "a pending code", play(t, restoreOn(t, added, "node9", "anna"), resume), on9(enrolls("app")), "client-code")
+		s := restoreOn(t, enrolled, "node9", "anna")
+		wantReason(t, "renewing while suspended", s, on9(renews("app")), "signing-suspended")
+		wantReason(t, "renewing when resumed", play(t, s, resume), on9(renews("app")), "")
+		code := newCode("app", "payments")
+		code.Replaces = s.SigningClients["app"].Version
+		if c := play(t, s, step{"node9", anna, code}).SigningClients["app"]; c.Suspended || c.Enrolled() || !c.Code.Works(epoch.Add(time.Hour)) {
+			t.Errorf("with a new code: %+v", c)
+		}
+	})
+}
+
+func TestGrantingRights(t *testing.T) {
+	base := clientsBase(t)
+	https := testClient("web")
+	https.Rights = []string{RightSign, RightDelete}
+	wantReason(t, "an HTTPS client", base, step{"node1", anna, &AddSigningClient{Client: https}}, "client-right-kind delete")
+	for _, rights := range [][]string{{"export"}, {RightWrap}, {RightSign, RightSign}, {RightSingleCopies}} {
+		wantCode(t, (&AddSigningClient{Client: pkcs11Client("app", rights...)}).validate(), Invalid)
+	}
+
+	s := play(t, base, step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightDecrypt, RightRename)}})
+	grant := func(rights ...string) step {
+		return step{"node1", anna, changeOf("app", func(c *ChangeSigningClient) { c.Rights, c.Replaces = rights, s.SigningClients["app"].Version })}
+	}
+	old := play(t, s, step{"node1", anna, &SetPartition{Slot: "payments", Uses: KeyKinds(), Accounts: AllAccounts}})
+	wantReason(t, "a slot without new keys", old, grant(RightCreate), "client-right-create")
+
+	ruled := play(t, s, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
+	wantReason(t, "fewer rights", ruled, grant(RightRename), "")
+	wantReason(t, "no list, which means signing", ruled, grant(), "needs-approval")
+	for _, right := range []string{RightSign, RightDerive, RightCreate, RightCertificates, RightDelete} {
+		wantReason(t, right, ruled, grant(RightDecrypt, right), "needs-approval")
+	}
+	s = play(t, s, grant(RightAES), step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
+	wantReason(t, RightWrap, s, grant(RightAES, RightWrap), "needs-approval")
+
+	mixed, n := *s, s.Nodes["node1"]
+	n.Protocol = 5
+	mixed.Nodes = with(mixed.Nodes, "node1", n)
+	for _, cmd := range []Command{&AddSigningClient{Client: pkcs11Client("disk", RightDerive)}, grant(RightAES, RightWrap).cmd, &ReportSigned{Operation: Wrappings}} {
+		wantCode(t, mixed.Follows(cmd), Upgrade)
+	}
+}
+
+// A client changes its own keys in its own slot, each change with its right, and never where people would have to approve.
+func TestClientActs(t *testing.T) {
+	base := clientsBase(t)
+	withClient := func(rights ...string) *State {
+		return play(t, base, step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", rights...)}}, enrolls("app"))
+	}
+	by := func(cmd Command) step { return step{"node1", Actor{Kind: ByClient, Name: "app"}, cmd} }
+	act := func(name, key string, kinds ...string) *BeginAct {
+		c := &BeginAct{ID: "act-9", Act: name, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys, Kinds: ListOf(kinds...)}
+		if key != "" {
+			c.Keys = ListOf(ActKey{Fingerprint: key})
+		}
+		return c
+	}
+	destroy := &DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}
+	for needed, cmd := range map[string]Command{
+		RightCreate: act(keyCreate, "", UseOther), RightRename: act(keyRename, "key-1"), RightCertificates: act(certificateImport, "key-1", UseCA), RightDelete: destroy,
+	} {
+		for _, right := range []string{RightSign, RightCreate, RightRename, RightCertificates, RightDelete} {
+			if _, err := try(t, withClient(right), by(cmd)); (err == nil) != (right == needed) || err != nil && !isCode(err, Denied) {
+				t.Errorf("%s with the right %s: %v", actName(cmd), right, err)
+			}
+		}
+	}
+
+	s := withClient(ClientRights()...)
+	if e := play(t, s, by(act(keyCreate, "", UseOther))).Audit; e[len(e)-1].Actor.String() != "client/app" || e[len(e)-1].Result != Started {
+		t.Errorf("%+v", e[len(e)-1])
+	}
+	elsewhere := act(keyCreate, "", UseOther)
+	elsewhere.Slot = "tls"
+	wantReason(t, "another slot", s, by(elsewhere), "not-permitted")
+	wantReason(t, "another key", s, by(act(keyRename, "key-2")), "client-no-key")
+	wantReason(t, "destroying another key", s, by(&DestroyKey{Slot: "payments", Key: "key-2"}), "client-no-key")
+	wantReason(t, "another purpose", s, by(act(keyCreate, "", UseOCSP)), "client-no-use")
+	for _, name := range []string{keyImport, certificateIssue, keyRemoveHere} {
+		wantReason(t, name, s, by(act(name, "key-1", UseCA)), "client-no-right")
+	}
+	wantReason(t, "adding a client", s, by(&AddSigningClient{Client: testClient("more")}), "client-no-right")
+	wantReason(t, "revoked", play(t, s, step{"node1", anna, &RevokeSigningClient{Name: "app", Slot: "payments"}}), by(destroy), "client-gone")
+
+	for _, policy := range []string{keyDestroy, keyRemoveHere} {
+		ruled := play(t, s, step{"node1", anna, &SetPolicy{Act: policy, Needs: 1, Role: Auditor}})
+		wantReason(t, policy, ruled, by(destroy), "client-needs-approval "+policy)
+		wantReason(t, "asking for approval", ruled, asks("approval-1", "node1", by(nil).actor, destroy), "client-no-right")
+		if !ruled.GuardsDestruction() || s.GuardsDestruction() {
+			t.Errorf("nobody is warned of the policy %s", policy)
+		}
+	}
+
+	other, rename := testClient("other"), act(keyRename, "key-1")
+	other.Keys, rename.Renamed.Label = []string{"theirs"}, "theirs"
+	ruled := play(t, s, step{"node1", anna, &AddSigningClient{Client: other}}, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
+	wantReason(t, "a name that gives its key to another client", ruled, by(rename), "client-needs-approval")
+}

@@ -1,0 +1,141 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+)
+
+// The rights of signing clients. Clients of the HTTPS API can have the first two.
+const (
+	RightSign         = "sign"
+	RightDecrypt      = "decrypt"
+	RightDerive       = "derive"          // compute shared secrets with EC keys, by ECDH
+	RightAES          = "aes"             // see AES keys, and encrypt and decrypt with them
+	RightWrap         = "wrap"            // with RightAES: wrap its own session keys, and use wrapped keys
+	RightHMAC         = "hmac"            // see HMAC keys, and compute MACs with them
+	RightCreate       = "create"          // key pairs, and the secret keys that it has the right for
+	RightSingleCopies = "create-single"   // with RightCreate: also where keys are not copied automatically
+	RightSeal         = "non-extractable" // have the keys sealed that it has asked to be non-extractable
+	RightCertificates = "certificates"    // store and remove certificates and public key objects
+	RightRename       = "rename"          // change labels and IDs
+	RightDelete       = "delete"          // destroy keys
+)
+
+// ClientRights lists the rights in display order.
+func ClientRights() []string {
+	return []string{RightSign, RightDecrypt, RightDerive, RightAES, RightWrap, RightHMAC,
+		RightCreate, RightSingleCopies, RightSeal, RightCertificates, RightRename, RightDelete}
+}
+
+// Granted returns the rights of a client.
+func (c SigningClient) Granted() []string {
+	if len(c.Rights) == 0 {
+		return []string{RightSign}
+	}
+	return c.Rights
+}
+
+// May reports whether the client has a right.
+func (c SigningClient) May(right string) bool { return slices.Contains(c.Granted(), right) }
+
+// NeedsModule reports whether only PKCS#11 clients can have a right.
+func NeedsModule(right string) bool { return right != RightSign && right != RightDecrypt }
+
+// ChangesSlot reports whether a right lets a client change its slot.
+func ChangesSlot(right string) bool {
+	return NeedsModule(right) && !isSecretRight(right) && !isDataKeyRight(right)
+}
+
+func isSecretRight(right string) bool { return right == RightAES || right == RightHMAC }
+
+func isDataKeyRight(right string) bool { return right == RightDerive || right == RightWrap }
+
+// protocolDataKeys is the first protocol whose clients derive and wrap.
+const protocolDataKeys = 6
+
+// protocolOfRights returns the protocol that some rights need, beyond that of their field.
+func protocolOfRights(rights []string) int {
+	switch {
+	case slices.Contains(rights, RightSeal):
+		return ProtocolUnmet
+	case slices.ContainsFunc(rights, isDataKeyRight):
+		return protocolDataKeys
+	case slices.ContainsFunc(rights, isSecretRight):
+		return ProtocolSecrets
+	}
+	return 0
+}
+
+// ProtocolSecrets is the first protocol whose clients use secret keys.
+const ProtocolSecrets = 5
+
+// SecretRight returns the right for secret keys of a type, such as "AES 256". It is empty if no client can use them.
+func SecretRight(keyType string) string {
+	switch family, _, _ := strings.Cut(keyType, " "); family {
+	case "AES":
+		return RightAES
+	case "generic", "HMAC-SHA224", "HMAC-SHA256", "HMAC-SHA384", "HMAC-SHA512":
+		return RightHMAC
+	}
+	return ""
+}
+
+// SeesType reports whether the client's rights cover keys of the class and type of h. Every client sees private keys.
+func (c SigningClient) SeesType(h Held) bool {
+	return h.Class != SecretKey || c.May(SecretRight(h.Type))
+}
+
+func checkRights(rights []string) error {
+	for i, right := range rights {
+		if err := checkOneOf("right", right, ClientRights()...); err != nil {
+			return err
+		}
+		if slices.Contains(rights[:i], right) {
+			return Errorf(Invalid, "the right %q is named twice", right)
+		}
+	}
+	if slices.Contains(rights, RightSingleCopies) && !slices.Contains(rights, RightCreate) {
+		return Errorf(Invalid, "the right %q needs the right %q", RightSingleCopies, RightCreate)
+	}
+	if slices.Contains(rights, RightWrap) && !slices.Contains(rights, RightAES) {
+		return Errorf(Invalid, "the right %q needs the right %q", RightWrap, RightAES)
+	}
+	return nil
+}
+
+// mayGrant refuses rights that a client cannot have, and new ones that nobody has in its slot. Anyone who may add a client has all
+// others.
+func (s *State) mayGrant(p, before SigningClient) error {
+	if i := slices.IndexFunc(p.Rights, NeedsModule); i >= 0 && !p.PKCS11 {
+		return refuse("client-right-kind", p.Rights[i])
+	}
+	had := before.May(RightCreate) && before.Slot == p.Slot
+	if p.May(RightCreate) && !had && !s.Slots[p.Slot].AllowsNew(p.Uses) {
+		return refuse("client-right-create", p.Slot)
+	}
+	if _, allowed := s.NewKeyPurpose(p); !allowed && p.NewKeys != "" && (p.NewKeys != before.NewKeys || before.Slot != p.Slot) {
+		return refuse("client-new-keys", p.Slot, p.NewKeys)
+	}
+	return nil
+}
+
+// AllowsNew reports whether a key for one of some purposes may be created in the slot.
+func (s Slot) AllowsNew(kinds []string) bool {
+	return slices.ContainsFunc(kinds, func(kind string) bool { return s.Partition.Allows(newKey + kind) })
+}
+
+// describeRights returns the text about rights in an audit entry. Entries of clients that only sign stay as earlier releases wrote them.
+func describeRights(rights []string) string {
+	if len(rights) == 0 {
+		return ""
+	}
+	return "; rights: " + strings.Join(rights, ", ")
+}
+
+// describeNewKeys returns the text about SigningClient.NewKeys in an audit entry.
+func describeNewKeys(kind string) string {
+	if kind == "" {
+		return ""
+	}
+	return "; its new keys are for " + kind
+}

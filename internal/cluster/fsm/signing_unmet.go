@@ -1,0 +1,126 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// ProtocolUnmet is the first protocol with State.Unmet and RightSeal.
+	ProtocolUnmet = 6
+
+	// MaxUnmet bounds the attributes of an Unmet.
+	MaxUnmet = 32
+
+	// NotExtractable is the attribute that sealing meets.
+	NotExtractable = "CKA_EXTRACTABLE=false"
+
+	// keptUnmet is the number of records from which those of former keys are dropped.
+	keptUnmet = 10_000
+)
+
+// Unmet records the attributes that a client has asked for, and that its new key did not get. It outlives the key, so that a
+// restored one is sealed again.
+type Unmet struct {
+	Slot       string   `json:"slot"`
+	Key        string   `json:"key"`                // fingerprint
+	Client     string   `json:"client"`             // the client that has created the key
+	Attributes []string `json:"attributes"`         // such as "CKA_EXTRACTABLE=false"
+	Sealable   bool     `json:"sealable,omitempty"` // the key is made non-extractable if that client has the right "non-extractable"
+}
+
+// UnmetOf returns what a key still lacks, or the zero value.
+func (s *State) UnmetOf(slot, fp string) Unmet {
+	u := s.Unmet[destructionName(slot, fp)]
+	if !slices.Contains(u.Attributes, NotExtractable) {
+		return u
+	}
+	for _, inv := range s.Keys[slot] {
+		if inv.Keys[fp].Extractable {
+			return u
+		}
+	}
+	if len(u.Attributes) == 1 {
+		return Unmet{}
+	}
+	u.Attributes, u.Sealable = slices.DeleteFunc(slices.Clone(u.Attributes), func(a string) bool { return a == NotExtractable }), false
+	return u
+}
+
+// SealsIn reports whether keys in a slot are sealed if the client has asked for that.
+func (c SigningClient) SealsIn(slot string) bool {
+	return c.Slot == slot && !c.Suspended && c.May(RightSeal)
+}
+
+// SealRequested reports whether a key is to be sealed for the client that has created it.
+func (s *State) SealRequested(slot, fp string) bool {
+	u := s.Unmet[destructionName(slot, fp)]
+	return u.Sealable && s.SigningClients[u.Client].SealsIn(slot)
+}
+
+// sealingActs returns what granting rights to a client amounts to: sealing is a part of a slot's synchronization settings.
+func sealingActs(name, slot string, rights []string) func(*State, Meta) []string {
+	return func(s *State, _ Meta) []string {
+		if slices.Contains(rights, RightSeal) && !s.SigningClients[name].SealsIn(slot) {
+			return []string{slotSync}
+		}
+		return nil
+	}
+}
+
+// neverSeal notes that a key cannot be sealed any more.
+func (s *State) neverSeal(slot, fp string) {
+	if u := s.Unmet[destructionName(slot, fp)]; u.Sealable {
+		u.Sealable = false
+		s.Unmet = with(s.Unmet, destructionName(slot, fp), u)
+	}
+}
+
+// ReportUnmet records an Unmet, within the act in which a client creates the key.
+type ReportUnmet struct {
+	Act        string   `json:"act"` // its ID
+	Slot       string   `json:"slot"`
+	Key        string   `json:"key"` // fingerprint
+	Attributes []string `json:"attributes"`
+	NoSeal     bool     `json:"no_seal,omitempty"` // the HSM cannot seal keys
+}
+
+func (c *ReportUnmet) Kind() string { return "key.unmet" }
+func (c *ReportUnmet) rules() rules { return report(naming(c.Slot, c.Key)) }
+
+func (c *ReportUnmet) describe() (string, string) {
+	return "slot/" + c.Slot, clipTo("key "+c.Key+" lacks "+strings.Join(c.Attributes, ", "), maxText-10)
+}
+
+func (c *ReportUnmet) validate() error {
+	for _, a := range c.Attributes {
+		if err := checkLine("attribute", a, 64); err != nil {
+			return err
+		}
+	}
+	return check(checkToken("act id", c.Act), checkLabel(c.Slot), checkToken("key fingerprint", c.Key),
+		checkRange("number of attributes", len(c.Attributes), 1, MaxUnmet))
+}
+
+func (c *ReportUnmet) apply(s *State, m Meta) error {
+	act, err := s.runningAct(c.Act, c.Slot, m, keyCreate)
+	if err != nil {
+		return err
+	}
+	if act.Actor.Kind != ByClient || !s.heldOnlySince(c.Slot, c.Key, act.Started) { // otherwise any key could be sealed
+		return refuse("no-action", c.Act)
+	}
+	u := Unmet{c.Slot, c.Key, act.Actor.Name, c.Attributes, !c.NoSeal && slices.Contains(c.Attributes, NotExtractable)}
+	if s.Unmet = with(s.Unmet, destructionName(c.Slot, c.Key), u); len(s.Unmet) > keptUnmet {
+		maps.DeleteFunc(s.Unmet, func(_ string, u Unmet) bool { return u.Slot == c.Slot && !s.knowsKey(u.Slot, u.Key) })
+	}
+	return nil
+}
+
+// heldOnlySince reports whether some node has a key, and none has had it before a time.
+func (s *State) heldOnlySince(slot, fp string, since time.Time) bool {
+	holders := s.holdersOf(slot, fp)
+	return len(holders) > 0 && !slices.ContainsFunc(holders, func(node string) bool { return s.Keys[slot][node].Keys[fp].Since.Before(since) })
+}

@@ -1,0 +1,155 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// A new token in a slot gets the slot's keys, and anyone with its code can use them. So policies apply before it is created, and
+// if the slot's other codes are guarded, a user who decides about codes must admit it. Nodes check the State before they send
+// keys, so a node that adds a seat in its own name gets none. It can still name such a user, as for any act without a policy.
+
+// Takes reports whether keys of the slot are copied to and from a node.
+func (s Slot) Takes(node string) bool { return s.Sync.Takes(node) && !s.Seats[node].Waits }
+
+// Outside returns the message that explains how to admit the waiting token of a node.
+func Outside(slot, node string) string {
+	return refuse("outside", node, slot).Message
+}
+
+// hasSharedCode reports whether a token has the code of custodians who were set for it.
+func (s Slot) hasSharedCode(seat Seat) bool {
+	p, split := s.Generation(seat.Generation)
+	return seat.Mode == Shared && split && slices.Contains(p.Nodes, seat.Node)
+}
+
+// admissionActs returns the acts that admitting a token to a slot amounts to.
+func (s *State) admissionActs(slot Slot, seat Seat) (acts []string) {
+	if s.Protocol() < protocolAccess {
+		return s.legacyJoinActs(slot, seat)
+	}
+	for _, c := range s.joining(slot, seat) {
+		acts = append(acts, actsOf(c)...)
+	}
+	return append(acts, slot.guardChangeActs(seat)...)
+}
+
+// creatingAct returns the latest act by which a node is creating a token in a slot, with the policies that any such act has passed.
+func (s *State) creatingAct(label, node string) (latest Act, begun bool) {
+	var passed []string
+	for _, id := range sorted(s.Acts) {
+		if act := s.Acts[id]; act.Act == slotCreate && act.Node == node && act.Object == "slot/"+label {
+			if passed = append(passed, act.Passed.Items()...); !act.Started.Before(latest.Started) {
+				latest, begun = act, true
+			}
+		}
+	}
+	latest.Passed = ListOf(passed...)
+	return latest, begun
+}
+
+// mustWait reports whether a new token must wait for admission, because an act that it amounts to was not approved. A user
+// who may decide about codes admits it by creating it.
+func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
+	joins := len(without(slot.Seats, seat.Node)) > 0 || s.continuesWithAnother(slot, seat)
+	if joins && slot.Partition.restricted() && (m.Actor.Kind == ByNode || slot.Refuses(m.Actor) != nil) {
+		return true
+	}
+	if slot.awaitsCustodians(seat) || s.wasStolen(slot, seat) {
+		return true
+	}
+	created, _ := s.creatingAct(slot.Label, m.Node)
+	passed := created.Passed.Items()
+	decided := Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil || slices.Contains(passed, seatAdmit)
+	return slices.ContainsFunc(s.admissionActs(slot, seat), func(act string) bool {
+		return !slices.Contains(passed, act) && (s.coversIn(slot, act) || !decided && slices.Contains(officersActs, act))
+	})
+}
+
+// choosesMode reports whether a person is choosing the mode of a node's token. A token that a snapshot has returned to an earlier
+// mode must be admitted again.
+func (s *State) choosesMode(label, node string) bool {
+	for _, act := range s.Acts {
+		if act.Node == node && act.Object == "slot/"+label && (act.Act == slotSetMode || act.Act == slotCreate) {
+			return true
+		}
+	}
+	return false
+}
+
+// adopted reports whether a seat that replaces old is Adopted: its code was changed from one that users had, without the
+// approval of those who decide about codes.
+func (s *State) adopted(label string, seat, old Seat, m Meta) bool {
+	if s.Protocol() < protocolAccess || seat.Mode != Generated {
+		return false
+	}
+	if old.Serial != seat.Serial || old.Mode != Manual {
+		return seat.Adopted
+	}
+	for _, act := range s.Acts {
+		if act.Node == m.Node && act.Object == "slot/"+label && (act.Act == slotSetMode || slices.Contains(act.Passed.Items(), slotSetMode)) {
+			return false
+		}
+	}
+	return s.Covers(label, slotSetMode) || Authorize(s, m.Actor, m.Node, MayManageCodes, "") != nil
+}
+
+// officersActs lists the acts on a token and its keys that only security officers decide.
+var officersActs = []string{slotSetMode, seatLevel, slotPartition, accountPut}
+
+// putAdmittedSeat stores an admitted token. It fills a vacancy, and is no longer a former token.
+func (s *State) putAdmittedSeat(slot Slot, seat Seat) {
+	if !s.standsIn(slot, seat.Node) {
+		slot.fillVacancy(seat.Node)
+	}
+	slot.Former.Tokens = slot.Former.without(seat.Node, seat.Serial)
+	seat.Waits = false
+	s.putSeat(slot, seat)
+	s.dropRegainedKeys(slot.Label, seat.Node)
+}
+
+// AdmitSeat admits a waiting token to its slot.
+type AdmitSeat struct {
+	Slot   string `json:"slot"`
+	Node   string `json:"node"`
+	Serial string `json:"serial"` // of the token that its author saw
+}
+
+func (c *AdmitSeat) Kind() string { return seatAdmit }
+
+func (c *AdmitSeat) rules() rules {
+	return scriptable(ofSlot(c.Slot).on(c.Node), effects{
+		alsoNow: func(s *State, _ Meta) []string { return s.Slots[c.Slot].guardChangeActs(s.Slots[c.Slot].Seats[c.Node]) },
+		access: func(s *State, _ Meta) []access.Change {
+			if slot, seat, err := s.seat(c.Slot, c.Node); err == nil {
+				return s.joining(slot, seat)
+			}
+			return nil
+		},
+	})
+}
+
+func (c *AdmitSeat) describe() (string, string) {
+	return "slot/" + c.Slot, "node/" + c.Node + ", token " + c.Serial
+}
+
+func (c *AdmitSeat) validate() error {
+	return check(checkLabel(c.Slot), checkName("node name", c.Node), checkLine("token serial", c.Serial, maxSerial))
+}
+
+func (c *AdmitSeat) apply(s *State, _ Meta) error {
+	slot, seat, err := s.seat(c.Slot, c.Node)
+	if err != nil {
+		return err
+	}
+	switch {
+	case seat.Serial != c.Serial:
+		return refuse("token-replaced", c.Node, c.Slot)
+	case !seat.Waits:
+		return refuse("takes-part", c.Node, c.Slot)
+	}
+	seat.Adopted = false
+	s.putAdmittedSeat(slot, seat)
+	return nil
+}

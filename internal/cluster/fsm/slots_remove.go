@@ -1,0 +1,75 @@
+package fsm
+
+import "slices"
+
+// seatRemove is the act of removing a slot from a node. RemoveSeat has the same name, so one policy covers both.
+const seatRemove = "seat.remove"
+
+// LeaveSlot is a node's report that a slot was removed from it. The token is left unchanged, and may still have its keys.
+type LeaveSlot struct {
+	Slot   string `json:"slot"`
+	Serial string `json:"serial"` // of the token that it had
+}
+
+func (c *LeaveSlot) Kind() string               { return "seat.leave" }
+func (c *LeaveSlot) rules() rules               { return report(naming(c.Slot)) }
+func (c *LeaveSlot) describe() (string, string) { return "slot/" + c.Slot, "" }
+func (c *LeaveSlot) validate() error {
+	return check(checkLabel(c.Slot), checkLine("token serial", c.Serial, maxSerial))
+}
+
+func (c *LeaveSlot) apply(s *State, m Meta) error {
+	_, seat, err := s.seat(c.Slot, m.Node)
+	if err != nil {
+		return err
+	}
+	if seat.Serial != c.Serial {
+		return refuse("token-left", m.Node, c.Slot)
+	}
+	held := s.Keys[c.Slot][m.Node].withoutWiped()
+	for _, fp := range sorted(held.Gone) {
+		held.cancelDeletion(fp)
+	}
+	s.removeSeat(c.Slot, m.Node, s.Protocol(), m)
+	if _, remains := s.Slots[c.Slot]; remains && len(held.Gone)+len(held.DataGone)+len(held.Keyless.Gone) > 0 {
+		left := Inventory{Gone: held.Gone, DataGone: held.DataGone, Keyless: Objects{Gone: held.Keyless.Gone}, Left: seat.Serial}
+		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, left))
+	}
+	s.cancelPendingWork(c.Slot, m)
+	return nil
+}
+
+// cancelPendingWork ends the packages and destruction orders that wait for the token of a node that has left a slot. A key that
+// appears there later is still destroyed.
+func (s *State) cancelPendingWork(slot string, m Meta) {
+	for _, id := range sorted(s.Packages) {
+		p := s.Packages[id]
+		_, received := p.Receipts[m.Node]
+		_, refused := p.Refusals[m.Node]
+		if p.Slot != slot || received || refused || !m.Time.Before(p.Expires) || !slices.Contains(p.Receivers, m.Node) {
+			continue
+		}
+		p.Refusals = with(p.Refusals, m.Node, Refusal{Node: m.Node, Time: m.Time, Reason: "slot " + slot + " was removed from node " + m.Node})
+		s.Packages = with(s.Packages, id, p)
+	}
+	for _, name := range sorted(s.Destroyed) {
+		d := s.Destroyed[name]
+		if n, asked := d.Nodes[m.Node]; asked && d.Slot == slot && n.Time.IsZero() {
+			d.Nodes = without(d.Nodes, m.Node)
+			s.Destroyed = with(s.Destroyed, name, d)
+		}
+	}
+}
+
+// resumeInventory handles a node that returns to a slot. If its token is the same, keys that were removed from it are not sent again.
+func (s *State) resumeInventory(slot, node, serial string) {
+	held, left := s.Keys[slot][node]
+	switch {
+	case !left:
+	case held.Left == serial:
+		held.Left = ""
+		s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, held))
+	default:
+		s.dropInventory(slot, node)
+	}
+}

@@ -1,0 +1,273 @@
+package fsm
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+)
+
+// ReadSnapshot reads what WriteSnapshot wrote. It takes at most maxSnapshot bytes, and nothing that it does not
+// know: a State with something left out would differ from the others'.
+func ReadSnapshot(from io.Reader) (*State, error) {
+	limited := &io.LimitedReader{R: from, N: maxSnapshot}
+	lines := bufio.NewScanner(limited)
+	lines.Buffer(make([]byte, 0, 64<<10), maxRecord)
+	r := reader{state: new(State)}
+	for n := 0; lines.Scan(); n++ {
+		if r.ended {
+			return nil, Errorf(Internal, "the snapshot goes on after its end, at record %d", n)
+		}
+		if err := r.record(n, lines.Bytes()); err != nil {
+			return nil, Errorf(Internal, "the snapshot is damaged or of a newer version, at record %d: %v", n, err)
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return nil, Errorf(Internal, "the snapshot cannot be read: %v", err)
+	}
+	if !r.ended {
+		return nil, Errorf(Internal, "the snapshot is cut off")
+	}
+	return r.state, nil
+}
+
+// reader builds a State from records. It owns the State, so it may change maps in place.
+type reader struct {
+	state *State
+	slot  string // parents of the children to come
+	held  string
+	node  string
+	pkg   string
+	thief string
+	order string
+	ended bool
+
+	described []Held // the keys of a slot, before who holds them
+}
+
+// record reads record number n.
+func (r *reader) record(n int, line []byte) error {
+	var raw rawRecord
+	if err := UnmarshalStrict(line, &raw); err != nil {
+		return err
+	}
+	if (n == 0) != (raw.Type == "format") {
+		return fmt.Errorf("the format comes first, and once")
+	}
+	s := r.state
+	switch raw.Type {
+	case "format":
+		return checkFormat(raw.Value)
+	case "index":
+		return UnmarshalStrict(raw.Value, &s.Index)
+	case "cluster":
+		return UnmarshalStrict(raw.Value, &s.Cluster)
+	case "node":
+		return set(&s.Nodes, raw.Key, raw.Value)
+	case "trust":
+		return set(&s.Trust, raw.Key, raw.Value)
+	case "invite":
+		return set(&s.Invites, raw.Key, raw.Value)
+	case "account":
+		return set(&s.Accounts, raw.Key, raw.Value)
+	case "custodian":
+		return set(&s.Custodians, raw.Key, raw.Value)
+	case "app":
+		return set(&s.Apps, raw.Key, raw.Value)
+	case "signing-client":
+		return set(&s.SigningClients, raw.Key, raw.Value)
+	case "policy":
+		return set(&s.Policies, raw.Key, raw.Value)
+	case "approval":
+		err := set(&s.Approvals, raw.Key, raw.Value)
+		if a := s.Approvals[raw.Key]; a.Reason != "" {
+			a.Result = clipTo(Sentence(a.Reason, a.Values), maxText)
+			s.Approvals[raw.Key] = a
+		}
+		return err
+	case "act":
+		return set(&s.Acts, raw.Key, raw.Value)
+	case "audit":
+		return add(&s.Audit, raw.Value, (*Entry).word)
+	case "audit-base":
+		return UnmarshalStrict(raw.Value, &s.AuditBase)
+	case "checkpoint":
+		return add(&s.Checkpoints, raw.Value, nil)
+	case "forced":
+		return add(&s.Forced, raw.Value, nil)
+	case "certificate":
+		return add((*[]CertificateRecord)(&s.Certificates), raw.Value, nil)
+	case "issued":
+		return add(&s.Issued, raw.Value, nil)
+	case "destination":
+		return set(&s.Destinations, raw.Key, raw.Value)
+	case "recipient":
+		return set(&s.Recipients, raw.Key, raw.Value)
+	case "crl":
+		return set(&s.CRLs, raw.Key, raw.Value)
+	case "crl-der":
+		return within(s.CRLs, raw.Key, func(l *CRL) error {
+			var more []byte
+			err := UnmarshalStrict(raw.Value, &more)
+			l.Current.DER = append(l.Current.DER, more...)
+			return err
+		})
+	case "crl-part":
+		return add(&s.CRLParts, raw.Value, nil)
+	case "revocation":
+		return within(s.CRLs, raw.Key, func(l *CRL) error { return add(&l.Revocations, raw.Value, nil) })
+	case "accepted":
+		return set(&s.Accepted, raw.Key, raw.Value)
+	case "vanished":
+		return set(&s.Vanished, raw.Key, raw.Value)
+	case "unmet":
+		return set(&s.Unmet, raw.Key, raw.Value)
+	case "uncertified":
+		return set(&s.Uncertified, raw.Key, raw.Value)
+	case "tested":
+		return set(&s.Backup.Tested, raw.Key, raw.Value)
+	case "signer":
+		return set(&s.Signers, raw.Key, raw.Value)
+	case "settings":
+		return UnmarshalStrict(raw.Value, &s.Settings)
+	case "lease":
+		return UnmarshalStrict(raw.Value, &s.Lease)
+	case "backed-up":
+		return set(&s.Backup.Keys, raw.Key, raw.Value)
+	case "backup":
+		return UnmarshalStrict(raw.Value, &s.Backup)
+	case "removed", "removed-key", "slot-key":
+		return r.readFormer(raw)
+	case "lost-slot", "lost-key":
+		return r.readLost(raw)
+	case "end":
+		r.ended = true
+		return expect(raw.Value, n)
+	}
+	return r.family(raw)
+}
+
+func checkFormat(value []byte) error {
+	if expect(value, formatBefore) != nil && expect(value, snapshotFormat) != nil {
+		return Errorf(Upgrade, "this program (protocol %d) does not know the format %s: upgrade Keyferry on this node", Protocol, clip(string(value)))
+	}
+	return nil
+}
+
+// add reads a value, completes it where complete is set, and appends it to a list.
+func add[V any](list *[]V, value []byte, complete func(*V)) error {
+	var v V
+	if err := UnmarshalStrict(value, &v); err != nil {
+		return err
+	}
+	if complete != nil {
+		complete(&v)
+	}
+	*list = append(*list, v)
+	return nil
+}
+
+// family reads the records that come as parents and children.
+func (r *reader) family(raw rawRecord) error {
+	s := r.state
+	switch raw.Type {
+	case "slot":
+		r.slot = raw.Key
+		return set(&s.Slots, raw.Key, raw.Value)
+	case "seat":
+		return within(s.Slots, r.slot, func(slot *Slot) error { return set(&slot.Seats, raw.Key, raw.Value) })
+	case "inventory":
+		r.held, r.node = raw.Key, raw.Node
+		held := s.Keys[raw.Key]
+		if err := set(&held, raw.Node, raw.Value); err != nil {
+			return err
+		}
+		s.Keys = with(s.Keys, raw.Key, held)
+		return nil
+	case "keys":
+		r.described = nil
+		return expect(raw.Value, nil)
+	case "described":
+		var h Held
+		err := UnmarshalStrict(raw.Value, &h)
+		r.described = append(r.described, h)
+		return err
+	case "holds":
+		var h heldKeys
+		if err := UnmarshalStrict(raw.Value, &h); err != nil {
+			return err
+		}
+		return within(s.Keys[r.held], r.node, func(i *Inventory) error { return h.holds(i, r.described) })
+	case "key":
+		return within(s.Keys[r.held], r.node, func(i *Inventory) error { return set(&i.Keys, raw.Key, raw.Value) })
+	case "gone":
+		return within(s.Keys[r.held], r.node, func(i *Inventory) error { return set(&i.Gone, raw.Key, raw.Value) })
+	case "released":
+		return within(s.Keys[r.held], r.node, func(i *Inventory) error { return set(&i.Released, raw.Key, raw.Value) })
+	case "package":
+		r.pkg = raw.Key
+		return set(&s.Packages, raw.Key, raw.Value)
+	case "receipt":
+		return within(s.Packages, r.pkg, func(p *Package) error { return set(&p.Receipts, raw.Key, raw.Value) })
+	case "destruction":
+		r.order = raw.Key
+		return set(&s.Destroyed, raw.Key, raw.Value)
+	case "destroyed":
+		return within(s.Destroyed, r.order, func(d *Destruction) error { return set(&d.Nodes, raw.Key, raw.Value) })
+	case "refusal":
+		return within(s.Packages, r.pkg, func(p *Package) error { return set(&p.Refusals, raw.Key, raw.Value) })
+	case "notices":
+		return UnmarshalStrict(raw.Value, &s.Notices)
+	case "notice":
+		return set(&s.Notices.List, raw.Key, raw.Value)
+	case "escrow":
+		return UnmarshalStrict(raw.Value, &s.Escrow)
+	case "escrowed":
+		return set(&s.Escrow.Keys, raw.Key, raw.Value)
+	case "escrow-replacement":
+		return set(&s.Escrow.Replacements, raw.Key, raw.Value)
+	case "stolen":
+		r.thief = raw.Key
+		return set(&s.Stolen, raw.Key, raw.Value)
+	case "stolen-key":
+		return within(s.Stolen, r.thief, func(t *Stolen) error { return set(&t.Keys, raw.Key, raw.Value) })
+	}
+	return fmt.Errorf("a record of the unknown type %q", clip(raw.Type))
+}
+
+// set decodes value into a new entry of m.
+func set[V any](m *map[string]V, k string, value []byte) error {
+	var v V
+	if _, exists := (*m)[k]; exists || k == "" {
+		return fmt.Errorf("the key %q is empty or comes twice", clip(k))
+	}
+	if err := UnmarshalStrict(value, &v); err != nil {
+		return err
+	}
+	if *m == nil {
+		*m = make(map[string]V)
+	}
+	(*m)[k] = v
+	return nil
+}
+
+// within changes the entry k of m.
+func within[V any](m map[string]V, k string, change func(*V) error) error {
+	v, ok := m[k]
+	if !ok {
+		return fmt.Errorf("a child without its parent")
+	}
+	err := change(&v)
+	m[k] = v
+	return err
+}
+
+// expect wants value to encode want.
+func expect(value []byte, want any) error {
+	b, err := json.Marshal(want)
+	if err == nil && !bytes.Equal(b, value) {
+		err = fmt.Errorf("%s where %s was expected", clip(string(value)), b)
+	}
+	return err
+}

@@ -1,0 +1,172 @@
+package fsm
+
+import (
+	"bufio"
+	"encoding/json"
+	"io"
+	"slices"
+)
+
+// recordWriter writes records until one fails.
+type recordWriter struct {
+	enc   *json.Encoder
+	count int
+	err   error
+}
+
+func (w *recordWriter) put(r record) {
+	if w.err == nil {
+		w.err = w.enc.Encode(r)
+		w.count++
+	}
+}
+
+// putAll writes one record per entry of m, in the order of its keys.
+func putAll[V any](w *recordWriter, kind string, m map[string]V) {
+	for _, k := range sorted(m) {
+		w.put(record{Type: kind, Key: k, Value: m[k]})
+	}
+}
+
+// WriteSnapshot writes the canonical form of s.
+func WriteSnapshot(s *State, to io.Writer) error {
+	out := bufio.NewWriter(to)
+	w := &recordWriter{enc: json.NewEncoder(out)}
+	w.put(record{Type: "format", Value: s.format()})
+	w.put(record{Type: "index", Value: s.Index})
+	w.put(record{Type: "cluster", Value: s.Cluster})
+	putAll(w, "node", s.Nodes)
+	putAll(w, "trust", s.Trust)
+	putAll(w, "invite", s.Invites)
+	for _, label := range sorted(s.Slots) {
+		w.putSlot("slot", label, s.Slots[label])
+	}
+	for _, id := range sorted(s.Removed) {
+		w.putSlot("removed", id, s.Removed[id])
+	}
+	s.encodeKeys(w)
+	for _, id := range sorted(s.Packages) {
+		p := s.Packages[id]
+		receipts, refusals := p.Receipts, p.Refusals
+		p.Receipts, p.Refusals = nil, nil
+		w.put(record{Type: "package", Key: id, Value: p})
+		putAll(w, "receipt", receipts)
+		putAll(w, "refusal", refusals)
+	}
+	putAll(w, "account", s.Accounts)
+	putAll(w, "custodian", s.Custodians)
+	putAll(w, "app", s.Apps)
+	putAll(w, "signing-client", s.SigningClients)
+	putAll(w, "policy", s.Policies)
+	for _, id := range sorted(s.Approvals) {
+		a := s.Approvals[id]
+		if a.Reason != "" {
+			a.Result = ""
+		}
+		w.put(record{Type: "approval", Key: id, Value: a})
+	}
+	putAll(w, "act", s.Acts)
+	w.put(record{Type: "audit-base", Value: s.AuditBase})
+	for _, e := range s.Audit {
+		if e.Reason != "" {
+			e.Detail = ""
+		}
+		w.put(record{Type: "audit", Value: e})
+	}
+	for _, c := range s.Checkpoints {
+		w.put(record{Type: "checkpoint", Value: c})
+	}
+	putAll(w, "signer", s.Signers)
+	w.put(record{Type: "settings", Value: s.Settings})
+	w.put(record{Type: "lease", Value: s.Lease})
+	for _, f := range s.Forced {
+		w.put(record{Type: "forced", Value: f})
+	}
+	for _, r := range s.Certificates {
+		w.put(record{Type: "certificate", Value: r})
+	}
+	for _, c := range s.Issued {
+		w.put(record{Type: "issued", Value: c})
+	}
+	s.encodeCRLs(w)
+	s.encodeLost(w)
+	s.encodeBackup(w)
+	s.encodeNotices(w)
+	putAll(w, "destination", s.Destinations)
+	putAll(w, "recipient", s.Recipients)
+	if !s.Escrow.IsZero() {
+		e := s.Escrow
+		e.Keys, e.Replacements = nil, nil
+		w.put(record{Type: "escrow", Value: e})
+		putAll(w, "escrowed", s.Escrow.Keys)
+		putAll(w, "escrow-replacement", s.Escrow.Replacements)
+	}
+	w.put(record{Type: "end", Value: w.count})
+	if w.err != nil {
+		return w.err
+	}
+	return out.Flush()
+}
+
+func (s *State) encodeCRLs(w *recordWriter) {
+	for _, fp := range sorted(s.CRLs) {
+		l, der := s.CRLs[fp], s.CRLs[fp].Current.DER
+		l.Revocations, l.Current.DER = nil, der[:min(len(der), maxInline)]
+		w.put(record{Type: "crl", Key: fp, Value: l})
+		for more := range slices.Chunk(der[len(l.Current.DER):], maxInline) {
+			w.put(record{Type: "crl-der", Key: fp, Value: more})
+		}
+		for _, r := range s.CRLs[fp].Revocations {
+			w.put(record{Type: "revocation", Key: fp, Value: r})
+		}
+	}
+	for _, p := range s.CRLParts {
+		w.put(record{Type: "crl-part", Value: p})
+	}
+}
+
+// encodeKeys writes which node holds which key.
+func (s *State) encodeKeys(w *recordWriter) {
+	once := s.format() == snapshotFormat
+	for _, label := range sorted(s.Keys) {
+		var by map[string][]*described
+		if once {
+			by = w.describe(label, s.Keys[label])
+		}
+		for _, node := range sorted(s.Keys[label]) {
+			inventory := s.Keys[label][node]
+			keys, gone, released := inventory.Keys, inventory.Gone, inventory.Released
+			inventory.Keys, inventory.Gone, inventory.Released = nil, nil, nil
+			w.put(record{Type: "inventory", Key: label, Node: node, Value: inventory})
+			if once {
+				w.putHeld(keys, by)
+			} else {
+				putAll(w, "key", keys)
+			}
+			putAll(w, "gone", gone)
+			putAll(w, "released", released)
+		}
+	}
+}
+
+// encodeLost writes what is remembered of stolen nodes and of keys that are destroyed.
+func (s *State) encodeLost(w *recordWriter) {
+	for _, key := range sorted(s.Stolen) {
+		r := s.Stolen[key]
+		keys := r.Keys
+		r.Keys = nil
+		w.put(record{Type: "stolen", Key: key, Value: r})
+		putAll(w, "stolen-key", keys)
+	}
+	for _, name := range sorted(s.Destroyed) {
+		d := s.Destroyed[name]
+		nodes := d.Nodes
+		d.Nodes = nil
+		w.put(record{Type: "destruction", Key: name, Value: d})
+		putAll(w, "destroyed", nodes)
+	}
+	putAll(w, "accepted", s.Accepted)
+	putAll(w, "vanished", s.Vanished)
+	putAll(w, "uncertified", s.Uncertified)
+	putAll(w, "unmet", s.Unmet)
+}

@@ -1,0 +1,52 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// shownEntries returns the entries of the whole audit log that the view s shows. Their wording decides nothing.
+func (s *State) shownEntries(all []Entry) []Entry {
+	legacy := slices.IndexFunc(all, func(e Entry) bool { return e.Scoped })
+	if legacy < 0 {
+		legacy = len(all)
+	}
+	h, shown := s.Hidden(), s.shownLegacyEntries(all[:legacy])
+	var none List[string]
+	visible := map[List[string]]List[string]{} // few lists occur
+	for _, e := range all[legacy:] {
+		slots, known := visible[e.Slots]
+		if !known {
+			slots = ListOf(slices.DeleteFunc(e.Slots.Items(), h.Slot)...)
+			visible[e.Slots] = slots
+		}
+		noun, name, _ := strings.Cut(e.Object, "/")
+		_, inSlot := creatingActs[noun]
+		unplaced := e.Slots == none && (e.Keys != none || inSlot && noun != "approval" && !s.hasObject(noun, name))
+		failed := e.ActID != "" && e.Reason == "" && (e.Result == Failed || e.Result == Refused)
+		switch {
+		case noun == "slot" && h.Slot(name) && slots != none: // a key of a visible slot has signed there, or was restored there
+			e.Object = "slot/" + access.Concealed
+			e = s.withhold(e, slots, e.Related[:strings.Index(e.Related, "/")+1])
+		case h.Objects[e.Object], unplaced, slots != e.Slots && (slots == none || noun == "approval"):
+			continue
+		case slots != e.Slots, // the people of the other slots must not miss what was done with those
+			h.Mentions(e.Values), failed && slots == none, e.Act == NoteForwarded, e.Act == NoteForged: // errors and paths can name anything
+			e = s.withhold(e, slots, "")
+		case failed || noun != "slot":
+			e.Detail = h.Redact(e.Detail)
+		}
+		shown = append(shown, e)
+	}
+	return shown
+}
+
+// withhold returns an entry without its details, and with only the keys of some slots.
+func (s *State) withhold(e Entry, slots List[string], related string) Entry {
+	keys := slices.DeleteFunc(e.Keys.Items(), func(fp string) bool { return !s.anyKnows(slots.Items(), fp) })
+	e.Detail, e.Reason, e.Values = "the details are not shown, because they may name an isolated slot", "", ""
+	e.Scope = Scope{Scoped: true, Slots: slots, Keys: ListOf(keys...), Related: related}
+	return e
+}

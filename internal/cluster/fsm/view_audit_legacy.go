@@ -1,0 +1,78 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+)
+
+// An audit entry from before protocolScopes has no Scope. A view finds its slot from its object and its text, and hides an entry if it cannot.
+
+// creatingActs has the kinds of objects that belong to slots, each with the act whose entry names the slot, if there is one.
+var creatingActs = map[string]string{
+	"signing-client": signingAdd, "package": "package.record", "approval": "approval.request", "app": "", "escrow": "",
+}
+
+// shownLegacyEntries returns those of such entries that the view s shows.
+func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
+	h := s.Hidden()
+	created, hidden := map[string]bool{}, map[string]bool{} // by object, and for an act by its ID
+	for i := range all {
+		e := &all[i]
+		noun, _, _ := strings.Cut(e.Object, "/")
+		if noun == "slot" {
+			continue
+		}
+		if e.Act == creatingActs[noun] {
+			created[e.Object] = noun != "approval" || !strings.HasPrefix(e.Detail, "app.") // that of an application names no slot
+		}
+		if h.Mentions(e.Detail) || h.Mentions(e.Values) {
+			hidden[e.Object], hidden[e.ActID] = true, e.ActID != ""
+		}
+	}
+	for _, e := range all {
+		noun, name, _ := strings.Cut(e.Object, "/")
+		_, inSlot := creatingActs[noun]
+		switch {
+		case h.Objects[e.Object]:
+			continue
+		case noun == "slot": // its people must not miss what was done with it
+			if h.NamesSlot(e.Detail) || slices.ContainsFunc(strings.Split(e.Values, valueSeparator), h.Slot) {
+				e.Detail, e.Reason, e.Values = "the details name an isolated slot", "", ""
+			}
+		case inSlot && !s.hasObject(noun, name) && (hidden[e.Object] || !created[e.Object]):
+			continue
+		case hidden[e.ActID] || hidden[e.Object] && (h.Mentions(e.Detail) || h.Mentions(e.Values)):
+			continue
+		case e.Act == "signing.report" && hidden[e.Object] && !s.showsKeyIn(e.Detail): // the client has changed its slot
+			e.Detail = "the details may name a key of an isolated slot"
+		}
+		shown = append(shown, e)
+	}
+	return shown
+}
+
+// showsKeyIn reports whether s lists the key whose fingerprint is last in parentheses in a text.
+func (s *State) showsKeyIn(text string) bool {
+	fingerprint, _, _ := strings.Cut(text[strings.LastIndex(text, "(")+1:], ")")
+	for _, nodes := range s.Keys {
+		for _, held := range nodes {
+			if _, listed := held.Keys[fingerprint]; listed {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hasObject reports whether s has the record of an object of creatingActs.
+func (s *State) hasObject(noun, name string) bool {
+	switch noun {
+	case "app":
+		return s.Apps[name].Name != ""
+	case "escrow":
+		return s.Escrow.Keys[name].Slot != "" || s.Escrow.Masters[name].Slot != ""
+	case "approval":
+		return s.Approvals[name].ID != ""
+	}
+	return s.slotsOfObject(noun + "/" + name)[0] != ""
+}
