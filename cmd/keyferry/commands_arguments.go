@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -53,7 +54,7 @@ func bindArguments(c *cobra.Command) func(args []string) ([]string, error) {
 	}
 
 	var bound []string
-	for _, run := range []*runFunc{&c.PreRunE, &c.RunE} {
+	for _, run := range []*base.RunFunc{&c.PreRunE, &c.RunE} {
 		if inner := *run; inner != nil {
 			*run = func(c *cobra.Command, _ []string) error { return inner(c, bound) }
 		}
@@ -68,7 +69,7 @@ func bindArguments(c *cobra.Command) func(args []string) ([]string, error) {
 			switch f := flags[i]; {
 			case f != nil && f.Changed && given[i] != nil:
 				if len(*given[i]) > 1 && !p.repeats {
-					return nil, usageError("--%s can be given only once", f.Name)
+					return nil, base.UsageError("--%s can be given only once", f.Name)
 				}
 				bound = append(bound, *given[i]...)
 				continue

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/notify"
@@ -34,18 +35,11 @@ func fixed(values ...string) source {
 	return func(context.Context, *api.Client, string) []string { return values }
 }
 
-func each[T any](list []T, name func(T) string) (names []string) {
-	for _, item := range list {
-		names = append(names, name(item))
-	}
-	return names
-}
-
 // listedBy returns the names of what an operation lists.
 func listedBy[Q, T any](op api.Op[Q, []T], name func(T) string) source {
 	return func(ctx context.Context, c *api.Client, _ string) []string {
 		list, _ := op.Call(ctx, c, *new(Q))
-		return each(list, name)
+		return base.Each(list, name)
 	}
 }
 
@@ -57,27 +51,27 @@ func both(first, second source) source {
 
 func slotNames(ctx context.Context, c *api.Client, _ string) []string {
 	list, _ := api.ListSlots.Call(ctx, c, api.None{})
-	return each(list.Slots, func(s cluster.Slot) string { return s.Label })
+	return base.Each(list.Slots, func(s cluster.Slot) string { return s.Label })
 }
 
 func keyNames(ctx context.Context, c *api.Client, slot string) []string {
 	list, _ := api.ListKeys.Call(ctx, c, api.ListKeysRequest{Slot: slot})
-	return each(list, func(k coverage.KeyCoverage) string { return cmp.Or(k.Key.Label, k.Key.ID) })
+	return base.Each(list, func(k coverage.KeyCoverage) string { return cmp.Or(k.Key.Label, k.Key.ID) })
 }
 
 func nodeNames(ctx context.Context, c *api.Client, _ string) []string {
 	s, _ := api.GetStatus.Call(ctx, c, api.None{})
-	return each(s.Nodes, func(n api.NodeStatus) string { return n.Name })
+	return base.Each(s.Nodes, func(n api.NodeStatus) string { return n.Name })
 }
 
 func destinationNames(ctx context.Context, c *api.Client, _ string) []string {
 	v, _ := api.ListDestinations.Call(ctx, c, api.None{})
-	return append(each(v.Added, func(d cluster.Destination) string { return d.Name }), each(v.Fixed, func(d outbound.Fixed) string { return d.Name })...)
+	return append(base.Each(v.Added, func(d cluster.Destination) string { return d.Name }), base.Each(v.Fixed, func(d outbound.Fixed) string { return d.Name })...)
 }
 
 func recipientNames(ctx context.Context, c *api.Client, _ string) []string {
 	v, _ := api.GetNotifications.Call(ctx, c, api.None{})
-	return each(v.Recipients, func(r notify.RecipientView) string { return r.Name })
+	return base.Each(v.Recipients, func(r notify.RecipientView) string { return r.Name })
 }
 
 // keyTypes returns the types that the HSM of a slot offers, or else the usual ones.
@@ -86,7 +80,7 @@ func keyTypes(ctx context.Context, c *api.Client, slot string) []string {
 	if err != nil {
 		return []string{"ec-p256", "ec-p384", "ec-p521", "rsa-2048", "rsa-3072", "rsa-4096", "ed25519", "aes-256", "aes-256-wrap", "hmac-256"}
 	}
-	return each(offer.Types, func(t issuing.KeyType) string { return t.Name })
+	return base.Each(offer.Types, func(t issuing.KeyType) string { return t.Name })
 }
 
 // sourceOf returns the values of an argument or flag, by its name in lowercase. It returns nil for free text.
@@ -133,7 +127,7 @@ func sourceOf(name string) source {
 	case "allow":
 		return fixed(cluster.Uses()...)
 	case "action":
-		return fixed(each(cluster.PolicyActs(), func(p cluster.PolicyAct) string { return p.Act })...)
+		return fixed(base.Each(cluster.PolicyActs(), func(p cluster.PolicyAct) string { return p.Act })...)
 	case "setting":
 		return fixed(settings.Keys()...)
 	case "output":
@@ -149,7 +143,7 @@ func sourceOf(name string) source {
 var fileWords = []string{"file", "directory", "file|directory", "path", "library"}
 
 // addCompletion derives what the shell offers from the names of a command's arguments.
-func (a *app) addCompletion(c *cobra.Command) {
+func addCompletion(a *base.App, c *cobra.Command) {
 	if list := placeholders(c); c.ValidArgsFunction == nil && len(list) > 0 {
 		c.ValidArgsFunction = func(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 			open := slices.DeleteFunc(slices.Clone(list), func(p placeholder) bool { return c.Flags().Changed(strings.ToLower(p.name)) })
@@ -163,52 +157,44 @@ func (a *app) addCompletion(c *cobra.Command) {
 			if slices.Contains(fileWords, name) {
 				return nil, cobra.ShellCompDirectiveDefault
 			}
-			return a.complete(c, sourceOf(name), slotOf(c, args), "", typed)
+			return complete(a, c, sourceOf(name), slotOf(c, args), "", typed)
 		}
 	}
 }
 
 // addFlagCompletion does the same for the values of flags, in c and below it. Cobra keeps these functions in a global table, and with
 // them all commands, so they are added only when a shell asks.
-func (a *app) addFlagCompletion(c *cobra.Command) {
+func addFlagCompletion(a *base.App, c *cobra.Command) {
 	for _, sub := range c.Commands() {
-		a.addFlagCompletion(sub)
+		addFlagCompletion(a, sub)
 	}
 	add := func(f *pflag.Flag) {
-		_ = c.RegisterFlagCompletionFunc(f.Name, a.flagCompletion(f)) // a flag that commands share has one already
+		_ = c.RegisterFlagCompletionFunc(f.Name, flagCompletion(a, f)) // a flag that commands share has one already
 	}
 	c.Flags().VisitAll(add)
 	c.PersistentFlags().VisitAll(add)
 }
 
-// choicesNote is the annotation of a flag whose values its name does not tell.
-const choicesNote = "choices"
-
-// choices says which values the shell offers for a flag.
-func choices(c *cobra.Command, flag string, values ...string) {
-	_ = c.Flags().SetAnnotation(flag, choicesNote, values) // the tests of completion notice a wrong name
-}
-
-func (a *app) flagCompletion(f *pflag.Flag) cobra.CompletionFunc {
+func flagCompletion(a *base.App, f *pflag.Flag) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		value, usage := pflag.UnquoteUsage(f)
 		from, slot := sourceOf(f.Name), slotOf(c, args)
 		switch {
 		case slices.Contains(fileWords, value):
 			return nil, cobra.ShellCompDirectiveDefault
-		case f.Annotations[choicesNote] != nil:
-			from = fixed(f.Annotations[choicesNote]...)
+		case f.Annotations[base.ChoicesAnnotation] != nil:
+			from = fixed(f.Annotations[base.ChoicesAnnotation]...)
 		case value == "account":
 			from = sourceOf(value)
 		case f.Value.Type() == "int":
 			from = nil
 		case value == "nodes" && strings.Contains(usage, "all,"):
-			from = both(fixed(allNodes), from)
+			from = both(fixed(base.AllNodes), from)
 		case f.Name == "ca" && c.Flags().Changed("ca-slot"):
 			slot = c.Flag("ca-slot").Value.String()
 		}
 		before := typed[:strings.LastIndex(typed, ",")+1] // the other items of a list
-		return a.complete(c, from, slot, before, typed)
+		return complete(a, c, from, slot, before, typed)
 	}
 }
 
@@ -226,15 +212,15 @@ func slotOf(c *cobra.Command, args []string) string {
 	return ""
 }
 
-func (a *app) complete(c *cobra.Command, from source, slot, before, typed string) (offers []string, _ cobra.ShellCompDirective) {
-	if from == nil || a.chooseNode(c, nil) != nil {
+func complete(a *base.App, c *cobra.Command, from source, slot, before, typed string) (offers []string, _ cobra.ShellCompDirective) {
+	if from == nil || a.ChooseNode(c, nil) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	ctx, cancel := context.WithTimeout(c.Context(), completionTimeout)
 	defer cancel()
-	for _, name := range from(ctx, a.client(), slot) {
+	for _, name := range from(ctx, a.Client(), slot) {
 		// Programs choose the labels of keys, and the scripts of shells expand some characters.
-		safe := printable(name) == name && !strings.ContainsAny(name, "`$\\")
+		safe := base.Printable(name) == name && !strings.ContainsAny(name, "`$\\")
 		if offer := before + name; safe && strings.HasPrefix(offer, typed) && !slices.Contains(offers, offer) {
 			offers = append(offers, offer)
 		}

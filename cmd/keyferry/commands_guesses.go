@@ -1,10 +1,10 @@
 package main
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
 
@@ -43,22 +43,8 @@ func guessed(c *cobra.Command, words []string) []string {
 	line := c.CommandPath() + " " + strings.Join(words, " ") + " "
 	for _, g := range guesses {
 		if regexp.MustCompile(`^keyferry (` + g.pattern + `) `).MatchString(line) {
-			return each(strings.Split(g.commands, ", "), func(command string) string { return "keyferry " + command })
+			return base.Each(strings.Split(g.commands, ", "), func(command string) string { return "keyferry " + command })
 		}
 	}
 	return nil
-}
-
-// mistaken has hints for commands whose names suggest the job of another.
-var mistaken = map[string]string{
-	"keyferry sync export": `To put the keys of a slot into a new package, use "keyferry sync create SLOT --file FILE"`,
-	"keyferry sync show":   `For the state of synchronization, see "keyferry sync list" and "keyferry coverage"`,
-}
-
-// withHint adds the hint of a command to an error that such a mistake would cause.
-func withHint(c *cobra.Command, err error) error {
-	if hint := mistaken[c.CommandPath()]; hint != "" {
-		return fmt.Errorf("%w\n%s", err, hint)
-	}
-	return err
 }

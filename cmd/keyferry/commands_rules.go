@@ -8,56 +8,40 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
 // applyRules gives a command and those below it what all commands have in common, so that none has to ask for it.
 // TestCommandsFollowTheRules checks what cannot be added automatically.
-func (a *app) applyRules(c *cobra.Command) {
+func applyRules(a *base.App, c *cobra.Command) {
 	addList(c)
 	for _, sub := range c.Commands() {
-		a.applyRules(sub)
+		applyRules(a, sub)
 	}
 	addAliases(c)
 	if !c.Runnable() {
 		// Without this, cobra prints the help of a group for a mistyped verb, and reports success.
-		plain(c).RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
+		base.Plain(c).RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	}
-	if !isPlain(c) {
-		a.dataFlag(c).RunE = a.withOutput(c.RunE)
+	if !base.IsPlain(c) {
+		a.AddOutputFlag(c).RunE = a.WithOutput(c.RunE)
 	}
-	if !isPlain(c) && c.Flag("yes") == nil { // a script need not know which commands ask
+	if !base.IsPlain(c) && c.Flag("yes") == nil { // a script need not know which commands ask
 		c.Flags().Bool("yes", false, "do not ask for confirmation")
 		c.Flag("yes").Hidden = true
 	}
 	acceptOldFlags(c)
-	a.checkUsage(c)
-	a.addCompletion(c)
+	checkUsage(a, c)
+	addCompletion(a, c)
 }
-
-const plainNote = "plain"
-
-// plain marks a command without a result. It gets neither -o nor progress.
-func plain(c *cobra.Command) *cobra.Command {
-	c.Annotations = map[string]string{plainNote: "true"}
-	return c
-}
-
-func isPlain(c *cobra.Command) bool { return c.Annotations[plainNote] != "" }
 
 // addList gives the verb "list" to a noun that lists its objects without a verb.
 func addList(noun *cobra.Command) {
 	if noun.Runnable() && noun.HasSubCommands() && subcommand(noun, "list") == nil {
-		addVerb(noun, "list", strings.Split(noun.Short, ";")[0])
+		base.AddVerb(noun, "list", strings.Split(noun.Short, ";")[0])
 	}
-}
-
-// addVerb adds a verb that does the same as its noun alone.
-func addVerb(noun *cobra.Command, verb, short string) {
-	c := &cobra.Command{Use: verb, Short: short, Args: noun.Args, PreRunE: noun.PreRunE, RunE: noun.RunE, PostRun: noun.PostRun}
-	c.Flags().AddFlagSet(noun.Flags())
-	noun.AddCommand(c)
 }
 
 // formerly returns a command for the place where it was released. It works there, but help does not show it.
@@ -167,7 +151,7 @@ func acceptOldFlags(c *cobra.Command) {
 }
 
 // checkUsage makes a command refuse wrong arguments and flags before it does anything, and say what it expects.
-func (a *app) checkUsage(c *cobra.Command) {
+func checkUsage(a *base.App, c *cobra.Command) {
 	check, bind := c.Args, bindArguments(c)
 	if check == nil {
 		check = cobra.NoArgs
@@ -178,10 +162,10 @@ func (a *app) checkUsage(c *cobra.Command) {
 			err = explainArguments(c, args, check(c, args))
 		}
 		if err == nil {
-			err = a.checkFlags(c)
+			err = checkFlags(a, c)
 		}
 		if err != nil {
-			return &exitError{exitUsage, withHint(c, err)}
+			return base.WithStatus(base.ExitUsage, base.WithHint(c, err))
 		}
 		return nil
 	}
@@ -194,9 +178,9 @@ func explainArguments(c *cobra.Command, args []string, err error) error {
 	case strings.HasPrefix(err.Error(), "unknown command") && c.HasSubCommands():
 		return unknownCommand(c, args)
 	case strings.HasPrefix(err.Error(), "unknown command"):
-		return fmt.Errorf("the argument %q is not expected. %s", args[0], usageLine(c))
+		return fmt.Errorf("the argument %q is not expected. %s", args[0], base.UsageLine(c))
 	case strings.Contains(err.Error(), "arg(s)"):
-		return fmt.Errorf("wrong number of arguments. %s", usageLine(c))
+		return fmt.Errorf("wrong number of arguments. %s", base.UsageLine(c))
 	}
 	return err
 }
@@ -204,23 +188,23 @@ func explainArguments(c *cobra.Command, args []string, err error) error {
 // exclusiveFlags matches the error of cobra for flags that exclude each other, which has no type.
 var exclusiveFlags = regexp.MustCompile(`^if any flags in the group .*; \[(.+)\] were all set$`)
 
-func (a *app) checkFlags(c *cobra.Command) error {
+func checkFlags(a *base.App, c *cobra.Command) error {
 	var err error
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		switch {
 		case f.Changed || f.Annotations[cobra.BashCompOneRequiredFlag] == nil:
 		case slices.ContainsFunc(placeholders(c), func(p placeholder) bool { return strings.EqualFold(p.name, f.Name) }):
-			err = fmt.Errorf("name the %s. %s", f.Name, usageLine(c))
+			err = fmt.Errorf("name the %s. %s", f.Name, base.UsageLine(c))
 		default:
-			err = fmt.Errorf("--%s is missing. %s", f.Name, usageLine(c))
+			err = fmt.Errorf("--%s is missing. %s", f.Name, base.UsageLine(c))
 		}
 	})
 	err = cmp.Or(err, c.ValidateFlagGroups())
 	if m := exclusiveFlags.FindStringSubmatch(fmt.Sprint(err)); m != nil {
 		return fmt.Errorf("--%s cannot be used together", strings.ReplaceAll(m[1], " ", " and --"))
 	}
-	if err == nil && !isFormat(a.format) {
-		return fmt.Errorf("-o must be table or json, not %q", a.format)
+	if err == nil && !base.IsFormat(a.Format) {
+		return fmt.Errorf("-o must be table or json, not %q", a.Format)
 	}
 	return err
 }
@@ -228,18 +212,18 @@ func (a *app) checkFlags(c *cobra.Command) error {
 // flagError explains a flag that cannot be parsed. After a mistyped verb, the verb is the cause.
 func flagError(c *cobra.Command, err error) error {
 	if before := c.Flags().Args(); len(before) > 0 && c.HasSubCommands() {
-		return &exitError{exitUsage, unknownCommand(c, before)}
+		return base.WithStatus(base.ExitUsage, unknownCommand(c, before))
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedShortnames() == "" {
 		name := unknown.GetSpecifiedName()
 		if name == "json" {
-			return usageError("%w. For JSON, use -o json", err)
+			return base.UsageError("%w. For JSON, use -o json", err)
 		}
 		if meant := similarFlags(c, name); len(meant) > 0 {
-			return usageError("%w. Did you mean --%s? See \"%s --help\"", err, strings.Join(meant, " or --"), c.CommandPath())
+			return base.UsageError("%w. Did you mean --%s? See \"%s --help\"", err, strings.Join(meant, " or --"), c.CommandPath())
 		}
 	}
-	return withHint(c, usageError("%w. See \"%s --help\"", err, c.CommandPath()))
+	return base.WithHint(c, base.UsageError("%w. See \"%s --help\"", err, c.CommandPath()))
 }
 
 // foreignFlags maps the flags of other programs, such as openssl, to ours. They are only suggested, because their values differ.
@@ -263,10 +247,6 @@ func isSimilar(word, name string) bool {
 	parent := &cobra.Command{SuggestionsMinimumDistance: min(2, len(word)/2)}
 	parent.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
 	return len(parent.SuggestionsFor(word)) > 0
-}
-
-func usageLine(c *cobra.Command) string {
-	return "Usage: " + strings.TrimSuffix(c.UseLine(), " [flags]")
 }
 
 func unknownCommand(c *cobra.Command, words []string) error {

@@ -28,7 +28,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/slots"
-	toml "github.com/pelletier/go-toml/v2"
+	"github.com/pelletier/go-toml/v2"
 )
 
 // A loneNode is a cluster of one real daemon. Between it and SoftHSM stands OpenSC's pkcs11-spy, which

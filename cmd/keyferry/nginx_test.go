@@ -27,7 +27,7 @@ import (
 	"github.com/keyferry/keyferry/internal/daemon/demo"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/apps"
-	toml "github.com/pelletier/go-toml/v2"
+	"github.com/pelletier/go-toml/v2"
 )
 
 // pkcs11Engine is where Debian's libengine-pkcs11-openssl has OpenSSL's engine.

@@ -19,7 +19,7 @@ import (
 	"github.com/keyferry/keyferry/internal/daemon"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node"
-	toml "github.com/pelletier/go-toml/v2"
+	"github.com/pelletier/go-toml/v2"
 )
 
 // change edits the configuration file.

@@ -213,11 +213,11 @@ var writing = map[string]string{
 	"internal/sys/unixsock createSocket":    "a name; the next start makes it anew",
 	"internal/api/apiserver inspectPackage": "a copy that is deleted at once",
 
-	"identity PutRequest":        "files that people carry: whole or not at all, and the command says so",
-	"identity WriteCertificates": "as above",
-	"cmd/keyferry writeWhole":    "as above",
-	"cmd/keyferry createToken":   "as above",
-	"cmd/keyferry writeBundle":   "as above",
+	"identity PutRequest":                         "files that people carry: whole or not at all, and the command says so",
+	"identity WriteCertificates":                  "as above",
+	"cmd/keyferry/internal/base WriteWhole":       "as above",
+	"cmd/keyferry/internal/peoplecmd createToken": "as above",
+	"cmd/keyferry/internal/daemoncmd writeBundle": "as above",
 
 	"internal/daemon/demo addUsersOfKeys":    "the demo",
 	"internal/daemon/demo startBackupServer": "the demo",

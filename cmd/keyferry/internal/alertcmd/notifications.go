@@ -1,0 +1,108 @@
+package alertcmd
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/spf13/cobra"
+)
+
+// NotificationsCommand returns "keyferry notifications".
+func NotificationsCommand(a *base.App) *cobra.Command {
+	c := a.AddOutputFlag(&cobra.Command{
+		Use:   "notifications",
+		Short: "Show the recipients of notifications, and what they were told",
+		Long: `Show the recipients of all nodes with their last delivery, failures and next attempt, and the
+notifications that are open. More in docs/guides/notifications.md.`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.GetNotifications, nil, notificationsTable),
+	})
+	c.AddCommand(notificationsTest(a), notificationRecipients(a))
+	return c
+}
+
+func notificationsTable(o notify.Overview, row func(...any)) {
+	if len(o.Recipients) == 0 {
+		row(`There are no recipients. Add one with "keyferry notifications recipients create".`)
+		return
+	}
+	at := func(t time.Time) string {
+		if t.IsZero() {
+			return "-"
+		}
+		return t.UTC().Format(time.RFC3339)
+	}
+	row("RECIPIENT", "LAST DELIVERY", "WAITING", "FAILURES", "NEXT ATTEMPT")
+	for _, r := range o.Recipients {
+		next := at(r.Next)
+		if r.Due() {
+			next = "now"
+		}
+		row(r.Name, at(r.Delivered), r.Waiting, r.Failures, next)
+	}
+	row()
+	row("RECIPIENT", "NODE", "KIND", "SENDS TO", "LAST ATTEMPT")
+	for _, r := range o.Recipients {
+		for _, out := range r.Outlets {
+			last := "none since the node started"
+			if out.Unusable != "" {
+				last = "not possible: " + out.Unusable
+			} else if out.Error != "" {
+				last = "failed at " + at(out.Failed) + ": " + out.Error
+			} else if !out.Delivered.IsZero() {
+				last = "delivered at " + at(out.Delivered)
+			}
+			row(r.Name, out.Node, out.Kind, out.Where, last)
+		}
+		for _, node := range r.Offline {
+			row(r.Name, node, "-", "-", "the node is offline")
+		}
+	}
+	if len(o.Notices) > 0 {
+		row()
+		row("ID", "BEGAN", "STATE", "PROBLEM OR REQUEST")
+	}
+	for _, n := range o.Notices {
+		row(n.ID, at(n.Began), n.State(), n.Text)
+	}
+}
+
+func notificationsTest(a *base.App) *cobra.Command {
+	return a.AddOutputFlag(&cobra.Command{
+		Use:   "test [RECIPIENT]",
+		Short: "Send a test message",
+		Long: `Send a test message to the recipient with this name, or to all. This node sends it if it has the
+recipient; otherwise another node does. Run the command on each node to test all of their files.
+
+The exit status is 0 only if every recipient has accepted the message.`,
+		Example: "  keyferry notifications test\n  keyferry notifications test on-call",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			var q api.TestNotificationsRequest
+			if len(args) == 1 {
+				q.Recipient = args[0]
+			}
+			results, err := api.TestNotifications.Call(c.Context(), a.Client(), q)
+			if err := a.Show(results, err, func(row func(...any)) {
+				row("RECIPIENT", "FROM", "RESULT")
+				for _, r := range results {
+					if r.Delivered {
+						row(r.Recipient, r.Node, "delivered")
+					} else {
+						row(r.Recipient, r.Node, "failed: "+r.Error)
+					}
+				}
+			}); err != nil {
+				return err
+			}
+			if slices.ContainsFunc(results, func(r notify.TestResult) bool { return !r.Delivered }) {
+				return errors.New("not every recipient has accepted the test message")
+			}
+			return nil
+		},
+	})
+}

@@ -1,0 +1,88 @@
+package alertcmd
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/peer/outbound"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/spf13/cobra"
+)
+
+func notificationRecipients(a *base.App) *cobra.Command {
+	c := a.AddOutputFlag(&cobra.Command{
+		Use:   "recipients",
+		Short: "List the recipients that were added for the cluster; create and remove them",
+		Long: `List the recipients that were added for the cluster. "keyferry notifications" shows their
+deliveries, and those of the configuration files. More in docs/guides/notifications.md.`,
+		Example: "  keyferry notifications recipients",
+		Args:    cobra.NoArgs,
+		RunE: base.Call(a, api.ListRecipients, nil, func(list []cluster.Recipient, row func(...any)) {
+			row("NAME", "KIND", "SERVER", "TO", "SEVERITY", "SET BY")
+			for _, r := range list {
+				row(r.Name, r.Kind, r.Address, base.OrDash(strings.Join(r.To.Items(), ", ")), r.Severity, words.ByWord(r.Saved.By))
+			}
+		}),
+	})
+	test := notificationsTest(a)
+	test.Example = "  keyferry notifications recipients test on-call"
+	c.AddCommand(recipientCreate(a), test, a.AddOutputFlag(&cobra.Command{
+		Use:     "remove NAME",
+		Short:   "Remove a recipient from all nodes",
+		Example: "  keyferry notifications recipients remove pki-team",
+		Args:    cobra.ExactArgs(1),
+		RunE: base.Call(a, api.RemoveRecipient, base.FromArgs(func(args []string) api.RecipientRef { return api.RecipientRef{Recipient: args[0]} }),
+			func(_ api.None, row func(...any)) { row("The recipient is removed.") }),
+	}))
+	return c
+}
+
+func recipientCreate(a *base.App) *cobra.Command {
+	var q api.PutRecipientRequest
+	var shared base.OutboundFlags
+	var bearer, signing, noApprovals bool
+	c := a.AddOutputFlag(&cobra.Command{
+		Use:   "create NAME",
+		Short: "Add a recipient of notifications for all nodes",
+		Long: `Add a recipient for all nodes. Its server must be in allowed_addresses in the configuration file of
+each node. The command asks for its secrets in this order: the URL of a webhook, the password of
+--user, the bearer secret and the signing secret.`,
+		Example: `  keyferry notifications recipients create pki-team --to pki@example.com --from keyferry@example.com --smtp mail.example.com:587
+  keyferry notifications recipients create chat --kind slack`,
+		Args: cobra.ExactArgs(1),
+		RunE: base.Call(a, api.PutRecipient, func(c *cobra.Command, args []string) (_ api.PutRecipientRequest, err error) {
+			q.Recipient, q.Approvals = args[0], new(!noApprovals)
+			q.Issuers, q.Version, err = shared.Read(c)
+			for _, s := range []struct {
+				wanted bool
+				prompt string
+				into   *string
+			}{{q.Kind != "mail", "URL", &q.URL}, {q.User != "", "Password", &q.Password}, {bearer, "Bearer secret", &q.BearerSecret},
+				{signing, "Signing secret", &q.SigningSecret}} {
+				if err == nil {
+					err = a.SecretLine(s.wanted, s.prompt, s.into)
+				}
+			}
+			return q, err
+		}, func(r cluster.Recipient, row func(...any)) {
+			row(fmt.Sprintf(`The recipient %s is saved. Test it with "keyferry notifications test %[1]s".`, r.Name))
+		}),
+	})
+	f := c.Flags()
+	f.StringVar(&q.Kind, "kind", "mail", "`kind` of recipient: "+strings.Join(outbound.RecipientKinds(), ", "))
+	f.StringArrayVar(&q.To, "to", nil, "mail `address`; can be repeated")
+	f.StringVar(&q.From, "from", "", "mail `address` of the sender")
+	f.StringVar(&q.SMTP, "smtp", "", "`host:port` of the mail server")
+	f.StringVar(&q.User, "user", "", "`user` who logs in at the server")
+	f.StringVar(&q.TLS, "tls", "", "`encryption`: starttls, implicit or none (default: by the port)")
+	f.StringVar(&q.Severity, "severity", "warn", "the least `severity` that is sent: bad, warn or info")
+	f.BoolVar(&bearer, "bearer", false, "send a secret in the header Authorization")
+	f.BoolVar(&signing, "signed", false, "sign each request of the kind json with a secret")
+	f.BoolVar(&noApprovals, "no-approvals", false, "do not send requests that wait for approval")
+	f.BoolVar(&q.KeyLabels, "key-labels", false, "let messages contain the labels of keys")
+	shared.AddFlags(c)
+	return c
+}

@@ -1,0 +1,130 @@
+package alertcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/spf13/cobra"
+)
+
+// statusOutput is the JSON of "keyferry status". It also has the empty fields that the API omits.
+type statusOutput struct {
+	api.Status
+	Cluster     api.ClusterName `json:"cluster"`
+	WebConf     string          `json:"webconf"`
+	Fingerprint string          `json:"fingerprint"`
+	Leader      string          `json:"leader"`
+	Role        string          `json:"role"`
+}
+
+// votesText says what the loss of a node means.
+func votesText(s api.Status) string {
+	if !s.Removed.IsZero() {
+		return "not known, because this node is no longer a member"
+	}
+	var voters []string
+	answers := map[string]bool{}
+	for _, n := range s.Nodes {
+		if n.Voter {
+			voters = append(voters, n.Name)
+		}
+		answers[n.Name] = n.Answers && !n.Blocked
+	}
+	return coverage.CountVotes(voters, func(name string) bool { return answers[name] }).Describe(s.Quorum)
+}
+
+// StatusCommand returns "keyferry status".
+func StatusCommand(a *base.App) *cobra.Command {
+	var check bool
+	c := &cobra.Command{
+		Use:   "status",
+		Short: "Show the state of this node and its cluster, with problems and what to do",
+		Args:  cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			s, err := api.GetStatus.Call(c.Context(), a.Client(), api.None{})
+			out := statusOutput{s, s.Cluster, s.WebConf, s.Fingerprint, s.Leader, s.Role}
+			if err := a.Show(out, err, func(row func(...any)) { statusTable(s, keysIfUnknown(c.Context(), a, s), row) }); err != nil || !check {
+				return err
+			}
+			return checkStatus(s)
+		},
+	}
+	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if there is a problem")
+	return c
+}
+
+// checkStatus fails unless the node is a member without problems. Notes do not count.
+func checkStatus(s api.Status) error {
+	switch {
+	case !s.Member:
+		return base.WithStatus(base.ExitNo, errors.New("this node does not take part in a cluster"))
+	case slices.ContainsFunc(s.Problems, needsAttention):
+		return base.WithStatus(base.ExitNo, errors.New("this node reports a problem"))
+	}
+	return nil
+}
+
+// keysIfUnknown returns the keys if a node is offline or a slot is closed. The status then lacks the number of nodes that have them.
+func keysIfUnknown(ctx context.Context, a *base.App, s api.Status) []coverage.KeyCoverage {
+	if s.Keys.Unknown == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // the status is needed most when an HSM hangs
+	defer cancel()
+	keys, _ := api.ListKeys.Call(ctx, a.Client(), api.ListKeysRequest{}) // without them, the status has its own counts
+	return keys
+}
+
+func statusTable(s api.Status, keys []coverage.KeyCoverage, row func(...any)) {
+	row("Node", s.Node+" ("+s.Version+")")
+	if s.Uptime > 0 { // a daemon of an older version does not report it
+		row("Uptime", words.Span(time.Duration(s.Uptime*float64(time.Second))))
+	}
+	if s.Sealing.Sealed != "" {
+		row("Sealed", s.Sealing.Sealed)
+		row("", "all slots are closed, and this node does not take part in the cluster. Run \"keyferry unseal\"")
+		return
+	}
+	row("Authentication codes", "encrypted with "+s.Sealing.Where)
+	if c := s.Console.Certificate; s.Console.Serves(time.Now()) {
+		row("WebConf certificate", fmt.Sprintf("for %s, until %s, fingerprint %s", strings.Join(c.Names, ", "),
+			c.Expires.UTC().Format("2006-01-02 15:04 UTC"), c.Fingerprint))
+	}
+	if e := s.Console.Refused; e != nil && !s.Member { // a member lists it as a problem
+		row("WebConf certificate", e.Error())
+	}
+	if !s.Member {
+		row("Cluster", "none. To set up this node in a browser, run \"keyferry setup-code\". Or run \"keyferry init\" on the first node, "+
+			"and \"keyferry join\" on all others")
+		return
+	}
+	memberTable(s, keys, row)
+}
+
+// memberTable prints what only a member of a cluster knows.
+func memberTable(s api.Status, keys []coverage.KeyCoverage, row func(...any)) {
+	row("Cluster", s.Cluster.Name)
+	row("WebConf", s.WebConf)
+	row("TLS fingerprint", s.Fingerprint)
+	if s.Left != nil {
+		row("Left behind", fmt.Sprintf("%s was forced to continue without this node, %s", s.Left.Node, base.Ago(s.Left.Time)))
+	}
+	row("Votes", votesText(s))
+	row("Leader", base.OrDash(s.Leader)+map[bool]string{false: " (no majority: nothing can be changed)"}[s.Quorum])
+	for _, n := range s.Nodes {
+		row("Node "+n.Name, base.NodeSummary(s, n))
+	}
+	row("Slots here", fmt.Sprintf("%d of %d active", s.Slots.Active, s.Slots.Total))
+	row("Keys", base.KeysText(s.Keys, keys))
+	for _, p := range s.Problems {
+		row(base.SeverityWord(p), p.Text+" "+p.Remedy)
+	}
+}

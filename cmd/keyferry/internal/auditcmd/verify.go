@@ -1,0 +1,107 @@
+package auditcmd
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/node/audit"
+	"github.com/spf13/cobra"
+)
+
+// errNotAnchored is how verifying ends when no owner certificate was given: status 3, so that a script
+// does not take it for a proof.
+var errNotAnchored = base.WithStatus(base.ExitNo, errors.New("the audit log is complete, but it is not proved whose it is: "+
+	"compare the fingerprint above with the cluster's, or give its owner certificate with --owner"))
+
+func auditVerify(a *base.App) *cobra.Command {
+	var owners []string
+	c := &cobra.Command{
+		Use:   "verify FILE",
+		Short: "Verify an exported audit log, offline",
+		Long: `Verify an exported audit log, without a daemon. Give the cluster's owner certificate, owner.pem
+from the data directory of any node. Get it from someone you trust, not from where the file
+came.
+
+If the owner was replaced, give the current certificate first, then each earlier one with
+another --owner. Signatures that only a missing certificate confirms do not count; the output
+lists them.
+
+Exit status:
+  0  the file is complete, and nodes of that owner signed it
+  1  something is wrong; the output says where
+  3  the file is complete, but without an owner certificate anyone could have created it`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			var present *x509.Certificate
+			var before []*x509.Certificate
+			for _, file := range owners {
+				switch poc, err := base.ReadOwner(file); {
+				case err != nil:
+					return err
+				case present == nil:
+					present = poc
+				case poc != nil:
+					before = append(before, poc)
+				}
+			}
+			f, err := os.Open(args[0])
+			if err != nil {
+				return err
+			}
+			defer f.Close()
+			text, err := audit.Unpacked(f)
+			var v *audit.Verdict
+			if err == nil {
+				v, err = audit.Verify(text, present, before...)
+			}
+			if err != nil {
+				return fmt.Errorf("%s is damaged, or cannot be read: %w", args[0], err)
+			}
+			if err := a.Print(v, func(row func(...any)) { auditVerdictTable(v, row) }); err != nil {
+				return err
+			}
+			switch {
+			case !v.Intact():
+				return fmt.Errorf("%s is not a complete and unchanged audit log", args[0])
+			case !v.Anchored:
+				return errNotAnchored
+			}
+			return nil
+		},
+	}
+	c.Flags().StringArrayVar(&owners, "owner", nil, "`file` with the cluster's owner certificate; repeat for each earlier owner")
+	return c
+}
+
+func auditVerdictTable(v *audit.Verdict, row func(...any)) {
+	for _, f := range v.Findings {
+		row("WRONG", f)
+	}
+	if v.More > 0 {
+		row("WRONG", fmt.Sprintf("and %d more", v.More))
+	}
+	row("Cluster", v.Name+" ("+v.Cluster+")")
+	row("Entries", fmt.Sprintf("%d, from %d to %d", v.Entries, v.First, v.Last))
+	row("Alerts", v.Alerts)
+	for _, s := range v.Signed {
+		row("Signed by "+s.Node, fmt.Sprintf("up to %d at %s (%s)", s.Last, s.Time.Format(time.RFC3339), base.Count(s.Count, "signature")))
+	}
+	for _, s := range v.Said {
+		row("Claimed by the exporter only", fmt.Sprintf("%s signed up to %d at %s (%s, not counted)", s.Node, s.Last, s.Time.Format(time.RFC3339), base.Count(s.Count, "signature")))
+	}
+	if v.Exporter != "" {
+		row("Exported by "+v.Exporter, v.Exported.Format(time.RFC3339))
+	}
+	anchor := "matches the given one"
+	if !v.Anchored {
+		anchor = "NOT COMPARED, because none was given"
+	}
+	row("Owner certificate", "SHA-256 "+v.Owner+", "+anchor)
+	for _, n := range v.Notes {
+		row("Note", n)
+	}
+}

@@ -1,0 +1,212 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/slotcmd"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/node/restore"
+	"github.com/spf13/cobra"
+)
+
+// A guidedRestore is one run of "keyferry cluster restore".
+type guidedRestore struct {
+	*base.App
+	people, codeFiles         []string
+	yes, dryRun, stop, reader bool
+	answers                   restoreflow.Answers
+	cards                     slotcmd.CardFlags
+
+	code      string
+	passwords []restore.Credentials
+	slotCodes map[string]string // from codeFiles
+}
+
+// ClusterRestoreCommand returns "keyferry cluster restore".
+func ClusterRestoreCommand(a *base.App) *cobra.Command {
+	r := guidedRestore{App: a, slotCodes: map[string]string{}}
+	c := &cobra.Command{
+		Use:   "restore [FILE | DIRECTORY]...",
+		Short: "Restore a lost cluster with its slots and keys, or continue that",
+		Long: `Restore a lost cluster on a new node. Name all the backups that you have: the command chooses what it
+needs, and shows its plan. Then it restores the accounts and settings, creates the tokens, joins key
+domains, and imports and verifies the keys.
+
+If a slot needs approvers or custodians, the command says so and exits with status 1. The node
+continues automatically when they have acted. It keeps the recovery code in memory until it has all
+keys, for at most two hours. Run the command again to continue after any interruption, or to add
+files. On a node that has joined the restored cluster, it creates that node's tokens.
+
+Without a terminal, the first line of standard input is the recovery code, or empty if none is
+needed. One password for each --as follows. More in docs/guides/restore-a-cluster.md.`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(c *cobra.Command, args []string) error { return r.run(c.Context(), args) },
+	}
+	c.Flags().StringArrayVar(&r.people, "as", nil, "`account` that takes part; can be repeated (default at a terminal: those in the plan)")
+	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "only show the plan or the progress")
+	c.Flags().BoolVar(&r.yes, "yes", false, "restore the cluster without asking")
+	c.Flags().BoolVar(&r.stop, "stop", false, "make the node forget the codes, and start no further step")
+	c.Flags().StringArrayVar(&r.codeFiles, "code-file", nil, "read the authentication code of a slot from a file: `SLOT=FILE`; can be repeated")
+	c.Flags().StringVar(&r.answers.Module, "slot-module", "", "`name` of the PKCS#11 module for slots whose earlier one is not on this node")
+	c.Flags().BoolVar(&r.answers.Outdated, "outdated", false, "restore keys with earlier names or certificates, if no file has the current ones")
+	c.Flags().BoolVar(&r.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
+	r.cards.AddModuleFlag(c)
+	c.MarkFlagsMutuallyExclusive("stop", "dry-run")
+	return c
+}
+
+func (r *guidedRestore) run(ctx context.Context, paths []string) error {
+	cl := r.Client()
+	if r.stop {
+		_, err := api.StopRestore.Call(ctx, cl, api.None{})
+		return r.Show(api.None{}, err, func(row func(...any)) {
+			row("The node has no code of a restore in memory, and starts no further step.")
+		})
+	}
+	v, err := api.GetRestore.Call(ctx, cl, api.None{})
+	if err != nil {
+		return err
+	}
+	if !v.Restored && len(v.Files)+len(paths) == 0 {
+		return base.UsageError("name the backups, or the directory that has them")
+	}
+	if err := r.readScripted(); err != nil {
+		return err
+	}
+	if len(paths) > 0 && !(v.Restored && r.dryRun) {
+		if err := r.addFiles(ctx, paths, !v.Restored); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !v.Restored:
+		if err = r.restoreState(ctx); err != nil || r.dryRun {
+			_, _ = api.StopRestore.Call(context.WithoutCancel(ctx), cl, api.None{}) // otherwise the code expires
+			return err
+		}
+	case r.dryRun:
+		return r.Print(v, func(row func(...any)) { stepRows(v, row) })
+	case r.code != "":
+		if _, err := r.unlock(ctx); err != nil {
+			return err
+		}
+	}
+	return r.restoreSlots(ctx)
+}
+
+// readScripted reads the same lines wherever the restore stands, so that a repeated command takes no password for a PIN.
+func (r *guidedRestore) readScripted() (err error) {
+	for _, value := range r.codeFiles {
+		slot, path, ok := strings.Cut(value, "=")
+		if !ok {
+			return base.UsageError("--code-file takes SLOT=FILE")
+		}
+		if r.slotCodes[slot], err = files.ReadSecretLine(path, files.RefusePublic); err != nil {
+			return fmt.Errorf("the authentication code of slot %s: %w", slot, err)
+		}
+	}
+	if r.IsTerminal() {
+		return nil
+	}
+	code, err := r.ReadSecret("Recovery code")
+	if r.code = strings.TrimSpace(string(code)); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	if r.dryRun {
+		return nil
+	}
+	return r.readPasswords(r.people)
+}
+
+func (r *guidedRestore) readPasswords(names []string) error {
+	r.passwords = nil
+	for _, name := range names {
+		password, err := r.ReadSecret("Password of " + base.Printable(name))
+		if err != nil {
+			return err
+		}
+		r.passwords = append(r.passwords, restore.Credentials{Name: name, Password: string(password)})
+	}
+	return nil
+}
+
+// unlock gives the node the recovery code. At a terminal, it asks until the code is right or empty.
+func (r *guidedRestore) unlock(ctx context.Context) (v restoreflow.View, err error) {
+	for {
+		if r.IsTerminal() {
+			typed, err := r.ReadSecret("Recovery code")
+			if r.code = string(typed); err != nil {
+				return v, err
+			}
+		}
+		if r.code == "" {
+			return v, errNoRecoveryCode
+		}
+		if v, err = api.UnlockRestore.Call(ctx, r.Client(), api.RecoveryCode{Code: r.code}); !r.asksAgain(err) {
+			return v, err
+		}
+	}
+}
+
+var errNoRecoveryCode = errors.New("no recovery code was entered")
+
+// asksAgain reports whether a person can correct what the node has refused, and tells them why.
+func (r *guidedRestore) asksAgain(err error) bool {
+	_, refused := errors.AsType[*api.Error](err)
+	if refused = refused && r.IsTerminal(); refused {
+		fmt.Fprintln(r.Err, base.Printable(words.Sentence(err.Error())))
+	}
+	return refused
+}
+
+// restoreState shows the plan, and makes this node the only member of the cluster.
+func (r *guidedRestore) restoreState(ctx context.Context) error {
+	if _, err := api.StopRestore.Call(ctx, r.Client(), api.None{}); err != nil { // the plan is for this code alone
+		return err
+	}
+	v, err := r.unlock(ctx)
+	if err != nil {
+		return err
+	}
+	if v.Plan == nil {
+		return errors.New("somebody else has stopped the restore: run the command again")
+	}
+	if err := r.Print(v, func(row func(...any)) { restorePlanRows(v, row) }); err != nil {
+		return err
+	}
+	switch needed := v.Plan.Cluster.Restorers.Needed; {
+	case v.Plan.Cluster.Obstacle != "":
+		return fmt.Errorf("nothing was changed: %s", v.Plan.Cluster.Obstacle)
+	case r.dryRun:
+		return nil
+	case len(r.people) == 0 && !r.IsTerminal():
+		return fmt.Errorf("nothing was changed: name the people who take part, such as --as %s", strings.Join(needed, " --as "))
+	case len(r.people) == 0:
+		r.people = needed
+	}
+	if err := r.Confirm(r.yes, "This node continues with this plan, and the old nodes are no longer members. Restore the cluster?"); err != nil {
+		return err
+	}
+	for tries := 1; ; tries++ {
+		if r.IsTerminal() {
+			if err := r.readPasswords(r.people); err != nil {
+				return err
+			}
+		}
+		_, err := api.RestoreCluster.Call(ctx, r.Client(), api.RestoreClusterRequest{RecoveryCode: api.RecoveryCode{Code: r.code}, People: r.passwords})
+		if err == nil {
+			fmt.Fprint(r.Err, "\nThe accounts and settings are restored.\n")
+		}
+		if tries == 3 || !r.asksAgain(err) {
+			return err
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package backupcmd
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/files"
+)
+
+// addFiles sends the backups to the node. Unusable ones among several are named, and do not stop the restore.
+func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bool) error {
+	found, err := r.findBackups(paths)
+	if err == nil && replace {
+		_, err = api.DiscardRestoreFiles.Call(ctx, r.Client(), api.None{})
+	}
+	if err != nil {
+		return err
+	}
+	added := 0
+	for _, path := range found {
+		f, _, err := files.OpenRegular(path)
+		if err == nil {
+			_, err = api.AddRestoreFile.Call(ctx, r.Client(), api.UploadBackupRequest{File: f})
+			f.Close()
+		}
+		switch {
+		case err == nil:
+			added++
+		case len(found) == 1 || ctx.Err() != nil:
+			return fmt.Errorf("%s: %w", path, err)
+		default:
+			r.skipped(path, err)
+		}
+	}
+	if added == 0 {
+		return fmt.Errorf("there is no usable backup in %s", strings.Join(paths, ", "))
+	}
+	return nil
+}
+
+func (r *guidedRestore) skipped(path string, why error) {
+	fmt.Fprintln(r.Err, base.Printable(fmt.Sprintf("Warning: %s is not used: %v.", path, why)))
+}
+
+// findBackups replaces each directory with the files below it, except hidden ones and those of the audit log.
+func (r *guidedRestore) findBackups(paths []string) (found []string, err error) {
+	for _, root := range paths {
+		if info, err := os.Stat(root); err != nil {
+			return nil, err
+		} else if !info.IsDir() {
+			found = append(found, root)
+			continue
+		}
+		_ = fs.WalkDir(os.DirFS(root), ".", func(path string, e fs.DirEntry, err error) error { // it returns only the errors below
+			hidden := path != "." && strings.HasPrefix(filepath.Base(path), ".")
+			switch {
+			case err != nil:
+				r.skipped(filepath.Join(root, path), err)
+			case hidden && e.IsDir():
+				return fs.SkipDir
+			case !hidden && !e.IsDir():
+				found = append(found, filepath.Join(root, path))
+			}
+			return nil
+		})
+	}
+	return slices.DeleteFunc(found, func(path string) bool { return strings.HasSuffix(path, backup.AuditSuffix) }), nil
+}

@@ -1,0 +1,79 @@
+package backupcmd
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/internal/sys/text"
+)
+
+func restorePlanRows(v restoreflow.View, row func(...any)) {
+	p := v.Plan
+	for _, line := range restorePreview(p.Cluster) {
+		row(line)
+	}
+	for _, cards := range p.Cards {
+		row("Smart cards: " + cards + ".")
+	}
+	row(fmt.Sprintf("It uses %d of %s:", len(p.Files), base.Count(len(v.Files), "file")))
+	for _, f := range p.Files {
+		row("  " + f.Name)
+	}
+	row("")
+	row("SLOT", "KEYS", "NEEDS")
+	for _, s := range p.Slots {
+		row(s.Slot, s.Keys, cmp.Or(strings.Join(s.Needs, "; "), "-"))
+	}
+	row("")
+	for _, s := range p.Slots {
+		for _, gap := range s.Gaps {
+			row("Missing in slot " + s.Slot + ": " + gap)
+		}
+	}
+	for _, warning := range p.Warnings {
+		row("Warning: " + warning)
+	}
+}
+
+func stepRows(v restoreflow.View, row func(...any)) {
+	row("SLOT", "STATE", "")
+	for _, s := range v.Steps {
+		row(s.Slot, s.State, s.Text)
+		for _, problem := range s.Problems {
+			row("", "", "- "+problem)
+		}
+		if command := commandFor(s); command != "" {
+			row("", "", "Use: keyferry "+command)
+		}
+	}
+}
+
+// commandFor returns the command that helps a step that waits or has failed, or "".
+func commandFor(s restoreflow.Step) string {
+	slot := text.ShellWord(s.Slot)
+	if s.State == restoreflow.Failed || s.Need == restoreflow.Person {
+		return cmp.Or(map[restoreflow.Action]string{
+			restoreflow.Create: "slots create " + slot,
+			restoreflow.Share:  "slots contribute --as ACCOUNT",
+			restoreflow.Admit:  "slots admit " + slot + " NODE",
+			restoreflow.Relock: "domains relock " + slot,
+			restoreflow.Join:   "domains join " + slot,
+			restoreflow.Import: "backup restore FILE --slot " + slot,
+			restoreflow.Copy:   "keys list " + slot + " --why",
+		}[s.Action], "slots show "+slot)
+	}
+	if s.Outdated {
+		return "cluster restore FILE, or --outdated"
+	}
+	return map[restoreflow.Need]string{
+		restoreflow.Code:     "cluster restore --code-file " + slot + "=FILE",
+		restoreflow.NewCode:  "cluster restore --code-file " + slot + "=FILE",
+		restoreflow.Module:   "cluster restore --slot-module NAME",
+		restoreflow.Files:    "cluster restore FILE, or keyferry backup checklist dismiss keys --slot " + slot + " --reason TEXT",
+		restoreflow.Account:  "people enable ACCOUNT",
+		restoreflow.Approval: "approvals show " + s.Approval,
+	}[s.Need]
+}

@@ -1,0 +1,113 @@
+package backupcmd
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/escrow"
+	"github.com/spf13/cobra"
+)
+
+// EscrowCommand returns "keyferry escrow".
+func EscrowCommand(a *base.App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "escrow",
+		Short: "List the keys in escrow; add, recover and remove them",
+		Long: `Show the keys in escrow and the master escrow keys. A key with a verified copy can be recovered after all
+tokens have lost it, if several people approve.`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.GetEscrow, nil, escrowTable),
+	}
+	named := base.FromArgs(func(args []string) api.EscrowKeyRef { return api.EscrowKeyRef{Key: args[0]} })
+	c.AddCommand(escrowCreate(a), escrowRecover(a),
+		&cobra.Command{
+			Use:   "activate MASTERKEY",
+			Short: "Use another master escrow key of a slot for new keys",
+			Long:  "Wrap new keys for this master escrow key. Keys that are in escrow already keep theirs.",
+			Args:  cobra.ExactArgs(1),
+			RunE:  a.Saying("The master escrow key {} is now the active one of its slot.", base.Call(a, api.ActivateMasterKey, named, nil)),
+		},
+		&cobra.Command{
+			Use:   "slot SLOT",
+			Short: "Choose the default escrow slot",
+			Long: `Choose the slot whose active master escrow key is used for new keys. The slot must allow key escrow, and
+its tokens need the highest security level that other slots have.`,
+			Args: cobra.ExactArgs(1),
+			RunE: a.Saying("{} is now the default escrow slot.",
+				base.Call(a, api.SetEscrowSlot, base.FromArgs(func(args []string) api.SetEscrowSlotRequest { return api.SetEscrowSlotRequest{Slot: args[0]} }), nil)),
+		},
+		&cobra.Command{
+			Use:   "add SLOT KEY",
+			Short: "Keep an existing key in escrow",
+			Long: `Take a key on this node into escrow. If it is there already, what is kept is replaced: with the certificates
+that the key has now, and for the master escrow key that is active now. Where a policy protects keys from
+being destroyed, only a copy that has failed its check can be replaced.`,
+			Args: cobra.ExactArgs(2),
+			RunE: func(c *cobra.Command, args []string) error {
+				kept, err := api.EscrowKey.Call(c.Context(), a.Client(), base.KeyRef(args))
+				if err == nil {
+					a.Result = kept
+					a.WarnOfEscrow(c.Context(), args[0], args[1])
+				}
+				return a.Say(err, "The key "+args[1]+" is in escrow.")
+			},
+		},
+		&cobra.Command{
+			Use:   "remove KEY",
+			Short: "Remove a key from escrow",
+			Long:  "Delete the copy of a key in escrow. Its other copies stay. If it has none, you must confirm that loss.",
+			Args:  cobra.ExactArgs(1),
+			RunE:  a.Saying("The key {} is removed from escrow.", base.Call(a, api.RemoveEscrowedKey, named, nil)),
+		},
+		&cobra.Command{
+			Use:   "remove-master-key MASTERKEY",
+			Short: "Remove a master escrow key that no key needs",
+			Long:  "Take a key off the list of master escrow keys. It stays on its tokens until you destroy it.",
+			Args:  cobra.ExactArgs(1),
+			RunE:  a.Saying("{} is no longer a master escrow key.", base.Call(a, api.RemoveMasterKey, named, nil)),
+		})
+	return c
+}
+
+func escrowTable(v escrow.View, row func(...any)) {
+	row("MASTER ESCROW KEY", "SLOT", "USED FOR NEW KEYS", "KEYS", "IN THE HSMS OF")
+	for _, m := range v.Masters {
+		row(m.Label, m.Slot, map[bool]string{true: "yes", false: "no"}[v.Used(m)], m.Keys, cmp.Or(strings.Join(m.Nodes, ", "), "no node"))
+	}
+	row()
+	row("KEY IN ESCROW", "SLOT", "TYPE", "SINCE", "IN THE HSMS OF", "COPY")
+	for _, k := range v.Keys {
+		row(k.Label, k.Slot, k.Type, k.Since.Format("2006-01-02 15:04 UTC"), cmp.Or(strings.Join(k.Nodes, ", "), "no node"), copyColumn(k.Copy))
+	}
+}
+
+func copyColumn(c coverage.EscrowCopy) string {
+	if c.State.Good() {
+		return fmt.Sprintf("%s (%s)", c.State, c.Node)
+	}
+	return c.Words()
+}
+
+func escrowCreate(a *base.App) *cobra.Command {
+	var n api.CreateMasterKeyRequest
+	c := &cobra.Command{
+		Use:     "create-master-key SLOT LABEL",
+		Aliases: []string{"create"},
+		Short:   "Create a master escrow key",
+		Long: `Create a master escrow key in the HSM of this node. The slot must allow key escrow. The key is synchronized
+and backed up like any key of its slot. The first one of a slot is active.`,
+		Args: cobra.ExactArgs(1),
+		RunE: base.Call(a, api.CreateMasterKey, base.FromArgs(func(args []string) api.CreateMasterKeyRequest {
+			n.Slot = args[0]
+			return n
+		}), escrowTable),
+	}
+	c.Flags().StringVar(&n.Label, "label", "", "`name` of the key (CKA_LABEL)")
+	c.MarkFlagRequired("label")
+	c.Flags().BoolVar(&n.Active, "activate", false, "use it for new keys from now on")
+	return c
+}

@@ -1,0 +1,60 @@
+package backupcmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/escrow"
+	"github.com/spf13/cobra"
+)
+
+func escrowRecover(a *base.App) *cobra.Command {
+	var r escrow.Recovery
+	c := &cobra.Command{
+		Use:   "recover KEY",
+		Short: "Recover a key from escrow",
+		Long: `Recover a key from escrow to a slot of this node. Others must approve it first: the policy "escrow.recover"
+says how many. Run the command once to ask for the approval, and again when it is there.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			r.Key = args[0]
+			cl := a.Client()
+			before, err := slotsByObject(c.Context(), cl)
+			if err != nil {
+				return err
+			}
+			job, err := api.RecoverEscrowedKey.Call(c.Context(), cl, r)
+			if err != nil {
+				return err
+			}
+			after, err := slotsByObject(c.Context(), cl)
+			if err != nil {
+				return err
+			}
+			a.Note(explain.TakesOver(before[job.Object], after[job.Object]))
+			done, err := a.WaitForJob(c.Context(), cl, job.Job)
+			if err != nil {
+				return err
+			}
+			a.Result = done
+			_, err = fmt.Fprintf(a.Out, "The key %s has been recovered.\n", base.Printable(r.Key))
+			return err
+		},
+	}
+	c.Flags().StringVar(&r.Slot, "slot", "", "`slot` of this node (default: where the key was)")
+	return c
+}
+
+// slotsByObject returns the slots of the cluster, indexed by the object names that jobs use.
+func slotsByObject(ctx context.Context, cl *api.Client) (map[string]cluster.Slot, error) {
+	list, err := api.ListSlots.Call(ctx, cl, api.None{})
+	slots := map[string]cluster.Slot{}
+	for _, s := range list.Slots {
+		slots["slot/"+s.Label] = s
+	}
+	return slots, err
+}

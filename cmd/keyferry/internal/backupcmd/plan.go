@@ -1,0 +1,22 @@
+package backupcmd
+
+import (
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func backupPlan(a *base.App) *cobra.Command {
+	var q api.SetBackupPlanRequest
+	c := &cobra.Command{
+		Use:   "plan",
+		Short: "Change when nodes create backups",
+		Long: `Change when nodes create backups: every so many hours, counted from an hour of the day in UTC. Each
+node adds some minutes of its own, so that not all write at the same time.`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.SetBackupPlan, base.FromArgs(func([]string) api.SetBackupPlanRequest { return q }), backupsTable),
+	}
+	c.Flags().IntVar(&q.Every, "every", 24, "`hours` between two backups, up to 168")
+	c.Flags().IntVar(&q.At, "at", 0, "`hour` of the day, UTC, from 0 to 23")
+	return c
+}

@@ -1,0 +1,199 @@
+package backupcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/slotcmd"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/restore"
+)
+
+func restoreKeysFrom(ctx context.Context, a *base.App, from base.BackupSource, q restoreFlags) error {
+	code, err := a.Secrets("Recovery code")
+	if err != nil {
+		return err
+	}
+	defer clear(code[0])
+	cl := a.Client()
+	open, err := api.OpenBackup.Call(ctx, cl, from.Form(code[0], q.slots))
+	if err != nil {
+		return err
+	}
+	if open.Warning != "" {
+		fmt.Fprintf(a.Err, "Warning: %s.\n", base.Printable(open.Warning))
+	}
+	if q.dryRun {
+		return previewKeys(ctx, a, cl, open, q)
+	}
+	if open.Cards != nil {
+		if open, err = slotcmd.CollectCards(ctx, a, cl, api.AnswerBackupCard, open, q.cards, q.reader); err != nil {
+			return err
+		}
+	}
+	return restoreKeys(ctx, a, cl, open, q)
+}
+
+// withConfirmingFlags adds to an error the flags that confirm what it asks.
+func withConfirmingFlags(err error) error {
+	if refused, ok := errors.AsType[*api.Error](err); ok && len(refused.Confirm) > 0 {
+		flags := strings.Join(refused.Confirm, " --")
+		return fmt.Errorf("%w. Nothing was restored. To confirm, add --%s", err, strings.ReplaceAll(flags, "_", "-"))
+	}
+	return err
+}
+
+// previewKeys shows what restoreKeys would do. It fails if a named key would not be restored. Otherwise it succeeds, because it also
+// serves to list a backup.
+func previewKeys(ctx context.Context, a *base.App, c *api.Client, open restore.Opened, q restoreFlags) error {
+	selected, refused := api.PreviewBackupKeys.Call(ctx, c, q.request(open))
+	if refused == nil {
+		open = selected
+	}
+	if err := a.Print(open, func(row func(...any)) {
+		restoreTable(open, q, row)
+		leftOutRows(open, q, row)
+	}); err != nil {
+		return err
+	}
+	for _, s := range open.Slots {
+		if i := slices.IndexFunc(s.Keys, func(k restore.Key) bool { return k.Selected && k.Action == keysync.ActionConflict }); i >= 0 {
+			refused = errors.New(s.Keys[i].Why)
+		}
+	}
+	if refused = withConfirmingFlags(refused); refused != nil && len(q.keys) == 0 {
+		fmt.Fprintf(a.Err, "Without --dry-run, the command would fail: %s\n", base.Printable(refused.Error()))
+		return nil
+	}
+	return refused
+}
+
+// restoreKeys asks the daemon to restore keys, and waits for each import.
+func restoreKeys(ctx context.Context, a *base.App, c *api.Client, open restore.Opened, q restoreFlags) error {
+	jobs, err := api.RestoreBackupKeys.Call(ctx, c, q.request(open))
+	failed := err
+	if err != nil {
+		if jobs = startedImports(ctx, c, open); len(jobs) == 0 {
+			for _, k := range skippedKeys(open, q) {
+				fmt.Fprintln(a.Err, base.Printable("Not restored: "+cmp.Or(k.Key.Label, k.Key.ID)+": "+k.Skipped()))
+			}
+			return withConfirmingFlags(err)
+		}
+	} else if len(q.keys) == 0 {
+		failed = skippedSlots(open)
+	}
+	var reports []*acts.ImportReport
+	for _, job := range jobs {
+		done, err := a.WaitForJob(ctx, c, job)
+		failed = errors.Join(failed, err)
+		if done.Report != nil {
+			reports = append(reports, done.Report)
+		}
+	}
+	if err := a.Print(reports, func(row func(...any)) {
+		for _, r := range reports {
+			row("Slot", r.Slot)
+			base.ReportTable(r, row)
+		}
+		for _, k := range skippedKeys(open, q) {
+			row("Not restored: "+cmp.Or(k.Key.Label, k.Key.ID), k.Skipped())
+		}
+		leftOutRows(open, q, row)
+	}); err != nil {
+		return err
+	}
+	return failed
+}
+
+// startedImports returns the imports that have started although other slots were blocked.
+func startedImports(ctx context.Context, c *api.Client, open restore.Opened) (jobs []acts.Job) {
+	now, err := api.GetOpenedBackup.Call(ctx, c, api.OpenedBackupRef{ID: open.ID})
+	if err != nil {
+		return nil // the caller has an error to report already
+	}
+	for _, s := range now.Slots {
+		for _, k := range s.Keys {
+			if k.Job != "" && !slices.ContainsFunc(jobs, func(j acts.Job) bool { return j.ID == k.Job }) {
+				jobs = append(jobs, acts.Job{ID: k.Job, State: acts.JobRunning})
+			}
+		}
+	}
+	return jobs
+}
+
+// skippedSlots returns an error that names each slot to which nothing could be restored, or nil.
+func skippedSlots(open restore.Opened) error {
+	var lines []string
+	for _, s := range open.Slots {
+		if s.Problem != "" {
+			lines = append(lines, fmt.Sprintf("slot %q was skipped: %s", s.Slot, s.Problem))
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s. Then repeat this command", strings.Join(slices.Compact(lines), "; "))
+}
+
+// leftOutRows lists the keys of the chosen slots that are not in the backup.
+func leftOutRows(open restore.Opened, q restoreFlags, row func(...any)) {
+	for _, l := range open.LeftOut {
+		if q.all || slices.Contains(q.slots, l.Slot) {
+			row("Not in this backup", fmt.Sprintf("%s of slot %s: %s", words.KeysLeftOut(l), l.Slot, l.Why))
+		}
+	}
+}
+
+// skippedKeys returns the keys that were not restored because they come back only if they are selected.
+func skippedKeys(open restore.Opened, q restoreFlags) (list []restore.Key) {
+	for _, s := range open.Slots {
+		for _, k := range s.Keys {
+			skipped := k.Deleted != "" && !q.deleted || k.Destroyed != "" && !q.destroyed || k.Outdated != "" && !q.outdated
+			if len(q.keys) == 0 && s.Problem == "" && k.Action == keysync.ActionImport && skipped {
+				list = append(list, k)
+			}
+		}
+	}
+	return list
+}
+
+func restoreTable(open restore.Opened, q restoreFlags, row func(...any)) {
+	anySelected := slices.ContainsFunc(open.Slots, func(s restore.Slot) bool {
+		return slices.ContainsFunc(s.Keys, func(k restore.Key) bool { return k.Selected })
+	})
+	row("Backup", fmt.Sprintf("of node %s in cluster %s, created %s", open.Node, open.Cluster, open.Created.UTC().Format(time.RFC3339)))
+	row("Dry run", "nothing is changed")
+	row("")
+	row("SLOT", "KEY", "TYPE", "FINGERPRINT", "RESULT", "")
+	for _, s := range open.Slots {
+		for _, k := range s.Keys {
+			if !k.Selected && len(q.keys) > 0 && anySelected {
+				continue
+			}
+			result, why := map[string]string{keysync.ActionImport: "restored", keysync.ActionSkip: "skipped: exists",
+				keysync.ActionConflict: "refused: conflict", keysync.ActionRefuse: "refused"}[k.Action], k.Why
+			switch {
+			case k.Action != keysync.ActionImport || k.Selected:
+			case k.Skipped() != "":
+				result, why = "only if selected", k.Skipped()
+			case len(q.keys) > 0:
+				result = "not selected"
+			default:
+				result = "not possible now"
+			}
+			if s.Problem != "" {
+				result, why = "not possible now", s.Problem
+			}
+			row(s.Slot, k.Key.Label, k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint), result, why)
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package backupcmd
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/sheet"
+	"github.com/spf13/cobra"
+)
+
+func backupSheet(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "sheet",
+		Short: "Show the recovery sheet, to print and keep away from the nodes",
+		Long: `Show what you need if all nodes are lost: where the backups are, who has to take part, check values,
+what new machines need, and the first command. The sheet has no secrets. Print it again when its
+edition has changed. More in docs/guides/backups.md.`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.GetRecoverySheet, nil, sheetLines),
+	}
+}
+
+// paperWidth is the number of columns that printers do not cut off.
+const paperWidth = 78
+
+func sheetLines(s sheet.Sheet, row func(...any)) {
+	row("Recovery sheet for the Keyferry cluster " + s.Cluster)
+	row(fmt.Sprintf("Edition %s, as of %s", s.Edition, s.Created.Format(time.DateOnly)))
+	row(`It is out of date if "keyferry backup sheet" shows another edition.`)
+	for _, section := range s.Sections {
+		row("")
+		row(strings.ToUpper(section.Title))
+		for _, r := range section.Rows {
+			const indent = "   "
+			line := r.Name + ":"
+			for _, paragraph := range []string{r.Text, r.Detail} {
+				for word := range strings.FieldsSeq(paragraph) {
+					if len(line)+len(word) >= paperWidth && line != indent {
+						row(line)
+						line = indent
+					}
+					line += " " + word
+				}
+				if paragraph != "" {
+					row(line)
+					line = indent
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package backupcmd
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/spf13/cobra"
+)
+
+var errOwnerUnconfirmed = errors.New(`it is intact but cannot be restored: the recovery code had not been entered again since the cluster got a new owner. ` +
+	`Run "keyferry backup code --again", and use a later backup`)
+
+// A backupVerification holds the results of the checks that need no recovery code.
+type backupVerification struct {
+	Cluster  string           `json:"cluster"`
+	Node     string           `json:"node"`
+	Created  time.Time        `json:"created"`
+	Program  string           `json:"program"`
+	Owner    string           `json:"owner"`
+	Anchored bool             `json:"anchored"` // the owner is the one that was given
+	Parts    []backup.Part    `json:"parts"`
+	LeftOut  []backup.LeftOut `json:"left_out"`
+}
+
+func backupVerify(a *base.App) *cobra.Command {
+	var owner string
+	c := &cobra.Command{
+		Use:   "verify FILE",
+		Short: "Verify a backup, offline and without the recovery code",
+		Long: `Verify that a backup is complete and unchanged, and which node signed it. This needs no daemon, no
+cluster and no recovery code. With --owner, also verify that the node belongs to your cluster: give
+the owner certificate, and get it from someone you trust, not from where the backup came.
+
+The exit status is 0 only if nothing is wrong.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			v, err := verifyBackup(args[0], owner)
+			if err != nil {
+				return fmt.Errorf("%s: %w", args[0], err)
+			}
+			return a.Print(v, func(row func(...any)) {
+				row("Cluster", v.Cluster)
+				row("Created", v.Created.Format(time.RFC3339)+" by "+v.Node+", Keyferry "+v.Program)
+				for _, p := range v.Parts {
+					row("Contains", p.Name, formatSize(p.Size))
+				}
+				for _, l := range v.LeftOut {
+					row("Not included", fmt.Sprintf("%s of slot %s: %s", words.KeysLeftOut(l), l.Slot, l.Why))
+				}
+				row("Signature", "valid: identity key of node "+v.Node)
+				if v.Anchored {
+					row("Owner certificate", "the one that you gave")
+				} else {
+					row("Owner certificate", v.Owner)
+					row("", "compare it with the one of your cluster: anyone can create an owner certificate")
+				}
+			})
+		},
+	}
+	c.Flags().StringVar(&owner, "owner", "", "`file` with the owner certificate of the cluster")
+	return c
+}
+
+func verifyBackup(path, owner string) (v backupVerification, err error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return v, err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return v, err
+	}
+	f, err := backup.Read(file, info.Size())
+	if err != nil {
+		return v, err
+	}
+	m := f.Manifest
+	v = backupVerification{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program,
+		Owner: identity.Fingerprint(f.Owner), Parts: m.Parts, LeftOut: m.LeftOut}
+	if len(m.Vouch) == 0 {
+		return v, errOwnerUnconfirmed
+	}
+	if owner == "" {
+		return v, nil
+	}
+	poc, err := base.ReadOwner(owner)
+	if err != nil {
+		return v, err
+	}
+	if !poc.Equal(f.Owner) {
+		return v, fmt.Errorf("it is complete, but of another cluster: its owner certificate is %s, and you gave %s", v.Owner, identity.Fingerprint(poc))
+	}
+	v.Anchored = true
+	return v, nil
+}

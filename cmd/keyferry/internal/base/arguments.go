@@ -1,0 +1,63 @@
+package base
+
+import (
+	"cmp"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/spf13/cobra"
+)
+
+// SlotRef returns the slot that the argument SLOT names.
+func SlotRef(args []string) api.SlotRef { return api.SlotRef{Slot: args[0]} }
+
+// IfChanged returns the value of a flag if it was given, and nil otherwise.
+func IfChanged[T any](c *cobra.Command, flag string, value T) *T {
+	if !c.Flags().Changed(flag) {
+		return nil
+	}
+	return &value
+}
+
+// SlotArg is the RequestFunc of a command whose only argument is a slot.
+func SlotArg(_ *cobra.Command, args []string) (api.SlotRef, error) { return SlotRef(args), nil }
+
+// KeyRef returns the key that the arguments SLOT KEY name.
+func KeyRef(args []string) api.KeyRef { return api.KeyRef{Slot: args[0], Key: args[1]} }
+
+// EnvOr returns the value of an environment variable, or other if that is empty.
+func EnvOr(name, other string) string { return cmp.Or(os.Getenv(name), other) }
+
+// ConfirmFlag adds --confirm to a command that stores a key or a certificate.
+func ConfirmFlag(c *cobra.Command, consent *issuing.Consent) {
+	c.Flags().BoolVar(&consent.Confirm, "confirm", false, "accept the consequences that the command names without this flag")
+}
+
+// SplitList splits a comma-separated list, and drops empty items.
+func SplitList(s string) []string {
+	list := []string{}
+	for part := range strings.SplitSeq(s, ",") {
+		if part = strings.TrimSpace(part); part != "" && !slices.Contains(list, part) {
+			list = append(list, part)
+		}
+	}
+	return list
+}
+
+// SyncByFiles is the name of the synchronization mode that the API calls cluster.ByHand.
+const SyncByFiles = "files"
+
+// ReadSync converts the value of --sync for the API. It is empty if no mode was chosen.
+func ReadSync(mode string) (string, error) {
+	switch mode {
+	case SyncByFiles:
+		return cluster.ByHand, nil
+	case "", cluster.Automatic, cluster.OnApproval, cluster.ByHand, cluster.ByDevice:
+		return mode, nil
+	}
+	return "", UsageError("--sync must be one of automatic, approval, files, device, not %q", mode)
+}

@@ -1,0 +1,21 @@
+package base
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+)
+
+// Hints has hints for commands whose names suggest the job of another.
+var Hints = map[string]string{
+	"keyferry sync export": `To put the keys of a slot into a new package, use "keyferry sync create SLOT --file FILE"`,
+	"keyferry sync show":   `For the state of synchronization, see "keyferry sync list" and "keyferry coverage"`,
+}
+
+// WithHint adds the hint of a command to an error that such a mistake would cause.
+func WithHint(c *cobra.Command, err error) error {
+	if hint := Hints[c.CommandPath()]; hint != "" {
+		return fmt.Errorf("%w\n%s", err, hint)
+	}
+	return err
+}

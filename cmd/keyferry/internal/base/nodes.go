@@ -1,0 +1,146 @@
+package base
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/guess"
+	"github.com/spf13/cobra"
+)
+
+// AllNodes is the value of --node for every node that a command applies to.
+const AllNodes = "all"
+
+// A NodeResult is an item of the JSON of a command with --node.
+type NodeResult struct {
+	Node   string `json:"node"`
+	Result any    `json:"result,omitempty"` // as without --node
+	Error  string `json:"error,omitempty"`
+}
+
+// OnNodes gives a command that acts on one node the flag --node, with which it runs on several. "all" means every node.
+func (a *App) OnNodes(c *cobra.Command) *cobra.Command { return a.NodeFlag(c, false, nil) }
+
+// NodeFlag adds --node. If there is a function before, it can stop a command for several nodes before the first has run it.
+func (a *App) NodeFlag(c *cobra.Command, ofSlot bool, before func(ctx context.Context, slot string, nodes []string) error) *cobra.Command {
+	value := c.Flags().String("node", "", "`nodes` on which to do it: all, or names separated by commas (default: this node)")
+	run := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if !c.Flags().Changed("node") {
+			return run(c, args)
+		}
+		slot := ""
+		if ofSlot && len(args) > 0 {
+			slot = args[0]
+		}
+		here, nodes, err := a.SelectNodes(c.Context(), *value, slot)
+		if err == nil && before != nil && len(nodes) > 1 {
+			err = before(c.Context(), slot, nodes)
+		}
+		if err != nil {
+			return err
+		}
+		return a.runOnEach(here, nodes, func() error { return run(c, args) })
+	}
+	return c
+}
+
+// SelectNodes returns the name of this node, and the nodes that a value of --node selects. This node is the first, so that a code
+// that its own token refuses goes no further.
+func (a *App) SelectNodes(ctx context.Context, value, slot string) (here string, nodes []string, err error) {
+	if nodes = SplitList(value); len(nodes) == 0 {
+		return "", nil, UsageError("--node is empty: give all, or names separated by commas")
+	}
+	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		return "", nil, err
+	}
+	s, err := api.GetStatus.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		return "", nil, err
+	}
+	members := Each(s.Nodes, func(n api.NodeStatus) string { return n.Name })
+	if value == AllNodes {
+		nodes = slices.DeleteFunc(slices.Clone(members), func(node string) bool { return slot != "" && !hasToken(list.Slots, slot, node) })
+	}
+	if len(nodes) == 0 {
+		return "", nil, fmt.Errorf("no node has the slot %q. \"keyferry slots list\" shows the slots", slot)
+	}
+	for _, node := range nodes {
+		if !slices.Contains(members, node) {
+			return "", nil, fmt.Errorf("nothing was done, because there is no node %q. The nodes are %s", node, strings.Join(members, ", "))
+		}
+	}
+	return s.Node, guess.HereFirst(nodes, s.Node), nil
+}
+
+func hasToken(list []cluster.Slot, label, node string) bool {
+	return slices.ContainsFunc(list, func(s cluster.Slot) bool {
+		_, has := s.Seats[node]
+		return has && s.Label == label
+	})
+}
+
+// runOnEach calls run for one node after the other, with the client of that node. Each code is asked for once.
+func (a *App) runOnEach(here string, nodes []string, run func() error) error {
+	own := a.Node
+	a.entered, a.Review.nodes = map[string][]byte{}, nodes
+	defer func() {
+		for _, secret := range a.entered {
+			clear(secret)
+		}
+		a.Node, a.entered = own, nil
+	}()
+
+	var results []NodeResult
+	var failed []string
+	runOn := func(node string, run func() error) error {
+		if a.Node, a.CurrentNode, a.Result = own, node, nil; node != here {
+			a.Node = own.On(node)
+		}
+		if a.Format != FormatJSON && !a.Review.DryRun {
+			fmt.Fprintf(a.Out, "%sOn %s:\n", strings.Repeat("\n", min(len(results), 1)), node)
+		}
+		err := run()
+		if a.endsAll(err) {
+			return err
+		}
+		r := NodeResult{Node: node, Result: a.Result}
+		if err != nil {
+			r.Error, failed = err.Error(), append(failed, node)
+			fmt.Fprintf(a.Err, "Error on %s: %s\n", node, Printable(r.Error))
+		}
+		results = append(results, r)
+		return err
+	}
+	var last error
+	left := guess.InTurn(nodes, func(node string) bool {
+		last = runOn(node, run)
+		return a.endsAll(last) || last != nil && len(a.entered) > 0 && !leavesCodeUntried(last)
+	})
+	if a.endsAll(last) {
+		return last
+	}
+	for _, node := range left {
+		_ = runOn(node, func() error { return errNotTried }) // it is in the results
+	}
+	if a.Result = results; len(failed) > 0 {
+		return fmt.Errorf("the command has not succeeded on %s. To repeat it there, use --node %s", strings.Join(failed, ", "), strings.Join(failed, ","))
+	}
+	return nil
+}
+
+// endsAll reports whether the result of one node is that of the whole command.
+func (a *App) endsAll(err error) bool { return ExitStatus(err) == ExitUsage || a.Review.stopped != nil }
+
+var errNotTried = errors.New("not tried, so that a wrong authentication code does not use up an attempt on every token")
+
+// leavesCodeUntried reports whether an error is certain not to come from a wrong code.
+func leavesCodeUntried(err error) bool {
+	return slices.Contains([]api.Code{api.Offline, api.NeedsApproval, api.Upgrade}, api.CodeOf(err))
+}

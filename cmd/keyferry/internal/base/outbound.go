@@ -1,0 +1,39 @@
+package base
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/identity"
+	"github.com/spf13/cobra"
+)
+
+// OutboundFlags are those that the creation of a destination and of a recipient share.
+type OutboundFlags struct {
+	issuersFile string
+	Replace     bool
+}
+
+// AddFlags adds --issuer-file and --replace to a command.
+func (o *OutboundFlags) AddFlags(c *cobra.Command) {
+	c.Flags().StringVar(&o.issuersFile, "issuer-file", "", "`file` with the issuer of the server's certificate, if the nodes do not trust it")
+	c.Flags().BoolVar(&o.Replace, "replace", false, "replace all settings and secrets of the one with this name")
+}
+
+// Read returns the issuers as PEM, and the version that the request must find: zero for a new entry, or nil with --replace.
+func (o *OutboundFlags) Read(c *cobra.Command) (issuers string, version *uint64, err error) {
+	if !o.Replace {
+		version = new(uint64)
+	}
+	if !c.Flags().Changed("issuer-file") {
+		return "", version, nil
+	}
+	if o.issuersFile == "" {
+		return "", nil, UsageError("--issuer-file is empty: name a file, or leave the flag out")
+	}
+	content, err := readSmall(o.issuersFile)
+	if err == nil && strings.TrimSpace(string(content)) == "" {
+		err = fmt.Errorf("%s is empty: --issuer-file needs the certificate of the server's issuer", o.issuersFile)
+	}
+	return string(identity.PEM(content)), version, err
+}

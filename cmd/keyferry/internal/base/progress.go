@@ -1,0 +1,117 @@
+package base
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+	"golang.org/x/term"
+)
+
+const (
+	progressDelay = time.Second // of silence
+	progressTick  = 200 * time.Millisecond
+)
+
+// A Progress shows on a terminal that a command is working, once it has been silent for a second. It erases its line before any
+// other output. Its methods do nothing on a nil progress.
+type Progress struct {
+	terminal *os.File
+
+	mu      sync.Mutex
+	began   time.Time // of the work since the last prompt
+	printed time.Time
+	midLine bool // the last output has not ended its line
+	paused  int
+	width   int // of the line on the terminal
+	stopped bool
+}
+
+// TerminalOf returns the file of a stream that is a terminal, or nil.
+func TerminalOf[S any](stream S) *os.File {
+	if f, ok := any(stream).(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		return f
+	}
+	return nil
+}
+
+// StartProgress begins to show progress, unless output goes to a pipe or file.
+func (a *App) StartProgress() {
+	if TerminalOf(a.Out) == nil || TerminalOf(a.Err) == nil {
+		return
+	}
+	p := &Progress{terminal: TerminalOf(a.Err), began: time.Now(), printed: time.Now()}
+	a.Progress, a.Out, a.Err, a.Stdout = p, progressWriter{p, a.Out}, progressWriter{p, a.Err}, progressWriter{p, a.Stdout}
+	go func() {
+		for frame := 0; p.draw(frame); frame++ {
+			time.Sleep(progressTick)
+		}
+	}()
+}
+
+// draw reports whether to go on.
+func (p *Progress) draw(frame int) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.stopped { // the terminal may be closed
+		return false
+	}
+	foreground, err := unix.IoctlGetInt(int(p.terminal.Fd()), unix.TIOCGPGRP)
+	inBackground := err == nil && foreground != unix.Getpgrp()
+	if p.paused == 0 && !p.midLine && !inBackground && time.Since(p.printed) >= progressDelay {
+		line := fmt.Sprintf("%c Working (%d s)", `|/-\`[frame%4], int(time.Since(p.began).Seconds()))
+		fmt.Fprint(p.terminal, "\r"+line)
+		p.width = len(line)
+	}
+	return true
+}
+
+func (p *Progress) erase() {
+	if p.width > 0 {
+		fmt.Fprint(p.terminal, "\r"+strings.Repeat(" ", p.width)+"\r")
+		p.width = 0
+	}
+}
+
+// change erases the line, and calls f while nothing is drawn.
+func (p *Progress) change(f func()) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.erase()
+	f()
+}
+
+// Stop erases the line, and shows no more progress.
+func (p *Progress) Stop() { p.change(func() { p.stopped = true }) }
+
+// Pause shows nothing while a person types, until resume is called.
+func (p *Progress) Pause() (resume func()) {
+	p.change(func() { p.paused++ })
+	return func() {
+		p.change(func() {
+			p.paused--
+			p.began, p.printed, p.midLine = time.Now(), time.Now(), false // the terminal has echoed the end of the line
+		})
+	}
+}
+
+type progressWriter struct {
+	p  *Progress
+	to io.Writer
+}
+
+func (w progressWriter) Write(b []byte) (n int, err error) {
+	w.p.change(func() {
+		if n, err = w.to.Write(b); n > 0 {
+			w.p.printed, w.p.midLine = time.Now(), b[n-1] != '\n'
+		}
+	})
+	return n, err
+}

@@ -1,0 +1,204 @@
+package base
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/api"
+	"golang.org/x/term"
+)
+
+// Secrets asks for codes: on a terminal without showing them, otherwise one to a line of standard input.
+// They are never arguments, because those are visible to every user of the machine.
+func (a *App) Secrets(prompts ...string) ([][]byte, error) {
+	var all [][]byte
+	for _, prompt := range prompts {
+		secret, err := a.once(prompt, a.ReadSecret)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, secret)
+	}
+	return all, nil
+}
+
+// once asks for a secret, unless it was entered for another node of the same command.
+func (a *App) once(prompt string, ask func(prompt string) ([]byte, error)) ([]byte, error) {
+	if secret, ok := a.entered[prompt]; ok {
+		return bytes.Clone(secret), nil
+	}
+	secret, err := ask(prompt)
+	if err == nil && a.entered != nil {
+		a.entered[prompt] = bytes.Clone(secret)
+	}
+	return secret, err
+}
+
+// ReadSecret asks for one secret. Unlike Secrets, it asks again for each node of a command.
+func (a *App) ReadSecret(prompt string) ([]byte, error) {
+	if f := TerminalOf(a.In); f != nil {
+		defer a.Progress.Pause()()
+		fmt.Fprintf(a.Err, "%s: ", prompt)
+		defer fmt.Fprintln(a.Err)
+		return term.ReadPassword(int(f.Fd()))
+	}
+	r := bufio.NewReader(a.In)
+	a.In = r
+	line, err := r.ReadBytes('\n')
+	if err != nil && !(errors.Is(err, io.EOF) && len(line) > 0) {
+		return nil, fmt.Errorf("%s: nothing to read on standard input: %w", prompt, err)
+	}
+	return bytes.TrimRight(line, "\r\n"), nil
+}
+
+// IsTerminal reports whether the command can prompt a user.
+func (a *App) IsTerminal() bool { return TerminalOf(a.In) != nil }
+
+// Ask prompts at the terminal, and returns the answer without its line break. It does not read ahead, so later prompts get the rest.
+func (a *App) Ask(prompt string) (string, error) {
+	defer a.Progress.Pause()()
+	fmt.Fprint(a.Err, prompt)
+	var line []byte
+	for one := make([]byte, 1); ; line = append(line, one[0]) {
+		if _, err := io.ReadFull(a.In, one); err != nil || one[0] == '\n' {
+			return string(line), err
+		}
+	}
+}
+
+// NewSecret asks for a code that is being chosen: twice on a terminal, where a slip would not be seen.
+func (a *App) NewSecret(prompt string) ([]byte, error) {
+	return a.once(prompt, func(prompt string) ([]byte, error) {
+		secret, err := a.ReadSecret(prompt)
+		if err != nil || !a.IsTerminal() {
+			return secret, err
+		}
+		again, err := a.ReadSecret("Repeat it")
+		defer clear(again)
+		if err == nil && !bytes.Equal(secret, again) {
+			return nil, errors.New("the two entries differ")
+		}
+		return secret, err
+	})
+}
+
+// Confirm asks before something is overwritten or believed. Where nobody can be asked, only --yes goes on.
+func (a *App) Confirm(yes bool, question string) error {
+	if yes {
+		return nil
+	}
+	return a.Agree(question, "--yes")
+}
+
+// Agree asks whether to go on. flags say so beforehand.
+func (a *App) Agree(question, flags string) error {
+	if a.Review.Ask { // the next call that changes something asks
+		a.Review.question = strings.TrimSpace(a.Review.question + "\n" + question)
+		return nil
+	}
+	return a.askToGoOn(question, flags)
+}
+
+func (a *App) askToGoOn(question, flags string) error {
+	if !a.IsTerminal() {
+		return fmt.Errorf("%s Nothing was changed, because there is no terminal to ask on. To confirm, add %s", question, flags)
+	}
+	if !strings.HasSuffix(question, "?") {
+		question += " Continue?"
+	}
+	line, err := a.Ask(question + " [y/N] ")
+	if answer := strings.ToLower(strings.TrimSpace(line)); err == nil && (answer == "y" || answer == "yes") {
+		return nil
+	}
+	return errors.New("nothing was changed")
+}
+
+// Offer asks at the terminal whether to take a precaution. An empty answer is yes.
+func (a *App) Offer(question string) (bool, error) {
+	for {
+		line, err := a.Ask(question + " [Y/n] ")
+		if err != nil {
+			return false, errors.New("nothing was changed")
+		}
+		switch strings.ToLower(strings.TrimSpace(line)) {
+		case "", "y", "yes":
+			return true, nil
+		case "n", "no":
+			return false, nil
+		}
+	}
+}
+
+// IsWatched reports whether a person both types and reads. A script that captures the output may still have a terminal as its input.
+func (a *App) IsWatched() bool {
+	out := a.Stdout
+	if p, ok := out.(progressWriter); ok {
+		out = p.to
+	}
+	return a.IsTerminal() && TerminalOf(out) != nil && a.Format != FormatJSON
+}
+
+// AskManagementKey asks for the management key of a YubiKey.
+func (a *App) AskManagementKey() (string, error) {
+	key, err := a.Secrets("Management key of the YubiKey")
+	if err != nil {
+		return "", err
+	}
+	defer clear(key[0])
+	return string(key[0]), nil
+}
+
+// SecretLine asks for a secret if it is wanted.
+func (a *App) SecretLine(wanted bool, prompt string, into *string) error {
+	if !wanted {
+		return nil
+	}
+	lines, err := a.Secrets(prompt)
+	if err == nil {
+		*into = string(lines[0])
+	}
+	return err
+}
+
+// AskSentence has somebody type what they are about to do.
+func (a *App) AskSentence(want string) (string, error) {
+	prompt := ""
+	if a.IsTerminal() {
+		prompt = "This cannot be undone. Type this sentence:\n" + want + "\n"
+	}
+	line, err := a.Ask(prompt)
+	if err != nil && line == "" {
+		return "", fmt.Errorf("nothing was changed. To confirm, give this sentence on standard input: %q", want)
+	}
+	return strings.TrimSpace(line), nil
+}
+
+// SendConfirmed sends a request. If it needs confirmation, it prompts the user and sends it again. fields are the confirmation fields of
+// the request. flag is the flag that confirms them; if it is empty, each field has its own.
+func SendConfirmed[T any](a *App, fields map[string]*bool, flag string, send func() (T, error)) (T, error) {
+	for {
+		v, err := send()
+		refused, ok := errors.AsType[*api.Error](err)
+		if !ok || len(refused.Confirm) == 0 || slices.ContainsFunc(refused.Confirm, func(name string) bool { return fields[name] == nil || *fields[name] }) {
+			return v, err
+		}
+		var flags []string
+		for _, name := range refused.Confirm {
+			flags = append(flags, "--"+strings.ReplaceAll(name, "_", "-"))
+		}
+		if flag != "" {
+			flags = []string{flag}
+		}
+		if err := a.Agree(refused.Message+".", strings.Join(flags, " ")); err != nil {
+			return v, err
+		}
+		for _, name := range refused.Confirm {
+			*fields[name] = true
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package base
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/sys/text"
+)
+
+// YesNo returns "yes" or "no".
+func YesNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}
+
+// Ago is a time as people say it.
+func Ago(t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	d := time.Since(t)
+	switch {
+	case d < time.Minute:
+		return "just now"
+	case d < time.Hour:
+		return fmt.Sprintf("%d min ago", int(d.Minutes()))
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%d h ago", int(d.Hours()))
+	}
+	return fmt.Sprintf("%d days ago", int(d.Hours()/24))
+}
+
+// OrDash returns s, or a dash for an empty cell.
+func OrDash(s string) string { return cmp.Or(s, "-") }
+
+// Count says how many there are of something.
+func Count(n int, noun string) string { return text.Plural(n, noun) }

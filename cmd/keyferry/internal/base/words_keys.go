@@ -1,0 +1,59 @@
+package base
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// BackupLocation says where a backup is stored. It is empty if there is none.
+func BackupLocation(f catalog.File) string {
+	if f.File == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s/%s on %s", f.Target, f.File, f.Node)
+}
+
+// KeyText returns the label of a key, or else its ID.
+func KeyText(k coverage.KeyName) string { return OrDash(cmp.Or(k.Label, k.ID)) }
+
+// KeysText says on how many nodes the keys are. keys is their list, if it was needed and could be read.
+func KeysText(s coverage.Summary, keys []coverage.KeyCoverage) string {
+	type spread struct{ has, of int }
+	counts := map[spread]int{}
+	for _, k := range keys {
+		var on spread
+		for _, p := range k.Nodes {
+			if p != coverage.LeftOut {
+				on.of++
+			}
+			if p == coverage.Present {
+				on.has++
+			}
+		}
+		counts[on]++
+	}
+	var parts []string
+	for _, on := range slices.SortedFunc(maps.Keys(counts), func(a, b spread) int { return cmp.Or(b.has-a.has, b.of-a.of) }) {
+		parts = append(parts, fmt.Sprintf("%s on %d of %s", Count(counts[on], "key"), on.has, Count(on.of, "node")))
+	}
+	text := strings.Join(parts, ", ")
+	add := func(n int, what string) {
+		if n > 0 {
+			text += fmt.Sprintf("; %d %s", n, what)
+		}
+	}
+	if len(keys) == 0 {
+		text = fmt.Sprintf("%d, of which %d on every node", s.Keys, s.Everywhere)
+		add(s.Unknown, "unknown")
+	}
+	add(s.Incomplete, "incomplete")
+	add(s.Stuck, "cannot be copied")
+	add(s.Accepted, "accepted as they are")
+	return text
+}

@@ -1,0 +1,68 @@
+package certcmd
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/spf13/cobra"
+)
+
+func keysCertify(a *base.App) *cobra.Command {
+	var o issuing.Order
+	var replace, dryRun, keepSerial, newSerial bool
+	c := &cobra.Command{
+		Use:   "certify SLOT KEY",
+		Short: "Create or renew the certificate of a key",
+		Long: `Create a certificate for a key on this node: self-signed, for a root CA, or with --ca signed by a CA key
+on this node. --dry-run shows it without signing. To have another CA sign it, create a certificate
+request with "keyferry keys request".
+
+To renew it, use --replace. The subject, the issuer and all extensions stay unless you change them. An
+empty value, such as --unit "", removes a field.`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			before, err := certificateOf(c.Context(), a, args)
+			if err != nil {
+				return err
+			}
+			if len(before.Chain) > 0 {
+				if !replace {
+					return fmt.Errorf("the key already has a certificate, valid until %s: add --replace to renew it", before.Chain[0].Until.Format("2006-01-02"))
+				}
+				o.Replaces = before.Chain[0].SHA256
+			}
+			if o.IssuerSlot != "" && o.IssuerKey == "" {
+				return base.UsageError("--ca-slot needs --ca, which names the CA key in that slot")
+			}
+			if o.Wanted = withProposal(c, o.Wanted, before); keepSerial {
+				o.Serial = issuing.KeepSerial
+			} else if newSerial {
+				o.Serial = issuing.NewSerial
+			}
+			q := api.NewCertificateOrder(base.KeyRef(args), o)
+			if dryRun {
+				plan, err := api.PreviewCertificate.Call(c.Context(), a.Client(), q)
+				return showPlan(a, plan, err)
+			}
+			made, err := api.CreateCertificate.Call(c.Context(), a.Client(), q)
+			if err != nil || a.Format == base.FormatJSON {
+				return a.Show(made, err, nil)
+			}
+			defer printRemarks(a, made.Remarks)
+			return showCertificate(a, made.Status, nil)
+		},
+	}
+	contentFlags(c, &o.Wanted)
+	previewFlags(c, "certificate", &dryRun, &o.Planned)
+	c.Flags().IntVar(&o.Days, "days", 0, "`days` for which it is valid")
+	c.Flags().StringVar(&o.IssuerKey, "ca", "", "CA `key` that signs it; in a renewal by default the same as before")
+	c.Flags().StringVar(&o.IssuerSlot, "ca-slot", "", "`slot` of the CA key, if it is another one")
+	c.Flags().BoolVar(&o.SelfSigned, "self-signed", false, "replace a certificate that a CA has signed by a self-signed one")
+	c.Flags().BoolVar(&replace, "replace", false, "replace the current certificate")
+	c.Flags().BoolVar(&keepSerial, "keep-serial", false, "keep the serial number of a CA, because issued certificates name it")
+	c.Flags().BoolVar(&newSerial, "new-serial", false, "use a new serial number, even if issued certificates name the current one")
+	c.MarkFlagsMutuallyExclusive("keep-serial", "new-serial")
+	return c
+}

@@ -1,0 +1,115 @@
+package certcmd
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/spf13/cobra"
+)
+
+func keysCRL(a *base.App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "crl",
+		Short: "Revoke certificates, and sign the revocation lists of a CA key",
+		Long: `Revoke the certificates that a CA key has signed, and sign its revocation list (CRL). SLOT and KEY always
+name the key of the CA. Only "enable" and signing need its slot to be active.`,
+	}
+	c.AddCommand(crlShow(a), crlEnable(a), crlDisable(a), crlRevoke(a), crlSign(a), crlDownload(a), crlImport(a), crlConfirm(a))
+	return c
+}
+
+func crlEnable(a *base.App) *cobra.Command {
+	var days int
+	var public, automatic bool
+	c := &cobra.Command{
+		Use:   "enable SLOT KEY",
+		Short: "Switch on the revocation lists of a CA key, or change their settings",
+		Long: `Let Keyferry sign the revocation lists of a CA key. Do not switch this on while a CA program signs lists with
+the same key. Settings that you leave out stay as they are; --public=false ends one.`,
+		Example: "  keyferry keys crl enable RootCA root-2026 --public\n  keyferry keys crl enable IssuingCA issuing-2026 --days 7 --automatic",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			change := issuing.CRLChange{On: new(true), Days: base.IfChanged(c, "days", days), Public: base.IfChanged(c, "public", public),
+				Automatic: base.IfChanged(c, "automatic", automatic)}
+			status, err := api.SetCRL.Call(c.Context(), a.Client(), api.SetCRLRequest{KeyRef: base.KeyRef(args), CRLChange: change})
+			return showCRL(a, status, err)
+		},
+	}
+	c.Flags().IntVar(&days, "days", 0, "`days` for which a list is valid (at first 365)")
+	c.Flags().BoolVar(&public, "public", false, "serve the current list on each node, without a login")
+	c.Flags().BoolVar(&automatic, "automatic", false, "sign a new list after a revocation and at half of its validity, without approval")
+	return a.AddOutputFlag(c)
+}
+
+func crlDisable(a *base.App) *cobra.Command {
+	return a.AddOutputFlag(&cobra.Command{
+		Use:     "disable SLOT KEY",
+		Short:   "Stop signing and serving the revocation lists of a CA key",
+		Long:    "Stop signing and serving lists, for example because a CA program takes over. The revocations are kept. Download the last list first.",
+		Example: "  keyferry keys crl disable IssuingCA issuing-2026",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			status, err := api.SetCRL.Call(c.Context(), a.Client(), api.SetCRLRequest{KeyRef: base.KeyRef(args), CRLChange: issuing.CRLChange{On: new(false)}})
+			return showCRL(a, status, err)
+		},
+	})
+}
+
+func crlSign(a *base.App) *cobra.Command {
+	var q api.SignCRLRequest
+	var dryRun bool
+	c := &cobra.Command{
+		Use:     "sign SLOT KEY",
+		Short:   "Sign a new revocation list",
+		Long:    `Sign a list with all revocations of a CA key on this node. Then publish it: see "keyferry keys crl download".`,
+		Example: "  keyferry keys crl sign RootCA root-2026 --dry-run",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			if q.KeyRef = base.KeyRef(args); !dryRun {
+				r, err := api.SignCRL.Call(c.Context(), a.Client(), q)
+				return showCRLResult(a, r, err, "signed the list with the number "+r.Number)
+			}
+			p, err := api.PreviewCRL.Call(c.Context(), a.Client(), q.KeyRef)
+			return a.Show(p, err, func(row func(...any)) {
+				row("Number", p.Number)
+				reviewRows(p.Review, row)
+				row("Digest", p.Digest)
+				row("Result", "nothing was signed")
+			})
+		},
+	}
+	previewFlags(c, "list", &dryRun, &q.Planned)
+	return a.AddOutputFlag(c)
+}
+
+func crlDownload(a *base.App) *cobra.Command {
+	var file string
+	var asPEM bool
+	c := &cobra.Command{
+		Use:     "download SLOT KEY --file FILE",
+		Short:   "Save the current revocation list",
+		Long:    "Save the current list of a CA key. Publish it in DER at the address in its certificates; OpenSSL and nginx read PEM.",
+		Example: "  keyferry keys crl download RootCA root-2026 --file /var/www/pki/root.crl\n  keyferry keys crl download RootCA root-2026 --pem >root.crl.pem",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			if file == "" && !asPEM {
+				return errors.New("name a file with --file, or print the list as text with --pem")
+			}
+			var der bytes.Buffer
+			if err := base.CopyFile(c.Context(), a.Client(), api.DownloadCRL, base.KeyRef(args), &der); err != nil {
+				return err
+			}
+			content := der.Bytes()
+			if asPEM {
+				content = issuing.CRLPEM(content)
+			}
+			return savePublic(a, file, content)
+		},
+	}
+	c.Flags().StringVar(&file, "file", "", "`file` to write, or - for standard output")
+	c.Flags().BoolVar(&asPEM, "pem", false, "write PEM instead of DER")
+	return c
+}

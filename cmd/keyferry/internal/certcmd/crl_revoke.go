@@ -1,0 +1,72 @@
+package certcmd
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/spf13/cobra"
+)
+
+func crlRevoke(a *base.App) *cobra.Command {
+	var q api.RevokeCertificateRequest
+	var file string
+	var dryRun bool
+	var reasons []string
+	for _, r := range issuing.Reasons {
+		reasons = append(reasons, fmt.Sprintf("  %-24s%s", r.Name, r.Words))
+	}
+	c := &cobra.Command{
+		Use:   "revoke SLOT KEY --serial NUMBER|--file FILE --reason REASON",
+		Short: "Revoke a certificate that a CA key has signed",
+		Long: `Revoke a certificate that the CA key KEY has signed. This cannot be undone. Programs learn of it from the
+next list. "keyferry keys crl show" has the serial numbers. The reasons are:
+
+` + strings.Join(reasons, "\n"),
+		Example: "  keyferry keys crl revoke RootCA root-2026 --file issuing.pem --reason superseded --dry-run\n" +
+			"  keyferry keys crl revoke RootCA root-2026 --serial 5f:3a:9c:01 --reason key-compromise --sign",
+		Args: cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if q.KeyRef = base.KeyRef(args); file != "" {
+				if q.File, err = readCertificateFile(file); err != nil {
+					return err
+				} else if len(q.File) == 0 {
+					return fmt.Errorf("%s is empty", file)
+				}
+			}
+			if dryRun {
+				r, err := api.PreviewRevocation.Call(c.Context(), a.Client(), q)
+				return a.Show(r, err, func(row func(...any)) {
+					reviewRows(r, row)
+					row("Result", "nothing was revoked")
+				})
+			}
+			warns := a.Review.Ask || q.Unrecorded
+			if warns { // before the question, and before a request for approval ends the command; the real call reports errors
+				r, _ := api.PreviewRevocation.Call(c.Context(), a.Client(), q)
+				printRemarks(a, r.Remarks)
+			}
+			r, err := api.RevokeCertificate.Call(c.Context(), a.Client(), q)
+			if err != nil {
+				return err
+			}
+			if warns && a.Format != base.FormatJSON {
+				r.Remarks = issuing.Remarks{}
+			}
+			done := fmt.Sprintf("revoked the serial number %s (subject %s)", r.Parts[1], r.Parts[0])
+			if q.Sign {
+				done += ", and signed the list with the number " + r.Number
+			}
+			return showCRLResult(a, r, nil, done)
+		},
+	}
+	c.Flags().StringVar(&q.Serial, "serial", "", "serial `number` of the certificate, as programs print it; 0x marks it as hexadecimal")
+	c.Flags().BoolVar(&q.Sign, "sign", false, "also sign a new list, with one request for approval")
+	c.Flags().StringVar(&file, "file", "", "`file` with the certificate, or - for standard input")
+	c.Flags().StringVar(&q.Reason, "reason", "", "`reason` for the revocation")
+	c.Flags().BoolVar(&q.Unrecorded, "unrecorded", false, "accept a serial number that Keyferry has not recorded")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the revocation, and change nothing")
+	return a.AddOutputFlag(c)
+}

@@ -1,0 +1,127 @@
+package certcmd
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/spf13/cobra"
+)
+
+func crlShow(a *base.App) *cobra.Command {
+	return a.AddOutputFlag(&cobra.Command{
+		Use:     "show SLOT KEY",
+		Short:   "Show the list of a CA key, and the certificates that it has signed",
+		Example: "  keyferry keys crl show RootCA root-2026",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			s, err := api.GetCRL.Call(c.Context(), a.Client(), base.KeyRef(args))
+			if err := showCRL(a, s, err); err != nil || a.Format == "json" || len(s.Certificates) == 0 {
+				return err
+			}
+			fmt.Fprintln(a.Out)
+			return a.Print(s, func(row func(...any)) { issuedRows(s.Certificates, row) })
+		},
+	})
+}
+
+func issuedRows(list []issuing.Issued, row func(...any)) {
+	row("SERIAL NUMBER", "VALID UNTIL", "REVOKED", "SUBJECT")
+	for _, c := range list {
+		until, revoked := "-", "no"
+		if !c.Until.IsZero() {
+			until = c.Until.Format(time.DateOnly)
+		}
+		if c.Revoked != nil {
+			if revoked = c.Revoked.Time.Format(time.DateOnly) + ", " + c.Revoked.Reason; !c.Listed {
+				revoked += ", in no list yet"
+			}
+		}
+		if c.Uncovered {
+			revoked += "; not covered, because the CA had another name then"
+		}
+		row(c.Serial, until, revoked, cmp.Or(c.Subject, "-"))
+	}
+}
+
+func showCRL(a *base.App, s issuing.CRLStatus, err error) error {
+	return a.Show(s, err, func(row func(...any)) { crlRows(s, row) })
+}
+
+func crlRows(s issuing.CRLStatus, row func(...any)) {
+	row("Key", s.Label+" in slot "+s.Slot)
+	if !s.Settings.On {
+		row("Lists", `off: switch them on with "keyferry keys crl enable"`)
+		if s.Unlisted > 0 {
+			row("To do", "no list has "+text.Plural(s.Unlisted, "revocation")+": switch lists on, and sign one or import one that has them")
+		}
+		return
+	}
+	how := "signed by people"
+	if s.Settings.Automatic {
+		how = "renewed automatically while the slot is active"
+	}
+	row("Lists", "valid for "+text.Plural(s.Settings.Days, "day")+", "+how)
+	row("Public path", cmp.Or(s.Path, "none"))
+	if l := s.Current; l != nil {
+		name := "Current list"
+		if s.Unconfirmed {
+			name = "Last known list"
+		}
+		row(name, "of "+l.ThisUpdate.Format("2006-01-02 15:04 UTC"))
+		row("Number", cmp.Or(l.Number, "none"))
+		row("Entries", l.Entries)
+		if l.Expired {
+			row("Expired", l.NextUpdate.Format("2006-01-02 15:04 UTC"))
+		} else if !l.NextUpdate.IsZero() {
+			row("Next list by", l.NextUpdate.Format("2006-01-02 15:04 UTC"))
+		}
+	}
+	const sign = `"keyferry keys crl sign"`
+	switch {
+	case s.Unconfirmed:
+		row("To do", `the key may have signed lists that the cluster does not know: "import" the last published one, or "confirm" that there is no later one`)
+	case s.KeyGone:
+		row("Warning", "no node has the key, so this list is the last one")
+	case s.CAInvalid:
+		row("To do", "the key has no valid CA certificate, so programs cannot verify its lists: renew or import that certificate")
+	case s.Current == nil && s.Unlisted == 0:
+		row("To do", `if the key has signed lists elsewhere, "import" the last one; then sign a list with `+sign)
+	case s.Current == nil:
+		row("To do", "no list has "+text.Plural(s.Unlisted, "revocation")+" yet: sign one with "+sign+", and publish it")
+	case s.Unlisted > 0:
+		row("To do", "the current list lacks "+text.Plural(s.Unlisted, "revocation")+": sign a new one with "+sign+", and publish it")
+	case s.Current.Due:
+		row("To do", "sign a new list with "+sign+", and publish it")
+	}
+	if s.Uncovered > 0 {
+		row("Warning", "the list does not cover "+text.Plural(s.Uncovered, "revoked certificate")+", because the CA had another name then")
+	}
+}
+
+func reviewRows(r issuing.Review, row func(...any)) {
+	for _, part := range r.Parts {
+		row(part.Name, part)
+	}
+	for _, text := range r.Warnings {
+		row("Warning", text)
+	}
+	for _, text := range r.Notes {
+		row("Note", text)
+	}
+}
+
+// showCRLResult prints a sentence on what was done, and the list afterwards.
+func showCRLResult(a *base.App, r api.CRLResult, err error, done string) error {
+	if err == nil && a.Format != "json" {
+		defer printRemarks(a, r.Remarks)
+	}
+	return a.Show(r, err, func(row func(...any)) {
+		row("Result", done)
+		crlRows(r.CRL, row)
+	})
+}

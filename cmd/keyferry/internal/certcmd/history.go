@@ -1,0 +1,114 @@
+package certcmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/spf13/cobra"
+)
+
+func keysPutBack(a *base.App) *cobra.Command {
+	var q api.PutCertificateBackRequest
+	c := &cobra.Command{
+		Use:   "put-back-certificate SLOT KEY SHA256",
+		Short: "Put an earlier certificate of a key back",
+		Long: `Make an earlier certificate of a key its current one. "keyferry keys certificate-history" lists them; the
+first 8 digits of the SHA-256 are enough. The certificate that it replaces is kept.`,
+		Args: cobra.ExactArgs(3),
+		RunE: func(c *cobra.Command, args []string) error {
+			q.KeyRef, q.SHA256 = base.KeyRef(args), args[2]
+			status, err := api.PutCertificateBack.Call(c.Context(), a.Client(), q)
+			return showCertificate(a, status, err)
+		},
+	}
+	base.ConfirmFlag(c, &q.Consent)
+	return c
+}
+
+func keysCertificateHistory(a *base.App) *cobra.Command {
+	var save, file string
+	c := &cobra.Command{
+		Use:   "certificate-history SLOT KEY",
+		Short: "List or save earlier and issued certificates",
+		Long: "List the pending request of a key, its earlier certificates, and the last ones that it has signed.\n" +
+			`"keyferry keys crl show" lists all that it has signed.`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			if file != "" && save == "" {
+				return base.UsageError("--file needs --save, which says what to write")
+			}
+			s, err := certificateOf(c.Context(), a, args)
+			if err != nil || save == "" {
+				return a.Show(s, err, func(row func(...any)) { historyRows(s, row) })
+			}
+			text, err := storedPEM(s, save)
+			if err != nil {
+				return err
+			}
+			return savePublic(a, file, []byte(text))
+		},
+	}
+	c.Flags().StringVar(&save, "save", "", "write the certificate with this `SHA-256` and its chain, or the \"request\", to standard output")
+	publicFileFlag(c, &file)
+	return c
+}
+
+func storedPEM(s issuing.Status, name string) (string, error) {
+	if name != "request" {
+		kept, err := issuing.FindKept(slices.Concat(s.Earlier, s.Issued), name)
+		return kept.ChainPEM, err
+	}
+	if s.Request == nil {
+		return "", errors.New(`the key has no pending request: create one with "keyferry keys request"`)
+	}
+	return s.Request.PEM, nil
+}
+
+func historyRows(s issuing.Status, row func(...any)) {
+	if s.Request == nil && len(s.Earlier)+len(s.Issued) == 0 {
+		row("The key has no pending request, and no earlier or issued certificates.")
+		return
+	}
+	row("KIND", "SHA-256", "RECORDED", "VALID UNTIL", "SUBJECT")
+	if r := s.Request; r != nil {
+		row("request", "-", r.Created.Format(time.DateOnly), "-", r.Subject)
+	}
+	rows := func(kind string, list []issuing.Kept) {
+		for _, k := range list {
+			shown := kind
+			if k.Removed {
+				shown = "removed"
+			}
+			if k.Local {
+				shown += " (this node only)"
+			}
+			row(shown, k.SHA256[:16], k.Recorded.Format(time.DateOnly), k.Until.Format(time.DateOnly), k.Subject)
+		}
+	}
+	rows("earlier", s.Earlier)
+	rows("issued", s.Issued)
+}
+
+// recordRows lists the problems of a key's certificate, and the other records that are stored for the key.
+func recordRows(s issuing.Status, row func(...any)) {
+	if len(s.Chain) > 0 && s.Chain[0].Expired {
+		row("Expired", `renew it with "keyferry keys certify --replace" or "keyferry keys request"`)
+	}
+	if len(s.Chain) > 0 && s.Chain[0].Revoked != nil {
+		row("Revoked", s.Chain[0].Revoked.Time.Format(time.DateOnly)+", "+s.Chain[0].Revoked.Reason)
+	}
+	if s.Problem != "" {
+		row("Check the chain", s.Problem)
+	}
+	if r := s.Request; r != nil {
+		row("Pending request", fmt.Sprintf("%s, created on %s", r.Subject, r.Created.Format(time.DateOnly)))
+	}
+	if n := len(s.Earlier); n > 0 {
+		row("Earlier certificates", fmt.Sprintf(`%d, listed by "keyferry keys certificate-history"`, n))
+	}
+}

@@ -1,0 +1,34 @@
+package certcmd
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func keysImportCertificate(a *base.App) *cobra.Command {
+	var q api.ImportCertificateRequest
+	c := &cobra.Command{
+		Use:   "import-certificate SLOT KEY FILE",
+		Short: "Import the certificate that a CA has signed",
+		Long: `Import the certificate that a CA has signed for a key, alone or with its chain, in PEM, DER or PKCS #7.
+A missing or renewed issuer can be imported alone. Use - to read standard input. A certificate that
+changes what the key is for, or breaks what it has issued, needs --confirm.`,
+		Args: cobra.ExactArgs(3),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if q.File, err = readCertificateFile(args[2]); err != nil {
+				return err
+			}
+			q.KeyRef = base.KeyRef(args)
+			s, err := api.ImportCertificate.Call(c.Context(), a.Client(), q)
+			if s.LeftOut != "" {
+				defer fmt.Fprintln(a.Err, s.LeftOut)
+			}
+			return showCertificate(a, s, err)
+		},
+	}
+	base.ConfirmFlag(c, &q.Consent)
+	return c
+}

@@ -1,0 +1,49 @@
+package certcmd
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func keysSignRequest(a *base.App) *cobra.Command {
+	var s api.SignCSRRequest
+	var dryRun bool
+	c := &cobra.Command{
+		Use:   "sign-request SLOT KEY FILE",
+		Short: "Sign a certificate request with a CA key",
+		Long: `Sign a certificate request with a CA key on this node, for a key in another HSM or on another node. The
+certificate and its chain are written to standard output. Use - to read standard input.
+
+The subject and the key identifier are those of the request. Without --purpose and --host, the request also
+decides these, and may get a CA certificate: look at a request from someone else with --dry-run first.`,
+		Args: cobra.ExactArgs(3),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if s.Request, err = readCertificateFile(args[2]); err != nil {
+				return err
+			}
+			s.KeyRef, s.Remove = base.KeyRef(args), clearedFields(c)
+			if dryRun {
+				plan, err := api.PreviewCSR.Call(c.Context(), a.Client(), s)
+				return showPlan(a, plan, err)
+			}
+			made, err := api.SignCSR.Call(c.Context(), a.Client(), s)
+			if err != nil || a.Format == base.FormatJSON {
+				return a.Show(made, err, nil)
+			}
+			fmt.Fprintf(a.Err, "Signed a certificate for %s (purpose: %s), valid until %s.\n",
+				base.Printable(made.Plan.Subject), made.Plan.Use, made.Plan.Until.Format("2006-01-02"))
+			printRemarks(a, made.Plan.Remarks)
+			_, err = io.WriteString(a.Out, made.Chain)
+			return err
+		},
+	}
+	termsFlags(c, &s.Use, &s.Hosts, &s.Terms)
+	previewFlags(c, "certificate", &dryRun, &s.Planned)
+	c.Flags().BoolVar(&s.Copy, "copy-extensions", false, "start from all extensions of the request, for example to renew another CA")
+	c.Flags().IntVar(&s.Days, "days", 0, "`days` for which the certificate is valid")
+	return c
+}

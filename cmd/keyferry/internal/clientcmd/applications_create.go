@@ -1,0 +1,64 @@
+package clientcmd
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func appAdd(a *base.App) *cobra.Command {
+	var app cluster.App
+	targets := map[string]*string{cluster.RestartCommand: new(string), cluster.RestartSystemd: new(string), cluster.RestartKubernetes: new(string), cluster.RestartWebhook: new(string)}
+	c := &cobra.Command{
+		Use:     "create NAME --slot SLOT [--command FILE | --unit UNIT | --kubernetes WORKLOAD | --webhook NAME]",
+		Aliases: []string{"add"},
+		Short:   "Add an application, or change one",
+		Long: `Add an application, or change one. When you change one, give all settings: those that you leave
+out get their defaults.
+
+How it is restarted:
+  --command     a file in restart_dir, which only root can change
+  --unit        a systemd unit listed in restart_units
+  --kubernetes  CLUSTER:NAMESPACE/KIND/NAME, with a cluster from the node's configuration; KIND
+                is deployment, statefulset or daemonset
+  --webhook     a webhook from the node's configuration
+
+How it gets the authentication codes of its active slots:
+  --codes file   from files in memory, for --owner and --group. "keyferry applications show" prints their URIs (RFC 7512)
+  --codes stdin  on standard input of the restart command: lines with label, tab and code
+  --codes none   not from Keyferry (default)
+
+--manual-codes also delivers codes of manual and shared slots, from activation until the slot is
+closed or Keyferry restarts. The application can then use the slot without the people who have
+the code.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			app.Name = args[0]
+			app.Restart = cluster.Restart{Kind: cluster.RestartNone}
+			for kind, target := range targets {
+				if *target != "" {
+					app.Restart = cluster.Restart{Kind: kind, Target: *target}
+				}
+			}
+			return changeApp(c.Context(), a, api.PutApplication, api.PutApplicationRequest{ApplicationRef: appRef(args), App: app}, args[0], app)
+		},
+	}
+	f := c.Flags()
+	f.StringSliceVar(&app.Slots, "slot", nil, "`labels` of its slots")
+	f.StringSliceVar(&app.Nodes, "node", nil, "`nodes` where it runs (default: all)")
+	f.StringSliceVar(&app.After, "after", nil, "`applications` that must be restarted before it")
+	f.StringVar(targets[cluster.RestartCommand], "command", "", "`name` of a file in the restart directory")
+	f.StringVar(targets[cluster.RestartSystemd], "unit", "", "systemd `unit`")
+	f.StringVar(targets[cluster.RestartKubernetes], "kubernetes", "", "`workload` in Kubernetes")
+	f.StringVar(targets[cluster.RestartWebhook], "webhook", "", "`name` of a webhook")
+	f.StringVar(&app.Delivery.Kind, "codes", cluster.DeliverNone, "`how` it gets the authentication codes of its slots: none, file or stdin")
+	f.StringVar(&app.Delivery.Owner, "owner", "", "`user` who owns the files (default: the daemon's)")
+	f.StringVar(&app.Delivery.Group, "group", "", "`group` of the files (default: the owner's)")
+	f.StringVar(&app.Delivery.Mode, "mode", "", "`mode` of the files: 0400 (default) or 0440")
+	f.BoolVar(&app.Delivery.Manual, "manual-codes", false, "also deliver codes of manual and shared slots, while they are active")
+	base.SetChoices(c, "codes", cluster.DeliverNone, cluster.DeliverFile, cluster.DeliverStdin)
+	c.MarkFlagRequired("slot")
+	c.MarkFlagsMutuallyExclusive("command", "unit", "kubernetes", "webhook")
+	return c
+}

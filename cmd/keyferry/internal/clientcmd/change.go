@@ -1,0 +1,64 @@
+package clientcmd
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func signingChange(a *base.App) *cobra.Command {
+	var q api.ChangeSigningClientRequest
+	var keys []string
+	var all bool
+	var newKeys string
+	c := &cobra.Command{
+		Use:   "change CLIENT [--slot SLOT] [--key KEY | --all-keys] [--purpose other|ocsp|ca] [--rights RIGHTS] [--days DAYS]",
+		Short: "Change the slot, keys, rights or limits of a client",
+		Long: `Change what a client may sign. Its client secret or certificate stays, and so does everything that
+you leave out. A change that allows more needs the same approvals as creating a client.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			q.Name = args[0]
+			if all || len(keys) > 0 {
+				q.Keys = new(append([]string{}, keys...)) // not nil, which would keep them
+			}
+			if c.Flags().Changed("new-keys") {
+				q.NewKeys = new(newKeysValue(newKeys))
+			}
+			now, err := api.ChangeSigningClient.Call(c.Context(), a.Client(), q)
+			return a.Show(now, err, func(row func(...any)) {
+				row("Client", now.Name)
+				row("Slot", now.Slot)
+				row("Keys", cmp.Or(strings.Join(now.Keys, ","), "all"))
+				row("Purposes", strings.Join(now.Uses, ","))
+				row("Rights", strings.Join(now.Granted(), ","))
+				if now.May(cluster.RightCreate) {
+					row("New keys", cmp.Or(now.NewKeys, strictest))
+				}
+				row("Valid until", now.Until.Local().Format(time.DateTime))
+				row("Per minute", now.PerMinute)
+				for _, w := range now.Warnings {
+					row("Warning", w)
+				}
+			})
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&q.Slot, "slot", "", "`label` of the slot")
+	f.StringArrayVar(&keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for all that the client may use")
+	f.BoolVar(&all, "all-keys", false, "allow all keys of the slot")
+	f.StringSliceVar(&q.Uses, "purpose", nil, "`purposes` of keys that it may use: ca, ocsp or other")
+	f.StringSliceVar(&q.Rights, "rights", nil, "all "+rightsUsage)
+	f.IntVar(&q.Days, "days", 0, "how many `days` it is valid from now")
+	f.IntVar(&q.PerMinute, "per-minute", 0, "`requests` per minute that each node accepts")
+	f.StringVar(&newKeys, "new-keys", "", newKeysUsage)
+	c.MarkFlagsMutuallyExclusive("key", "all-keys")
+	usesOfKeysFlag(c, &q.UsesOfKeys)
+	c.MarkFlagsOneRequired("slot", "key", "all-keys", "purpose", "purposes-of-keys", "rights", "days", "per-minute", "new-keys")
+	return c
+}

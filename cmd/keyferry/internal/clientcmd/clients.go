@@ -1,0 +1,108 @@
+package clientcmd
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/spf13/cobra"
+)
+
+// ClientsCommand returns "keyferry clients".
+func ClientsCommand(a *base.App) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "clients",
+		Aliases: []string{"signing"},
+		Short:   "List the programs on other machines that use keys; create, change and remove them",
+		Long: `A client is a program on another machine that uses the keys of one slot, over HTTPS or with
+Keyferry's PKCS#11 module. It needs no HSM and no authentication code.`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.ListSigningClients, nil, func(list []signing.Standing, row func(...any)) {
+			row("CLIENT", "SLOT", "KEYS", "PURPOSES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "RIGHTS", "NODES", "")
+			for _, c := range list {
+				keys, by, all, last := "all", "secret", c.Total(), "-"
+				if len(c.Keys) > 0 {
+					keys = strings.Join(c.Keys, ",")
+				}
+				switch {
+				case c.Replicas:
+					by = "replicas"
+				case c.PKCS11:
+					by = "pkcs11"
+				case c.Certificate != "":
+					by = "certificate"
+				}
+				if !c.LastUse.IsZero() {
+					last = base.Ago(c.LastUse)
+				}
+				row(c.Name, c.Slot, keys, strings.Join(c.Uses, ","), by, c.Until.Local().Format(time.DateOnly), all.Count, last,
+					strings.Join(c.Granted(), ","), cmp.Or(strings.Join(c.Reached(), ","), "-"), clientNote(c))
+			}
+		}),
+	}
+	c.AddCommand(signingShow(a), signingAdd(a), signingChange(a), signingCode(a), signingResume(a), signingRevoke(a))
+	return c
+}
+
+// clientNotes are for the states that need attention.
+var clientNotes = map[signing.ClientState]string{
+	signing.ClientExpired:      "expired",
+	signing.ClientSuspended:    "suspended: resume or remove it",
+	signing.AwaitsEnrollment:   "waiting for enrollment",
+	signing.CodeExpired:        "its enrollment code has expired or ended: create a new one",
+	signing.CertificateExpired: "its certificate has expired: enroll it again",
+	signing.NoContact:          "no node has heard from it recently",
+	signing.PartContact:        "not in contact with all nodes of its slot",
+}
+
+func clientNote(c signing.Standing) string {
+	if c.State == signing.ClientSuspended && c.Ended() {
+		return "its client secret was exposed: remove it, and create it again"
+	}
+	if c.CredentialAdvice != "" {
+		return "its copies need a new credential"
+	}
+	return clientNotes[c.State]
+}
+
+func contactWords(c cluster.Contact) string {
+	if c.Seen.IsZero() {
+		return "no contact reported"
+	}
+	words := "last contact " + base.Ago(c.Seen)
+	if !c.Used.IsZero() {
+		words += ", last use " + base.Ago(c.Used)
+	}
+	if c.WrongPINs > 0 {
+		words += fmt.Sprintf(", wrong PINs: %d", c.WrongPINs)
+	}
+	return words
+}
+
+func usesOfKeysFlag(c *cobra.Command, value *bool) {
+	c.Flags().BoolVar(value, "purposes-of-keys", false, "allow the purposes that the named keys have now")
+	c.MarkFlagsMutuallyExclusive("purpose", "purposes-of-keys")
+}
+
+const (
+	strictest    = "strictest"
+	newKeysUsage = "`purpose` of the keys that it creates: ca, ocsp, other, or the strictest that it may use"
+)
+
+// newKeysValue converts the value of --new-keys for the API.
+func newKeysValue(flag string) string {
+	if flag == strictest {
+		return ""
+	}
+	return flag
+}
+
+const rightsUsage = "its `rights`: sign, decrypt; for a PKCS#11 client also derive, aes, wrap, hmac, " +
+	"create, create-single, non-extractable, certificates, rename, delete"
+
+func signingClientRef(args []string) api.SigningClientRef { return api.SigningClientRef{Name: args[0]} }

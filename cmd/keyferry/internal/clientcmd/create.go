@@ -1,0 +1,62 @@
+package clientcmd
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/spf13/cobra"
+)
+
+func signingAdd(a *base.App) *cobra.Command {
+	var n signing.NewClient
+	var file string
+	c := &cobra.Command{
+		Use:     "create NAME --slot SLOT [--key KEY] [--purpose other|ocsp|ca] [--certificate FILE | --pkcs11 | --replicas] [--rights RIGHTS]",
+		Aliases: []string{"add"},
+		Short:   "Let a program use keys of a slot; prints its client secret or enrollment code once",
+		Long: `Let a program use keys of a slot. With --pkcs11 it gets an enrollment code for its machine. Otherwise
+it uses the HTTPS API, with --certificate or with a client secret. Both are printed once
+and not stored.
+
+With --replicas, the enrollment code creates a credential file that any number of copies of the program share,
+as in Kubernetes or CI. Everyone who can read that file and the PIN can use the keys.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			n.Name, n.NewKeys = args[0], newKeysValue(n.NewKeys)
+			if !c.Flags().Changed("per-minute") {
+				n.PerMinute = 0 // the default depends on the kind
+			}
+			if n.UsesOfKeys {
+				n.Uses = nil // instead of the default of --purpose
+			}
+			if file != "" {
+				var err error
+				if n.Certificate, err = base.ReadClientCertificate(file); err != nil {
+					return err
+				}
+			}
+			made, err := api.AddSigningClient.Call(c.Context(), a.Client(), n)
+			return showCredential(a, made, err)
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&n.Slot, "slot", "", "`label` of the slot")
+	f.StringArrayVar(&n.Keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for several (default: all keys)")
+	f.StringSliceVar(&n.Uses, "purpose", []string{cluster.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other")
+	f.StringVar(&file, "certificate", "", "`file` with the client certificate of the program, instead of a client secret")
+	f.IntVar(&n.Days, "days", 0, "how many `days` it is valid (default: a year, but not longer than the certificate)")
+	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute,
+		fmt.Sprintf("`requests` per minute that each node accepts; with --pkcs11 the default is %d", signing.DefaultPKCS11PerMinute))
+	f.BoolVar(&n.PKCS11, "pkcs11", false, "the program uses the PKCS#11 module on another machine")
+	f.BoolVar(&n.Replicas, "replicas", false, "like --pkcs11, for any number of copies that share one credential")
+	f.StringSliceVar(&n.Rights, "rights", nil, rightsUsage+" (default: sign)")
+	f.StringVar(&n.NewKeys, "new-keys", strictest, newKeysUsage)
+	c.MarkFlagRequired("slot")
+	c.MarkFlagsMutuallyExclusive("pkcs11", "certificate")
+	c.MarkFlagsMutuallyExclusive("replicas", "certificate")
+	usesOfKeysFlag(c, &n.UsesOfKeys)
+	return c
+}

@@ -1,0 +1,62 @@
+package clientcmd
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/spf13/cobra"
+)
+
+// showCredential prints a token or code, also while its approval is pending.
+func showCredential(a *base.App, made api.AddSigningClientResponse, err error) error {
+	err = a.Show(made, err, func(row func(...any)) {
+		row("Client", made.Name)
+		row("Valid until", made.Until.Local().Format(time.DateTime))
+		if made.Token != "" {
+			row("Client secret", made.Token)
+		}
+		if made.EnrollmentCode != "" {
+			row("Rights", strings.Join(made.Granted(), ","))
+			row("Enrollment code", made.EnrollmentCode)
+			row("Next step", fmt.Sprintf("run %s within %.0f hours, and paste the enrollment code", codeCommand(made.SigningClient), cluster.CodeLife.Hours()))
+		}
+		for _, w := range made.Warnings {
+			row("Warning", w)
+		}
+	})
+	if err == nil && made.Waits != "" { // still pending, so the command must not succeed
+		return errors.New(made.Waits)
+	}
+	return err
+}
+
+// codeCommand returns the command that takes a client's new enrollment code.
+func codeCommand(c cluster.SigningClient) string {
+	if c.Replicas {
+		return `"` + signing.CredentialCommand(c, time.Now()) + `"`
+	}
+	return `"sudo keyferry-client enroll" on the program's machine`
+}
+
+func signingCode(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "new-code CLIENT",
+		Short: "Create a new enrollment code for a PKCS#11 client",
+		Long: `Create a new enrollment code for a PKCS#11 client: when its machine is replaced, its PIN is lost, its
+certificate has expired, or the cluster was restored. The current machine works until the code is
+used. This needs the same approvals as creating a client.
+
+For a client for replicas, the code replaces the credential that its copies share.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			credential, err := api.CreateEnrollmentCode.Call(c.Context(), a.Client(), signingClientRef(args))
+			return showCredential(a, credential, err)
+		},
+	}
+}

@@ -1,0 +1,72 @@
+package clientcmd
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/spf13/cobra"
+)
+
+func signingShow(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "show CLIENT",
+		Short: "Show a client with its machine or copies, its nodes and its last use",
+		Args:  cobra.ExactArgs(1),
+		RunE: base.Call(a, api.GetSigningClient, base.FromArgs(signingClientRef), func(c api.GetSigningClientResponse, row func(...any)) {
+			row("Client", c.Name)
+			if c.State == signing.ClientSuspended {
+				row("State", "cannot use keys, "+signing.Suspension(c.SigningClient))
+			} else {
+				row("State", cmp.Or(clientNote(c.Standing), strings.ReplaceAll(string(c.State), "-", " ")))
+			}
+			row("Slot", c.Slot)
+			row("Keys", cmp.Or(strings.Join(c.Keys, ","), "all"))
+			row("Purposes", strings.Join(c.Uses, ","))
+			row("Rights", strings.Join(c.Granted(), ","))
+			if c.May(cluster.RightCreate) {
+				row("New keys", cmp.Or(c.NewKeys, strictest))
+			}
+			row("Valid until", c.Until.Local().Format(time.DateTime))
+			if c.Replicas {
+				showReplicas(c.Standing, row)
+			} else if m := c.Machine; c.Enrolled() {
+				row("Machine", fmt.Sprintf("%s, enrolled from %s on %s", m.Name, m.Address, m.Enrolled.Local().Format(time.DateOnly)))
+				row("Certificate until", m.Certificate.Until.Local().Format(time.DateTime))
+			}
+			if c.Code.Works(time.Now()) {
+				row("Enrollment code until", c.Code.Until.Local().Format(time.DateTime))
+			}
+			for _, n := range c.Nodes {
+				row("Node "+n.Node, contactWords(n.Contact))
+			}
+			for _, w := range c.Warnings {
+				row("Warning", w)
+			}
+		}),
+	}
+}
+
+func showReplicas(c signing.Standing, row func(...any)) {
+	m := c.Machine
+	if !c.Enrolled() {
+		row("Credential", "for replicas; not created yet")
+		return
+	}
+	row("Credential", "for replicas, until "+m.Certificate.Until.Local().Format(time.DateTime))
+	if time.Now().Before(m.Previous.Until) {
+		row("Previous credential", "until "+m.Previous.Until.Local().Format(time.DateTime)+", or the next replacement")
+	}
+	if c.CredentialAdvice != "" {
+		row("Warning", c.CredentialAdvice)
+	}
+	row("Copies in contact", len(c.Copies))
+	for _, k := range c.Copies {
+		row("Copy "+k.Name, fmt.Sprintf("from %s, %s credential, last contact %s", k.Address, m.Which(k.Certificate), base.Ago(k.Seen)))
+	}
+}

@@ -1,0 +1,137 @@
+package daemoncmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/daemon/configure"
+	"github.com/spf13/cobra"
+)
+
+// ConfigureCommand returns "keyferry configure".
+func ConfigureCommand(a *base.App) *cobra.Command {
+	var path string
+	var choice configure.Choice
+	c := &cobra.Command{
+		Use:   "configure",
+		Short: "List the installed PKCS#11 modules, and choose one for this node",
+		Long: `List the installed PKCS#11 modules, and write the chosen one into the configuration file. On a
+terminal, the command asks for the module if the file has none yet.
+
+It also writes down the node's name and addresses, which come from the host name unless you give
+--name or --host. Comments and other settings stay as they are. SoftHSM gets a token directory
+that belongs to the user of the daemon. The module of a member is never replaced.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			path, err := filepath.Abs(path)
+			if err != nil {
+				return err
+			}
+			if err = applyChoice(a, c, path, choice); errors.Is(err, fs.ErrPermission) && os.Getuid() != 0 {
+				return fmt.Errorf("%w. Run this command as root", err)
+			}
+			return err
+		},
+	}
+	c.Flags().StringVar(&path, "config", config.DefaultPath, "`file` with the configuration")
+	c.Flags().StringVar(&choice.Module, "module", "", "`name` of an installed module, or the path of its library")
+	c.Flags().BoolVar(&choice.Add, "add", false, "add the module to those in the file, instead of replacing one")
+	c.Flags().StringVar(&choice.Name, "name", "", "`name` of this node in the cluster (default: from the host name)")
+	c.Flags().StringVar(&choice.Host, "host", "", "DNS name or IP `address` under which other nodes and browsers reach this node (default: the host name)")
+	return c
+}
+
+func applyChoice(a *base.App, c *cobra.Command, path string, choice configure.Choice) error {
+	if choice.Module == "" {
+		draft, err := config.NewDraft(path)
+		if err != nil {
+			return err
+		}
+		offers := configure.Offers(draft.File)
+		switch open := len(draft.File.Modules) == 0 || choice.Add; {
+		case len(offers) == 0 && a.Format != base.FormatJSON:
+			return configure.ErrNoneInstalled
+		case open && a.Format != base.FormatJSON && a.IsTerminal():
+			if choice.Module, err = askModule(a, offers); err != nil {
+				return err
+			}
+		case choice == configure.Choice{}:
+			if err := listModules(a, offers); err != nil || !open || a.Format == base.FormatJSON {
+				return err
+			}
+			_, err := fmt.Fprintln(a.Out, "\nTo choose one, run \"keyferry configure --module NAME\".")
+			return err
+		case open:
+			return errors.New("nothing was changed: name the module with --module. \"keyferry configure\" lists the installed ones")
+		}
+	}
+	r, err := configure.Apply(c.Context(), path, choice)
+	return a.Show(r, err, func(row func(...any)) {
+		row("Node", r.Name)
+		row("Address for other nodes", r.PeerAddress)
+		row("WebConf", r.WebConf)
+		for _, m := range r.Modules {
+			row("Module "+m.Name, m.Path)
+		}
+		row("")
+		if r.Changed {
+			row("Saved in " + r.File + ".")
+		} else {
+			row(r.File + " already has these settings.")
+		}
+		for _, note := range r.Notes {
+			row(note)
+		}
+		row("")
+		row("Next:")
+		for _, command := range r.Next {
+			row("  " + command)
+		}
+		if !r.Member {
+			row(`Then run "keyferry init" on the first node and "keyferry join" on all others, or "keyferry setup-code" to use a browser.`)
+		}
+	})
+}
+
+func listModules(a *base.App, offers []configure.Offer) error {
+	return a.Print(offers, func(row func(...any)) {
+		row("", "MODULE", "LIBRARY", "STATE")
+		for i, o := range offers {
+			state := "installed"
+			if o.Chosen {
+				state = "chosen"
+			} else if o.Problem != "" {
+				state = "cannot be used: " + o.Problem
+			}
+			row(i+1, o.Name, o.Path, state)
+		}
+	})
+}
+
+// askModule has no default answer: the only module that is installed may not be that of the HSM.
+func askModule(a *base.App, offers []configure.Offer) (string, error) {
+	if err := listModules(a, offers); err != nil {
+		return "", err
+	}
+	for {
+		line, err := a.Ask("\nModule for this node (number, name or path): ")
+		if line = strings.TrimSpace(line); err != nil || line == "" {
+			return "", errors.New("nothing was changed")
+		}
+		n, err := strconv.Atoi(line)
+		if err != nil {
+			return line, nil
+		}
+		if n >= 1 && n <= len(offers) {
+			return offers[n-1].Name, nil
+		}
+		fmt.Fprintf(a.Err, "There is no module %d.\n", n)
+	}
+}

@@ -1,0 +1,41 @@
+package daemoncmd
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/daemon"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/spf13/cobra"
+)
+
+// ReloadCommand returns "keyferry reload".
+func ReloadCommand(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "reload",
+		Short: "Apply changes of the configuration file, without closing a slot",
+		Long: `Have the daemon read its configuration file again. It applies backup destinations, notifications,
+metrics, the ways to restart applications, the certificate of WebConf and the log level, and names
+the settings that need a restart. A wrong file changes nothing.
+
+"systemctl reload keyferry" and SIGHUP do the same, and write the result to the daemon's log.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			cfg, _ := config.Read(config.DefaultPath) // the daemon reports errors in its file
+			socket, err := a.SocketOf(c, cfg)
+			if err != nil {
+				return err
+			}
+			r, err := api.Reload.Call(c.Context(), api.NewSocketClient(socket), api.None{})
+			if api.CodeOf(err) == api.NotFound {
+				return errors.New(`the running daemon is an older version, which cannot reload: restart it instead. "keyferry forecast" shows what that closes`)
+			}
+			if err = a.Show(r, err, func(row func(...any)) { row(daemon.ReloadSummary(r)) }); err == nil && len(r.Unusable) > 0 {
+				return errors.New("the configuration was reloaded, but files that it names cannot be used: " + strings.Join(r.Unusable, "; "))
+			}
+			return err
+		},
+	}
+}

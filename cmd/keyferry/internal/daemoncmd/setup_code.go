@@ -1,0 +1,34 @@
+package daemoncmd
+
+import (
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+// SetupCodeCommand returns "keyferry setup-code".
+func SetupCodeCommand(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:     "setup-code",
+		Aliases: []string{"first-code"},
+		Short:   "Print a setup code for setting up this node in a browser",
+		Long: `Print a setup code for setting up this node in WebConf, and the fingerprint of the
+certificate that the browser should show. On a new node, the code lets you create a cluster or
+join one. If the cluster has no account yet, it lets you create the first administrator. It is
+valid for 24 hours and replaces the previous one.`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.CreateFirstCode, nil, func(f api.FirstCode, row func(...any)) {
+			row("WebConf", f.WebConf)
+			row("TLS fingerprint", f.Fingerprint)
+			if f.Proxy {
+				row("Reverse proxy", "if it terminates TLS, the browser shows its certificate instead")
+			}
+			row("Setup code", f.Code)
+			if f.For == "node" {
+				row("Valid for", "creating a cluster or joining one, in a browser")
+			} else {
+				row("Valid for", "creating the first administrator, in a browser")
+			}
+		}),
+	}
+}

@@ -1,0 +1,65 @@
+package hsmcmd
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/hsms"
+	"github.com/spf13/cobra"
+)
+
+func hsmList(a *base.App) *cobra.Command {
+	var q api.ListHSMsRequest
+	c := &cobra.Command{
+		Use:   "list",
+		Short: "List the HSMs of all nodes with their slots, and what each needs next",
+		Args:  cobra.NoArgs,
+		RunE:  base.Call(a, api.ListHSMs, base.FromArgs(func([]string) api.ListHSMsRequest { return q }), hsmTable),
+	}
+	c.Flags().BoolVar(&q.Refresh, "refresh", false, "have all nodes ask their HSMs first")
+	return c
+}
+
+func hsmTable(o hsms.Overview, row func(...any)) {
+	row("NODE", "HSM", "SLOT", "TOKEN", "STATE", "NEXT STEP")
+	todo := func(n *hsms.Next) string {
+		if n == nil {
+			return ""
+		}
+		return n.Text
+	}
+	for _, h := range o.HSMs {
+		state := "connected"
+		switch {
+		case h.Offline && h.Told.IsZero():
+			state = "node offline"
+		case h.Offline:
+			state = "node offline, last reported " + h.Told.UTC().Format(time.RFC3339)
+		case h.Disabled:
+			state = "disabled"
+		case !h.Up:
+			state = "not connected: " + h.Problem
+		}
+		name := strings.TrimSpace(h.Manufacturer + " " + h.Model + " " + h.Firmware)
+		row(h.Node, fmt.Sprintf("%s (%s)", h.Module, base.OrDash(name)), "", "", state, todo(h.Next))
+		for _, t := range h.Tokens {
+			slot, state := base.OrDash(t.Slot), "not connected"
+			switch {
+			case h.Offline:
+				state = "unknown"
+			case t.Open:
+				state = "active"
+			case t.Connected:
+				state = "closed"
+			}
+			if t.Admin {
+				slot = "(identity of the node)"
+			}
+			row("", "", slot, t.Serial, state, todo(t.Next))
+		}
+	}
+	row(fmt.Sprintf("%d of %s connected, %d active", o.Connected, base.Count(o.Slots, "slot"), o.Open))
+}

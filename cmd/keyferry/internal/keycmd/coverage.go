@@ -1,0 +1,139 @@
+package keycmd
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/spf13/cobra"
+)
+
+// CoverageCommand returns "keyferry coverage".
+func CoverageCommand(a *base.App) *cobra.Command {
+	var gaps, why, certificates bool
+	var slot, show, on, text string
+	c := &cobra.Command{
+		Use:   "coverage [SLOT]",
+		Short: "Show which node holds which key",
+		Long: `Show which node holds which key. --show selects keys by state, with --node on that node only:
+
+  gaps                 missing or incomplete on some nodes
+  alone                only on one node, and lost with it
+  stuck                cannot be copied to nodes that lack them
+  accepted             stay where they are, as somebody has accepted
+  certificates-differ  with different certificates on some nodes
+  present, incomplete, missing, differs, not-extractable, slot-down, removed, left-out, unknown
+
+--why adds the reason for each gap, what to do, and since when it exists.
+
+Certificates that belong to no key are listed after the keys. --certificates lists only those,
+also as JSON.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if gaps && show != "" && show != "gaps" {
+				return base.UsageError("--gaps and --show cannot be combined: --gaps means --show gaps")
+			}
+			if gaps {
+				show = "gaps"
+			}
+			filtered := show+on+text != ""
+			if certificates && filtered {
+				return base.UsageError("--certificates can be combined only with --slot and --why: the other flags select keys")
+			}
+			if certificates {
+				list, err := listKeyless(c.Context(), a, slot)
+				return a.Show(list, err, func(row func(...any)) { keylessTable(list, why, row) })
+			}
+			list, err := api.ListKeys.Call(c.Context(), a.Client(), api.ListKeysRequest{Slot: slot, Show: show, Node: on, Text: text})
+			return a.Show(list, err, func(row func(...any)) {
+				coverageTable(list, row)
+				sameTable(list, row)
+				deletedTable(list, row)
+				if why {
+					reasonTable(list, row)
+				}
+				if !filtered {
+					addKeyless(c.Context(), a, slot, why, row)
+				}
+			})
+		},
+	}
+	c.Flags().BoolVar(&gaps, "gaps", false, "only keys that are not on every node")
+	c.Flags().StringVar(&slot, "slot", "", "only keys of the slot with this `label`")
+	c.Flags().StringVar(&show, "show", "", "only keys in this `state`")
+	base.SetChoices(c, "show", "gaps", "alone", "stuck", "accepted", "certificates-differ", "present", "incomplete", "missing", "differs", "not-extractable",
+		"slot-down", "removed", "left-out", "unknown")
+	c.Flags().StringVar(&on, "node", "", "only keys on this `node`, or with --show in that state there")
+	c.Flags().StringVar(&text, "text", "", "only keys with this `text` in their label or ID, or at the start of their fingerprint")
+	c.Flags().BoolVar(&certificates, "certificates", false, "only certificates that belong to no key")
+	c.Flags().BoolVar(&why, "why", false, "show why a key is not on a node, and what to do")
+	return c
+}
+
+// sameTable says which nodes see the same token, slot by slot.
+func sameTable(list []coverage.KeyCoverage, row func(...any)) {
+	said := map[string]bool{}
+	for _, k := range list {
+		for _, nodes := range k.Same {
+			text := "slot " + k.Slot + ": " + k.TokenWords(nodes)
+			if len(said) == 0 {
+				row("")
+			}
+			if !said[text] {
+				row(text)
+			}
+			said[text] = true
+		}
+	}
+}
+
+// deletedTable lists the objects that were deleted on single nodes.
+func deletedTable(list []coverage.KeyCoverage, row func(...any)) {
+	if slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return len(k.Deleted) > 0 }) {
+		row("")
+	}
+	for _, k := range list {
+		for _, n := range slices.Sorted(maps.Keys(k.Deleted)) {
+			row("key " + cmp.Or(k.Key.Label, k.Key.ID) + ": " + k.DeletedWords(n))
+		}
+	}
+}
+
+// reasonTable says of each gap why it is there, since when, and what to do.
+func reasonTable(list []coverage.KeyCoverage, row func(...any)) {
+	row("")
+	row("KEY", "NODE", "SINCE", "WHY")
+	for _, k := range list {
+		for _, n := range slices.Sorted(maps.Keys(k.Reasons)) {
+			row(cmp.Or(k.Key.Label, k.Key.ID), n, base.Ago(k.Lacking[n]), k.Reasons[n])
+		}
+	}
+}
+
+func coverageTable(list []coverage.KeyCoverage, row func(...any)) {
+	var nodes []string
+	for _, k := range list {
+		for n := range k.Nodes {
+			if !slices.Contains(nodes, n) {
+				nodes = append(nodes, n)
+			}
+		}
+	}
+	slices.Sort(nodes)
+	head := []any{"SLOT", "KEY", "TYPE", "FINGERPRINT"}
+	for _, n := range nodes {
+		head = append(head, n)
+	}
+	row(head...)
+	for _, k := range list {
+		cells := []any{k.Slot, cmp.Or(k.Key.Label, k.Key.ID), k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint)}
+		for _, n := range nodes {
+			cells = append(cells, k.Nodes[n])
+		}
+		row(cells...)
+	}
+}

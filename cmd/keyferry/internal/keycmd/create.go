@@ -1,0 +1,147 @@
+package keycmd
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/pubkey"
+	"github.com/spf13/cobra"
+)
+
+func keysCreate(a *base.App) *cobra.Command {
+	var q api.CreateKeyRequest
+	var replace bool
+	n := &q.NewKey
+	c := &cobra.Command{
+		Use:     "create SLOT LABEL",
+		Aliases: []string{"generate"},
+		Short:   "Create a key",
+		Long: `Create a key in the HSM of this node. The other nodes get it as the slot's synchronization says,
+and it can be backed up. Types are those that the HSM offers: ec-p256, ec-p384, ec-p521, rsa-2048,
+rsa-3072, rsa-4096, ed25519, ml-dsa-44, ml-dsa-65, ml-dsa-87, ec-secp256k1, and the Brainpool curves
+from ec-brainpoolp256r1 to ec-brainpoolp512t1. Secret keys are aes-128, aes-192, aes-256, hmac-256,
+hmac-384 or hmac-512. A key of the type aes-256-wrap only wraps the data keys of PKCS#11 clients.
+
+If the HSM's self-test shows that such a key will not leave it, the command warns first, and asks at a terminal.
+
+With --non-extractable, Keyferry can neither copy the key nor back it up. The HSM's own tools may still
+copy it, as sc-hsm-tool does on a card with a DKEK. A TPM, a YubiKey and Cloud KMS
+create only such keys. On a YubiKey, give --piv-slot instead of a label. Its management key is read
+from the terminal or from standard input, and is not stored.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if q.Slot = args[0]; n.Label == "" && q.PIVSlot == "" {
+				return base.UsageError("name the key after the slot, or with --label: programs find it by that")
+			}
+			if q.PIVSlot != "" {
+				if err := preparePIVSlot(c.Context(), a, &q, replace); err != nil {
+					return err
+				}
+			} else if replace {
+				return base.UsageError("--replace needs --piv-slot: other keys are never overwritten")
+			}
+			warning := warningFor(c.Context(), a, q)
+			if err := warnBeforeCreating(a, warning); err != nil {
+				return err
+			}
+			made, err := base.SendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "--non-extractable", func() (issuing.Created, error) {
+				return api.CreateKey.Call(c.Context(), a.Client(), q)
+			})
+			if warning == "" && made.Warning != "" { // the self-test has ended meanwhile
+				fmt.Fprintln(a.Err, "Warning: "+base.Printable(made.Warning))
+			}
+			if err == nil && n.Escrow {
+				a.WarnOfEscrow(c.Context(), args[0], made.Fingerprint)
+			}
+			if err == nil && pubkey.IsMLDSA(made.Type) && !q.NotExtractable {
+				warnOfBlocked(c.Context(), a, made)
+			}
+			return a.Show(made, err, func(row func(...any)) {
+				row("Label", made.Label)
+				row("ID", made.ID)
+				row("Type", made.Type)
+				row("Fingerprint", made.Fingerprint)
+				row("Created on", made.Node)
+				if q.NotExtractable {
+					row("Non-extractable", "Keyferry can neither copy it nor back it up; the HSM's own tools may")
+				}
+			})
+		},
+	}
+	c.Flags().StringVar(&n.Label, "label", "", "`name` of the key (CKA_LABEL)")
+	c.Flags().StringVar(&n.Kind, "purpose", "", "its `purpose`: ca, ocsp or other; by default the first that the slot allows")
+	c.Flags().StringVar(&n.Type, "type", issuing.DefaultType, "`type` of the key")
+	c.Flags().StringVar(&n.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; by default made from the label of a key pair")
+	c.Flags().BoolVar(&n.Decrypt, "decrypt", false, "also use it for decryption")
+	c.Flags().BoolVar(&n.Uncertified, "no-certificate", false, "the key needs no certificate")
+	c.Flags().BoolVar(&n.Escrow, "escrow", false, "also keep the key in escrow, or create none")
+	c.Flags().BoolVar(&q.NotExtractable, "non-extractable", false, "create a key that Keyferry can neither copy nor back up")
+	c.Flags().StringVar(&q.PIVSlot, "piv-slot", "", "`place` of the key on a YubiKey: 9a, 9d, or 82 to 95")
+	c.Flags().BoolVar(&replace, "replace", false, "destroy what is in the PIV slot without asking")
+	return c
+}
+
+// warningFor returns why a new key will probably not leave its HSM, or "". If the node cannot tell, the creation reports the error.
+func warningFor(ctx context.Context, a *base.App, q api.CreateKeyRequest) string {
+	if q.NotExtractable || q.PIVSlot != "" {
+		return ""
+	}
+	offer, err := api.GetKeyOffer.Call(ctx, a.Client(), q.SlotRef)
+	if err != nil {
+		return ""
+	}
+	return offer.WarningFor(q.Type)
+}
+
+// warnBeforeCreating asks a user at the terminal whether to go on. Scripts get the warning on standard error, and continue.
+func warnBeforeCreating(a *base.App, warning string) error {
+	switch {
+	case warning == "":
+		return nil
+	case a.Review.Ask:
+		return a.Agree("Warning: "+base.Printable(warning)+" Create it anyway?", "--yes")
+	}
+	fmt.Fprintln(a.Err, "Warning: "+base.Printable(warning))
+	return nil
+}
+
+// warnOfBlocked names the nodes that a new key is not copied to, and why.
+func warnOfBlocked(ctx context.Context, a *base.App, made issuing.Created) {
+	d, err := api.GetKey.Call(ctx, a.Client(), api.KeyRef{Slot: made.Slot, Key: made.Fingerprint})
+	if err != nil {
+		fmt.Fprintln(a.Err, `It is not known whether all nodes can take the key: see "keyferry coverage --why".`)
+		return
+	}
+	for _, node := range slices.Sorted(maps.Keys(d.Nodes)) {
+		if way := d.Ways[node]; way == coverage.WayBlocked || way == "" && (d.Nodes[node] == coverage.Missing || d.Nodes[node] == coverage.LeftOut) {
+			fmt.Fprintln(a.Err, base.Printable(fmt.Sprintf("The key is not copied to %s: %s.", node, d.Reasons[node])))
+		}
+	}
+}
+
+// preparePIVSlot asks before a PIV slot is overwritten, and then for the management key.
+func preparePIVSlot(ctx context.Context, a *base.App, q *api.CreateKeyRequest, replace bool) error {
+	offer, err := api.GetKeyOffer.Call(ctx, a.Client(), q.SlotRef)
+	if err != nil {
+		return err
+	}
+	at := slices.IndexFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return strings.EqualFold(s.Name, q.PIVSlot) })
+	if at < 0 {
+		return nil // the node reports the error
+	}
+	place := offer.PIVSlots[at]
+	if q.Replaces = place.Replaces; place.Replaces != "" && !replace {
+		if err := a.Agree(place.Warning()+". Replace it?", "--replace"); err != nil {
+			return err
+		}
+	}
+	q.ManagementKey, err = a.AskManagementKey()
+	return err
+}

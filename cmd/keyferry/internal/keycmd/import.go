@@ -1,0 +1,185 @@
+package keycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/keys/keyfile"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/syncpkg"
+	"github.com/spf13/cobra"
+)
+
+// An importedKey is the JSON of "keyferry keys import".
+type importedKey struct {
+	Slot        string `json:"slot"`
+	Label       string `json:"label"`
+	Fingerprint string `json:"fingerprint"`
+}
+
+func keysImport(a *base.App) *cobra.Command {
+	var b issuing.BroughtKey
+	var choice string
+	var consent issuing.Consent
+	c := &cobra.Command{
+		Use:   "import SLOT FILE LABEL",
+		Short: "Import a private key from a file",
+		Long: `Import an RSA, EC, Ed25519 or ML-DSA key with its certificates from PKCS #12 (.p12, .pfx), PEM, DER,
+OpenSSH or JWK.
+Create a new key instead if you can: nobody knows who has copies of the file.
+
+This command encrypts the key for the HSM, so the daemon never has it in plaintext. Delete the file and
+its backups afterwards. If the file needs a password, it is read from the terminal or from standard input.`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			if b.Label == "" {
+				return base.UsageError("name the key after the file, or with --label: programs find it by that")
+			}
+			key, err := keyfile.Read(args[1], choice, func(prompt string) ([]byte, error) {
+				list, err := a.Secrets(prompt)
+				if errors.Is(err, io.EOF) {
+					return nil, errors.New("the file needs a password: enter it on a terminal, or pass it on standard input")
+				}
+				if err != nil {
+					return nil, err
+				}
+				return list[0], nil
+			})
+			if err != nil {
+				return err
+			}
+			defer clear(key.Private)
+			if len(key.Own) > 0 {
+				kind := issuing.KindFor(key.Own[0], b.Kind)
+				if b.Kind = cmp.Or(b.Kind, kind); b.Kind != kind && slices.Contains(cluster.KeyKinds(), b.Kind) && !consent.Confirm {
+					return fmt.Errorf("nothing was imported: the certificate in the file is for the purpose %q, and the certificate decides. "+
+						"Leave out --purpose %s", kind, b.Kind)
+				}
+			}
+			fingerprint, err := importKey(c.Context(), a, args[0], b, key)
+			if err != nil {
+				return err
+			}
+			a.Result = importedKey{args[0], b.Label, fingerprint}
+			return importCertificatesOf(c.Context(), a, api.KeyRef{Slot: args[0], Key: fingerprint}, key, consent)
+		},
+	}
+	c.Flags().BoolVar(&b.Escrow, "escrow", false, "also keep the key in escrow")
+	c.Flags().StringVar(&b.Label, "label", "", "`name` of the key (CKA_LABEL)")
+	c.Flags().StringVar(&choice, "key", "", "`name` or number of the key, if the file contains several")
+	c.Flags().StringVar(&b.Kind, "purpose", "", "its `purpose`: ca, ocsp or other; by default as its certificate says")
+	c.Flags().StringVar(&b.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; by default made from the label")
+	c.Flags().BoolVar(&b.Decrypt, "decrypt", false, "also use it for decryption")
+	c.Flags().BoolVar(&b.Uncertified, "no-certificate", false, "the key needs no certificate")
+	base.ConfirmFlag(c, &consent)
+	return c
+}
+
+// importKey wraps a key for the HSM and stores it, unless an earlier import stopped before the certificate.
+func importKey(ctx context.Context, a *base.App, slot string, b issuing.BroughtKey, key *keyfile.Key) (fingerprint string, err error) {
+	b.Public = key.Public.DER()
+	if len(key.Own) > 0 {
+		// If this fails, the key is absent or the import below gives the cause.
+		s, err := api.GetCertificate.Call(ctx, a.Client(), api.KeyRef{Slot: slot, Key: syncpkg.Key{Public: b.Public}.Fingerprint()})
+		if err == nil && s.Label == hsm.Shown(b.Label) && len(s.Chain) == 0 {
+			fmt.Fprintf(a.Out, "The %s key %s is already on %s, without a certificate. Its fingerprint is %s.\n", s.Type, s.Label, s.Node, s.Fingerprint)
+			if b.Escrow || b.Decrypt || b.ID != "" {
+				fmt.Fprintln(a.Out, "The key stays as it was first imported: --id, --decrypt and --escrow have no effect now.")
+			}
+			return s.Fingerprint, nil
+		}
+	}
+	to, err := api.GetTransportKey.Call(ctx, a.Client(), api.SlotRef{Slot: slot})
+	if err != nil {
+		return "", err
+	}
+	if b.Carried, err = hsm.Carry(to.Transport, key.Private, b.Public); err != nil {
+		return "", err
+	}
+	made, err := api.ImportKey.Call(ctx, a.Client(), api.ImportKeyRequest{SlotRef: api.SlotRef{Slot: slot}, BroughtKey: b})
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprintf(a.Out, "The %s key %s was imported on %s. Its fingerprint is %s.\n", made.Type, made.Label, made.Node, made.Fingerprint)
+	if b.Escrow {
+		a.WarnOfEscrow(ctx, slot, made.Fingerprint)
+	}
+	if key.PSS {
+		fmt.Fprintln(a.Out, "The file limits the key to RSA-PSS. In the HSM, it is an ordinary RSA key without that limit.")
+	}
+	return made.Fingerprint, nil
+}
+
+// importCertificatesOf stores the chain of a key, and reports which certificates in its file were imported.
+func importCertificatesOf(ctx context.Context, a *base.App, ref api.KeyRef, key *keyfile.Key, consent issuing.Consent) error {
+	defer reportLeftOut(a, key)
+	if len(key.Own) == 0 {
+		fmt.Fprintln(a.Out, "The file contains no certificate for this key.")
+		return nil
+	}
+	sent := slices.Concat(key.Own, key.Issuers)
+	q := api.ImportCertificateRequest{KeyRef: ref, Consent: consent}
+	for _, c := range sent {
+		q.File = append(q.File, c.PEM()...)
+	}
+	s, err := api.ImportCertificate.Call(ctx, a.Client(), q)
+	if err == nil && len(s.Chain) == 0 {
+		err = errors.New("the token does not show it")
+	}
+	if err != nil {
+		return fmt.Errorf("the key was imported, but not its certificate: %w\n"+
+			"To finish, run this command again when that is resolved, or use \"keyferry keys import-certificate\"", err)
+	}
+	fmt.Fprintf(a.Out, "Its certificate was imported, too.\n  Subject: %s, valid until %s\n", s.Chain[0].Subject, s.Chain[0].Until.Format("2006-01-02"))
+	for _, issuer := range s.Chain[1:] {
+		fmt.Fprintf(a.Out, "  Issuer: %s\n", issuer.Subject)
+	}
+	if s.Chain[0].Expired {
+		fmt.Fprintln(a.Out, `The certificate has expired: renew it with "keyferry keys certify --replace" or "keyferry keys request".`)
+	}
+	if s.Problem != "" {
+		fmt.Fprintf(a.Out, "Check the chain: %s\n", s.Problem)
+	}
+	if s.Missing != "" {
+		fmt.Fprintf(a.Out, "The certificate of the issuer %s is missing: add it with \"keyferry keys import-certificate\".\n", s.Missing)
+	}
+	listCertificates(a, "are not part of the key's current chain", slices.DeleteFunc(sent, func(c *certs.Certificate) bool {
+		return slices.ContainsFunc(s.Chain, func(stored issuing.Certificate) bool { return stored.SHA256 == c.SHA256() })
+	}))
+	return nil
+}
+
+func reportLeftOut(a *base.App, key *keyfile.Key) {
+	listCertificates(a, "do not belong to this key, and were not imported", key.Others)
+	if len(key.LeftOut) > 0 {
+		fmt.Fprintf(a.Err, "Not imported: %s. Keep the file until you have what you need from it.\n", strings.Join(key.LeftOut, ", "))
+	}
+	if key.Unreadable > 0 {
+		fmt.Fprintf(a.Out, "%s in the file could not be read or imported.\n", acts.Plural(key.Unreadable, "certificate"))
+	}
+}
+
+func listCertificates(a *base.App, which string, list []*certs.Certificate) {
+	const most = 10
+	if len(list) == 0 {
+		return
+	}
+	fmt.Fprintf(a.Out, "These certificates in the file %s:\n", which)
+	for _, c := range list[:min(len(list), most)] {
+		fmt.Fprintf(a.Out, "  %s, valid until %s\n", c.Subject, c.NotAfter.Format("2006-01-02"))
+	}
+	if len(list) > most {
+		fmt.Fprintf(a.Out, "  and %d more\n", len(list)-most)
+	}
+}

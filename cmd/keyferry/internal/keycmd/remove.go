@@ -1,0 +1,51 @@
+package keycmd
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/spf13/cobra"
+)
+
+func keysRemove(a *base.App) *cobra.Command {
+	var confirm string
+	var last bool
+	c := &cobra.Command{
+		Use:        "remove SLOT KEY --confirm NAME",
+		Short:      "Remove a key from this node's token",
+		SuggestFor: []string{"delete", "rm"},
+		Long: `Remove a key from this node's token, with its public key and certificates. Confirm by repeating
+its label, or its ID if it has no label, with --confirm.
+
+Other nodes keep the key, and it is not copied back until somebody restores it ("keyferry sync
+restore"). Nodes that see the same token lose it, too. The last copy in the cluster is removed
+only with --last-copy; without it, the command says whether a backup or escrow has the key.
+Copies on offline nodes and failed tokens do not count, nor do those that are being removed.`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			if confirm == "" {
+				return errors.New("nothing was removed: repeat the label of the key with --confirm")
+			}
+			var before api.GetKeyResponse
+			if last {
+				before = lookupKey(c.Context(), a, base.KeyRef(args))
+			}
+			done, err := api.RemoveKey.Call(c.Context(), a.Client(), api.RemoveKeyRequest{KeyRef: base.KeyRef(args), Name: confirm, Last: last})
+			if err != nil {
+				return base.SuggestFlag(err, "last", "--last-copy")
+			}
+			a.Result = done
+			fmt.Fprintf(a.Out, "The key with the fingerprint %s was removed from %s%s.\n", done.Fingerprint, done.Node, alsoOn(done.SameToken, "it was removed there, too"))
+			if before.BackedUp.Status != "" {
+				base.PrintFallbacks(a.Out, []catalog.Fallback{before.BackedUp})
+			}
+			return nil
+		},
+	}
+	c.Flags().StringVar(&confirm, "confirm", "", "the `label` or ID of the key, repeated")
+	c.Flags().BoolVar(&last, "last-copy", false, "remove it although no other node has it: only a backup or escrow can bring it back")
+	return c
+}

@@ -1,0 +1,119 @@
+package keycmd
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/spf13/cobra"
+)
+
+func keysShow(a *base.App) *cobra.Command {
+	find := func(c *cobra.Command, args []string) (api.KeyRef, error) { return findKey(a, c, args) }
+	return &cobra.Command{
+		Use:   "show [SLOT] KEY",
+		Short: "Show a key: its nodes, its newest backup, and its certificates",
+		Args:  cobra.RangeArgs(1, 2),
+		RunE:  base.Call(a, api.GetKey, find, keyTable),
+	}
+}
+
+func keyTable(d api.GetKeyResponse, row func(...any)) {
+	row("Label", base.OrDash(d.Key.Label))
+	row("ID", base.OrDash(d.Key.ID))
+	row("Type", d.TypeWords()+", "+d.Key.Class+" key")
+	row("Fingerprint", d.Key.Fingerprint)
+	if d.Use != "" { // a node of an earlier release does not send it
+		row("Purpose", d.Use)
+	}
+	row("First seen", base.Ago(d.Since))
+	backupRows(d.BackedUp.Key, row)
+	if d.Sealing != "" {
+		row("Non-extractable", "not yet: "+d.Sealing)
+	}
+	if u := d.Unmet; u.Client != "" {
+		row("Not as requested", "the client "+u.Client+" asked for "+strings.Join(u.Attributes, ", "))
+	}
+	if len(d.Clients) > 0 {
+		row("Clients", strings.Join(d.Clients, ", "))
+	}
+	if d.Protection != nil {
+		row("Key domain", d.Protection.Words())
+	}
+	if c := d.EscrowCopy; c.State.Good() {
+		row("In escrow", "since "+d.Escrowed.Format("2006-01-02 15:04 UTC")+"; the copy "+c.Words())
+	} else if c.State != "" {
+		row("In escrow", "do not rely on it: the copy "+c.Words())
+	}
+	for _, token := range d.LastCopies() {
+		with := token[0]
+		if len(token) > 1 {
+			with = "the token that " + strings.Join(token, " and ") + " see"
+		}
+		row("Only copy", "lost with "+with)
+	}
+	if len(d.Unverified) > 0 {
+		row("Not verified", d.UnverifiedWords())
+	}
+	if acc := d.Accepted; acc != nil {
+		row("Stays", fmt.Sprintf("here only, accepted by %s %s: %s", acc.By, base.Ago(acc.Time), acc.Reason))
+	} else if d.Stuck() || d.BackedUp.Cause == catalog.Stays {
+		row("Cannot be copied", "accept that with \"keyferry keys accept\", or create a new key that can be copied")
+	}
+	if d.Deletion != nil {
+		row("Deletion", d.Deletion.String())
+	}
+	for _, nodes := range d.Same {
+		row("Same token", d.TokenWords(nodes))
+	}
+	row("")
+	row("NODE", "KEY", "LABEL", "ID", "CERTIFICATES", "SINCE", "")
+	for _, n := range slices.Sorted(maps.Keys(d.Nodes)) {
+		i := slices.IndexFunc(d.Copies, func(c coverage.KeyCopy) bool { return c.Node == n })
+		if i < 0 {
+			row(n, d.Nodes[n], "-", "-", "-", base.Ago(d.Lacking[n]), d.Reasons[n])
+			continue
+		}
+		row(n, d.Nodes[n], base.OrDash(d.Copies[i].Label), base.OrDash(d.Copies[i].ID), d.Copies[i].Certificates, base.Ago(d.Copies[i].Since), d.Reasons[n])
+	}
+	if len(d.Unlike)+len(d.Deleted) > 0 {
+		row("")
+	}
+	for _, n := range slices.Sorted(maps.Keys(d.Deleted)) {
+		row("Difference", d.DeletedWords(n))
+	}
+	for _, u := range d.Unlike {
+		row("Difference", u.String())
+	}
+	if r := d.Revoked; r != nil {
+		row("Certificate revoked", r.Time.Format("2006-01-02")+", "+r.Reason)
+	}
+	for _, c := range d.Beside {
+		row("")
+		row("Certificate", cmp.Or(c.Subject, c.Problem, "not known on this node"))
+		row("On nodes", strings.Join(c.Nodes, ", "))
+		row("SHA-256", c.SHA256+map[bool]string{true: "..."}[len(c.SHA256) == cluster.CertDigest])
+		if c.Until.IsZero() {
+			continue
+		}
+		if c.Here {
+			row("Issued by", c.Issuer)
+		}
+		row("Serial number", c.Serial)
+		row("Valid until", c.Until.Format("2006-01-02 15:04 UTC"))
+		if c.Foreign {
+			row("Warning", "this certificate is for another key")
+		}
+	}
+	if d.Problem != "" {
+		row("")
+		row("Certificates", d.Problem)
+	}
+}

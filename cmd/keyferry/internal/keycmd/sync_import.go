@@ -1,0 +1,71 @@
+package keycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/spf13/cobra"
+)
+
+func syncImport(a *base.App) *cobra.Command {
+	var dryRun bool
+	c := &cobra.Command{
+		Use:   "import FILE",
+		Short: "Import the keys of a package",
+		Long: `Import the keys of a package into this node's token. Existing keys are skipped, and nothing is
+overwritten, so you can repeat an import.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := os.Open(args[0])
+			if err != nil {
+				return err
+			}
+			defer f.Close()
+			s, err := api.UploadPackage.Call(c.Context(), a.Client(), api.PackageFile{File: f})
+			if err != nil {
+				return err
+			}
+			ref := api.PackageRef{Package: s.SHA256}
+			if dryRun {
+				return previewImport(c.Context(), a, ref)
+			}
+			job, err := runJob(c.Context(), a, api.ImportPackage, ref)
+			if job.Report == nil {
+				return err
+			}
+			if perr := a.Print(job.Report, func(row func(...any)) { base.ReportTable(job.Report, row) }); perr != nil {
+				return perr
+			}
+			return err
+		},
+	}
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "store the package on the node, and show what its import would do")
+	return c
+}
+
+var previewWords = map[string]string{keysync.ActionImport: "would be imported", keysync.ActionSkip: "would be skipped: exists",
+	keysync.ActionConflict: "would be refused: conflict", keysync.ActionRefuse: "would be refused"}
+
+func previewImport(ctx context.Context, a *base.App, ref api.PackageRef) error {
+	p, err := api.PreviewImport.Call(ctx, a.Client(), ref)
+	if err != nil {
+		return err
+	}
+	if err := a.Print(p, func(row func(...any)) {
+		row("KEY", "TYPE", "FINGERPRINT", "RESULT", "")
+		for _, k := range p.Keys {
+			row(k.Key.Label, k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint), previewWords[k.Action], k.Why)
+		}
+	}); err != nil {
+		return err
+	}
+	if p.Problem != "" {
+		return errors.New(p.Problem)
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package keycmd
+
+import (
+	"os"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/syncpkg"
+	"github.com/spf13/cobra"
+)
+
+func syncReceipt(a *base.App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "receipt",
+		Short: "Export and import receipts as files",
+		Long: `A receipt shows the result for each key of a package on one node, with the proofs of its HSM,
+and is signed by that node's identity key. Connected nodes exchange receipts automatically. For
+a node that is offline for long, carry the receipt back as a file.`,
+	}
+	c.AddCommand(receiptExport(a), receiptImport(a))
+	return c
+}
+
+func receiptExport(a *base.App) *cobra.Command {
+	var of, file string
+	c := &cobra.Command{
+		Use:   "export PACKAGE --file FILE",
+		Short: "Write the receipt of a package to a file",
+		Long: "Write the receipt of a package to a file. Name the package by its id or the SHA-256 of its file. " +
+			"This also works while the node is not connected to the cluster.",
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			cl := a.Client()
+			if of == "" {
+				s, err := api.GetStatus.Call(c.Context(), cl, api.None{})
+				if err != nil {
+					return err
+				}
+				of = s.Node
+			}
+			return download(c.Context(), a, api.DownloadReceipt, api.DownloadReceiptRequest{Package: args[0], Node: of}, file)
+		},
+	}
+	c.Flags().StringVar(&of, "node", "", "`node` whose receipt you want (default: this one)")
+	a.FileFlag(c, &file)
+	return c
+}
+
+func receiptImport(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "import FILE",
+		Short: "Import the receipt of another node",
+		Long: `Import a receipt that another node has signed. This node verifies the signature, and that the
+receipt belongs to a package of this cluster. Then all nodes know the result, and who imported
+it. Importing a receipt again changes nothing.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := os.Open(args[0])
+			if err != nil {
+				return err
+			}
+			defer f.Close()
+			r, err := api.UploadReceipt.Call(c.Context(), a.Client(), api.ReceiptFile{File: f})
+			return a.Show(r, err, func(row func(...any)) { receiptTable(r, row) })
+		},
+	}
+}
+
+func receiptTable(r syncpkg.Receipt, row func(...any)) {
+	row("Package", r.Package)
+	row("Slot", r.Slot)
+	row("Node", r.Node)
+	row("At", r.Time.UTC().Format("2006-01-02T15:04:05Z"))
+	row("")
+	base.ResultTable(r.Keys, row)
+}

@@ -1,0 +1,137 @@
+package keycmd
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/drills"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/spf13/cobra"
+)
+
+func syncVerify(a *base.App) *cobra.Command {
+	var owner, pic string
+	c := &cobra.Command{
+		Use:   "verify FILE",
+		Short: "Verify a package, a receipt or the result of a drill",
+		Long: `Verify who signed a package or receipt, and that it was not changed. By default this node checks
+it against what the cluster knows.
+
+With --owner and --identity no daemon is needed: give the cluster's owner certificate and the
+identity certificate of the node that signed, in PEM. Download both under "Cluster", "Trust"
+in WebConf. Get them from someone you trust, not from where the file came. The output lists what
+cannot be checked without the cluster. The signed result of a drill is verified only in this way.
+
+The exit status is 0 only if nothing is wrong with the file. A genuine receipt or result can still
+report keys that have failed: the output lists them.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if (owner == "") != (pic == "") {
+				return base.UsageError("give both --owner and --identity: without the owner certificate, anyone could have created the identity certificate")
+			}
+			v, err := verifyFile(c.Context(), a, args[0], owner, pic)
+			if err != nil {
+				return fmt.Errorf("%s: %w", args[0], err)
+			}
+			if err := a.Print(v, func(row func(...any)) { verdictTable(v, row) }); err != nil {
+				return err
+			}
+			if !v.Good() {
+				return fmt.Errorf("do not trust %s: %s", args[0], strings.Join(v.Findings, "; "))
+			}
+			return nil
+		},
+	}
+	c.Flags().StringVar(&owner, "owner", "", "`file` with the cluster's owner certificate")
+	c.Flags().StringVar(&pic, "identity", "", "`file` with the identity certificate of the node that signed")
+	return c
+}
+
+func verifyFile(ctx context.Context, a *base.App, path, owner, pic string) (*keysync.FileVerdict, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if owner == "" {
+		return verifyByNode(ctx, a, f)
+	}
+	poc, err := base.ReadOwner(owner)
+	if err != nil {
+		return nil, err
+	}
+	chain, err := base.ReadCertificates(pic)
+	if err != nil {
+		return nil, err
+	}
+	return keysync.VerifyFile(f, poc, chain[0], time.Now())
+}
+
+// verifyByNode asks the daemon.
+func verifyByNode(ctx context.Context, a *base.App, f io.Reader) (*keysync.FileVerdict, error) {
+	in := bufio.NewReader(f)
+	v := &keysync.FileVerdict{Kind: "package", Findings: []string{}}
+	if keysync.IsDrill(in) {
+		return nil, base.UsageError("this is the result of a drill: give --owner, and --identity with the certificate of the node that ran it")
+	}
+	if keysync.IsReceipt(in) {
+		r, err := api.VerifyReceipt.Call(ctx, a.Client(), api.ReceiptFile{File: in})
+		v.Kind, v.Receipt, v.Node = "receipt", &r, r.Node
+		return v, err
+	}
+	i, err := api.InspectPackage.Call(ctx, a.Client(), api.PackageFile{File: in})
+	if err != nil {
+		return nil, err
+	}
+	v.Header, v.Node, v.KeyID = &i.Header, i.Header.Source, i.KeyID
+	if !i.Verified {
+		v.Findings = append(v.Findings, i.Problem)
+	}
+	return v, nil
+}
+
+func verdictTable(v *keysync.FileVerdict, row func(...any)) {
+	if h := v.Header; h != nil {
+		row("Package", h.ID)
+		row("Slot", h.Slot)
+		row("Created by", h.Source+", "+h.Created.UTC().Format(time.RFC3339))
+		row("For", strings.Join(h.Receivers, ", "))
+		row("Keys", h.Keys)
+		row("Expires", h.Expires.UTC().Format(time.RFC3339))
+	}
+	if r := v.Receipt; r != nil {
+		receiptTable(*r, row)
+		row("")
+	}
+	if d := v.Drill; d != nil {
+		base.DrillTable(*d, row)
+		row("")
+		row("Drill", "on "+d.Node+", "+d.Time.UTC().Format(time.RFC3339))
+		row("Backup", d.Backup.ID+" of "+d.Backup.Node+", "+d.Backup.Created.UTC().Format(time.RFC3339))
+		row("Keys", drills.Counts(drills.Summary("", cluster.Actor{}, *d)))
+		for _, t := range d.Tokens {
+			row("Slot "+t.Slot, drills.TokenWords(t))
+		}
+	}
+	if v.Owner != "" {
+		row("Owner certificate", v.Owner)
+		row("Identity certificate", v.Identity)
+	}
+	if v.Good() {
+		row("Signature", "valid: identity key of node "+v.Node)
+	}
+	for _, f := range v.Findings {
+		row("Problem", f)
+	}
+	for _, u := range v.Unjudged {
+		row("Not checked", u)
+	}
+}

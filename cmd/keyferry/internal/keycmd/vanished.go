@@ -1,0 +1,43 @@
+package keycmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func keysVanished(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "vanished",
+		Short: "List the keys whose last copy is gone without a decision",
+		Long: `List the keys whose last copy is gone although nobody has decided that: another program has deleted
+it, or it was only on a node or token that the cluster no longer has. An alert stays until each is
+back ("keyferry keys restore") or its loss is confirmed ("keyferry keys confirm-loss").`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.ListVanishedKeys, nil, func(list []cluster.Vanished, row func(...any)) {
+			row("LABEL", "SLOT", "FINGERPRINT", "VANISHED", "THE KEY")
+			for _, v := range list {
+				row(base.OrDash(v.Key.Label), v.Slot, fmt.Sprintf("%.16s", v.Key.Fingerprint), base.Ago(v.Time), v.Words())
+			}
+		}),
+	}
+}
+
+// vanishedIn returns the fingerprints and names of the keys that have vanished from a slot.
+func vanishedIn(ctx context.Context, a *base.App, slot string) (fingerprints, names []string, err error) {
+	list, err := api.ListVanishedKeys.Call(ctx, a.Client(), api.Page{})
+	for _, v := range list {
+		if v.Slot == slot {
+			fingerprints, names = append(fingerprints, v.Key.Fingerprint), append(names, cmp.Or(v.Key.Label, v.Key.ID))
+		}
+	}
+	if err == nil && len(names) == 0 {
+		err = fmt.Errorf("no key has vanished from slot %q", slot)
+	}
+	return fingerprints, names, err
+}

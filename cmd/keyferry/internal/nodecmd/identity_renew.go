@@ -1,0 +1,70 @@
+package nodecmd
+
+import (
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node"
+	"github.com/spf13/cobra"
+)
+
+func identRenew(a *base.App, f *identFlags) *cobra.Command {
+	var file string
+	var newKey bool
+	c := &cobra.Command{
+		Use:   "renew",
+		Short: "Renew the identity certificate of this node, or replace its identity key",
+		Long: `Renew the identity certificate of this node. The key stays the same, so packages, receipts and
+trust stay valid. --new-key also replaces the key: what the old one has signed stays valid, and
+it is destroyed at the end.
+
+If the owner key is not on a node, run "keyferry identity gen-csr" on this node first (with
+--new-key for a new key), have the request signed, and give the certificate with --identity.`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.RenewIdentity, func(*cobra.Command, []string) (q api.RenewIdentityRequest, err error) {
+			if q.NewKey = newKey; newKey {
+				if err := a.Confirm(f.yes, "This node gets a new identity key, and the current one is destroyed."); err != nil {
+					return q, err
+				}
+			}
+			q.Identity, err = chainText(file)
+			return q, err
+		}, identitiesTable),
+	}
+	c.Flags().StringVar(&file, "identity", "", "`file` with the new certificate, if the owner key is not on a node")
+	c.Flags().BoolVar(&newKey, "new-key", false, "also replace the identity key")
+	return c
+}
+
+func identitiesTable(ids node.Identities, row func(...any)) {
+	row("NODE", "CERTIFICATE", "UNTIL", "SHA-256")
+	for _, n := range ids.Nodes {
+		row(n.Node, n.Certificate.State, n.Certificate.NotAfter.UTC().Format("2006-01-02"), n.Certificate.Fingerprint)
+	}
+}
+
+func identReplaceOwner(a *base.App, f *identFlags) *cobra.Command {
+	var file string
+	c := &cobra.Command{
+		Use:   "replace-owner",
+		Short: "Replace the owner key of the cluster",
+		Long: `Replace the owner key of the running cluster by a new one on this node, or with --owner by one
+that is not on a node.
+
+A new owner key on a node certifies all nodes automatically. Otherwise run "keyferry identity
+gen-csr" on each node, have the request signed, and run "keyferry identity renew --identity FILE".
+
+Both owners are valid until the last node is certified. Until then no node can join, and no
+identity key can be replaced. You cannot cancel, but you can run the command again for another
+owner. Remove nodes that will never be back. The old owner key is destroyed if it is on a node.
+Import the new owner.pem in browsers and programs.`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.ReplaceOwner, func(*cobra.Command, []string) (q api.ReplaceOwnerRequest, err error) {
+			if q.Owner, err = chainText(file); err != nil {
+				return q, err
+			}
+			return q, a.Confirm(f.yes, "The owner of the cluster will be replaced, and all nodes get new certificates. This cannot be cancelled.")
+		}, identitiesTable),
+	}
+	c.Flags().StringVar(&file, "owner", "", "`file` with the certificate of the new owner, if its key is not on a node")
+	return c
+}

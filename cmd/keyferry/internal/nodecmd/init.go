@@ -1,0 +1,41 @@
+package nodecmd
+
+import (
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node"
+	"github.com/spf13/cobra"
+)
+
+// InitCommand returns "keyferry init".
+func InitCommand(a *base.App) *cobra.Command {
+	var name string
+	var under certifiedFlags
+	c := &cobra.Command{
+		Use:   "init",
+		Short: "Create a new cluster on this node",
+		Long: `Create a new cluster, with this node as its first. The node's HSM gets the owner key of the
+cluster and the identity key of the node. If you keep the owner key elsewhere, give the
+certificates that it issued with --owner and --identity (see "keyferry identity gen-csr"); each
+node that joins then needs its own.
+
+The keys are in a new token, "keyferry-admin". If only the HSM's own tools can create tokens,
+create one there and name it with --admin-token. The command asks for its authentication code.
+
+The command prints a setup code for creating the first administrator in WebConf, and the
+fingerprint that the browser should show. After an interruption, run it again.`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.InitCluster, func(*cobra.Command, []string) (api.InitClusterRequest, error) {
+			id, err := under.read(a)
+			return api.InitClusterRequest{Name: name, NewIdentity: id}, err
+		}, func(f node.Founded, row func(...any)) {
+			row("Cluster", f.Cluster)
+			row("WebConf", f.WebURL)
+			row("TLS fingerprint", f.Fingerprint)
+			row("Setup code", f.Code)
+		}),
+	}
+	c.Flags().StringVar(&name, "name", "keyferry", "`name` of the cluster")
+	under.add(c)
+	return c
+}

@@ -1,0 +1,55 @@
+package nodecmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func nodeInvite(a *base.App) *cobra.Command {
+	var hours int
+	c := &cobra.Command{
+		Use:     "invite [NODE]",
+		Aliases: []string{"create"},
+		Short:   "Create an invitation for a new node",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			q := api.InviteNodeRequest{Hours: float64(hours)}
+			if len(args) == 1 {
+				q.Node = args[0]
+			}
+			invitation, err := api.InviteNode.Call(c.Context(), a.Client(), q)
+			return showInvitation(a, invitation, err)
+		},
+	}
+	c.Flags().IntVar(&hours, "hours", 1, "how many `hours` the invitation is valid")
+	return c
+}
+
+func showInvitation(a *base.App, i api.Invitation, err error) error {
+	if err != nil {
+		return err
+	}
+	err = a.Print(i, func(row func(...any)) {
+		row("Run on the new node", i.Command())
+		if i.Certified {
+			row("First", "run \"keyferry identity gen-csr\" on it and have the owner sign the request, because no node with the owner key is online")
+		}
+		row("Invitation code", i.Code)
+		until := "until " + i.Expires.UTC().Format(time.RFC3339)
+		if i.Waits != "" {
+			until = fmt.Sprintf("for %s once it is approved", time.Duration(i.Seconds)*time.Second)
+		}
+		row("Valid for", cmp.Or(i.Node, "any name")+", "+until)
+		row("Invitation to paste", i.Text())
+	})
+	if err == nil && i.Waits != "" { // not done yet, so no success
+		return errors.New(i.Waits)
+	}
+	return err
+}

@@ -1,0 +1,46 @@
+package nodecmd
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/spf13/cobra"
+)
+
+// JobsCommand returns "keyferry jobs".
+func JobsCommand(a *base.App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "jobs",
+		Short: "List running and finished jobs: packages created and imported, slots activated",
+		Args:  cobra.NoArgs,
+		RunE: base.Call(a, api.ListJobs, nil, func(jobs []acts.Job, row func(...any)) {
+			row("JOB", "KIND", "OBJECT", "STATE", "KEYS", "STARTED", "")
+			for _, j := range jobs {
+				row(j.ID, j.Work(), j.Object, j.State, fmt.Sprintf("%d/%d", j.Done, j.Total), base.Ago(j.Began), j.Error)
+			}
+		}),
+	}
+	c.AddCommand(&cobra.Command{
+		Use:   "show JOB",
+		Short: "Show a job with its messages",
+		Args:  cobra.ExactArgs(1),
+		RunE:  base.Call(a, api.GetJob, base.FromArgs(func(args []string) api.GetJobRequest { return api.GetJobRequest{ID: args[0]} }), jobRows),
+	})
+	return c
+}
+
+func jobRows(j acts.Job, row func(...any)) {
+	row("Job", j.ID)
+	row("Kind", j.Work())
+	row("Object", j.Object)
+	row("Started", base.Ago(j.Began)+" by "+j.Starter().String())
+	row("State", fmt.Sprintf("%s, %d of %d", j.State, j.Done, j.Total))
+	for _, line := range j.Log {
+		row("", line.Text)
+	}
+	if j.Error != "" {
+		row("Error", j.Error)
+	}
+}

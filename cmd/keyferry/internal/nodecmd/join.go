@@ -1,0 +1,92 @@
+package nodecmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node"
+	"github.com/spf13/cobra"
+)
+
+// JoinCommand returns "keyferry join".
+func JoinCommand(a *base.App) *cobra.Command {
+	var address, fingerprint string
+	var under certifiedFlags
+	c := &cobra.Command{
+		Use:   "join",
+		Short: "Join a cluster with this new node",
+		Long: `Join a cluster with this new node. First run "keyferry nodes invite" on a node of the cluster.
+It prints the invitation that this command asks for. With --address and --fingerprint, it asks only
+for the invitation code, which is short enough to type.
+
+If the owner key of the cluster is not on one of its nodes, give the certificates that it
+issued with --owner and --identity (see "keyferry identity gen-csr").`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return base.UsageError("other users can see arguments: run \"keyferry join\" without any, and paste the invitation when it asks")
+			}
+			return nil
+		},
+		RunE: base.Call(a, api.JoinCluster, func(*cobra.Command, []string) (q api.JoinClusterRequest, err error) {
+			id, err := under.read(a)
+			if err != nil {
+				return q, err
+			}
+			i, err := askInvitation(a, address, fingerprint)
+			return api.JoinClusterRequest{Address: i.Address, Fingerprint: i.Fingerprint, Code: i.Code, NewIdentity: id}, err
+		}, func(m api.Membership, row func(...any)) {
+			row("Cluster", m.Cluster)
+			row("Node", m.Node)
+			row("WebConf", m.WebConf)
+		}),
+		PostRun: func(c *cobra.Command, _ []string) { NoteLackingSlots(c.Context(), a) },
+	}
+	c.Flags().StringVar(&address, "address", "", "`host:port` from the invitation")
+	c.Flags().StringVar(&fingerprint, "fingerprint", "", "`SHA-256` fingerprint from the invitation")
+	c.MarkFlagsRequiredTogether("address", "fingerprint")
+	under.add(c)
+	return c
+}
+
+// askInvitation asks for a whole invitation or, if flags have given the rest, for its code.
+func askInvitation(a *base.App, address, fingerprint string) (node.Invitation, error) {
+	if address+fingerprint != "" {
+		code, err := a.ReadSecret("Invitation code")
+		if whole, err := node.ParseInvitation(string(code)); err == nil {
+			code = []byte(whole.Code)
+		}
+		return node.Invitation{Address: address, Fingerprint: fingerprint, Code: string(code)}, err
+	}
+	pasted, err := a.ReadSecret("Invitation")
+	if err != nil {
+		return node.Invitation{}, err
+	}
+	i, err := node.ParseInvitation(string(pasted))
+	if err != nil {
+		return i, base.UsageError("%v. To enter only the invitation code, add --address and --fingerprint", err)
+	}
+	return i, nil
+}
+
+// isRestoring reports whether this node still lacks slots or keys of a lost cluster.
+func isRestoring(ctx context.Context, a *base.App) bool {
+	v, err := api.GetRestore.Call(ctx, a.Client(), api.None{})
+	return err == nil && !v.Complete()
+}
+
+// NoteLackingSlots tells somebody whose node has joined what is left to do.
+func NoteLackingSlots(ctx context.Context, a *base.App) {
+	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
+	switch lacking := base.LackingSlots(list); {
+	case err != nil:
+		a.Note(`A node gets keys only in its own slots. To create those that this one lacks, run "keyferry slots create --all".`)
+	case len(lacking) > 0 && isRestoring(ctx, a):
+		a.Note(`The cluster is being restored. To give this node its slots and keys, run "keyferry cluster restore".`)
+	case len(lacking) > 0:
+		a.Note(fmt.Sprintf(`This node lacks %s, and gets no keys there: %s. To create them all, run "keyferry slots create --all".`,
+			base.Count(len(lacking), "slot"), strings.Join(lacking, ", ")))
+	}
+}

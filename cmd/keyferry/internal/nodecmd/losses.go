@@ -1,0 +1,72 @@
+package nodecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/spf13/cobra"
+)
+
+// showLosses prints what is lost with a node. It returns the ID of that loss, and whether there is any.
+func showLosses(ctx context.Context, a *base.App, node string) (id string, some bool) {
+	l, _ := api.GetNodeLosses.Call(ctx, a.Client(), api.NodeRef{Node: node})
+	if len(l.BackedUp) > 0 {
+		fmt.Fprintf(a.Err, "Only %s holds %s.\n", l.Node, base.Count(len(l.BackedUp), "key"))
+		base.PrintFallbacks(a.Err, l.BackedUp)
+	}
+	if l.Indirect > 0 {
+		fmt.Fprintln(a.Err, indirectLoss(l))
+	}
+	return l.Loss, len(l.BackedUp)+l.Indirect > 0
+}
+
+func indirectLoss(l api.NodeLosses) string {
+	return fmt.Sprintf("%s has the last backup or the master escrow key for %s that no working token holds.", l.Node, base.Count(l.Indirect, "key"))
+}
+
+func nodeLosses(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "losses NODE",
+		Short: "Show what is lost with a node",
+		Long: `Show what is lost if a node is removed or its HSM is destroyed: keys that no other node has,
+tokens whose authentication codes custodians share, and applications that run only there. This is based on the
+node's last report. A copy does not count if its token has failed, or too few custodians can activate it.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			l, err := api.GetNodeLosses.Call(c.Context(), a.Client(), api.NodeRef{Node: args[0]})
+			if err != nil {
+				return err
+			}
+			if !l.Member {
+				return fmt.Errorf("there is no node %q in this cluster", l.Node)
+			}
+			return a.Print(l, func(row func(...any)) {
+				row("SLOT", "KEYS", "ONLY HERE", "OTHER NODES", "CODE")
+				for _, s := range l.Slots {
+					code := "not shared"
+					if s.Shared {
+						code = "shared by custodians, lost with the node"
+					}
+					row(s.Slot, s.Keys, s.Alone, cmp.Or(strings.Join(s.Others, ", "), "none"), code)
+				}
+				for _, s := range catalog.Sentences(l.BackedUp) {
+					row(s + ".")
+				}
+				if l.Indirect > 0 {
+					row(indirectLoss(l))
+				}
+				if l.Owner {
+					row("No other node that is online has the owner key. Without it no node can join.")
+				}
+				if len(l.Apps) > 0 {
+					row("Applications that run only on this node: " + strings.Join(l.Apps, ", "))
+				}
+			})
+		},
+	}
+}

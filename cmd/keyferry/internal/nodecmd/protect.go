@@ -1,0 +1,45 @@
+package nodecmd
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/spf13/cobra"
+)
+
+// ProtectCommand returns "keyferry protect".
+func ProtectCommand(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "protect file|passphrase|tpm",
+		Short: "Choose what protects the authentication codes that this node stores",
+		Long: `Choose what protects the node key. It encrypts the authentication codes of generated slots and of the
+admin token, and the TLS key.
+
+  file        the key is stored in a file (default). The node starts automatically. Anyone who
+              has the disk has the codes.
+  passphrase  asks for a passphrase. After each start the node stays sealed until somebody runs
+              "keyferry unseal", or reads it from passphrase_file in the section [seal] of its
+              configuration.
+  tpm         the TPM 2.0 named in the section [seal] protects the key. The node starts
+              automatically, and the disk alone does not reveal the codes. If the TPM is cleared
+              or replaced, they are lost.
+
+The key itself does not change, and a crash in the middle does no harm. Older copies of the data
+directory can still be opened as before. To change the passphrase, run "keyferry protect
+passphrase" again.`,
+		Args: cobra.ExactArgs(1),
+		RunE: base.Call(a, api.SetProtection, func(_ *cobra.Command, args []string) (q api.SetProtectionRequest, err error) {
+			if q.By = args[0]; q.By == cluster.ByPassphrase {
+				q.Passphrase, err = a.NewSecret("New passphrase of the node key")
+			}
+			return q, err
+		}, sealingTable),
+	}
+}
+
+// sealingTable prints what protects the node key.
+func sealingTable(s nodekey.Sealing, row func(...any)) {
+	row("Authentication codes", "encrypted with "+s.Where)
+	row("", s.Risk)
+}

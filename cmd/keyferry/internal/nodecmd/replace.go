@@ -1,0 +1,37 @@
+package nodecmd
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func nodeReplace(a *base.App) *cobra.Command {
+	var giveUp, yes bool
+	c := &cobra.Command{
+		Use:   "replace NODE",
+		Short: "Replace a broken node by a new machine with the same name",
+		Long: `Replace a broken node: remove it from the cluster, and invite a new machine with the same name.
+First see what is lost with it: "keyferry nodes losses NODE".
+
+Then let the new machine join and create its slots. Keys are copied there as each slot
+synchronizes them.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			shown, _ := showLosses(c.Context(), a, args[0])
+			a.Loss = cmp.Or(a.Loss, shown)
+			if err := a.Confirm(yes, fmt.Sprintf("%s will be removed from the cluster.", args[0])); err != nil {
+				return err
+			}
+			q := api.ReplaceNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, GiveUp: giveUp}
+			made, err := api.ReplaceNode.Call(c.Context(), a.Client(), q)
+			return showInvitation(a, made, base.SuggestFlag(err, "give_up", "--give-up"))
+		},
+	}
+	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share authentication codes of its tokens: the keys in them are lost")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	return c
+}

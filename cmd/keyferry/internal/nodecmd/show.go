@@ -1,0 +1,71 @@
+package nodecmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/spf13/cobra"
+)
+
+// nodeOutput is the JSON of "keyferry nodes show".
+type nodeOutput struct {
+	api.NodeStatus
+	Tokens map[string]cluster.Seat `json:"tokens"` // by slot
+	Alerts []situation.Problem     `json:"alerts"`
+}
+
+func nodeShow(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "show [NODE]",
+		Short: "Show a node with its slots and alerts; by default this one",
+		Args:  cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			s, err := a.MemberStatus(c.Context())
+			if err != nil {
+				return err
+			}
+			name := append(args, s.Node)[0]
+			i := slices.IndexFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == name })
+			if i < 0 {
+				return base.NotListed(c, "node", name)
+			}
+			list, errSlots := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
+			alerts, errAlerts := api.ListAlerts.Call(c.Context(), a.Client(), api.None{})
+			n := nodeOutput{s.Nodes[i], map[string]cluster.Seat{}, slices.DeleteFunc(alerts, func(p situation.Problem) bool { return p.Node != name })}
+			for _, slot := range list.Slots {
+				if token, has := slot.Seats[name]; has {
+					n.Tokens[slot.Label] = token
+				}
+			}
+			return a.Show(n, cmp.Or(errSlots, errAlerts), func(row func(...any)) { nodeRows(s, n, list.Slots, row) })
+		},
+	}
+}
+
+func nodeRows(s api.Status, n nodeOutput, all []cluster.Slot, row func(...any)) {
+	row("Node", n.Name)
+	row("State", base.NodeSummary(s, n.NodeStatus))
+	row("Vote", voteWord(s, n.NodeStatus))
+	row("Version", n.Version)
+	row("WebConf", n.WebConf)
+	if n.Uptime > 0 {
+		row("Uptime", words.Span(time.Duration(n.Uptime*float64(time.Second))))
+	}
+	for _, slot := range all {
+		state := "no token"
+		if token, has := n.Tokens[slot.Label]; has {
+			state = fmt.Sprintf("%s, %s", base.TokenState(token, n.Answers), base.TokenMode(token))
+		}
+		row("Slot "+slot.Label, state)
+	}
+	for _, p := range n.Alerts {
+		row(base.SeverityWord(p), p.Text+" "+p.Remedy)
+	}
+}

@@ -1,0 +1,44 @@
+package nodecmd
+
+import (
+	"errors"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/spf13/cobra"
+)
+
+// UnsealCommand returns "keyferry unseal".
+func UnsealCommand(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "unseal",
+		Short: "Unseal this node after a start",
+		Long: `Unseal this node after a start, with the passphrase of its node key. It then rejoins the cluster
+and activates its generated slots. If a TPM protects the key, no passphrase is needed: the node asks
+the TPM again.`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.Unseal, func(c *cobra.Command, _ []string) (q api.UnsealRequest, err error) {
+			s, err := api.GetStatus.Call(c.Context(), a.Client(), api.None{})
+			switch {
+			case err != nil:
+				return q, err
+			case s.Sealing.Sealed == "":
+				return q, errors.New("this node is not sealed")
+			case s.Sealing.Protector == cluster.ByTPM:
+				return q, nil
+			}
+			secret, err := a.Secrets("Passphrase of the node key")
+			if err != nil {
+				return q, err
+			}
+			return api.UnsealRequest{Passphrase: secret[0]}, nil
+		}, func(s nodekey.Sealing, row func(...any)) {
+			if s.Sealed == "" {
+				row("Node", "unsealed")
+			}
+			sealingTable(s, row)
+		}),
+	}
+}

@@ -1,0 +1,202 @@
+package peoplecmd
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/people"
+	"github.com/spf13/cobra"
+)
+
+// PeopleCommand returns "keyferry people".
+func PeopleCommand(a *base.App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "people",
+		Short: "List people; create and remove their accounts, change roles, reset passwords",
+		Long: `Each person has one account for WebConf on all nodes. Roles say what they may do:
+
+  security-officer  manage people, roles, policies, nodes and trust; decide who has the
+                    authentication code of a slot
+  crypto-officer    manage slots, keys, packages and applications
+  crypto-user       activate slots, restart applications
+  auditor           view everything, export the audit log
+  backup-operator   view everything, create, verify and download backups, but not restore them
+
+crypto-officer and crypto-user can be limited to some slots: crypto-user=payments,tls`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.ListPeople, nil, peopleTable),
+	}
+	c.AddCommand(
+		&cobra.Command{Use: "list", Short: "List people and their roles", Args: cobra.NoArgs, RunE: base.Call(a, api.ListPeople, nil, peopleTable)},
+		personShow(a), personAdd(a), personRoles(a),
+		personSet(a, "disable", "Disable an account, and end its sessions", true),
+		personSet(a, "enable", "Enable an account again", false),
+		personPassword(a), personChangePassword(a), personRemove(a), personSessions(a), personUnlock(a), personFactors(a), personCertificate(a))
+	return c
+}
+
+// personRef returns the account that the first argument names.
+func personRef(args []string) api.PersonRef { return api.PersonRef{Name: args[0]} }
+
+func peopleTable(list []people.Person, row func(...any)) {
+	row("ACCOUNT", "NAME", "ROLES", "STATE", "LOGIN WITH", "LAST LOGIN")
+	for _, p := range list {
+		last := "-"
+		if !p.LastLogin.IsZero() {
+			last = base.Ago(p.LastLogin)
+		}
+		row(p.Name, base.OrDash(p.FullName), rolesText(p.Roles), personState(p), strings.Join(append([]string{"password"}, p.Factors...), ","), last)
+	}
+}
+
+func personShow(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "show ACCOUNT",
+		Short: "Show a person: roles, ways to log in, and last login",
+		Args:  cobra.ExactArgs(1),
+		RunE: showOne(a, api.ListPeople, "account", func(p people.Person) string { return p.Name }, func(p people.Person, row func(...any)) {
+			row("Account", p.Name)
+			row("Name", base.OrDash(p.FullName))
+			row("Roles", rolesText(p.Roles))
+			row("State", personState(p))
+			row("Login with", strings.Join(append([]string{"password"}, p.Factors...), ", "))
+			row("Last login", base.Ago(p.LastLogin))
+			row("Created", base.Ago(p.Created)+" by "+p.By)
+		}),
+	}
+}
+
+func personState(p people.Person) string {
+	switch {
+	case p.Disabled:
+		return "disabled"
+	case len(p.LockedOn) > 0:
+		return "locked on " + strings.Join(p.LockedOn, ",")
+	case p.MustChange:
+		return "temporary password"
+	}
+	return "enabled"
+}
+
+func rolesText(roles []cluster.RoleGrant) string {
+	texts := make([]string, len(roles))
+	for i, r := range roles {
+		texts[i] = r.Role
+		if len(r.Slots) > 0 {
+			texts[i] += "=" + strings.Join(r.Slots, ",")
+		}
+	}
+	return base.OrDash(strings.Join(texts, " "))
+}
+
+// parseRoles reads roles as they are given on the command line: ROLE or ROLE=SLOT,SLOT.
+func parseRoles(texts []string) ([]cluster.RoleGrant, error) {
+	roles := []cluster.RoleGrant{}
+	for _, text := range texts {
+		role, slots, some := strings.Cut(text, "=")
+		r := cluster.RoleGrant{Role: role}
+		if some {
+			for label := range strings.SplitSeq(slots, ",") {
+				if label == "" {
+					return nil, fmt.Errorf("the role %q contains an empty slot name; for all slots, write only %s", text, role)
+				}
+				r.Slots = append(r.Slots, label)
+			}
+		}
+		roles = append(roles, r)
+	}
+	return roles, nil
+}
+
+func showPassword(a *base.App, p api.TemporaryPassword, err error) error {
+	if err != nil {
+		return err
+	}
+	err = a.Print(p, func(row func(...any)) {
+		row("Account", p.Name)
+		row("Temporary password", p.Password)
+		row("", "It is shown only once, and must be changed at the first login.")
+	})
+	if err == nil && p.Waits != "" { // not done yet, so no success
+		return errors.New(p.Waits)
+	}
+	return err
+}
+
+func personAdd(a *base.App) *cobra.Command {
+	var roles []string
+	var n api.AddPersonRequest
+	c := &cobra.Command{
+		Use:     "create NAME --role ROLE",
+		Aliases: []string{"add"},
+		Short:   "Create an account, and print its temporary password",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			n.Name = args[0]
+			if n.Roles, err = parseRoles(roles); err != nil {
+				return err
+			}
+			password, err := api.AddPerson.Call(c.Context(), a.Client(), n)
+			return showPassword(a, password, err)
+		},
+	}
+	c.Flags().StringVar(&n.FullName, "full-name", "", "the person's `name`")
+	c.Flags().StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")
+	return c
+}
+
+func personRoles(a *base.App) *cobra.Command {
+	var roles []string
+	var none bool
+	c := &cobra.Command{
+		Use:   "roles ACCOUNT --role ROLE",
+		Short: "Set the roles of a person",
+		Args:  cobra.ExactArgs(1),
+		RunE: a.Saying("The roles of {} are set.",
+			base.Call(a, api.ChangePerson, func(_ *cobra.Command, args []string) (q api.ChangePersonRequest, err error) {
+				if none == (len(roles) > 0) {
+					return q, base.UsageError("give --role for each role that the person should have, or --none")
+				}
+				list, err := parseRoles(roles)
+				return api.ChangePersonRequest{PersonRef: personRef(args), Roles: &list}, err
+			}, nil)),
+	}
+	c.Flags().StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")
+	c.Flags().BoolVar(&none, "none", false, "remove all roles")
+	return c
+}
+
+func personSet(a *base.App, name, short string, disabled bool) *cobra.Command {
+	return &cobra.Command{Use: name + " ACCOUNT", Short: short, Args: cobra.ExactArgs(1),
+		RunE: a.Saying("The account {} is "+name+"d.", base.Call(a, api.ChangePerson, base.FromArgs(func(args []string) api.ChangePersonRequest {
+			return api.ChangePersonRequest{PersonRef: personRef(args), Disabled: &disabled}
+		}), nil))}
+}
+
+func personPassword(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:     "reset-password ACCOUNT",
+		Aliases: []string{"password"},
+		Short:   "Set a temporary password, and print it",
+		Long: `Set a temporary password. The current password, the authenticator app and all sessions end. The
+temporary one can only be used to choose a new password.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			password, err := api.ResetPassword.Call(c.Context(), a.Client(), personRef(args))
+			return showPassword(a, password, err)
+		},
+	}
+}
+
+func personRemove(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "remove ACCOUNT",
+		Short: "Remove an account; its name stays in the audit log",
+		Args:  cobra.ExactArgs(1),
+		RunE:  a.Saying("The account {} is removed.", base.Call(a, api.RemovePerson, base.FromArgs(personRef), nil)),
+	}
+}

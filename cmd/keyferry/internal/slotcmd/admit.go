@@ -1,0 +1,32 @@
+package slotcmd
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func slotAdmit(a *base.App) *cobra.Command {
+	var name string
+	c := &cobra.Command{
+		Use:   "admit SLOT NODE",
+		Short: "Admit a node's token to a slot whose authentication code people have",
+		Long: `Admit a node's token to a slot. Anyone who has the authentication code of a token can use all its keys. So a
+new token in a slot whose code people have on other nodes gets and sends no keys until a
+security officer admits it.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			seat, err := api.AdmitToken.Call(c.Context(), a.Client(), api.AdmitTokenRequest{SlotRef: base.SlotRef(args), Node: name})
+			return a.Show(seat, err, func(row func(...any)) {
+				row("Slot", fmt.Sprintf("%s is admitted to %s", name, args[0]))
+				row("Token", seat.Serial+" in module "+seat.Module)
+				row("Mode", base.ModeWord(seat.Mode))
+			})
+		},
+	}
+	c.Flags().StringVar(&name, "node", "", "`name` of the node")
+	c.MarkFlagRequired("node")
+	return c
+}

@@ -1,0 +1,293 @@
+package slotcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/keys/presets"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/spf13/cobra"
+)
+
+func slotCreate(a *base.App) *cobra.Command {
+	var n slots.NewSlot
+	var all bool
+	var preset, uses string
+	c := &cobra.Command{
+		Use:   "create (SLOT | --all)",
+		Short: "Create a slot on this node, or with --node on others",
+		Long: `Create a slot on this node, with a new token or with an existing one (--serial). A slot is a
+name that all nodes share, with a token on each node. --node all creates it on every node that lacks
+it, and asks for an authentication code only once. --all creates the slots that a new node lacks.
+
+--for says what a new slot is for, and stands for these flags. Flags that you give take precedence.
+` + presetHelp() + `The command leaves out what is not possible, and says so. A key domain is final, and a new token
+without one cannot get one later.
+
+--mode says who has the token's authentication code (user PIN):
+  generated  the node creates the code and stores it encrypted. The slot becomes active automatically
+             after a restart. A thief of the machine may be able to use the keys.
+  manual     people choose the code, and it is not stored. After a restart the slot stays closed
+             until it is entered.
+  stored     with --serial: the token keeps the code that people know, and the node stores it
+             encrypted. The slot becomes active automatically after a restart.
+The default is the mode on the other nodes, or generated for a new slot. An existing token keeps
+its code (manual). After a restore, the token gets the mode and module of the lost one.
+
+A token that was removed from a slot comes back with its mode and security level, and with the allowed
+purposes, accounts and synchronization of that slot. If only this node knows its code, the label is enough.
+
+--sync says how keys of a new slot get to the other nodes:
+  automatic  automatically (default)
+  approval   after release by a person
+  files      in package files (default for an existing token with keys)
+Change it later with "keyferry slots sync".
+
+In manual mode, and with --serial, the command asks for the code. You have to confirm, on the
+terminal or with a flag, what would lock out programs, let this node alone activate a slot whose
+code people have elsewhere, or send the keys of an existing token to other nodes.`,
+		Args: func(c *cobra.Command, args []string) error {
+			if all {
+				return cobra.NoArgs(c, args)
+			}
+			return cobra.ExactArgs(1)(c, args)
+		},
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			n := n // each node starts from the flags
+			if n.Sync, err = base.ReadSync(n.Sync); err != nil {
+				return err
+			}
+			if all && a.Review.DryRun {
+				return base.UsageError("--dry-run shows one slot: name it instead of --all")
+			}
+			if n.Mode = modeValue(n.Mode); all {
+				return createLackingSlots(c.Context(), a, n)
+			}
+			if n.Label, n.Uses = strings.TrimSpace(args[0]), base.SplitList(uses); c.Flags().Changed("allow") && len(n.Uses) == 0 {
+				return base.UsageError("--allow is empty: name at least one purpose")
+			}
+			if c.Flags().Changed("for") {
+				if err := applyPreset(a, c, preset, &n); err != nil {
+					return err
+				}
+			}
+			if c.Flags().Changed("node") {
+				return ensureSlot(c.Context(), a, n)
+			}
+			_, err = createSlot(c.Context(), a, n)
+			return err
+		},
+	}
+	c.Flags().BoolVar(&all, "all", false, "create all slots of the cluster that the node lacks")
+	c.Flags().StringVar(&preset, "for", "", "what a new slot is for: `offline-root, online-ca, servers or escrow`")
+	c.Flags().StringVar(&uses, "allow", "", "all allowed `purposes` of a new slot, separated by commas")
+	c.Flags().StringVar(&n.Mode, "mode", "", "who has the authentication code: `generated, manual or stored` (default: as on the other nodes)")
+	c.Flags().StringVar(&n.Sync, "sync", "", "how keys of a new slot are synchronized: `automatic, approval or files`")
+	c.Flags().StringVar(&n.Module, "module", "", "`name` of the PKCS#11 module (default: the first one)")
+	c.Flags().StringVar(&n.Serial, "serial", "", "use the existing token with this serial `number`")
+	c.Flags().BoolVar(&n.Domain, "domain", false, `give the slot a key domain, whose keys stay in the HSMs: see "keyferry domains"`)
+	c.Flags().BoolVar(&n.ReplaceCode, "replace-code", false,
+		"with --serial and --mode generated: replace the authentication code, so that programs with it can no longer log in")
+	c.Flags().BoolVar(&n.OpenAlone, "open-alone", false,
+		"with --mode generated: let this node alone activate the slot, although people have its code on other nodes")
+	c.Flags().BoolVar(&n.SendKeys, "send-keys", false, "with --serial: copy the keys of the token to the other nodes at once")
+	base.SetChoices(c, "for", presets.Names()...)
+	base.SetChoices(c, "mode", cluster.Generated, cluster.Manual, base.StoredMode)
+	base.SetChoices(c, "sync", cluster.Automatic, cluster.OnApproval, base.SyncByFiles)
+	for _, flag := range []string{"serial", "sync", "domain", "for", "allow"} {
+		c.MarkFlagsMutuallyExclusive("all", flag)
+	}
+	return a.OnNodes(c)
+}
+
+func presetHelp() (text string) {
+	for _, p := range presets.All() {
+		text += fmt.Sprintf("  %-13s %s\n", p.Name, flagsOfSlot(p.Proposal))
+	}
+	return text
+}
+
+// flagsOfSlot returns the flags that create a slot with some settings.
+func flagsOfSlot(p presets.Proposal) string {
+	if p.Sync == cluster.ByHand {
+		p.Sync = base.SyncByFiles
+	}
+	flags := "--mode " + slots.ModeName(p.Mode) + " --sync " + p.Sync
+	if p.Domain {
+		flags += " --domain"
+	}
+	if len(p.Uses) > 0 {
+		flags += " --allow " + strings.Join(p.Uses, ",")
+	}
+	return flags
+}
+
+// applyPreset takes the settings that no flag has set from the node's proposal.
+func applyPreset(a *base.App, c *cobra.Command, preset string, n *slots.NewSlot) error {
+	if _, known := presets.Named(preset); !known {
+		return base.UsageError("--for must be one of %s", strings.Join(presets.Names(), ", "))
+	}
+	back, err := api.PreviewSlot.Call(c.Context(), a.Client(), api.PreviewSlotRequest{Label: n.Label, Module: n.Module, Serial: n.Serial, For: preset})
+	if err != nil {
+		return err
+	}
+	p := back.Proposal
+	if p == nil {
+		return errors.New("the node runs an older version, which does not know --for: upgrade it, or give --mode and --sync instead")
+	}
+	n.Mode, n.Sync = cmp.Or(n.Mode, p.Mode), cmp.Or(n.Sync, p.Sync)
+	if !c.Flags().Changed("domain") {
+		n.Domain = p.Domain
+	}
+	if len(n.Uses) == 0 {
+		n.Uses = p.Uses
+	}
+	if p.Sync != "" { // the slot is new
+		a.Note("Settings: " + flagsOfSlot(presets.Proposal{Mode: n.Mode, Sync: n.Sync, Domain: n.Domain, Uses: n.Uses}))
+	}
+	for _, note := range p.Notes {
+		a.Note(base.Printable(note))
+	}
+	return nil
+}
+
+func createSlot(ctx context.Context, a *base.App, n slots.NewSlot) (v api.CreateSlotResponse, err error) {
+	if err := codeOfNewSlot(ctx, a, &n); err != nil {
+		return v, err
+	}
+	fields := map[string]*bool{"replace_code": &n.ReplaceCode, "open_alone": &n.OpenAlone, "send_keys": &n.SendKeys}
+	v, err = base.SendConfirmed(a, fields, "", func() (api.CreateSlotResponse, error) { return api.CreateSlot.Call(ctx, a.Client(), n) })
+	err = a.Show(v, err, func(row func(...any)) {
+		if slotRows(v.View, row); v.Resumed != "" {
+			row("", v.Resumed)
+		}
+		if v.Domain != "" {
+			row("Key domain", v.Domain)
+		}
+	})
+	if err != nil || n.Serial == "" {
+		return v, err
+	}
+	return v, printSyncMode(ctx, a, n.Label)
+}
+
+// ensureSlot creates a slot unless the node has it as requested, so that a command for several nodes can be repeated.
+func ensureSlot(ctx context.Context, a *base.App, n slots.NewSlot) error {
+	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		return err
+	}
+	for _, v := range list.Here {
+		mode := slots.ModeOf(v.Mode, v.CodeFacts)
+		if v.Label != n.Label {
+			continue
+		}
+		slot := list.Slots[slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == n.Label })]
+		sync := cmp.Or(slot.Sync.Mode, cluster.ByHand)
+		if cmp.Or(n.Mode, mode) != mode || cmp.Or(n.Module, v.Module) != v.Module || cmp.Or(n.Serial, v.Serial) != v.Serial ||
+			cmp.Or(n.Sync, sync) != sync || n.Domain && slot.Domain.ID == "" {
+			return fmt.Errorf("the node already has the slot %q, with other settings. \"keyferry slots show %[1]s\" shows them", n.Label)
+		}
+		return a.Print(v, func(row func(...any)) { row("The node already has the slot " + n.Label + ".") })
+	}
+	_, err = createSlot(ctx, a, n)
+	return err
+}
+
+// createLackingSlots continues after a failure, because the slots do not depend on each other.
+func createLackingSlots(ctx context.Context, a *base.App, n slots.NewSlot) error {
+	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		return err
+	}
+	created := []api.CreateSlotResponse{}
+	var failed []error
+	for i, label := range base.LackingSlots(list) {
+		if n.Label = label; i > 0 {
+			fmt.Fprintln(a.Out)
+		}
+		if v, err := createSlot(ctx, a, n); err != nil {
+			failed = append(failed, fmt.Errorf("slot %q was not created: %w", label, err))
+		} else {
+			created = append(created, v)
+		}
+	}
+	if a.Result = created; len(created)+len(failed) == 0 {
+		fmt.Fprintf(a.Out, "%s has all slots of the cluster.\n", list.Node)
+	}
+	return errors.Join(failed...)
+}
+
+// codeOfNewSlot determines the mode of a new slot if none was chosen, and prompts for the code that it needs.
+func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
+	back, err := api.PreviewSlot.Call(ctx, a.Client(), api.PreviewSlotRequest{Label: n.Label, Module: n.Module, Serial: n.Serial})
+	if err != nil && api.CodeOf(err) != api.NotFound { // the daemon may not be restarted yet after an upgrade
+		return err
+	}
+	if back.Note != "" {
+		fmt.Fprintln(a.Err, base.Printable(back.Note))
+	}
+	chosen := cmp.Or(n.Mode, back.Mode)
+	var lost cluster.Vacancy
+	if n.Mode = chosen; chosen == "" {
+		list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
+		if err != nil {
+			return err
+		}
+		var slot cluster.Slot
+		for _, s := range list.Slots {
+			if s.Label == n.Label {
+				slot = s
+			}
+		}
+		lost, _ = slot.Vacancy(list.Node)
+		if n.Mode = slots.ProposedMode(slot, list.Node, n.Serial != ""); n.Mode == cluster.Shared {
+			return fmt.Errorf("custodians share the authentication code of slot %q on other nodes: "+
+				"create it here with \"--mode manual\" and a code that you choose, "+
+				"then set the custodians again with \"keyferry slots custodians %s …\", so that they take over this token, too", n.Label, n.Label)
+		}
+	}
+	switch {
+	case back.KeepsCode && n.Mode == cluster.Generated && !n.ReplaceCode: // the node has its code
+	case n.Serial != "":
+		code, err := promptTokenCode(ctx, a, "Current authentication code of the token", n.Module)
+		if err != nil {
+			return err
+		}
+		n.Code = code
+	case n.Mode == cluster.Manual:
+		switch {
+		case lost.Mode == cluster.Shared:
+			fmt.Fprintf(a.Err, "Custodians shared the authentication code of slot %s before the restore. Choose a temporary code, which they replace.\n",
+				n.Label)
+		case lost.Mode == cluster.Manual:
+			fmt.Fprintf(a.Err, "Slot %s was in manual mode before the restore. Choose an authentication code.\n", n.Label)
+		case chosen == "":
+			fmt.Fprintf(a.Err, "People have the authentication code of slot %s on other nodes, so it is created in manual mode.\n", n.Label)
+		}
+		code, err := a.NewSecret("Authentication code of slot " + n.Label)
+		if err != nil {
+			return err
+		}
+		n.Code = code
+	}
+	return nil
+}
+
+// printSyncMode prints how the keys of an adopted token are synchronized, and how to change that.
+func printSyncMode(ctx context.Context, a *base.App, label string) error {
+	p, err := api.GetSyncPolicy.Call(ctx, a.Client(), api.SlotRef{Slot: label})
+	if err != nil || p.Mode == cluster.Automatic {
+		return err
+	}
+	_, err = fmt.Fprintf(a.Err, "Its keys are not copied automatically (%s). To change that: \"keyferry slots sync %s --sync automatic\"\n",
+		syncWord(p.Mode), label)
+	return err
+}

@@ -1,0 +1,150 @@
+package slotcmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/spf13/cobra"
+)
+
+// DomainsCommand returns "keyferry domains".
+func DomainsCommand(a *base.App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "domains",
+		Short: "Keep the keys of a slot in its HSMs, even from those who have its authentication code",
+		Long: `In a slot with a key domain, keys are still copied and backed up. Its authentication code can use the
+private keys, but cannot take them out of the HSMs. The recovery code or the smart cards open the domain.
+If they are lost, only a spare code does: create one with "keyferry domains spare SLOT".
+
+Create a new slot with "keyferry slots create SLOT --domain --node all", or on each node within 15 minutes.
+The other commands hold a ceremony on this node, whose slot must be active. They ask for the recovery
+code first, if they need it, and then for the SO PIN of a token that Keyferry has not created.
+
+If the HSM's security officer cannot log in through PKCS#11, add --mark. Then mark the key as trusted
+with the HSM's tool, and run "keyferry domains join SLOT", which verifies it.`,
+	}
+	c.AddCommand(
+		&cobra.Command{
+			Use: "show SLOT", Short: "Show the key domain of a slot, and which tokens are in it", Args: cobra.ExactArgs(1),
+			RunE: func(c *cobra.Command, args []string) error {
+				domain, err := api.GetDomain.Call(c.Context(), a.Client(), base.SlotRef(args))
+				return showDomain(a, domain, err)
+			},
+		},
+		ceremonyCommand(a, domains.Create, "Give an existing slot a key domain"),
+		ceremonyCommand(a, domains.Join, "Let this node's token join the key domain of its slot"),
+		ceremonyCommand(a, domains.Relock, "Let a new recovery code or new smart cards open a key domain"),
+		ceremonyCommand(a, domains.Replace, "Give a slot a new key domain, as after the theft of an HSM"),
+		spareCommand(a),
+		ceremonyCommand(a, domains.RemoveSpare, "Remove the spare code of a key domain"),
+	)
+	return c
+}
+
+func ceremonyCommand(a *base.App, step, short string) *cobra.Command {
+	var cards CardFlags
+	var reader, spare bool
+	q := api.CeremonyRequest{Request: domains.Request{Step: step}}
+	c := &cobra.Command{
+		Use: step + " SLOT", Short: short, Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			ctx, client := c.Context(), a.Client()
+			q.SlotRef = base.SlotRef(args)
+			if err := askForCeremony(ctx, a, &q, spare); err != nil {
+				return err
+			}
+			v, err := base.SendConfirmed(a, map[string]*bool{"confirm": &q.Confirm}, "--yes", func() (domains.View, error) {
+				return api.HoldCeremony.Call(ctx, client, q)
+			})
+			if err == nil && v.Cards != nil {
+				if _, err = CollectCards(ctx, a, client, api.AnswerBackupCard, *v.Cards, cards, reader); err == nil {
+					v, err = api.GetDomain.Call(ctx, client, q.SlotRef)
+				}
+			}
+			return showDomain(a, v, err)
+		},
+	}
+	if step == domains.Create || step == domains.Replace || step == domains.RemoveSpare {
+		c.Flags().BoolVar(&q.Confirm, "yes", false, "do not ask for confirmation")
+	}
+	if step == domains.Relock {
+		c.Flags().BoolVar(&spare, "spare", false, "ask for the spare code instead of the previous recovery code and smart cards")
+	}
+	if domains.ChangesToken(step) {
+		c.Flags().BoolVar(&q.Mark, "mark", false, "ask for no SO PIN: you mark the key as trusted with the HSM's tool, and then run \"keyferry domains join\"")
+	}
+	c.Flags().BoolVar(&reader, "reader", false, "read the smart cards that open the domain in readers of this machine")
+	cards.AddModuleFlag(c)
+	return c
+}
+
+// askForCeremony asks for the secrets that the node needs.
+func askForCeremony(ctx context.Context, a *base.App, q *api.CeremonyRequest, spare bool) error {
+	v, err := api.GetDomain.Call(ctx, a.Client(), q.SlotRef)
+	if err != nil {
+		return err
+	}
+	needs, possible := v.Needs[q.Step]
+	if possible && q.Mark {
+		needs = needs.Marking(q.Step)
+	}
+	if q.Step == domains.AddSpare || q.Step == domains.RemoveSpare && v.Spare != nil {
+		needs.Code = true // also on a node without a token
+	}
+	if q.Step == domains.AddSpare {
+		if q.Spare, err = typeBackSpare(ctx, a, q.SlotRef); err != nil {
+			return err
+		}
+	}
+	for _, secret := range []struct {
+		needed bool
+		prompt string
+		to     *[]byte
+	}{
+		{needs.Code, "Recovery code", &q.Code}, {needs.Previous && !spare, "Previous recovery code", &q.Previous},
+		{spare, "Spare code", &q.Spare}, {needs.Officer, "SO PIN of the token", &q.Officer},
+	} {
+		if !secret.needed {
+			continue
+		}
+		typed, err := a.Secrets(secret.prompt)
+		if err != nil {
+			return err
+		}
+		*secret.to = typed[0]
+	}
+	return nil
+}
+
+func showDomain(a *base.App, v domains.View, err error) error {
+	return a.Show(v, err, func(row func(...any)) {
+		if v.Check == "" {
+			row("Key domain", "none: anyone with the authentication code of slot "+v.Slot+" can take its extractable keys")
+			return
+		}
+		row("Key domain", v.Check)
+		row("Created", fmt.Sprintf("%s on %s by %s", v.Domain.Created.UTC().Format("2006-01-02 15:04 UTC"), v.Domain.Node, v.Domain.By))
+		if !v.Opens && v.Spare != nil {
+			row("Opens", `not with the current recovery code or smart cards: run "keyferry domains relock", with --spare if the previous ones are lost`)
+		} else if !v.Opens {
+			row("Opens", `only with the previous recovery code or smart cards: run "keyferry domains relock"`)
+		}
+		if v.Spare == nil {
+			row("Spare code", `not set: create it with "keyferry domains spare"`)
+		} else {
+			row("Spare code", "check value "+v.Spare.Check+", created "+v.Spare.Created.UTC().Format("2006-01-02 15:04 UTC"))
+		}
+		if v.Risk != "" {
+			row("", v.Risk)
+		}
+		for _, t := range v.Tokens {
+			row(t.Node, t.Words())
+		}
+		if v.Offer != "" {
+			row("Joining", v.Offer)
+		}
+	})
+}

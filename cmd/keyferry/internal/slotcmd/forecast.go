@@ -1,0 +1,65 @@
+package slotcmd
+
+import (
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/spf13/cobra"
+)
+
+// ForecastCommand returns "keyferry forecast".
+func ForecastCommand(a *base.App) *cobra.Command {
+	var q api.ListForecastsRequest
+	var configPath string
+	var check bool
+	c := &cobra.Command{
+		Use:   "forecast [NODE]",
+		Short: "Show what would happen if a node restarted now",
+		Long: `Show what would happen if a node restarted now: which slots would stay closed and who must activate
+them, and which applications would stop. Any node can show it for all others, from what they
+last reported.
+
+With --check, verify that nobody is needed to restart the daemon of this node with this program.
+That includes trying the stored authentication codes. The package does this before it restarts a node.
+
+Exit status with --check:
+  0  nobody is needed
+  3  somebody should attend; the output says why
+  1  the daemon could not be asked`,
+		Args: cobra.NoArgs,
+		RunE: base.Call(a, api.ListForecasts, base.FromArgs(func([]string) api.ListForecastsRequest { return q }), func(list []coverage.Forecast, row func(...any)) {
+			for _, f := range list {
+				row(f.Node, f.Sentence)
+				for _, more := range []string{f.Waits, f.Quorum, f.Doubt} {
+					if more != "" {
+						row("", more)
+					}
+				}
+				for _, s := range f.Slots {
+					row("  slot "+s.Slot, map[bool]string{true: "is activated automatically", false: "stays closed: " + s.Why}[s.Opens])
+				}
+				for _, s := range f.Apps {
+					row("  application "+s.App, map[bool]string{true: "stops: " + s.Why, false: "is restarted"}[s.Stops])
+				}
+			}
+		}),
+	}
+	show := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if check {
+			cfg, _ := config.Read(configPath) // an error is an objection
+			socket, err := a.SocketOf(c, cfg)
+			if err != nil {
+				return err
+			}
+			return checkRestart(c.Context(), a, socket, configPath)
+		}
+		return show(c, args)
+	}
+	c.Flags().StringVar(&q.Node, "node", "", "only this `node`")
+	c.Flags().BoolVar(&check, "check", false, "verify that a restart of this node needs nobody")
+	c.Flags().StringVar(&configPath, "config", config.DefaultPath, "with --check: `file` with the configuration")
+	c.MarkFlagsMutuallyExclusive("node", "check")
+	return c
+}

@@ -1,0 +1,108 @@
+package slotcmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/spf13/cobra"
+)
+
+// modeValue returns the name of an authentication mode for the API.
+func modeValue(word string) string {
+	if word == base.StoredMode {
+		return slots.Kept
+	}
+	return word
+}
+
+func slotMode(a *base.App) *cobra.Command {
+	var present bool
+	c := &cobra.Command{
+		Use:   "mode SLOT generated|manual|stored",
+		Short: "Change who has the authentication code of a slot",
+		Long: `Change who has the authentication code of a slot on this node.
+
+  generated  the node creates the code and stores it encrypted. The slot becomes active automatically
+             after a restart. Asks for the current code.
+  manual     people have the code, and it is not stored. After a restart the slot stays closed
+             until it is entered. Asks for the new code.
+  stored     people have the code, and the node stores it encrypted, too. The slot becomes active
+             automatically after a restart, and Keyferry never changes the code. Asks for the
+             current code.
+
+Open sessions of applications may break, and programs that use the current code can no longer
+log in, so plan their restart.
+
+If another program has changed the code of a generated slot, both modes ask for the current one.
+"generated" replaces it at once.
+
+For a shared slot, the custodians are asked to agree. If another program has changed the code of
+its token, they can no longer activate it: --present-code asks for the current code instead, and no
+custodian is needed.`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			mode := modeValue(args[1])
+			switch mode { // before anybody types a code
+			case cluster.Generated, cluster.Manual, slots.Kept:
+			case cluster.Shared:
+				return fmt.Errorf("to use shared mode, choose custodians: \"keyferry slots custodians %s --holders …\"", args[0])
+			default:
+				return base.UsageError("the mode must be generated, manual or stored, not %q", args[1])
+			}
+			return changeMode(c.Context(), a, args[0], mode, present)
+		},
+	}
+	c.Flags().BoolVar(&present, "present-code", false,
+		"ask for the token's current authentication code; needed for a shared slot whose code another program has changed")
+	return c
+}
+
+// changeMode changes who has the code of a slot. present says that its current code will be entered instead of asking custodians.
+func changeMode(ctx context.Context, a *base.App, label, mode string, present bool) error {
+	if here, err := isShared(ctx, a, label); err != nil {
+		return err
+	} else if here && !present {
+		return leaveShared(ctx, a, label, mode)
+	}
+	q := api.SetModeRequest{SlotRef: api.SlotRef{Slot: label}, Mode: mode}
+	if err := askForMode(ctx, a, &q, present); err != nil {
+		return err
+	}
+	view, err := api.SetMode.Call(ctx, a.Client(), q)
+	return showSlot(a, view, err)
+}
+
+// askForMode asks for the codes that a change to a mode takes, and adds them to the request.
+func askForMode(ctx context.Context, a *base.App, q *api.SetModeRequest, present bool) error {
+	label, mode := q.Slot, q.Mode
+	kept, err := isKept(ctx, a, label)
+	switch {
+	case err != nil:
+		return err
+	case kept && mode == cluster.Manual: // people have the code already
+		return nil
+	case mode != cluster.Manual:
+		q.Old, err = promptCurrentCode(ctx, a, "Current authentication code", label)
+		return err
+	}
+	if err := warnSharers(ctx, a, label); err != nil {
+		return err
+	}
+	refused, err := isRefused(ctx, a, label)
+	if err != nil {
+		return err
+	}
+	if refused || present { // what the node has stored is not the current code
+		old, err := a.Secrets("Current authentication code")
+		if err != nil {
+			return err
+		}
+		q.Old = old[0]
+	}
+	q.New, err = a.NewSecret("New authentication code")
+	return err
+}

@@ -1,0 +1,118 @@
+package slotcmd
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// wouldChange has the verbs of "slots" that change one node by default. Each reports whether it would change a token, which is zero on a
+// node without the slot.
+var wouldChange = map[string]func(t cluster.Seat, args []string) bool{
+	"create": func(t cluster.Seat, _ []string) bool { return t.Mode == "" },
+	"remove": func(t cluster.Seat, _ []string) bool { return t.Mode != "" },
+	"activate": func(t cluster.Seat, _ []string) bool {
+		return t.Mode == cluster.Manual && t.State == cluster.Down && !t.Waits
+	},
+	"deactivate":  func(t cluster.Seat, _ []string) bool { return t.Mode != cluster.Generated && t.State == cluster.Active },
+	"change-code": func(t cluster.Seat, _ []string) bool { return t.Mode == cluster.Manual },
+	"prepare":     func(t cluster.Seat, _ []string) bool { return t.Mode == cluster.Manual },
+	"rotate-code": func(t cluster.Seat, _ []string) bool { return slots.ModeOf(t.Mode, t.CodeFacts) == cluster.Generated },
+	"mode": func(t cluster.Seat, args []string) bool {
+		return t.Mode != "" && slots.ModeOf(t.Mode, t.CodeFacts) != modeValue(args[1])
+	},
+	"level": func(t cluster.Seat, args []string) bool {
+		level, err := readLevel(args[len(args)-1])
+		return len(args) == 2 && err == nil && t.Mode != "" && t.Level != level
+	},
+}
+
+// mindOtherNodes makes a verb of wouldChange that has no --node offer the other nodes to a person, and name those that it leaves out.
+func mindOtherNodes(a *base.App, c *cobra.Command) {
+	run, changes, given := c.RunE, wouldChange[c.Name()], c.Flags().Changed
+	if changes == nil {
+		return
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) == 0 || given("node") || given("serial") { // a serial number names a token of this node
+			return run(c, args)
+		}
+		here, others := nodesToChange(a, c, args[0], func(t cluster.Seat) bool { return changes(t, args) })
+		if len(others) == 0 {
+			return run(c, args)
+		}
+		if a.IsWatched() && !given("yes") {
+			answer, err := a.Ask(fmt.Sprintf("Without --node, this acts on one node. Also do it on %s? [y/N] ", text.And(others)))
+			if err != nil {
+				return fmt.Errorf("nothing was changed: %w", err)
+			}
+			if slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer))) {
+				if err := c.Flags().Set("node", strings.Join(append(here, others...), ",")); err != nil {
+					return err
+				}
+				return run(c, args)
+			}
+		}
+		if err := run(c, args); err != nil {
+			return err
+		}
+		fmt.Fprintf(a.Err, "Note: this leaves out %s. To do it there too, run:\n  %s\n", text.And(others), base.Printable(commandOn(c, args, others)))
+		return nil
+	}
+}
+
+// nodesToChange returns this node and the others, as far as a command would change their tokens. It returns none after an error, because
+// a remark must not keep the command from running.
+func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(cluster.Seat) bool) (here, others []string) {
+	list, err := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
+	if err != nil {
+		return nil, nil
+	}
+	var tokens map[string]cluster.Seat
+	if i := slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == label }); i >= 0 {
+		tokens = list.Slots[i].Seats
+	}
+	nodes := slices.Sorted(maps.Keys(tokens))
+	if changes(cluster.Seat{}) {
+		_, nodes, _ = a.SelectNodes(c.Context(), base.AllNodes, "")
+	}
+	for _, node := range nodes {
+		sameToken := func(v slots.View) bool { return v.Label == label && slices.Contains(v.Same.Items(), node) }
+		switch {
+		case !changes(tokens[node]):
+		case node == list.Node:
+			here = []string{node}
+		case c.Name() == "change-code" && slices.ContainsFunc(list.Here, sameToken): // that token has the new code already
+		default:
+			others = append(others, node)
+		}
+	}
+	return here, others
+}
+
+// commandOn returns the command line that repeats a command on other nodes. Confirmations are not repeated, because more may be lost there.
+func commandOn(c *cobra.Command, args, nodes []string) string {
+	line := base.Each(args, text.ShellWord)
+	c.Flags().Visit(func(f *pflag.Flag) {
+		value := f.Value.String()
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			value = strings.Join(list.GetSlice(), ",")
+		}
+		if !slices.Contains([]string{"slot", "yes", "accept-loss", "open-alone"}, f.Name) {
+			line = append(line, "--"+f.Name+"="+text.ShellWord(value))
+		}
+	})
+	return c.CommandPath() + " " + strings.Join(line, " ") + " --node " + strings.Join(nodes, ",")
+}
+
+// onTokens is OnNodes for a command whose argument is a slot. "all" means the nodes that have it.
+func onTokens(a *base.App, c *cobra.Command) *cobra.Command { return a.NodeFlag(c, true, nil) }

@@ -1,0 +1,24 @@
+package slotcmd
+
+import (
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func slotPrepare(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "prepare SLOT",
+		Short: "Enter the authentication code of a manual slot for its new custodians",
+		Long:  "Enter the current authentication code of a manual slot for its new custodians. The node keeps it in memory for an hour.",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			s, err := a.Secrets("Current authentication code")
+			if err != nil {
+				return err
+			}
+			state, err := api.PrepareCustody.Call(c.Context(), a.Client(), api.CodeRequest{SlotRef: base.SlotRef(args), Code: s[0]})
+			return showCustody(a, state, err)
+		},
+	}
+}

@@ -1,0 +1,60 @@
+package slotcmd
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+func slotUses(a *base.App) *cobra.Command {
+	var name, uses, accounts string
+	var replaces uint64
+	c := &cobra.Command{
+		Use:     "purposes SLOT",
+		Aliases: []string{"uses"},
+		Short:   "Show or change the allowed purposes of a slot, and the accounts that may work with it",
+		Long: `Show the allowed purposes of a slot, or change them with flags. Settings without a flag stay as they are.
+
+  new-ca, new-ocsp, new-other  keys for CAs, OCSP responders and other purposes can be created
+  ca, ocsp, other              such keys can be imported from files and backups of other clusters
+  escrow                       keys that open those in escrow
+
+If either is allowed, keys of that kind can be certified, sign, be sent and be restored. Programs that
+use the token through PKCS#11 are not restricted.
+
+--accounts names the accounts that may work with the keys. They also need the role crypto officer.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			q := api.SetSlotUsesRequest{
+				SlotRef:  base.SlotRef(args),
+				Name:     base.IfChanged(c, "name", name),
+				Uses:     base.IfChanged(c, "allow", base.SplitList(uses)),
+				Accounts: base.IfChanged(c, "accounts", accounts),
+				Version:  base.IfChanged(c, "replaces", replaces),
+			}
+			if q.Accounts != nil && accounts != cluster.AllAccounts && accounts != cluster.NoAccounts {
+				q.Accounts, q.Selected = new(cluster.SelectedAccounts), new(base.SplitList(accounts))
+			}
+			var p cluster.Partition
+			if q == (api.SetSlotUsesRequest{SlotRef: q.SlotRef}) {
+				p, err = api.GetSlotUses.Call(c.Context(), a.Client(), q.SlotRef)
+			} else {
+				p, err = api.SetSlotUses.Call(c.Context(), a.Client(), q)
+			}
+			return a.Show(p, err, func(row func(...any)) {
+				row("Display name", cmp.Or(p.Name, "none"))
+				row("Allowed purposes", cmp.Or(strings.Join(p.Uses, ", "), "none"))
+				row("Accounts", cmp.Or(strings.Join(p.Selected, ", "), p.Accounts))
+			})
+		},
+	}
+	c.Flags().StringVar(&name, "name", "", "display `name`")
+	c.Flags().StringVar(&uses, "allow", "", "all allowed `purposes`, separated by commas; none if empty")
+	c.Flags().StringVar(&accounts, "accounts", "", "all, none, or `names` separated by commas")
+	c.Flags().Uint64Var(&replaces, "replaces", 0, "change only this `version` of the settings, as in the JSON output")
+	return c
+}

@@ -1,0 +1,34 @@
+package slotcmd
+
+import (
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/modules"
+	"github.com/spf13/cobra"
+)
+
+func slotTest(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "test SLOT",
+		Short: "Test again what the HSM allows for the keys of a slot",
+		Long: `Test again whether keys of a slot can be copied to this node and from it. Use this after you have
+changed the settings of the HSM. Otherwise the node notices most changes within a day, and the others within 30 days.
+
+The test leaves nothing on the token. The HSM's module restarts, and active slots stay active.`,
+		Args: cobra.ExactArgs(1),
+		RunE: base.Call(a, api.TestSlot, base.SlotArg, func(t modules.SlotTest, row func(...any)) {
+			can := map[string]string{hsm.OnlySend: "yes", hsm.OnlyReceive: "yes"}
+			for _, l := range t.Limits {
+				can[l.Way] = "no: " + l.Why + " " + l.Remedy
+			}
+			row("Slot", t.Slot)
+			row("Node", t.Node)
+			row("Private keys can leave", can[hsm.OnlySend])
+			row("Private keys can come", can[hsm.OnlyReceive])
+			for _, b := range t.Abilities {
+				row("Can "+b.Name, base.AbilityWord(b))
+			}
+		}),
+	}
+}

@@ -1,0 +1,82 @@
+package slotcmd
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/clientcmd"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/spf13/cobra"
+)
+
+// SlotOutput is the JSON of "keyferry slots show".
+type SlotOutput struct {
+	cluster.Slot
+	Keys     coverage.Summary          `json:"keys"`
+	Programs []clientcmd.ListedProgram `json:"programs"`
+}
+
+func slotShow(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "show SLOT",
+		Short: "Show a slot: its keys, its programs, its settings, and its token on each node",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			ctx, label := c.Context(), args[0]
+			list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
+			if err != nil {
+				return err
+			}
+			i := slices.IndexFunc(list.Slots, func(s cluster.Slot) bool { return s.Label == label })
+			if i < 0 {
+				return base.NotListed(c, "slot", label)
+			}
+			s, errStatus := a.MemberStatus(ctx)
+			keys, errKeys := api.ListKeys.Call(ctx, a.Client(), api.ListKeysRequest{Slot: label})
+			purposes, errPurposes := api.GetSlotUses.Call(ctx, a.Client(), base.SlotRef(args))
+			programs, errPrograms := clientcmd.ListPrograms(ctx, a, label)
+			v := SlotOutput{list.Slots[i], coverage.Summarize(keys), programs}
+			return a.Show(v, cmp.Or(errStatus, errKeys, errPurposes, errPrograms), func(row func(...any)) {
+				row("Slot", label)
+				row("Keys", base.KeysText(v.Keys, keys))
+				for _, t := range list.Here {
+					if t.Label == label && t.Unsupported > 0 {
+						row("Not supported", base.Count(t.Unsupported, "object")+" on "+t.Node+", which Keyferry neither copies nor backs up")
+					}
+				}
+				row("Programs", cmp.Or(strings.Join(base.Each(programs, func(p clientcmd.ListedProgram) string { return p.Name + " (" + p.Kind + ")" }), ", "), "none"))
+				row("Synchronization", syncWord(v.Sync.Mode))
+				row("Allowed purposes", cmp.Or(strings.Join(purposes.Uses, ", "), "none"))
+				row("Accounts", cmp.Or(strings.Join(purposes.Selected, ", "), purposes.Accounts))
+				row("Isolated", base.YesNo(v.Isolated))
+				row("Key domain", base.YesNo(v.Domain.ID != ""))
+				row()
+				tokenRows(v.Slot, s.Nodes, row)
+			})
+		},
+	}
+}
+
+func tokenRows(slot cluster.Slot, nodes []api.NodeStatus, row func(...any)) {
+	row("NODE", "STATE", "MODE", "MODULE", "TOKEN", "LEVEL", "")
+	for _, n := range nodes {
+		t, has := slot.Seats[n.Name]
+		if !has {
+			row(n.Name, "no token", "-", "-", "-", "-", "")
+			continue
+		}
+		row(n.Name, base.TokenState(t, n.Answers), base.TokenMode(t), t.Module, t.Serial, base.OrDash(strings.TrimPrefix(strconv.Itoa(t.Level), "0")), tokenNote(t))
+	}
+}
+
+func tokenNote(t cluster.Seat) string {
+	if t.Waits {
+		return strings.TrimPrefix(t.Reason+"; not admitted yet", "; ")
+	}
+	return t.Reason
+}

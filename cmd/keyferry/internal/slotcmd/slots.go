@@ -1,0 +1,65 @@
+package slotcmd
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/spf13/cobra"
+)
+
+// SlotsCommand returns "keyferry slots". The table of commands adds the verbs of other features.
+func SlotsCommand(a *base.App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "slots",
+		Short: "List slots; show, create, activate, deactivate and remove them",
+		Args:  cobra.NoArgs,
+		RunE: base.Call(a, api.ListSlots, nil, func(list api.ListSlotsResponse, row func(...any)) {
+			row("SLOT", "NODE", "MODE", "STATE", "SINCE", "")
+			for _, s := range list.Slots {
+				for _, name := range slices.Sorted(maps.Keys(s.Seats)) {
+					seat := s.Seats[name]
+					row(s.Label, name, base.TokenMode(seat), base.SlotStateWord(seat.State), base.Ago(seat.Since), tokenNote(seat))
+				}
+				if v, vacant := s.Vacancy(list.Node); vacant && len(s.Seats) == 0 {
+					row(s.Label, "-", v.Mode, "no token", "-", "create it again after the restore")
+				}
+			}
+			if len(list.Removed) > 0 {
+				row()
+				removedRows("REMOVED", list.Removed, row)
+			}
+		}),
+	}
+	c.AddCommand(slotShow(a), slotCreate(a), slotForget(a), slotAdmit(a), slotLevel(a), slotUses(a), slotIsolation(a), slotWrappingKey(a), slotSync(a),
+		slotActivate(a), slotContribute(a), slotCustody(a), CodesCommand(a), slotRotate(a), slotTry(a), slotRestoreCode(a), slotRotation(a), slotRemove(a))
+	for _, verb := range []*cobra.Command{slotDeactivate(a), slotChangeCode(a), slotMode(a), slotPrepare(a), slotTest(a)} {
+		c.AddCommand(onTokens(a, verb))
+	}
+	for _, verb := range c.Commands() {
+		mindOtherNodes(a, verb)
+	}
+	return c
+}
+
+// showSlot prints what became of a slot.
+func showSlot(a *base.App, v slots.View, err error) error {
+	return a.Show(v, err, func(row func(...any)) { slotRows(v, row) })
+}
+
+func slotRows(v slots.View, row func(...any)) {
+	row("Slot", v.Label)
+	row("Node", v.Node)
+	row("Token", v.Serial+" in module "+v.Module)
+	row("Mode", base.ModeWord(v.AuthMode()))
+	row("State", strings.TrimSuffix(base.SlotStateWord(v.State)+": "+v.Reason, ": "))
+	if v.Custodians {
+		row("Keys", fmt.Sprintf("none are sent to or from %s until the custodians have taken over this token, within an hour: keyferry slots contribute --as ACCOUNT", v.Node))
+	} else if v.Waits {
+		row("Keys", fmt.Sprintf("none are sent to or from %s until a security officer admits this token: keyferry slots admit %s %s", v.Node, v.Label, v.Node))
+	}
+}

@@ -1,0 +1,270 @@
+package slotcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/spf13/cobra"
+)
+
+// How the keys of a slot travel, and the keys that wait for a person.
+
+const policyHelp = `Show how the keys of a slot are synchronized, or change it with flags. Settings without a flag
+stay as they are.
+
+  automatic  keys are copied automatically, about a second after they are created
+  approval   keys are copied after release by a person ("keyferry sync release", or WebConf)
+  files      people create and import package files
+  device     the HSMs copy keys themselves, as in HA groups, security worlds and cloud clusters.
+             Keyferry copies nothing, and shows which nodes have each key
+
+The settings apply to all nodes at once. Keys that a node already has stay there. --dry-run
+changes nothing: it lists which keys would be copied, which would wait, and which would stay and
+why.
+
+--most limits how many keys are copied automatically to a node at once, so that a faulty program
+cannot fill every HSM.
+
+--data on also copies public data objects that programs store with keys, if keys are copied
+automatically. Private ones are never copied.
+
+--certificates on also copies certificates that belong to no key, if keys are copied automatically.
+They can be trust anchors: check them first with "keyferry coverage --certificates".
+
+--deletions is for programs that delete old keys themselves, as in key rollovers. A key that a
+program deletes on one node is deleted on the others after this time, unless somebody keeps it
+("keyferry sync keep"). With "stay" the others keep it. Setting a time needs the same approvals
+as destroying and removing keys.
+
+--non-extractable cannot be undone. As soon as all participating nodes have a key, it is made
+non-extractable on all of them. Keyferry can then never copy it again, not even to a new node or a backup.
+
+With --backup-first, that happens only once a stored backup restores it: on another machine, if
+a participating node has such a destination. That backup is its last: it lacks later certificates
+and names, and opens only with the recovery code and smart cards of that time. Without the flag,
+--non-extractable asks at a terminal; otherwise it does not wait, and new keys will usually be in no backup.`
+
+func slotSync(a *base.App) *cobra.Command {
+	var mode, nodes, types, deletions string
+	var most, ready int
+	var seal, backupFirst, dryRun bool
+	var replaces uint64
+	c := &cobra.Command{
+		Use:     "sync SLOT",
+		Aliases: []string{"policy"},
+		Short:   "Show or change how the keys of a slot are synchronized",
+		Long:    policyHelp,
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			mode, err := base.ReadSync(mode)
+			if err != nil {
+				return err
+			}
+			q := api.SetSyncPolicyRequest{
+				SlotRef:     base.SlotRef(args),
+				Mode:        base.IfChanged(c, "sync", mode),
+				Nodes:       base.IfChanged(c, "nodes", allOr(nodes)),
+				Types:       base.IfChanged(c, "types", allOr(types)),
+				Most:        base.IfChanged(c, "most", most),
+				Seal:        base.IfChanged(c, "non-extractable", seal),
+				BackupFirst: base.IfChanged(c, "backup-first", backupFirst),
+				Ready:       base.IfChanged(c, "ready", ready),
+				Version:     base.IfChanged(c, "replaces", replaces),
+				DryRun:      dryRun,
+			}
+			if err := readDataRules(c, deletions, &q); err != nil {
+				return err
+			}
+			if seal && !dryRun && q.BackupFirst == nil && a.IsTerminal() {
+				first, err := askBackupFirst(c.Context(), a, args[0])
+				if err != nil {
+					return err
+				}
+				if first {
+					q.BackupFirst = &first
+				}
+			}
+			return setPolicy(c.Context(), a, q)
+		},
+	}
+	c.Flags().StringVar(&mode, "sync", "", "how keys are copied: `automatic, approval, files or device`")
+	base.SetChoices(c, "sync", cluster.Automatic, cluster.OnApproval, base.SyncByFiles, cluster.ByDevice)
+	c.Flags().StringVar(&nodes, "nodes", "", "participating `nodes`, separated by commas; all: every node with a token in the slot")
+	c.Flags().StringVar(&types, "types", "", "`types` of keys that are copied automatically, separated by commas: "+strings.Join(cluster.KeyFamilies(), ", ")+"; all")
+	c.Flags().IntVar(&most, "most", 0, "how many `keys` may be copied automatically to a node at once. If it lacks more, they wait for release. 0 means no limit")
+	c.Flags().BoolVar(&seal, "non-extractable", false, "make keys non-extractable as soon as all participating nodes have them; cannot be undone")
+	c.Flags().BoolVar(&backupFirst, "backup-first", false, "make a key non-extractable only once a stored backup restores it")
+	c.Flags().IntVar(&ready, "ready", 0, "on how many `nodes` a key must be to count as ready; 0: on all participating nodes")
+	c.Flags().String("data", "", "`on or off`: also copy public data objects, if keys are copied automatically")
+	c.Flags().String("certificates", "", "`on or off`: also copy certificates that belong to no key, if keys are copied automatically")
+	base.SetChoices(c, "data", "on", "off")
+	base.SetChoices(c, "certificates", "on", "off")
+	c.Flags().StringVar(&deletions, "deletions", "", "when a program deletes a key on one node: `stay` on the others, or delete it there after this time, such as 30s, 24h or 7d")
+	c.Flags().Uint64Var(&replaces, "replaces", 0, "only change the settings if their `version` is still this one")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be copied, and change nothing")
+	return c
+}
+
+// lastBackup is what people must know of the backup of a sealed key.
+const lastBackup = "The backup before a key is made non-extractable is its last: it lacks later certificates and names, " +
+	"and opens only with the recovery code and smart cards of that time."
+
+// askBackupFirst asks whether keys are backed up before they are sealed, unless the slot seals keys already.
+func askBackupFirst(ctx context.Context, a *base.App, label string) (bool, error) {
+	p, err := api.GetSyncPolicy.Call(ctx, a.Client(), api.SlotRef{Slot: label})
+	if err != nil || p.Seal {
+		return false, err
+	}
+	fmt.Fprintln(a.Err, "Keyferry cannot back up a non-extractable key. "+lastBackup)
+	return a.Offer("Back up each key before it is made non-extractable?")
+}
+
+// readDataRules adds what was said of data objects, certificates and deletions to a policy.
+func readDataRules(c *cobra.Command, deletions string, q *api.SetSyncPolicyRequest) (err error) {
+	if q.Data, err = onOrOff(c, "data"); err != nil {
+		return err
+	}
+	if q.Certificates, err = onOrOff(c, "certificates"); err != nil {
+		return err
+	}
+	if c.Flags().Changed("deletions") {
+		seconds, err := keysync.ReadDelay(deletions)
+		if err != nil {
+			return fmt.Errorf("--deletions: %w", err)
+		}
+		q.DeletionsAfter = &seconds
+	}
+	return nil
+}
+
+// onOrOff returns the value of a flag that is "on" or "off", or nil if it was not given.
+func onOrOff(c *cobra.Command, flag string) (*bool, error) {
+	value := c.Flag(flag).Value.String()
+	if c.Flags().Changed(flag) && value != "on" && value != "off" {
+		return nil, base.UsageError("--%s must be on or off, not %q", flag, value)
+	}
+	return base.IfChanged(c, flag, value == "on"), nil
+}
+
+func syncWord(mode string) string {
+	if mode == "" || mode == cluster.ByHand {
+		return base.SyncByFiles
+	}
+	return mode
+}
+
+// allOr is a list with commas; all of them is the empty list.
+func allOr(s string) []string {
+	if s == "all" {
+		return []string{}
+	}
+	return strings.Split(s, ",")
+}
+
+// setPolicy changes a policy, or looks what the change would do, or shows it as it is.
+func setPolicy(ctx context.Context, a *base.App, q api.SetSyncPolicyRequest) error {
+	if q == (api.SetSyncPolicyRequest{SlotRef: q.SlotRef}) {
+		p, err := api.GetSyncPolicy.Call(ctx, a.Client(), q.SlotRef)
+		return a.Show(p, err, func(row func(...any)) { policyTable(p, row) })
+	}
+	r, err := api.SetSyncPolicy.Call(ctx, a.Client(), q)
+	if err != nil {
+		return err
+	}
+	if q.DryRun {
+		return a.Print(r.Second, func(row func(...any)) { foresightTable(*r.Second, row) })
+	}
+	p := *r.First
+	if p.Seal && !p.BackupFirst && (q.BackupFirst != nil || q.Seal != nil) {
+		fmt.Fprintln(a.Err, "Warning: keys are made non-extractable without waiting for a backup, "+
+			"so those that no backup contains by then will be in no backup. "+
+			"To wait for one, use --backup-first.")
+	}
+	return a.Print(p, func(row func(...any)) { policyTable(p, row) })
+}
+
+func policyTable(p keysync.SlotSync, row func(...any)) {
+	row("Slot", p.Slot)
+	policyRows(p.SyncPolicy, row)
+	if p.AwaitBackup > 0 {
+		row("Still extractable", base.Count(p.AwaitBackup, "key")+`, waiting for a backup: see "keyferry backup coverage"`)
+	}
+	row("Participating now", base.OrDash(strings.Join(p.Takes, ", ")))
+	if len(p.Replicated) > 0 {
+		row("Suggestion", strings.Join(p.Replicated, ", ")+" seem to use HSMs that copy keys themselves. If so: --sync device")
+	}
+	for _, state := range slices.Sorted(maps.Keys(p.Ways)) {
+		row("Keys that nodes lack", fmt.Sprintf("%d: %s", p.Ways[state], state))
+	}
+	if p.By != "" {
+		row("Set", p.Set.UTC().Format(time.RFC3339)+" by "+words.ByWord(p.By))
+	}
+	row("Version", p.Version)
+	for _, d := range p.Objects {
+		for _, name := range slices.Sorted(maps.Keys(d.Nodes)) {
+			if is, why := d.Nodes[name], d.Reasons[name]; is != coverage.Present || why != "" {
+				row("Data object "+base.OrDash(d.Called()), strings.TrimSuffix(name+": "+string(is)+": "+why, ": "))
+			}
+		}
+	}
+}
+
+// policyRows say what a policy says.
+func policyRows(p cluster.SyncPolicy, row func(...any)) {
+	row("Keys are copied", map[string]string{cluster.Automatic: "automatically", cluster.OnApproval: "after release by a person (approval)",
+		cluster.ByHand: "in package files (files)", cluster.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, cluster.ByHand)])
+	row("Nodes", cmp.Or(strings.Join(p.Nodes, ", "), "all with a token in the slot"))
+	row("Key types", cmp.Or(strings.Join(p.Types, ", "), "all"))
+	row("At once", cmp.Or(map[bool]string{true: strconv.Itoa(p.Most) + " keys to a node; if it lacks more, they wait for release"}[p.Most > 0], "no limit"))
+	row("Data objects", map[bool]string{true: "public ones are copied, too", false: "not copied"}[p.Data])
+	row("Certificates", map[bool]string{true: "those without a key are copied, too", false: "those without a key are not copied"}[p.Certificates])
+	row("Deletions", cmp.Or(map[bool]string{true: "other nodes follow after " + p.Delay().String()}[p.Deletions > 0], "other nodes keep the key"))
+	row("Made non-extractable", map[bool]string{true: "yes: once all participating nodes have a key, Keyferry can never copy it again", false: "no"}[p.Seal])
+	if p.Seal {
+		row("Backed up first", map[bool]string{true: "yes. " + lastBackup, false: "no"}[p.BackupFirst])
+	}
+	row("Ready", cmp.Or(map[bool]string{true: "on " + base.Count(p.Ready, "node")}[p.Ready > 0], "on all participating nodes"))
+}
+
+func foresightTable(f keysync.Foresight, row func(...any)) {
+	row("Nothing was changed. The synchronization settings of slot " + f.Slot + " would be:")
+	policyRows(f.Policy, row)
+	row("")
+	if len(f.Ways) == 0 {
+		row("No node lacks a key.")
+	}
+	for _, state := range slices.Sorted(maps.Keys(f.Then)) {
+		row(fmt.Sprintf("%d %s", f.Then[state], state), fmt.Sprintf("now %d", f.Now[state]))
+	}
+	if f.Sealed > 0 {
+		row(base.Count(f.Sealed, "key")+" made non-extractable immediately", "cannot be undone")
+	}
+	if f.SealedUnsaved > 0 {
+		row(base.Count(f.SealedUnsaved, "key")+" made non-extractable without a current backup", "--backup-first waits for one")
+	}
+	if f.AwaitBackup > 0 {
+		row(base.Count(f.AwaitBackup, "key") + " made non-extractable after a backup")
+	}
+	if len(f.Ways) > 0 {
+		row("")
+		row("KEY", "TYPE", "FINGERPRINT", "TO", "FROM", "NOW", "THEN", "")
+	}
+	for _, w := range f.Ways {
+		row(base.KeyText(w.Key)+map[bool]string{true: " (certificates)"}[w.Certs], w.Key.Type, fmt.Sprintf("%.16s", w.Key.Fingerprint), w.Node, base.OrDash(w.From), w.Now, w.Then, w.Reason)
+	}
+	if f.More > 0 {
+		row(fmt.Sprintf("and %d more", f.More))
+	}
+}
