@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/backups/sheet"
@@ -21,26 +22,26 @@ import (
 
 func backupRoutes() []route {
 	return []route{
-		{get, "/backups", cluster.MayView, backupsPage, none},
-		{get, "/backups/sheet", cluster.MayView, sheetPage, none},
-		{post, "/backups", cluster.MayMakeBackups, createBackup, small},
-		{post, "/backups/file", cluster.MayMakeBackups, fileOf(api.DownloadBackup), small},
-		{post, "/backups/plan", cluster.MayManageBackups, planBackups, small},
-		{get, "/backups/code", cluster.MayManageBackups, recoveryCodePage, none},
-		{post, "/backups/code", cluster.MayManageBackups, newRecoveryCode, small},
-		{post, "/backups/code/confirm", cluster.MayManageBackups, confirmRecoveryCode, small},
-		{get, changePath, cluster.MayView, changePage, none},
-		{post, changePath, cluster.MayMakeBackups, submitChange, small},
-		{get, changeCardsPath + ":id", cluster.MayMakeBackups, changeCardsPage, none},
-		{post, changeCardsPath + ":id", cluster.MayMakeBackups, submitChangeCard, small},
-		{get, paths.Drills, cluster.MayView, drillPage, none},
-		{post, paths.Drills, cluster.MayDrill, startDrill, maxBackup},
-		{get, drillCardsPath + ":id", cluster.MayDrill, drillCardsPage, none},
-		{post, drillCardsPath + ":id", cluster.MayDrill, submitDrillCard, small},
-		{get, paths.Drills + "/:id", cluster.MayView, drillResultPage, none},
-		{get, paths.Drills + "/:id/jws", cluster.MayView, fileOf(api.DownloadDrill), none},
-		{get, "/backups/accounts", cluster.MayView, disabledAccountsPage, none},
-		{post, "/backups/accounts", cluster.MayManageAccounts, enableAccounts, small},
+		getRoute("/backups", cluster.MayView, backupsPage),
+		getRoute("/backups/sheet", cluster.MayView, sheetPage),
+		postRoute("/backups", cluster.MayMakeBackups, createBackup).selectable("Back up now"),
+		postRoute("/backups/file", cluster.MayMakeBackups, fileOf(api.DownloadBackup)).forwardable(),
+		postRoute("/backups/plan", cluster.MayManageBackups, planBackups),
+		getRoute("/backups/code", cluster.MayManageBackups, recoveryCodePage),
+		postRoute("/backups/code", cluster.MayManageBackups, newRecoveryCode),
+		postRoute("/backups/code/confirm", cluster.MayManageBackups, confirmRecoveryCode).confirms(review.Access),
+		getRoute(changePath, cluster.MayView, changePage),
+		postRoute(changePath, cluster.MayMakeBackups, submitChange).confirms(allKinds...),
+		getRoute(changeCardsPath+":id", cluster.MayMakeBackups, changeCardsPage),
+		postRoute(changeCardsPath+":id", cluster.MayMakeBackups, submitChangeCard),
+		getRoute(paths.Drills, cluster.MayView, drillPage).forwardable(),
+		postRoute(paths.Drills, cluster.MayDrill, startDrill).limit(maxBackup).forwardable(),
+		getRoute(drillCardsPath+":id", cluster.MayDrill, drillCardsPage).forwardable(),
+		postRoute(drillCardsPath+":id", cluster.MayDrill, submitDrillCard).forwardable(),
+		getRoute(paths.Drills+"/:id", cluster.MayView, drillResultPage),
+		getRoute(paths.Drills+"/:id/jws", cluster.MayView, fileOf(api.DownloadDrill)),
+		getRoute("/backups/accounts", cluster.MayView, disabledAccountsPage),
+		postRoute("/backups/accounts", cluster.MayManageAccounts, enableAccounts).confirms(allKinds...),
 	}
 }
 

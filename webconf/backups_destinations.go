@@ -24,15 +24,16 @@ const (
 
 func destinationRoutes() []route {
 	return []route{
-		{post, testDestinationPath, cluster.MayMakeBackups, testDestination, small},
-		{get, paths.Destinations, cluster.MayView, destinationsPage, none},
-		{post, destinationRoute + "/test", cluster.MayMakeBackups, checkDestination, small},
-		{get, newDestinationPath, cluster.MayManageBackups, newDestinationPage, none},
-		{post, newDestinationPath, cluster.MayManageBackups, saveDestination, small},
-		{get, destinationRoute, cluster.MayManageBackups, withObject((*call).destination, changeDestinationPage), none},
-		{post, destinationRoute, cluster.MayManageBackups, saveDestination, small},
-		{get, destinationRoute + "/remove", cluster.MayManageBackups, withObject((*call).destination, removeDestinationPage), none},
-		{post, destinationRoute + "/remove", cluster.MayManageBackups, withObject((*call).destination, removeDestination), small},
+		postRoute(testDestinationPath, cluster.MayMakeBackups, testDestination).forwardable(),
+		getRoute(paths.Destinations, cluster.MayView, destinationsPage),
+		postRoute(destinationRoute+"/test", cluster.MayMakeBackups, checkDestination).selectable("Test destination"),
+		getRoute(newDestinationPath, cluster.MayManageBackups, newDestinationPage),
+		postRoute(newDestinationPath, cluster.MayManageBackups, saveDestination),
+		getRoute(destinationRoute, cluster.MayManageBackups, withObject((*call).destination, changeDestinationPage)),
+		postRoute(destinationRoute, cluster.MayManageBackups, saveDestination),
+		getRoute(destinationRoute+"/remove", cluster.MayManageBackups, withObject((*call).destination, removeDestinationPage)),
+		postRoute(destinationRoute+"/remove", cluster.MayManageBackups, withObject((*call).destination, removeDestination)).
+			confirms(lossKinds...),
 	}
 }
 

@@ -95,7 +95,7 @@ func (c *call) glance() *situation.Situation {
 // look is glance for a page that shows the comparison. If that is not current, render says so. The answer to a form cannot be
 // fetched again, so it waits.
 func (c *call) look() *situation.Situation {
-	if c.Request().Method != get {
+	if c.Request().Method != http.MethodGet {
 		return c.await()
 	}
 	c.keys = true

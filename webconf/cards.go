@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -24,32 +25,32 @@ const cardsPath = "/backups/cards"
 // cardRoutes returns the routes for smart cards. Where MayView suffices, the owner of the card or request is checked later.
 func cardRoutes() []route {
 	return []route{
-		{get, cardsPath, cluster.MayView, cardsPage, none},
-		{post, cardsPath, cluster.MayManageBackups, chooseCards, small},
-		{post, cardsPath + "/request", cluster.MayManageBackups, requestCard, small},
-		{get, cardsPath + "/requests/:id", cluster.MayManageBackups, backupCardPage, none},
-		{post, cardsPath + "/requests/:id", cluster.MayManageBackups, addCard, small},
-		{post, cardsPath + "/answer", cluster.MayManageBackups, addPastedCard, small},
-		{post, cardsPath + "/remove", cluster.MayManageBackups, removeCard, small},
-		{post, restorePath + "/:id/card", cluster.MaySynchronize, submitRestoreCard, small},
+		getRoute(cardsPath, cluster.MayView, cardsPage),
+		postRoute(cardsPath, cluster.MayManageBackups, chooseCards).confirms(review.Access, review.Final),
+		postRoute(cardsPath+"/request", cluster.MayManageBackups, requestCard),
+		getRoute(cardsPath+"/requests/:id", cluster.MayManageBackups, backupCardPage),
+		postRoute(cardsPath+"/requests/:id", cluster.MayManageBackups, addCard),
+		postRoute(cardsPath+"/answer", cluster.MayManageBackups, addPastedCard),
+		postRoute(cardsPath+"/remove", cluster.MayManageBackups, removeCard),
+		postRoute(restorePath+"/:id/card", cluster.MaySynchronize, submitRestoreCard).forwardable(),
 
-		{get, "/account/cards", cluster.MayView, accountFormPage("cards"), none},
-		{post, "/account/cards", cluster.MayView, throttled(registerOwnCard), small},
-		{post, "/activate/card", cluster.MayActivate, activateWithCard, small},
-		{get, cardRequestsPath + ":id", cluster.MayView, cardRequestPage, none},
-		{post, cardRequestsPath + ":id", cluster.MayView, answerCardRequest, chosen},
+		getRoute("/account/cards", cluster.MayView, accountFormPage("cards")),
+		postRoute("/account/cards", cluster.MayView, throttled(registerOwnCard)),
+		postRoute("/activate/card", cluster.MayActivate, activateWithCard),
+		getRoute(cardRequestsPath+":id", cluster.MayView, cardRequestPage),
+		postRoute(cardRequestsPath+":id", cluster.MayView, answerCardRequest).limit(maxKeyList).confirms(allKinds...),
 
-		{get, pinPath, cluster.MayView, pinPage, none},
-		{post, pinPath, cluster.MayView, changeCardPIN, small},
-		{get, "/cards/:card", cluster.MayView, withObject((*call).card, cardPage), none},
-		{get, "/cards/:card/remove", cluster.MayView, cardDialogPage("remove"), none},
-		{post, "/cards/:card/remove", cluster.MayView, withObject((*call).card, removeCustodianCard), small},
-		{get, "/cards/:card/hand-over", cluster.MayManageCodes, cardDialogPage("hand-over"), none},
-		{post, "/cards/:card/hand-over", cluster.MayManageCodes, withObject((*call).card, requestHandOver), small},
-		{get, "/cards/:card/spare", cluster.MayManageBackups, cardDialogPage("spare"), none},
-		{post, "/cards/:card/spare", cluster.MayManageBackups, requestSpare(spareOf), small},
-		{get, "/cards/:card/replace", cluster.MayManageBackups, cardDialogPage("replace"), none},
-		{post, "/cards/:card/replace", cluster.MayManageBackups, requestSpare(insteadOf), small},
+		getRoute(pinPath, cluster.MayView, pinPage),
+		postRoute(pinPath, cluster.MayView, changeCardPIN),
+		getRoute("/cards/:card", cluster.MayView, withObject((*call).card, cardPage)),
+		getRoute("/cards/:card/remove", cluster.MayView, cardDialogPage("remove")),
+		postRoute("/cards/:card/remove", cluster.MayView, withObject((*call).card, removeCustodianCard)),
+		getRoute("/cards/:card/hand-over", cluster.MayManageCodes, cardDialogPage("hand-over")),
+		postRoute("/cards/:card/hand-over", cluster.MayManageCodes, withObject((*call).card, requestHandOver)),
+		getRoute("/cards/:card/spare", cluster.MayManageBackups, cardDialogPage("spare")),
+		postRoute("/cards/:card/spare", cluster.MayManageBackups, requestSpare(spareOf)).confirms(review.Access),
+		getRoute("/cards/:card/replace", cluster.MayManageBackups, cardDialogPage("replace")),
+		postRoute("/cards/:card/replace", cluster.MayManageBackups, requestSpare(insteadOf)).confirms(review.Access),
 	}
 }
 

@@ -26,18 +26,18 @@ const crlRoute = "/coverage/:label/:fingerprint/crl"
 
 func crlRoutes() []route {
 	return []route{
-		{get, crlRoute, cluster.MayView, crlPage, none},
-		{post, crlRoute, cluster.MayManageKeys, changeCRL, small},
-		{get, crlRoute + "/revoke", cluster.MayManageKeys, revokePage, none},
-		{post, crlRoute + "/revoke", cluster.MayManageKeys, revokeCertificate, small},
-		{get, crlRoute + "/sign", cluster.MayManageKeys, signCRLPage, none},
-		{post, crlRoute + "/sign", cluster.MayManageKeys, signCRL, small},
-		{post, crlRoute + "/import", cluster.MayManageKeys, importCRL, 4 * api.MaxCRLFile}, // so that the form can name the limit
-		{post, crlRoute + "/confirm", cluster.MayManageKeys, confirmCRL, small},
-		{get, crlRoute + "/list.crl", cluster.MayView, downloadCRL, none},
-		{get, crlRoute + "/list.pem", cluster.MayView, downloadCRL, none},
-		{get, "/crl/:file", public, publicCRL, none},
-		{head, "/crl/:file", public, publicCRL, none},
+		getRoute(crlRoute, cluster.MayView, crlPage).forwardable(),
+		postRoute(crlRoute, cluster.MayManageKeys, changeCRL).forwardable(),
+		getRoute(crlRoute+"/revoke", cluster.MayManageKeys, revokePage).forwardable(),
+		postRoute(crlRoute+"/revoke", cluster.MayManageKeys, revokeCertificate).forwardable().confirms(lossKinds...),
+		getRoute(crlRoute+"/sign", cluster.MayManageKeys, signCRLPage).forwardable(),
+		postRoute(crlRoute+"/sign", cluster.MayManageKeys, signCRL).forwardable(),
+		postRoute(crlRoute+"/import", cluster.MayManageKeys, importCRL).limit(4 * api.MaxCRLFile).forwardable(), // so that the form can name the limit
+		postRoute(crlRoute+"/confirm", cluster.MayManageKeys, confirmCRL).forwardable(),
+		getRoute(crlRoute+"/list.crl", cluster.MayView, downloadCRL).forwardable(),
+		getRoute(crlRoute+"/list.pem", cluster.MayView, downloadCRL).forwardable(),
+		getRoute("/crl/:file", public, publicCRL),
+		headRoute("/crl/:file", public, publicCRL),
 	}
 }
 

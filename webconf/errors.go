@@ -41,7 +41,7 @@ func errorPage(c *call, err error) {
 		err = c.toLogin()
 	case errors.Is(err, errMustChange):
 		err = c.redirect("/account")
-	case c.m != nil && c.m.StillMember() != nil && c.Request().Method == get && c.Request().URL.Path != "/removed":
+	case c.m != nil && c.m.StillMember() != nil && c.Request().Method == http.MethodGet && c.Request().URL.Path != "/removed":
 		err = c.redirect("/removed")
 	default:
 		err = c.showError(c.settle(c.nameMissingRole(err)))

@@ -20,15 +20,15 @@ import (
 
 func escrowRoutes() []route {
 	return []route{
-		{get, paths.Escrow, cluster.MayView, escrowPage, none},
-		{post, paths.Escrow + "/slot", cluster.MayManageEscrow, chooseEscrowSlot, small},
-		{post, paths.Escrow + "/master-keys", cluster.MayManageEscrow, createMaster, small},
-		{post, paths.Escrow + "/master-keys/activate", cluster.MayManageEscrow, activateMaster, small},
-		{post, paths.Escrow + "/master-keys/remove", cluster.MayManageEscrow, removeMaster, small},
-		{post, "/coverage/:label/:fingerprint/escrow", cluster.MayManageKeys, escrowKey, small},
-		{get, paths.Escrow + "/keys/:fingerprint", cluster.MayView, escrowedPage, none},
-		{post, paths.Escrow + "/keys/:fingerprint/recover", cluster.MayRecover, recoverKey, small},
-		{post, paths.Escrow + "/keys/:fingerprint/remove", cluster.MayManageEscrow, dropEscrowedKey, small},
+		getRoute(paths.Escrow, cluster.MayView, escrowPage),
+		postRoute(paths.Escrow+"/slot", cluster.MayManageEscrow, chooseEscrowSlot),
+		postRoute(paths.Escrow+"/master-keys", cluster.MayManageEscrow, createMaster).forwardable(),
+		postRoute(paths.Escrow+"/master-keys/activate", cluster.MayManageEscrow, activateMaster),
+		postRoute(paths.Escrow+"/master-keys/remove", cluster.MayManageEscrow, removeMaster),
+		postRoute("/coverage/:label/:fingerprint/escrow", cluster.MayManageKeys, escrowKey).forwardable(),
+		getRoute(paths.Escrow+"/keys/:fingerprint", cluster.MayView, escrowedPage),
+		postRoute(paths.Escrow+"/keys/:fingerprint/recover", cluster.MayRecover, recoverKey).forwardable(),
+		postRoute(paths.Escrow+"/keys/:fingerprint/remove", cluster.MayManageEscrow, dropEscrowedKey).confirms(lossKinds...),
 	}
 }
 

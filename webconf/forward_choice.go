@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"maps"
+	"net/http"
 	"net/url"
 	"slices"
 
@@ -74,7 +75,7 @@ func (c *call) chooseNodes(form string, offer func(node string) nodeOffer) nodeC
 	choice := newNodeChoice(c.glance(), form, offer)
 	selected, given := c.QueryParams()[onField]
 	sent := c.Request().PostForm
-	if choice.Page = sent.Get(onPageField); c.Request().Method == get {
+	if choice.Page = sent.Get(onPageField); c.Request().Method == http.MethodGet {
 		choice.Page = c.Request().URL.RequestURI()
 	}
 	if sent.Get(onFormField) == form {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"html"
 	"io"
-	"maps"
 	"net/http"
 	"path"
 	"regexp"
@@ -21,19 +20,13 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// TestForwardableRoutes: the lists name only routes that exist, and none of those that must stay with the node of the login.
+// TestForwardableRoutes: no route that must stay with the node of the login is forwardable.
 func TestForwardableRoutes(t *testing.T) {
-	routes := map[string]route{}
-	for _, r := range consoleRoutes() {
-		routes[r.key()] = r
-	}
 	never := regexp.MustCompile(`^/(on|results|login|logout|setup|account|people|new-person|approvals|policies|signing|cluster|activate|backups/(code|cards|accounts)|identity/(trust|keys/owner))\b`)
-	for _, key := range slices.Concat(forwardable, slices.Collect(maps.Keys(selectable))) {
-		switch r, exists := routes[key]; {
-		case !exists:
-			t.Errorf("there is no route %s", key)
-		case never.MatchString(r.path), r.permission == public, r.permission == loggedIn, r.permission == cluster.MayApprove, r.permission == cluster.MayManageAccounts:
-			t.Errorf("%s must not be forwarded", key)
+	local := []cluster.Permission{public, loggedIn, cluster.MayApprove, cluster.MayManageAccounts}
+	for _, r := range consoleRoutes() {
+		if r.forwards() && (never.MatchString(r.path) || slices.Contains(local, r.permission)) {
+			t.Errorf("%s must not be forwarded", r.key())
 		}
 	}
 }

@@ -27,7 +27,7 @@ func relay(c *call) error {
 	there.RawQuery = req.URL.RawQuery
 	r := c.srv.routeOf(req.Method, path)
 	switch {
-	case req.Method == get && (node == c.m.Name() || !r.forwards()):
+	case req.Method == http.MethodGet && (node == c.m.Name() || !r.forwards()):
 		return c.redirect(localPath(there.RequestURI()))
 	case node == c.m.Name():
 		return c.Redirect(http.StatusTemporaryRedirect, localPath(there.RequestURI()))
@@ -37,7 +37,7 @@ func relay(c *call) error {
 		return c.showRelayError(there, acts.Refuse("this form cannot be sent through another node"))
 	}
 	httpserve.LimitBody(c, r.body)
-	if r.body != none && r.body < stream {
+	if r.readsForm() {
 		if _, err := httpserve.BufferBody(c); err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (c *call) forward(node string, q forward.Request, body io.Reader) (forward.
 
 func (s *Server) confinement(node string, page *url.URL) forward.Confinement {
 	return forward.Confinement{Prefix: paths.On(node, ""), Base: page, Icons: s.static.url("icons.svg"),
-		There: func(path string) bool { return s.routeOf(get, path).forwards() }}
+		There: func(path string) bool { return s.routeOf(http.MethodGet, path).forwards() }}
 }
 
 // relayFile sends a download. Whatever it contains, the browser does not show it.
@@ -121,7 +121,7 @@ func (c *call) relayAnswer(a forward.Answer, confine forward.Confinement) error 
 // sanitizePage returns the sanitized form of another node's page.
 func (c *call) sanitizePage(from *forward.Page, confine forward.Confinement) renderedPage {
 	p := page{Name: from.Name, Title: withoutNode(from.Title, c.on), Nav: from.Nav, Guide: from.Guide, Form: &form{Name: from.Form}}
-	if c.Request().Method == get {
+	if c.Request().Method == http.MethodGet {
 		p.Live, p.Refresh = from.Live, max(0, from.Refresh)
 	}
 	if from.Script == importKeyScript { // it works only within the page; the others call this node, or an authenticator
@@ -154,7 +154,7 @@ func (c *call) showRelayError(there *url.URL, err error) error {
 		return err
 	}
 	title, page := "Nothing was done", "/"
-	if c.Request().Method == get {
+	if c.Request().Method == http.MethodGet {
 		title, page = "Not available", there.RequestURI()
 	} else if errors.Is(err, forward.ErrLost) {
 		title = "Outcome unknown"

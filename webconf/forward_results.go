@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -47,7 +48,7 @@ func resultsPage(c *call) error {
 	path, _, _ := strings.Cut(run.Page, "?")
 	for _, r := range run.Results {
 		row := newResultRow(c.glance(), r, cmp.Or(run.Page, "/"))
-		if strings.HasPrefix(row.Link.Path, paths.On(r.Node, "/")) && !c.srv.routeOf(get, path).forwards() {
+		if strings.HasPrefix(row.Link.Path, paths.On(r.Node, "/")) && !c.srv.routeOf(http.MethodGet, path).forwards() {
 			row.Link = crumb{} // only this node shows that form
 		}
 		switch r.Outcome {

@@ -19,8 +19,7 @@ const againParam = "again"
 
 // run runs the handler of a route: here, or on each node that its form selects.
 func (r route) run(c *call) error {
-	kind, selects := selectable[r.key()]
-	if !selects {
+	if !r.selects() {
 		return r.handleReviewed(c)
 	}
 	sent, here := c.Request().PostForm, c.m.Name()
@@ -37,12 +36,12 @@ func (r route) run(c *call) error {
 		}
 	}
 	nodes = guess.HereFirst(nodes, here)
-	if ask := askFirst[r.key()]; ask != nil {
-		if asked, err := ask(c, nodes); asked {
+	if r.ask != nil {
+		if asked, err := r.ask(c, nodes); asked {
 			return err
 		}
 	}
-	run := kind.newRun(c)
+	run := r.selection.newRun(c)
 	c.review.Nodes = nodes
 	local := *c
 	local.answer = &forward.Answer{}
@@ -130,7 +129,7 @@ func formAgain(run forward.Run, nodes []string) string {
 
 // resumedRun returns the run that the address of this page names.
 func (c *call) resumedRun() (forward.Run, bool) {
-	if c.Request().Method != get || c.via != nil {
+	if c.Request().Method != http.MethodGet || c.via != nil {
 		return forward.Run{}, false
 	}
 	return c.srv.runs.Get(c.actor.Name, c.QueryParam(againParam))

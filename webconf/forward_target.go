@@ -24,7 +24,7 @@ func (s *Server) serveForwarded(routes []route) {
 			if !r.forwards() {
 				return httperr.New(http.StatusForbidden, api.Denied, "node %s does not offer this through another node", c.m.Name())
 			}
-			if r.method == post {
+			if r.method == http.MethodPost {
 				if err := c.m.Forward.Record(c.Request()); err != nil {
 					return err
 				}

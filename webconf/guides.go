@@ -47,8 +47,8 @@ var guideOfTemplate = map[string]string{
 // guideRoutes returns public routes, because users need the guides most when they cannot log in or have no cluster yet.
 func guideRoutes() []route {
 	return []route{
-		{get, guides.Root, public, guidesPage, none},
-		{get, guides.Root + "/*", public, guidePage, none},
+		getRoute(guides.Root, public, guidesPage),
+		getRoute(guides.Root+"/*", public, guidePage),
 	}
 }
 

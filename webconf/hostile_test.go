@@ -132,7 +132,7 @@ func (a *appliance) cookieOf(t testing.TB, name string, roles []cluster.RoleGran
 // hostile asks for a route, and looks at what nobody may ever get back.
 func hostile(t *testing.T, h http.Handler, r route, c hostileCase, kind, body, cookie string) int {
 	t.Helper()
-	if r.body == none {
+	if r.body == 0 {
 		body = ""
 	}
 	q := httptest.NewRequestWithContext(t.Context(), r.method, c.address(r.path), strings.NewReader(body))
@@ -167,8 +167,8 @@ func TestHostile(t *testing.T) {
 			continue
 		}
 		limit := r.body
-		if limit >= stream { // see TestSizeOfUpload
-			limit = chosen
+		if limit >= maxUpload { // see TestSizeOfUpload
+			limit = maxKeyList
 		}
 		all := hostileCases(limit)
 		wrong := slices.DeleteFunc(slices.Clone(all), func(c hostileCase) bool { return c.name != "markup" && c.name != "oversized" })
@@ -210,7 +210,7 @@ const formType = "application/x-www-form-urlencoded"
 // tooLarge wants a body that is too large to be refused as that, by whoever reads it whole.
 func (h hostileCase) tooLarge(t *testing.T, r route, code int) {
 	t.Helper()
-	if h.name == "oversized" && r.body != none && r.body < stream && code != http.StatusRequestEntityTooLarge {
+	if h.name == "oversized" && r.readsForm() && code != http.StatusRequestEntityTooLarge {
 		t.Errorf("%s %s: %d for what is too large", r.method, r.path, code)
 	}
 }
@@ -225,13 +225,13 @@ func TestHostileStart(t *testing.T) {
 	}
 	started := withCode(t, a, n).client.Jar.Cookies(site)[0].String()
 	for _, r := range startRoutes() {
-		for _, c := range hostileCases(min(r.body, chosen)) {
+		for _, c := range hostileCases(min(r.body, maxKeyList)) {
 			if c.name == "good" { // or there would be a cluster
 				continue
 			}
 			for cookie, may := range map[string]bool{"": r.permission == public, started: true} {
 				code := hostile(t, a.web.Handler(), r, c, formType, c.form, cookie)
-				if c.name == "oversized" && r.body != none && r.body < stream && may != (code == http.StatusRequestEntityTooLarge) {
+				if c.name == "oversized" && r.readsForm() && may != (code == http.StatusRequestEntityTooLarge) {
 					t.Errorf("%s %s, %s: %d", r.method, r.path, c.name, code)
 				}
 			}
@@ -249,11 +249,11 @@ func FuzzRequest(f *testing.F) {
 	a.slot(f, "payments", cluster.Generated)
 	console := a.web.Handler()
 	routes := slices.DeleteFunc(consoleRoutes(), func(r route) bool { return r.path == "/coverage/events" }) // does not end
-	good := hostileCases(small)[7]
+	good := hostileCases(maxForm)[7]
 	upload := "--x\r\nContent-Disposition: form-data; name=\"package\"; filename=\"a\"\r\n\r\nkeyferry-sync-package/1\n{}\r\n--x--\r\n"
 	for i, r := range routes {
 		switch {
-		case r.body == stream:
+		case r.body == maxUpload:
 			f.Add(uint16(i), "", "", "multipart/form-data; boundary=x", upload)
 		case i%20 == 0:
 			f.Add(uint16(i), "", good.query, formType, good.form)

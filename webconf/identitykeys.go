@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -39,7 +40,7 @@ func showRequested(c *call, f *form, key string) error {
 	v := newKeysView(c.m.Name(), c.m.Identities())
 	v.Requested = key
 	p := page{Name: "keys-replace", Title: "Replace keys", Nav: "/identity", Form: f, Data: v}
-	v.Again = v.Next != nil && (c.QueryParam("again") != "" || c.Request().Method == post)
+	v.Again = v.Next != nil && (c.QueryParam("again") != "" || c.Request().Method == http.MethodPost)
 	p.Data = v
 	if v.Next != nil && !v.Waits && !v.Again { // nobody is filling in a form
 		p.Refresh = 3

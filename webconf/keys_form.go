@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"maps"
+	"net/http"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -73,7 +74,7 @@ func (c *call) showKeyForm(name string, f *form, prepare func(slot string) error
 		k.Slots = []string{k.Slot}
 		return c.show(draw(k))
 	}
-	if slot := f.Value("slot"); c.Request().Method == get && elsewhere(slot) != "" { // or the form would propose another slot
+	if slot := f.Value("slot"); c.Request().Method == http.MethodGet && elsewhere(slot) != "" { // or the form would propose another slot
 		return c.redirect(paths.On(elsewhere(slot), paths.Slot(slot)+"/"+name))
 	}
 	var own []string
@@ -96,7 +97,7 @@ func (c *call) showKeyForm(name string, f *form, prepare func(slot string) error
 	}
 	for _, slot := range own {
 		path := paths.Slot(slot) + "/" + name
-		if c.Request().Method == get && (slot == f.Value("slot") || len(own) == 1 && len(k.Slots) == 0) {
+		if c.Request().Method == http.MethodGet && (slot == f.Value("slot") || len(own) == 1 && len(k.Slots) == 0) {
 			return c.redirect(path)
 		}
 		k.Others = append(k.Others, otherSlot{slot, "Keyferry cannot copy its keys, so it has its own form.", path})

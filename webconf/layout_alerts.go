@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -75,7 +76,7 @@ func (c *call) mayOpen(address string) bool {
 		_, rest, _ = strings.Cut(rest, "/")
 		path = "/" + rest
 	}
-	return c.may(c.srv.routeOf(get, path).permission, cluster.AnySlot)
+	return c.may(c.srv.routeOf(http.MethodGet, path).permission, cluster.AnySlot)
 }
 
 type alertsView struct {

@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"cmp"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -67,7 +68,7 @@ func (c *call) counterpart(p page) string {
 	if c.on != "" {
 		path = strings.TrimPrefix(path, paths.On(c.on, ""))
 	}
-	r := c.srv.routeOf(get, path)
+	r := c.srv.routeOf(http.MethodGet, path)
 	switch {
 	case !r.forwards():
 		return ""
@@ -75,7 +76,7 @@ func (c *call) counterpart(p page) string {
 		return "/hsm/modules"
 	case !strings.Contains(r.path, ":id") && !strings.Contains(r.path, ":digest") && !strings.Contains(r.path, ":module"): // these exist on one node
 		return path
-	case c.srv.routeOf(get, p.Nav).forwards():
+	case c.srv.routeOf(http.MethodGet, p.Nav).forwards():
 		return p.Nav
 	}
 	return ""

@@ -10,8 +10,8 @@ const testNotificationsPath = paths.Notifications + "/test"
 
 func notificationRoutes() []route {
 	return []route{
-		{get, paths.Notifications, cluster.MayView, notificationsPage, none},
-		{post, testNotificationsPath, cluster.MayManageNodes, testNotifications, small},
+		getRoute(paths.Notifications, cluster.MayView, notificationsPage),
+		postRoute(testNotificationsPath, cluster.MayManageNodes, testNotifications),
 	}
 }
 

@@ -17,12 +17,12 @@ const (
 
 func recipientRoutes() []route {
 	return []route{
-		{get, newRecipientPath, cluster.MayManageNodes, newRecipientPage, none},
-		{post, newRecipientPath, cluster.MayManageNodes, saveRecipient, small},
-		{get, recipientRoute, cluster.MayManageNodes, withObject((*call).recipient, changeRecipientPage), none},
-		{post, recipientRoute, cluster.MayManageNodes, saveRecipient, small},
-		{get, recipientRoute + "/remove", cluster.MayManageNodes, withObject((*call).recipient, removeRecipientPage), none},
-		{post, recipientRoute + "/remove", cluster.MayManageNodes, removeRecipient, small},
+		getRoute(newRecipientPath, cluster.MayManageNodes, newRecipientPage),
+		postRoute(newRecipientPath, cluster.MayManageNodes, saveRecipient),
+		getRoute(recipientRoute, cluster.MayManageNodes, withObject((*call).recipient, changeRecipientPage)),
+		postRoute(recipientRoute, cluster.MayManageNodes, saveRecipient),
+		getRoute(recipientRoute+"/remove", cluster.MayManageNodes, withObject((*call).recipient, removeRecipientPage)),
+		postRoute(recipientRoute+"/remove", cluster.MayManageNodes, removeRecipient),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"mime/multipart"
+	"net/http"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -55,7 +56,7 @@ func (c *call) uploadTo(node string, s coverage.Staged) (forward.Answer, error) 
 	_, _ = form.CreateFormFile("package", s.Name())
 	head := int64(frame.Len())
 	_ = form.Close()
-	return c.askNode(node, forward.Request{Method: post, URI: "/sync/uploads", ContentType: form.FormDataContentType()},
+	return c.askNode(node, forward.Request{Method: http.MethodPost, URI: "/sync/uploads", ContentType: form.FormDataContentType()},
 		io.MultiReader(io.LimitReader(&frame, head), file, &frame))
 }
 
@@ -86,7 +87,7 @@ func (v packageView) ofReceiver() receiverPreview {
 func (c *call) previewOn(node, digest string) receiverPreview {
 	c.patience(uploadTime)
 	p := receiverPreview{Node: node}
-	answer, err := c.askNode(node, forward.Request{Method: get, URI: paths.Package(digest) + "?" + previewParam}, nil)
+	answer, err := c.askNode(node, forward.Request{Method: http.MethodGet, URI: paths.Package(digest) + "?" + previewParam}, nil)
 	if answer.Page == nil {
 		p.Missing, p.Problem = true, c.reason(forward.ResultOf(node, answer, err))
 	} else if json.Unmarshal(answer.JSON, &p) != nil {

@@ -64,9 +64,10 @@ func TestPermissions(t *testing.T) {
 		for _, b := range people {
 			may = append(may, answerOf(t, r.Method+" "+r.Path, b.do(r.Method, routed(r.Path), nil)))
 		}
-		if key := r.Method + " " + r.Path; selectable[key].title != "" {
+		declared := a.web.routes[r.Method+" "+r.Path]
+		if declared.selects() {
 			may = append(may, "each")
-		} else if slices.Contains(forwardable, key) {
+		} else if declared.forwards() {
 			may = append(may, "on")
 		}
 		got[r.Method+" "+r.Path] = strings.Join(may, " ")

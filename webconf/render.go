@@ -88,7 +88,7 @@ func (c *call) render(status int, p page) error {
 		return c.collect(status, p)
 	}
 	p.frame = c.frame(p)
-	p.Live = p.Live && c.Request().Method == get // the answer to a form cannot be fetched again
+	p.Live = p.Live && c.Request().Method == http.MethodGet // the answer to a form cannot be fetched again
 	d, err := c.srv.views.renderPage(p)
 	if err != nil {
 		return err

@@ -15,8 +15,8 @@ import (
 
 func checklistRoutes() []route {
 	return []route{
-		{get, paths.Checklist, cluster.MayView, checklistPage, none},
-		{post, paths.Checklist, cluster.MayManageBackups, dismissItem, chosen},
+		getRoute(paths.Checklist, cluster.MayView, checklistPage),
+		postRoute(paths.Checklist, cluster.MayManageBackups, dismissItem).limit(maxKeyList),
 	}
 }
 

@@ -11,11 +11,11 @@ import (
 // restoreRoutes returns the routes with which a new node restores a lost cluster.
 func restoreRoutes() []route {
 	return []route{
-		{get, "/restore", started, restorePage, none},
-		{post, "/restore/file", started, beforeRestore(uploadBackups), maxBackup},
-		{post, "/restore/discard", started, discardBackups, small},
-		{post, "/restore/code", started, beforeRestore(throttled(unlockBackup)), small},
-		{post, "/restore", started, throttled(restoreCluster), small},
+		getRoute("/restore", started, restorePage),
+		postRoute("/restore/file", started, beforeRestore(uploadBackups)).limit(maxBackup),
+		postRoute("/restore/discard", started, discardBackups),
+		postRoute("/restore/code", started, beforeRestore(throttled(unlockBackup))),
+		postRoute("/restore", started, throttled(restoreCluster)),
 	}
 }
 

@@ -24,11 +24,13 @@ const flowPath = "/backups/restore"
 
 func flowRoutes() []route {
 	return []route{
-		{get, flowPath, cluster.MayView, func(c *call) error { return showFlow(c, nil) }, none},
-		{post, flowPath, cluster.MayManageSlots, continueFlow, chosen},
-		{post, flowPath + "/files", cluster.MayManageSlots, func(c *call) error { return c.addBackups(flowPath, showFlow) }, maxBackup},
-		{post, flowPath + "/card", cluster.MayManageSlots, submitFlowCard, small},
-		{post, flowPath + "/stop", cluster.MayTendCodes, stopFlow, small},
+		getRoute(flowPath, cluster.MayView, func(c *call) error { return showFlow(c, nil) }).forwardable(),
+		postRoute(flowPath, cluster.MayManageSlots, continueFlow).limit(maxKeyList).forwardable(),
+		postRoute(flowPath+"/files", cluster.MayManageSlots, func(c *call) error { return c.addBackups(flowPath, showFlow) }).
+			limit(maxBackup).
+			forwardable(),
+		postRoute(flowPath+"/card", cluster.MayManageSlots, submitFlowCard).forwardable(),
+		postRoute(flowPath+"/stop", cluster.MayTendCodes, stopFlow).forwardable(),
 	}
 }
 

@@ -13,31 +13,15 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // Any form with consequences is answered with their review. Confirming that sends the form again.
 
+// Kinds of consequences that the page of a form can show itself: those of a loss, or all.
 var (
 	lossKinds = []review.Kind{review.Keys, review.Final}
 	allKinds  = []review.Kind{review.Access, review.Programs, review.Keys, review.Final}
 )
-
-// confirms lists the forms whose own pages show some kinds of consequences, so that nobody is asked twice.
-var confirms = map[string][]review.Kind{
-	"/approvals/:id/approve": allKinds, "/slots/:label/sync": allKinds,
-	signingPath + "/revoke": allKinds, "/applications/:name/remove": allKinds, "/cluster/stolen/:node": allKinds,
-	"/add-slots": allKinds, "/policies/remove": allKinds, "/backups/accounts": allKinds, changePath: allKinds,
-
-	"/cluster/remove/:node": lossKinds, "/cluster/replace/:node": lossKinds, "/slots/:label/remove": lossKinds, "/slots/:label/forget": lossKinds,
-	"/coverage/vanished": lossKinds, "/coverage/:label/:fingerprint/confirm-loss": lossKinds, "/people/:name/remove": lossKinds,
-	"/coverage/:label/:fingerprint/conflict/:other/remove": lossKinds, crlRoute + "/revoke": lossKinds, destinationRoute + "/remove": lossKinds,
-	paths.Escrow + "/keys/:fingerprint/remove": lossKinds, "/coverage/:label/:fingerprint/destroy": lossKinds,
-
-	cardsPath: {review.Access, review.Final}, "/cards/:card/spare": {review.Access}, "/cards/:card/replace": {review.Access},
-	"/backups/code/confirm": {review.Access}, "/slots/:label/domain/spare": {review.Access}, "/slots/:label/domain": {review.Access},
-	signingPath + "/:name/code": {review.Access}, "/slots/:label/isolation": {review.Programs}, cardRequestsPath + ":id": allKinds,
-}
 
 // reviewedField has the ID of a pending form.
 const reviewedField = "review_id"
@@ -82,8 +66,8 @@ func (c *call) resumeReviewed() error {
 
 // handleReviewed runs the handler of a route, which stops before an action with consequences that the user has not seen.
 func (r route) handleReviewed(c *call) error {
-	if c.review.Wanted && c.m != nil && c.actor.Kind != "" && r.body != none && r.body < stream && !slices.Equal(confirms[r.path], allKinds) {
-		gate := review.Gate{Node: c.m.Name(), Others: c.review.Nodes, Peers: c.m.Peers, Log: c.m, Confirmed: confirms[r.path], Seen: c.review.Seen}
+	if c.review.Wanted && c.m != nil && c.actor.Kind != "" && r.readsForm() && !slices.Equal(r.confirmed, allKinds) {
+		gate := review.Gate{Node: c.m.Name(), Others: c.review.Nodes, Peers: c.m.Peers, Log: c.m, Confirmed: r.confirmed, Seen: c.review.Seen}
 		c.SetRequest(c.Request().WithContext(gate.Guard(c.Request().Context())))
 	}
 	return r.handle(c)
@@ -131,7 +115,7 @@ func (c *call) askReview(err error) error {
 func (c *call) backFromReview() string {
 	sent := c.Request().URL.EscapedPath()
 	back := sent
-	for back != "/" && c.srv.routeOf(get, back).handle == nil {
+	for back != "/" && c.srv.routeOf(http.MethodGet, back).handle == nil {
 		back = path.Dir(back)
 	}
 	if back != sent || c.form == nil || c.via != nil {

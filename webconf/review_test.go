@@ -79,7 +79,7 @@ func TestLossOnAnotherNode(t *testing.T) {
 
 	// The real forms for several nodes meet a loss only in a race.
 	const path = "/slots/CA/try"
-	nodes[1].web.serveForwarded([]route{{post, "/slots/:label/try", cluster.MayView, func(c *call) error {
+	isolate := func(c *call) error {
 		if c.readForm("try", "code").secret("code") != testCode {
 			t.Error("the form has lost its code")
 		}
@@ -87,7 +87,8 @@ func TestLossOnAnotherNode(t *testing.T) {
 			return err
 		}
 		return c.done("/slots", "It is isolated.")
-	}, small}})
+	}
+	nodes[1].web.serveForwarded([]route{postRoute("/slots/:label/try", cluster.MayView, isolate).selectable("Isolate slot")})
 	field := regexp.MustCompile(`type="(?:hidden|checkbox)" name="(review_id|accept_loss)" value="(.*?)"`)
 	for to, fields := range map[string][]string{"/on/node2" + path: nil, path: selecting("try", "/slots/CA", "node1 node2")} {
 		asked := b.post(to, append(fields, "code", testCode)...)
@@ -219,12 +220,6 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	b.follow(b.post("/slots/CA/mode", "mode", cluster.Generated, "old", testCode))
 	nodetest.Settle(t, a.Member)
 	b.send("/slots/CA/mode", "mode", cluster.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Escrow undoes the protection")
-
-	for path := range confirms {
-		if a.web.routes[post+" "+path].handle == nil {
-			t.Errorf("there is no form %s", path)
-		}
-	}
 }
 
 func TestGate(t *testing.T) {

@@ -26,7 +26,7 @@ func TestRouteTables(t *testing.T) {
 			if r.permission == "" || r.handle == nil {
 				t.Errorf("%s: %s has no permission or no handler", name, key)
 			}
-			if reads := r.method == get || r.method == head || r.method == remove; reads != (r.body == none) {
+			if reads := r.method == get || r.method == head; reads != (r.body == 0) {
 				t.Errorf("%s: %s takes a body of %d bytes", name, key, r.body)
 			}
 		}
@@ -152,8 +152,11 @@ func TestLabels(t *testing.T) {
 func TestPanic(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
-	e := a.web.router([]route{{post, "/panic", public, func(c *call) error { panic("at the disco") }, small},
-		{get, "/fails", public, func(*call) error { return fmt.Errorf("a cause that is nobody's business") }, none}}, (*call).fromBrowser, errorPage)
+	routes := []route{
+		postRoute("/panic", public, func(*call) error { panic("at the disco") }),
+		getRoute("/fails", public, func(*call) error { return fmt.Errorf("a cause that is nobody's business") }),
+	}
+	e := a.web.router(routes, (*call).fromBrowser, errorPage)
 	b := a.browser(t)
 	a.site.Config.Handler = e
 	r := b.post("/panic?secret=hunter2", "code", "hunter2")

@@ -214,7 +214,7 @@ func (s *Server) guard(r route) echo.HandlerFunc {
 		if err != nil {
 			return err
 		}
-		if c.beginReview(); r.body != none && r.body < stream {
+		if c.beginReview(); r.readsForm() {
 			if err := c.parseForm(); err != nil {
 				return err
 			}

@@ -22,10 +22,10 @@ const HealthPath = "/health/"
 // healthRoutes need no login, so their answers are fixed words without any name.
 func healthRoutes() []route {
 	return []route{
-		{get, HealthPath + "live", public, live, none},
-		{head, HealthPath + "live", public, live, none},
-		{get, HealthPath + "ready", public, ready, none},
-		{head, HealthPath + "ready", public, ready, none},
+		getRoute(HealthPath+"live", public, live),
+		headRoute(HealthPath+"live", public, live),
+		getRoute(HealthPath+"ready", public, ready),
+		headRoute(HealthPath+"ready", public, ready),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -92,7 +93,7 @@ func (v slotActionView) page(f *form) page {
 
 // actsHere reports whether the form of this request is for this node, so that no others are offered when it is shown.
 func (c *call) actsHere() bool {
-	return c.via != nil || c.Request().Method == post && !c.Request().PostForm.Has(onFormField)
+	return c.via != nil || c.Request().Method == http.MethodPost && !c.Request().PostForm.Has(onFormField)
 }
 
 // slotActionPage returns the handler that shows one of slotActions.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"time"
 
@@ -75,7 +76,7 @@ func showNewSlot(c *call, f *form) error {
 		title += " on " + s.Node
 	}
 	_, resumed := c.resumedRun()
-	sent := resumed || c.Request().Method == post
+	sent := resumed || c.Request().Method == http.MethodPost
 	var notes []string
 	if !sent && f.text("for") != "" {
 		var err error

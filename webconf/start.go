@@ -24,18 +24,18 @@ const started cluster.Permission = "started"
 // startRoutes is all that the console of a node is while it belongs to no cluster.
 func startRoutes() []route {
 	return slices.Concat(restoreRoutes(), guideRoutes(), []route{
-		{get, "/static/:hash/:file", public, staticFile, none},
-		{post, "/theme", public, setPreference, small},
-		{get, "/", public, startPage, none},
-		{post, "/start", public, throttled(enterStart), small},
-		{post, "/request", started, startRequest, small},
-		{get, "/found", started, foundPage, none},
-		{post, "/found", started, found, small},
-		{get, "/join", started, joinPage, none},
-		{post, "/join/look", started, lookAtMember, small},
-		{post, "/join/invitation", started, joinInvited, small},
-		{post, "/join", started, join, small},
-		{get, "/leave", public, leaveStart, none},
+		getRoute("/static/:hash/:file", public, staticFile),
+		postRoute("/theme", public, setPreference),
+		getRoute("/", public, startPage),
+		postRoute("/start", public, throttled(enterStart)),
+		postRoute("/request", started, startRequest),
+		getRoute("/found", started, foundPage),
+		postRoute("/found", started, found),
+		getRoute("/join", started, joinPage),
+		postRoute("/join/look", started, lookAtMember),
+		postRoute("/join/invitation", started, joinInvited),
+		postRoute("/join", started, join),
+		getRoute("/leave", public, leaveStart),
 	})
 }
 

@@ -40,6 +40,15 @@ const (
 	testCode     = "correct horse 1"
 )
 
+// Short names for the tables of requests.
+const (
+	get    = http.MethodGet
+	head   = http.MethodHead
+	post   = http.MethodPost
+	put    = http.MethodPut
+	remove = http.MethodDelete
+)
+
 var root = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
 
 // An appliance is one node with its console, on a SoftHSM of its own.
